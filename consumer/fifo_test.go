@@ -149,7 +149,7 @@ func TestUnknownSendIsFound(t *testing.T) {
 				if c := reservation(t, q, "d"); !c.Duplicate || c.Offset != offset {
 					t.Errorf("the repeat: %+v", c)
 				}
-				s.write(0, message{body: "again", group: "g", deduplication: "d"})
+				s.write(0, message{body: "again", group: "g", deduplication: "d", private: true})
 				restart(s)
 				q = s.fifo()
 				s.delete(q, s.want(q, "m")["m"])
