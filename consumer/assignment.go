@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+
+	"sqsgate/consumer/lease"
 )
 
 // assignment is which partitions a queue has, and which of them are served here.
@@ -253,7 +255,8 @@ func (a *assignment) allServed() bool {
 	return true
 }
 
-func (a *assignment) wrote(partition, offset int64) {
+// wrote notes that a message was acknowledged to a send, on a FIFO queue with its deduplication id.
+func (a *assignment) wrote(partition, offset int64, ids ...lease.BacklogID) {
 	a.mu.Lock()
 	o := a.owners[partition]
 	_, known := a.partitions[partition]
@@ -265,6 +268,9 @@ func (a *assignment) wrote(partition, offset int64) {
 	switch {
 	case o != nil:
 		o.wrote(offset)
+		if len(ids) > 0 && offset >= o.cursor.Load() {
+			o.post(event{kind: eventSent, sent: ids})
+		}
 	case current != nil && !known:
 		current.refreshTopology()
 	}

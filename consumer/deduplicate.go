@@ -236,7 +236,7 @@ func (w *window) complete(reservations []Reservation, written []Written) {
 	d.mu.Unlock()
 	for i, c := range reservations {
 		if to := written[i]; !c.Duplicate && to.Err == nil && to.Offset >= 0 {
-			w.assignment.wrote(to.Partition, to.Offset)
+			w.assignment.wrote(to.Partition, to.Offset, lease.BacklogID{Hash: c.key, Offset: to.Offset, Time: now})
 		}
 	}
 }

@@ -82,6 +82,7 @@ type epoch struct {
 
 	snapshots snapshotPolicy
 	commits   commitProgress
+	sent      sentIDs
 	gathers   int64 // since when waiting receives are held back for a run of a group, ms
 	idleAt    int64 // when ids may be freed, ms; 0 = there was nothing loaded
 }
@@ -287,7 +288,7 @@ func (ep *epoch) known(replay journal.Replay) int64 {
 		switch op.Kind {
 		case lease.OpLease, lease.OpDelete, lease.OpAttempt, lease.OpDuplicate, lease.OpDelay:
 			last = max(last, op.Offset+op.Count)
-		case lease.OpVisible, lease.OpReturn, lease.OpMove, lease.OpDeadLetter, lease.OpUnmoved:
+		case lease.OpVisible, lease.OpReturn, lease.OpMove, lease.OpDeadLetter, lease.OpUnmoved, lease.OpBacklogID:
 			last = max(last, op.Offset+1)
 		case lease.OpID:
 			if op.Hash != (lease.Hash{}) {
@@ -356,6 +357,7 @@ func (ep *epoch) step(now int64) error {
 	clear(events)
 	ep.events = events
 	ep.input(now, lease.Input{Kind: lease.Tick})
+	ep.journalBacklog(now)
 	ep.idle(now)
 	ep.publish()
 	ep.serveWaits(now)
@@ -433,6 +435,9 @@ func (ep *epoch) wait(now int64) time.Duration {
 	}
 	if until := ep.gathers + readYourWrites.Milliseconds(); until > now {
 		next = min(next, until)
+	}
+	if len(ep.sent.ids) > 0 {
+		next = min(next, ep.sent.due)
 	}
 	if ep.idleAt > 0 {
 		next = min(next, ep.idleAt)

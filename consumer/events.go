@@ -27,6 +27,7 @@ const (
 	eventInheritRequest                      // a child that begins wants its inheritance: child that asks
 	eventAncestorPurged                      // an ancestor was purged up to offset
 	eventMoved                               // the moves up to sequence are done, those in moves refused
+	eventSent                                // sends have stored messages with these deduplication ids: sent
 )
 
 type event struct {
@@ -46,6 +47,7 @@ type event struct {
 	from           *ancestry
 	ancestor       int64 // the partition that tells
 	offset         int64
+	sent           []lease.BacklogID
 	groups         []lease.Hash
 	err            error
 }

@@ -47,6 +47,8 @@ func (ep *epoch) handle(now int64, e *event) error {
 		ep.answerInheritRequest(e.inheritRequest)
 	case eventAncestorPurged:
 		ep.input(now, lease.Input{Kind: lease.Forget, Partition: e.ancestor, Upto: e.offset})
+	case eventSent:
+		ep.sent.add(now, e.sent)
 	case eventMoved:
 		ep.moved(now, e.sequence, e.moves)
 	}

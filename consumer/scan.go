@@ -10,6 +10,9 @@ import (
 // scanCredit bounds the bytes under way in a scan.
 const scanCredit = 4 << 20
 
+// scanOverhead is what a message is expected to take of it beside its data, bytes.
+const scanOverhead = 256
+
 // source opens read sessions of one partition.
 type source func(ctx context.Context, req ydb.ReadRequest) (*ydb.Reader, error)
 
@@ -52,7 +55,9 @@ func (open source) since(ctx context.Context, from int64, t time.Time, upto int6
 	if err != nil || !ok || last.WriteTime < t.UnixMilli() {
 		return err // the server would wait for a newer message
 	}
-	reader, err := open(ctx, ydb.ReadRequest{Offset: from, Since: t, Credit: scanCredit})
+	// What the server sends beyond upto counts against the read quota as well.
+	credit := min(scanCredit, min(upto-from, scanCredit)*int64(len(last.Data)+scanOverhead))
+	reader, err := open(ctx, ydb.ReadRequest{Offset: from, Since: t, Credit: credit})
 	if err != nil {
 		return err
 	}

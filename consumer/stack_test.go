@@ -63,7 +63,7 @@ func open(t testing.TB, fs vfs.FS, change ...func(*consumer.Options)) *stack {
 func openAs(t testing.TB, fs vfs.FS, profile topicd.Profile, change ...func(*consumer.Options)) *stack {
 	t.Helper()
 	s := &stack{t: t, fs: fs, profile: profile, control: topicd.NewControl()}
-	server, err := topicd.New(topicd.Options{FS: fs, Control: s.control, Profile: profile})
+	server, err := topicd.New(topicd.Options{FS: fs, Control: s.control, Profile: profile, EnforceQuota: profile == topicd.ProfileCloud})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,4 +52,62 @@ func TestTakeoverWithinTheReadQuota(t *testing.T) {
 			t.Errorf("served after %v", took)
 		}
 	})
+}
+
+// send stores a message for each id of [from, to), as the gateway does.
+func (s *stack) send(q *consumer.Queue, partition int64, body string, from, to int) {
+	s.t.Helper()
+	var ids []consumer.DeduplicationID
+	var batch []message
+	for i := from; i < to; i++ {
+		ids = append(ids, consumer.DeduplicationID{ID: strconv.Itoa(i)})
+		batch = append(batch, message{body: body, group: fmt.Sprint(partition, "/", i%100), deduplication: strconv.Itoa(i)})
+	}
+	reservations, err := q.Reserve(s.t.Context(), ids)
+	s.must(err)
+	first := s.write(partition, batch...)
+	written := make([]consumer.Written, len(ids))
+	for i := range written {
+		written[i] = consumer.Written{Partition: partition, Offset: first + int64(i)}
+	}
+	q.Complete(reservations, written)
+}
+
+// The same holds when none of the messages was received. Ids that the journal lacks, of a Topic API
+// writer and of the last moment, are known as well.
+func TestTakeoverOfABacklog(t *testing.T) {
+	for name, restart := range restarts {
+		t.Run(name, func(t *testing.T) {
+			splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
+				const second, foreign = 1000, 10_999
+				q, body := s.fifo(), strings.Repeat("m", 950)
+				for n := 0; n < *takeoverIDs; n += second {
+					after(t, time.Second)
+					if n+second-1 != foreign {
+						s.send(q, 0, body, n, n+second)
+						continue
+					}
+					s.send(q, 0, body, n, foreign)
+					s.write(0, message{body: body, group: "g", deduplication: strconv.Itoa(foreign)})
+				}
+				restart(s)
+				began := time.Now()
+				q = s.fifo()
+				for i := max(0, *takeoverIDs-270*second); i < *takeoverIDs; i++ { // older ones may have run out
+					if c := reservation(t, q, strconv.Itoa(i)); !c.Duplicate || c.Offset != int64(i) {
+						t.Fatalf("id %d: %+v", i, c)
+					}
+				}
+				took, reading := time.Since(began), time.Duration(*takeoverIDs/second)*time.Second/2
+				t.Logf("%d ids: sends are accepted after %v", *takeoverIDs, took)
+				if took > min(reading/2, 30*time.Second) {
+					t.Errorf("sends are accepted after %v; to read all messages takes %v", took, reading)
+				}
+				after(t, 5*time.Minute)
+				if c := reservation(t, q, strconv.Itoa(*takeoverIDs-2*second)); c.Duplicate {
+					t.Errorf("five minutes later: %+v", c)
+				}
+			})
+		})
+	}
 }

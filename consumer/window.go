@@ -154,7 +154,7 @@ func (w *window) loadWindow(ctx context.Context, partition int64) error {
 	case err != nil:
 		return err
 	}
-	return w.readWindow(ctx, partition, w.noteWindow(partition, m), end, m.Duplicate)
+	return w.readWindow(ctx, partition, w.noteWindow(partition, m), end, backlogRuns(m), m.Duplicate)
 }
 
 // noteWindow puts what a partition's machine knows into the window, and tells from which
@@ -173,16 +173,31 @@ func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
 	return m.Judged()
 }
 
-// readWindow puts what the log of a partition says of the last five minutes into the window:
-// the messages of [from, end) that are not known as duplicates.
-func (w *window) readWindow(ctx context.Context, partition, from, end int64, duplicate func(offset int64) bool) error {
+// readWindow puts the last five minutes of a partition's messages [from, end) into the window, in
+// their order: the journaled runs, and from the log what lies around them and is not known as
+// a duplicate.
+func (w *window) readWindow(ctx context.Context, partition, from, end int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
 	since := time.Now().Add(-deduplicationWindow)
 	var p peeker
-	return w.remote.source(partition).since(ctx, from, since, end, func(msg *ydb.Message) {
-		if key := p.deduplicationKey(w.rules, msg); key != (lease.Hash{}) && !duplicate(msg.Offset) && msg.WriteTime > since.UnixMilli() {
-			w.add(key, msg.WriteTime, partition, msg.Offset)
+	read := func(upto int64) error {
+		return w.remote.source(partition).since(ctx, from, since, min(upto, end), func(msg *ydb.Message) {
+			if key := p.deduplicationKey(w.rules, msg); key != (lease.Hash{}) && !duplicate(msg.Offset) && msg.WriteTime > since.UnixMilli() {
+				w.add(key, msg.WriteTime, partition, msg.Offset)
+			}
+		})
+	}
+	for _, run := range runs {
+		if err := read(run[0].Offset); err != nil {
+			return err
 		}
-	})
+		for _, id := range run {
+			if id.Time > since.UnixMilli() {
+				w.add(id.Hash, id.Time, partition, id.Offset)
+			}
+		}
+		from = run[len(run)-1].Offset + 1
+	}
+	return read(end)
 }
 
 // unjudged: of messages that were never loaded none is known as a duplicate.
@@ -193,14 +208,14 @@ func unjudged(int64) bool { return false }
 // while the partition is served.
 func (ep *epoch) loadWindow() {
 	o := ep.owner
-	from := o.window.noteWindow(o.partition, ep.machine)
+	from, runs := o.window.noteWindow(o.partition, ep.machine), backlogRuns(ep.machine)
 	ep.noteAncestorWindows()
 	ep.spawn(func(ctx context.Context) {
 		var line repeats.Line
 		for attempt := 0; ; attempt++ {
 			end, err := ep.source.end(ctx)
 			if err == nil {
-				err = o.window.readWindow(ctx, o.partition, from, end, unjudged)
+				err = o.window.readWindow(ctx, o.partition, from, end, runs, unjudged)
 			}
 			if err == nil {
 				o.window.cover(o.partition)

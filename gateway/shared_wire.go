@@ -17,10 +17,11 @@ import (
 	"sqsgate/partition"
 )
 
-// Protocols of operations that this version speaks, both ends included.
+// Protocols of operations that this version speaks, both ends included. A protocol also stands for
+// what its gateways write to journals: those of protocol 1 cannot read the ids of a backlog.
 const (
-	PeerProtocolMin = 1
-	PeerProtocolMax = 1
+	PeerProtocolMin = 2
+	PeerProtocolMax = 2
 )
 
 // wireOperation is an operation on its way to the home of a queue.

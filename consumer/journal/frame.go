@@ -169,7 +169,7 @@ func appendOps(b []byte, ops []lease.Op, wall int64) []byte {
 			b = binary.AppendUvarint(b, op.Target)
 			b = binary.AppendUvarint(b, uint64(op.Count))
 			b = binary.AppendVarint(b, op.Time-wall)
-		case lease.OpID:
+		case lease.OpID, lease.OpBacklogID:
 			b = binary.AppendVarint(b, op.Time-wall)
 			b = append(b, op.Hash[:lease.IDBytes]...)
 		case lease.OpDelay:
@@ -279,7 +279,7 @@ func (d *decoder) ops(wall int64) []lease.Op {
 			op.Target = d.uvarint()
 			op.Count = int64(d.uvarint())
 			op.Time = wall + d.varint()
-		case lease.OpID:
+		case lease.OpID, lease.OpBacklogID:
 			op.Time = wall + d.varint()
 			copy(op.Hash[:], d.bytes(lease.IDBytes))
 		case lease.OpDelay:

@@ -59,6 +59,7 @@ type Machine struct {
 	seen      *Index
 	dups      duplicates
 	ancestors ancestors
+	backlog   []BacklogID // by offset
 	// unknownIDs: what seen holds of messages that were judged is not complete.
 	unknownIDs bool
 	// judged: of the messages below it, those that are duplicates were journaled as
@@ -150,6 +151,7 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 		m.purge(in.Upto)
 		m.answer(Done)
 	case Tick:
+		m.trimBacklog(m.now)
 		m.rest()
 	case Hold:
 		m.hold(true, nil)
@@ -278,6 +280,9 @@ func (m *Machine) Known() int64 {
 	m.ahead.dead.each(m.cursor, func(_, to int64) { last = max(last, to) })
 	for offset := range m.ahead.states {
 		last = max(last, offset+1)
+	}
+	if n := len(m.backlog); n > 0 {
+		last = max(last, m.backlog[n-1].Offset+1)
 	}
 	return last
 }

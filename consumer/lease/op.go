@@ -44,6 +44,9 @@ const (
 	// OpDelay: the messages [Offset, Offset+Count), sent at Time, of the group Hash (or
 	// none), are delayed until Deadline; standard queues only.
 	OpDelay OpKind = 15
+	// OpBacklogID: a send stored the message Offset at Time with the deduplication id Hash,
+	// of which IDBytes are kept. The message is not loaded, and not judged by this.
+	OpBacklogID OpKind = 16
 )
 
 // Op is one durable change of state. Ops are idempotent in order: a journal

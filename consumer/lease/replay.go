@@ -165,6 +165,8 @@ func (m *Machine) Apply(op Op) error {
 		if m.cfg.FIFO {
 			m.seen.Add(op.Hash, op.Time, 0, op.Offset)
 		}
+	case OpBacklogID:
+		m.addBacklog(BacklogID{Hash: op.Hash, Offset: op.Offset, Time: op.Time})
 	case OpDelay:
 		if op.Count <= 0 || op.Count > maxLeaseRun {
 			return fmt.Errorf("applying delay at offset %d: count %d out of range", op.Offset, op.Count)
@@ -182,7 +184,7 @@ func (m *Machine) Apply(op Op) error {
 // namesMessages tells whether Offset and Count of an op are messages that were
 // loaded when it was made.
 func (op *Op) namesMessages() bool {
-	return op.Kind != OpPurge && op.Kind != OpMoved && op.Kind != OpInherit && op.Kind != OpAncestorDuplicate
+	return op.Kind != OpPurge && op.Kind != OpMoved && op.Kind != OpInherit && op.Kind != OpAncestorDuplicate && op.Kind != OpBacklogID
 }
 
 func (m *Machine) applyAncestor(op Op) error {

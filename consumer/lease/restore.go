@@ -67,6 +67,9 @@ func (m *Machine) restore(snapshot []byte) error {
 	if snapshot[0] > withoutAncestorIDs {
 		m.restoreAncestorIDs(&d)
 	}
+	if snapshot[0] > withoutBacklog {
+		m.restoreBacklog(&d)
+	}
 	d.check(len(d.rest) == 0)
 	if d.bad {
 		return fmt.Errorf("%w: contents", ErrSnapshot)

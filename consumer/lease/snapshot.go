@@ -8,16 +8,17 @@ import (
 )
 
 // snapshotVersion is the first byte of a snapshot. FORMAT.md draws the rest.
-const snapshotVersion = 6
+const snapshotVersion = 7
 
 // withoutAncestors is the version before ancestors and letters came in, withoutIDs the one
 // before ids did, withoutDelays the one before delayed messages did, withoutAncestorIDs the one
-// before the ids of ancestors did.
+// before the ids of ancestors did, withoutBacklog the one before those of the backlog did.
 const (
 	withoutAncestors   = 2
 	withoutIDs         = 3
 	withoutDelays      = 4
 	withoutAncestorIDs = 5
+	withoutBacklog     = 6
 )
 
 // The classes of a state in a snapshot, its lowest two bits.
@@ -79,6 +80,7 @@ func (m *Machine) Snapshot(dst []byte) []byte {
 	dst = m.appendIDs(dst)
 	dst = m.appendDelays(dst, base)
 	dst = m.appendAncestorIDs(dst)
+	dst = m.appendBacklog(dst)
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], crcTable()))
 }
 

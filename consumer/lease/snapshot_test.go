@@ -60,7 +60,11 @@ func TestRestoreDamage(t *testing.T) {
 	before := busy(t, true)
 	before.IDsUnknown()
 	old := before.Snapshot(nil)
-	old = old[:len(old)-4]
+	old = old[:len(old)-4-1] // without the checksum and the backlog
+	old[0] = 6
+	if err := lease.New(lease.Config{FIFO: true}).Restore(seal(old)); err != nil {
+		t.Errorf("version 6, which has no ids of a backlog: %v", err)
+	}
 	old[0] = 1
 	if lease.New(lease.Config{FIFO: true}).Restore(seal(old)) == nil {
 		t.Error("version 1 is taken")

@@ -1,0 +1,61 @@
+package consumer
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"sqsgate/consumer/lease"
+)
+
+// The Topic API reads no metadata without bodies, and a cluster may allow 2 MiB/s. So that
+// the next owner of a FIFO partition need not read a backlog before it accepts sends, the ids
+// of messages that stay unloaded are journaled (ADR 32). No send waits for that: what the
+// journal lacks is read from the log.
+
+const (
+	// backlogDelay is how long the ids of sends are collected. Without a backlog nearly
+	// all of their messages are loaded by then, and nothing is journaled for them here.
+	backlogDelay = time.Second
+	// maxBacklogRuns bounds the gaps between journaled ids that are read one by one.
+	maxBacklogRuns = 32
+)
+
+// sentIDs are the ids of sends that the machine has not been given yet.
+type sentIDs struct {
+	ids []lease.BacklogID
+	due int64 // ms
+}
+
+func (s *sentIDs) add(now int64, ids []lease.BacklogID) {
+	if len(s.ids) == 0 {
+		s.due = now + backlogDelay.Milliseconds()
+	}
+	s.ids = append(s.ids, ids...)
+}
+
+// journalBacklog gives the machine the ids of sends when they are due, or the epoch ends.
+func (ep *epoch) journalBacklog(now int64) {
+	if len(ep.sent.ids) > 0 && (now >= ep.sent.due || ep.owner.released()) {
+		ep.machine.NoteBacklog(ep.sent.ids)
+		ep.sent, ep.idleAt = sentIDs{}, now+idleAfter.Milliseconds()
+	}
+}
+
+// backlogRuns copies the ids of a machine's backlog, as runs of consecutive offsets in their
+// order. Of too many, as between the messages of a Topic API writer, it keeps the longest.
+func backlogRuns(m *lease.Machine) (runs [][]lease.BacklogID) {
+	for ids := slices.Clone(m.Backlog()); len(ids) > 0; {
+		n := 1
+		for n < len(ids) && ids[n].Offset == ids[n-1].Offset+1 {
+			n++
+		}
+		runs, ids = append(runs, ids[:n]), ids[n:]
+	}
+	if len(runs) > maxBacklogRuns {
+		slices.SortFunc(runs, func(a, b []lease.BacklogID) int { return len(b) - len(a) })
+		runs = runs[:maxBacklogRuns]
+		slices.SortFunc(runs, func(a, b []lease.BacklogID) int { return cmp.Compare(a[0].Offset, b[0].Offset) })
+	}
+	return runs
+}
