@@ -68,10 +68,13 @@ func (c *check) sortDeliveries(m *simMessage) {
 		return true
 	})
 	for _, d := range m.deliveries {
+		if d.call.attempt == "" {
+			continue
+		}
 		for _, r := range c.h.receives {
 			// One that failed may have started the visibility anew and given it back.
 			switch {
-			case r == d.call || d.call.attempt == "" || r.attempt != d.call.attempt || r.queue != m.queue:
+			case r == d.call || r.attempt != d.call.attempt || r.queue != m.queue:
 			case r.got != nil:
 				if !slices.ContainsFunc(r.got, func(o *simDelivery) bool { return o.message == m && o.count == d.count }) {
 					continue // a receive of its own, after the attempt was over
@@ -369,9 +372,17 @@ func (c *check) group(list []*simMessage, ids map[string][]*simMessage) {
 		return !m.placed || len(m.deliveries) == 0 && m.mayBeRepeated(ids)
 	})
 	slices.SortFunc(list, c.earlier)
+	// All of list[:gone] may have been deleted before the moment since.
+	gone, since := 0, moment{}
 	for i, m := range list {
 		for _, d := range m.deliveries {
-			for _, before := range list[:i] {
+			if d.call.to.before(since) {
+				gone = 0
+			}
+			for since = d.call.to; gone < i && list[gone].mayBeDeleted(since); {
+				gone++
+			}
+			for _, before := range list[gone:i] {
 				if c.inFront(before, d) {
 					c.violation("I5 order", []*simMessage{before, m}, "%s was delivered (count %d) before %s was done", m.body, d.count, before.body)
 				}

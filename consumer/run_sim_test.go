@@ -145,9 +145,9 @@ func (w *world) drain(q *simQueue) {
 			continue
 		}
 		quiet++
-		for _, d := range w.h.received(call, got) {
+		if list := w.h.received(call, got); len(list) > 0 {
 			quiet = 0
-			w.delete(context.Background(), g, d)
+			w.deleteAll(g, q, list)
 		}
 	}
 	counts, err := queue.Counts(context.Background())
@@ -159,6 +159,18 @@ func (w *world) drain(q *simQueue) {
 	}
 	if err != nil || counts != (consumer.Counts{}) {
 		w.t.Errorf("seed %d: %s counts %+v, %v after the drain%s", w.seed, q.name, counts, err, w.h.story(&simMessage{queue: q}))
+	}
+}
+
+// deleteAll deletes messages with one call.
+func (w *world) deleteAll(g *gateway, q *simQueue, list []*simDelivery) {
+	requests, handles := make([]request, len(list)), make([]string, len(list))
+	for i, d := range list {
+		handles[i] = d.handle
+		w.h.asking(func() { d.deletes = append(d.deletes, &requests[i]) }, &requests[i], g.name)
+	}
+	for i, err := range g.queue(q).Delete(context.Background(), handles) {
+		w.h.end(&requests[i], w.verdict(q, list[i], err), err)
 	}
 }
 

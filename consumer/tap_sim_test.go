@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"sort"
 	"strings"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -104,8 +105,9 @@ func (h *history) lastSent(name string) (seqNo int64, durable bool) {
 func (h *history) durableBetween(name string, r *request) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, a := range h.journal(name).appends {
-		if a.gateway == r.gateway && r.from.before(a.from) && a.to.n > 0 && a.to.before(r.to) {
+	appends := h.journal(name).appends
+	for _, a := range appends[sort.Search(len(appends), func(i int) bool { return r.from.before(appends[i].from) }):] {
+		if a.gateway == r.gateway && a.to.n > 0 && a.to.before(r.to) {
 			return true
 		}
 	}
