@@ -68,7 +68,7 @@ type epoch struct {
 	pending, sealed batch
 	ops             []lease.Op
 	appending       bool
-	appendedAt      int64
+	appendBy        int64 // deadline of the append, ms
 	catchUps        []*catchUp
 	mover           mover
 	moving          []*call // MoveOuts whose moves are not over
@@ -165,6 +165,7 @@ func (ep *epoch) open(ctx context.Context) error {
 		Path:      o.remote.journalTopic,
 		Partition: o.partition % o.remote.journalPartitions,
 		Key:       o.remote.journalKey(o.partition),
+		New:       o.assignment.takeNew(o.partition),
 		Scan:      ep.opening.scan,
 		Owner:     o.opts.Address,
 		May:       o.mandate.await,
@@ -204,6 +205,7 @@ func (ep *epoch) open(ctx context.Context) error {
 		ep.snapshots.need() // how old the last one is, is not known
 	}
 	ep.snapshots.begin(replay, ep.now())
+	ep.watermarks.setSize(o.partition, int64(len(replay.Snapshot)))
 	ep.commits.begin(o.partitionSession.Load(), o.committed.Load(), ep.machine.CommitOffset(), ep.now())
 	if o.spec.FIFO {
 		if err := ep.loadDeduplication(ctx); err != nil {
@@ -334,7 +336,7 @@ func (ep *epoch) loop(ctx context.Context) error {
 		if err := ep.step(now); err != nil {
 			return err
 		}
-		if ep.appending && now-ep.appendedAt > appendTimeout.Milliseconds() {
+		if ep.appending && now > ep.appendBy {
 			return fmt.Errorf("journal %s: %w", ep.remote.journalTopic, errSilent)
 		}
 		if released && !ep.appending && len(ep.pending.calls) == 0 {
@@ -428,7 +430,7 @@ func (ep *epoch) wait(now int64) time.Duration {
 		next = min(next, at)
 	}
 	if ep.appending {
-		next = min(next, ep.appendedAt+appendTimeout.Milliseconds()+1)
+		next = min(next, ep.appendBy+1)
 	}
 	if at, ok := ep.commits.due(); ok {
 		next = min(next, at)

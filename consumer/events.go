@@ -16,15 +16,15 @@ const (
 	eventData                                // messages of the readahead
 	eventAck                                 // the journal answered
 	eventConfigure                           // the queue's settings changed
-	eventLook                                // a question: look
-	eventCatchUp                             // tell when the cursor has passed: barrier
+	eventLook                                // a question: inspection
+	eventCatchUp                             // tell when the cursor has passed: catchUp
 	eventReadaheadLost                       // the readahead cannot go on: err
 	eventChildAsks                           // a child wants to know which groups it must hold
 	eventHeld                                // the groups to hold for an ancestor
 	eventFreed                               // groups to hold no longer
 	eventEnded                               // the readahead has read the last message of a split partition
 	eventInherited                           // what the partition inherits is known: from, or err
-	eventInheritRequest                      // a child that begins wants its inheritance: child that asks
+	eventInheritRequest                      // a child that begins wants its inheritance: inheritRequest
 	eventAncestorPurged                      // an ancestor was purged up to offset
 	eventMoved                               // the moves up to sequence are done, those in moves refused
 	eventSent                                // sends have stored messages with these deduplication ids: sent

@@ -235,9 +235,7 @@ func (ep *epoch) flush(now int64) error {
 	ep.snapshots.lag(ep.owner.lag.Swap(0))
 	var snapshot []byte
 	if ep.snapshots.take(now, due, due > 0 || ep.pending.owned) {
-		snapshot = ep.machine.Snapshot(nil)
-		ep.snapshots.taken(int64(len(snapshot)), now)
-		ep.bodies.sweep(ep.machine.CommitOffset())
+		snapshot = ep.snapshot(now)
 	}
 	if due == 0 && snapshot == nil && !ep.pending.owned {
 		ep.publishBatch(&ep.pending)
@@ -249,7 +247,7 @@ func (ep *epoch) flush(now int64) error {
 	}
 	ep.metrics.appends.Inc()
 	ep.metrics.ops.Add(float64(len(ep.ops)))
-	ep.appending, ep.appendedAt = true, now
+	ep.appending, ep.appendBy = true, ep.pace.deadline(now)
 	ep.pending, ep.sealed = ep.sealed, ep.pending
 	ep.commits.sealed = ep.machine.CommitOffset()
 	return nil

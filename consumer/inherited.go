@@ -20,7 +20,7 @@ import (
 // on who reads it, or when. A child that waits is served all the same: it can be
 // purged, its messages are counted, and its journal has its place.
 
-// child that asks is a child that asks what it inherits.
+// inheritRequest is a child that asks what it inherits.
 type inheritRequest struct {
 	inheritance inheritance
 	known       bool
@@ -40,13 +40,14 @@ type lineage struct {
 	remote     *remote
 	assignment *assignment
 	window     *window
+	reading    chan struct{} // held while purge marks are read from the journal
 	// Of partitions served here; assignment.mu guards both.
 	purged map[int64]int64    // up to where they were purged
 	ids    map[int64]knownIDs // of those loaded to their ends whose descendants have not inherited
 }
 
 func newLineage(p *parts) *lineage {
-	return &lineage{p.rules, p.remote, p.assignment, p.window, make(map[int64]int64), make(map[int64]knownIDs)}
+	return &lineage{p.rules, p.remote, p.assignment, p.window, make(chan struct{}, 1), make(map[int64]int64), make(map[int64]knownIDs)}
 }
 
 func (l *lineage) reset() {
@@ -214,14 +215,9 @@ func (l *lineage) purgeMark(ctx context.Context, partition int64, waits func()) 
 		case known:
 			return upto, nil
 		case finished:
-			m, err := l.remote.inspectJournal(ctx, partition, l.rules.config())
-			if errors.Is(err, journal.ErrDamaged) {
-				return 0, nil // its beginning may have been trimmed
-			}
-			if err != nil {
+			if err := l.readPurgeMarks(ctx, partition); err != nil {
 				return 0, err
 			}
-			l.notePurge(partition, m.PurgeMark())
 			continue
 		case o == nil, errors.Is(o.broken(), journal.ErrDamaged):
 			return 0, nil
@@ -233,6 +229,39 @@ func (l *lineage) purgeMark(ctx context.Context, partition int64, waits func()) 
 			return 0, ctx.Err()
 		}
 	}
+}
+
+// readPurgeMarks learns the mark of a finished partition from the journal, and with the same
+// reading those of all other finished ones: each descendant asks for each of its ancestors.
+func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
+	select {
+	case l.reading <- struct{}{}:
+		defer func() { <-l.reading }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	r := l.remote
+	var keys []journal.Key
+	l.assignment.mu.Lock()
+	_, done := l.purged[partition]
+	for id, p := range l.assignment.partitions {
+		if _, known := l.purged[id]; !known && p.finished() && id%r.journalPartitions == partition%r.journalPartitions {
+			keys = append(keys, r.journalKey(id))
+		}
+	}
+	l.assignment.mu.Unlock()
+	if done {
+		return nil
+	}
+	all, err := journal.InspectAll(ctx, r.topics, r.journalTopic, partition%r.journalPartitions, keys)
+	for i, found := range all {
+		mark := int64(0) // of a journal whose beginning has been trimmed
+		if m := lease.New(l.rules.config()); found.Err == nil && replayInto(m, found.Replay) == nil {
+			mark = m.PurgeMark()
+		}
+		l.notePurge(keys[i].Partition, mark)
+	}
+	return err
 }
 
 // notePurge remembers up to where a partition is durably purged.
@@ -255,7 +284,7 @@ func (e inheritance) and(o inheritance) inheritance {
 	return inheritance{append(e.ancestors, o.ancestors...), e.known.and(o.known)}
 }
 
-// inheritances is what a partition inherits of all its ancestors.
+// inheritedFromAll is what a partition inherits of all its ancestors.
 func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all inheritance, err error) {
 	for _, p := range l.assignment.parents(partition) {
 		e, err := l.inheritedFrom(ctx, p)
@@ -267,13 +296,14 @@ func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all in
 	return all, nil
 }
 
-// inheritance is what the children of a partition inherit: from its owner, or from its
-// journal when it is finished.
+// inheritedFrom is what the children of a partition inherit: from its owner, or from its
+// journal when it is finished and no owner here has loaded all of it.
 func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before inheritance, err error) {
 	l.assignment.mu.Lock()
 	placed, o := l.assignment.partitions[partition], l.assignment.owners[partition]
 	l.assignment.mu.Unlock()
-	if !placed.finished() {
+	known, told := l.told(partition)
+	if !placed.finished() || told && o != nil && o.serving.Load() {
 		if o == nil {
 			return inheritance{}, errAncestorAbsent
 		}
@@ -288,7 +318,6 @@ func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before in
 			return inheritance{}, err
 		}
 	}
-	known, told := l.told(partition)
 	if !told {
 		known = idsOf(m, partition)
 	}

@@ -32,6 +32,7 @@ type snapshotPolicy struct {
 	at      int64 // when it was taken
 	forced  bool
 	lags    bool
+	turn    int64 // of a snapshot that is due and waits; 0 = none does
 	// kept is how long the server keeps the last snapshot; 0 = for ever.
 	kept time.Duration
 }
@@ -61,6 +62,9 @@ func (p *snapshotPolicy) take(now int64, ops int, record bool) bool {
 		p.records++
 		p.bytes += recordBytes + opBytes*int64(ops)
 	}
+	if p.turn > 0 {
+		return now >= p.turn
+	}
 	if p.lags || p.kept > 0 && now >= p.stale() {
 		return true
 	}
@@ -75,8 +79,11 @@ func (p *snapshotPolicy) taken(size, now int64) {
 	*p = snapshotPolicy{last: size, at: now, kept: p.kept}
 }
 
-// due tells when a snapshot will be due because of its age.
+// due tells when a snapshot will be due because of its age, or has its turn.
 func (p *snapshotPolicy) due() (int64, bool) {
+	if p.turn > 0 {
+		return p.turn, true
+	}
 	if p.records > 0 {
 		return p.at + snapshotInterval.Milliseconds(), true
 	}
@@ -129,10 +136,11 @@ type watermarks struct {
 	mu     sync.Mutex
 	needed map[int64]int64 // -1 = not known yet
 	sent   map[int64]int64 // by journal partition
+	sizes  map[int64]int64 // of the last snapshots, bytes
 }
 
 func newWatermarks() *watermarks {
-	return &watermarks{needed: make(map[int64]int64), sent: make(map[int64]int64)}
+	return &watermarks{needed: make(map[int64]int64), sent: make(map[int64]int64), sizes: make(map[int64]int64)}
 }
 
 // expect names the partitions of the topic: nothing is trimmed before all of
@@ -163,16 +171,22 @@ func (t *watermarks) forget(partition int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.needed, partition)
+	delete(t.sizes, partition)
 }
 
 // lags tells which partitions hold back the trim of the journal partition of
-// partition, whose newest record is about at offset, and by how many records.
+// partition, whose newest record is about at offset, and by how many records. A trim takes new
+// snapshots of all partitions, so the records must outweigh these together.
 func (t *watermarks) lags(partition, journalPartitions, offset int64) map[int64]int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	all := int64(0)
+	for _, size := range t.sizes {
+		all += size
+	}
 	var lags map[int64]int64
 	for p, needed := range t.needed {
-		if p%journalPartitions == partition%journalPartitions && offset-needed > maxLag {
+		if p%journalPartitions == partition%journalPartitions && offset-needed > max(maxLag, all/recordBytes) {
 			if lags == nil {
 				lags = make(map[int64]int64)
 			}
@@ -186,6 +200,12 @@ func (t *watermarks) set(partition, offset int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.needed[partition] = offset
+}
+
+func (t *watermarks) setSize(partition, bytes int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.sizes[partition] = bytes
 }
 
 // due returns the offset below which the journal partition of partition is

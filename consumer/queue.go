@@ -26,6 +26,7 @@ type parts struct {
 	remote     *remote
 	mandate    mandate
 	watermarks *watermarks
+	pace       *snapshotPace
 	assignment *assignment
 	window     *window // FIFO queues only, as lineage
 	lineage    *lineage
@@ -58,6 +59,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		remote:     &remote{Spec: &spec, topics: c.opts.Topics, journalTopic: c.journalPath(&spec)},
 		mandate:    m,
 		watermarks: newWatermarks(),
+		pace:       new(snapshotPace),
 		assignment: newAssignment(m),
 		waits:      new(waitList),
 	}
@@ -193,6 +195,7 @@ func (q *Queue) prepare(ctx context.Context) error {
 		return err
 	}
 	q.remote.journalPartitions, q.remote.journalKept = made.Partitions, made.Kept
+	q.pace.setSpeed(made.Speed)
 	return nil
 }
 

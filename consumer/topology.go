@@ -13,6 +13,7 @@ type placement struct {
 	end       int64 // behind the last message
 	committed int64
 	reader    string // of its read session, as last described
+	isNew     bool   // it was not there when the session began, and has not been opened here
 }
 
 // finished: the partition gets no more messages and all it had are done.
@@ -50,6 +51,11 @@ func (t topology) children() map[int64][]int64 {
 // merge adds what was known before. Looks may end in another order than they
 // began, but nothing of a partition ever goes back.
 func (t topology) merge(before topology) {
+	for id, p := range t {
+		old, known := before[id]
+		p.isNew = old.isNew || !known && before != nil
+		t[id] = p
+	}
 	for id, old := range before {
 		p, known := t[id]
 		if !known {
@@ -88,6 +94,20 @@ func (a *assignment) end(partition int64) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.partitions[partition].end
+}
+
+// takeNew reports, once, whether a partition has come into being during the session.
+func (a *assignment) takeNew(partition int64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p, known := a.partitions[partition]
+	if !known {
+		return a.partitions != nil // the read session has told of it first
+	}
+	was := p.isNew
+	p.isNew = false
+	a.partitions[partition] = p
+	return was
 }
 
 // noteEnd notes how far a partition goes at least. a.mu is held.

@@ -119,17 +119,18 @@ func (w *window) fill(ctx context.Context) {
 	}
 }
 
-// uncovered finds a partition that the window lacks and no owner is about to load.
+// uncovered finds a partition that the window lacks and no owner is about to load. Owners
+// bring the ids of their ancestors, so finished partitions wait until all are open.
 func (w *window) uncovered() (partition int64, found bool, changed <-chan struct{}) {
 	w.assignment.mu.Lock()
 	defer w.assignment.mu.Unlock()
 	allServed := w.assignment.allServed()
-	for id, p := range w.assignment.partitions {
+	for id := range w.assignment.partitions {
 		if w.loaded[id] {
 			continue
 		}
 		o := w.assignment.owners[id]
-		if o == nil && (allServed || p.finished()) || o != nil && o.broken() != nil {
+		if o == nil && allServed || o != nil && o.broken() != nil {
 			return id, true, w.assignment.changed
 		}
 	}

@@ -37,6 +37,10 @@ type Options struct {
 	Key       Key
 	// Scan reads for several keys at once, if this one has joined it; nil = it reads alone.
 	Scan *Scan
+	// New says that the data partition has just come into being. If the server knows no number of its
+	// producer either, the journal holds nothing of it, and is not read. (YDB forgets no producer
+	// whose last record is retained, below 6 million producers: sourceid.cpp, DropOldSourceIds.)
+	New bool
 	// Owner is this process's address, kept in the Epoch record.
 	Owner string
 	// May returns when the partition may be taken, at once if it is nil, or why it is not to be. It is
@@ -105,6 +109,9 @@ func (l *Log) open(ctx context.Context) (Replay, error) {
 		}
 		if err != nil {
 			return Replay{}, err
+		}
+		if l.opts.New && l.epoch == 1 {
+			return Replay{SnapshotOffset: offset}, nil
 		}
 		f, err := l.fold(ctx, offset)
 		if err != nil {

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -12,30 +13,55 @@ import (
 // Inspect returns what the journal holds of a data partition now, without taking it
 // from its owner, who may append more meanwhile. False: it holds nothing.
 func Inspect(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, key Key) (Replay, bool, error) {
-	replay, found, err := look(ctx, topics, path, partition, key)
+	all, err := InspectAll(ctx, topics, path, partition, []Key{key})
 	if err != nil {
-		return Replay{}, false, fmt.Errorf("looking into the journal of partition %d: %w", key.Partition, err)
+		return Replay{}, false, err
 	}
-	return replay, found, nil
+	return all[0].Replay, all[0].Found, all[0].Err
 }
 
-func look(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, key Key) (Replay, bool, error) {
-	from, err := committed(ctx, topics, path, partition)
-	if err != nil {
-		return Replay{}, false, err
+// Inspected is what Inspect returns of one key. Err is damage of its own records.
+type Inspected struct {
+	Replay Replay
+	Found  bool
+	Err    error
+}
+
+// InspectAll is Inspect for several keys, in their order, with one reading of the journal.
+func InspectAll(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, keys []Key) ([]Inspected, error) {
+	folds := make(map[string]*scanned, len(keys))
+	for _, key := range keys {
+		folds[key.Producer()] = newScanned(key)
 	}
-	reader, err := ydb.OpenReader(ctx, topics, ydb.ReadRequest{Path: path, Partition: partition, Offset: from})
+	if err := NewScan(topics, path, partition).readAll(ctx, folds); err != nil {
+		return nil, fmt.Errorf("looking into the journal %s: %w", path, err)
+	}
+	all := make([]Inspected, len(keys))
+	for i, key := range keys {
+		s := folds[key.Producer()]
+		if err := cmp.Or(s.err, s.fold.finish()); err != nil {
+			all[i].Err = fmt.Errorf("looking into the journal of partition %d: %w", key.Partition, err)
+		} else {
+			all[i] = Inspected{Replay: s.fold.replay, Found: s.fold.seen}
+		}
+	}
+	return all, nil
+}
+
+// readAll folds the records that are not trimmed, up to the present end.
+func (s *Scan) readAll(ctx context.Context, folds map[string]*scanned) error {
+	from, err := committed(ctx, s.topics, s.path, s.partition)
 	if err != nil {
-		return Replay{}, false, err
+		return err
+	}
+	reader, err := ydb.OpenReader(ctx, s.topics, ydb.ReadRequest{Path: s.path, Partition: s.partition, Offset: from})
+	if err != nil {
+		return err
 	}
 	start, end := reader.Bounds()
 	reader.Close()
 	if start >= end || from >= end {
-		return Replay{}, false, nil
+		return nil
 	}
-	f := fold{key: key}
-	if err := f.read(ctx, topics, path, partition, key.Producer(), from, end-1); err != nil {
-		return Replay{}, false, err
-	}
-	return f.replay, f.seen, nil
+	return s.read(ctx, from, end-1, folds, new(int64))
 }

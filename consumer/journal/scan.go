@@ -35,6 +35,10 @@ type scanned struct {
 	err  error
 }
 
+func newScanned(key Key) *scanned {
+	return &scanned{fold: fold{key: key, replay: Replay{SnapshotOffset: -1}}}
+}
+
 // NewScan makes a Scan of one partition of a journal topic.
 func NewScan(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) *Scan {
 	return &Scan{
@@ -120,7 +124,7 @@ func (s *Scan) lacking() map[string]*scanned {
 	fresh := make(map[string]*scanned)
 	for producer, key := range s.joined {
 		if s.folds[producer] == nil {
-			fresh[producer] = &scanned{fold: fold{key: key, replay: Replay{SnapshotOffset: -1}}}
+			fresh[producer] = newScanned(key)
 		}
 	}
 	return fresh

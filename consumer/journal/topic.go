@@ -87,6 +87,7 @@ type Topics struct {
 // Made is a journal topic that is there.
 type Made struct {
 	Partitions int64
+	Speed      int64 // of writing to a partition, bytes/s
 	// Kept is how long records stay that are needed still; 0 = for ever. Where it is
 	// not, what is needed must be written again in time.
 	Kept time.Duration
@@ -152,7 +153,10 @@ func (t *Topics) Ensure(ctx context.Context, topic string) (Made, error) {
 	if described, err = t.maker.Protect(ctx, t, wanted(topic), described, t.Logger); err != nil {
 		return Made{}, fmt.Errorf("journal %s: %w", topic, err)
 	}
-	return Made{Partitions: int64(len(described.GetPartitions())), Kept: ydb.KeptFor(described, trimConsumer)}, nil
+	return Made{
+		Partitions: int64(len(described.GetPartitions())), Speed: described.GetPartitionWriteSpeedBytesPerSecond(),
+		Kept: ydb.KeptFor(described, trimConsumer),
+	}, nil
 }
 
 func (t *Topics) make(ctx context.Context, topic string) error {

@@ -1,0 +1,66 @@
+package consumer_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/consumer"
+	"sqsgate/consumer/journal"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+// A FIFO queue splits under load where its journal is slow, as in a public cloud. Children do
+// not read the journal of all others first, and their snapshots, each with the ids of its
+// ancestors, do not take the quota from each other's appends.
+func TestSplitsWithASlowJournal(t *testing.T) {
+	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
+		s.wantNone(s.fifo(), 0)
+		speed := int64(128 << 10) // an eighth of the usual, for an eighth of the messages
+		resp, err := s.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
+			Path:                                 journal.Path(stateRoot, "q", shared, 7),
+			SetPartitionWriteSpeedBytesPerSecond: &speed, SetPartitionWriteBurstBytes: &speed,
+		})
+		s.must(ydb.Operation(resp.GetOperation(), err, nil))
+		s.restart()
+		q, sent := s.fifo(), 0
+		lives := func(partition int64, n int) {
+			began := time.Now()
+			s.send(q, partition, "m", sent, sent+n)
+			for sent += n; n > 0 && time.Since(began) < time.Minute; {
+				got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: n, Visibility: time.Minute, Wait: time.Second})
+				s.must(err)
+				s.c.Release(got)
+				s.delete(q, got...)
+				n -= len(got)
+			}
+			if took := time.Since(began); took > 4*time.Second {
+				t.Fatalf("messages up to %d, of partition %d, took %v", sent, partition, took)
+			}
+			after(t, time.Second)
+		}
+		for range 30 {
+			lives(0, 1000)
+		}
+		for first := int64(0); first < 7; first = 2*first + 1 { // of a generation
+			for p := first; p <= 2*first; p++ {
+				s.must(s.control.Split(topic, p))
+			}
+			for p := 2*first + 1; p <= 4*first+2; p++ {
+				lives(p, 10)
+			}
+		}
+		after(t, time.Minute)
+		s.crash()
+		began := time.Now()
+		if c := reservation(t, s.fifo(), "0"); !c.Duplicate {
+			t.Errorf("the first id: %+v", c)
+		}
+		// The journal has some 5 MB, which takes 20 s to read once.
+		if took := time.Since(began); took > time.Minute {
+			t.Errorf("sends are accepted after %v", took)
+		}
+	})
+}

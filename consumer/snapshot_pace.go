@@ -1,0 +1,74 @@
+package consumer
+
+import "sync"
+
+// pacedSnapshot is the write time from which on a snapshot waits for its turn, ms.
+const pacedSnapshot = 100
+
+// snapshotPace spreads the large snapshots of a queue's partitions over time. They share the
+// write quota of the journal with each other, and with every append that a client waits for:
+// together they would hold appends up until their epochs end. Times are ms since the epoch.
+type snapshotPace struct {
+	mu      sync.Mutex
+	speed   int64 // of the journal, bytes/s; 0 = not known
+	next    int64 // the first turn that is free
+	drained int64 // when the quota has caught up with the snapshots that were sent
+}
+
+func (p *snapshotPace) setSpeed(bytesPerSecond int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.speed = bytesPerSecond
+}
+
+// writeTime is how long the quota takes for size bytes. p.mu is held.
+func (p *snapshotPace) writeTime(size int64) int64 {
+	if p.speed <= 0 {
+		return 0
+	}
+	return size * 1000 / p.speed
+}
+
+// reserve returns when a snapshot of size bytes may be sent. Half of the quota stays for ops.
+func (p *snapshotPace) reserve(now, size int64) (turn int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	takes := p.writeTime(size)
+	if takes < pacedSnapshot {
+		return now
+	}
+	turn = max(now, p.next)
+	p.next = turn + 2*takes
+	return turn
+}
+
+// sent notes a snapshot that goes to the journal.
+func (p *snapshotPace) sent(now, size int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.drained = max(now, p.drained) + p.writeTime(size)
+}
+
+// deadline is when an append sent at now has failed if it has no answer. The time that it
+// waits for the quota behind snapshots does not count.
+func (p *snapshotPace) deadline(now int64) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(now, p.drained) + appendTimeout.Milliseconds()
+}
+
+// snapshot returns the snapshot that is due, or nil if it has to wait for its turn.
+func (ep *epoch) snapshot(now int64) []byte {
+	snapshot := ep.machine.Snapshot(nil)
+	size := int64(len(snapshot))
+	if ep.snapshots.turn == 0 {
+		if ep.snapshots.turn = ep.pace.reserve(now, size); ep.snapshots.turn > now {
+			return nil
+		}
+	}
+	ep.pace.sent(now, size)
+	ep.snapshots.taken(size, now)
+	ep.watermarks.setSize(ep.owner.partition, size)
+	ep.bodies.sweep(ep.machine.CommitOffset())
+	return snapshot
+}
