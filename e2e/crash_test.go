@@ -47,11 +47,12 @@ func TestKill(t *testing.T) {
 				test.crash(t, d)
 			}
 			pass(t, time.Second)
+			// Between the crashes there may not have been two seconds of load on end.
+			eventually(t, 30*time.Second, "a partition is split", func() bool {
+				return partitionsOf(t, d, "standard")+partitionsOf(t, d, "ordered.fifo") > 4
+			})
 			for _, l := range loads {
 				l.end()
-			}
-			if n := partitionsOf(t, d, "standard") + partitionsOf(t, d, "ordered.fifo"); n <= 4 {
-				t.Errorf("the topics have %d partitions: none was split", n)
 			}
 			t.Run("drain", func(t *testing.T) {
 				for i, name := range []string{"standard", "fifo"} {
