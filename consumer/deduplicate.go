@@ -11,9 +11,13 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// deduplicationCapacity bounds the ids a queue remembers for its sends: 5 minutes
-// of 3,300 sends a second, over all partitions.
-const deduplicationCapacity = 1_000_000
+const (
+	// deduplicationCapacity bounds the ids a queue remembers for its sends: 5 minutes
+	// of ten partitions at 1,000 sends a second each, and their bursts.
+	deduplicationCapacity = 3_100_000
+	// indexShards is how many indexes share them: one holds 2^20.
+	indexShards = 4
+)
 
 // DeduplicationID is the id of one FIFO send and its group.
 type DeduplicationID struct {
@@ -25,7 +29,7 @@ type DeduplicationID struct {
 // what the log says of the last five minutes, and the sends under way.
 type deduplicator struct {
 	mu       sync.Mutex
-	index    *lease.Index
+	shards   [indexShards]*lease.Index
 	underWay map[lease.Hash]chan struct{} // closed when the send is completed
 	purged   int64                        // time of the last purge, ms
 	marks    map[int64]int64              // by partition: up to where it is durably purged
@@ -33,11 +37,34 @@ type deduplicator struct {
 }
 
 func newDeduplicator(capacity int) *deduplicator {
-	return &deduplicator{
+	d := &deduplicator{
 		capacity: capacity,
-		index:    lease.NewIndex(deduplicationWindow.Milliseconds(), capacity),
 		underWay: make(map[lease.Hash]chan struct{}),
 		marks:    make(map[int64]int64),
+	}
+	for i := range d.shards {
+		d.shards[i] = lease.NewIndex(deduplicationWindow.Milliseconds(), capacity)
+	}
+	return d
+}
+
+// index is the shard of an id, by the part of it that is journaled. d.mu is held.
+func (d *deduplicator) index(key lease.Hash) *lease.Index {
+	return d.shards[key[lease.IDBytes-1]%indexShards]
+}
+
+// size counts the ids. d.mu is held.
+func (d *deduplicator) size() (n int) {
+	for _, x := range d.shards {
+		n += x.Len()
+	}
+	return n
+}
+
+// purge drops the ids that do not count any more. d.mu is held.
+func (d *deduplicator) purge(now int64) {
+	for _, x := range d.shards {
+		x.Purge(now)
 	}
 }
 
@@ -46,7 +73,7 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if _, _, known := d.lookup(key, at); !known && offset >= d.marks[partition] {
-		d.index.Add(key, at, partition, offset)
+		d.index(key).Add(key, at, partition, offset)
 	}
 }
 
@@ -54,15 +81,15 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 func (d *deduplicator) refute(key lease.Hash, at, partition, offset int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p, o, known := d.index.Lookup(key, at); known && p == partition && o == offset {
-		d.index.Forget(key)
+	if p, o, known := d.index(key).Lookup(key, at); known && p == partition && o == offset {
+		d.index(key).Forget(key)
 	}
 }
 
 // lookup finds the message that makes a send of the id at ms a duplicate. One that is
 // purged does not. d.mu is held.
 func (d *deduplicator) lookup(key lease.Hash, at int64) (partition, offset int64, known bool) {
-	partition, offset, known = d.index.Lookup(key, at)
+	partition, offset, known = d.index(key).Lookup(key, at)
 	return partition, offset, known && offset >= d.marks[partition]
 }
 
@@ -80,18 +107,20 @@ func (d *deduplicator) forget(partition, upto int64) {
 func (d *deduplicator) expire(now int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.index.Purge(now)
+	d.purge(now)
 }
 
 // sweep gives the room of ids back that a purge has forgotten.
 func (d *deduplicator) sweep() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.index.Each(func(key lease.Hash, _, partition, offset int64) {
-		if offset < d.marks[partition] {
-			d.index.Forget(key)
-		}
-	})
+	for _, x := range d.shards {
+		x.Each(func(key lease.Hash, _, partition, offset int64) {
+			if offset < d.marks[partition] {
+				x.Forget(key)
+			}
+		})
+	}
 }
 
 // purgedBefore notes a purge of an earlier owner, at ms at the latest.
@@ -198,8 +227,8 @@ func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation
 	if other := d.underWay[key]; other != nil {
 		return Reservation{}, other, nil
 	}
-	if d.full() {
-		if d.index.Purge(now); d.full() {
+	if d.full(key) {
+		if d.purge(now); d.full(key) {
 			return Reservation{}, nil, ErrThrottled
 		}
 	}
@@ -207,8 +236,11 @@ func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation
 	return Reservation{key: key}, nil, nil
 }
 
-// full reports whether the window could not take the ids under way. d.mu is held.
-func (d *deduplicator) full() bool { return d.index.Len()+len(d.underWay) >= d.capacity }
+// full reports whether the window could not take an id beside those under way: clients can choose ids
+// that all fall into one shard. d.mu is held.
+func (d *deduplicator) full(key lease.Hash) bool {
+	return d.size()+len(d.underWay) >= d.capacity || d.index(key).Len()+len(d.underWay) >= lease.MaxIndex
+}
 
 // Complete ends reservations: written[i] says what became of reservations[i]; duplicates are
 // skipped. A message that may not be stored stays unknown: when it is in the log
@@ -226,7 +258,7 @@ func (w *window) complete(reservations []Reservation, written []Written) {
 			continue
 		}
 		if w := written[i]; w.Err == nil && w.Offset >= 0 && w.Offset >= d.marks[w.Partition] {
-			d.index.Add(c.key, now, w.Partition, w.Offset)
+			d.index(c.key).Add(c.key, now, w.Partition, w.Offset)
 		}
 		if done := d.underWay[c.key]; done != nil {
 			close(done)

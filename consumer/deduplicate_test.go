@@ -30,3 +30,24 @@ func TestFullDeduplicationWindow(t *testing.T) {
 		t.Errorf("third id after the window: %+v, %v", reservation, err)
 	}
 }
+
+// The window holds more ids than one index does. Ids that crowd one shard are refused, not forgotten.
+func TestWindowOfTenPartitions(t *testing.T) {
+	d := newDeduplicator(deduplicationCapacity)
+	id := func(n int, shard byte) (key lease.Hash) {
+		key[0], key[1], key[2], key[3], key[lease.IDBytes-1] = byte(n), byte(n>>8), byte(n>>16), 1, shard
+		return key
+	}
+	for n := range lease.MaxIndex {
+		d.add(id(n, 0), 1, 0, int64(n))
+	}
+	if _, _, err := d.begin(id(lease.MaxIndex, 0), 2); !errors.Is(err, ErrThrottled) {
+		t.Errorf("one more of the full shard: %v", err)
+	}
+	if r, _, err := d.begin(id(0, 1), 2); err != nil || r.Duplicate {
+		t.Errorf("one of another shard: %+v, %v", r, err)
+	}
+	if r, _, err := d.begin(id(7, 0), 2); err != nil || !r.Duplicate || r.Offset != 7 {
+		t.Errorf("a known one: %+v, %v", r, err)
+	}
+}

@@ -28,7 +28,7 @@ func (q *Queue) ReceiveOwn(ctx context.Context, r ReceiveRequest) ([]Received, e
 // IDs counts the deduplication ids in memory: in the window of sends, and in machines.
 func (q *Queue) IDs() int {
 	q.window.mu.Lock()
-	n := q.window.index.Len()
+	n := q.window.size()
 	q.window.mu.Unlock()
 	for _, o := range q.assignment.serving() {
 		l, posted := o.inspect(func(ep *epoch) { ep.machine.EachID(func(lease.Hash, int64, int64) { n++ }) })

@@ -18,9 +18,9 @@ const (
 	segmentSize = 1 << segmentBits
 	segmentMask = segmentSize - 1
 
-	// maxIndex is how many ids an Index can hold: with as many entries that are
+	// MaxIndex is how many ids an Index can hold: with as many entries that are
 	// replaced or forgotten, and a rest, their numbers must differ in placeBits.
-	maxIndex = 1 << (placeBits - 2)
+	MaxIndex = 1 << (placeBits - 2)
 
 	maxIndexTime      = 1<<44 - 1 // ms, the year 2527; later times are taken as this one
 	maxIndexOffset    = 1<<60 - 1
@@ -76,7 +76,7 @@ func (e *indexEntry) offset() int64 { return int64(e.word[1] >> 4) }
 // NewIndex makes an index of ids that count for window ms, of which it holds at
 // most capacity at a time, and never more than 2^20. Memory grows with use.
 func NewIndex(window int64, capacity int) *Index {
-	return &Index{window: window, capacity: min(capacity, maxIndex), table: newTable()}
+	return &Index{window: window, capacity: min(capacity, MaxIndex), table: newTable()}
 }
 
 // Add notes that the message at partition and offset was accepted with id h at
