@@ -9,7 +9,8 @@ import (
 // Batch collects what the ops of one round write. It becomes durable as a
 // whole or not at all. Its methods are called from Op.Apply only.
 type Batch struct {
-	b *pebble.Batch
+	b    *pebble.Batch
+	busy *busyPartitions
 	// states holds the last state of each partition in the round: a partition
 	// that many ops write to is stored once.
 	states map[stateKey]State
@@ -100,6 +101,7 @@ func (b *Batch) putState(topic uint64, part uint32, s State) {
 // PutMark remembers how many bytes of data the partition has before an
 // offset. Marks are what finds an offset by size.
 func (b *Batch) PutMark(topic uint64, part uint32, offset, bytes int64) {
+	b.busy.note(stateKey{topic, part})
 	b.set(markKey(topic, part, offset), binary.AppendUvarint([]byte{FormatVersion}, uint64(bytes)))
 }
 

@@ -69,7 +69,7 @@ func (s *Store) commitLoop() {
 func (s *Store) commitRound(ops []Op) bool {
 	r := round{start: time.Now(), ops: make([]Op, 0, len(ops))}
 	room := s.updateRoom()
-	b := Batch{b: s.db.NewBatch()}
+	b := Batch{b: s.db.NewBatch(), busy: &s.busy}
 	for _, op := range ops {
 		if err := refusal(op.Room(), room); err != nil {
 			op.Done(err)

@@ -83,6 +83,9 @@ func (s *Store) openAll(acked uint64, logs []string) (err error) {
 	return err
 }
 
+// blockBytes is the size of a table's blocks; a larger message has one of its own.
+const blockBytes = 64 << 10
+
 func (s *Store) pebbleOptions() *pebble.Options {
 	logger := pebbleLogger{troubles: s.troubles, giveUp: s.giveUp}
 	po := &pebble.Options{
@@ -110,6 +113,10 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			},
 		},
 	}
+	// Each block of a table is a system call when it is written, and each table two syncs.
+	// Deeper levels follow the first.
+	po.Levels[0].BlockSize, po.TargetFileSizes[0] = blockBytes, 8<<20
+	po.Experimental.SpanPolicyFunc = s.busy.span
 	// Bodies are often compressed by their producers, and two cores are better
 	// spent on requests: tables are not compressed on the way down.
 	po.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })

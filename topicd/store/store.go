@@ -27,6 +27,7 @@ type Store struct {
 	room     atomic.Int32 // Room that the committer saw last
 	round    uint64       // number of the last batch; the committer's
 	logFS    *logFS
+	busy     busyPartitions
 	acked    vfs.File // the finisher's
 	// ackedFailed: acked cannot be written, which was logged; the finisher's.
 	ackedFailed bool
