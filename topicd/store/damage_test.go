@@ -142,3 +142,29 @@ func TestTornLogEndIsAccepted(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// Damage in a large message is found without pebble's search for the bit.
+func TestDamageInALargeBlock(t *testing.T) {
+	dir := t.TempDir()
+	s, p := mustOpen(t, Options{Dir: dir}), &testPartition{topic: 7}
+	for i := range int64(3) {
+		if err := newPutOp(p, &Message{SeqNo: i + 1, Data: make([]byte, 1<<20)}).run(t.Context(), s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(s.db.Flush(), s.Close(), mustOpen(t, Options{Dir: dir}).Close()); err != nil {
+		t.Fatal(err)
+	}
+	path := newest(t, dir, "*.sst")
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data[len(data)/2] ^= 1
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(Options{Dir: dir}); !errors.Is(err, errLargeBlock) || !strings.Contains(err.Error(), path) {
+		t.Errorf("opening with %s damaged: %v", path, err)
+	}
+}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"strings"
@@ -80,5 +81,26 @@ func TestErrorWhileCreating(t *testing.T) {
 		if failed < 5 {
 			t.Errorf("of %d calls %d matter", calls.Load(), failed)
 		}
+	}
+}
+
+// A directory that cannot be synced when the next log begins fails the store, with its name.
+func TestErrorWhileSyncingTheDirectory(t *testing.T) {
+	if apart(t) {
+		return
+	}
+	var broken atomic.Bool
+	s := mustOpen(t, memOptions(errorfs.Wrap(disk(t, nil), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if broken.Load() && op.Kind == errorfs.OpFileSync && op.Path == "data" {
+			return syscall.EIO
+		}
+		return nil
+	}))))
+	broken.Store(true)
+	go func() { _ = s.db.Flush() }() // does not return
+	<-s.Failed()
+	err := s.Submit(t.Context(), newPutOp(&testPartition{topic: 7}, &Message{SeqNo: 1}))
+	if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "directory data") {
+		t.Errorf("the next write: %v", err)
 	}
 }

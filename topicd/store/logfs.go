@@ -78,6 +78,32 @@ func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (vfs.File, e
 	return l.nextLog(path, func() (vfs.File, error) { return l.FS.Create(path, category) })
 }
 
+// OpenDir opens a directory to sync it.
+func (l *logFS) OpenDir(path string) (vfs.File, error) {
+	f, err := l.FS.OpenDir(path)
+	if err != nil {
+		return nil, err
+	}
+	return &syncedDir{File: f, path: path, fs: l}, nil
+}
+
+// syncedDir is a directory whose failed sync fails the store. Pebble would panic with its locks
+// in disorder, so the error is not returned to it, as in pebbleLogger.Fatalf.
+type syncedDir struct {
+	vfs.File
+	path string
+	fs   *logFS
+}
+
+// Sync makes the names in the directory durable.
+func (d *syncedDir) Sync() error {
+	if err := d.File.Sync(); err != nil {
+		d.fs.fail(fmt.Errorf("syncing the directory %s: %w", d.path, err))
+		select {}
+	}
+	return nil
+}
+
 // nextLog makes the next log, without which nothing is written. It tries until there is
 // a descriptor and room, and does not return before: pebble panics on an error. One that
 // does not pass fails the store, and so does Close.

@@ -38,7 +38,7 @@ func Open(o Options) (*Store, error) {
 	if err := errors.Join(err, lerr); err != nil {
 		return nil, errors.Join(err, s.lock.Close())
 	}
-	s.logFS = &logFS{FS: o.FS, log: o.Logger, closing: s.closing, fail: s.fail}
+	s.logFS = &logFS{FS: o.FS, log: o.Logger, closing: s.closing, fail: s.giveUp}
 	close(s.reclaimed) // nothing is under way
 	opened := make(chan error, 1)
 	go func() { opened <- s.openAll(acked, logs) }()
@@ -57,21 +57,11 @@ func Open(o Options) (*Store, error) {
 }
 
 // openAll opens the database and what is beside it, and refuses what cannot be trusted.
-func (s *Store) openAll(acked uint64, logs []string) (err error) {
-	defer func() {
-		// Pebble panics with the error when it cannot sync the directory.
-		if p := recover(); p != nil {
-			cause, ok := p.(error)
-			if !ok || !errors.As(cause, new(syscall.Errno)) {
-				panic(p)
-			}
-			err = openError(s.opts.FS, s.opts.Dir, cause)
-		}
-	}()
+func (s *Store) openAll(acked uint64, logs []string) error {
 	if err := s.openDB(); err != nil {
 		return err
 	}
-	err = s.checkAll(acked, logs)
+	err := s.checkAll(acked, logs)
 	if err == nil {
 		return nil
 	}

@@ -78,15 +78,12 @@ func checkManifest(fsys vfs.FS, dir string) error {
 // unreadable one: then the break is no torn end.
 func anyChunk(data []byte, base int64) bool {
 	const block, header = 32 << 10, 7
-	table := crc32.MakeTable(crc32.Castagnoli)
 	for i := 1; i+header < len(data); i++ {
 		n := int(binary.LittleEndian.Uint16(data[i+4:]))
 		if n == 0 || i+header+n > len(data) || (base+int64(i))%block+header+int64(n) > block {
 			continue
 		}
-		crc := crc32.Checksum(data[i+6:i+header+n], table)
-		// The masking is that of the LevelDB log format.
-		if (crc>>15|crc<<17)+0xa282ead8 == binary.LittleEndian.Uint32(data[i:]) {
+		if maskedCRC(data[i+6:i+header+n]) == binary.LittleEndian.Uint32(data[i:]) {
 			return true
 		}
 	}
@@ -178,7 +175,42 @@ func (s *Store) verifyTable(path string) error {
 	if err != nil {
 		return errors.Join(err, readable.Close())
 	}
-	return errors.Join(r.ValidateBlockChecksums(), r.Close())
+	if err = verifyLargeBlocks(r, f); err == nil {
+		err = r.ValidateBlockChecksums()
+	}
+	return errors.Join(err, r.Close())
+}
+
+var errLargeBlock = errors.New("wrong checksum of a large block")
+
+// verifyLargeBlocks checks the blocks of large messages before pebble does. Pebble looks for the flipped
+// bit in a damaged block by computing its checksum 300,000 times: 14 s for a mebibyte.
+func verifyLargeBlocks(r *sstable.Reader, f io.ReaderAt) error {
+	layout, err := r.Layout()
+	if err != nil {
+		return err
+	}
+	var block []byte
+	for _, h := range layout.Data {
+		if h.Length <= 2*blockBytes {
+			continue
+		}
+		n := int(h.Length) + 1 // with the kind of compression
+		block = slices.Grow(block[:0], n+crc32.Size)[:n+crc32.Size]
+		if _, err := f.ReadAt(block, int64(h.Offset)); err != nil {
+			return err
+		}
+		if maskedCRC(block[:n]) != binary.LittleEndian.Uint32(block[n:]) {
+			return fmt.Errorf("%w: %d bytes at %d", errLargeBlock, h.Length, h.Offset)
+		}
+	}
+	return nil
+}
+
+// maskedCRC is the checksum of LevelDB's logs and tables, and so of pebble's.
+func maskedCRC(data []byte) uint32 {
+	crc := crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli))
+	return (crc>>15 | crc<<17) + 0xa282ead8
 }
 
 // verifyPartitions holds the last message of every partition against the end
