@@ -172,7 +172,7 @@ func (c *Cluster) Changed() <-chan struct{} {
 }
 
 // Suspect asks a member whose address refuses connections to beat, and expels it if it does not. That
-// nobody gets through to it is not enough: a firewall refuses, too.
+// no connection gets through to it is not enough: a firewall refuses, too.
 func (c *Cluster) Suspect(id members.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -121,7 +121,7 @@ func (c *Cluster) take() (members.ID, []members.Record) {
 	return c.self, records
 }
 
-// record is a record in which this gateway says who it is.
+// record is a record in which this gateway gives its name and address.
 func (c *Cluster) record(kind members.Kind, self members.ID) members.Record {
 	return members.Record{Kind: kind, Member: self, Name: c.opts.Name, Peer: c.opts.Peer, Protocols: c.opts.Protocols}
 }

@@ -205,7 +205,7 @@ func (a Auth) validate() error {
 	switch a.Mode {
 	case AuthNone:
 	case "":
-		// Whoever writes down keys means them: without this a line that is missing, or
+		// Keys in the configuration are meant to be used: without this a line that is missing, or
 		// misspelled, would open the server.
 		if len(a.Keys) > 0 {
 			return invalid("auth-mode", "", "there are keys in auth.keys: say sigv4 to ask for their signatures, or none")
@@ -294,7 +294,7 @@ func Actions() []string {
 	}
 }
 
-// resolved reads the secrets that stand elsewhere. Without signatures nobody
+// resolved reads the secrets that stand elsewhere. Without signatures nothing
 // needs them, and their places may be empty.
 func (a Auth) resolved() (Auth, error) {
 	a.Mode = cmp.Or(a.Mode, AuthNone)

@@ -77,7 +77,7 @@ func (g Gateway) credentials() error {
 	return nil
 }
 
-// notOfCluster refuses what would protect the embedded server's port: whoever gives it with
+// notOfCluster refuses what would protect the embedded server's port: an operator who gives it with
 // --ydb may think that it protects another.
 func (c Config) notOfCluster() error {
 	for _, s := range []struct{ key, value string }{

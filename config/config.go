@@ -122,7 +122,7 @@ type FIFO struct {
 	ThrottleWait                  time.Duration `name:"throttle-wait" default:"200ms" help:"How long a send above that rate waits before RequestThrottled is answered."`
 }
 
-// Auth says who may call.
+// Auth configures the authentication of callers.
 type Auth struct {
 	Mode         string `name:"mode" placeholder:"none|sigv4" help:"Check of the callers' signatures: none, or sigv4 with the keys of auth.keys. Default: none, which has to be said where there are keys."`
 	StrictRegion bool   `name:"strict-region" help:"Refuse requests that are signed for another region than --region."`

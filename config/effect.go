@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// Warning is a setting that works and may not do what whoever gave it thinks.
+// Warning is a setting that works and may not do what the operator expects.
 type Warning struct {
 	Key  string // name of the flag, without dashes in front; of what only the file has, its path
 	Text string // what becomes of it
 }
 
-// Setting is the name as whoever gave it knows it.
+// Setting is the name in the form in which it was given.
 func (w Warning) Setting() string { return shownName(w.Key) }
 
 // Warnings names the settings of a resolved configuration that have no effect beside the

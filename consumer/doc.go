@@ -15,7 +15,7 @@
 // What serves a queue shares its parts (queue.go), each made once with what it needs, none of
 // which leads back to the Queue: the rules that it obeys (rules.go), what it has at the topic
 // server (remote.go), whether this gateway may serve it (home.go), which partitions there are
-// and who owns them (assignment.go, topology.go), the window of deduplication ids (window.go),
+// and their owners (assignment.go, topology.go), the window of deduplication ids (window.go),
 // what partitions inherit (inherited.go), what the journal still needs (progress.go), and the long
 // polls (waits.go).
 //

@@ -63,7 +63,7 @@ type mandate struct {
 	queue string
 }
 
-// atHome reports whether a home, not a read session, decides who serves.
+// atHome reports whether a home, not a read session, decides which gateway serves.
 func (m mandate) atHome() bool { return m.home != nil }
 
 // here reports whether this process may serve the queue at all.

@@ -17,7 +17,7 @@ import (
 // not finished answers when all of it is loaded;
 // of one that is finished the journal knows everything, and is kept until
 // every child has its own. So what a partition takes for a duplicate does not depend
-// on who reads it, or when. A child that waits is served all the same: it can be
+// on which gateway reads it, or when. A child that waits is served all the same: it can be
 // purged, its messages are counted, and its journal has its place.
 
 // inheritRequest is a child that asks what it inherits.

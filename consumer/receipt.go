@@ -14,7 +14,7 @@ import (
 //
 // big endian, uv = unsigned varint. The mac is SipHash-2-4 of what stands before it, with the
 // incarnation of the queue as its key. Every gateway knows that from the catalogue, and no client
-// does: so a handle is good for one incarnation of one queue, and only who was given it has it.
+// does: so a handle is good for one incarnation of one queue, and cannot be made by a client.
 // The checksum tells the handle of another queue from garbage.
 type receipt struct {
 	partition int64

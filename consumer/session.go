@@ -32,7 +32,7 @@ type session struct {
 	openings  chan struct{} // bounds how many partitions are opened at a time
 	scans     *scans
 	refreshes chan struct{} // asks for a look at the topic's partitions
-	// lookers wait for the next look that begins.
+	// refreshWaiters wait for the next look that begins.
 	refreshMu      sync.Mutex
 	refreshWaiters []chan<- error
 }

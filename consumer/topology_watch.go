@@ -24,12 +24,12 @@ func (s *session) watchTopology(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		lookers := s.takeRefreshWaiters()
+		waiters := s.takeRefreshWaiters()
 		err := s.learn(ctx)
 		if err == nil {
 			s.adopt(ctx)
 		}
-		for _, told := range lookers {
+		for _, told := range waiters {
 			told <- err
 		}
 		if err != nil && ctx.Err() == nil {

@@ -29,7 +29,7 @@ func (s *Server) listQueues(ctx context.Context, c *call, r *api.ListQueuesReque
 		return nil, err
 	}
 	var names []string
-	if c.who == nil {
+	if c.caller == nil {
 		names = s.opts.Catalog.List(r.Prefix, after, most+1)
 	} else {
 		names = s.opts.Catalog.Select(after, most+1, func(q catalog.Queue) bool { return strings.HasPrefix(q.Name, r.Prefix) && c.may(q.Name) })

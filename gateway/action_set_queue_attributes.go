@@ -18,15 +18,15 @@ func (s *Server) setQueueAttributes(ctx context.Context, c *call, r *api.SetQueu
 	if len(r.Attributes) == 0 {
 		return nil, api.Missing("Attribute.Name")
 	}
-	return &api.Nothing{}, s.setAttributes(ctx, c.who, q, r.Attributes)
+	return &api.Nothing{}, s.setAttributes(ctx, c.caller, q, r.Attributes)
 }
 
-func (s *Server) setAttributes(ctx context.Context, who *sigv4.Identity, q *queue, attributes map[string]string) error {
+func (s *Server) setAttributes(ctx context.Context, caller *sigv4.Identity, q *queue, attributes map[string]string) error {
 	set, err := api.CheckQueueAttributes(attributes, q.Attributes, q.FIFO)
 	if err != nil {
 		return err
 	}
-	if err := s.checkRedrive(ctx, who, q.Name, q.FIFO, attributes[api.AttrRedrivePolicy]); err != nil {
+	if err := s.checkRedrive(ctx, caller, q.Name, q.FIFO, attributes[api.AttrRedrivePolicy]); err != nil {
 		return err
 	}
 	delete(set, api.AttrFifoQueue)

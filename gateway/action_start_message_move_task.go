@@ -41,7 +41,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 		}
 		task.Destination = destination.Name
 	}
-	if err := s.mayMove(c.who, source.Name, task.Destination); err != nil {
+	if err := s.mayMove(c.caller, source.Name, task.Destination); err != nil {
 		return nil, err
 	}
 	counts, err := s.shareCounts(ctx, source)
@@ -65,22 +65,22 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 // mayMove refuses a task to a caller without the rights that its work takes: to receive and
 // delete in the source, and to send to the destination. Without a destination messages go back to any of the queues that
 // have the source for their dead-letter queue.
-func (s *Server) mayMove(who *sigv4.Identity, source, destination string) error {
-	if who == nil || who.Unlimited() {
+func (s *Server) mayMove(caller *sigv4.Identity, source, destination string) error {
+	if caller == nil || caller.Unlimited() {
 		return nil
 	}
-	if !mayDo(who, "ReceiveMessage", source) || !mayDo(who, "DeleteMessage", source) {
+	if !mayDo(caller, "ReceiveMessage", source) || !mayDo(caller, "DeleteMessage", source) {
 		return denied(s.opts.arn(source))
 	}
 	if destination != "" {
-		if !mayDo(who, "SendMessage", destination) {
+		if !mayDo(caller, "SendMessage", destination) {
 			return denied(s.opts.arn(destination))
 		}
 		return nil
 	}
 	redrivesHere := s.opts.redrivesTo(source)
 	for _, name := range s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool {
-		return redrivesHere(q) && !mayDo(who, "SendMessage", q.Name)
+		return redrivesHere(q) && !mayDo(caller, "SendMessage", q.Name)
 	}) {
 		return denied(s.opts.arn(name))
 	}

@@ -14,17 +14,17 @@ func authenticate(callers *callers, r *http.Request, body []byte, claimed sigv4.
 	if callers == nil {
 		return nil, nil
 	}
-	who, err := callers.verifier.Prove(r, body, claimed)
+	caller, err := callers.verifier.Prove(r, body, claimed)
 	if err != nil {
 		return nil, err
 	}
-	e.principal = who.Principal
-	return &who, nil
+	e.principal = caller.Principal
+	return &caller, nil
 }
 
 // mayCall refuses an action that the caller may call on no queue at all.
 func (s *Server) mayCall(c *call) error {
-	if c.who == nil || c.who.AllowsAction(c.event.action) {
+	if c.caller == nil || c.caller.AllowsAction(c.event.action) {
 		return nil
 	}
 	return denied(s.baseURL(c.request) + "/")
@@ -41,21 +41,21 @@ func (s *Server) mayUse(c *call, name string) error {
 
 // may reports whether the caller may use a queue with this action.
 func (c *call) may(name string) bool {
-	return c.who == nil || c.who.Allows(c.event.action, name)
+	return c.caller == nil || c.caller.Allows(c.event.action, name)
 }
 
 // mayDo reports whether a caller could call another action on a queue: what a request
 // makes the server do needs the same rights as doing it. Nil may do everything.
-func mayDo(who *sigv4.Identity, action, name string) bool {
-	return who == nil || who.Allows(action, name)
+func mayDo(caller *sigv4.Identity, action, name string) bool {
+	return caller == nil || caller.Allows(action, name)
 }
 
 // sender is the SenderId of what the caller sends; "" stands for the account.
 func (c *call) sender() string {
-	if c.who == nil {
+	if c.caller == nil {
 		return ""
 	}
-	return c.who.Principal
+	return c.caller.Principal
 }
 
 func denied(resource string) error {

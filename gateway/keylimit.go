@@ -87,7 +87,7 @@ func (s *Server) mayMake(c *call, name string) (made func(), err error) {
 	}
 	limit, making := c.use.limits.Queues, c.use.making.Add(1)
 	made = func() { c.use.making.Add(-1) }
-	there := s.opts.Catalog.Select("", limit, func(q catalog.Queue) bool { return c.who.Allows("CreateQueue", q.Name) })
+	there := s.opts.Catalog.Select("", limit, func(q catalog.Queue) bool { return c.caller.Allows("CreateQueue", q.Name) })
 	if len(there)+int(making) > limit {
 		made()
 		return nil, api.Errorf(api.OverLimit, "The access key makes no more queues: of those it is good for there may be %d.", limit)

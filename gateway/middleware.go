@@ -20,7 +20,7 @@ import (
 type call struct {
 	request *http.Request
 	event   *event
-	who     *sigv4.Identity // nil without authentication
+	caller  *sigv4.Identity // nil without authentication
 	input   *wire.Input
 	use     *keyUse // what the caller's key takes; nil = it has no limits
 	body    []byte  // whose memory is counted; nil when it is not any more
@@ -185,14 +185,14 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.inFlight.Add(-1)
 	x.event.bytesIn = len(body)
-	who, err := authenticate(callers, r, body, claimed, &x.event)
+	caller, err := authenticate(callers, r, body, claimed, &x.event)
 	if err != nil {
 		s.fail(x, nil, err)
 		return
 	}
 	peer.Known(r.Context())
-	if who != nil {
-		if c.use = callers.use[who.AccessKeyID]; c.use != nil {
+	if caller != nil {
+		if c.use = callers.use[caller.AccessKeyID]; c.use != nil {
 			if err := c.use.admit(int64(cap(body)), x.event.start); err != nil {
 				s.fail(x, nil, err)
 				return
@@ -219,7 +219,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	out := s.encoder()
 	defer s.release(out)
 	out.Reset(x.event.format, in.Action, x.event.requestID)
-	c.request, c.event, c.who, c.input = r, &x.event, who, in
+	c.request, c.event, c.caller, c.input = r, &x.event, caller, in
 	if err := s.mayCall(c); err != nil {
 		s.fail(x, in, err)
 		return

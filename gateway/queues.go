@@ -189,7 +189,7 @@ func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*queu
 	if err != nil {
 		return nil, err
 	}
-	if !mayDo(c.who, "CreateQueue", name) {
+	if !mayDo(c.caller, "CreateQueue", name) {
 		return nil, catalog.ErrNotFound
 	}
 	return s.autoCreate(ctx, c, name)

@@ -15,7 +15,7 @@ import (
 // checkRedrive checks that the target of a queue's RedrivePolicy exists, is of
 // the queue's type and admits it, and that the caller may send there. value is the
 // policy as it was sent, which errors repeat; "" is none.
-func (s *Server) checkRedrive(ctx context.Context, who *sigv4.Identity, source string, fifo bool, value string) error {
+func (s *Server) checkRedrive(ctx context.Context, caller *sigv4.Identity, source string, fifo bool, value string) error {
 	if value == "" {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (s *Server) checkRedrive(ctx context.Context, who *sigv4.Identity, source s
 	if name == "" {
 		return api.RedriveTargetMissing(value)
 	}
-	if !mayDo(who, "SendMessage", name) {
+	if !mayDo(caller, "SendMessage", name) {
 		return denied(policy.TargetARN)
 	}
 	target, err := s.queues.get(ctx, name)

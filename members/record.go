@@ -38,6 +38,6 @@ type Record struct {
 	Last int64
 }
 
-// Ask is the Last of an Expel that expels nobody: its writer does not reach the member, and wants
+// Ask is the Last of an Expel that expels no member: its writer does not reach the member, and wants
 // it to beat at once if it lives.
 const Ask = -1

@@ -27,7 +27,7 @@ const (
 )
 
 // View is the state of the log up to an offset. The zero value has read
-// nothing. It may begin anywhere: every beat tells who the member is, so that it knows all
+// nothing. It may begin anywhere: every beat describes its member, so that it knows all
 // members after the time in which each beats once.
 type View struct {
 	next    int64

@@ -24,7 +24,7 @@
 // # Locks
 //
 // Pool.mu, then topic.mu, then producer.mu; none is held over I/O. wire.turn is held while
-// a request is sent, and comes before producer.mu; nobody waits for it with another lock. topic.mu is held
+// a request is sent, and comes before producer.mu; no goroutine waits for it with another lock. topic.mu is held
 // shared while messages are placed on producers and alone while the map changes or
 // a producer hands over, which makes the hand-over atomic for every group.
 //

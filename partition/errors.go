@@ -87,7 +87,7 @@ func classify(err error) failure {
 	return failureFatal
 }
 
-// takenOver tells whether somebody else began to write under the producer id: another
+// takenOver reports whether a second session began to write under the producer id: another
 // process of the same name, or the ghost of a session of our own. It is reported as a bad request.
 func takenOver(err error) bool {
 	var answer *ydb.Error

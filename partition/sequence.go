@@ -40,7 +40,7 @@ func (e *RefusedError) Error() string {
 
 func (e *RefusedError) Unwrap() error { return e.Err }
 
-// Sequence writes messages exactly once under numbers of the caller, who can repeat them
+// Sequence writes messages exactly once under numbers of the caller, which can repeat them
 // after a crash. Unlike the producers it waits for each batch, and it tells no offsets. It is
 // not safe for concurrent use.
 //

@@ -91,7 +91,7 @@ func (s *Sequence) search(ctx context.Context, ancestor int64, messages []Number
 }
 
 // unknown leaves out the messages that the partition has, where the server knows no number of the producer: it forgets
-// them when it has too many. The caller has the session, so nobody else writes any.
+// them when it has too many. The caller has the session, so no other session writes any.
 func (s *Sequence) unknown(ctx context.Context, id int64, messages []Numbered) ([]Numbered, error) {
 	wanted := make(map[int64]bool)
 	since := int64(math.MaxInt64)

@@ -9,15 +9,15 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// wire is the stream of a write session that is open. To a server in this process whoever
-// brings messages sends them, and whoever makes them durable brings the answer: on
+// wire is the stream of a write session that is open. To a server in this process the goroutine that
+// brings messages sends them, and the one that makes them durable brings the answer: on
 // the way of a message no goroutine waits but its own. To a server elsewhere the producer's
 // goroutines send and receive, which may take waiting.
 type wire struct {
 	stream Ydb_Topic_V1.TopicService_StreamWriteClient
 	direct *ydb.Direct // nil: the server is elsewhere
 
-	// turn is held by who takes a request from the queue until it is sent.
+	// turn is held from when a request is taken from the queue until it is sent.
 	turn   sync.Mutex
 	closed bool
 	next   *Ydb_Topic.StreamWriteMessage_FromClient // taken, and refused by direct
@@ -35,7 +35,7 @@ func (pr *producer) open(w *wire) {
 	pr.wire.Store(w)
 }
 
-// shut ends the use of the wire: nobody sends any more, and no answer comes.
+// shut ends the use of the wire: nothing is sent any more, and no answer comes.
 func (pr *producer) shut(w *wire) {
 	pr.wire.Store(nil)
 	w.turn.Lock()
@@ -86,7 +86,7 @@ func (pr *producer) hurry() {
 // offer sends one request; false when it was the last.
 func (pr *producer) offer(w *wire) bool {
 	if !w.turn.TryLock() {
-		pr.nudge() // who has the turn may have looked at the queue already
+		pr.nudge() // the holder of the turn may have looked at the queue already
 		return false
 	}
 	defer w.turn.Unlock()

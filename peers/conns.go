@@ -79,7 +79,7 @@ func (c *Conns) Keep(addresses []string) {
 	for a, to := range c.by {
 		if !keep[a] {
 			delete(c.by, a)
-			// To say goodbye takes seconds where nothing gets through. Nobody waits for it: requests to
+			// Closing takes seconds where nothing gets through. It is not waited for: requests to
 			// others need the lock.
 			c.closing.Go(func() { _ = to.conn.Close() })
 		}

@@ -54,7 +54,7 @@ type attempt struct {
 	err  error
 }
 
-// open returns the stream. All who want it wait for one attempt, each as long as it may.
+// open returns the stream. All callers wait for one attempt, each as long as it may.
 func (l *link) open(ctx context.Context) (*stream, error) {
 	l.mu.Lock()
 	s, a := l.stream, l.opening

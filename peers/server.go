@@ -151,7 +151,7 @@ func (s *Server) serveStream(_ any, stream grpc.ServerStream) error {
 			return err
 		case <-s.stopped: // what was sent goes out before the end of the stream does
 			return status.Error(codes.Unavailable, "this gateway stops")
-		case <-tick.C: // messages must not be handed to who has gone
+		case <-tick.C: // messages must not be handed to a gateway that has gone
 			if silence.pause(in.works()) >= serverPatience {
 				return status.Error(codes.Unavailable, errSilent.Error())
 			}

@@ -20,7 +20,7 @@ type entry struct {
 	handle  string
 	seconds int32 // of a visibility change
 	result  chan error
-	left    atomic.Bool // nobody waits for the result any more
+	left    atomic.Bool // no caller waits for the result any more
 }
 
 // batcher makes batch calls of single changes.
@@ -56,7 +56,7 @@ func (b *batcher) run(ctx context.Context) {
 }
 
 // gather makes a batch of what is queued. An entry that was left is not sent: a
-// renewal that comes too late would be of somebody else's lease, or of none.
+// renewal that comes too late would be of another receiver's lease, or of none.
 func (b *batcher) gather(first *entry) []*entry {
 	batch := make([]*entry, 0, maxBatch)
 	for e := first; ; {

@@ -12,7 +12,7 @@ import (
 
 var (
 	// ErrLeaseLost is the cause of a handler's context that ends because the
-	// message is no longer leased to this Worker; somebody else may have it.
+	// message is no longer leased to this Worker; another receiver may have it.
 	ErrLeaseLost = errors.New("the lease of the message is lost")
 	// ErrStopping is the cause of a handler's context that ends because the Worker
 	// stops and StopTimeout has passed.

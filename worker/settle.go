@@ -47,7 +47,7 @@ func (w *Worker) settle(ctx context.Context, d *delivery, o Outcome) {
 	lost := d.lost
 	w.mu.Unlock()
 	w.metrics.settled(o.kind)
-	// While the lease lasts nobody else gets the message: an outage is sat out.
+	// While the lease lasts no other receiver gets the message: an outage is sat out.
 	until := time.Now().Add(settleMost)
 	if d.end.Before(until) {
 		until = d.end

@@ -11,7 +11,7 @@ import (
 )
 
 // Inspect returns what the journal holds of a data partition now, without taking it
-// from its owner, who may append more meanwhile. False: it holds nothing.
+// from its owner, which may append more meanwhile. False: it holds nothing.
 func Inspect(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, key Key) (Replay, bool, error) {
 	all, err := InspectAll(ctx, topics, path, partition, []Key{key})
 	if err != nil {

@@ -22,7 +22,7 @@ type Scan struct {
 	mu     sync.Mutex
 	joined map[string]Key // by producer
 
-	// turn is held by who reads, and guards what follows.
+	// turn is held by the goroutine that reads, and guards what follows.
 	turn  chan struct{}
 	folds map[string]*scanned // by producer
 	next  int64               // the first offset that the folds lack
@@ -66,7 +66,7 @@ func (s *Scan) Leave(key Key) {
 		s.drop()
 		s.mu.Unlock()
 		<-s.turn
-	default: // who reads leaves later
+	default: // the goroutine that reads drops the fold when it leaves
 	}
 }
 
@@ -80,7 +80,7 @@ func (s *Scan) drop() {
 }
 
 // take reads up to the offset upto and returns the fold of a key that has joined, once. False:
-// the caller has to read for itself, since somebody has written behind upto, or what was
+// the caller has to read for itself, since another owner has written behind upto, or what was
 // read makes no sense, which may be because records were removed meanwhile.
 func (s *Scan) take(ctx context.Context, key Key, upto int64) (f fold, ok bool, err error) {
 	select {

@@ -71,7 +71,7 @@ func (m *Machine) Check() error {
 	return m.checkNodes()
 }
 
-// checkTenants recounts the tenants of a standard queue and walks their lanes.
+// checkTenants recounts the tenants of a standard queue and walks their subqueues.
 func (m *Machine) checkTenants() error {
 	want := make(map[uint32]tenant)
 	if !m.cfg.FIFO {
@@ -100,15 +100,15 @@ func (m *Machine) checkTenants() error {
 		if x.hash != h || x.messages != recounted.messages || x.flight != recounted.flight || x.parked != recounted.parked {
 			return fmt.Errorf("tenant %+v, recounted %+v", x, recounted)
 		}
-		lane, prev := uint32(0), uint32(0)
-		for ref := x.lane.first(); ref != 0; ref = m.window.at(ref).next {
+		subqueue, prev := uint32(0), uint32(0)
+		for ref := x.subqueue.first(); ref != 0; ref = m.window.at(ref).next {
 			if r := m.window.at(ref); r.status() != parked || r.group != t || r.prev != prev {
-				return fmt.Errorf("tenant %x: wrong message in the lane", h)
+				return fmt.Errorf("tenant %x: wrong message in the subqueue", h)
 			}
-			lane, prev = lane+1, ref
+			subqueue, prev = subqueue+1, ref
 		}
-		if lane != x.parked || prev != x.lane.last() || (x.in == nil) != (lane == 0) {
-			return fmt.Errorf("tenant %x: %d of %d in the lane", h, lane, x.parked)
+		if subqueue != x.parked || prev != x.subqueue.last() || (x.in == nil) != (subqueue == 0) {
+			return fmt.Errorf("tenant %x: %d of %d in the subqueue", h, subqueue, x.parked)
 		}
 		if x.in == m.tenants.noisy {
 			waiting += int(x.parked)

@@ -34,7 +34,7 @@ const (
 	held
 	// moving: on its way to the dead-letter queue; the node's at is the sequence.
 	moving
-	// parked: visible, in the lane of a tenant; standard queues only.
+	// parked: visible, in the subqueue of a tenant; standard queues only.
 	parked
 	statuses
 )
@@ -44,7 +44,7 @@ const (
 type record struct {
 	time  uint64 // when it was sent, ms << 8 | status
 	group uint32 // on standard queues the tenant; 0 = none
-	links        // in the group or lane, as refs; the halves of due
+	links        // in the group or subqueue, as refs; the halves of due
 	node  uint32 // 0 = none
 }
 

@@ -34,7 +34,7 @@
 // list: a slot of the timing wheel, or the requeue ring of a standard queue.
 // FIFO groups are lists through the records; those whose first message is
 // visible are in the ready list, unless they are held. On a standard queue the
-// same links make the lane of a tenant, where the messages wait that were met
+// same links make the subqueue of a tenant, where the messages wait that were met
 // while it was noisy. Beyond the cursor, after a restart, there is only what the
 // journal tells. Every operation is O(1) in the messages loaded, but Purge,
 // Snapshot, Hold, Release and a changed FIFO delay, which walk over them or their

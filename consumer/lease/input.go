@@ -14,7 +14,7 @@ const (
 	// Gap says that the offsets from the cursor up to Upto do not exist (any
 	// more): they count as deleted.
 	Gap
-	// Committed says that somebody else has finished with everything below Upto: it
+	// Committed says that another reader has finished with everything below Upto: it
 	// counts as deleted, for good.
 	Committed
 	// Receive asks for up to Max messages for Visibility ms. It never waits.
@@ -55,7 +55,7 @@ const (
 	// first Load. FIFO queues only, like Forget.
 	Inherit
 	// Return gives the message Offset back, leased for the Attempt-th time, as if that
-	// receive had not been: nobody has seen its answer, nor will. It answers as
+	// receive had not been: no client has seen its answer, nor will. It answers as
 	// Visibility does. Receives with an AttemptID cannot be returned, since they may
 	// have been answered before.
 	Return

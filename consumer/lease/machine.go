@@ -80,7 +80,7 @@ type Machine struct {
 	counted bool
 
 	ops        []Op
-	urgent     int // of them, those that somebody waits for: all but ids and delays
+	urgent     int // of them, those that are appended at once: all but ids of loaded messages and delays
 	effects    []Effect
 	deliveries []Delivery
 	again      []uint32 // nodes to requeue when the present answer is complete

@@ -53,7 +53,7 @@ func (m *Machine) takeLoose(limit int, visibility int64) {
 }
 
 // nextLoose gives the next message to hand out. Those of noisy tenants that it
-// meets wait in their lanes, until nothing else is left or their tenant is calm.
+// meets wait in their subqueues, until nothing else is left or their tenant is calm.
 func (m *Machine) nextLoose() uint32 {
 	m.review()
 	for {
@@ -74,7 +74,7 @@ func (m *Machine) nextLoose() uint32 {
 }
 
 // nextMet gives the next visible message of the ring, or of those that wait
-// longer: the lanes of calm tenants, then the fresh ones.
+// longer: the subqueues of calm tenants, then the fresh ones.
 func (m *Machine) nextMet() uint32 {
 	fresh := m.nextCalm()
 	if fresh == 0 {

@@ -16,7 +16,7 @@ const (
 	searchAhead = 10_000
 )
 
-// tenant is a group of a standard queue that has loaded messages. Its lane is a
+// tenant is a group of a standard queue that has loaded messages. Its subqueue is a
 // list through the records of messages that were met while it was noisy; they
 // are parked there, and nothing scans them again.
 type tenant struct {
@@ -24,10 +24,10 @@ type tenant struct {
 	messages uint32 // loaded and not gone
 	flight   uint32 // in flight
 	effort   effort // of messages while they were in flight
-	parked   uint32 // in the lane
-	lane     list
+	parked   uint32 // in the subqueue
+	subqueue list
 	links          // in the list of its kind
-	in       *list // that list; nil = the lane is empty
+	in       *list // that list; nil = the subqueue is empty
 }
 
 // tenants holds the tenants of a standard queue. At most nine can be noisy by
@@ -37,7 +37,7 @@ type tenants struct {
 	all    []tenant // [0] is unused
 	free   uint32   // chained by next
 	byHash map[Hash]uint32
-	calm   *list // those with a lane that were not noisy when last looked at
+	calm   *list // those with a subqueue that were not noisy when last looked at
 	noisy  *list // those that were
 	// waiting is how many messages are parked with noisy tenants.
 	waiting int
@@ -86,7 +86,7 @@ func (s *tenants) leave(t uint32) {
 	}
 }
 
-// shift moves a tenant with a lane to the end of another list, or out of all.
+// shift moves a tenant with a subqueue to the end of another list, or out of all.
 func (s *tenants) shift(t uint32, to *list) {
 	x := &s.all[t]
 	if x.in != nil {
@@ -136,7 +136,7 @@ func (m *Machine) work(t uint32) {
 	}
 }
 
-// park puts a visible message, which is in no list, into the lane of its noisy
+// park puts a visible message, which is in no list, into the subqueue of its noisy
 // tenant.
 func (m *Machine) park(ref uint32) {
 	s, w := &m.tenants, &m.window
@@ -146,18 +146,18 @@ func (m *Machine) park(ref uint32) {
 		s.shift(r.group, s.noisy)
 	}
 	m.setStatus(r, parked)
-	r.insert(ref, w.neighbour(&x.lane, x.lane.last()), &x.lane.ends)
+	r.insert(ref, w.neighbour(&x.subqueue, x.subqueue.last()), &x.subqueue.ends)
 	x.parked++
 	s.waiting++
 }
 
-// unpark takes a parked message out of its lane; it is visible, and in no list.
+// unpark takes a parked message out of its subqueue; it is visible, and in no list.
 func (m *Machine) unpark(ref uint32) {
 	s, w := &m.tenants, &m.window
 	r := w.at(ref)
 	x := &s.all[r.group]
 	m.setStatus(r, visible)
-	r.remove(w.neighbour(&x.lane, r.prev), w.neighbour(&x.lane, r.next))
+	r.remove(w.neighbour(&x.subqueue, r.prev), w.neighbour(&x.subqueue, r.next))
 	x.parked--
 	if x.in == s.noisy {
 		s.waiting--
@@ -179,7 +179,7 @@ func (m *Machine) review() {
 	}
 }
 
-// nextCalm gives the first message in the lane of a calm tenant, 0 if there is
+// nextCalm gives the first message in the subqueue of a calm tenant, 0 if there is
 // none.
 func (m *Machine) nextCalm() uint32 {
 	s := &m.tenants
@@ -187,7 +187,7 @@ func (m *Machine) nextCalm() uint32 {
 	for ; m.noisy(t); t = s.calm.first() {
 		s.shift(t, s.noisy)
 	}
-	return s.all[t].lane.first()
+	return s.all[t].subqueue.first()
 }
 
 // nextNoisy gives the first message of the noisy tenant that has the fewest in
@@ -200,5 +200,5 @@ func (m *Machine) nextNoisy() uint32 {
 			best = t
 		}
 	}
-	return s.all[best].lane.first()
+	return s.all[best].subqueue.first()
 }

@@ -52,7 +52,7 @@ func (m *Machine) Lease(offset int64) (receives uint32, deadline int64) {
 	return uint32(x.receives), x.at
 }
 
-// giveBack ends a lease whose receive reached nobody. The count falls again, where
+// giveBack ends a lease whose receive reached no client. The count falls again, where
 // what is known of the message is enough to be as before.
 func (m *Machine) giveBack(offset int64, attempt uint32) Outcome {
 	n, s, ref := m.lookup(offset)

@@ -138,7 +138,7 @@ func (w *window) neighbourChunk(id uint32) *links {
 	return &w.chunks[id].links
 }
 
-// neighbour gives the links of a message in a group or lane, or the ends of that list.
+// neighbour gives the links of a message in a group or subqueue, or the ends of that list.
 func (w *window) neighbour(l *list, ref uint32) *links {
 	if ref == 0 {
 		return &l.ends

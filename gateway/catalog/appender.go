@@ -82,7 +82,7 @@ func (a *appender) add(data []byte) (int64, <-chan outcome, error) {
 	return seq, answer, nil
 }
 
-// answer answers whoever wrote the record with this seqno.
+// answer answers the caller that wrote the record with this seqno.
 func (a *appender) answer(seq int64, o outcome) {
 	a.mu.Lock()
 	answer := a.waiters[seq]
@@ -94,7 +94,7 @@ func (a *appender) answer(seq int64, o outcome) {
 }
 
 // forget ends the wait for a record. If it is not in the log yet it is not
-// written any more, unless it is under way just now: what nobody waits for must
+// written any more, unless it is under way just now: what no caller waits for must
 // not take effect minutes later.
 func (a *appender) forget(seq int64) {
 	a.mu.Lock()

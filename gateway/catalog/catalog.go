@@ -136,7 +136,7 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 		return e, nil
 	}
 	if ok {
-		// Whoever created it has not finished.
+		// The gateway that created it has not finished.
 		e, err = c.materialize(ctx, e)
 	} else if err = c.supply(ctx, name, topic, consumer); err == nil {
 		e, _, err = c.adopt(ctx, name, topic, consumer)

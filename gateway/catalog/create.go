@@ -302,7 +302,7 @@ func (c *Catalog) supply(ctx context.Context, name, topic, consumer string) erro
 	return err
 }
 
-// newIncarnation is never zero. Nobody can guess it: receipt handles are signed with it.
+// newIncarnation is never zero. It cannot be guessed: receipt handles are signed with it.
 func newIncarnation() uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails

@@ -17,7 +17,7 @@ import (
 // held up between looking at the topic and dropping it would drop the topic of the next
 // queue of the name. So a drop is announced in the log, by one gateway at a time, and
 // lasts dropTime at most, counted from before the announcement was written. If it fails
-// the name stays taken, and nobody announces another before takeoverTime after reading
+// the name stays taken, and no gateway announces another before takeoverTime after reading
 // the first. Only the pace of clocks is relied on, not what they say. See
 // docs/adr/0017-drops-are-announced.md.
 const (

@@ -2,7 +2,7 @@
 //
 // The catalogue is a log: the one-partition topic catalog below the state root.
 // Every gateway tails it and folds its records into the same state (state.go, a
-// pure fold; FORMAT.md describes the records). Whoever wants a change appends a
+// pure fold; FORMAT.md describes the records). A gateway that wants a change appends a
 // record and waits until that record has come back: of several records that
 // exclude each other the first in log order wins, and everybody sees the same
 // winner. Topics follow the log: a queue's topic is made after its record has

@@ -6,7 +6,7 @@ import (
 )
 
 // keyLock is a mutex per queue name. It only spares work: many callers that miss
-// the same name ask the server once. Who wins is decided by the log.
+// the same name ask the server once. The log decides between gateways.
 type keyLock struct {
 	mu   sync.Mutex
 	held map[string]*keyHolder

@@ -19,7 +19,7 @@ func (c *Catalog) Entries(prefix, after string, most int) []Queue {
 }
 
 // Look returns a queue as the catalogue has it. Unlike Get it asks no server: a topic of
-// others that nobody has used as a queue yet is not found. False: there is no such queue.
+// others that has not been used as a queue yet is not found. False: there is no such queue.
 func (c *Catalog) Look(name string) (Queue, bool) {
 	canonical, _, _, err := c.names.parse(name)
 	if err != nil {

@@ -49,7 +49,7 @@ func (n names) name(topic string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(topic, n.root), "/")
 }
 
-// fifo reports whether a queue that nobody declared is a FIFO queue.
+// fifo reports whether a queue that was not declared is a FIFO queue.
 func fifo(topic string) bool { return strings.HasSuffix(topic, fifoSuffix) }
 
 // within reports whether p is dir or lies below it.

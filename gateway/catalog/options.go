@@ -48,7 +48,7 @@ type Options struct {
 	OnChange func(q Queue, deleted bool)
 
 	// Deleting, if set, tells the other gateways that the log has news: a queue is deleted, and
-	// whoever serves it is to end that before its topic is dropped.
+	// the gateway that serves it is to end that before its topic is dropped.
 	Deleting func(ctx context.Context)
 
 	// RemoveState, if set, removes what else a deleted queue has, its journal; also of one

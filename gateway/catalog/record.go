@@ -49,7 +49,7 @@ type record struct {
 	Remove []string          `json:"remove,omitempty"`
 	// OwnJournal of create: see Queue.
 	OwnJournal bool `json:"own_journal,omitempty"`
-	// Announced of dropping is the offset of the announcement before, which nobody else
+	// Announced of dropping is the offset of the announcement before, which no other gateway
 	// may have followed by now.
 	Announced int64 `json:"announced,omitempty"`
 	// Left of forget: the queue's journal is still there. Recall: the queue comes back if

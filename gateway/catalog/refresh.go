@@ -17,7 +17,7 @@ import (
 
 const (
 	walkTimeout = time.Minute
-	// halfMade is how long a queue may be without a topic before somebody else
+	// halfMade is how long a queue may be without a topic before another gateway
 	// than its creator makes it.
 	halfMade = time.Minute
 	// listRate bounds the directories that walks list a second.

@@ -8,7 +8,7 @@ import (
 )
 
 // SharedConsumerError means that the consumer which would make the topic a queue is
-// a shared one: YDB hands out its messages itself, and nobody else can read with it.
+// a shared one: YDB hands out its messages itself, and no other client can read with it.
 type SharedConsumerError struct {
 	Topic    string // absolute path
 	Consumer string

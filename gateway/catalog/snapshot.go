@@ -26,7 +26,7 @@ const (
 
 // snapshotPolicy says when a snapshot is due: after so many records, and as many bytes
 // of records as the last one had, so that half of what is written is snapshots at most.
-// All gateways begin to count at the first part of a snapshot, whoever writes it.
+// All gateways begin to count at the first part of a snapshot, whichever of them writes it.
 type snapshotPolicy struct {
 	after   int
 	records int

@@ -183,7 +183,7 @@ func (s *state) discard(offset int64, r *record) outcome {
 	return outcome{verdict: applied, entry: e}
 }
 
-// leave is about a queue in deleting: who drops its topic, or that this is done.
+// leave is about a queue in deleting: which gateway drops its topic, or that this is done.
 func (s *state) leave(offset int64, r *record) outcome {
 	e, ok := s.deleting[r.Name]
 	switch {

@@ -62,7 +62,7 @@ type Task struct {
 	Moved   int64      `json:"moved,omitempty"`
 	ToMove  int64      `json:"to_move,omitempty"` // as of the start
 	Reason  string     `json:"reason,omitempty"`  // of a failure
-	// Owner is who moves the messages; Version, the offset of the task's last
+	// Owner is the gateway that moves the messages; Version, the offset of the task's last
 	// record, grows as long as the owner lives.
 	Owner   string `json:"owner,omitempty"`
 	Version int64  `json:"version"`

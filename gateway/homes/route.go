@@ -24,7 +24,7 @@ type Request struct {
 	Encode func(relayed bool) ([]byte, error)
 	// Answer takes the answer of another gateway.
 	Answer func(answer []byte) error
-	// Late takes an answer that comes when nobody waits for it any more; nil = it is of no
+	// Late takes an answer that comes when no caller waits for it any more; nil = it is of no
 	// importance.
 	Late func(answer []byte)
 }
@@ -101,7 +101,7 @@ func (h *Homes) send(ctx context.Context, r *Request, home members.Member, relay
 	return r.Answer(answer)
 }
 
-// cutOff reports whether a member was out of reach when it was tried last, though there may be somebody
+// cutOff reports whether a member was out of reach when it was tried last, though there may be a process
 // at its address.
 func (h *Homes) cutOff(m members.Member) bool {
 	err := h.conns.Trouble(m.Peer)

@@ -1,4 +1,4 @@
-// Package sigv4 tells who sent a request: it verifies AWS Signature Version 4,
+// Package sigv4 authenticates a request: it verifies AWS Signature Version 4,
 // in the Authorization header or in the query string (presigned), against a
 // ring of static keys, and says what the key's holder may do.
 //

@@ -12,7 +12,7 @@ import (
 // message over by calling the other's function, in its own goroutine, where a channel
 // costs two switches of goroutines. Both ways keep one order. Each end has a Direct of its
 // own; a server finds it as the [grpc.ServerTransportStream] of the call's context.
-type Direct struct{ out, in *lane }
+type Direct struct{ out, in *direction }
 
 // DirectOf returns the client's Direct of a stream whose server takes messages by it, as
 // it decides before its first answer. Else it is nil: the server is elsewhere, for one.
@@ -35,40 +35,40 @@ func (d *Direct) Offer(m any) bool { return d.out.offer(m) }
 // running any more.
 func (d *Direct) Take(f func(m any) bool) { d.in.serve(f) }
 
-// lane is one direction of a stream.
-type lane struct {
+// direction is one half of a stream.
+type direction struct {
 	mu     sync.Mutex
 	take   func(m any) bool
 	behind int  // messages sent and not received, or still at work
 	atWork bool // the last one received is: the next has not been asked for
 }
 
-func (l *lane) serve(f func(m any) bool) {
+func (l *direction) serve(f func(m any) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.take = f
 }
 
-func (l *lane) served() bool {
+func (l *direction) served() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.take != nil
 }
 
-func (l *lane) offer(m any) bool {
+func (l *direction) offer(m any) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.take != nil && l.behind == 0 && l.take(m)
 }
 
-func (l *lane) send(send func(m any) error, m any) error {
+func (l *direction) send(send func(m any) error, m any) error {
 	l.mu.Lock()
 	l.behind++
 	l.mu.Unlock()
 	return send(m)
 }
 
-func (l *lane) receive(receive func(m any) error, m any) error {
+func (l *direction) receive(receive func(m any) error, m any) error {
 	l.mu.Lock()
 	if l.atWork {
 		l.behind--
@@ -92,7 +92,7 @@ type directClient struct {
 
 // newDirectClient opens a stream whose server finds the other end in the context.
 func newDirectClient(ctx context.Context, open func(context.Context) (grpc.ClientStream, error)) (grpc.ClientStream, error) {
-	direct := &Direct{out: &lane{}, in: &lane{}}
+	direct := &Direct{out: &direction{}, in: &direction{}}
 	ctx = context.WithValue(ctx, directKey{}, direct)
 	stream, err := open(ctx)
 	if err != nil {

@@ -55,7 +55,7 @@ func (w *worker) book(asked, answered time.Time) {
 	o := &w.run.options
 	w.names, w.ids, w.due[0], w.due[1] = w.names[:0], w.ids[:0], w.due[0][:0], w.due[1][:0]
 	for _, m := range w.incoming {
-		id := nobody
+		id := untracked
 		if n, ours := w.run.read(m); ours {
 			id = n.id
 			w.ids = append(w.ids, id)
@@ -152,7 +152,7 @@ func (w *worker) fail() {
 		}
 		w.names[kept], w.incoming[kept] = id, w.incoming[i]
 		kept++
-		if id != nobody {
+		if id != untracked {
 			w.ids = append(w.ids, id)
 		}
 	}
@@ -179,7 +179,7 @@ func (w *worker) delete(single bool) (deleted int) {
 	}
 	for _, r := range refused {
 		w.meter.failed(callDelete, r.Code, end)
-		w.names[r.Index] = nobody
+		w.names[r.Index] = untracked
 	}
 	w.run.deleted(w.names, end)
 	deleted = len(w.incoming) - len(refused)
@@ -189,7 +189,7 @@ func (w *worker) delete(single bool) (deleted int) {
 
 func (r *run) deleted(ids []ledger.ID, at time.Time) {
 	for _, id := range ids {
-		if id != nobody {
+		if id != untracked {
 			r.ledger.Deleted(id, at)
 		}
 	}

@@ -100,10 +100,10 @@ func (w *worker) sent(due time.Time, err error, refused []sqs.Refusal) {
 	for _, r := range refused {
 		w.meter.failed(callSend, r.Code, now)
 		w.run.unsent(w.ids[r.Index], r.SenderFault)
-		w.ids[r.Index] = nobody
+		w.ids[r.Index] = untracked
 	}
 	for _, id := range w.ids {
-		if id != nobody {
+		if id != untracked {
 			w.run.sent(id)
 		}
 	}

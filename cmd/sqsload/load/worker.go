@@ -15,8 +15,8 @@ const (
 	emptyPause   = 10 * time.Millisecond // after a short poll that found nothing
 )
 
-// nobody stands for a message that the ledger has nothing to do with.
-var nobody = ledger.ID{Producer: -1} //nolint:gochecknoglobals // a constant, if structs could be
+// untracked stands for a message that the ledger has nothing to do with.
+var untracked = ledger.ID{Producer: -1} //nolint:gochecknoglobals // a constant, if structs could be
 
 // worker is one connection and the goroutine that uses it.
 type worker struct {

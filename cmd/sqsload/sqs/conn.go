@@ -26,8 +26,8 @@ var errInterrupted = errors.New("connection interrupted")
 // Conn is one keep-alive connection to an endpoint, or to each of several of which every
 // call takes one by chance. It is dialled when first used and again after a failure.
 type Conn struct {
-	lanes   []lane
-	*lane   // of the call under way, or the last one
+	links   []link
+	*link   // of the call under way, or the last one
 	timeout time.Duration
 	sign    Signer
 
@@ -35,12 +35,12 @@ type Conn struct {
 	request []byte // head and body
 	answer  []byte // body of the answer, valid until the next call
 
-	mu          sync.Mutex // guards interrupted and the conns of lanes; Interrupt comes from elsewhere
+	mu          sync.Mutex // guards interrupted and the conns of links; Interrupt comes from elsewhere
 	interrupted bool
 }
 
-// lane is the connection to one endpoint.
-type lane struct {
+// link is the connection to one endpoint.
+type link struct {
 	endpoint Endpoint
 	in       *bufio.Reader
 	broken   bool // nothing more can follow on the connection
@@ -55,10 +55,10 @@ type Signer func(head []byte, host, target string, payload []byte) ([]byte, erro
 // call (a long poll's wait comes on top). sign may be nil. others are further endpoints of
 // the same queues.
 func NewConn(endpoint Endpoint, timeout time.Duration, sign Signer, others ...Endpoint) *Conn {
-	c := &Conn{timeout: timeout, sign: sign, lanes: make([]lane, 1+len(others))}
-	c.lanes[0].endpoint, c.lane = endpoint, &c.lanes[0]
+	c := &Conn{timeout: timeout, sign: sign, links: make([]link, 1+len(others))}
+	c.links[0].endpoint, c.link = endpoint, &c.links[0]
 	for i, other := range others {
-		c.lanes[1+i].endpoint = other
+		c.links[1+i].endpoint = other
 	}
 	return c
 }
@@ -69,8 +69,8 @@ func (c *Conn) Interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.interrupted = true
-	for i := range c.lanes {
-		if conn := c.lanes[i].conn; conn != nil {
+	for i := range c.links {
+		if conn := c.links[i].conn; conn != nil {
 			_ = conn.SetDeadline(time.Unix(1, 0)) // of a closed connection: nothing to interrupt
 		}
 	}
@@ -86,13 +86,13 @@ func (c *Conn) Interrupted() bool {
 // Close hangs up.
 func (c *Conn) Close() error {
 	var errs []error
-	for i := range c.lanes {
-		errs = append(errs, c.hangUp(&c.lanes[i]))
+	for i := range c.links {
+		errs = append(errs, c.hangUp(&c.links[i]))
 	}
 	return errors.Join(errs...)
 }
 
-func (c *Conn) hangUp(l *lane) error {
+func (c *Conn) hangUp(l *link) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if l.conn == nil {
@@ -106,12 +106,12 @@ func (c *Conn) hangUp(l *lane) error {
 // arm returns the connection with the deadline of the next call set, and dials
 // when there is none.
 func (c *Conn) arm(extra time.Duration) (net.Conn, error) {
-	if len(c.lanes) > 1 {
-		c.lane = &c.lanes[rand.IntN(len(c.lanes))]
+	if len(c.links) > 1 {
+		c.link = &c.links[rand.IntN(len(c.links))]
 	}
 	if c.broken {
 		c.broken = false
-		_ = c.hangUp(c.lane) // it has failed already
+		_ = c.hangUp(c.link) // it has failed already
 	}
 	c.mu.Lock()
 	conn, stopped := c.conn, c.interrupted
