@@ -35,9 +35,11 @@ func (p *process) release(of *call) {
 }
 
 // Release says that the messages of a Receive are not needed any more.
-func (c *Consumer) Release(received []Received) {
+func (c *Consumer) Release(received []Received) { c.releaseMemory(received) }
+
+func (p *process) releaseMemory(received []Received) {
 	for i := range received {
-		c.memory.give(received[i].held)
+		p.memory.give(received[i].held)
 		received[i].held = 0
 	}
 }

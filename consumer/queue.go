@@ -37,8 +37,8 @@ type parts struct {
 // partitions it was given, and the receives that wait.
 type Queue struct {
 	parts
-	c    *Consumer
-	used atomic.Int64 // when it was asked for last, ns since the epoch
+	forget func()       // takes the queue out of its Consumer
+	used   atomic.Int64 // when it was asked for last, ns since the epoch
 	// closingIdle: it is being looked at whether the queue can be closed.
 	closingIdle atomic.Bool
 	cancel      context.CancelFunc
@@ -66,7 +66,8 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 	p.window = newWindow(&p)
 	p.lineage = newLineage(&p)
 	q := &Queue{
-		parts: p, c: c, cancel: func() {}, stopping: make(chan struct{}), done: make(chan struct{}),
+		parts: p, forget: func() { c.Forget(spec.Topic, spec.Consumer, spec.Incarnation) },
+		cancel: func() {}, stopping: make(chan struct{}), done: make(chan struct{}),
 	}
 	q.touch()
 	return q
@@ -149,7 +150,7 @@ func (q *Queue) run(ctx context.Context) {
 		}
 		if missing == maxMissing {
 			q.log.Warn("queue is given up: it is not there", slog.Any("error", err))
-			q.c.Forget(q.spec.Topic, q.spec.Consumer, q.spec.Incarnation)
+			q.forget()
 			return
 		}
 		if !q.pauseOrStop(ctx, attempt) {

@@ -190,7 +190,7 @@ func (q *Queue) leave(c *call) bool {
 
 // giveBack ends the leases of messages that cannot be handed to their client.
 func (q *Queue) giveBack(r ReceiveRequest, messages []Received) {
-	q.c.Release(messages)
+	q.releaseMemory(messages)
 	kind := undo(r.AttemptID != "")
 	for _, m := range messages {
 		if o := q.assignment.of(m.Partition); o != nil {

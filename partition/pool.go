@@ -61,8 +61,7 @@ func New(opts Options) (*Pool, error) {
 			return nil, fmt.Errorf("partition: registering metrics: %w", err)
 		}
 	}
-	p.wg.Add(1)
-	go p.sweep()
+	p.wg.Go(p.sweep)
 	return p, nil
 }
 
@@ -224,7 +223,6 @@ func (p *Pool) aborted() bool {
 
 // sweep drops writers and topics that have not been used for IdleTimeout.
 func (p *Pool) sweep() {
-	defer p.wg.Done()
 	ticker := time.NewTicker(p.opts.IdleTimeout)
 	defer ticker.Stop()
 	for {

@@ -84,8 +84,7 @@ func (pr *producer) push(items []*pending) {
 		pr.running = true
 		ctx, cancel := context.WithCancelCause(context.Background())
 		pr.cancel = cancel
-		pr.w.topic.pool.wg.Add(1)
-		go pr.run(ctx, cancel)
+		pr.w.topic.pool.wg.Go(func() { pr.run(ctx, cancel) })
 	}
 	pr.mu.Unlock()
 }
@@ -115,7 +114,6 @@ func (pr *producer) busy() bool {
 // run serves the producer until it has nothing left.
 func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 	pool := pr.w.topic.pool
-	defer pool.wg.Done()
 	defer cancel(nil)
 	pool.metrics.producers.Inc()
 	defer pool.metrics.producers.Dec()

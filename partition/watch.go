@@ -92,13 +92,11 @@ func (t *topic) describe(seen *Map) (*description, *Map, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), describeTimeout)
 	d := &description{done: make(chan struct{}), cancel: cancel}
 	t.pending = d
-	t.pool.wg.Add(1)
-	go t.runDescribe(ctx, d)
+	t.pool.wg.Go(func() { t.runDescribe(ctx, d) })
 	return d, nil, nil
 }
 
 func (t *topic) runDescribe(ctx context.Context, d *description) {
-	defer t.pool.wg.Done()
 	defer d.cancel()
 	if t.pool.aborted() {
 		d.cancel()

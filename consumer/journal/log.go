@@ -87,8 +87,7 @@ func Open(ctx context.Context, opts Options) (*Log, Replay, error) {
 		cancel()
 		return nil, Replay{}, fmt.Errorf("opening the journal %s: %w", opts.Path, err)
 	}
-	log.reader.Add(1)
-	go log.acks()
+	log.reader.Go(log.acks)
 	return log, replay, nil
 }
 
@@ -262,7 +261,6 @@ func (l *Log) request(records [][]byte) *Ydb_Topic.StreamWriteMessage_FromClient
 // acks counts the acknowledgements of each Append: a server may send them together or one
 // by one.
 func (l *Log) acks() {
-	defer l.reader.Done()
 	var of underWay
 	acked := 0
 	ack := Ack{SnapshotOffset: -1}

@@ -41,7 +41,6 @@ func (s *Store) Submit(ctx context.Context, op Op) error {
 }
 
 func (s *Store) commitLoop() {
-	defer s.wg.Done()
 	defer close(s.rounds)
 	var ops []Op
 	for {
@@ -125,7 +124,6 @@ func (s *Store) flushDeletions(bytes int64) {
 }
 
 func (s *Store) finishLoop() {
-	defer s.wg.Done()
 	for r := range s.rounds {
 		var err error
 		if r.batch != nil {

@@ -50,9 +50,8 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.lock.Close())
 	}
-	s.wg.Add(2)
-	go s.commitLoop()
-	go s.finishLoop()
+	s.wg.Go(s.commitLoop)
+	s.wg.Go(s.finishLoop)
 	return s, nil
 }
 
