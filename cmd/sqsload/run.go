@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -130,9 +132,19 @@ func keep(r *report.Run, json, html string) error {
 	return err
 }
 
+// verdict is why a run that came to its end has failed. Single errors are figures, no failure.
 func verdict(r *report.Run) error {
 	if r.Checked && r.Broken() > 0 {
 		return errBroken
+	}
+	codes := slices.Sorted(maps.Keys(r.Errors))
+	for _, code := range codes {
+		if strings.HasSuffix(code, sqs.WrongMD5) {
+			return fmt.Errorf("the server reports digests that are not those of the bodies: %s, %d times", code, r.Errors[code])
+		}
+	}
+	if r.Calls["send"].Messages == 0 && slices.ContainsFunc(codes, func(code string) bool { return strings.HasPrefix(code, "send: ") }) {
+		return fmt.Errorf("no message was sent: %s", strings.Join(codes, ", "))
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 		w.failed(callReceive, err, answered)
 		return 0
 	}
-	w.backoff = 0
+	w.answered(callReceive, answered)
 	w.run.answered.Store(answered.UnixNano())
 	w.meter.done(callReceive, due, answered, len(w.incoming))
 	if len(w.incoming) == 0 {

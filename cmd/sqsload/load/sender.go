@@ -96,7 +96,7 @@ func (w *worker) sent(due time.Time, err error, refused []sqs.Refusal) {
 		}
 		return
 	}
-	w.backoff = 0
+	w.answered(callSend, now)
 	for _, r := range refused {
 		w.meter.failed(callSend, r.Code, now)
 		w.run.unsent(w.ids[r.Index], r.SenderFault)

@@ -87,6 +87,14 @@ func (w *worker) failed(c call, err error, at time.Time) {
 	w.backoff = min(max(2*w.backoff, firstBackoff), lastBackoff)
 }
 
+// answered ends the slowing down, and counts the wrong MD5s of the answer.
+func (w *worker) answered(c call, at time.Time) {
+	w.backoff = 0
+	for range w.conn.WrongDigests() {
+		w.meter.failed(c, sqs.WrongMD5, at)
+	}
+}
+
 func (w *worker) queue() sqs.Queue { return w.run.queues[w.at] }
 
 // step is one operation of the scenario.

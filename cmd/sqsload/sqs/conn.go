@@ -30,6 +30,7 @@ type Conn struct {
 	*link   // of the call under way, or the last one
 	timeout time.Duration
 	sign    Signer
+	digests digests
 
 	payload []byte // body of the request
 	request []byte // head and body

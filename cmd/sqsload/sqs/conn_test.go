@@ -152,7 +152,7 @@ func TestBatchAnswers(t *testing.T) {
 		`{"Successful":[{"Id":"0"},{"Id":"1"}]`:                                                          "malformed answer",
 		`nonsense`:                                                                                       "malformed answer",
 	} {
-		refused, err := batch([]byte(answer), 2)
+		refused, err := batch([]byte(answer), 2, (*scanner).skip)
 		got := fmt.Sprint(refused)
 		if err != nil {
 			got = Code(err)
@@ -263,5 +263,15 @@ func TestSigned(t *testing.T) {
 	}
 	if err := c.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestDigestOfAReceivedMessage(t *testing.T) {
+	for digest, want := range map[string]int{"5d41402abc4b2a76b9719d911017c592": 0, "5d41402abc4b2a76b9719d911017c593": 1} {
+		c := serve(t, &exchange{answer: `{"Messages":[{"MD5OfBody":"` + digest + `","Body":"hello"}]}`})
+		got, err := c.Receive(queue, 1, 0, nil)
+		if wrong := c.WrongDigests(); err != nil || len(got) != 1 || wrong != want {
+			t.Errorf("%s: %d messages, %d wrong, %v", digest, len(got), wrong, err)
+		}
 	}
 }

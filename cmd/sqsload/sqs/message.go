@@ -43,8 +43,15 @@ func NewQueue(url string) Queue {
 func (c *Conn) Send(q Queue, m Outgoing) error {
 	c.payload = append(append(c.payload[:0], q.prefix...), ',')
 	c.payload = append(appendMessage(c.payload, m), '}')
-	_, err := c.call("SendMessage", 0)
-	return err
+	answer, err := c.call("SendMessage", 0)
+	if err != nil {
+		return err
+	}
+	in := scanner{data: answer}
+	if c.digests.sent(&in, m); in.failed {
+		return fmt.Errorf("%w to SendMessage", ErrAnswer)
+	}
+	return nil
 }
 
 // SendBatch sends up to ten messages and returns those that were refused; the
@@ -63,7 +70,7 @@ func (c *Conn) SendBatch(q Queue, messages []Outgoing) ([]Refusal, error) {
 	if err != nil {
 		return nil, err
 	}
-	return batch(answer, len(messages))
+	return batch(answer, len(messages), func(in *scanner) { c.digests.sent(in, messages...) })
 }
 
 func appendMessage(b []byte, m Outgoing) []byte {
@@ -94,7 +101,7 @@ func (c *Conn) Receive(q Queue, limit int, wait time.Duration, into []Incoming) 
 			in.skip()
 			return
 		}
-		in.array(func() { into = append(into, message(&in)) })
+		in.array(func() { into = append(into, message(&in, &c.digests)) })
 	})
 	if in.failed {
 		return into, fmt.Errorf("%w to ReceiveMessage", ErrAnswer)
@@ -102,13 +109,16 @@ func (c *Conn) Receive(q Queue, limit int, wait time.Duration, into []Incoming) 
 	return into, nil
 }
 
-func message(in *scanner) (m Incoming) {
+func message(in *scanner, d *digests) (m Incoming) {
+	var reported []byte
 	in.object(func(key []byte) {
 		switch string(key) {
 		case "ReceiptHandle":
 			m.Receipt = in.text()
 		case "Body":
 			m.Body = in.text()
+		case "MD5OfBody":
+			reported = in.text()
 		case "Attributes":
 			if in.next() != '{' { // null
 				in.skip()
@@ -125,6 +135,7 @@ func message(in *scanner) (m Incoming) {
 			in.skip()
 		}
 	})
+	d.check(m.Body, reported)
 	return m
 }
 
@@ -146,14 +157,17 @@ func (c *Conn) ChangeVisibilityBatch(q Queue, messages []Incoming, timeout time.
 	if err != nil {
 		return nil, err
 	}
-	return batch(answer, len(messages))
+	return batch(answer, len(messages), (*scanner).skip)
 }
 
 // Delete deletes one message.
 func (c *Conn) Delete(q Queue, receipt []byte) error {
 	b := append(append(c.payload[:0], q.prefix...), `,"ReceiptHandle":"`...)
 	c.payload = append(append(b, receipt...), `"}`...)
-	_, err := c.call("DeleteMessage", 0)
+	answer, err := c.call("DeleteMessage", 0)
+	if in := (scanner{data: answer}); in.next() != 0 && in.next() != '{' {
+		return fmt.Errorf("%w to DeleteMessage", ErrAnswer)
+	}
 	return err
 }
 
@@ -173,12 +187,12 @@ func (c *Conn) DeleteBatch(q Queue, messages []Incoming) ([]Refusal, error) {
 	if err != nil {
 		return nil, err
 	}
-	return batch(answer, len(messages))
+	return batch(answer, len(messages), (*scanner).skip)
 }
 
 // batch reads the answer to a batch of n entries. An entry that is in neither
-// list makes the whole answer malformed.
-func batch(answer []byte, n int) (refused []Refusal, err error) {
+// list makes the whole answer malformed. successful takes or skips an entry of that list.
+func batch(answer []byte, n int, successful func(*scanner)) (refused []Refusal, err error) {
 	in := scanner{data: answer}
 	done := 0
 	in.object(func(key []byte) {
@@ -188,7 +202,7 @@ func batch(answer []byte, n int) (refused []Refusal, err error) {
 		case string(key) == "Successful":
 			in.array(func() {
 				done++
-				in.skip()
+				successful(&in)
 			})
 		case string(key) == "Failed":
 			in.array(func() { refused = append(refused, refusal(&in)) })

@@ -1,6 +1,9 @@
 package sqs
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+)
 
 // maxDepth bounds the recursion over what is skipped.
 const maxDepth = 64
@@ -84,6 +87,9 @@ func (s *scanner) text() []byte {
 		return nil
 	}
 	start, escaped := s.at, false
+	if n := bytes.IndexByte(s.data[start:], '"'); n > 0 && bytes.IndexByte(s.data[start:start+n], '\\') < 0 {
+		s.at += n // nearly every text has no escape
+	}
 	for s.at < len(s.data) {
 		switch s.data[s.at] {
 		case '"':

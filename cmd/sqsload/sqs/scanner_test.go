@@ -22,11 +22,11 @@ func FuzzScanner(f *testing.F) {
 				in.skip()
 				return
 			}
-			in.array(func() { bodies = append(bodies, message(&in).Body) })
+			in.array(func() { bodies = append(bodies, message(&in, new(digests)).Body) })
 		})
 		failed := in.failed
-		_, _ = batch(data, 1)      // only must not panic or hang
-		_ = failure(400, "", data) // likewise
+		_, _ = batch(data, 1, func(in *scanner) { new(digests).sent(in, Outgoing{}) }) // only must not panic or hang
+		_ = failure(400, "", data)                                                     // likewise
 
 		// One key, no key twice, only texts, only valid UTF-8: there the two have to
 		// agree.

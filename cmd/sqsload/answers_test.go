@@ -1,0 +1,42 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+// An endpoint that makes the queue and then answers nonsense ends the run with a line that names it.
+func TestBadAnswers(t *testing.T) {
+	const wrong = `"MD5OfMessageBody":"00000000000000000000000000000000"`
+	for name, tc := range map[string]struct {
+		scenario     string
+		status       int
+		answer, want string
+	}{
+		"MD5":            {"send", 200, `{` + wrong + `}`, "send: wrong MD5"},
+		"MD5 in a batch": {"send-batch", 200, `{"Successful":[{"Id":"1",` + wrong + `},{"Id":"0",` + wrong + `}]}`, "send: wrong MD5"},
+		"page":           {"send", 200, `<html>Please log in</html>`, "no message was sent: send: malformed answer"},
+		"error page":     {"send", 502, `<html>Bad Gateway</html>`, "no message was sent: send: HTTP 502"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				answer := `{"QueueUrl":"http://host/0/q"}`
+				if strings.Contains(r.Header.Get("X-Amz-Target"), "SendMessage") {
+					w.WriteHeader(tc.status)
+					answer = tc.answer
+				}
+				_, _ = io.WriteString(w, answer) // the client's end notices
+			}))
+			defer server.Close()
+			var complaint bytes.Buffer
+			args := strings.Fields("run --quiet --connections=1 --warmup=0s --messages=2 --scenario=" + tc.scenario + " --endpoint=" + server.URL)
+			if status := run(t.Context(), args, io.Discard, &complaint); status != exitError || !strings.Contains(complaint.String(), tc.want) {
+				t.Errorf("status %d, %q; want %q", status, complaint.String(), tc.want)
+			}
+		})
+	}
+}
