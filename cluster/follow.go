@@ -35,7 +35,7 @@ func (c *Cluster) follow(ctx context.Context) {
 		c.mu.Lock()
 		c.down = fmt.Errorf("the log of gateways cannot be read: %w", err)
 		c.mu.Unlock()
-		if line.News(err) {
+		if (read || failures > 0) && line.News(err) { // the first try may come before the connection
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "log of gateways is not being followed", slog.Any("error", err))
 		}
 		sleep(ctx, failures)
@@ -179,6 +179,8 @@ func (c *Cluster) beaten(ctx context.Context, seq int64) {
 // noteChange tells of a change of members; subject is whom it is about, as it was before.
 func (c *Cluster) noteChange(ctx context.Context, r *members.Record, subject members.Member) {
 	attrs := []slog.Attr{slog.String("name", r.Name), slog.Int("members", len(c.view.Members()))}
+	// A gateway that starts reads the last minute of the log, which is no news.
+	starting := c.self == (members.ID{})
 	switch r.Kind {
 	case members.Join, members.Beat:
 		c.logger.LogAttrs(ctx, slog.LevelInfo, "gateway has joined", append(attrs, slog.String("peer", r.Peer))...)
@@ -189,8 +191,12 @@ func (c *Cluster) noteChange(ctx context.Context, r *members.Record, subject mem
 		time.AfterFunc(lingering, func() { c.forget(subject.ID) })
 	case members.Expel:
 		attrs[0] = slog.String("name", subject.Name)
-		c.metrics.expelled.Inc()
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "gateway was expelled", attrs...)
+		level := slog.LevelInfo
+		if !starting {
+			level = slog.LevelWarn
+			c.metrics.expelled.Inc()
+		}
+		c.logger.LogAttrs(ctx, level, "gateway was expelled", attrs...)
 	}
 	if _, member := c.view.Member(c.self); !member && c.self != (members.ID{}) && r.Member != c.self && r.Name == c.opts.Name {
 		c.logger.LogAttrs(ctx, slog.LevelError, "another process has joined with the name of this gateway", slog.String("peer", r.Peer))
