@@ -61,14 +61,15 @@ type Ack struct {
 // Log is the journal of one data partition, owned by this process until an
 // Append fails.
 type Log struct {
-	opts     Options
-	stream   Ydb_Topic_V1.TopicService_StreamWriteClient
-	cancel   context.CancelFunc
-	epoch    int64
-	n        int64 // of the last message in this epoch
-	lsn      uint64
-	reader   sync.WaitGroup
-	inFlight chan underWay
+	opts       Options
+	stream     Ydb_Topic_V1.TopicService_StreamWriteClient
+	cancel     context.CancelFunc
+	endSession context.CancelFunc // ends stream alone
+	epoch      int64
+	n          int64 // of the last message in this epoch
+	lsn        uint64
+	reader     sync.WaitGroup
+	inFlight   chan underWay
 }
 
 // underWay is the Append that has no answer yet.
@@ -102,7 +103,12 @@ func (k Key) Producer() string {
 func (l *Log) open(ctx context.Context) (Replay, error) {
 	least := int64(1)
 	for range fenceAttempts {
-		offset, err := l.fence(ctx, least)
+		if l.endSession != nil {
+			l.endSession() // of the attempt before
+		}
+		var session context.Context
+		session, l.endSession = context.WithCancel(ctx)
+		offset, err := l.fence(session, least)
 		if errors.Is(err, ErrFenced) {
 			continue
 		}
