@@ -166,17 +166,9 @@ type attempt struct {
 
 // doAtHome carries an operation out at the home of its queue.
 func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome {
-	a := attempt{s: s, q: q, op: *op}
+	a, key := attempt{s: s, q: q, op: *op}, q.spec.Key()
 	if op.kind == opReceive && op.receive.Wait > 0 {
 		a.ends = time.Now().Add(op.receive.Wait)
-		var leave context.CancelFunc
-		if ctx, leave = a.untilLeft(ctx); leave != nil {
-			defer leave()
-		}
-	}
-	if op.kind == opReceive && q.FIFO && op.receive.AttemptID == "" && !s.opts.Homes.Here(q.spec.Key()) {
-		// An answer that is lost on the way is asked for again.
-		a.op.receive.AttemptID = internalAttempt + newRequestID()
 	}
 	switch op.kind {
 	case opDelete, opReturn:
@@ -185,8 +177,20 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 		a.begin(len(op.changes))
 	case opSend, opReceive, opPurge, opCounts, opMove, opCatalog, opRelease:
 	}
+	if s.opts.Homes.Here(key) && a.take(s.perform(ctx, q, &a.op)) == nil {
+		return a.result(ctx, nil)
+	}
+	if !a.ends.IsZero() {
+		var leave context.CancelFunc
+		ctx, leave = a.untilLeft(ctx)
+		defer leave()
+	}
+	if op.kind == opReceive && q.FIFO && op.receive.AttemptID == "" && !s.opts.Homes.Here(key) {
+		// An answer that is lost on the way is asked for again.
+		a.op.receive.AttemptID = internalAttempt + newRequestID()
+	}
 	request := &homes.Request{
-		Queue: q.spec.Key(), Name: op.kind.String(),
+		Queue: key, Name: op.kind.String(),
 		Here: func(ctx context.Context) error { return a.take(s.perform(ctx, q, a.remaining())) },
 		Encode: func(relayed bool) ([]byte, error) {
 			if err := a.stillThere(ctx); err != nil {
@@ -205,7 +209,11 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 	if op.kind == opReceive {
 		request.Late = a.late
 	}
-	err := s.opts.Homes.Do(ctx, request)
+	return a.result(ctx, s.opts.Homes.Do(ctx, request))
+}
+
+// result is the outcome of the whole operation; err is why it could not be carried out.
+func (a *attempt) result(ctx context.Context, err error) outcome {
 	if err == nil {
 		err = a.all.err
 	}

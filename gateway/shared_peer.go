@@ -54,9 +54,7 @@ func (s *Server) performFor(ctx context.Context, w *wireOperation, op *operation
 
 // queueOf waits until the catalogue has the queue of an operation, as its sender's has.
 func (s *Server) queueOf(ctx context.Context, w *wireOperation) (*queue, error) {
-	ctx, cancel := context.WithTimeout(ctx, catalogWait)
-	defer cancel()
-	for {
+	for began := time.Now(); ; {
 		q, err := s.queues.get(ctx, w.Queue)
 		switch {
 		case err == nil && q.Incarnation == w.Incarnation:
@@ -64,7 +62,7 @@ func (s *Server) queueOf(ctx context.Context, w *wireOperation) (*queue, error) 
 		case err != nil && !errors.Is(err, catalog.ErrNotFound):
 			return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
 		}
-		if !retry.Wait(ctx, catalogRetry, nil) {
+		if time.Since(began) >= catalogWait || !retry.Wait(ctx, catalogRetry, nil) {
 			return nil, fmt.Errorf("%w: the catalogue does not have the queue as another gateway's has", consumer.ErrMoved)
 		}
 	}

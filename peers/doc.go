@@ -6,5 +6,5 @@
 // is some: each side says for which database it speaks and which protocols, and proves with fresh
 // random numbers of both that it knows a secret of theirs. A connection without it carries nothing.
 //
-// Goroutines are those of gRPC: one for each request and some for each connection.
+// Goroutines: one for each request at work, up to 64 of a stream that wait for the next, and some for each connection.
 package peers

@@ -57,7 +57,8 @@ func FuzzFrames(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		in := &incoming{s: s, ctx: t.Context(), out: newOutbox(), cancels: make(map[uint64]context.CancelFunc)}
+		ctx, cancel := context.WithCancel(t.Context())
+		in := &incoming{s: s, ctx: ctx, idle: make(chan func()), out: newOutbox(), cancels: make(map[uint64]context.CancelFunc)}
 		asked := 0
 		failed := eachEntry(data, func(e entry) {
 			if e.kind == entryRequest {
@@ -65,6 +66,7 @@ func FuzzFrames(f *testing.F) {
 			}
 			in.take(e)
 		})
+		cancel()
 		in.tasks.Wait()
 		answers := 0
 		for _, e := range in.out.take() {

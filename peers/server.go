@@ -134,7 +134,7 @@ func (s *Server) serveStream(_ any, stream grpc.ServerStream) error {
 		return status.Error(codes.Unauthenticated, "there was no greeting") // not reached: the port begins with one
 	}
 	ctx, cancel := context.WithCancel(stream.Context())
-	in := &incoming{s: s, name: from.name, ctx: ctx, out: newOutbox(), cancels: make(map[uint64]context.CancelFunc)}
+	in := &incoming{s: s, name: from.name, ctx: ctx, out: newOutbox(), idle: make(chan func()), cancels: make(map[uint64]context.CancelFunc)}
 	defer in.tasks.Wait()
 	defer cancel()
 	in.tasks.Go(func() {
@@ -168,11 +168,13 @@ func (in *incoming) works() bool {
 
 // incoming is the requests of one stream.
 type incoming struct {
-	s     *Server
-	name  string
-	ctx   context.Context // of the stream
-	tasks sync.WaitGroup
-	out   *outbox
+	s       *Server
+	name    string
+	ctx     context.Context // of the stream
+	tasks   sync.WaitGroup
+	out     *outbox
+	idle    chan func()  // goroutines without a request wait here
+	workers atomic.Int32 // goroutines that stay for further requests
 
 	mu      sync.Mutex
 	cancels map[uint64]context.CancelFunc // of the requests at work
@@ -211,6 +213,31 @@ func (in *incoming) take(e entry) {
 	}
 }
 
+// keptWorkers is how many goroutines of a stream wait for further requests. A new goroutine
+// would grow its stack several times for each.
+const keptWorkers = 64
+
+// work runs a request in a goroutine that has no other.
+func (in *incoming) work(request func()) {
+	select {
+	case in.idle <- request:
+		return
+	default:
+	}
+	in.tasks.Go(func() {
+		request()
+		defer in.workers.Add(-1)
+		for stays := in.workers.Add(1) <= keptWorkers; stays; {
+			select {
+			case next := <-in.idle:
+				next()
+			case <-in.ctx.Done():
+				return
+			}
+		}
+	})
+}
+
 func (in *incoming) begin(e entry) {
 	n := int64(len(e.data))
 	in.mu.Lock()
@@ -224,7 +251,7 @@ func (in *incoming) begin(e entry) {
 	ctx, cancel := context.WithCancel(in.ctx)
 	in.cancels[e.id] = cancel
 	in.mu.Unlock()
-	in.tasks.Go(func() {
+	in.work(func() {
 		defer in.s.bytes.Add(-n)
 		answer, err := in.s.handler(ctx, in.name, e.data)
 		in.mu.Lock()
