@@ -113,5 +113,6 @@ func (w *world) purgeAll(q *simQueue) {
 			w.t.Errorf("seed %d: %s cannot be purged: %v%s", w.seed, q.name, err, w.h.story(&simMessage{queue: q}))
 		}
 		p = &simPurge{queue: q}
+		rest(context.Background(), time.Second) // the purge may have been the first to meet a fault
 	}
 }

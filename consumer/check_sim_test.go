@@ -232,7 +232,7 @@ func (m *simMessage) mayHaveCount(h *history, n int) bool {
 		if n <= 0 {
 			break
 		}
-		if r.queue == m.queue && r.mayHaveGotMore() && m.send.from.before(r.to) {
+		if r.mayHaveGotMore() && m.mayLieIn(r.queue) && m.send.from.before(r.to) {
 			n--
 		}
 	}

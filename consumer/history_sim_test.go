@@ -174,13 +174,17 @@ func (h *history) movingOut(p *simPurge, gateway string) {
 	p.from, p.gateway = h.now(), gateway
 }
 
-// mayBeMovedOut tells whether a task may have moved the message. One that was sent while
-// its queue was made again may lie in the topic that came after.
+// mayBeMovedOut tells whether a task may have moved the message.
 func (h *history) mayBeMovedOut(m *simMessage) bool {
 	return slices.ContainsFunc(h.tasks, func(p *simPurge) bool {
-		same := p.queue == m.queue || m.queue.deleted.Load() && p.queue.name == m.queue.name
-		return same && (p.to.n == 0 || m.send.from.before(p.to) || p.verdict != done)
+		return m.mayLieIn(p.queue) && (p.to.n == 0 || m.send.from.before(p.to) || p.verdict != done)
 	})
+}
+
+// mayLieIn tells whether the message may be one of q. One that was sent while its queue was made
+// again may lie in the topic that came after.
+func (m *simMessage) mayLieIn(q *simQueue) bool {
+	return q == m.queue || m.queue.deleted.Load() && q.name == m.queue.name && (m.send.verdict == unknown || !m.send.over(q.born))
 }
 
 // dropping notes that a dead-letter topic is about to be dropped.
