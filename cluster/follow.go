@@ -35,7 +35,7 @@ func (c *Cluster) follow(ctx context.Context) {
 		c.mu.Lock()
 		c.down = fmt.Errorf("the log of gateways cannot be read: %w", err)
 		c.mu.Unlock()
-		if (read || failures > 0) && line.News(err) { // the first try may come before the connection
+		if !ydb.Connecting(err) && line.News(err) {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "log of gateways is not being followed", slog.Any("error", err))
 		}
 		sleep(ctx, failures)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +27,12 @@ var errClosed = errors.New("connection is closed")
 
 // ErrConnecting is the state before the first attempt has ended.
 var ErrConnecting = errors.New("not connected yet")
+
+// Connecting reports whether a call has failed because it came before that end. Its status
+// keeps the reason as a text.
+func Connecting(err error) bool {
+	return status.Code(err) == codes.Unavailable && strings.HasSuffix(err.Error(), ErrConnecting.Error())
+}
 
 // Dial returns a connection to the cluster of o.DSN. It fails only for options
 // that can never work; a cluster that is down is tried again in the background
