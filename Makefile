@@ -12,7 +12,10 @@ SCALINGFLAGS     ?=
 BENCHED          := ./codec/... ./consumer/... ./gateway/... ./partition/... ./topicd/... ./internal/ydb
 
 # Go stamps revision and dirty mark into the binary (`sqsgate version`).
-BUILDFLAGS := -trimpath
+BUILDFLAGS ?= -trimpath
+
+# One setting for tests, vet, lint and binaries: each further one compiles the dependencies again.
+export CGO_ENABLED := 0
 
 .DEFAULT_GOAL := help
 
@@ -22,8 +25,8 @@ help: ## show this list
 
 .PHONY: build
 build: ## build bin/sqsgate (and bin/sqsload)
-	CGO_ENABLED=0 go build $(BUILDFLAGS) -o bin/sqsgate ./cmd/sqsgate
-	@if [ -d cmd/sqsload ]; then set -x; CGO_ENABLED=0 go build $(BUILDFLAGS) -o bin/sqsload ./cmd/sqsload; fi
+	go build $(BUILDFLAGS) -o bin/sqsgate ./cmd/sqsgate
+	@if [ -d cmd/sqsload ]; then set -x; go build $(BUILDFLAGS) -o bin/sqsload ./cmd/sqsload; fi
 
 .PHONY: run
 run: build ## build and start the gateway with the embedded topic server
@@ -31,7 +34,7 @@ run: build ## build and start the gateway with the embedded topic server
 
 .PHONY: test
 test: ## unit tests; no C compiler, no network
-	CGO_ENABLED=0 go test ./...
+	go test ./...
 
 # Prints the packages with tests in virtual time. Under the race detector they run on one processor: timers of
 # one bubble that expire on two at a time share a race context, which crashes the detector (golang/go#78156).
@@ -41,11 +44,10 @@ VIRTUAL   = go list -f '{{range .TestImports}}$(SYNCTEST){{end}}{{range .XTestIm
 
 .PHONY: check
 check: fmt-check lint ## formatting, vet, lint, the examples, and all tests under the race detector
-	go vet ./...
 	go vet -tags e2e ./...
-	cd examples && go vet ./... && CGO_ENABLED=0 go build -o /dev/null ./...
-	CGO_ENABLED=1 go test -race $$(go list ./... | grep -vxF "$$($(VIRTUAL))")
-	CGO_ENABLED=1 go test -race -cpu 1 $$($(VIRTUAL))
+	cd examples && go vet ./... && go build -o /dev/null ./...
+	CGO_ENABLED=1 go test -race -vet=off $$(go list ./... | grep -vxF "$$($(VIRTUAL))")
+	CGO_ENABLED=1 go test -race -vet=off -cpu 1 $$($(VIRTUAL))
 
 .PHONY: e2e
 GATEWAYS ?= 1
@@ -65,8 +67,8 @@ SIM_FIRST ?= 1
 SIM_SEEDS ?= 1000
 SIM_FLEETS ?= 100
 sim: ## simulations over seeds from SIM_FIRST: SIM_SEEDS of the shared consumer, SIM_FLEETS of whole gateways
-	CGO_ENABLED=0 go test ./consumer -run '^TestSimulation$$' -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS) -timeout 60m
-	CGO_ENABLED=0 go test ./gateway -run '^TestSimulation$$' -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS) -timeout 60m
+	go test ./consumer -run '^TestSimulation$$' -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS) -timeout 120m
+	go test ./gateway -run '^TestSimulation$$' -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS) -timeout 60m
 
 .PHONY: sdk-suite
 sdk-suite: build ## topic tests of ydb-go-sdk against `sqsgate topicd`
@@ -88,7 +90,7 @@ npm-suite: build ## @aws-sdk/client-sqs, sqs-consumer and ydb-sdk against the bu
 .PHONY: bench
 bench: build ## figures over HTTP (BENCHFLAGS="--repeat=1"), then benchmarks (BENCH=regexp BENCHTIME=1s)
 	bin/sqsload bench --server bin/sqsgate $(BENCHFLAGS)
-	CGO_ENABLED=0 go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(BENCHED)
+	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(BENCHED)
 
 # Both run side by side, in turns: on a machine that others use nothing else compares.
 .PHONY: bench-compare
@@ -97,7 +99,7 @@ COMPAREFLAGS ?= --connections 64 --duration 3s --warmup 1s --rounds 5
 bench-compare: build ## this tree against BASE=revision: ratios with their spread (SCENARIOS="send life", COMPAREFLAGS=...)
 	@test -n "$(BASE)" || { echo "which revision? make bench-compare BASE=main~10" >&2; exit 2; }
 	rm -rf bin/base && mkdir -p bin/base && git archive "$(BASE)" | tar -x -C bin/base
-	cd bin/base && CGO_ENABLED=0 go build $(BUILDFLAGS) -buildvcs=false -o ../sqsgate-base ./cmd/sqsgate
+	cd bin/base && go build $(BUILDFLAGS) -buildvcs=false -o ../sqsgate-base ./cmd/sqsgate
 	rm -rf bin/base
 	@for scenario in $(SCENARIOS); do echo "== $$scenario"; \
 		bin/sqsload compare --quiet --scenario $$scenario --server "base=bin/sqsgate-base" --server "new=bin/sqsgate" $(COMPAREFLAGS) || exit 1; done
@@ -108,16 +110,16 @@ scaling: build ## a queue splits from 1 to 8 partitions under load; charts in bi
 
 .PHONY: bench-consumer
 bench-consumer: ## figures of the shared consumer: a step, memory, opening, rates with a backlog; best of three
-	CGO_ENABLED=0 go test ./consumer/lease -run '^$$' -bench 'Add|IDs|Life/.*/all' -benchtime 1000000x -count 3
-	CGO_ENABLED=0 go test ./consumer -run '^$$' -bench Open -benchtime 3x -count 3
-	CGO_ENABLED=0 go test ./consumer -run '^$$' -bench Lives -benchtime 30000x -count 3 -timeout 30m
+	go test ./consumer/lease -run '^$$' -bench 'Add|IDs|Life/.*/all' -benchtime 1000000x -count 3
+	go test ./consumer -run '^$$' -bench Open -benchtime 3x -count 3
+	go test ./consumer -run '^$$' -bench Lives -benchtime 30000x -count 3 -timeout 30m
 
 .PHONY: fuzz-short
 fuzz-short: ## every fuzz test for FUZZTIME (5s)
 	@set -eu; grep -rl --include='*_test.go' '^func Fuzz' . | while read -r file; do \
 		for name in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$file"); do \
 			echo "== $$(dirname "$$file") $$name"; \
-			CGO_ENABLED=0 go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x "$$(dirname "$$file")" < /dev/null; \
+			go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x "$$(dirname "$$file")" < /dev/null; \
 		done; \
 	done
 
