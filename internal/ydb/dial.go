@@ -211,6 +211,9 @@ func (l *link) Invoke(ctx context.Context, method string, args, reply any, opts 
 	if err != nil {
 		return err
 	}
+	if destroys(method) {
+		return invokeInTime(ctx, cc, l.target.database, method, args, reply, opts...)
+	}
 	return cc.Invoke(ctx, method, args, reply, opts...)
 }
 
