@@ -1,0 +1,47 @@
+package lease_test
+
+import (
+	"slices"
+	"testing"
+
+	"sqsgate/consumer/lease"
+)
+
+// The ids of a backlog come back from ops and from a snapshot, judge nothing, and go when their
+// messages are loaded or their time is over.
+func TestBacklogIDs(t *testing.T) {
+	const now = 1_000_000
+	cfg := lease.Config{FIFO: true}
+	id := func(offset int64) lease.BacklogID {
+		return lease.BacklogID{Hash: lease.Hash{byte(offset + 1)}, Offset: offset, Time: now + offset}
+	}
+	load := func(m *lease.Machine, offset int64) {
+		m.Step(now, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: offset, WriteTime: now, Group: lease.Hash{1}, Deduplication: id(offset).Hash}})
+	}
+	live, replayed, restored := lease.New(cfg), lease.New(cfg), lease.New(cfg)
+	load(live, 0)
+	live.NoteBacklog([]lease.BacklogID{id(5), id(0), id(1)})
+	live.NoteBacklog([]lease.BacklogID{id(2), id(5)})
+	for _, op := range live.TakeOps(nil) {
+		if err := replayed.Apply(op); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := restored.Restore(live.Snapshot(nil)); err != nil {
+		t.Fatal(err)
+	}
+	for name, m := range map[string]*lease.Machine{"live": live, "replayed": replayed, "restored": restored} {
+		want := func(judged int64, ids ...lease.BacklogID) {
+			t.Helper()
+			if got := m.Backlog(); !slices.Equal(got, ids) || m.Judged() != judged {
+				t.Errorf("%s: %v, judged below %d; want %v, %d", name, got, m.Judged(), ids, judged)
+			}
+		}
+		want(1, id(1), id(2), id(5))
+		load(m, 0)
+		load(m, 1)
+		want(2, id(2), id(5))
+		m.Step(now+300_002, lease.Input{Kind: lease.Tick})
+		want(2, id(5))
+	}
+}
