@@ -303,7 +303,9 @@ func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before in
 	placed, o := l.assignment.partitions[partition], l.assignment.owners[partition]
 	l.assignment.mu.Unlock()
 	known, told := l.told(partition)
-	if !placed.finished() || told && o != nil && o.serving.Load() {
+	// An owner that has finished the partition itself hears of its end in a moment.
+	loaded := o != nil && o.serving.Load() && (told || placed.end > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.end)
+	if !placed.finished() || loaded {
 		if o == nil {
 			return inheritance{}, errAncestorAbsent
 		}

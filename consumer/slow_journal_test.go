@@ -36,7 +36,8 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 				s.delete(q, got...)
 				n -= len(got)
 			}
-			if took := time.Since(began); took > 4*time.Second {
+			// The receive and the delete may each wait for one snapshot, of 2.6 s.
+			if took := time.Since(began); took > 6*time.Second {
 				t.Fatalf("messages up to %d, of partition %d, took %v", sent, partition, took)
 			}
 			after(t, time.Second)
