@@ -42,12 +42,19 @@ test: ## unit tests; no C compiler, no network
 SYNCTEST := {{if eq . "testing/synctest"}}{{$$.ImportPath}}{{"\n"}}{{end}}
 VIRTUAL   = go list -f '{{range .TestImports}}$(SYNCTEST){{end}}{{range .XTestImports}}$(SYNCTEST){{end}}' ./... | sort -u
 
+# `make test` alone runs the packages that have no goroutines, and the tests that are about amounts: under the
+# race detector these take minutes, on paths that other tests take there with fewer messages.
+PURE  := /(consumer/lease|members|cmd/sqsload/page)$$
+BULKY := CountsAfterARestart RestartPassesOverWhatIsFinished PurgeOfASplitWithABacklog WindowOfTenPartitions LargeAppend \
+	RemadeJournalIsTrimmed QueueWithUnloadedLeasesStays ReadyBehindDelayed LargeMessagesAhead TakeoverWithinTheReadQuota \
+	ChildrenReadNothingAgain NextOwnerOfAChildReadsNothingAgain CompressedBomb RetentionHolds RetentionByBlobs LargeMessages
+
 .PHONY: check
-check: fmt-check lint ## formatting, vet, lint, the examples, and all tests under the race detector
+check: fmt-check lint ## formatting, vet, lint, the examples, and the tests under the race detector
 	go vet -tags e2e ./...
 	cd examples && go vet ./... && go build -o /dev/null ./...
-	CGO_ENABLED=1 go test -race -vet=off $$(go list ./... | grep -vxF "$$($(VIRTUAL))")
-	CGO_ENABLED=1 go test -race -vet=off -cpu 1 $$($(VIRTUAL))
+	CGO_ENABLED=1 go test -race -vet=off $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
+	CGO_ENABLED=1 go test -race -vet=off -cpu 1 -skip "^Test($$(echo $(BULKY) | tr ' ' '|'))\$$" $$($(VIRTUAL))
 
 .PHONY: e2e
 GATEWAYS ?= 1

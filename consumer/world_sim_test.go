@@ -84,7 +84,7 @@ func newPlan(rnd, more *rand.Rand) plan {
 	}
 	p.tasks, p.drops, p.remakes = more.IntN(3) == 0, more.IntN(3) == 0, more.IntN(4) == 0
 	if more.IntN(10) == 0 { // more than is loaded ahead
-		p.backlog, p.splits = 10_000+more.IntN(30_000), true
+		p.backlog, p.splits = (10_000+more.IntN(30_000))/slowness, true
 	}
 	p.purged = more.IntN(5) == 0
 	p.homes = more.IntN(3) == 0
