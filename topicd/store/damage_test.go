@@ -128,7 +128,16 @@ func TestNewerVersionIsRefused(t *testing.T) {
 
 // The torn end of the last write is no damage.
 func TestTornLogEndIsAccepted(t *testing.T) {
-	dir := filled(t)
+	dir := t.TempDir()
+	s, m := mustOpen(t, Options{Dir: dir}), &model{p: &testPartition{topic: 7}}
+	if err := m.put(0, 20).run(t.Context(), s); err != nil {
+		t.Fatal(err)
+	}
+	// The second write reaches the log, and counts as not acknowledged.
+	err := errors.Join(m.put(20, 40).run(t.Context(), s), s.Close(), os.WriteFile(filepath.Join(dir, ackedFile), ackedRecord(1), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
 	path := newest(t, dir, "*.log")
 	info, err := os.Stat(path)
 	if err != nil {
@@ -137,7 +146,10 @@ func TestTornLogEndIsAccepted(t *testing.T) {
 	if err := os.Truncate(path, info.Size()-info.Size()/4); err != nil {
 		t.Fatal(err)
 	}
-	s := mustOpen(t, Options{Dir: dir})
+	s = mustOpen(t, Options{Dir: dir})
+	if states, err := s.States(7); err != nil || states[0].End != 20 {
+		t.Errorf("partitions %+v, %v; want the first write alone", states, err)
+	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
