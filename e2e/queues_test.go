@@ -91,7 +91,7 @@ func TestQueuesSurviveRestart(t *testing.T) {
 		}
 		waited := a.Create(t, "waited-at", attributes{"ReceiveMessageWaitTimeSeconds": "10"})
 		for _, restart := range []func(){d.Restart, func() { d.Kill(); d.Start() }} {
-			p := waited.poll(t.Context(), 20)
+			p := waited.poll(t.Context(), d.pollOverStop())
 			pass(t, parked)
 			restart()
 			<-p.done

@@ -43,6 +43,15 @@ func TestStopUnderLoad(t *testing.T) {
 	})
 }
 
+// pollOverStop is the wait of a poll that meets a stop, in seconds. A gateway that is alone answers it at once;
+// one of several lets it wait to its end, which must then come within the time for the stop.
+func (d *Deployment) pollOverStop() int32 {
+	if d.split && gateways() > 1 {
+		return 5
+	}
+	return 20
+}
+
 // TestStopEndsPolls: long polls are answered, empty and without an error.
 func TestStopEndsPolls(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
@@ -50,7 +59,7 @@ func TestStopEndsPolls(t *testing.T) {
 		q, ordered := a.Create(t, "polled"), a.Create(t, "polled.fifo")
 		var polls []*poll
 		for range 5 {
-			polls = append(polls, q.poll(t.Context(), 20), ordered.poll(t.Context(), 20))
+			polls = append(polls, q.poll(t.Context(), d.pollOverStop()), ordered.poll(t.Context(), d.pollOverStop()))
 		}
 		pass(t, parked)
 		began := time.Now()
