@@ -28,6 +28,7 @@ type site struct {
 	control *topicd.Control
 	conn    *ydb.Conn
 	running []*cluster.Cluster
+	log     *slog.Logger // of the gateways that are started from now on
 }
 
 func onSite(t *testing.T, test func(t *testing.T, s *site)) {
@@ -57,7 +58,7 @@ func onSite(t *testing.T, test func(t *testing.T, s *site)) {
 func (s *site) options(name string) cluster.Options {
 	return cluster.Options{
 		Topics: buffering{s.conn.Topics()}, Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "state", Name: name, Peer: name + ":1",
-		Protocols: members.Protocols{Min: 1, Max: 1},
+		Protocols: members.Protocols{Min: 1, Max: 1}, Logger: s.log,
 	}
 }
 
@@ -170,7 +171,10 @@ func TestMembersAgree(t *testing.T) {
 
 func TestLeaving(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
-		a, b := s.start("a"), s.start("b")
+		a := s.start("a")
+		var warnings strings.Builder
+		s.log = slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		b := s.start("b")
 		if err := b.Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -182,6 +186,9 @@ func TestLeaving(t *testing.T) {
 		wantMembers(t, []string{"a"}, a)
 		if others := a.Others(); len(others) != 0 {
 			t.Errorf("others %+v after a minute", others)
+		}
+		if b.Close(); warnings.Len() > 0 {
+			t.Errorf("the gateway that left warns: %s", &warnings)
 		}
 	})
 }

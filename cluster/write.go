@@ -102,7 +102,10 @@ func (c *Cluster) session(ctx context.Context, self members.ID) (wrote bool, err
 		case err := <-w.failed:
 			return wrote, err
 		case <-silent.C:
-			return wrote, context.DeadlineExceeded
+			if w.last < w.seq {
+				return wrote, context.DeadlineExceeded
+			}
+			silent.Reset(ackTimeout) // a gateway that has left writes nothing
 		case <-ctx.Done():
 			return wrote, ctx.Err()
 		}
