@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"sync"
 	"testing"
@@ -105,13 +106,22 @@ func (d *Deployment) StartTopicd() {
 	if !d.split || cluster() != "" || d.proc(&d.topicd) != nil {
 		return
 	}
-	listen := "127.0.0.1:0"
+	listen := ownLoopback() + ":0"
 	if d.proc(&d.gateway) != nil {
 		listen = d.addresses().Topic // what the gateway dials
 	}
 	args := append([]string{"topicd", "--data-dir", d.dataDir, "--topic-listen", listen}, d.topics...)
 	p := launch(d.t, "topicd", &d.topicdLog, args...)
 	d.set(&d.topicd, p)
+}
+
+// ownLoopback is an address at which a port stays free while its server is restarted. At 127.0.0.1
+// other tests' listeners and the local ends of their connections take ports all the time.
+func ownLoopback() string {
+	if runtime.GOOS != "linux" { // others have no further ones unless they are set up
+		return "127.0.0.1"
+	}
+	return fmt.Sprintf("127.1.%d.%d", rand.IntN(256), 1+rand.IntN(254))
 }
 
 // StartGateway starts the gateway.
