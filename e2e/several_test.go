@@ -143,7 +143,7 @@ func (f *fleet) client(endpoint string, transport *http.Transport) *sqs.Client {
 	return sqs.New(sqs.Options{
 		Region: "us-east-1", BaseEndpoint: aws.String("http://" + endpoint),
 		Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
-		HTTPClient:  &http.Client{Transport: transport, Timeout: 30 * time.Second}, Retryer: aws.NopRetryer{},
+		HTTPClient:  &http.Client{Transport: plainBodies{transport}, Timeout: 30 * time.Second}, Retryer: aws.NopRetryer{},
 	})
 }
 
@@ -256,7 +256,8 @@ func TestRollingRestart(t *testing.T) {
 	defer cancel()
 	go b.watch(ctx)
 	eventually(t, 10*time.Second, "the balancer has all gateways", func() bool { return len(b.ready()) == 3 })
-	transport := &http.Transport{MaxIdleConnsPerHost: 64, DialContext: b.dial}
+	// In the end a gateway has to close connections that stay idle, whatever their client does just then.
+	transport := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second, DialContext: b.dial}
 	defer transport.CloseIdleConnections()
 	client := f.client("balancer", transport)
 	const queues = 12
@@ -331,6 +332,40 @@ func TestRollingRestart(t *testing.T) {
 	close(restarting)
 	clients.Wait()
 	t.Logf("%d sent, %d received over three restarts", sent.Load(), received.Load())
+}
+
+// A client's pool may have a connection that was opened for a request which then took another one.
+// It is served for as long as it is open.
+func TestUnusedConnectionAtAStop(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t)
+	p := f.proc("a")
+	dial := func() (net.Conn, error) { return new(net.Dialer).DialContext(t.Context(), "tcp", p.addr.SQS) }
+	var conns [2]net.Conn
+	for i := range conns {
+		c, err := dial()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = c.Close() }()
+		conns[i] = c
+	}
+	unused, busy := conns[0], conns[1]
+	// The process goes on while this request lacks its body.
+	if _, err := io.WriteString(busy, "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	stopped := make(chan error, 1)
+	go func() { stopped <- p.stop() }()
+	eventually(t, 10*time.Second, "no further connection is taken", func() bool {
+		c, err := dial()
+		return err != nil || c.Close() != nil
+	})
+	client := f.client(p.addr.SQS, &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return unused, nil }})
+	_, err := client.ListQueues(t.Context(), &sqs.ListQueuesInput{})
+	if err := errors.Join(err, busy.Close(), <-stopped); err != nil {
+		t.Error(err)
+	}
 }
 
 // balancer connects clients to gateways that say that they are ready.

@@ -40,6 +40,9 @@ const (
 	// are served by others goes on for those that wait.
 	longPoll = 20 * time.Second
 	lastPoll = longPoll + time.Second
+	// lastRequest is how long its idle connections outlast its last answer: that closes a connection,
+	// which is just when a client turns to another one of its pool.
+	lastRequest = time.Second
 )
 
 // gatewayProcess is the parts of `sqsgate serve`, in the order they are made.
@@ -152,10 +155,17 @@ func (p *gatewayProcess) drain() {
 		p.log.Error("serving has failed before the stop", slog.Any("error", err))
 	}
 	if left {
-		ctx, cancel := context.WithTimeout(context.Background(), lastPoll)
-		defer cancel()
-		_ = p.sqsServer.Shutdown(ctx) // stop ends what is left
+		p.awaitClients(lastRequest, lastPoll)
 	}
+}
+
+// awaitClients takes no further connection, and serves those that are open until they have had no
+// request for as long as quiet.
+func (p *gatewayProcess) awaitClients(quiet, most time.Duration) {
+	_ = p.sqs.Close() // it may be closed already
+	ctx, cancel := context.WithTimeout(context.Background(), most)
+	defer cancel()
+	p.clients.AwaitQuiet(ctx, quiet)
 }
 
 // listen opens every address first, so that one in use stops the process before
@@ -321,7 +331,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	}
 	p.edge = edge
 	p.sqsServer = p.httpServer(edge.Handler())
-	p.sqsServer.ConnContext = peer.ConnContext
+	p.sqsServer.ConnContext, p.sqsServer.ConnState = peer.ConnContext, peer.ConnState
 	checks := map[string]admin.Check{
 		"connection": func(context.Context) error { return p.conn.Ready() },
 		"catalog":    func(context.Context) error { return p.catalog.Ready() },
@@ -404,7 +414,7 @@ func (p *gatewayProcess) serve(context.Context) error {
 // run reports the end of a server that was not stopped. It never blocks: the
 // channel has room for all of them.
 func (p *gatewayProcess) run(name string, serve func() error) {
-	if err := serve(); err != nil && !errors.Is(err, http.ErrServerClosed) {
+	if err := serve(); err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 		p.failed <- fmt.Errorf("serving %s: %w", name, err)
 	}
 }
@@ -484,7 +494,9 @@ func (p *gatewayProcess) stop() error {
 		p.edge.EndWaits()
 	}
 	if p.sqsServer != nil {
-		errs = append(errs, shutdown(ctx, p.sqsServer))
+		p.edge.Drain()
+		p.awaitClients(0, stopWait)
+		_ = p.sqsServer.Close() // its listener is closed already
 	}
 	if p.stopMoves != nil {
 		p.stopMoves()

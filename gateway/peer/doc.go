@@ -3,7 +3,8 @@
 //
 // Table is that of a listener. Its Listener closes connections beyond the limits at
 // once; ConnContext puts the Peer of a connection into the contexts of its requests.
-// Addresses of IPv6 count by their /64, which is what one subscriber has.
+// Addresses of IPv6 count by their /64, which is what one subscriber has. AwaitQuiet tells a
+// server that stops when it can close them.
 //
 // The package starts no goroutines. One mutex guards the map of peers, taken when a
 // connection opens and closes.

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -38,6 +39,8 @@ type Table struct {
 	opts    Options
 	open    prometheus.Gauge
 	refused prometheus.Counter
+	// begun and answered count the requests of all connections.
+	begun, answered atomic.Int64
 
 	mu          sync.Mutex
 	all, own    int // limits of connections, in all and of an address; 0 = none

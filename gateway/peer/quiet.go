@@ -1,0 +1,50 @@
+package peer
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"time"
+)
+
+// quietPoll is the pause between two looks of AwaitQuiet.
+const quietPoll = 5 * time.Millisecond
+
+// ConnState is that of an http.Server on a Listener of a Table. AwaitQuiet needs it.
+func ConnState(c net.Conn, state http.ConnState) {
+	own, ok := c.(*conn)
+	active := state == http.StateActive
+	switch {
+	case !ok || own.active.Swap(active) == active:
+	case active:
+		own.table.begun.Add(1)
+	default:
+		own.table.answered.Add(1)
+	}
+}
+
+// AwaitQuiet returns when no connection is open, none has had a request for as long as quiet, or
+// ctx ends. Connections are served meanwhile. http.Server.Shutdown instead keeps one that has had no
+// request yet open for five seconds, and drops the request that comes on it.
+func (t *Table) AwaitQuiet(ctx context.Context, quiet time.Duration) {
+	tick := time.NewTicker(quietPoll)
+	defer tick.Stop()
+	for answered, since := t.answered.Load(), time.Now(); !t.empty(); {
+		if t.begun.Load() != answered {
+			answered, since = t.answered.Load(), time.Now()
+		} else if time.Since(since) >= quiet {
+			return
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (t *Table) empty() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.connections == 0
+}
