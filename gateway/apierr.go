@@ -116,7 +116,7 @@ func outward(err error) *api.Error {
 			"Choose another consumer, by the queue name TOPIC@CONSUMER, or with the gateway's --consumer for all queues.", shared.Consumer, shared.Topic)
 	case errors.As(err, &limit):
 		return api.Errorf(api.OverLimit, "The operator of this service allows no more: limits.%s is %d.", limit.Limit, limit.Value)
-	case errors.Is(err, catalog.ErrNotFound), errors.Is(err, consumer.ErrQueueGone), errors.Is(err, partition.ErrTopicGone):
+	case errors.Is(err, catalog.ErrNotFound), isGone(err):
 		return &api.Error{Kind: api.QueueDoesNotExist, Message: gone}
 	case errors.Is(err, partition.ErrThrottled):
 		return api.Errorf(api.RequestThrottled, "Too many messages are being sent to this message group's partition. Try again later.")

@@ -228,12 +228,17 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*queue, e
 	return q, nil
 }
 
+// isGone reports whether an error says that the topic or the consumer of a queue is not there.
+func isGone(err error) bool {
+	return errors.Is(err, consumer.ErrQueueGone) || errors.Is(err, partition.ErrTopicGone)
+}
+
 // lost looks again for the queue of a request that found its topic or consumer gone,
 // so that the catalogue knows at once. A queue that is there, because its topic was
 // made again or its consumer supplied, is worth another try.
 func (s *Server) lost(c *call, err error) error {
 	name := c.event.queue
-	if name == "" || !errors.Is(err, consumer.ErrQueueGone) && !errors.Is(err, partition.ErrTopicGone) {
+	if name == "" || !isGone(err) {
 		return err
 	}
 	switch _, checkErr := s.opts.Catalog.Check(s.deadlines[0].context(), name); {

@@ -8,9 +8,11 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -412,4 +414,30 @@ func TestDeletionElsewhereIsQuiet(t *testing.T) {
 	if lines := log.having("level="); len(lines) > 0 {
 		t.Errorf("logged %q", lines)
 	}
+}
+
+// A poll learns that its queue is deleted also where the catalogue is behind that of the home.
+func TestDeletionIsHeardOfFromTheHome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
+		must(t, err)
+		t.Cleanup(func() { must(t, server.Close()) })
+		f := &fleet{t: t, server: server, net: newNetwork(), before: func() {}}
+		f.add("a")
+		f.add("b")
+		f.agree()
+		q := f.all[0].create("polled", nil)
+		home, others := f.home("polled")
+		answer := make(chan string, 1)
+		go func() {
+			defer close(answer)
+			answer <- others[0].refused("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
+		}()
+		<-time.After(time.Second)
+		others[0].topics.lag.Store(int64(50 * time.Millisecond))
+		home.call("DeleteQueue", object{"QueueUrl": q})
+		if got := <-answer; !strings.Contains(got, "NonExistentQueue") {
+			t.Errorf("the poll is answered with %s", got)
+		}
+	})
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
 	"sqsgate/partition"
 )
@@ -68,6 +70,12 @@ type outcome struct {
 	counts   consumer.Counts
 	moved    int
 	err      error
+	catalog  int64 // see forward.Outcome
+}
+
+// gone reports whether an operation found its queue gone.
+func (o *outcome) gone(op *operation) bool {
+	return isGone(o.err) || slices.ContainsFunc(o.errs, isGone) || slices.ContainsFunc(op.out, func(m outgoing) bool { return isGone(m.err) })
 }
 
 // perform carries an operation out in this process.
@@ -202,6 +210,9 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 			o, err := a.decode(data)
 			if err != nil {
 				return err
+			}
+			if o.catalog > 0 {
+				s.awaitCatalog(ctx, o.catalog)
 			}
 			return a.take(o)
 		},
@@ -359,13 +370,13 @@ func repeatable(err error) bool {
 func again(err error) error { return fmt.Errorf("%w: %w", homes.ErrAgain, err) }
 
 // answered are the results of messages that were sent at the home.
-func (a *attempt) answered(list []sent) {
+func (a *attempt) answered(list []forward.Sent) {
 	for i := range a.op.out {
 		o := &a.op.out[i]
 		if o.err != nil || len(list) == 0 { // it was not sent there
 			continue
 		}
-		o.err = list[0].Err.error()
+		o.err = unwired(list[0].Err)
 		o.result.MessageID, o.result.SequenceNumber = list[0].MessageID, list[0].SequenceNumber
 		list = list[1:]
 	}

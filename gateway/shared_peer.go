@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
 	"sqsgate/internal/retry"
 )
@@ -23,7 +22,7 @@ const (
 
 // performFor carries out an operation of another gateway. homes.ErrElsewhere: the queue has its home
 // elsewhere, and the operation is not to be passed on.
-func (s *Server) performFor(ctx context.Context, w *wireOperation, op *operation) (outcome, error) {
+func (s *Server) performFor(ctx context.Context, w *forward.Operation, op *operation) (outcome, error) {
 	q, err := s.queueOf(ctx, w)
 	if err != nil {
 		return outcome{}, err
@@ -53,7 +52,7 @@ func (s *Server) performFor(ctx context.Context, w *wireOperation, op *operation
 }
 
 // queueOf waits until the catalogue has the queue of an operation, as its sender's has.
-func (s *Server) queueOf(ctx context.Context, w *wireOperation) (*queue, error) {
+func (s *Server) queueOf(ctx context.Context, w *forward.Operation) (*queue, error) {
 	for began := time.Now(); ; {
 		q, err := s.queues.get(ctx, w.Queue)
 		switch {
@@ -68,9 +67,17 @@ func (s *Server) queueOf(ctx context.Context, w *wireOperation) (*queue, error) 
 	}
 }
 
+// awaitCatalog waits until the catalogue has been read as far as by a home that found a queue gone.
+// Until then a queue that is being deleted looks like one that is there again: its topic goes last.
+func (s *Server) awaitCatalog(ctx context.Context, position int64) {
+	ctx, cancel := context.WithTimeout(ctx, catalogWait)
+	defer cancel()
+	s.opts.Catalog.AwaitPosition(ctx, position)
+}
+
 // ReleaseRequest is the request that asks another gateway to end a queue, whose home is here now.
 func ReleaseRequest(queue string, view int64) []byte {
-	return encoded(&wireOperation{Kind: opRelease, Queue: queue, View: view})
+	return encoded(&forward.Operation{Kind: uint8(opRelease), Queue: queue, View: view})
 }
 
 // tellWait bounds how long a change of the catalogue waits until the other gateways know of it.
@@ -85,12 +92,12 @@ func (s *Server) TellChange(ctx context.Context) {
 
 // catalogRequest asks another gateway to read the catalogue up to a position.
 func catalogRequest(position int64) []byte {
-	return encoded(&wireOperation{Kind: opCatalog, View: position})
+	return encoded(&forward.Operation{Kind: uint8(opCatalog), View: position})
 }
 
 // encoded is an operation that is about no messages.
-func encoded(w *wireOperation) []byte {
-	data, err := msgpack.Marshal(w)
+func encoded(w *forward.Operation) []byte {
+	data, err := w.MarshalMsg(nil)
 	if err != nil {
 		panic("gateway: an operation cannot be encoded: " + err.Error()) // a text and numbers
 	}
@@ -98,7 +105,7 @@ func encoded(w *wireOperation) []byte {
 }
 
 // released ends a queue that has its home elsewhere. Its name is that of consumer.Spec.Key.
-func (s *Server) released(ctx context.Context, w *wireOperation) error {
+func (s *Server) released(ctx context.Context, w *forward.Operation) error {
 	topic, name, ok := consumer.SplitKey(w.Queue)
 	if !ok {
 		return fmt.Errorf("%q is no queue", w.Queue)

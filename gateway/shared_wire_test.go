@@ -2,23 +2,25 @@ package gateway
 
 import (
 	"errors"
+	"reflect"
 	"runtime"
 	"testing"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/forward"
 )
 
 // Whatever another gateway sends is an operation in range, or refused.
 func FuzzOperation(f *testing.F) {
-	for _, w := range []wireOperation{
-		{Kind: opReceive, Queue: "q", Max: 10, Visibility: time.Minute, Wait: time.Second, AttemptID: "a"},
-		{Kind: opVisibility, Queue: "q", Handles: []string{"h"}, Timeouts: []time.Duration{time.Second}},
-		{Kind: opSend, Queue: "q.fifo", Wrote: []writtenUntil{{Partition: 1, Offset: 2}}, Messages: []codec.Message{{Body: []byte("b"), GroupID: "g", DelaySeconds: -1}}},
-		{Kind: opRelease, Queue: "/local/q@c", View: 7},
+	for _, w := range []forward.Operation{
+		{Kind: uint8(opReceive), Queue: "q", Max: 10, Visibility: time.Minute, Wait: time.Second, AttemptID: "a"},
+		{Kind: uint8(opVisibility), Queue: "q", Handles: []string{"h"}, Timeouts: []time.Duration{time.Second}},
+		{Kind: uint8(opSend), Queue: "q.fifo", Wrote: []forward.Written{{Partition: 1, Offset: 2}}, Messages: []codec.Message{{Body: []byte("b"), GroupID: "g", DelaySeconds: -1}}},
+		{Kind: uint8(opRelease), Queue: "/local/q@c", View: 7},
 	} {
 		f.Add(encoded(&w))
 	}
@@ -27,8 +29,8 @@ func FuzzOperation(f *testing.F) {
 		if err != nil {
 			return
 		}
-		op := w.operation()
-		if err := w.check(); err != nil || op.kind.String() == "" || len(op.changes) > 10 || len(op.out) > 10 {
+		op := operationOf(w)
+		if err := checkOperation(w); err != nil || op.kind.String() == "" || len(op.changes) > 10 || len(op.out) > 10 {
 			t.Errorf("%v: %+v", err, op)
 		}
 	})
@@ -37,7 +39,7 @@ func FuzzOperation(f *testing.F) {
 // A list that is announced and not there costs no memory.
 func TestAnnouncedLists(t *testing.T) {
 	t.Parallel()
-	data := encoded(&wireOperation{Kind: opSend, Queue: "q.fifo"})
+	data := encoded(&forward.Operation{Kind: uint8(opSend), Queue: "q.fifo"})
 	data[0]++                                                    // one more member of the map:
 	data = append(data, 0xa1, 'b', 0xdd, 0x7f, 0xff, 0xff, 0xff) // messages, 2^31 of them
 	var before, after runtime.MemStats
@@ -58,17 +60,17 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		op     operation
-		answer wireOutcome
+		answer forward.Outcome
 	}{
-		"an error too many":     {operation{kind: opDelete, handles: []string{"a"}}, wireOutcome{Errs: []*wireError{nil, nil}}},
-		"an error too few":      {operation{kind: opDelete, handles: []string{"a", "b"}}, wireOutcome{Errs: []*wireError{nil}}},
-		"nothing of a send":     {operation{kind: opSend, out: make([]outgoing, 1)}, wireOutcome{}},
-		"more than was sent":    {operation{kind: opSend, out: make([]outgoing, 1)}, wireOutcome{Sent: make([]sent, 2)}},
-		"more than was wanted":  {operation{kind: opReceive, receive: consumer.ReceiveRequest{Max: 1}}, wireOutcome{Received: make([]wireReceived, 2)}},
-		"a message of a delete": {operation{kind: opDelete, handles: []string{"a"}}, wireOutcome{Errs: []*wireError{nil}, Received: make([]wireReceived, 1)}},
-		"a message without id":  {operation{kind: opSend, out: make([]outgoing, 1)}, wireOutcome{Sent: make([]sent, 1)}},
+		"an error too many":     {operation{kind: opDelete, handles: []string{"a"}}, forward.Outcome{Errs: []*forward.Error{nil, nil}}},
+		"an error too few":      {operation{kind: opDelete, handles: []string{"a", "b"}}, forward.Outcome{Errs: []*forward.Error{nil}}},
+		"nothing of a send":     {operation{kind: opSend, out: make([]outgoing, 1)}, forward.Outcome{}},
+		"more than was sent":    {operation{kind: opSend, out: make([]outgoing, 1)}, forward.Outcome{Sent: make([]forward.Sent, 2)}},
+		"more than was wanted":  {operation{kind: opReceive, receive: consumer.ReceiveRequest{Max: 1}}, forward.Outcome{Received: make([]forward.Received, 2)}},
+		"a message of a delete": {operation{kind: opDelete, handles: []string{"a"}}, forward.Outcome{Errs: []*forward.Error{nil}, Received: make([]forward.Received, 1)}},
+		"a message without id":  {operation{kind: opSend, out: make([]outgoing, 1)}, forward.Outcome{Sent: make([]forward.Sent, 1)}},
 	} {
-		data, err := msgpack.Marshal(&test.answer)
+		data, err := test.answer.MarshalMsg(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,5 +78,18 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 		if o, err := a.decode(data); !errors.Is(err, consumer.ErrUnavailable) {
 			t.Errorf("%s: %+v, %v", name, o, err)
 		}
+	}
+}
+
+// All that a client gives a FIFO message reaches its home.
+func TestMessageIsForwardedWhole(t *testing.T) {
+	t.Parallel()
+	sent := newOutgoing(&queue{Queue: catalog.Queue{FIFO: true}}, &api.SendEntry{
+		Body: []byte("body"), Attributes: []api.Attribute{{Name: "a", DataType: "Binary", Value: []byte{0}}},
+	}, "sender", "trace").message
+	sent.GroupID = "group"
+	want := &forward.Operation{Kind: uint8(opSend), Queue: "q.fifo", Messages: []codec.Message{sent}}
+	if got, err := decodeOperation(encoded(want)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v, %v; want %+v", got, err, want)
 	}
 }

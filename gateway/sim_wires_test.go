@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 // gate is a way that messages take. It can be shut, which holds them, and cut, which ends whatever
 // goes through it.
 type gate struct {
+	lag atomic.Int64 // of what the topic server sends on streams, ns
+
 	mu   sync.Mutex
 	shut chan struct{} // closed when it opens; nil while it is open
 	life context.Context
@@ -152,6 +155,9 @@ func (s *gatedStream) Context() context.Context { return s.ctx }
 
 // SendMsg is grpc.ServerStream.
 func (s *gatedStream) SendMsg(m any) error {
+	if lag := s.g.lag.Load(); lag > 0 {
+		rest(s.ctx, time.Duration(lag))
+	}
 	if err := s.g.pass(s.ctx, s.life); err != nil {
 		return err
 	}

@@ -3,6 +3,8 @@ package gateway
 import (
 	"sync"
 	"time"
+
+	"sqsgate/gateway/forward"
 )
 
 const (
@@ -12,12 +14,6 @@ const (
 	// recentTopics and recentPartitions bound what is remembered.
 	recentTopics, recentPartitions = 10_000, 64
 )
-
-// writtenUntil is the last message of a partition that was acknowledged to this gateway.
-type writtenUntil struct {
-	Partition int64 `msgpack:"p"`
-	Offset    int64 `msgpack:"o"`
-}
 
 // recentWrites remembers what was stored through this gateway, for the homes of the queues: a
 // receive that comes here after a send finds its message there.
@@ -64,16 +60,16 @@ func (r *recentWrites) forgetSome(now time.Time) {
 }
 
 // of returns what was stored in a topic lately.
-func (r *recentWrites) of(topic string) []writtenUntil {
+func (r *recentWrites) of(topic string) []forward.Written {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := r.by[topic]
 	if t == nil || time.Since(t.at) > recentFor {
 		return nil
 	}
-	list := make([]writtenUntil, 0, len(t.ends))
+	list := make([]forward.Written, 0, len(t.ends))
 	for p, offset := range t.ends {
-		list = append(list, writtenUntil{p, offset})
+		list = append(list, forward.Written{Partition: p, Offset: offset})
 	}
 	return list
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/gateway/forward"
 )
 
 // What was written lately is known, and only that, in bounded memory.
@@ -14,7 +16,7 @@ func TestRecentWrites(t *testing.T) {
 		var r recentWrites
 		r.note("a", 0, 7)
 		r.note("a", 0, 5)
-		if got := r.of("a"); len(got) != 1 || got[0] != (writtenUntil{0, 7}) || r.of("b") != nil {
+		if got := r.of("a"); len(got) != 1 || got[0] != (forward.Written{Offset: 7}) || r.of("b") != nil {
 			t.Errorf("%v", got)
 		}
 		<-time.After(recentFor + time.Second)

@@ -38,7 +38,7 @@ func (v *View) Mandate(self ID, queue string, sent, now time.Time) bool {
 // weight hashes the name with its length before it, so that no two pairs of
 // name and queue are the same bytes.
 func weight(name, queue string) uint64 {
-	b := binary.AppendUvarint(nil, uint64(len(name)))
+	b := binary.AppendUvarint(make([]byte, 0, 256), uint64(len(name)))
 	b = append(append(b, name...), queue...)
 	sum := sha256.Sum256(b)
 	return binary.BigEndian.Uint64(sum[:])

@@ -11,7 +11,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
+	"github.com/tinylib/msgp/msgp"
 
 	"sqsgate/internal/packed"
 )
@@ -35,24 +35,6 @@ func (e *RefusedError) Error() string { return "the gateways do not belong toget
 
 func refuse(reason, format string, args ...any) error {
 	return &RefusedError{Reason: reason, Text: fmt.Sprintf(format, args...)}
-}
-
-// hello is what each side says first.
-type hello struct {
-	Magic     string `msgpack:"m"`
-	Min       uint32 `msgpack:"l"`
-	Max       uint32 `msgpack:"h"`
-	Database  string `msgpack:"d"`
-	StateRoot string `msgpack:"s"`
-	Name      string `msgpack:"n"`
-	Nonce     []byte `msgpack:"r"`
-}
-
-// proof is what each side says then: a proof for each of its secrets, or why it ends here.
-type proof struct {
-	MACs    [][]byte `msgpack:"p"`
-	Reason  string   `msgpack:"e"`
-	Refusal string   `msgpack:"t"`
 }
 
 // greet is the greeting of either side. The client proves first, so that a server tells
@@ -162,8 +144,8 @@ func endGreeting(conn io.Writer, err error) error {
 }
 
 // say sends a message behind its length.
-func say(w io.Writer, message any) ([]byte, error) {
-	data, err := msgpack.Marshal(message)
+func say(w io.Writer, message msgp.Marshaler) ([]byte, error) {
+	data, err := message.MarshalMsg(nil)
 	if err != nil {
 		return nil, fmt.Errorf("encoding a greeting: %w", err)
 	}
@@ -171,7 +153,7 @@ func say(w io.Writer, message any) ([]byte, error) {
 	return data, err
 }
 
-func hear(r io.Reader, message any) ([]byte, error) {
+func hear(r io.Reader, message msgp.Unmarshaler) ([]byte, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
 		return nil, fmt.Errorf("hearing a greeting: %w", err)

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/vmihailenco/msgpack/v5"
+	"github.com/tinylib/msgp/msgp"
 )
 
 // maxValues bounds the values of a message, those in others included. Ten messages with as much
@@ -19,11 +19,12 @@ var (
 )
 
 // Unmarshal reads a message. It takes no more memory than the message is worth.
-func Unmarshal(data []byte, into any) error {
+func Unmarshal(data []byte, into msgp.Unmarshaler) error {
 	if err := check(data); err != nil {
 		return err
 	}
-	return msgpack.Unmarshal(data, into)
+	_, err := into.UnmarshalMsg(data)
+	return err
 }
 
 // check walks over a message without reading it. Every value takes a byte at least, so there

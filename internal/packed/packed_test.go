@@ -1,55 +1,36 @@
 package packed
 
 import (
+	"bytes"
 	"errors"
 	"math"
-	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
+	"github.com/tinylib/msgp/msgp"
 )
-
-type everything struct {
-	Bool    bool
-	Ints    []int64
-	Uints   []uint64
-	Floats  []float64
-	Single  float32
-	Texts   []string
-	Bytes   [][]byte
-	Inner   *everything
-	Map     map[string]int
-	Time    time.Time
-	Nothing any
-}
 
 // What the library writes is read as it was, whatever its lengths.
 func TestReads(t *testing.T) {
 	t.Parallel()
-	many := make(map[string]int)
+	many := make(map[string]any)
 	for i := range 70_000 {
-		many[strings.Repeat("k", i%3)+string(rune(i))] = i
+		many[strconv.Itoa(i)] = i
 	}
-	in := everything{
-		Bool: true, Ints: []int64{0, -1, -33, -129, math.MinInt32, math.MinInt64, 127, 128}, Uints: []uint64{0, 200, 1 << 15, 1 << 31, math.MaxUint64},
-		Floats: []float64{1.5, math.Inf(1)}, Single: 2.5,
-		Texts: []string{"", "a", strings.Repeat("b", 31), strings.Repeat("b", 32), strings.Repeat("c", 300), strings.Repeat("d", 70_000)},
-		Bytes: [][]byte{{}, {1}, make([]byte, 300), make([]byte, 70_000)},
-		Inner: &everything{Texts: make([]string, 20), Ints: make([]int64, 70_000)}, Map: many,
-		Time: time.Unix(1<<33, 5).UTC(),
-	}
-	data, err := msgpack.Marshal(&in)
+	data, err := msgp.AppendIntf(nil, []any{
+		true, nil, []int64{0, -1, -33, -129, math.MinInt32, math.MinInt64, 127, 128}, []uint64{0, 200, 1 << 15, 1 << 31, math.MaxUint64},
+		1.5, float32(2.5), time.Unix(1<<33, 5), complex64(1), map[string]any{"a": make([]string, 20)},
+		[]string{"", "a", strings.Repeat("b", 31), strings.Repeat("b", 32), strings.Repeat("c", 300), strings.Repeat("d", 70_000)},
+		[][]byte{{}, {1}, make([]byte, 300), make([]byte, 70_000)}, make([]int64, 70_000), many,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var out, want everything
-	if err := Unmarshal(data, &out); err != nil {
-		t.Fatal(err)
-	}
-	if err := msgpack.Unmarshal(data, &want); err != nil || !reflect.DeepEqual(out, want) {
-		t.Errorf("not read as the library reads it (%v)", err)
+	var out msgp.Raw
+	if err := Unmarshal(data, &out); err != nil || !bytes.Equal(out, data) {
+		t.Errorf("%d of %d bytes were read: %v", len(out), len(data), err)
 	}
 	for cut := range min(len(data), 2000) {
 		if err := check(data[:cut]); !errors.Is(err, errLengths) {
@@ -71,7 +52,7 @@ func TestRefuses(t *testing.T) {
 		"\xc1":                      errType,
 		"\xdd\x00\x10\x00\x00" + strings.Repeat("\xc0", 1<<20): errMany,
 	} {
-		if err := Unmarshal([]byte(data), new(any)); !errors.Is(err, want) {
+		if err := Unmarshal([]byte(data), new(msgp.Raw)); !errors.Is(err, want) {
 			t.Errorf("%.20q: %v, want %v", data, err, want)
 		}
 	}
@@ -85,8 +66,7 @@ func FuzzCheck(f *testing.F) {
 		if len(data) > 1000 || check(data) == nil {
 			return
 		}
-		var raw msgpack.RawMessage // its lengths are followed, and no room is made
-		if err := msgpack.Unmarshal(data, &raw); err == nil && len(raw) > 0 {
+		if _, err := msgp.Skip(data); err == nil { // its lengths are followed, and no room is made
 			t.Errorf("%x is a message", data)
 		}
 	})

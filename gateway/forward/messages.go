@@ -1,0 +1,120 @@
+package forward
+
+import (
+	"time"
+
+	"sqsgate/codec"
+)
+
+//go:generate go tool msgp -io=false -tests=false -unexported
+
+// Operation is a request to the shared consumer of a queue. Which members count is up to Kind.
+type Operation struct {
+	Kind        uint8     `msg:"k"`
+	Queue       string    `msg:"q"`
+	Incarnation uint64    `msg:"i"`
+	View        int64     `msg:"v"`           // how far the sender has read the log of gateways
+	Relay       bool      `msg:"r,omitempty"` // the receiver passes it on to the home
+	Wrote       []Written `msg:"w,omitempty"`
+
+	Max        int             `msg:"m,omitempty"`
+	Visibility time.Duration   `msg:"t,omitempty"`
+	Wait       time.Duration   `msg:"u,omitempty"`
+	AttemptID  string          `msg:"a,omitempty"`
+	Handles    []string        `msg:"h,omitempty"`
+	Timeouts   []time.Duration `msg:"x,omitempty"` // of visibility changes
+	Seen       bool            `msg:"s,omitempty"`
+	Messages   []codec.Message `msg:"b,omitempty"`
+	Target     uint64          `msg:"g,omitempty"`
+	Most       int             `msg:"n,omitempty"`
+}
+
+// Written is the last message of a partition that was acknowledged to the sender.
+type Written struct {
+	Partition int64 `msg:"p"`
+	Offset    int64 `msg:"o"`
+}
+
+// Outcome is what came of an Operation.
+type Outcome struct {
+	Elsewhere bool       `msg:"e,omitempty"` // the gateway is not the home
+	Err       *Error     `msg:"f,omitempty"`
+	Errs      []*Error   `msg:"l,omitempty"`
+	Received  []Received `msg:"m,omitempty"`
+	Visible   int64      `msg:"a,omitempty"`
+	InFlight  int64      `msg:"b,omitempty"`
+	Delayed   int64      `msg:"c,omitempty"`
+	Sent      []Sent     `msg:"s,omitempty"`
+	Moved     int        `msg:"n,omitempty"`
+	// Catalog is how far a home that found the queue gone has read the catalogue.
+	Catalog int64 `msg:"v,omitempty"`
+}
+
+// Sent is the result of one FIFO message.
+type Sent struct {
+	MessageID      string `msg:"i,omitempty"`
+	SequenceNumber string `msg:"s,omitempty"`
+	Err            *Error `msg:"e,omitempty"`
+}
+
+// Received is consumer.Received.
+type Received struct {
+	Handle        string       `msg:"h"`
+	Partition     int64        `msg:"p"`
+	Offset        int64        `msg:"o"`
+	Written       int64        `msg:"w"` // ms
+	FirstReceived int64        `msg:"f"` // ms
+	ReceiveCount  int          `msg:"c"`
+	Record        codec.Record `msg:"r"`
+}
+
+// Error is an error by the number of what it is, and its text.
+type Error struct {
+	Of   int    `msg:"o"`
+	Text string `msg:"t"`
+}
+
+// The types below give those of codec their names on the wire. A change to one of those does not
+// compile until it is made here, too.
+
+//msgp:replace codec.Record with:record
+//msgp:replace codec.Item with:item
+//msgp:replace codec.Message with:message
+//msgp:replace codec.Attribute with:attribute
+
+type record struct {
+	Codec      int32        `msg:"c"`
+	Data       []byte       `msg:"d,zerocopy"`
+	Metadata   []codec.Item `msg:"m,omitempty"`
+	ProducerID string       `msg:"p"`
+}
+
+type item struct {
+	Key   string `msg:"k"`
+	Value []byte `msg:"v"`
+}
+
+type message struct {
+	Body                 []byte            `msg:"b"`
+	Attributes           []codec.Attribute `msg:"a,omitempty"`
+	GroupID              string            `msg:"g"`
+	DeduplicationID      string            `msg:"d"`
+	PrivateDeduplication bool              `msg:"p"`
+	DelaySeconds         int               `msg:"l"`
+	TraceHeader          string            `msg:"t,omitempty"`
+	SenderID             string            `msg:"s,omitempty"`
+
+	// A message that a client sends has none of these.
+	MessageID           string `msg:"-"`
+	SentMillis          int64  `msg:"-"`
+	DeadLetterSource    string `msg:"-"`
+	ReceiveCount        int    `msg:"-"`
+	FirstReceivedMillis int64  `msg:"-"`
+	BodyEncoding        string `msg:"-"`
+}
+
+type attribute struct {
+	Name     string `msg:"n"`
+	DataType string `msg:"t"`
+	Value    []byte `msg:"v"`
+}
