@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/peer"
@@ -42,7 +43,7 @@ type exchange struct {
 	// draining is the server's.
 	draining *atomic.Bool
 	// headers holds the values of the answer's header, one each.
-	headers [3]string
+	headers [4]string
 }
 
 // Places in exchange.headers.
@@ -50,6 +51,7 @@ const (
 	headerRequestID = iota
 	headerContentType
 	headerContentLength
+	headerDate
 )
 
 // set gives a header its value without an allocation of its own.
@@ -297,6 +299,7 @@ func (s *Server) fail(x *exchange, in *wire.Input, err error) {
 func (s *Server) write(x *exchange, status int, body []byte) {
 	x.set("Content-Type", headerContentType, x.event.format.ContentType())
 	x.set("Content-Length", headerContentLength, strconv.Itoa(len(body)))
+	x.set("Date", headerDate, s.dates.of(time.Now()))
 	x.event.bytesOut = len(body)
 	x.WriteHeader(status)
 	x.event.written, x.event.unsent = writePaced(x, body)

@@ -46,6 +46,7 @@ type Server struct {
 	waits    context.Context
 	endWaits context.CancelFunc
 	overload overload
+	dates    dates
 	encoders sync.Pool // of *wire.Encoder
 }
 
