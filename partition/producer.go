@@ -291,7 +291,7 @@ full:
 	return request
 }
 
-// acknowledge gives the oldest messages on the wire their results.
+// acknowledge gives the oldest messages on the wire their results. The caller sees to what waits.
 func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResponse) error {
 	m := pr.w.topic.pool.metrics
 	written, bytes := 0, 0
@@ -325,10 +325,17 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	m.bytes.Add(float64(bytes))
 	pr.w.counted.messages.Add(int64(written))
 	pr.w.counted.bytes.Add(int64(bytes))
-	if pr.queue.len() > 0 || len(pr.skipped) > 0 || pr.flight.len() == 0 && pr.mustEnd() {
+	if len(pr.skipped) > 0 || pr.flight.len() == 0 && pr.mustEnd() {
 		pr.nudge()
 	}
 	return nil
+}
+
+// waits reports whether messages are to be sent.
+func (pr *producer) waits() bool {
+	pr.mu.Lock()
+	defer pr.mu.Unlock()
+	return pr.queue.len() > 0
 }
 
 // mustEnd reports whether a session ends when nothing is on the wire. mu is held.
@@ -346,11 +353,11 @@ func (pr *producer) mustEnd() bool {
 
 // gap returns how long to wait for news: until the next request may be sent, else
 // until the producer counts as idle.
-func (pr *producer) gap() time.Duration {
+func (pr *producer) gap(near bool) time.Duration {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	o := &pr.w.topic.pool.opts
-	if n := pr.requests.len(); n > 0 && n < maxRequests && pr.queue.len() > 0 &&
+	if n := pr.requests.len(); !near && n > 0 && n < maxRequests && pr.queue.len() > 0 &&
 		pr.bytes < o.MaxInFlightBytes && pr.solo == 0 && !pr.w.retiring.Load() && !pr.leaving {
 		return max(pr.pace-time.Since(pr.requests.at(n-1)), requestGap/8)
 	}

@@ -94,7 +94,7 @@ func (pr *producer) pump(ctx context.Context, w *wire, broken <-chan error) erro
 		if pr.done() {
 			return nil
 		}
-		idle.Reset(pr.gap())
+		idle.Reset(pr.gap(w.direct != nil))
 		select {
 		case <-pr.wake:
 		case err := <-broken:
@@ -137,6 +137,9 @@ func (pr *producer) receive(stream Ydb_Topic_V1.TopicService_StreamWriteClient) 
 		if response := answer.GetWriteResponse(); response != nil {
 			if err := pr.acknowledge(response); err != nil {
 				return err
+			}
+			if pr.waits() {
+				pr.nudge()
 			}
 		}
 	}
