@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
 	"net"
 	"os"
@@ -119,7 +120,8 @@ func damage(t *testing.T, file string, f func()) {
 		t.Fatal(err)
 	}
 	broken := append([]byte(nil), whole...)
-	for i := len(broken) / 3; i < len(broken)/3+64 && i < len(broken); i++ {
+	at := len(bytes.TrimRight(whole, "\x00")) / 3 // a log has zeros ahead of its end
+	for i := at; i < at+64 && i < len(broken); i++ {
 		broken[i] ^= 0x5a
 	}
 	if err := os.WriteFile(file, broken, 0o600); err != nil {

@@ -73,7 +73,11 @@ func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (vfs.File, e
 	running := l.whole && strings.HasSuffix(path, ".log")
 	l.mu.Unlock()
 	if !running {
-		return l.FS.Create(path, category)
+		f, err := l.FS.Create(path, category)
+		if err == nil && strings.HasSuffix(path, ".sst") {
+			f = newTableFile(f)
+		}
+		return f, err
 	}
 	return l.nextLog(path, func() (vfs.File, error) { return l.FS.Create(path, category) })
 }
@@ -112,7 +116,7 @@ func (l *logFS) nextLog(path string, create func() (vfs.File, error)) (vfs.File,
 	for try := 0; ; try++ {
 		f, err := create()
 		if err == nil {
-			return f, nil
+			return newLogFile(f), nil
 		}
 		if try == 0 {
 			l.log.Error("no log can be made, writes wait", slog.String("file", path), slog.Any("error", err))

@@ -1,0 +1,63 @@
+package store
+
+import (
+	"bufio"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// tableWriteBytes is how much of a table is written at once.
+const tableWriteBytes = 256 << 10
+
+// tableFile writes a table in large pieces of whole pages. Pebble makes two system calls for each
+// block, both of which end within a page.
+type tableFile struct {
+	vfs.File
+	w *bufio.Writer
+}
+
+func newTableFile(f vfs.File) *tableFile {
+	return &tableFile{File: f, w: bufio.NewWriterSize(f, tableWriteBytes)}
+}
+
+func (t *tableFile) Write(p []byte) (int, error) { return t.w.Write(p) }
+func (t *tableFile) Sync() error                 { return errors.Join(t.w.Flush(), t.File.Sync()) }
+func (t *tableFile) SyncData() error             { return errors.Join(t.w.Flush(), t.File.SyncData()) }
+func (t *tableFile) Close() error                { return errors.Join(t.w.Flush(), t.File.Close()) }
+
+// SyncTo begins to write back what has left the buffer, which is never all.
+func (t *tableFile) SyncTo(length int64) (fullSync bool, err error) {
+	_, err = t.File.SyncTo(length)
+	return false, err
+}
+
+// logAheadBytes is by how much a write-ahead log grows.
+const logAheadBytes = 256 << 10
+
+// logFile writes zeros ahead of a write-ahead log. The sync of a file that has grown commits the
+// file system's journal, too, and takes half as long again as that of blocks that are written
+// over. Pebble spares that only where it has an old log to write over; to its reader the zeros
+// are an end like the rest of such a log.
+type logFile struct {
+	vfs.File
+	end  int64 // of what pebble has written
+	size int64 // of the file
+}
+
+func newLogFile(f vfs.File) *logFile {
+	l := &logFile{File: f}
+	if info, err := f.Stat(); err == nil { // else zeros are written that are not needed
+		l.size = info.Size()
+	}
+	return l
+}
+
+func (l *logFile) Write(p []byte) (int, error) {
+	n, err := l.File.Write(p)
+	if l.end += int64(n); err == nil && l.end > l.size {
+		ahead, _ := l.WriteAt(make([]byte, logAheadBytes), l.end) // the log is whole without them
+		l.size = l.end + int64(ahead)
+	}
+	return n, err
+}
