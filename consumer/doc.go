@@ -52,7 +52,8 @@
 // A session and an epoch start theirs with spawn, which hands them the context they end with.
 //
 //   - Queue: run, until stop. Forget has one that stops the queue, Close one for each.
-//   - session: the sender, the refresher of the topology and the watch for the stop; on
+//   - session: the sender and the refresher of the topology while they have work (package
+//     ondemand); the watch for the stop; on
 //     FIFO queues one for the window; one for each owner, and one for each partition that is
 //     being given back or taken again.
 //   - epoch: the readahead; the journal's receiver; the mover while there are moves; at most

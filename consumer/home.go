@@ -185,10 +185,15 @@ func (s *session) keepCommitting(ctx context.Context) error {
 func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := s.open(ctx); err != nil {
+	stream, err := s.open(ctx)
+	if err != nil {
 		return false, err
 	}
-	defer s.withdrawAll()
+	defer func() {
+		s.withdrawAll()
+		cancel()
+		stream.close()
+	}()
 	return s.serve(ctx, func() {})
 }
 

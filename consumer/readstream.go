@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"sqsgate/internal/ondemand"
+
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
@@ -23,7 +25,7 @@ type readStream struct {
 	// wait in a send while the server is in one, too.
 	outMu  sync.Mutex
 	outbox []outgoing
-	out    chan struct{}
+	sender *ondemand.Task
 }
 
 // outgoing is a message to send, or, without one, a mark: reached is closed when
@@ -34,8 +36,13 @@ type outgoing struct {
 }
 
 func newReadStream(stream Ydb_Topic_V1.TopicService_StreamReadClient) *readStream {
-	return &readStream{stream: stream, out: make(chan struct{}, 1)}
+	r := &readStream{stream: stream}
+	r.sender = ondemand.New(r.sendAll)
+	return r
 }
+
+// close waits for the sender, once the context of the stream has ended.
+func (r *readStream) close() { r.sender.Close() }
 
 // drain waits until what was queued before has been sent.
 func (r *readStream) drain(ctx context.Context) {
@@ -53,29 +60,19 @@ func (r *readStream) queue(o outgoing) {
 	r.outMu.Lock()
 	r.outbox = append(r.outbox, o)
 	r.outMu.Unlock()
-	select {
-	case r.out <- struct{}{}:
-	default:
-	}
+	r.sender.Wake()
 }
 
-func (r *readStream) sender(ctx context.Context) {
-	for {
-		select {
-		case <-r.out:
-		case <-ctx.Done():
-			return
-		}
-		r.outMu.Lock()
-		messages := r.outbox
-		r.outbox = nil
-		r.outMu.Unlock()
-		for _, o := range messages {
-			if o.msg == nil {
-				close(o.reached)
-			} else if r.stream.Send(o.msg) != nil {
-				return
-			}
+func (r *readStream) sendAll() {
+	r.outMu.Lock()
+	messages := r.outbox
+	r.outbox = nil
+	r.outMu.Unlock()
+	for _, o := range messages {
+		if o.msg == nil {
+			close(o.reached)
+		} else {
+			_ = r.stream.Send(o.msg) // Recv tells why it fails
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/ondemand"
 	"sqsgate/internal/ydb"
 )
 
@@ -31,7 +32,7 @@ type session struct {
 
 	openings  chan struct{} // bounds how many partitions are opened at a time
 	scans     *scans
-	refreshes chan struct{} // asks for a look at the topic's partitions
+	refreshes *ondemand.Task // looks at the topic's partitions
 	// refreshWaiters wait for the next look that begins.
 	refreshMu      sync.Mutex
 	refreshWaiters []chan<- error
@@ -59,9 +60,11 @@ func (q *Queue) session(ctx context.Context) (opened bool, err error) {
 		return false, err
 	}
 	s := q.newSession(ctx, cancel)
-	if err := s.open(ctx); err != nil {
+	stream, err := s.open(ctx)
+	if err != nil {
 		return false, err
 	}
+	defer stream.close()
 	s.start(q.stopping)
 	defer s.finish()
 	return s.serve(ctx, func() { q.assignment.opened(s) })
@@ -69,28 +72,28 @@ func (q *Queue) session(ctx context.Context) (opened bool, err error) {
 
 func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *session {
 	spawn, wait := spawner(ctx)
-	return &session{
+	s := &session{
 		spawn: spawn, wait: wait,
 		parts: *p, cancel: cancel, granted: make(map[int64]int64), behind: make(chan struct{}, 1),
-		refreshes: make(chan struct{}, 1), openings: make(chan struct{}, maxOpenings), scans: &scans{remote: p.remote},
+		openings: make(chan struct{}, maxOpenings), scans: &scans{remote: p.remote},
 	}
+	s.refreshes = ondemand.New(func() { s.lookAtTopology(ctx) })
+	return s
 }
 
 // open opens the read session.
-func (s *session) open(ctx context.Context) error {
+func (s *session) open(ctx context.Context) (*readStream, error) {
 	stream, err := s.opts.Topics.StreamRead(ctx)
 	if err != nil {
-		return fmt.Errorf("opening the read session: %w", err)
+		return nil, fmt.Errorf("opening the read session: %w", err)
 	}
 	r := newReadStream(stream)
 	s.stream.Store(r)
-	s.spawn(func(context.Context) { r.sender(ctx) }) // with the stream
-	return nil
+	return r, nil
 }
 
 // start starts what the owners share, and ends all gracefully when the queue is stopped.
 func (s *session) start(stopping <-chan struct{}) {
-	s.spawn(s.watchTopology)
 	if s.spec.FIFO {
 		s.spawn(s.window.fill)
 	}
@@ -110,6 +113,7 @@ func (s *session) start(stopping <-chan struct{}) {
 // finish ends what start and the owners have started.
 func (s *session) finish() {
 	s.cancel()
+	s.refreshes.Close() // it may start owners
 	s.wait()
 	s.assignment.dropOwners()
 }

@@ -8,35 +8,25 @@ import (
 )
 
 // refreshTopology asks for a look at the topic's partitions.
-func (s *session) refreshTopology() {
-	select {
-	case s.refreshes <- struct{}{}:
-	default:
-	}
-}
+func (s *session) refreshTopology() { s.refreshes.Wake() }
 
-// watchTopology refreshes the queue's partitions when there may be others: a partition has
+// lookAtTopology refreshes the queue's partitions when there may be others: a partition has
 // ended, or a message was written to one that is not known.
-func (s *session) watchTopology(ctx context.Context) {
-	for {
-		select {
-		case <-s.refreshes:
-		case <-ctx.Done():
-			return
-		}
-		waiters := s.takeRefreshWaiters()
-		err := s.learn(ctx)
-		if err == nil {
-			s.adopt(ctx)
-		}
-		for _, told := range waiters {
-			told <- err
-		}
-		if err != nil && ctx.Err() == nil {
-			s.log.Warn("looking at the topic failed", slog.Any("error", err))
-			if !retry.Wait(ctx, refreshRetry, nil) {
-				return
-			}
+func (s *session) lookAtTopology(ctx context.Context) {
+	if ctx.Err() != nil {
+		return
+	}
+	waiters := s.takeRefreshWaiters()
+	err := s.learn(ctx)
+	if err == nil {
+		s.adopt(ctx)
+	}
+	for _, told := range waiters {
+		told <- err
+	}
+	if err != nil && ctx.Err() == nil {
+		s.log.Warn("looking at the topic failed", slog.Any("error", err))
+		if retry.Wait(ctx, refreshRetry, nil) {
 			s.refreshTopology()
 		}
 	}

@@ -31,7 +31,8 @@ var layers = []layer{
 	{"peers", []string{"internal/packed", "internal/repeats"}, "requests from gateway to gateway: bytes"},
 
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
-	{"internal/ydb", []string{"internal/repeats", "internal/retry"}, "the one way to the Topic API"},
+	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
+	{"internal/ondemand", nil, "a leaf"},
 	{"internal/packed", nil, "a leaf"},
 	{"internal/repeats", nil, "a leaf"},
 	{"internal/retry", nil, "a leaf"},

@@ -24,5 +24,5 @@
 //
 // Goroutines: one per dialled Conn opens the driver, with back-off, and afterwards asks the
 // cluster every few seconds whether it still answers; until the driver is open every call
-// fails with codes.Unavailable. One per Reader returns its credit. Close stops them and waits.
+// fails with codes.Unavailable. A Reader has one while it returns credit. Close stops them and waits.
 package ydb

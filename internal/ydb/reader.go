@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"sqsgate/internal/ondemand"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -60,8 +61,7 @@ type Reader struct {
 	end     int64
 
 	granted atomic.Int64 // bytes not told to the server yet
-	wake    chan struct{}
-	granter sync.WaitGroup
+	granter *ondemand.Task
 }
 
 // OpenReader starts a session and waits until the server has given it the partition.
@@ -69,12 +69,12 @@ type Reader struct {
 // that does not exist is an *Error with SCHEME_ERROR.
 func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req ReadRequest) (*Reader, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &Reader{cancel: cancel, wake: make(chan struct{}, 1)}
+	r := &Reader{cancel: cancel}
 	if err := r.open(ctx, topics, req); err != nil {
 		cancel()
 		return nil, fmt.Errorf("reading %s partition %d from %d: %w", req.Path, req.Partition, req.Offset, err)
 	}
-	r.granter.Go(func() { r.sendGrants(ctx) })
+	r.granter = ondemand.New(r.sendGrants)
 	r.Grant(req.Credit)
 	return r, nil
 }
@@ -133,35 +133,22 @@ func (r *Reader) Bounds() (start, end int64) { return r.start, r.end }
 // Grant lets the server send this many bytes more. It does not block.
 func (r *Reader) Grant(bytes int64) {
 	r.granted.Add(bytes)
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	r.granter.Wake()
 }
 
 // sendGrants is the only sender once the session is open. It has a goroutine of
 // its own because the receiving one must never wait in a send: the server may be in
 // a send itself, of the reason why it ends the session.
-func (r *Reader) sendGrants(ctx context.Context) {
-	for {
-		select {
-		case <-r.wake:
-		case <-ctx.Done():
-			return
-		}
-		bytes := r.granted.Swap(0)
-		if bytes == 0 {
-			continue // told together with an earlier grant
-		}
-		err := r.stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{
-			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
-				ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
-			},
-		})
-		if err != nil {
-			return // Read tells why
-		}
+func (r *Reader) sendGrants() {
+	bytes := r.granted.Swap(0)
+	if bytes == 0 {
+		return // told together with an earlier grant
 	}
+	_ = r.stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{ // Read tells why it fails
+		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
+			ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
+		},
+	})
 }
 
 // Read waits for messages. It returns those of one answer of the server, in
@@ -206,7 +193,7 @@ func (r *Reader) Upto(end int64, visit func(*Message) (more bool)) error {
 // Close ends the session and waits for its goroutine. A Read under way fails.
 func (r *Reader) Close() {
 	r.cancel()
-	r.granter.Wait()
+	r.granter.Close()
 }
 
 func (r *Reader) receive() (*Ydb_Topic.StreamReadMessage_FromServer, error) {
