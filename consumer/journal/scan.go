@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"sync"
 
@@ -160,7 +161,10 @@ func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*sca
 }
 
 func (s *scanned) add(m *ydb.Message) {
-	if s.last = m.Offset; s.err == nil {
-		s.err = s.fold.add(m.Offset, m.Data)
+	if s.last = m.Offset; s.err != nil {
+		return
+	}
+	if err := s.fold.add(m.Offset, m.Data); err != nil {
+		s.err = fmt.Errorf("journal offset %d: %w", m.Offset, err)
 	}
 }
