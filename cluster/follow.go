@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -35,7 +36,7 @@ func (c *Cluster) follow(ctx context.Context) {
 		c.mu.Lock()
 		c.down = fmt.Errorf("the log of gateways cannot be read: %w", err)
 		c.mu.Unlock()
-		if !ydb.Connecting(err) && line.News(err) {
+		if !errors.Is(err, ydb.ErrConnecting) && line.News(err) {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "log of gateways is not being followed", slog.Any("error", err))
 		}
 		sleep(ctx, failures)
@@ -85,13 +86,8 @@ func older(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, log stri
 	if start >= end || t.IsZero() {
 		return false, nil
 	}
-	reader, err := ydb.OpenReader(ctx, topics, ydb.ReadRequest{Path: log, Offset: end - 1, Credit: 1})
-	if err != nil {
-		return false, err
-	}
-	defer reader.Close()
-	messages, _, err := reader.Read()
-	return err == nil && messages[0].WriteTime < t.UnixMilli(), err
+	last, ok, err := ydb.SourceOf(topics, log, 0).At(ctx, end-1)
+	return err == nil && (!ok || last.WriteTime < t.UnixMilli()), err
 }
 
 // caughtUp begins the first membership when the log was read to the end it had.

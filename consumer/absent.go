@@ -77,11 +77,7 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 			continue
 		}
 		producer := partition.ProducerOf(m.producer(), p.GetPartitionId())
-		var open source = func(ctx context.Context, req ydb.ReadRequest) (*ydb.Reader, error) {
-			req.Path, req.Partition = topic, p.GetPartitionId()
-			return ydb.OpenReader(ctx, topics, req)
-		}
-		err := open.since(ctx, 0, millis(since), end, func(msg *ydb.Message) {
+		err := ydb.SourceOf(topics, topic, p.GetPartitionId()).Since(ctx, 0, millis(since), end, func(msg *ydb.Message) {
 			if msg.ProducerID == producer && numbers[msg.SeqNo] {
 				there[msg.SeqNo] = true
 			}

@@ -127,7 +127,7 @@ func (l *lineage) untell(partition int64) {
 // logs.
 func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from inheritance) ([]ancestorID, error) {
 	since := time.Now().Add(-deduplicationWindow).UnixMilli()
-	first, ok, err := l.remote.source(partition).at(ctx, offset)
+	first, ok, err := l.remote.source(partition).At(ctx, offset)
 	if err != nil {
 		return nil, fmt.Errorf("reading the first message to judge: %w", err)
 	}
@@ -144,7 +144,7 @@ func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from
 		if all, told := from.known.since[e.Partition]; told && all <= since {
 			continue
 		}
-		err := l.remote.source(e.Partition).since(ctx, e.Purged, millis(since), end, func(m *ydb.Message) {
+		err := l.remote.source(e.Partition).Since(ctx, e.Purged, millis(since), end, func(m *ydb.Message) {
 			if key := p.deduplicationKey(l.rules, m); key != (lease.Hash{}) {
 				ids = append(ids, ancestorID{key, e.Partition, m.WriteTime, m.Offset})
 			}

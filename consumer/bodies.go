@@ -138,7 +138,7 @@ func (ep *epoch) deliver(c *call) {
 // meanwhile leave the answer.
 func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 	busy := false
-	err := ep.source.each(ctx, offsets, func(m *ydb.Message) {
+	err := ep.source.Each(ctx, offsets, func(m *ydb.Message) {
 		if busy = busy || !ep.hold(c, m); busy {
 			return
 		}

@@ -280,7 +280,7 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 	var end int64
 	if purged > 0 || !ep.machine.KnowsIDs() {
 		var err error
-		if end, err = ep.source.end(ctx); err != nil {
+		if end, err = ep.source.End(ctx); err != nil {
 			return err
 		}
 	}
@@ -293,7 +293,7 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 	window := deduplicationWindow.Milliseconds()
 	before := ep.now() - window
 	if judged < end {
-		first, ok, err := ep.source.at(ctx, judged)
+		first, ok, err := ep.source.At(ctx, judged)
 		if err != nil {
 			return err
 		}
@@ -301,7 +301,7 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 			before = min(before, first.WriteTime-window)
 		}
 	}
-	err := ep.source.since(ctx, 0, millis(before), judged, func(m *ydb.Message) {
+	err := ep.source.Since(ctx, 0, millis(before), judged, func(m *ydb.Message) {
 		if key := ep.deduplicationKey(ep.rules, m); m.Offset >= purged && key != (lease.Hash{}) {
 			ep.machine.Seen(key, m.WriteTime, m.Offset)
 		}
@@ -327,7 +327,7 @@ func (ep *epoch) notePurge(ctx context.Context, mark, end int64) error {
 	}
 	at := ep.now()
 	if mark < end {
-		m, ok, err := ep.source.at(ctx, mark)
+		m, ok, err := ep.source.At(ctx, mark)
 		if err != nil {
 			return err
 		}

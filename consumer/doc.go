@@ -25,7 +25,7 @@
 // journal. Any failure of the journal ends the epoch, and the next one begins with
 // a fence; nothing is ever rolled back. Messages come from the readahead (readahead.go), which
 // reads as much as the machine wants; their bodies are kept while the process's
-// budget lasts and read again after that (bodies.go, scan.go).
+// budget lasts and read again after that (bodies.go).
 //
 // # A call
 //
@@ -53,9 +53,8 @@
 //
 //   - Queue: run, until stop. Forget has one that stops the queue, Close one for each.
 //   - session: the sender and the refresher of the topology while they have work (package
-//     ondemand); the watch for the stop; on
-//     FIFO queues one for the window; one for each owner, and one for each partition that is
-//     being given back or taken again.
+//     ondemand); the watch for the stop; on FIFO queues one for the window; one for each owner,
+//     and one for each partition that is being given back or taken again.
 //   - epoch: the readahead; the journal's receiver; the mover while there are moves; at most
 //     4 that read bodies again, and those that wait for their turn; one for a trim; in a
 //     child one that waits for what it inherits.

@@ -52,7 +52,7 @@ type epoch struct {
 	over      func() bool                 // the epoch has ended, or is about to
 	journal   *journal.Log
 	machine   *lease.Machine
-	source    source
+	source    ydb.Source
 	readahead *readahead
 	bodies    bodies
 	rereads   chan struct{}

@@ -183,7 +183,7 @@ func (s Still) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err
 	}
 	ep.input(f.now, lease.Input{Kind: lease.Tick})
 	rebuilt = freeze(ep.machine, f.now, f.committed)
-	last, ok, err := ep.source.at(ctx, f.cursor-1)
+	last, ok, err := ep.source.At(ctx, f.cursor-1)
 	if err != nil {
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 	}

@@ -21,7 +21,7 @@ func (ep *epoch) idle(now int64) {
 	ep.idleAt = 0
 	ep.window.expire(now)
 	ep.spawn(func(ctx context.Context) {
-		end, err := ep.source.end(ctx)
+		end, err := ep.source.End(ctx)
 		if err != nil {
 			return // they are freed with the next messages
 		}

@@ -133,7 +133,7 @@ func (l *lineage) lastWritten(ctx context.Context, ancestors []lease.Ancestor) e
 		if end == 0 {
 			continue
 		}
-		m, ok, err := l.remote.source(e.Partition).at(ctx, end-1)
+		m, ok, err := l.remote.source(e.Partition).At(ctx, end-1)
 		if err != nil {
 			return fmt.Errorf("reading the last message of partition %d: %w", e.Partition, err)
 		}

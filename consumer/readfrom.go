@@ -27,7 +27,7 @@ func (ep *epoch) skipUnread(ctx context.Context) error {
 	if from.IsZero() || ep.machine.Cursor() >= end {
 		return nil
 	}
-	last, ok, err := ep.source.at(ctx, end-1)
+	last, ok, err := ep.source.At(ctx, end-1)
 	if err != nil {
 		return fmt.Errorf("looking for messages since read_from: %w", err)
 	}

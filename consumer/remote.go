@@ -80,11 +80,8 @@ func (r *remote) describe(ctx context.Context) (topology, error) {
 }
 
 // source reads a partition of the queue's topic.
-func (r *remote) source(partition int64) source {
-	return func(ctx context.Context, req ydb.ReadRequest) (*ydb.Reader, error) {
-		req.Path, req.Partition = r.Topic, partition
-		return ydb.OpenReader(ctx, r.topics, req)
-	}
+func (r *remote) source(partition int64) ydb.Source {
+	return ydb.SourceOf(r.topics, r.Topic, partition)
 }
 
 func (r *remote) journalKey(partition int64) journal.Key {

@@ -139,12 +139,12 @@ func (w *window) uncovered() (partition int64, found bool, changed <-chan struct
 
 // loadWindow reads the last five minutes of a partition without a claim to it.
 func (w *window) loadWindow(ctx context.Context, partition int64) error {
-	end, err := w.remote.source(partition).end(ctx)
+	end, err := w.remote.source(partition).End(ctx)
 	if err != nil || end == 0 {
 		return err
 	}
 	since := time.Now().Add(-deduplicationWindow)
-	last, ok, err := w.remote.source(partition).at(ctx, end-1)
+	last, ok, err := w.remote.source(partition).At(ctx, end-1)
 	if err != nil || !ok || last.WriteTime <= since.UnixMilli() {
 		return err
 	}
@@ -181,7 +181,7 @@ func (w *window) readWindow(ctx context.Context, partition, from, end int64, run
 	since := time.Now().Add(-deduplicationWindow)
 	var p peeker
 	read := func(upto int64) error {
-		return w.remote.source(partition).since(ctx, from, since, min(upto, end), func(msg *ydb.Message) {
+		return w.remote.source(partition).Since(ctx, from, since, min(upto, end), func(msg *ydb.Message) {
 			if key := p.deduplicationKey(w.rules, msg); key != (lease.Hash{}) && !duplicate(msg.Offset) && msg.WriteTime > since.UnixMilli() {
 				w.add(key, msg.WriteTime, partition, msg.Offset)
 			}
@@ -214,7 +214,7 @@ func (ep *epoch) loadWindow() {
 	ep.spawn(func(ctx context.Context) {
 		var line repeats.Line
 		for attempt := 0; ; attempt++ {
-			end, err := ep.source.end(ctx)
+			end, err := ep.source.End(ctx)
 			if err == nil {
 				err = o.window.readWindow(ctx, o.partition, from, end, runs, unjudged)
 			}

@@ -118,26 +118,16 @@ func (s *Sequence) unknown(ctx context.Context, id int64, messages []Numbered) (
 func (s *Sequence) newest(ctx context.Context, id int64) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	request := ydb.ReadRequest{Path: s.path, Partition: id}
-	reader, err := ydb.OpenReader(ctx, s.pool.topics, request)
-	if err != nil {
-		return 0, err
+	source := ydb.SourceOf(s.pool.topics, s.path, id)
+	end, err := source.End(ctx)
+	if err != nil || end == 0 {
+		return -1, err
 	}
-	start, end := reader.Bounds()
-	reader.Close()
-	if start == end {
-		return -1, nil
+	last, ok, err := source.At(ctx, end-1)
+	if !ok {
+		return -1, err
 	}
-	request.Offset, request.Credit = end-1, 1
-	if reader, err = ydb.OpenReader(ctx, s.pool.topics, request); err != nil {
-		return 0, err
-	}
-	defer reader.Close()
-	messages, _, err := reader.Read()
-	if err != nil {
-		return 0, err
-	}
-	return messages[len(messages)-1].WriteTime, nil
+	return last.WriteTime, nil
 }
 
 // scan reads a partition to its end as of now and sets those of wanted that are there.

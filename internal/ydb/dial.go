@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,11 +27,12 @@ var errClosed = errors.New("connection is closed")
 // ErrConnecting is the state before the first attempt has ended.
 var ErrConnecting = errors.New("not connected yet")
 
-// Connecting reports whether a call has failed because it came before that end. Its status
-// keeps the reason as a text.
-func Connecting(err error) bool {
-	return status.Code(err) == codes.Unavailable && strings.HasSuffix(err.Error(), ErrConnecting.Error())
-}
+// connectingError is the error of a call before that end: ErrConnecting with the status Unavailable.
+type connectingError struct{ error }
+
+func (e connectingError) Unwrap() error { return e.error }
+
+func (e connectingError) GRPCStatus() *status.Status { return status.New(codes.Unavailable, e.Error()) }
 
 // Dial returns a connection to the cluster of o.DSN. It fails only for options
 // that can never work; a cluster that is down is tried again in the background
@@ -233,7 +233,10 @@ func (l *link) ready() (grpc.ClientConnInterface, error) {
 	if why := l.why.Load(); why != nil {
 		reason = *why
 	}
-	return nil, status.Errorf(codes.Unavailable, "%s: %v", l.target, reason)
+	if errors.Is(reason, ErrConnecting) {
+		return nil, connectingError{fmt.Errorf("%s: %w", l.target, reason)}
+	}
+	return nil, status.Errorf(codes.Unavailable, "%s: %v", l.target, reason) // its own status is not the call's
 }
 
 // jitter spreads the clients of a cluster that comes back: 75-125 % of d.

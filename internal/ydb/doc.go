@@ -8,7 +8,7 @@
 //     repeated. Messages sent through an in-process Conn are not copied: see [InProcess].
 //   - [Check], [Operation] and the predicates beside them turn statuses into errors.
 //   - [Reader] reads a partition from an offset, without a consumer. Its bytes in flight
-//     are bounded by what the caller grants.
+//     are bounded by what the caller grants. [Source] reads single messages and ranges with it.
 //   - [OpenWriter], [SendWrite] and [ReceiveWrite] are a write session of one producer in
 //     one partition.
 //   - [Direct] hands messages of a stream over by calls, where the server is in this process.
@@ -19,8 +19,8 @@
 //     the maker asks for one after the other.
 //   - [TopicID] and [SameTopic] distinguish a topic from a later one at its path.
 //
-// It may use nothing of this module but internal/repeats and internal/retry, and it alone uses ydb-go-sdk and
-// grpchan.
+// It may use nothing of this module but internal/ondemand, internal/repeats and internal/retry, and it
+// alone uses ydb-go-sdk and grpchan.
 //
 // Goroutines: one per dialled Conn opens the driver, with back-off, and afterwards asks the
 // cluster every few seconds whether it still answers; until the driver is open every call

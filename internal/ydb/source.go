@@ -1,10 +1,10 @@
-package consumer
+package ydb
 
 import (
 	"context"
 	"time"
 
-	"sqsgate/internal/ydb"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 )
 
 // scanCredit bounds the bytes under way in a scan.
@@ -13,12 +13,21 @@ const scanCredit = 4 << 20
 // scanOverhead is what a message is expected to take of it beside its data, bytes.
 const scanOverhead = 256
 
-// source opens read sessions of one partition.
-type source func(ctx context.Context, req ydb.ReadRequest) (*ydb.Reader, error)
+// Source opens read sessions of one partition. The errors of its methods are those of
+// OpenReader and Read.
+type Source func(ctx context.Context, req ReadRequest) (*Reader, error)
 
-// end is the offset behind the last message.
-func (open source) end(ctx context.Context) (int64, error) {
-	reader, err := open(ctx, ydb.ReadRequest{})
+// SourceOf is the Source of a partition of the topic at an absolute path.
+func SourceOf(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) Source {
+	return func(ctx context.Context, req ReadRequest) (*Reader, error) {
+		req.Path, req.Partition = path, partition
+		return OpenReader(ctx, topics, req)
+	}
+}
+
+// End is the offset behind the last message.
+func (open Source) End(ctx context.Context) (int64, error) {
+	reader, err := open(ctx, ReadRequest{})
 	if err != nil {
 		return 0, err
 	}
@@ -27,10 +36,10 @@ func (open source) end(ctx context.Context) (int64, error) {
 	return end, nil
 }
 
-// at returns the message at offset, or the first retained one behind it; ok is
+// At returns the message at offset, or the first retained one behind it; ok is
 // false when nothing that old or newer is retained.
-func (open source) at(ctx context.Context, offset int64) (m ydb.Message, ok bool, err error) {
-	reader, err := open(ctx, ydb.ReadRequest{Offset: offset, Credit: 1})
+func (open Source) At(ctx context.Context, offset int64) (m Message, ok bool, err error) {
+	reader, err := open(ctx, ReadRequest{Offset: offset, Credit: 1})
 	if err != nil {
 		return m, false, err
 	}
@@ -45,24 +54,24 @@ func (open source) at(ctx context.Context, offset int64) (m ydb.Message, ok bool
 	return messages[0], true, nil
 }
 
-// since hands the messages of [from, upto) that were written at or after t to visit,
+// Since hands the messages of [from, upto) that were written at or after t to visit,
 // in order.
-func (open source) since(ctx context.Context, from int64, t time.Time, upto int64, visit func(*ydb.Message)) error {
+func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
 	if from >= upto {
 		return nil
 	}
-	last, ok, err := open.at(ctx, upto-1)
+	last, ok, err := open.At(ctx, upto-1)
 	if err != nil || !ok || last.WriteTime < t.UnixMilli() {
 		return err // the server would wait for a newer message
 	}
 	// What the server sends beyond upto counts against the read quota as well.
 	credit := min(scanCredit, min(upto-from, scanCredit)*int64(len(last.Data)+scanOverhead))
-	reader, err := open(ctx, ydb.ReadRequest{Offset: from, Since: t, Credit: credit})
+	reader, err := open(ctx, ReadRequest{Offset: from, Since: t, Credit: credit})
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
-	return reader.Upto(upto, func(m *ydb.Message) bool {
+	return reader.Upto(upto, func(m *Message) bool {
 		// The server may go back to the beginning of a blob, to older messages.
 		if m.WriteTime >= t.UnixMilli() {
 			visit(m)
@@ -71,9 +80,9 @@ func (open source) since(ctx context.Context, from int64, t time.Time, upto int6
 	})
 }
 
-// each hands the messages of offsets, which ascend, to visit. Those that
+// Each hands the messages of offsets, which ascend, to visit. Those that
 // retention has removed are passed over.
-func (open source) each(ctx context.Context, offsets []int64, visit func(*ydb.Message)) error {
+func (open Source) Each(ctx context.Context, offsets []int64, visit func(*Message)) error {
 	for len(offsets) > 0 {
 		rest, err := open.run(ctx, offsets, visit)
 		if err != nil {
@@ -88,8 +97,8 @@ func (open source) each(ctx context.Context, offsets []int64, visit func(*ydb.Me
 const runGap = 200
 
 // run reads from the first offset on as long as the next one is near.
-func (open source) run(ctx context.Context, offsets []int64, visit func(*ydb.Message)) ([]int64, error) {
-	reader, err := open(ctx, ydb.ReadRequest{Offset: offsets[0], Credit: 1})
+func (open Source) run(ctx context.Context, offsets []int64, visit func(*Message)) ([]int64, error) {
+	reader, err := open(ctx, ReadRequest{Offset: offsets[0], Credit: 1})
 	if err != nil {
 		return nil, err
 	}
