@@ -284,6 +284,7 @@ func (a *assignment) bySession(id int64) *owner {
 
 // bind gives an owner the partition session that it commits in. a.mu is held.
 func (a *assignment) bind(o *owner, id int64) {
+	o.bindings.Add(1)
 	o.partitionSession.Store(id)
 	a.sessions[id] = o
 	o.mailbox.poke()

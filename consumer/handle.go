@@ -347,8 +347,8 @@ func (ep *epoch) commit(now int64, force bool) {
 		}
 		return // the server commits no child before its parent
 	}
-	if ep.commits.session != id {
-		ep.commits.session, ep.commits.sent = id, ep.owner.committed.Load()
+	if binding := ep.owner.bindings.Load(); ep.commits.session != id || ep.commits.binding != binding {
+		ep.commits.session, ep.commits.binding, ep.commits.sent = id, binding, ep.owner.committed.Load()
 	}
 	if _, behind := ep.commits.due(); behind && now >= ep.commits.held && !ep.assignment.ancestorsFinished(ep.owner.partition) {
 		ep.commits.held = now + heldCommit.Milliseconds()

@@ -17,7 +17,7 @@ import (
 // of a queue serves all its partitions, and no read session decides which. A partition is
 // claimed by the fence of its journal alone, and fenced with a mandate only, so that two
 // gateways do not fence each other in turn. A read session is open for committing offsets,
-// from the first commit on; partitions are served on when it ends.
+// while there are commits; partitions are served on when it ends.
 
 // Home tells which queues are served by this process. The names are those of Spec.Key. Its
 // methods are called with locks held and must not block.
@@ -36,6 +36,8 @@ type Home interface {
 const (
 	// mandateRetry is the pause before a mandate that is missing is asked for again.
 	mandateRetry = 20 * time.Millisecond
+	// commitIdle is after how long without a word of the server the read session for commits ends.
+	commitIdle = 30 * time.Second
 	// leavingAtOnce is how many queues that have another home are ended at a time, and
 	// leavingTimeout is what each may take: the new home waits no longer.
 	leavingAtOnce  = 64
@@ -152,14 +154,30 @@ func (q *Queue) serveAtHome(ctx context.Context) (opened bool, err error) {
 	return true, s.keepCommitting(ctx)
 }
 
-// keepCommitting keeps a read session open from the first commit on. It returns when the
+// keepCommitting has a read session open while there is something to commit. It returns when the
 // queue has ended or its topic is gone.
 func (s *session) keepCommitting(ctx context.Context) error {
-	select {
-	case <-s.behind:
-	case <-ctx.Done():
-		return ctx.Err()
+	for {
+		select {
+		case <-s.behind:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if err := s.commitUntilIdle(ctx); err != nil {
+			return err
+		}
+		select {
+		case <-s.behind: // asked for while that session was being opened
+		default:
+		}
+		for _, o := range s.assignment.serving() {
+			o.mailbox.poke() // one that is still behind asks again
+		}
 	}
+}
+
+// commitUntilIdle opens read sessions until one has ended for being idle.
+func (s *session) commitUntilIdle(ctx context.Context) error {
 	var line repeats.Line
 	for attempt := 0; ; attempt++ {
 		opened, err := s.commitStream(ctx)
@@ -170,7 +188,7 @@ func (s *session) keepCommitting(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case isGone(err):
+		case err == nil, isGone(err):
 			return err
 		case line.News(err):
 			s.log.Warn("offsets are not committed at present", slog.Any("error", err), slog.Int("attempt", attempt))
@@ -181,7 +199,7 @@ func (s *session) keepCommitting(ctx context.Context) error {
 	}
 }
 
-// commitStream is one read session, for committing only.
+// commitStream is one read session, for committing only. The error is nil when it was idle.
 func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -194,7 +212,13 @@ func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 		cancel()
 		stream.close()
 	}()
-	return s.serve(ctx, func() {})
+	idle := time.AfterFunc(commitIdle, cancel)
+	defer idle.Stop()
+	opened, err = s.serve(ctx, func() {}, func() { idle.Reset(commitIdle) })
+	if opened && ctx.Err() != nil {
+		err = nil
+	}
+	return opened, err
 }
 
 // needStream asks for a read session: there is something to commit.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
 )
 
 // where is who serves the queues, for several consumers on one server.
@@ -218,6 +220,43 @@ func TestServedWithoutSession(t *testing.T) {
 			t.Errorf("committed %d after the read session ended, want 2", committed)
 		}
 	})
+}
+
+// The read session ends when nothing has been committed for a while, and the next commit opens one.
+func TestIdleSessionEnds(t *testing.T) {
+	twoHomes(t, 1, func(t *testing.T, s *stack, _ *where, a, _ *consumer.Consumer, _ map[string]*seat) {
+		q := a.Queue(spec(false))
+		for n := range int64(2) {
+			s.write(0, plain("one")...)
+			s.delete(q, s.want(q, "one")["one"])
+			after(t, 40*time.Second)
+			if reader, committed := s.reader(t), s.committed(topic, shared, 0); reader != "" || committed != n+1 {
+				t.Errorf("reader %q, committed %d; want none and %d", reader, committed, n+1)
+			}
+		}
+	})
+}
+
+// A commit that is lost is repeated in the next read session, whose partition sessions have the same numbers.
+func TestLostCommitIsRepeated(t *testing.T) {
+	for _, fault := range []topicd.Fault{{Status: unavailable}, {Drop: true}} {
+		twoHomes(t, 1, func(t *testing.T, s *stack, _ *where, a, _ *consumer.Consumer, _ map[string]*seat) {
+			var lost atomic.Bool
+			defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+				if m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient); m.GetCommitOffsetRequest() != nil && !lost.Swap(true) {
+					return fault
+				}
+				return topicd.Fault{}
+			})()
+			s.write(0, plain("one")...)
+			q := a.Queue(spec(false))
+			s.delete(q, s.want(q, "one")["one"])
+			after(t, 40*time.Second)
+			if committed := s.committed(topic, shared, 0); committed != 1 || !lost.Load() {
+				t.Errorf("%+v: committed %d, want 1; one was lost: %v", fault, committed, lost.Load())
+			}
+		})
+	}
 }
 
 // A queue that is split at its home is served whole, and its children at the next home, too.

@@ -29,7 +29,10 @@ type owner struct {
 	session          *session
 	partition        int64
 	partitionSession atomic.Int64 // noSession for an adopted child
-	mailbox          mailbox
+	// bindings counts the partition sessions that it was given later. Their ids do not tell them apart:
+	// each read session numbers its own.
+	bindings atomic.Int64
+	mailbox  mailbox
 
 	start       func() // call it once
 	cancel      context.CancelFunc

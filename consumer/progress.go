@@ -93,7 +93,7 @@ func (p *snapshotPolicy) due() (int64, bool) {
 // commitProgress follows how far a partition is finished: in the append under
 // way, durably, and as told to the server.
 type commitProgress struct {
-	session               int64 // partition session that sent counts in
+	session, binding      int64 // partition session that sent counts in; see owner.bindings
 	sealed, durable, sent int64
 	since                 int64 // when durable went ahead of sent, ms
 	// held: nothing is committed before, because an ancestor of the partition was not

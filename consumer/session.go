@@ -67,7 +67,7 @@ func (q *Queue) session(ctx context.Context) (opened bool, err error) {
 	defer stream.close()
 	s.start(q.stopping)
 	defer s.finish()
-	return s.serve(ctx, func() { q.assignment.opened(s) })
+	return s.serve(ctx, func() { q.assignment.opened(s) }, func() {})
 }
 
 func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *session {
@@ -119,8 +119,8 @@ func (s *session) finish() {
 }
 
 // serve takes what the server says until the read session ends. It calls accepted when the
-// server has accepted it.
-func (s *session) serve(ctx context.Context, accepted func()) (opened bool, err error) {
+// server has accepted it, and heard with each message.
+func (s *session) serve(ctx context.Context, accepted, heard func()) (opened bool, err error) {
 	stream := s.stream.Load().stream
 	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
@@ -140,6 +140,7 @@ func (s *session) serve(ctx context.Context, accepted func()) (opened bool, err 
 		if err != nil {
 			return opened, fmt.Errorf("read session: %w", err)
 		}
+		heard()
 		switch {
 		case msg.GetInitResponse() != nil:
 			if err := s.remote.checkTopic(ctx); err != nil {
