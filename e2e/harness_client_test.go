@@ -23,7 +23,7 @@ func (d *Deployment) SQS(t testing.TB, options ...func(*sqs.Options)) *sqs.Clien
 		Region:       "us-east-1",
 		BaseEndpoint: aws.String(d.Endpoint()),
 		Credentials:  credentials.NewStaticCredentialsProvider("test", "test", ""),
-		HTTPClient:   d.HTTPClient(t),
+		HTTPClient:   plainBodies{d.HTTPClient(t)},
 	}, options...)
 }
 
@@ -43,20 +43,20 @@ func (d *Deployment) HTTPClient(t testing.TB) *http.Client {
 		},
 	}
 	t.Cleanup(transport.CloseIdleConnections)
-	return &http.Client{Transport: plainBodies{transport}}
+	return &http.Client{Transport: transport}
 }
 
 // plainBodies hides the WriteTo of request bodies. The AWS SDK closes a body as soon as the header of
 // the answer has come, and its WriteTo then returns io.EOF as an error. Where the answer is faster than
 // net/http's look for bytes behind the body, the client so closes the connection that it reads from.
-type plainBodies struct{ *http.Transport }
+type plainBodies struct{ *http.Client }
 
-func (p plainBodies) RoundTrip(r *http.Request) (*http.Response, error) {
+func (p plainBodies) Do(r *http.Request) (*http.Response, error) {
 	if r.Body != nil && r.Body != http.NoBody {
 		r = r.Clone(r.Context())
 		r.Body = struct{ io.ReadCloser }{r.Body}
 	}
-	return p.Transport.RoundTrip(r)
+	return p.Client.Do(r)
 }
 
 // YDB returns the driver of the YDB SDK, connected to the Topic API.

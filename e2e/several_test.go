@@ -143,7 +143,7 @@ func (f *fleet) client(endpoint string, transport *http.Transport) *sqs.Client {
 	return sqs.New(sqs.Options{
 		Region: "us-east-1", BaseEndpoint: aws.String("http://" + endpoint),
 		Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
-		HTTPClient:  &http.Client{Transport: plainBodies{transport}, Timeout: 30 * time.Second}, Retryer: aws.NopRetryer{},
+		HTTPClient:  plainBodies{&http.Client{Transport: transport, Timeout: 30 * time.Second}}, Retryer: aws.NopRetryer{},
 	})
 }
 
