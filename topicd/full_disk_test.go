@@ -25,7 +25,7 @@ func (f *usageFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 // goes on: commits, and the topics of a gateway. Then these stop. What frees space never does.
 func TestDiskFull(t *testing.T) {
 	fs := &usageFS{FS: vfs.NewMem()}
-	fs.avail.Store(1 << 30)
+	fs.avail.Store(1 << 40)
 	ts := start(t, Options{FS: fs, MinFreeBytes: 1 << 20, ReserveBytes: 1 << 10, State: "/local/state"})
 	ts.createTopic(t, "t", 1, "c")
 	ts.createTopic(t, "old", 1)
@@ -74,7 +74,7 @@ func TestDiskFull(t *testing.T) {
 	drop, err := ts.client.DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: "old"})
 	wantStatus(t, Ydb.StatusIds_SUCCESS)(drop, err)
 
-	fs.avail.Store(1 << 30)
+	fs.avail.Store(1 << 40)
 	w, journal = ts.mustWriter(t, "t", "p", 0), ts.mustWriter(t, "state/journal", "j", 0)
 	if w.init.GetLastSeqNo() != 1 || w.write(2, "b").GetWritten().GetOffset() != 1 {
 		t.Error("the refused write left a trace")

@@ -67,7 +67,7 @@ func (s *Store) commitLoop() {
 // returns false when the store has failed.
 func (s *Store) commitRound(ops []Op) bool {
 	r := round{start: time.Now(), ops: make([]Op, 0, len(ops))}
-	room := s.updateRoom(r.start)
+	room := s.updateRoom()
 	b := Batch{b: s.db.NewBatch(), busy: &s.busy}
 	for _, op := range ops {
 		if err := refusal(op.Room(), room); err != nil {

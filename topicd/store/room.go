@@ -99,21 +99,9 @@ func (s *Store) roomFor(free uint64) Room {
 	}
 }
 
-// A disk that has ampleBytes more than it needs does not fill up within ampleFor by being written to.
-const (
-	ampleBytes = 4 << 30
-	ampleFor   = 20 * time.Millisecond
-)
-
-// updateRoom looks at the disk: before each round, unless there is ample room. The committer calls it.
-func (s *Store) updateRoom(at time.Time) Room {
-	if at.Before(s.ampleUntil) {
-		return RoomData
-	}
+// updateRoom looks at the disk, once per round. The committer calls it.
+func (s *Store) updateRoom() Room {
 	free := s.available()
-	if free > 2*uint64(s.opts.MinFreeBytes)+ampleBytes {
-		s.ampleUntil = at.Add(ampleFor)
-	}
 	now, was := s.roomFor(free), Room(s.room.Load())
 	if now == was {
 		return now

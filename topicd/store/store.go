@@ -32,7 +32,6 @@ type Store struct {
 	// ackedFailed: acked cannot be written, which was logged; the finisher's.
 	ackedFailed bool
 	freed       int64         // bytes deleted since the last flush for that; the committer's
-	ampleUntil  time.Time     // the disk is not looked at before; the committer's
 	reclaimAt   time.Time     // of the last reclaim; the committer's
 	reclaimed   chan struct{} // closed when that is done; the committer's
 
