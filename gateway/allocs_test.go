@@ -3,8 +3,6 @@ package gateway_test
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -18,21 +16,13 @@ func TestAllocs(t *testing.T) {
 	}
 	s := newStack(t, nil)
 	s.create("orders", nil)
-	const url = `"QueueUrl":"http://127.0.0.1:9324/000000000000/orders"`
 	call := func(action, input string) map[string]any {
-		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://127.0.0.1:9324/", strings.NewReader("{"+url+","+input+"}"))
-		r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-		r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-		w := httptest.NewRecorder()
-		s.handler.ServeHTTP(w, r)
-		if w.Code != http.StatusOK {
-			t.Fatalf("%s: %d %s", action, w.Code, w.Body)
-		}
+		answer := s.handle(action, ordersURL+","+input)
 		if !strings.HasPrefix(action, "Receive") {
 			return nil
 		}
 		out := map[string]any{}
-		must(t, json.Unmarshal(w.Body.Bytes(), &out))
+		must(t, json.Unmarshal(answer, &out))
 		return out
 	}
 	body := strings.Repeat("x", 1024)

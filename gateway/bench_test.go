@@ -4,43 +4,88 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
-
-	"sqsgate/gateway"
+	"time"
 )
+
+const (
+	ordersURL = `"QueueUrl":"http://127.0.0.1:9324/000000000000/orders"`
+	benchBody = 1024 // bytes
+)
+
+// handle gives the handler a request with these members, without TCP, and expects success.
+func (s *stack) handle(action, members string) (answer []byte) {
+	r := httptest.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://127.0.0.1:9324/", strings.NewReader("{"+members+"}"))
+	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
+	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
+	w := httptest.NewRecorder()
+	if s.handler.ServeHTTP(w, r); w.Code != http.StatusOK {
+		s.t.Fatalf("%s: %d %s", action, w.Code, w.Body)
+	}
+	return w.Body.Bytes()
+}
 
 // BenchmarkSendMessage is one 1 KiB send after another through the whole process
 // without TCP, the topic server's file system in memory.
 func BenchmarkSendMessage(b *testing.B) {
-	s := newStack(b, func(*gateway.Options) {})
+	s := newStack(b, nil)
 	s.create("orders", nil)
-	body := `{"QueueUrl":"http://127.0.0.1:9324/000000000000/orders","MessageBody":"` + strings.Repeat("x", 1024) + `"}`
+	send := ordersURL + `,"MessageBody":"` + strings.Repeat("x", benchBody) + `"`
 	b.ReportAllocs()
 	for b.Loop() {
-		r := httptest.NewRequestWithContext(b.Context(), http.MethodPost, "http://127.0.0.1:9324/", strings.NewReader(body))
-		r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-		r.Header.Set("X-Amz-Target", "AmazonSQS.SendMessage")
-		w := httptest.NewRecorder()
-		s.handler.ServeHTTP(w, r)
-		if w.Code != http.StatusOK {
-			b.Fatal(w.Code, w.Body)
-		}
+		s.handle("SendMessage", send)
 	}
 }
 
 // BenchmarkGetQueueURL is the cost of the edge alone.
 func BenchmarkGetQueueURL(b *testing.B) {
-	s := newStack(b, func(*gateway.Options) {})
+	s := newStack(b, nil)
 	s.create("orders", nil)
 	b.ReportAllocs()
 	for b.Loop() {
-		r := httptest.NewRequestWithContext(b.Context(), http.MethodPost, "http://127.0.0.1:9324/", strings.NewReader(`{"QueueName":"orders"}`))
-		r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-		r.Header.Set("X-Amz-Target", "AmazonSQS.GetQueueUrl")
-		w := httptest.NewRecorder()
-		s.handler.ServeHTTP(w, r)
-		if w.Code != http.StatusOK {
-			b.Fatal(w.Code, w.Body)
+		s.handle("GetQueueUrl", `"QueueName":"orders"`)
+	}
+}
+
+// BenchmarkForward has 64 callers receive and delete messages of 1 KiB, in turns at the home of the
+// queue and at another gateway, which reaches it over TCP. The difference in processor time is what
+// forwarding takes of both. They share a process, so switches between processes are not in it.
+func BenchmarkForward(b *testing.B) {
+	const callers, each = 64, 20
+	f := newFleet(b, "a", "b")
+	f.all[0].create("orders", nil)
+	home, others := f.home("orders")
+	send := ordersURL + `,"MessageBody":"` + strings.Repeat("x", benchBody) + `"`
+	spent := func(call func()) time.Duration {
+		var before, after syscall.Rusage
+		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &before))
+		var all sync.WaitGroup
+		for range callers {
+			all.Go(func() {
+				for range each {
+					call()
+				}
+			})
+		}
+		all.Wait()
+		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
+		return time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
+	}
+	var took [2]time.Duration
+	for b.Loop() {
+		for i, at := range []*fellow{home, others[0]} {
+			spent(func() { home.handle("SendMessage", send) })
+			took[i] += spent(func() {
+				_, rest, _ := strings.Cut(string(at.handle("ReceiveMessage", ordersURL+`,"WaitTimeSeconds":5`)), `"ReceiptHandle":"`)
+				handle, _, _ := strings.Cut(rest, `"`)
+				at.handle("DeleteMessage", ordersURL+`,"ReceiptHandle":"`+handle+`"`)
+			})
 		}
 	}
+	calls := float64(b.N * callers * each * 2)
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(float64(took[0].Microseconds())/calls, "local-us/call")
+	b.ReportMetric(float64((took[1]-took[0]).Microseconds())/calls, "forwarding-us/call")
 }

@@ -29,7 +29,7 @@ import (
 
 // fleet is several gateways before one topic server.
 type fleet struct {
-	t      *testing.T
+	t      testing.TB
 	server *topicd.Server
 	all    []*fellow
 	// net is what they reach each other through in virtual time; nil = TCP.
@@ -50,12 +50,12 @@ type fellow struct {
 	dead    atomic.Bool
 }
 
-func newFleet(t *testing.T, names ...string) *fleet {
+func newFleet(t testing.TB, names ...string) *fleet {
 	t.Helper()
 	return newFleetLogging(t, nil, names...)
 }
 
-func newFleetLogging(t *testing.T, log *logLines, names ...string) *fleet {
+func newFleetLogging(t testing.TB, log *logLines, names ...string) *fleet {
 	t.Helper()
 	server, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
 	must(t, err)

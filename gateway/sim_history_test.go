@@ -99,7 +99,7 @@ func (h *history) end(a *ask, v verdict) {
 func (a *ask) over(i instant) bool { return a.to.n > 0 && a.to.n < i.n }
 
 // check holds the history to what a queue promises. left are the bodies that were there in the end.
-func (h *history) check(t *testing.T) {
+func (h *history) check(t testing.TB) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	wrong := func(m *message, format string, args ...any) {
