@@ -26,6 +26,7 @@ type queue struct {
 	visibility time.Duration
 	wait       time.Duration
 	spec       consumer.Spec
+	key        string // spec.Key
 	// deadLetter is the target of the RedrivePolicy, and undirected the queue
 	// without that policy: what counts while the target does not exist.
 	deadLetter string
@@ -116,6 +117,7 @@ func (s *queues) parse(found catalog.Queue) *queue {
 		wait:       seconds(api.AttrWait),
 		spec:       identity(&found),
 	}
+	q.key = q.spec.Key()
 	q.spec.Settings = consumer.Settings{
 		Delay:                 seconds(api.AttrDelaySeconds),
 		Retention:             seconds(api.AttrRetention),

@@ -174,7 +174,7 @@ type attempt struct {
 
 // doAtHome carries an operation out at the home of its queue.
 func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome {
-	a, key := attempt{s: s, q: q, op: *op}, q.spec.Key()
+	a := attempt{s: s, q: q, op: *op}
 	if op.kind == opReceive && op.receive.Wait > 0 {
 		a.ends = time.Now().Add(op.receive.Wait)
 	}
@@ -185,7 +185,7 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 		a.begin(len(op.changes))
 	case opSend, opReceive, opPurge, opCounts, opMove, opCatalog, opRelease:
 	}
-	if s.opts.Homes.Here(key) && a.take(s.perform(ctx, q, &a.op)) == nil {
+	if s.opts.Homes.Here(q.key) && a.take(s.perform(ctx, q, &a.op)) == nil {
 		return a.result(ctx, nil)
 	}
 	if !a.ends.IsZero() {
@@ -193,12 +193,12 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 		ctx, leave = a.untilLeft(ctx)
 		defer leave()
 	}
-	if op.kind == opReceive && q.FIFO && op.receive.AttemptID == "" && !s.opts.Homes.Here(key) {
+	if op.kind == opReceive && q.FIFO && op.receive.AttemptID == "" && !s.opts.Homes.Here(q.key) {
 		// An answer that is lost on the way is asked for again.
 		a.op.receive.AttemptID = internalAttempt + newRequestID()
 	}
 	request := &homes.Request{
-		Queue: key, Name: op.kind.String(),
+		Queue: q.key, Name: op.kind.String(),
 		Here: func(ctx context.Context) error { return a.take(s.perform(ctx, q, a.remaining())) },
 		Encode: func(relayed bool) ([]byte, error) {
 			if err := a.stillThere(ctx); err != nil {

@@ -27,11 +27,10 @@ func (s *Server) performFor(ctx context.Context, w *forward.Operation, op *opera
 	if err != nil {
 		return outcome{}, err
 	}
-	key := q.spec.Key()
-	here := s.opts.Homes.Here(key)
+	here := s.opts.Homes.Here(q.key)
 	if !here {
 		s.opts.Homes.Await(ctx, w.View)
-		here = s.opts.Homes.Here(key)
+		here = s.opts.Homes.Here(q.key)
 	}
 	for _, end := range w.Wrote {
 		s.opts.Consumer.Wrote(q.Topic, end.Partition, end.Offset)

@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+	"runtime"
 	"sync"
 )
 
@@ -48,6 +49,8 @@ func (o *outbox) run(ctx context.Context, send func(frame []byte) error) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+		// A goroutine that is woken runs next, ahead of those that are about to put their entries.
+		runtime.Gosched()
 		entries := o.take()
 		for len(entries) > 0 {
 			n, size := 1, entries[0].size()
