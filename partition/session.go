@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"time"
 
@@ -97,6 +98,7 @@ func (pr *producer) pump(ctx context.Context, w *wire, broken <-chan error) erro
 		idle.Reset(pr.gap(w.direct != nil))
 		select {
 		case <-pr.wake:
+			runtime.Gosched() // callers that are ready to run add their messages first
 		case err := <-broken:
 			return err
 		case <-idle.C:
