@@ -3,7 +3,10 @@ package store
 import (
 	"bufio"
 	"errors"
+	"io"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -17,8 +20,12 @@ type tableFile struct {
 	w *bufio.Writer
 }
 
-func newTableFile(f vfs.File) *tableFile {
-	return &tableFile{File: f, w: bufio.NewWriterSize(f, tableWriteBytes)}
+func newTableFile(f vfs.File, paced bool) *tableFile {
+	var w io.Writer = f
+	if paced {
+		w = &pacedWriter{w: f, resumed: time.Now()}
+	}
+	return &tableFile{File: f, w: bufio.NewWriterSize(w, tableWriteBytes)}
 }
 
 func (t *tableFile) Write(p []byte) (int, error) { return t.w.Write(p) }
@@ -30,6 +37,38 @@ func (t *tableFile) Close() error                { return errors.Join(t.w.Flush(
 func (t *tableFile) SyncTo(length int64) (fullSync bool, err error) {
 	_, err = t.File.SyncTo(length)
 	return false, err
+}
+
+const (
+	// ampleProcessors leave one for requests while the log is synced, a memtable flushed and tables compacted.
+	ampleProcessors = 4
+	// maxTablePause bounds the pause behind a piece of a table.
+	maxTablePause = 2 * time.Millisecond
+	// behindSublevels of level 0 say that compactions fall behind; they begin at two.
+	behindSublevels = 4
+)
+
+// paces reports whether the next table is written with pauses: where processors are few, and flushes
+// and compactions keep up. If they stay behind, pebble stops all writes for seconds.
+func paces(processors int, m *pebble.Metrics) bool {
+	return processors < ampleProcessors && m.MemTable.Count <= 2 && m.Levels[0].Sublevels < behindSublevels
+}
+
+// pacedWriter pauses behind each piece for as long as it took to make and write it. The goroutines
+// of a flush or compaction wake each other, so their processor never runs out of work, and only then
+// does Go look for requests from the network; otherwise every 10 ms.
+type pacedWriter struct {
+	w       io.Writer
+	resumed time.Time
+}
+
+func (p *pacedWriter) Write(piece []byte) (int, error) {
+	n, err := p.w.Write(piece)
+	if worked := time.Since(p.resumed); worked > 0 {
+		<-time.After(min(worked, maxTablePause))
+	}
+	p.resumed = time.Now()
+	return n, err
 }
 
 // logAheadBytes is by how much a write-ahead log grows.

@@ -22,12 +22,13 @@ import (
 // full disk these are dropped.
 //
 // It also waits where pebble would panic: for the file of the next log, when the process has
-// no descriptor left or the disk no room.
+// no descriptor left or the disk no room. How logs and tables are written is in files.go.
 type logFS struct {
 	vfs.FS
 	log     *slog.Logger
 	closing <-chan struct{} // ends the wait
 	fail    func(error)     // takes an error that no wait ends
+	paces   func() bool     // whether the next table is written with pauses; asked once the store is whole
 
 	mu      sync.Mutex
 	whole   bool
@@ -70,12 +71,12 @@ func (l *logFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCat
 // Create makes a file.
 func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	l.mu.Lock()
-	running := l.whole && strings.HasSuffix(path, ".log")
+	running := l.whole
 	l.mu.Unlock()
-	if !running {
+	if !running || !strings.HasSuffix(path, ".log") {
 		f, err := l.FS.Create(path, category)
 		if err == nil && strings.HasSuffix(path, ".sst") {
-			f = newTableFile(f)
+			f = newTableFile(f, running && l.paces())
 		}
 		return f, err
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"slices"
 	"syscall"
 
@@ -39,6 +40,7 @@ func Open(o Options) (*Store, error) {
 		return nil, errors.Join(err, s.lock.Close())
 	}
 	s.logFS = &logFS{FS: o.FS, log: o.Logger, closing: s.closing, fail: s.giveUp}
+	s.logFS.paces = func() bool { return paces(runtime.GOMAXPROCS(0), s.db.Metrics()) }
 	close(s.reclaimed) // nothing is under way
 	opened := make(chan error, 1)
 	go func() { opened <- s.openAll(acked, logs) }()
@@ -89,6 +91,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		L0CompactionThreshold:       4,
 		L0StopWritesThreshold:       32,
 		LBaseMaxBytes:               256 << 20,
+		CompactionConcurrencyRange:  s.compactions,
 		MaxOpenFiles:                s.opts.OpenFiles,
 		// The version is pinned: a newer pebble must not lift the format of an
 		// existing directory by itself.
@@ -110,6 +113,15 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	// spent on requests: tables are not compressed on the way down.
 	po.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	return po
+}
+
+// compactions is how many may run at a time. Pebble goes beyond lower only when it falls behind,
+// as under minutes of full load on many partitions. Each needs room for its output.
+func (s *Store) compactions() (lower, upper int) {
+	if Room(s.room.Load()) != RoomData {
+		return 1, 1
+	}
+	return 1, 3
 }
 
 func (s *Store) openDB() error {
