@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"sqsgate/internal/ondemand"
-
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/ondemand"
 )
 
 // drainTimeout bounds how long a graceful end waits for its last messages.

@@ -20,10 +20,14 @@ func TestReads(t *testing.T) {
 		many[strconv.Itoa(i)] = i
 	}
 	data, err := msgp.AppendIntf(nil, []any{
-		true, nil, []int64{0, -1, -33, -129, math.MinInt32, math.MinInt64, 127, 128}, []uint64{0, 200, 1 << 15, 1 << 31, math.MaxUint64},
-		1.5, float32(2.5), time.Unix(1<<33, 5), complex64(1), map[string]any{"a": make([]string, 20)},
+		true, nil,
+		[]int64{0, -1, -33, -129, math.MinInt32, math.MinInt64, 127, 128},
+		[]uint64{0, 200, 1 << 15, 1 << 31, math.MaxUint64},
+		1.5, float32(2.5), time.Unix(1<<33, 5), complex64(1),
+		map[string]any{"a": make([]string, 20)},
 		[]string{"", "a", strings.Repeat("b", 31), strings.Repeat("b", 32), strings.Repeat("c", 300), strings.Repeat("d", 70_000)},
-		[][]byte{{}, {1}, make([]byte, 300), make([]byte, 70_000)}, make([]int64, 70_000), many,
+		[][]byte{{}, {1}, make([]byte, 300), make([]byte, 70_000)},
+		make([]int64, 70_000), many,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsgate/internal/ondemand"
-
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"sqsgate/internal/ondemand"
 )
 
 // ErrReadStopped is returned by Read when the server took the partition back; a new
