@@ -19,7 +19,8 @@ type Batch struct {
 	// treats it as a failed store.
 	err error
 	// freed is the size of what the round deletes, as far as the ops told.
-	freed int64
+	freed   int64
+	deleted []keyRange // of messages
 }
 
 func (b *Batch) set(key, value []byte) {
@@ -108,7 +109,9 @@ func (b *Batch) PutMark(topic uint64, part uint32, offset, bytes int64) {
 // DeleteMessages removes messages and marks with offsets in [from, to), whose
 // data has this many bytes, by range deletions.
 func (b *Batch) DeleteMessages(topic uint64, part uint32, from, to, bytes int64) {
-	b.keep(b.b.DeleteRange(messageKey(topic, part, from), messageKey(topic, part, to), nil))
+	messages := keyRange{messageKey(topic, part, from), messageKey(topic, part, to)}
+	b.deleted = append(b.deleted, messages)
+	b.keep(b.b.DeleteRange(messages.from, messages.to, nil))
 	b.keep(b.b.DeleteRange(markKey(topic, part, 0), markKey(topic, part, to), nil))
 	b.freed += bytes
 }

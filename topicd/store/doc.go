@@ -12,7 +12,8 @@
 // and hands the batch to pebble. The finisher waits for the sync of one batch
 // after the other and reports to the ops. While one batch is being synced the
 // next one is being built, so a slow disk makes batches larger and not the
-// queue longer. Both are joined by Close.
+// queue longer. Two more wait for pebble while space is got back (deletions.go,
+// room.go). All are joined by Close.
 //
 // # Invariants
 //

@@ -1,10 +1,15 @@
 package store
 
 import (
+	"errors"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
 // Deleted messages give their disk space back without further writes.
@@ -44,5 +49,41 @@ func TestDeleteMessagesFreesDisk(t *testing.T) {
 		}
 		<-ticker.C
 	}
-	t.Errorf("%d bytes of %d are still in use", s.db.Metrics().DiskSpaceUsage(), before)
+	t.Errorf("%d bytes of %d are still in use\n%s", s.db.Metrics().DiskSpaceUsage(), before, s.db.DebugString())
+}
+
+// The same when the tables were being compacted as the deletion came, and what is kept stays.
+func TestDeletionDuringACompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var slow atomic.Bool // the next table takes a minute
+		o := memOptions(errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".sst") && slow.Swap(false) {
+				<-time.After(time.Minute)
+			}
+			return nil
+		})))
+		o.MemTableBytes = 4 << 20
+		s := mustOpen(t, o)
+		defer func() { _ = s.Close() }()
+		const size = 64 << 10
+		for offset := range int64(3) { // neighbours in level 0
+			apply(t, s, func(b *Batch) { b.PutMessage(1, 0, &Message{Offset: offset, Data: make([]byte, size)}) })
+			if err := s.db.Flush(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		slow.Store(true)
+		compacted := make(chan error, 1)
+		go func() { compacted <- s.db.Compact(t.Context(), messageKey(1, 0, 0), messageKey(1, 0, 3), false) }()
+		synctest.Wait()
+		apply(t, s, func(b *Batch) { b.DeleteMessages(1, 0, 0, 2, flushFreedBytes) })
+		<-time.After(2 * time.Minute)
+		kept, err := s.Read(nil, 1, 0, 0, 3, 3*size)
+		if err := errors.Join(err, <-compacted); err != nil || len(kept) != 1 || kept[0].Offset != 2 {
+			t.Errorf("%d messages are kept, want the last: %v", len(kept), err)
+		}
+		if left := s.db.Metrics().Total().TablesSize; left >= 2*size {
+			t.Errorf("tables of %d bytes are left\n%s", left, s.db.DebugString())
+		}
+	})
 }

@@ -32,6 +32,8 @@ type Store struct {
 	// ackedFailed: acked cannot be written, which was logged; the finisher's.
 	ackedFailed bool
 	freed       int64         // bytes deleted since the last flush for that; the committer's
+	deleted     []keyRange    // to be repeated; the committer's
+	repeating   bool          // repeatDeletions is under way; the committer's
 	reclaimAt   time.Time     // of the last reclaim; the committer's
 	reclaimed   chan struct{} // closed when that is done; the committer's
 
