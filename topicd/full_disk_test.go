@@ -1,8 +1,10 @@
 package topicd
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
@@ -82,4 +84,34 @@ func TestDiskFull(t *testing.T) {
 	if journal.init.GetLastSeqNo() != 2 || journal.write(3, "c").GetWritten().GetOffset() != 2 {
 		t.Error("the refused write of the journal left a trace")
 	}
+}
+
+// The space of a topic that is dropped comes back without further writes.
+func TestDropFreesDisk(t *testing.T) {
+	fs := vfs.NewMem()
+	virtual(t, Options{FS: fs, DataDir: "data", MemTableBytes: 1 << 20}, func(t *testing.T, ts *testServer) {
+		tables := func() (bytes int64) {
+			pass(10 * time.Second)
+			names, err := fs.List("data")
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, name := range names {
+				if info, err := fs.Stat("data/" + name); err == nil && strings.HasSuffix(name, ".sst") {
+					bytes += info.Size()
+				}
+			}
+			return bytes
+		}
+		ts.createTopic(t, "t", 1)
+		w := ts.mustWriter(t, "t", "p", 0)
+		for i := range int64(40) {
+			w.write(i+1, zeros(256<<10))
+		}
+		before := tables()
+		wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: "t"}))
+		if after := tables(); after >= before/10 {
+			t.Errorf("tables have %d of %d bytes still", after, before)
+		}
+	})
 }

@@ -218,7 +218,13 @@ func (*dropOp) Room() store.Room { return store.RoomNone }
 func (o *dropOp) Apply(b *store.Batch) {
 	o.t.gone.Store(true)
 	b.DeleteEntry(o.t.entry.path)
-	b.DropTopic(o.t.id)
+	bytes := int64(0)
+	for _, p := range o.t.partitions() {
+		p.wmu.Lock()
+		bytes += p.next.Bytes - p.next.Dropped
+		p.wmu.Unlock()
+	}
+	b.DropTopic(o.t.id, bytes)
 }
 
 func (o *dropOp) Done(err error) { o.done <- err }

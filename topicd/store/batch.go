@@ -20,7 +20,7 @@ type Batch struct {
 	err error
 	// freed is the size of what the round deletes, as far as the ops told.
 	freed   int64
-	deleted []keyRange // of messages
+	deleted []keyRange
 }
 
 func (b *Batch) set(key, value []byte) {
@@ -109,11 +109,14 @@ func (b *Batch) PutMark(topic uint64, part uint32, offset, bytes int64) {
 // DeleteMessages removes messages and marks with offsets in [from, to), whose
 // data has this many bytes, by range deletions.
 func (b *Batch) DeleteMessages(topic uint64, part uint32, from, to, bytes int64) {
-	messages := keyRange{messageKey(topic, part, from), messageKey(topic, part, to)}
-	b.deleted = append(b.deleted, messages)
-	b.keep(b.b.DeleteRange(messages.from, messages.to, nil))
+	b.free(keyRange{messageKey(topic, part, from), messageKey(topic, part, to)}, bytes)
 	b.keep(b.b.DeleteRange(markKey(topic, part, 0), markKey(topic, part, to), nil))
-	b.freed += bytes
+}
+
+// free deletes keys that are never written again, and has the store get their space back.
+func (b *Batch) free(r keyRange, bytes int64) {
+	b.keep(b.b.DeleteRange(r.from, r.to, nil))
+	b.deleted, b.freed = append(b.deleted, r), b.freed+bytes
 }
 
 // DedupID is the hash of a message's deduplication id.
@@ -155,14 +158,14 @@ func (b *Batch) PutCounter(n uint64) {
 	b.set(counterKey(), binary.AppendUvarint([]byte{FormatVersion}, n))
 }
 
-// DropTopic removes everything kept for the topic by one range deletion; the
-// space comes back with the next compactions.
-func (b *Batch) DropTopic(topic uint64) {
+// DropTopic removes everything kept for the topic, whose messages have this many bytes of
+// data, by one range deletion.
+func (b *Batch) DropTopic(topic uint64, bytes int64) {
 	for k := range b.states {
 		if k.topic == topic {
 			delete(b.states, k)
 		}
 	}
 	from, to := topicSpan(topic)
-	b.keep(b.b.DeleteRange(from, to, nil))
+	b.free(keyRange{from, to}, bytes)
 }

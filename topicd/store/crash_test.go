@@ -156,7 +156,7 @@ func TestReopenKeepsEverything(t *testing.T) {
 		b.PutChoice(7, "p", 3)
 		b.PutState(8, 0, State{End: 0, WrittenMs: 5})
 		b.PutProducer(8, 0, "p", Producer{SeqNo: 5})
-		b.DropTopic(8)
+		b.DropTopic(8, 0)
 	})
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

@@ -61,7 +61,8 @@ func (s *Store) repeatDeletions() {
 	}
 }
 
-// repeatOp deletes again what was deleted. Offsets are never used twice, so it removes nothing else.
+// repeatOp deletes again what was deleted. Offsets and numbers of topics are never used twice, so
+// it removes nothing else.
 type repeatOp struct{ s *Store }
 
 func (repeatOp) Size() int  { return 0 }
