@@ -2,7 +2,9 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"sync"
+	"time"
 
 	"sqsgate/consumer/lease"
 )
@@ -23,22 +25,40 @@ func (q *Queue) Delete(ctx context.Context, handles []string) []error {
 func (q *Queue) Return(ctx context.Context, handles []string, seen bool) []error {
 	inputs := make([]lease.Input, len(handles))
 	for i := range inputs {
-		inputs[i].Kind = undo(seen)
+		inputs[i] = lease.Input{Kind: undo(seen), OwnLease: true}
 	}
 	return q.apply(ctx, handles, inputs)
 }
 
 // ChangeVisibility changes when messages become visible again; it returns one
-// error (or nil) per change. The errors are those of Delete, ErrGone and
-// ErrTooLong.
+// error (or nil) per change. The errors are those of Delete, ErrGone,
+// ErrTooLong and ErrInDoubt.
 func (q *Queue) ChangeVisibility(ctx context.Context, changes []VisibilityChange) []error {
 	handles := make([]string, len(changes))
 	inputs := make([]lease.Input, len(changes))
 	for i, c := range changes {
 		handles[i] = c.Handle
-		inputs[i] = lease.Input{Kind: lease.Visibility, Visibility: c.Timeout.Milliseconds()}
+		inputs[i] = lease.Input{Kind: lease.Visibility, Visibility: c.Timeout.Milliseconds(), OwnLease: c.Repeated}
 	}
-	return q.apply(ctx, handles, inputs)
+	errs := q.apply(ctx, handles, inputs)
+	for i, c := range changes {
+		if c.Repeated {
+			errs[i] = repeatError(errs[i], c.Timeout)
+		}
+	}
+	return errs
+}
+
+// repeatError is what the error of a repeated visibility change says of all its tries.
+func repeatError(err error, timeout time.Duration) error {
+	over := errors.Is(err, ErrGone) || errors.Is(err, ErrExpired)
+	switch {
+	case over && timeout == 0:
+		return nil // the lease was to end, and it has
+	case over, errors.Is(err, ErrTooLong):
+		return ErrInDoubt
+	}
+	return err
 }
 
 // apply sends each input to the owner of its handle, those of one owner in one

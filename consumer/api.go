@@ -31,7 +31,10 @@ var (
 	// ErrUnavailable: the state could not be made durable or the topic not be
 	// reached. The outcome is unknown; the caller may try again.
 	ErrUnavailable = errors.New("queue is not available")
-	// ErrMoved: another gateway is the home of the queue (Options.Home).
+	// ErrInDoubt: a visibility change that is Repeated cannot be made any more. Whether it was
+	// made before is not known, and no further try would tell.
+	ErrInDoubt = errors.New("whether the visibility was changed is not known")
+	// ErrMoved: another gateway is the home of the queue (Options.Home). The call had no effect.
 	ErrMoved = errors.New("queue is served by another gateway")
 	// ErrQueueGone: the topic or its consumer does not exist (any more).
 	ErrQueueGone = errors.New("queue does not exist")
@@ -105,6 +108,9 @@ type Received struct {
 type VisibilityChange struct {
 	Handle  string
 	Timeout time.Duration
+	// Repeated says that an earlier try may have taken effect. The change then leaves the lease
+	// of a later receive alone, and is not refused for what may have come of that try.
+	Repeated bool
 }
 
 // Counts are the approximate numbers of messages of a queue.

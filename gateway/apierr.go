@@ -135,7 +135,7 @@ func outward(err error) *api.Error {
 	case errors.Is(err, catalog.ErrInvalidName):
 		return api.Errorf(api.InvalidParameterValue, "Invalid queue name.")
 	case errors.Is(err, catalog.ErrUnavailable), errors.Is(err, consumer.ErrUnavailable), errors.Is(err, consumer.ErrMoved), errors.Is(err, partition.ErrUnavailable), errors.Is(err, partition.ErrDenied),
-		errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		errors.Is(err, consumer.ErrInDoubt), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return api.Errorf(api.ServiceUnavailable, "The queue is not available at present. Try again later.")
 	}
 	return api.Errorf(api.InternalFailure, "The request processing has failed because of an unknown error.")

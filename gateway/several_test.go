@@ -57,10 +57,23 @@ func newFleet(t testing.TB, names ...string) *fleet {
 
 func newFleetLogging(t testing.TB, log *logLines, names ...string) *fleet {
 	t.Helper()
+	return (&fleet{t: t, log: log}).open(names)
+}
+
+// newVirtualFleet is a fleet in virtual time.
+func newVirtualFleet(t testing.TB, names ...string) *fleet {
+	t.Helper()
+	return (&fleet{t: t, net: newNetwork(), before: func() {}}).open(names)
+}
+
+// open starts the topic server and the first gateways.
+func (f *fleet) open(names []string) *fleet {
+	t := f.t
+	t.Helper()
 	server, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Close()) })
-	f := &fleet{t: t, server: server, log: log}
+	f.server = server
 	for _, name := range names {
 		f.add(name)
 	}
@@ -122,7 +135,7 @@ func (f *fleet) begin(name string) *fellow {
 			m.cluster.Close()
 		})
 		return h
-	}, gateway: func(o *gateway.Options) { o.RequestTimeout = 10 * time.Second }}
+	}, gateway: func(o *gateway.Options) { o.RequestTimeout, o.PurgeCooldown = 10*time.Second, time.Minute }}
 	if f.net == nil {
 		m.stack = p.serve(t)
 	} else {
@@ -419,13 +432,7 @@ func TestDeletionElsewhereIsQuiet(t *testing.T) {
 // A poll learns that its queue is deleted also where the catalogue is behind that of the home.
 func TestDeletionIsHeardOfFromTheHome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
-		must(t, err)
-		t.Cleanup(func() { must(t, server.Close()) })
-		f := &fleet{t: t, server: server, net: newNetwork(), before: func() {}}
-		f.add("a")
-		f.add("b")
-		f.agree()
+		f := newVirtualFleet(t, "a", "b")
 		q := f.all[0].create("polled", nil)
 		home, others := f.home("polled")
 		answer := make(chan string, 1)

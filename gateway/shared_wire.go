@@ -31,7 +31,7 @@ func sentinels() []error {
 		consumer.ErrHandle, consumer.ErrExpired, consumer.ErrGone, consumer.ErrTooLong, consumer.ErrOverLimit,
 		consumer.ErrThrottled, consumer.ErrBusy, consumer.ErrQueueGone, consumer.ErrMoved,
 		partition.ErrUnavailable, partition.ErrThrottled, partition.ErrOverloaded, partition.ErrDenied, partition.ErrTopicGone, partition.ErrRefused,
-		codec.ErrMetadataTooLarge, errPurged, consumer.ErrOtherQueue,
+		codec.ErrMetadataTooLarge, errPurged, consumer.ErrOtherQueue, consumer.ErrInDoubt,
 	}
 }
 
@@ -76,7 +76,7 @@ func unwired(e *forward.Error) error {
 func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte, error) {
 	w := forward.Operation{
 		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: s.opts.Homes.View(), Relay: relayed, Wrote: s.recent.of(q.Topic),
-		Handles: op.handles, Seen: op.seen, Target: op.target, Most: op.most,
+		Repeated: op.repeated, Handles: op.handles, Seen: op.seen, Target: op.target, Most: op.most,
 	}
 	if op.kind == opReceive {
 		w.Max, w.Visibility, w.Wait, w.AttemptID = op.receive.Max, op.receive.Visibility, op.receive.Wait, op.receive.AttemptID
@@ -98,7 +98,7 @@ func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte,
 
 // operationOf is what w asks for.
 func operationOf(w *forward.Operation) *operation {
-	op := &operation{kind: kind(w.Kind), handles: w.Handles, seen: w.Seen, target: w.Target, most: w.Most, relayed: w.Relay}
+	op := &operation{kind: kind(w.Kind), handles: w.Handles, seen: w.Seen, target: w.Target, most: w.Most, relayed: w.Relay, repeated: w.Repeated}
 	op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
 	if op.kind == opVisibility {
 		op.handles = nil

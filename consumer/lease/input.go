@@ -73,6 +73,9 @@ type Input struct {
 	Room       int64 // bytes of a Receive's answer, at most Config.MaxBytes; 0 = that
 	Visibility int64 // ms
 	Attempt    uint32
+	// OwnLease keeps a Visibility from the lease of a later receive: it is Expired then, as on
+	// a FIFO queue.
+	OwnLease bool
 	// AttemptID of a Receive makes it repeatable (FIFO queues only): for five
 	// minutes, and as long as nothing else happened to its messages, the same id
 	// gets them again, with the same receive counts and a new visibility timeout.

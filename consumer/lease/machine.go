@@ -146,7 +146,7 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 	case Delete:
 		m.answer(m.delete(in.Offset, in.Attempt))
 	case Visibility:
-		m.answer(m.visibility(in.Offset, in.Attempt, in.Visibility))
+		m.answer(m.change(in.Offset, in.Attempt, in.Visibility, in.OwnLease))
 	case Purge:
 		m.purge(in.Upto)
 		m.answer(Done)

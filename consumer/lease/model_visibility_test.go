@@ -2,6 +2,13 @@ package lease_test
 
 import "sqsgate/consumer/lease"
 
+func (q *model) change(offset int64, attempt uint32, ms int64, ownLease bool) lease.Outcome {
+	if m := q.touch(offset); ownLease && m != nil && m.move == 0 && m.leased && attempt < m.receives {
+		return lease.Expired
+	}
+	return q.visibility(offset, attempt, ms)
+}
+
 func (q *model) visibility(offset int64, attempt uint32, ms int64) lease.Outcome {
 	m := q.touch(offset)
 	switch {

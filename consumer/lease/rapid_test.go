@@ -160,7 +160,7 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 	case lease.Delete:
 		want = d.q.delete(in.Offset, in.Attempt)
 	case lease.Visibility:
-		want = d.q.visibility(in.Offset, in.Attempt, in.Visibility)
+		want = d.q.change(in.Offset, in.Attempt, in.Visibility, in.OwnLease)
 	case lease.Return:
 		want = d.q.giveBack(in.Offset, in.Attempt)
 	case lease.Purge:
@@ -330,7 +330,7 @@ func (d *driver) delete(t *rapid.T) {
 func (d *driver) visibility(t *rapid.T) {
 	offset, attempt := d.handle(t)
 	ms := rapid.SampledFrom([]int64{0, 0, 20, 100, 43_200_000}).Draw(t, "ms")
-	d.step(t, lease.Input{Kind: lease.Visibility, Offset: offset, Attempt: attempt, Visibility: ms})
+	d.step(t, lease.Input{Kind: lease.Visibility, Offset: offset, Attempt: attempt, Visibility: ms, OwnLease: rapid.Bool().Draw(t, "own")})
 }
 
 func (d *driver) giveBack(t *rapid.T) {

@@ -1,5 +1,15 @@
 package lease
 
+// change is visibility, which with ownLease leaves the lease of a later receive alone.
+func (m *Machine) change(offset int64, attempt uint32, ms int64, ownLease bool) Outcome {
+	if ownLease {
+		if receives, _ := m.Lease(offset); receives > attempt {
+			return Expired
+		}
+	}
+	return m.visibility(offset, attempt, ms)
+}
+
 // visibility hides a leased message until now+ms, or gives it back. On a standard queue
 // the handle of any receive does it, though another one has the lease now; where no lease
 // runs the call succeeds without effect. So it was recorded at AWS.

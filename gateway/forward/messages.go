@@ -15,6 +15,7 @@ type Operation struct {
 	Incarnation uint64    `msg:"i"`
 	View        int64     `msg:"v"`           // how far the sender has read the log of gateways
 	Relay       bool      `msg:"r,omitempty"` // the receiver passes it on to the home
+	Repeated    bool      `msg:"d,omitempty"` // an earlier try may have taken effect
 	Wrote       []Written `msg:"w,omitempty"`
 
 	Max        int             `msg:"m,omitempty"`

@@ -3,9 +3,8 @@
 package forward
 
 import (
-	"time"
-
 	"sqsgate/codec"
+	"time"
 
 	"github.com/tinylib/msgp/msgp"
 )
@@ -75,56 +74,60 @@ func (z Error) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(16)
-	var zb0001Mask uint16 /* 16 bits */
+	zb0001Len := uint32(17)
+	var zb0001Mask uint32 /* 17 bits */
 	_ = zb0001Mask
 	if z.Relay == false {
 		zb0001Len--
 		zb0001Mask |= 0x10
 	}
-	if z.Wrote == nil {
+	if z.Repeated == false {
 		zb0001Len--
 		zb0001Mask |= 0x20
 	}
-	if z.Max == 0 {
+	if z.Wrote == nil {
 		zb0001Len--
 		zb0001Mask |= 0x40
 	}
-	if z.Visibility == 0 {
+	if z.Max == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x80
 	}
-	if z.Wait == 0 {
+	if z.Visibility == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x100
 	}
-	if z.AttemptID == "" {
+	if z.Wait == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x200
 	}
-	if z.Handles == nil {
+	if z.AttemptID == "" {
 		zb0001Len--
 		zb0001Mask |= 0x400
 	}
-	if z.Timeouts == nil {
+	if z.Handles == nil {
 		zb0001Len--
 		zb0001Mask |= 0x800
 	}
-	if z.Seen == false {
+	if z.Timeouts == nil {
 		zb0001Len--
 		zb0001Mask |= 0x1000
 	}
-	if z.Messages == nil {
+	if z.Seen == false {
 		zb0001Len--
 		zb0001Mask |= 0x2000
 	}
-	if z.Target == 0 {
+	if z.Messages == nil {
 		zb0001Len--
 		zb0001Mask |= 0x4000
 	}
-	if z.Most == 0 {
+	if z.Target == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x8000
+	}
+	if z.Most == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x10000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -149,6 +152,11 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			o = msgp.AppendBool(o, z.Relay)
 		}
 		if (zb0001Mask & 0x20) == 0 { // if not omitted
+			// string "d"
+			o = append(o, 0xa1, 0x64)
+			o = msgp.AppendBool(o, z.Repeated)
+		}
+		if (zb0001Mask & 0x40) == 0 { // if not omitted
 			// string "w"
 			o = append(o, 0xa1, 0x77)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Wrote)))
@@ -162,27 +170,27 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendInt64(o, z.Wrote[za0001].Offset)
 			}
 		}
-		if (zb0001Mask & 0x40) == 0 { // if not omitted
+		if (zb0001Mask & 0x80) == 0 { // if not omitted
 			// string "m"
 			o = append(o, 0xa1, 0x6d)
 			o = msgp.AppendInt(o, z.Max)
 		}
-		if (zb0001Mask & 0x80) == 0 { // if not omitted
+		if (zb0001Mask & 0x100) == 0 { // if not omitted
 			// string "t"
 			o = append(o, 0xa1, 0x74)
 			o = msgp.AppendDuration(o, z.Visibility)
 		}
-		if (zb0001Mask & 0x100) == 0 { // if not omitted
+		if (zb0001Mask & 0x200) == 0 { // if not omitted
 			// string "u"
 			o = append(o, 0xa1, 0x75)
 			o = msgp.AppendDuration(o, z.Wait)
 		}
-		if (zb0001Mask & 0x200) == 0 { // if not omitted
+		if (zb0001Mask & 0x400) == 0 { // if not omitted
 			// string "a"
 			o = append(o, 0xa1, 0x61)
 			o = msgp.AppendString(o, z.AttemptID)
 		}
-		if (zb0001Mask & 0x400) == 0 { // if not omitted
+		if (zb0001Mask & 0x800) == 0 { // if not omitted
 			// string "h"
 			o = append(o, 0xa1, 0x68)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Handles)))
@@ -190,7 +198,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendString(o, z.Handles[za0002])
 			}
 		}
-		if (zb0001Mask & 0x800) == 0 { // if not omitted
+		if (zb0001Mask & 0x1000) == 0 { // if not omitted
 			// string "x"
 			o = append(o, 0xa1, 0x78)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Timeouts)))
@@ -198,12 +206,12 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendDuration(o, z.Timeouts[za0003])
 			}
 		}
-		if (zb0001Mask & 0x1000) == 0 { // if not omitted
+		if (zb0001Mask & 0x2000) == 0 { // if not omitted
 			// string "s"
 			o = append(o, 0xa1, 0x73)
 			o = msgp.AppendBool(o, z.Seen)
 		}
-		if (zb0001Mask & 0x2000) == 0 { // if not omitted
+		if (zb0001Mask & 0x4000) == 0 { // if not omitted
 			// string "b"
 			o = append(o, 0xa1, 0x62)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Messages)))
@@ -215,12 +223,12 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x4000) == 0 { // if not omitted
+		if (zb0001Mask & 0x8000) == 0 { // if not omitted
 			// string "g"
 			o = append(o, 0xa1, 0x67)
 			o = msgp.AppendUint64(o, z.Target)
 		}
-		if (zb0001Mask & 0x8000) == 0 { // if not omitted
+		if (zb0001Mask & 0x10000) == 0 { // if not omitted
 			// string "n"
 			o = append(o, 0xa1, 0x6e)
 			o = msgp.AppendInt(o, z.Most)
@@ -275,6 +283,12 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 			z.Relay, bts, err = msgp.ReadBoolBytes(bts)
 			if err != nil {
 				err = msgp.WrapError(err, "Relay")
+				return
+			}
+		case "d":
+			z.Repeated, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Repeated")
 				return
 			}
 		case "w":
@@ -438,7 +452,7 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *Operation) Msgsize() (s int) {
-	s = 3 + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Queue) + 2 + msgp.Uint64Size + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.ArrayHeaderSize + (len(z.Wrote) * (5 + msgp.Int64Size + msgp.Int64Size)) + 2 + msgp.IntSize + 2 + msgp.DurationSize + 2 + msgp.DurationSize + 2 + msgp.StringPrefixSize + len(z.AttemptID) + 2 + msgp.ArrayHeaderSize
+	s = 3 + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Queue) + 2 + msgp.Uint64Size + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.BoolSize + 2 + msgp.ArrayHeaderSize + (len(z.Wrote) * (5 + msgp.Int64Size + msgp.Int64Size)) + 2 + msgp.IntSize + 2 + msgp.DurationSize + 2 + msgp.DurationSize + 2 + msgp.StringPrefixSize + len(z.AttemptID) + 2 + msgp.ArrayHeaderSize
 	for za0002 := range z.Handles {
 		s += msgp.StringPrefixSize + len(z.Handles[za0002])
 	}

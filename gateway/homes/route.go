@@ -24,6 +24,8 @@ type Request struct {
 	Encode func(relayed bool) ([]byte, error)
 	// Answer takes the answer of another gateway.
 	Answer func(answer []byte) error
+	// Lost is told when another gateway may have carried it out, and has not answered; may be nil.
+	Lost func()
 	// Late takes an answer that comes when no caller waits for it any more; nil = it is of no
 	// importance.
 	Late func(answer []byte)
@@ -96,6 +98,9 @@ func (h *Homes) send(ctx context.Context, r *Request, home members.Member, relay
 	answer, err := h.conns.Do(flying, to.Peer, data, r.Late)
 	h.metrics.note(r.Name, err, time.Since(began))
 	if err != nil {
+		if !unreached(err) && r.Lost != nil {
+			r.Lost()
+		}
 		return err
 	}
 	return r.Answer(answer)

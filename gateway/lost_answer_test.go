@@ -1,0 +1,89 @@
+package gateway_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// lostAnswer is a queue with one message, which was received for a minute, and a gateway beside
+// its home.
+type lostAnswer struct {
+	*fleet
+	home, other   *fellow
+	queue, handle string
+}
+
+func newLostAnswer(t *testing.T) *lostAnswer {
+	t.Helper()
+	f := newVirtualFleet(t, "a", "b", "c")
+	q := f.all[0].create("q", object{"VisibilityTimeout": "60"})
+	home, others := f.home("q")
+	home.call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
+	return &lostAnswer{f, home, others[0], q, text(others[0].messages(q, nil)[0]["ReceiptHandle"])}
+}
+
+// lose runs ask, whose operation the home carries out without its answer getting back, and
+// meanwhile before the operation is repeated.
+func (l *lostAnswer) lose(ask, meanwhile func()) {
+	defer l.net.way(l.home.name, l.other.name).hold()()
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		ask()
+	}()
+	<-time.After(100 * time.Millisecond)
+	meanwhile()
+	<-answered
+}
+
+func (l *lostAnswer) change(seconds int) object {
+	return object{"QueueUrl": l.queue, "ReceiptHandle": l.handle, "VisibilityTimeout": seconds}
+}
+
+func (l *lostAnswer) delete() {
+	l.home.call("DeleteMessage", object{"QueueUrl": l.queue, "ReceiptHandle": l.handle})
+}
+
+func (l *lostAnswer) receives(want int) {
+	l.t.Helper()
+	if got := l.home.messages(l.queue, nil); len(got) != want {
+		l.t.Errorf("received %d messages, want %d", len(got), want)
+	}
+}
+
+// An operation that is repeated takes effect once, and its client is not told that it had none.
+func TestLostAnswer(t *testing.T) {
+	for name, story := range map[string]func(*lostAnswer){
+		"the lease of the next receive goes on": func(l *lostAnswer) {
+			l.lose(func() { l.other.call("ChangeMessageVisibility", l.change(0)) }, func() { l.receives(1) })
+			l.receives(0)
+		},
+		"what was given back is deleted": func(l *lostAnswer) {
+			l.lose(func() { l.other.call("ChangeMessageVisibility", l.change(0)) }, l.delete)
+		},
+		"a lease is extended": func(l *lostAnswer) {
+			l.lose(func() { l.other.call("ChangeMessageVisibility", l.change(120)) }, func() {})
+			<-time.After(90 * time.Second)
+			l.receives(0)
+		},
+		"what may have been extended is deleted": func(l *lostAnswer) {
+			l.lose(func() {
+				if got := l.other.refused("ChangeMessageVisibility", l.change(120)); !strings.Contains(got, "ServiceUnavailable") {
+					l.t.Errorf("answered with %s", got)
+				}
+			}, l.delete)
+		},
+		"a purge is not refused for itself": func(l *lostAnswer) {
+			l.lose(func() { l.other.call("PurgeQueue", object{"QueueUrl": l.queue}) }, func() {})
+			if got := l.home.refused("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(got, "PurgeQueueInProgress") {
+				l.t.Errorf("the next purge is answered with %s", got)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { story(newLostAnswer(t)) })
+		})
+	}
+}
