@@ -20,12 +20,13 @@ func (q *Queue) Delete(ctx context.Context, handles []string) []error {
 }
 
 // Return gives messages back: if no client has seen their receive, nor will, it does not
-// count. seen: one may have, in this answer or, with an attempt id, in an earlier one. It
-// returns one error (or nil) per handle, as ChangeVisibility does.
+// count. seen: one may have, in this answer or, with an attempt id, in an earlier one. What was
+// handed out twice for an attempt id stays leased. It returns one error (or nil) per handle,
+// as ChangeVisibility does.
 func (q *Queue) Return(ctx context.Context, handles []string, seen bool) []error {
 	inputs := make([]lease.Input, len(handles))
 	for i := range inputs {
-		inputs[i] = lease.Input{Kind: undo(seen), OwnLease: true}
+		inputs[i].Kind = undo(seen)
 	}
 	return q.apply(ctx, handles, inputs)
 }

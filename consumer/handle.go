@@ -101,7 +101,7 @@ func (ep *epoch) call(now int64, c *call) {
 // answer to it may have been seen, an earlier one if it can be repeated.
 func undo(seen bool) lease.Kind {
 	if seen {
-		return lease.Visibility
+		return lease.Abandon
 	}
 	return lease.Return
 }

@@ -202,7 +202,7 @@ func (o *owner) do(ctx context.Context, c *call) error {
 }
 
 // giveBack ends the leases of messages that did not reach a client: kind is
-// Visibility or Return.
+// Abandon or Return.
 func (o *owner) giveBack(kind lease.Kind, leased []lease.Delivery) {
 	inputs := make([]lease.Input, len(leased))
 	for i, d := range leased {

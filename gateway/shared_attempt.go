@@ -72,7 +72,8 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 		},
 	}
 	if op.kind == opReceive {
-		request.Late = a.late
+		first := attempt{s: s, q: q, op: a.op} // a is in use while a late answer is read
+		request.Late = first.late
 	}
 	return a.result(ctx, s.opts.Homes.Do(ctx, request))
 }

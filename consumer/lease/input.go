@@ -56,9 +56,12 @@ const (
 	Inherit
 	// Return gives the message Offset back, leased for the Attempt-th time, as if that
 	// receive had not been: no client has seen its answer, nor will. It answers as
-	// Visibility does. Receives with an AttemptID cannot be returned, since they may
-	// have been answered before.
+	// Visibility does. A receive that was repeated stays as it is.
 	Return
+	// Abandon ends the Attempt-th lease of the message Offset, whose answer did not get through
+	// but may have been seen: the receive counts. It leaves a lease alone that another answer may
+	// have brought to a client, and answers Done in any case.
+	Abandon
 	// Forget says that the ancestor Partition was purged up to Upto.
 	Forget
 )

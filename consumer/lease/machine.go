@@ -169,6 +169,9 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 		m.inherit(in.Ancestors)
 	case Return:
 		m.answer(m.giveBack(in.Offset, in.Attempt))
+	case Abandon:
+		m.abandon(in.Offset, in.Attempt)
+		m.answer(Done)
 	case Forget:
 		m.forgetAncestor(in.Partition, in.Upto)
 	default:

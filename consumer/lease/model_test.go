@@ -44,6 +44,8 @@ type message struct {
 	delayed     bool  // hidden by a delay
 	returned    bool  // standard: not fresh
 	forced      bool
+	inherited   bool   // last received before a restart
+	twice       bool   // that receive was repeated, since the last restart
 	move        uint64 // 0 = not on the move
 	target      uint64 // of the move
 	letter      bool   // the move is because of the redrive policy
@@ -294,6 +296,7 @@ func (q *model) unmovable(offset, ms int64) {
 func (q *model) restart(judged int64) (changed bool) {
 	q.announced, q.holdAll, q.held, q.ended = 0, false, nil, false
 	for _, m := range q.msgs {
+		m.inherited, m.twice = true, false
 		switch {
 		case m.gone || m.move != 0:
 		case q.expired(m):
@@ -387,7 +390,7 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 			m.first = q.now
 		}
 		m.receives++
-		m.last, m.forced = q.now, false
+		m.last, m.forced, m.inherited, m.twice = q.now, false, false, false
 		q.hide(m, q.now+in.Visibility)
 		m.leased, m.returned, m.by = m.hidden, true, nil
 		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Deadline: m.until}
@@ -440,7 +443,7 @@ func (q *model) repeat(msgs []*message, visibility int64, got []lease.Delivery) 
 	}
 	for i, m := range msgs {
 		q.hide(m, min(q.now+visibility, m.last+12*3600*1000))
-		m.leased = m.hidden
+		m.leased, m.twice = m.hidden, true
 		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Deadline: m.until}
 		if got[i] != want {
 			return fmt.Errorf("delivery %+v, want %+v", got[i], want)

@@ -35,9 +35,19 @@ func (q *model) giveBack(offset int64, attempt uint32) lease.Outcome {
 	if !q.cfg.FIFO && m != nil && m.leased && m.move == 0 && attempt > 0 && attempt < m.receives {
 		return lease.Done // another receive has it by now
 	}
+	if m != nil && m.leased && m.move == 0 && attempt == m.receives && m.twice {
+		return lease.Done
+	}
 	outcome := q.visibility(offset, attempt, 0)
 	if counts {
 		m.receives--
 	}
 	return outcome
+}
+
+func (q *model) abandon(offset int64, attempt uint32) lease.Outcome {
+	if m := q.touch(offset); m != nil && attempt == m.receives && (!q.cfg.FIFO || !m.twice && !m.inherited) {
+		q.visibility(offset, attempt, 0)
+	}
+	return lease.Done
 }

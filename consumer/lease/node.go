@@ -28,6 +28,10 @@ const (
 	nodeWasMoved
 	// nodeTimer: it is not of a message but the timer of a chunk with delayed ones.
 	nodeTimer
+	// nodeLeasedHere: the last receive was a step of this machine, and not replayed.
+	nodeLeasedHere
+	// nodeRepeated: this machine has handed the last receive out again, for its attempt id.
+	nodeRepeated
 )
 
 const maxReceives = 1<<12 - 1

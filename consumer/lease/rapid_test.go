@@ -161,6 +161,8 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 		want = d.q.delete(in.Offset, in.Attempt)
 	case lease.Visibility:
 		want = d.q.change(in.Offset, in.Attempt, in.Visibility, in.OwnLease)
+	case lease.Abandon:
+		want = d.q.abandon(in.Offset, in.Attempt)
 	case lease.Return:
 		want = d.q.giveBack(in.Offset, in.Attempt)
 	case lease.Purge:
@@ -335,7 +337,8 @@ func (d *driver) visibility(t *rapid.T) {
 
 func (d *driver) giveBack(t *rapid.T) {
 	offset, attempt := d.handle(t)
-	d.step(t, lease.Input{Kind: lease.Return, Offset: offset, Attempt: attempt})
+	kind := rapid.SampledFrom([]lease.Kind{lease.Return, lease.Abandon}).Draw(t, "kind")
+	d.step(t, lease.Input{Kind: kind, Offset: offset, Attempt: attempt})
 }
 
 func (d *driver) purge(t *rapid.T) {

@@ -124,6 +124,8 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		}
 	case "return":
 		in = lease.Input{Kind: lease.Return, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1))}
+	case "abandon":
+		in = lease.Input{Kind: lease.Abandon, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1))}
 	case "hold":
 		in = lease.Input{Kind: lease.Hold}
 	case "release", "free":

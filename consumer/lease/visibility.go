@@ -76,6 +76,9 @@ func (m *Machine) giveBack(offset int64, attempt uint32) Outcome {
 		}
 		return m.visibility(offset, attempt, 0) // refuses it
 	}
+	if x.flags&nodeRepeated != 0 {
+		return Done
+	}
 	if x.receives == maxReceives || x.receives == 1 && x.flags&nodeWasMoved != 0 {
 		return m.visibility(offset, attempt, 0)
 	}
@@ -91,6 +94,15 @@ func (m *Machine) giveBack(offset int64, attempt uint32) Outcome {
 		m.nodes.release(m.ahead.take(offset))
 	}
 	return Done
+}
+
+// abandon ends a lease unless it has gone out in a second answer. Whether an earlier machine
+// has repeated a receive is not journaled, so its leases of a FIFO queue run out by themselves.
+func (m *Machine) abandon(offset int64, attempt uint32) {
+	n, s, _ := m.lookup(offset)
+	if s == leased && (!m.cfg.FIFO || m.nodes.nodes[n].flags&(nodeLeasedHere|nodeRepeated) == nodeLeasedHere) {
+		m.change(offset, attempt, 0, true)
+	}
 }
 
 // lookup finds a message, loaded or not. Status 0 = gone, or unknown; ref 0 =
