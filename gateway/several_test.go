@@ -448,3 +448,28 @@ func TestDeletionIsHeardOfFromTheHome(t *testing.T) {
 		}
 	})
 }
+
+// A gateway whose catalogue is behind does not take a deleted queue for the one that it is to make,
+// nor for the one that it is to delete.
+func TestCreateAndDeleteCatchUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newVirtualFleet(t, "a", "b")
+		a, behind := f.all[0], f.all[1]
+		q := a.create("again", nil)
+		behind.topics.lag.Store(int64(700 * time.Millisecond))
+		deleted := make(chan struct{})
+		go func() {
+			defer close(deleted)
+			a.call("DeleteQueue", object{"QueueUrl": q})
+		}()
+		<-time.After(100 * time.Millisecond)
+		a.refused("GetQueueUrl", object{"QueueName": "again"}) // its topic is there still
+		behind.create("again", nil)
+		<-deleted
+
+		a.call("DeleteQueue", object{"QueueUrl": q})
+		a.create("again", nil)
+		behind.call("DeleteQueue", object{"QueueUrl": q})
+		a.refused("GetQueueUrl", object{"QueueName": "again"})
+	})
+}

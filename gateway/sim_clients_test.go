@@ -129,7 +129,7 @@ func (c *simClient) remake(ctx context.Context) {
 			for _, one := range all {
 				got, _ := one.(object)
 				if deleted[got["Body"]] {
-					c.w.t.Errorf("%v was received from the queue of %s", got["Body"], body)
+					c.w.t.Errorf("%v was received from the queue of %s%s", got["Body"], body, c.w.h.story(&message{}))
 				}
 				stored = stored && got["Body"] != body
 			}

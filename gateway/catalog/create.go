@@ -41,7 +41,7 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 	if err != nil {
 		return Queue{}, false, err
 	}
-	if err := c.await(ctx); err != nil {
+	if err := c.catchUp(ctx); err != nil {
 		return Queue{}, false, err
 	}
 	unlock, err := c.keys.lock(ctx, name)

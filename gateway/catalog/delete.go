@@ -32,6 +32,9 @@ var errDropping = errors.New("another gateway is dropping the topic of the forme
 // topic has others, and its state removed. If that fails the deletion stands, and a
 // refresh or the next Create of the name finishes it. Errors as of Get.
 func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
+	if err := c.catchUp(ctx); err != nil {
+		return Queue{}, err
+	}
 	e, err := c.get(ctx, name)
 	if err != nil {
 		return Queue{}, err

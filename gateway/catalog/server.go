@@ -110,24 +110,24 @@ func (s server) dropOnce(ctx context.Context, topic string) error {
 	return nil
 }
 
-// committed returns the committed offset of partition 0 for the consumer.
-func (s server) committed(ctx context.Context, topic, consumer string) (int64, error) {
+// offsets returns what the consumer has committed of partition 0, and where that ends.
+func (s server) offsets(ctx context.Context, topic, consumer string) (committed, end int64, err error) {
 	var result Ydb_Topic.DescribeConsumerResult
-	err := persist(ctx, func() error {
+	err = persist(ctx, func() error {
 		resp, err := s.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
 			Path: topic, Consumer: consumer, IncludeStats: true,
 		})
 		return ydb.Operation(resp.GetOperation(), err, &result)
 	})
 	if err != nil {
-		return 0, fmt.Errorf("describing consumer %s of %s: %w", consumer, topic, err)
+		return 0, 0, fmt.Errorf("describing consumer %s of %s: %w", consumer, topic, err)
 	}
 	for _, p := range result.GetPartitions() {
 		if p.GetPartitionId() == 0 {
-			return p.GetPartitionConsumerStats().GetCommittedOffset(), nil
+			return p.GetPartitionConsumerStats().GetCommittedOffset(), p.GetPartitionStats().GetPartitionOffsets().GetEnd(), nil
 		}
 	}
-	return 0, nil
+	return 0, 0, nil
 }
 
 func (s server) commit(ctx context.Context, topic, consumer string, offset int64) error {

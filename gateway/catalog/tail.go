@@ -141,11 +141,27 @@ func (c *Catalog) locate(ctx context.Context) error {
 	if err := c.ensureLog(ctx); err != nil {
 		return err
 	}
-	offset, err := c.server.committed(ctx, c.log, logConsumer)
+	offset, _, err := c.server.offsets(ctx, c.log, logConsumer)
 	if err != nil {
 		return err
 	}
 	c.setPosition(offset)
+	return nil
+}
+
+// catchUp waits until all is folded that the log has now: another gateway may have answered for a
+// change that this one has not heard of.
+func (c *Catalog) catchUp(ctx context.Context) error {
+	if err := c.await(ctx); err != nil {
+		return err
+	}
+	_, end, err := c.server.offsets(ctx, c.log, logConsumer)
+	if err != nil {
+		return err
+	}
+	if c.AwaitPosition(ctx, end); c.at() < end {
+		return unavailable(ctx.Err())
+	}
 	return nil
 }
 
