@@ -179,7 +179,7 @@ func (s *session) keepCommitting(ctx context.Context) error {
 // commitUntilIdle opens read sessions until one has ended for being idle.
 func (s *session) commitUntilIdle(ctx context.Context) error {
 	var line repeats.Line
-	for attempt := 0; ; attempt++ {
+	for attempt, first := 0, true; ; attempt, first = attempt+1, false {
 		opened, err := s.commitStream(ctx)
 		if opened {
 			attempt = 0
@@ -190,6 +190,7 @@ func (s *session) commitUntilIdle(ctx context.Context) error {
 			return ctx.Err()
 		case err == nil, isGone(err):
 			return err
+		case first && opened: // as when its topic is dropped: the next one tells
 		case line.News(err):
 			s.log.Warn("offsets are not committed at present", slog.Any("error", err), slog.Int("attempt", attempt))
 		}
@@ -214,7 +215,7 @@ func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 	}()
 	idle := time.AfterFunc(commitIdle, cancel)
 	defer idle.Stop()
-	opened, err = s.serve(ctx, func() {}, func() { idle.Reset(commitIdle) })
+	opened, err = s.serve(ctx, func(bool) { idle.Reset(commitIdle) })
 	if opened && ctx.Err() != nil {
 		err = nil
 	}

@@ -67,7 +67,11 @@ func (q *Queue) session(ctx context.Context) (opened bool, err error) {
 	defer stream.close()
 	s.start(q.stopping)
 	defer s.finish()
-	return s.serve(ctx, func() { q.assignment.opened(s) }, func() {})
+	return s.serve(ctx, func(accepted bool) {
+		if accepted {
+			q.assignment.opened(s)
+		}
+	})
 }
 
 func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *session {
@@ -118,9 +122,9 @@ func (s *session) finish() {
 	s.assignment.dropOwners()
 }
 
-// serve takes what the server says until the read session ends. It calls accepted when the
-// server has accepted it, and heard with each message.
-func (s *session) serve(ctx context.Context, accepted, heard func()) (opened bool, err error) {
+// serve takes what the server says until the read session ends. It calls heard behind each
+// message; accepted: with that one the server has accepted the session.
+func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened bool, err error) {
 	stream := s.stream.Load().stream
 	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
@@ -140,14 +144,12 @@ func (s *session) serve(ctx context.Context, accepted, heard func()) (opened boo
 		if err != nil {
 			return opened, fmt.Errorf("read session: %w", err)
 		}
-		heard()
 		switch {
 		case msg.GetInitResponse() != nil:
 			if err := s.remote.checkTopic(ctx); err != nil {
 				return false, err
 			}
 			opened = true
-			accepted()
 		case msg.GetStartPartitionSessionRequest() != nil:
 			s.begin(ctx, msg.GetStartPartitionSessionRequest())
 		case msg.GetStopPartitionSessionRequest() != nil:
@@ -159,6 +161,7 @@ func (s *session) serve(ctx context.Context, accepted, heard func()) (opened boo
 				}
 			}
 		}
+		heard(msg.GetInitResponse() != nil)
 	}
 }
 
