@@ -54,14 +54,9 @@ func (s *Scan) readAll(ctx context.Context, folds map[string]*scanned) error {
 	if err != nil {
 		return err
 	}
-	reader, err := ydb.OpenReader(ctx, s.topics, ydb.ReadRequest{Path: s.path, Partition: s.partition, Offset: from})
-	if err != nil {
+	start, end, err := ydb.SourceOf(s.topics, s.path, s.partition).Bounds(ctx)
+	if err != nil || max(start, from) >= end {
 		return err
-	}
-	start, end := reader.Bounds()
-	reader.Close()
-	if start >= end || from >= end {
-		return nil
 	}
 	return s.read(ctx, from, end-1, folds, new(int64))
 }

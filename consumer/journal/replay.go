@@ -53,7 +53,12 @@ type fold struct {
 // add takes one record. The server passes over what an earlier owner writes after
 // a fence; where such a record is, it may have been answered, and two owners did
 // not know of each other.
-func (f *fold) add(offset int64, data []byte) error {
+func (f *fold) add(offset int64, data []byte) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("journal offset %d: %w", offset, err)
+		}
+	}()
 	r, err := decode(data)
 	if err != nil {
 		return err
@@ -130,9 +135,7 @@ func (f *fold) read(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient,
 	var failed error
 	err := readRecords(ctx, topics, path, partition, from, upto, func(m *ydb.Message) bool {
 		if m.ProducerID == producer {
-			if err := f.add(m.Offset, m.Data); err != nil {
-				failed = fmt.Errorf("journal offset %d: %w", m.Offset, err)
-			}
+			failed = f.add(m.Offset, m.Data)
 		}
 		return failed == nil
 	})

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"sync"
 
@@ -161,10 +160,7 @@ func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*sca
 }
 
 func (s *scanned) add(m *ydb.Message) {
-	if s.last = m.Offset; s.err != nil {
-		return
-	}
-	if err := s.fold.add(m.Offset, m.Data); err != nil {
-		s.err = fmt.Errorf("journal offset %d: %w", m.Offset, err)
+	if s.last = m.Offset; s.err == nil {
+		s.err = s.fold.add(m.Offset, m.Data)
 	}
 }

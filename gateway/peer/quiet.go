@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"sqsgate/internal/retry"
 )
 
 // quietPoll is the pause between two looks of AwaitQuiet.
@@ -27,17 +29,13 @@ func ConnState(c net.Conn, state http.ConnState) {
 // ctx ends. Connections are served meanwhile. http.Server.Shutdown instead keeps one that has had no
 // request yet open for five seconds, and drops the request that comes on it.
 func (t *Table) AwaitQuiet(ctx context.Context, quiet time.Duration) {
-	tick := time.NewTicker(quietPoll)
-	defer tick.Stop()
 	for answered, since := t.answered.Load(), time.Now(); !t.empty(); {
 		if t.begun.Load() != answered {
 			answered, since = t.answered.Load(), time.Now()
 		} else if time.Since(since) >= quiet {
 			return
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !retry.Wait(ctx, quietPoll, nil) {
 			return
 		}
 	}

@@ -25,15 +25,21 @@ func SourceOf(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int
 	}
 }
 
-// End is the offset behind the last message.
-func (open Source) End(ctx context.Context) (int64, error) {
+// Bounds are the offset of the first message that is retained, and the one behind the last.
+func (open Source) Bounds(ctx context.Context) (start, end int64, err error) {
 	reader, err := open(ctx, ReadRequest{})
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer reader.Close()
-	_, end := reader.Bounds()
-	return end, nil
+	start, end = reader.Bounds()
+	return start, end, nil
+}
+
+// End is the offset behind the last message.
+func (open Source) End(ctx context.Context) (int64, error) {
+	_, end, err := open.Bounds(ctx)
+	return end, err
 }
 
 // At returns the message at offset, or the first retained one behind it; ok is
