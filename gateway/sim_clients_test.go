@@ -55,7 +55,13 @@ func (c *simClient) consume(ctx context.Context) {
 		if c.rnd.IntN(2) == 0 {
 			wait = time.Duration(1+c.rnd.IntN(10)) * time.Second
 		}
-		c.later = append(c.later, c.receive(ctx, time.Duration(2+c.rnd.IntN(20))*time.Second, wait)...)
+		patience := time.Minute
+		if c.rnd.IntN(4) == 0 { // it may go away, and what it was to get is given back
+			patience = time.Duration(c.rnd.IntN(1500)) * time.Millisecond
+		}
+		staying, leave := context.WithTimeout(ctx, patience)
+		c.later = append(c.later, c.receive(staying, time.Duration(2+c.rnd.IntN(20))*time.Second, wait)...)
+		leave()
 		for len(c.later) > 0 && c.rnd.IntN(5) > 0 {
 			d := c.later[0]
 			c.later = c.later[1:]
