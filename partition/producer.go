@@ -53,11 +53,13 @@ type producer struct {
 	skipped  []*pending      // written before, offset not known yet
 	requests deque[time.Time]
 	pace     time.Duration // between two requests on the wire
-	bytes    int64         // of flight
-	solo     int           // as many messages are sent one by one to find the one refused
-	used     time.Time     // when a request was last taken
-	seq      int64         // last assigned
-	acked    int64         // the highest that the server is known to have of the session's id
+	linger   linger
+	lingered *time.Timer // ends a wait of linger; nil before the first
+	bytes    int64       // of flight
+	solo     int         // as many messages are sent one by one to find the one refused
+	used     time.Time   // when a request was last taken
+	seq      int64       // last assigned
+	acked    int64       // the highest that the server is known to have of the session's id
 	// anonymous says that what is on the wire was sent without a producer id, and leaving
 	// that the session ends for one with an id, once nothing is on the wire.
 	anonymous, leaving bool
@@ -241,6 +243,9 @@ func (pr *producer) take(near bool) *Ydb_Topic.StreamWriteMessage_WriteRequest {
 	}
 	switch n := pr.requests.len(); {
 	case n == 0:
+		if near && pr.lingers(now) {
+			return nil
+		}
 	case near, n >= maxRequests:
 		return nil
 	case pr.queue.len() < worthMessages && now.Sub(pr.requests.at(n-1)) < pr.pace:
@@ -291,6 +296,19 @@ full:
 	return request
 }
 
+// lingers reports whether the next request waits for more messages. mu is held.
+func (pr *producer) lingers(now time.Time) bool {
+	waiting := pr.linger.held
+	left := pr.linger.wait(now, pr.queue.len())
+	switch {
+	case left > 0 && !waiting:
+		pr.lingered = time.AfterFunc(left, pr.nudge)
+	case left == 0 && waiting:
+		pr.lingered.Stop()
+	}
+	return left > 0
+}
+
 // acknowledge gives the oldest messages on the wire their results. The caller sees to what waits.
 func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResponse) error {
 	m := pr.w.topic.pool.metrics
@@ -300,7 +318,9 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	if pr.requests.len() == 0 {
 		return fmt.Errorf("%w: nothing was asked", errProtocol)
 	}
-	took := time.Since(pr.requests.pop())
+	now := time.Now()
+	took := now.Sub(pr.requests.pop())
+	pr.linger.answered(now, took, len(response.GetAcks()), pr.queue.len())
 	m.latency.Observe(took.Seconds())
 	pr.pace = max(requestGap, took/maxRequests)
 	for _, ack := range response.GetAcks() {

@@ -1,0 +1,99 @@
+package partition
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"sqsgate/codec"
+	"sqsgate/topicd"
+)
+
+const syncTime = 400 * time.Microsecond
+
+// syncsWaited lets load write to an embedded server in virtual time, and returns how long a write
+// took on average and at most, in syncs of its disk.
+func syncsWaited(t *testing.T, load func(write func(), callers *sync.WaitGroup)) (mean, most float64) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		var slow atomic.Bool
+		disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if slow.Load() && op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".log") {
+				<-time.After(syncTime) // errorfs does not tell of SyncData, which follows each write
+			}
+			return nil
+		}))
+		p, err := New(Options{Topics: embedded(t, topicd.Options{FS: disk}, standard.Path, 1), Producers: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var mu sync.Mutex
+		var callers sync.WaitGroup
+		var sum, n float64
+		write := func() {
+			began := time.Now()
+			if err := p.Write(t.Context(), standard, []Message{{Record: codec.Record{Codec: codec.Raw, Data: []byte("x")}}})[0].Err; err != nil {
+				t.Error(err)
+			}
+			took := float64(time.Since(began)) / float64(syncTime)
+			mu.Lock()
+			defer mu.Unlock()
+			sum, n, most = sum+took, n+1, max(most, took)
+		}
+		write() // opens the session
+		slow.Store(true)
+		load(write, &callers)
+		callers.Wait()
+		slow.Store(false)
+		mean = sum / n
+		if err := p.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return mean, most
+}
+
+// Callers who send again when they are answered share each sync; the last are not left waiting
+// for those who have stopped.
+func TestFewCallersShareASync(t *testing.T) {
+	for _, n := range []int{1, 2, 4, maxLingerMessages} {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			mean, most := syncsWaited(t, func(write func(), callers *sync.WaitGroup) {
+				for c := range n {
+					callers.Go(func() {
+						for range 100 + c {
+							<-time.After(time.Duration(c+1) * syncTime / 50)
+							write()
+						}
+					})
+				}
+			})
+			if mean < 0.9 || mean > 1.3 || most > 6 {
+				t.Errorf("a write waits for %.2f syncs, at most for %.2f", mean, most)
+			}
+		})
+	}
+}
+
+// A message that comes by chance waits for half of the sync under way, and for its own.
+func TestCallersByChanceAreNotHeldUp(t *testing.T) {
+	mean, _ := syncsWaited(t, func(write func(), callers *sync.WaitGroup) {
+		rnd := rand.New(rand.NewPCG(1, 2))
+		for range 500 {
+			<-time.After(time.Duration(rnd.ExpFloat64() * float64(syncTime)))
+			callers.Go(write)
+		}
+	})
+	if mean > 1.6 {
+		t.Errorf("a write waits for %.2f syncs", mean)
+	}
+}
