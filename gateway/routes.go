@@ -9,6 +9,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/peer"
 	"sqsgate/gateway/wire"
 )
 
@@ -110,7 +111,8 @@ func changing[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 
 // detached is timed for the actions that are completed when their client disconnects.
 func detached[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
-	return func(_ context.Context, c *call, r *Req) (*Res, error) {
+	return func(ctx context.Context, c *call, r *Req) (*Res, error) {
+		peer.Unwatched(ctx)
 		return run(s.deadlines[0].context(), c, r)
 	}
 }

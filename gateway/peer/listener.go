@@ -32,12 +32,13 @@ func (l *listener) Accept() (net.Conn, error) {
 // conn is one connection of a peer.
 type conn struct {
 	net.Conn
-	table  *Table
-	peer   *Peer
-	known  atomic.Bool
-	active atomic.Bool   // a request has come and is not answered yet
-	place  *list.Element // in Table.unknown, or nil; guarded by Table.mu
-	gone   bool          // guarded by Table.mu
+	table     *Table
+	peer      *Peer
+	known     atomic.Bool
+	active    atomic.Bool   // a request has come and is not answered yet
+	unwatched atomic.Bool   // see Unwatched
+	place     *list.Element // in Table.unknown, or nil; guarded by Table.mu
+	gone      bool          // guarded by Table.mu
 }
 
 // Known marks the connection as one of a client that is served.

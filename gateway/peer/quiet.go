@@ -12,12 +12,16 @@ import (
 // quietPoll is the pause between two looks of AwaitQuiet.
 const quietPoll = 5 * time.Millisecond
 
-// ConnState is that of an http.Server on a Listener of a Table. AwaitQuiet needs it.
+// ConnState is that of an http.Server on a Listener of a Table. AwaitQuiet and Unwatched need it.
 func ConnState(c net.Conn, state http.ConnState) {
 	own, ok := c.(*conn)
+	if !ok {
+		return
+	}
+	own.unwatched.Store(false) // it held for one request
 	active := state == http.StateActive
 	switch {
-	case !ok || own.active.Swap(active) == active:
+	case own.active.Swap(active) == active:
 	case active:
 		own.table.begun.Add(1)
 	default:
