@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"slices"
+
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
 )
@@ -162,6 +164,7 @@ func (e *Encoder) failed(failed []api.BatchError) {
 
 // ReceiveMessage writes the result of that action.
 func (e *Encoder) ReceiveMessage(r *api.ReceiveMessageResult) {
+	e.buf = slices.Grow(e.buf, expectedSize(r.Messages))
 	e.begin()
 	if len(r.Messages) > 0 {
 		if e.format == QueryJSON {
@@ -177,6 +180,16 @@ func (e *Encoder) ReceiveMessage(r *api.ReceiveMessageResult) {
 		e.endList()
 	}
 	e.end()
+}
+
+// expectedSize is about what messages take in an answer if little is escaped, bytes. A buffer that
+// grows to 10 MiB as it is filled leaves several times that to the collector.
+func expectedSize(messages []api.ReceivedMessage) (n int) {
+	const besideBody = 1 << 10
+	for i := range messages {
+		n += len(messages[i].Body) + besideBody
+	}
+	return n
 }
 
 func (e *Encoder) message(m *api.ReceivedMessage) {

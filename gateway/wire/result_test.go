@@ -1,0 +1,23 @@
+package wire
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"sqsgate/gateway/api"
+)
+
+// The memory for answers counts the buffer, not those that it outgrew.
+func TestLargeAnswerIsAllocatedOnce(t *testing.T) {
+	message := api.ReceivedMessage{Body: bytes.Repeat([]byte("x"), 1<<20)}
+	result := &api.ReceiveMessageResult{Messages: slices.Repeat([]api.ReceivedMessage{message}, 10)}
+	buffers := testing.AllocsPerRun(3, func() {
+		var e Encoder
+		e.Reset(JSON, "ReceiveMessage", "id")
+		e.ReceiveMessage(result)
+	})
+	if buffers > 2 { // slices.Grow takes two under the race detector
+		t.Errorf("%v buffers for one answer", buffers)
+	}
+}
