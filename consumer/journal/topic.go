@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path"
@@ -201,17 +202,9 @@ func Trim(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, topic str
 
 // committed tells the offset that Trim was last called with.
 func committed(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, topic string, partition int64) (int64, error) {
-	resp, err := topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
-		Path: topic, Consumer: trimConsumer, IncludeStats: true,
-	})
-	var result Ydb_Topic.DescribeConsumerResult
-	if err := ydb.Operation(resp.GetOperation(), err, &result); err != nil {
-		return 0, err
+	offset, err := ydb.Committed(ctx, topics, topic, trimConsumer, partition)
+	if errors.Is(err, ydb.ErrNoPartition) {
+		return 0, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	for _, p := range result.GetPartitions() {
-		if p.GetPartitionId() == partition {
-			return p.GetPartitionConsumerStats().GetCommittedOffset(), nil
-		}
-	}
-	return 0, fmt.Errorf("%w: journal %s has no partition %d", ErrDamaged, topic, partition)
+	return offset, err
 }

@@ -29,16 +29,20 @@ type server struct {
 
 // describe returns the topic, or nil when there is no topic at the path.
 func (s server) describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
+	return s.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic})
+}
+
+func (s server) describeAs(ctx context.Context, req *Ydb_Topic.DescribeTopicRequest) (*Ydb_Topic.DescribeTopicResult, error) {
 	var result Ydb_Topic.DescribeTopicResult
 	err := persist(ctx, func() error {
-		resp, err := s.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic})
+		resp, err := s.topics.DescribeTopic(ctx, req)
 		return ydb.Operation(resp.GetOperation(), err, &result)
 	})
 	if ydb.Missing(err) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("describing %s: %w", topic, err)
+		return nil, fmt.Errorf("describing %s: %w", req.GetPath(), err)
 	}
 	return &result, nil
 }
@@ -110,24 +114,27 @@ func (s server) dropOnce(ctx context.Context, topic string) error {
 	return nil
 }
 
-// offsets returns what the consumer has committed of partition 0, and where that ends.
-func (s server) offsets(ctx context.Context, topic, consumer string) (committed, end int64, err error) {
-	var result Ydb_Topic.DescribeConsumerResult
+// committed returns the committed offset of partition 0 for the consumer.
+func (s server) committed(ctx context.Context, topic, consumer string) (offset int64, err error) {
 	err = persist(ctx, func() error {
-		resp, err := s.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
-			Path: topic, Consumer: consumer, IncludeStats: true,
-		})
-		return ydb.Operation(resp.GetOperation(), err, &result)
+		offset, err = ydb.Committed(ctx, s.topics, topic, consumer, 0)
+		return err
 	})
+	return offset, err
+}
+
+// end returns the offset behind the last message of partition 0.
+func (s server) end(ctx context.Context, topic string) (int64, error) {
+	result, err := s.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic, IncludeStats: true})
 	if err != nil {
-		return 0, 0, fmt.Errorf("describing consumer %s of %s: %w", consumer, topic, err)
+		return 0, err
 	}
 	for _, p := range result.GetPartitions() {
 		if p.GetPartitionId() == 0 {
-			return p.GetPartitionConsumerStats().GetCommittedOffset(), p.GetPartitionStats().GetPartitionOffsets().GetEnd(), nil
+			return p.GetPartitionStats().GetPartitionOffsets().GetEnd(), nil
 		}
 	}
-	return 0, 0, nil
+	return 0, unavailable(fmt.Errorf("%s is gone", topic))
 }
 
 func (s server) commit(ctx context.Context, topic, consumer string, offset int64) error {

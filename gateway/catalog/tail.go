@@ -141,7 +141,7 @@ func (c *Catalog) locate(ctx context.Context) error {
 	if err := c.ensureLog(ctx); err != nil {
 		return err
 	}
-	offset, _, err := c.server.offsets(ctx, c.log, logConsumer)
+	offset, err := c.server.committed(ctx, c.log, logConsumer)
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (c *Catalog) catchUp(ctx context.Context) error {
 	if err := c.await(ctx); err != nil {
 		return err
 	}
-	_, end, err := c.server.offsets(ctx, c.log, logConsumer)
+	end, err := c.server.end(ctx, c.log)
 	if err != nil {
 		return err
 	}
