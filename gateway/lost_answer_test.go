@@ -53,7 +53,7 @@ func (l *lostAnswer) receives(want int) {
 	}
 }
 
-// An operation that is repeated takes effect once, and its client is not told that it had none.
+// An operation that is repeated leaves later leases alone, and its client is not told that it had no effect.
 func TestLostAnswer(t *testing.T) {
 	for name, story := range map[string]func(*lostAnswer){
 		"the lease of the next receive goes on": func(l *lostAnswer) {
