@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"path"
+	"runtime"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -48,6 +49,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, cert *
 		}
 		opts.TLS = cert.serverTLS()
 	}
+	addProcessor(runtime.NumCPU())
 	srv, err := topicd.New(opts)
 	if err != nil {
 		return nil, &config.Error{Key: "data-dir", Value: cfg.DataDir, Err: err}
