@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/hex"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,12 +54,11 @@ func (f *form) parse(b []byte) error {
 
 // unescape decodes percent-escapes and plus signs in place.
 func unescape(b []byte) ([]byte, bool) {
-	i := bytes.IndexAny(b, "%+")
-	if i < 0 {
+	if bytes.IndexByte(b, '%') < 0 && bytes.IndexByte(b, '+') < 0 { // ContainsAny goes byte by byte
 		return b[:len(b):len(b)], true
 	}
-	end := i
-	for i < len(b) {
+	end := 0
+	for i := 0; i < len(b); {
 		switch c := b[i]; c {
 		case '+':
 			b[end] = ' '
@@ -67,11 +67,9 @@ func unescape(b []byte) ([]byte, bool) {
 			if i+2 >= len(b) {
 				return nil, false
 			}
-			n, err := strconv.ParseUint(string(b[i+1:i+3]), 16, 8)
-			if err != nil {
+			if _, err := hex.Decode(b[end:], b[i+1:i+3]); err != nil {
 				return nil, false
 			}
-			b[end] = byte(n)
 			i += 3
 		default:
 			b[end] = c

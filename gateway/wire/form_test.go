@@ -179,3 +179,31 @@ func FuzzForm(f *testing.F) {
 		}
 	})
 }
+
+// Whatever follows a percent sign is taken as net/url takes it.
+func TestUnescape(t *testing.T) {
+	t.Parallel()
+	texts := []string{"", "a", "+", "%", "a%4", "a+b%41", "a%41+b"}
+	for n := range 1 << 16 {
+		texts = append(texts, string([]byte{'a', '%', byte(n >> 8), byte(n)}))
+	}
+	for _, text := range texts {
+		want, err := url.QueryUnescape(text)
+		if got, ok := unescape([]byte(text)); ok != (err == nil) || string(got) != want {
+			t.Fatalf("%q: %q, %v; want %q, %v", text, got, ok, want, err)
+		}
+	}
+}
+
+func BenchmarkUnescape(b *testing.B) {
+	for name, piece := range map[string]string{"letters": "abcdefghijklmnop", "json": `{"id":"a1 b2c"},`} {
+		b.Run(name, func(b *testing.B) {
+			text := url.QueryEscape(strings.Repeat(piece, 64))
+			buf := make([]byte, len(text))
+			for b.Loop() {
+				copy(buf, text)
+				unescape(buf)
+			}
+		})
+	}
+}
