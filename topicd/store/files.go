@@ -74,6 +74,8 @@ func (p *pacedWriter) Write(piece []byte) (int, error) {
 // logAheadBytes is by how much a write-ahead log grows.
 const logAheadBytes = 256 << 10
 
+var zeros [logAheadBytes]byte //nolint:gochecknoglobals // never changed
+
 // logFile writes zeros ahead of a write-ahead log. The sync of a file that has grown commits the
 // file system's journal, too, and takes half as long again as that of blocks that are written
 // over. Pebble spares that only where it has an old log to write over; to its reader the zeros
@@ -95,7 +97,7 @@ func newLogFile(f vfs.File) *logFile {
 func (l *logFile) Write(p []byte) (int, error) {
 	n, err := l.File.Write(p)
 	if l.end += int64(n); err == nil && l.end > l.size {
-		ahead, _ := l.WriteAt(make([]byte, logAheadBytes), l.end) // the log is whole without them
+		ahead, _ := l.WriteAt(zeros[:], l.end) // the log is whole without them
 		l.size = l.end + int64(ahead)
 	}
 	return n, err
