@@ -14,6 +14,11 @@ BENCHED          := ./codec/... ./consumer/... ./gateway/... ./partition/... ./t
 # Go stamps revision and dirty mark into the binary (`sqsgate version`).
 BUILDFLAGS ?= -trimpath
 
+# The compiler optimises by this profile (docs/BENCHMARKS.md); PGO=off builds without. It is not named
+# default.pgo: then the command's tests would compile all dependencies again.
+PROFILE := cmd/sqsgate/bench.pgo
+PGO     ?= $(PROFILE)
+
 # One setting for tests, vet, lint and binaries: each further one compiles the dependencies again.
 export CGO_ENABLED := 0
 
@@ -24,9 +29,8 @@ help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
-build: ## build bin/sqsgate (and bin/sqsload)
-	go build $(BUILDFLAGS) -o bin/sqsgate ./cmd/sqsgate
-	@if [ -d cmd/sqsload ]; then set -x; go build $(BUILDFLAGS) -o bin/sqsload ./cmd/sqsload; fi
+build: ## build bin/sqsgate and bin/sqsload
+	go build $(BUILDFLAGS) -pgo=$(PGO) -o bin/ ./cmd/sqsgate ./cmd/sqsload
 
 .PHONY: run
 run: build ## build and start the gateway with the embedded topic server
@@ -52,6 +56,7 @@ BULKY := CountsAfterARestart RestartPassesOverWhatIsFinished PurgeOfASplitWithAB
 .PHONY: check
 check: fmt-check lint ## formatting, vet, lint, the examples, and the tests under the race detector
 	go vet -tags e2e ./...
+	go tool preprofile -i $(PROFILE) -o /dev/null
 	cd examples && go vet ./... && go build -o /dev/null ./...
 	CGO_ENABLED=1 go test -race -vet=off $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
 	CGO_ENABLED=1 go test -race -vet=off -cpu 1 -skip "^Test($$(echo $(BULKY) | tr ' ' '|'))\$$" $$($(VIRTUAL))
@@ -99,6 +104,12 @@ bench: build ## figures over HTTP (BENCHFLAGS="--repeat=1"), then benchmarks (BE
 	bin/sqsload bench --server bin/sqsgate $(BENCHFLAGS)
 	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(BENCHED)
 
+.PHONY: pgo
+pgo: build ## renew the profile that builds are optimised by
+	rm -rf bin/profiles
+	bin/sqsload bench --server bin/sqsgate --repeat=1 --messages=0 --profiles bin/profiles
+	go tool pprof -proto -output $(PROFILE) bin/sqsgate bin/profiles/*.cpu.pprof
+
 # Both run side by side, in turns: on a machine that others use nothing else compares.
 .PHONY: bench-compare
 SCENARIOS    ?= send send-batch life life-batch
@@ -106,7 +117,8 @@ COMPAREFLAGS ?= --connections 64 --duration 3s --warmup 1s --rounds 5
 bench-compare: build ## this tree against BASE=revision: ratios with their spread (SCENARIOS="send life", COMPAREFLAGS=...)
 	@test -n "$(BASE)" || { echo "which revision? make bench-compare BASE=main~10" >&2; exit 2; }
 	rm -rf bin/base && mkdir -p bin/base && git archive "$(BASE)" | tar -x -C bin/base
-	cd bin/base && go build $(BUILDFLAGS) -buildvcs=false -o ../sqsgate-base ./cmd/sqsgate
+	$(MAKE) -C bin/base build BUILDFLAGS="$(BUILDFLAGS) -buildvcs=false"
+	mv bin/base/bin/sqsgate bin/sqsgate-base
 	rm -rf bin/base
 	@for scenario in $(SCENARIOS); do echo "== $$scenario"; \
 		bin/sqsload compare --quiet --scenario $$scenario --server "base=bin/sqsgate-base" --server "new=bin/sqsgate" $(COMPAREFLAGS) || exit 1; done
