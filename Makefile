@@ -52,13 +52,15 @@ PURE  := /(consumer/lease|members|cmd/sqsload/page)$$
 BULKY := CountsAfterARestart RestartPassesOverWhatIsFinished PurgeOfASplitWithABacklog WindowOfTenPartitions LargeAppend \
 	RemadeJournalIsTrimmed QueueWithUnloadedLeasesStays ReadyBehindDelayed LargeMessagesAhead TakeoverWithinTheReadQuota \
 	ChildrenReadNothingAgain NextOwnerOfAChildReadsNothingAgain CompressedBomb RetentionHolds RetentionByBlobs LargeMessages
+# Also what counts the bytes allocated beside a sync.Pool, which drops entries by chance under the race detector.
+POOLED := MemoryOfLargeBodies
 
 .PHONY: check
 check: fmt-check lint ## formatting, vet, lint, the examples, and the tests under the race detector
 	go vet -tags e2e ./...
 	go tool preprofile -i $(PROFILE) -o /dev/null
 	cd examples && go vet ./... && go build -o /dev/null ./...
-	CGO_ENABLED=1 go test -race -vet=off $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
+	CGO_ENABLED=1 go test -race -vet=off -skip '^Test$(POOLED)$$' $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
 	CGO_ENABLED=1 go test -race -vet=off -cpu 1 -skip "^Test($$(echo $(BULKY) | tr ' ' '|'))\$$" $$($(VIRTUAL))
 
 .PHONY: e2e
