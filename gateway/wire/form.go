@@ -54,11 +54,10 @@ func (f *form) parse(b []byte) error {
 
 // unescape decodes percent-escapes and plus signs in place.
 func unescape(b []byte) ([]byte, bool) {
-	if bytes.IndexByte(b, '%') < 0 && bytes.IndexByte(b, '+') < 0 { // ContainsAny goes byte by byte
-		return b[:len(b):len(b)], true
-	}
-	end := 0
-	for i := 0; i < len(b); {
+	same, _, _ := bytes.Cut(b, []byte{'%'}) // two searches: IndexAny goes byte by byte
+	same, _, _ = bytes.Cut(same, []byte{'+'})
+	end := len(same)
+	for i := end; i < len(b); {
 		switch c := b[i]; c {
 		case '+':
 			b[end] = ' '

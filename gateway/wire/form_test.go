@@ -196,9 +196,11 @@ func TestUnescape(t *testing.T) {
 }
 
 func BenchmarkUnescape(b *testing.B) {
-	for name, piece := range map[string]string{"letters": "abcdefghijklmnop", "json": `{"id":"a1 b2c"},`} {
+	for name, body := range map[string]string{
+		"letters": strings.Repeat("a", 1024), "last": strings.Repeat("a", 1023) + "\n", "json": strings.Repeat(`{"id":"a1 b2c"},`, 64),
+	} {
 		b.Run(name, func(b *testing.B) {
-			text := url.QueryEscape(strings.Repeat(piece, 64))
+			text := url.QueryEscape(body)
 			buf := make([]byte, len(text))
 			for b.Loop() {
 				copy(buf, text)
