@@ -9,7 +9,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// Others may remove the consumer of the log, which only marks its snapshot.
+// Others may remove the consumer of the log.
 func TestCreateAndDeleteWithoutTheLogsConsumer(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
