@@ -14,6 +14,13 @@ const depthShift = 48
 // UUID made of the MD5 of "<database>/<topic path>/<partition>/<offset>", both
 // paths absolute.
 func MessageID(database, topicPath string, partition, offset int64) string {
+	return SaltedMessageID(database, topicPath, 0, partition, offset)
+}
+
+// SaltedMessageID is MessageID for a topic that has a random salt, so that its IDs differ from
+// those of every other topic at the same path. "#<salt in hexadecimal>" is appended to the text
+// that is hashed. With a salt of 0 it returns the same as MessageID.
+func SaltedMessageID(database, topicPath string, salt uint64, partition, offset int64) string {
 	var short [256]byte // most are, and then stay off the heap
 	b := append(short[:0], database...)
 	b = append(b, '/')
@@ -22,6 +29,9 @@ func MessageID(database, topicPath string, partition, offset int64) string {
 	b = strconv.AppendInt(b, partition, 10)
 	b = append(b, '/')
 	b = strconv.AppendInt(b, offset, 10)
+	if salt != 0 {
+		b = strconv.AppendUint(append(b, '#'), salt, 16)
+	}
 	sum := md5.Sum(b)
 
 	sum[6] = sum[6]&0x5f | 0x50

@@ -53,7 +53,12 @@ type Spec struct {
 	// is done late to an earlier queue of the name never meets this one's. Only queues
 	// made by versions that did not know of it are without.
 	OwnJournal bool
-	Settings   Settings
+	// FlatJournal says that the journal lies in a directory shared by all queues, not in a
+	// directory of its own.
+	FlatJournal bool
+	// IDSalt is the salt of the topic's message IDs; see codec.SaltedMessageID.
+	IDSalt   uint64
+	Settings Settings
 }
 
 // journalIncarnation is the incarnation in the path of the journal, 0 = none.
@@ -79,6 +84,12 @@ type Settings struct {
 	SourceARN        string // this queue's ARN, noted on messages it moves
 	// DeduplicationPerGroup is DeduplicationScope messageGroup.
 	DeduplicationPerGroup bool
+	// ExpiredBefore is the write time before which messages are expired regardless of Retention:
+	// they had expired when the period was raised. The zero time means no such limit.
+	ExpiredBefore time.Time
+	// RetentionRaised is when the period was raised. ExpiredBefore does not apply to dead letters
+	// that arrived later.
+	RetentionRaised time.Time
 }
 
 // ReceiveRequest asks for messages.

@@ -110,7 +110,7 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 		return Destination{}, codec.Record{}, fmt.Errorf("%w: the dead-letter queue is gone, or the redrive policy", errNoTarget)
 	}
 	return to, codec.Moved(record(m), codec.Past{
-		MessageID:    codec.MessageID(r.opts.Database, r.Topic, partition, m.Offset),
+		MessageID:    codec.SaltedMessageID(r.opts.Database, r.Topic, r.IDSalt, partition, m.Offset),
 		SentMillis:   m.WriteTime,
 		SourceARN:    s.SourceARN,
 		ReceiveCount: int(v.receives),

@@ -72,7 +72,7 @@ func (r *rules) deduplicationKey(id DeduplicationID) lease.Hash {
 }
 
 // deadLetterID is the deduplication id of a dead letter. The message id would not do:
-// a queue made again under the name uses the same ones again, and the dead-letter
+// without a salt, a queue created again under the name repeats them, and the dead-letter
 // queue would take its dead letters for copies of those of the deleted queue.
 func (r *rules) deadLetterID(partition, offset int64) string {
 	return codec.MessageID(r.opts.Database, fmt.Sprintf("%s/%016x", r.Topic, r.Incarnation), partition, offset)

@@ -134,7 +134,7 @@ func (s *Server) messages(ctx context.Context, q *queue, r *api.ReceiveMessageRe
 		out := &res.Messages[i]
 		out.MessageID = m.MessageID // a moved message keeps its first id
 		if out.MessageID == "" {
-			out.MessageID = codec.MessageID(s.opts.Database, q.Topic, got.Partition, got.Offset)
+			out.MessageID = codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, got.Partition, got.Offset)
 		}
 		out.ReceiptHandle = got.Handle
 		out.Body = m.Body

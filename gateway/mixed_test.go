@@ -210,7 +210,8 @@ func TestWhatNativeYDBReads(t *testing.T) {
 		if len(want) > 0 {
 			t.Errorf("%v is not in the metadata", want)
 		}
-		if sent["MessageId"] != codec.MessageID("/local", "/local/orders.fifo", 0, got[0].Offset) {
+		q, _ := s.catalog.Look("orders.fifo")
+		if sent["MessageId"] != codec.SaltedMessageID("/local", "/local/orders.fifo", q.IDSalt, 0, got[0].Offset) {
 			t.Errorf("message id %v is not that of the place in the topic", sent["MessageId"])
 		}
 		later := s.read("/local/orders", 0)

@@ -123,6 +123,8 @@ func (s *queues) parse(found catalog.Queue) *queue {
 		Retention:             seconds(api.AttrRetention),
 		SourceARN:             s.opts.arn(found.Name),
 		DeduplicationPerGroup: found.DeduplicationScope == api.ScopeMessageGroup,
+		ExpiredBefore:         found.ExpiredBefore,
+		RetentionRaised:       found.RetentionRaised,
 	}
 	if policy, err := api.ParseRedrive(found.Attributes[api.AttrRedrivePolicy]); err == nil && policy.MaxReceive > 0 {
 		if target := s.opts.nameOfARN(policy.TargetARN); target != "" {
@@ -163,7 +165,7 @@ func (s *Server) RemoveState(ctx context.Context, q catalog.Queue) error {
 func identity(q *catalog.Queue) consumer.Spec {
 	return consumer.Spec{
 		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO,
-		TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal,
+		TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt,
 	}
 }
 

@@ -133,7 +133,7 @@ func (s *Server) wrote(q *queue, r *partition.Result) {
 
 // stored fills in the ids of a message that lies at a place of the log.
 func (s *Server) stored(q *queue, o *outgoing, partition, offset int64, depth int) {
-	o.result.MessageID = codec.MessageID(s.opts.Database, q.Topic, partition, offset)
+	o.result.MessageID = codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, partition, offset)
 	if q.FIFO {
 		o.result.SequenceNumber = codec.SequenceNumber(depth, offset)
 	}

@@ -95,6 +95,9 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	if err := errors.Join(c.limits.Load().checkDepth(r.Name), c.limits.Load().checkSettings(asked)); err != nil {
 		return entry{}, false, false, err
 	}
+	if t == nil {
+		r.IDSalt = newIncarnation()
+	}
 	release, err := c.reserve(1, asked.minPartitions)
 	if err != nil {
 		return entry{}, false, false, err
@@ -141,11 +144,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 		Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: now, FIFO: fifo(topic),
 		Bound: true, OwnJournal: true, TopicCreated: ydb.TopicID(t.GetSelf()),
 	}
-	if f, ok := c.recalled(name, t); ok {
-		r.Incarnation, r.Time, r.FIFO, r.Set, r.Tags = f.Incarnation, f.Created, f.FIFO, f.Attributes, f.Tags
-		r.Scope = f.DeduplicationScope
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "a queue is there again that was gone", slog.String("queue", name))
-	}
+	c.recall(ctx, &r, t)
 	o, err := c.write(ctx, r)
 	release()
 	if err != nil {

@@ -88,6 +88,20 @@ func (c *Catalog) recalled(name string, t *Ydb_Topic.DescribeTopicResult) (forgo
 	return forgotten{}, false
 }
 
+// recall turns the create record of an adopted topic into one that restores the queue that was
+// forgotten with this topic, if there is one.
+func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTopicResult) {
+	f, ok := c.recalled(r.Name, t)
+	if !ok {
+		return
+	}
+	r.Incarnation, r.Time, r.FIFO, r.Scope = f.Incarnation, f.Created, f.FIFO, f.DeduplicationScope
+	r.Set, r.Tags = f.Attributes, f.Tags
+	r.OwnJournal, r.FlatJournal, r.IDSalt = f.OwnJournal, f.FlatJournal, f.IDSalt
+	r.ExpiredBefore, r.RetentionRaised = epochMillis(f.ExpiredBefore), epochMillis(f.RetentionRaised)
+	c.logger.LogAttrs(ctx, slog.LevelWarn, "a queue is there again that was gone", slog.String("queue", r.Name))
+}
+
 // removeForgotten removes the journals of queues that are forgotten for long enough. Any
 // gateway does, and any number of times.
 func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {

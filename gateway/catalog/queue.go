@@ -1,6 +1,9 @@
 package catalog
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 var (
 	// ErrNotFound means that there is no queue of this name.
@@ -30,6 +33,21 @@ type Queue struct {
 	// OwnJournal: the path of the queue's journal names its incarnation. Those made
 	// before it did have the path of the name's journal still.
 	OwnJournal bool
+	// FlatJournal reports that the journal lies in a directory shared by all queues, not in a
+	// directory of its own. It is fixed when the queue is created.
+	FlatJournal bool
+	// IDSalt makes the IDs of the topic's messages differ from those of any other topic at the
+	// same path; see codec.SaltedMessageID. It is 0 for topics that other applications or
+	// earlier versions created.
+	IDSalt uint64
+	// ExpiredBefore is the write time before which messages stay expired, although the retention
+	// period has been raised since. It is zero if the period was never raised.
+	ExpiredBefore time.Time
+	// RetentionRaised is the time of the change that set ExpiredBefore. A dead letter that arrives
+	// later has not expired, although it keeps an earlier send time.
+	RetentionRaised time.Time
+	// Changefeed reports that the topic is a changefeed of a table.
+	Changefeed bool
 	// Incarnation is random and new when the queue, or its topic, was made again.
 	Incarnation uint64
 	// DeduplicationScope of a FIFO queue is the one it was created with, "queue" or

@@ -47,8 +47,18 @@ type record struct {
 	// Set and Remove: attributes of create and set, tags of tag.
 	Set    map[string]string `json:"set,omitempty"`
 	Remove []string          `json:"remove,omitempty"`
-	// OwnJournal of create: see Queue.
-	OwnJournal bool `json:"own_journal,omitempty"`
+	// OwnJournal, FlatJournal, IDSalt, ExpiredBefore and RetentionRaised of create: see Queue.
+	// The times are epoch milliseconds.
+	OwnJournal      bool   `json:"own_journal,omitempty"`
+	FlatJournal     bool   `json:"flat_journal,omitempty"`
+	IDSalt          uint64 `json:"id_salt,omitempty,string"`
+	ExpiredBefore   int64  `json:"expired_before,omitempty"`
+	RetentionRaised int64  `json:"retention_raised,omitempty"`
+	// Changefeed of bind, and of create for a topic that exists already: see Queue.
+	Changefeed bool `json:"changefeed,omitempty"`
+	// FinalExpiry of set: if the record raises the retention period, expired messages stay
+	// expired. Earlier versions delivered them again, so their records do not have this effect.
+	FinalExpiry bool `json:"final_expiry,omitempty"`
 	// Announced of dropping is the offset of the announcement before, which no other gateway
 	// may have followed by now.
 	Announced int64 `json:"announced,omitempty"`
@@ -75,24 +85,33 @@ type record struct {
 	// Forgotten queues have a journal still.
 	Forgotten []storedQueue `json:"forgotten,omitempty"`
 	Tasks     []Task        `json:"tasks,omitempty"`
+
+	// written is when the server stored the record, in epoch milliseconds. Messages get their
+	// write times from the same clock.
+	written int64
 }
 
 // storedQueue is a queue in a snapshot.
 type storedQueue struct {
-	Name         string            `json:"name"`
-	Incarnation  uint64            `json:"incarnation,string"`
-	FIFO         bool              `json:"fifo,omitempty"`
-	Scope        string            `json:"scope,omitempty"` // DeduplicationScope at creation
-	Created      int64             `json:"created,omitempty"`
-	Modified     int64             `json:"modified,omitempty"`
-	TopicCreated string            `json:"topic_created,omitempty"`
-	Bound        bool              `json:"bound,omitempty"`
-	OwnJournal   bool              `json:"own_journal,omitempty"`
-	Announced    int64             `json:"announced,omitempty"`
-	Since        int64             `json:"since,omitempty"`  // of a forgotten one, epoch seconds
-	Recall       bool              `json:"recall,omitempty"` // of a forgotten one
-	Attributes   map[string]string `json:"attributes,omitempty"`
-	Tags         map[string]string `json:"tags,omitempty"`
+	Name            string            `json:"name"`
+	Incarnation     uint64            `json:"incarnation,string"`
+	FIFO            bool              `json:"fifo,omitempty"`
+	Scope           string            `json:"scope,omitempty"` // DeduplicationScope at creation
+	Created         int64             `json:"created,omitempty"`
+	Modified        int64             `json:"modified,omitempty"`
+	TopicCreated    string            `json:"topic_created,omitempty"`
+	Bound           bool              `json:"bound,omitempty"`
+	OwnJournal      bool              `json:"own_journal,omitempty"`
+	FlatJournal     bool              `json:"flat_journal,omitempty"`
+	IDSalt          uint64            `json:"id_salt,omitempty,string"`
+	ExpiredBefore   int64             `json:"expired_before,omitempty"`   // epoch milliseconds
+	RetentionRaised int64             `json:"retention_raised,omitempty"` // epoch milliseconds
+	Changefeed      bool              `json:"changefeed,omitempty"`
+	Announced       int64             `json:"announced,omitempty"`
+	Since           int64             `json:"since,omitempty"`  // of a forgotten one, epoch seconds
+	Recall          bool              `json:"recall,omitempty"` // of a forgotten one
+	Attributes      map[string]string `json:"attributes,omitempty"`
+	Tags            map[string]string `json:"tags,omitempty"`
 }
 
 var errUnknownRecord = errors.New("record is of an unknown kind or version")

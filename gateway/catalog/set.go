@@ -65,7 +65,7 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		return entry{}, err
 	}
 	o, err := c.write(ctx, record{
-		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Set: values, Remove: remove,
+		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Set: values, Remove: remove, FinalExpiry: true,
 	})
 	if err != nil {
 		return entry{}, err

@@ -114,12 +114,10 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		if e.bound {
 			return outcome{verdict: applied, entry: e}, nil
 		}
-		e.bound, e.TopicCreated = true, r.TopicCreated
+		e.bound, e.TopicCreated, e.Changefeed = true, r.TopicCreated, r.Changefeed
+		e.IDSalt = s.topicSalt(&e)
 	case opSet:
-		before := minPartitions(e.Attributes)
-		e.Attributes = merged(e.Attributes, r.Set, r.Remove)
-		s.partitions += minPartitions(e.Attributes) - before
-		e.Modified = max(e.Modified, r.Time)
+		s.set(&e, r)
 	case opTag:
 		e.Tags = merged(e.Tags, r.Set, r.Remove)
 	case opDelete:
@@ -141,6 +139,16 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 	return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue}}
 }
 
+// set applies a set record to e.
+func (s *state) set(e *entry, r *record) {
+	attributes := merged(e.Attributes, r.Set, r.Remove)
+	if r.FinalExpiry {
+		keepExpired(&e.Queue, attributes, r.written)
+	}
+	s.partitions += minPartitions(attributes) - minPartitions(e.Attributes)
+	e.Attributes, e.Modified = attributes, max(e.Modified, r.Time)
+}
+
 func (s *state) create(r *record) (outcome, []change) {
 	if e, ok := s.queues[r.Name]; ok {
 		return outcome{verdict: exists, entry: e}, nil
@@ -151,9 +159,13 @@ func (s *state) create(r *record) (outcome, []change) {
 	e, err := s.entry(&storedQueue{
 		Name: r.Name, Incarnation: r.Incarnation, FIFO: r.FIFO, Created: r.Time, Modified: r.Time,
 		TopicCreated: r.TopicCreated, Bound: r.Bound, OwnJournal: r.OwnJournal, Scope: r.Scope, Attributes: r.Set, Tags: r.Tags,
+		FlatJournal: r.FlatJournal, IDSalt: r.IDSalt, ExpiredBefore: r.ExpiredBefore, RetentionRaised: r.RetentionRaised, Changefeed: r.Changefeed,
 	})
 	if err != nil {
 		return outcome{verdict: absent}, nil
+	}
+	if e.bound {
+		e.IDSalt = s.topicSalt(&e)
 	}
 	delete(s.forgotten, r.Incarnation) // it is recalled
 	s.queues[r.Name] = e
@@ -323,7 +335,8 @@ func (s *state) entry(q *storedQueue) (entry, error) {
 			Name: name, Topic: topic, Consumer: consumer, FIFO: q.FIFO, Incarnation: q.Incarnation,
 			DeduplicationScope: scope,
 			Created:            q.Created, Modified: q.Modified, Attributes: q.Attributes, Tags: q.Tags,
-			TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal,
+			TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal,
+			IDSalt: q.IDSalt, ExpiredBefore: fromEpochMillis(q.ExpiredBefore), RetentionRaised: fromEpochMillis(q.RetentionRaised), Changefeed: q.Changefeed,
 		},
 		bound: q.Bound, announced: q.Announced,
 	}, nil
@@ -333,6 +346,8 @@ func stored(e entry) storedQueue {
 	return storedQueue{
 		Name: e.Name, Incarnation: e.Incarnation, FIFO: e.FIFO, Scope: e.DeduplicationScope, Created: e.Created, Modified: e.Modified,
 		TopicCreated: e.TopicCreated, Bound: e.bound, OwnJournal: e.OwnJournal, Announced: e.announced, Attributes: e.Attributes, Tags: e.Tags,
+		FlatJournal: e.FlatJournal, IDSalt: e.IDSalt, ExpiredBefore: epochMillis(e.ExpiredBefore), RetentionRaised: epochMillis(e.RetentionRaised),
+		Changefeed: e.Changefeed,
 	}
 }
 

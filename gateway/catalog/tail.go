@@ -178,6 +178,7 @@ func (c *Catalog) decode(ctx context.Context, m *ydb.Message) (logged, bool) {
 			slog.Int64("offset", m.Offset), slog.Any("error", err))
 		return logged{}, false
 	}
+	r.written = m.WriteTime
 	return logged{offset: m.Offset, record: r, size: len(m.Data), producer: m.ProducerID, seqNo: m.SeqNo}, true
 }
 

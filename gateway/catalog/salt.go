@@ -1,0 +1,33 @@
+package catalog
+
+import "sqsgate/internal/ydb"
+
+// topicSalt returns the ID salt for a queue that is being bound to its topic. A message has the
+// same ID in every queue of its topic, so the first queue to be bound decides for the others.
+func (s *state) topicSalt(e *entry) uint64 {
+	// A queue that brings its own salt has created the topic. It must not inherit the salt of
+	// an earlier topic at the same path when the server does not tell the two apart.
+	sharesTopic := func(other *entry) bool {
+		return other.Topic == e.Topic && ydb.SameTopic(other.TopicCreated, e.TopicCreated) &&
+			(e.IDSalt == 0 || other.TopicCreated != "" && e.TopicCreated != "")
+	}
+	salt, base := e.IDSalt, s.names.name(e.Topic)
+	for _, name := range append(s.list(base+"@", "", len(s.sorted)), base) {
+		switch other, ok := s.queues[name]; {
+		case !ok:
+		case other.bound && sharesTopic(&other):
+			return other.IDSalt
+		case !other.bound && salt == 0:
+			salt = other.IDSalt // it has created the topic, and its bind record is still to come
+		}
+	}
+	if salt != 0 {
+		return salt
+	}
+	for _, f := range s.forgotten {
+		if sharesTopic(&f.entry) {
+			salt = max(salt, f.IDSalt) // independent of the map's order
+		}
+	}
+	return salt
+}
