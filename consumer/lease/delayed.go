@@ -195,9 +195,10 @@ func (m *Machine) pass() bool {
 		return false
 	}
 	if !m.expired(run.sent) {
-		if run.due <= m.now {
-			return false
+		if run.due <= m.now || run.sent < m.cfg.ExpiredBefore {
+			return false // whether it expired earlier depends on its write time
 		}
+		m.expiry.note(run.sent)
 		ref := m.window.add(m.cursor)
 		r := m.window.at(ref)
 		r.time = uint64(run.sent)<<8 | uint64(delayed)

@@ -37,8 +37,8 @@
 // same links make the subqueue of a tenant, where the messages wait that were met
 // while it was noisy. Beyond the cursor, after a restart, there is only what the
 // journal tells. Every operation is O(1) in the messages loaded, but Purge,
-// Snapshot, Hold, Release and a changed FIFO delay, which walk over them or their
-// groups. A receive may park more messages than it hands out, each once.
+// Snapshot, Hold, Release, Sweep, a raised retention period and a changed FIFO delay,
+// which walk over them or their groups. A receive may park more messages than it hands out, each once.
 //
 // # Durability
 //
@@ -46,7 +46,7 @@
 // and Load of the log from Cursor on make a machine that clients cannot tell
 // from the first, but for the order in which a standard queue hands out what
 // came back. The delays of FIFO queues, groups, retention and deduplication are not
-// journaled, since the log determines them; a duplicate's removal is, because the ids that
+// journaled, since the log and the Config determine them; a duplicate's removal is, because the ids that
 // prove it are forgotten in time, and so are the ids and the delayed messages of standard
 // queues, because to read them again would take the bodies. What was loaded
 // before the restart and is not known as a duplicate was the first of its id. What
@@ -57,6 +57,7 @@
 // # Invariants
 //
 //   - CommitOffset never falls, and nothing below it is ever handed out.
+//   - A message that has expired stays gone, whatever the retention period becomes.
 //   - A message is handed out again only at or after the deadline in force.
 //   - Receive counts grow by one a hand-out, up to 4095.
 //   - Of an attempt that is known, every message is leased by it.

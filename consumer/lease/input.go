@@ -64,6 +64,10 @@ const (
 	Abandon
 	// Forget says that the ancestor Partition was purged up to Upto.
 	Forget
+	// Sweep removes the expired messages that a Tick leaves, which are dead letters older
+	// than their predecessors, and the messages below Upto, where the log begins. If there
+	// can be any, it walks over the loaded messages.
+	Sweep
 )
 
 // Input is one step's cause. Only the fields its Kind names are read.
@@ -118,6 +122,11 @@ type Config struct {
 	Delay int64
 	// Retention after SentTime, ms. 0 = for ever.
 	Retention int64
+	// ExpiredBefore and RetentionRaised keep expiry final when Retention is raised. A message
+	// has expired if it was sent before ExpiredBefore and written no later than RetentionRaised:
+	// an old dead letter that arrives after the raise is subject to Retention alone. Both are
+	// ms since the epoch; 0 = the period was never raised.
+	ExpiredBefore, RetentionRaised int64
 	// DeadLetters is the number of the dead-letter queue, so that a move that has
 	// begun goes there whatever becomes of the policy; 0 = it has none.
 	DeadLetters uint64

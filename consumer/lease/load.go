@@ -30,7 +30,7 @@ func (m *Machine) load(msg Message) {
 		sent = msg.WriteTime
 	}
 	sent = min(max(sent, 0), maxTime)
-	if m.expired(sent) && (n == 0 || m.nodes.nodes[n].status != moving) {
+	if m.expiredOnLoad(&msg, sent) && (n == 0 || m.nodes.nodes[n].status != moving) {
 		if n != 0 {
 			m.unbind(n)
 			m.nodes.release(n)
@@ -47,6 +47,7 @@ func (m *Machine) enter(msg Message, sent int64, n uint32) {
 	ref := m.window.add(msg.Offset)
 	r := m.window.at(ref)
 	m.sizes.note(msg, m.cfg.MaxBytes)
+	m.expiry.note(sent)
 	r.time = uint64(sent) << 8
 	s := visible
 	if n != 0 {
@@ -228,6 +229,7 @@ func (m *Machine) gap(upto int64) {
 	if upto <= m.cursor {
 		return
 	}
+	m.expiry.run = 0
 	m.ahead.drop(m, m.cursor, upto)
 	m.judge(upto) // what is not there is no duplicate
 	m.skip(upto)

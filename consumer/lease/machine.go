@@ -55,6 +55,7 @@ type Machine struct {
 	groups    groups
 	tenants   tenants
 	moves     moves
+	expiry    expiry
 	attempts  attempts
 	seen      *Index
 	dups      duplicates
@@ -174,6 +175,8 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 		m.answer(Done)
 	case Forget:
 		m.forgetAncestor(in.Partition, in.Upto)
+	case Sweep:
+		m.sweep(in.Upto)
 	default:
 		panic(fmt.Sprintf("lease: unknown input kind %d", in.Kind))
 	}
@@ -261,6 +264,9 @@ func (m *Machine) Configure(now int64, cfg Config) {
 	cfg.FIFO = m.cfg.FIFO
 	m.now = max(m.now, now)
 	delay := m.cfg.Delay
+	if cfg.ExpiredBefore != m.cfg.ExpiredBefore {
+		m.expiry.raised, m.expiry.pending = m.cursor, true
+	}
 	m.cfg = cfg
 	m.seen.window = cfg.DeduplicationWindow
 	if cfg.FIFO && cfg.Delay != delay {

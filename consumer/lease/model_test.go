@@ -63,7 +63,7 @@ func (q *model) sent(m *message) int64 {
 }
 
 func (q *model) expired(m *message) bool {
-	return q.cfg.Retention > 0 && q.sent(m)+q.cfg.Retention <= q.now
+	return q.cfg.Retention > 0 && q.sent(m)+q.cfg.Retention <= q.now || q.expiredEarlier(m)
 }
 
 func (q *model) visible(m *message) bool { return !m.gone && m.move == 0 && m.until <= q.now }
@@ -283,7 +283,7 @@ func (q *model) unmovable(offset, ms int64) {
 		return
 	}
 	m.move = 0
-	if offset < q.purged {
+	if offset < q.purged || q.expiredEarlier(m) {
 		m.gone = true
 		return
 	}

@@ -47,6 +47,8 @@ func checkModel(t *testing.T, cfg lease.Config) {
 			"hold":       d.hold,
 			"ended":      d.ended,
 			"configure":  d.configure,
+			"raise":      d.raise,
+			"sweep":      d.sweep,
 			"forget":     d.forget,
 			"snapshot":   d.snapshot,
 			"restart":    d.restart,
@@ -176,6 +178,8 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 		d.q.unmovable(in.Offset, in.Visibility)
 	case lease.Hold, lease.Release, lease.Free:
 		d.q.hold(in)
+	case lease.Sweep:
+		d.q.sweep()
 	case lease.Tick, lease.Ended, lease.Inherit, lease.Forget:
 	}
 	effects := d.m.Step(d.now, in)
@@ -414,7 +418,6 @@ func (d *driver) configure(t *rapid.T) {
 		cfg.DeadLetters = rapid.SampledFrom([]uint64{0, 2, 9}).Draw(t, "dead_letters")
 	}
 	if cfg.Retention > 0 {
-		// Only down: what is past its retention may be gone for good.
 		cfg.Retention = max(100, cfg.Retention-50)
 	}
 	d.step(t, lease.Input{Kind: lease.Tick})

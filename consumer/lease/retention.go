@@ -1,19 +1,63 @@
 package lease
 
-// Retention is not journaled: the log and the queue's attributes determine it.
+// Expiry is determined by the log and the queue's attributes, so it needs no op per
+// message. Config.ExpiredBefore keeps it final when the retention period is raised.
 //
-// The messages of a log are nearly in order of their sent time, so only the
-// first one has a timer: the retention pointer stands on the first message that
-// has not expired. One behind it that is older than its predecessors, because
-// it was moved here, may stay longer, but is removed instead of handed out,
-// given back or changed.
+// A log is nearly in order of sent time, so only one message has a timer: the
+// retention pointer stands on the first message that has not expired. A dead letter
+// can be older than its predecessors. It is removed by a Sweep, or when it would be
+// delivered, returned or changed.
 
-// expired says whether a message sent at ms is past the queue's retention.
+// expiry is the state of expiry in addition to the retention pointer.
+type expiry struct {
+	// newest is the latest sent time that was loaded. oldest is at most the sent time of
+	// every loaded message that is older than a predecessor; it is valid if unordered.
+	newest, oldest int64
+	unordered      bool
+	// raised is the offset after the loaded messages that were written before
+	// Config.RetentionRaised. pending is set until they were checked against it.
+	raised  int64
+	pending bool
+	// run counts the consecutive messages that had expired when they were loaded, and
+	// written is the write time of the last one.
+	run, written int64
+}
+
+// note records the sent time of a message that enters the window.
+func (e *expiry) note(sent int64) {
+	switch {
+	case sent >= e.newest:
+		e.newest = sent
+	case !e.unordered || sent < e.oldest:
+		e.oldest, e.unordered = sent, true
+	}
+}
+
+// expired reports whether a message sent at the given time is past the retention period.
 func (m *Machine) expired(sent int64) bool {
 	return m.cfg.Retention > 0 && sent+m.cfg.Retention <= m.now
 }
 
-// nextExpiry gives when the message at the retention pointer expires.
+// expiredEarlier reports whether a message expired under an earlier, shorter retention period.
+func (m *Machine) expiredEarlier(offset, sent int64) bool {
+	return sent < m.cfg.ExpiredBefore && offset < m.expiry.raised
+}
+
+// expiredOnLoad reports whether the message at the cursor has expired.
+func (m *Machine) expiredOnLoad(msg *Message, sent int64) bool {
+	e := &m.expiry
+	if msg.WriteTime <= m.cfg.RetentionRaised {
+		e.raised = msg.Offset + 1
+	}
+	if !m.expired(sent) && !m.expiredEarlier(msg.Offset, sent) {
+		e.run = 0
+		return false
+	}
+	e.run, e.written = e.run+1, msg.WriteTime
+	return true
+}
+
+// nextExpiry returns when the message at the retention pointer expires.
 func (m *Machine) nextExpiry() (int64, bool) {
 	if m.cfg.Retention <= 0 {
 		return 0, false
@@ -31,13 +75,71 @@ func (m *Machine) nextExpiry() (int64, bool) {
 	}
 }
 
-// expire removes what the retention pointer finds expired.
+// expire removes the expired messages at the retention pointer.
 func (m *Machine) expire() {
+	if m.expiry.pending {
+		m.removeExpired(0)
+	}
 	for {
 		at, ok := m.nextExpiry()
 		if !ok || at > m.now {
 			return
 		}
 		m.remove(m.window.oldest())
+	}
+}
+
+// sweep removes every loaded message that has expired, and the messages below start, which
+// the log no longer holds.
+func (m *Machine) sweep(start int64) {
+	if m.expiry.unordered && m.expired(m.expiry.oldest) || m.CommitOffset() < start {
+		m.removeExpired(start)
+		m.gap(start)
+	}
+}
+
+// removeExpired walks the window and removes the messages that have expired or lie below
+// start. A moving message finishes its move, because the write may be in progress.
+func (m *Machine) removeExpired(start int64) {
+	var gone []uint32
+	m.expiry.newest, m.expiry.unordered, m.expiry.pending = 0, false, false
+	m.window.each(func(offset int64, ref uint32) {
+		r := m.window.at(ref)
+		if r.status() != moving && (offset < start || m.expired(r.sent()) || m.expiredEarlier(offset, r.sent())) {
+			gone = append(gone, ref)
+		} else {
+			m.expiry.note(r.sent())
+		}
+	})
+	for _, ref := range gone {
+		m.remove(ref)
+	}
+}
+
+// ExpiredRun returns how many consecutive messages had expired when they were loaded, and a
+// time in ms. The shell may pass over all messages written before that time with a Gap
+// instead of reading them. The count is 0 if the log has to be read.
+func (m *Machine) ExpiredRun() (count, before int64) {
+	if m.expiry.run == 0 || m.moves.unannounced() {
+		return 0, 0
+	}
+	before = m.cfg.ExpiredBefore
+	if m.cfg.Retention > 0 {
+		before = max(before, m.now-m.cfg.Retention)
+	}
+	if m.cfg.FIFO {
+		before -= m.cfg.DeduplicationWindow // the id of an expired message still makes duplicates
+	}
+	if m.expiry.written >= before {
+		return 0, 0
+	}
+	return m.expiry.run, before
+}
+
+// JournalFinished emits an op that deletes the messages in [from, CommitOffset). It makes
+// progress durable that came without an op: expiry, and gaps in the log.
+func (m *Machine) JournalFinished(from int64) {
+	if upto := m.CommitOffset(); from < upto {
+		m.emit(Op{Kind: OpDelete, Offset: from, Count: upto - from})
 	}
 }

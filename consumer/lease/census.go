@@ -1,0 +1,49 @@
+package lease
+
+// Census assigns every unfinished message of a partition to exactly one of the three
+// counts of SQS.
+type Census struct {
+	// Visible includes messages that wait for an earlier message of their group, and
+	// unloaded messages of which the journal says nothing else.
+	Visible int64
+	// NotVisible counts the messages that are in flight or wait for the target of their move.
+	NotVisible int64
+	Delayed    int64
+	// Until is the earliest time at which the counts can change without an input, in ms
+	// since the epoch.
+	Until int64
+}
+
+// Census counts the messages of a log that ends at offset end. Step a Sweep first: without
+// it the counts can include expired dead letters.
+func (m *Machine) Census(end int64) Census {
+	loaded, ahead := m.Counts(), m.Ahead()
+	delayed, until := m.delayedAhead()
+	if at, ok := m.NextTimer(); ok {
+		until = min(until, at)
+	}
+	if m.expiry.unordered && m.cfg.Retention > 0 {
+		until = min(until, m.expiry.oldest+m.cfg.Retention)
+	}
+	if ahead.InFlight > 0 {
+		until = m.now // unloaded leases have no timers
+	}
+	return Census{
+		Visible:    int64(loaded.Visible) + max(0, end-m.cursor-ahead.Gone-ahead.InFlight-ahead.Moving-delayed),
+		NotVisible: int64(loaded.InFlight+loaded.Moving) + ahead.InFlight + ahead.Moving,
+		Delayed:    int64(loaded.Delayed) + delayed,
+		Until:      until,
+	}
+}
+
+// delayedAhead counts the unloaded messages that the journal knows to be delayed, and
+// returns when the first of them is due. Only a purge can have removed such a message.
+func (m *Machine) delayedAhead() (count, first int64) {
+	first = maxTime
+	for _, r := range m.ahead.delays.runs[m.ahead.delays.head:] {
+		if n := r.offset + int64(r.count) - max(r.offset, m.cursor, m.purged); n > 0 && r.due > m.now {
+			count, first = count+n, min(first, r.due)
+		}
+	}
+	return count, first
+}
