@@ -35,6 +35,7 @@ type topicConfig struct {
 	Consumers   []consumerConfig  `json:"consumers,omitempty"`
 	Metrics     *uint32           `json:"metrics_level,omitempty"`
 	ContentID   bool              `json:"content_based_deduplication,omitempty"`
+	Changefeed  bool              `json:"changefeed,omitempty"`
 	Partitions  []partitionConfig `json:"partitions"` // dense ids from 0
 
 	// Filled in when the topic takes the configuration, so that a reader
@@ -142,6 +143,9 @@ func newTopicConfig(req *Ydb_Topic.CreateTopicRequest, r *rules) (*topicConfig, 
 		DownPercent: auto.GetPartitionWriteSpeed().GetDownUtilizationPercent(),
 	}
 	c.defaults(90, 30)
+	if err := c.takeChangefeedAttribute(); err != nil {
+		return nil, err
+	}
 	if err := checkMetering(req.GetMeteringMode()); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -18,12 +19,20 @@ type Control struct {
 	mu     sync.Mutex
 	faults map[string][]*fault
 	held   map[string]chan struct{} // by topic path; closed by release
-	server *Server
+	server atomic.Pointer[Server]
 	stale  time.Duration
 	hooks  []*func(Passing) Fault
 	// orphans is by topic path how many writes to children fail.
 	orphans map[string]int
+	blocks  []*writeBlock
+	calls   map[string]int           // by method
+	streams map[*faultyStream]string // open streams and their paths
+
+	lastStream atomic.Uint64
+	silent     atomic.Int64 // open streams that are silent
 }
+
+var errNoServer = errors.New("topicd: the control belongs to no server")
 
 type fault struct {
 	left  int
@@ -34,7 +43,10 @@ type fault struct {
 
 // NewControl returns a Control without faults. It serves one Server.
 func NewControl() *Control {
-	return &Control{faults: make(map[string][]*fault), held: make(map[string]chan struct{}), orphans: make(map[string]int)}
+	return &Control{
+		faults: make(map[string][]*fault), held: make(map[string]chan struct{}), orphans: make(map[string]int),
+		calls: make(map[string]int), streams: make(map[*faultyStream]string),
+	}
 }
 
 // Fail answers the next n calls of the method with the status.
@@ -92,6 +104,22 @@ func (c *Control) Split(path string, partition int64) error {
 		return schemeError("no partition %d in topic %q", partition, path)
 	}
 	return s.splitPartition(context.Background(), p, nil)
+}
+
+// Expire removes all messages of a topic now, whatever its consumers have committed, as retention does with
+// Options.EmptyPartitions once they are old enough.
+func (c *Control) Expire(path string) error {
+	_, t, err := c.topic(path)
+	if err != nil {
+		return err
+	}
+	for _, p := range t.partitions() {
+		_, end := p.bounds()
+		if err := p.removeBefore(end, true); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Rebalance takes all partitions from the consumer's readers gracefully and
@@ -164,11 +192,9 @@ func (c *Control) group(path, consumer string) (*group, error) {
 
 // topic finds a topic by its path, absolute or below the database.
 func (c *Control) topic(path string) (*Server, *topic, error) {
-	c.mu.Lock()
-	s := c.server
-	c.mu.Unlock()
+	s := c.server.Load()
 	if s == nil {
-		return nil, nil, errors.New("topicd: the control belongs to no server")
+		return nil, nil, errNoServer
 	}
 	full, err := s.resolve(context.Background(), path)
 	if err != nil {
@@ -179,12 +205,9 @@ func (c *Control) topic(path string) (*Server, *topic, error) {
 }
 
 func (c *Control) attach(s *Server) {
-	if c == nil {
-		return
+	if c != nil {
+		c.server.Store(s)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.server = s
 }
 
 // heldAcks returns a channel that is closed when acks may go out, nil when
@@ -208,7 +231,7 @@ func (c *Control) watches() bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.hooks) > 0 || len(c.held) > 0
+	return len(c.hooks) > 0 || len(c.held) > 0 || len(c.blocks) > 0 || c.silent.Load() > 0
 }
 
 // check applies the first fault that is left for the method.

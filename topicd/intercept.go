@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -32,6 +35,10 @@ type Passing struct {
 	Method    string // such as "CreateTopic" or "StreamWrite"
 	Direction Direction
 	Message   proto.Message // not to be changed
+	Path      string        // absolute path that the request or the stream's init request names, if any
+	Stream    uint64        // identifies the stream; 0 in a unary call
+
+	first bool // the request of a unary call, or the first request of a stream
 }
 
 // Fault is what happens to a message. The zero value lets it pass. Delay comes
@@ -48,6 +55,8 @@ type Fault struct {
 	Answer proto.Message
 	// Drop loses the message. A unary call is then never answered.
 	Drop bool
+
+	silence bool // loses the message and all later ones of the call
 }
 
 // Intercept asks f about every message from now on, until remove is called. f
@@ -66,7 +75,7 @@ func (c *Control) Intercept(f func(Passing) Fault) (remove func()) {
 }
 
 // ask returns the fault for a message, its delay already served.
-func (c *Control) ask(ctx context.Context, method string, d Direction, m any) Fault {
+func (c *Control) ask(ctx context.Context, p Passing, d Direction, m any) Fault {
 	c.mu.Lock()
 	hooks := slices.Clone(c.hooks)
 	c.mu.Unlock()
@@ -77,7 +86,7 @@ func (c *Control) ask(ctx context.Context, method string, d Direction, m any) Fa
 	if !ok {
 		return Fault{}
 	}
-	p := Passing{Method: leafOf(method), Direction: d, Message: message}
+	p.Direction, p.Message, p.first = d, message, p.first && d == FromClient
 	for _, hook := range slices.Backward(hooks) {
 		f := (*hook)(p)
 		if f == (Fault{}) {
@@ -117,8 +126,14 @@ func (c *Control) faulty(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 	for i := range out.Streams {
 		method, serve := "/"+desc.ServiceName+"/"+out.Streams[i].StreamName, out.Streams[i].Handler
 		out.Streams[i].Handler = func(srv any, stream grpc.ServerStream) error {
-			s := &faultyStream{ServerStream: stream, control: c, method: method}
-			if err := serve(srv, s); s.broken() == nil {
+			c.count(method)
+			s := &faultyStream{ServerStream: stream, control: c, method: method, id: c.lastStream.Add(1)}
+			defer s.forget()
+			err := serve(srv, s)
+			if s.silent.Load() {
+				return c.hang(s.Context())
+			}
+			if s.broken() == nil {
 				return err
 			}
 			return s.broken()
@@ -130,12 +145,14 @@ func (c *Control) faulty(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 func (c *Control) unary(ctx context.Context, method string, req any, next grpc.UnaryHandler) (any, error) {
 	var reply any
 	var err error
-	f := c.ask(ctx, method, FromClient, req)
+	c.count(method)
+	p := Passing{Method: leafOf(method), Path: c.pathOf(req), first: true}
+	f := c.ask(ctx, p, FromClient, req)
 	if f.passes() {
 		if reply, err = next(ctx, req); err != nil {
 			return reply, err
 		}
-		if f = c.ask(ctx, method, FromServer, reply); f.passes() {
+		if f = c.ask(ctx, p, FromServer, reply); f.passes() {
 			return reply, nil
 		}
 	}
@@ -147,8 +164,17 @@ func (c *Control) unary(ctx context.Context, method string, req any, next grpc.U
 	case f.Answer != nil:
 		return f.Answer, nil
 	default:
-		<-ctx.Done()
-		return nil, ctx.Err()
+		return nil, c.hang(ctx)
+	}
+}
+
+// hang keeps a call open until its client cancels it or the server closes.
+func (c *Control) hang(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-c.server.Load().closed:
+		return status.Error(codes.Unavailable, "the server is shutting down")
 	}
 }
 
@@ -164,10 +190,50 @@ type faultyStream struct {
 	grpc.ServerStream
 	control *Control
 	method  string
+	id      uint64
+	path    string // set with the first request, before the handler starts other goroutines
+	opened  bool   // the first request has arrived
+	silent  atomic.Bool
 
 	mu    sync.Mutex // one sender at a time: faults send beside the handler
 	ended bool
 	err   error // what the stream ends with
+}
+
+// open registers the stream under the path of its first request.
+func (s *faultyStream) open(request any) {
+	c := s.control
+	s.opened, s.path = true, c.pathOf(request)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.streams[s] = s.path
+}
+
+func (s *faultyStream) forget() {
+	c := s.control
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.streams, s)
+	if s.silent.Load() {
+		c.silent.Add(-1)
+	}
+}
+
+// silence reports whether the stream was not silent before.
+func (s *faultyStream) silence() bool {
+	if s.silent.Swap(true) {
+		return false
+	}
+	s.control.silent.Add(1)
+	return true
+}
+
+// ask returns the fault for a message of the stream.
+func (s *faultyStream) ask(d Direction, m any, first bool) Fault {
+	if s.silent.Load() {
+		return Fault{Drop: true}
+	}
+	return s.control.ask(s.Context(), Passing{Method: leafOf(s.method), Path: s.path, Stream: s.id, first: first}, d, m)
 }
 
 func (s *faultyStream) broken() error {
@@ -182,7 +248,11 @@ func (s *faultyStream) RecvMsg(m any) error {
 		if err := s.ServerStream.RecvMsg(m); err != nil {
 			return err
 		}
-		f := s.control.ask(s.Context(), s.method, FromClient, m)
+		first := !s.opened
+		if first {
+			s.open(m)
+		}
+		f := s.ask(FromClient, m, first)
 		if f.passes() {
 			return nil
 		}
@@ -194,7 +264,7 @@ func (s *faultyStream) RecvMsg(m any) error {
 
 // SendMsg passes a message on to the client unless a fault takes it away.
 func (s *faultyStream) SendMsg(m any) error {
-	f := s.control.ask(s.Context(), s.method, FromServer, m)
+	f := s.ask(FromServer, m, false)
 	if f.passes() {
 		return s.send(m)
 	}
@@ -227,6 +297,9 @@ func (s *faultyStream) suffer(f Fault) error {
 		return errors.Join(err, io.ErrClosedPipe)
 	case f.Answer != nil:
 		return s.send(f.Answer)
+	case f.silence:
+		s.silence()
+		return errInjected // the handler returns, and the stream is kept open
 	default:
 		return nil
 	}

@@ -37,7 +37,7 @@ type Options struct {
 	// messages out and to delete them: they are written until only ReserveBytes are
 	// free. "" = none.
 	State string
-	// Profile is the kind of cluster to be as; default ProfileNewest.
+	// Profile is the kind of cluster to imitate, its Quotas included. The default is ProfileNewest without Quotas.
 	Profile Profile
 	// EnforceQuota delays writes above the partition's write speed, as a cluster does.
 	EnforceQuota bool
@@ -66,6 +66,9 @@ type Options struct {
 	// found, by whole blobs, of which the last one stays. 1 = by messages; default 8 MiB,
 	// as on a cluster.
 	BlobBytes int64
+	// EmptyPartitions lets retention remove the last blob too, as YDB does with the feature flag
+	// EnableTopicRetentionDeleteLastBlob. Offsets, sequence numbers and deduplication ids stay.
+	EmptyPartitions bool
 
 	RetentionEvery time.Duration // how often old messages are looked for; default 30 s
 

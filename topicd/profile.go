@@ -101,6 +101,11 @@ func (p Profile) rules() (rules, error) {
 	return rules{}, fmt.Errorf("topicd: profile %q is not one of %s", string(p), strings.Join(names, ", "))
 }
 
+// quotas returns the limits of a new database (ydb/core/tx/schemeshard, TSchemeLimits).
+func (*rules) quotas() Quotas {
+	return Quotas{Paths: 10_000, Shards: 200_000}
+}
+
 // check holds a configuration against the lists of the profile.
 func (r *rules) check(c *topicConfig) error {
 	if r.writeSpeeds != nil && !slices.Contains(r.writeSpeeds, c.WriteSpeed) {

@@ -48,12 +48,17 @@ func (p *partition) removeOld(now time.Time) error {
 	if err != nil || cut == 0 {
 		return err
 	}
+	return p.removeBefore(cut, false)
+}
+
+// removeBefore removes the messages below an offset. With force it ignores important consumers.
+func (p *partition) removeBefore(cut int64, force bool) error {
 	dropped, err := p.bytesBefore(cut)
 	if err != nil {
 		return err
 	}
 	s := p.topic.srv
-	op := &retainOp{p: p, start: cut, dropped: dropped, done: make(chan error, 1)}
+	op := &retainOp{p: p, start: cut, dropped: dropped, force: force, done: make(chan error, 1)}
 	op.firstMs, err = p.writtenAt(cut)
 	if err != nil {
 		return err
@@ -69,6 +74,9 @@ func (p *partition) cut(now time.Time) (int64, error) {
 	cfg := p.topic.config.Load()
 	start, end := p.bounds()
 	last := end - 1 // stays, as the blob that is written to does on a cluster
+	if p.topic.srv.opts.EmptyPartitions {
+		last = end
+	}
 	if start >= last {
 		return 0, nil
 	}
@@ -106,6 +114,9 @@ func (p *partition) cut(now time.Time) (int64, error) {
 			}
 			cut = min(cut, max(committed, available))
 		}
+	}
+	if cut == end {
+		return cut, nil
 	}
 	if cut, err = p.blobStart(cut); err != nil || cut <= start {
 		return 0, err
@@ -229,6 +240,7 @@ type retainOp struct {
 	start   int64
 	dropped int64
 	firstMs int64
+	force   bool
 	removed int64
 	done    chan error
 }
@@ -239,7 +251,7 @@ func (*retainOp) Room() store.Room { return store.RoomNone }
 
 func (o *retainOp) Apply(b *store.Batch) {
 	p := o.p
-	if p.topic.gone.Load() || p.needed(o.start) {
+	if p.topic.gone.Load() || !o.force && p.needed(o.start) {
 		return
 	}
 	p.wmu.Lock()

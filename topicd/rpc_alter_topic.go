@@ -33,6 +33,14 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 		return err
 	}
 	old := t.config.Load()
+	if old.Changefeed {
+		if req.GetAlterAttributes()[ChangefeedAttribute] == "drop" {
+			return s.drop(ctx, t)
+		}
+		if err := checkChangefeedAlter(old, req); err != nil {
+			return err
+		}
+	}
 	cfg := old.clone()
 	if err := cfg.alter(req, &s.rules); err != nil {
 		return err
@@ -41,7 +49,7 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 	if err != nil {
 		return err
 	}
-	now := usageOf(cfg, value)
+	now := t.entry.usage(cfg, value)
 	if err := s.admit(ctx, now.minus(s.tree.usage(t.entry.path))); err != nil {
 		return err
 	}

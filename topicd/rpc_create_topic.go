@@ -9,7 +9,8 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// CreateTopic makes a topic, and the directories above it that do not exist.
+// CreateTopic makes a topic, and the directories above it that do not exist. With ChangefeedAttribute
+// it creates a changefeed.
 //
 // Errors: BAD_REQUEST (validate.go), SCHEME_ERROR for a topic in the place of a
 // directory or a directory of that name and for one that is too deep, ALREADY_EXISTS, PRECONDITION_FAILED
@@ -35,22 +36,22 @@ func (s *Server) createTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequ
 		return err
 	}
 	defer s.tree.unlock()
+	above, err := s.missingParents(path, cfg)
+	if err != nil {
+		return err
+	}
 	if e := s.tree.get(path); e != nil {
 		if e.topic == nil {
 			return schemeError("path %q exists and is not a topic", path)
 		}
 		return statusf(Ydb.StatusIds_ALREADY_EXISTS, "topic %q already exists", path)
 	}
-	above, err := s.missingDirectories(parentOf(path))
-	if err != nil {
-		return err
-	}
 	e := s.tree.nextEntry(path)
 	value, err := e.encode(cfg)
 	if err != nil {
 		return err
 	}
-	if err := s.admit(ctx, above.usage().plus(usageOf(cfg, value))); err != nil {
+	if err := s.admit(ctx, above.usage().plus(e.usage(cfg, value))); err != nil {
 		return err
 	}
 	if err := s.commit(ctx, s.roomBelow(path), func(b *store.Batch) error {
@@ -63,7 +64,7 @@ func (s *Server) createTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequ
 	}
 	above.show(s.tree)
 	e.topic = newTopic(s, e, cfg)
-	s.tree.put(e, usageOf(cfg, value))
+	s.tree.put(e, e.usage(cfg, value))
 	return nil
 }
 

@@ -38,22 +38,26 @@ const describePartitionMethod = "/Ydb.Topic.V1.TopicService/DescribePartition"
 // knows the messages of DescribePartition but not the call.
 func topicService() *grpc.ServiceDesc {
 	desc := Ydb_Topic_V1.TopicService_ServiceDesc
-	desc.Methods = append(slices.Clone(desc.Methods), grpc.MethodDesc{
-		MethodName: "DescribePartition", Handler: handleDescribePartition,
-	})
+	desc.Methods = append(slices.Clone(desc.Methods), unaryMethod(describePartitionMethod, (*Server).DescribePartition))
 	return &desc
 }
 
-func handleDescribePartition(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // the order that grpc calls it with
-	req := new(Ydb_Topic.DescribePartitionRequest)
-	if err := decode(req); err != nil {
-		return nil, err
+// unaryMethod describes a method that is not served through generated code.
+func unaryMethod[Request, Response any](name string, serve func(*Server, context.Context, *Request) (*Response, error)) grpc.MethodDesc {
+	return grpc.MethodDesc{
+		MethodName: leafOf(name),
+		Handler: func(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+			req := new(Request)
+			if err := decode(req); err != nil {
+				return nil, err
+			}
+			call := func(ctx context.Context, req any) (any, error) {
+				return serve(srv.(*Server), ctx, req.(*Request)) //nolint:errcheck // registered for it
+			}
+			if intercept == nil {
+				return call(ctx, req)
+			}
+			return intercept(ctx, req, &grpc.UnaryServerInfo{Server: srv, FullMethod: name}, call)
+		},
 	}
-	call := func(ctx context.Context, req any) (any, error) {
-		return srv.(*Server).DescribePartition(ctx, req.(*Ydb_Topic.DescribePartitionRequest)) //nolint:errcheck // registered for it
-	}
-	if intercept == nil {
-		return call(ctx, req)
-	}
-	return intercept(ctx, req, &grpc.UnaryServerInfo{Server: srv, FullMethod: describePartitionMethod}, call)
 }

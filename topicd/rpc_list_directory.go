@@ -6,7 +6,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 )
 
-// ListDirectory lists the entries directly below a path; a topic has none.
+// ListDirectory lists the entries directly below a path; a topic has none, and a table
+// does not show its changefeeds (YDB, schemeshard_path_describer.cpp).
 //
 // Errors: SCHEME_ERROR when the path is missing.
 func (s *Server) ListDirectory(ctx context.Context, req *Ydb_Scheme.ListDirectoryRequest) (*Ydb_Scheme.ListDirectoryResponse, error) {
@@ -26,6 +27,9 @@ func (s *Server) ListDirectory(ctx context.Context, req *Ydb_Scheme.ListDirector
 			return err
 		}
 		result = &Ydb_Scheme.ListDirectoryResult{Self: self}
+		if self.GetType() == Ydb_Scheme.Entry_TABLE {
+			return nil
+		}
 		for _, e := range s.tree.children(path) {
 			result.Children = append(result.Children, e.scheme())
 		}

@@ -68,38 +68,43 @@ func (s *Server) missingDirectories(path string) (newDirectories, error) {
 		}
 		at += "/" + name
 		if e := s.tree.get(at); e != nil {
-			if e.topic != nil {
+			if e.topic != nil || e.table {
 				return newDirectories{}, schemeError("path %q is not a directory", at)
 			}
 			continue
 		}
-		e := s.tree.nextEntry(at)
-		value, err := e.encode(nil)
-		if err != nil {
+		if err := fresh.add(s.tree.nextEntry(at)); err != nil {
 			return newDirectories{}, err
 		}
-		fresh.entries = append(fresh.entries, e)
-		fresh.values = append(fresh.values, value)
 	}
 	return fresh, nil
 }
 
-func (d newDirectories) put(b *store.Batch) {
+func (d *newDirectories) add(e *entry) error {
+	value, err := e.encode(nil)
+	if err != nil {
+		return err
+	}
+	d.entries, d.values = append(d.entries, e), append(d.values, value)
+	return nil
+}
+
+func (d *newDirectories) put(b *store.Batch) {
 	for i, e := range d.entries {
 		b.PutCounter(e.id)
 		b.PutEntry(e.path, d.values[i])
 	}
 }
 
-func (d newDirectories) show(t *tree) {
+func (d *newDirectories) show(t *tree) {
 	for i, e := range d.entries {
-		t.put(e, usageOf(nil, d.values[i]))
+		t.put(e, e.usage(nil, d.values[i]))
 	}
 }
 
-func (d newDirectories) usage() (u usage) {
-	for _, value := range d.values {
-		u = u.plus(usageOf(nil, value))
+func (d *newDirectories) usage() (u usage) {
+	for i, e := range d.entries {
+		u = u.plus(e.usage(nil, d.values[i]))
 	}
 	return u
 }

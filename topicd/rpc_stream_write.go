@@ -129,6 +129,9 @@ func (s *Server) initWrite(ctx context.Context, first *writeFromClient) (*writeS
 	if err != nil {
 		return nil, err
 	}
+	if err := t.checkWriter(init.GetProducerId()); err != nil {
+		return nil, err
+	}
 	session := newWriteSession(t, s.sessionID(""))
 	session.producer = init.GetProducerId()
 	if n := len(session.producer); n > maxProducerBytes {

@@ -55,6 +55,7 @@ type Server struct {
 
 	opts    Options
 	rules   rules
+	quotas  databaseQuotas
 	log     *slog.Logger
 	metrics *metrics
 	store   *store.Store
@@ -78,6 +79,7 @@ type Server struct {
 // New opens the store. Errors: ErrLocked when the data directory is in use; a
 // *store.DamagedError that names the file when the store cannot be trusted.
 func New(o Options) (*Server, error) {
+	cluster := o.Profile != ""
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -103,6 +105,9 @@ func New(o Options) (*Server, error) {
 		tails: tailCache{max: o.TailBytes}, closed: make(chan struct{}),
 		tokens: tokens,
 		splits: make(chan *partition, 64), noWait: ended(),
+	}
+	if cluster {
+		s.quotas.set(rules.quotas())
 	}
 	if err := s.load(); err != nil {
 		return nil, errors.Join(err, st.Close())
@@ -143,7 +148,7 @@ func New(o Options) (*Server, error) {
 func (s *Server) Register(r grpc.ServiceRegistrar) {
 	for _, desc := range []*grpc.ServiceDesc{
 		&Ydb_Discovery_V1.DiscoveryService_ServiceDesc, &Ydb_Scheme_V1.SchemeService_ServiceDesc,
-		&Ydb_Auth_V1.AuthService_ServiceDesc, topicService(),
+		&Ydb_Auth_V1.AuthService_ServiceDesc, topicService(), tableService(),
 	} {
 		if s.opts.Control != nil {
 			desc = s.opts.Control.faulty(desc)
@@ -221,6 +226,9 @@ func (s *Server) unary(ctx context.Context, method string, f func(ctx context.Co
 	}
 	defer s.handlers.leave()
 	err := s.opts.Control.check(ctx, method)
+	if err == nil {
+		err = s.quotas.charge(method)
+	}
 	if err == nil {
 		err = f(ctx)
 	}

@@ -137,6 +137,10 @@ func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) er
 	if s.tree.used().partitions >= 2*s.opts.MaxPartitions {
 		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "the server has all the partitions it may have, %d", 2*s.opts.MaxPartitions)
 	}
+	now := t.entry.usage(next, value)
+	if err := s.quotas.admit(s.tree.used(), now.minus(s.tree.usage(t.entry.path))); err != nil {
+		return err
+	}
 	op := &splitOp{part: p, config: next, value: value, done: make(chan error, 1)}
 	if err := s.store.Submit(ctx, op); err != nil {
 		return err
@@ -144,7 +148,7 @@ func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) er
 	if err := s.await(op.done); err != nil {
 		return err
 	}
-	s.tree.resized(t.entry.path, usageOf(next, value))
+	s.tree.resized(t.entry.path, now)
 	s.metrics.splits.Inc()
 	s.log.LogAttrs(ctx, slog.LevelInfo, "partition split", slog.String("topic", t.entry.path),
 		slog.Int64("partition", int64(p.id)), slog.Any("children", next.Partitions[p.id].Children))

@@ -207,8 +207,9 @@ func (t *topic) endDropped() {
 
 // dropOp removes the topic: after its Apply no write or commit gets through.
 type dropOp struct {
-	t    *topic
-	done chan error
+	t     *topic
+	paths []string // of the entries to delete
+	done  chan error
 }
 
 func (*dropOp) Size() int { return 0 }
@@ -217,7 +218,9 @@ func (*dropOp) Room() store.Room { return store.RoomNone }
 
 func (o *dropOp) Apply(b *store.Batch) {
 	o.t.gone.Store(true)
-	b.DeleteEntry(o.t.entry.path)
+	for _, path := range o.paths {
+		b.DeleteEntry(path)
+	}
 	bytes := int64(0)
 	for _, p := range o.t.partitions() {
 		p.wmu.Lock()

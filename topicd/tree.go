@@ -18,12 +18,13 @@ import (
 
 const owner = "root@builtin"
 
-// entry is a directory or a topic of the scheme tree. It is immutable.
+// entry is a directory, a table or a topic of the scheme tree. It is immutable.
 type entry struct {
 	path      string
 	id        uint64 // unique per creation, never used again
 	createdMs int64
-	topic     *topic // nil for a directory
+	topic     *topic // nil for a directory and a table
+	table     bool   // has only changefeeds below it
 }
 
 // entryRecord is the stored form of an entry.
@@ -32,12 +33,13 @@ type entryRecord struct {
 	ID        uint64       `json:"id"`
 	CreatedMs int64        `json:"created_ms"`
 	Topic     *topicConfig `json:"topic,omitempty"`
+	Table     bool         `json:"table,omitempty"`
 }
 
 const entryVersion = 1
 
 func (e *entry) encode(cfg *topicConfig) ([]byte, error) {
-	data, err := json.Marshal(entryRecord{Version: entryVersion, ID: e.id, CreatedMs: e.createdMs, Topic: cfg})
+	data, err := json.Marshal(entryRecord{Version: entryVersion, ID: e.id, CreatedMs: e.createdMs, Topic: cfg, Table: e.table})
 	if err != nil {
 		return nil, fmt.Errorf("encoding entry %s: %w", e.path, err)
 	}
@@ -50,6 +52,8 @@ func (e *entry) scheme() *Ydb_Scheme.Entry {
 	kind := Ydb_Scheme.Entry_DIRECTORY
 	if e.topic != nil {
 		kind = Ydb_Scheme.Entry_TOPIC
+	} else if e.table {
+		kind = Ydb_Scheme.Entry_TABLE
 	}
 	return &Ydb_Scheme.Entry{
 		Name: leafOf(e.path), Owner: owner, Type: kind,
@@ -179,7 +183,7 @@ func (t *tree) get(path string) *entry {
 func (t *tree) topic(path string) (*topic, error) {
 	e := t.get(path)
 	if e == nil {
-		return nil, schemeError("path %q does not exist or you do not have access to it", path)
+		return nil, errNoPath(path)
 	}
 	if e.topic == nil {
 		return nil, schemeError("path %q is not a topic", path)
@@ -187,12 +191,16 @@ func (t *tree) topic(path string) (*topic, error) {
 	return e.topic, nil
 }
 
+func errNoPath(path string) error {
+	return schemeError("path %q does not exist or you do not have access to it", path)
+}
+
 // directory checks that path is a directory that exists.
 func (t *tree) directory(path string) error {
 	switch e := t.get(path); {
 	case e == nil:
 		return schemeError("path %q does not exist", path)
-	case e.topic != nil:
+	case e.topic != nil, e.table:
 		return schemeError("path %q is not a directory", path)
 	default:
 		return nil
@@ -238,14 +246,14 @@ func (s *Server) load() error {
 		if rec.Version != entryVersion {
 			return fmt.Errorf("entry %s: %w: %d", path, store.ErrVersion, rec.Version)
 		}
-		e := &entry{path: path, id: rec.ID, createdMs: rec.CreatedMs}
+		e := &entry{path: path, id: rec.ID, createdMs: rec.CreatedMs, table: rec.Table}
 		if rec.Topic != nil {
 			e.topic = newTopic(s, e, rec.Topic)
 			if err := e.topic.load(); err != nil {
 				return err
 			}
 		}
-		s.tree.put(e, usageOf(rec.Topic, value))
+		s.tree.put(e, e.usage(rec.Topic, value))
 		s.tree.lastID = max(s.tree.lastID, e.id)
 		return nil
 	})

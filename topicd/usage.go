@@ -19,45 +19,58 @@ const (
 type usage struct {
 	paths      int
 	partitions int // split ones included
+	shards     int // tablets that a cluster would run
 	bytes      int // as stored
 }
 
 func (u usage) plus(v usage) usage {
-	return usage{u.paths + v.paths, u.partitions + v.partitions, u.bytes + v.bytes}
+	return usage{u.paths + v.paths, u.partitions + v.partitions, u.shards + v.shards, u.bytes + v.bytes}
 }
 
 func (u usage) minus(v usage) usage {
-	return usage{u.paths - v.paths, u.partitions - v.partitions, u.bytes - v.bytes}
+	return usage{u.paths - v.paths, u.partitions - v.partitions, u.shards - v.shards, u.bytes - v.bytes}
 }
 
-// usageOf is that of an entry with this stored form; cfg is nil for a directory.
-func usageOf(cfg *topicConfig, value []byte) usage {
+// usage is what the entry takes with this stored form; cfg is nil unless it is a topic.
+func (e *entry) usage(cfg *topicConfig, value []byte) usage {
 	u := usage{paths: 1, bytes: len(value)}
-	if cfg != nil {
-		u.partitions = len(cfg.Partitions)
+	switch {
+	case e.table:
+		u.shards = 1
+	case cfg != nil:
+		u.partitions, u.shards = len(cfg.Partitions), len(cfg.Partitions)+1
+		if cfg.Changefeed {
+			u.paths++ // YDB keeps the topic as a hidden child of the changefeed
+		}
 	}
 	return u
 }
 
-// admit refuses what would take the tree beyond the limits. What only shrinks is never
-// refused, nor is this process, whose gateway has limits of its own. The caller holds the tree's gate.
+// admit rejects what would take the tree beyond the quotas of the database or the limits of the server. The
+// latter do not apply to this process, whose gateway has limits of its own. The caller holds the tree's gate.
 func (s *Server) admit(ctx context.Context, more usage) error {
-	if !fromNetwork(ctx) {
-		return nil
+	used := s.tree.used()
+	if err := s.quotas.admit(used, more); err != nil || !fromNetwork(ctx) {
+		return err
 	}
-	total := s.tree.used().plus(more)
-	for _, limit := range []struct {
-		what        string
-		more, total int
-		most        int
-	}{
-		{"paths", more.paths, total.paths, s.opts.MaxPaths},
-		{"partitions", more.partitions, total.partitions, s.opts.MaxPartitions},
-		{"bytes of scheme", more.bytes, total.bytes, maxSchemeBytes},
-	} {
-		if limit.more > 0 && limit.total > limit.most {
-			return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "%s count limit exceeded, limit: %d, %s: %d, delta: %d",
-				limit.what, limit.most, limit.what, limit.total-limit.more, limit.more)
+	return checkLimits(
+		limit{"paths count limit exceeded", "paths", used.paths, more.paths, s.opts.MaxPaths},
+		limit{"partitions count limit exceeded", "partitions", used.partitions, more.partitions, s.opts.MaxPartitions},
+		limit{"bytes of scheme count limit exceeded", "bytes of scheme", used.bytes, more.bytes, maxSchemeBytes},
+	)
+}
+
+// limit is a request for more of a limited resource.
+type limit struct {
+	text, unit       string
+	used, more, most int // most = 0: no limit
+}
+
+// checkLimits reports the first limit that is exceeded, in YDB's words. What does not grow always passes.
+func checkLimits(limits ...limit) error {
+	for _, l := range limits {
+		if l.most > 0 && l.more > 0 && l.used+l.more > l.most {
+			return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "%s, limit: %d, %s: %d, delta: %d", l.text, l.most, l.unit, l.used, l.more)
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func TestSchemeLimits(t *testing.T) {
 	own := Ydb_Topic_V1.NewTopicServiceClient(channel)
 	res, err := own.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: "own"})
 	wantStatus(t, Ydb.StatusIds_SUCCESS)(res, err)
-	if got, want := ts.tree.used(), (usage{paths: 7, partitions: 11, bytes: ts.tree.used().bytes}); got != want {
+	if got, want := ts.tree.used(), (usage{paths: 7, partitions: 11, shards: 14, bytes: ts.tree.used().bytes}); got != want {
 		t.Errorf("the tree takes %+v, want %+v", got, want)
 	}
 	used := ts.tree.used()

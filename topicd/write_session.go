@@ -239,6 +239,10 @@ func (s *writeSession) write(ctx context.Context, req *Ydb_Topic.StreamWriteMess
 	}
 	n := int64(op.size)
 	defer s.topic.srv.ingress.hold(ctx, n)() // until the store has it, which bounds what waits there
+	held, err := s.topic.srv.opts.Control.holdWrite(ctx, s)
+	if err != nil {
+		return err
+	}
 	if err := s.flow.acquire(ctx, s.ending, n); err != nil {
 		return err
 	}
@@ -251,6 +255,7 @@ func (s *writeSession) write(ctx context.Context, req *Ydb_Topic.StreamWriteMess
 		s.part.inflight.release(n)
 		return err
 	}
+	op.throttled += held
 	s.expectAnswer()
 	if err := s.topic.srv.store.Submit(ctx, op); err != nil {
 		s.flow.release(n)

@@ -1,0 +1,90 @@
+package topicd
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"golang.org/x/time/rate"
+)
+
+// Quotas are the limits of a YDB database. They apply to all callers, those of this process included.
+// A zero field means no limit. Source: ydb/core/tx/schemeshard, schemeshard_path.cpp and ConsumeQuota.
+type Quotas struct {
+	// Paths limits directories, topics and tables; a changefeed takes two. Shards limits tablets: a topic takes
+	// one for each partition and one for its balancer, a table takes one. Partitions limits the partitions of
+	// all topics. An operation beyond any of them fails with PRECONDITION_FAILED, and partitions stop splitting.
+	Paths, Shards, Partitions int
+	// SchemaOperations limits CreateTopic, AlterTopic, DropTopic, MakeDirectory and RemoveDirectory, including
+	// calls that fail or change nothing. A call beyond any of the limits fails with OVERLOADED.
+	SchemaOperations []RateLimit
+}
+
+// RateLimit is a token bucket that holds Count tokens and refills completely in the time Per.
+type RateLimit struct {
+	Count int
+	Per   time.Duration
+}
+
+// schemaMethods returns the calls that are schema operations.
+func schemaMethods() []string {
+	return []string{"CreateTopic", "AlterTopic", "DropTopic", "MakeDirectory", "RemoveDirectory"}
+}
+
+// SetQuotas replaces the quotas of the server, which are at first those of its profile, and refills the buckets
+// of schema operations. It must be called after New.
+func (c *Control) SetQuotas(q Quotas) { c.server.Load().quotas.set(q) }
+
+// SchemaOperations returns how many schema operations have arrived, whatever became of them.
+func (c *Control) SchemaOperations() int {
+	n := 0
+	for _, method := range schemaMethods() {
+		n += c.Calls(method)
+	}
+	return n
+}
+
+// databaseQuotas enforces Quotas.
+type databaseQuotas struct {
+	mu      sync.Mutex
+	limits  Quotas
+	buckets []*rate.Limiter
+}
+
+func (q *databaseQuotas) set(limits Quotas) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.limits, q.buckets = limits, nil
+	for _, l := range limits.SchemaOperations {
+		q.buckets = append(q.buckets, rate.NewLimiter(rate.Limit(float64(l.Count)/l.Per.Seconds()), l.Count))
+	}
+}
+
+// charge takes a token from every bucket if the method is a schema operation. A rejected call takes none.
+func (q *databaseQuotas) charge(method string) error {
+	if !slices.Contains(schemaMethods(), method) {
+		return nil
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	now := time.Now()
+	if slices.ContainsFunc(q.buckets, func(b *rate.Limiter) bool { return b.TokensAt(now) < 1 }) {
+		return statusf(Ydb.StatusIds_OVERLOADED, "Request exceeded a limit on the number of schema operations, try again later.")
+	}
+	for _, b := range q.buckets {
+		b.AllowN(now, 1)
+	}
+	return nil
+}
+
+// admit rejects growth beyond the limits.
+func (q *databaseQuotas) admit(used, more usage) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return checkLimits(
+		limit{"paths count limit exceeded", "paths", used.paths, more.paths, q.limits.Paths},
+		limit{"shards count limit exceeded (in subdomain)", "shards", used.shards, more.shards, q.limits.Shards},
+		limit{"data stream shards limit exceeded", "data stream shards", used.partitions, more.partitions, q.limits.Partitions},
+	)
+}
