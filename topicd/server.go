@@ -95,7 +95,7 @@ func New(o Options) (*Server, error) {
 	}
 	st, err := store.Open(store.Options{
 		Dir: o.DataDir, FS: o.FS, CacheBytes: o.CacheBytes, MemTableBytes: o.MemTableBytes, MinFreeBytes: o.MinFreeBytes, ReserveBytes: o.ReserveBytes, OpenFiles: o.OpenFiles,
-		Logger: o.Logger, Registerer: o.Registerer,
+		Logger: o.Logger, Registerer: o.Registerer, Check: checkScheme,
 	})
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 
 // storeCommand is what can be done with a data directory while no server has it open.
 type storeCommand struct {
-	Verify verifyCommand `cmd:"" help:"Read everything in a data directory, check it and say what is there. No server may run on it."`
+	Verify verifyCommand `cmd:"" help:"Check a whole data directory and report its contents, without changing it. The server must be stopped."`
 }
 
 // verifyCommand reads a data directory.

@@ -70,9 +70,9 @@ func (s *Store) noteAcked(round uint64) {
 	}
 }
 
-// checkAcked refuses a store that has lost acknowledged batches; logs are those that were
-// there before it was opened.
-func (s *Store) checkAcked(acked uint64, logs []string) error {
+// checkAcked reads the number of the last batch and rejects a store that has lost acknowledged
+// batches. replayed holds the paths of the logs that pebble has replayed, oldest first.
+func (s *Store) checkAcked(acked uint64, replayed []string) error {
 	value, err := s.get(roundKey())
 	if err != nil {
 		return openError(s.opts.FS, s.opts.Dir, err)
@@ -80,14 +80,21 @@ func (s *Store) checkAcked(acked uint64, logs []string) error {
 	if len(value) == 8 {
 		s.round = binary.BigEndian.Uint64(value)
 	}
-	if s.round >= acked {
+	switch {
+	case s.round >= acked:
 		return nil
+	case len(replayed) == 0:
+		return &DamagedError{
+			File: s.opts.FS.PathJoin(s.opts.Dir, "*.log"),
+			Err:  fmt.Errorf("batch %d was acknowledged, but the tables end at batch %d and the current write-ahead log is missing", acked, s.round),
+		}
+	default:
+		return &DamagedError{
+			File: replayed[len(replayed)-1],
+			Err: fmt.Errorf("batch %d was acknowledged, but the write-ahead log ends at batch %d: this file is truncated or corrupt, or a later log is missing",
+				acked, s.round),
+		}
 	}
-	file := s.opts.Dir
-	if len(logs) > 0 {
-		file = s.opts.FS.PathJoin(s.opts.Dir, logs[len(logs)-1])
-	}
-	return &DamagedError{File: file, Err: fmt.Errorf("batch %d was acknowledged, and the write-ahead log ends behind batch %d", acked, s.round)}
 }
 
 // logs names the write-ahead logs of the directory, oldest first.

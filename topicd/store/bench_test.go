@@ -74,3 +74,38 @@ func bytesWritten(b *testing.B) (n int64) {
 	}
 	return n
 }
+
+// BenchmarkOpenWithFullLog opens a store with 24 MiB of 1 KiB messages in its write-ahead log.
+func BenchmarkOpenWithFullLog(b *testing.B) {
+	for b.Loop() {
+		b.StopTimer()
+		o := Options{Dir: b.TempDir()}
+		s, p := mustOpen(b, o), &testPartition{topic: 1}
+		for range 7 { // memtables start small and double with each flush
+			if err := s.db.Flush(); err != nil {
+				b.Fatal(err)
+			}
+		}
+		for range 240 {
+			msgs := make([]*Message, 100)
+			for i := range msgs {
+				msgs[i] = &Message{Data: make([]byte, 1024)}
+			}
+			if err := newPutOp(p, msgs...).run(b.Context(), s); err != nil {
+				b.Fatal(err)
+			}
+		}
+		if err := s.Close(); err != nil {
+			b.Fatal(err)
+		}
+		cpu := processorTime(b)
+		b.StartTimer()
+		s = mustOpen(b, o)
+		b.StopTimer()
+		b.ReportMetric(float64(processorTime(b)-cpu)/float64(time.Millisecond), "cpu-ms/op")
+		if err := s.Close(); err != nil {
+			b.Fatal(err)
+		}
+		b.StartTimer()
+	}
+}

@@ -88,6 +88,7 @@ func (s *Store) commitRound(ops []Op) bool {
 			break
 		}
 		s.metrics.batchBytes.Observe(float64(b.b.Len()))
+		// Pebble marks this method as experimental; TestPebbleAssumptions checks what is relied on here.
 		err = s.db.ApplyNoSyncWait(b.b, pebble.Sync)
 	}
 	if err != nil {

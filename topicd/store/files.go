@@ -80,6 +80,10 @@ var zeros [logAheadBytes]byte //nolint:gochecknoglobals // never changed
 // file system's journal, too, and takes half as long again as that of blocks that are written
 // over. Pebble spares that only where it has an old log to write over; to its reader the zeros
 // are an end like the rest of such a log.
+//
+// Pebble documents WriteAt only for files from OpenReadWrite. Logs come from Create and
+// ReuseForWrite, where it works in v2.1.7 without moving the file offset. TestPebbleAssumptions
+// fails if an upgrade changes that.
 type logFile struct {
 	vfs.File
 	end  int64 // of what pebble has written

@@ -12,61 +12,108 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// dirLock keeps other processes out of the data directory. Pebble's lock is one of the file
-// LOCK. If it is removed, the next process makes another one and locks that. So the
-// directory itself is locked as well.
+// lockFile is the name of the file that pebble locks.
+const lockFile = "LOCK"
+
+// dirLock keeps other processes out of the data directory.
+//
+// Pebble locks the file LOCK. That is not enough: if the file is removed, the next process creates
+// and locks another one. Pebble also creates or truncates the file to lock it, which must not happen
+// before the store has passed inspection. So the directory itself is locked too, and LOCK is at
+// first only locked for reading.
 type dirLock struct {
-	file *pebble.Lock
-	dir  *os.File // nil where the file system is not the disk, or knows no such locks
+	fsys vfs.FS
+	path string
+
+	dir    *os.File     // nil if fsys is not the disk, or cannot lock directories
+	reader *os.File     // LOCK with a read lock; nil if fsys is not the disk, or the file is missing
+	file   *pebble.Lock // nil before lockForWriting
 }
 
-// lockDir locks the data directory, or fails with ErrLocked.
-func (s *Store) lockDir() error {
-	lock := new(dirLock)
-	if s.opts.FS == vfs.Default {
-		var err error
-		if lock.dir, err = lockInode(s.opts.Dir); err != nil {
-			return err
+// lockDir locks the data directory without changing it, or fails with ErrLocked. The mode is
+// syscall.LOCK_EX for a server and syscall.LOCK_SH for a reader.
+func lockDir(fsys vfs.FS, dir string, mode int) (*dirLock, error) {
+	l := &dirLock{fsys: fsys, path: dir}
+	if fsys != vfs.Default {
+		// A vfs.FS has no read locks. Without the file, no server has the store open.
+		if _, err := fsys.Stat(fsys.PathJoin(dir, lockFile)); err == nil {
+			if err := l.lockForWriting(); errors.Is(err, ErrLocked) {
+				return nil, err
+			}
 		}
+		return l, nil
 	}
 	var err error
-	lock.file, err = pebble.LockDirectory(s.opts.Dir, s.opts.FS)
-	if err == nil {
-		s.lock = lock
-		return nil
+	if l.dir, err = lockInode(dir, mode); err != nil {
+		return nil, err
 	}
-	if errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EACCES) && !errors.Is(err, fs.ErrPermission) || strings.Contains(err.Error(), "lock held") {
-		err = fmt.Errorf("%w: %s", ErrLocked, s.opts.Dir)
-	} else {
-		err = fmt.Errorf("locking data directory %s: %w", s.opts.Dir, err)
+	if err := l.lockForReading(); err != nil {
+		return nil, errors.Join(err, l.Close())
 	}
-	return errors.Join(err, lock.Close())
+	return l, nil
 }
 
-// lockInode locks a directory until the file is closed; nil = its file system cannot.
-func lockInode(dir string) (*os.File, error) {
+// lockInode locks a directory until the file is closed. It returns nil if the file system cannot.
+func lockInode(dir string, mode int) (*os.File, error) {
 	f, err := os.Open(dir)
 	if err != nil {
 		return nil, fmt.Errorf("opening data directory %s: %w", dir, err)
 	}
-	switch err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
+	switch err := syscall.Flock(int(f.Fd()), mode|syscall.LOCK_NB); {
 	case err == nil:
 		return f, nil
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		return nil, errors.Join(fmt.Errorf("%w: %s", ErrLocked, dir), f.Close())
-	default: // NFS for one locks no directories
+	default: // NFS, for example
 		return nil, f.Close()
 	}
 }
 
-// Close lets others in.
+// lockForReading takes a read lock on LOCK if the file exists. The file stays open until Close,
+// because closing any descriptor of it would also release pebble's lock.
+func (l *dirLock) lockForReading() error {
+	f, err := os.Open(l.fsys.PathJoin(l.path, lockFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		l.reader = f
+		err = syscall.FcntlFlock(f.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_RDLCK})
+	}
+	return l.explain(err)
+}
+
+// lockForWriting takes pebble's lock, and creates LOCK if it is missing.
+func (l *dirLock) lockForWriting() (err error) {
+	if l.file == nil {
+		l.file, err = pebble.LockDirectory(l.path, l.fsys)
+	}
+	return l.explain(err)
+}
+
+// explain turns the error of a lock that someone else holds into ErrLocked.
+func (l *dirLock) explain(err error) error {
+	var opening *fs.PathError // EACCES from opening the file is about permissions
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.EACCES) && !errors.As(err, &opening), strings.Contains(err.Error(), "lock held"):
+		return fmt.Errorf("%w: %s", ErrLocked, l.path)
+	default:
+		return fmt.Errorf("locking data directory %s: %w", l.path, err)
+	}
+}
+
+// Close releases the locks.
 func (l *dirLock) Close() error {
 	var errs []error
 	if l.file != nil {
 		errs = append(errs, l.file.Close())
 	}
-	if l.dir != nil {
-		errs = append(errs, l.dir.Close())
+	for _, f := range []*os.File{l.reader, l.dir} {
+		if f != nil {
+			errs = append(errs, f.Close())
+		}
 	}
 	return errors.Join(errs...)
 }

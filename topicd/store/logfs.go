@@ -8,42 +8,34 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// logFS is the file system that pebble sees. It decides when write-ahead logs that pebble
-// has done with go away.
-//
-// Until the store is known to be whole they stay: those of a damaged one are all that is left of
-// what is missing. Later pebble keeps some to write over them, which saves time; on a
-// full disk these are dropped.
+// logFS is the file system that pebble writes to. Pebble keeps obsolete write-ahead logs to reuse
+// them, which saves time; on a full disk, logFS removes them.
 //
 // It also waits where pebble would panic: for the file of the next log, when the process has
-// no descriptor left or the disk no room. How logs and tables are written is in files.go.
+// no descriptor left or the disk no space. How logs and tables are written is in files.go.
 type logFS struct {
 	vfs.FS
 	log     *slog.Logger
 	closing <-chan struct{} // ends the wait
 	fail    func(error)     // takes an error that no wait ends
-	paces   func() bool     // whether the next table is written with pauses; asked once the store is whole
+	paces   func() bool     // whether the next table is written with pauses; called only when running
+	running atomic.Bool     // set when the database is open
 
 	mu      sync.Mutex
-	whole   bool
-	kept    []string            // paths to remove once the store is whole
 	dropped map[string]struct{} // paths that pebble believes to be there
 }
 
-// Remove removes a file, logs later.
+// Remove removes a file, unless drop has removed it already.
 func (l *logFS) Remove(path string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.whole && strings.HasSuffix(path, ".log") {
-		l.kept = append(l.kept, path)
-		return nil
-	}
 	if _, ok := l.dropped[path]; ok {
 		delete(l.dropped, path)
 		return nil
@@ -70,9 +62,7 @@ func (l *logFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCat
 
 // Create makes a file.
 func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	l.mu.Lock()
-	running := l.whole
-	l.mu.Unlock()
+	running := l.running.Load()
 	if !running || !strings.HasSuffix(path, ".log") {
 		f, err := l.FS.Create(path, category)
 		if err == nil && strings.HasSuffix(path, ".sst") {
@@ -146,20 +136,6 @@ func passing(err error) bool {
 
 // Unwrap is part of vfs.FS.
 func (l *logFS) Unwrap() vfs.FS { return l.FS }
-
-// release removes what was kept.
-func (l *logFS) release() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.whole = true
-	for _, path := range l.kept {
-		if err := l.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("removing a log that is done with: %w", err)
-		}
-	}
-	l.kept = nil
-	return nil
-}
 
 // drop removes logs whose content is in tables. A number is used for one log only, so
 // one that was renamed meanwhile is safe.

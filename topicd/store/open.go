@@ -3,9 +3,9 @@ package store
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -14,10 +14,36 @@ import (
 
 // Open opens or creates the store in o.Dir.
 //
-// It fails with ErrLocked when the directory is in use, with a *DamagedError
-// that names the file when the store cannot be trusted, with ErrVersion when a
-// newer program wrote it.
+// It fails with ErrLocked when the directory is in use, with a *DamagedError that names the file
+// when the store is corrupt, and with ErrVersion when a newer program wrote it. An existing store is
+// checked read-only first, so none of these errors changes the directory.
 func Open(o Options) (*Store, error) {
+	s, err := newStore(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.opts.FS.MkdirAll(o.Dir, 0o700); err != nil {
+		return nil, fmt.Errorf("creating data directory %s: %w", o.Dir, err)
+	}
+	if s.lock, err = lockDir(s.opts.FS, o.Dir, syscall.LOCK_EX); err != nil {
+		return nil, err
+	}
+	err = s.guard(func() error {
+		if err := s.inspect(nil); err != nil && !errors.Is(err, errNoStore) {
+			return err
+		}
+		return s.openForWriting()
+	})
+	if err != nil {
+		return nil, errors.Join(err, s.lock.Close())
+	}
+	s.wg.Go(s.commitLoop)
+	s.wg.Go(s.finishLoop)
+	return s, nil
+}
+
+// newStore returns a store that has not touched the disk yet.
+func newStore(o Options) (*Store, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -28,50 +54,44 @@ func Open(o Options) (*Store, error) {
 		rounds: make(chan round, maxRoundsInFlight),
 		failed: make(chan struct{}), stuck: make(chan struct{}), closing: make(chan struct{}), reclaimed: make(chan struct{}),
 	}
-	if err := o.FS.MkdirAll(o.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("creating data directory %s: %w", o.Dir, err)
-	}
-	if err := s.lockDir(); err != nil {
-		return nil, err
-	}
-	acked, err := s.readAcked()
-	logs, lerr := s.logs()
-	if err := errors.Join(err, lerr); err != nil {
-		return nil, errors.Join(err, s.lock.Close())
-	}
 	s.logFS = &logFS{FS: o.FS, log: o.Logger, closing: s.closing, fail: s.giveUp}
 	s.logFS.paces = func() bool { return paces(runtime.GOMAXPROCS(0), s.db.Metrics()) }
-	close(s.reclaimed) // nothing is under way
-	opened := make(chan error, 1)
-	go func() { opened <- s.openAll(acked, logs) }()
-	select {
-	case err = <-opened:
-	case <-s.stuck: // and will never return
-		err = fmt.Errorf("opening topic store in %s: %w", o.Dir, s.Err())
-	}
-	if err != nil {
-		return nil, errors.Join(err, s.lock.Close())
-	}
-	s.wg.Go(s.commitLoop)
-	s.wg.Go(s.finishLoop)
+	close(s.reclaimed) // nothing is in progress
 	return s, nil
 }
 
-// openAll opens the database and what is beside it, and refuses what cannot be trusted.
-func (s *Store) openAll(acked uint64, logs []string) error {
-	if err := s.openDB(); err != nil {
+// guard runs open and returns its error. After a fatal error in pebble, open never returns (see
+// pebbleLogger), and guard returns that error instead.
+func (s *Store) guard(open func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- open() }()
+	select {
+	case err := <-done:
+		return err
+	case <-s.stuck:
+		return fmt.Errorf("opening topic store in %s: %w", s.opts.Dir, s.Err())
+	}
+}
+
+// openForWriting opens a store that has passed inspection, or creates one.
+func (s *Store) openForWriting() error {
+	if err := s.lock.lockForWriting(); err != nil {
 		return err
 	}
-	err := s.checkAll(acked, logs)
+	po := s.pebbleOptions()
+	po.FS, po.Lock = s.logFS, s.lock.file
+	if err := s.openDB(po); err != nil {
+		return err
+	}
+	err := s.initialise()
 	if err == nil {
-		return nil
+		err = s.openAcked()
 	}
-	cerr := s.db.Close()
-	s.cache.Unref()
-	if cerr != nil {
-		s.opts.Logger.Warn("closing a damaged store", slog.Any("error", cerr))
+	if err != nil {
+		return errors.Join(err, s.db.Close())
 	}
-	return err
+	s.logFS.running.Store(true)
+	return nil
 }
 
 // blockBytes is the size of a table's blocks; a larger message has one of its own.
@@ -80,9 +100,7 @@ const blockBytes = 64 << 10
 func (s *Store) pebbleOptions() *pebble.Options {
 	logger := pebbleLogger{troubles: s.troubles, giveUp: s.giveUp}
 	po := &pebble.Options{
-		FS:           s.logFS,
-		Lock:         s.lock.file,
-		Cache:        s.cache,
+		CacheSize:    s.opts.CacheBytes,
 		Logger:       logger,
 		MemTableSize: uint64(s.opts.MemTableBytes),
 		// One active and three waiting for their flush: a burst does not stall
@@ -124,75 +142,42 @@ func (s *Store) compactions() (lower, upper int) {
 	return 1, 3
 }
 
-func (s *Store) openDB() error {
-	if err := checkManifest(s.opts.FS, s.opts.Dir); err != nil {
-		return err
-	}
-	s.cache = pebble.NewCache(s.opts.CacheBytes)
-	db, err := pebble.Open(s.opts.Dir, s.pebbleOptions())
+func (s *Store) openDB(po *pebble.Options) error {
+	db, err := pebble.Open(s.opts.Dir, po)
 	if err != nil {
-		s.cache.Unref()
 		return openError(s.opts.FS, s.opts.Dir, err)
 	}
 	s.db = db
 	return nil
 }
 
-// openError turns an error of pebble.Open into one that names the file.
+// openError classifies an error of pebble. If it means corruption, the result names the file.
 func openError(fsys vfs.FS, dir string, err error) error {
-	// These say something of the disk or the process, and nothing of the data.
-	if slices.ContainsFunc([]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EACCES, syscall.EROFS, syscall.EMFILE, syscall.ENFILE, syscall.EIO},
-		func(of error) bool { return errors.Is(err, of) }) {
+	switch {
+	case errors.Is(err, pebble.ErrDBDoesNotExist):
+		return fmt.Errorf("%s: %w", dir, errNoStore)
+	case environmental(err):
 		return fmt.Errorf("opening topic store in %s: %w", dir, err)
+	case strings.Contains(err.Error(), "unknown format major version"): // pebble has no sentinel for it
+		return fmt.Errorf("%w: %w", ErrVersion, err)
+	default:
+		return &DamagedError{File: blame(fsys, dir, err), Err: err}
 	}
-	return &DamagedError{File: blame(fsys, dir, err), Err: err}
 }
 
-// checkAll refuses a store that cannot be trusted, and opens what is beside it.
-func (s *Store) checkAll(acked uint64, logs []string) error {
-	if err := s.checkAcked(acked, logs); err != nil {
-		return err
-	}
-	if err := s.check(); err != nil {
-		return err
-	}
-	if err := s.logFS.release(); err != nil {
-		return err
-	}
-	return s.openAcked()
+// environmental reports whether an error is about the disk or the process rather than the data.
+func environmental(err error) bool {
+	return slices.ContainsFunc([]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EACCES, syscall.EROFS, syscall.EMFILE, syscall.ENFILE, syscall.EIO},
+		func(of error) bool { return errors.Is(err, of) })
 }
 
-// check reads the version and verifies tables and partitions.
-func (s *Store) check() error {
-	version, err := s.get(formatKey())
-	if err != nil {
-		return openError(s.opts.FS, s.opts.Dir, err)
-	}
-	if version == nil {
-		return s.initialise()
-	}
-	if len(version) != 1 || version[0] != FormatVersion {
-		return fmt.Errorf("%w: %s has version %v, this program knows %d", ErrVersion, s.opts.Dir, version, FormatVersion)
-	}
-	if err := s.verifyTables(); err != nil {
-		return err
-	}
-	return s.verifyPartitions()
-}
-
+// initialise writes the format version to a new store.
 func (s *Store) initialise() error {
-	it, err := s.db.NewIter(nil)
+	version, err := s.get(formatKey())
+	if err == nil && version == nil {
+		err = s.db.Set(formatKey(), []byte{FormatVersion}, pebble.Sync)
+	}
 	if err != nil {
-		return fmt.Errorf("looking into a new store: %w", err)
-	}
-	used := it.First()
-	if err := it.Close(); err != nil {
-		return openError(s.opts.FS, s.opts.Dir, err)
-	}
-	if used {
-		return &DamagedError{File: s.opts.Dir, Err: errors.New("the store has data but no format version")}
-	}
-	if err := s.db.Set(formatKey(), []byte{FormatVersion}, pebble.Sync); err != nil {
 		return fmt.Errorf("writing the format version: %w", err)
 	}
 	return nil

@@ -34,6 +34,10 @@ type Options struct {
 	// negative = none.
 	VerifyBytes int64
 
+	// Check lets the caller reject an existing store before anything is written to it. It runs after
+	// the store's own checks and may only call methods that read. Open and Verify return its error.
+	Check func(*Store) error
+
 	Logger     *slog.Logger          // nil = discard
 	Registerer prometheus.Registerer // nil = metrics are kept but not exported
 }

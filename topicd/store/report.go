@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
+	"maps"
 	"math"
+	"slices"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -19,34 +21,42 @@ type Report struct {
 	Bytes      int64 // of their data
 }
 
-// Verify opens the store in o.Dir as a server does, checks every table, reads
-// every message, and closes it. It makes no store where there is none.
-func Verify(ctx context.Context, o Options) (report Report, err error) {
-	o = o.withDefaults()
+// Verify checks the store in o.Dir as Open does, verifies every table and reads every message. It
+// writes nothing, so the directory may be read-only. It fails with ErrLocked while the store is
+// open, and with fs.ErrNotExist if the directory holds no store.
+func Verify(ctx context.Context, o Options) (Report, error) {
 	o.VerifyBytes = math.MaxInt64
-	switch manifest, err := currentManifest(o.FS, o.Dir); {
-	case err != nil:
-		return report, err
-	case manifest == "":
-		return report, fmt.Errorf("%s: %w: no topic store is there", o.Dir, fs.ErrNotExist)
-	}
-	s, err := Open(o)
+	s, err := newStore(o)
 	if err != nil {
-		return report, err
+		return Report{}, err
 	}
-	defer func() { err = errors.Join(err, s.Close()) }()
+	if s.lock, err = lockDir(s.opts.FS, o.Dir, syscall.LOCK_SH); err != nil {
+		return Report{}, err
+	}
+	var report Report
+	err = s.guard(func() error {
+		return s.inspect(func() error { return s.count(ctx, &report) })
+	})
+	if err := errors.Join(err, s.lock.Close()); err != nil {
+		return Report{}, err
+	}
+	return report, nil
+}
+
+// count reads every message and adds it to the report.
+func (s *Store) count(ctx context.Context, report *Report) error {
 	topics, err := s.topics()
 	if err != nil {
-		return report, err
+		return err
 	}
 	for _, topic := range topics {
 		states, err := s.States(topic)
 		if err != nil {
-			return report, err
+			return err
 		}
-		for part, st := range states {
-			if err := s.readAll(ctx, topic, part, st, &report); err != nil {
-				return report, err
+		for _, part := range slices.Sorted(maps.Keys(states)) { // so that every run reports the same error
+			if err := s.readAll(ctx, topic, part, states[part], report); err != nil {
+				return err
 			}
 			report.Partitions++
 		}
@@ -54,7 +64,7 @@ func Verify(ctx context.Context, o Options) (report Report, err error) {
 			report.Topics++
 		}
 	}
-	return report, nil
+	return nil
 }
 
 // verifyStep is how much of a partition is read at once, bytes.

@@ -17,7 +17,6 @@ import (
 type Store struct {
 	opts     Options
 	db       *pebble.DB
-	cache    *pebble.Cache
 	lock     *dirLock
 	metrics  *metrics
 	troubles *troubles
@@ -96,9 +95,7 @@ func (s *Store) Close() error {
 			s.closeErr = err
 			return
 		}
-		err := s.db.Close()
-		s.cache.Unref()
-		s.closeErr = errors.Join(err, s.acked.Close(), s.lock.Close())
+		s.closeErr = errors.Join(s.db.Close(), s.acked.Close(), s.lock.Close())
 	})
 	return s.closeErr
 }

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,7 +25,11 @@ func blame(fsys vfs.FS, dir string, err error) string {
 	if info := pebble.ExtractDataCorruptionInfo(err); info != nil && info.Path != "" {
 		return info.Path
 	}
-	text := fmt.Sprintf("%+v", err)
+	if errors.Is(err, pebble.ErrDBNotPristine) { // data without a format marker
+		return fsys.PathJoin(dir, "marker.format-version.*")
+	}
+	// The directory's name may contain digits that look like a file number.
+	text := strings.ReplaceAll(fmt.Sprintf("%+v", err), fsys.PathJoin(dir)+"/", "")
 	if m := regexp.MustCompile(`replaying wal (\d+)`).FindStringSubmatch(text); m != nil {
 		return fsys.PathJoin(dir, strings.Repeat("0", max(0, 6-len(m[1])))+m[1]+".log")
 	}
@@ -37,21 +42,22 @@ func blame(fsys vfs.FS, dir string, err error) string {
 	return dir
 }
 
-// checkManifest refuses a MANIFEST with damage before its end. Pebble takes
+// checkManifest rejects a MANIFEST with damage before its end. Pebble takes
 // the first bad chunk for the torn end of the last write and would go on
-// without the tables named later, deleting them as garbage.
-func checkManifest(fsys vfs.FS, dir string) error {
+// without the tables named later, deleting them as garbage. If only the last
+// record is incomplete, it returns the file's path.
+func checkManifest(fsys vfs.FS, dir string) (torn string, err error) {
 	name, err := currentManifest(fsys, dir)
 	if err != nil || name == "" {
-		return err
+		return "", err
 	}
 	path := fsys.PathJoin(dir, name)
 	data, err := readFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &DamagedError{File: path, Err: errors.New("the file is missing")}
+		return "", &DamagedError{File: path, Err: errors.New("the file is missing")}
 	}
 	if err != nil {
-		return fmt.Errorf("reading %s: %w", path, err)
+		return "", fmt.Errorf("reading %s: %w", path, err)
 	}
 	r := record.NewReader(strings.NewReader(string(data)), 0)
 	good := int64(0)
@@ -61,7 +67,7 @@ func checkManifest(fsys vfs.FS, dir string) error {
 			_, err = io.Copy(io.Discard, rec)
 		}
 		if errors.Is(err, io.EOF) {
-			return nil
+			return "", nil
 		}
 		if err != nil {
 			break
@@ -69,9 +75,9 @@ func checkManifest(fsys vfs.FS, dir string) error {
 		good = r.Offset()
 	}
 	if good == 0 || anyChunk(data[good:], good) {
-		return &DamagedError{File: path, Err: errors.New("a record in the middle of the file is not readable")}
+		return "", &DamagedError{File: path, Err: errors.New("a record in the middle of the file is not readable")}
 	}
-	return nil
+	return path, nil
 }
 
 // anyChunk reports whether a whole chunk of a log stands somewhere after the
@@ -148,11 +154,9 @@ func (s *Store) verifyTables() error {
 			seen[name] = true
 			budget -= int64(t.Size)
 			path := s.opts.FS.PathJoin(s.opts.Dir, name)
-			err := s.verifyTable(path)
-			if errors.Is(err, fs.ErrNotExist) {
-				continue // compacted away since the listing
-			}
-			if err != nil {
+			if err := s.verifyTable(path); environmental(err) {
+				return fmt.Errorf("reading %s: %w", path, err)
+			} else if err != nil {
 				return &DamagedError{File: path, Err: err}
 			}
 		}
@@ -237,8 +241,8 @@ func (s *Store) verifyTopic(topic uint64) error {
 		return openError(s.opts.FS, s.opts.Dir, err)
 	}
 	var damage error
-	for part, st := range states {
-		last := int64(-1)
+	for _, part := range slices.Sorted(maps.Keys(states)) { // so that every run reports the same error
+		st, last := states[part], int64(-1)
 		if it.SeekLT(partitionKey(topic, kindMessage, part+1, "")) && binary.BigEndian.Uint32(it.Key()[topicPrefixLen:]) == part {
 			last = messageOffset(it.Key())
 		}
