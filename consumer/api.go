@@ -31,9 +31,8 @@ var (
 	// ErrUnavailable: the state could not be made durable or the topic not be
 	// reached. The outcome is unknown; the caller may try again.
 	ErrUnavailable = errors.New("queue is not available")
-	// ErrInDoubt: a visibility change that is Repeated cannot be made any more. Whether it was
-	// made before is not known, and no further try would tell.
-	ErrInDoubt = errors.New("whether the visibility was changed is not known")
+	// ErrInDoubt: an earlier attempt may have taken effect, and a retry cannot tell whether it did.
+	ErrInDoubt = errors.New("the outcome of an earlier attempt is not known")
 	// ErrMoved: another gateway is the home of the queue (Options.Home). The call had no effect.
 	ErrMoved = errors.New("queue is served by another gateway")
 	// ErrQueueGone: the topic or its consumer does not exist (any more).

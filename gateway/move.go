@@ -3,13 +3,19 @@ package gateway
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"sqsgate/consumer"
 )
 
+// moveRoundTimeout bounds one round of a move task. The moves that it began go on.
+const moveRoundTimeout = time.Minute
+
 // MoveMessages moves up to most visible messages of a queue for message move tasks, which
 // call it by the interface movetask.Mover.
 func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
+	defer cancel()
 	q, err := s.queues.get(ctx, source)
 	if err != nil {
 		return 0, err
@@ -23,4 +29,14 @@ func (s *Server) MoveMessages(ctx context.Context, source, destination string, m
 		err = fmt.Errorf("moving messages of %s: %w", source, err)
 	}
 	return moved, err
+}
+
+// VisibleMessages returns how many messages of a queue can be received. It implements movetask.Counter.
+func (s *Server) VisibleMessages(ctx context.Context, name string) (int64, error) {
+	q, err := s.queues.get(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	counts, err := s.shareCounts(ctx, q)
+	return counts.Visible, err
 }

@@ -98,6 +98,9 @@ func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcom
 	case opSend:
 		s.sendFIFO(ctx, q, op.out)
 	case opMove:
+		if op.repeated {
+			return outcome{err: consumer.ErrInDoubt} // the task must learn that its count may be short
+		}
 		o.moved, o.err = c.Queue(q.spec).MoveOut(ctx, op.target, op.most)
 	case opCatalog, opRelease: // see PeerHandler
 	}

@@ -17,14 +17,17 @@ const reportTimeout = 10 * time.Second
 // out to belong to another gateway.
 func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, pausing <-chan struct{}) {
 	log := r.logger.With(slog.String("task", t.ID), slog.String("source", t.Source), slog.String("destination", t.Destination))
+	var moved tally
 	if t.Owner != r.owner {
+		moved.unconfirmed = t.ToMove
 		var ok bool
 		if t, ok = r.report(ctx, log, t, catalog.Progress{Status: catalog.TaskRunning, Moved: t.Moved, Was: t.Owner}); !ok {
 			return
 		}
 		log.LogAttrs(ctx, slog.LevelInfo, "move task is taken over")
 	}
-	moved, reported, failures := t.Moved, time.Now(), 0
+	moved.confirmed = t.Moved
+	reported, failures := time.Now(), 0
 	for {
 		// A cancellation may have come through another gateway.
 		now, active := r.find(t)
@@ -39,18 +42,19 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, pausing 
 		if ctx.Err() != nil {
 			return
 		}
-		moved += int64(did.moved)
+		moved.confirmed += int64(did.moved)
 		r.metrics.moved.Add(float64(did.moved))
 		if failures++; did.err == nil {
 			failures = 0
 		} else {
+			moved.unconfirmed += int64(batch(t.Rate) - did.moved)
 			log.LogAttrs(ctx, slog.LevelWarn, "moving messages failed", slog.Any("error", did.err), slog.Int("failures", failures))
 		}
 		did.failures, did.took, did.age = failures, time.Since(began), time.Since(time.UnixMilli(t.Started))
 		next := decide(t.Rate, did)
 		if next.status.Active() {
 			if time.Since(reported) >= reportEvery-next.pause {
-				if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: moved}); !ok {
+				if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: moved.confirmed}); !ok {
 					return
 				}
 				reported = time.Now()
@@ -60,9 +64,10 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, pausing 
 			}
 			continue
 		}
-		if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: moved, Reason: next.reason}); ok {
+		total := moved.final(ctx, log, mover, &t)
+		if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: total, Reason: next.reason}); ok {
 			log.LogAttrs(ctx, slog.LevelInfo, "move task is over", slog.String("status", string(next.status)),
-				slog.Int64("moved", moved), slog.String("reason", next.reason))
+				slog.Int64("moved", total), slog.String("reason", next.reason))
 		}
 		return
 	}

@@ -1,0 +1,40 @@
+package movetask
+
+import (
+	"context"
+	"log/slog"
+
+	"sqsgate/gateway/catalog"
+)
+
+// Counter is an optional interface of a Mover. With it, a task also counts the messages that it
+// moved without a confirmation.
+type Counter interface {
+	// VisibleMessages returns how many messages of a queue can be received.
+	VisibleMessages(ctx context.Context, queue string) (int64, error)
+}
+
+// tally counts the messages that a task has moved.
+type tally struct {
+	confirmed int64
+	// unconfirmed is the most that may have moved besides: in rounds that failed, and after the
+	// last report of an earlier owner.
+	unconfirmed int64
+}
+
+// final returns the count with which a task ends. Of the unconfirmed messages, those count as
+// moved that the source had at the start and no longer has.
+func (n tally) final(ctx context.Context, log *slog.Logger, mover Mover, t *catalog.Task) int64 {
+	counter, ok := mover.(Counter)
+	if !ok || n.unconfirmed == 0 || n.confirmed >= t.ToMove {
+		return n.confirmed
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	left, err := counter.VisibleMessages(ctx, t.Source)
+	if err != nil {
+		log.LogAttrs(ctx, slog.LevelWarn, "cannot count the source; the task may report too few moved messages", slog.Any("error", err))
+		return n.confirmed
+	}
+	return n.confirmed + min(max(t.ToMove-left-n.confirmed, 0), n.unconfirmed)
+}
