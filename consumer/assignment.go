@@ -103,7 +103,7 @@ func (a *assignment) trouble() error {
 	defer a.mu.Unlock()
 	errs := []error{a.final, a.err}
 	for _, o := range a.owners {
-		errs = append(errs, o.broken())
+		errs = append(errs, cmp.Or(o.broken(), o.readError()))
 	}
 	return errors.Join(errs...)
 }

@@ -56,6 +56,9 @@ type Options struct {
 	// Home tells which queues this process serves where it is one of several; nil = all that
 	// the read sessions of their consumers get.
 	Home Home
+	// CheckClock compares the local clock with the server's write times once a minute while
+	// journals are written, and logs a warning if they differ by more than a second.
+	CheckClock bool
 	// Logger; nil discards.
 	Logger *slog.Logger
 	// Registerer of the metrics; nil keeps them unregistered.
@@ -96,6 +99,7 @@ type process struct {
 	bodies   *budget        // bytes of messages that are loaded
 	delayed  *budget        // messages
 	memory   *budget        // of what is received
+	skew     *skewMonitor
 }
 
 // Consumer holds the shared consumers of all queues in use by this process.
@@ -129,6 +133,7 @@ func New(opts Options) (*Consumer, error) {
 	c := &Consumer{
 		process: &process{
 			opts:     opts,
+			skew:     newSkewMonitor(&opts),
 			journals: journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
 			bodies:   newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
 		},

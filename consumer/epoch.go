@@ -68,7 +68,8 @@ type epoch struct {
 	pending, sealed batch
 	ops             []lease.Op
 	appending       bool
-	appendBy        int64 // deadline of the append, ms
+	appendBy        int64     // deadline of the append, ms
+	skewSent        time.Time // when the append was sent, if the clock skew is measured with it
 	catchUps        []*catchUp
 	mover           mover
 	moving          []*call // MoveOuts whose moves are not over
@@ -216,7 +217,11 @@ func (ep *epoch) open(ctx context.Context) error {
 	}
 	ep.readahead = &readahead{
 		open: func(ctx context.Context, offset int64) (*ydb.Reader, error) {
-			return ep.source(ctx, ydb.ReadRequest{Offset: offset, Since: ep.readFrom()})
+			reader, err := ep.source(ctx, ydb.ReadRequest{Offset: offset, Since: ep.readFrom()})
+			if ctx.Err() == nil {
+				o.noteRead(err)
+			}
+			return reader, err
 		},
 		post: ep.post,
 		log:  o.log,

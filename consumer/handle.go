@@ -34,6 +34,7 @@ func (ep *epoch) handle(now int64, e *event) error {
 	case eventReadaheadLost:
 		return e.err
 	case eventEnded:
+		ep.owner.ended.Store(true)
 		ep.end(now)
 	case eventChildAsks:
 		ep.answerChild(e.child)
@@ -242,6 +243,7 @@ func (ep *epoch) flush(now int64) error {
 		return nil
 	}
 	ep.ops = ep.machine.TakeOps(ep.ops[:0])
+	ep.skewSent = ep.skew.begin()
 	if err := ep.journal.Append(now, ep.ops, snapshot); err != nil {
 		return err
 	}
@@ -260,6 +262,9 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 	}
 	ep.appending = false
 	ep.commits.acked(now)
+	if sent := ep.skewSent; !sent.IsZero() {
+		ep.spawn(func(ctx context.Context) { ep.skew.measure(ctx, ep.remote, ep.owner.partition, sent) })
+	}
 	if ack.SnapshotOffset >= 0 {
 		ep.watermarks.set(ep.owner.partition, ack.SnapshotOffset)
 		ep.requestSnapshots(ack.SnapshotOffset)

@@ -43,6 +43,10 @@ type owner struct {
 
 	serving atomic.Bool
 	trouble atomic.Pointer[error]
+	// readErr is why the readahead could not open its session; see noteRead.
+	readErr atomic.Pointer[error]
+	// ended: the partition was split, and the readahead has reached its end.
+	ended atomic.Bool
 	// committed is the offset the server has confirmed.
 	committed atomic.Int64
 	// cursor is the offset of the next message to load.

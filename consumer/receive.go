@@ -20,6 +20,9 @@ const readYourWrites = 200 * time.Millisecond
 // is ErrUnavailable. Other errors: ErrQueueGone, ErrOverLimit.
 func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	got, err := q.receive(ctx, r)
+	if err == nil && len(got) == 0 && !q.waits.isClosed() {
+		err = q.readable(ctx)
+	}
 	if errors.Is(err, ErrUnavailable) && q.assignment.turnsOutGone(ctx) {
 		err = ErrQueueGone
 	}

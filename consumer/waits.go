@@ -23,6 +23,13 @@ func (w *waitList) waiting() bool {
 	return w.calls.Len() > 0
 }
 
+// isClosed reports whether close was called.
+func (w *waitList) isClosed() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.closed
+}
+
 // push adds a poll at the end. After close the poll is answered at once.
 func (w *waitList) push(c *call) {
 	w.mu.Lock()

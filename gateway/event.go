@@ -11,7 +11,7 @@ import (
 )
 
 // event is what is known of one request when it is over. It becomes one log
-// line: at debug level, or as a warning when the fault is ours.
+// line: at debug level, or as a warning for a server error that unserved does not report.
 type event struct {
 	start     time.Time
 	requestID string
@@ -33,7 +33,8 @@ func (s *Server) finish(r *http.Request, e *event) {
 	took := s.opts.Now().Sub(e.start)
 	s.metrics.observe(e, took)
 	level := slog.LevelDebug
-	if e.status >= http.StatusInternalServerError && r.Context().Err() == nil {
+	reported := s.unserved.observe(r.Context(), e, e.start.Add(took))
+	if e.status >= http.StatusInternalServerError && r.Context().Err() == nil && !reported {
 		level = slog.LevelWarn
 	}
 	if !s.opts.Logger.Enabled(r.Context(), level) {

@@ -22,8 +22,11 @@ type metrics struct {
 	givenBack   prometheus.Counter
 }
 
-func newMetrics(r prometheus.Registerer) *metrics {
+func newMetrics(r prometheus.Registerer, unservedQueues func() float64) *metrics {
 	f := promauto.With(r) // a nil Registerer leaves them unregistered
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "sqsgate_gateway_queues_unserved", Help: "Queues whose latest requests ended in ServiceUnavailable; /queuez lists the causes.",
+	}, unservedQueues)
 	return &metrics{
 		requests: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "sqsgate_gateway_requests_total", Help: "Requests answered, by action, protocol and error code.",

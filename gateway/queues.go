@@ -147,6 +147,7 @@ func (s *Server) QueueChanged(q catalog.Queue, deleted bool) {
 	}
 	s.queues.forget(q.Name)
 	s.purged.clear(q.Name)
+	s.unserved.forget(q.Name)
 	if s.opts.Catalog.Ready() == nil { // else it may have been long ago
 		s.deleted.mark(q.Name)
 	}
@@ -226,6 +227,9 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*queue, e
 	}
 	q, err := s.queues.get(ctx, name)
 	if err != nil {
+		if errors.Is(err, catalog.ErrUnavailable) && s.opts.Catalog.Has(name) {
+			c.event.queue = name // it exists, but cannot be served
+		}
 		return nil, err
 	}
 	c.event.queue = q.Name

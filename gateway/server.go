@@ -42,6 +42,7 @@ type Server struct {
 	bodies      bodies
 	answers     answers
 	recent      recentWrites
+	unserved    *unserved
 	// waits ends with EndWaits.
 	waits    context.Context
 	endWaits context.CancelFunc
@@ -58,13 +59,14 @@ func New(opts Options) (*Server, error) {
 	}
 	s := &Server{
 		opts:    opts,
-		metrics: newMetrics(opts.Registerer),
 		queues:  newQueues(opts),
 		bodies:  bodies{newBudget(opts.MaxInFlightBytes)},
 		answers: answers{newBudget(opts.MaxAnswerBytes)},
 		purged:  newCooldown(opts.PurgeCooldown, opts.Now),
 		deleted: newCooldown(opts.DeleteCooldown, opts.Now),
 	}
+	s.unserved = newUnserved(opts.Logger)
+	s.metrics = newMetrics(opts.Registerer, func() float64 { return float64(len(s.unserved.list(opts.Now()))) })
 	s.waits, s.endWaits = context.WithCancel(context.Background())
 	s.callers.Store(newCallers(opts.Auth, opts.KeyLimits, nil))
 	s.maxInFlight.Store(int64(opts.MaxInFlight))

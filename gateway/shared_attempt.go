@@ -39,7 +39,7 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 	case opSend, opReceive, opPurge, opCounts, opMove, opCatalog, opRelease:
 	}
 	if s.opts.Homes.Here(q.key) && a.take(s.perform(ctx, q, &a.op)) == nil {
-		return a.result(ctx, nil)
+		return a.result(nil)
 	}
 	if !a.ends.IsZero() {
 		var leave context.CancelFunc
@@ -75,16 +75,16 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 		first := attempt{s: s, q: q, op: a.op} // a is in use while a late answer is read
 		request.Late = first.late
 	}
-	return a.result(ctx, s.opts.Homes.Do(ctx, request))
+	return a.result(s.opts.Homes.Do(ctx, request))
 }
 
 // result is the outcome of the whole operation; err is why it could not be carried out.
-func (a *attempt) result(ctx context.Context, err error) outcome {
+func (a *attempt) result(err error) outcome {
 	if err == nil {
 		err = a.all.err
 	}
 	if err != nil {
-		a.fail(ctx, err)
+		a.fail(err)
 	}
 	return a.all
 }
@@ -144,6 +144,7 @@ func (a *attempt) remaining() *operation {
 // take keeps an outcome. The error says whether it is to be repeated, for the entries that have
 // no other answer.
 func (a *attempt) take(o outcome) error {
+	a.all.moved += o.moved // a move may fail after some messages
 	if o.err != nil {
 		a.all.err = nil
 		if repeatable(o.err) {
@@ -153,7 +154,6 @@ func (a *attempt) take(o outcome) error {
 		return nil
 	}
 	a.all.received, a.all.counts = o.received, o.counts
-	a.all.moved += o.moved
 	if a.op.kind == opSend {
 		return a.takeSent()
 	}
@@ -190,9 +190,9 @@ func (a *attempt) takeSent() (last error) {
 }
 
 // fail ends the operation with an error for all that has no answer.
-func (a *attempt) fail(ctx context.Context, err error) {
-	if a.op.kind == opReceive && a.waitIsOver(ctx) {
-		a.all.err = nil // no messages, as at a gateway that is alone
+func (a *attempt) fail(err error) {
+	if !a.ends.IsZero() && a.s.waits.Err() != nil {
+		a.all.err = nil // a long poll that is ended because the process stops returns no messages
 		return
 	}
 	for _, i := range a.which {
@@ -206,11 +206,6 @@ func (a *attempt) fail(ctx context.Context, err error) {
 	if len(a.which) == 0 && a.op.kind != opSend {
 		a.all.err = err
 	}
-}
-
-// waitIsOver reports whether a receive waited as long as it was to, or the process stops.
-func (a *attempt) waitIsOver(ctx context.Context) bool {
-	return !a.ends.IsZero() && (a.s.waits.Err() != nil || ctx.Err() != nil && !time.Now().Before(a.ends))
 }
 
 // repeatable reports whether an error says that the queue is served elsewhere, or could not be served

@@ -276,6 +276,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		MaxReceivedBytes: receivedBytes(p.cfg.Limits),
 		MaxDelayed:       int64(p.cfg.Limits.DelayedMessages),
 		SkipOversized:    p.cfg.Receive.Oversize == config.OversizeSkip,
+		CheckClock:       !p.cfg.Embedded(),
 		Writers:          p.pool,
 		Resolve:          p.catalog.Target,
 		Logger:           p.log,
@@ -346,7 +347,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	adminHandler, err := admin.New(admin.Options{
 		Gatherer: p.reg,
 		Checks:   checks,
-		Queues:   func() error { return errors.Join(p.consumer.Ready(), p.catalog.Troubles(), p.several.troubles()) },
+		Queues:   func() error { return errors.Join(edge.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.several.troubles()) },
 		API:      edge.Overview(),
 		Profiles: p.cfg.AdminProfiles,
 		Token:    string(p.cfg.AdminToken),

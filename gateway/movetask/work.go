@@ -47,12 +47,14 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, pausing 
 		if failures++; did.err == nil {
 			failures = 0
 		} else {
-			moved.unconfirmed += int64(batch(t.Rate) - did.moved)
 			log.LogAttrs(ctx, slog.LevelWarn, "moving messages failed", slog.Any("error", did.err), slog.Int("failures", failures))
 		}
 		did.failures, did.took, did.age = failures, time.Since(began), time.Since(time.UnixMilli(t.Started))
 		next := decide(t.Rate, did)
 		if next.status.Active() {
+			if did.err != nil { // an error that ends the task comes with an exact count
+				moved.unconfirmed += int64(batch(t.Rate) - did.moved)
+			}
 			if time.Since(reported) >= reportEvery-next.pause {
 				if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: moved.confirmed}); !ok {
 					return

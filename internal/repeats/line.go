@@ -22,8 +22,13 @@ type Line struct {
 
 // News reports whether a failure is worth a line of the log: none with this text was in the
 // last ten minutes, or it works since.
-func (l *Line) News(err error) bool {
-	text, now := err.Error(), time.Now()
+func (l *Line) News(err error) bool { return l.news(err.Error()) }
+
+// Due is News for a condition that is logged as one, however its description changes.
+func (l *Line) Due() bool { return l.news("") }
+
+func (l *Line) news(text string) bool {
+	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if at, ok := l.said[text]; ok && now.Sub(at) < reminder {

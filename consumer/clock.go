@@ -1,0 +1,96 @@
+package consumer
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"sqsgate/internal/repeats"
+	"sqsgate/internal/ydb"
+)
+
+const (
+	// toleratedSkew is how far the gateway's clock may be from the cluster's. SQS counts
+	// visibility timeouts and delays in whole seconds.
+	toleratedSkew = time.Second
+	// skewInterval is the minimum time between two measurements.
+	skewInterval = time.Minute
+)
+
+// skewMonitor compares the gateway's clock with the write times of the topic server. Visibility
+// deadlines are wall-clock times that pass from one owner to the next, and delays and retention
+// count from the server's write times, so they are only as exact as the clocks agree.
+//
+// It measures after a journal append, so an idle gateway makes no calls for it.
+type skewMonitor struct {
+	log    *slog.Logger
+	gauge  prometheus.Gauge
+	next   atomic.Int64 // when the next measurement is due, ms since the epoch
+	warned repeats.Line
+}
+
+// newSkewMonitor returns nil, which never measures, unless Options.CheckClock is set.
+func newSkewMonitor(opts *Options) *skewMonitor {
+	gauge := promauto.With(opts.Registerer).NewGauge(prometheus.GaugeOpts{
+		Name: "sqsgate_consumer_clock_skew_seconds",
+		Help: "Lower bound on how far the gateway's clock is ahead of the cluster's; negative if it is behind.",
+	})
+	if !opts.CheckClock {
+		return nil
+	}
+	return &skewMonitor{log: opts.Logger, gauge: gauge}
+}
+
+// begin is called before a journal append. It returns the current time if the append is to be
+// measured, and otherwise the zero time.
+func (m *skewMonitor) begin() time.Time {
+	if m == nil {
+		return time.Time{}
+	}
+	now, next := time.Now(), m.next.Load()
+	// A due time more than one interval away means that the clock was set back.
+	if left := next - now.UnixMilli(); left > 0 && left <= skewInterval.Milliseconds() ||
+		!m.next.CompareAndSwap(next, now.Add(skewInterval).UnixMilli()) {
+		return time.Time{}
+	}
+	return now
+}
+
+// measure reads the last write time of a journal partition that has acknowledged an append sent at
+// the given time. That write happened between then and the response, so a write time outside this
+// interval proves a skew, however slow the cluster is.
+func (m *skewMonitor) measure(ctx context.Context, r *remote, partition int64, sent time.Time) {
+	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
+	defer cancel()
+	resp, err := r.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: r.journalTopic, IncludeStats: true})
+	var result Ydb_Topic.DescribeTopicResult
+	if ydb.Operation(resp.GetOperation(), err, &result) != nil {
+		return // requests report an outage; the next measurement follows in a minute
+	}
+	var last *timestamppb.Timestamp
+	for _, p := range result.GetPartitions() {
+		if p.GetPartitionId() == partition%r.journalPartitions {
+			last = p.GetPartitionStats().GetLastWriteTime()
+		}
+	}
+	if last.GetSeconds() == 0 {
+		return // the server did not report it
+	}
+	written := last.AsTime()
+	skew := (max(sent.Sub(written), 0) + min(time.Since(written), 0)).Truncate(time.Millisecond)
+	m.gauge.Set(skew.Seconds())
+	if skew.Abs() <= toleratedSkew {
+		if m.warned.Over() {
+			m.log.Info("clock agrees with the cluster again")
+		}
+	} else if m.warned.Due() {
+		m.log.Warn("clock differs from the cluster's; visibility timeouts, delays and retention are off by the difference",
+			slog.Duration("ahead_by", skew), slog.Duration("tolerated", toleratedSkew))
+	}
+}
