@@ -19,6 +19,7 @@ type Conn struct {
 }
 
 func newConn(database string, cc grpc.ClientConnInterface, l *link) *Conn {
+	cc = withDeadlines{cc}
 	return &Conn{
 		database: database,
 		topics:   Ydb_Topic_V1.NewTopicServiceClient(cc),

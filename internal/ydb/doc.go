@@ -11,6 +11,9 @@
 //     are bounded by what the caller grants. [Source] reads single messages and ranges with it.
 //   - [OpenWriter], [SendWrite] and [ReceiveWrite] are a write session of one producer in
 //     one partition.
+//   - Every wait has a limit and fails with [ErrNoResponse]: unary calls of a Conn, the opening of
+//     a session ([Await]), and a read session that stops responding ([Watchdog]). Callers limit
+//     their waits for acknowledgements, because only they know how much they have written.
 //   - [Direct] hands messages of a stream over by calls, where the server is in this process.
 //   - [TopicMaker] makes topics on clusters that refuse some settings. An administrator may
 //     allow only certain write speeds and retentions, and may forbid important consumers;
@@ -24,5 +27,6 @@
 //
 // Goroutines: one per dialled Conn opens the driver, with back-off, and afterwards asks the
 // cluster every few seconds whether it still answers; until the driver is open every call
-// fails with codes.Unavailable. A Reader has one while it returns credit. Close stops them and waits.
+// fails with codes.Unavailable. A Reader has one while it sends a request and one while
+// it describes the topic. Close stops them and waits.
 package ydb

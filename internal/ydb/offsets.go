@@ -27,3 +27,20 @@ func Committed(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path
 	}
 	return 0, fmt.Errorf("%w: %d of %s", ErrNoPartition, partition, path)
 }
+
+// retained returns the offset of the first message that a partition still holds and the one after
+// its last. They are equal if it is empty, and 0 if the server has no statistics of it.
+func retained(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) (start, end int64, err error) {
+	resp, err := topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: true})
+	var result Ydb_Topic.DescribeTopicResult
+	if err := Operation(resp.GetOperation(), err, &result); err != nil {
+		return 0, 0, fmt.Errorf("describing %s: %w", path, err)
+	}
+	for _, p := range result.GetPartitions() {
+		if p.GetPartitionId() == partition {
+			offsets := p.GetPartitionStats().GetPartitionOffsets()
+			return offsets.GetStart(), offsets.GetEnd(), nil
+		}
+	}
+	return 0, 0, nil
+}

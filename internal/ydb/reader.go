@@ -50,31 +50,52 @@ type ReadRequest struct {
 	Since time.Time
 	// Credit is how many bytes the server may send before the first Grant.
 	Credit int64
+	// Idle reports that nobody needs messages at present, so that a silent session is not
+	// probed. It must not block. Nil means never.
+	Idle func() bool
 }
 
-// Reader is one read session.
+// Reader is one read session. A session that stops responding fails with ErrNoResponse.
 type Reader struct {
+	req     ReadRequest
 	stream  Ydb_Topic_V1.TopicService_StreamReadClient
 	cancel  context.CancelFunc
 	session int64
 	start   int64
 	end     int64
 
-	granted atomic.Int64 // bytes not told to the server yet
-	granter *ondemand.Task
+	next      atomic.Int64 // see Position
+	credit    atomic.Int64 // bytes granted and not used
+	granted   atomic.Int64 // bytes not told to the server yet
+	statusDue atomic.Bool  // a status request is to be sent
+	emptiedTo atomic.Int64 // the partition was seen empty with this end
+	sender    *ondemand.Task
+	// checkEmptied describes the topic and sets emptiedTo; describer runs it in the background.
+	checkEmptied func() error
+	describer    *ondemand.Task
+	watchdog     *Watchdog
+	firstData    *time.Timer // nil if there was nothing to read at the opening
+
+	// These belong to the goroutine that calls Read.
+	filtering bool      // Since may exclude every message that is left
+	stalled   time.Time // since when messages are overdue; zero if they are not
+	ended     *PartitionEndedError
 }
 
-// OpenReader starts a session and waits until the server has given it the partition.
-// ctx bounds the life of the Reader, not only the opening. A topic or partition
+// OpenReader starts a session and waits until the server has given it the partition, at most
+// ResponseTimeout. ctx bounds the life of the Reader, not only the opening. A topic or partition
 // that does not exist is an *Error with SCHEME_ERROR.
 func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req ReadRequest) (*Reader, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &Reader{cancel: cancel}
-	if err := r.open(ctx, topics, req); err != nil {
+	r := &Reader{req: req, cancel: cancel, filtering: !req.Since.IsZero()}
+	began := time.Now()
+	if err := Await(cancel, func() error { return r.open(ctx, topics, req) }); err != nil {
 		cancel()
 		return nil, fmt.Errorf("reading %s partition %d from %d: %w", req.Path, req.Partition, req.Offset, err)
 	}
-	r.granter = ondemand.New(r.sendGrants)
+	r.next.Store(max(req.Offset, r.start))
+	r.sender = ondemand.New(r.sendRequests)
+	r.watch(ctx, topics, time.Since(began))
 	r.Grant(req.Credit)
 	return r, nil
 }
@@ -126,74 +147,137 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 	}
 }
 
-// Bounds tells the offsets of the first retained message and behind the last
-// one, as of Open.
+// Bounds returns the offsets that the server reported at the opening. end follows the last
+// message. start is only a lower bound of the first one: retention may have removed more, or all.
 func (r *Reader) Bounds() (start, end int64) { return r.start, r.end }
+
+// Position is the offset below which Read returns no more messages.
+func (r *Reader) Position() int64 { return r.next.Load() }
 
 // Grant lets the server send this many bytes more. It does not block.
 func (r *Reader) Grant(bytes int64) {
+	r.credit.Add(bytes)
 	r.granted.Add(bytes)
-	r.granter.Wake()
+	r.sender.Wake()
 }
 
-// sendGrants is the only sender once the session is open. It has a goroutine of
+// sendRequests is the only sender once the session is open. It has a goroutine of
 // its own because the receiving one must never wait in a send: the server may be in
 // a send itself, of the reason why it ends the session.
-func (r *Reader) sendGrants() {
-	bytes := r.granted.Swap(0)
-	if bytes == 0 {
-		return // told together with an earlier grant
+func (r *Reader) sendRequests() {
+	if bytes := r.granted.Swap(0); bytes != 0 {
+		_ = r.stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{ // Read tells why it fails
+			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
+				ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
+			},
+		})
 	}
-	_ = r.stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{ // Read tells why it fails
-		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
-			ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
-		},
-	})
+	if r.statusDue.Swap(false) {
+		_ = r.stream.Send(StatusRequest(r.session)) // likewise
+	}
 }
 
-// Read waits for messages. It returns those of one answer of the server, in
-// offset order, and the bytes they cost of what was granted.
+// StatusRequest asks for the status of a partition session. It serves as a probe: the node that
+// holds the session responds from memory, regardless of credit and quotas.
+func StatusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClient {
+	return &Ydb_Topic.StreamReadMessage_FromClient{
+		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_PartitionSessionStatusRequest{
+			PartitionSessionStatusRequest: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusRequest{
+				PartitionSessionId: partitionSession,
+			},
+		},
+	}
+}
+
+// Read waits for messages. It returns those of one response, in offset order, and the bytes they
+// cost of what was granted. It returns no messages if retention has emptied the partition;
+// Position has then advanced to where the next message will be written.
 func (r *Reader) Read() (messages []Message, cost int64, err error) {
-	for {
+	for r.ended == nil {
+		r.watchdog.Waiting()
 		msg, err := r.receive()
-		if err != nil {
+		if err := r.watchdog.Heard(err); err != nil {
 			return nil, 0, err
 		}
 		switch {
 		case msg.GetReadResponse() != nil:
-			response := msg.GetReadResponse()
-			return flatten(response), response.GetBytesSize(), nil
+			if messages, cost := r.take(msg.GetReadResponse()); len(messages) > 0 {
+				return messages, cost, nil
+			}
+		case msg.GetPartitionSessionStatusResponse() != nil:
+			err = r.noteStatus(msg.GetPartitionSessionStatusResponse())
 		case msg.GetEndPartitionSession() != nil:
-			return nil, 0, &PartitionEndedError{Children: msg.GetEndPartitionSession().GetChildPartitionIds()}
+			r.ended = &PartitionEndedError{Children: msg.GetEndPartitionSession().GetChildPartitionIds()}
+			err = r.checkEmptied() // the message does not say at which offset the partition ends
 		case msg.GetStopPartitionSessionRequest() != nil:
-			return nil, 0, ErrReadStopped
+			err = ErrReadStopped
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+		if end := r.emptiedTo.Load(); end > r.next.Load() {
+			r.advance(end)
+			return nil, 0, nil
 		}
 	}
+	return nil, 0, r.ended
 }
 
-// Upto hands the messages below offset end to visit, in order, until it has had the last of
-// them or wants no more, and grants what they cost. Where nothing is written up to end the
-// server is waited for. Errors are those of Read.
+// take returns the messages of a response and their cost.
+func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messages []Message, cost int64) {
+	messages, cost = flatten(response), response.GetBytesSize()
+	r.credit.Add(-cost)
+	for len(messages) > 0 && messages[0].Offset < r.next.Load() {
+		messages = messages[1:] // in flight when they were reported as removed
+	}
+	if len(messages) == 0 {
+		r.Grant(cost)
+		return nil, 0
+	}
+	r.filtering = false
+	r.advance(messages[len(messages)-1].Offset + 1)
+	return messages, cost
+}
+
+func (r *Reader) advance(position int64) {
+	r.next.Store(position)
+	r.stalled = time.Time{}
+}
+
+// Upto passes the messages below offset end to visit, in order, until none is left or visit
+// wants no more, and grants what they cost. Messages that retention has removed are skipped. If
+// end is beyond the end of an active partition, it waits for more to be written. Errors are those of Read.
 func (r *Reader) Upto(end int64, visit func(*Message) (more bool)) error {
-	for {
+	r.filtering = false // the caller knows of a message that passes
+	for r.Position() < end {
 		messages, cost, err := r.Read()
+		if ended := (*PartitionEndedError)(nil); errors.As(err, &ended) {
+			return nil
+		}
 		if err != nil {
 			return err
 		}
 		for i := range messages {
-			m := &messages[i]
-			if m.Offset < end && !visit(m) || m.Offset >= end-1 {
+			if m := &messages[i]; m.Offset >= end || !visit(m) {
 				return nil
 			}
 		}
-		r.Grant(cost)
+		if r.Position() < end {
+			r.Grant(cost)
+		}
 	}
+	return nil
 }
 
-// Close ends the session and waits for its goroutine. A Read under way fails.
+// Close ends the session and waits for its goroutines. A Read in progress fails.
 func (r *Reader) Close() {
 	r.cancel()
-	r.granter.Close()
+	r.watchdog.Stop()
+	if r.firstData != nil {
+		r.firstData.Stop()
+	}
+	r.describer.Close()
+	r.sender.Close()
 }
 
 func (r *Reader) receive() (*Ydb_Topic.StreamReadMessage_FromServer, error) {

@@ -2,6 +2,7 @@ package ydb
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -25,7 +26,7 @@ func SourceOf(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int
 	}
 }
 
-// Bounds are the offset of the first message that is retained, and the one behind the last.
+// Bounds are those of [Reader.Bounds].
 func (open Source) Bounds(ctx context.Context) (start, end int64, err error) {
 	reader, err := open(ctx, ReadRequest{})
 	if err != nil {
@@ -50,14 +51,12 @@ func (open Source) At(ctx context.Context, offset int64) (m Message, ok bool, er
 		return m, false, err
 	}
 	defer reader.Close()
-	if start, end := reader.Bounds(); start >= end || offset >= end {
-		return m, false, nil
-	}
-	messages, _, err := reader.Read()
-	if err != nil {
-		return m, false, err
-	}
-	return messages[0], true, nil
+	_, end := reader.Bounds()
+	err = reader.Upto(end, func(first *Message) bool {
+		m, ok = *first, true
+		return false
+	})
+	return m, ok, err
 }
 
 // Since hands the messages of [from, upto) that were written at or after t to visit,
@@ -99,8 +98,11 @@ func (open Source) Each(ctx context.Context, offsets []int64, visit func(*Messag
 	return nil
 }
 
-// runGap is how far apart two offsets may be to be read in one session.
-const runGap = 200
+// runGap and runGapBytes are how far apart two offsets may be to be read in one session.
+const (
+	runGap      = 200
+	runGapBytes = 256 << 10
+)
 
 // run reads from the first offset on as long as the next one is near.
 func (open Source) run(ctx context.Context, offsets []int64, visit func(*Message)) ([]int64, error) {
@@ -109,11 +111,12 @@ func (open Source) run(ctx context.Context, offsets []int64, visit func(*Message
 		return nil, err
 	}
 	defer reader.Close()
-	if start, end := reader.Bounds(); start >= end {
-		return nil, nil // everything was removed
-	}
-	for {
+	_, end := reader.Bounds()
+	for reader.Position() < end {
 		messages, cost, err := reader.Read()
+		if ended := (*PartitionEndedError)(nil); errors.As(err, &ended) {
+			break
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -126,10 +129,13 @@ func (open Source) run(ctx context.Context, offsets []int64, visit func(*Message
 				offsets = offsets[1:]
 			}
 		}
-		next := messages[len(messages)-1].Offset + 1
-		if len(offsets) == 0 || offsets[0] > next+runGap {
+		if len(offsets) == 0 || len(messages) == 0 {
+			return nil, nil
+		}
+		if gap := offsets[0] - reader.Position(); gap > runGap || gap*cost/int64(len(messages)) > runGapBytes {
 			return offsets, nil
 		}
-		reader.Grant(max(cost, 256<<10))
+		reader.Grant(max(cost, runGapBytes))
 	}
+	return nil, nil // the rest was removed
 }

@@ -15,8 +15,21 @@ var ErrNoInit = errors.New("no init response")
 // OpenWriter begins a write session of a producer id and returns the last sequence
 // number the partition has of it. An earlier session of the same producer id is
 // over then, and what it wrote is counted. ctx bounds the life of the session.
-// What the server refuses is an *Error.
-func OpenWriter(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string) (Ydb_Topic_V1.TopicService_StreamWriteClient, int64, error) {
+// A rejection is an *Error; no response within ResponseTimeout is ErrNoResponse.
+func OpenWriter(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string) (stream Ydb_Topic_V1.TopicService_StreamWriteClient, last int64, err error) {
+	ctx, cancel := context.WithCancel(ctx) // after a success it ends with the caller's
+	err = Await(cancel, func() (err error) {
+		stream, last, err = initWriter(ctx, topics, path, partition, producer)
+		return err
+	})
+	if err != nil {
+		cancel()
+		return nil, 0, err
+	}
+	return stream, last, nil
+}
+
+func initWriter(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string) (Ydb_Topic_V1.TopicService_StreamWriteClient, int64, error) {
 	stream, err := topics.StreamWrite(ctx)
 	if err != nil {
 		return nil, 0, err

@@ -1,0 +1,85 @@
+package ydb
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/ondemand"
+)
+
+// A read session receives nothing in three cases that look alike: there is nothing to read, the
+// session is dead, or retention has removed everything from the read offset on. A status request
+// distinguishes the first two. For the third the topic must be described, because a session
+// without a consumer always reports 0 as the start of the partition.
+
+const (
+	// minFirstData is the least that the first messages are awaited before the topic is described.
+	minFirstData = 20 * time.Millisecond
+	// stallTimeout ends a session that responds to status requests but withholds messages. It is
+	// long, because a read quota has the same effect.
+	stallTimeout = time.Minute
+)
+
+// watch starts watching an open session. opening is how long the server took to open it.
+func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, opening time.Duration) {
+	r.checkEmptied = func() error {
+		// While any message is retained, the server skips a gap by itself.
+		start, end, err := retained(ctx, topics, r.req.Path, r.req.Partition)
+		if err == nil && start >= end {
+			r.emptiedTo.Store(end)
+		}
+		return err
+	}
+	r.describer = ondemand.New(func() {
+		// A failure is retried after the next probe.
+		if r.checkEmptied() == nil && r.emptiedTo.Load() > r.next.Load() {
+			r.requestStatus() // the response wakes Read
+		}
+	})
+	r.watchdog = NewWatchdog(r.probe, r.cancel)
+	if first := r.next.Load(); first < r.end {
+		r.firstData = time.AfterFunc(max(minFirstData, 2*opening), func() {
+			if r.next.Load() == first && ctx.Err() == nil {
+				r.describer.Wake()
+			}
+		})
+	}
+}
+
+// probe requests the status of the partition session, unless the caller has no use for messages.
+func (r *Reader) probe() bool {
+	if r.req.Idle != nil && r.req.Idle() {
+		return false
+	}
+	r.requestStatus()
+	return true
+}
+
+func (r *Reader) requestStatus() {
+	r.statusDue.Store(true)
+	r.sender.Wake()
+}
+
+// noteStatus handles a status response, which means that no messages came for a while.
+func (r *Reader) noteStatus(status *Ydb_Topic.StreamReadMessage_PartitionSessionStatusResponse) error {
+	if max(r.next.Load(), r.emptiedTo.Load()) >= status.GetPartitionOffsets().GetEnd() {
+		r.stalled = time.Time{}
+		return nil
+	}
+	switch {
+	case r.credit.Load() <= 0 || r.filtering:
+		r.stalled = time.Time{}
+	case r.stalled.IsZero():
+		r.stalled = time.Now()
+	case time.Since(r.stalled) >= stallTimeout:
+		return fmt.Errorf("waiting for offset %d: %w", r.next.Load(), ErrNoResponse)
+	}
+	if r.credit.Load() > 0 {
+		r.describer.Wake()
+	}
+	return nil
+}
