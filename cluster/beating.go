@@ -28,19 +28,16 @@ func Beating(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, databa
 		return nil, err
 	}
 	var view members.View
-	for view.Next() < end {
-		messages, cost, err := reader.Read()
-		if err != nil {
-			return nil, err
+	err = reader.Upto(end, func(m *ydb.Message) bool {
+		r, err := members.Decode(m.Data)
+		if err != nil || m.WriteTime < since.UnixMilli() {
+			r = members.Record{} // it changes nothing
 		}
-		for i := range messages {
-			r, err := members.Decode(messages[i].Data)
-			if err != nil || messages[i].WriteTime < since.UnixMilli() {
-				r = members.Record{} // it changes nothing
-			}
-			view.Apply(messages[i].Offset, r)
-		}
-		reader.Grant(cost)
+		view.Apply(m.Offset, r)
+		return true
+	})
+	if err != nil {
+		return nil, err
 	}
 	return view.Members(), nil
 }

@@ -70,6 +70,9 @@ func (c *Cluster) read(ctx context.Context) (read bool, err error) {
 			return read, err
 		}
 		read = true
+		if len(messages) == 0 {
+			end = 0 // retention has emptied the log
+		}
 		for i := range messages {
 			if messages[i].WriteTime >= request.Since.UnixMilli() { // servers go back to the beginning of a blob
 				c.apply(ctx, &messages[i])

@@ -16,9 +16,6 @@ import (
 	"sqsgate/members"
 )
 
-// ackTimeout is how long a session may leave a record unanswered before another is opened.
-const ackTimeout = 5 * time.Second
-
 // write writes joins, beats and what else is pending, one membership after the other.
 func (c *Cluster) write(ctx context.Context) {
 	var line repeats.Line
@@ -69,7 +66,7 @@ func (c *Cluster) session(ctx context.Context, self members.ID) (wrote bool, err
 	if err != nil {
 		return false, err
 	}
-	w := &writer{c: c, stream: stream, seq: seq, last: seq, acked: make(chan int64), failed: make(chan error, 1)}
+	w := &writer{c: c, stream: stream, cancel: cancel, seq: seq, last: seq, acked: make(chan int64), failed: make(chan error, 1)}
 	c.tasks.Go(func() { w.receive(ctx) })
 	if seq == 0 {
 		if err := w.send(c.record(members.Join, self)); err != nil {
@@ -78,7 +75,7 @@ func (c *Cluster) session(ctx context.Context, self members.ID) (wrote bool, err
 	}
 	tick := time.NewTicker(beatEvery)
 	defer tick.Stop()
-	silent := time.NewTimer(ackTimeout)
+	silent := time.NewTimer(ydb.ResponseTimeout)
 	defer silent.Stop()
 	for {
 		now, records := c.take()
@@ -98,14 +95,14 @@ func (c *Cluster) session(ctx context.Context, self members.ID) (wrote bool, err
 		case seq := <-w.acked:
 			w.last = max(w.last, seq)
 			wrote = true
-			silent.Reset(ackTimeout)
+			silent.Reset(ydb.ResponseTimeout)
 		case err := <-w.failed:
 			return wrote, err
 		case <-silent.C:
 			if w.last < w.seq {
-				return wrote, context.DeadlineExceeded
+				return wrote, ydb.ErrNoResponse
 			}
-			silent.Reset(ackTimeout) // a gateway that has left writes nothing
+			silent.Reset(ydb.ResponseTimeout) // a gateway that has left writes nothing
 		case <-ctx.Done():
 			return wrote, ctx.Err()
 		}
@@ -133,9 +130,10 @@ func (c *Cluster) record(kind members.Kind, self members.ID) members.Record {
 type writer struct {
 	c      *Cluster
 	stream Ydb_Topic_V1.TopicService_StreamWriteClient
-	seq    int64 // of the last record that was sent
-	last   int64 // of the last one that is stored
-	due    bool  // a beat is
+	cancel context.CancelFunc // ends the stream
+	seq    int64              // of the last record that was sent
+	last   int64              // of the last one that is stored
+	due    bool               // a beat is
 	acked  chan int64
 	failed chan error
 }
@@ -173,14 +171,15 @@ func (w *writer) send(r members.Record) error {
 		return err
 	}
 	w.seq++
-	return w.stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
+	request := &Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
 			Codec: codec.Raw,
 			Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{{
 				SeqNo: w.seq, CreatedAt: timestamppb.Now(), Data: data, UncompressedSize: int64(len(data)),
 			}},
 		}},
-	})
+	}
+	return ydb.Await(w.cancel, func() error { return w.stream.Send(request) })
 }
 
 // receive reads the answers until the session ends.
