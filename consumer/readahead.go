@@ -100,12 +100,14 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 			f.mu.Unlock()
 			return true, errors.New("the readahead was moved")
 		}
-		if n := len(messages); n > 0 {
-			f.next = messages[n-1].Offset + 1
+		f.next = reader.Position()
+		start := int64(-1)
+		if len(messages) == 0 { // retention has emptied the partition
+			start = f.next
 		}
 		f.credit -= cost
 		f.mu.Unlock()
-		f.post(event{kind: eventData, messages: messages, cost: cost, start: -1})
+		f.post(event{kind: eventData, messages: messages, cost: cost, start: start})
 	}
 }
 
