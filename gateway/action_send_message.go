@@ -15,8 +15,8 @@ const maxTrace = 1024
 //
 // Limits: 1 MiB or the queue's MaximumMessageSize, attributes included; 10
 // attributes; delay 0-900 s, on FIFO queues none but 0. Errors: MissingParameter,
-// InvalidParameterValue, InvalidMessageContents, RequestThrottled (FIFO),
-// ServiceUnavailable; the last leaves open whether the message was stored.
+// InvalidParameterValue, InvalidMessageContents, UnsupportedOperation (a changefeed),
+// RequestThrottled (the message is not stored), ServiceUnavailable (it may be).
 func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageRequest) (*api.SendResult, error) {
 	q, err := s.usedQueue(ctx, c, r.QueueURL)
 	if err != nil {

@@ -48,10 +48,14 @@ type pending struct {
 	index   int
 	state   atomic.Int32
 	grouped bool
+	// inDoubt says that the message was sent and then not found in the log. Unlike a
+	// sequence number that does not prove that it will never be there.
+	inDoubt bool
 	codec   int32
 	key     position // of the group
 	size    int64
 	data    *messageData
+	writer  *writer // set only while the call places the message
 
 	seq   int64     // 0 until it was put on the wire
 	floor int64     // its offset is not below
@@ -89,6 +93,12 @@ type call struct {
 	results []Result
 	left    atomic.Int64
 	done    chan struct{}
+	began   time.Time
+	timeout time.Duration // 0 without a deadline
+
+	// tickets await their verdicts; only the caller's goroutine uses the list.
+	tickets  []*ticket
+	verdicts chan *ticket
 }
 
 // single holds a call of one message in one allocation.
@@ -100,7 +110,8 @@ type single struct {
 	created timestamppb.Timestamp
 }
 
-func newCall(msgs []Message, now time.Time) *call {
+func newCall(ctx context.Context, msgs []Message) *call {
+	now := time.Now()
 	var (
 		c       *call
 		data    []messageData
@@ -114,7 +125,10 @@ func newCall(msgs []Message, now time.Time) *call {
 		c = &call{items: make([]pending, len(msgs)), results: make([]Result, len(msgs))}
 		data, created = make([]messageData, len(msgs)), &timestamppb.Timestamp{}
 	}
-	c.done = make(chan struct{})
+	c.done, c.began = make(chan struct{}), now
+	if deadline, ok := ctx.Deadline(); ok {
+		c.timeout = deadline.Sub(now)
+	}
 	c.left.Store(int64(len(msgs)))
 	created.Seconds, created.Nanos = now.Unix(), int32(now.Nanosecond())
 
@@ -180,11 +194,8 @@ func (c *call) wait(ctx context.Context) {
 	<-c.done
 }
 
-// size returns the bytes of the whole call.
-func (c *call) size() int64 {
-	total := int64(0)
-	for i := range c.items {
-		total += c.items[i].size
-	}
-	return total
+// past reports whether a time is beyond a share of the call's timeout, given in percent. No
+// time is for a call without a deadline.
+func (c *call) past(at time.Time, share time.Duration) bool {
+	return c.timeout > 0 && at.Sub(c.began) > c.timeout/100*share
 }

@@ -55,6 +55,8 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 		return fate{}
 	}
 	// Of every third run the first sessions have no producer ids.
+	// In every other run the window holds two messages, so that calls wait for admission.
+	s.speed = int64(seed%2) * 1200
 	p := newPool(t, s, Options{Producers: 3, NewIDs: int(seed%3) / 2 * 5})
 
 	splitting, stop := context.WithCancel(t.Context())
@@ -66,6 +68,7 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 		}
 	})
 	placed := map[string]Result{}
+	throttled := map[string]bool{}
 	var work sync.WaitGroup
 	for w := range writers {
 		work.Go(func() {
@@ -84,12 +87,21 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 				if !patient {
 					ctx, cancel = context.WithTimeout(ctx, time.Duration(roll(8000))*time.Microsecond)
 				}
+				closed := map[string]bool{} // groups with a throttled message
 				for i, r := range p.Write(ctx, standard, batch) {
+					if g := batch[i].Group; g != "" && closed[g] && !errors.Is(r.Err, ErrThrottled) {
+						t.Errorf("%s follows a throttled message of its group and has %v", batch[i].Record.Data, r.Err)
+					}
 					switch {
 					case r.Err == nil:
 						mu.Lock()
 						placed[string(batch[i].Record.Data)] = r
 						mu.Unlock()
+					case !patient && errors.Is(r.Err, ErrThrottled):
+						mu.Lock()
+						throttled[string(batch[i].Record.Data)] = true
+						mu.Unlock()
+						closed[batch[i].Group] = true
 					case patient || !errors.Is(r.Err, ErrUnavailable):
 						t.Errorf("%s: %v", batch[i].Record.Data, r.Err)
 					}
@@ -105,7 +117,7 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 		known := p.topic(standard.Path)
 		known.mu.RLock()
 		for _, w := range known.writers {
-			if n := w.queued.Load(); n != 0 {
+			if n := w.gate.queued.Load() + w.gate.waiting.Load(); n != 0 {
 				t.Errorf("partition %d still counts %d bytes", w.id, n)
 			}
 		}
@@ -120,6 +132,9 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 		for offset, body := range s.bodies(id) {
 			if seen[body] {
 				t.Errorf("%s is stored twice", body)
+			}
+			if throttled[body] {
+				t.Errorf("%s is throttled and stored", body)
 			}
 			seen[body] = true
 			if r, ok := placed[body]; ok && (r.Partition != id || r.Offset != int64(offset)) {

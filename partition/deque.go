@@ -23,6 +23,15 @@ func (d *deque[T]) pop() T {
 	return v
 }
 
+// remove takes out the i-th item, in time proportional to i.
+func (d *deque[T]) remove(i int) T {
+	items := d.items()
+	v := items[i]
+	copy(items[1:], items[:i])
+	d.pop()
+	return v
+}
+
 // compact makes room at the end once the dead front is most of a full slice, so
 // that pushing stays amortised constant without growing for ever.
 func (d *deque[T]) compact() {

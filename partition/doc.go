@@ -14,6 +14,18 @@
 // what it had on the wire and then hands the rest, in order, to the children;
 // until that moment new messages of its groups still queue behind it.
 //
+// # Admission
+//
+// The producers of a partition hold only a small window of bytes. Other messages wait at the
+// partition's gate (admission.go), in the goroutine of their call (place.go). The gate rejects those
+// that the drain rate (drain_rate.go) would not let finish in time. ErrThrottled is only ever given
+// to a message that is certain not to be stored. A Sequence bypasses the gate. See ADR 37.
+//
+// # Deadlines
+//
+// Package ydb limits the opening of sessions and describe calls. A session that stops
+// acknowledging is ended (silence.go); the next one fences it and learns what it has stored.
+//
 // # Goroutines
 //
 // A producer with work runs one goroutine that sends and one that receives; both
@@ -23,7 +35,7 @@
 //
 // # Locks
 //
-// Pool.mu, then topic.mu, then producer.mu; none is held over I/O. wire.turn is held while
+// Pool.mu, then topic.mu, then producer.mu, then gate.mu; none is held over I/O. wire.turn is held while
 // a request is sent, and comes before producer.mu; no goroutine waits for it with another lock. topic.mu is held
 // shared while messages are placed on producers and alone while the map changes or
 // a producer hands over, which makes the hand-over atomic for every group.

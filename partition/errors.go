@@ -13,11 +13,11 @@ import (
 )
 
 var (
-	// ErrThrottled says that the FIFO partition's rate is used up. The message
-	// was not written.
+	// ErrThrottled says that the partition cannot take the message in time: its FIFO rate or
+	// its write quota is used up, or the server is overloaded. The message is never written.
 	ErrThrottled = errors.New("partition rate exceeded")
 	// ErrOverloaded says that the partition's queue is full. The message was not
-	// written.
+	// written. Except in an outage, the error is also an ErrThrottled.
 	ErrOverloaded = errors.New("partition queue is full")
 	// ErrUnavailable says that the caller's time ran out, or the pool was
 	// stopped, before an answer came. The message may or may not be written.
@@ -30,6 +30,9 @@ var (
 	// ErrRefused says that the topic does not take the message, for what it is: its codec
 	// or its size. The cause is the server's own.
 	ErrRefused = errors.New("topic does not take the message")
+	// ErrReadOnly says that the topic accepts no writes at all, as a changefeed does. It is
+	// also an ErrRefused.
+	ErrReadOnly = fmt.Errorf("%w: it is read-only, such as a changefeed", ErrRefused)
 )
 
 var (
@@ -90,6 +93,17 @@ func classify(err error) failure {
 // takenOver reports whether a second session began to write under the producer id: another
 // process of the same name, or the ghost of a session of our own. It is reported as a bad request.
 func takenOver(err error) bool {
+	return says(err, Ydb.StatusIds_BAD_REQUEST, "killed by another session")
+}
+
+// overloaded reports whether the server rejects writes for their volume. An inactive partition has
+// the same status, and the map may not show it yet.
+func overloaded(err error) bool {
+	return ydb.Is(err, Ydb.StatusIds_OVERLOADED) && !says(err, Ydb.StatusIds_OVERLOADED, "inactive")
+}
+
+// says reports whether err is a response with the status whose issues contain the text.
+func says(err error, code Ydb.StatusIds_StatusCode, text string) bool {
 	var answer *ydb.Error
-	return errors.As(err, &answer) && answer.Code == Ydb.StatusIds_BAD_REQUEST && strings.Contains(answer.Issues, "killed by another session")
+	return errors.As(err, &answer) && answer.Code == code && strings.Contains(answer.Issues, text)
 }

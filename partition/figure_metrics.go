@@ -27,7 +27,7 @@ func newFigureMetrics(p *Pool) *figureMetrics {
 		pool:      p,
 		messages:  desc("sqsgate_partition_sent_messages_total", "Messages of this gateway that were written to a partition."),
 		bytes:     desc("sqsgate_partition_sent_bytes_total", "Bytes of data of this gateway that were written to a partition."),
-		throttled: desc("sqsgate_partition_throttled_messages_total", "Messages refused because the rate of a FIFO queue's partition was used up."),
+		throttled: desc("sqsgate_partition_throttled_messages_total", "Messages rejected as throttled: the partition's FIFO rate or write quota was used up, or the server was overloaded."),
 		omitted: prometheus.NewDesc("sqsgate_partition_omitted",
 			"Partitions written to that have no metrics of their own, because there are too many.", nil, nil),
 	}

@@ -62,10 +62,10 @@ func (t *topic) figures() map[int64]Figures {
 	tallies := maps.Clone(t.tallies)
 	queued := make(map[int64]int64, len(t.writers))
 	for id, w := range t.writers {
-		queued[id] += w.queued.Load()
+		queued[id] += w.gate.queued.Load() + w.gate.waiting.Load()
 	}
 	for _, w := range t.retiring {
-		queued[w.id] += w.queued.Load()
+		queued[w.id] += w.gate.queued.Load() + w.gate.waiting.Load()
 	}
 	t.mu.RUnlock()
 	out := make(map[int64]Figures, len(tallies))

@@ -94,9 +94,9 @@ func (pr *producer) leave() bool {
 	return pr.leaving
 }
 
-// admit lets a producer whose anonymous session was refused have its id, whatever others do, and reports
-// whether it was one. The server takes a repeated deduplication id without a producer id for an error of
-// its own (YDB, write_session_actor.cpp ProcessWriteResponse).
+// admit lets a producer whose anonymous session has failed have its id regardless of the allowance, and reports
+// whether it was one. The status does not matter: a repeated deduplication id without a producer id ends the
+// session with UNAVAILABLE, as a restart does (YDB, write_session_actor.cpp ProcessWriteResponse).
 func (pr *producer) admit(err error) bool {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()

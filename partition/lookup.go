@@ -122,8 +122,8 @@ func (s *scan) read(ctx context.Context, request ydb.ReadRequest, visit func(*yd
 		return err
 	}
 	defer reader.Close()
-	start, end := reader.Bounds()
-	for next := max(request.Offset, start); next < end && s.found < len(s.items); {
+	_, end := reader.Bounds()
+	for reader.Position() < end && s.found < len(s.items) {
 		messages, cost, err := reader.Read()
 		var ended *ydb.PartitionEndedError
 		if errors.As(err, &ended) {
@@ -137,7 +137,6 @@ func (s *scan) read(ctx context.Context, request ydb.ReadRequest, visit func(*yd
 		}
 		for i := range messages {
 			visit(&messages[i])
-			next = max(next, messages[i].Offset+1)
 		}
 		reader.Grant(cost)
 	}

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"errors"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
@@ -9,6 +11,8 @@ type metrics struct {
 	messages   prometheus.Counter
 	bytes      prometheus.Counter
 	failed     *prometheus.CounterVec
+	throttled  *prometheus.CounterVec
+	admission  prometheus.Histogram
 	batch      prometheus.Histogram
 	latency    prometheus.Histogram
 	producers  prometheus.Gauge
@@ -30,6 +34,13 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		failed: auto.NewCounterVec(prometheus.CounterOpts{
 			Name: "sqsgate_partition_failed_messages_total", Help: "Messages that got an error instead of an offset.",
 		}, []string{"reason"}),
+		throttled: auto.NewCounterVec(prometheus.CounterOpts{
+			Name: "sqsgate_partition_throttled_sends_total", Help: "Messages rejected as throttled and not written, by cause.",
+		}, []string{"cause"}),
+		admission: auto.NewHistogram(prometheus.HistogramOpts{
+			Name: "sqsgate_partition_admission_wait_seconds", Help: "Time that a send to a contended partition waited to be admitted or rejected.",
+			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
+		}),
 		batch: auto.NewHistogram(prometheus.HistogramOpts{
 			Name: "sqsgate_partition_request_messages", Help: "Messages per write request.",
 			Buckets: prometheus.ExponentialBuckets(1, 4, 6),
@@ -54,4 +65,15 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_partition_anonymous_sessions_total", Help: "Write sessions without a producer id, because too many were new.",
 		}),
 	}
+}
+
+// throttleCause is the label of an ErrThrottled.
+func throttleCause(err error) string {
+	switch {
+	case errors.Is(err, errBacklog), errors.Is(err, errQueueFull):
+		return "backlog"
+	case errors.Is(err, errServerOverload):
+		return "server_overloaded"
+	}
+	return "fifo_rate"
 }

@@ -31,7 +31,7 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 					fresh++
 				}
 				if init.GetPath() == topicNumber(0) {
-					return topicd.Fault{Delay: 5 * time.Second}
+					return topicd.Fault{Delay: 4 * time.Second} // slow, but within the limit on init
 				}
 			}
 			return topicd.Fault{}

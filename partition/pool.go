@@ -69,11 +69,14 @@ func New(opts Options) (*Pool, error) {
 // blocks until each is durable or has failed; ctx bounds the wait. Messages of
 // one group are stored in the order given, and those of a later call after
 // those of an earlier one that has returned.
+//
+// A message that is not expected to be stored before the deadline of ctx gets ErrThrottled
+// and is never written; neither are the later messages of its group in the call.
 func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result {
 	if len(msgs) == 0 {
 		return nil
 	}
-	c := newCall(msgs, time.Now())
+	c := newCall(ctx, msgs)
 	if !p.enter() {
 		c.fail(fmt.Errorf("pool is closed: %w", ErrUnavailable))
 		return c.results
@@ -85,6 +88,9 @@ func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result
 		c.fail(err)
 	}
 	c.wait(ctx)
+	if ctx.Err() != nil {
+		p.explain(target.Path, c)
+	}
 	p.count(c.results)
 	return c.results
 }
@@ -93,16 +99,42 @@ func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result
 func (p *Pool) submit(ctx context.Context, target Topic, c *call) error {
 	for {
 		t := p.topic(target.Path)
-		m, err := t.fetch(ctx)
+		m, err := t.fetch(ctx, c)
 		if err == nil {
-			t.renew(m)
-			if target.FIFO {
-				t.throttle(ctx, c)
+			t.renew(m, p.opts.MapAge)
+			if target.FIFO && !t.throttle(ctx, c) {
+				return ErrUnavailable
 			}
-			err = t.place(c)
+			err = t.place(ctx, c)
 		}
 		if !errors.Is(err, errEvicted) {
 			return err
+		}
+	}
+}
+
+// timedError is an error and when it happened.
+type timedError struct {
+	err error
+	at  time.Time
+}
+
+// explain adds the topic's last failure to the results that have timed out, if it happened
+// during the call. It becomes text only, because it is not the outcome of these messages.
+func (p *Pool) explain(path string, c *call) {
+	p.mu.RLock()
+	t := p.byPath[path]
+	p.mu.RUnlock()
+	if t == nil {
+		return
+	}
+	last := t.failure.Load()
+	if last == nil || last.at.Before(c.began) {
+		return
+	}
+	for i := range c.results {
+		if r := &c.results[i]; errors.Is(r.Err, ErrUnavailable) && !errors.Is(r.Err, last.err) {
+			r.Err = fmt.Errorf("%w; last failure: %s", r.Err, last.err.Error())
 		}
 	}
 }
@@ -117,12 +149,12 @@ func (p *Pool) Map(ctx context.Context, path string) (*Map, error) {
 	defer p.wg.Done()
 	for {
 		t := p.topic(path)
-		m, err := t.fetch(ctx)
+		m, err := t.fetch(ctx, nil)
 		if errors.Is(err, errEvicted) {
 			continue
 		}
 		if err == nil {
-			t.renew(m)
+			t.renew(m, p.opts.MapAge)
 		}
 		return m, err
 	}
@@ -256,6 +288,7 @@ func (p *Pool) count(results []Result) {
 		switch {
 		case errors.Is(err, ErrThrottled):
 			reason = "throttled"
+			p.metrics.throttled.WithLabelValues(throttleCause(err)).Inc()
 		case errors.Is(err, ErrOverloaded):
 			reason = "overloaded"
 		case errors.Is(err, ErrUnavailable):

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -53,6 +54,7 @@ type producer struct {
 	skipped  []*pending      // written before, offset not known yet
 	requests deque[time.Time]
 	pace     time.Duration // between two requests on the wire
+	silence  silence
 	linger   linger
 	lingered *time.Timer // ends a wait of linger; nil before the first
 	bytes    int64       // of flight
@@ -65,10 +67,12 @@ type producer struct {
 	anonymous, leaving bool
 
 	// The run goroutine alone:
-	id      string
-	named   bool // the server knows the id
-	deleted bool // the server has forgotten the numbers of the id
-	claimed bool // another process writes under the id, too
+	id         string
+	named      bool // the server knows the id
+	deleted    bool // the server has forgotten the numbers of the id
+	claimed    bool // another process writes under the id, too
+	overloaded bool // the last session ended with OVERLOADED
+	readOnly   readOnly
 }
 
 func newProducer(w *writer, prefix string, part span) *producer {
@@ -126,6 +130,7 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 		pr.id = producerID(pr.prefix, pr.part)
 	}
 	var b backoff
+	pr.overloaded, pr.readOnly = false, readOnly{}
 	for handed := false; ; {
 		var err error
 		seen := pr.w.topic.known()
@@ -144,6 +149,7 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 			progress := pr.progress.Swap(false)
 			if progress {
 				b.reset()
+				pr.readOnly = readOnly{}
 			}
 			pr.recover(ctx, err, seen, progress, &b)
 		}
@@ -162,6 +168,7 @@ func (pr *producer) rest(handed bool) bool {
 		return false
 	}
 	pr.running, pr.cancel = false, nil
+	pr.w.gate.failing.Store(false) // the partition gets its turn again; a busy producer sets it anew
 	return true
 }
 
@@ -184,8 +191,20 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 	t.pool.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "write session ended",
 		slog.String("topic", t.path), slog.Int64("partition", pr.w.id), slog.String("producer", pr.id), slog.Any("error", err))
 	kind := classify(err)
-	if (kind == failureFatal || kind == failureBad) && pr.admit(err) {
-		return
+	t.failure.Store(&timedError{err, time.Now()})
+	pr.overloaded = overloaded(err)
+	pr.w.gate.failed(pr.overloaded)
+	if pr.admit(err) {
+		if errors.Is(err, errSilent) {
+			// Without a producer id no new session fences this one, which may still write.
+			pr.fail(fmt.Errorf("%w: %w", ErrUnavailable, err))
+		}
+		if kind == failureFatal || kind == failureBad {
+			return
+		}
+	}
+	if kind != failureGone {
+		pr.readOnly = readOnly{}
 	}
 	switch kind {
 	case failureFatal:
@@ -200,8 +219,17 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 	case failureOverloaded, failureGone:
 		// A split partition and a missing one look alike from here. When the map
 		// shows either, it has retired this writer or ended the topic.
-		if _, err := t.refresh(ctx, seen); err == nil && pr.w.retiring.Load() {
+		_, unknown := t.refresh(ctx, seen)
+		if unknown == nil && pr.w.retiring.Load() {
 			return
+		}
+		if rejection := pr.readOnly.check(err, unknown == nil); rejection != nil {
+			pr.failSent(fmt.Errorf("%w: %w", ErrUnavailable, err))
+			pr.fail(fmt.Errorf("writing to %s: %w", t.path, rejection))
+			return
+		}
+		if pr.overloaded {
+			pr.shed()
 		}
 	case failureRetry:
 		pr.claimed = pr.claimed || takenOver(err)
@@ -263,7 +291,7 @@ func (pr *producer) take(near bool) *Ydb_Topic.StreamWriteMessage_WriteRequest {
 	for pr.queue.len() > 0 {
 		p := pr.queue.at(0)
 		if !p.waiting() {
-			pr.w.release(pr.queue.pop().size)
+			pr.w.gate.release(pr.queue.pop().size)
 			continue
 		}
 		switch {
@@ -292,6 +320,7 @@ full:
 	pr.bytes += bytes
 	pr.used = now
 	pr.requests.push(now)
+	pr.expectAck()
 	pr.w.topic.pool.metrics.batch.Observe(float64(len(request.Messages)))
 	return request
 }
@@ -323,6 +352,13 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	pr.linger.answered(now, took, len(response.GetAcks()), pr.queue.len())
 	m.latency.Observe(took.Seconds())
 	pr.pace = max(requestGap, took/maxRequests)
+	pr.silence.ackedAt, pr.silence.suspected = now, false
+	size := int64(0)
+	for i := range min(len(response.GetAcks()), pr.flight.len()) {
+		size += pr.flight.at(i).size
+	}
+	stats := response.GetWriteStatistics()
+	pr.w.gate.acknowledged(now, size, stats.GetPartitionQuotaWaitTime().AsDuration()+stats.GetTopicQuotaWaitTime().AsDuration())
 	for _, ack := range response.GetAcks() {
 		if pr.flight.len() == 0 || pr.flight.at(0).seq != ack.GetSeqNo() {
 			return fmt.Errorf("%w: unexpected seqno %d", errProtocol, ack.GetSeqNo())
@@ -393,7 +429,7 @@ func (pr *producer) result(offset int64) Result {
 
 // finishLocked ends a message that is on no list of the producer any more.
 func (pr *producer) finishLocked(p *pending, r Result) {
-	pr.w.release(p.size)
+	pr.w.gate.release(p.size)
 	p.finish(r)
 }
 

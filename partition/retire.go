@@ -78,6 +78,7 @@ func (pr *producer) learnOutcomesOfEnded(ctx context.Context) error {
 	var rest []*pending
 	for i, p := range items {
 		if offsets[i] < 0 {
+			p.inDoubt = true
 			rest = append(rest, p)
 			continue
 		}
@@ -117,7 +118,7 @@ func (t *topic) handOver(pr *producer) error {
 
 	moved := 0
 	for _, p := range items {
-		pr.w.release(p.size)
+		pr.w.gate.release(p.size)
 		if !p.waiting() {
 			continue
 		}
@@ -128,7 +129,7 @@ func (t *topic) handOver(pr *producer) error {
 		}
 		p.renew()
 		// The limit was passed once; what was accepted is not refused now.
-		w.queued.Add(p.size)
+		w.gate.queued.Add(p.size)
 		target.push([]*pending{p})
 		target.nudge()
 		moved++
@@ -164,4 +165,11 @@ func (t *topic) known() *Map {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.current
+}
+
+// knownQuota returns the quota of the last description.
+func (t *topic) knownQuota() quota {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.quota
 }

@@ -54,11 +54,16 @@ type Sequence struct {
 	sessions map[int64]*numberedSession // by partition
 	searched map[int64]map[int64]bool   // by ancestor: the numbers found there, or not
 	single   int                        // so many messages go one by one, since one was refused
+	silences int                        // consecutive sessions that were ended as silent
+	readOnly readOnly
 }
 
 // singles is how many messages are written one by one after a refusal: where one is
 // refused others often are.
 const singles = 64
+
+// maxDoublings bounds the growth of the wait for an acknowledgement.
+const maxDoublings = 4
 
 // Sequence opens nothing before the first Write. The producer id must not
 // be in use elsewhere at the same time: the later session ends the earlier one.
@@ -99,6 +104,14 @@ func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 		switch kind := classify(err); {
 		case errors.As(err, &refused), errors.Is(err, ErrTopicGone):
 			return err
+		case kind == failureGone && isInit(err):
+			now, unknown := s.pool.topic(s.path).refresh(ctx, m)
+			if errors.Is(unknown, ErrTopicGone) {
+				return unknown
+			}
+			if rejection := s.readOnly.check(err, unknown == nil && slices.Equal(now.Active(), m.Active())); rejection != nil {
+				return &RefusedError{Number: messages[0].Number, Err: rejection}
+			}
 		case kind == failureGone:
 			return fmt.Errorf("%w: %w", ErrTopicGone, err)
 		case kind == failureBad || kind == failureFatal:
@@ -193,11 +206,19 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 			return err
 		}
 	}
+	q := s.pool.topic(s.path).knownQuota()
 	for len(messages) > 0 {
-		run := sameCodec(messages)
-		if err := session.write(ctx, messages[:run]); err != nil {
+		run, size := nextRequest(messages, q)
+		// The previous request may have overdrawn the quota. Other writers may have, too, so every
+		// silence doubles the limit: a move must get through however slow the partition is.
+		limit := (ackTimeout + min(q.duration(session.lastSize), maxQuotaGrace)) << min(s.silences, maxDoublings)
+		if err := session.write(ctx, messages[:run], limit); err != nil {
+			if errors.Is(err, errSilent) {
+				s.silences++
+			}
 			return err
 		}
+		s.silences, session.lastSize = 0, size
 		messages = messages[run:]
 	}
 	return nil

@@ -140,8 +140,8 @@ func (s *Sequence) scan(ctx context.Context, ancestor int64, since time.Time, wa
 		return err
 	}
 	defer reader.Close()
-	start, end := reader.Bounds()
-	for next := start; next < end && left > 0; {
+	_, end := reader.Bounds()
+	for reader.Position() < end && left > 0 {
 		messages, cost, err := reader.Read()
 		var ended *ydb.PartitionEndedError
 		if errors.As(err, &ended) {
@@ -151,7 +151,6 @@ func (s *Sequence) scan(ctx context.Context, ancestor int64, since time.Time, wa
 			return err
 		}
 		for i := range messages {
-			next = messages[i].Offset + 1
 			if found, asked := wanted[messages[i].SeqNo]; asked && !found && messages[i].ProducerID == producer {
 				wanted[messages[i].SeqNo] = true
 				left--

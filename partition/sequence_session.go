@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -15,9 +16,10 @@ import (
 
 // numberedSession is a write session of a Sequence to one partition.
 type numberedSession struct {
-	stream Ydb_Topic_V1.TopicService_StreamWriteClient
-	cancel context.CancelFunc
-	last   int64 // the highest number the partition has
+	stream   Ydb_Topic_V1.TopicService_StreamWriteClient
+	cancel   context.CancelFunc
+	last     int64 // the highest number the partition has
+	lastSize int64 // bytes of the last request
 }
 
 func (s *Sequence) session(ctx context.Context, id int64) (*numberedSession, error) {
@@ -34,15 +36,24 @@ func (s *Sequence) session(ctx context.Context, id int64) (*numberedSession, err
 		return nil, err
 	}
 	session := &numberedSession{stream: stream, cancel: cancel, last: last}
-	s.sessions[id] = session
+	s.sessions[id], s.readOnly = session, readOnly{}
 	return session, nil
 }
 
-// write sends one request and waits for its acknowledgement. All numbers are above
+// write sends one request and waits for its acknowledgement, at most for limit. All numbers are above
 // last.
-func (n *numberedSession) write(ctx context.Context, messages []Numbered) error {
+func (n *numberedSession) write(ctx context.Context, messages []Numbered, limit time.Duration) error {
 	stop := context.AfterFunc(ctx, n.cancel)
 	defer stop()
+	timer := time.AfterFunc(limit, n.cancel)
+	err := n.exchange(messages)
+	if !timer.Stop() {
+		return errSilent
+	}
+	return err
+}
+
+func (n *numberedSession) exchange(messages []Numbered) error {
 	request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: messages[0].Record.Codec}
 	now := timestamppb.Now()
 	for _, m := range messages {
@@ -78,12 +89,20 @@ func (n *numberedSession) write(ctx context.Context, messages []Numbered) error 
 	return nil
 }
 
-// sameCodec is how many of the messages at the front have the first one's codec:
-// a request has one.
-func sameCodec(messages []Numbered) int {
-	n := 1
-	for n < len(messages) && messages[n].Record.Codec == messages[0].Record.Codec {
-		n++
+// nextRequest returns how many of the messages at the front go into one request, and their bytes. A
+// request has one codec. It is no larger than the window of the producers, so that a move does
+// not overdraw the quota by seconds, which sends would have to wait out.
+func nextRequest(messages []Numbered, q quota) (n int, size int64) {
+	limit := int64(maxRequestBytes)
+	if q.speed > 0 {
+		limit = min(limit, q.window())
 	}
-	return n
+	for ; n < len(messages) && messages[n].Record.Codec == messages[0].Record.Codec; n++ {
+		next := size + int64(len(messages[n].Record.Data)) + messageOverhead
+		if n > 0 && next > limit {
+			break
+		}
+		size = next
+	}
+	return n, size
 }

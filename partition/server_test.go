@@ -33,7 +33,8 @@ type scripted struct {
 	missing   bool
 	parts     map[int64]*scriptedPart
 	describes int
-	amnesia   bool // counts messages but keeps none, for benchmarks
+	amnesia   bool  // counts messages but keeps none, for benchmarks
+	speed     int64 // the write speed that it describes and does not enforce
 	count     int64
 	opened    []string // producer ids, as sessions began
 
@@ -87,7 +88,7 @@ var (
 	errRefused     = ydbError{Ydb.StatusIds_BAD_REQUEST, "metadata size is limited"}
 	errRestart     = ydbError{Ydb.StatusIds_UNAVAILABLE, "partition restarts"}
 	errDenied      = ydbError{Ydb.StatusIds_UNAUTHORIZED, "access denied"}
-	errOwn         = ydbError{Ydb.StatusIds_GENERIC_ERROR, "Internal error"}
+	errOwn         = ydbError{Ydb.StatusIds_UNAVAILABLE, "Internal error"}
 	errNetworkLoss = status.Error(codes.Unavailable, "connection lost")
 )
 
@@ -131,7 +132,7 @@ func (s *scripted) DescribeTopic(context.Context, *Ydb_Topic.DescribeTopicReques
 		op.Status, op.Issues = errNoTopic.code, errNoTopic.issues()
 		return &Ydb_Topic.DescribeTopicResponse{Operation: op}, nil
 	}
-	result := &Ydb_Topic.DescribeTopicResult{}
+	result := &Ydb_Topic.DescribeTopicResult{PartitionWriteSpeedBytesPerSecond: s.speed, PartitionWriteBurstBytes: 1 << 30}
 	for _, p := range s.parts {
 		result.Partitions = append(result.Partitions, &Ydb_Topic.DescribeTopicResult_PartitionInfo{
 			PartitionId: p.info.ID, Active: p.info.Active,

@@ -32,8 +32,8 @@ func (pr *producer) session(ctx context.Context) error {
 	if pr.forgetAbandoned() {
 		return nil
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	id := pr.identity()
 	stream, last, err := openStream(ctx, pr.w.topic.pool.topics, pr.w.topic.path, pr.w.id, id)
 	if err != nil {
@@ -43,6 +43,10 @@ func (pr *producer) session(ctx context.Context) error {
 		return err
 	}
 	pr.requeue()
+	if pr.overloaded {
+		pr.overloaded = false
+		pr.shed() // what was in flight is now known not to be stored
+	}
 	pr.identify(id, last)
 	if pr.claimed {
 		pr.claimed, pr.named = false, false
@@ -50,6 +54,7 @@ func (pr *producer) session(ctx context.Context) error {
 		return nil // the next session is of the new id
 	}
 	w := newWire(stream)
+	pr.watchSession(cancel)
 	pr.open(w)
 	broken := make(chan error, 1)
 	received := make(chan struct{})
@@ -58,9 +63,13 @@ func (pr *producer) session(ctx context.Context) error {
 		broken <- pr.receive(stream)
 	}()
 	err = pr.pump(ctx, w, broken)
-	cancel()
+	cancel(nil)
 	pr.shut(w)
 	<-received
+	pr.watchSession(nil)
+	if cause := context.Cause(ctx); errors.Is(cause, errSilent) {
+		return cause
+	}
 	return err
 }
 
@@ -158,7 +167,7 @@ func (pr *producer) forgetAbandoned() bool {
 			if p.waiting() {
 				kept = append(kept, p)
 			} else {
-				pr.w.release(p.size)
+				pr.w.gate.release(p.size)
 			}
 		}
 		return kept
@@ -211,6 +220,7 @@ func (pr *producer) locateSkipped(ctx context.Context) error {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	pr.progress.Store(true)
+	pr.silence.suspected = false // the quota did not hold these back
 	// Acknowledgements only ever append.
 	pr.skipped = pr.skipped[len(items):]
 	for i, p := range items {

@@ -2,20 +2,22 @@ package partition
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
 // throttle takes a token of its partition for every message. It waits for the
 // tokens that come within ThrottleWait; messages whose token comes later get
-// ErrThrottled, and so do all later ones of the same partition and call, which
-// keeps the order of a group.
-func (t *topic) throttle(ctx context.Context, c *call) {
+// ErrThrottled, and so do all later ones of the same group and call, which
+// keeps its order. It returns false if ctx ended during the wait.
+func (t *topic) throttle(ctx context.Context, c *call) bool {
 	now := time.Now()
 	limit := max(t.pool.opts.ThrottleWait, 0)
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = max(min(limit, deadline.Sub(now)), 0)
 	}
 	var wait time.Duration
+	var rejected []position
 	for i := range c.items {
 		w := t.limited(&c.items[i])
 		if w == nil {
@@ -23,16 +25,16 @@ func (t *topic) throttle(ctx context.Context, c *call) {
 		}
 		r := w.limiter.ReserveN(now, 1)
 		delay := r.DelayFrom(now)
-		if delay > limit {
+		if key := c.items[i].key; delay > limit || slices.Contains(rejected, key) {
+			rejected = append(rejected, key)
 			r.CancelAt(now)
-			w.counted.throttled.Add(1)
-			c.items[i].finish(Result{Err: ErrThrottled})
+			w.reject([]*pending{&c.items[i]}, ErrThrottled)
 			continue
 		}
 		wait = max(wait, delay)
 	}
 	if wait == 0 {
-		return
+		return true
 	}
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
@@ -40,6 +42,7 @@ func (t *topic) throttle(ctx context.Context, c *call) {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
+	return ctx.Err() == nil
 }
 
 // limited returns the writer whose rate a message counts against.

@@ -56,13 +56,17 @@ func contents(t *testing.T, topics Ydb_Topic_V1.TopicServiceClient, id int64) []
 	}
 	defer r.Close()
 	var all []string
-	for _, end := r.Bounds(); int64(len(all)) < end; {
+	first := int64(-1)
+	for _, end := r.Bounds(); r.Position() < end; {
 		messages, _, err := r.Read()
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, m := range messages {
-			if m.Offset != int64(len(all)) {
+			if first < 0 {
+				first = m.Offset // retention may have removed earlier ones
+			}
+			if m.Offset != first+int64(len(all)) {
 				t.Fatalf("offset %d after %d messages", m.Offset, len(all))
 			}
 			all = append(all, string(m.Data))
@@ -179,9 +183,9 @@ func TestEmbeddedServerRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer closePool(t, p)
-	large := message("g", "large")
-	large.Record.Metadata = []codec.Item{{Key: "k", Value: make([]byte, codec.MaxMetadataBytes)}}
-	results := p.Write(t.Context(), standard, []Message{message("g", "a"), large, message("g", "b")})
+	big := message("g", "large")
+	big.Record.Metadata = []codec.Item{{Key: "k", Value: make([]byte, codec.MaxMetadataBytes)}}
+	results := p.Write(t.Context(), standard, []Message{message("g", "a"), big, message("g", "b")})
 	if results[0].Err != nil || results[2].Err != nil || !ydb.Is(results[1].Err, Ydb.StatusIds_BAD_REQUEST) {
 		t.Errorf("got %+v", results)
 	}

@@ -12,8 +12,6 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-const describeTimeout = 10 * time.Second
-
 // description is one describe call that several callers may wait for.
 type description struct {
 	done   chan struct{}
@@ -22,8 +20,9 @@ type description struct {
 	err    error
 }
 
-// fetch returns the map, describing the topic until that works or ctx ends.
-func (t *topic) fetch(ctx context.Context) (*Map, error) {
+// fetch returns the map, describing the topic until that works or ctx ends. If it is for a
+// call to Write, an overloaded server ends it early.
+func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
 	t.used.Store(time.Now().UnixNano())
 	t.mu.RLock()
 	m, dead := t.current, t.dead
@@ -46,15 +45,18 @@ func (t *topic) fetch(ctx context.Context) (*Map, error) {
 		if kind := classify(err); kind == failureBad || kind == failureFatal {
 			return nil, denied(err)
 		}
+		if c != nil && overloaded(err) && c.past(time.Now(), overloadShare) {
+			return nil, errServerOverload
+		}
 		b.pause(ctx, t.pool.abort)
 	}
 }
 
 // renew has a map that has aged fetched again, without waiting for it. Splits
 // are noticed by writing; partitions added by hand only this way.
-func (t *topic) renew(seen *Map) {
+func (t *topic) renew(seen *Map, age time.Duration) {
 	t.mu.RLock()
-	old := time.Since(t.fetched) > t.pool.opts.MapAge && t.pending == nil && t.current == seen
+	old := time.Since(t.fetched) > age && t.pending == nil && t.current == seen
 	t.mu.RUnlock()
 	if old {
 		_, _, _ = t.describe(seen) // the outcome shows in the map
@@ -89,7 +91,7 @@ func (t *topic) describe(seen *Map) (*description, *Map, error) {
 	case t.pending != nil:
 		return t.pending, nil, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), describeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), ydb.ResponseTimeout)
 	d := &description{done: make(chan struct{}), cancel: cancel}
 	t.pending = d
 	t.pool.wg.Go(func() { t.runDescribe(ctx, d) })
@@ -101,7 +103,8 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 	if t.pool.aborted() {
 		d.cancel()
 	}
-	m, ends, err := t.ask(ctx)
+	found, err := t.ask(ctx)
+	m := found.m
 	gone := err != nil && classify(err) == failureGone
 	if gone {
 		err = fmt.Errorf("%w: %w", ErrTopicGone, err)
@@ -109,7 +112,7 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 	}
 	t.mu.Lock()
 	if t.dead == nil && err == nil {
-		t.ends = ends
+		t.ends, t.quota = found.ends, found.quota
 		t.install(m)
 	}
 	if t.dead != nil {
@@ -124,16 +127,26 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 		t.pool.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "describe failed",
 			slog.String("topic", t.path), slog.Any("error", err))
 	}
+	if err != nil {
+		t.failure.Store(&timedError{err, time.Now()})
+	}
 	d.m, d.err = m, err
 	close(d.done)
 }
 
-// ask describes the topic, with the end offset of each partition.
-func (t *topic) ask(ctx context.Context) (*Map, map[int64]int64, error) {
+// described is what the pool keeps of a topic's description.
+type described struct {
+	m     *Map
+	ends  map[int64]int64 // end offset by partition
+	quota quota
+}
+
+// ask describes the topic.
+func (t *topic) ask(ctx context.Context) (described, error) {
 	response, err := t.pool.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: t.path, IncludeStats: true})
 	result := &Ydb_Topic.DescribeTopicResult{}
 	if err := ydb.Operation(response.GetOperation(), err, result); err != nil {
-		return nil, nil, fmt.Errorf("describing %s: %w", t.path, err)
+		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
 	}
 	ends := make(map[int64]int64, len(result.GetPartitions()))
 	infos := make([]Info, 0, len(result.GetPartitions()))
@@ -150,9 +163,9 @@ func (t *topic) ask(ctx context.Context) (*Map, map[int64]int64, error) {
 	}
 	m, err := NewMap(infos)
 	if err != nil {
-		return nil, nil, fmt.Errorf("describing %s: %w", t.path, err)
+		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
 	}
-	return m, ends, nil
+	return described{m, ends, quota{result.GetPartitionWriteSpeedBytesPerSecond(), result.GetPartitionWriteBurstBytes()}}, nil
 }
 
 // install makes m the map and retires the writers of partitions that are not
@@ -162,6 +175,7 @@ func (t *topic) install(m *Map) {
 	for id, w := range t.writers {
 		info, known := m.Info(id)
 		if known && info.Active {
+			w.gate.describe(t.quota)
 			continue
 		}
 		delete(t.writers, id)

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -23,7 +24,7 @@ type writer struct {
 
 	limiter *rate.Limiter
 	counted *tally
-	queued  atomic.Int64 // bytes from acceptance to result
+	gate    gate
 	spreads atomic.Int64 // bytes placed without a group
 	// acked is 1 + the highest acknowledged offset, at first the end of the
 	// partition as it was described: new messages are not below.
@@ -45,6 +46,8 @@ func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 		limiter: rate.NewLimiter(rate.Limit(o.FIFORate), o.FIFOBurst),
 		counted: t.tallyOf(id),
 	}
+	w.gate.limit = o.MaxQueuedBytes
+	w.gate.describe(t.quota)
 	w.acked.Store(end)
 	for i := range o.Producers {
 		part := keys.part(i, o.Producers)
@@ -66,22 +69,20 @@ func (w *writer) producerFor(key position) *producer {
 
 // spread returns the producer for size bytes without a group.
 func (w *writer) spread(size int64) *producer {
+	size = min(size, spreadBytes) // or a stride of whole rounds would always pick the same one
 	at := w.spreads.Add(size) - size
 	return w.producers[at/spreadBytes%int64(len(w.producers))]
 }
 
-// reserve takes size bytes of the queue; false when it is full. A message larger
-// than the whole queue is taken when the queue is empty.
-func (w *writer) reserve(size int64) bool {
-	total := w.queued.Add(size)
-	if total > w.topic.pool.opts.MaxQueuedBytes && total != size {
-		w.queued.Add(-size)
-		return false
+// reject gives err to messages that are certain not to have been written.
+func (w *writer) reject(items []*pending, err error) {
+	if errors.Is(err, ErrThrottled) {
+		w.counted.throttled.Add(int64(len(items)))
 	}
-	return true
+	for _, p := range items {
+		p.finish(Result{Err: err})
+	}
 }
-
-func (w *writer) release(size int64) { w.queued.Add(-size) }
 
 // idle reports whether no producer runs.
 func (w *writer) idle() bool {

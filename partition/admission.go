@@ -1,0 +1,265 @@
+package partition
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Shares of a call's timeout, in percent.
+const (
+	// admitShare is the time within which a new message must be expected to be stored.
+	admitShare = 70
+	// keepShare is the same for a message that already waits. It is larger, so that noise in the
+	// estimate does not reject what was just accepted.
+	keepShare = 80
+	// overloadShare is how long a message is retried while the server responds with OVERLOADED.
+	overloadShare = 10
+)
+
+var (
+	errBacklog        = fmt.Errorf("%w: the backlog would not drain in time", ErrThrottled)
+	errQueueFull      = fmt.Errorf("%w: %w", ErrThrottled, ErrOverloaded)
+	errServerOverload = fmt.Errorf("%w: the topic server is overloaded", ErrThrottled)
+)
+
+// ticket is the claim of one call's messages to room in one partition. They are admitted or
+// rejected together, which keeps the order of a group.
+type ticket struct {
+	call  *call
+	w     *writer
+	items []*pending
+	size  int64
+	// err is the verdict, nil for admitted. It is set before the ticket is sent to call.verdicts.
+	err error
+}
+
+// gate admits messages to the producers of a partition. The producers hold only a small window
+// of bytes. The rest waits here in order of arrival, where it is certain that it has not been
+// written, so it can still be rejected. See ADR 37.
+type gate struct {
+	limit int64 // Options.MaxQueuedBytes
+
+	queued  atomic.Int64 // bytes from admission to result
+	waiting atomic.Int64 // bytes of tickets
+	window  atomic.Int64
+	paced   atomic.Bool // as of the last acknowledgement
+	failing atomic.Bool // a session has failed, and nothing was acknowledged since
+
+	mu         sync.Mutex
+	tickets    deque[*ticket]
+	drain      drainRate
+	overloaded bool // the failure was OVERLOADED
+}
+
+// describe sets the quota of the partition.
+func (g *gate) describe(q quota) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.drain.quota = q
+	g.window.Store(g.drain.window(g.limit))
+	g.dispatch()
+}
+
+// load is the number of bytes that a new message would wait behind. A failing partition counts
+// as full.
+func (g *gate) load() int64 {
+	load := g.queued.Load() + g.waiting.Load()
+	if g.failing.Load() {
+		load += g.limit
+	}
+	return load
+}
+
+// pass admits size bytes if the partition is not contended. It takes no lock.
+func (g *gate) pass(size int64) bool {
+	return g.waiting.Load() == 0 && !g.paced.Load() && g.reserve(size)
+}
+
+// reserve takes size bytes of the window. An empty window takes any size within the limit.
+func (g *gate) reserve(size int64) bool {
+	for {
+		queued := g.queued.Load()
+		if queued+size > g.window.Load() && (queued > 0 || size > g.limit) {
+			return false
+		}
+		if g.queued.CompareAndSwap(queued, queued+size) {
+			return true
+		}
+	}
+}
+
+// release returns bytes to the window.
+func (g *gate) release(size int64) {
+	g.queued.Add(-size)
+	if g.waiting.Load() > 0 {
+		g.mu.Lock()
+		g.dispatch()
+		g.mu.Unlock()
+	}
+}
+
+// enter gives a ticket its verdict, now or later. Messages beyond the limit are rejected here and
+// taken off the ticket; one that is larger than the limit is accepted by an idle partition.
+func (g *gate) enter(t *ticket) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	ahead := g.queued.Load() + g.waiting.Load()
+	for i, p := range t.items {
+		if total := ahead + t.size; total > 0 && total+p.size > g.limit {
+			err := errQueueFull
+			if g.failing.Load() && !g.overloaded {
+				err = ErrOverloaded // an outage
+			}
+			t.w.reject(t.items[i:], err)
+			t.items = t.items[:i]
+			break
+		}
+		t.size += p.size
+	}
+	switch {
+	case ahead == 0: // always admitted, so that a recovery is noticed
+		g.queued.Add(t.size)
+		t.decide(nil)
+	case len(t.items) == 0 || g.late(time.Now(), t, ahead, admitShare):
+		t.decide(errBacklog)
+	default:
+		g.tickets.push(t)
+		g.waiting.Add(t.size)
+		g.dispatch()
+	}
+}
+
+// late reports whether a ticket behind so many bytes would miss its share of the call's timeout.
+func (g *gate) late(now time.Time, t *ticket, ahead int64, share time.Duration) bool {
+	took := g.drain.estimate(now, ahead+t.size)
+	return took > 0 && t.call.past(now.Add(took), share)
+}
+
+// dispatch decides on the oldest tickets while the window has room. mu is held.
+func (g *gate) dispatch() {
+	for g.tickets.len() > 0 {
+		t := g.tickets.at(0)
+		var err error
+		switch queued := g.queued.Load(); {
+		case queued > 0 && queued+t.size > g.window.Load():
+			return
+		case g.late(time.Now(), t, queued, keepShare):
+			err = errBacklog
+		case queued == 0:
+			g.queued.Add(t.size)
+		case !g.reserve(t.size):
+			return
+		}
+		g.tickets.pop()
+		g.waiting.Add(-t.size)
+		t.decide(err)
+	}
+}
+
+// remove decides on the tickets for which verdict returns an error. mu is held.
+func (g *gate) remove(verdict func(*ticket) error) {
+	g.tickets.set(slices.DeleteFunc(g.tickets.items(), func(t *ticket) bool {
+		err := verdict(t)
+		if err != nil {
+			g.waiting.Add(-t.size)
+			t.decide(err)
+		}
+		return err != nil
+	}))
+	g.dispatch()
+}
+
+// withdraw decides on the tickets of a call that waits no longer. A partition that has been storing
+// other messages in the meantime is overloaded; one that has not is unavailable.
+func (g *gate) withdraw(c *call) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	err := ErrUnavailable
+	if now := time.Now(); c.past(now, keepShare) && g.drain.ackedAt.After(c.began) && now.Sub(g.drain.ackedAt) < evidenceSpan {
+		err = errBacklog
+	}
+	// In an outage the oldest tickets time out first, so the search is short.
+	if i := slices.IndexFunc(g.tickets.items(), func(t *ticket) bool { return t.call == c }); i >= 0 {
+		t := g.tickets.remove(i)
+		g.waiting.Add(-t.size)
+		t.decide(err)
+		g.dispatch()
+	}
+}
+
+// acknowledged records that a request was stored, and rejects the tickets that turn out to be late.
+func (g *gate) acknowledged(now time.Time, bytes int64, quotaWait time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	backlog := g.tickets.len() > 0
+	changed := g.drain.observe(now, bytes, quotaWait, backlog)
+	g.window.Store(g.drain.window(g.limit))
+	g.paced.Store(g.drain.paced(now))
+	g.failing.Store(false)
+	if !changed || !backlog {
+		return
+	}
+	ahead := g.queued.Load() - bytes
+	g.remove(func(t *ticket) error {
+		if g.late(now, t, ahead, keepShare) {
+			return errBacklog
+		}
+		ahead += t.size
+		return nil
+	})
+}
+
+// failed records that a session has failed. After OVERLOADED it rejects the tickets that have
+// waited long enough.
+func (g *gate) failed(overloaded bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.drain.reset()
+	g.paced.Store(false)
+	g.failing.Store(true)
+	if g.overloaded = overloaded; !overloaded {
+		return
+	}
+	now := time.Now()
+	g.remove(func(t *ticket) error {
+		if t.call.past(now, overloadShare) {
+			return errServerOverload
+		}
+		return nil
+	})
+}
+
+// quotaDelay returns how long the quota may plausibly hold back a request that is in flight.
+func (g *gate) quotaDelay(now time.Time) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.drain.delay(now, g.queued.Load())
+}
+
+// decide hands the ticket back to its call. It does not block.
+func (t *ticket) decide(err error) {
+	t.err = err
+	t.call.verdicts <- t
+}
+
+// shed rejects the producer's messages that an overloaded server has kept waiting for long
+// enough, unless they may have been written. Younger ones stay, and find out when the overload ends.
+func (pr *producer) shed() {
+	t := pr.w.topic
+	t.mu.Lock() // no call is half placed, so no later message of a group is left behind
+	defer t.mu.Unlock()
+	pr.mu.Lock()
+	defer pr.mu.Unlock()
+	now := time.Now()
+	pr.queue.set(slices.DeleteFunc(pr.queue.items(), func(p *pending) bool {
+		if p.inDoubt || !p.call.past(now, overloadShare) {
+			return false
+		}
+		pr.w.gate.release(p.size)
+		pr.w.reject([]*pending{p}, errServerOverload)
+		return true
+	}))
+}

@@ -1,0 +1,150 @@
+package partition
+
+import "time"
+
+const (
+	// windowSpan is how much of its write speed a partition gets from this process at a time.
+	// More would only wait at the server, where it can no longer be withdrawn.
+	windowSpan = 500 * time.Millisecond
+	// sampleSpan is the shortest time over which the drain rate is measured.
+	sampleSpan = time.Second
+	// evidenceSpan is how long an observation counts after the next one was due.
+	evidenceSpan = 2 * time.Second
+	// maxDrainSeconds keeps estimates within the range of a time.Duration.
+	maxDrainSeconds = 24 * 60 * 60
+)
+
+// quota is the write quota of a partition as the topic describes it, in bytes. A zero speed
+// means that it is unknown.
+type quota struct{ speed, burst int64 }
+
+// window is the number of bytes that the quota lets through in windowSpan.
+func (q quota) window() int64 { return max(1, q.speed/int64(time.Second/windowSpan)) }
+
+// duration is how long the quota takes to let bytes through; 0 if it is unknown.
+func (q quota) duration(bytes int64) time.Duration { return drainTime(bytes, float64(q.speed)) }
+
+func drainTime(bytes int64, rate float64) time.Duration {
+	if rate <= 0 {
+		return 0
+	}
+	return time.Duration(min(float64(bytes)/rate, maxDrainSeconds) * float64(time.Second))
+}
+
+// drainRate estimates how fast a partition stores what this process writes to it.
+//
+// The described quota alone does not tell: a server may not enforce it, and other writers share
+// it. So the quota only counts while acknowledgements report a wait for it, and the rate is
+// measured while there is a backlog. Every observation expires, so that neither an outage nor a
+// past overload looks like a slow partition.
+//
+// It has no clock and no lock.
+type drainRate struct {
+	quota quota
+
+	ackedAt    time.Time     // of the last acknowledgement
+	ackedBytes int64         // of its request
+	quotaWait  time.Duration // the last one that was reported
+	pacedUntil time.Time     // until then the quota counts as enforced
+
+	// Bytes acknowledged in the current and the previous period of windowSpan.
+	periodStart      time.Time
+	period, previous int64
+
+	sampleStart  time.Time // zero without a backlog
+	sampleBytes  int64
+	samples      [2]float64 // bytes per second, newest first; 0 = none
+	samplesUntil time.Time
+}
+
+// observe records an acknowledgement and reports whether the estimate has changed. backlog says
+// that more is waiting, so that the time until the next one is the partition's doing.
+func (d *drainRate) observe(now time.Time, bytes int64, quotaWait time.Duration, backlog bool) (changed bool) {
+	d.ackedAt, d.ackedBytes = now, bytes
+	if quotaWait > 0 {
+		changed = !d.paced(now)
+		d.quotaWait = quotaWait
+		d.pacedUntil = now.Add(max(quotaWait, d.quota.duration(bytes)) + evidenceSpan)
+	}
+	if age := now.Sub(d.periodStart); age >= windowSpan {
+		d.periodStart, d.previous, d.period = now, d.period, 0
+		if age >= 2*windowSpan {
+			d.previous = 0
+		}
+	}
+	d.period += bytes
+
+	switch {
+	case !backlog:
+		d.sampleStart = time.Time{}
+	case d.sampleStart.IsZero():
+		d.sampleStart, d.sampleBytes = now, 0
+	default:
+		d.sampleBytes += bytes
+		if took := now.Sub(d.sampleStart); took >= sampleSpan {
+			if d.sampleStart.After(d.samplesUntil) {
+				d.samples[0] = 0
+			}
+			d.samples = [2]float64{float64(d.sampleBytes) / took.Seconds(), d.samples[0]}
+			d.samplesUntil = now.Add(took + evidenceSpan)
+			d.sampleStart, d.sampleBytes = now, 0
+			changed = true
+		}
+	}
+	return changed
+}
+
+// reset discards the observations.
+func (d *drainRate) reset() { *d = drainRate{quota: d.quota} }
+
+// paced reports whether the partition is known to delay writes to its quota.
+func (d *drainRate) paced(now time.Time) bool { return now.Before(d.pacedUntil) }
+
+// rate returns bytes per second, or 0 if nothing shows that the partition is a bottleneck.
+func (d *drainRate) rate(now time.Time) float64 {
+	var samples [2]float64
+	if now.Before(d.samplesUntil) {
+		samples = d.samples
+	}
+	speed := float64(d.quota.speed)
+	switch paced := d.paced(now) && speed > 0; {
+	case paced && samples[0] > 0:
+		return min(speed, samples[0])
+	case paced:
+		return speed
+	case samples[1] > 0: // one slow sample may be a hiccup
+		return max(samples[0], samples[1])
+	}
+	return 0
+}
+
+// estimate returns how long the partition needs to store bytes; 0 if that is unknown.
+func (d *drainRate) estimate(now time.Time, bytes int64) time.Duration {
+	took := drainTime(bytes, d.rate(now))
+	if d.paced(now) {
+		return max(took, d.quotaWait)
+	}
+	return took
+}
+
+// window returns how many bytes the producers may hold, at most limit. It grows beyond the
+// quota's share when the partition has just stored more than a burst explains.
+func (d *drainRate) window(limit int64) int64 {
+	if d.quota.speed <= 0 {
+		return limit
+	}
+	return min(limit, max(d.quota.window(), max(d.period, d.previous)-d.quota.burst))
+}
+
+// delay returns how long the quota may plausibly hold a request back while the producers have
+// queued bytes. A request passes while any quota is left and overdraws it, so the last
+// acknowledged one delays the next.
+func (d *drainRate) delay(now time.Time, queued int64) time.Duration {
+	if d.paced(now) {
+		return d.quota.duration(d.ackedBytes+queued) + d.quotaWait
+	}
+	if now.Sub(d.ackedAt) < maxQuotaGrace+ackTimeout {
+		queued += d.ackedBytes
+	}
+	return min(d.quota.duration(queued), maxQuotaGrace)
+}

@@ -1,0 +1,199 @@
+package partition
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+const (
+	// usualBatch is the number of messages of a call that are placed without an allocation.
+	usualBatch = 10
+	// lightLoad is the load, in bytes, below which a partition takes its turn without a comparison.
+	lightLoad = 64 << 10
+	// contendedMapAge replaces Options.MapAge while messages wait for admission, so that a changed
+	// write speed and new partitions are noticed soon.
+	contendedMapAge = 5 * time.Second
+)
+
+// place puts the waiting messages of a call on producers and has them sent. It returns when each
+// is on a producer or has a result. After an error, the messages without a result need one.
+func (t *topic) place(ctx context.Context, c *call) error {
+	var few [usualBatch]*pending
+	items := few[:0]
+	for i := range c.items {
+		if p := &c.items[i]; p.waiting() {
+			items = append(items, p)
+		}
+	}
+	err := t.admit(c, items, nil)
+	if len(c.tickets) == 0 {
+		return err
+	}
+	t.renew(t.known(), min(contendedMapAge, t.pool.opts.MapAge))
+	began := time.Now()
+	for len(c.tickets) > 0 {
+		if err == nil && ctx.Err() == nil {
+			select {
+			case ticket := <-c.verdicts:
+				err = t.settle(ctx, ticket, nil)
+			case <-ctx.Done():
+			}
+			continue
+		}
+		for _, ticket := range c.tickets {
+			ticket.w.gate.withdraw(c)
+		}
+		for len(c.tickets) > 0 {
+			err = t.settle(ctx, <-c.verdicts, err)
+		}
+	}
+	t.pool.metrics.admission.Observe(time.Since(began).Seconds())
+	return err
+}
+
+// settle acts on the verdict of a ticket. failure is the error that has ended the call, if any;
+// it is returned.
+func (t *topic) settle(ctx context.Context, decided *ticket, failure error) error {
+	c := decided.call
+	c.tickets = slices.DeleteFunc(c.tickets, func(other *ticket) bool { return other == decided })
+	if decided.err != nil {
+		if failure == nil {
+			decided.w.reject(decided.items, decided.err)
+		}
+		return failure
+	}
+	if failure == nil && ctx.Err() == nil {
+		failure = t.admit(c, decided.items, decided)
+	}
+	decided.w.gate.release(decided.size) // what the messages did not use
+	return failure
+}
+
+// admit puts messages on their producers where there is room, and takes tickets for the others.
+// granted is the ticket that has brought them here, if any.
+func (t *topic) admit(c *call, items []*pending, granted *ticket) error {
+	var few [usualBatch]*producer
+	producers := few[:0]
+	t.mu.RLock()
+	err := t.assign(items, granted)
+	for i := 0; err == nil && i < len(items); i++ {
+		if w := items[i].writer; w != nil {
+			producers = w.admit(c, items[i:], granted, producers)
+		}
+	}
+	t.mu.RUnlock()
+	for _, pr := range producers {
+		pr.hurry()
+	}
+	return err
+}
+
+// assign sets the writer of every message, all by the same map. Those without a group share one.
+// The caller holds mu for reading; it is released while a writer is opened.
+func (t *topic) assign(items []*pending, granted *ticket) error {
+	own := int64(-1) // the partition of the messages without a group
+	if granted != nil {
+		own = granted.w.id
+	}
+	for i := 0; i < len(items); {
+		if t.dead != nil {
+			return t.dead
+		}
+		p := items[i]
+		var id int64
+		if p.grouped {
+			p.writer, _, id = t.route(p.key)
+		} else {
+			if own < 0 || t.writers[own] == nil && !t.active(own) {
+				own = t.spread()
+			}
+			p.writer, id = t.writers[own], own
+		}
+		if i++; p.writer == nil {
+			t.mu.RUnlock()
+			t.open(id)
+			t.mu.RLock()
+			i = 0
+		}
+	}
+	return nil
+}
+
+func (t *topic) active(id int64) bool {
+	_, ok := t.current.span(id)
+	return ok
+}
+
+// admit takes those of items that are assigned to w, and appends the producers that got any. The
+// caller holds topic.mu.
+func (w *writer) admit(c *call, items []*pending, granted *ticket, producers []*producer) []*producer {
+	var few [usualBatch]*pending
+	own, size := few[:0], int64(0)
+	for _, p := range items {
+		if p.writer == w {
+			own, size, p.writer = append(own, p), size+p.size, nil
+		}
+	}
+	switch {
+	case granted != nil && granted.w == w:
+		granted.size -= size
+	case !w.gate.pass(size):
+		w.gate.enter(c.newTicket(w, own))
+		return producers
+	}
+	var lane *producer // of the messages without a group
+	producerOf := func(p *pending) *producer {
+		if p.grouped {
+			return w.producerFor(p.key)
+		}
+		if lane == nil {
+			lane = w.spread(size)
+		}
+		return lane
+	}
+	for len(own) > 0 {
+		pr, n := producerOf(own[0]), 1
+		for n < len(own) && producerOf(own[n]) == pr {
+			n++
+		}
+		pr.push(own[:n])
+		producers, own = append(producers, pr), own[n:]
+	}
+	return producers
+}
+
+// newTicket returns a ticket whose verdict will arrive on c.verdicts.
+func (c *call) newTicket(w *writer, items []*pending) *ticket {
+	if c.verdicts == nil {
+		c.verdicts = make(chan *ticket, len(c.items)) // a message is on one ticket at a time
+	}
+	t := &ticket{call: c, w: w, items: append([]*pending(nil), items...)}
+	c.tickets = append(c.tickets, t)
+	return t
+}
+
+// spread picks the partition for messages without a group: the least loaded one, and among
+// lightly loaded ones each in turn. The caller holds mu.
+func (t *topic) spread() int64 {
+	active := t.current.Active()
+	n := uint64(len(active))
+	if n == 1 {
+		return active[0]
+	}
+	turn := t.turn.Add(1)
+	var best, least int64
+	for i := range n {
+		id, load := active[(turn+i)%n], int64(0)
+		if w := t.writers[id]; w != nil {
+			load = w.gate.load()
+		}
+		if load < lightLoad {
+			return id
+		}
+		if i == 0 || load < least {
+			best, least = id, load
+		}
+	}
+	return best
+}

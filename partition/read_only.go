@@ -1,0 +1,37 @@
+package partition
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+)
+
+// schemeLag is how long a node may take to learn of a topic or a partition that was just created.
+const schemeLag = 3 * time.Second
+
+// readOnly recognizes a topic that can be described but rejects every write session with
+// SCHEME_ERROR, as a changefeed does. The zero value is ready.
+type readOnly struct {
+	since time.Time // of the first of consecutive rejections; zero if there is none
+}
+
+// check returns an ErrReadOnly if err, with which a session ended, shows such a topic. described
+// says that the topic was described afterwards and has the partition.
+//
+// The texts are those of YDB's persqueue_utils.cpp, ProcessMetaCacheTopicResponse. A rejection
+// with another text counts once it has outlasted schemeLag.
+func (r *readOnly) check(err error, described bool) error {
+	lagging := says(err, Ydb.StatusIds_SCHEME_ERROR, "no path") || says(err, Ydb.StatusIds_SCHEME_ERROR, "has no balancer")
+	if !described || !isInit(err) || lagging || !says(err, Ydb.StatusIds_SCHEME_ERROR, "") {
+		r.since = time.Time{}
+		return nil
+	}
+	if r.since.IsZero() {
+		r.since = time.Now()
+	}
+	if !says(err, Ydb.StatusIds_SCHEME_ERROR, "is not a topic") && time.Since(r.since) < schemeLag {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrReadOnly, err)
+}

@@ -1,0 +1,75 @@
+package partition
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"sqsgate/internal/ydb"
+)
+
+const (
+	// ackTimeout is how long a session with requests in flight may go without an acknowledgement,
+	// beyond the delay that the partition's quota explains.
+	ackTimeout = ydb.ResponseTimeout
+	// maxQuotaGrace bounds that delay as long as no acknowledgement has reported one.
+	maxQuotaGrace = 5 * time.Second
+)
+
+var errSilent = fmt.Errorf("waiting for an acknowledgement: %w", ydb.ErrNoResponse)
+
+// silence detects a write session that has stopped acknowledging. Its timer is armed by the first
+// request and re-arms itself while requests are in flight, so a busy session pays nothing per
+// request. It is guarded by producer.mu.
+type silence struct {
+	cancel  context.CancelCauseFunc // ends the session; nil while there is none
+	timer   *time.Timer             // nil while it is not armed
+	ackedAt time.Time
+	// suspected says that the last session was ended as silent. Other writers may have used up
+	// the quota instead, so the next one gets the whole grace.
+	suspected bool
+}
+
+// watchSession sets the function that ends the current session; nil when it has ended.
+func (pr *producer) watchSession(cancel context.CancelCauseFunc) {
+	pr.mu.Lock()
+	defer pr.mu.Unlock()
+	if pr.silence.timer != nil {
+		pr.silence.timer.Stop()
+	}
+	pr.silence.cancel, pr.silence.timer = cancel, nil
+}
+
+// expectAck is called for every request. mu is held.
+func (pr *producer) expectAck() {
+	if pr.silence.timer == nil {
+		pr.silence.timer = time.AfterFunc(ackTimeout, pr.checkSilence)
+	}
+}
+
+func (pr *producer) checkSilence() {
+	pr.mu.Lock()
+	defer pr.mu.Unlock()
+	s := &pr.silence
+	if s.timer == nil {
+		return
+	}
+	if pr.requests.len() == 0 {
+		s.timer = nil
+		return
+	}
+	now, since := time.Now(), pr.requests.at(0)
+	if s.ackedAt.After(since) {
+		since = s.ackedAt
+	}
+	grace := pr.w.gate.quotaDelay(now)
+	if s.suspected {
+		grace = max(grace, maxQuotaGrace)
+	}
+	if left := ackTimeout + grace - now.Sub(since); left > 0 {
+		s.timer.Reset(min(left, ackTimeout))
+		return
+	}
+	s.suspected = true
+	s.cancel(errSilent)
+}
