@@ -55,7 +55,7 @@ func newUnserved(log *slog.Logger) *unserved {
 // needs no warning of its own.
 func (u *unserved) observe(ctx context.Context, e *event, now time.Time) (reported bool) {
 	switch {
-	case e.queue == "":
+	case e.queue == "", e.action == "CreateQueue": // there is no queue to serve yet
 	case e.status == http.StatusOK:
 		if u.count.Load() > 0 {
 			u.succeeded(ctx, e)
