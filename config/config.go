@@ -61,6 +61,7 @@ type Gateway struct {
 	PublicURL      string `name:"public-url" placeholder:"URL" help:"Start of the queue URLs that are handed out. Default: http:// and the Host header of the request, or what a trusted proxy says."`
 	Region         string `name:"region" default:"us-east-1" help:"AWS region in ARNs."`
 	Account        string `name:"account" default:"000000000000" help:"AWS account in ARNs and queue URLs, 12 digits."`
+	StrictARNs     bool   `name:"strict-arns" help:"Reject dead-letter and move task ARNs whose region is not --region. By default the region that the request is signed for is accepted too, as are the ARNs of ElasticMQ and Yandex Message Queue."`
 
 	QueueRoot string `name:"queue-root" placeholder:"PATH" help:"Directory of the queues' topics, relative to the database. Default: the database itself."`
 	StateRoot string `name:"state-root" default:"sqsgate" placeholder:"PATH" help:"Directory of the gateway's own topics, relative to the database. All gateways of a database share one."`

@@ -24,7 +24,7 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkRedrive(ctx, c.caller, r.QueueName, fifo, r.Attributes[api.AttrRedrivePolicy]); err != nil {
+	if err := s.checkRedrive(ctx, c, r.QueueName, fifo, r.Attributes[api.AttrRedrivePolicy]); err != nil {
 		return nil, err
 	}
 	if s.deleted.cooling(r.QueueName) {

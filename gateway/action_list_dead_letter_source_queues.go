@@ -32,14 +32,13 @@ func (s *Server) listDeadLetterSourceQueues(ctx context.Context, c *call, r *api
 
 // redrivesTo tells of a queue whether it has target for its dead-letter queue.
 func (o *Options) redrivesTo(target string) func(catalog.Queue) bool {
-	arn := o.arn(target)
 	return func(q catalog.Queue) bool {
 		text := q.Attributes[api.AttrRedrivePolicy]
 		// Most queues have none or another: not worth parsing.
-		if !strings.Contains(text, target) {
+		if topic, _ := api.SplitName(target); !strings.Contains(text, topic) {
 			return false
 		}
 		policy, err := api.ParseRedrive(text)
-		return err == nil && policy.TargetARN == arn
+		return err == nil && o.nameOfARN(policy.TargetARN) == target
 	}
 }

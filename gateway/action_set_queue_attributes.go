@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/sigv4"
 )
 
 // setQueueAttributes serves SetQueueAttributes. "" removes a policy or a key.
@@ -18,15 +17,15 @@ func (s *Server) setQueueAttributes(ctx context.Context, c *call, r *api.SetQueu
 	if len(r.Attributes) == 0 {
 		return nil, api.Missing("Attribute.Name")
 	}
-	return &api.Nothing{}, s.setAttributes(ctx, c.caller, q, r.Attributes)
+	return &api.Nothing{}, s.setAttributes(ctx, c, q, r.Attributes)
 }
 
-func (s *Server) setAttributes(ctx context.Context, caller *sigv4.Identity, q *queue, attributes map[string]string) error {
+func (s *Server) setAttributes(ctx context.Context, c *call, q *queue, attributes map[string]string) error {
 	set, err := api.CheckQueueAttributes(attributes, q.Attributes, q.FIFO)
 	if err != nil {
 		return err
 	}
-	if err := s.checkRedrive(ctx, caller, q.Name, q.FIFO, attributes[api.AttrRedrivePolicy]); err != nil {
+	if err := s.checkRedrive(ctx, c, q.Name, q.FIFO, attributes[api.AttrRedrivePolicy]); err != nil {
 		return err
 	}
 	delete(set, api.AttrFifoQueue)

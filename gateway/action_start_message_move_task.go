@@ -93,6 +93,10 @@ func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error)
 	if name == "" {
 		return nil, gone
 	}
+	if reason := s.opts.foreignARN(c, arn); reason != "" {
+		e := outward(gone)
+		return nil, api.Errorf(e.Kind, "%s %s", e.Message, reason)
+	}
 	if err := s.mayUse(c, name); err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func authenticate(callers *callers, r *http.Request, body []byte, claimed sigv4.
 
 // mayCall refuses an action that the caller may call on no queue at all.
 func (s *Server) mayCall(c *call) error {
-	if c.caller == nil || c.caller.AllowsAction(c.event.action) {
+	if c.caller == nil || c.caller.AllowsAction(c.event.action) || c.event.action == getCallerIdentity {
 		return nil
 	}
 	return denied(s.baseURL(c.request) + "/")

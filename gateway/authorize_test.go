@@ -27,7 +27,7 @@ import (
 // names begin with orders-, and one that may only send.
 func authStack(t *testing.T, change func(*gateway.Options)) *stack {
 	t.Helper()
-	v, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{
+	v, err := sigv4.New(sigv4.Options{OtherServices: []string{"sts"}, Keys: []sigv4.Key{
 		{AccessKeyID: "ADMIN", Secret: "hush-admin", Principal: "root"},
 		{AccessKeyID: "ORDERS", Secret: "hush-orders", Principal: "shop", Queues: []string{"orders-"}},
 		{AccessKeyID: "SENDER", Secret: "hush-sender", Actions: []string{"SendMessage"}},

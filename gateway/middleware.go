@@ -213,6 +213,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	rt, err := s.route(r, x, in)
+	if service := claimed.Service(); err == nil && service != "" && service != "sqs" && in.Action != getCallerIdentity {
+		err = api.Errorf(api.SignatureDoesNotMatch, "Credential should be scoped to correct service: 'sqs'.")
+	}
 	if err != nil {
 		s.fail(x, in, err)
 		return
@@ -258,6 +261,9 @@ func (s *Server) route(r *http.Request, x *exchange, in *wire.Input) (route, err
 			return route{}, invalidAction(in.Action)
 		}
 		return rt, nil
+	}
+	if in.Action == getCallerIdentity {
+		return route{run: s.callerIdentity}, nil
 	}
 	if in.Action == "" {
 		return route{}, api.Errorf(api.UnknownOperation, "The request names no action.")

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -53,6 +54,9 @@ type Options struct {
 	// and "000000000000".
 	Region  string
 	Account string
+	// StrictARNs rejects ARNs of any other region. Without it, the region that a request is signed
+	// for is accepted too, and so are the ARNs of ElasticMQ and Yandex Message Queue.
+	StrictARNs bool
 	// PublicURL is the front of queue URLs, "https://sqs.example.org"; by default
 	// it comes from each request's Host, or what its X-Forwarded headers say where they
 	// are believed.
@@ -85,6 +89,10 @@ type Options struct {
 	// MaxAnswerBytes bounds the memory of large answers that are being written;
 	// default 256 MiB. Above it messages are not received.
 	MaxAnswerBytes int64
+
+	// Healthy reports whether the rest of the process can serve requests. It decides the response
+	// of the health paths, together with Server.Ready; nil means always.
+	Healthy func(context.Context) bool
 
 	// Logger; nil discards.
 	Logger *slog.Logger

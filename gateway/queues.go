@@ -190,7 +190,7 @@ func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*queu
 	if err == nil || !s.opts.AutoCreateQueues || !errors.Is(err, catalog.ErrNotFound) {
 		return q, err
 	}
-	name, err := s.nameOf(c.request, queueURL)
+	name, err := s.queueName(ctx, c, queueURL)
 	if err != nil {
 		return nil, err
 	}
@@ -218,7 +218,7 @@ func (s *Server) autoCreate(ctx context.Context, c *call, name string) (*queue, 
 
 // queue returns the queue a request is for.
 func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*queue, error) {
-	name, err := s.nameOf(c.request, queueURL)
+	name, err := s.queueName(ctx, c, queueURL)
 	if err != nil {
 		return nil, err
 	}

@@ -9,13 +9,12 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sigv4"
 )
 
 // checkRedrive checks that the target of a queue's RedrivePolicy exists, is of
 // the queue's type and admits it, and that the caller may send there. value is the
-// policy as it was sent, which errors repeat; "" is none.
-func (s *Server) checkRedrive(ctx context.Context, caller *sigv4.Identity, source string, fifo bool, value string) error {
+// policy as it was sent, which errors repeat; "" is none. c is nil for a declared queue.
+func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo bool, value string) error {
 	if value == "" {
 		return nil
 	}
@@ -25,9 +24,12 @@ func (s *Server) checkRedrive(ctx context.Context, caller *sigv4.Identity, sourc
 	}
 	name := s.opts.nameOfARN(policy.TargetARN)
 	if name == "" {
-		return api.RedriveTargetMissing(value)
+		return api.InvalidValue(api.AttrRedrivePolicy, value, "Invalid value for deadLetterTargetArn.")
 	}
-	if !mayDo(caller, "SendMessage", name) {
+	if reason := s.opts.foreignARN(c, policy.TargetARN); reason != "" {
+		return api.InvalidValue(api.AttrRedrivePolicy, value, "Dead letter target does not exist. "+reason)
+	}
+	if c != nil && !mayDo(c.caller, "SendMessage", name) {
 		return denied(policy.TargetARN)
 	}
 	target, err := s.queues.get(ctx, name)
@@ -40,7 +42,9 @@ func (s *Server) checkRedrive(ctx context.Context, caller *sigv4.Identity, sourc
 		return api.RedriveTargetType(value)
 	case target.Name == source:
 		return api.RedriveToItself(value)
-	case !api.RedriveAdmits(target.Attributes[api.AttrRedriveAllowPolicy], s.opts.arn(source)):
+	case !api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {
+		return s.opts.nameOfARN(arn) == source && s.opts.foreignARN(c, arn) == ""
+	}):
 		return api.RedriveRefused(policy)
 	}
 	s.warnOfCodecs(ctx, source, target.Name)

@@ -129,7 +129,7 @@ func (s *Server) router() http.Handler {
 	r.SkipClean(true) // native queue URLs have an empty path part
 	r.Methods(http.MethodGet).HandlerFunc(s.serve)
 	r.NewRoute().HandlerFunc(s.refuseMethod)
-	return s.observe(s.guard(s.pages(s.post(r))))
+	return s.health(s.observe(s.guard(s.pages(s.post(r)))))
 }
 
 // post serves what nearly every request is. There is nothing to choose for it,

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
 )
 
 func isAccount(s string) bool {
@@ -90,43 +91,48 @@ func (s *Server) queueURL(r *http.Request, name string) string {
 	return s.baseURL(r) + "/" + s.opts.Account + "/" + name
 }
 
-func (o *Options) arn(name string) string {
-	return "arn:aws:sqs:" + o.Region + ":" + o.Account + ":" + name
-}
-
-// nameOfARN returns the queue of an ARN of this region and account, or "".
-func (o *Options) nameOfARN(arn string) string {
-	name, ok := strings.CutPrefix(arn, o.arn(""))
-	if !ok {
-		return ""
-	}
-	return name
-}
-
 // nameOf finds the queue a request is for: its QueueUrl, else its path. A
-// QueueUrl may have any host or none, and may be the bare name.
+// QueueUrl may have any host or none, and may be the bare name or an ARN.
 func (s *Server) nameOf(r *http.Request, queueURL string) (string, error) {
-	path := queueURL
-	if path == "" {
-		path = r.URL.Path
-	} else if _, rest, ok := strings.Cut(path, "://"); ok {
-		_, path, _ = strings.Cut(rest, "/")
-		if strings.Contains(path, "%") {
-			unescaped, err := url.PathUnescape(path)
-			if err != nil {
-				return "", invalidAddress(queueURL)
-			}
-			path = unescaped
+	path, err := pathOf(r, queueURL)
+	if err != nil {
+		return "", err
+	}
+	if strings.Contains(path, ":") {
+		if name := s.opts.nameOfARN(path); name != "" {
+			return name, nil
 		}
 	}
-	name, _ := s.nameOfPath(path)
-	if name == "" {
-		if queueURL == "" {
-			return "", api.Missing("QueueUrl")
-		}
+	switch name, _ := s.nameOfPath(path); {
+	case name != "":
+		return name, nil
+	case queueURL == "":
+		return "", api.Missing("QueueUrl")
+	case path == "/":
+		return "", catalog.ErrNotFound // as recorded at AWS
+	}
+	return "", invalidAddress(queueURL)
+}
+
+// pathOf returns the path of a QueueUrl, or of the request if it has none. A QueueUrl without a
+// scheme is returned as it is.
+func pathOf(r *http.Request, queueURL string) (string, error) {
+	if queueURL == "" {
+		return r.URL.Path, nil
+	}
+	_, rest, ok := strings.Cut(queueURL, "://")
+	if !ok {
+		return queueURL, nil
+	}
+	i := strings.IndexByte(rest, '/')
+	if i < 0 {
+		return "/", nil
+	}
+	path, err := url.PathUnescape(rest[i:])
+	if err != nil {
 		return "", invalidAddress(queueURL)
 	}
-	return name, nil
+	return path, nil
 }
 
 func invalidAddress(queueURL string) error {
@@ -146,7 +152,7 @@ func (s *Server) nameOfPath(path string) (name string, address bool) {
 		return rest, rest != ""
 	}
 	if rest, ok := strings.CutPrefix(path, "v1/"); ok {
-		if name, ok := s.nativeName(rest); ok {
+		if name, ok := s.opts.nativeName(rest); ok {
 			return name, true
 		}
 	}
@@ -155,7 +161,7 @@ func (s *Server) nameOfPath(path string) (name string, address bool) {
 
 // nativeName reads the rest of a native queue URL: the database, the topic in it
 // and the consumer, each after its length in bytes, and .fifo for FIFO queues.
-func (s *Server) nativeName(rest string) (string, bool) {
+func (o *Options) nativeName(rest string) (string, bool) {
 	var parts [3]string
 	for i := range parts {
 		digits, after, ok := strings.Cut(rest, "/")
@@ -174,16 +180,16 @@ func (s *Server) nativeName(rest string) (string, bool) {
 	if rest != "" && !strings.EqualFold(rest, ".fifo") {
 		return "", false
 	}
-	if s.opts.QueueRoot != "" {
+	if o.QueueRoot != "" {
 		var below bool
-		if topic, below = strings.CutPrefix(topic, s.opts.QueueRoot+"/"); !below {
+		if topic, below = strings.CutPrefix(topic, o.QueueRoot+"/"); !below {
 			return "", false
 		}
 	}
-	if database != s.opts.Database || topic == "" {
+	if database != o.Database || topic == "" {
 		return "", false
 	}
-	if consumer != s.opts.DefaultConsumer {
+	if consumer != o.DefaultConsumer {
 		topic += "@" + consumer
 	}
 	return topic, true

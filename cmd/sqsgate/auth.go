@@ -26,7 +26,7 @@ func (p *gatewayProcess) verifier() (*sigv4.Verifier, error) {
 	if p.cfg.Auth.Mode != config.AuthSigV4 {
 		return nil, nil
 	}
-	o := sigv4.Options{}
+	o := sigv4.Options{OtherServices: []string{"sts"}}
 	if p.cfg.Auth.StrictRegion {
 		o.Region = p.cfg.Region
 	}

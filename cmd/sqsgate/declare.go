@@ -40,11 +40,13 @@ func declarationError(err error) error {
 // of reach it goes on trying behind the start, like the catalogue.
 func (p *gatewayProcess) declare(ctx context.Context) error {
 	if len(p.declared) == 0 {
+		p.declaredAll.Store(true)
 		return nil
 	}
 	first, cancel := context.WithTimeout(ctx, startWait)
 	err := p.edge.Declare(first, p.declared)
 	cancel()
+	p.declaredAll.Store(err == nil)
 	if wrong := declarationError(err); err == nil || wrong != nil {
 		return wrong
 	}
@@ -68,6 +70,7 @@ func (p *gatewayProcess) declareLater(ctx context.Context, err error) {
 		case <-timer.C:
 		}
 		if err = p.edge.Declare(ctx, p.declared); err == nil || ctx.Err() != nil {
+			p.declaredAll.Store(err == nil)
 			return
 		}
 		if wrong := declarationError(err); wrong != nil {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -69,6 +70,8 @@ type gatewayProcess struct {
 	edge     *gateway.Server
 	several  *several // nil where the process is the only gateway
 	declared []gateway.Declaration
+	// declaredAll is set once the declared queues exist.
+	declaredAll atomic.Bool
 
 	cert certificate // of the embedded server
 
@@ -314,6 +317,8 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		DefaultConsumer:  p.cfg.Consumer,
 		Region:           p.cfg.Region,
 		Account:          p.cfg.Account,
+		StrictARNs:       p.cfg.StrictARNs,
+		Healthy:          p.healthy,
 		PublicURL:        p.cfg.PublicURL,
 		Forwarders:       p.forwarders,
 		Origins:          p.cfg.CORS.Origins,
@@ -333,21 +338,12 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	p.edge = edge
 	p.sqsServer = p.httpServer(edge.Handler())
 	p.sqsServer.ConnContext, p.sqsServer.ConnState = peer.ConnContext, peer.ConnState
-	checks := map[string]admin.Check{
-		"connection": func(context.Context) error { return p.conn.Ready() },
-		"catalog":    func(context.Context) error { return p.catalog.Ready() },
-		"edge":       func(context.Context) error { return edge.Ready() },
-	}
-	if p.several != nil {
-		checks["gateways"] = func(context.Context) error { return p.several.ready() }
-	}
-	if p.store != nil {
-		checks["store"] = func(context.Context) error { return p.store.Writable() }
-	}
 	adminHandler, err := admin.New(admin.Options{
 		Gatherer: p.reg,
-		Checks:   checks,
-		Queues:   func() error { return errors.Join(edge.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.several.troubles()) },
+		Checks:   p.checks(),
+		Queues: func() error {
+			return errors.Join(edge.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.several.troubles())
+		},
 		API:      edge.Overview(),
 		Profiles: p.cfg.AdminProfiles,
 		Token:    string(p.cfg.AdminToken),

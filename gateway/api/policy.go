@@ -76,6 +76,11 @@ type redriveAllow struct {
 // RedriveAdmits reports whether a dead-letter queue with this RedriveAllowPolicy
 // admits the source.
 func RedriveAdmits(policy, sourceARN string) bool {
+	return RedriveAdmitsAny(policy, func(arn string) bool { return arn == sourceARN })
+}
+
+// RedriveAdmitsAny is RedriveAdmits for a source that has several ARNs, which isSource recognizes.
+func RedriveAdmitsAny(policy string, isSource func(arn string) bool) bool {
 	if policy == "" {
 		return true
 	}
@@ -87,7 +92,7 @@ func RedriveAdmits(policy, sourceARN string) bool {
 	case "denyAll":
 		return false
 	case "byQueue":
-		return slices.Contains(p.Sources, sourceARN)
+		return slices.ContainsFunc(p.Sources, isSource)
 	}
 	return true
 }

@@ -289,6 +289,9 @@ func (s Selection) Stored(stored map[string]string, fifo bool) []Pair {
 		if rule.fifo && !fifo || !s.Has(name) {
 			continue
 		}
+		if name == AttrKmsReuse && stored[AttrKmsKey] == "" {
+			continue // as recorded at AWS
+		}
 		if v := QueueValue(stored, name); v != "" {
 			pairs = append(pairs, Pair{name, v})
 		}

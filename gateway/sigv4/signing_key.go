@@ -32,12 +32,12 @@ type derived struct {
 	keys map[derivedID]digest
 }
 
-// derivedID names a derived key. The service is always the verifier's.
-type derivedID struct{ accessKeyID, date, region string }
+// derivedID names a derived key.
+type derivedID struct{ accessKeyID, date, region, service string }
 
 // clone is an id to keep: the strings are parts of a request's headers.
 func (id derivedID) clone() derivedID {
-	return derivedID{strings.Clone(id.accessKeyID), strings.Clone(id.date), strings.Clone(id.region)}
+	return derivedID{strings.Clone(id.accessKeyID), strings.Clone(id.date), strings.Clone(id.region), strings.Clone(id.service)}
 }
 
 func newDerived(most int) *derived {

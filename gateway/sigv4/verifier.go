@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
@@ -18,6 +19,9 @@ type Options struct {
 	// Region that requests have to be signed for. Default any: clients of a server
 	// of one's own sign for whatever region they are set to.
 	Region string
+	// OtherServices are the services besides sqs that a request may be signed for. The caller must
+	// check Claimed.Service against the action.
+	OtherServices []string
 	// MaxSkew is how far the clock of a caller may be off either way, and so for
 	// how long a request that was overheard can be repeated; default 15 min.
 	MaxSkew time.Duration
@@ -85,6 +89,24 @@ type Claimed struct {
 	key   *Key
 }
 
+// Service returns the service that the request is signed for, or "" for the zero Claimed.
+func (c Claimed) Service() string {
+	if c.claim == nil {
+		return ""
+	}
+	return c.claim.service
+}
+
+// Region returns the region that a request says it is signed for, without verifying the signature.
+// It returns "" if the request has no well-formed signature.
+func Region(r *http.Request) string {
+	c, err := readClaim(r)
+	if err != nil {
+		return ""
+	}
+	return c.region
+}
+
 // Check does what Verify does before it needs the body: without a known key, a day and a
 // service in the request the body is not read.
 func (v *Verifier) Check(r *http.Request, now time.Time) (Claimed, error) {
@@ -120,7 +142,7 @@ func (v *Verifier) Prove(r *http.Request, body []byte, claimed Claimed) (Identit
 
 func (v *Verifier) checkScope(c *claim) error {
 	switch {
-	case c.service != v.service:
+	case c.service != v.service && !slices.Contains(v.opts.OtherServices, c.service):
 		return refuse(BadScope, "Credential should be scoped to correct service: '%s'.", v.service)
 	case v.opts.Region != "" && c.region != v.opts.Region:
 		return refuse(BadScope, "Credential should be scoped to a valid region, not '%s'.", clip(c.region, maxEcho))
@@ -176,7 +198,7 @@ func checkDigest(said []string, sum *digest) error {
 // segments of a path are removed before it is signed; either way stands for the
 // path that was sent.
 func (v *Verifier) checkSignature(r *http.Request, c *claim, key *Key, sum *digest) error {
-	id := derivedID{c.accessKeyID, c.date, c.region}
+	id := derivedID{c.accessKeyID, c.date, c.region, c.service}
 	secret, cached := v.derived.get(id)
 	if !cached {
 		secret = derive(key.Secret, c.date, c.region, c.service)

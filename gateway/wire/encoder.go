@@ -7,7 +7,10 @@ import (
 	"sqsgate/gateway/api"
 )
 
-const namespace = "http://queue.amazonaws.com/doc/2012-11-05/"
+const (
+	namespace    = "http://queue.amazonaws.com/doc/2012-11-05/"
+	stsNamespace = "https://sts.amazonaws.com/doc/2011-06-15/"
+)
 
 // Encoder writes one answer into a buffer. The zero Encoder, after Reset, is
 // ready; it is meant to be pooled.

@@ -72,6 +72,20 @@ func (e *Encoder) ListMoveTasks(r *api.ListMoveTasksResult) {
 	e.end()
 }
 
+// CallerIdentity writes the result of STS GetCallerIdentity.
+func (e *Encoder) CallerIdentity(account, arn, userID string) {
+	if e.format == XML {
+		e.raw(`<?xml version="1.0"?><` + e.action + `Response xmlns="` + stsNamespace + `">`)
+		e.tag(e.action + "Result")
+	} else {
+		e.begin()
+	}
+	e.str("Arn", arn)
+	e.str("UserId", userID)
+	e.str("Account", account)
+	e.end()
+}
+
 // Attributes writes the result of GetQueueAttributes.
 func (e *Encoder) Attributes(r *api.AttributesResult) {
 	e.begin()
