@@ -255,8 +255,11 @@ func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
 }
 
 // surelyExpired tells whether a message had expired when it was delivered, by a
-// retention that was in force for a while before.
+// retention that was in force for a while before or had been raised since.
 func (c *check) surelyExpired(msg *simMessage, d *simDelivery) bool {
+	if r := msg.queue.raise.Load(); r != nil && d.call.from.at.Sub(r.at) > time.Second && r.expiredBefore.Sub(msg.written) > clockStep {
+		return true
+	}
 	var last *simRetention
 	for i := range c.h.retained {
 		if r := &c.h.retained[i]; r.queue == msg.queue && r.before(d.call.to) {

@@ -20,13 +20,6 @@ const (
 	summaryTimeout = 5 * time.Second
 )
 
-// summary is what is known of a queue that was closed: nothing was in flight or delayed.
-type summary struct {
-	incarnation uint64
-	visible     int64
-	end         int64 // sum of the ends of its partitions
-}
-
 // closeIdleQueues ends idle queues until the consumer is closed.
 func (c *Consumer) closeIdleQueues() {
 	ticker := time.NewTicker(idleCheck)
@@ -79,62 +72,16 @@ func (c *Consumer) closeIfIdle(key queueKey, q *Queue, after time.Duration) {
 	c.mu.Unlock()
 	c.metrics.idle.Inc()
 	q.log.Debug("queue is idle, closing it", slog.Duration("after", after))
-	summed, ok := q.summary()
+	ctx, cancel := context.WithTimeout(context.Background(), summaryTimeout)
+	defer cancel()
+	summed, err := q.summarize(ctx)
 	q.stop(ErrUnavailable)
 	c.mu.Lock()
-	if ok && c.here(q.spec) {
+	if err == nil && c.here(q.spec) {
 		c.closedQueues[key] = summed
 	}
 	c.mu.Unlock()
 	c.endDrop(key, done)
-}
-
-// summary counts an idle queue for the last time; false = it cannot be told later what
-// becomes of its messages.
-func (q *Queue) summary() (s summary, ok bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), summaryTimeout)
-	defer cancel()
-	before, err := q.remote.describe(ctx)
-	if err != nil {
-		return summary{}, false
-	}
-	counts, err := q.Counts(ctx)
-	if err != nil || counts.InFlight > 0 || counts.Delayed > 0 {
-		return summary{}, false
-	}
-	after, err := q.remote.describe(ctx)
-	return summary{q.spec.Incarnation, counts.Visible, after.end()}, err == nil && before.end() == after.end()
-}
-
-// Counts tells the numbers of messages of a queue. It does not open one that was closed
-// because it was idle, and does not keep one open: asking for the numbers of all queues
-// all the time costs little. What expired since a queue was closed is counted still. The
-// errors are those of Queue.Counts.
-func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
-	key := queueKey{spec.Topic, spec.Consumer}
-	c.mu.RLock()
-	q := c.queues[key]
-	closed, known := c.closedQueues[key]
-	c.mu.RUnlock()
-	switch {
-	case q != nil && q.spec.Incarnation == spec.Incarnation:
-		q.configure(spec.Settings)
-		return q.Counts(ctx)
-	case q == nil && known && closed.incarnation == spec.Incarnation && c.here(&spec):
-		now, err := newQueue(c, spec).remote.describe(ctx)
-		if err == nil && now.end() >= closed.end {
-			return Counts{Visible: closed.visible + now.end() - closed.end}, nil
-		}
-	}
-	return c.Queue(spec).Counts(ctx)
-}
-
-// end is the sum of the ends of all partitions: it grows with every message.
-func (t topology) end() (sum int64) {
-	for _, p := range t {
-		sum += p.end
-	}
-	return sum
 }
 
 // touch notes a request for the queue.

@@ -1,8 +1,10 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
-	"slices"
+	"math"
+	"time"
 
 	"sqsgate/consumer/lease"
 )
@@ -26,55 +28,102 @@ func (o *owner) inspect(ask func(*epoch)) (*inspection, bool) {
 	return l, o.post(event{kind: eventLook, inspection: l})
 }
 
-// Counts tells the numbers of messages, with those that are not loaded yet. What
-// this process saw acknowledged is counted. The errors are ErrQueueGone and
-// ErrUnavailable.
+// Counts returns the numbers of messages, loaded or not. Every message that is not deleted,
+// expired or moved is in exactly one count; one that waits for the target of its move counts
+// as in flight. Sends that this process acknowledged are included. The errors are
+// ErrQueueGone and ErrUnavailable.
 func (q *Queue) Counts(ctx context.Context) (Counts, error) {
+	s, err := q.summarize(ctx)
+	return s.counts, err
+}
+
+// summarize counts the messages of all partitions.
+func (q *Queue) summarize(ctx context.Context) (summary, error) {
 	owners, err := q.assignment.ready(ctx)
 	if err != nil {
-		return Counts{}, err
+		return summary{}, err
 	}
 	awaitLoad(ctx, owners)
-	type found struct {
-		counts lease.Counts
-		ahead  lease.Ahead
-		cursor int64
-	}
-	answers := make([]found, len(owners))
-	looks := make([]*inspection, len(owners))
-	for i, o := range owners {
-		var posted bool
-		looks[i], posted = o.inspect(func(ep *epoch) { answers[i] = found{ep.machine.Counts(), ep.machine.Ahead(), ep.machine.Cursor()} })
-		if !posted {
-			return Counts{}, ErrUnavailable
-		}
-	}
-	partitions, err := q.remote.describe(ctx)
+	partitions, err := q.remote.offsets(ctx)
 	if err != nil {
-		return Counts{}, ErrUnavailable
+		return summary{}, ErrUnavailable
 	}
-	var sum Counts
+	s := summary{
+		incarnation: q.spec.Incarnation, settings: *q.rules.settings.Load(), taken: time.Now(),
+		until: math.MaxInt64, extents: make(map[int64]extent, len(partitions)),
+	}
+	tallies := make(map[int64]*tally, len(owners))
+	for _, o := range owners {
+		tallies[o.partition] = o.count(cmp.Or(partitions[o.partition], new(PartitionOverview)))
+	}
+	for id, t := range tallies {
+		if !t.wait(ctx) {
+			return summary{}, ErrUnavailable
+		}
+		s.counts.add(t.counts)
+		s.until, s.extents[id] = min(s.until, t.until), t.extent
+	}
 	for id, p := range partitions {
-		if !slices.ContainsFunc(owners, func(o *owner) bool { return o.partition == id }) {
-			sum.Visible += max(0, p.end-p.committed) // another gateway that serves it knows more
+		if tallies[id] != nil {
+			continue
+		}
+		s.extents[id] = extent{p.End, p.End}
+		if n := p.uncommitted(); n > 0 {
+			s.counts.Visible += n // only its owner knows more
+			s.until = 0
 		}
 	}
-	for i, l := range looks {
+	return s, nil
+}
+
+func (c *Counts) add(o Counts) {
+	c.Visible += o.Visible
+	c.InFlight += o.InFlight
+	c.Delayed += o.Delayed
+}
+
+// tally is the counts of one partition. Its fields are valid after a successful wait.
+type tally struct {
+	asked  *inspection // nil if the owner has ended
+	counts Counts
+	until  int64 // when the counts can change without a request, ms
+	extent extent
+}
+
+// count asks an owner to count the messages of the partition that p describes.
+func (o *owner) count(p *PartitionOverview) *tally {
+	t, start, end := new(tally), p.Start, p.End
+	l, posted := o.inspect(func(ep *epoch) {
+		now := ep.now()
+		ep.input(now, lease.Input{Kind: lease.Sweep, Upto: start})
+		census, cursor := ep.machine.Census(end), ep.machine.Cursor()
+		t.counts = Counts{Visible: census.Visible, InFlight: census.NotVisible, Delayed: census.Delayed}
+		t.until, t.extent = census.Until, extent{ep.machine.CommitOffset(), max(end, cursor)}
+		if cursor < end && ep.want() > 0 {
+			t.until = now // the messages that are being loaded may be delayed or expired
+		}
+	})
+	if posted {
+		t.asked = l
+	}
+	return t
+}
+
+// wait reports whether the owner responded before ctx ended.
+func (t *tally) wait(ctx context.Context) bool {
+	if t.asked == nil {
+		return false
+	}
+	select {
+	case <-t.asked.done:
+	case <-ctx.Done():
 		select {
-		case <-l.done:
-		case <-ctx.Done():
-			return Counts{}, ErrUnavailable
+		case <-t.asked.done: // it was in time, although another owner was late
+		default:
+			return false
 		}
-		if !l.ok {
-			return Counts{}, ErrUnavailable
-		}
-		c := &answers[i]
-		waiting := partitions[owners[i].partition].end - c.cursor - c.ahead.Gone - c.ahead.Moving - c.ahead.InFlight
-		sum.Visible += int64(c.counts.Visible) + max(0, waiting)
-		sum.InFlight += int64(c.counts.InFlight) + c.ahead.InFlight
-		sum.Delayed += int64(c.counts.Delayed)
 	}
-	return sum, nil
+	return t.asked.ok
 }
 
 // Purge removes every message written before the call. The errors are

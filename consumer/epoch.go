@@ -83,6 +83,7 @@ type epoch struct {
 
 	snapshots snapshotPolicy
 	commits   commitProgress
+	expiry    expiry
 	sent      sentIDs
 	gathers   int64 // since when waiting receives are held back for a run of a group, ms
 	idleAt    int64 // when ids may be freed, ms; 0 = there was nothing loaded
@@ -368,6 +369,8 @@ func (ep *epoch) step(now int64) error {
 	ep.idle(now)
 	ep.publish()
 	ep.serveWaits(now)
+	ep.skipExpired(now)
+	ep.recordExpiry(now)
 	if err := ep.flush(now); err != nil {
 		return err
 	}
@@ -438,6 +441,9 @@ func (ep *epoch) wait(now int64) time.Duration {
 		next = min(next, ep.appendBy+1)
 	}
 	if at, ok := ep.commits.due(); ok {
+		next = min(next, at)
+	}
+	if at, ok := ep.expiry.due(); ok {
 		next = min(next, at)
 	}
 	if until := ep.gathers + readYourWrites.Milliseconds(); until > now {

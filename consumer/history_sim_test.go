@@ -123,6 +123,9 @@ type simRetention struct {
 	d     time.Duration
 }
 
+// simRaise is a raise of a queue's retention period, as the catalog records it.
+type simRaise struct{ at, expiredBefore time.Time }
+
 // simCommit is a partition's committed offset as it was seen.
 type simCommit struct {
 	moment
@@ -218,6 +221,11 @@ func (h *history) retain(q *simQueue, d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.retained = append(h.retained, simRetention{h.now(), q, d})
+	old := time.Duration(q.retention.Load())
+	raise := &simRaise{time.Now(), time.Now().Add(-old)}
+	if last := q.raise.Load(); d > old && (last == nil || raise.expiredBefore.After(last.expiredBefore)) {
+		q.raise.Store(raise)
+	}
 }
 
 func (h *history) committed(q *simQueue, server int, partition, offset int64) {

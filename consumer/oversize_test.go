@@ -210,6 +210,8 @@ func TestOversizedDeadLetters(t *testing.T) {
 		}
 		s.restart() // the write is there, and nobody was told
 		release()
+		s.c.Queue(source)
+		after(t, time.Second) // the move counts until the new owner has finished it
 		s.wantCounts(s.c.Queue(source), 0, 2, 0)
 		after(t, time.Minute)
 		s.wantCounts(s.c.Queue(back), 1, 0, 0)

@@ -14,8 +14,13 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// overviewTimeout bounds an Overview. What has not been answered by then is left out.
-const overviewTimeout = 3 * time.Second
+const (
+	// overviewTimeout bounds an Overview; late responses are left out. surveyTimeout and
+	// reopenTimeout bound its waits for the server and for a queue that it opens.
+	overviewTimeout = 3 * time.Second
+	surveyTimeout   = 2500 * time.Millisecond
+	reopenTimeout   = time.Second
+)
 
 // Overview is what this process knows of a queue at one moment, with what the server says.
 type Overview struct {
@@ -67,34 +72,47 @@ func ownerless(known map[int64]*PartitionOverview, p *PartitionOverview) bool {
 	})
 }
 
-// Overview describes a queue. It opens none that is not open, and keeps none open. What
-// could not be learned is in Troubles; it takes 3 s at most.
+// uncommitted is the number of stored messages from the committed offset on.
+func (p *PartitionOverview) uncommitted() int64 { return max(0, p.End-max(p.Committed, p.Start)) }
+
+// Overview describes a queue within 3 s; Troubles lists what could not be learned. It keeps
+// no queue open, and opens only one that was closed as idle and must be counted again.
 func (c *Consumer) Overview(ctx context.Context, spec Spec) Overview {
 	ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
 	defer cancel()
-	c.mu.RLock()
-	q := c.inUse(&spec)
-	closed, summed := c.closedQueues[queueKey{spec.Topic, spec.Consumer}]
-	c.mu.RUnlock()
+	q, closed := c.lookUp(&spec)
 	if q != nil {
 		return q.overview(ctx)
 	}
 	o := Overview{}
-	known, err := newQueue(c, spec).remote.survey(ctx)
+	r := newQueue(c, spec).remote
+	known, err := r.survey(ctx)
 	if err != nil {
 		o.Troubles = append(o.Troubles, err)
+		return o
 	}
-	end := int64(0)
+	if closed != nil {
+		if o.Counts, o.Complete = c.countClosed(ctx, r, *closed, known); !o.Complete {
+			return c.Queue(spec).overviewWhenLoaded(ctx)
+		}
+	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
-		p := known[id]
-		o.Partitions = append(o.Partitions, *p)
-		end += p.End
-		o.Counts.Visible += max(0, p.End-p.Committed)
-	}
-	if summed && err == nil && closed.incarnation == spec.Incarnation && end >= closed.end {
-		o.Counts, o.Complete = Counts{Visible: closed.visible + end - closed.end}, true
+		o.Partitions = append(o.Partitions, *known[id])
+		if !o.Complete {
+			o.Counts.Visible += known[id].uncommitted()
+		}
 	}
 	return o
+}
+
+// overviewWhenLoaded describes a queue that is being opened.
+func (q *Queue) overviewWhenLoaded(ctx context.Context) Overview {
+	opening, cancel := context.WithTimeout(ctx, reopenTimeout)
+	defer cancel()
+	if owners, err := q.assignment.ready(opening); err == nil { // otherwise the overview shows the cause
+		awaitLoad(opening, owners)
+	}
+	return q.overview(ctx)
 }
 
 // overview is that of a queue in use.
@@ -115,16 +133,16 @@ func (q *Queue) overview(ctx context.Context) Overview {
 	if err := q.crowded(); err != nil {
 		view.Troubles = append(view.Troubles, err)
 	}
-	counted := make(map[int64]*counting, len(owners))
-	for id, o := range owners {
-		if o.serving.Load() {
-			counted[id] = o.count()
-		}
-	}
 	known, err := q.remote.survey(ctx)
 	if err != nil {
 		view.Troubles = append(view.Troubles, err)
 		known = last
+	}
+	tallies := make(map[int64]*tally, len(owners))
+	for id, o := range owners {
+		if p := known[id]; p != nil && o.serving.Load() {
+			tallies[id] = o.count(p)
+		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		p := known[id]
@@ -135,20 +153,19 @@ func (q *Queue) overview(ctx context.Context) Overview {
 			view.AllServed = view.AllServed && (p.Served || p.Trouble != nil)
 		}
 		view.AllServed = view.AllServed && !ownerless(known, p)
-		if counted[id] != nil && p.Served {
-			p.Counts = counted[id].wait(ctx, p.End)
-			if p.Counts == nil {
+		if t := tallies[id]; t != nil && p.Served {
+			if t.wait(ctx) {
+				p.Counts = &t.counts
+			} else {
 				p.Trouble = ErrUnavailable
 			}
 		}
 		switch {
 		case p.Counts != nil:
-			view.Counts.Visible += p.Counts.Visible
-			view.Counts.InFlight += p.Counts.InFlight
-			view.Counts.Delayed += p.Counts.Delayed
+			view.Counts.add(*p.Counts)
 		case !p.Finished():
 			view.Complete = false
-			view.Counts.Visible += max(0, p.End-p.Committed)
+			view.Counts.Visible += p.uncommitted()
 		}
 		view.Partitions = append(view.Partitions, *p)
 	}
@@ -156,71 +173,13 @@ func (q *Queue) overview(ctx context.Context) Overview {
 	return view
 }
 
-// counting is the counts of one owner, once it has answered.
-type counting struct {
-	asked  *inspection
-	counts Counts
-	// loaded is the offset behind the last message that is counted; gone are those behind
-	// it that need not be counted.
-	loaded, gone int64
-}
-
-// count asks an owner for its counts; nil when it has ended.
-func (o *owner) count() *counting {
-	c := new(counting)
-	l, posted := o.inspect(func(ep *epoch) {
-		counts, ahead := ep.machine.Counts(), ep.machine.Ahead()
-		c.counts = Counts{Visible: int64(counts.Visible), InFlight: int64(counts.InFlight) + ahead.InFlight, Delayed: int64(counts.Delayed)}
-		c.loaded, c.gone = ep.machine.Cursor(), ahead.Gone+ahead.Moving+ahead.InFlight
-	})
-	if !posted {
-		return nil
-	}
-	c.asked = l
-	return c
-}
-
-// wait returns the counts of a partition with this end, nil when there is no answer before
-// ctx ends.
-func (c *counting) wait(ctx context.Context, end int64) *Counts {
-	select {
-	case <-c.asked.done:
-	case <-ctx.Done():
-		select {
-		case <-c.asked.done: // an answer counts, though others came too late
-		default:
-			return nil
-		}
-	}
-	if !c.asked.ok {
-		return nil
-	}
-	counts := c.counts
-	counts.Visible += max(0, end-c.loaded-c.gone)
-	return &counts
-}
-
-// survey asks the server for the partitions of the queue's topic, with key ranges, offsets
-// and owners. It changes nothing in the queue.
-func (r *remote) survey(ctx context.Context) (map[int64]*PartitionOverview, error) {
-	topics := r.topics
-	var described Ydb_Topic.DescribeTopicResult
-	var consumed *Ydb_Topic.DescribeConsumerResult
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		resp, err := topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: r.Topic})
-		if err := ydb.Operation(resp.GetOperation(), err, &described); err != nil {
-			return fmt.Errorf("describing topic %s: %w", r.Topic, err)
-		}
-		return nil
-	})
-	g.Go(func() (err error) {
-		consumed, err = r.describeConsumer(ctx)
-		return err
-	})
-	if err := g.Wait(); err != nil {
+// offsets describes the partitions of the queue's topic, without their key ranges.
+func (r *remote) offsets(ctx context.Context) (map[int64]*PartitionOverview, error) {
+	consumed, err := r.describeConsumer(ctx)
+	if err != nil {
 		return nil, err
 	}
+	r.readFrom.Store(max(0, consumed.GetConsumer().GetReadFrom().AsTime().UnixMilli()))
 	known := make(map[int64]*PartitionOverview, len(consumed.GetPartitions()))
 	for _, p := range consumed.GetPartitions() {
 		stats, own := p.GetPartitionStats(), p.GetPartitionConsumerStats()
@@ -232,6 +191,29 @@ func (r *remote) survey(ctx context.Context) (map[int64]*PartitionOverview, erro
 			BytesLastMinute: stats.GetBytesWritten().GetPerMinute(),
 			Owner:           strings.TrimPrefix(own.GetReaderName(), homeReader),
 		}
+	}
+	return known, nil
+}
+
+// survey is offsets with key ranges. It leaves time for the owners to count.
+func (r *remote) survey(ctx context.Context) (known map[int64]*PartitionOverview, err error) {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	var described Ydb_Topic.DescribeTopicResult
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		resp, err := r.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: r.Topic})
+		if err := ydb.Operation(resp.GetOperation(), err, &described); err != nil {
+			return fmt.Errorf("describing topic %s: %w", r.Topic, err)
+		}
+		return nil
+	})
+	g.Go(func() (err error) {
+		known, err = r.offsets(ctx)
+		return err
+	})
+	if err := g.Wait(); err != nil {
+		return nil, err
 	}
 	for _, p := range described.GetPartitions() {
 		if k := known[p.GetPartitionId()]; k != nil { // else it came from a split between the answers

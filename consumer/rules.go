@@ -42,6 +42,8 @@ func (r *rules) config() lease.Config {
 		FIFO:                r.FIFO,
 		Delay:               settings.Delay.Milliseconds(),
 		Retention:           settings.Retention.Milliseconds(),
+		ExpiredBefore:       max(0, settings.ExpiredBefore.UnixMilli()),
+		RetentionRaised:     max(0, settings.RetentionRaised.UnixMilli()),
 		MaxReceives:         r.maxReceives(settings),
 		DeadLetters:         settings.DeadLetterTarget,
 		DeduplicationWindow: deduplicationWindow.Milliseconds(),

@@ -90,6 +90,7 @@ func simulate(t *testing.T, seed uint64) int {
 	}
 	c := &check{w: w, h: w.h}
 	c.run()
+	w.audit(w.queues[seed/2%2], source(1<<34))
 	for len(w.gateways) > 0 {
 		w.take(0).stop(true)
 	}

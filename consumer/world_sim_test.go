@@ -104,6 +104,7 @@ type simQueue struct {
 	spec  consumer.Spec // Retention aside
 	// retention changes, ns.
 	retention atomic.Int64
+	raise     atomic.Pointer[simRaise] // the one with the latest expiredBefore
 	born      moment
 	// deleted is set before the topic is dropped.
 	deleted atomic.Bool
@@ -223,9 +224,17 @@ type gateway struct {
 }
 
 func (g *gateway) queue(q *simQueue) *consumer.Queue {
+	return g.consumer.Queue(q.current())
+}
+
+// current is the spec of the queue with its present retention settings.
+func (q *simQueue) current() consumer.Spec {
 	of := q.spec
 	of.Settings.Retention = time.Duration(q.retention.Load())
-	return g.consumer.Queue(of)
+	if r := q.raise.Load(); r != nil {
+		of.Settings.ExpiredBefore, of.Settings.RetentionRaised = r.expiredBefore, r.at
+	}
+	return of
 }
 
 func newWorld(t *testing.T, seed uint64) *world {

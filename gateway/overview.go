@@ -22,7 +22,7 @@ const (
 )
 
 // Overview shows the queues of a Server to its operators: the Queues of the admin port. It
-// opens no queue and makes none.
+// creates no queue and keeps none open.
 type Overview struct {
 	s *Server
 }
@@ -58,7 +58,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	if !found {
 		return nil, admin.ErrNoQueue
 	}
-	seen := opts.Consumer.Overview(ctx, identity(&q))
+	seen := opts.Consumer.Overview(ctx, o.s.queues.parse(q).now(opts.Catalog).spec)
 	out := &admin.Queue{
 		Version: admin.APIVersion, Time: opts.Now().UnixMilli(),
 		Name: q.Name, ARN: opts.arn(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,

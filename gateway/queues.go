@@ -143,6 +143,9 @@ func (s *queues) parse(found catalog.Queue) *queue {
 // it, for those of the others are in use.
 func (s *Server) QueueChanged(q catalog.Queue, deleted bool) {
 	if !deleted {
+		if s.opts.Consumer.Open(identity(&q)) {
+			s.opts.Consumer.Configure(s.queues.parse(q).now(s.opts.Catalog).spec)
+		}
 		return
 	}
 	s.queues.forget(q.Name)

@@ -226,10 +226,10 @@ func (m *Machine) note(h Hash, writeTime, offset int64) bool {
 
 // gap passes over offsets the log does not have.
 func (m *Machine) gap(upto int64) {
+	m.expiry.run = 0
 	if upto <= m.cursor {
 		return
 	}
-	m.expiry.run = 0
 	m.ahead.drop(m, m.cursor, upto)
 	m.judge(upto) // what is not there is no duplicate
 	m.skip(upto)

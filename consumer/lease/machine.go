@@ -264,7 +264,7 @@ func (m *Machine) Configure(now int64, cfg Config) {
 	cfg.FIFO = m.cfg.FIFO
 	m.now = max(m.now, now)
 	delay := m.cfg.Delay
-	if cfg.ExpiredBefore != m.cfg.ExpiredBefore {
+	if cfg.ExpiredBefore > m.cfg.ExpiredBefore {
 		m.expiry.raised, m.expiry.pending = m.cursor, true
 	}
 	m.cfg = cfg

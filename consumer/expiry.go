@@ -1,0 +1,106 @@
+package consumer
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/ydb"
+)
+
+const (
+	// expiryInterval is the shortest time between two appends that only record expiry, and
+	// between two searches for the end of an expired backlog.
+	expiryInterval = 5 * time.Second
+	// expiredRunBytes is how much of an expired backlog is read before the rest is skipped.
+	expiredRunBytes = 1 << 20
+	// searchTimeout bounds a search for the end of an expired backlog.
+	searchTimeout = 10 * time.Second
+)
+
+// expiry paces what an epoch does about expired messages. Times are ms since the epoch.
+type expiry struct {
+	unrecorded bool // messages have expired that the journal does not know of
+	nextRecord int64
+	nextSearch int64
+}
+
+// due returns when expiry has to be recorded.
+func (e *expiry) due() (int64, bool) { return e.nextRecord, e.unrecorded }
+
+// Configure passes changed settings to a queue if it is open. A queue without requests would
+// otherwise go on expiring messages by its old retention period.
+func (c *Consumer) Configure(spec Spec) {
+	if q, _ := c.lookUp(&spec); q != nil {
+		q.configure(spec.Settings)
+	}
+}
+
+// recordExpiry journals expiry that no other append would make durable, so that the offset
+// is committed and the server can free the space. The append also proves that this owner,
+// whose retention period decided the expiry, has not been fenced.
+func (ep *epoch) recordExpiry(now int64) {
+	e, finished := &ep.expiry, ep.machine.CommitOffset()
+	e.unrecorded = finished > ep.commits.sealed && !ep.appending && ep.machine.OpsDue() == 0
+	if !e.unrecorded || now < e.nextRecord && !ep.owner.released() {
+		return
+	}
+	ep.machine.JournalFinished(ep.commits.sealed)
+	ep.bodies.sweep(finished)
+	e.unrecorded, e.nextRecord = false, now+expiryInterval.Milliseconds()
+}
+
+// skipExpired passes over a long expired backlog. Reading it would take as long as
+// receiving it, and meanwhile it would be counted and block the messages after it.
+func (ep *epoch) skipExpired(now int64) {
+	count, before := ep.machine.ExpiredRun()
+	if count*ep.average < expiredRunBytes || now < ep.expiry.nextSearch {
+		return
+	}
+	ep.expiry.nextSearch = now + expiryInterval.Milliseconds()
+	from := ep.machine.Cursor()
+	ep.spawn(func(ctx context.Context) {
+		first, err := firstSince(ctx, ep.source, from, before)
+		if err != nil {
+			ep.log.Debug("cannot skip expired messages; reading them", slog.Any("error", err))
+			return
+		}
+		ep.owner.inspect(func(serving *epoch) {
+			if serving != ep {
+				return
+			}
+			// A Gap that ends at the cursor changes nothing, but it ends the run.
+			ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: first})
+			ep.readahead.skip(ep.machine.Cursor())
+		})
+	})
+}
+
+// firstSince returns an offset such that the messages from offset from up to it were all
+// written before the given time, in ms.
+func firstSince(ctx context.Context, source ydb.Source, from, ms int64) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	end, err := source.End(ctx)
+	if err != nil || end <= from {
+		return from, err
+	}
+	last, ok, err := source.At(ctx, end-1)
+	if err != nil || !ok {
+		return from, err
+	}
+	if last.WriteTime < ms {
+		return end, nil // a read since that time would wait for a newer message
+	}
+	reader, err := source(ctx, ydb.ReadRequest{Offset: from, Since: millis(ms), Credit: 1})
+	if err != nil {
+		return from, err
+	}
+	defer reader.Close()
+	messages, _, err := reader.Read()
+	if err != nil || len(messages) == 0 {
+		return from, err
+	}
+	return messages[0].Offset, nil
+}

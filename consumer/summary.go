@@ -1,0 +1,137 @@
+package consumer
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"sqsgate/internal/ydb"
+)
+
+const (
+	// maxArrivals and arrivalsTimeout bound the reading of messages that arrived in a closed
+	// queue since it was last counted. Beyond either, the queue is opened instead.
+	maxArrivals     = 1000
+	arrivalsTimeout = time.Second
+)
+
+// summary is the counts of a queue and the conditions under which they hold. A queue that is
+// closed as idle leaves one, so that monitoring does not have to open it.
+type summary struct {
+	incarnation uint64
+	settings    Settings
+	taken       time.Time
+	counts      Counts
+	until       int64            // when the first message expires or becomes visible, ms
+	extents     map[int64]extent // by partition; shared between copies
+}
+
+// extent is the offsets [first, end) of a partition that hold its counted messages.
+type extent struct{ first, end int64 }
+
+// Counts returns the numbers of messages of a queue, as Queue.Counts does. It keeps no queue
+// open. It opens a queue that was closed as idle only if its messages must be counted again:
+// one has expired or become visible, many have arrived, or the settings have changed.
+func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
+	q, closed := c.lookUp(&spec)
+	if q != nil {
+		q.configure(spec.Settings)
+		return q.Counts(ctx)
+	}
+	if closed != nil {
+		r := newQueue(c, spec).remote
+		if partitions, err := r.offsets(ctx); err == nil { // otherwise the open queue reports the cause
+			if counts, ok := c.countClosed(ctx, r, *closed, partitions); ok {
+				return counts, nil
+			}
+		}
+	}
+	return c.Queue(spec).Counts(ctx)
+}
+
+// lookUp returns the queue if it is open, or else its summary if this process closed it as idle.
+func (c *Consumer) lookUp(spec *Spec) (*Queue, *summary) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if q := c.inUse(spec); q != nil {
+		return q, nil
+	}
+	s, ok := c.closedQueues[queueKey{spec.Topic, spec.Consumer}]
+	if !ok || s.incarnation != spec.Incarnation || !c.here(spec) {
+		return nil, nil
+	}
+	return nil, &s
+}
+
+// countClosed brings the summary of a closed queue up to date and returns its counts. It
+// returns false if only opening the queue can tell them.
+func (c *Consumer) countClosed(ctx context.Context, r *remote, s summary, partitions map[int64]*PartitionOverview) (Counts, bool) {
+	if s.settings != r.Settings || time.Now().UnixMilli() >= s.until {
+		return Counts{}, false
+	}
+	arrivals := int64(0)
+	for id, p := range partitions {
+		e := s.extents[id]
+		if max(p.Start, p.Committed) > e.first {
+			return Counts{}, false // the topic's retention or another reader has removed messages
+		}
+		arrivals += max(0, p.End-e.end)
+	}
+	if arrivals == 0 {
+		return s.counts, true
+	}
+	if arrivals > maxArrivals || s.addArrivals(ctx, r, partitions) != nil {
+		return Counts{}, false
+	}
+	key := queueKey{r.Topic, r.Consumer}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closedQueues[key].taken.Equal(s.taken) { // the queue was not opened meanwhile
+		c.closedQueues[key] = s
+	}
+	return s.counts, true
+}
+
+// addArrivals reads and counts the messages after the summary's extents.
+func (s *summary) addArrivals(ctx context.Context, r *remote, partitions map[int64]*PartitionOverview) error {
+	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
+	defer cancel()
+	s.extents = maps.Clone(s.extents)
+	var headers peeker
+	for id, p := range partitions {
+		e := s.extents[id]
+		err := r.source(id).Since(ctx, e.end, time.Time{}, p.End, func(m *ydb.Message) {
+			_, h, _ := headers.peek(m, r.FIFO)
+			sent, delay := m.WriteTime, s.settings.Delay
+			if !r.FIFO && h.SentMillis > 0 {
+				sent = h.SentMillis
+			}
+			if !r.FIFO && h.Delay >= 0 {
+				delay = time.Duration(h.Delay) * time.Second
+			}
+			s.add(sent, m.WriteTime+delay.Milliseconds())
+		})
+		if err != nil {
+			return err
+		}
+		s.extents[id] = extent{e.first, max(e.end, p.End)}
+	}
+	return nil
+}
+
+// add counts a message that was sent and is due at the given times, in ms.
+func (s *summary) add(sent, due int64) {
+	now := time.Now().UnixMilli()
+	if retention := s.settings.Retention.Milliseconds(); retention > 0 {
+		if sent+retention <= now {
+			return
+		}
+		s.until = min(s.until, sent+retention)
+	}
+	if due <= now {
+		s.counts.Visible++
+		return
+	}
+	s.counts.Delayed++
+	s.until = min(s.until, due)
+}
