@@ -145,7 +145,7 @@ func (w *window) loadWindow(ctx context.Context, partition int64) error {
 	}
 	since := time.Now().Add(-deduplicationWindow)
 	last, ok, err := w.remote.source(partition).At(ctx, end-1)
-	if err != nil || !ok || last.WriteTime <= since.UnixMilli() {
+	if err != nil || !ok || last.WriteTime <= since.Add(-ydb.TransactionSlack).UnixMilli() {
 		return err
 	}
 	m, err := w.remote.inspectJournal(ctx, partition, w.rules.config())

@@ -14,6 +14,10 @@ const scanCredit = 4 << 20
 // scanOverhead is what a message is expected to take of it beside its data, bytes.
 const scanOverhead = 256
 
+// TransactionSlack is how much older a message can look than those before it: one that was written
+// in a transaction keeps the write time it had before the commit.
+const TransactionSlack = 10 * time.Minute
+
 // Source opens read sessions of one partition. The errors of its methods are those of
 // OpenReader and Read.
 type Source func(ctx context.Context, req ReadRequest) (*Reader, error)
@@ -66,12 +70,14 @@ func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int6
 		return nil
 	}
 	last, ok, err := open.At(ctx, upto-1)
-	if err != nil || !ok || last.WriteTime < t.UnixMilli() {
-		return err // the server would wait for a newer message
+	if err != nil || !ok || last.WriteTime < t.Add(-TransactionSlack).UnixMilli() {
+		return err
 	}
+	// The last message must pass the server's filter, or the server would wait for a newer one.
+	since := time.UnixMilli(min(t.UnixMilli(), last.WriteTime))
 	// What the server sends beyond upto counts against the read quota as well.
 	credit := min(scanCredit, min(upto-from, scanCredit)*int64(len(last.Data)+scanOverhead))
-	reader, err := open(ctx, ReadRequest{Offset: from, Since: t, Credit: credit})
+	reader, err := open(ctx, ReadRequest{Offset: from, Since: since, Credit: credit})
 	if err != nil {
 		return err
 	}

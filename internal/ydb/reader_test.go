@@ -1,0 +1,205 @@
+package ydb_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+const topic = "/local/t"
+
+// fixture is a topic of one partition with three messages, in virtual time.
+type fixture struct {
+	t       *testing.T
+	control *topicd.Control
+	conn    *ydb.Conn
+	source  ydb.Source
+}
+
+func withTopic(t *testing.T, test func(t *testing.T, f *fixture)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{t: t, control: topicd.NewControl()}
+		server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: f.control})
+		f.must(err)
+		t.Cleanup(func() { f.must(server.Close()) })
+		f.conn = ydb.InProcess("/local", server.Register)
+		f.source = ydb.SourceOf(f.conn.Topics(), topic, 0)
+		resp, err := f.conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: topic})
+		f.must(ydb.Operation(resp.GetOperation(), err, nil))
+		for range 3 {
+			f.write()
+		}
+		test(t, f)
+	})
+}
+
+func (f *fixture) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *fixture) write() {
+	f.t.Helper()
+	stream, last, err := ydb.OpenWriter(f.t.Context(), f.conn.Topics(), topic, 0, "p")
+	f.must(err)
+	f.must(ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
+		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
+			Codec:    int32(Ydb_Topic.Codec_CODEC_RAW),
+			Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{{SeqNo: last + 1, Data: []byte("x")}},
+		}},
+	}))
+	_, err = ydb.ReceiveWrite(stream)
+	f.must(err)
+}
+
+func (f *fixture) open(req ydb.ReadRequest) *ydb.Reader {
+	f.t.Helper()
+	reader, err := f.source(f.t.Context(), req)
+	f.must(err)
+	f.t.Cleanup(reader.Close)
+	return reader
+}
+
+// onData applies fault to every response that carries messages.
+func (f *fixture) onData(fault func(*Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault) {
+	f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer); m.GetReadResponse() != nil {
+			return fault(m)
+		}
+		return topicd.Fault{}
+	})
+}
+
+func TestWaitsHaveLimits(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit time.Duration
+		wait  func(f *fixture) error
+	}{
+		"describe": {5 * time.Second, func(f *fixture) error {
+			f.control.Stall("DescribeTopic", "", 1)
+			_, err := f.conn.Topics().DescribeTopic(f.t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: topic})
+			return err
+		}},
+		"schema operation": {10 * time.Second, func(f *fixture) error {
+			f.control.Stall("DropTopic", "", 1)
+			_, err := f.conn.Topics().DropTopic(f.t.Context(), &Ydb_Topic.DropTopicRequest{Path: topic})
+			return err
+		}},
+		"write init": {5 * time.Second, func(f *fixture) error {
+			f.control.Stall("StreamWrite", "", 1)
+			_, _, err := ydb.OpenWriter(f.t.Context(), f.conn.Topics(), topic, 0, "p")
+			return err
+		}},
+		"read init": {5 * time.Second, func(f *fixture) error {
+			f.control.Stall("StreamRead", "", 1)
+			_, err := f.source.End(f.t.Context())
+			return err
+		}},
+		"silent at the end": {12 * time.Second, func(f *fixture) error {
+			reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1})
+			f.control.Silence("StreamRead", "")
+			_, _, err := reader.Read()
+			return err
+		}},
+		"messages withheld": {70 * time.Second, func(f *fixture) error {
+			f.onData(func(*Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault { return topicd.Fault{Drop: true} })
+			_, _, err := f.source.At(f.t.Context(), 0)
+			return err
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTopic(t, func(t *testing.T, f *fixture) {
+				began := time.Now()
+				err := c.wait(f)
+				if took := time.Since(began); !errors.Is(err, ydb.ErrNoResponse) || !ydb.Retryable(err) || took != c.limit {
+					t.Errorf("%v after %v, want a retryable ErrNoResponse after %v", err, took, c.limit)
+				}
+			})
+		})
+	}
+}
+
+func TestHealthyReaderOutlastsSilence(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1})
+		<-time.After(time.Minute) // the caller is busy, and would not see the response to a probe
+		time.AfterFunc(10*time.Minute, f.write)
+		if messages, _, err := reader.Read(); err != nil || len(messages) != 1 {
+			t.Errorf("%d messages, %v, want the new one", len(messages), err)
+		}
+	})
+}
+
+func TestEmptiedPartition(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		f.must(f.control.Expire(topic))
+		began := time.Now()
+		visit := func(m *ydb.Message) { t.Errorf("offset %d was read", m.Offset) }
+		if _, ok, err := f.source.At(t.Context(), 2); ok || err != nil {
+			t.Errorf("At: %v, %v", ok, err)
+		}
+		f.must(f.source.Since(t.Context(), 0, began.Add(-time.Hour), 3, visit))
+		f.must(f.source.Each(t.Context(), []int64{0, 2}, visit))
+		reader := f.open(ydb.ReadRequest{Credit: 1})
+		if messages, _, err := reader.Read(); len(messages) != 0 || err != nil || reader.Position() != 3 {
+			t.Errorf("%d messages, %v, position %d, want none and 3", len(messages), err, reader.Position())
+		}
+		if took := time.Since(began); took > 100*time.Millisecond {
+			t.Errorf("four reads took %v", took)
+		}
+		f.write()
+		if messages, _, err := reader.Read(); len(messages) != 1 || err != nil || messages[0].Offset != 3 {
+			t.Errorf("%+v, %v, want offset 3", messages, err)
+		}
+	})
+}
+
+func TestPartitionEmptiedDuringARead(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		reader := f.open(ydb.ReadRequest{})
+		<-time.After(time.Second)
+		f.must(f.control.Expire(topic))
+		f.control.Fail("DescribeTopic", 1, Ydb.StatusIds_UNAVAILABLE)
+		reader.Grant(1)
+		if messages, _, err := reader.Read(); len(messages) != 0 || err != nil || reader.Position() != 3 {
+			t.Errorf("%d messages, %v, position %d, want none and 3", len(messages), err, reader.Position())
+		}
+	})
+}
+
+// The last message was written in a transaction that began before the others were written.
+func TestSinceLooksPastAnOlderLastMessage(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		since := time.Now()
+		<-time.After(time.Second)
+		f.write()
+		f.onData(func(m *Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
+			m = proto.CloneOf(m)
+			for _, b := range m.GetReadResponse().GetPartitionData()[0].GetBatches() {
+				if b.GetMessageData()[0].GetOffset() == 3 {
+					b.WrittenAt = timestamppb.New(since.Add(-time.Minute))
+				}
+			}
+			return topicd.Fault{Answer: m}
+		})
+		var got []int64
+		f.must(f.source.Since(t.Context(), 0, since, 4, func(m *ydb.Message) { got = append(got, m.Offset) }))
+		if !slices.Equal(got, []int64{0, 1, 2}) {
+			t.Errorf("read offsets %v, want 0 to 2", got)
+		}
+	})
+}
