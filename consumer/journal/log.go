@@ -46,6 +46,10 @@ type Options struct {
 	// May returns when the partition may be taken, at once if it is nil, or why it is not to be. It is
 	// called just before each step that ends an earlier owner.
 	May func(context.Context) error
+	// Timeout returns how long a write that begins now may take, which depends on what waits for
+	// the journal's write quota. Nil means ydb.ResponseTimeout. It limits the fence and a blocked
+	// Append; the caller limits its own wait for Acked.
+	Timeout func() time.Duration
 	// Acked is called once for every Append, in their order, when all of it is
 	// durable or may not be. After an error no more calls follow. It must not block.
 	Acked func(Ack)
@@ -169,10 +173,13 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 		return 0, err
 	}
 	r := record{typ: typeEpoch, key: l.opts.Key, epoch: l.epoch, wall: time.Now().UnixMilli(), owner: l.opts.Owner}
-	if err := stream.Send(l.request([][]byte{r.encode()})); err != nil {
-		return 0, err
-	}
-	answer, err := ydb.ReceiveWrite(stream)
+	var answer *Ydb_Topic.StreamWriteMessage_FromServer
+	err = l.await(func() (err error) {
+		if err = stream.Send(l.request([][]byte{r.encode()})); err == nil {
+			answer, err = ydb.ReceiveWrite(stream)
+		}
+		return err
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -181,6 +188,14 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 		return 0, ErrFenced
 	}
 	return acks[0].GetWritten().GetOffset(), nil
+}
+
+// await runs a wait on the write session and ends the session if it takes too long.
+func (l *Log) await(wait func() error) error {
+	if l.opts.Timeout == nil {
+		return ydb.Await(l.endSession, wait)
+	}
+	return ydb.AwaitFor(l.opts.Timeout(), l.endSession, wait)
 }
 
 func (l *Log) may(ctx context.Context) error {
@@ -221,18 +236,35 @@ func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
 		}
 	}
 	l.inFlight <- underWay{records: len(records), snapshot: at}
-	for len(records) > 0 {
-		n, bytes := 0, 0
-		for n < len(records) && bytes < requestBytes {
-			bytes += len(records[n])
-			n++
-		}
-		if err := l.stream.Send(l.request(records[:n])); err != nil {
-			return l.appending(err)
-		}
-		records = records[n:]
+	// The previous Append was acknowledged, so flow control cannot block the first request.
+	rest, err := l.send(records)
+	if err == nil && len(rest) > 0 {
+		err = l.sendRest(rest)
+	}
+	if err != nil {
+		return l.appending(err)
 	}
 	return nil
+}
+
+// send sends one request and returns the records that did not fit in it.
+func (l *Log) send(records [][]byte) (rest [][]byte, err error) {
+	n, bytes := 0, 0
+	for n < len(records) && bytes < requestBytes {
+		bytes += len(records[n])
+		n++
+	}
+	return records[n:], l.stream.Send(l.request(records[:n]))
+}
+
+// sendRest sends the further requests of a large Append, which block while the server does not read.
+func (l *Log) sendRest(records [][]byte) error {
+	return l.await(func() (err error) {
+		for err == nil && len(records) > 0 {
+			records, err = l.send(records)
+		}
+		return err
+	})
 }
 
 func (l *Log) appending(err error) error {

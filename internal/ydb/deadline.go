@@ -33,8 +33,11 @@ func (e noResponseError) GRPCStatus() *status.Status { return status.New(codes.U
 
 // Await runs wait, which blocks on a stream, and calls cancel, which must end that stream, after
 // ResponseTimeout. It returns ErrNoResponse if it did, and otherwise the result of wait.
-func Await(cancel func(), wait func() error) error {
-	timer := time.AfterFunc(ResponseTimeout, cancel)
+func Await(cancel func(), wait func() error) error { return AwaitFor(ResponseTimeout, cancel, wait) }
+
+// AwaitFor is Await with another limit.
+func AwaitFor(limit time.Duration, cancel func(), wait func() error) error {
+	timer := time.AfterFunc(limit, cancel)
 	err := wait()
 	if !timer.Stop() {
 		return ErrNoResponse
