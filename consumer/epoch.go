@@ -171,6 +171,7 @@ func (ep *epoch) open(ctx context.Context) error {
 		Scan:      ep.opening.scan,
 		Owner:     o.opts.Address,
 		May:       o.mandate.await,
+		Timeout:   o.pace.timeout,
 		Acked:     func(a journal.Ack) { o.post(event{kind: eventAck, epoch: ep.id, ack: a}) },
 	})
 	ep.opening.scan.Leave(o.remote.journalKey(o.partition))
@@ -218,7 +219,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	}
 	ep.readahead = &readahead{
 		open: func(ctx context.Context, offset int64) (*ydb.Reader, error) {
-			reader, err := ep.source(ctx, ydb.ReadRequest{Offset: offset, Since: ep.readFrom()})
+			reader, err := ep.source(ctx, ydb.ReadRequest{Offset: offset, Since: ep.readFrom(), Idle: ep.unused})
 			if ctx.Err() == nil {
 				o.noteRead(err)
 			}

@@ -31,14 +31,22 @@ type parts struct {
 	window     *window // FIFO queues only, as lineage
 	lineage    *lineage
 	waits      *waitList
+	used       *atomic.Int64 // time of the last request, ns since the epoch
+}
+
+// unusedAfter is how long after its last request the silent sessions of a queue are still probed.
+const unusedAfter = 30 * time.Second
+
+// unused reports whether no client has needed the queue lately.
+func (p *parts) unused() bool {
+	return time.Since(time.Unix(0, p.used.Load())) >= unusedAfter && !p.waits.waiting()
 }
 
 // Queue is the shared consumer of one queue: a read session, the owners of the
 // partitions it was given, and the receives that wait.
 type Queue struct {
 	parts
-	forget func()       // takes the queue out of its Consumer
-	used   atomic.Int64 // when it was asked for last, ns since the epoch
+	forget func() // takes the queue out of its Consumer
 	// closingIdle: it is being looked at whether the queue can be closed.
 	closingIdle atomic.Bool
 	cancel      context.CancelFunc
@@ -62,6 +70,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		pace:       new(snapshotPace),
 		assignment: newAssignment(m),
 		waits:      new(waitList),
+		used:       new(atomic.Int64),
 	}
 	p.window = newWindow(&p)
 	p.lineage = newLineage(&p)

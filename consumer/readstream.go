@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/internal/ondemand"
+	"sqsgate/internal/ydb"
 )
 
 // drainTimeout bounds how long a graceful end waits for its last messages.
@@ -19,6 +21,7 @@ const drainTimeout = time.Second
 // use up the credit of another.
 type readStream struct {
 	stream Ydb_Topic_V1.TopicService_StreamReadClient
+	cancel context.CancelFunc // ends the stream
 
 	// outbox holds what is to be sent: at most an answer and a commit for each
 	// partition. A goroutine of its own sends it, because the receiving one must not
@@ -26,6 +29,8 @@ type readStream struct {
 	outMu  sync.Mutex
 	outbox []outgoing
 	sender *ondemand.Task
+	// commits holds the end of the last commit of each partition session. outMu guards it.
+	commits map[int64]int64
 }
 
 // outgoing is a message to send, or, without one, a mark: reached is closed when
@@ -35,14 +40,41 @@ type outgoing struct {
 	reached chan struct{}
 }
 
-func newReadStream(stream Ydb_Topic_V1.TopicService_StreamReadClient) *readStream {
-	r := &readStream{stream: stream}
+func newReadStream(stream Ydb_Topic_V1.TopicService_StreamReadClient, cancel context.CancelFunc) *readStream {
+	r := &readStream{stream: stream, cancel: cancel, commits: make(map[int64]int64)}
 	r.sender = ondemand.New(r.sendAll)
 	return r
 }
 
-// close waits for the sender, once the context of the stream has ended.
-func (r *readStream) close() { r.sender.Close() }
+// close ends the stream and waits for the sender.
+func (r *readStream) close() {
+	r.cancel()
+	r.sender.Close()
+}
+
+// receive returns the next message, or the error that its status is.
+func (r *readStream) receive() (*Ydb_Topic.StreamReadMessage_FromServer, error) {
+	msg, err := r.stream.Recv()
+	if err != nil {
+		return nil, err
+	}
+	return msg, ydb.Check(msg.GetStatus(), msg.GetIssues())
+}
+
+// noteCommit records that the server owes a response to a commit.
+func (r *readStream) noteCommit(partitionSession, to int64) {
+	r.outMu.Lock()
+	defer r.outMu.Unlock()
+	r.commits[partitionSession] = to
+}
+
+// unconfirmed reports whether a commit of one of the owners, by partition session, has no response yet.
+func (r *readStream) unconfirmed(owners map[int64]*owner) bool {
+	r.outMu.Lock()
+	defer r.outMu.Unlock()
+	maps.DeleteFunc(r.commits, func(id, to int64) bool { return owners[id] == nil || owners[id].committed.Load() >= to })
+	return len(r.commits) > 0
+}
 
 // drain waits until what was queued before has been sent.
 func (r *readStream) drain(ctx context.Context) {

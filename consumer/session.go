@@ -87,11 +87,17 @@ func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *sess
 
 // open opens the read session.
 func (s *session) open(ctx context.Context) (*readStream, error) {
-	stream, err := s.opts.Topics.StreamRead(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	var r *readStream
+	err := ydb.Await(cancel, func() error {
+		stream, err := s.opts.Topics.StreamRead(ctx)
+		r = newReadStream(stream, cancel)
+		return err
+	})
 	if err != nil {
+		cancel()
 		return nil, fmt.Errorf("opening the read session: %w", err)
 	}
-	r := newReadStream(stream)
 	s.stream.Store(r)
 	return r, nil
 }
@@ -125,7 +131,7 @@ func (s *session) finish() {
 // serve takes what the server says until the read session ends. It calls heard behind each
 // message; accepted: with that one the server has accepted the session.
 func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened bool, err error) {
-	stream := s.stream.Load().stream
+	stream := s.stream.Load()
 	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
 			InitRequest: &Ydb_Topic.StreamReadMessage_InitRequest{
@@ -136,20 +142,29 @@ func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened 
 			},
 		},
 	})
-	for {
-		msg, err := stream.Recv()
-		if err == nil {
-			err = ydb.Check(msg.GetStatus(), msg.GetIssues())
+	err = ydb.Await(stream.cancel, func() error {
+		msg, err := stream.receive()
+		if err == nil && msg.GetInitResponse() == nil {
+			err = ydb.ErrNoInit
 		}
-		if err != nil {
-			return opened, fmt.Errorf("read session: %w", err)
+		return err
+	})
+	if err != nil {
+		return false, fmt.Errorf("read session: %w", err)
+	}
+	if err := s.remote.checkTopic(ctx); err != nil {
+		return false, err
+	}
+	heard(true)
+	watchdog := ydb.NewWatchdog(func() bool { return s.probe(stream) }, stream.cancel)
+	defer watchdog.Stop()
+	for {
+		watchdog.Waiting()
+		msg, err := stream.receive()
+		if err := watchdog.Heard(err); err != nil {
+			return true, fmt.Errorf("read session: %w", err)
 		}
 		switch {
-		case msg.GetInitResponse() != nil:
-			if err := s.remote.checkTopic(ctx); err != nil {
-				return false, err
-			}
-			opened = true
 		case msg.GetStartPartitionSessionRequest() != nil:
 			s.begin(ctx, msg.GetStartPartitionSessionRequest())
 		case msg.GetStopPartitionSessionRequest() != nil:
@@ -161,8 +176,28 @@ func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened 
 				}
 			}
 		}
-		heard(msg.GetInitResponse() != nil)
+		heard(false)
 	}
+}
+
+// probe reports whether the server owes the silent read session a message: the response to a commit,
+// or a partition. Another gateway may hold that partition, so a session that has one requests its
+// status, and a session that has none is simply replaced. Otherwise silence is harmless.
+func (s *session) probe(stream *readStream) bool {
+	a := s.assignment
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if stream.unconfirmed(a.sessions) {
+		return true
+	}
+	if s.mandate.atHome() || s.unused() || !a.lacksPartitionSession() {
+		return false // at home, commitIdle ends a silent session
+	}
+	for id := range a.sessions {
+		stream.queue(outgoing{msg: ydb.StatusRequest(id)})
+		break
+	}
+	return true
 }
 
 // begin takes a partition over. The session itself starts behind the last
@@ -259,7 +294,12 @@ func (s *session) stopped(partitionSession int64) {
 
 // commit tells the server that [from, to) of a partition is finished.
 func (s *session) commit(partitionSession, from, to int64) {
-	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
+	stream := s.stream.Load()
+	if stream == nil {
+		return
+	}
+	stream.noteCommit(partitionSession, to)
+	stream.queue(outgoing{msg: &Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_CommitOffsetRequest{
 			CommitOffsetRequest: &Ydb_Topic.StreamReadMessage_CommitOffsetRequest{
 				CommitOffsets: []*Ydb_Topic.StreamReadMessage_CommitOffsetRequest_PartitionCommitOffset{{
@@ -268,7 +308,7 @@ func (s *session) commit(partitionSession, from, to int64) {
 				}},
 			},
 		},
-	})
+	}})
 }
 
 // releaseAll ends every owner gracefully.

@@ -1,6 +1,9 @@
 package consumer
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 // pacedSnapshot is the write time from which on a snapshot waits for its turn, ms.
 const pacedSnapshot = 100
@@ -55,6 +58,12 @@ func (p *snapshotPace) deadline(now int64) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return max(now, p.drained) + appendTimeout.Milliseconds()
+}
+
+// timeout is the time from now to the deadline.
+func (p *snapshotPace) timeout() time.Duration {
+	now := time.Now().UnixMilli()
+	return time.Duration(p.deadline(now)-now) * time.Millisecond
 }
 
 // snapshot returns the snapshot that is due, or nil if it has to wait for its turn.

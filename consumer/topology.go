@@ -96,6 +96,17 @@ func (a *assignment) end(partition int64) int64 {
 	return a.partitions[partition].end
 }
 
+// lacksPartitionSession reports whether the server has not given the read session a partition that
+// is unfinished. a.mu is held.
+func (a *assignment) lacksPartitionSession() bool {
+	for id, p := range a.partitions {
+		if o := a.owners[id]; !p.finished() && (o == nil || o.partitionSession.Load() == noSession) {
+			return true
+		}
+	}
+	return false
+}
+
 // takeNew reports, once, whether a partition has come into being during the session.
 func (a *assignment) takeNew(partition int64) bool {
 	a.mu.Lock()
