@@ -234,7 +234,7 @@ func TestPurgeDuringASplit(t *testing.T) {
 				s.write(0, hidden("purged", "g"))
 				q := s.perGroup()
 				s.want(q, "purged")
-				s.control.Delay("DescribeConsumer", 1, 5*time.Second)
+				s.control.Delay("DescribeConsumer", 1, 4*time.Second)
 				done := make(chan error, 1)
 				go func() { done <- q.Purge(t.Context()) }()
 				after(t, time.Second)
