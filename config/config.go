@@ -15,15 +15,15 @@ type Config struct {
 // Process holds the settings of every long-running command.
 type Process struct {
 	File      string `name:"config" placeholder:"FILE" yaml:"-" help:"YAML file with settings."`
-	LogLevel  string `name:"log-level" default:"info" enum:"debug,info,warn,error" help:"Least level that is logged: ${enum}. debug has one line a request."`
-	LogFormat string `name:"log-format" default:"text" enum:"text,json" help:"Form of the log on standard error: ${enum}."`
+	LogLevel  string `name:"log-level" form:"choice" default:"info" enum:"debug,info,warn,error" help:"Least level that is logged: ${enum}. debug has one line a request."`
+	LogFormat string `name:"log-format" form:"choice" default:"text" enum:"text,json" help:"Form of the log on standard error: ${enum}."`
 	ReadyFile string `name:"ready-file" placeholder:"FILE" help:"File that receives the listening addresses as JSON once everything serves; removed at the stop."`
 }
 
 // Topicd holds the settings of the embedded topic server. `sqsgate serve --ydb`
 // uses none of them.
 type Topicd struct {
-	TopicListen    string `name:"topic-listen" default:"127.0.0.1:2136" placeholder:"HOST:PORT" help:"Address of the embedded server's Topic API (gRPC). Port 0 picks a free one."`
+	TopicListen    string `name:"topic-listen" form:"address" default:"127.0.0.1:2136" placeholder:"HOST:PORT" help:"Address of the embedded server's Topic API (gRPC). Port 0 picks a free one."`
 	TopicAdvertise string `name:"topic-advertise" placeholder:"HOST:PORT" help:"Address that discovery tells Topic API clients. Default: the one the client has called."`
 	DataDir        string `name:"data-dir" default:"./sqsgate-data" placeholder:"DIR" help:"Directory of the embedded server's store. One process at a time."`
 	Database       string `name:"database" placeholder:"PATH" help:"Path of the database. Default /local, with --ydb the one of its address."`
@@ -35,8 +35,8 @@ type Topicd struct {
 
 // Topics says how the embedded topic server treats its clients.
 type Topics struct {
-	WriteQuota string      `name:"write-quota" default:"enforce" placeholder:"off|enforce" help:"Whether writes above a partition's write speed are delayed, as on a cluster: off, enforce."`
-	Profile    string      `name:"profile" placeholder:"PROFILE" help:"The kind of cluster that the embedded server behaves as, refusals included: strict, cloud, 24.4, 25.1, 25.3, 26.1. Default: 26.1."`
+	WriteQuota string      `name:"write-quota" form:"choice" default:"enforce" placeholder:"off|enforce" help:"Whether writes above a partition's write speed are delayed, as on a cluster: off, enforce."`
+	Profile    string      `name:"profile" form:"choice" placeholder:"PROFILE" help:"The kind of cluster that the embedded server behaves as, refusals included: strict, cloud, 24.4, 25.1, 25.3, 26.1. Default: 26.1."`
 	User       string      `name:"user" help:"The one user of the Topic API. Default: everybody is anonymous."`
 	Password   Secret      `name:"password" placeholder:"PASSWORD" help:"Password of --topicd-user. Visible in the process list: better the variable."`
 	Limits     TopicLimits `embed:"" prefix:"limits-" yaml:"limits"`
@@ -52,8 +52,8 @@ const (
 // Gateway holds the settings of `sqsgate serve` beside those of the embedded
 // server.
 type Gateway struct {
-	Listen         string `name:"listen" default:"127.0.0.1:9324" placeholder:"HOST:PORT" help:"Address of the SQS API (HTTP). Port 0 picks a free one."`
-	AdminListen    string `name:"admin-listen" default:"127.0.0.1:9325" placeholder:"HOST:PORT" help:"Address of metrics and health (HTTP). Port 0 picks a free one. Not for the public."`
+	Listen         string `name:"listen" form:"address" default:"127.0.0.1:9324" placeholder:"HOST:PORT" help:"Address of the SQS API (HTTP). Port 0 picks a free one."`
+	AdminListen    string `name:"admin-listen" form:"address" default:"127.0.0.1:9325" placeholder:"HOST:PORT" help:"Address of metrics and health (HTTP). Port 0 picks a free one. Not for the public."`
 	AdminToken     Secret `name:"admin-token" placeholder:"TOKEN" help:"What the admin port asks for, but on /healthz and /readyz: Authorization: Bearer TOKEN. At least 16 visible characters. Default: nothing. Visible in the process list: better the variable or --admin-token-file."`
 	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" help:"File that holds the admin token."`
 	AdminProfiles  bool   `name:"admin-profiles" help:"Serve /debug/pprof/ on the admin port. Profiles show what the process is doing, not its settings. Beyond the loopback they need an admin token."`
@@ -80,7 +80,7 @@ type Gateway struct {
 	StopDelay       *time.Duration `name:"stop-delay" placeholder:"DURATION" help:"Time between a signal and the stop, while /readyz fails, requests are served, and answers close their connections. Set it to what a load balancer needs to notice. At most 10m. Default 1s; 7s where this is one of several gateways: a balancer that looks every 2s and believes the third failure notices."`
 	RefreshInterval time.Duration  `name:"refresh-interval" default:"10s" help:"Time between two looks for topics that others have made or changed."`
 	QueueIdle       time.Duration  `name:"queue-idle" default:"10m" help:"Time without a request after which a queue is closed in memory, unless messages are in flight or polls wait. The next request opens it again; counts do not. 0: never, else at least 1m and twice request-timeout."`
-	BodyCacheBytes  Bytes          `name:"body-cache-bytes" default:"128MiB" help:"Memory for message bodies that wait; more are read again when needed. Units B, KiB, MiB, GiB."`
+	BodyCacheBytes  Bytes          `name:"body-cache-bytes" default:"128MiB" help:"Memory for message bodies that wait; more are read again when needed."`
 
 	AWSCooldowns     bool `name:"aws-cooldowns" help:"Refuse a second PurgeQueue of a queue, and CreateQueue with the name of a deleted one, for 60 seconds, as AWS does."`
 	AutoCreateQueues bool `name:"auto-create-queues" help:"Make a queue that SendMessage, ReceiveMessage or GetQueueUrl name and that is not there."`
@@ -108,7 +108,7 @@ type CORS struct {
 // Receive says what is received of large messages.
 type Receive struct {
 	MaxAnswerBytes Bytes  `name:"max-answer-bytes" default:"16MiB" help:"Most that the messages of one ReceiveMessage have together, as they are returned: base64 of compressed and binary bodies, characters escaped. 8MiB to 64MiB."`
-	Oversize       string `name:"oversize" default:"dead_letter" help:"What becomes of a message of a Topic API writer that has more: dead_letter moves it as the RedrivePolicy says, and skips it where there is none; skip deletes it from the queue. Its topic keeps it."`
+	Oversize       string `name:"oversize" form:"choice" default:"dead_letter" help:"What becomes of a message of a Topic API writer that has more: dead_letter moves it as the RedrivePolicy says, and skips it where there is none; skip deletes it from the queue. Its topic keeps it."`
 }
 
 // Values of Receive.Oversize.
@@ -125,7 +125,7 @@ type FIFO struct {
 
 // Auth configures the authentication of callers.
 type Auth struct {
-	Mode         string `name:"mode" placeholder:"none|sigv4" help:"Check of the callers' signatures: none, or sigv4 with the keys of auth.keys. Default: none, which has to be said where there are keys."`
+	Mode         string `name:"mode" form:"choice" placeholder:"none|sigv4" help:"Check of the callers' signatures: none, or sigv4 with the keys of auth.keys. Default: none, which has to be said where there are keys."`
 	StrictRegion bool   `name:"strict-region" help:"Refuse requests that are signed for another region than --region."`
 	Keys         Keys   `name:"keys" yaml:"only" hidden:"" help:"Access keys of the callers; see below."`
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
@@ -42,7 +43,8 @@ func eachKey(node *yaml.Node, want string, set func(name, value *yaml.Node) erro
 	}
 	seen := make(map[string]bool)
 	for i := 0; i < len(node.Content); i += 2 {
-		name, value := node.Content[i], resolveAlias(node.Content[i+1])
+		name, value := new(*node.Content[i]), resolveAlias(node.Content[i+1])
+		name.Value = strings.ReplaceAll(name.Value, "-", "_")
 		if seen[name.Value] {
 			return fmt.Errorf("line %d: key %q is given twice", name.Line, name.Value)
 		}

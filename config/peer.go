@@ -8,7 +8,7 @@ import (
 
 // Peer says how a gateway and others of its database reach each other.
 type Peer struct {
-	Listen     string `name:"listen" placeholder:"HOST:PORT" help:"Address for other gateways of the database (gRPC); with it this is one of several, each the home of some queues. Needs --ydb. Port 0 picks a free one. Not for clients. Default: it is alone."`
+	Listen     string `name:"listen" form:"address" placeholder:"HOST:PORT" help:"Address for other gateways of the database (gRPC); with it this is one of several, each the home of some queues. Needs --ydb. Port 0 picks a free one. Not for clients. Default: it is alone."`
 	Advertise  string `name:"advertise" placeholder:"HOST:PORT" help:"Address at which other gateways reach this one. Default: --peer-listen, with the host name where that is no single address."`
 	Name       string `name:"name" placeholder:"NAME" help:"Name of this gateway, unlike that of any other; the same after a restart, so that it gets its queues back. Default: the address that is advertised."`
 	Secret     Secret `name:"secret" placeholder:"SECRET" help:"What all gateways of the database know, at least 16 bytes. Needed beyond the loopback, unless there is --peer-tls-ca. Visible in the process list: better the variable or --peer-secret-file."`

@@ -44,7 +44,16 @@ the file. An unknown flag or key, a bad value, or an address in use ends the pro
 message and exit status 2. Unknown ` + "`SQSGATE_*`" + ` variables are ignored.
 
 ` + "`sqsgate check`" + ` takes the same settings, checks them and prints the outcome with secrets masked.
-Durations are written like 200ms, 10s or 24h.
+
+| kind of value | accepted forms |
+|---|---|
+| duration | 200ms, 10s, 1h30m, 4d, 5 minutes. A number other than 0 needs a unit |
+| size | 128MiB or 128Mi (powers of 1024), 128MB or 128M (powers of 1000), 1.5GiB, in any letter case. A bare number is bytes |
+| choice, such as the log level | any letter case |
+| switch | true, false, yes, no, on, off, 1, 0 |
+| listen address | HOST:PORT; :PORT for all interfaces; a bare PORT for 127.0.0.1 |
+
+In YAML keys, a dash means the same as an underscore.
 `)
 	titles := map[string]string{
 		"Process": "Process (`serve`, `topicd`)",

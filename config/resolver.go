@@ -100,7 +100,7 @@ func lineOf(list *yaml.Node, name string, otherwise int) int {
 		item = resolveAlias(item)
 		for i := 0; i+1 < len(item.Content); i += 2 {
 			key, value := item.Content[i], item.Content[i+1]
-			if (key.Value == "name" || key.Value == "access_key_id") && value.Value == name {
+			if (key.Value == "name" || flagName(key.Value) == "access-key-id") && value.Value == name {
 				line = key.Line
 			}
 		}
@@ -153,10 +153,36 @@ func (r *Resolver) readFile(ctx *kong.Context) error {
 	return nil
 }
 
+// maxFileBytes bounds the configuration file.
+const maxFileBytes = 64 << 20
+
 // parseFile reads YAML into values by flag name.
 func parseFile(f io.Reader) (map[string]fileValue, error) {
+	raw, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(raw) > maxFileBytes {
+		return nil, fmt.Errorf("the file is larger than %s", Bytes(maxFileBytes))
+	}
+	file := string(raw)
+	if err := checkSpaces(file); err != nil {
+		return nil, err
+	}
+	values, err := parseYAML(file)
+	if err != nil {
+		return nil, diagnose(file, err)
+	}
+	return values, nil
+}
+
+// flagName returns the flag that a path in the file sets. Dots, dashes and underscores are
+// interchangeable there.
+func flagName(path string) string { return strings.NewReplacer(".", "-", "_", "-").Replace(path) }
+
+func parseYAML(file string) (map[string]fileValue, error) {
 	values := make(map[string]fileValue)
-	dec := yaml.NewDecoder(f)
+	dec := yaml.NewDecoder(strings.NewReader(file))
 	var doc yaml.Node
 	if err := dec.Decode(&doc); err != nil {
 		if errors.Is(err, io.EOF) {
@@ -167,19 +193,22 @@ func parseFile(f io.Reader) (map[string]fileValue, error) {
 	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return nil, errors.New("more than one YAML document")
 	}
-	byPath := make(map[string]setting)
+	byName := make(map[string]setting)
 	groups := make(map[string]bool)
 	for _, s := range new(Config).settings() {
-		byPath[s.path] = s
-		if group, _, ok := strings.Cut(s.path, "."); ok {
-			groups[group] = true
+		if s.path != "" {
+			byName[s.name] = s
+		}
+		for i, c := range s.path {
+			if c == '.' {
+				groups[flagName(s.path[:i])] = true
+			}
 		}
 	}
-	delete(byPath, "")
-	return values, collect(doc.Content[0], "", byPath, groups, values)
+	return values, collect(doc.Content[0], "", byName, groups, values)
 }
 
-func collect(node *yaml.Node, prefix string, byPath map[string]setting, groups map[string]bool, values map[string]fileValue) error {
+func collect(node *yaml.Node, prefix string, byName map[string]setting, groups map[string]bool, values map[string]fileValue) error {
 	if node.Kind != yaml.MappingNode {
 		if prefix == "" && node.Tag == "!!null" {
 			return nil // a file of comments
@@ -189,12 +218,12 @@ func collect(node *yaml.Node, prefix string, byPath map[string]setting, groups m
 	for i := 0; i < len(node.Content); i += 2 {
 		key, value := node.Content[i], resolveAlias(node.Content[i+1])
 		path := prefix + key.Value
-		s, known := byPath[path]
+		s, known := byName[flagName(path)]
 		if !known {
-			if !groups[path] {
+			if !groups[flagName(path)] {
 				return fmt.Errorf("line %d: unknown key %q", key.Line, path)
 			}
-			if err := collect(value, path+".", byPath, groups, values); err != nil {
+			if err := collect(value, path+".", byName, groups, values); err != nil {
 				return err
 			}
 			continue

@@ -28,7 +28,7 @@ func parse(t *testing.T, args, env []string, file string) (Config, *Resolver, er
 	}
 	var c struct{ Config }
 	r := NewResolver(fill(env))
-	parser, err := kong.New(&c, kong.Resolvers(r))
+	parser, err := kong.New(&c, append(Forms(), kong.Resolvers(r))...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,8 @@ package config
 import (
 	"fmt"
 	"log/slog"
-	"math"
+	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -27,27 +28,34 @@ func (s Secret) GoString() string { return strconv.Quote(s.String()) }
 // LogValue hides the secret from logs.
 func (s Secret) LogValue() slog.Value { return slog.StringValue(s.String()) }
 
-// Bytes is an amount of memory. As text it is a number with an optional unit
-// B, KiB, MiB or GiB.
+// Bytes is an amount of memory. As text it is a number with an optional unit in any letter case:
+// KB, MB, GB and TB are powers of 1000, and KiB, MiB, GiB and TiB powers of 1024. The B may be left out.
 type Bytes int64
 
 // UnmarshalText reads a number with an optional unit.
 func (b *Bytes) UnmarshalText(text []byte) error {
-	s, shift := string(text), 0
-	for _, unit := range []struct {
-		suffix string
-		shift  int
-	}{{"KiB", 10}, {"MiB", 20}, {"GiB", 30}, {"B", 0}} {
-		if rest, ok := strings.CutSuffix(s, unit.suffix); ok {
-			s, shift = strings.TrimSpace(rest), unit.shift
-			break
+	size := regexp.MustCompile(`^\+?([0-9]+(?:\.[0-9]+)?) ?(?:([kmgt])(i?))?b?$`)
+	m := size.FindStringSubmatch(strings.ToLower(strings.Join(strings.Fields(string(text)), " ")))
+	if m == nil {
+		return fmt.Errorf("%q is not a size: write it like 128MiB, 128MB or 1.5Gi", text)
+	}
+	n, _ := new(big.Rat).SetString(m[1]) // the pattern admits only decimal numbers
+	if m[2] != "" {
+		base := big.NewRat(1000, 1)
+		if m[3] != "" {
+			base = big.NewRat(1024, 1)
 		}
+		for range strings.Index("kmgt", m[2]) + 1 {
+			n.Mul(n, base)
+		}
+	} else if !n.IsInt() {
+		return fmt.Errorf("%q is not a size: a fraction needs a unit, as in %sMiB", text, m[1])
 	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil || n < 0 || n > math.MaxInt64>>shift {
-		return fmt.Errorf("%q is no size: want a number with B, KiB, MiB or GiB", text)
+	whole := new(big.Int).Quo(n.Num(), n.Denom())
+	if !whole.IsInt64() {
+		return fmt.Errorf("the size %q is too large", text)
 	}
-	*b = Bytes(n << shift)
+	*b = Bytes(whole.Int64())
 	return nil
 }
 

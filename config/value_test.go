@@ -16,13 +16,14 @@ import (
 func TestBytes(t *testing.T) {
 	for text, want := range map[string]Bytes{
 		"0": 0, "1B": 1, "1024": 1 << 10, "3 MiB": 3 << 20, "128MiB": 128 << 20, "2GiB": 2 << 30,
+		"1MB": 1e6, "64k": 64000, "1Gi": 1 << 30, "1.5GiB": 3 << 29, "128\u00a0mib": 128 << 20, "1TB": 1e12,
 	} {
 		var b Bytes
 		if err := b.UnmarshalText([]byte(text)); err != nil || b != want {
 			t.Errorf("%q: %d (%v), want %d", text, b, err, want)
 		}
 	}
-	for _, text := range []string{"", "MiB", "-1", "1.5GiB", "1MB", "9999999999GiB"} {
+	for _, text := range []string{"", "MiB", "-1", "1.5", "1,5GB", "1iB", "9999999999GiB"} {
 		var b Bytes
 		if err := b.UnmarshalText([]byte(text)); err == nil {
 			t.Errorf("%q was taken as %d", text, b)

@@ -69,7 +69,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 
 // newParser makes the parser of the command line into line.
 func newParser(line *commandLine, settings *config.Resolver, options ...kong.Option) *kong.Kong {
-	parser, err := kong.New(line, append(options,
+	parser, err := kong.New(line, append(append(config.Forms(), options...),
 		kong.Name("sqsgate"),
 		kong.Description("The Amazon SQS API on top of YDB topics. Every flag can also be set as SQSGATE_NAME or in the file of --config; see docs/CONFIG.md."),
 		kong.Resolvers(settings),

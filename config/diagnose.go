@@ -1,0 +1,46 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+)
+
+// checkSpaces rejects a non-breaking space where YAML needs a space: in the indentation, after a
+// list's dash or after a key's colon. YAML would read it as part of a key or value.
+func checkSpaces(file string) error {
+	for i, line := range strings.Split(file, "\n") {
+		content := strings.TrimLeft(line, " \t-")
+		if _, value, ok := strings.Cut(content, ":"); ok && !startsWithOddSpace(content) && !strings.HasPrefix(content, "#") {
+			content = strings.TrimLeft(value, " ")
+		}
+		if startsWithOddSpace(content) {
+			return fmt.Errorf("line %d has a non-breaking or other special space (%U), as text copied from a web page often does: replace it with an ordinary space", i+1, []rune(content)[0])
+		}
+	}
+	return nil
+}
+
+func startsWithOddSpace(s string) bool {
+	return strings.IndexFunc(s, func(r rune) bool { return r != ' ' && unicode.Is(unicode.Zs, r) }) == 0
+}
+
+// diagnose returns the likely cause of an error in reading a file, or the error itself.
+func diagnose(file string, err error) error {
+	const convert = ": convert its queues with `sqsgate import FILE > sqsgate.yaml`"
+	switch {
+	case matches(`(?m)^\s*(include classpath\(|(node-address|rest-sqs|rest-stats|queues-storage|messages-storage)\s*[{.=]|queues\s*=?\s*\{)`, file):
+		return errors.New("this is an ElasticMQ configuration (HOCON), not sqsgate's YAML" + convert)
+	case matches(`(?m)^\s+(Queues|Topics|QueueAttributeDefaults|AccountId|SqsPort|LogToFile):`, file):
+		return errors.New("this is a GoAWS configuration, not sqsgate's" + convert)
+	case !strings.HasPrefix(err.Error(), "yaml:"):
+		return err
+	}
+	for i, line := range strings.Split(file, "\n") {
+		if content := strings.TrimSpace(line); content != "" && strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
+			return fmt.Errorf("line %d is indented with a tab, which YAML does not allow: indent with spaces", i+1)
+		}
+	}
+	return err
+}
