@@ -215,7 +215,8 @@ func (s *Store) Commits(topic uint64, f func(part uint32, consumer string, offse
 const messageOverhead = 64
 
 // Read appends to dst the messages with offsets in [from, to), in order, until
-// about maxBytes of data are there; at least one if there is one.
+// about maxBytes of data are there; at least one if there is one. The messages
+// share memory: a caller that keeps one of them for long must copy it.
 func (s *Store) Read(dst []*Message, topic uint64, part uint32, from, to int64, maxBytes int) ([]*Message, error) {
 	if from >= to {
 		return dst, nil
@@ -228,8 +229,8 @@ func (s *Store) Read(dst []*Message, topic uint64, part uint32, from, to int64, 
 		return dst, fmt.Errorf("reading topic %d partition %d: %w", topic, part, err)
 	}
 	size := 0
-	// Records of one read share their backing memory in chunks: fewer
-	// allocations, and none that outlives the read by much.
+	// Small records share blocks, to save allocations. The blocks grow with what has been read,
+	// so that a short read does not hold much more memory than its messages have.
 	var block []byte
 	var d decoder
 	for ok := it.First(); ok && size < maxBytes; ok = it.Next() {
@@ -239,7 +240,7 @@ func (s *Store) Read(dst []*Message, topic uint64, part uint32, from, to int64, 
 			break
 		}
 		if cap(block)-len(block) < len(value) {
-			block = make([]byte, 0, max(len(value), min(64<<10, maxBytes-size)))
+			block = make([]byte, 0, blockFor(len(value), min(size, maxBytes-size)))
 		}
 		at := len(block)
 		block = append(block, value...)
@@ -255,6 +256,16 @@ func (s *Store) Read(dst []*Message, topic uint64, part uint32, from, to int64, 
 		return dst, fmt.Errorf("reading topic %d partition %d from %d: %w", topic, part, from, err)
 	}
 	return dst, nil
+}
+
+// blockFor returns the size of a new block that begins with a record of n bytes, when about
+// expected bytes are still to come. A large record gets a block of its own.
+func blockFor(n, expected int) int {
+	const most = 64 << 10
+	if n > most/8 {
+		return n
+	}
+	return max(n, min(expected, most))
 }
 
 // Seek returns the first offset in [from, to) whose message was written at or
