@@ -25,7 +25,7 @@
 // journal. Any failure of the journal ends the epoch, and the next one begins with
 // a fence; nothing is ever rolled back. Messages come from the readahead (readahead.go), which
 // reads as much as the machine wants; their bodies are kept while the process's
-// budget lasts and read again after that (bodies.go).
+// budget lasts (body_cache.go) and read again after that (bodies.go).
 //
 // # A call
 //

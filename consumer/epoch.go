@@ -26,9 +26,6 @@ const (
 	// something is ready; the larger counts.
 	aheadBytes    = 64 << 20
 	aheadMessages = 32
-	// finishedGap is how many messages that are finished are read rather than skipped,
-	// which takes a session.
-	finishedGap = 1000
 	// maxRereads bounds the sessions that read bodies again, per owner.
 	maxRereads = 4
 
@@ -80,6 +77,8 @@ type epoch struct {
 	// nothing.
 	waiting bool
 	begin   int64 // where the journal begins that this epoch replayed
+	// backlogEnd is the end of the partition when the epoch began.
+	backlogEnd int64
 
 	snapshots snapshotPolicy
 	commits   commitProgress
@@ -133,6 +132,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 		ep.countDelayed(0)
 		ep.owner.crowded.Store(false)
 		ep.owner.busy.Store(false)
+		ep.owner.recovering.Store(false)
 		ep.failAll()
 	}()
 	var err error
@@ -195,9 +195,11 @@ func (ep *epoch) open(ctx context.Context) error {
 		// Another reader finished these, or the journal is new to an old topic.
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
 	}
-	ep.machine.StartLoading()
 	ep.giveBackUnanswered()
 	if err := ep.skipUnread(ctx); err != nil {
+		return err
+	}
+	if err := ep.skipRemoved(ctx); err != nil {
 		return err
 	}
 	ep.begin = replay.SnapshotOffset
@@ -225,10 +227,14 @@ func (ep *epoch) open(ctx context.Context) error {
 			}
 			return reader, err
 		},
-		post: ep.post,
-		log:  o.log,
-		next: ep.machine.Cursor(),
+		post:  ep.post,
+		log:   o.log,
+		limit: readaheadCredit,
 	}
+	if ep.machine.Cursor() < ep.machine.Known() {
+		ep.readahead.limit = skipBytes // Finished messages may follow the first ones.
+	}
+	ep.backlogEnd = ep.assignment.end(o.partition)
 	if !ep.waiting {
 		ep.startReadahead()
 	}
@@ -239,7 +245,23 @@ func (ep *epoch) open(ctx context.Context) error {
 // startReadahead begins to load messages. Of a child none is handed out yet.
 func (ep *epoch) startReadahead() {
 	ep.holdForAncestors()
+	ep.machine.StartLoading()
+	ep.readahead.next = ep.machine.Cursor()
 	ep.spawn(ep.readahead.run)
+}
+
+// skipRemoved passes over the messages that the topic's retention has removed, so that the machine
+// does not load them from the journal.
+func (ep *epoch) skipRemoved(ctx context.Context) error {
+	if !ep.machine.HasRecorded() {
+		return nil
+	}
+	start, _, err := ep.source.Bounds(ctx)
+	if err != nil {
+		return fmt.Errorf("finding the first retained message: %w", err)
+	}
+	ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: start})
+	return nil
 }
 
 // restore builds the machine from what the journal holds.
@@ -376,6 +398,7 @@ func (ep *epoch) step(now int64) error {
 		return err
 	}
 	ep.commit(now, false)
+	ep.bodies.settle(now, ep.machine.Outlook)
 	ep.read()
 	ep.publish()
 	return nil
@@ -391,6 +414,7 @@ func (ep *epoch) publish() {
 	if !ep.spec.FIFO {
 		ep.countDelayed(counts.Delayed)
 	}
+	ep.owner.recovering.Store(cursor < ep.backlogEnd && ep.want() > 0)
 	if len(ep.catchUps) == 0 {
 		return
 	}
@@ -426,10 +450,7 @@ func (ep *epoch) want() int64 {
 
 // read grants the readahead as much as the machine wants to load.
 func (ep *epoch) read() {
-	want := min(ep.want()*ep.average, readaheadCredit)
-	if outstanding := ep.readahead.outstanding(); want > 0 && outstanding <= want/2 {
-		ep.readahead.grant(want - outstanding)
-	}
+	ep.readahead.request(ep.want() * ep.average)
 }
 
 // wait tells how long nothing is due, if no event comes.
@@ -452,6 +473,9 @@ func (ep *epoch) wait(now int64) time.Duration {
 	}
 	if len(ep.sent.ids) > 0 {
 		next = min(next, ep.sent.due)
+	}
+	if at, ok := ep.bodies.due(); ok {
+		next = min(next, at)
 	}
 	if ep.idleAt > 0 {
 		next = min(next, ep.idleAt)

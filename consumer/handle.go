@@ -194,12 +194,11 @@ func (ep *epoch) load(now int64, e *event) {
 		} else if msg.Deduplication != (lease.Hash{}) {
 			ep.window.refute(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
 		}
-		if msg.Size <= ep.opts.MaxAnswerBytes {
-			ep.bodies.put(*m, ep.machine.DelayedUntil(m.Offset)-now > soonDelay.Milliseconds())
-		}
 	}
-	if next := ep.machine.Cursor(); next > ep.readahead.position()+finishedGap {
-		ep.readahead.skip(next)
+	if n := int64(len(e.messages)); n > 0 {
+		ep.forgetPeeked()
+		ep.bodies.put(now, e.messages, ep.machine.Outlook)
+		ep.readahead.advance(ep.machine.Cursor(), e.cost/n)
 	}
 }
 

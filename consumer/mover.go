@@ -264,7 +264,7 @@ func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, 
 	// offsets.
 	slices.Sort(offsets)
 	found := make(map[int64]ydb.Message, len(batch))
-	err := m.source.Each(ctx, offsets, func(msg *ydb.Message) { found[msg.Offset] = *msg })
+	err := m.source.Each(ctx, offsets, func(msg *ydb.Message) { found[msg.Offset] = detach(msg) })
 	return found, err
 }
 

@@ -55,6 +55,8 @@ type owner struct {
 	inherited atomic.Bool
 	// busy: messages are in flight or move.
 	busy atomic.Bool
+	// recovering: the owner is still loading messages that were there when its epoch began.
+	recovering atomic.Bool
 	// crowded: messages that are ready may wait behind delayed ones.
 	crowded atomic.Bool
 	// hasReady tells that a receive would find a message now.

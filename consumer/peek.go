@@ -22,6 +22,9 @@ func (p *peeker) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.Header
 	return r, h, h.Group(&r, fifo)
 }
 
+// forgetPeeked drops the references to peeked messages, which would keep their responses alive.
+func (p *peeker) forgetPeeked() { clear(p.items[:cap(p.items)]) }
+
 // deduplicationKey is that of a message of a FIFO queue.
 func (p *peeker) deduplicationKey(r *rules, m *ydb.Message) lease.Hash {
 	_, h, group := p.peek(m, true)

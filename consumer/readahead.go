@@ -13,6 +13,10 @@ import (
 	"sqsgate/internal/ydb"
 )
 
+// skipBytes is how many bytes of unneeded messages are read rather than skipped. Skipping takes a
+// new session, which is about three round trips; a cluster may limit reading to 2 MiB/s.
+const skipBytes = 256 << 10
+
 // readahead reads one partition's messages for its owner, as far as the owner grants
 // bytes. It reconnects by itself and never skips or repeats a message, but for
 // those that retention removed.
@@ -25,6 +29,7 @@ type readahead struct {
 	reader *ydb.Reader
 	next   int64 // offset of the next message wanted
 	credit int64 // granted and not used
+	limit  int64 // of credit; it is low after a skip, since the next one discards what is in flight
 	reset  bool  // next was moved: the reader is of no use any more
 }
 
@@ -111,31 +116,45 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	}
 }
 
-// grant lets the readahead read this many bytes more.
-func (f *readahead) grant(bytes int64) {
+// request tops up the credit to bytes, as far as the limit allows, once half of it is used.
+func (f *readahead) request(bytes int64) {
 	f.mu.Lock()
-	f.credit += bytes
-	reader := f.reader
+	bytes = min(bytes, f.limit)
+	if bytes == 0 || f.credit > bytes/2 {
+		f.mu.Unlock()
+		return
+	}
+	grant, reader := bytes-f.credit, f.reader
+	f.credit = bytes
 	f.mu.Unlock()
 	if reader != nil {
-		reader.Grant(bytes)
+		reader.Grant(grant)
 	}
 }
 
-// outstanding tells how many granted bytes have not come yet.
-func (f *readahead) outstanding() int64 {
+// advance notes that a response with messages of about size bytes each was loaded, and that the
+// next message needed is at offset. It skips to offset if that saves enough reading.
+func (f *readahead) advance(offset, size int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.credit
+	f.limit = min(2*f.limit, readaheadCredit)
+	if offset-f.next > skipBytes/max(size, 1) {
+		f.limit, f.credit = skipBytes, 0
+		f.move(offset)
+	}
 }
 
 // skip moves the readahead to offset; what lies before it is not read.
 func (f *readahead) skip(offset int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if offset <= f.next {
-		return
+	if offset > f.next {
+		f.move(offset)
 	}
+}
+
+// move ends the session so that the next one begins at offset. f.mu is held.
+func (f *readahead) move(offset int64) {
 	f.next, f.reset = offset, true
 	if f.reader != nil {
 		f.reader.Close()
@@ -146,11 +165,4 @@ func (f *readahead) moved() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.reset
-}
-
-// position is the offset of the next message wanted.
-func (f *readahead) position() int64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.next
 }

@@ -58,9 +58,30 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		if !awaitLoad(ctx, owners) && !behind {
 			return nil, nil
 		}
-		return q.receiveNow(ctx, owners, r)
+		return q.receiveLoaded(ctx, owners, r)
 	}
 	return q.receiveLater(ctx, r)
+}
+
+// recoveryWait bounds how long a short poll that would be empty waits for owners that are still
+// loading the messages they found at their start.
+const recoveryWait = 5 * time.Second
+
+// receiveLoaded is receiveNow, repeated while it finds nothing and an owner is recovering. It
+// leaves half of the time until the deadline of ctx for the response.
+func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
+	wait := recoveryWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	for rounds := wait / readYourWrites; ; rounds-- {
+		recovering := slices.ContainsFunc(owners, func(o *owner) bool { return o.recovering.Load() })
+		got, err := q.receiveNow(ctx, owners, r)
+		if err != nil || len(got) > 0 || !recovering || rounds <= 0 {
+			return got, err
+		}
+		awaitLoad(ctx, owners)
+	}
 }
 
 // repeat hands out again what an earlier receive with the same attempt id got,

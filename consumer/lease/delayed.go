@@ -188,11 +188,14 @@ func (m *Machine) StartLoading() {
 }
 
 // pass moves the cursor over one message that need not be loaded because it is known to
-// be delayed, or to have expired meanwhile.
+// be delayed, or to have expired meanwhile, or because it was recorded (recorded.go).
 func (m *Machine) pass() bool {
 	run, ok := m.ahead.delays.at(m.cursor)
-	if !ok || m.ahead.states[m.cursor] != 0 {
+	if !ok {
 		return false
+	}
+	if run.due == 0 || m.ahead.states[m.cursor] != 0 {
+		return m.loadRecorded(run)
 	}
 	if !m.expired(run.sent) {
 		if run.due <= m.now || run.sent < m.cfg.ExpiredBefore {
@@ -210,22 +213,13 @@ func (m *Machine) pass() bool {
 	return true
 }
 
-// eachDelayed calls visit for each message of a standard queue that is known to be
-// delayed, in offset order, but for the large ones.
+// eachDelayed calls visit, in offset order, for each message that a snapshot lists among the
+// delays: the delayed ones of a standard queue and the recorded ones.
 func (m *Machine) eachDelayed(visit func(offset, sent, due int64, group Hash)) {
-	if m.counts[delayed] > 0 && !m.cfg.FIFO {
-		for id := m.window.order.first(); id != 0; id = m.window.chunks[id].next {
-			c := m.window.chunks[id]
-			c.each(id, c.delayed, func(offset int64, ref uint32) {
-				if r := c.at(ref & chunkMask); !m.sizes.isLarge(offset) {
-					visit(offset, r.sent(), r.due(), m.tenants.all[r.group].hash)
-				}
-			})
-		}
-	}
+	m.eachRecorded(visit)
 	for _, r := range m.ahead.delays.runs[m.ahead.delays.head:] {
 		for offset := max(r.offset, m.cursor); offset < r.offset+int64(r.count); offset++ {
-			if m.ahead.states[offset] == 0 && !m.ahead.dead.has(offset) {
+			if !m.ahead.dead.has(offset) {
 				visit(offset, r.sent, r.due, m.ahead.delays.groups[r.group])
 			}
 		}

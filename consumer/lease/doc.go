@@ -52,6 +52,8 @@
 // before the restart and is not known as a duplicate was the first of its id. What
 // a partition knows of those it was split from (ancestor.go) is journaled for the
 // same reason.
+// A snapshot also records the sent time and group of messages that are in flight or
+// scattered, so that a restart need not read them (recorded.go).
 // What is held, and that the log has ended, must be told again.
 //
 // # Invariants

@@ -104,8 +104,8 @@ func TestSnapshotSize(t *testing.T) {
 		m.Step(1_700_000_000_000, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: o, WriteTime: 1_700_000_000_000}})
 	}
 	m.Step(1_700_000_000_000, lease.Input{Kind: lease.Receive, Max: 50_000, Visibility: 30_000})
-	if n := len(m.Snapshot(nil)); n > 40 {
-		t.Errorf("%d bytes for one run of leases", n)
+	if n := len(m.Snapshot(nil)); n > 40+16 {
+		t.Errorf("%d bytes for one run of leases and one run of their sent times", n)
 	}
 }
 

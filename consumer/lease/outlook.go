@@ -1,0 +1,55 @@
+package lease
+
+// Outlook says when a loaded message is likely to be delivered, for a caller that caches bodies.
+type Outlook uint8
+
+// The outlooks of a message.
+const (
+	// Soon means that the message is visible, or is expected to be.
+	Soon Outlook = iota
+	// Later means that the message has a long delay, or waits behind a slow message of its FIFO
+	// group.
+	Later
+	// Unlikely means that the message is finished, moving, or in flight for a long time yet.
+	Unlikely
+)
+
+const (
+	// soonWithin is how long a message may stay invisible and still be expected soon, ms.
+	soonWithin = 10_000
+	// slowAfter is how long a message must have been in flight for its FIFO group to count as
+	// slow, ms. One more read from the log adds little to such a group's processing time.
+	slowAfter = 1000
+)
+
+// Outlook returns the outlook of the message at offset.
+func (m *Machine) Outlook(offset int64) Outlook {
+	ref := m.window.find(offset)
+	if ref == 0 {
+		return Unlikely
+	}
+	r := m.window.at(ref)
+	switch r.status() {
+	case moving:
+		return Unlikely
+	case leased, held:
+		if m.nodes.nodes[r.node].at-m.now > soonWithin {
+			return Unlikely
+		}
+	case delayed:
+		if m.DelayedUntil(offset)-m.now > soonWithin {
+			return Later
+		}
+	case visible, parked, statuses:
+		if m.cfg.FIFO && m.slow(r.group) {
+			return Later
+		}
+	}
+	return Soon
+}
+
+// slow reports whether the first message of a FIFO group has been in flight for slowAfter.
+func (m *Machine) slow(g uint32) bool {
+	first := m.window.at(m.groups.all[g].messages.first())
+	return first.status() == leased && m.now-m.nodes.nodes[first.node].last >= slowAfter
+}

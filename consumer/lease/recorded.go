@@ -1,0 +1,87 @@
+package lease
+
+import "math/bits"
+
+// To load a message, the machine needs only its sent time and its group, but the log returns
+// them only with the body, and with the finished messages around it. So a snapshot records both
+// for the messages that are not worth reading after a restart: those in flight, if they are
+// many, and those that are scattered among finished ones. They are stored like delayed messages,
+// with a due time of zero, and the cursor passes over them in the same way (delayed.go). Dense runs
+// of waiting messages are not recorded, because their bodies are best read in one stream.
+
+const (
+	// scatteredShare: messages are scattered where at most one offset in this many is unfinished.
+	scatteredShare = 4
+	// fewInFlight is how many messages in flight are cheap enough to read again.
+	fewInFlight = 256
+)
+
+// eachRecorded calls visit, in offset order, for each loaded message that a restart need not
+// read. due is zero unless it is a delayed message of a standard queue.
+func (m *Machine) eachRecorded(visit func(offset, sent, due int64, group Hash)) {
+	if m.needsIDs() {
+		return
+	}
+	manyInFlight := m.inFlight() > fewInFlight
+	for id := m.window.order.first(); id != 0; id = m.window.chunks[id].next {
+		c := m.window.chunks[id]
+		scattered, candidates := m.scattered(c), c.live
+		if !scattered {
+			candidates &^= c.fresh
+		}
+		c.each(id, candidates, func(offset int64, ref uint32) {
+			r := c.at(ref & chunkMask)
+			s, due := r.status(), int64(0)
+			switch {
+			case s == delayed && !m.cfg.FIFO:
+				due = r.due()
+			case !scattered && (!manyInFlight || s != leased && s != held):
+				return
+			case r.node != 0 && m.nodes.nodes[r.node].flags&(nodeMoved|nodeWasMoved) != 0:
+				return // Its write time differs from its sent time.
+			}
+			if !m.sizes.isLarge(offset) { // The size of a large message must be read.
+				visit(offset, r.sent(), due, m.groupHash(r))
+			}
+		})
+	}
+}
+
+// scattered reports whether a chunk has few messages for the offsets from its first message to
+// the first message of the next chunk.
+func (m *Machine) scattered(c *chunk) bool {
+	first := func(c *chunk) int64 { return c.number<<chunkBits | int64(bits.TrailingZeros64(c.live)) }
+	end := m.cursor
+	if c.next != 0 {
+		end = first(m.window.chunks[c.next])
+	}
+	return int64(bits.OnesCount64(c.live))*scatteredShare <= end-first(c)
+}
+
+func (m *Machine) groupHash(r *record) Hash {
+	if m.cfg.FIFO {
+		return m.groups.all[r.group].hash
+	}
+	return m.tenants.all[r.group].hash
+}
+
+// loadRecorded loads the message at the cursor from what the journal recorded of it. It returns
+// false if the message must be read: for its deduplication id, or because its write time decides
+// whether it has expired.
+func (m *Machine) loadRecorded(run delayRun) bool {
+	if m.needsIDs() || !m.cfg.FIFO && run.sent < m.cfg.ExpiredBefore && !m.expired(run.sent) {
+		return false
+	}
+	counted := m.counted // It describes the last message that the caller loaded.
+	m.passing = false    // The loop in skip continues with the next message.
+	m.load(Message{Offset: m.cursor, WriteTime: run.sent, Delay: -1, Group: m.ahead.delays.groups[run.group]})
+	m.passing, m.counted = true, counted
+	return true
+}
+
+// needsIDs reports whether messages must be read for their deduplication ids.
+func (m *Machine) needsIDs() bool { return m.cfg.FIFO && (m.unknownIDs || !m.KnowsAncestorIDs()) }
+
+// HasRecorded reports whether the machine may load messages from the journal alone once
+// StartLoading is called. The caller must first report with Gap what the log no longer has.
+func (m *Machine) HasRecorded() bool { return m.ahead.delays.end() > m.cursor }

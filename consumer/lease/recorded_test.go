@@ -1,0 +1,87 @@
+package lease_test
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"sqsgate/consumer/lease"
+)
+
+// A restart reads only dense runs of waiting messages, and ends with the same state as before.
+func TestRestartReadsOnlyDenseMessages(t *testing.T) {
+	const count, waiting, now = 6400, 64, 1_700_000_000_000
+	load := func(m *lease.Machine) {
+		o := m.Cursor()
+		m.Step(now, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: o, WriteTime: now - 10_000 + o, Delay: -1, Group: number(int(o + 1))}})
+	}
+	for _, fifo := range []bool{false, true} {
+		for _, c := range []struct{ every, visibility, read int64 }{
+			{every: 1, visibility: 60_000, read: waiting},
+			{every: 32, visibility: 60_000, read: waiting},
+			{every: 32, visibility: 0, read: waiting},
+			{every: 2, visibility: 0, read: waiting + count/2},
+		} {
+			t.Run(fmt.Sprintf("fifo %v, %+v", fifo, c), func(t *testing.T) {
+				cfg := lease.Config{FIFO: fifo, Retention: 100_000}
+				m := lease.New(cfg)
+				for range count + waiting {
+					load(m)
+				}
+				m.Step(now, lease.Input{Kind: lease.Receive, Max: count, Visibility: 1000})
+				for o := range int64(count) {
+					in := lease.Input{Kind: lease.Delete, Offset: o, Attempt: 1}
+					if o%c.every == 0 {
+						in.Kind, in.Visibility = lease.Visibility, c.visibility
+					}
+					m.Step(now, in)
+				}
+				again := lease.New(cfg)
+				if err := again.Restore(m.Snapshot(nil)); err != nil {
+					t.Fatal(err)
+				}
+				again.Replayed(now)
+				again.StartLoading()
+				read := int64(0)
+				for ; again.Cursor() < m.Cursor(); read++ {
+					load(again)
+				}
+				if err := again.Check(); err != nil {
+					t.Error(err)
+				}
+				if read != c.read || !bytes.Equal(again.Snapshot(nil), m.Snapshot(nil)) {
+					t.Errorf("%d messages were read, want %d; or the snapshots differ", read, c.read)
+				}
+				for _, later := range []int64{0, 60_000, 93_000} { // Leases end, then messages expire.
+					m.Step(now+later, lease.Input{Kind: lease.Tick})
+					again.Step(now+later, lease.Input{Kind: lease.Tick})
+					if again.Counts() != m.Counts() {
+						t.Errorf("after %d ms: counts %+v, without a restart %+v", later, again.Counts(), m.Counts())
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestOutlook(t *testing.T) {
+	m := lease.New(lease.Config{FIFO: true})
+	for o, group := range []int{1, 1, 2} {
+		m.Step(0, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: int64(o), Delay: -1, Group: number(group)}})
+	}
+	m.Step(0, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 30_000})
+	for _, c := range []struct {
+		now  int64
+		want [4]lease.Outlook
+	}{
+		{0, [4]lease.Outlook{lease.Unlikely, lease.Soon, lease.Soon, lease.Unlikely}},
+		{1000, [4]lease.Outlook{lease.Unlikely, lease.Later, lease.Soon, lease.Unlikely}},
+		{25_000, [4]lease.Outlook{lease.Soon, lease.Later, lease.Soon, lease.Unlikely}},
+		{30_000, [4]lease.Outlook{lease.Soon, lease.Soon, lease.Soon, lease.Unlikely}},
+	} {
+		m.Step(c.now, lease.Input{Kind: lease.Tick})
+		if got := [4]lease.Outlook{m.Outlook(0), m.Outlook(1), m.Outlook(2), m.Outlook(3)}; got != c.want {
+			t.Errorf("at %d ms: %v, want %v", c.now, got, c.want)
+		}
+	}
+}
