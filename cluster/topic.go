@@ -2,11 +2,8 @@ package cluster
 
 import (
 	"context"
-	"fmt"
-	"path"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -16,26 +13,26 @@ import (
 // retention of the log: what lies further back than recent is of use to people only.
 const retention = time.Hour
 
-// ensure makes the topic of the log where it is missing. A cluster that has a list of
-// retentions may not take ours; its own will do.
+// ensureTimeout bounds one attempt to find or create the log.
+const ensureTimeout = 10 * time.Second
+
+// ensure creates the topic of the log if it is missing; an existing one costs no schema operation.
+// A cluster that restricts retentions may reject ours, and then its default is used.
 func (c *Cluster) ensure(ctx context.Context) error {
-	err := ydb.MakeDirectory(ctx, c.opts.Scheme, c.opts.Database, path.Dir(c.log))
-	if err != nil {
+	ctx, cancel := context.WithTimeout(ctx, ensureTimeout)
+	defer cancel()
+	resp, err := c.opts.Topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: c.log})
+	if err = ydb.Operation(resp.GetOperation(), err, nil); !ydb.Missing(err) {
 		return err
 	}
 	for _, keep := range []*durationpb.Duration{durationpb.New(retention), nil} {
-		var resp *Ydb_Topic.CreateTopicResponse
-		resp, err = c.opts.Topics.CreateTopic(ctx, &Ydb_Topic.CreateTopicRequest{
+		_, err = ydb.CreateTopic(ctx, c.opts.Topics, c.opts.Scheme, c.opts.Database, &Ydb_Topic.CreateTopicRequest{
 			Path: c.log, PartitioningSettings: &Ydb_Topic.PartitioningSettings{MinActivePartitions: 1}, RetentionPeriod: keep,
 			SupportedCodecs: &Ydb_Topic.SupportedCodecs{Codecs: []int32{int32(Ydb_Topic.Codec_CODEC_RAW)}},
 		})
-		err = ydb.Operation(resp.GetOperation(), err, nil)
-		if err == nil || ydb.Is(err, Ydb.StatusIds_ALREADY_EXISTS) {
-			return nil
-		}
 		if !ydb.SettingsRefused(err) {
 			break
 		}
 	}
-	return fmt.Errorf("making the log of gateways %s: %w", c.log, err)
+	return err
 }

@@ -318,6 +318,9 @@ func (c *Consumer) stateRoot() string { return path.Join(c.opts.Database, c.opts
 
 func (c *Consumer) journalPath(spec *Spec) string {
 	relative := strings.TrimPrefix(spec.Topic, c.opts.Database)
+	if spec.FlatJournal {
+		return journal.FlatPath(c.stateRoot(), relative, spec.Consumer, spec.Incarnation)
+	}
 	return journal.Path(c.stateRoot(), relative, spec.Consumer, spec.journalIncarnation())
 }
 

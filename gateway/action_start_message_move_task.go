@@ -44,6 +44,9 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	if err := s.mayMove(c.caller, source.Name, task.Destination); err != nil {
 		return nil, err
 	}
+	if err := s.rejectChangefeedTarget(source.Name, task.Destination); err != nil {
+		return nil, err
+	}
 	counts, err := s.shareCounts(ctx, source)
 	if err != nil {
 		return nil, err

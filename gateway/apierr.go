@@ -116,6 +116,10 @@ func outward(err error) *api.Error {
 			"Choose another consumer, by the queue name TOPIC@CONSUMER, or with the gateway's --consumer for all queues.", shared.Consumer, shared.Topic)
 	case errors.As(err, &limit):
 		return api.Errorf(api.OverLimit, "The operator of this service allows no more: limits.%s is %d.", limit.Limit, limit.Value)
+	case errors.Is(err, catalog.ErrDatabaseLimit):
+		return api.Errorf(api.OverLimit, "The database has reached one of its limits: %s. Delete a queue, or have the limit raised.", refusal(err))
+	case ydb.OverSchemaQuota(err):
+		return api.Errorf(api.ServiceUnavailable, "The database's quota of schema operations is used up. Try again later.")
 	case errors.Is(err, catalog.ErrNotFound), isGone(err):
 		return &api.Error{Kind: api.QueueDoesNotExist, Message: gone}
 	case errors.Is(err, partition.ErrThrottled):

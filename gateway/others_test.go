@@ -201,7 +201,7 @@ func (s *stack) journalOf(name string) string {
 	s.t.Helper()
 	q, err := s.catalog.Get(s.t.Context(), name)
 	must(s.t, err)
-	return journal.Path("/local/sqsgate", strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation)
+	return journal.FlatPath("/local/sqsgate", strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation)
 }
 
 // A queue whose consumer others have replaced by a shared one is forgotten, with

@@ -38,6 +38,8 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 		return api.RedriveTargetMissing(value)
 	case err != nil:
 		return err
+	case target.Changefeed:
+		return api.InvalidValue(api.AttrRedrivePolicy, value, "The dead-letter target is a changefeed, which only its table can write to.")
 	case target.FIFO != fifo:
 		return api.RedriveTargetType(value)
 	case target.Name == source:

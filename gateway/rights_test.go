@@ -37,10 +37,10 @@ func TestNothingMayBeMade(t *testing.T) {
 			s.attempt("CreateQueue", object{"QueueName": "orders"}, http.StatusServiceUnavailable)
 			elapse(t, 20*time.Second)
 		}
-		if err := s.catalog.Ready(); err == nil || !strings.Contains(err.Error(), "making directory /local/sqsgate: ") {
+		if err := s.catalog.Ready(); err == nil || !strings.Contains(err.Error(), "creating topic /local/sqsgate/catalog: ") {
 			t.Errorf("ready: %v", err)
 		}
-		if lines := log.having("making directory /local/sqsgate: ", "UNAUTHORIZED"); len(lines) != 1 || len(log.having()) != 1 {
+		if lines := log.having("creating topic /local/sqsgate/catalog: ", "UNAUTHORIZED"); len(lines) != 1 || len(log.having()) != 1 {
 			t.Errorf("log:\n%s", strings.Join(log.having(), "\n"))
 		}
 		allow()
@@ -65,8 +65,8 @@ func TestNoQueueMayBeMade(t *testing.T) {
 			}
 			elapse(t, 5*time.Minute)
 		}
-		for _, path := range []string{"creating topic /local/a", "making directory /local/below"} {
-			if len(log.having(path+": ", "UNAUTHORIZED")) == 0 {
+		for _, path := range []string{"creating topic /local/sqsgate/journal/a__", "creating topic /local/sqsgate/journal/below_2fb__"} {
+			if len(log.having(path, "UNAUTHORIZED")) == 0 {
 				t.Errorf("no line says that %s could not be made", path)
 			}
 		}

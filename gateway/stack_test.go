@@ -143,7 +143,9 @@ func (p parts) assemble(t testing.TB) *stack {
 		OnChange: func(q catalog.Queue, deleted bool) {
 			edge.QueueChanged(q, deleted)
 		},
-		Deleting:    func(ctx context.Context) { edge.TellChange(ctx) },
+		Deleting: func(ctx context.Context) { edge.TellChange(ctx) },
+		Tables:   conn.Tables(), PathsFreed: conn.ResumeCreates,
+		CreateState: func(ctx context.Context, q catalog.Queue) error { return edge.CreateState(ctx, q) },
 		RemoveState: func(ctx context.Context, q catalog.Queue) error { return edge.RemoveState(ctx, q) },
 	}
 	if p.catalog != nil {

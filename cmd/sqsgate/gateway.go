@@ -233,6 +233,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	p.catalog, err = catalog.New(catalog.Options{
 		Topics:          p.conn.Topics(),
 		Scheme:          p.conn.Scheme(),
+		Tables:          p.conn.Tables(),
 		Database:        p.conn.Database(),
 		QueueRoot:       p.cfg.QueueRoot,
 		StateRoot:       p.cfg.StateRoot,
@@ -242,8 +243,11 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		Limits:          catalogLimits(p.cfg.Limits),
 		OnChange:        func(q catalog.Queue, deleted bool) { p.edge.QueueChanged(q, deleted) },
 		Deleting:        func(ctx context.Context) { p.edge.TellChange(ctx) },
+		CreateState:     func(ctx context.Context, q catalog.Queue) error { return p.edge.CreateState(ctx, q) },
+		PathsFreed:      p.conn.ResumeCreates,
 		RemoveState:     func(ctx context.Context, q catalog.Queue) error { return p.edge.RemoveState(ctx, q) },
 
+		WriteProbeInterval: p.writeProbeInterval(),
 		AutoCreateConsumer: p.cfg.AutoCreateConsumer,
 		Logger:             p.log,
 		Registerer:         p.reg,
@@ -461,6 +465,15 @@ func (p *gatewayProcess) newProducerIDs() int {
 		return 0
 	}
 	return 5
+}
+
+// writeProbeInterval is how often the gateway checks that a cluster accepts writes. The embedded
+// store reports that itself.
+func (p *gatewayProcess) writeProbeInterval() time.Duration {
+	if p.cfg.Embedded() {
+		return 0
+	}
+	return 10 * time.Second
 }
 
 func (p *gatewayProcess) addresses() addresses {

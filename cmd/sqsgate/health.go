@@ -18,6 +18,8 @@ func (p *gatewayProcess) checks() map[string]admin.Check {
 	}
 	if p.store != nil {
 		checks["store"] = func(context.Context) error { return p.store.Writable() }
+	} else {
+		checks["database"] = func(context.Context) error { return p.catalog.Writable() }
 	}
 	return checks
 }

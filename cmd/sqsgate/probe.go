@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,7 +101,11 @@ type probe struct {
 	conn  *ydb.Conn
 	dir   string // of its topics
 	count int
-	rows  [][3]string // what, whether the cluster has it, what the gateway uses
+	// exceeded is the first response that reported a limit or a spent quota; the rows after it say
+	// nothing about the cluster's features.
+	exceeded error
+	usage    usage
+	rows     [][3]string // what, whether the cluster has it, what the gateway uses
 }
 
 func (p *probe) row(what, has, uses string) { p.rows = append(p.rows, [3]string{what, has, uses}) }
@@ -120,13 +125,13 @@ func (p *probe) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, p.clean(context.WithoutCancel(ctx))) }()
 	p.speeds(ctx)
-	if err := p.keeps(ctx); err != nil {
-		return err
+	if err = p.keeps(ctx); err == nil {
+		err = p.queue(ctx)
 	}
-	if err := p.queue(ctx); err != nil {
-		return err
+	if p.exceeded != nil {
+		return fmt.Errorf("the database has no room or quota for the topics of the check: %w", p.exceeded)
 	}
-	return nil
+	return err
 }
 
 // database looks whether the database is there and whether something may be made below the
@@ -137,6 +142,7 @@ func (p *probe) database(ctx context.Context) error {
 	if p.row("the database can be listed", has(err), "finds topics of others"); err != nil {
 		return fmt.Errorf("the database %s cannot be listed: %w", p.conn.Database(), err)
 	}
+	p.usage = countPaths(ctx, p.conn)
 	made, err := p.conn.Scheme().MakeDirectory(ctx, &Ydb_Scheme.MakeDirectoryRequest{Path: p.dir})
 	err = ydb.Operation(made.GetOperation(), err, nil)
 	if p.row("directories below the state root", has(err), "catalogue and journals"); err != nil {
@@ -147,17 +153,25 @@ func (p *probe) database(ctx context.Context) error {
 
 // create makes a topic and describes it.
 func (p *probe) create(ctx context.Context, change func(*Ydb_Topic.CreateTopicRequest)) (*Ydb_Topic.DescribeTopicResult, error) {
-	p.count++
 	req := &Ydb_Topic.CreateTopicRequest{
-		Path:                 path.Join(p.dir, "topic"+strconv.Itoa(p.count)),
+		Path:                 path.Join(p.dir, "topic"+strconv.Itoa(p.count+1)),
 		PartitioningSettings: &Ydb_Topic.PartitioningSettings{MinActivePartitions: 1},
 	}
 	change(req)
 	resp, err := p.conn.Topics().CreateTopic(ctx, req)
-	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
+	err = ydb.Operation(resp.GetOperation(), err, nil)
+	switch {
+	case ydb.OverLimit(err) || ydb.OverSchemaQuota(err):
+		p.exceeded = cmp.Or(p.exceeded, err)
+	case !ydb.SettingsRefused(err): // the topic may exist even if the call failed
+		p.count++
+	}
+	if err != nil {
 		return nil, err
 	}
-	return p.describe(ctx, req.GetPath())
+	t, err := p.describe(ctx, req.GetPath())
+	p.usage.serverless = p.usage.serverless || t.GetMeteringMode() != Ydb_Topic.MeteringMode_METERING_MODE_UNSPECIFIED
+	return t, err
 }
 
 func (p *probe) describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
@@ -328,5 +342,8 @@ func (p *probe) print(out io.Writer, database string) error {
 	for _, r := range p.rows {
 		_, _ = fmt.Fprintf(w, "# %s\t%s\t%s\n", r[0], r[2], r[1])
 	}
-	return w.Flush()
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	return p.usage.print(out)
 }

@@ -58,3 +58,24 @@ func TestPathOfLongNames(t *testing.T) {
 		}
 	}
 }
+
+func TestFlatPath(t *testing.T) {
+	if got, want := FlatPath("state", "/dir/a_b.fifo", "c", 0x2a), "state/journal/dir_2fa_5fb.fifo__c__2a"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	long := strings.Repeat("x", 255)
+	seen := map[string]bool{}
+	for _, q := range [][2]string{
+		{"a", "b"}, {"a/b", "c"}, {"a", "b/c"}, {"a__b", "c"}, {"a", "b__c"},
+		{long, "a"}, {long, "b"}, {"a", long}, {long + "/" + long, "a"},
+	} {
+		for _, incarnation := range []uint64{7, 1 << 63} {
+			p := FlatPath("s", q[0], q[1], incarnation)
+			name := strings.TrimPrefix(p, "s/journal/")
+			if seen[p] || len(name) > maxPart || strings.Contains(name, "/") {
+				t.Errorf("%v has the journal %s, which is taken, too long or nested", q, p)
+			}
+			seen[p] = true
+		}
+	}
+}

@@ -31,7 +31,20 @@ const (
 	writeSpeed = 10 << 20
 )
 
-// Path is the journal topic of a queue:
+// FlatPath returns the journal topic of a queue in the directory that all journals share:
+// <stateRoot>/journal/<topic>__<consumer>__<incarnation in hex>. Names are escaped as in [Path],
+// slashes included. No escaped name contains "__", so the result never collides with a directory of Path.
+func FlatPath(stateRoot, topic, consumer string, incarnation uint64) string {
+	topic = strings.Trim(topic, "/")
+	suffix := fmt.Sprintf("__%x", incarnation)
+	name := escape(topic) + "__" + escape(consumer) + suffix
+	if len(name) > maxPart {
+		name = part("", topic+"@"+consumer, suffix)
+	}
+	return path.Join(stateRoot, "journal", name)
+}
+
+// Path is the journal topic of a queue that was created before the layout of [FlatPath]:
 // <stateRoot>/journal/<topic>/__<consumer>__<incarnation in hex>. topic is relative to
 // the database. Characters that YDB does not allow in names, and '_', become '_' and
 // two hex digits, so that no two queues share a path. Incarnation 0 leaves the last
@@ -83,6 +96,7 @@ type Topics struct {
 	Scheme Ydb_Scheme_V1.SchemeServiceClient
 	Logger *slog.Logger
 	maker  ydb.TopicMaker
+	failed failures
 }
 
 // Made is a journal topic that is there.
@@ -110,16 +124,17 @@ func wanted(topic string) *ydb.WantedTopic {
 
 // Create makes the topic and its directory.
 func (t *Topics) Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (made bool, err error) {
-	resp, err := t.Topics.CreateTopic(ctx, req)
-	err = ydb.Operation(resp.GetOperation(), err, nil)
-	if ydb.Is(err, Ydb.StatusIds_ALREADY_EXISTS) {
-		return false, nil
+	if err := t.failed.recent(req.GetPath()); err != nil {
+		return false, err
 	}
-	return err == nil, err
+	return ydb.CreateTopic(ctx, t.Topics, t.Scheme, "", req)
 }
 
 // Alter changes the topic.
 func (t *Topics) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
+	if err := t.failed.recent(req.GetPath()); err != nil {
+		return err
+	}
 	resp, err := t.Topics.AlterTopic(ctx, req)
 	return ydb.Operation(resp.GetOperation(), err, nil)
 }
@@ -138,20 +153,13 @@ func (t *Topics) Describe(ctx context.Context, topic string) (*Ydb_Topic.Describ
 	return result, nil
 }
 
-// Ensure makes the journal topic where it is missing, in the best way that the server
-// takes.
+// Ensure creates the journal topic if it is missing, with the best settings that the server
+// accepts. After the server has rejected it, Ensure only describes it for a growing period
+// and repeats that error, instead of spending the database's schema quota.
 func (t *Topics) Ensure(ctx context.Context, topic string) (Made, error) {
-	described, err := t.Describe(ctx, topic)
-	if err == nil && described == nil {
-		if err := t.make(ctx, topic); err != nil {
-			return Made{}, err
-		}
-		described, err = t.Describe(ctx, topic)
-	}
+	described, err := t.ensure(ctx, topic)
 	if err != nil {
-		return Made{}, err
-	}
-	if described, err = t.maker.Protect(ctx, t, wanted(topic), described, t.Logger); err != nil {
+		t.failed.record(topic, err)
 		return Made{}, fmt.Errorf("journal %s: %w", topic, err)
 	}
 	return Made{
@@ -160,15 +168,18 @@ func (t *Topics) Ensure(ctx context.Context, topic string) (Made, error) {
 	}, nil
 }
 
-func (t *Topics) make(ctx context.Context, topic string) error {
-	dir, err := t.Scheme.MakeDirectory(ctx, &Ydb_Scheme.MakeDirectoryRequest{Path: path.Dir(topic)})
-	if err := ydb.Operation(dir.GetOperation(), err, nil); err != nil {
-		return fmt.Errorf("making the directory of journal %s: %w", topic, err)
+func (t *Topics) ensure(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
+	described, err := t.Describe(ctx, topic)
+	if err == nil && described == nil {
+		if _, err := t.maker.Create(ctx, t, wanted(topic), t.Logger); err != nil {
+			return nil, err
+		}
+		described, err = t.Describe(ctx, topic)
 	}
-	if _, err := t.maker.Create(ctx, t, wanted(topic), t.Logger); err != nil {
-		return fmt.Errorf("making journal %s: %w", topic, err)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	return t.maker.Protect(ctx, t, wanted(topic), described, t.Logger)
 }
 
 // Remove drops the journal topic of a queue that was deleted, and the directories below

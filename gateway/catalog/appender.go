@@ -46,6 +46,9 @@ type appender struct {
 	unsaid  []pendingRecord // not yet acknowledged, by seqno
 	bytes   int
 	waiters map[int64]chan outcome
+	// progress is when a record was last acknowledged, and failure is why a session has ended since.
+	progress time.Time
+	failure  error
 }
 
 type pendingRecord struct {
@@ -122,6 +125,9 @@ func (a *appender) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		a.mu.Lock()
+		a.failure = err
+		a.mu.Unlock()
 		if progress {
 			failures = 0
 			line.Over()
@@ -173,7 +179,9 @@ func (a *appender) acknowledged(seq int64) {
 		a.bytes -= len(a.unsaid[n].data)
 		n++
 	}
-	a.unsaid = a.unsaid[n:]
+	if a.unsaid = a.unsaid[n:]; n > 0 {
+		a.progress, a.failure = time.Now(), nil
+	}
 }
 
 // session writes through one stream until it breaks. One request is under way at

@@ -69,7 +69,7 @@ func New(o Options) (*Catalog, error) {
 	producer := "catalog/" + strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 	c := &Catalog{
 		opts: o, names: n, log: log, producer: producer,
-		server:   server{topics: o.Topics, scheme: o.Scheme, database: o.Database},
+		server:   server{topics: o.Topics, scheme: o.Scheme, tables: o.Tables, database: o.Database, root: n.root},
 		appender: newAppender(o.Topics, log, producer, o.Logger),
 		logger:   o.Logger, metrics: m,
 		keys:     keyLock{held: map[string]*keyHolder{}},
@@ -89,6 +89,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	g.Go(func() error { c.appender.run(ctx); return nil })
 	g.Go(func() error { c.refresh(ctx); return nil })
 	g.Go(func() error { c.snapshots(ctx); return nil })
+	g.Go(func() error { c.probeWrites(ctx); return nil })
 	return g.Wait()
 }
 
@@ -137,7 +138,9 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 	}
 	if ok {
 		// The gateway that created it has not finished.
-		e, err = c.materialize(ctx, e)
+		if e, err = c.materialize(ctx, e); errors.Is(err, ErrDatabaseLimit) {
+			err = ErrNotFound // it was rolled back
+		}
 	} else if err = c.supply(ctx, name, topic, consumer); err == nil {
 		e, _, err = c.adopt(ctx, name, topic, consumer)
 	}

@@ -29,7 +29,7 @@ type CreateRequest struct {
 // Create makes the queue, or returns the one that is there already (created
 // false), whose attributes the caller compares. Of several requests for one name,
 // anywhere, one creates and all get the same queue. Errors: ErrInvalidName,
-// ErrRefused, ErrUnavailable, or the server's own.
+// ErrRefused, ErrDatabaseLimit, ErrUnavailable, or the server's own.
 func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, created bool, err error) {
 	name, topic, consumer, err := c.names.parse(req.Name)
 	if err != nil {
@@ -52,7 +52,7 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 	for {
 		e, created, done, err := c.tryCreate(ctx, asked, record{
 			Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
-			FIFO: req.FIFO, OwnJournal: true, Set: attributes, Tags: maps.Clone(req.Tags),
+			FIFO: req.FIFO, OwnJournal: true, FlatJournal: true, Set: attributes, Tags: maps.Clone(req.Tags),
 		}, topic, consumer)
 		if err != nil {
 			return Queue{}, false, fmt.Errorf("creating queue %s: %w", name, err)
@@ -132,6 +132,10 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	} else if shared(c) {
 		return entry{}, false, &SharedConsumerError{Topic: topic, Consumer: consumer}
 	}
+	changefeed, err := c.server.isChangefeed(ctx, topic)
+	if err != nil {
+		return entry{}, false, err
+	}
 	now := time.Now().Unix()
 	if made := t.GetSelf().GetCreatedAt().GetPlanStep(); made > 0 {
 		now = min(now, int64(made/1000))
@@ -142,7 +146,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	}
 	r := record{
 		Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: now, FIFO: fifo(topic),
-		Bound: true, OwnJournal: true, TopicCreated: ydb.TopicID(t.GetSelf()),
+		Bound: true, OwnJournal: true, FlatJournal: true, TopicCreated: ydb.TopicID(t.GetSelf()), Changefeed: changefeed,
 	}
 	c.recall(ctx, &r, t)
 	o, err := c.write(ctx, r)
@@ -170,98 +174,10 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	return entry{}, false, ErrNotFound
 }
 
-// materialize makes the topic and the consumer of a queue that is in the log, and
-// records that they exist. It may run anywhere and any number of times. Settings
-// that the server refuses end the queue.
-func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
-	t, made, err := c.ensureTopic(ctx, e)
-	if err != nil {
-		if !refused(err) {
-			return entry{}, err
-		}
-		if now, ok := c.known(e.Name); ok && !now.bound && now.Incarnation == e.Incarnation {
-			if _, ferr := c.write(ctx, record{Op: opForget, Name: e.Name, Incarnation: e.Incarnation}); ferr != nil {
-				return entry{}, ferr
-			}
-		}
-		if errors.Is(err, ErrRefused) {
-			return entry{}, err
-		}
-		return entry{}, fmt.Errorf("%w: %w", ErrRefused, err)
-	}
-	o, err := c.write(ctx, record{
-		Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: ydb.TopicID(t.GetSelf()),
-	})
-	if err != nil {
-		return entry{}, err
-	}
-	if o.verdict != applied { // deleted in the meantime
-		if made {
-			c.discard(ctx, e, ydb.TopicID(t.GetSelf()))
-		}
-		return entry{}, ErrNotFound
-	}
-	return o.entry, nil
-}
-
-// ensureTopic makes sure that the queue has its topic and consumer; made tells that
-// this call made the topic.
-func (c *Catalog) ensureTopic(ctx context.Context, e entry) (t *Ydb_Topic.DescribeTopicResult, made bool, err error) {
-	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
-	if err != nil {
-		return nil, false, err
-	}
-	if t, err = c.server.describe(ctx, e.Topic); err != nil {
-		return nil, false, err
-	}
-	if t == nil {
-		if t, made, err = c.makeTopic(ctx, e, s); err != nil {
-			return nil, made, err
-		}
-	}
-	t, err = c.ensureConsumer(ctx, t, e, s)
-	return t, made, err
-}
-
-func (c *Catalog) makeTopic(ctx context.Context, e entry, s settings) (t *Ydb_Topic.DescribeTopicResult, made bool, err error) {
-	made, err = c.topics.Create(ctx, topicMaker{c.server}, s.wanted(e.Topic, e.Consumer), c.logger)
-	if err == nil {
-		t, err = c.server.describe(ctx, e.Topic)
-	}
-	return t, made, err
-}
-
-// ensureConsumer makes sure that the topic t, nil if there is none, has the consumer.
-func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
-	if shared(consumerOf(t, e.Consumer)) {
-		return nil, &SharedConsumerError{Topic: e.Topic, Consumer: e.Consumer}
-	}
-	if t != nil && consumerOf(t, e.Consumer) == nil {
-		// A topic of others: only what was asked for by name is changed on it.
-		plain, _ := settingsOf(nil, c.opts.TopicRetention)
-		plain.availability = s.availability
-		if req := s.alter(plain, e.Topic, e.Consumer, false); req != nil {
-			if err := c.server.alter(ctx, req); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if t == nil {
-		return nil, unavailable(fmt.Errorf("topic %s is gone again", e.Topic))
-	}
-	return c.keepLongEnough(ctx, t, e, s)
-}
-
-// keepLongEnough makes sure that the topic t has the consumer and keeps its messages.
-func (c *Catalog) keepLongEnough(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
-	t, err := c.topics.Protect(ctx, topicMaker{c.server}, s.wanted(e.Topic, e.Consumer), t, c.logger)
-	return t, retryChanging(err)
-}
-
 // addConsumer is no error when the consumer is there already.
 func (c *Catalog) addConsumer(ctx context.Context, topic, consumer string, s settings) error {
 	err := c.alterConsumers(ctx, topic, s.consumer(consumer, true))
-	if refused(err) { // the server may be too old for an availability period
+	if ydb.SettingsRefused(err) { // the server may be too old for an availability period
 		err = c.alterConsumers(ctx, topic, s.consumer(consumer, false))
 	}
 	return err
@@ -294,7 +210,7 @@ func (c *Catalog) supply(ctx context.Context, name, topic, consumer string) erro
 	case ydb.Missing(err):
 		return nil // the topic has gone
 	case refused(err):
-		return fmt.Errorf("%w: %w", ErrRefused, err)
+		return rejection(err)
 	case err == nil:
 		c.logger.LogAttrs(ctx, slog.LevelInfo, "consumer made", slog.String("topic", topic), slog.String("consumer", consumer))
 	}

@@ -25,12 +25,16 @@ const (
 	takeoverTime = 2 * dropTime
 )
 
+// removeStateTime bounds one attempt to remove a journal.
+const removeStateTime = 5 * time.Second
+
 var errDropping = errors.New("another gateway is dropping the topic of the former queue")
 
 // Delete removes the queue and returns what it was. From the record on the queue
 // is gone everywhere; then its topic is dropped, or only its consumer when the
 // topic has others, and its state removed. If that fails the deletion stands, and a
-// refresh or the next Create of the name finishes it. Errors as of Get.
+// refresh or the next Create of the name finishes it. While the database does not accept
+// writes, the data is dropped first and the record follows. Errors as of Get.
 func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
 	if err := c.catchUp(ctx); err != nil {
 		return Queue{}, err
@@ -45,7 +49,10 @@ func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
 	}
 	defer unlock()
 	announced := time.Now()
-	o, err := c.write(ctx, record{Op: opDelete, Name: e.Name, Incarnation: e.Incarnation})
+	o, recorded, err := c.recordDeletion(ctx, e)
+	if err == nil && !recorded {
+		return e.Queue, nil
+	}
 	if err == nil && o.verdict != applied {
 		err = ErrNotFound
 	}
@@ -113,21 +120,42 @@ func (c *Catalog) announceDrop(ctx context.Context, e entry) error {
 // dropUntil takes away topic or consumer of the deleted queue and its state, and
 // records that this is done. A topic that was made later at the path is left alone.
 func (c *Catalog) dropUntil(ctx context.Context, e entry, deadline time.Time) error {
-	limited, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	err := persist(limited, func() error { return c.dropOnce(limited, e) })
-	if err == nil && c.opts.RemoveState != nil {
-		err = c.opts.RemoveState(limited, e.Queue)
+	err := c.dropData(ctx, e, deadline)
+	if err == nil {
+		removal := ctx
+		if !e.OwnJournal { // the next queue of the name may have its journal at the same path
+			var cancel context.CancelFunc
+			removal, cancel = context.WithDeadline(ctx, deadline)
+			defer cancel()
+		}
+		err = c.removeState(removal, e)
 	}
 	if err != nil {
-		return err
+		return asUnavailable(err)
 	}
 	_, err = c.write(ctx, record{Op: opDeleted, Name: e.Name, Incarnation: e.Incarnation})
 	return err
 }
 
-// dropOnce looks at the topic before every attempt to drop it.
-func (c *Catalog) dropOnce(ctx context.Context, e entry) error {
+func (c *Catalog) removeState(ctx context.Context, e entry) error {
+	if c.opts.RemoveState == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, removeStateTime)
+	defer cancel()
+	return c.opts.RemoveState(ctx, e.Queue)
+}
+
+// dropData drops the queue's topic, or only its consumer, before the deadline.
+func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	return persist(ctx, func() error { return c.dropOnce(ctx, e, e.Changefeed) })
+}
+
+// dropOnce describes the topic before every attempt to drop it. With keepTopic it drops the consumer
+// even if that is the last one.
+func (c *Catalog) dropOnce(ctx context.Context, e entry, keepTopic bool) error {
 	t, err := c.server.describe(ctx, e.Topic)
 	if err != nil {
 		return err
@@ -138,22 +166,26 @@ func (c *Catalog) dropOnce(ctx context.Context, e entry) error {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 		return context.DeadlineExceeded // held up just now: the context may not know yet
 	}
-	if len(t.GetConsumers()) == 1 {
-		if err = c.server.dropOnce(ctx, e.Topic); err == nil {
-			c.tidy(ctx, e, t.GetSelf().GetOwner())
-		}
-	} else {
+	if keepTopic || len(t.GetConsumers()) > 1 {
 		err = c.server.alterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: e.Topic, DropConsumers: []string{e.Consumer}})
+		if ydb.Missing(err) {
+			return nil
+		}
+		return err
 	}
-	if ydb.Missing(err) {
-		return nil
+	switch err = c.server.dropOnce(ctx, e.Topic); {
+	case err == nil:
+		c.tidy(ctx, e, t.GetSelf().GetOwner())
+	case ydb.Missing(err):
+		// YDB responds the same way for a changefeed, which earlier versions did not record as one.
+		return c.dropOnce(ctx, e, true)
 	}
 	return err
 }
 
 // tidy removes the directories that the queue has left empty; that they stay is no harm.
 func (c *Catalog) tidy(ctx context.Context, e entry, owner string) {
-	if err := c.server.removeEmpty(ctx, path.Dir(e.Topic), c.names.root, owner); err != nil {
+	if err := c.server.removeEmpty(ctx, path.Dir(e.Topic), owner); err != nil {
 		c.logger.LogAttrs(ctx, slog.LevelDebug, "directory of a deleted queue stays", slog.String("queue", e.Name), slog.Any("error", err))
 	}
 }

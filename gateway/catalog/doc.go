@@ -10,10 +10,13 @@
 // Both can be finished by any gateway when the first one dies half way.
 //
 // Topics that others made become queues when they have the consumer: the refresh
-// walk and Get append a record for them.
+// walk and Get append a record for them. A changefeed of a table is such a topic.
 //
-// Run has four goroutines: the tail, which alone changes the state; the appender,
-// which owns the write session; the refresh walk; the writer of snapshots. mu
+// There is one exception to "topics follow the log": while the database does not accept
+// writes, Delete drops the topic first (writable.go).
+//
+// Run has five goroutines: the tail, which alone changes the state; the appender,
+// which owns the write session; the refresh walk; the writer of snapshots; the write probe. mu
 // guards the state, the appender has a mutex of its own, and neither is held over
 // I/O; the lock per name is, and only spares work.
 package catalog

@@ -27,7 +27,7 @@ func (e *HiddenError) Error() string {
 
 // listed reports whether there is a topic at this path, by the listings of directories, which
 // name what may not be described. A directory that cannot be listed is looked for the same
-// way.
+// way. A changefeed is named by the description of its table.
 func (s server) listed(ctx context.Context, p string) (bool, error) {
 	return s.listedAs(ctx, p, isTopic)
 }
@@ -38,12 +38,19 @@ func isTopic(e *Ydb_Scheme.Entry) bool {
 
 func isDirectory(e *Ydb_Scheme.Entry) bool { return e.GetType() == Ydb_Scheme.Entry_DIRECTORY }
 
+func isTable(e *Ydb_Scheme.Entry) bool { return e.GetType() == Ydb_Scheme.Entry_TABLE }
+
+func mayHoldTopics(e *Ydb_Scheme.Entry) bool { return isDirectory(e) || isTable(e) }
+
 // listedAs is listed for an entry of some kind.
 func (s server) listedAs(ctx context.Context, p string, kind func(*Ydb_Scheme.Entry) bool) (bool, error) {
 	dir := path.Dir(p)
 	result, err := s.look(ctx, dir)
 	if err != nil {
 		return false, err
+	}
+	if isTable(result.GetSelf()) {
+		return s.mayHaveChangefeed(ctx, p)
 	}
 	if result != nil {
 		return slices.ContainsFunc(result.GetChildren(), func(child *Ydb_Scheme.Entry) bool {
@@ -53,7 +60,7 @@ func (s server) listedAs(ctx context.Context, p string, kind func(*Ydb_Scheme.En
 	if dir == s.database || !within(dir, s.database) {
 		return false, unavailable(fmt.Errorf("directory %s cannot be listed", dir))
 	}
-	return s.listedAs(ctx, dir, isDirectory)
+	return s.listedAs(ctx, dir, mayHoldTopics)
 }
 
 // noteHidden keeps which queues' topics are hidden, and logs each once.

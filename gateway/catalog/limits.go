@@ -2,11 +2,16 @@ package catalog
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"sync/atomic"
 )
+
+// ErrDatabaseLimit means that the database has no room for more paths, shards or partitions.
+// The error also wraps the server's response.
+var ErrDatabaseLimit = errors.New("a limit of the database is reached")
 
 // Limits are what the operator allows clients to take. Zero is the default, a negative
 // number is no limit. What is there already stays, also above them.
@@ -100,4 +105,12 @@ func minPartitions(attributes map[string]string) int64 {
 func (c *Catalog) SetLimits(l Limits) {
 	l = l.withDefaults()
 	c.limits.Store(&l)
+}
+
+// noteFreed calls Options.PathsFreed if the record completes the deletion of a queue. A rollback
+// does not count: it frees only what the failed attempt took.
+func (c *Catalog) noteFreed(r *record, o *outcome) {
+	if c.opts.PathsFreed != nil && o.verdict == applied && o.entry.bound && (r.Op == opDeleted || r.Op == opReleased) {
+		c.opts.PathsFreed()
+	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Table_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/gateway/api"
@@ -20,6 +21,9 @@ import (
 type Options struct {
 	Topics Ydb_Topic_V1.TopicServiceClient
 	Scheme Ydb_Scheme_V1.SchemeServiceClient
+	// Tables, if set, finds the changefeeds of tables. Without it a changefeed is listed only
+	// after a request has named it.
+	Tables Ydb_Table_V1.TableServiceClient
 	// Database is the absolute path of the database; default "/local".
 	Database string
 	// QueueRoot is the directory of the topics, relative to Database; default the
@@ -42,6 +46,9 @@ type Options struct {
 	// SnapshotAfter is how many records are read before a snapshot is tried;
 	// default 1000.
 	SnapshotAfter int
+	// WriteProbeInterval is how often a record without effect is appended, so that Writable notices a
+	// full database while no queue changes. Zero means never.
+	WriteProbeInterval time.Duration
 	// OnChange, if set, is told of every queue that came, changed (deleted false)
 	// or went (deleted true), in log order. It is called by the tail goroutine: it
 	// must return soon and not call methods that change queues.
@@ -51,6 +58,12 @@ type Options struct {
 	// the gateway that serves it is to end that before its topic is dropped.
 	Deleting func(ctx context.Context)
 
+	// CreateState, if set, creates the journal of a new queue before its topic. It is called on any
+	// gateway and any number of times, but not for adopted topics.
+	CreateState func(ctx context.Context, q Queue) error
+	// PathsFreed, if set, is called by the tail goroutine after any gateway has removed a queue's
+	// topic and journal. It must return soon.
+	PathsFreed func()
 	// RemoveState, if set, removes what else a deleted queue has, its journal; also of one
 	// whose topic or consumer others took away, an hour later. It is
 	// called before the deletion counts as finished, on any gateway and any number of

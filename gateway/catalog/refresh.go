@@ -37,7 +37,9 @@ type walker struct {
 	plain map[string]resting
 	// bare remembers, the same way, directories below which the last walk saw no topics.
 	bare map[string]resting
-	pace *rate.Limiter // of listings
+	// tables holds the tables below the queue root, by path, until a description finds them gone.
+	tables map[string]table
+	pace   *rate.Limiter // of listings
 }
 
 type resting struct {
@@ -58,7 +60,10 @@ func (c *Catalog) refresh(ctx context.Context) {
 	if c.await(ctx) != nil {
 		return
 	}
-	w := walker{c: c, plain: map[string]resting{}, bare: map[string]resting{}, pace: rate.NewLimiter(listRate, listRate)}
+	w := walker{
+		c: c, plain: map[string]resting{}, bare: map[string]resting{}, tables: map[string]table{},
+		pace: rate.NewLimiter(listRate, listRate),
+	}
 	ticker := time.NewTicker(c.opts.RefreshInterval)
 	defer ticker.Stop()
 	var line repeats.Line
@@ -92,7 +97,8 @@ func (w *walker) walk(ctx context.Context) (failed []error) {
 	if err != nil {
 		return []error{err}
 	}
-	return slices.Concat(w.finishDeletes(ctx), w.checkKnown(ctx, topics), w.adoptNew(ctx, topics), w.c.removeForgotten(ctx))
+	failed = w.addChangefeeds(ctx, topics)
+	return slices.Concat(failed, w.finishDeletes(ctx), w.checkKnown(ctx, topics), w.adoptNew(ctx, topics), w.c.removeForgotten(ctx))
 }
 
 // topics lists every topic below the queue root, with its identity where the
@@ -134,6 +140,8 @@ func (w *walker) list(ctx context.Context, dir string, topics map[string]string,
 				return false, err
 			}
 			found = found || below
+		case Ydb_Scheme.Entry_TABLE:
+			found = w.noteTable(p) || found
 		case Ydb_Scheme.Entry_TOPIC, Ydb_Scheme.Entry_PERS_QUEUE_GROUP:
 			topics[p], found = ydb.TopicID(child), true
 		}

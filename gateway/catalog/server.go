@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Table_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
@@ -23,6 +24,9 @@ import (
 type server struct {
 	topics Ydb_Topic_V1.TopicServiceClient
 	scheme Ydb_Scheme_V1.SchemeServiceClient
+	tables Ydb_Table_V1.TableServiceClient // may be nil
+	// root is the directory of the queues' topics.
+	root string
 	// database is the path of the database, which is no directory to be made.
 	database string
 }
@@ -50,25 +54,16 @@ func (s server) describeAs(ctx context.Context, req *Ydb_Topic.DescribeTopicRequ
 // create makes the topic with its directories. It is no error when it is there: made
 // is then false.
 func (s server) create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (made bool, err error) {
-	for range 3 { // a directory may be removed, being empty, before the topic is in it
-		if err := s.makeDirectory(ctx, path.Dir(req.GetPath())); err != nil {
-			return false, err
-		}
-		err = persist(ctx, func() error {
-			resp, err := s.topics.CreateTopic(ctx, req)
-			return ydb.Operation(resp.GetOperation(), err, nil)
-		})
-		if !ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
-			break
-		}
+	err = persist(ctx, func() error {
+		made, err = ydb.CreateTopic(ctx, s.topics, s.scheme, s.database, req)
+		return err
+	})
+	if dir := path.Dir(req.GetPath()); ydb.OverLimit(err) && !errors.Is(err, ydb.ErrBackoff) && dir != s.root && within(dir, s.root) {
+		// The directories may have taken the last paths. An empty one that stays does no harm.
+		result, _ := s.look(ctx, dir)
+		_ = s.removeEmpty(ctx, dir, result.GetSelf().GetOwner())
 	}
-	if ydb.Is(err, Ydb.StatusIds_ALREADY_EXISTS) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("creating topic %s: %w", req.GetPath(), err)
-	}
-	return true, nil
+	return made, err
 }
 
 // topicMaker is the server as a ydb.TopicMaker uses it.
@@ -150,11 +145,6 @@ func (s server) commit(ctx context.Context, topic, consumer string, offset int64
 	return nil
 }
 
-// makeDirectory makes the directory and those above it.
-func (s server) makeDirectory(ctx context.Context, dir string) error {
-	return persist(ctx, func() error { return ydb.MakeDirectory(ctx, s.scheme, s.database, dir) })
-}
-
 // list returns the children of the directory; none when it does not exist.
 func (s server) list(ctx context.Context, dir string) ([]*Ydb_Scheme.Entry, error) {
 	result, err := s.look(ctx, dir)
@@ -177,14 +167,14 @@ func (s server) look(ctx context.Context, dir string) (*Ydb_Scheme.ListDirectory
 	return &result, nil
 }
 
-// removeEmpty removes the directory, and those above it up to root, as long as they
+// removeEmpty removes the directory, and those above it up to the queue root, as long as they
 // are empty and look like ones that this gateway made: of the same owner as its topic,
 // without rights of their own.
-func (s server) removeEmpty(ctx context.Context, dir, root, owner string) error {
-	for ; dir != root && within(dir, root); dir = path.Dir(dir) {
+func (s server) removeEmpty(ctx context.Context, dir, owner string) error {
+	for ; dir != s.root && within(dir, s.root); dir = path.Dir(dir) {
 		result, err := s.look(ctx, dir)
 		self := result.GetSelf()
-		if err != nil || result == nil || len(result.GetChildren()) > 0 || self.GetOwner() != owner || len(self.GetPermissions()) > 0 {
+		if err != nil || !isDirectory(self) || len(result.GetChildren()) > 0 || self.GetOwner() != owner || len(self.GetPermissions()) > 0 {
 			return err
 		}
 		resp, err := s.scheme.RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir})
@@ -216,12 +206,20 @@ func refused(err error) bool {
 	return false
 }
 
+// rejection turns an error for which refused is true into ErrDatabaseLimit or ErrRefused.
+func rejection(err error) error {
+	if ydb.OverLimit(err) {
+		return fmt.Errorf("%w: %w", ErrDatabaseLimit, err)
+	}
+	return fmt.Errorf("%w: %w", ErrRefused, err)
+}
+
 // persist calls f until it succeeds, fails for good, or ctx ends. What the gateway's user has
-// no right to is unavailable, at once.
+// no right to is unavailable at once, and so is a schema operation whose quota will not return in time.
 func persist(ctx context.Context, f func() error) error {
 	for n := 0; ; n++ {
 		err := f()
-		if ydb.Denied(err) {
+		if ydb.Denied(err) || errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err) {
 			return unavailable(err)
 		}
 		if err == nil || !ydb.Retryable(err) {
@@ -239,6 +237,14 @@ func sleep(ctx context.Context, n int) bool {
 }
 
 func unavailable(cause error) error { return fmt.Errorf("%w: %w", ErrUnavailable, cause) }
+
+// asUnavailable returns nil for nil, and otherwise an error that is ErrUnavailable.
+func asUnavailable(err error) error {
+	if err == nil || errors.Is(err, ErrUnavailable) {
+		return err
+	}
+	return unavailable(err)
+}
 
 func consumerOf(topic *Ydb_Topic.DescribeTopicResult, name string) *Ydb_Topic.Consumer {
 	for _, c := range topic.GetConsumers() {

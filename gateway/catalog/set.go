@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"sqsgate/internal/ydb"
 )
 
 // SetAttributes changes attributes of the queue; an empty value removes one. The
@@ -130,7 +132,7 @@ func (c *Catalog) conform(ctx context.Context, e entry, had, want map[string]str
 		return nil
 	}
 	err = c.server.alter(ctx, req)
-	if refused(err) && req.AlterConsumers != nil {
+	if ydb.SettingsRefused(err) && req.AlterConsumers != nil {
 		// Perhaps only the availability period is unknown here.
 		without := after
 		without.availability = before.availability
@@ -140,7 +142,7 @@ func (c *Catalog) conform(ctx context.Context, e entry, had, want map[string]str
 		}
 	}
 	if refused(err) {
-		return fmt.Errorf("%w: %w", ErrRefused, err)
+		return rejection(err)
 	}
 	if err != nil || after.availability == before.availability {
 		return err

@@ -194,6 +194,7 @@ func (c *Catalog) fold(l *logged) {
 	c.mu.Unlock()
 
 	c.tell(changes)
+	c.noteFreed(&l.record, &o)
 	if l.producer == c.producer {
 		c.appender.answer(l.seqNo, o)
 	}

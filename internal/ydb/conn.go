@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Table_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
 	"google.golang.org/grpc"
@@ -15,15 +16,20 @@ type Conn struct {
 	database string
 	topics   Ydb_Topic_V1.TopicServiceClient
 	scheme   Ydb_Scheme_V1.SchemeServiceClient
+	tables   Ydb_Table_V1.TableServiceClient
+	limiter  *schemaLimiter
 	link     *link // nil for an in-process connection
 }
 
 func newConn(database string, cc grpc.ClientConnInterface, l *link) *Conn {
 	cc = withDeadlines{cc}
+	limiter := &schemaLimiter{ClientConnInterface: cc}
 	return &Conn{
 		database: database,
-		topics:   Ydb_Topic_V1.NewTopicServiceClient(cc),
-		scheme:   Ydb_Scheme_V1.NewSchemeServiceClient(cc),
+		topics:   Ydb_Topic_V1.NewTopicServiceClient(limiter),
+		scheme:   Ydb_Scheme_V1.NewSchemeServiceClient(limiter),
+		tables:   Ydb_Table_V1.NewTableServiceClient(cc),
+		limiter:  limiter,
 		link:     l,
 	}
 }
@@ -34,6 +40,9 @@ func (c *Conn) Topics() Ydb_Topic_V1.TopicServiceClient { return c.topics }
 
 // Scheme returns the scheme service, with statuses unread as in Topics.
 func (c *Conn) Scheme() Ydb_Scheme_V1.SchemeServiceClient { return c.scheme }
+
+// Tables returns the table service, with statuses unread as in Topics.
+func (c *Conn) Tables() Ydb_Table_V1.TableServiceClient { return c.tables }
 
 // Database returns the path of the database, with a leading slash.
 func (c *Conn) Database() string { return c.database }

@@ -149,7 +149,7 @@ func (l *link) open(ctx context.Context) *sdk.Driver {
 	var line repeats.Line
 	for failures := 0; ; failures++ {
 		attempt, cancel := context.WithTimeout(ctx, l.opts.ConnectTimeout)
-		driver, err := sdk.Open(attempt, l.target.String(), l.driver...)
+		driver, err := sdk.Open(attempt, l.target.String(), append(l.driver, traceStreamNodes())...)
 		cancel()
 		if err == nil {
 			l.log.Info("connected to the cluster")

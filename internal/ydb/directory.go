@@ -3,11 +3,14 @@ package ydb
 import (
 	"context"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
 // MakeDirectory makes the directory dir, an absolute path, and those above it. It asks once,
@@ -22,4 +25,24 @@ func MakeDirectory(ctx context.Context, scheme Ydb_Scheme_V1.SchemeServiceClient
 		return fmt.Errorf("making directory %s: %w", dir, err)
 	}
 	return nil
+}
+
+// CreateTopic creates a topic; created is false if it exists already. The directory is created
+// only after the server has reported it missing, because every schema operation counts against the
+// quota, even one that changes nothing. database may be empty if the topic does not lie directly in it.
+func CreateTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, scheme Ydb_Scheme_V1.SchemeServiceClient, database string, req *Ydb_Topic.CreateTopicRequest) (created bool, err error) {
+	const attempts = 3 // the empty directory may be removed again before the topic is in it
+	dir := path.Dir(req.GetPath())
+	for attempt := 1; ; attempt++ {
+		resp, err := topics.CreateTopic(ctx, req)
+		switch err = Operation(resp.GetOperation(), err, nil); {
+		case err == nil || Is(err, Ydb.StatusIds_ALREADY_EXISTS):
+			return err == nil, nil
+		case !Is(err, Ydb.StatusIds_SCHEME_ERROR) || attempt == attempts || dir == database:
+			return false, fmt.Errorf("creating topic %s: %w", req.GetPath(), err)
+		}
+		if err := MakeDirectory(ctx, scheme, database, dir); err != nil {
+			return false, err
+		}
+	}
 }

@@ -20,6 +20,8 @@
 //     old versions drop the availability period of a consumer without a word. A
 //     [WantedTopic] therefore names what is wanted and what is acceptable, best first, and
 //     the maker asks for one after the other.
+//   - All schema operations of a Conn pass one rate limiter, which backs off after the server reports
+//     a limit ([OverLimit]) or a spent quota ([OverSchemaQuota]).
 //   - [TopicID] and [SameTopic] distinguish a topic from a later one at its path.
 //
 // It may use nothing of this module but internal/ondemand, internal/repeats and internal/retry, and it

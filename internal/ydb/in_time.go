@@ -3,13 +3,20 @@ package ydb
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
+	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/balancers"
+	"github.com/ydb-platform/ydb-go-sdk/v3/trace"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 )
 
@@ -24,18 +31,26 @@ func destroys(method string) bool {
 //
 // A gRPC timeout counts from when the server gets the headers. A call that lay in the buffers
 // of a stopped process therefore arrives with all of its time left. So the headers go first, and the
-// request follows only if the deadline has not passed a round trip later. By then the server's
-// timer runs, and it refuses the request after twice the timeout at the latest. See ADR 17.
+// request follows only if the deadline has not passed a round trip later. Both use one connection,
+// so by then the server's timer runs, and it rejects the request after twice the timeout at the latest.
+// See ADR 17.
 func invokeInTime(ctx context.Context, cc grpc.ClientConnInterface, database, method string, args, reply any, opts ...grpc.CallOption) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := cc.NewStream(ctx, &grpc.StreamDesc{}, method, opts...)
+	node := new(atomic.Uint32)
+	stream, err := cc.NewStream(context.WithValue(ctx, streamNodeKey{}, node), &grpc.StreamDesc{}, method, opts...)
 	if err != nil {
 		return err
 	}
-	stream.Context() // from here on gRPC does not repeat the call on another connection, with new headers
-	if _, err := Ydb_Discovery_V1.NewDiscoveryServiceClient(cc).ListEndpoints(ctx, &Ydb_Discovery.ListEndpointsRequest{Database: database}); err != nil {
+	// Once Context is called, gRPC does not repeat the call on another connection with new headers.
+	headers, _ := peer.FromContext(stream.Context())
+	var roundTrip peer.Peer
+	if _, err := Ydb_Discovery_V1.NewDiscoveryServiceClient(cc).ListEndpoints(balancers.WithNodeID(ctx, node.Load()),
+		&Ydb_Discovery.ListEndpointsRequest{Database: database}, grpc.Peer(&roundTrip)); err != nil {
 		return err
+	}
+	if !sameConnection(headers, &roundTrip) { // the node failed in between, and the SDK chose another
+		return status.Error(codes.Unavailable, "the connection changed before the request was sent")
 	}
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) { // the context may not know yet
 		return status.FromContextError(context.DeadlineExceeded).Err()
@@ -44,4 +59,24 @@ func invokeInTime(ctx context.Context, cc grpc.ClientConnInterface, database, me
 		return err
 	}
 	return stream.RecvMsg(reply)
+}
+
+func sameConnection(a, b *peer.Peer) bool {
+	return a != nil && fmt.Sprint(a.LocalAddr, a.Addr) == fmt.Sprint(b.LocalAddr, b.Addr)
+}
+
+// streamNodeKey is the context key of an *atomic.Uint32 that receives the ID of a new stream's node.
+type streamNodeKey struct{}
+
+// traceStreamNodes returns the driver option that serves streamNodeKey. The SDK has no other way to
+// tell which node its balancer chose.
+func traceStreamNodes() sdk.Option {
+	return sdk.WithTraceDriver(trace.Driver{
+		OnConnNewStream: func(info trace.DriverConnNewStreamStartInfo) func(trace.DriverConnNewStreamDoneInfo) {
+			if node, ok := (*info.Context).Value(streamNodeKey{}).(*atomic.Uint32); ok {
+				node.Store(info.Endpoint.NodeID())
+			}
+			return nil
+		},
+	})
 }

@@ -81,12 +81,12 @@ func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *Wante
 	}
 	var refusal error
 	for _, k := range t.Keeps {
-		if there && k.Retention == 0 {
-			continue
-		}
 		if there && k.Less && described.GetRetentionPeriod().AsDuration() >= k.Retention {
 			m.raise(ctx, path, k, logger)
 			return false, nil
+		}
+		if there && k.Retention == 0 {
+			continue
 		}
 		req := &Ydb_Topic.AlterTopicRequest{Path: path}
 		if !there {
@@ -152,9 +152,7 @@ func (m *TopicMaker) raise(ctx context.Context, path string, k Keep, logger *slo
 	}
 }
 
-// SettingsRefused reports that the server understood the settings and does not want them.
-func SettingsRefused(err error) bool {
-	return slices.ContainsFunc([]Ydb.StatusIds_StatusCode{
-		Ydb.StatusIds_BAD_REQUEST, Ydb.StatusIds_PRECONDITION_FAILED, Ydb.StatusIds_UNSUPPORTED, Ydb.StatusIds_GENERIC_ERROR,
-	}, func(code Ydb.StatusIds_StatusCode) bool { return Is(err, code) })
-}
+// SettingsRefused reports whether the server rejected the settings, so that others may succeed.
+// YDB validates them before the request counts against the schema quota; any other failure may have
+// used the quota and would only be repeated.
+func SettingsRefused(err error) bool { return Is(err, Ydb.StatusIds_BAD_REQUEST) }

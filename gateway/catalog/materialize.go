@@ -1,0 +1,176 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/ydb"
+)
+
+// materialize creates the journal, the topic and the consumer of a queue that is in the log, and
+// records that they exist. It may run anywhere and any number of times. If the server rejects the
+// settings or has no room, the queue is rolled back. After any other error it stays in the log, and
+// the next request or walk continues.
+func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
+	// The journal comes first, so that a rollback never has to drop a topic, which may be in use.
+	if err := c.createState(ctx, e); ydb.OverLimit(err) {
+		return entry{}, c.rollBack(ctx, e, err, false)
+	} else if err != nil {
+		return entry{}, err
+	}
+	t, made, err := c.ensureTopic(ctx, e)
+	if refused(err) {
+		return entry{}, c.rollBack(ctx, e, err, true)
+	}
+	if err != nil {
+		return entry{}, err
+	}
+	bind := record{Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: ydb.TopicID(t.GetSelf())}
+	if !made {
+		if bind.Changefeed, err = c.server.isChangefeed(ctx, e.Topic); err != nil {
+			return entry{}, err
+		}
+	}
+	o, err := c.write(ctx, bind)
+	if err != nil {
+		return entry{}, err
+	}
+	if o.verdict != applied { // deleted in the meantime
+		if made {
+			c.discard(ctx, e, bind.TopicCreated)
+		}
+		c.discardState(ctx, e)
+		return entry{}, ErrNotFound
+	}
+	return o.entry, nil
+}
+
+// createState creates the journal. A failure is ErrUnavailable, because the client's request
+// cannot be its cause, unless the database has no room.
+func (c *Catalog) createState(ctx context.Context, e entry) error {
+	if c.opts.CreateState == nil {
+		return nil
+	}
+	err := persist(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })
+	if ydb.OverLimit(err) {
+		return err
+	}
+	return asUnavailable(err)
+}
+
+// discardState removes a journal that may have been created after its queue was deleted. The
+// journal of a forgotten queue stays, because the queue may return.
+func (c *Catalog) discardState(ctx context.Context, e entry) {
+	c.mu.RLock()
+	_, forgotten := c.state.forgotten[e.Incarnation]
+	now := c.state.queues[e.Name]
+	c.mu.RUnlock()
+	if forgotten || now.Incarnation == e.Incarnation || c.opts.CreateState == nil || !e.OwnJournal {
+		return
+	}
+	if err := c.removeState(ctx, e); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot remove the journal of a queue that was deleted while it was being created",
+			slog.String("queue", e.Name), slog.Any("error", err))
+	}
+}
+
+// rollBack removes a queue that cannot be completed, and returns the error for its creator.
+func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, hasJournal bool) error {
+	if now, ok := c.known(e.Name); ok && !now.bound && now.Incarnation == e.Incarnation {
+		// The record leaves the journal to the walks in case this gateway cannot remove it, and lets
+		// the queue return in case another gateway has just completed it.
+		left := c.opts.CreateState != nil && e.OwnJournal
+		o, err := c.write(ctx, record{
+			Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: left, Recall: left,
+		})
+		if err != nil {
+			return err
+		}
+		if left && o.verdict == applied && !o.entry.bound {
+			c.release(ctx, e, hasJournal)
+		}
+	}
+	if errors.Is(cause, ErrRefused) {
+		return cause
+	}
+	return rejection(cause)
+}
+
+// release removes the journal of a queue that was rolled back.
+func (c *Catalog) release(ctx context.Context, e entry, hasJournal bool) {
+	var err error
+	if hasJournal { // a needless drop would count against the schema quota
+		err = c.removeState(ctx, e)
+	}
+	if err == nil {
+		_, err = c.write(ctx, record{Op: opReleased, Name: e.Name, Incarnation: e.Incarnation})
+	}
+	if err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "the journal of a queue that could not be created will be removed later",
+			slog.String("queue", e.Name), slog.Any("error", err))
+	}
+}
+
+// ensureTopic makes sure that the queue has its topic and consumer; made tells that
+// this call made the topic.
+func (c *Catalog) ensureTopic(ctx context.Context, e entry) (t *Ydb_Topic.DescribeTopicResult, made bool, err error) {
+	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
+	if err != nil {
+		return nil, false, err
+	}
+	if t, err = c.server.describe(ctx, e.Topic); err != nil {
+		return nil, false, err
+	}
+	if t == nil {
+		if t, made, err = c.makeTopic(ctx, e, s); err != nil {
+			return nil, made, err
+		}
+	}
+	t, err = c.ensureConsumer(ctx, t, e, s)
+	return t, made, err
+}
+
+func (c *Catalog) makeTopic(ctx context.Context, e entry, s settings) (t *Ydb_Topic.DescribeTopicResult, made bool, err error) {
+	made, err = c.topics.Create(ctx, topicMaker{c.server}, s.wanted(e.Topic, e.Consumer), c.logger)
+	if err == nil {
+		t, err = c.server.describe(ctx, e.Topic)
+	}
+	return t, made, err
+}
+
+// ensureConsumer makes sure that the topic t, nil if there is none, has the consumer.
+func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
+	if shared(consumerOf(t, e.Consumer)) {
+		return nil, &SharedConsumerError{Topic: e.Topic, Consumer: e.Consumer}
+	}
+	if t != nil && consumerOf(t, e.Consumer) == nil {
+		// A topic of others: only what was asked for by name is changed on it.
+		plain, _ := settingsOf(nil, c.opts.TopicRetention)
+		plain.availability = s.availability
+		if req := s.alter(plain, e.Topic, e.Consumer, false); req != nil {
+			if err := c.server.alter(ctx, req); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if t == nil {
+		return nil, unavailable(fmt.Errorf("topic %s is gone again", e.Topic))
+	}
+	return c.keepLongEnough(ctx, t, e, s)
+}
+
+// keepLongEnough makes sure that the topic t has the consumer and keeps its messages.
+func (c *Catalog) keepLongEnough(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
+	wanted := s.wanted(e.Topic, e.Consumer)
+	if createdByGateway := e.IDSalt != 0; !createdByGateway && !s.retentionAsked {
+		// The retention of another application's topic changes only if a client asks for a period.
+		wanted.Keeps = []ydb.Keep{{Availability: s.availability}, {Retention: t.GetRetentionPeriod().AsDuration(), Less: true}}
+	}
+	t, err := c.topics.Protect(ctx, topicMaker{c.server}, wanted, t, c.logger)
+	return t, retryChanging(err)
+}

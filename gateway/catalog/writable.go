@@ -1,0 +1,101 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
+)
+
+// A database that is over its storage quota holds every write and then rejects it with OVERLOADED,
+// while reads and schema operations still work. The catalog notices this from its own log.
+const (
+	// rejectedAfter is how long records may be rejected with OVERLOADED before the log counts as blocked.
+	rejectedAfter = 2 * time.Second
+	// heldAfter is the same for records that get no response. It exceeds the time that a request
+	// of maxRequestBytes waits for the smallest write quota.
+	heldAfter = 12 * time.Second
+	// blockedCheck is how often a deletion that waits for its record checks the log.
+	blockedCheck = 250 * time.Millisecond
+)
+
+var errBlocked = errors.New("the database does not accept writes; it may be over its storage quota")
+
+// Writable returns an error while the log does not accept records. It knows this only while a
+// record is waiting; see Options.WriteProbeInterval.
+func (c *Catalog) Writable() error { return c.appender.blocked() }
+
+// blocked returns an error if records have been waiting without progress for too long.
+func (a *appender) blocked() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.unsaid) == 0 {
+		return nil
+	}
+	waited := min(time.Since(a.unsaid[0].at), time.Since(a.progress))
+	switch {
+	case waited >= rejectedAfter && ydb.Is(a.failure, Ydb.StatusIds_OVERLOADED):
+		return fmt.Errorf("%w: %w", errBlocked, a.failure)
+	case waited >= heldAfter:
+		return fmt.Errorf("%w: no write to %s was acknowledged for %v", errBlocked, a.topic, heldAfter)
+	}
+	return nil
+}
+
+// probeWrites queues a record without effect at every WriteProbeInterval.
+func (c *Catalog) probeWrites(ctx context.Context) {
+	// Real incarnations are odd, so this record releases nothing.
+	probe, err := (&record{Op: opReleased, Name: "write-probe", Incarnation: 2}).encode()
+	if err != nil || c.opts.WriteProbeInterval <= 0 || c.await(ctx) != nil {
+		return
+	}
+	for retry.Wait(ctx, c.opts.WriteProbeInterval, nil) {
+		if len(c.appender.batch()) > 0 {
+			continue // a waiting record serves as the probe
+		}
+		if seq, _, err := c.appender.add(probe); err == nil {
+			c.appender.answer(seq, outcome{}) // nothing waits for it, but it stays queued
+		}
+	}
+}
+
+// recordDeletion appends the delete record of e. If the log is blocked, it drops the queue's data
+// without waiting for the record, because that is how a full database regains space; recorded is
+// then false. The record stays queued. If it is lost with this process, the queue is forgotten like
+// any whose topic is gone.
+func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recorded bool, err error) {
+	data, err := (&record{Op: opDelete, Name: e.Name, Incarnation: e.Incarnation}).encode()
+	if err != nil {
+		return outcome{}, false, err
+	}
+	// With a full backlog seq and result are zero, and only the direct drop is left.
+	seq, result, err := c.appender.add(data)
+	if err != nil && c.Writable() == nil {
+		return outcome{}, false, err
+	}
+	check := time.NewTicker(blockedCheck)
+	defer check.Stop()
+	for c.Writable() == nil {
+		select {
+		case o := <-result:
+			return o, true, nil
+		case <-ctx.Done():
+			c.appender.forget(seq)
+			return outcome{}, false, unavailable(ctx.Err())
+		case <-check.C:
+		}
+	}
+	if err := c.dropData(ctx, e, time.Now().Add(dropTime)); err != nil {
+		c.appender.forget(seq)
+		return outcome{}, false, asUnavailable(err)
+	}
+	c.logger.LogAttrs(ctx, slog.LevelWarn, "dropped a queue while the database does not accept writes; it stays listed until writes succeed",
+		slog.String("queue", e.Name), slog.Any("journal_error", c.removeState(ctx, e)))
+	return outcome{}, false, nil
+}

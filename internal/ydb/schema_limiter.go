@@ -1,0 +1,206 @@
+package ydb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc"
+
+	"sqsgate/internal/retry"
+)
+
+const (
+	// An operation that exceeds a limit of the database still uses up its schema quota, so it is
+	// retried rarely.
+	firstLimitBackoff, lastLimitBackoff = 30 * time.Second, 5 * time.Minute
+	// A serverless database grants one operation every 2 s, and one every 86 s once the daily
+	// quota is spent.
+	firstQuotaBackoff, lastQuotaBackoff = 2 * time.Second, 90 * time.Second
+	// maxSchemaWait bounds how long a call waits for a quota backoff to end.
+	maxSchemaWait = 10 * time.Second
+)
+
+// ErrBackoff marks the error of a schema operation that was not sent. The error also wraps the
+// server's response that started the backoff.
+var ErrBackoff = errors.New("backing off")
+
+// OverLimit reports whether err says that the database has no room for more paths, shards or partitions.
+func OverLimit(err error) bool {
+	return hasIssue(err, Ydb.StatusIds_PRECONDITION_FAILED, "limit")
+}
+
+// OverSchemaQuota reports whether err says that the database's quota of schema operations is spent.
+// The status alone does not tell: YDB also returns OVERLOADED while a path is being modified.
+func OverSchemaQuota(err error) bool {
+	return hasIssue(err, Ydb.StatusIds_OVERLOADED, "schema operations")
+}
+
+func hasIssue(err error, code Ydb.StatusIds_StatusCode, phrase string) bool {
+	var e *Error
+	return errors.As(err, &e) && e.Code == code && strings.Contains(strings.ToLower(e.Issues), phrase)
+}
+
+// schemaLimiter is the rate limiter for all schema operations of a connection. It does not delay
+// anything until the server reports a limit or a spent quota; then it sends one operation per
+// backoff period until one succeeds. See docs/adr/0036-schema-operations-back-off.md.
+type schemaLimiter struct {
+	grpc.ClientConnInterface
+
+	mu sync.Mutex
+	// limit holds back creates of at least limitSize partitions, so that one oversized
+	// request does not block small ones.
+	limit     rejection
+	limitSize int64
+	// Drops have their own backoff, because they are the way out of a full database.
+	quota, dropQuota rejection
+}
+
+// schemaOperation classifies a call.
+type schemaOperation struct {
+	creates, drops bool
+	size           int64 // partitions that it creates; a directory counts as one
+}
+
+func classify(method string, request any) (op schemaOperation, ok bool) {
+	switch method {
+	case Ydb_Topic_V1.TopicService_CreateTopic_FullMethodName:
+		req, _ := request.(*Ydb_Topic.CreateTopicRequest)
+		return schemaOperation{creates: true, size: max(1, req.GetPartitioningSettings().GetMinActivePartitions())}, true
+	case Ydb_Scheme_V1.SchemeService_MakeDirectory_FullMethodName:
+		return schemaOperation{creates: true, size: 1}, true
+	case Ydb_Topic_V1.TopicService_AlterTopic_FullMethodName:
+		req, _ := request.(*Ydb_Topic.AlterTopicRequest)
+		return schemaOperation{drops: len(req.GetDropConsumers()) > 0}, true
+	case Ydb_Topic_V1.TopicService_DropTopic_FullMethodName, Ydb_Scheme_V1.SchemeService_RemoveDirectory_FullMethodName:
+		return schemaOperation{drops: true}, true
+	}
+	return schemaOperation{}, false
+}
+
+func (l *schemaLimiter) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
+	op, ok := classify(method, args)
+	if !ok {
+		return l.ClientConnInterface.Invoke(ctx, method, args, reply, opts...)
+	}
+	if err := l.wait(ctx, op); err != nil {
+		return err
+	}
+	sent := time.Now()
+	if err := l.ClientConnInterface.Invoke(ctx, method, args, reply, opts...); err != nil {
+		return err
+	}
+	if response, ok := reply.(interface {
+		GetOperation() *Ydb_Operations.Operation
+	}); ok {
+		l.observe(op, sent, Operation(response.GetOperation(), nil, nil))
+	}
+	return nil
+}
+
+// wait returns nil when the operation may be sent. It fails at once during a limit backoff, and
+// if a quota backoff outlasts the caller's deadline.
+func (l *schemaLimiter) wait(ctx context.Context, op schemaOperation) error {
+	latest := time.Now().Add(maxSchemaWait)
+	if deadline, ok := ctx.Deadline(); ok && deadline.Before(latest) {
+		latest = deadline
+	}
+	for {
+		until, cause := l.admit(op)
+		if cause == nil {
+			return nil
+		}
+		if OverLimit(cause) || !until.Before(latest) || !retry.Wait(ctx, time.Until(until), nil) {
+			return fmt.Errorf("%w after %w", ErrBackoff, cause)
+		}
+	}
+}
+
+// admit returns the backoff that holds the operation back, or a nil cause if none does.
+func (l *schemaLimiter) admit(op schemaOperation) (until time.Time, cause error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now, quota := time.Now(), l.quotaOf(op)
+	if op.creates && op.size >= l.limitSize && l.limit.active(now) {
+		return l.limit.until, l.limit.cause
+	}
+	if quota.active(now) {
+		return quota.until, quota.cause
+	}
+	quota.probe(now)
+	return time.Time{}, nil
+}
+
+func (l *schemaLimiter) quotaOf(op schemaOperation) *rejection {
+	if op.drops {
+		return &l.dropQuota
+	}
+	return &l.quota
+}
+
+// observe records the server's response to an operation.
+func (l *schemaLimiter) observe(op schemaOperation, sent time.Time, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if OverSchemaQuota(err) {
+		l.quotaOf(op).reject(sent, err, retry.Pauses{First: firstQuotaBackoff, Last: lastQuotaBackoff})
+		return
+	}
+	if quota := l.quotaOf(op); sent.After(quota.rejected) {
+		*quota = rejection{}
+	}
+	if !op.creates || !OverLimit(err) {
+		return
+	}
+	// A successful create does not reset this backoff: with room for one path, every attempt
+	// creates a journal and then fails on the topic. Only time does.
+	now := time.Now()
+	if now.Sub(l.limit.rejected) > 2*lastLimitBackoff {
+		l.limit = rejection{}
+	}
+	if !l.limit.active(now) || op.size < l.limitSize {
+		l.limitSize = op.size
+	}
+	l.limit.reject(sent, err, retry.Pauses{First: firstLimitBackoff, Last: lastLimitBackoff})
+}
+
+func (l *schemaLimiter) resumeCreates() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.limit = rejection{}
+}
+
+// ResumeCreates ends the backoff that follows a limit of the database. Call it when paths were freed.
+func (c *Conn) ResumeCreates() { c.limiter.resumeCreates() }
+
+// rejection is the last rejection and the backoff that follows it. Its zero value holds nothing back.
+type rejection struct {
+	cause    error
+	rejected time.Time
+	failures int
+	period   time.Duration
+	until    time.Time
+}
+
+func (b *rejection) active(now time.Time) bool { return now.Before(b.until) }
+
+// probe lets one operation through and makes the others wait for another period or its success.
+func (b *rejection) probe(now time.Time) { b.until = now.Add(b.period) }
+
+// reject starts the next, longer period. Operations that were in flight together count once.
+func (b *rejection) reject(sent time.Time, cause error, pauses retry.Pauses) {
+	if b.cause != nil && !sent.After(b.rejected) {
+		return
+	}
+	b.cause, b.rejected, b.period = cause, time.Now(), pauses.Whole(b.failures)
+	b.until = b.rejected.Add(b.period)
+	b.failures++
+}
