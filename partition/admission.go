@@ -46,6 +46,7 @@ type gate struct {
 	waiting atomic.Int64 // bytes of tickets
 	window  atomic.Int64
 	paced   atomic.Bool // as of the last acknowledgement
+	fenced  atomic.Bool // nothing is admitted until the producers are empty
 	failing atomic.Bool // a session has failed, and nothing was acknowledged since
 
 	mu         sync.Mutex
@@ -75,7 +76,7 @@ func (g *gate) load() int64 {
 
 // pass admits size bytes if the partition is not contended. It takes no lock.
 func (g *gate) pass(size int64) bool {
-	return g.waiting.Load() == 0 && !g.paced.Load() && g.reserve(size)
+	return g.waiting.Load() == 0 && !g.paced.Load() && !g.fenced.Load() && g.reserve(size)
 }
 
 // reserve takes size bytes of the window. An empty window takes any size within the limit.
@@ -89,6 +90,13 @@ func (g *gate) reserve(size int64) bool {
 			return true
 		}
 	}
+}
+
+// fence admits nothing more until all that has been admitted is settled.
+func (g *gate) fence() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.fenced.Store(true)
 }
 
 // release returns bytes to the window.
@@ -121,6 +129,7 @@ func (g *gate) enter(t *ticket) {
 	}
 	switch {
 	case ahead == 0: // always admitted, so that a recovery is noticed
+		g.fenced.Store(false)
 		g.queued.Add(t.size)
 		t.decide(nil)
 	case len(t.items) == 0 || g.late(time.Now(), t, ahead, admitShare):
@@ -144,11 +153,12 @@ func (g *gate) dispatch() {
 		t := g.tickets.at(0)
 		var err error
 		switch queued := g.queued.Load(); {
-		case queued > 0 && queued+t.size > g.window.Load():
+		case queued > 0 && (g.fenced.Load() || queued+t.size > g.window.Load()):
 			return
 		case g.late(time.Now(), t, queued, keepShare):
 			err = errBacklog
 		case queued == 0:
+			g.fenced.Store(false)
 			g.queued.Add(t.size)
 		case !g.reserve(t.size):
 			return

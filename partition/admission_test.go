@@ -387,3 +387,11 @@ func TestMovesPassAnOverloadedPartition(t *testing.T) {
 		}
 	})
 }
+
+func TestFullStorageIsNoOverload(t *testing.T) {
+	for text, want := range map[string]bool{"Disk is full": false, "database size exceeded": false, "Throughput limit exceeded": true} {
+		if got := overloaded(&ydb.Error{Code: Ydb.StatusIds_OVERLOADED, Issues: text}); got != want {
+			t.Errorf("%q: overloaded is %v", text, got)
+		}
+	}
+}

@@ -95,6 +95,7 @@ type call struct {
 	done    chan struct{}
 	began   time.Time
 	timeout time.Duration // 0 without a deadline
+	fifo    bool
 
 	// tickets await their verdicts; only the caller's goroutine uses the list.
 	tickets  []*ticket

@@ -88,7 +88,7 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 					ctx, cancel = context.WithTimeout(ctx, time.Duration(roll(8000))*time.Microsecond)
 				}
 				closed := map[string]bool{} // groups with a throttled message
-				for i, r := range p.Write(ctx, standard, batch) {
+				for i, r := range p.Write(ctx, Topic{Path: standard.Path, FIFO: seed%5 < 2}, batch) {
 					if g := batch[i].Group; g != "" && closed[g] && !errors.Is(r.Err, ErrThrottled) {
 						t.Errorf("%s follows a throttled message of its group and has %v", batch[i].Record.Data, r.Err)
 					}

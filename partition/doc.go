@@ -14,6 +14,10 @@
 // what it had on the wire and then hands the rest, in order, to the children;
 // until that moment new messages of its groups still queue behind it.
 //
+// The messages of a FIFO call that go to one partition share the producer of one of their groups, so
+// that they are stored in order. Calls that overlap in time have no order among each other. After
+// a FIFO call has timed out, its partitions admit nothing until what is in flight is settled.
+//
 // # Admission
 //
 // The producers of a partition hold only a small window of bytes. Other messages wait at the

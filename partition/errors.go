@@ -96,10 +96,12 @@ func takenOver(err error) bool {
 	return says(err, Ydb.StatusIds_BAD_REQUEST, "killed by another session")
 }
 
-// overloaded reports whether the server rejects writes for their volume. An inactive partition has
-// the same status, and the map may not show it yet.
+// overloaded reports whether the server rejects writes for their rate. An inactive partition has
+// the same status, and the map may not show it yet. So has a full disk or database, which is an
+// outage: sending less does not end it.
 func overloaded(err error) bool {
-	return ydb.Is(err, Ydb.StatusIds_OVERLOADED) && !says(err, Ydb.StatusIds_OVERLOADED, "inactive")
+	const code = Ydb.StatusIds_OVERLOADED
+	return ydb.Is(err, code) && !says(err, code, "inactive") && !says(err, code, "is full") && !says(err, code, "size exceeded")
 }
 
 // says reports whether err is a response with the status whose issues contain the text.

@@ -48,9 +48,7 @@ func (t *topic) forgetTallies() {
 // Figures returns those of the partitions of a topic that this process wrote to. It asks
 // no server, and does not keep the topic in memory.
 func (p *Pool) Figures(path string) map[int64]Figures {
-	p.mu.RLock()
-	t := p.byPath[path]
-	p.mu.RUnlock()
+	t := p.existing(path)
 	if t == nil {
 		return nil
 	}

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -142,9 +143,17 @@ func (w *writer) admit(c *call, items []*pending, granted *ticket, producers []*
 		w.gate.enter(c.newTicket(w, own))
 		return producers
 	}
-	var lane *producer // of the messages without a group
+	var lane *producer // of the messages without a group, or of all
+	if c.fifo && len(own) > 1 {
+		// Only one session keeps an order. Choosing it by a random entry spreads the load over the
+		// producers as the groups would, which is what a split is decided by.
+		if p := own[rand.IntN(len(own))]; p.grouped {
+			lane = w.producerFor(p.key)
+		}
+	}
+	together := lane != nil
 	producerOf := func(p *pending) *producer {
-		if p.grouped {
+		if p.grouped && !together {
 			return w.producerFor(p.key)
 		}
 		if lane == nil {
@@ -161,6 +170,23 @@ func (w *writer) admit(c *call, items []*pending, granted *ticket, producers []*
 		producers, own = append(producers, pr), own[n:]
 	}
 	return producers
+}
+
+// fence keeps later messages from overtaking those of a FIFO call that has timed out. These may
+// still be in flight, and on another producer than the next message of their group.
+func (t *topic) fence(c *call) {
+	if !c.fifo {
+		return
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for i := range c.items {
+		if p := &c.items[i]; p.grouped && p.state.Load() == stateAbandoned && t.current != nil {
+			if w, _, _ := t.route(p.key); w != nil {
+				w.gate.fence()
+			}
+		}
+	}
 }
 
 // newTicket returns a ticket whose verdict will arrive on c.verdicts.

@@ -16,7 +16,8 @@ import (
 type Topic struct {
 	// Path is the topic's path as the topic service takes it.
 	Path string
-	// FIFO puts the partition's rate limit on the messages.
+	// FIFO puts the partition's rate limit on the messages, and keeps the order of a call's
+	// messages across groups.
 	FIFO bool
 }
 
@@ -68,7 +69,8 @@ func New(opts Options) (*Pool, error) {
 // Write stores the messages and returns one result for each, in order. It
 // blocks until each is durable or has failed; ctx bounds the wait. Messages of
 // one group are stored in the order given, and those of a later call after
-// those of an earlier one that has returned.
+// those of an earlier one that has returned. In a FIFO topic, the messages of a call that go to
+// one partition are stored in the order given, whatever their groups.
 //
 // A message that is not expected to be stored before the deadline of ctx gets ErrThrottled
 // and is never written; neither are the later messages of its group in the call.
@@ -77,6 +79,7 @@ func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result
 		return nil
 	}
 	c := newCall(ctx, msgs)
+	c.fifo = target.FIFO
 	if !p.enter() {
 		c.fail(fmt.Errorf("pool is closed: %w", ErrUnavailable))
 		return c.results
@@ -89,7 +92,10 @@ func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result
 	}
 	c.wait(ctx)
 	if ctx.Err() != nil {
-		p.explain(target.Path, c)
+		if t := p.existing(target.Path); t != nil {
+			t.fence(c)
+			t.explain(c)
+		}
 	}
 	p.count(c.results)
 	return c.results
@@ -121,13 +127,7 @@ type timedError struct {
 
 // explain adds the topic's last failure to the results that have timed out, if it happened
 // during the call. It becomes text only, because it is not the outcome of these messages.
-func (p *Pool) explain(path string, c *call) {
-	p.mu.RLock()
-	t := p.byPath[path]
-	p.mu.RUnlock()
-	if t == nil {
-		return
-	}
+func (t *topic) explain(c *call) {
 	last := t.failure.Load()
 	if last == nil || last.at.Before(c.began) {
 		return
@@ -163,10 +163,7 @@ func (p *Pool) Map(ctx context.Context, path string) (*Map, error) {
 // Forget drops what is known of a topic and ends its write sessions. Messages
 // on their way get ErrTopicGone.
 func (p *Pool) Forget(path string) {
-	p.mu.RLock()
-	t := p.byPath[path]
-	p.mu.RUnlock()
-	if t != nil {
+	if t := p.existing(path); t != nil {
 		t.end(ErrTopicGone)
 	}
 }
@@ -219,11 +216,15 @@ func (p *Pool) enter() bool {
 	return true
 }
 
-func (p *Pool) topic(path string) *topic {
+// existing returns the state of a topic, or nil if there is none.
+func (p *Pool) existing(path string) *topic {
 	p.mu.RLock()
-	t := p.byPath[path]
-	p.mu.RUnlock()
-	if t != nil {
+	defer p.mu.RUnlock()
+	return p.byPath[path]
+}
+
+func (p *Pool) topic(path string) *topic {
+	if t := p.existing(path); t != nil {
 		return t
 	}
 	p.mu.Lock()
@@ -231,7 +232,7 @@ func (p *Pool) topic(path string) *topic {
 	if t := p.byPath[path]; t != nil {
 		return t
 	}
-	t = newTopic(p, path)
+	t := newTopic(p, path)
 	p.byPath[path] = t
 	return t
 }

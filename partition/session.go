@@ -158,13 +158,16 @@ func (pr *producer) receive(stream Ydb_Topic_V1.TopicService_StreamWriteClient) 
 
 // forgetAbandoned drops messages whose callers have left, on the wire or not, and
 // reports whether the producer is empty. No stream may be open.
+//
+// FIFO messages in flight stay until the next session has fenced the one that carried them: they
+// hold back their successors on other producers (see topic.fence).
 func (pr *producer) forgetAbandoned() bool {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	keep := func(list []*pending) []*pending {
+	keep := func(list []*pending, fifo bool) []*pending {
 		var kept []*pending
 		for _, p := range list {
-			if p.waiting() {
+			if p.waiting() || fifo && p.call.fifo {
 				kept = append(kept, p)
 			} else {
 				pr.w.gate.release(p.size)
@@ -172,9 +175,9 @@ func (pr *producer) forgetAbandoned() bool {
 		}
 		return kept
 	}
-	pr.skipped = keep(pr.skipped)
-	pr.flight.set(keep(pr.flight.items()))
-	pr.queue.set(keep(pr.queue.items()))
+	pr.skipped = keep(pr.skipped, false)
+	pr.flight.set(keep(pr.flight.items(), !pr.mustEnd()))
+	pr.queue.set(keep(pr.queue.items(), false))
 	pr.requests.set(nil)
 	pr.bytes = 0
 	return pr.emptyLocked()

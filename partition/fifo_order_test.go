@@ -1,0 +1,74 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+)
+
+// groupBatch has one message for each of ten groups.
+func groupBatch(name string) []Message {
+	var batch []Message
+	for i := range 10 {
+		batch = append(batch, message(fmt.Sprint("group", i), fmt.Sprint(name, i)))
+	}
+	return batch
+}
+
+func TestFIFOBatchKeepsEntryOrderAcrossGroups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScripted(Info{ID: 0, Active: true})
+		p := newPool(t, s, Options{})
+		defer closePool(t, p)
+		var senders sync.WaitGroup
+		for n := range 50 {
+			senders.Go(func() {
+				results := p.Write(t.Context(), fifo, groupBatch(fmt.Sprint(n, "/")))
+				for i, r := range results {
+					if r.Err != nil || i > 0 && r.Offset <= results[i-1].Offset {
+						t.Errorf("entry %d of %+v", i, results)
+						return
+					}
+				}
+			})
+		}
+		senders.Wait()
+		if len(s.opened) < 2 {
+			t.Errorf("the batches went to the producers %q; a split needs several", s.opened)
+		}
+	})
+}
+
+// A batch that has timed out in flight is not overtaken by the next messages of its groups,
+// although most of those go to other producers.
+func TestTimedOutFIFOBatchIsNotOvertaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScripted(Info{ID: 0, Active: true})
+		s.onWrite = func(_ string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
+			if string(r.GetMessages()[0].GetData()) == "early0" {
+				<-time.After(3 * time.Second)
+			}
+			return fate{}
+		}
+		p := newPool(t, s, Options{})
+		defer closePool(t, p)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if r := p.Write(ctx, fifo, groupBatch("early"))[0]; !errors.Is(r.Err, ErrUnavailable) {
+			t.Fatalf("got %+v", r)
+		}
+		for _, m := range groupBatch("late") {
+			s.check(t, p.Write(t.Context(), fifo, []Message{m})[0], string(m.Record.Data))
+		}
+		if log := s.bodies(0); slices.Index(log, "early9") != 9 {
+			t.Errorf("the log has %q", log)
+		}
+	})
+}
