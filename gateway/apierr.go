@@ -123,13 +123,15 @@ func outward(err error) *api.Error {
 	case errors.Is(err, catalog.ErrNotFound), isGone(err):
 		return &api.Error{Kind: api.QueueDoesNotExist, Message: gone}
 	case errors.Is(err, partition.ErrThrottled):
-		return api.Errorf(api.RequestThrottled, "Too many messages are being sent to this message group's partition. Try again later.")
+		return api.Errorf(api.RequestThrottled, "The queue's partition cannot take the message in time, and it was not stored. Try again later.")
 	case errors.Is(err, partition.ErrOverloaded):
 		return api.Errorf(api.ServiceUnavailable, "The queue is overloaded. Try again later.")
 	case errors.Is(err, consumer.ErrThrottled):
 		return api.Errorf(api.RequestThrottled, "The queue remembers as many deduplication ids as it can. Try again later.")
 	case errors.Is(err, consumer.ErrOverLimit):
 		return api.Errorf(api.OverLimit, "Too many messages are in flight for this queue.")
+	case errors.Is(err, partition.ErrReadOnly):
+		return api.Errorf(api.UnsupportedOperation, "Messages cannot be sent to this queue: its topic is read-only, such as the changefeed of a table.")
 	case errors.Is(err, partition.ErrRefused):
 		return api.Errorf(api.InvalidParameterValue, "The topic of this queue does not take the message: %s.", refusal(err))
 	case errors.Is(err, codec.ErrMetadataTooLarge):

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
+	"fmt"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -63,6 +65,16 @@ func (s *Server) send(ctx context.Context, q *queue, out []outgoing) {
 		return
 	}
 	s.store(ctx, q, out, nil)
+}
+
+// doubtThrottled turns throttling into unavailability for messages that were sent more than once.
+// RequestThrottled promises that nothing was stored, and an earlier attempt may have stored them.
+func doubtThrottled(out []outgoing) {
+	for i := range out {
+		if err := out[i].err; errors.Is(err, partition.ErrThrottled) || errors.Is(err, consumer.ErrThrottled) {
+			out[i].err = fmt.Errorf("%w: an attempt had no outcome, and the next was rejected: %s", partition.ErrUnavailable, err.Error())
+		}
+	}
 }
 
 // store stores those of out that have no error yet, in order. With only, it

@@ -29,9 +29,10 @@ import (
 
 // fleet is several gateways before one topic server.
 type fleet struct {
-	t      testing.TB
-	server *topicd.Server
-	all    []*fellow
+	t       testing.TB
+	server  *topicd.Server
+	control *topicd.Control // of server; may be nil
+	all     []*fellow
 	// net is what they reach each other through in virtual time; nil = TCP.
 	net *network
 	// before is called ahead of each call to the topic server, in virtual time.
@@ -70,7 +71,7 @@ func newVirtualFleet(t testing.TB, names ...string) *fleet {
 func (f *fleet) open(names []string) *fleet {
 	t := f.t
 	t.Helper()
-	server, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
+	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: f.control})
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Close()) })
 	f.server = server

@@ -86,6 +86,9 @@ func (a *attempt) result(err error) outcome {
 	if err != nil {
 		a.fail(err)
 	}
+	if a.op.repeated {
+		doubtThrottled(a.op.out)
+	}
 	return a.all
 }
 
