@@ -39,7 +39,7 @@ func TestDeduplicationByID(t *testing.T) {
 		}
 		// write_session_actor.cpp ProcessWriteResponse expects no duplicate without a producer id.
 		none.request(1, withID(1, "a"))
-		none.wantEnd(Ydb.StatusIds_GENERIC_ERROR, "Internal error")
+		none.wantEnd(Ydb.StatusIds_UNAVAILABLE, "Internal error")
 		if !ts.mustWriter(t, "t", "p2", 1).writeID(1, "a") {
 			t.Error("another partition refused the id")
 		}

@@ -80,22 +80,15 @@ func (p *partition) cut(now time.Time) (int64, error) {
 	if start >= last {
 		return 0, nil
 	}
-	first, err := p.firstWritten(start)
+	var cut int64
+	var err error
+	if cfg.RetentionMB > 0 { // the retention period is then ignored (YDB, partition.cpp CleanUpBlobs)
+		cut, err = p.cutBySize(start, last, min(cfg.RetentionMB, maxRetentionMB)<<20)
+	} else {
+		cut, err = p.cutByTime(start, last, now.UnixMilli()-cfg.RetentionMs)
+	}
 	if err != nil {
 		return 0, err
-	}
-	cut := start
-	if limit := now.UnixMilli() - cfg.RetentionMs; first < limit {
-		if cut, err = p.seek(start, last, limit); err != nil {
-			return 0, err
-		}
-	}
-	if cfg.RetentionMB > 0 {
-		bySize, err := p.cutBySize(start, last, min(cfg.RetentionMB, maxRetentionMB)<<20)
-		if err != nil {
-			return 0, err
-		}
-		cut = max(cut, bySize)
 	}
 	for i := range cfg.Consumers {
 		c := &cfg.Consumers[i]
@@ -149,6 +142,15 @@ func (p *partition) blobStart(offset int64) (int64, error) {
 		return true
 	})
 	return blob.Offset, err
+}
+
+// cutByTime is the offset of the first message written at or after a time, at most last.
+func (p *partition) cutByTime(start, last, ms int64) (int64, error) {
+	first, err := p.firstWritten(start)
+	if err != nil || first >= ms {
+		return start, err
+	}
+	return p.seek(start, last, ms)
 }
 
 // cutBySize is the last mark that leaves at least limit bytes.

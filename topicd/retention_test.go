@@ -159,7 +159,7 @@ func TestRetentionHolds(t *testing.T) {
 }
 
 // A storage limit removes the oldest messages of a partition while at least
-// the limit stays, unless an important consumer wants them.
+// the limit stays, unless an important consumer wants them. The retention period is then ignored.
 func TestRetentionBySize(t *testing.T) {
 	virtual(t, Options{BlobBytes: 1}, func(t *testing.T, ts *testServer) {
 		ts.createRetained(t, 4, &Ydb_Topic.Consumer{Name: "c", Important: true})
@@ -175,6 +175,8 @@ func TestRetentionBySize(t *testing.T) {
 		ts.setOffset(t, "c", 20)
 		pass(time.Minute)
 		ts.wantStart(t, "when all is committed", 12)
+		pass(3 * time.Hour)
+		ts.wantStart(t, "after the retention period", 12)
 		if got := ts.describe(t, "t").GetTopicStats().GetStoreSizeBytes(); got != 4<<20 {
 			t.Errorf("store size %d, want the limit", got)
 		}

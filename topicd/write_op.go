@@ -257,9 +257,9 @@ func errInactive(p *partition) error {
 
 // errRepeatWithoutProducer answers a repeated message_deduplication_id of a session without a producer id, where
 // a cluster does not expect one (YDB, write_session_actor.cpp ProcessWriteResponse "already written requires
-// deduplication", OnUnhandledException).
+// deduplication"; persqueue_utils.cpp maps its inner code ERROR to UNAVAILABLE).
 func errRepeatWithoutProducer() error {
-	return statusf(Ydb.StatusIds_GENERIC_ERROR, "Internal error")
+	return statusf(Ydb.StatusIds_UNAVAILABLE, "Internal error")
 }
 
 // written holds an acknowledgement in one object; those of a request are made
