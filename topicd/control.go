@@ -28,8 +28,9 @@ type Control struct {
 	calls   map[string]int           // by method
 	streams map[*faultyStream]string // open streams and their paths
 
-	lastStream atomic.Uint64
-	silent     atomic.Int64 // open streams that are silent
+	commitAncestors atomic.Bool
+	lastStream      atomic.Uint64
+	silent          atomic.Int64 // open streams that are silent
 }
 
 var errNoServer = errors.New("topicd: the control belongs to no server")

@@ -133,14 +133,15 @@ func (s *readSession) commitNext(ps *partSession) error {
 	if ps.committing != ps.committed || ps.wanted <= ps.committed {
 		return nil
 	}
-	if !ps.part.parentsEnded(s.consumer) {
+	skipped := s.skippedAncestors(ps)
+	if len(skipped) == 0 && !ps.part.parentsEnded(s.consumer) {
 		if s.srv.rules.childCommitsEnd {
 			return statusf(Ydb.StatusIds_UNAVAILABLE, "partition %d has parents that are not committed to their ends", ps.part.id)
 		}
 		return nil // eventParentEnded comes back to it
 	}
 	ps.committing = ps.wanted
-	return s.srv.store.Submit(s.stream.Context(), &sessionCommit{ps: ps, offset: ps.wanted})
+	return s.srv.store.Submit(s.stream.Context(), &sessionCommit{ps: ps, offset: ps.wanted, ancestors: skipped})
 }
 
 func (s *readSession) onCommitted(ps *partSession, offset int64, err error) error {
@@ -217,6 +218,8 @@ type sessionCommit struct {
 	ps     *partSession
 	offset int64
 	lost   bool
+	// ancestors are committed to their ends with it.
+	ancestors []*partition
 }
 
 func (*sessionCommit) Size() int { return 0 }
@@ -225,6 +228,15 @@ func (*sessionCommit) Room() store.Room { return store.RoomReserve }
 
 func (o *sessionCommit) Apply(b *store.Batch) {
 	p, consumer := o.ps.part, o.ps.group.consumer
+	if o.applyOwn(b, p, consumer); o.lost {
+		return
+	}
+	for _, a := range o.ancestors {
+		a.moveCommit(b, consumer, false, func() int64 { return a.end })
+	}
+}
+
+func (o *sessionCommit) applyOwn(b *store.Batch, p *partition, consumer string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.topic.gone.Load() || o.ps.interrupted {
@@ -246,6 +258,9 @@ func (o *sessionCommit) Done(err error) {
 	}
 	o.ps.session.post(readEvent{kind: eventCommitted, ps: o.ps, offset: o.offset, err: err})
 	if err == nil {
+		for _, a := range o.ancestors {
+			a.committedTo(o.ps.group.consumer)
+		}
 		o.ps.part.committedTo(o.ps.group.consumer)
 	}
 }
