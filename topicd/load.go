@@ -21,6 +21,7 @@ const (
 // over the stabilization window, by producer. Guarded by the partition's wmu.
 type writeLoad struct {
 	total     slidingSum
+	within    quota // the write quota where it is not enforced
 	producers map[string]*producerLoad
 }
 
@@ -30,13 +31,19 @@ type producerLoad struct {
 	last  time.Time
 }
 
-// add counts a write and tells whether the partition should split now.
-func (l *writeLoad) add(now time.Time, cfg *topicConfig, producer string, n int64) bool {
+// add counts a write and tells whether the partition should split now. Unless the write quota is enforced, only
+// what the quota would have let through counts. So a split takes as long a load as on a cluster, and a short burst
+// at the speed of the disk does not leave a topic with all the partitions it may have.
+func (l *writeLoad) add(now time.Time, cfg *topicConfig, producer string, n int64, enforced bool) bool {
 	span := time.Duration(cfg.Auto.WindowMs) * time.Millisecond
 	if l.total.span != span {
 		*l = writeLoad{total: slidingSum{span: span}, producers: make(map[string]*producerLoad)}
 	}
-	l.total.add(now, n)
+	if enforced || l.within.pass(now, n, cfg.WriteSpeed, cfg.WriteBurst) {
+		l.total.add(now, n)
+	} else {
+		l.total.add(now, 0)
+	}
 	p := l.producers[producer]
 	if p == nil {
 		if len(l.producers) >= maxLoadProducers {

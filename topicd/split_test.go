@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -89,7 +90,7 @@ func TestBoundaryBalancesBytes(t *testing.T) {
 		if i == 0 {
 			n = 1000 // more than all others together
 		}
-		l.add(now, cfg, name, n)
+		l.add(now, cfg, name, n, true)
 	}
 	at := l.boundary(nil, nil)
 	if bytes.Compare(at, hash(names[0])) <= 0 || bytes.Compare(at, hash(names[1])) > 0 {
@@ -193,34 +194,30 @@ func TestSplitByLoad(t *testing.T) {
 		{"all partitions there", scaleUp, 1, 2, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			ts := start(t, Options{})
-			ts.createAuto(t, "t", tc.strategy, 1, tc.maxActive)
-			data := string(bytes.Repeat([]byte{'x'}, 600))
-			for i := range tc.producers {
-				ts.mustWriter(t, "t", fmt.Sprint("p", i), 0).write(1, data)
-			}
-			if tc.producers == 1 {
-				ts.mustWriter(t, "t", "p0", 0).write(2, data)
-			}
-			// The split is under way when the last write is answered. Each try of
-			// the loop is a call to the server.
-			var parts []*partitionInfo
-			for range 200 {
-				if parts = ts.describe(t, "t").GetPartitions(); len(parts) > 1 {
-					break
+			virtual(t, Options{}, func(t *testing.T, ts *testServer) {
+				ts.createAuto(t, "t", tc.strategy, 1, tc.maxActive)
+				data := string(bytes.Repeat([]byte{'x'}, 600))
+				for i := range tc.producers {
+					ts.mustWriter(t, "t", fmt.Sprint("p", i), 0).write(1, data)
+					pass(3 * time.Second) // within the write speed
 				}
-			}
-			if (len(parts) == 3) != tc.splits {
-				t.Fatalf("%d partitions, want a split: %v", len(parts), tc.splits)
-			}
-			if !tc.splits {
-				return
-			}
-			at := parts[2].GetKeyRange().GetFromBound()
-			a, b := md5.Sum([]byte("p0")), md5.Sum([]byte("p1"))
-			if (bytes.Compare(a[:], at) < 0) == (bytes.Compare(b[:], at) < 0) {
-				t.Errorf("boundary %x does not part %x and %x", at, a, b)
-			}
+				if tc.producers == 1 {
+					ts.mustWriter(t, "t", "p0", 0).write(2, data)
+				}
+				synctest.Wait()
+				parts := ts.describe(t, "t").GetPartitions()
+				if (len(parts) == 3) != tc.splits {
+					t.Fatalf("%d partitions, want a split: %v", len(parts), tc.splits)
+				}
+				if !tc.splits {
+					return
+				}
+				at := parts[2].GetKeyRange().GetFromBound()
+				a, b := md5.Sum([]byte("p0")), md5.Sum([]byte("p1"))
+				if (bytes.Compare(a[:], at) < 0) == (bytes.Compare(b[:], at) < 0) {
+					t.Errorf("boundary %x does not part %x and %x", at, a, b)
+				}
+			})
 		})
 	}
 }

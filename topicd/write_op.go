@@ -208,7 +208,7 @@ func (o *writeOp) Apply(b *store.Batch) {
 	if own != nil && len(o.written) > 0 {
 		b.PutProducer(t.id, p.id, s.producer, store.Producer{SeqNo: own.seqNo, WriteMs: ms})
 	}
-	if cfg := t.config.Load(); cfg.autoPartitioned() && o.data > 0 && p.load.add(o.applied, cfg, s.producer, o.data) {
+	if cfg := t.config.Load(); cfg.autoPartitioned() && o.data > 0 && p.load.add(o.applied, cfg, s.producer, o.data, t.srv.opts.EnforceQuota) {
 		p.askSplit()
 	}
 	o.response = &Ydb_Topic.StreamWriteMessage_WriteResponse{Acks: acks, PartitionId: int64(p.id)}
