@@ -110,13 +110,18 @@ func (c *Control) Split(path string, partition int64) error {
 // Expire removes all messages of a topic now, whatever its consumers have committed, as retention does with
 // Options.EmptyPartitions once they are old enough.
 func (c *Control) Expire(path string) error {
-	_, t, err := c.topic(path)
+	s, t, err := c.topic(path)
 	if err != nil {
 		return err
 	}
 	for _, p := range t.partitions() {
 		_, end := p.bounds()
-		if err := p.removeBefore(end, true); err != nil {
+		op, err := p.cutAt(end)
+		if err != nil {
+			return err
+		}
+		op.force = true
+		if err := s.applyCuts(op); err != nil {
 			return err
 		}
 	}

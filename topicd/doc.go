@@ -33,12 +33,18 @@
 // of its end once they have read it; balance.go gives the children to the
 // parent's reader, or to any when the parent is committed to its end.
 //
+// # Faults
+//
+// Control injects what a cluster does under stress: calls without a response and silent streams
+// (control_stall.go), throttled writes (control_throttle.go), exhausted quotas (database_quota.go),
+// and any change to a single message (intercept.go).
+//
 // # Goroutines
 //
 // Each stream has its handler, which alone sends (but for direct.go), and a receiver. Both are
 // counted in Server.handlers and joined by Close, as are unary calls. So are
 // the two that split partitions (scale in split.go) and remove old messages
-// (retain in retention.go). The store has its own two.
+// (retain in retention.go). The store has its own two, and starts others to reclaim space.
 //
 // # Locks, outer to inner
 //

@@ -63,8 +63,8 @@ type Options struct {
 	MaxPaths, MaxPartitions int
 
 	// BlobBytes is the size of a blob, bytes: old messages are removed, and read_from is
-	// found, by whole blobs, of which the last one stays. 1 = by messages; default 8 MiB,
-	// as on a cluster.
+	// found, by whole blobs, of which the last one stays unless EmptyPartitions is set.
+	// 1 = by messages; default 8 MiB, as on a cluster.
 	BlobBytes int64
 	// EmptyPartitions lets retention remove the last blob too, as YDB does with the feature flag
 	// EnableTopicRetentionDeleteLastBlob. Offsets, sequence numbers and deduplication ids stay.

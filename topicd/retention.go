@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"slices"
 	"time"
 
 	"sqsgate/topicd/store"
@@ -28,45 +27,79 @@ func (s *Server) retain() {
 		case <-s.closed:
 			return
 		}
-		for _, t := range s.tree.topics() {
-			for _, p := range t.partitions() {
-				if s.closing() {
-					return
-				}
-				if err := errors.Join(p.removeOld(time.Now()), p.forgetIDs(time.Now())); err != nil {
-					s.log.Warn("retention failed", slog.String("topic", t.entry.path), slog.Int64("partition", int64(p.id)), slog.Any("error", err))
-				}
+		s.removeOld()
+		s.reclaimer.Step()
+	}
+}
+
+// retainTogether is how many partitions are cut together. Pebble sorts all range deletions of its memtable again
+// at the first read after each new one, so reads and deletions must not alternate.
+const retainTogether = 256
+
+// removeOld removes from every partition what is older than the retention period or, with a storage
+// limit, more than that, except what consumers have a right to.
+func (s *Server) removeOld() {
+	var ops []*retainOp
+	apply := func() {
+		if err := s.applyCuts(ops...); err != nil {
+			s.log.Warn("retention failed", slog.Any("error", err))
+		}
+		ops = ops[:0]
+	}
+	for _, t := range s.tree.topics() {
+		for _, p := range t.partitions() {
+			if s.closing() {
+				return
+			}
+			op, err := p.planCut(time.Now())
+			if err := errors.Join(err, p.forgetIDs(time.Now())); err != nil {
+				s.log.Warn("retention failed", slog.String("topic", t.entry.path), slog.Int64("partition", int64(p.id)), slog.Any("error", err))
+			} else if op != nil {
+				ops = append(ops, op)
+			}
+			if len(ops) == retainTogether {
+				apply()
 			}
 		}
 	}
+	apply()
 }
 
-// removeOld removes what is older than the retention period or, with a storage
-// limit, more than that, except what consumers have a right to.
-func (p *partition) removeOld(now time.Time) error {
+// applyCuts returns when the cuts are durable.
+func (s *Server) applyCuts(ops ...*retainOp) error {
+	for _, op := range ops {
+		if err := s.store.Submit(context.Background(), op); err != nil {
+			return err
+		}
+	}
+	for _, op := range ops {
+		if err := s.await(op.done); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// planCut returns the op that removes what retention no longer keeps, or nil.
+func (p *partition) planCut(now time.Time) (*retainOp, error) {
 	cut, err := p.cut(now)
 	if err != nil || cut == 0 {
-		return err
+		return nil, err
 	}
-	return p.removeBefore(cut, false)
+	return p.cutAt(cut)
 }
 
-// removeBefore removes the messages below an offset. With force it ignores important consumers.
-func (p *partition) removeBefore(cut int64, force bool) error {
-	dropped, err := p.bytesBefore(cut)
+// cutAt returns the op that removes the messages below an offset.
+func (p *partition) cutAt(offset int64) (*retainOp, error) {
+	dropped, err := p.bytesBefore(offset)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	s := p.topic.srv
-	op := &retainOp{p: p, start: cut, dropped: dropped, force: force, done: make(chan error, 1)}
-	op.firstMs, err = p.writtenAt(cut)
+	firstMs, err := p.writtenAt(offset)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := s.store.Submit(context.Background(), op); err != nil {
-		return err
-	}
-	return s.await(op.done)
+	return &retainOp{p: p, start: offset, dropped: dropped, firstMs: firstMs, done: make(chan error, 1)}, nil
 }
 
 // cut is the offset below which everything goes, 0 when nothing does.
@@ -211,6 +244,9 @@ func (p *partition) writtenAt(offset int64) (int64, error) {
 func (p *partition) bytesBefore(offset int64) (int64, error) {
 	p.mu.Lock()
 	from, bytes := p.start, p.dropped
+	if offset == p.end {
+		from, bytes = p.end, p.bytes
+	}
 	p.mu.Unlock()
 	mark, ok, err := p.topic.srv.store.LastMark(p.topic.id, p.id, offset)
 	if err != nil {
@@ -234,55 +270,4 @@ func (p *partition) bytesBefore(offset int64) (int64, error) {
 		from = msgs[len(msgs)-1].Offset + 1
 	}
 	return bytes, nil
-}
-
-// retainOp moves the start of a partition and deletes what is before it.
-type retainOp struct {
-	p       *partition
-	start   int64
-	dropped int64
-	firstMs int64
-	force   bool
-	removed int64
-	done    chan error
-}
-
-func (*retainOp) Size() int { return 0 }
-
-func (*retainOp) Room() store.Room { return store.RoomNone }
-
-func (o *retainOp) Apply(b *store.Batch) {
-	p := o.p
-	if p.topic.gone.Load() || !o.force && p.needed(o.start) {
-		return
-	}
-	p.wmu.Lock()
-	defer p.wmu.Unlock()
-	from := p.next.Start
-	if o.start <= from {
-		return
-	}
-	o.removed = o.start - from
-	b.DeleteMessages(p.topic.id, p.id, from, o.start, o.dropped-p.next.Dropped)
-	p.next.Start, p.next.Dropped = o.start, o.dropped
-	b.PutState(p.topic.id, p.id, p.next)
-}
-
-// needed reports whether an important consumer has gone back below the offset
-// since that was chosen.
-func (p *partition) needed(offset int64) bool {
-	return slices.ContainsFunc(p.topic.config.Load().Consumers, func(c consumerConfig) bool {
-		return c.Important && p.committed(c.Name) < offset
-	})
-}
-
-func (o *retainOp) Done(err error) {
-	if err == nil && o.removed > 0 {
-		p := o.p
-		p.mu.Lock()
-		p.start, p.dropped, p.firstMs = o.start, o.dropped, o.firstMs
-		p.mu.Unlock()
-		p.topic.srv.metrics.removed.Add(float64(o.removed))
-	}
-	o.done <- err
 }

@@ -1,11 +1,16 @@
 package topicd
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 // An emptied partition keeps its offsets, sequence numbers and deduplication ids, also across a crash.
@@ -75,4 +80,53 @@ func TestEmptiedParentEnds(t *testing.T) {
 	if m := r.recv(); len(m.GetEndPartitionSession().GetChildPartitionIds()) != 2 {
 		t.Errorf("got %v, want the end of the parent", m)
 	}
+}
+
+// Small topics share their tables with messages that stay. Their space comes back without further writes.
+func TestSmallTopicsFreeTheDisk(t *testing.T) {
+	fs := vfs.NewMem()
+	tableBytes := func() (total int64) {
+		names, err := fs.List("topicd")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range names {
+			if info, err := fs.Stat("topicd/" + name); err == nil && strings.HasSuffix(name, ".sst") {
+				total += info.Size()
+			}
+		}
+		return total
+	}
+	virtual(t, Options{FS: fs, EmptyPartitions: true, BlobBytes: 1, MemTableBytes: 4 << 20}, func(t *testing.T, ts *testServer) {
+		for i := range 40 {
+			name := fmt.Sprint("t", i)
+			wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
+				Path: name, RetentionPeriod: durationpb.New(time.Minute), Consumers: []*Ydb_Topic.Consumer{{Name: "c", Important: true}},
+			}))
+			w := ts.mustWriter(t, name, "p", 0)
+			w.write(1, strings.Repeat("x", 150<<10))
+			w.write(2, "stays")
+		}
+		synctest.Wait()
+		if before := tableBytes(); before < 1<<20 {
+			t.Fatalf("only %d bytes are in tables", before)
+		}
+		for i := range 40 {
+			if name := fmt.Sprint("t", i); i%4 == 0 {
+				wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: name}))
+			} else {
+				wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.CommitOffset(t.Context(), &Ydb_Topic.CommitOffsetRequest{Path: name, Consumer: "c", Offset: 1}))
+			}
+		}
+		pass(3 * time.Minute)
+		if after := tableBytes(); after > 100<<10 {
+			t.Errorf("%d bytes are left in tables", after)
+		}
+		r := ts.mustReader(t, "t1", "c")
+		r.accept(0)
+		r.credit(1 << 20)
+		if m := r.take(1)[0]; string(m.GetData()) != "stays" {
+			t.Errorf("read %v", m)
+		}
+	})
 }

@@ -46,6 +46,7 @@ func (s *Server) drop(ctx context.Context, t *topic) error {
 	for _, path := range op.paths {
 		s.tree.remove(path)
 	}
+	s.reclaimer.DroppedTopic(t.id, op.freed)
 	t.endDropped()
 	return nil
 }

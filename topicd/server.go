@@ -53,22 +53,23 @@ type Server struct {
 	Ydb_Scheme_V1.UnimplementedSchemeServiceServer
 	Ydb_Topic_V1.UnimplementedTopicServiceServer
 
-	opts    Options
-	rules   rules
-	quotas  databaseQuotas
-	log     *slog.Logger
-	metrics *metrics
-	store   *store.Store
-	tree    *tree
-	tails   tailCache
-	tokens  *tokens
-	grpc    *grpc.Server
-	ingress *ingress
-	cookie  atomic.Uint64
-	streams atomic.Int64    // of the network
-	sending atomic.Int64    // bytes of responses that readers may not have taken yet
-	splits  chan *partition // that have too much to do
-	noWait  context.Context // ended: Submit under it does not wait
+	opts      Options
+	rules     rules
+	quotas    databaseQuotas
+	log       *slog.Logger
+	metrics   *metrics
+	store     *store.Store
+	reclaimer *store.Reclaimer
+	tree      *tree
+	tails     tailCache
+	tokens    *tokens
+	grpc      *grpc.Server
+	ingress   *ingress
+	cookie    atomic.Uint64
+	streams   atomic.Int64    // of the network
+	sending   atomic.Int64    // bytes of responses that readers may not have taken yet
+	splits    chan *partition // that have too much to do
+	noWait    context.Context // ended: Submit under it does not wait
 
 	handlers  waitGroup
 	closeOnce sync.Once
@@ -103,7 +104,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{
 		opts: o, rules: rules, log: o.Logger, metrics: m, store: st, tree: newTree(o.Database),
 		tails: tailCache{max: o.TailBytes}, closed: make(chan struct{}),
-		tokens: tokens,
+		tokens: tokens, reclaimer: st.NewReclaimer(),
 		splits: make(chan *partition, 64), noWait: ended(),
 	}
 	if cluster {

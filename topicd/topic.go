@@ -209,6 +209,7 @@ func (t *topic) endDropped() {
 type dropOp struct {
 	t     *topic
 	paths []string // of the entries to delete
+	freed int64    // bytes
 	done  chan error
 }
 
@@ -225,8 +226,10 @@ func (o *dropOp) Apply(b *store.Batch) {
 	for _, p := range o.t.partitions() {
 		p.wmu.Lock()
 		bytes += p.next.Bytes - p.next.Dropped
+		o.freed += (p.next.End - p.next.Start) * messageOverhead
 		p.wmu.Unlock()
 	}
+	o.freed += bytes
 	b.DropTopic(o.t.id, bytes)
 }
 

@@ -1,0 +1,60 @@
+package topicd
+
+import (
+	"slices"
+
+	"sqsgate/topicd/store"
+)
+
+// retainOp moves the start of a partition and deletes what is before it.
+type retainOp struct {
+	p       *partition
+	start   int64
+	dropped int64
+	firstMs int64
+	force   bool // ignore important consumers
+	removed int64
+	done    chan error
+}
+
+func (*retainOp) Size() int { return 0 }
+
+func (*retainOp) Room() store.Room { return store.RoomNone }
+
+func (o *retainOp) Apply(b *store.Batch) {
+	p := o.p
+	if p.topic.gone.Load() || !o.force && p.needed(o.start) {
+		return
+	}
+	p.wmu.Lock()
+	defer p.wmu.Unlock()
+	from := p.next.Start
+	if o.start <= from {
+		return
+	}
+	o.removed = o.start - from
+	b.DeleteMessages(p.topic.id, p.id, from, o.start, o.dropped-p.next.Dropped)
+	p.next.Start, p.next.Dropped = o.start, o.dropped
+	b.PutState(p.topic.id, p.id, p.next)
+}
+
+// needed reports whether an important consumer has gone back below the offset
+// since that was chosen.
+func (p *partition) needed(offset int64) bool {
+	return slices.ContainsFunc(p.topic.config.Load().Consumers, func(c consumerConfig) bool {
+		return c.Important && p.committed(c.Name) < offset
+	})
+}
+
+func (o *retainOp) Done(err error) {
+	if err == nil && o.removed > 0 {
+		p := o.p
+		p.mu.Lock()
+		freed := o.dropped - p.dropped + o.removed*messageOverhead
+		p.start, p.dropped, p.firstMs = o.start, o.dropped, o.firstMs
+		p.mu.Unlock()
+		p.topic.srv.reclaimer.DeletedMessages(p.topic.id, p.id, o.start-o.removed, o.start, freed)
+		p.topic.srv.metrics.removed.Add(float64(o.removed))
+	}
+	o.done <- err
+}
