@@ -5,6 +5,8 @@
 //
 //	SQSGATE_TEST_YDB=grpc://localhost:2136/local go test ./topicd/topictest
 //
+// The tests of changefeeds run there when SQSGATE_TEST_CHANGEFEED is the absolute path of a disposable one.
+//
 // It uses the generated stubs alone, asserts statuses and never their texts, and
 // leaves nothing behind: each test has a topic of its own and drops it.
 package topictest

@@ -26,6 +26,9 @@ type Target struct {
 	Conn     grpc.ClientConnInterface // with whatever headers the server asks for
 	Database string                   // absolute path; topics are made directly below it
 	Prefix   string                   // of their names
+	// Changefeed is the absolute path of a disposable changefeed: tests try to write to it and to drop it.
+	// "" leaves them out.
+	Changefeed string
 }
 
 // Run runs the whole suite.
@@ -41,6 +44,7 @@ func Run(t *testing.T, target Target) {
 		{"commit", commitTests()},
 		{"split", splitTests()},
 		{"rely", relyTests()},
+		{"changefeed", changefeedTests(target.Changefeed)},
 	} {
 		t.Run(group.name, func(t *testing.T) {
 			for _, b := range group.tests {

@@ -18,8 +18,13 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestTopicd(t *testing.T) {
-	s, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
+	const feed = "/local/table/feed"
+	control := topicd.NewControl()
+	s, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control})
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := control.CreateChangefeed(feed, 1); err != nil {
 		t.Fatal(err)
 	}
 	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -37,7 +42,7 @@ func TestTopicd(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	Run(t, Target{Conn: conn, Database: "/local"})
+	Run(t, Target{Conn: conn, Database: "/local", Changefeed: feed})
 }
 
 func TestCluster(t *testing.T) {
@@ -54,5 +59,8 @@ func TestCluster(t *testing.T) {
 			t.Log(err)
 		}
 	})
-	Run(t, Target{Conn: ydb.GRPCConn(db), Database: db.Name(), Prefix: os.Getenv("SQSGATE_TEST_PREFIX")})
+	Run(t, Target{
+		Conn: ydb.GRPCConn(db), Database: db.Name(),
+		Prefix: os.Getenv("SQSGATE_TEST_PREFIX"), Changefeed: os.Getenv("SQSGATE_TEST_CHANGEFEED"),
+	})
 }

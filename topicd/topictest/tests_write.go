@@ -20,6 +20,21 @@ func writeTests() []behaviour {
 				}
 			}
 		}},
+		// write_session_actor.cpp ProcessWriteResponse, persqueue_utils.cpp
+		{"a repeated deduplication id ends a session without a producer id with UNAVAILABLE", func(s *subject) {
+			s.create(nil)
+			withID := func(seqNo int64) *outgoing {
+				return &outgoing{SeqNo: seqNo, Data: []byte("a"), MetadataItems: []*Ydb_Topic.MetadataItem{{Key: "message_deduplication_id", Value: []byte("id")}}}
+			}
+			first := s.producer("p")
+			first.write(withID(1))
+			if first.write(withID(2))[0].GetWritten() != nil {
+				s.Skip("versions before 26.1 do not deduplicate by id")
+			}
+			w := s.producer("")
+			w.request(int32(Ydb_Topic.Codec_CODEC_RAW), withID(1))
+			w.ends(Ydb.StatusIds_UNAVAILABLE)
+		}},
 		{"a sequence number written before is skipped, over sessions too", func(s *subject) {
 			s.create(nil)
 			s.producer("p").write(msg(3, "a"))
