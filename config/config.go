@@ -35,12 +35,17 @@ type Topicd struct {
 
 // Topics says how the embedded topic server treats its clients.
 type Topics struct {
-	WriteQuota string      `name:"write-quota" form:"choice" default:"enforce" placeholder:"off|enforce" help:"Whether writes above a partition's write speed are delayed, as on a cluster: off, enforce."`
-	Profile    string      `name:"profile" form:"choice" placeholder:"PROFILE" help:"The kind of cluster that the embedded server behaves as, refusals included: strict, cloud, 24.4, 25.1, 25.3, 26.1. Default: 26.1."`
+	WriteQuota string      `name:"write-quota" form:"choice" placeholder:"off|enforce" help:"Whether writes above a partition's write speed are delayed, as on a cluster: off, enforce. Default: off in serve without --topicd-profile, otherwise enforce."`
+	Profile    string      `name:"profile" form:"choice" placeholder:"PROFILE" help:"Kind of cluster that the embedded server imitates, with its limits and quotas: strict, cloud, serverless, 24.4, 25.1, 25.3, 26.1. Default: the features of 26.1 without its quotas, and every finished message is freed."`
 	User       string      `name:"user" help:"The one user of the Topic API. Default: everybody is anonymous."`
 	Password   Secret      `name:"password" placeholder:"PASSWORD" help:"Password of --topicd-user. Visible in the process list: better the variable."`
 	Limits     TopicLimits `embed:"" prefix:"limits-" yaml:"limits"`
 	StateRoot  string      `name:"state-root" default:"sqsgate" placeholder:"PATH" help:"The --state-root of gateways that use this server from elsewhere: on a full disk their topics there are written longer than others, so that messages can be received and deleted. In serve it is --state-root."`
+}
+
+// EnforcesWriteQuota reports whether the server of a resolved configuration delays writes.
+func (t Topics) EnforcesWriteQuota() bool {
+	return t.WriteQuota == WriteQuotaEnforce || t.WriteQuota == "" && t.Profile != ""
 }
 
 // Values of Topics.WriteQuota.

@@ -49,11 +49,32 @@ func defaults(t *testing.T) Config {
 	return c
 }
 
+func TestWriteQuotaDefault(t *testing.T) {
+	for _, tc := range []struct {
+		quota, profile string
+		serve, topicd  bool
+	}{
+		{"", "", false, true},
+		{"", "26.1", true, true},
+		{"enforce", "", true, true},
+		{"off", "cloud", false, false},
+	} {
+		c := defaults(t)
+		c.Topics.WriteQuota, c.Topics.Profile = tc.quota, tc.profile
+		if got, err := c.Resolved(); err != nil || got.Topics.EnforcesWriteQuota() != tc.serve {
+			t.Errorf("%+v: serve has %q, %v", tc, got.Topics.WriteQuota, err)
+		}
+		if got, err := c.ResolvedTopicd(); err != nil || got.Topics.EnforcesWriteQuota() != tc.topicd {
+			t.Errorf("%+v: topicd has %q, %v", tc, got.Topics.WriteQuota, err)
+		}
+	}
+}
+
 func TestDefaults(t *testing.T) {
 	want := Config{
 		Process: Process{LogLevel: "info", LogFormat: "text"},
 		Topicd: Topicd{TopicListen: "127.0.0.1:2136", DataDir: "./sqsgate-data", Database: "/local", Topics: Topics{
-			WriteQuota: "enforce", StateRoot: "sqsgate", Limits: TopicLimits{StreamsPerConnection: 10_000, Sessions: 20_000, Paths: 100_000, Partitions: 100_000, RequestBytes: 512 << 20},
+			StateRoot: "sqsgate", Limits: TopicLimits{StreamsPerConnection: 10_000, Sessions: 20_000, Paths: 100_000, Partitions: 100_000, RequestBytes: 512 << 20},
 		}},
 		Gateway: Gateway{
 			Listen: "127.0.0.1:9324", AdminListen: "127.0.0.1:9325",

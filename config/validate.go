@@ -111,6 +111,7 @@ func (c Config) Resolved() (_ Config, err error) {
 // ResolvedTopicd is Resolved for `topicd`: it looks at Process and Topicd alone.
 func (c Config) ResolvedTopicd() (Config, error) {
 	c.Database = cmp.Or(c.Database, defaultDatabase)
+	c.Topics.WriteQuota = cmp.Or(c.Topics.WriteQuota, WriteQuotaEnforce)
 	return c, c.Topicd.validate()
 }
 
@@ -145,9 +146,9 @@ func (t Topics) validate() error {
 		return invalid("topicd-write-quota", t.WriteQuota, "want off or enforce")
 	}
 	switch t.Profile {
-	case "", "strict", "cloud", "24.4", "25.1", "25.3", "26.1":
+	case "", "strict", "cloud", "serverless", "24.4", "25.1", "25.3", "26.1":
 	default:
-		return invalid("topicd-profile", t.Profile, "want strict, cloud, 24.4, 25.1, 25.3 or 26.1")
+		return invalid("topicd-profile", t.Profile, "want strict, cloud, serverless, 24.4, 25.1, 25.3 or 26.1")
 	}
 	if err := t.Limits.validate(); err != nil {
 		return err

@@ -55,3 +55,20 @@ func TestSchemaOperationQuota(t *testing.T) {
 		}
 	})
 }
+
+func TestProfileQuotas(t *testing.T) {
+	virtual(t, Options{Profile: ProfileServerless}, func(t *testing.T, ts *testServer) {
+		ts.createTopic(t, "t", 100)
+		for range 29 {
+			wantStatus(t, Ydb.StatusIds_PRECONDITION_FAILED)(ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: "u"}))
+		}
+		wantStatus(t, Ydb.StatusIds_OVERLOADED)(ts.client.DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: "t"}))
+	})
+	for profile, want := range map[Profile]int{"": 0, ProfileNewest: 10_000} {
+		virtual(t, Options{Profile: profile}, func(t *testing.T, ts *testServer) {
+			if got := ts.quotas.limits.Paths; got != want {
+				t.Errorf("profile %q allows %d paths, want %d", profile, got, want)
+			}
+		})
+	}
+}

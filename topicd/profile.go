@@ -30,7 +30,10 @@ const (
 	// ProfileCloud is 25.3 with the lists of speeds and retentions of a public cloud, and
 	// reading at most at twice the write speed.
 	ProfileCloud Profile = "cloud"
-	// ProfileStrict refuses whatever one of the others does, and important consumers.
+	// ProfileServerless is ProfileCloud with the default quotas of a serverless database: 100 partitions, and
+	// 30 schema operations a minute and 1,000 a day.
+	ProfileServerless Profile = "serverless"
+	// ProfileStrict refuses whatever one of the others does, apart from the serverless quotas, and important consumers.
 	ProfileStrict Profile = "strict"
 )
 
@@ -49,6 +52,7 @@ type rules struct {
 	noContentID      bool // message_deduplication_id is only metadata
 	noConsumerTypes  bool // consumers are described without their type
 	childCommitsEnd  bool // a commit on a child before its parents ends the session, instead of waiting
+	serverless       bool // few partitions and schema operations
 	readQuotaOfWrite bool // each consumer of a partition reads at twice the write speed; those without one count as one
 }
 
@@ -68,6 +72,9 @@ func profiles() map[Profile]rules {
 		{period: 7 * 24 * time.Hour, minMB: 50 << 10, maxMB: 1 << 20},
 	}
 	old := rules{noAvailability: true, noContentID: true, noConsumerTypes: true, childCommitsEnd: true}
+	cloud := rules{writeSpeeds: speeds, retentions: retentions, noContentID: true, noConsumerTypes: true, readQuotaOfWrite: true}
+	serverless := cloud
+	serverless.serverless = true
 	return map[Profile]rules{
 		ProfileNewest: {},
 		// Both came with 26.1; availability_period with 25.2 and 25.3.
@@ -78,9 +85,8 @@ func profiles() map[Profile]rules {
 		Profile244: old,
 		// persqueue/pqtablet/quota/read_quoter.cpp GetConsumerReadSpeed with
 		// PartitionReadQuotaIsTwiceWriteQuota.
-		ProfileCloud: {
-			writeSpeeds: speeds, retentions: retentions, noContentID: true, noConsumerTypes: true, readQuotaOfWrite: true,
-		},
+		ProfileCloud:      cloud,
+		ProfileServerless: serverless,
 		// schema/common.cpp AddConsumer refuses important consumers where
 		// EnableTopicDiskSubDomainQuota is off.
 		ProfileStrict: {
@@ -101,9 +107,15 @@ func (p Profile) rules() (rules, error) {
 	return rules{}, fmt.Errorf("topicd: profile %q is not one of %s", string(p), strings.Join(names, ", "))
 }
 
-// quotas returns the limits of a new database (ydb/core/tx/schemeshard, TSchemeLimits).
-func (*rules) quotas() Quotas {
-	return Quotas{Paths: 10_000, Shards: 200_000}
+// quotas returns the limits of a new database (ydb/core/tx/schemeshard, TSchemeLimits; for a serverless one
+// Yandex Cloud's page of quotas, whose shards are taken for partitions).
+func (r *rules) quotas() Quotas {
+	q := Quotas{Paths: 10_000, Shards: 200_000}
+	if r.serverless {
+		q.Partitions = 100
+		q.SchemaOperations = []RateLimit{{Count: 30, Per: time.Minute}, {Count: 1000, Per: 24 * time.Hour}}
+	}
+	return q
 }
 
 // check holds a configuration against the lists of the profile.

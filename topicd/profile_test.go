@@ -15,7 +15,7 @@ import (
 
 func TestUnknownProfile(t *testing.T) {
 	_, err := New(Options{FS: vfs.NewMem(), Profile: "23.1"})
-	if err == nil || !strings.Contains(err.Error(), `profile "23.1" is not one of 24.4, 25.1, 25.3, 26.1, cloud, strict`) {
+	if err == nil || !strings.Contains(err.Error(), `profile "23.1" is not one of 24.4, 25.1, 25.3, 26.1, cloud, serverless, strict`) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -32,6 +32,7 @@ func TestProfileLimits(t *testing.T) {
 	}
 	important := &create{Consumers: []*Ydb_Topic.Consumer{{Name: "c", Important: true}}}
 	const day = 24 * time.Hour
+	lists := []Profile{ProfileCloud, ProfileServerless, ProfileStrict}
 	for name, tc := range map[string]struct {
 		req     *create
 		refused []Profile
@@ -41,13 +42,13 @@ func TestProfileLimits(t *testing.T) {
 		"128 KiB/s":        {speed(128 << 10), nil, ""},
 		"512 KiB/s":        {speed(512 << 10), nil, ""},
 		"1 MiB/s":          {speed(1 << 20), nil, ""},
-		"10 MiB/s":         {speed(10 << 20), []Profile{ProfileCloud, ProfileStrict}, "must have values from set {131072,524288,1048576}, got 10485760"},
-		"1 MB/s":           {speed(1_000_000), []Profile{ProfileCloud, ProfileStrict}, "must have values from set"},
+		"10 MiB/s":         {speed(10 << 20), lists, "must have values from set {131072,524288,1048576}, got 10485760"},
+		"1 MB/s":           {speed(1_000_000), lists, "must have values from set"},
 		"a day":            {kept(day, 0), nil, ""},
-		"two days":         {kept(2*day, 0), []Profile{ProfileCloud, ProfileStrict}, "must fit one of"},
+		"two days":         {kept(2*day, 0), lists, "must fit one of"},
 		"a week and 50 GB": {kept(7*day, 50<<10), nil, ""},
-		"a week and 1 GB":  {kept(7*day, 1<<10), []Profile{ProfileCloud, ProfileStrict}, "must fit one of"},
-		"eight days":       {kept(8*day, 50<<10), []Profile{ProfileCloud, ProfileStrict}, "must fit one of"},
+		"a week and 1 GB":  {kept(7*day, 1<<10), lists, "must fit one of"},
+		"eight days":       {kept(8*day, 50<<10), lists, "must fit one of"},
 		"important":        {important, []Profile{ProfileStrict}, "important flag is forbidden for consumer c"},
 	} {
 		for _, profile := range Profiles() {

@@ -25,7 +25,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, cert *
 		DataDir:      cfg.DataDir,
 		Database:     cfg.Database,
 		Advertise:    cfg.TopicAdvertise,
-		EnforceQuota: cfg.Topics.WriteQuota == config.WriteQuotaEnforce,
+		EnforceQuota: cfg.Topics.EnforcesWriteQuota(),
 		Profile:      topicd.Profile(cfg.Topics.Profile),
 		State:        path.Join(cfg.Database, state),
 		User:         cfg.Topics.User,
@@ -39,6 +39,9 @@ func openTopicd(cfg config.Config, state string, private bool, files int, cert *
 		MaxPaths:             cfg.Topics.Limits.Paths,
 		MaxPartitions:        cfg.Topics.Limits.Partitions,
 		RequestBytes:         int64(cfg.Topics.Limits.RequestBytes),
+	}
+	if cfg.Topics.Profile == "" { // no cluster is imitated: free every finished message
+		opts.EmptyPartitions, opts.BlobBytes = true, 1
 	}
 	if private {
 		opts.Private = opts.State
