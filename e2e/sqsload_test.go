@@ -28,6 +28,7 @@ func TestLoad(t *testing.T) {
 		"drain":           {"--scenario=drain", "--messages=2000"},
 		"backlog":         {"--scenario=backlog", "--messages=1000"},
 		"failing":         {"--scenario=life-batch", "--fail=0.05", "--visibility=1s"},
+		"dead letters":    {"--scenario=life-batch", "--fail=0.2", "--visibility=1s", "--max-receives=1"},
 		"fifo skewed":     {"--scenario=life-batch", "--fifo", "--groups=20", "--skew=1.5"},
 		"fifo life":       {"--scenario=life", "--fifo", "--groups=5"},
 		"fifo life-batch": {"--scenario=life-batch", "--fifo", "--groups=20"},
@@ -143,7 +144,10 @@ func runLoad(t *testing.T, d *Deployment, load, name string, flags []string) {
 		return
 	}
 	var report struct {
-		Ledger struct{ Sent, Received, Deleted, Lost int64 }
+		Ledger struct {
+			Sent, Received, Deleted, Lost int64
+			DeadLettered                  int64 `json:"dead_lettered"`
+		}
 		Series struct {
 			Points []struct {
 				Calls map[string]struct{ Messages int64 }
@@ -167,7 +171,8 @@ func runLoad(t *testing.T, d *Deployment, load, name string, flags []string) {
 		t.Errorf("%s: %d sends over time, %d in the ledger; partitions %v", name, sent, l.Sent, report.Series.Partitions)
 	}
 	sends := name == "send" || name == "send-batch"
-	if l.Sent < 10 || (!sends && (l.Received < l.Sent || (l.Deleted < l.Sent && name != "failing"))) {
+	if l.Sent < 10 || (!sends && (l.Received < l.Sent || (l.Deleted+l.DeadLettered < l.Sent && name != "failing"))) ||
+		(l.DeadLettered > 0) != (name == "dead letters") {
 		t.Errorf("%s: %+v\n%s", name, l, out)
 	}
 }

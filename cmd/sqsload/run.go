@@ -81,11 +81,12 @@ type runCommand struct {
 	endpointFlag
 	loadFlags
 	topicFlags
-	Queue      string `help:"Queue to use; it is made if it is not there, stays, and its messages of others are deleted like one's own. Default: a new one, deleted at the end."`
-	Keep       bool   `help:"Do not delete the new queue."`
-	Partitions int    `default:"0" help:"Number of partitions of a new queue (sqsgate only)."`
-	Most       int    `name:"partitions-max" default:"0" help:"Most partitions into which the new queue may split; default: --partitions, and without that the server's default (sqsgate only)."`
-	Instance   string `placeholder:"I/N" help:"Share the load with other processes, on this machine or others: this is the I-th of N, all with the same --seed and flags. 'sqsload merge' joins their reports."`
+	Queue       string `help:"Queue to use; it is made if it is not there, stays, and its messages of others are deleted like one's own. Default: a new one, deleted at the end."`
+	Keep        bool   `help:"Do not delete the new queue."`
+	Partitions  int    `default:"0" help:"Number of partitions of a new queue (sqsgate only)."`
+	Most        int    `name:"partitions-max" default:"0" help:"Most partitions into which the new queue may split; default: --partitions, and without that the server's default (sqsgate only)."`
+	Instance    string `placeholder:"I/N" help:"Share the load with other processes, on this machine or others: this is the I-th of N, all with the same --seed and flags. 'sqsload merge' joins their reports."`
+	MaxReceives int    `default:"0" help:"Create a dead-letter queue with this maxReceiveCount and drain it; use with --fail. A message that is neither deleted nor dead-lettered by the end counts as lost."`
 	mixedFlags
 	HTML string `name:"html" type:"path" placeholder:"FILE" help:"Write the report as a page with charts into this file, which needs nothing else."`
 }
@@ -97,6 +98,7 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 		return err
 	}
 	o.Queue, o.Keep, o.Partitions, o.MaxPartitions = c.Queue, c.Keep, c.Partitions, c.Most
+	o.MaxReceives = c.MaxReceives
 	if o.Instance, o.Instances, err = instance(c.Instance); err != nil {
 		return usageError{err}
 	}

@@ -23,9 +23,12 @@ type Result struct {
 	Deleted  int64 `json:"deleted"`  // answered
 	Foreign  int64 `json:"foreign"`  // received, of no message of this run
 
+	Rejected     int64 `json:"rejected,omitempty"`      // sends with an error that rules out storing, such as RequestThrottled
+	DeadLettered int64 `json:"dead_lettered,omitempty"` // received from the dead-letter queue, and not deleted before
+
 	Missing int64 `json:"missing"` // answered sends, not received when the run was cut; may be anywhere
 
-	Lost       int64 `json:"lost"`        // answered sends that were never received
+	Lost       int64 `json:"lost"`        // answered sends that were never received; see also RequireFinish
 	Duplicates int64 `json:"duplicates"`  // received while another lease held
 	CameBack   int64 `json:"came_back"`   // received after an answered delete
 	Disorder   int64 `json:"disorder"`    // received after a later one of its producer and group
@@ -48,6 +51,7 @@ type Ledger struct {
 	visibility time.Duration
 	producers  []producer
 	groups     []group
+	mustFinish bool // see RequireFinish
 }
 
 // New makes a ledger for a queue with the given visibility timeout. groups is
@@ -59,6 +63,10 @@ func New(start time.Time, visibility time.Duration, producers, groups int) *Ledg
 	}
 	return l
 }
+
+// RequireFinish makes a received message count as missing or lost until its delete is requested or it is
+// dead-lettered. It must be called before any message is recorded.
+func (l *Ledger) RequireFinish() { l.mustFinish = true }
 
 // Sent notes an answered send.
 func (l *Ledger) Sent(id ID) { l.producers[id.Producer].note(id.Seq, sent) }
@@ -120,6 +128,14 @@ func (l *Ledger) Deleted(id ID, answered time.Time) {
 	l.producers[id.Producer].deleted(id.Seq, l.since(answered))
 }
 
+// DeadLettered records a message that was received from the dead-letter queue at the given time.
+func (l *Ledger) DeadLettered(id ID, at time.Time) {
+	l.producers[id.Producer].deadLettered(id.Seq, l.since(at))
+}
+
+// Owed counts the messages that would be lost if the run ended now.
+func (l *Ledger) Owed() int64 { return l.Result(true).Lost }
+
 // Missing counts the answered sends that were not received yet.
 func (l *Ledger) Missing() (missing int64) {
 	for i := range l.producers {
@@ -142,13 +158,12 @@ func (l *Ledger) Seen() (seen int64) {
 	return seen
 }
 
-// Held counts the messages that were received and whose deletes were not
-// answered.
+// Held counts the messages that were received and are neither deleted nor dead-lettered.
 func (l *Ledger) Held() (held int64) {
 	for i := range l.producers {
 		p := &l.producers[i]
 		p.mu.Lock()
-		held += p.result.Received - p.result.Deleted
+		held += p.result.Received - p.result.Deleted - p.result.DeadLettered
 		p.mu.Unlock()
 	}
 	return held
@@ -160,11 +175,14 @@ func (l *Ledger) Result(settled bool) (sum Result) {
 	for i := range l.producers {
 		p := &l.producers[i]
 		p.mu.Lock()
-		r := p.result
+		r, owed := p.result, p.missing
+		if l.mustFinish {
+			owed += p.unfinished
+		}
 		if settled {
-			r.Lost = p.missing
+			r.Lost = owed
 		} else {
-			r.Missing = p.missing
+			r.Missing = owed
 		}
 		p.mu.Unlock()
 		sum = sum.plus(r)

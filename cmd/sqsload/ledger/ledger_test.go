@@ -86,7 +86,7 @@ func TestRules(t *testing.T) {
 				s.receive(3, 4, message0(1))
 				s.Refused(message0(1))
 			},
-			Result{Received: 2, Unsent: 2},
+			Result{Received: 2, Rejected: 2, Unsent: 2},
 		},
 		"twice within the lease": {
 			func(s story) {

@@ -13,7 +13,7 @@ const (
 	refused                    // answered with an error
 	received                   // at least once
 	deleting                   // a delete was sent
-	deleted                    // and answered
+	deleted                    // and answered, or the message was dead-lettered
 	again                      // received more than once
 	clean                      // received once and deleted before its lease ended
 )
@@ -42,6 +42,8 @@ type producer struct {
 	last    map[int]int // group: number of its last first receive
 	missing int64
 	result  Result
+
+	unfinished int64 // received, and neither deleting nor deleted
 }
 
 func (p *producer) count(add func(*Result)) {
@@ -74,7 +76,9 @@ func (p *producer) note(seq int, what state) {
 		p.result.Sent++
 	case unsure:
 		p.result.Unsure++
-	case refused, received, deleting, deleted, again, clean:
+	case refused:
+		p.result.Rejected++
+	case received, deleting, deleted, again, clean:
 	}
 	m := p.at(seq)
 	if m == nil {
@@ -125,6 +129,9 @@ func (p *producer) received(id ID, asked, answered, until time.Duration) {
 func (p *producer) first(id ID, m *message) {
 	m.state |= received
 	p.result.Received++
+	if m.state&(deleting|deleted) == 0 {
+		p.unfinished++
+	}
 	if m.state&sent != 0 {
 		p.missing--
 	}
@@ -145,8 +152,16 @@ func (p *producer) deleting(seq int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m := p.at(seq); m != nil {
-		m.state |= deleting
+		p.finish(m, deleting)
 	}
+}
+
+// finish adds the state deleting or deleted to a message.
+func (p *producer) finish(m *message, how state) {
+	if m.state&(received|deleting|deleted) == received {
+		p.unfinished--
+	}
+	m.state |= how
 }
 
 func (p *producer) deleted(seq int, answered time.Duration) {
@@ -157,10 +172,37 @@ func (p *producer) deleted(seq int, answered time.Duration) {
 		return
 	}
 	p.result.Deleted++
-	m.state |= deleted
 	if m.state&again == 0 && answered <= m.until {
 		m.state |= clean
 	}
+	p.remove(seq, m, answered)
+}
+
+// deadLettered ends a message as a delete does. A message may reach the dead-letter queue without a
+// receive that was seen, because responses get lost, and it may arrive there more than once.
+func (p *producer) deadLettered(seq int, at time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m := p.at(seq)
+	switch {
+	case m != nil && m.state&clean != 0:
+		p.result.CameBack++
+		return
+	case m == nil || m.state&deleted != 0: // a delete after the end of its lease may come too late
+		p.result.Again++
+		return
+	case m.state&received == 0:
+		p.first(ID{Seq: seq, Group: -1}, m) // order is promised only within a queue
+	case m.state&deleting == 0 && at < m.until:
+		p.result.Duplicates++
+	}
+	p.result.DeadLettered++
+	p.remove(seq, m, at)
+}
+
+// remove records that a message has left the queue, and frees its chunk if it was the last.
+func (p *producer) remove(seq int, m *message, answered time.Duration) {
+	p.finish(m, deleted)
 	m.until = answered
 	c := &p.chunks[seq/chunkSize]
 	if c.deleted++; c.deleted == chunkSize && !p.keep {

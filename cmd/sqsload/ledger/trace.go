@@ -154,6 +154,7 @@ func (r Result) plus(o Result) Result {
 	return Result{
 		Sent: r.Sent + o.Sent, Unsure: r.Unsure + o.Unsure, Received: r.Received + o.Received, Again: r.Again + o.Again,
 		Deleted: r.Deleted + o.Deleted, Foreign: r.Foreign + o.Foreign, Missing: r.Missing + o.Missing,
+		Rejected: r.Rejected + o.Rejected, DeadLettered: r.DeadLettered + o.DeadLettered,
 		Lost: r.Lost + o.Lost, Duplicates: r.Duplicates + o.Duplicates, CameBack: r.CameBack + o.CameBack,
 		Disorder: r.Disorder + o.Disorder, GroupTwice: r.GroupTwice + o.GroupTwice, Corrupt: r.Corrupt + o.Corrupt, Unsent: r.Unsent + o.Unsent,
 	}

@@ -65,7 +65,7 @@ func TestJoin(t *testing.T) {
 		"refused, and another has it": {
 			func(s story) { s.Refused(message0(0)) },
 			func(s story) { s.receive(1, 2, message0(0)) },
-			Result{Received: 1, Unsent: 1},
+			Result{Received: 1, Rejected: 1, Unsent: 1},
 		},
 		"refused, and the sender has it": {
 			func(s story) {
@@ -73,7 +73,7 @@ func TestJoin(t *testing.T) {
 				s.receive(1, 2, message0(0))
 			},
 			func(s story) { s.send(other(0, -1)) },
-			Result{Sent: 1, Received: 1, Unsent: 1, Lost: 1},
+			Result{Sent: 1, Received: 1, Rejected: 1, Unsent: 1, Lost: 1},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -19,6 +19,7 @@ const (
 	callColdSend
 	callHotDelivery
 	callColdDelivery
+	callDeadLetter // from the send to the receive from the dead-letter queue
 )
 
 func (c call) String() string { return report.CallNames()[c] }

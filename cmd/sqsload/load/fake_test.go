@@ -28,6 +28,8 @@ type fake struct {
 	drop func(n int) bool
 	// refuse makes a send that is kept and answered with an error.
 	refuse func(n int) bool
+	// throttleStatus, if set, makes that error RequestThrottled with this HTTP status.
+	throttleStatus int
 
 	mu       sync.Mutex
 	messages []*stored
@@ -134,7 +136,11 @@ func (f *fake) serve(w http.ResponseWriter, r *http.Request) {
 		out = map[string]string{"QueueUrl": "http://fake/0/q"}
 	case "SendMessage":
 		if n := f.send(in.entry); f.refuse != nil && f.refuse(n) {
-			http.Error(w, `{"__type":"com.amazonaws.sqs#InvalidParameterValue"}`, http.StatusBadRequest)
+			code, status := "InvalidParameterValue", http.StatusBadRequest
+			if f.throttleStatus != 0 {
+				code, status = throttled, f.throttleStatus
+			}
+			http.Error(w, `{"__type":"com.amazonaws.sqs#`+code+`"}`, status)
 			return
 		}
 	case "ReceiveMessage":

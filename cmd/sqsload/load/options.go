@@ -64,6 +64,9 @@ type Options struct {
 	MaxPartitions int
 
 	Fail float64 // share of the received messages that is not deleted, as by a consumer that fails: below 1
+	// MaxReceives gives the queue a dead-letter queue with this maxReceiveCount, which the run drains. Every
+	// message must then be deleted or dead-lettered by the end of the run, or it counts as lost. 0 = none.
+	MaxReceives int
 	// Work is how long a receiver keeps its messages before it deletes them. It renews
 	// their visibility timeout whenever half of that has passed.
 	Work time.Duration

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -41,6 +42,9 @@ type run struct {
 	workers []*worker
 	topics  *topicSide   // nil: the load uses SQS alone
 	left    atomic.Int64 // messages that may still be sent
+
+	deadLetterQueues []sqs.Queue // one with MaxReceives, else none
+	collector        *worker     // drains it; nil without MaxReceives
 
 	settling atomic.Bool                        // everything is deleted from now on
 	enough   atomic.Pointer[context.CancelFunc] // ends the load; nil: there is none
@@ -97,12 +101,13 @@ func (r *run) chance(purpose int) *rand.Rand {
 func (r *run) removeQueues(out *report.Run) (err error) {
 	conn := sqs.NewConn(r.options.Endpoint, min(r.options.Timeout, removeTimeout), r.options.Signer)
 	defer func() { _ = conn.Close() }() // nothing is on its way
-	for i, queue := range r.queues {
+	queues := slices.Concat(r.queues, r.deadLetterQueues)
+	for i, queue := range queues {
 		if err = conn.DeleteQueue(queue); err == nil {
 			continue
 		}
-		if err = fmt.Errorf("queue %s is left behind: %w", queue.URL, err); i < len(r.queues)-1 {
-			err = fmt.Errorf("%w; so may be %d more", err, len(r.queues)-1-i)
+		if err = fmt.Errorf("queue %s is left behind: %w", queue.URL, err); i < len(queues)-1 {
+			err = fmt.Errorf("%w; so may be %d more", err, len(queues)-1-i)
 		}
 		if out != nil {
 			out.Notes = append(out.Notes, err.Error())
@@ -148,6 +153,13 @@ func (r *run) prepareQueue(conn *sqs.Conn, name string) (string, error) {
 		attributes["YdbMinActivePartitions"] = strconv.Itoa(o.Partitions)
 		attributes["YdbMaxActivePartitions"] = strconv.Itoa(o.MaxPartitions)
 	}
+	if o.MaxReceives > 0 {
+		policy, err := r.prepareDeadLetterQueue(conn, name, attributes)
+		if err != nil {
+			return "", err
+		}
+		attributes["RedrivePolicy"] = policy
+	}
 	queue, err := conn.CreateQueue(name, attributes)
 	if err == nil {
 		r.queues = append(r.queues, queue)
@@ -162,6 +174,9 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	r.ledger = ledger.New(begin, o.Visibility, o.producers(), o.groups())
 	if o.shared() {
 		r.ledger.Keep()
+	}
+	if o.MaxReceives > 0 {
+		r.ledger.RequireFinish()
 	}
 	r.series = series.New(series.Options{Start: begin, Calls: report.CallNames()})
 	for i := range o.Connections {
@@ -205,8 +220,10 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 		r.left.Store(1 << 62) // sends go on
 	}
 	out := r.describe(queue)
+	stopCollecting := r.collectDeadLetters(ctx)
 	trouble := r.load(ctx, queue, out)
 	out.Cut = r.finish(ctx)
+	stopCollecting()
 	r.topics.close()
 	sampling.stop()
 	whole := out.Cut == ""
@@ -233,6 +250,9 @@ func (r *run) load(ctx context.Context, queue string, out *report.Run) error {
 		r.series.Phase("warm-up", start)
 	}
 	r.series.Phase("measured", w.from)
+	if r.collector != nil {
+		r.collector.meter.begin(w)
+	}
 	loading, enough := context.WithCancel(ctx)
 	defer enough()
 	r.loading = loading
@@ -253,6 +273,9 @@ func (r *run) load(ctx context.Context, queue string, out *report.Run) error {
 	meters := r.topics.all()
 	for _, worker := range r.workers {
 		meters = append(meters, worker.meter)
+	}
+	if r.collector != nil {
+		meters = append(meters, r.collector.meter)
 	}
 	out.Measurement = summarize(meters, w, early)
 	used.report(out)
@@ -305,7 +328,7 @@ func (r *run) describe(queue string) *report.Run {
 	out := &report.Run{
 		Kind: report.Kind, Version: report.Version,
 		Scenario: string(o.Scenario), Endpoint: o.endpoints(), Queue: queue,
-		FIFO: o.FIFO, Groups: o.Groups, Skew: o.Skew, Fail: o.Fail, Partitions: o.Partitions, Most: o.MaxPartitions,
+		FIFO: o.FIFO, Groups: o.Groups, Skew: o.Skew, Fail: o.Fail, MaxReceives: o.MaxReceives, Partitions: o.Partitions, Most: o.MaxPartitions,
 		Connections: o.Connections, BodyBytes: o.BodyBytes, Rate: o.Rate,
 		Work: o.Work.Seconds(), Wait: max(o.Wait.Seconds(), 0), Seed: o.Seed,
 		Started: time.Now(), Checked: o.receives(),
@@ -348,8 +371,11 @@ func (r *run) reserve(n int) int {
 }
 
 // definite reports whether an error proves that a send did not happen. A fault of
-// the server's own (5xx) does not, nor does a broken connection.
+// the server's own (5xx) does not, nor does a broken connection. RequestThrottled always does.
 func definite(err error) bool {
 	var f *sqs.Failure
-	return errors.As(err, &f) && f.Status >= 400 && f.Status < 500
+	return errors.As(err, &f) && (f.Status >= 400 && f.Status < 500 || f.Code == throttled)
 }
+
+// throttled is the error code of a send that was rejected because of load. Nothing of it may be stored.
+const throttled = "RequestThrottled"

@@ -99,7 +99,7 @@ func (w *worker) sent(due time.Time, err error, refused []sqs.Refusal) {
 	w.answered(callSend, now)
 	for _, r := range refused {
 		w.meter.failed(callSend, r.Code, now)
-		w.run.unsent(w.ids[r.Index], r.SenderFault)
+		w.run.unsent(w.ids[r.Index], r.SenderFault || r.Code == throttled)
 		w.ids[r.Index] = untracked
 	}
 	for _, id := range w.ids {

@@ -65,7 +65,12 @@ func (r *run) settle(ctx context.Context) (cut string) {
 	begin := time.Now()
 	o := &r.options
 	queue := newRest(r.remaining, o.Visibility+settleExtra, begin)
-	if queue.over(begin) && r.topics == nil {
+	// A rejected send that was stored anyway is not owed, so it shows only if the queue is read to its end.
+	sweep := 0
+	if r.ledger.Result(false).Rejected > 0 {
+		sweep = len(r.queues)
+	}
+	if queue.over(begin) && r.topics == nil && sweep == 0 {
 		return ""
 	}
 	r.settling.Store(true)
@@ -74,17 +79,24 @@ func (r *run) settle(ctx context.Context) (cut string) {
 	watch := r.interruptSilence()
 	end := begin.Add(max(settleLimit, o.Duration, 2*(o.Visibility+settleExtra)))
 	r.phase(ctx, window{}, pacer{}, end, func(w *worker) func(time.Time) bool {
+		empty := 0 // consecutive responses without a message of this run
 		return func(due time.Time) bool {
-			if queue.over(time.Now()) || w.conn.Interrupted() {
+			if queue.over(time.Now()) && empty >= sweep || w.conn.Interrupted() {
 				return false
 			}
 			w.take(due, batchSize)
+			switch {
+			case w.got > 0 && len(w.ids) > 0:
+				empty = 0
+			case w.backoff == 0:
+				empty++
+			}
 			return true
 		}
 	})
 	watch()
 	switch {
-	case r.ledger.Missing() > 0 && r.unanswered() >= silence:
+	case r.ledger.Owed() > 0 && r.unanswered() >= silence:
 		return silent
 	case !queue.over(time.Now()):
 		return behind
@@ -98,7 +110,7 @@ func (r *run) remaining() int64 {
 	if r.options.shared() {
 		return 1<<62 - r.ledger.Seen()
 	}
-	return r.ledger.Missing()
+	return r.ledger.Owed()
 }
 
 // settleReaders waits for the readers of the topic, which go on by themselves.

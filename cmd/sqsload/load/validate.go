@@ -58,6 +58,10 @@ func (o *Options) validateReceivers() error {
 	switch {
 	case !(o.Fail >= 0 && o.Fail < 1):
 		return fmt.Errorf("fail: want a share from 0 to below 1, not %g", o.Fail)
+	case o.MaxReceives < 0 || o.MaxReceives > maxMaxReceives:
+		return fmt.Errorf("max-receives: want 0 to %d, not %d", maxMaxReceives, o.MaxReceives)
+	case o.MaxReceives > 0 && (o.Queues > 1 || o.shared() || !o.receives()):
+		return errors.New("max-receives: requires one queue, one process and a scenario that receives")
 	case o.Work < 0 || o.Work > time.Hour:
 		return fmt.Errorf("work: want 0 to 1h, not %s", o.Work)
 	case o.Wait > 20*time.Second || o.Wait > 0 && o.Wait%time.Second != 0:

@@ -23,6 +23,7 @@ type worker struct {
 	index    int // among the workers of this process
 	producer int // among those of all
 	run      *run
+	queues   []sqs.Queue
 	conn     *sqs.Conn
 	meter    *meter
 	timer    *time.Timer
@@ -48,7 +49,7 @@ type worker struct {
 func newWorker(r *run, index int) *worker {
 	o := &r.options
 	w := &worker{
-		index: index, producer: o.firstProducer() + index, run: r, at: index % o.Queues,
+		index: index, producer: o.firstProducer() + index, run: r, queues: r.queues, at: index % o.Queues,
 		conn:  sqs.NewConn(o.Endpoint, o.Timeout, o.Signer, o.Others...),
 		meter: newMeter(index, r.series),
 		timer: time.NewTimer(time.Hour),
@@ -95,7 +96,7 @@ func (w *worker) answered(c call, at time.Time) {
 	}
 }
 
-func (w *worker) queue() sqs.Queue { return w.run.queues[w.at] }
+func (w *worker) queue() sqs.Queue { return w.queues[w.at] }
 
 // step is one operation of the scenario.
 func (w *worker) step(due time.Time) (more bool) {

@@ -59,6 +59,12 @@ func newRunView(r *report.Run, suffix string) runView {
 		{"damaged", l.Corrupt, true},
 		{"refused and yet there", l.Unsent, true},
 	}
+	if l.Rejected > 0 {
+		v.Counts = append(v.Counts, count{"rejected sends", l.Rejected, false})
+	}
+	if r.MaxReceives > 0 {
+		v.Counts = append(v.Counts, count{"dead-lettered", l.DeadLettered, false})
+	}
 	for _, reader := range r.Readers {
 		l := reader.Ledger
 		v.Readers = append(v.Readers, fmt.Sprintf("Topic consumer %s: read %d, again %d, committed %d, broken promises %d.", reader.Consumer, l.Received, l.Again, l.Deleted, l.Broken()))

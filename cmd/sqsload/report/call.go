@@ -90,6 +90,6 @@ func (c Call) latencies() (*hdrhistogram.Histogram, error) {
 func CallNames() []string {
 	return []string{
 		"send", "receive", "delete", "renew", "topic write", "topic read", "delivery", "life",
-		"hot group: send", "others: send", "hot group: delivery", "others: delivery",
+		"hot group: send", "others: send", "hot group: delivery", "others: delivery", "dead letter",
 	}
 }

@@ -27,8 +27,9 @@ type Run struct {
 	Queue       string    `json:"queue"`
 	FIFO        bool      `json:"fifo"`
 	Groups      int       `json:"groups,omitempty"`
-	Skew        float64   `json:"skew,omitempty"` // exponent of a Zipf distribution over the groups
-	Fail        float64   `json:"fail,omitempty"` // share of the received messages that was not deleted on purpose
+	Skew        float64   `json:"skew,omitempty"`         // exponent of a Zipf distribution over the groups
+	Fail        float64   `json:"fail,omitempty"`         // share of the received messages that was not deleted on purpose
+	MaxReceives int       `json:"max_receives,omitempty"` // of the redrive policy; 0: no dead-letter queue
 	Partitions  int       `json:"partitions,omitempty"`
 	Most        int       `json:"partitions_max,omitempty"`
 	Connections int       `json:"connections"`

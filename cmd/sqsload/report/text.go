@@ -91,6 +91,12 @@ func (r *Run) verdict() string {
 	}
 	text := fmt.Sprintf("sent %d, without an answer %d, received %d, again after a lease %d, deleted %d, of others %d\n",
 		l.Sent, l.Unsure, l.Received, l.Again, l.Deleted, l.Foreign)
+	if l.Rejected > 0 {
+		text += fmt.Sprintf("rejected sends %d\n", l.Rejected)
+	}
+	if r.MaxReceives > 0 {
+		text += fmt.Sprintf("dead-lettered %d (maxReceiveCount %d)\n", l.DeadLettered, r.MaxReceives)
+	}
 	if r.Instance > 0 && r.Cut == "" && r.Broken() == 0 {
 		return text + fmt.Sprintf("check so far: nothing doubled, out of order or damaged; whether something is lost is known when the reports of all %d instances are joined (sqsload merge)\n", r.Instances)
 	}

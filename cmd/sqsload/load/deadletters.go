@@ -1,0 +1,88 @@
+package load
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"sqsgate/cmd/sqsload/sqs"
+)
+
+// maxMaxReceives is the largest maxReceiveCount of a redrive policy.
+const maxMaxReceives = 1000
+
+// prepareDeadLetterQueue creates the dead-letter queue of the named queue, with the same attributes,
+// and returns the redrive policy that points to it.
+func (r *run) prepareDeadLetterQueue(conn *sqs.Conn, name string, attributes map[string]string) (policy string, err error) {
+	if base, fifo := strings.CutSuffix(name, ".fifo"); fifo {
+		name = base + "-dlq.fifo"
+	} else {
+		name += "-dlq"
+	}
+	queue, err := conn.CreateQueue(name, attributes)
+	if err != nil {
+		return "", err
+	}
+	r.deadLetterQueues = append(r.deadLetterQueues, queue)
+	var out struct{ Attributes struct{ QueueArn string } }
+	if err := conn.Call("GetQueueAttributes", map[string]any{"QueueUrl": queue.URL, "AttributeNames": []string{"QueueArn"}}, &out); err != nil {
+		return "", fmt.Errorf("getting the ARN of queue %s: %w", name, err)
+	}
+	text, err := json.Marshal(map[string]any{"deadLetterTargetArn": out.Attributes.QueueArn, "maxReceiveCount": r.options.MaxReceives})
+	return string(text), err
+}
+
+// collectDeadLetters drains the dead-letter queue on a connection of its own until stop is called.
+func (r *run) collectDeadLetters(ctx context.Context) (stop func()) {
+	if r.options.MaxReceives == 0 {
+		return func() {}
+	}
+	w := newWorker(r, len(r.workers))
+	w.queues, r.collector = r.deadLetterQueues, w
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for pause(ctx, w.timer, time.Now().Add(w.backoff)) {
+			w.takeDeadLetters()
+		}
+		_ = w.conn.Close() // no request is in flight
+	}()
+	return func() {
+		cancel()
+		w.conn.Interrupt()
+		<-done
+	}
+}
+
+// takeDeadLetters receives from the dead-letter queue, records the messages and deletes them.
+func (w *worker) takeDeadLetters() {
+	var err error
+	w.incoming, err = w.conn.Receive(w.queue(), batchSize, time.Second, w.incoming[:0])
+	now := time.Now()
+	if err != nil {
+		w.failed(callDeadLetter, err, now)
+		return
+	}
+	w.answered(callDeadLetter, now)
+	if len(w.incoming) == 0 {
+		return
+	}
+	var due []time.Time
+	for _, m := range w.incoming {
+		if n, ours := w.run.read(m); ours {
+			w.run.ledger.DeadLettered(n.id, now)
+			due = append(due, n.due)
+		}
+	}
+	w.meter.delivered(callDeadLetter, due, now)
+	rejected, err := w.conn.DeleteBatch(w.queue(), w.incoming)
+	if err != nil {
+		w.failed(callDeadLetter, err, time.Now())
+	}
+	for _, r := range rejected {
+		w.meter.failed(callDeadLetter, r.Code, time.Now())
+	}
+}

@@ -1,0 +1,28 @@
+package load
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A throttled send that is stored anyway is found even if it is the last one, which no receiver waits for.
+func TestThrottledSendIsStored(t *testing.T) {
+	for _, status := range []int{http.StatusForbidden, http.StatusServiceUnavailable} {
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := &fake{refuse: func(n int) bool { return n == 20 }, throttleStatus: status}
+				endpoint, stop := server.start(t)
+				defer stop()
+				r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: Life, Connections: 1, Messages: 20, Duration: time.Minute})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if l := r.Ledger; l.Sent != 19 || l.Rejected != 1 || l.Unsent != 1 {
+					t.Errorf("%+v, want 19 sent and one rejected that was stored", l)
+				}
+			})
+		})
+	}
+}
