@@ -1,0 +1,298 @@
+package main
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc/test/bufconn"
+
+	"sqsgate/topicd"
+)
+
+// The types below are expected.json of an archive; testdata/released/write.go creates it.
+type (
+	releasedData struct {
+		Written time.Time
+		Queues  map[string]releasedQueue
+	}
+	releasedQueue struct {
+		Attributes, Tags map[string]string
+		Messages         []releasedMessage
+	}
+	releasedMessage struct {
+		State               string
+		Send                map[string]any // the request
+		MessageID, Sequence string
+		Receives            int
+		ReceiptHandle       string
+	}
+)
+
+// TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
+// was written, so its messages and leases never age.
+func TestReleasedData(t *testing.T) {
+	for _, release := range []struct {
+		commit       string
+		validHandles bool // the format of its receipt handles is still accepted
+	}{{"83272d2", false}, {"14ebcc1", true}} {
+		t.Run(release.commit, func(t *testing.T) {
+			dir, want := unpackRelease(t, release.commit)
+			if _, err := topicd.VerifyStore(t.Context(), dir, nil); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Test(t, func(t *testing.T) {
+				<-time.After(time.Until(want.Written))
+				g := startEmbedded(t, dir)
+				g.checkQueues(want)
+				// From here on the directory has old and new records.
+				deletedByHandle, returning := []string{"in flight, to delete"}, []string{"in flight"}
+				if !release.validHandles {
+					deletedByHandle, returning = nil, append(returning, deletedByHandle...)
+				}
+				for name, q := range want.Queues {
+					for _, m := range q.inState(deletedByHandle...) {
+						g.call("DeleteMessage", name, map[string]any{"ReceiptHandle": m.ReceiptHandle}, nil)
+					}
+					g.checkDeduplication(name, q)
+				}
+				g.checkReceives(want, "visible")
+				g.stop()
+
+				g = startEmbedded(t, dir)
+				g.checkReceives(want)
+				<-time.After(time.Until(want.Written.Add(400 * time.Second)))
+				g.checkReceives(want, "delayed")
+				<-time.After(time.Until(want.Written.Add(600 * time.Second)))
+				g.checkReceives(want, returning...)
+				g.checkNewMessages(want)
+			})
+		})
+	}
+}
+
+func unpackRelease(t *testing.T, commit string) (dataDir string, want releasedData) {
+	t.Helper()
+	archive, err := zip.OpenReader(filepath.Join("testdata", "released", commit+".zip"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	if err := errors.Join(os.CopyFS(dir, archive), archive.Close()); err != nil {
+		t.Fatal(err)
+	}
+	expected, err := os.ReadFile(filepath.Join(dir, "expected.json"))
+	if err := errors.Join(err, json.Unmarshal(expected, &want)); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, "data"), want
+}
+
+func (q releasedQueue) inState(states ...string) []releasedMessage {
+	return slices.DeleteFunc(slices.Clone(q.Messages), func(m releasedMessage) bool { return !slices.Contains(states, m.State) })
+}
+
+// embeddedGateway is `sqsgate serve` with default settings inside a synctest bubble.
+type embeddedGateway struct {
+	t       *testing.T
+	process *gatewayProcess // nil after stop
+}
+
+func startEmbedded(t *testing.T, dir string) *embeddedGateway {
+	t.Helper()
+	const anyPort = "127.0.0.1:0"
+	line, err := parseAgain([]string{"serve", "--data-dir", dir, "--listen", anyPort, "--admin-listen", anyPort, "--topic-listen", anyPort}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg, err := line.Serve.Resolved()
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	p := &gatewayProcess{cfg: cfg, log: log, reg: prometheus.NewRegistry(), failed: make(chan error, 6)}
+	g := &embeddedGateway{t: t, process: p}
+	t.Cleanup(g.stop)
+	// Virtual time stands still while a goroutine waits on a real socket.
+	inMemory := func(context.Context) (err error) {
+		for _, lis := range []*net.Listener{&p.sqs, &p.admin, &p.topic} {
+			err = errors.Join(err, (*lis).Close())
+			*lis = addressedListener{Listener: bufconn.Listen(1), addr: (*lis).Addr()}
+		}
+		return err
+	}
+	for _, step := range []func(context.Context) error{p.listen, inMemory, p.connect, p.assemble, p.serve} {
+		if err := step(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.awaitCatalog(t.Context())
+	return g
+}
+
+type addressedListener struct {
+	net.Listener
+	addr net.Addr
+}
+
+func (l addressedListener) Addr() net.Addr { return l.addr }
+
+func (g *embeddedGateway) stop() {
+	if g.process == nil {
+		return
+	}
+	if err := g.process.stop(); err != nil {
+		g.t.Error(err)
+	}
+	g.process = nil
+}
+
+// call expects success and decodes the response into out, unless that is nil.
+func (g *embeddedGateway) call(action, queue string, params map[string]any, out any) {
+	g.t.Helper()
+	all := map[string]any{"QueueUrl": "http://localhost/000000000000/" + queue}
+	maps.Copy(all, params)
+	body, err := json.Marshal(all)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	request := httptest.NewRequestWithContext(g.t.Context(), http.MethodPost, "http://localhost/", bytes.NewReader(body))
+	request.Header.Set("Content-Type", "application/x-amz-json-1.0")
+	request.Header.Set("X-Amz-Target", "AmazonSQS."+action)
+	response := httptest.NewRecorder()
+	g.process.edge.Handler().ServeHTTP(response, request)
+	if response.Code != http.StatusOK {
+		g.t.Fatalf("%s on %s: %d %s", action, queue, response.Code, response.Body)
+	}
+	if out != nil && response.Body.Len() > 0 {
+		if err := json.Unmarshal(response.Body.Bytes(), out); err != nil {
+			g.t.Fatalf("%s on %s: %v", action, queue, err)
+		}
+	}
+}
+
+// checkQueues compares the list of queues and their attributes, counts and tags. Later releases may add attributes.
+func (g *embeddedGateway) checkQueues(want releasedData) {
+	g.t.Helper()
+	var list struct{ QueueURLs []string }
+	g.call("ListQueues", "", nil, &list)
+	var names []string
+	for _, url := range list.QueueURLs {
+		names = append(names, path.Base(url))
+	}
+	slices.Sort(names)
+	if diff := cmp.Diff(slices.Sorted(maps.Keys(want.Queues)), names); diff != "" {
+		g.t.Errorf("queues (-want +got):\n%s", diff)
+	}
+	for name, q := range want.Queues {
+		got := releasedQueue{Messages: q.Messages}
+		g.call("GetQueueAttributes", name, map[string]any{"AttributeNames": []string{"All"}}, &got)
+		g.call("ListQueueTags", name, nil, &got)
+		maps.DeleteFunc(got.Attributes, func(key, _ string) bool { _, known := q.Attributes[key]; return !known })
+		if diff := cmp.Diff(q, got); diff != "" {
+			g.t.Errorf("queue %s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+// checkDeduplication repeats the sends to a FIFO queue. That none is stored again shows in checkReceives.
+func (g *embeddedGateway) checkDeduplication(name string, q releasedQueue) {
+	g.t.Helper()
+	for _, m := range q.Messages {
+		if m.Sequence == "" {
+			continue
+		}
+		var got struct{ MessageID, SequenceNumber string }
+		g.call("SendMessage", name, m.Send, &got)
+		if got.MessageID != m.MessageID || got.SequenceNumber != m.Sequence {
+			g.t.Errorf("repeated send to %s: %+v, want ID %s and sequence number %s", name, got, m.MessageID, m.Sequence)
+		}
+	}
+}
+
+// delivery is what is compared of a received message.
+type delivery struct {
+	MessageID, Body, Group, Receives string
+	MessageAttributes                any
+}
+
+// drain receives and deletes all visible messages of a queue, and returns them by body.
+func (g *embeddedGateway) drain(name string) map[string][]delivery {
+	g.t.Helper()
+	all := map[string][]delivery{}
+	for range 20 {
+		var out struct {
+			Messages []struct {
+				delivery
+				ReceiptHandle string
+				Attributes    map[string]string
+			}
+		}
+		g.call("ReceiveMessage", name, map[string]any{
+			"MaxNumberOfMessages": 10, "WaitTimeSeconds": 1, "AttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"},
+		}, &out)
+		if len(out.Messages) == 0 {
+			break
+		}
+		for _, m := range out.Messages {
+			m.Group, m.Receives = m.Attributes["MessageGroupId"], m.Attributes["ApproximateReceiveCount"]
+			all[m.Body] = append(all[m.Body], m.delivery)
+			g.call("DeleteMessage", name, map[string]any{"ReceiptHandle": m.ReceiptHandle}, nil)
+		}
+	}
+	return all
+}
+
+// checkReceives checks that exactly the messages that were in one of the states are visible, and deletes them.
+func (g *embeddedGateway) checkReceives(data releasedData, states ...string) {
+	g.t.Helper()
+	for name, q := range data.Queues {
+		want := map[string][]delivery{}
+		for _, m := range q.inState(states...) {
+			body := fmt.Sprint(m.Send["MessageBody"])
+			group, _ := m.Send["MessageGroupId"].(string)
+			want[body] = []delivery{{m.MessageID, body, group, strconv.Itoa(m.Receives + 1), m.Send["MessageAttributes"]}}
+		}
+		if diff := cmp.Diff(want, g.drain(name)); diff != "" {
+			g.t.Errorf("messages %q of %s (-want +got):\n%s", states, name, diff)
+		}
+	}
+}
+
+// checkNewMessages checks that every queue delivers a new message, whose ID none of its old messages has.
+func (g *embeddedGateway) checkNewMessages(data releasedData) {
+	g.t.Helper()
+	for name, q := range data.Queues {
+		g.call("SetQueueAttributes", name, map[string]any{"Attributes": map[string]string{"DelaySeconds": "0"}}, nil)
+		send := map[string]any{"MessageBody": "new"}
+		if path.Ext(name) == ".fifo" {
+			send["MessageGroupId"], send["MessageDeduplicationId"] = "group-0", "new"
+		}
+		var sent struct{ MessageID string }
+		g.call("SendMessage", name, send, &sent)
+		if got := g.drain(name); len(got) != 1 || len(got["new"]) != 1 || got["new"][0].MessageID != sent.MessageID {
+			g.t.Errorf("%s delivered %+v, want only the new message %s", name, got, sent.MessageID)
+		}
+		if slices.ContainsFunc(q.Messages, func(m releasedMessage) bool { return m.MessageID == sent.MessageID }) {
+			g.t.Errorf("a new message of %s has the old ID %s", name, sent.MessageID)
+		}
+	}
+}

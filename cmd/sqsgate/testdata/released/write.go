@@ -1,0 +1,224 @@
+//go:build ignore
+
+// Write has a released binary fill a data directory, and archives it for TestReleasedData:
+//
+//	go run write.go PATH/TO/sqsgate COMMIT.zip
+//
+// The archive holds the directory as data/, and expected.json with what the binary reported about
+// its queues and messages. Add an archive for each release, and never replace one.
+package main
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+)
+
+type object = map[string]any
+
+// The types below are those of ../../released_test.go.
+type (
+	release struct {
+		Written time.Time
+		Queues  map[string]*queue
+	}
+	queue struct {
+		Attributes, Tags map[string]string
+		Messages         []*message
+	}
+	message struct {
+		State         string
+		Send          object // the request
+		MessageID     string
+		Sequence      string `json:",omitempty"`
+		Receives      int    `json:",omitempty"`
+		ReceiptHandle string `json:",omitempty"`
+	}
+)
+
+type writer struct {
+	release
+	address string
+}
+
+func main() {
+	dir, err := os.MkdirTemp("", "released-")
+	must(err)
+	defer func() { must(os.RemoveAll(dir)) }()
+	w := &writer{release: release{Queues: map[string]*queue{}}}
+	// A graceful stop writes snapshots, and the next start moves them into tables. A kill leaves journal
+	// records in the write-ahead log.
+	w.session(dir, "stopped", syscall.SIGTERM)
+	w.session(dir, "killed", syscall.SIGKILL)
+	w.Written = time.Now().UTC()
+
+	expected, err := json.MarshalIndent(w.release, "", "  ")
+	must(errors.Join(err, os.WriteFile(filepath.Join(dir, "expected.json"), expected, 0o600)))
+	var archive bytes.Buffer
+	z := zip.NewWriter(&archive)
+	must(errors.Join(z.AddFS(os.DirFS(dir)), z.Close(), os.WriteFile(os.Args[2], archive.Bytes(), 0o644)))
+}
+
+// session starts the binary, fills queues whose names begin with prefix, and ends it with the signal.
+func (w *writer) session(dir, prefix string, end syscall.Signal) {
+	ready := filepath.Join(dir, "ready.json")
+	cmd := exec.Command(os.Args[1], "serve", "--data-dir", filepath.Join(dir, "data"), "--ready-file", ready, "--log-level", "warn",
+		"--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--topic-listen", "127.0.0.1:0")
+	cmd.Stderr = os.Stderr
+	must(cmd.Start())
+	defer func() {
+		must(cmd.Process.Signal(end))
+		_ = cmd.Wait() // a kill is an error
+		must(os.RemoveAll(ready))
+	}()
+	var addresses struct{ SQS string }
+	await("the start", func() bool {
+		data, err := os.ReadFile(ready)
+		return err == nil && json.Unmarshal(data, &addresses) == nil
+	})
+	w.address = addresses.SQS
+
+	w.fill(prefix, "")
+	w.fill(prefix, ".fifo")
+	w.create(prefix+"-delayed.fifo", object{"DelaySeconds": "400"})
+	w.send(prefix+"-delayed.fifo", "delayed", object{})
+	w.create(prefix+"-purged", object{})
+	w.send(prefix+"-purged", "deleted", object{})
+	w.call("PurgeQueue", prefix+"-purged", object{}, nil)
+	w.send(prefix+"-purged", "visible", object{})
+	w.create(prefix+"-gone", object{})
+	w.send(prefix+"-gone", "deleted", object{})
+	w.call("DeleteQueue", prefix+"-gone", object{}, nil)
+	delete(w.Queues, prefix+"-gone")
+
+	time.Sleep(2 * time.Second) // the counts are approximate
+	for name, q := range w.Queues {
+		w.call("GetQueueAttributes", name, object{"AttributeNames": []string{"All"}}, q)
+		w.call("ListQueueTags", name, object{}, q)
+	}
+}
+
+// fill creates a queue and its dead-letter queue, with a message in each state.
+func (w *writer) fill(prefix, suffix string) {
+	name, dlq := prefix+suffix, prefix+"-dlq"+suffix
+	w.create(dlq, object{"MessageRetentionPeriod": "1209600"})
+	w.create(name, object{
+		"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + dlq + `","maxReceiveCount":2}`,
+	})
+	w.call("SetQueueAttributes", name, object{"Attributes": object{"VisibilityTimeout": "45", "MaximumMessageSize": "65536"}}, nil)
+	w.call("TagQueue", name, object{"Tags": object{"team": "платежи", "stage": "test", "removed": "soon"}}, nil)
+	w.call("UntagQueue", name, object{"TagKeys": []string{"removed"}}, nil)
+
+	// The first message stays unfinished, so that the committed offset does not cover the finished ones.
+	w.receive(name, w.send(name, "in flight", object{}), 600)
+	w.receive(name, w.send(name, "in flight, to delete", object{}), 600)
+	deleted := w.send(name, "deleted", object{})
+	w.receive(name, deleted, 600)
+	w.call("DeleteMessage", name, object{"ReceiptHandle": deleted.ReceiptHandle}, nil)
+
+	dead := w.send(name, "deleted", object{})
+	w.receive(name, dead, 0)
+	w.receive(name, dead, 0)
+	await("the move to "+dlq, func() bool {
+		w.call("ReceiveMessage", name, object{}, nil)
+		var out queue
+		w.call("GetQueueAttributes", dlq, object{"AttributeNames": []string{"All"}}, &out)
+		return out.Attributes["ApproximateNumberOfMessages"] == "1"
+	})
+	// The receive count of a dead letter includes the receives from its source.
+	w.Queues[dlq].Messages = []*message{{State: "visible", Send: dead.Send, MessageID: dead.MessageID, Receives: dead.Receives}}
+
+	w.receive(name, w.send(name, "visible", object{}), 0)
+	w.send(name, "visible", object{})
+	if suffix == "" {
+		w.send(name, "delayed", object{"DelaySeconds": 400})
+	}
+}
+
+func (w *writer) create(name string, attributes object) {
+	if filepath.Ext(name) == ".fifo" {
+		attributes["FifoQueue"] = "true"
+	}
+	w.call("CreateQueue", "", object{"QueueName": name, "Attributes": attributes}, nil)
+	w.Queues[name] = &queue{}
+}
+
+func (w *writer) send(name, state string, request object) *message {
+	q := w.Queues[name]
+	n := strconv.Itoa(len(q.Messages))
+	request["MessageBody"] = "message " + n + " of " + name + " ✓"
+	request["MessageAttributes"] = object{
+		"text":   object{"DataType": "String", "StringValue": "größe"},
+		"number": object{"DataType": "Number.int", "StringValue": n},
+		"bytes":  object{"DataType": "Binary", "BinaryValue": []byte{0, 1, 255}},
+	}
+	if filepath.Ext(name) == ".fifo" {
+		request["MessageGroupId"], request["MessageDeduplicationId"] = "group-"+n, "id-"+n
+	}
+	var out struct{ MessageID, SequenceNumber string }
+	w.call("SendMessage", name, request, &out)
+	m := &message{State: state, Send: request, MessageID: out.MessageID, Sequence: out.SequenceNumber}
+	q.Messages = append(q.Messages, m)
+	return m
+}
+
+// receive receives m, which must be the only visible message, and sets its visibility timeout in seconds.
+func (w *writer) receive(name string, m *message, visibility int) {
+	var out struct{ Messages []message }
+	w.call("ReceiveMessage", name, object{"WaitTimeSeconds": 10}, &out)
+	if len(out.Messages) != 1 || out.Messages[0].MessageID != m.MessageID {
+		panic(fmt.Sprintf("received %+v from %s, want %s", out.Messages, name, m.MessageID))
+	}
+	m.Receives, m.ReceiptHandle = m.Receives+1, out.Messages[0].ReceiptHandle
+	w.call("ChangeMessageVisibility", name, object{"ReceiptHandle": m.ReceiptHandle, "VisibilityTimeout": visibility}, nil)
+}
+
+func (w *writer) call(action, name string, params object, out any) {
+	all := object{}
+	if name != "" {
+		all["QueueUrl"] = "http://" + w.address + "/000000000000/" + name
+	}
+	for key, value := range params {
+		all[key] = value
+	}
+	body, err := json.Marshal(all)
+	must(err)
+	request, err := http.NewRequest(http.MethodPost, "http://"+w.address, bytes.NewReader(body))
+	must(err)
+	request.Header.Set("Content-Type", "application/x-amz-json-1.0")
+	request.Header.Set("X-Amz-Target", "AmazonSQS."+action)
+	response, err := http.DefaultClient.Do(request)
+	must(err)
+	body, err = io.ReadAll(response.Body)
+	must(errors.Join(err, response.Body.Close()))
+	if response.StatusCode != http.StatusOK {
+		panic(fmt.Sprintf("%s on %s: %s", action, name, body))
+	}
+	if out != nil && len(body) > 0 {
+		must(json.Unmarshal(body, out))
+	}
+}
+
+func await(what string, done func() bool) {
+	for deadline := time.Now().Add(20 * time.Second); !done(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			panic("timed out waiting for " + what)
+		}
+	}
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
