@@ -142,7 +142,7 @@ func (g *gate) enter(t *ticket) {
 }
 
 // late reports whether a ticket behind so many bytes would miss its share of the call's timeout.
-func (g *gate) late(now time.Time, t *ticket, ahead int64, share time.Duration) bool {
+func (g *gate) late(now time.Time, t *ticket, ahead int64, share int) bool {
 	took := g.drain.estimate(now, ahead+t.size)
 	return took > 0 && t.call.past(now.Add(took), share)
 }

@@ -195,8 +195,8 @@ func (c *call) wait(ctx context.Context) {
 	<-c.done
 }
 
-// past reports whether a time is beyond a share of the call's timeout, given in percent. No
-// time is for a call without a deadline.
-func (c *call) past(at time.Time, share time.Duration) bool {
-	return c.timeout > 0 && at.Sub(c.began) > c.timeout/100*share
+// past reports whether a time is beyond a share of the call's timeout, given in percent. It is
+// always false for a call without a deadline.
+func (c *call) past(at time.Time, share int) bool {
+	return c.timeout > 0 && at.Sub(c.began) > c.timeout/100*time.Duration(share)
 }
