@@ -29,8 +29,8 @@ help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
-build: ## build bin/sqsgate and bin/sqsload
-	go build $(BUILDFLAGS) -pgo=$(PGO) -o bin/ ./cmd/sqsgate ./cmd/sqsload
+build: ## build bin/sqsgate, bin/sqsload and bin/sqsimport
+	go build $(BUILDFLAGS) -pgo=$(PGO) -o bin/ ./cmd/sqsgate ./cmd/sqsload ./cmd/sqsimport
 
 .PHONY: run
 run: build ## build and start the gateway with the embedded topic server

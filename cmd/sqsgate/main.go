@@ -31,6 +31,7 @@ type commandLine struct {
 	Queues   queuesCommand   `cmd:"" help:"Print the queues of a running gateway, or the partitions of one, from its admin port."`
 	Gateways gatewaysCommand `cmd:"" help:"Print the gateways of a database as a running one knows them, from its admin port."`
 	Store    storeCommand    `cmd:"" help:"Look after a data directory while no server runs on it."`
+	Import   importCommand   `cmd:"" help:"Translate the queues of an ElasticMQ or GoAWS file, or of a running SQS endpoint, into a file for --config."`
 	Version  versionCommand  `cmd:"" help:"Print version, commit and Go version."`
 }
 

@@ -19,6 +19,7 @@ type layer struct {
 // sideways to a leaf, never up.
 var layers = []layer{
 	{"cmd/sqsgate", []string{"config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
+	{"cmd/sqsimport", []string{"gateway/api", "internal/migrate"}, "a client of two SQS endpoints"},
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
@@ -32,6 +33,8 @@ var layers = []layer{
 
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
 	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
+	{"internal/migrate", []string{"gateway/api", "internal/human"}, "translates the configuration of other servers"},
+	{"internal/human", nil, "a leaf"},
 	{"internal/ondemand", nil, "a leaf"},
 	{"internal/packed", nil, "a leaf"},
 	{"internal/repeats", nil, "a leaf"},
@@ -40,7 +43,7 @@ var layers = []layer{
 	{"internal/rename", nil, "a tool for whoever hosts the module"},
 
 	{"topicd", []string{"topicd"}, "a server of its own, which shares no code with the gateway: they meet in the Topic API"},
-	{"config", []string{"codec", "gateway/api"}, "settings are plain data; names and numbers come from where they are used"},
+	{"config", []string{"codec", "gateway/api", "internal/human"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
 	{"e2e", nil, "only tests"},
 	{"docs", nil, "only tests"},
@@ -115,7 +118,7 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"github.com/ydb-platform/ydb-go-sdk", []string{"internal/ydb", "topicd/topictest", "cmd/sqsload/topic", "e2e"}}, // the load test's clients are users of the SDK
 		{"github.com/fullstorydev/grpchan", []string{"internal/ydb"}},
 		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e"}},
-		{"github.com/aws", []string{"cmd/sqsload", "e2e", "worker"}},
+		{"github.com/aws", []string{"cmd/sqsload", "cmd/sqsimport", "e2e", "worker"}},
 		{"github.com/alecthomas/kong", []string{"config", "cmd"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
 		{"testing", []string{"topicd/topictest", "e2e"}},

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"sqsgate/internal/migrate"
+)
+
+// importCommand translates files itself, and leaves endpoints to sqsimport, which links the AWS SDK.
+type importCommand struct {
+	migrate.Flags
+}
+
+// Help is shown by `sqsgate import --help`.
+func (*importCommand) Help() string {
+	return `Examples:
+
+	sqsgate import elasticmq.conf > sqsgate.yaml
+	sqsgate import http://localhost:4566 --messages --to http://127.0.0.1:9324`
+}
+
+// Run prints the configuration, and on standard error what it could not translate.
+func (c *importCommand) Run(p *process) error {
+	if !c.IsEndpoint() {
+		plan, err := migrate.ReadFile(c.Source, c.Environment)
+		if err != nil {
+			return err
+		}
+		return plan.WriteYAML(p.stdout, p.stderr)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	program, err := exec.LookPath(filepath.Join(filepath.Dir(self), "sqsimport"))
+	if err != nil {
+		program, err = exec.LookPath("sqsimport")
+	}
+	if err != nil {
+		return fmt.Errorf("importing from an endpoint needs the sqsimport program, which `make build` puts next to sqsgate: %w", err)
+	}
+	args := os.Args[slices.Index(os.Args, "import")+1:]
+	return syscall.Exec(program, append([]string{program}, args...), os.Environ())
+}

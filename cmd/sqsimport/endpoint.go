@@ -1,0 +1,216 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/gateway/api"
+	"sqsgate/internal/migrate"
+)
+
+const (
+	// requestTimeout bounds one HTTP request; the SDK retries after it.
+	requestTimeout = 20 * time.Second
+	// maxQueues bounds the listing of a server that never stops returning pages.
+	maxQueues = 100_000
+)
+
+// endpoint is an SQS server and the URLs of its queues by name.
+type endpoint struct {
+	*sqs.Client
+	urls map[string]*string
+}
+
+func newEndpoint(cfg aws.Config, address string) *endpoint {
+	return &endpoint{urls: map[string]*string{}, Client: sqs.NewFromConfig(cfg, func(o *sqs.Options) {
+		o.BaseEndpoint, o.Region, o.RetryMaxAttempts = &address, cmp.Or(o.Region, api.DefaultRegion), 5
+		o.HTTPClient = awshttp.NewBuildableClient().WithTimeout(requestTimeout)
+		if client, ok := cfg.HTTPClient.(*awshttp.BuildableClient); ok { // it may have a CA bundle
+			o.HTTPClient = client.WithTimeout(requestTimeout)
+		}
+	})}
+}
+
+func placeholderCredentials() aws.CredentialsProvider {
+	return credentials.NewStaticCredentialsProvider("test", "test", "")
+}
+
+// connectSource uses the AWS configuration. Only for Amazon's own hosts does it ask the instance
+// metadata service; other servers get placeholder credentials if none are configured.
+func connectSource(ctx context.Context, flags *migrate.Flags) (*endpoint, error) {
+	u, err := url.Parse(flags.Source)
+	if err != nil {
+		return nil, err
+	}
+	region, metadata := flags.FromRegion, imds.ClientDisabled
+	amazon := regexp.MustCompile(`^sqs(?:-fips)?\.([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`).FindStringSubmatch(u.Hostname())
+	if amazon != nil {
+		region, metadata = cmp.Or(region, amazon[1]), imds.ClientDefaultEnableState
+	}
+	cfg, err := awsconfig.LoadDefaultConfig(ctx,
+		awsconfig.WithRegion(region), awsconfig.WithSharedConfigProfile(flags.FromProfile), awsconfig.WithEC2IMDSClientEnableState(metadata))
+	if err != nil {
+		return nil, fmt.Errorf("loading the AWS configuration of the source: %w", err)
+	}
+	if amazon == nil && flags.FromProfile == "" {
+		if _, err := cfg.Credentials.Retrieve(ctx); err != nil {
+			cfg.Credentials = placeholderCredentials()
+		}
+	}
+	return newEndpoint(cfg, flags.Source), nil
+}
+
+// connectTarget uses credentials only if a profile is named, so the source's never go to the target.
+func connectTarget(ctx context.Context, flags *migrate.Flags) (*endpoint, error) {
+	if flags.ToProfile == "" {
+		return newEndpoint(aws.Config{Credentials: placeholderCredentials()}, flags.To), nil
+	}
+	cfg, err := awsconfig.LoadDefaultConfig(ctx,
+		awsconfig.WithSharedConfigProfile(flags.ToProfile), awsconfig.WithEC2IMDSClientEnableState(imds.ClientDisabled))
+	if err != nil {
+		return nil, fmt.Errorf("loading the AWS configuration of the target: %w", err)
+	}
+	return newEndpoint(cfg, flags.To), nil
+}
+
+func (e *endpoint) attributes(ctx context.Context, queueURL *string) (map[string]string, error) {
+	out, err := e.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: queueURL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
+	if err != nil {
+		return nil, err
+	}
+	return out.Attributes, nil
+}
+
+// counts returns how many messages of a queue are visible, and how many are in flight or delayed.
+func (e *endpoint) counts(ctx context.Context, name string) (visible, hidden int, err error) {
+	attributes, err := e.attributes(ctx, e.urls[name])
+	number := func(key string) int {
+		n, _ := strconv.Atoi(attributes[key]) // 0 if the server does not report it
+		return n
+	}
+	return number(api.AttrVisible), number(api.AttrNotVisible) + number(api.AttrDelayed), err
+}
+
+// readQueues translates the endpoint's queues.
+func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan, error) {
+	plan := new(migrate.Plan)
+	pages := sqs.NewListQueuesPaginator(e, &sqs.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(1000)},
+		func(o *sqs.ListQueuesPaginatorOptions) { o.StopOnDuplicateToken = true })
+	for listed := 0; pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if listed += max(len(page.QueueUrls), 1); listed > maxQueues {
+			return nil, fmt.Errorf("there are more than %d queues: select some with --prefix", maxQueues)
+		}
+		for _, queueURL := range page.QueueUrls {
+			if err := e.readQueue(ctx, plan, queueURL); err != nil {
+				return nil, fmt.Errorf("%q: %w", queueURL, err)
+			}
+		}
+	}
+	plan.Link(false)
+	return plan, nil
+}
+
+func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL string) error {
+	attributes, err := e.attributes(ctx, &queueURL)
+	if missing := new(types.QueueDoesNotExist); errors.As(err, &missing) {
+		return nil // it was deleted a moment ago, and is still listed
+	} else if err != nil {
+		return err
+	}
+	name := queueURL[strings.LastIndexByte(queueURL, '/')+1:]
+	if arn := strings.Split(attributes[api.AttrArn], ":"); len(arn) == 6 {
+		if name = arn[5]; len(e.urls) == 0 {
+			plan.SetLocation(arn[3], arn[4])
+		}
+	}
+	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})
+	if err != nil {
+		plan.Notef("queue %q: its tags cannot be read: %q", name, err.Error())
+		tags = new(sqs.ListQueueTagsOutput)
+	}
+	e.urls[name] = &queueURL
+	plan.Add(name, attributes, tags.Tags)
+	return nil
+}
+
+// createQueues creates the queues of a plan that do not exist. Existing queues keep their settings,
+// except that one without a redrive policy gets the plan's, which completes an interrupted run.
+func (e *endpoint) createQueues(ctx context.Context, plan *migrate.Plan) error {
+	for _, q := range plan.Queues {
+		if err := e.ensureQueue(ctx, q); err != nil {
+			return fmt.Errorf("queue %s: %w", q.Name, err)
+		}
+	}
+	for _, q := range plan.Queues { // policies come last, because they name other queues
+		if err := e.setPolicies(ctx, q); err != nil {
+			return fmt.Errorf("queue %s: %w", q.Name, err)
+		}
+	}
+	return nil
+}
+
+func isPolicy(key string) bool {
+	return key == api.AttrRedrivePolicy || key == api.AttrRedriveAllowPolicy
+}
+
+func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue) error {
+	found, err := e.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &q.Name})
+	if err == nil {
+		e.urls[q.Name] = found.QueueUrl
+		return nil
+	}
+	if missing := new(types.QueueDoesNotExist); !errors.As(err, &missing) {
+		return err
+	}
+	attributes := map[string]string{}
+	for key, value := range q.Attributes {
+		if !isPolicy(key) {
+			attributes[key] = value
+		}
+	}
+	if api.IsFIFOName(q.Name) {
+		attributes[api.AttrFifoQueue] = "true"
+	}
+	created, err := e.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &q.Name, Attributes: attributes, Tags: q.Tags})
+	if err == nil {
+		e.urls[q.Name] = created.QueueUrl
+	}
+	return err
+}
+
+func (e *endpoint) setPolicies(ctx context.Context, q *migrate.Queue) error {
+	current, err := e.attributes(ctx, e.urls[q.Name])
+	if err != nil {
+		return err
+	}
+	prefix := strings.TrimSuffix(current[api.AttrArn], q.Name)
+	set := map[string]string{}
+	for key, value := range migrate.WithARNs(q.Attributes, func(name string) string { return prefix + name }) {
+		if isPolicy(key) && current[key] == "" {
+			set[key] = value
+		}
+	}
+	if len(set) > 0 {
+		_, err = e.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: e.urls[q.Name], Attributes: set})
+	}
+	return err
+}

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/alecthomas/kong"
+
+	"sqsgate/internal/migrate"
+)
+
+func main() {
+	var flags migrate.Flags
+	kong.Parse(&flags, kong.Name("sqsimport"),
+		kong.Description("Print the queues of an SQS endpoint as a file for `sqsgate serve --config`, or move them with their messages."))
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	if err := run(ctx, &flags, os.Stdout, os.Stderr); err != nil {
+		_, _ = fmt.Fprintln(os.Stderr, "sqsimport:", printable(err.Error())) // there is nowhere else to report it
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) error {
+	if !flags.IsEndpoint() {
+		plan, err := migrate.ReadFile(flags.Source, flags.Environment)
+		if err != nil {
+			return err
+		}
+		return plan.WriteYAML(stdout, stderr)
+	}
+	source, err := connectSource(ctx, flags)
+	if err != nil {
+		return err
+	}
+	plan, err := source.readQueues(ctx, flags.Prefix)
+	if err != nil {
+		return fmt.Errorf("reading the queues of %s: %w", flags.Source, err)
+	}
+	if err := plan.WriteYAML(stdout, stderr); err != nil || !flags.Messages {
+		return err
+	}
+	target, err := connectTarget(ctx, flags)
+	if err != nil {
+		return err
+	}
+	if err := target.createQueues(ctx, plan); err != nil {
+		return fmt.Errorf("creating the queues at %s: %w", flags.To, err)
+	}
+	return moveAll(ctx, plan, source, target, stderr)
+}
+
+// printable replaces the control characters that a server may have put into an error.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r == '\n' || strconv.IsPrint(r) {
+			return r
+		}
+		return '?'
+	}, text)
+}

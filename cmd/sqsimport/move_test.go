@@ -1,0 +1,220 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/migrate"
+	"sqsgate/internal/ydb"
+	"sqsgate/partition"
+	"sqsgate/topicd"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// server is a gateway in memory behind HTTP.
+type server struct {
+	*endpoint
+	t   *testing.T
+	url string
+	// onSend is called before each SendMessage.
+	onSend atomic.Pointer[func()]
+}
+
+func newServer(t *testing.T, region string) *server {
+	t.Helper()
+	// The developer's AWS configuration must not take part.
+	t.Setenv("AWS_CONFIG_FILE", filepath.Join(t.TempDir(), "none"))
+	t.Setenv("AWS_PROFILE", "")
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	topics, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
+	must(t, err)
+	conn := ydb.InProcess("/local", topics.Register)
+	queues, err := catalog.New(catalog.Options{Topics: conn.Topics(), Scheme: conn.Scheme()})
+	must(t, err)
+	pool, err := partition.New(partition.Options{Topics: conn.Topics()})
+	must(t, err)
+	shared, err := consumer.New(consumer.Options{
+		Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate", Writers: pool, Resolve: queues.Target,
+	})
+	must(t, err)
+	edge, err := gateway.New(gateway.Options{Catalog: queues, Consumer: shared, Pool: pool, Region: region})
+	must(t, err)
+	ctx, stop := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- queues.Run(ctx) }()
+	s := &server{t: t}
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if hook := s.onSend.Load(); hook != nil && r.Header.Get("X-Amz-Target") == "AmazonSQS.SendMessage" {
+			(*hook)()
+		}
+		edge.Handler().ServeHTTP(w, r)
+	}))
+	t.Cleanup(func() {
+		web.Close()
+		err := errors.Join(pool.Close(ctx), shared.Close(ctx))
+		stop()
+		must(t, errors.Join(err, <-done, conn.Close(context.Background()), topics.Close()))
+	})
+	s.url, s.endpoint = web.URL, newEndpoint(aws.Config{Credentials: placeholderCredentials()}, web.URL)
+	return s
+}
+
+func (s *server) create(name string, attributes map[string]string) {
+	s.t.Helper()
+	_, err := s.CreateQueue(s.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: map[string]string{"team": "shop"}})
+	must(s.t, err)
+}
+
+func (s *server) send(in sqs.SendMessageInput) {
+	s.t.Helper()
+	_, err := s.SendMessage(s.t.Context(), &in)
+	must(s.t, err)
+}
+
+// drain receives and deletes all visible messages of a queue.
+func (s *server) drain(name string) (all []types.Message) {
+	s.t.Helper()
+	for range 100 {
+		out, err := s.ReceiveMessage(s.t.Context(), &sqs.ReceiveMessageInput{
+			QueueUrl: &name, MaxNumberOfMessages: 10, MessageAttributeNames: []string{"All"},
+			MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
+		})
+		must(s.t, err)
+		for _, m := range out.Messages {
+			_, err := s.DeleteMessage(s.t.Context(), &sqs.DeleteMessageInput{QueueUrl: &name, ReceiptHandle: m.ReceiptHandle})
+			must(s.t, err)
+		}
+		if all = append(all, out.Messages...); len(out.Messages) == 0 {
+			break
+		}
+	}
+	return all
+}
+
+func moveMessages(ctx context.Context, from, to *server) (stdout, stderr string, err error) {
+	var out, errOut bytes.Buffer
+	err = run(ctx, &migrate.Flags{Source: from.url, Messages: true, To: to.url}, &out, &errOut)
+	return out.String(), errOut.String(), err
+}
+
+func TestQueuesAndMessagesMove(t *testing.T) {
+	from, to := newServer(t, "eu-west-2"), newServer(t, "")
+	from.create("dead", nil)
+	from.create("work", map[string]string{"VisibilityTimeout": "7", "RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:eu-west-2:000000000000:dead","maxReceiveCount":1}`})
+	// The receive of the move sends this message to the source's dead-letter queue.
+	from.send(sqs.SendMessageInput{QueueUrl: aws.String("work"), MessageBody: aws.String("failed once")})
+	got, err := from.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: aws.String("work"), WaitTimeSeconds: 5})
+	must(t, err)
+	_, err = from.ChangeMessageVisibility(t.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: aws.String("work"), ReceiptHandle: got.Messages[0].ReceiptHandle})
+	must(t, err)
+	const trace = "Root=1-5759e988-bd862e3fe1be46a994272793"
+	from.send(sqs.SendMessageInput{
+		QueueUrl: aws.String("work"), MessageBody: aws.String("job"),
+		MessageAttributes:       map[string]types.MessageAttributeValue{"raw": {DataType: aws.String("Binary.png"), BinaryValue: []byte{0, 255}}},
+		MessageSystemAttributes: map[string]types.MessageSystemAttributeValue{"AWSTraceHeader": {DataType: aws.String("String"), StringValue: aws.String(trace)}},
+	})
+
+	stdout, stderr, err := moveMessages(t.Context(), from, to)
+	must(t, err)
+	const want = `region: eu-west-2
+account: "000000000000"
+queues:
+  - name: dead
+    tags:
+      team: shop
+  - name: work
+    attributes:
+      RedrivePolicy: '{"deadLetterTargetArn":"arn:aws:sqs:eu-west-2:000000000000:dead","maxReceiveCount":1}'
+      VisibilityTimeout: "7"
+    tags:
+      team: shop
+`
+	if diff := cmp.Diff(want, stdout); diff != "" || !strings.Contains(stderr, "dead: 1 of 1 messages moved") {
+		t.Errorf("output (-want +got):\n%s\n%s", diff, stderr)
+	}
+	attributes, err := to.attributes(t.Context(), aws.String("work"))
+	if err != nil || attributes["VisibilityTimeout"] != "7" || !strings.Contains(attributes["RedrivePolicy"], "arn:aws:sqs:us-east-1:000000000000:dead") {
+		t.Errorf("attributes at the target: %v, %v", attributes, err)
+	}
+	tags, err := to.ListQueueTags(t.Context(), &sqs.ListQueueTagsInput{QueueUrl: aws.String("work")})
+	if err != nil || !cmp.Equal(tags.Tags, map[string]string{"team": "shop"}) {
+		t.Errorf("tags at the target: %v, %v", tags, err)
+	}
+	if work := to.drain("work"); len(work) != 1 || *work[0].Body != "job" || work[0].Attributes["AWSTraceHeader"] != trace ||
+		!bytes.Equal(work[0].MessageAttributes["raw"].BinaryValue, []byte{0, 255}) {
+		t.Errorf("the target's queue has %+v", work)
+	}
+	if dead := to.drain("dead"); len(dead) != 1 || *dead[0].Body != "failed once" {
+		t.Errorf("the target's dead-letter queue has %+v", dead)
+	}
+}
+
+func TestInterruptedMoveKeepsFIFOOrder(t *testing.T) {
+	from, to := newServer(t, ""), newServer(t, "")
+	from.create("q.fifo", map[string]string{"FifoQueue": "true"})
+	want := map[string][]string{}
+	for i := range 120 {
+		group, body := fmt.Sprint("g", i%3), fmt.Sprint(i)
+		from.send(sqs.SendMessageInput{QueueUrl: aws.String("q.fifo"), MessageBody: &body, MessageGroupId: &group, MessageDeduplicationId: &body})
+		want[group] = append(want[group], body)
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	to.onSend.Store(new(func() { interrupt() }))
+	if _, _, err := moveMessages(ctx, from, to); !errors.Is(err, errInterrupted) {
+		t.Fatalf("an interrupted move: %v", err)
+	}
+	from.urls["q.fifo"] = aws.String("q.fifo")
+	if visible, hidden, err := from.counts(t.Context(), "q.fifo"); err != nil || visible == 0 || visible == 120 || hidden != 0 {
+		t.Errorf("the source has %d visible and %d hidden messages, %v; want some visible and none hidden", visible, hidden, err)
+	}
+	_, _, err := moveMessages(t.Context(), from, to)
+	must(t, err)
+	got := map[string][]string{}
+	for _, m := range to.drain("q.fifo") {
+		got[m.Attributes["MessageGroupId"]] = append(got[m.Attributes["MessageGroupId"]], *m.Body)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("groups at the target (-want +got):\n%s", diff)
+	}
+}
+
+func TestRejectedMessageStaysAtTheSource(t *testing.T) {
+	from, to := newServer(t, ""), newServer(t, "")
+	from.create("q", nil)
+	to.create("q", map[string]string{"MaximumMessageSize": "1024"})
+	from.send(sqs.SendMessageInput{QueueUrl: aws.String("q"), MessageBody: aws.String(strings.Repeat("x", 2000))})
+	if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), "stays at the source") {
+		t.Errorf("a message that is too large: %v", err)
+	}
+	if _, _, err := moveMessages(t.Context(), from, from); err == nil || !strings.Contains(err.Error(), "are the same queue") {
+		t.Errorf("a move to itself: %v", err)
+	}
+	if left := from.drain("q"); len(left) != 1 {
+		t.Errorf("the source has %d visible messages, want 1", len(left))
+	}
+}

@@ -1,0 +1,48 @@
+package migrate
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// maxFileBytes bounds a file that is read.
+const maxFileBytes = 16 << 20
+
+// ReadFile translates an ElasticMQ or GoAWS configuration. environment selects one of the
+// top-level sections of a GoAWS file; "" means the only one, or else Local.
+func ReadFile(path, environment string) (*Plan, error) {
+	plan, err := readFile(path, environment)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	plan.Link(true)
+	return plan, nil
+}
+
+func readFile(path, environment string) (*Plan, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, errors.Unwrap(err) // without the path
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	raw, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(raw) > maxFileBytes:
+		return nil, fmt.Errorf("the file is larger than %d MiB", maxFileBytes>>20)
+	case !utf8.Valid(raw):
+		return nil, errors.New("the file is not UTF-8 text")
+	}
+	text := strings.TrimPrefix(string(raw), "\ufeff")
+	if ext := strings.ToLower(filepath.Ext(path)); ext == ".yaml" || ext == ".yml" || regexp.MustCompile(`(?m)^\s+(Queues|Topics):`).MatchString(text) {
+		return readGoAWS(text, environment)
+	}
+	return readElasticMQ(text)
+}

@@ -1,0 +1,181 @@
+package migrate
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"sqsgate/gateway/api"
+)
+
+// Plan is a set of queues in sqsgate's terms.
+type Plan struct {
+	// Region and Account are the source's, so that the ARNs in applications stay valid. They are
+	// empty if the source has none that sqsgate accepts.
+	Region  string   `yaml:"region,omitempty"`
+	Account string   `yaml:"account,omitempty"`
+	Queues  []*Queue `yaml:"queues"`
+	// Notes name what was not translated. Text from the source is quoted in them.
+	Notes []string `yaml:"-"`
+}
+
+// Queue is one queue of a Plan.
+type Queue struct {
+	Name       string            `yaml:"name"`
+	Attributes map[string]string `yaml:"attributes,omitempty"`
+	Tags       map[string]string `yaml:"tags,omitempty"`
+	// DeadLetter is the name of the dead-letter queue, if there is one.
+	DeadLetter string `yaml:"-"`
+}
+
+// Notef adds a note.
+func (p *Plan) Notef(format string, args ...any) {
+	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+}
+
+// Find returns the queue with a name, or nil.
+func (p *Plan) Find(name string) *Queue {
+	if i := slices.IndexFunc(p.Queues, func(q *Queue) bool { return q.Name == name }); i >= 0 {
+		return p.Queues[i]
+	}
+	return nil
+}
+
+// SetLocation sets the region and account, as far as sqsgate accepts them.
+func (p *Plan) SetLocation(region, account string) {
+	if regexp.MustCompile(`^[a-z0-9-]{1,64}$`).MatchString(region) {
+		p.Region = region
+	} else if region != "" {
+		p.Notef("the region %q is not a valid region name", region)
+	}
+	if regexp.MustCompile(`^[0-9]{12}$`).MatchString(account) {
+		p.Account = account
+	} else if account != "" {
+		p.Notef("the account %q does not have 12 digits", account)
+	}
+}
+
+// Add adds a queue with those of its SQS attributes and tags that sqsgate accepts.
+func (p *Plan) Add(name string, attributes, tags map[string]string) {
+	fifo := api.IsFIFOName(name)
+	if err := api.CheckNewName(name, fifo); err != nil {
+		p.Notef("queue %q: the name is not valid", name)
+		return
+	}
+	if p.Find(name) != nil {
+		p.Notef("queue %q: it is defined twice; the first definition is used", name)
+		return
+	}
+	q := &Queue{Name: name, Attributes: map[string]string{}, Tags: tags}
+	for _, key := range slices.Sorted(maps.Keys(attributes)) { // DeduplicationScope comes before FifoThroughputLimit, which needs it
+		value := attributes[key]
+		if isImplied(key, value) {
+			continue
+		}
+		if _, err := api.CheckQueueAttributes(map[string]string{key: value}, q.Attributes, fifo); err != nil {
+			p.Notef("queue %q: attribute %q with the value %.200q is not valid here", name, key, value)
+			continue
+		}
+		q.Attributes[key] = value
+	}
+	if q.Attributes[api.AttrPolicy] != "" {
+		p.Notef("queue %q: its Policy is stored, but sqsgate does not enforce policies; use auth.keys", name)
+	}
+	if q.Attributes[api.AttrKmsKey] != "" {
+		p.Notef("queue %q: its KmsMasterKeyId is stored, but sqsgate does not encrypt messages", name)
+	}
+	if err := api.CheckTags(tags, nil); err != nil {
+		p.Notef("queue %q: its tags are not valid here: %q", name, err.Error())
+		q.Tags = nil
+	}
+	p.Queues = append(p.Queues, q)
+}
+
+// isImplied reports whether an attribute is computed, follows from the name, or has the default value.
+func isImplied(key, value string) bool {
+	switch key {
+	case api.AttrArn, api.AttrCreated, api.AttrModified, api.AttrVisible, api.AttrNotVisible, api.AttrDelayed, api.AttrFifoQueue:
+		return true
+	}
+	return value == "" || value == api.QueueValue(nil, key)
+}
+
+// Link resolves the redrive policies once all queues are added, and gives their ARNs the plan's
+// region and account. With addMissing, a dead-letter queue that is not defined is added.
+func (p *Plan) Link(addMissing bool) {
+	for _, q := range p.Queues {
+		q.Attributes = WithARNs(q.Attributes, p.arn)
+		policy, _ := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]) // Add has checked it
+		if policy.TargetARN == "" {
+			continue
+		}
+		target := nameOfARN(policy.TargetARN)
+		if addMissing && p.Find(target) == nil {
+			p.Add(target, nil, nil)
+		}
+		switch {
+		case p.Find(target) == nil:
+			p.Notef("queue %q: its dead-letter queue %q is not among the imported queues", q.Name, target)
+		case target == q.Name || api.IsFIFOName(target) != api.IsFIFOName(q.Name):
+			p.Notef("queue %q: its dead-letter queue %q must be another queue of the same type", q.Name, target)
+		default:
+			q.DeadLetter = target
+			continue
+		}
+		delete(q.Attributes, api.AttrRedrivePolicy)
+	}
+}
+
+func (p *Plan) arn(name string) string {
+	return "arn:aws:sqs:" + cmp.Or(p.Region, api.DefaultRegion) + ":" + cmp.Or(p.Account, api.DefaultAccount) + ":" + name
+}
+
+func nameOfARN(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1:] }
+
+// WithARNs returns a copy of valid attributes in which every queue of the redrive policies has the
+// ARN that arn gives its name.
+func WithARNs(attributes map[string]string, arn func(name string) string) map[string]string {
+	out := maps.Clone(attributes)
+	if policy, _ := api.ParseRedrive(out[api.AttrRedrivePolicy]); policy.TargetARN != "" { // it is valid
+		out[api.AttrRedrivePolicy] = redrivePolicy(arn(nameOfARN(policy.TargetARN)), policy.MaxReceive)
+	}
+	var allow struct {
+		Permission string   `json:"redrivePermission"`
+		Sources    []string `json:"sourceQueueArns"`
+	}
+	if json.Unmarshal([]byte(out[api.AttrRedriveAllowPolicy]), &allow) == nil && len(allow.Sources) > 0 {
+		for i, source := range allow.Sources {
+			allow.Sources[i] = arn(nameOfARN(source))
+		}
+		text, _ := json.Marshal(allow) // strings always encode
+		out[api.AttrRedriveAllowPolicy] = string(text)
+	}
+	return out
+}
+
+func redrivePolicy(arn string, maxReceives any) string {
+	text, _ := json.Marshal(map[string]any{"deadLetterTargetArn": arn, "maxReceiveCount": maxReceives}) // strings and numbers always encode
+	return string(text)
+}
+
+// WriteYAML prints the plan as a file for --config to out, and its notes to notes.
+func (p *Plan) WriteYAML(out, notes io.Writer) error {
+	for _, note := range p.Notes {
+		if _, err := fmt.Fprintln(notes, "not translated:", note); err != nil {
+			return err
+		}
+	}
+	enc := yaml.NewEncoder(out)
+	enc.SetIndent(2)
+	if err := enc.Encode(p); err != nil {
+		return fmt.Errorf("writing the configuration: %w", err)
+	}
+	return enc.Close()
+}
