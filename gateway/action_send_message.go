@@ -32,7 +32,7 @@ func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageReq
 		trace = ""
 	}
 	out := []outgoing{newOutgoing(q, &r.SendEntry, c.sender(), trace)}
-	s.send(ctx, q, out)
+	s.send(ctx, c, q, out)
 	if out[0].err != nil {
 		return nil, out[0].err
 	}

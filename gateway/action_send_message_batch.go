@@ -30,7 +30,7 @@ func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessa
 		}
 		out[i] = newOutgoing(q, e, c.sender(), "")
 	}
-	s.send(ctx, q, out)
+	s.send(ctx, c, q, out)
 	res := &api.SendMessageBatchResult{Successful: make([]api.SendResult, 0, len(out))}
 	unavailable := 0
 	for i := range out {

@@ -79,7 +79,7 @@ func (s *queues) get(ctx context.Context, name string) (*queue, error) {
 			break
 		}
 	}
-	s.parsed[name] = q
+	s.parsed[strings.Clone(name)] = q // The name is a part of a URL of any length.
 	return q.now(s.opts.Catalog), nil
 }
 

@@ -19,6 +19,8 @@ type outgoing struct {
 	message codec.Message
 	result  api.SendResult
 	err     error
+	// requestBytes is the size of the request that the body is a slice of; 0 if it is a copy.
+	requestBytes int
 }
 
 // newOutgoing makes the message of a valid entry. sender is its SenderId, "" for
@@ -59,7 +61,10 @@ func codecAttributes(attributes []api.Attribute) []codec.Attribute {
 }
 
 // send stores the messages and fills in their results or errors.
-func (s *Server) send(ctx context.Context, q *queue, out []outgoing) {
+func (s *Server) send(ctx context.Context, c *call, q *queue, out []outgoing) {
+	for i := range out {
+		out[i].requestBytes = cap(c.body)
+	}
 	if q.FIFO {
 		s.do(ctx, q, &operation{kind: opSend, out: out})
 		return
@@ -111,6 +116,7 @@ func (s *Server) store(ctx context.Context, q *queue, out []outgoing, only []int
 	if len(messages) == 0 {
 		return results
 	}
+	detachBodies(messages, out[index[0]].requestBytes)
 	written := s.opts.Pool.Write(ctx, partition.Topic{Path: q.Topic, FIFO: q.FIFO}, messages)
 	last := -1 // the highest offset of the partition at hand
 	for n, i := range index {

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 )
@@ -38,6 +39,19 @@ const maxFrame = 64 << 10
 var errFrame = errors.New("the frame of a peer cannot be read")
 
 func (e *entry) size() int { return 1 + 2*binary.MaxVarintLen64 + len(e.data) }
+
+// smallFrame is the size up to which an entry may keep its whole frame alive, bytes.
+const smallFrame = 4 << 10
+
+// detached returns e with a copy of its data if that is a small part of a large frame. A request
+// is counted by its own size, and a long poll lasts much longer than the others of its frame.
+func (e *entry) detached(frameBytes int) entry {
+	own := *e
+	if frameBytes > smallFrame && len(e.data) < frameBytes/2 {
+		own.data = bytes.Clone(e.data)
+	}
+	return own
+}
 
 // appendEntry writes: kind, id, length of the data, data.
 func appendEntry(b []byte, e *entry) []byte {

@@ -189,7 +189,7 @@ func (in *incoming) receive(stream grpc.ServerStream) error {
 			}
 			return err
 		}
-		if err := eachEntry(frame, in.take); err != nil {
+		if err := eachEntry(frame, func(e entry) { in.take(e.detached(len(frame))) }); err != nil {
 			in.s.metrics.refused.WithLabelValues("frame").Inc()
 			return status.Error(codes.InvalidArgument, err.Error())
 		}

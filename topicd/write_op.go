@@ -165,6 +165,7 @@ func (o *writeOp) Apply(b *store.Batch) {
 	o.written = make([]*store.Message, 0, len(o.msgs))
 	for i := range o.msgs {
 		m := &o.msgs[i]
+		o.memory += int64(m.MemorySize()) // The written messages keep the skipped ones alive.
 		if own != nil && m.SeqNo <= own.seqNo {
 			acks[i] = skippedAck(m.SeqNo)
 			continue
@@ -192,7 +193,6 @@ func (o *writeOp) Apply(b *store.Batch) {
 			own.seqNo = m.SeqNo
 		}
 		o.data += int64(len(m.Data))
-		o.memory += int64(m.MemorySize())
 		o.written = append(o.written, m)
 		acks[i] = places[i].fill(m.SeqNo, m.Offset)
 	}

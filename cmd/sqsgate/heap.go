@@ -10,12 +10,16 @@ import (
 const heapReserve = 32 << 20
 
 // reserveHeap adds memory to the heap that is never touched, so that the system does not supply
-// it, until the returned function is called. With GOGC or GOMEMLIMIT set it does nothing: they
-// are meant for the real heap.
+// it, and paces the collector, until the returned function is called. With GOGC or GOMEMLIMIT set
+// it does nothing: they are meant for the real heap.
 func reserveHeap() (free func()) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return func() {}
 	}
 	reserve := make([]byte, heapReserve)
-	return func() { runtime.KeepAlive(reserve) }
+	stop := paceGC()
+	return func() {
+		stop()
+		runtime.KeepAlive(reserve)
+	}
 }

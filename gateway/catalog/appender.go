@@ -182,6 +182,9 @@ func (a *appender) acknowledged(seq int64) {
 	if a.unsaid = a.unsaid[n:]; n > 0 {
 		a.progress, a.failure = time.Now(), nil
 	}
+	if len(a.unsaid) == 0 {
+		a.unsaid = nil // An empty slice would keep the acknowledged records alive.
+	}
 }
 
 // session writes through one stream until it breaks. One request is under way at

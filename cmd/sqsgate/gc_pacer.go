@@ -1,0 +1,69 @@
+package main
+
+import (
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+)
+
+// By default the heap may double between collections. Most of a large heap here is caches of
+// message bytes, which cost the collector almost nothing because they hold no pointers. Doubling
+// them would make every configured MiB of cache take two.
+const (
+	// smallHeap is the size that the heap may always reach before it is collected early, bytes.
+	smallHeap = 288 << 20
+	// minHeadroom is how much any heap may grow between collections, bytes.
+	minHeadroom = 48 << 20
+	// scanHeadroom is how many bytes of growth each byte that the collector must scan adds to that.
+	scanHeadroom = 2
+
+	minGCPercent     = 20
+	defaultGCPercent = 100
+)
+
+// gcPercent returns the GOGC value for a live heap of which the collector scans scanned bytes.
+func gcPercent(live, scanned int64) int {
+	headroom := max(smallHeap-live, minHeadroom+scanHeadroom*scanned)
+	return int(min(max(100*headroom/max(live, 1), minGCPercent), defaultGCPercent))
+}
+
+// gcPacer sets GOGC after each collection.
+type gcPacer struct {
+	mu      sync.Mutex
+	percent int
+	stopped bool
+}
+
+// paceGC applies gcPercent until the returned function is called.
+func paceGC() (stop func()) {
+	p := &gcPacer{percent: defaultGCPercent}
+	p.adjust()
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.stopped = true
+		p.set(defaultGCPercent)
+	}
+}
+
+// adjust sets GOGC, and arranges to be called again after the next collection.
+func (p *gcPacer) adjust() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.stopped {
+		return
+	}
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
+	metrics.Read(samples)
+	p.set(gcPercent(int64(samples[0].Value.Uint64()), int64(samples[1].Value.Uint64())))
+	// The object is garbage at once. It is too large to share a block of the tiny allocator.
+	runtime.AddCleanup(new([32]byte), (*gcPacer).adjust, p)
+}
+
+func (p *gcPacer) set(percent int) {
+	if percent != p.percent { // SetGCPercent stops the world.
+		p.percent = percent
+		debug.SetGCPercent(percent)
+	}
+}
