@@ -75,7 +75,16 @@ func Start(opts Options) (*Cluster, error) {
 		backoff: rejoinAfter, down: errors.New("the log of gateways has not been read yet"),
 	}
 	c.metrics = newMetrics(opts.Registerer, c)
-	c.tasks.Go(func() { c.follow(running) })
+	c.tasks.Go(func() {
+		if opts.After != nil {
+			select {
+			case <-opts.After:
+			case <-running.Done():
+				return
+			}
+		}
+		c.follow(running)
+	})
 	c.tasks.Go(func() { c.write(running) })
 	return c, nil
 }

@@ -27,6 +27,8 @@ type Options struct {
 	Peer string
 	// Protocols that this gateway speaks.
 	Protocols members.Protocols
+	// After delays the join until it is closed; nil means no delay.
+	After <-chan struct{}
 	// Logger; nil discards.
 	Logger *slog.Logger
 	// Registerer of the metrics; nil keeps them unregistered.

@@ -72,6 +72,8 @@ type Gateway struct {
 	StateRoot string `name:"state-root" default:"sqsgate" placeholder:"PATH" help:"Directory of the gateway's own topics, relative to the database. All gateways of a database share one."`
 	Consumer  string `name:"consumer" placeholder:"NAME" help:"Consumer that makes a topic a queue. Default: ydb-sqs-consumer, with --ydb sqsgate, since YDB calls its own consumers by the former name."`
 
+	ChangeSettingsFrom string `name:"change-settings-from" placeholder:"QUEUE-ROOT@CONSUMER" help:"Replace the queue root and consumer that are recorded in the state root, if they are these, with --queue-root and --consumer. Existing queues keep their topics and consumers and are renamed accordingly."`
+
 	YDB             string `name:"ydb" placeholder:"ADDRESS" help:"Cluster that keeps the topics, grpc[s]://host:port/database. Default: the embedded server."`
 	YDBUser         string `name:"ydb-user" help:"User for the cluster. Default: anonymous."`
 	YDBPassword     Secret `name:"ydb-password" placeholder:"PASSWORD" help:"Password of --ydb-user. Visible in the process list: better the variable or --ydb-password-file."`

@@ -5,15 +5,13 @@ package e2e
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
 // TestFormerConsumer: queues that a gateway made in front of a cluster when its consumers had
-// another name there are neither lost nor made again: the log says what to start with, and they are
-// as they were.
+// another name there are neither lost nor made again: a gateway with the new default exits and
+// names both consumers, and the queues are unchanged.
 func TestFormerConsumer(t *testing.T) {
 	t.Parallel()
 	const former = "--consumer=ydb-sqs-consumer"
@@ -24,20 +22,21 @@ func TestFormerConsumer(t *testing.T) {
 	held := q.ReceiveOne(visibleAfter(600))
 
 	d.KillGateway()
-	d.flags = nil
-	d.StartGateway()
-	a := d.Actions(t, jsonProtocol)
-	_, err := a.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: q.URL})
-	wantCode(t, "a receive from the queue", err, "ServiceUnavailable")
-	eventually(t, 30*time.Second, "the log says what to do", func() bool {
-		return strings.Contains(d.GatewayLog(), "--consumer ydb-sqs-consumer")
-	})
-	own := a.Create(t, "new")
-	own.Send("new")
-	own.Delete(own.ReceiveOne())
+	var log tail
+	args := []string{"serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--ydb", d.TopicDSN()}
+	if gateways() > 1 {
+		args = append(args, "--peer-listen", "127.0.0.1:0", "--peer-secret", "a secret of gateways")
+	}
+	p, err := tryLaunch(t, "gateway with the new default", &log, append(args, d.roots()...)...)
+	if err == nil {
+		p.kill()
+		t.Fatal("a gateway with another consumer has started")
+	}
+	if text := log.String(); !strings.Contains(err.Error(), "exit status 2") ||
+		!strings.Contains(text, `--consumer "sqsgate"`) || !strings.Contains(text, `--consumer "ydb-sqs-consumer"`) {
+		t.Errorf("%v, with the output\n%s", err, text)
+	}
 
-	d.KillGateway()
-	d.flags = []string{former}
 	d.StartGateway()
 	q = q.With(t, d.Actions(t, jsonProtocol))
 	if got := q.Attributes()["VisibilityTimeout"]; got != "77" {

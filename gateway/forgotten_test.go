@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
@@ -87,6 +88,55 @@ func TestTopicOutOfSight(t *testing.T) {
 				if s.describe(journal) == nil {
 					t.Error("the journal was removed")
 				}
+				s.asUsed(u)
+			})
+		})
+	}
+}
+
+// A queue whose consumer was dropped is recalled with everything it had, whoever adds the consumer.
+func TestConsumerReturns(t *testing.T) {
+	t.Parallel()
+	add := func(consumer string) func(*stack) {
+		return func(s *stack) {
+			s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}}})
+		}
+	}
+	for name, c := range map[string]struct {
+		consumer string
+		restore  func(*stack)
+	}{
+		"by the topic's owner": {defaultConsumer, add(defaultConsumer)},
+		"by CreateQueue":       {defaultConsumer, func(s *stack) { s.create("orders", nil) }},
+		"not the default one":  {"audit", add("audit")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inBubble(t, parts{}, func(t *testing.T, s *stack) {
+				u := s.used("orders@" + c.consumer)
+				s.call("TagQueue", object{"QueueUrl": u, "Tags": object{"team": "a"}})
+				leased := s.messages(u, object{"VisibilityTimeout": 3 * 3600})
+				before, _ := s.catalog.Look("orders@" + c.consumer)
+				s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{c.consumer}})
+				for range 3 {
+					elapse(t, time.Minute)
+					s.attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
+				}
+				if s.catalog.Has(before.Name) {
+					t.Fatal("the queue is not forgotten")
+				}
+				c.restore(s)
+				elapse(t, 70*time.Minute) // past the removal of forgotten journals, without a request
+				if after, _ := s.catalog.Look(before.Name); !cmp.Equal(before, after) {
+					t.Error(cmp.Diff(before, after))
+				}
+				if got := s.messages(u, nil); len(got) != 0 {
+					t.Errorf("received %v, which is leased or deleted", got)
+				}
+				if kept := ydb.KeptFor(s.describe("/local/orders"), c.consumer); kept < 4*24*time.Hour {
+					t.Errorf("the topic keeps messages for %v, less than the retention period", kept)
+				}
+				s.call("ChangeMessageVisibility", object{"QueueUrl": u, "ReceiptHandle": leased[0]["ReceiptHandle"], "VisibilityTimeout": 0})
 				s.asUsed(u)
 			})
 		})

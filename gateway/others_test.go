@@ -427,12 +427,13 @@ func TestRemovedConsumer(t *testing.T) {
 				}
 				return
 			}
-			// As a new consumer it sees what the topic keeps.
+			// The queue is recalled with its journal: what was deleted stays deleted.
 			if code := s.refused("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("receive: %s", code)
 			}
 			elapse(t, 2*time.Minute) // several walks
-			if got := s.drain(u); !slices.Equal(got, []string{"first"}) {
+			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "second"})
+			if got := s.drain(u); !slices.Equal(got, []string{"second"}) {
 				t.Errorf("received %q", got)
 			}
 		})

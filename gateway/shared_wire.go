@@ -17,10 +17,11 @@ import (
 )
 
 // Protocols of operations that this version speaks, both ends included. A protocol also stands for
-// what its gateways write to journals: those of protocol 1 cannot read the ids of a backlog.
+// what its gateways write to journals: those of protocol 1 cannot read the ids of a backlog, and
+// those of protocol 2 ignore the journal layout, the ID salt and the settings in the catalog.
 const (
-	PeerProtocolMin = 2
-	PeerProtocolMax = 2
+	PeerProtocolMin = 3
+	PeerProtocolMax = 3
 )
 
 // sentinels are the errors that a client's answer depends on. Their places are part of the

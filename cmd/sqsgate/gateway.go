@@ -102,7 +102,9 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 			return err
 		}
 	}
-	p.awaitCatalog(ctx)
+	if err := p.awaitCatalog(ctx); err != nil {
+		return err
+	}
 	p.several.await(ctx, log)
 	if err := p.declare(ctx); err != nil {
 		return err
@@ -230,6 +232,10 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	if err != nil {
 		return &config.Error{Key: "codecs", Value: fmt.Sprint(p.cfg.Codecs), Err: err}
 	}
+	from, err := changeFrom(p.cfg)
+	if err != nil {
+		return err
+	}
 	p.catalog, err = catalog.New(catalog.Options{
 		Topics:          p.conn.Topics(),
 		Scheme:          p.conn.Scheme(),
@@ -238,6 +244,8 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		QueueRoot:       p.cfg.QueueRoot,
 		StateRoot:       p.cfg.StateRoot,
 		Consumer:        p.cfg.Consumer,
+		RecordSettings:  true,
+		ChangeFrom:      from,
 		TopicRetention:  p.cfg.TopicRetention,
 		RefreshInterval: p.cfg.RefreshInterval,
 		Limits:          catalogLimits(p.cfg.Limits),
@@ -389,7 +397,7 @@ func (p *gatewayProcess) serve(context.Context) error {
 	go func() {
 		defer close(p.catalogDone)
 		if err := p.catalog.Run(ctx); err != nil && ctx.Err() == nil {
-			p.failed <- fmt.Errorf("catalogue: %w", err)
+			p.failed <- catalogError(err)
 		}
 	}()
 	moving, cancelMoves := context.WithCancel(context.Background())
@@ -420,7 +428,8 @@ func (p *gatewayProcess) run(name string, serve func() error) {
 	}
 }
 
-func (p *gatewayProcess) awaitCatalog(ctx context.Context) {
+// awaitCatalog waits for the catalog, at most startWait. It returns an error if a part of the process fails.
+func (p *gatewayProcess) awaitCatalog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -428,11 +437,14 @@ func (p *gatewayProcess) awaitCatalog(ctx context.Context) {
 	for p.catalog.Ready() != nil {
 		select {
 		case <-tick.C:
+		case err := <-p.failed:
+			return err
 		case <-ctx.Done():
 			p.log.Warn("serving before the catalogue is there", slog.Any("error", p.catalog.Ready()))
-			return
+			return nil
 		}
 	}
+	return nil
 }
 
 // address is that of this gateway under which the Topic API shows the reader of a partition.

@@ -13,6 +13,9 @@ func checkSettings(cfg config.Config) error {
 	if _, err := declarations(cfg.Queues); err != nil {
 		return err
 	}
+	if _, err := changeFrom(cfg); err != nil {
+		return err
+	}
 	if _, err := codec.NewEncodings(cfg.Codecs); err != nil {
 		return &config.Error{Key: "codecs", Err: err}
 	}

@@ -112,7 +112,7 @@ func (p *gatewayProcess) join() (err error) {
 	s.cluster, err = cluster.Start(cluster.Options{
 		Topics: p.conn.Topics(), Scheme: p.conn.Scheme(), Database: p.conn.Database(), StateRoot: p.cfg.StateRoot,
 		Name: name, Peer: s.address, Protocols: members.Protocols{Min: o.Min, Max: o.Max},
-		Logger: p.log, Registerer: p.reg,
+		After: p.catalog.Admitted(), Logger: p.log, Registerer: p.reg,
 	})
 	if err != nil {
 		return err

@@ -35,21 +35,23 @@ type Catalog struct {
 	logger   *slog.Logger
 	metrics  *metrics
 	keys     keyLock
-	caughtUp chan struct{} // closed when the log has been read to its end once
+	caughtUp chan struct{} // closed when the log has been read to its end once and the settings match
+	readOnly bool          // the log is another deployment's
 	trySnap  chan struct{}
 	topics   ydb.TopicMaker // of queues
 	tailLine repeats.Line   // the tail alone
 	limits   atomic.Pointer[Limits]
 	logKept  atomic.Int64 // ns, how long the server keeps what is needed of the log; 0 = for ever
 
-	mu       sync.RWMutex
-	state    *state
-	position int64 // offset of the next record
-	down     error // why the log is not being followed, nil while it is
-	policy   snapshotPolicy
-	reserved reserved
-	hidden   map[string]string   // topics of queues that may not be described, by the queue's name
-	missing  map[string]*missing // by the queue's name
+	mu        sync.RWMutex
+	state     *state
+	admission admission
+	position  int64 // offset of the next record
+	down      error // why the log is not being followed, nil while it is
+	policy    snapshotPolicy
+	reserved  reserved
+	hidden    map[string]string   // topics of queues that may not be described, by the queue's name
+	missing   map[string]*missing // by the queue's name
 	// dropsRead is when the last announcement to drop the topic of a deleted queue was
 	// read, for each name in state.deleting.
 	dropsRead map[string]time.Time
@@ -77,14 +79,19 @@ func New(o Options) (*Catalog, error) {
 		state: newState(n), down: errStarting, dropsRead: map[string]time.Time{},
 		hidden: map[string]string{}, missing: map[string]*missing{},
 	}
+	c.admission = newAdmission()
+	if o.ChangeFrom != nil {
+		c.state.assumed = n.with(*o.ChangeFrom)
+	}
 	c.SetLimits(o.Limits)
 	return c, nil
 }
 
-// Run follows the log until ctx ends. It never fails for good: whatever breaks is
-// tried again, and Ready says what it is.
+// Run follows the log until ctx ends. It fails only with a *SettingsError. Other failures are
+// retried, and Ready reports them.
 func (c *Catalog) Run(ctx context.Context) error {
-	var g errgroup.Group
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return c.admit(ctx) })
 	g.Go(func() error { c.tail(ctx); return nil })
 	g.Go(func() error { c.appender.run(ctx); return nil })
 	g.Go(func() error { c.refresh(ctx); return nil })

@@ -87,6 +87,9 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	if err != nil {
 		return entry{}, false, false, err
 	}
+	if f, ok := c.recallable(r.Name, t); ok && consumerOf(t, consumer) == nil {
+		return entry{}, false, false, c.restoreConsumer(ctx, f.entry, t) // the next step recalls the queue
+	}
 	if consumerOf(t, consumer) != nil {
 		// Others made it: a queue with default attributes.
 		e, done, err = c.adopt(ctx, r.Name, topic, consumer)

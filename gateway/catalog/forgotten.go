@@ -18,8 +18,8 @@ const (
 	// before the queue is forgotten, Options.LookAgain apart: servers know for a while
 	// what was true before.
 	confirmations = 3
-	// keptState is how long the journal of a forgotten queue stays. A queue whose topic,
-	// and no other one, is there again by then comes back with attributes and journal.
+	// keptState is how long the journal of a forgotten queue stays. A queue whose topic and
+	// consumer return by then is recalled with its attributes, tags and journal.
 	keptState = time.Hour
 )
 
@@ -58,12 +58,11 @@ func (c *Catalog) found(name string) {
 	delete(c.missing, name)
 }
 
-// forget takes the queue out of the catalogue. Its journal, unless it may have none, stays
-// for a while; recall tells that the queue is to come back if its topic does.
-func (c *Catalog) forget(ctx context.Context, e entry, why string, recall bool) error {
+// forget takes the queue out of the catalog. Its journal stays for keptState, and until then the
+// queue is recalled if its topic and consumer return.
+func (c *Catalog) forget(ctx context.Context, e entry, why string) error {
 	o, err := c.write(ctx, record{
-		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(),
-		Left: e.bound && e.OwnJournal, Recall: recall,
+		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: e.bound, Recall: true,
 	})
 	if err != nil || o.verdict != applied {
 		return err
@@ -74,32 +73,51 @@ func (c *Catalog) forget(ctx context.Context, e entry, why string, recall bool) 
 	return nil
 }
 
-// recalled finds the forgotten queue that had just this topic: it was forgotten because the
-// topic could not be seen.
-func (c *Catalog) recalled(name string, t *Ydb_Topic.DescribeTopicResult) (forgotten, bool) {
+// recallable returns the queue of this name that was last forgotten with the topic t.
+func (c *Catalog) recallable(name string, t *Ydb_Topic.DescribeTopicResult) (last forgotten, ok bool) {
 	identity := ydb.TopicID(t.GetSelf())
+	if identity == "" {
+		return forgotten{}, false
+	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, f := range c.state.forgotten {
-		if f.Name == name && identity != "" && f.TopicCreated == identity && f.recall {
-			return f, true
+		if f.Name == name && f.TopicCreated == identity && f.recall && (!ok || f.since > last.since) {
+			last, ok = f, true
 		}
 	}
-	return forgotten{}, false
+	return last, ok
 }
 
 // recall turns the create record of an adopted topic into one that restores the queue that was
 // forgotten with this topic, if there is one.
 func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTopicResult) {
-	f, ok := c.recalled(r.Name, t)
+	f, ok := c.recallable(r.Name, t)
 	if !ok {
 		return
 	}
-	r.Incarnation, r.Time, r.FIFO, r.Scope = f.Incarnation, f.Created, f.FIFO, f.DeduplicationScope
+	r.Recall, r.Incarnation, r.Time, r.FIFO, r.Scope = true, f.Incarnation, f.Created, f.FIFO, f.DeduplicationScope
 	r.Set, r.Tags = f.Attributes, f.Tags
 	r.OwnJournal, r.FlatJournal, r.IDSalt = f.OwnJournal, f.FlatJournal, f.IDSalt
 	r.ExpiredBefore, r.RetentionRaised = epochMillis(f.ExpiredBefore), epochMillis(f.RetentionRaised)
 	c.logger.LogAttrs(ctx, slog.LevelWarn, "a queue is there again that was gone", slog.String("queue", r.Name))
+	if f.IDSalt == 0 && f.Attributes[attrRetention] == "" {
+		return // the topic's owner may have chosen how long it keeps messages
+	}
+	// A consumer that was added again has lost its availability period.
+	if err := c.restoreConsumer(ctx, f.entry, t); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a recalled queue may not keep messages for the whole retention period",
+			slog.String("queue", r.Name), slog.Any("error", err))
+	}
+}
+
+// restoreConsumer gives the topic t the consumer that the forgotten queue e had.
+func (c *Catalog) restoreConsumer(ctx context.Context, e entry, t *Ydb_Topic.DescribeTopicResult) error {
+	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
+	if err == nil {
+		_, err = c.keepLongEnough(ctx, t, e, s)
+	}
+	return err
 }
 
 // removeForgotten removes the journals of queues that are forgotten for long enough. Any
@@ -111,16 +129,16 @@ func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 	c.mu.RLock()
 	list := slices.Collect(maps.Values(c.state.forgotten))
 	c.mu.RUnlock()
-	for _, f := range list {
+	for i := range list {
+		f := &list[i]
 		if time.Since(time.Unix(f.since, 0)) < keptState {
 			continue
 		}
-		err := c.opts.RemoveState(ctx, f.Queue)
+		err := c.recallIfBack(ctx, f)
 		if err == nil {
-			_, err = c.write(ctx, record{Op: opReleased, Name: f.Name, Incarnation: f.Incarnation})
+			err = c.removeJournal(ctx, f)
 		}
 		if err == nil {
-			c.logger.LogAttrs(ctx, slog.LevelInfo, "removed the journal of a queue that is gone", slog.String("queue", f.Name))
 			continue
 		}
 		if failed = append(failed, fmt.Errorf("removing the journal of the forgotten queue %s: %w", f.Name, err)); ctx.Err() != nil {
@@ -128,4 +146,44 @@ func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 		}
 	}
 	return failed
+}
+
+// recallIfBack recalls the queue if its topic and consumer have returned. A refresh finds only
+// queues of the default consumer, and not at once.
+func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
+	unlock, err := c.keys.lock(ctx, f.Name)
+	if err != nil {
+		return unavailable(err)
+	}
+	defer unlock()
+	if c.Has(f.Name) {
+		return nil
+	}
+	t, err := c.server.describe(ctx, f.Topic)
+	if _, ok := c.recallable(f.Name, t); !ok {
+		return err
+	}
+	if _, _, err := c.adopt(ctx, f.Name, f.Topic, f.Consumer); !gone(err) {
+		return err
+	}
+	return nil
+}
+
+// removeJournal removes the journal of a forgotten queue, unless the queue is recalled first. The log
+// decides between the two.
+func (c *Catalog) removeJournal(ctx context.Context, f *forgotten) error {
+	if f.recall {
+		o, err := c.write(ctx, record{Op: opReleasing, Name: f.Name, Incarnation: f.Incarnation})
+		if err != nil || o.verdict != applied {
+			return err
+		}
+	}
+	if err := c.opts.RemoveState(ctx, f.Queue); err != nil {
+		return err
+	}
+	if _, err := c.write(ctx, record{Op: opReleased, Name: f.Name, Incarnation: f.Incarnation}); err != nil {
+		return err
+	}
+	c.logger.LogAttrs(ctx, slog.LevelInfo, "removed the journal of a queue that is gone", slog.String("queue", f.Name))
+	return nil
 }

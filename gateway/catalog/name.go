@@ -14,6 +14,7 @@ const (
 
 // names translates between queue names and topics.
 type names struct {
+	database string // absolute path of the database
 	root     string // absolute path of the directory of the topics
 	state    string // absolute path of the state root, which holds no queues
 	consumer string // consumer of queues that name none

@@ -34,6 +34,13 @@ type Options struct {
 	StateRoot string
 	// Consumer of queues whose name has no "@"; default "ydb-sqs-consumer".
 	Consumer string
+	// RecordSettings records QueueRoot and Consumer in a log that has no settings yet, after
+	// checking them against the stored queues and against other state roots. Settings that are
+	// recorded are enforced with or without it.
+	RecordSettings bool
+	// ChangeFrom, if it equals the recorded settings, replaces them with QueueRoot and Consumer.
+	// For a log without settings it says under which ones the queues were stored.
+	ChangeFrom *Deployment
 	// TopicRetention is how long the topics of new queues keep messages that the
 	// queue has finished; default 24 h. Whole seconds.
 	TopicRetention time.Duration
@@ -123,6 +130,7 @@ func (o Options) validate() error {
 
 func (o Options) names() names {
 	return names{
+		database: path.Clean(o.Database),
 		root:     path.Join(o.Database, o.QueueRoot),
 		state:    path.Join(o.Database, o.StateRoot),
 		consumer: o.Consumer,

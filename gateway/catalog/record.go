@@ -14,23 +14,25 @@ const formatVersion = 1
 type op string
 
 const (
-	opCreate   op = "create"   // a queue comes into being
-	opBind     op = "bind"     // its topic exists
-	opSet      op = "set"      // attributes change
-	opTag      op = "tag"      // tags change
-	opDelete   op = "delete"   // the queue is gone, its topic is to follow
-	opDiscard  op = "discard"  // a topic is to follow that was made for a queue deleted meanwhile
-	opDropping op = "dropping" // a gateway announces that it drops a deleted queue's topic
-	opDeleted  op = "deleted"  // the topic has followed
-	opForget   op = "forget"   // the topic was taken away by others
-	opReleased op = "released" // the journal of a forgotten queue is removed
-	opTask     op = "task"     // a move task starts
-	opProgress op = "progress" // its owner reports
-	opCancel   op = "cancel"   // it is to end
-	opSnapshot op = "snapshot" // the whole state as of an offset, or a part of it
+	opCreate    op = "create"    // a queue comes into being
+	opBind      op = "bind"      // its topic exists
+	opSet       op = "set"       // attributes change
+	opTag       op = "tag"       // tags change
+	opDelete    op = "delete"    // the queue is gone, its topic is to follow
+	opDiscard   op = "discard"   // a topic is to follow that was made for a queue deleted meanwhile
+	opDropping  op = "dropping"  // a gateway announces that it drops a deleted queue's topic
+	opDeleted   op = "deleted"   // the topic has followed
+	opForget    op = "forget"    // the topic was taken away by others
+	opReleasing op = "releasing" // a forgotten queue can no longer be recalled
+	opReleased  op = "released"  // the journal of a forgotten queue is removed
+	opTask      op = "task"      // a move task starts
+	opProgress  op = "progress"  // its owner reports
+	opCancel    op = "cancel"    // it is to end
+	opSettings  op = "settings"  // the settings of the deployment are recorded or changed
+	opSnapshot  op = "snapshot"  // the whole state as of an offset, or a part of it
 )
 
-// record is one entry of the log. Every record but a snapshot is about the queue
+// record is one entry of the log. Every record but snapshot and settings is about the queue
 // Name in the incarnation it names.
 type record struct {
 	Version     int    `json:"v"`
@@ -62,14 +64,19 @@ type record struct {
 	// Announced of dropping is the offset of the announcement before, which no other gateway
 	// may have followed by now.
 	Announced int64 `json:"announced,omitempty"`
-	// Left of forget: the queue's journal is still there. Recall: the queue comes back if
-	// its topic does.
-	// Scope of create: as in a snapshot, of a queue that comes back.
+	// Scope of create: as in a snapshot, of a queue that is recalled.
+	// Left of forget: the queue's journal still exists.
+	// Recall of forget: the queue is recalled if its topic and consumer return. Recall of create:
+	// the record recalls a forgotten queue.
 	Scope  string `json:"scope,omitempty"`
 	Left   bool   `json:"left,omitempty"`
 	Recall bool   `json:"recall,omitempty"`
 	// Tags of create.
 	Tags map[string]string `json:"tags,omitempty"`
+
+	// Deployment of settings and snapshot. Replaces of settings is set if the record changes them.
+	Deployment *Deployment `json:"deployment,omitempty"`
+	Replaces   *Deployment `json:"replaces,omitempty"`
 
 	// Task of task, progress and cancel.
 	Task *taskRecord `json:"task,omitempty"`
@@ -133,12 +140,19 @@ func decodeRecord(b []byte) (record, error) {
 	if r.Version != formatVersion {
 		return record{}, fmt.Errorf("%w: version %d", errUnknownRecord, r.Version)
 	}
+	if r.Deployment != nil && !r.Deployment.valid() {
+		return record{}, fmt.Errorf("%w: settings %q", errUnknownRecord, r.Deployment)
+	}
 	switch r.Op {
+	case opSettings:
+		if r.Deployment == nil {
+			return record{}, fmt.Errorf("%w: settings without values", errUnknownRecord)
+		}
 	case opSnapshot:
 		if r.Upto < 0 || r.Part < 0 || r.Parts < 0 || r.Parts > maxParts || r.Part >= max(r.Parts, 1) {
 			return record{}, fmt.Errorf("%w: part %d of %d of a snapshot", errUnknownRecord, r.Part, r.Parts)
 		}
-	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opReleased:
+	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opReleasing, opReleased:
 		if r.Name == "" || r.Incarnation == 0 {
 			return record{}, fmt.Errorf("%w: %s of no queue", errUnknownRecord, r.Op)
 		}

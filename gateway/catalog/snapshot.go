@@ -125,7 +125,7 @@ func (c *Catalog) appendPart(ctx context.Context, r *record) error {
 
 // split makes the parts of a snapshot.
 func split(whole *record, id string) []record {
-	empty := record{Op: opSnapshot, Upto: whole.Upto, Snapshot: id}
+	empty := record{Op: opSnapshot, Upto: whole.Upto, Snapshot: id, Deployment: whole.Deployment}
 	parts, last, size := []record{empty}, 0, 0
 	room := func(bytes int) *record {
 		if size += bytes; size > partBytes && size > bytes {

@@ -12,7 +12,16 @@ import (
 // state is the fold of the log. It is pure: the same records at the same offsets
 // give the same state in every gateway.
 type state struct {
-	names  names
+	// deployment is nil until settings are recorded. Until then names is assumed, which starts as
+	// the gateway's own. misread reports that the first settings record contradicted the
+	// assumption, which it has corrected: the log must be folded again.
+	deployment     *Deployment
+	names, assumed names
+	misread        bool
+	// alias is a stored name that spells out the default consumer, which shows that its writer
+	// had another default.
+	alias string
+
 	queues map[string]entry
 	sorted []string // keys of queues
 	// targets are the names of queues by their number as the target of a move.
@@ -42,7 +51,7 @@ type entry struct {
 type forgotten struct {
 	entry
 	since  int64 // epoch seconds
-	recall bool  // it comes back if its topic does
+	recall bool  // it is recalled if its topic and consumer return
 }
 
 // maxForgotten bounds state.forgotten.
@@ -73,7 +82,7 @@ type change struct {
 }
 
 func newState(n names) *state {
-	return &state{names: n, queues: map[string]entry{}, targets: map[uint64]string{}, deleting: map[string]entry{}, forgotten: map[uint64]forgotten{}, tasks: map[string][]Task{}}
+	return &state{names: n, assumed: n, queues: map[string]entry{}, targets: map[uint64]string{}, deleting: map[string]entry{}, forgotten: map[uint64]forgotten{}, tasks: map[string][]Task{}}
 }
 
 // apply folds the record at offset. Records are applied in log order, each once.
@@ -81,11 +90,15 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 	if r.Op == opSnapshot {
 		return outcome{verdict: applied}, nil // the state has what it says
 	}
+	if r.Op == opSettings {
+		return s.deploy(r)
+	}
 	name, _, _, err := s.names.parse(r.Name)
 	if err != nil {
 		return outcome{verdict: absent}, nil
 	}
 	if name != r.Name { // written where another consumer is the default
+		s.alias = r.Name
 		canonical := *r
 		canonical.Name, r = name, &canonical
 	}
@@ -96,14 +109,9 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return s.discard(offset, r), nil
 	case opDropping, opDeleted:
 		return s.leave(offset, r), nil
-	case opReleased:
-		f, ok := s.forgotten[r.Incarnation]
-		if !ok {
-			return outcome{verdict: absent}, nil
-		}
-		delete(s.forgotten, r.Incarnation)
-		return outcome{verdict: applied, entry: f.entry}, nil
-	case opBind, opSet, opTag, opDelete, opForget, opTask, opProgress, opCancel, opSnapshot:
+	case opReleasing, opReleased:
+		return s.release(r), nil
+	case opBind, opSet, opTag, opDelete, opForget, opTask, opProgress, opCancel, opSettings, opSnapshot:
 	}
 	e, ok := s.queues[r.Name]
 	if !ok || e.Incarnation != r.Incarnation {
@@ -133,7 +141,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue, deleted: true}}
 	case opTask, opProgress, opCancel:
 		return s.task(offset, r, e), nil
-	case opCreate, opDiscard, opDropping, opDeleted, opReleased, opSnapshot: // answered above
+	case opCreate, opDiscard, opDropping, opDeleted, opReleasing, opReleased, opSettings, opSnapshot: // answered above
 	}
 	s.queues[r.Name] = e
 	return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue}}
@@ -155,6 +163,9 @@ func (s *state) create(r *record) (outcome, []change) {
 	}
 	if e, ok := s.deleting[r.Name]; ok {
 		return outcome{verdict: busy, entry: e}, nil
+	}
+	if r.Recall && !s.forgotten[r.Incarnation].recall {
+		return outcome{verdict: absent}, nil // its journal is being removed
 	}
 	e, err := s.entry(&storedQueue{
 		Name: r.Name, Incarnation: r.Incarnation, FIFO: r.FIFO, Created: r.Time, Modified: r.Time,
@@ -212,6 +223,21 @@ func (s *state) leave(offset int64, r *record) outcome {
 	return outcome{verdict: applied, entry: e}
 }
 
+// release is about a forgotten queue: its journal is about to be removed, or has been.
+func (s *state) release(r *record) outcome {
+	f, ok := s.forgotten[r.Incarnation]
+	switch {
+	case !ok:
+		return outcome{verdict: absent}
+	case r.Op == opReleased:
+		delete(s.forgotten, r.Incarnation)
+	default:
+		f.recall = false
+		s.forgotten[r.Incarnation] = f
+	}
+	return outcome{verdict: applied, entry: f.entry}
+}
+
 func (s *state) remove(name string) {
 	s.partitions -= minPartitions(s.queues[name].Attributes)
 	delete(s.queues, name)
@@ -224,7 +250,11 @@ func (s *state) remove(name string) {
 
 // restore replaces the state by a snapshot.
 func (s *state) restore(r *record) []change {
+	if s.deployment, s.names = r.Deployment, s.assumed; r.Deployment != nil {
+		s.names = s.names.with(*r.Deployment)
+	}
 	old := s.queues
+	s.alias = ""
 	s.queues = make(map[string]entry, len(r.Queues))
 	s.deleting = make(map[string]entry, len(r.Deleting))
 	s.forgotten = make(map[uint64]forgotten, len(r.Forgotten))
@@ -234,6 +264,9 @@ func (s *state) restore(r *record) []change {
 		e, err := s.entry(&r.Queues[i])
 		if err != nil {
 			continue
+		}
+		if e.Name != r.Queues[i].Name {
+			s.alias = r.Queues[i].Name
 		}
 		s.queues[e.Name] = e
 		s.sorted = append(s.sorted, e.Name)
@@ -271,7 +304,7 @@ func (s *state) restore(r *record) []change {
 
 // snapshot returns the record that makes this state again at offset upto.
 func (s *state) snapshot(upto int64) record {
-	r := record{Op: opSnapshot, Upto: upto, Queues: make([]storedQueue, 0, len(s.sorted)), Tasks: s.storedTasks()}
+	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Queues: make([]storedQueue, 0, len(s.sorted)), Tasks: s.storedTasks()}
 	for _, name := range s.sorted {
 		r.Queues = append(r.Queues, stored(s.queues[name]))
 	}

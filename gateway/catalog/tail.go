@@ -8,8 +8,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/codec"
 	"sqsgate/internal/ydb"
 )
@@ -19,7 +17,10 @@ const (
 	locateTimeout = 5 * time.Second
 )
 
-var errRebase = errors.New("the log has been cut behind our position")
+var (
+	errRebase  = errors.New("retention has removed records that this gateway has not read")
+	errMisread = errors.New("the log was read under other settings than it records")
+)
 
 // tail folds the log until ctx ends.
 func (c *Catalog) tail(ctx context.Context) {
@@ -33,7 +34,9 @@ func (c *Catalog) tail(ctx context.Context) {
 		if caughtUp {
 			failures = 0
 		}
-		c.setDown(err)
+		if c.setDown(err); errors.Is(err, errMisread) {
+			continue
+		}
 		c.metrics.reconnects.Inc()
 		if c.tailLine.News(err) {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "catalogue log is not being followed, trying again",
@@ -49,10 +52,12 @@ func (c *Catalog) tail(ctx context.Context) {
 // follow reads from the position on until something breaks. based tells that the state
 // is that of the position; without it the state is put together first.
 func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err error) {
+	var missing *assembly
 	if !*based {
 		if err := c.locate(ctx); err != nil {
 			return false, err
 		}
+		missing = newAssembly(c.at())
 	}
 	position := c.at()
 	reader, err := ydb.OpenReader(ctx, c.opts.Topics, ydb.ReadRequest{Path: c.log, Offset: position, Credit: tailCredit})
@@ -60,60 +65,84 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 		return false, err
 	}
 	defer reader.Close()
-	start, end := reader.Bounds()
-	if start > position && *based {
-		// Others have moved the snapshot on while this gateway was away.
-		*based = false
-		return false, errRebase
-	}
-	var missing *assembly
-	if !*based {
-		position = max(position, start)
-		if missing = newAssembly(position); position == 0 {
-			c.base(&record{}, nil)
+	_, end := reader.Bounds()
+	var messages []ydb.Message
+	for began := false; ; {
+		// Only the first offset that is read shows where the log begins: a server may report
+		// its start as 0 to a reader without a consumer.
+		first := reader.Position()
+		if len(messages) > 0 {
+			first = messages[0].Offset
+		}
+		if first > position && (!began || len(messages) == 0) {
+			if missing == nil {
+				*based = false
+				return caughtUp, errRebase
+			}
+			missing = newAssembly(first)
+		}
+		began, position = began || len(messages) > 0, reader.Position()
+		if missing = c.take(ctx, messages, missing); missing != nil && position >= end {
+			c.baseWithoutSnapshot(ctx, missing, position)
 			missing = nil
 		}
-	}
-	for {
-		if position >= end {
-			if missing != nil {
-				c.logger.LogAttrs(ctx, slog.LevelError, "the beginning of the catalogue log is missing", slog.Int64("first", missing.from))
-				c.base(&record{Upto: position}, missing.records)
-				missing = nil
-			}
-			if *based = true; !caughtUp {
-				caughtUp = true
-				if c.tailLine.Over() {
-					c.logger.LogAttrs(ctx, slog.LevelInfo, "catalogue log is followed", slog.String("topic", c.log))
-				}
-				c.setUp()
-			}
+		if c.takeMisread() {
+			*based = false
+			return caughtUp, errMisread
 		}
-		messages, cost, err := reader.Read()
-		if err != nil {
+		if *based = missing == nil; position >= end && !caughtUp {
+			caughtUp = true
+			c.setUp(ctx)
+		}
+		var cost int64
+		if messages, cost, err = reader.Read(); err != nil {
 			return caughtUp, fmt.Errorf("reading %s at %d: %w", c.log, position, err)
-		}
-		for i := range messages {
-			position = messages[i].Offset + 1
-			l, ok := c.decode(ctx, &messages[i])
-			switch {
-			case missing == nil && ok:
-				c.fold(&l)
-			case missing == nil:
-				c.setPosition(position)
-			case ok:
-				if snapshot, rest := missing.add(l); snapshot != nil {
-					c.base(snapshot, rest)
-					missing = nil
-					c.setPosition(position)
-				}
-			}
-		}
-		if missing == nil {
-			*based = true
 		}
 		reader.Grant(cost)
 	}
+}
+
+// baseWithoutSnapshot folds what is left of a log that ends at end and has no complete snapshot.
+func (c *Catalog) baseWithoutSnapshot(ctx context.Context, missing *assembly, end int64) {
+	if end > 0 {
+		c.logger.LogAttrs(ctx, slog.LevelError, "the beginning of the catalogue log is missing", slog.Int64("first", missing.from))
+	}
+	c.base(&record{}, missing.records)
+	c.setPosition(end)
+}
+
+// take folds the messages. While there is no state to fold them into it gives them to missing,
+// and returns that until it has found one.
+func (c *Catalog) take(ctx context.Context, messages []ydb.Message, missing *assembly) *assembly {
+	for i := range messages {
+		if missing != nil && messages[i].Offset == 0 {
+			c.base(&record{}, nil)
+			missing = nil
+		}
+		l, ok := c.decode(ctx, &messages[i])
+		switch {
+		case missing == nil && ok:
+			c.fold(&l)
+		case missing == nil:
+			c.setPosition(messages[i].Offset + 1)
+		case ok:
+			if snapshot, rest := missing.add(l); snapshot != nil {
+				c.base(snapshot, rest)
+				c.setPosition(l.offset + 1)
+				missing = nil
+			}
+		}
+	}
+	return missing
+}
+
+// takeMisread reports, once, that the state was folded under the wrong settings.
+func (c *Catalog) takeMisread() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	misread := c.state.misread
+	c.state.misread = false
+	return misread
 }
 
 // base begins with the state of a snapshot and the records behind it.
@@ -127,6 +156,7 @@ func (c *Catalog) base(snapshot *record, rest []logged) {
 	c.position = snapshot.Upto
 	c.policy = snapshotPolicy{after: c.opts.SnapshotAfter}
 	c.mu.Unlock()
+	c.admission.notify()
 	c.tell(changes)
 	for i := range rest {
 		c.fold(&rest[i])
@@ -138,8 +168,10 @@ func (c *Catalog) locate(ctx context.Context) error {
 	// A limit, so that Ready can say what is wrong while the server is away.
 	ctx, cancel := context.WithTimeout(ctx, locateTimeout)
 	defer cancel()
-	if err := c.ensureLog(ctx); err != nil {
-		return err
+	if !c.readOnly {
+		if err := c.ensureLog(ctx); err != nil {
+			return err
+		}
 	}
 	offset, err := c.server.committed(ctx, c.log, logConsumer)
 	if err != nil {
@@ -190,9 +222,19 @@ func (c *Catalog) fold(l *logged) {
 	c.position = l.offset + 1
 	c.noteDrop(cmp.Or(o.entry.Name, l.record.Name))
 	c.policy.note(&l.record, l.size)
+	// An earlier version's snapshot lacks the fields that it does not know. Replace it before
+	// a gateway starts from it.
+	outdated := l.record.Op == opSnapshot && l.record.Part == 0 && l.record.Deployment == nil && c.state.deployment != nil
+	c.policy.stale = c.policy.stale || outdated
 	due := c.policy.due()
 	c.mu.Unlock()
 
+	if outdated {
+		c.logger.Error("a gateway of an earlier version writes to the catalog; stop it", slog.Int64("offset", l.offset))
+	}
+	if l.record.Op == opSettings {
+		c.admission.notify()
+	}
 	c.tell(changes)
 	c.noteFreed(&l.record, &o)
 	if l.producer == c.producer {
@@ -247,57 +289,27 @@ func (c *Catalog) setPosition(offset int64) {
 	c.mu.Unlock()
 }
 
-func (c *Catalog) setUp() {
+// setUp notes that the tail has reached the end of the log.
+func (c *Catalog) setUp(ctx context.Context) {
+	if c.tailLine.Over() {
+		c.logger.LogAttrs(ctx, slog.LevelInfo, "catalogue log is followed", slog.String("topic", c.log))
+	}
 	c.mu.Lock()
-	c.down = nil
+	c.admission.following = true
+	c.updateReady()
 	c.mu.Unlock()
-	c.metrics.ready.Set(1)
 	select {
-	case <-c.caughtUp:
+	case <-c.admission.logRead:
 	default:
-		close(c.caughtUp)
+		close(c.admission.logRead)
 	}
 	c.askSnapshot()
 }
 
 func (c *Catalog) setDown(err error) {
 	c.mu.Lock()
+	c.admission.following = false
 	c.down = fmt.Errorf("following the catalogue log: %w", err)
 	c.mu.Unlock()
 	c.metrics.ready.Set(0)
-}
-
-// logSpeed of the log's topic, bytes per second. Callers wait behind a snapshot, which has megabytes where
-// there are thousands of queues.
-const logSpeed = 10 << 20
-
-// ensureLog makes the log's topic and its consumer if they are missing. One
-// partition for ever: order over all records is what makes it a catalogue. Nothing
-// behind the consumer's offset is removed, or, where the server cannot do that, not
-// for long enough to write it again.
-func (c *Catalog) ensureLog(ctx context.Context) error {
-	wanted := &ydb.WantedTopic{
-		Request: &Ydb_Topic.CreateTopicRequest{
-			Path:                 c.log,
-			PartitioningSettings: &Ydb_Topic.PartitioningSettings{MinActivePartitions: 1},
-		},
-		Consumer: logConsumer, Speeds: []int64{logSpeed, 1 << 20, 0},
-		Keeps: ydb.StateKeeps(),
-	}
-	maker, log := new(ydb.TopicMaker), topicMaker{c.server}
-	topic, err := c.server.describe(ctx, c.log)
-	if err == nil && topic == nil {
-		if _, err := maker.Create(ctx, log, wanted, c.logger); err != nil {
-			return err
-		}
-		topic, err = c.server.describe(ctx, c.log)
-	}
-	if err != nil {
-		return err
-	}
-	if topic, err = maker.Protect(ctx, log, wanted, topic, c.logger); err != nil {
-		return retryChanging(err)
-	}
-	c.logKept.Store(int64(ydb.KeptFor(topic, logConsumer)))
-	return nil
 }

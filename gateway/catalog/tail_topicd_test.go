@@ -1,9 +1,18 @@
 package catalog_test
 
 import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc"
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/ydb"
@@ -24,4 +33,49 @@ func TestCreateAndDeleteWithoutTheLogsConsumer(t *testing.T) {
 	if _, err := c.Delete(s.ctx(), "q"); err != nil {
 		t.Fatalf("Delete: %v", err)
 	}
+}
+
+// severable opens no read session while it is cut.
+type severable struct {
+	Ydb_Topic_V1.TopicServiceClient
+	cut atomic.Bool
+}
+
+func (s *severable) StreamRead(ctx context.Context, opts ...grpc.CallOption) (Ydb_Topic_V1.TopicService_StreamReadClient, error) {
+	if s.cut.Load() {
+		return nil, errors.New("the link is cut")
+	}
+	return s.TopicServiceClient.StreamRead(ctx, opts...)
+}
+
+// A gateway that was cut off while retention removed records starts again from a snapshot.
+func TestRecordsRemovedDuringAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		link := &severable{TopicServiceClient: s.topics}
+		behind := s.admitted("@a", func(o *catalog.Options) { o.Topics, o.RefreshInterval = link, 1000*time.Hour })
+		writer := s.admitted("@a", func(o *catalog.Options) { o.SnapshotAfter = 1 })
+		s.create(writer.Catalog, "deleted")
+		time.Sleep(time.Second)
+		link.cut.Store(true)
+		s.control.KillSessions("/local/sqsgate/catalog")
+		if _, err := writer.Delete(s.ctx(), "deleted"); err != nil {
+			t.Fatal(err)
+		}
+		s.create(writer.Catalog, "new")
+		time.Sleep(time.Second)
+		if err := s.control.Expire("/local/sqsgate/catalog"); err != nil {
+			t.Fatal(err)
+		}
+		// A record that outweighs the last snapshot causes the next one.
+		if _, err := writer.SetTags(s.ctx(), "new", map[string]string{"k": strings.Repeat("v", 4096)}, nil); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		link.cut.Store(false)
+		time.Sleep(time.Minute)
+		if got := names(behind.Catalog); !slices.Equal(got, []string{"new"}) || behind.Ready() != nil {
+			t.Errorf("queues %q, ready: %v", got, behind.Ready())
+		}
+	})
 }

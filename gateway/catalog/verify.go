@@ -47,15 +47,15 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 	consumer := consumerOf(t, e.Consumer)
 	switch {
 	case t == nil:
-		return false, c.missed(ctx, e, "the topic is gone", true)
+		return false, c.missed(ctx, e, "the topic is gone")
 	case !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf())):
-		return false, c.forget(ctx, e, "the topic was made again", false)
+		return false, c.forget(ctx, e, "the topic was made again")
 	case consumer == nil && c.madeWithAnother(e, t):
 		return false, unavailable(&AnotherConsumerError{Queue: e.Name, Wanted: e.Consumer, There: formerConsumer})
 	case consumer == nil:
-		return false, c.missed(ctx, e, "the consumer is gone", false)
+		return false, c.missed(ctx, e, "the consumer is gone")
 	case shared(consumer):
-		return false, c.forget(ctx, e, "the consumer is a shared one", false)
+		return false, c.forget(ctx, e, "the consumer is a shared one")
 	}
 	c.noteHidden(ctx, e, false)
 	c.found(e.Name)
@@ -64,11 +64,11 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 
 // missed forgets a queue that was looked for in vain often enough; before that it is
 // errMissing.
-func (c *Catalog) missed(ctx context.Context, e entry, why string, recall bool) error {
+func (c *Catalog) missed(ctx context.Context, e entry, why string) error {
 	if !c.lookedInVain(ctx, e, why) {
 		return errMissing
 	}
-	return c.forget(ctx, e, why, recall)
+	return c.forget(ctx, e, why)
 }
 
 // gone reports that err says there is no queue, which is an answer and no fault.

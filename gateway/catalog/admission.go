@@ -1,0 +1,233 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"sqsgate/internal/repeats"
+)
+
+// checkTimeout bounds each call to the server while the settings are checked.
+const checkTimeout = 10 * time.Second
+
+var errUnchecked = errors.New("the settings have not been checked against the catalog yet")
+
+// SettingsError means that a setting of this gateway contradicts the stored state. The gateway has
+// changed no queue and must not serve any.
+type SettingsError struct {
+	// Setting is the name of the flag: "queue-root", "consumer", "state-root" or "change-settings-from".
+	Setting string
+	// Value is this gateway's value.
+	Value string
+	// Err names the stored value and the remedy.
+	Err error
+}
+
+func (e *SettingsError) Error() string { return fmt.Sprintf("--%s %q: %v", e.Setting, e.Value, e.Err) }
+
+func (e *SettingsError) Unwrap() error { return e.Err }
+
+// admission keeps the catalog closed until the gateway's settings are known to match the stored
+// ones. Catalog.mu guards pending and following.
+type admission struct {
+	logRead   chan struct{} // closed when the log has been read to its end once
+	changed   chan struct{} // the recorded settings may have changed
+	pending   error         // why the gateway is not admitted; nil once it is
+	following bool          // the tail is at the end of the log
+}
+
+func newAdmission() admission {
+	return admission{logRead: make(chan struct{}), changed: make(chan struct{}, 1), pending: errUnchecked}
+}
+
+// notify makes admit compare the settings again.
+func (a *admission) notify() {
+	select {
+	case a.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Admitted returns a channel that is closed when the log has been read and the gateway's settings
+// match the stored ones. Until then the Catalog changes no queue.
+func (c *Catalog) Admitted() <-chan struct{} { return c.caughtUp }
+
+// admit opens the catalog once the settings match, and watches them until ctx ends. It returns a
+// *SettingsError if they do not match, or no longer do.
+func (c *Catalog) admit(ctx context.Context) error {
+	select {
+	case <-c.admission.logRead:
+	case <-ctx.Done():
+		return nil
+	}
+	var line repeats.Line
+	for failures := 0; ; failures++ {
+		err := c.settle(ctx)
+		c.setPending(err)
+		if err == nil {
+			break
+		}
+		if wrong := new(SettingsError); errors.As(err, &wrong) {
+			return err
+		}
+		if ctx.Err() == nil && line.News(err) {
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the settings against the catalog; retrying", slog.Any("error", err))
+		}
+		if !sleep(ctx, failures) {
+			return nil
+		}
+	}
+	close(c.caughtUp)
+	c.askSnapshot()
+	for {
+		select {
+		case <-c.admission.changed:
+		case <-ctx.Done():
+			return nil
+		}
+		if recorded := c.recorded(); recorded != nil && *recorded != c.names.deployment() {
+			return c.mismatch(*recorded)
+		}
+	}
+}
+
+// settle records or changes the settings as the options ask, and returns nil when they match.
+func (c *Catalog) settle(ctx context.Context) error {
+	own, from := c.names.deployment(), c.opts.ChangeFrom
+	for {
+		var err error
+		switch recorded := c.recorded(); {
+		case recorded == nil && !c.opts.RecordSettings, recorded != nil && *recorded == own:
+			return nil
+		case recorded == nil:
+			// A full database must not prevent the start: DeleteQueue is how it regains space.
+			if err = c.recordFirst(ctx); errors.Is(err, errBlocked) {
+				return nil
+			}
+		case from != nil && *from == *recorded:
+			err = c.recordChange(ctx, *recorded)
+		default:
+			err = c.mismatch(*recorded)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// recordFirst records the settings of a state root that has none: it is new, or an earlier version
+// wrote it. An operator who names this gateway's own settings in ChangeFrom overrides the checks.
+func (c *Catalog) recordFirst(ctx context.Context) error {
+	first, from := c.names.deployment(), c.opts.ChangeFrom
+	if from == nil || *from != first {
+		err := c.checkStored(ctx)
+		if from != nil {
+			first = *from
+			if wrong := new(SettingsError); errors.As(err, &wrong) {
+				wrong.Setting, wrong.Value = "change-settings-from", from.String()
+			}
+		}
+		if err != nil {
+			return err
+		}
+		if err := c.checkNeighbors(ctx); err != nil {
+			return err
+		}
+	}
+	return c.writeSettings(ctx, record{Op: opSettings, Deployment: &first})
+}
+
+// recordChange replaces the recorded settings with this gateway's.
+func (c *Catalog) recordChange(ctx context.Context, recorded Deployment) error {
+	c.mu.RLock()
+	obstacle := c.state.obstacle(c.names)
+	c.mu.RUnlock()
+	own := c.names.deployment()
+	if obstacle != nil {
+		return disagreement(own, recorded, fmt.Errorf("cannot change the settings from %s: %w", recorded, obstacle))
+	}
+	if err := c.checkNeighbors(ctx); err != nil {
+		return err
+	}
+	return c.writeSettings(ctx, record{Op: opSettings, Deployment: &own, Replaces: &recorded})
+}
+
+// writeSettings appends the record and waits for it. While the database accepts no writes it
+// returns errBlocked for this gateway's first settings, whose record stays queued.
+func (c *Catalog) writeSettings(ctx context.Context, r record) error {
+	data, err := r.encode()
+	if err != nil {
+		return err
+	}
+	seq, result, err := c.appender.add(data)
+	if err != nil {
+		return err
+	}
+	check := time.NewTicker(blockedCheck)
+	defer check.Stop()
+	for {
+		select {
+		case o := <-result:
+			if o.verdict == applied {
+				c.logger.LogAttrs(ctx, slog.LevelInfo, "settings recorded", slog.String("queue_root", r.Deployment.QueueRoot),
+					slog.String("consumer", r.Deployment.Consumer), slog.Bool("changed", r.Replaces != nil))
+			}
+			return nil
+		case <-ctx.Done():
+			c.appender.forget(seq)
+			return unavailable(ctx.Err())
+		case <-check.C:
+		}
+		if recorded := c.recorded(); recorded != nil && (r.Replaces == nil || *recorded != *r.Replaces) {
+			return nil // a snapshot or another gateway's record has decided
+		}
+		if blocked := c.Writable(); blocked != nil {
+			if r.Replaces == nil && *r.Deployment == c.names.deployment() {
+				return blocked
+			}
+			c.setPending(fmt.Errorf("recording the settings: %w", blocked))
+		}
+	}
+}
+
+// mismatch returns the error for recorded settings that differ from this gateway's.
+func (c *Catalog) mismatch(recorded Deployment) error {
+	return disagreement(c.names.deployment(), recorded, fmt.Errorf(
+		"the state root %s belongs to a deployment with --queue-root %q and --consumer %q; use these values or another --state-root, or change them with --change-settings-from %s",
+		c.names.state, recorded.QueueRoot, recorded.Consumer, recorded))
+}
+
+// disagreement blames the setting in which own differs from other.
+func disagreement(own, other Deployment, err error) error {
+	if own.QueueRoot != other.QueueRoot {
+		return &SettingsError{Setting: "queue-root", Value: own.QueueRoot, Err: err}
+	}
+	return &SettingsError{Setting: "consumer", Value: own.Consumer, Err: err}
+}
+
+// recorded returns the settings in the log, or nil if it has none.
+func (c *Catalog) recorded() *Deployment {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.state.deployment
+}
+
+func (c *Catalog) setPending(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.admission.pending = err
+	c.updateReady()
+}
+
+// updateReady derives Ready while the log is followed. c.mu is held.
+func (c *Catalog) updateReady() {
+	if !c.admission.following {
+		return
+	}
+	if c.down = c.admission.pending; c.down == nil {
+		c.metrics.ready.Set(1)
+	}
+}

@@ -1,0 +1,294 @@
+package catalog_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+	"sqsgate/consumer/journal"
+	"sqsgate/gateway/catalog"
+)
+
+// deployed is a running catalog that records its settings.
+type deployed struct {
+	*catalog.Catalog
+	ended chan struct{}
+	err   error // of Run, once ended is closed
+	stop  func()
+}
+
+// deploy starts a catalog with the settings "root@consumer" and does not wait for it.
+func (s *server) deploy(settings string, changes ...func(*catalog.Options)) *deployed {
+	s.t.Helper()
+	own, err := catalog.ParseDeployment(settings)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	o := catalog.Options{
+		Topics: s.topics, Scheme: s.scheme, QueueRoot: own.QueueRoot, Consumer: own.Consumer, RecordSettings: true,
+		Logger: slog.New(slog.NewTextHandler(s.t.Output(), nil)),
+	}
+	for _, change := range changes {
+		change(&o)
+	}
+	d := &deployed{ended: make(chan struct{})}
+	if d.Catalog, err = catalog.New(o); err != nil {
+		s.t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		defer close(d.ended)
+		d.err = d.Run(ctx)
+	}()
+	d.stop = sync.OnceFunc(func() { cancel(); <-d.ended })
+	s.t.Cleanup(d.stop)
+	return d
+}
+
+// verdict waits until the catalog is admitted or has failed.
+func (d *deployed) verdict() error {
+	select {
+	case <-d.Admitted():
+		return nil
+	case <-d.ended:
+		return d.err
+	case <-time.After(time.Minute):
+		return d.Ready()
+	}
+}
+
+func (s *server) admitted(settings string, changes ...func(*catalog.Options)) *deployed {
+	s.t.Helper()
+	d := s.deploy(settings, changes...)
+	if err := d.verdict(); err != nil {
+		s.t.Fatalf("%s: %v", settings, err)
+	}
+	return d
+}
+
+// rejected checks that the catalog fails because of the setting, with all the texts in its error.
+func (s *server) rejected(d *deployed, setting string, texts ...string) {
+	s.t.Helper()
+	var wrong *catalog.SettingsError
+	if err := d.verdict(); !errors.As(err, &wrong) || wrong.Setting != setting {
+		s.t.Fatalf("got %v, want an error about --%s", err, setting)
+	}
+	for _, text := range texts {
+		if !strings.Contains(wrong.Error(), text) {
+			s.t.Errorf("%q lacks %q", wrong, text)
+		}
+	}
+}
+
+func (s *server) create(c *catalog.Catalog, name string) catalog.Queue {
+	s.t.Helper()
+	q, _, err := c.Create(s.ctx(), catalog.CreateRequest{
+		Name: name, Attributes: map[string]string{"VisibilityTimeout": "600"}, Tags: map[string]string{"team": "a"},
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return q
+}
+
+func (s *server) logEnd() int64 {
+	return s.describe("/local/sqsgate/catalog").GetPartitions()[0].GetPartitionStats().GetPartitionOffsets().GetEnd()
+}
+
+func unrecorded(o *catalog.Options) { o.RecordSettings = false }
+
+func stateRoot(root string) func(*catalog.Options) {
+	return func(o *catalog.Options) { o.StateRoot = root }
+}
+
+func from(root, consumer string) func(*catalog.Options) {
+	return func(o *catalog.Options) { o.ChangeFrom = &catalog.Deployment{QueueRoot: root, Consumer: consumer} }
+}
+
+// fromRecordsAndSnapshots runs the test with a log that has no snapshot and with one that has many.
+func fromRecordsAndSnapshots(t *testing.T, test func(t *testing.T, s *server, snapshots func(*catalog.Options))) {
+	t.Helper()
+	for name, after := range map[string]int{"records": 1000, "snapshots": 1} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				test(t, newServer(t), func(o *catalog.Options) { o.SnapshotAfter = after })
+			})
+		})
+	}
+}
+
+func TestWrongSettingsChangeNothing(t *testing.T) {
+	fromRecordsAndSnapshots(t, func(t *testing.T, s *server, snapshots func(*catalog.Options)) {
+		first := s.admitted("team@right", snapshots)
+		s.create(first.Catalog, "orders")
+		time.Sleep(time.Second)
+		first.stop()
+		end := s.logEnd()
+		s.rejected(s.deploy("team@wrong", snapshots), "consumer", `"wrong"`, `"right"`, "--change-settings-from team@right")
+		s.rejected(s.deploy("other@right", unrecorded), "queue-root", `"other"`, `"team"`)
+		s.rejected(s.deploy("team@wrong", from("team", "stale")), "consumer", `"right"`)
+
+		s.control.Fail("DescribeTopic", 30, Ydb.StatusIds_UNAVAILABLE) // the server is reachable only later
+		s.rejected(s.deploy("team@wrong"), "consumer", `"right"`)
+		if s.admitted("team@right"); s.logEnd() != end {
+			t.Errorf("the log has grown from %d to %d records", end, s.logEnd())
+		}
+	})
+}
+
+func TestFirstSettingsWin(t *testing.T) {
+	for name, second := range map[string]struct{ settings, state string }{
+		"consumers": {"@b", "sqsgate"}, "state roots": {"@a", "other"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newServer(t)
+				a, b := s.deploy("@a"), s.deploy(second.settings, stateRoot(second.state))
+				if errA, errB := a.verdict(), b.verdict(); (errA == nil) == (errB == nil) {
+					t.Errorf("want exactly one gateway, got %v and %v", errA, errB)
+				}
+			})
+		})
+	}
+}
+
+func TestSettingsOfAnEarlierVersionAreAdopted(t *testing.T) {
+	fromRecordsAndSnapshots(t, func(t *testing.T, s *server, snapshots func(*catalog.Options)) {
+		old := s.admitted("team@"+consumer, unrecorded, snapshots)
+		for _, name := range []string{"dropped", "events@billing"} {
+			s.create(old.Catalog, name)
+		}
+		s.createTopic("/local/team/orders", "audit")
+		want := s.create(old.Catalog, "orders")
+		time.Sleep(time.Second)
+		old.stop()
+		s.dropTopic("/local/team/dropped")
+		s.createTopic(journal.Path("/local/sqsgate", "team/orders", consumer, want.Incarnation))
+		end := s.logEnd()
+
+		s.rejected(s.deploy("team@sqsgate"), "consumer", `"sqsgate"`, "--consumer "+consumer)
+		s.rejected(s.deploy("team@audit"), "consumer", `"audit"`, "--consumer "+consumer) // the topic has both
+		s.rejected(s.deploy("team@billing"), "consumer", `"billing"`)
+		s.rejected(s.deploy("@"+consumer), "queue-root", `--queue-root "team"`)
+		s.rejected(s.deploy("team@new", from("team", "typo")), "change-settings-from", "team@typo")
+		s.rejected(s.deploy("team@"+consumer, stateRoot("typo")), "state-root", `"typo"`, `"sqsgate"`)
+		if s.logEnd() != end {
+			t.Errorf("the log has grown from %d to %d records", end, s.logEnd())
+		}
+		if got, _ := s.admitted("team@" + consumer).Look("orders"); !cmp.Equal(got, want) {
+			t.Error(cmp.Diff(want, got))
+		}
+		s.rejected(s.deploy("team@sqsgate"), "consumer", "belongs to a deployment")
+	})
+}
+
+// Under the wrong default consumer, two queues of one topic have the same name.
+func TestStoredNameContradictsTheConsumer(t *testing.T) {
+	fromRecordsAndSnapshots(t, func(t *testing.T, s *server, snapshots func(*catalog.Options)) {
+		old := s.admitted("@a", unrecorded, snapshots)
+		s.create(old.Catalog, "orders@audit")
+		s.create(old.Catalog, "orders")
+		time.Sleep(time.Second)
+		old.stop()
+		s.rejected(s.deploy("@audit"), "consumer", "orders@audit")
+	})
+}
+
+func TestOperatorConfirmsSettings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		old := s.admitted("@a", unrecorded)
+		s.create(old.Catalog, "orders")
+		old.stop()
+		s.dropTopic("/local/orders")
+		s.rejected(s.deploy("@a"), "queue-root", "/local/orders", "--change-settings-from @a")
+		s.admitted("@a", from("", "a"))
+	})
+}
+
+// DeleteQueue must be possible right after an upgrade, even if the settings cannot be recorded yet.
+func TestUpgradeWithAFullDatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		old := s.admitted("@a", unrecorded)
+		s.create(old.Catalog, "orders")
+		old.stop()
+		release := s.control.FillDatabase()
+		s.admitted("@a")
+		release()
+		time.Sleep(time.Minute)
+		s.rejected(s.deploy("@b"), "consumer", "belongs to a deployment")
+	})
+}
+
+func TestChangedSettingsRenameQueues(t *testing.T) {
+	fromRecordsAndSnapshots(t, func(t *testing.T, s *server, snapshots func(*catalog.Options)) {
+		old := s.admitted("team@a", unrecorded, snapshots)
+		before := []catalog.Queue{s.create(old.Catalog, "orders"), s.create(old.Catalog, "orders@b")}
+		check := func(d *deployed, want ...string) {
+			t.Helper()
+			if got := names(d.Catalog); len(got) != len(want) {
+				t.Errorf("queues %q, want %q", got, want)
+			}
+			for i, q := range before {
+				q.Name = want[i]
+				if got, _ := d.Look(q.Name); !cmp.Equal(got, q) {
+					t.Error(cmp.Diff(q, got))
+				}
+			}
+		}
+		s.rejected(s.deploy("elsewhere@a", from("team", "a")), "queue-root", "/local/team/orders", "outside")
+
+		check(s.admitted("@b", from("team", "a"), snapshots), "team/orders@a", "team/orders")
+		time.Sleep(time.Second)
+		select {
+		case <-old.ended:
+		default:
+			t.Fatal("a gateway with the former settings keeps running")
+		}
+		if wrong := new(catalog.SettingsError); !errors.As(old.err, &wrong) {
+			t.Errorf("it ended with %v", old.err)
+		}
+		check(s.admitted("@b"), "team/orders@a", "team/orders")
+		check(s.admitted("team@a", from("", "b")), "orders", "orders@b")
+	})
+}
+
+func TestTwoStateRootsOnOneConsumer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		first := s.admitted("team@a", stateRoot("deep/state"))
+		s.create(first.Catalog, "orders@audit")
+		for _, settings := range []string{"team@a", "@a", "team/sub@a", "team@audit"} {
+			s.rejected(s.deploy(settings), "state-root", `"sqsgate"`, `"deep/state"`)
+		}
+		s.admitted("teams@a", stateRoot("second"))
+		s.admitted("team@b", stateRoot("third"))
+		s.rejected(s.deploy("team@a", stateRoot("third"), from("team", "b")), "state-root", `"deep/state"`)
+
+		first.stop()
+		s.dropTopic("/local/deep/state/catalog")
+		s.admitted("team@a")
+	})
+}
+
+func TestParseDeployment(t *testing.T) {
+	for _, text := range []string{"", "a", "a@", "a@b@c", "../a@b", "a//b@c"} {
+		if d, err := catalog.ParseDeployment(text); err == nil {
+			t.Errorf("%q is accepted as %+v", text, d)
+		}
+	}
+	for _, text := range []string{"@a", "a/b@c"} {
+		if d, err := catalog.ParseDeployment(text); err != nil || d.String() != text {
+			t.Errorf("%q: %+v, %v", text, d, err)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+// Deployment holds the settings that map queue names to topics and consumers. The log stores
+// names only, so all gateways of a state root must use the same settings.
+type Deployment struct {
+	// QueueRoot is relative to the database; "" is the database itself.
+	QueueRoot string `json:"queue_root"`
+	// Consumer is the consumer of queues whose name has no "@".
+	Consumer string `json:"consumer"`
+}
+
+// String returns "<queue root>@<consumer>".
+func (d Deployment) String() string { return d.QueueRoot + "@" + d.Consumer }
+
+// ParseDeployment is the inverse of Deployment.String.
+func ParseDeployment(text string) (Deployment, error) {
+	root, consumer, _ := strings.Cut(text, "@")
+	d := Deployment{QueueRoot: strings.Trim(root, "/"), Consumer: consumer}
+	if !d.valid() {
+		return Deployment{}, fmt.Errorf("want QUEUE-ROOT@CONSUMER, such as team/queues@%[1]s, or @%[1]s without a queue root", formerConsumer)
+	}
+	return d, nil
+}
+
+func (d Deployment) valid() bool {
+	invalid := func(part string) bool { return !validPart(part) }
+	return validPart(d.Consumer) && (d.QueueRoot == "" || !slices.ContainsFunc(strings.Split(d.QueueRoot, "/"), invalid))
+}
+
+// deployment returns the settings that n was derived from.
+func (n names) deployment() Deployment {
+	return Deployment{QueueRoot: n.relative(n.root), Consumer: n.consumer}
+}
+
+// relative returns an absolute path relative to the database.
+func (n names) relative(p string) string {
+	return strings.Trim(strings.TrimPrefix(p, n.database), "/")
+}
+
+// with returns the names of the same state root under other settings.
+func (n names) with(d Deployment) names {
+	n.root, n.consumer = path.Join(n.database, d.QueueRoot), d.Consumer
+	return n
+}
+
+// nameOf returns the name of a queue under n, or false if its topic is outside the queue root.
+func (n names) nameOf(q *Queue) (string, bool) {
+	name, topic, _, err := n.parse(n.name(q.Topic) + "@" + q.Consumer)
+	return name, err == nil && topic == q.Topic
+}
+
+// deploy applies a settings record. The first one wins; a later one must name what it replaces.
+func (s *state) deploy(r *record) (outcome, []change) {
+	to := s.names.with(*r.Deployment)
+	switch {
+	case s.deployment == nil:
+		s.misread = s.misread || to != s.assumed
+		s.deployment, s.names, s.assumed = r.Deployment, to, to
+		return outcome{verdict: applied}, nil
+	case r.Replaces == nil || *r.Replaces != *s.deployment:
+		return outcome{verdict: exists}, nil
+	case s.obstacle(to) != nil:
+		return outcome{verdict: busy}, nil
+	}
+	// Every queue keeps its topic, consumer and incarnation, and so its journal.
+	renamed := record{Deployment: r.Deployment}
+	add := func(list *[]storedQueue, f forgotten) {
+		if name, ok := to.nameOf(&f.Queue); ok {
+			q := stored(f.entry)
+			q.Name, q.Since, q.Recall = name, f.since, f.recall
+			*list = append(*list, q)
+		}
+	}
+	for _, name := range s.sorted {
+		add(&renamed.Queues, forgotten{entry: s.queues[name]})
+	}
+	for _, e := range s.deleting {
+		add(&renamed.Deleting, forgotten{entry: e})
+	}
+	for _, f := range s.forgotten {
+		add(&renamed.Forgotten, f)
+	}
+	return outcome{verdict: applied}, s.restore(&renamed)
+}
+
+// obstacle returns why the settings cannot change to those of to, or nil if they can.
+func (s *state) obstacle(to names) error {
+	for _, queues := range []map[string]entry{s.queues, s.deleting} {
+		for _, name := range slices.Sorted(maps.Keys(queues)) {
+			e := queues[name]
+			if _, ok := to.nameOf(&e.Queue); !ok {
+				return fmt.Errorf("queue %s has the topic %s, which is outside the new queue root %s; delete the queue first", name, e.Topic, to.root)
+			}
+			if slices.ContainsFunc(s.tasks[name], func(t Task) bool { return t.Status.Active() }) {
+				return fmt.Errorf("queue %s has an active move task; cancel it first", name)
+			}
+		}
+	}
+	return nil
+}

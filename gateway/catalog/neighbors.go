@@ -1,0 +1,157 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"golang.org/x/time/rate"
+
+	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
+)
+
+// Two state roots that serve one consumer keep separate journals, so each delivers what the other
+// has leased or deleted. YDB keeps no custom attributes of topics or consumers that could name an
+// owner. A gateway therefore reads the other catalogs of the database before it records its
+// settings. See docs/adr/0034-settings-are-recorded.md.
+const (
+	// maxSearched bounds the directories that a search of the database lists.
+	maxSearched = 2000
+	// Of two state roots that are created within startedTogether, the later one waits up to
+	// neighborWait for the settings of the earlier one.
+	startedTogether = time.Minute
+	neighborWait    = 3 * time.Second
+)
+
+// checkNeighbors returns a *SettingsError if another state root serves this gateway's queues.
+func (c *Catalog) checkNeighbors(ctx context.Context) error {
+	topics, err := c.search(ctx)
+	if err != nil {
+		return err
+	}
+	own, err := c.describeWithin(ctx, c.log)
+	if err != nil {
+		return err
+	}
+	for _, topic := range topics {
+		if path.Base(topic) != logTopic || topic == c.log {
+			continue
+		}
+		err := c.checkNeighbor(ctx, topic, own)
+		if wrong := new(SettingsError); errors.As(err, &wrong) {
+			return err
+		}
+		if err != nil { // another team's state must not keep this deployment from starting
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check whether another state root serves the same queues",
+				slog.String("topic", topic), slog.Any("error", err))
+		}
+	}
+	return ctx.Err()
+}
+
+// checkNeighbor reads the topic if it is a catalog's log. own describes this gateway's log.
+func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topic.DescribeTopicResult) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	var tail sync.WaitGroup
+	defer tail.Wait()
+	defer cancel()
+	t, err := c.server.describe(ctx, topic)
+	if err != nil || consumerOf(t, logConsumer) == nil || len(t.GetPartitions()) != 1 || path.Dir(topic) == c.names.database {
+		return err
+	}
+	other, err := New(Options{
+		Topics: c.opts.Topics, Scheme: c.opts.Scheme, Database: c.opts.Database,
+		QueueRoot: c.opts.QueueRoot, Consumer: c.opts.Consumer, StateRoot: c.names.relative(path.Dir(topic)),
+	})
+	if err != nil {
+		return err
+	}
+	other.readOnly = true
+	tail.Go(func() { other.tail(ctx) })
+	select {
+	case <-other.admission.logRead:
+	case <-ctx.Done():
+		return other.Ready()
+	}
+	if ahead := createdAt(own).Sub(createdAt(t)); ahead > 0 && ahead < startedTogether || ahead == 0 && topic < c.log {
+		for end := time.Now().Add(neighborWait); other.at() == 0 && time.Now().Before(end); {
+			if !retry.Wait(ctx, 20*time.Millisecond, nil) {
+				return ctx.Err()
+			}
+		}
+	}
+	if !c.overlaps(ctx, other) {
+		return nil
+	}
+	if _, queues := c.boundQueues(); len(queues) > 0 && other.recorded() == nil {
+		// Both are from an earlier version, and nothing tells which of them is in use.
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "another state root has the same queues; no gateway may use it",
+			slog.String("state_root", other.names.state))
+		return nil
+	}
+	return &SettingsError{Setting: "state-root", Value: c.opts.StateRoot, Err: fmt.Errorf(
+		"the consumer %s of topics in %s is already served from the state root %q, and two state roots would deliver each other's messages again; "+
+			"use that state root, or another --consumer or --queue-root; if it is no longer in use, drop the topic %s",
+		c.names.consumer, c.names.root, other.opts.StateRoot, topic)}
+}
+
+func createdAt(t *Ydb_Topic.DescribeTopicResult) time.Time {
+	return time.UnixMilli(int64(t.GetSelf().GetCreatedAt().GetPlanStep()))
+}
+
+// overlaps reports whether the other catalog serves this gateway's default consumer on topics
+// under its queue root.
+func (c *Catalog) overlaps(ctx context.Context, other *Catalog) bool {
+	n, queues := other.boundQueues()
+	if other.recorded() == nil {
+		return len(queues) > 0 && other.checkStored(ctx) == nil && slices.ContainsFunc(queues, c.wouldServe)
+	}
+	nested := within(n.root, c.names.root) || within(c.names.root, n.root)
+	return nested && n.consumer == c.names.consumer || slices.ContainsFunc(queues, c.wouldServe)
+}
+
+// wouldServe reports whether a refresh would adopt the topic and consumer of another catalog's queue.
+func (c *Catalog) wouldServe(e entry) bool {
+	return e.Consumer == c.names.consumer && within(e.Topic, c.names.root)
+}
+
+// search lists the topics of the database, shallow ones first. It skips journals and directories
+// that this gateway may not list.
+func (c *Catalog) search(ctx context.Context) (topics []string, err error) {
+	pace := rate.NewLimiter(listRate, listRate)
+	dirs := []string{c.names.database}
+	for i := 0; i < len(dirs) && i < maxSearched; i++ {
+		if err := pace.Wait(ctx); err != nil {
+			return topics, unavailable(err)
+		}
+		limited, cancel := context.WithTimeout(ctx, checkTimeout)
+		children, err := c.server.list(limited, dirs[i])
+		cancel()
+		if err != nil && !ydb.Denied(err) {
+			return topics, err
+		}
+		stateRoot := slices.ContainsFunc(children, func(e *Ydb_Scheme.Entry) bool { return isTopic(e) && e.GetName() == logTopic })
+		for _, child := range children {
+			switch p := path.Join(dirs[i], child.GetName()); {
+			case hidden(child.GetName()):
+			case isTopic(child):
+				topics = append(topics, p)
+			case isDirectory(child) && (!stateRoot || child.GetName() != "journal"):
+				dirs = append(dirs, p)
+			}
+		}
+	}
+	if len(dirs) > maxSearched {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "the database has too many directories to search all of them for other state roots",
+			slog.Int("searched", maxSearched))
+	}
+	return topics, nil
+}

@@ -1,0 +1,116 @@
+package catalog
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+)
+
+// folded returns the state after the records, restored from its encoded snapshot.
+func folded(t *testing.T, records ...record) *state {
+	t.Helper()
+	s := newState(testNames())
+	for i := range records {
+		s.apply(int64(i), &records[i])
+	}
+	whole := s.snapshot(int64(len(records)))
+	data, err := whole.encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	snapshot, err := decodeRecord(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	restored := newState(testNames())
+	restored.restore(&snapshot)
+	if diff := cmp.Diff(s.queues, restored.queues, cmp.AllowUnexported(entry{}), cmpopts.EquateEmpty()); diff != "" {
+		t.Fatalf("the snapshot differs from the log:\n%s", diff)
+	}
+	return restored
+}
+
+func TestExpiredBefore(t *testing.T) {
+	const day, now = 86_400_000, 100 * 86_400_000
+	set := func(at int64, seconds string) record {
+		return record{Op: opSet, Name: "q", Incarnation: 1, FinalExpiry: true, written: at, Set: map[string]string{attrRetention: seconds}}
+	}
+	for name, c := range map[string]struct {
+		records        []record
+		before, raised int64
+	}{
+		"lowered":                 {records: []record{set(now, "60")}},
+		"raised from the default": {[]record{set(now, "1209600")}, now - 4*day, now},
+		"lowered and raised":      {[]record{set(now, "60"), set(now+5, "120")}, now + 5 - 60_000, now + 5},
+		"never moves back":        {[]record{set(now, "60"), set(now, "86400"), set(now+9, "1209600")}, now - 60_000, now},
+		"reset to the default": {[]record{
+			set(now, "60"), {Op: opSet, Name: "q", Incarnation: 1, FinalExpiry: true, written: now, Remove: []string{attrRetention}},
+		}, now - 60_000, now},
+		"raised by an earlier version": {records: []record{
+			{Op: opSet, Name: "q", Incarnation: 1, written: now, Set: map[string]string{attrRetention: "1209600"}},
+		}},
+	} {
+		q := folded(t, append([]record{{Op: opCreate, Name: "q", Incarnation: 1, FlatJournal: true}}, c.records...)...).queues["q"]
+		if got, want := [2]time.Time{q.ExpiredBefore, q.RetentionRaised}, [2]time.Time{fromEpochMillis(c.before), fromEpochMillis(c.raised)}; !cmp.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestQueuesOfATopicShareItsSalt(t *testing.T) {
+	create := func(name string, salt uint64) record {
+		return record{Op: opCreate, Name: name, Incarnation: 1, IDSalt: salt}
+	}
+	bind := func(name, topic string) record {
+		return record{Op: opBind, Name: name, Incarnation: 1, TopicCreated: topic}
+	}
+	adopt := func(name, topic string) record {
+		return record{Op: opCreate, Name: name, Incarnation: 2, Bound: true, TopicCreated: topic}
+	}
+	forget := record{Op: opForget, Name: "q", Incarnation: 1, Left: true}
+	for name, c := range map[string]struct {
+		records []record
+		want    uint64 // of q@b
+	}{
+		"adopted later":            {[]record{create("q", 7), bind("q", "1/1"), adopt("q@b", "1/1")}, 7},
+		"adopted before bind":      {[]record{create("q", 7), adopt("q@b", "1/1"), bind("q", "1/1")}, 7},
+		"created together":         {[]record{create("q@a", 7), create("q@b", 8), bind("q@a", "1/1"), bind("q@b", "1/1")}, 7},
+		"beside a forgotten one":   {[]record{create("q", 7), bind("q", "1/1"), forget, adopt("q@b", "1/1")}, 7},
+		"on a later topic":         {[]record{create("q", 7), bind("q", "1/1"), create("q@b", 8), bind("q@b", "2/2")}, 8},
+		"on another's later topic": {[]record{create("q", 7), bind("q", "1/1"), adopt("q@b", "2/2")}, 0},
+		"on an older topic":        {[]record{create("q", 0), bind("q", "1/1"), create("q@b", 0), bind("q@b", "1/1")}, 0},
+	} {
+		if got := folded(t, c.records...).queues["q@b"].IDSalt; got != c.want {
+			t.Errorf("%s: salt %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+// The log decides between recalling a queue and removing its journal.
+func TestRecallOrRelease(t *testing.T) {
+	create := record{Op: opCreate, Name: "q", Incarnation: 1, Bound: true}
+	forget := record{Op: opForget, Name: "q", Incarnation: 1, Left: true, Recall: true}
+	recall := record{Op: opCreate, Name: "q", Incarnation: 1, Bound: true, Recall: true}
+	releasing := record{Op: opReleasing, Name: "q", Incarnation: 1}
+	if o, _ := folded(t, create, forget, recall).apply(3, &releasing); o.verdict != absent {
+		t.Errorf("releasing a recalled queue: verdict %d", o.verdict)
+	}
+	if o, _ := folded(t, create, forget, releasing).apply(3, &recall); o.verdict != absent {
+		t.Errorf("recalling a released queue: verdict %d", o.verdict)
+	}
+}
+
+func TestSnapshotOfAnEarlierVersionIsReplaced(t *testing.T) {
+	s := folded(t, record{Op: opSettings, Deployment: &Deployment{Consumer: "c"}})
+	c := &Catalog{state: s, logger: Options{}.withDefaults().Logger, metrics: newMetrics(nil), producer: "own"}
+	c.policy.after = 1000
+	current := s.snapshot(1)
+	if c.fold(&logged{offset: 1, record: current}); c.policy.due() {
+		t.Error("a snapshot is due after a current one")
+	}
+	if c.fold(&logged{offset: 2, record: record{Op: opSnapshot, Upto: 2}}); !c.policy.due() {
+		t.Error("no snapshot is due after one without settings")
+	}
+}
