@@ -43,6 +43,7 @@ func (q *Queue) summarize(ctx context.Context) (summary, error) {
 	if err != nil {
 		return summary{}, err
 	}
+	q.awaitMoves(ctx, owners)
 	awaitLoad(ctx, owners)
 	partitions, err := q.remote.offsets(ctx)
 	if err != nil {

@@ -137,6 +137,10 @@ func (r *remote) checkTarget(ctx context.Context, to Destination) error {
 // moveStarted notes a move that the machine began; it may start when what was
 // journaled with it is durable.
 func (ep *epoch) moveStarted(e *lease.Effect) {
+	ep.transit.begin(ep.spec.Topic, &ep.mover, e.Sequence)
+	if target := ep.rules.settings.Load().DeadLetterTopic; e.DeadLetter && target != "" {
+		ep.transit.begin(target, &ep.mover, e.Sequence)
+	}
 	ep.pending.moves = append(ep.pending.moves, move{
 		offset: e.Offset, sequence: e.Sequence, target: e.Target, letter: e.DeadLetter, receives: e.Receives, first: e.FirstReceived, size: e.Size,
 	})

@@ -15,6 +15,14 @@ func (ep *epoch) countDelayed(n int) {
 	ep.delayed = n
 }
 
+// recordDelays keeps a changed DelaySeconds from applying to loaded messages after a reopen.
+// It concerns messages without a delay of their own: those of Topic API writers and move tasks.
+func (ep *epoch) recordDelays() {
+	if ep.machine.DelaysNeedSnapshot(ep.owner.released()) {
+		ep.snapshots.need()
+	}
+}
+
 // crowded is a *CrowdedError when ready messages may wait behind delayed ones.
 func (q *Queue) crowded() error {
 	if !q.assignment.anyOwner(func(o *owner) bool { return o.crowded.Load() }) {

@@ -65,3 +65,27 @@ func TestTooManyDelayed(t *testing.T) {
 		}
 	}, func(o *consumer.Options) { o.MaxDelayed = 1000 })
 }
+
+// On a standard queue, a loaded message without a delay of its own keeps the delay that the
+// queue had, although the queue is reopened with another one.
+func TestChangedDelayIsNotAppliedOnReopen(t *testing.T) {
+	for _, crash := range []bool{false, true} {
+		for before, want := range map[time.Duration]consumer.Counts{0: {Visible: 1}, 10 * time.Minute: {Delayed: 1}} {
+			bubble(t, 1, func(t *testing.T, s *stack) {
+				of := spec(false)
+				of.Settings.Delay = before
+				s.write(0, plain("m")...)
+				s.wantCounts(s.c.Queue(of), want.Visible, 0, want.Delayed)
+				of.Settings.Delay = 10*time.Minute - before
+				if crash {
+					s.c.Configure(of)
+					after(t, time.Second)
+					s.crash()
+				} else {
+					s.restart()
+				}
+				s.wantCounts(s.c.Queue(of), want.Visible, 0, want.Delayed)
+			})
+		}
+	}
+}

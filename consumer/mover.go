@@ -130,6 +130,7 @@ func (m *mover) run(ctx context.Context) {
 		}
 		last := batch[done-1].sequence
 		m.post(event{kind: eventMoved, moves: refused, sequence: last})
+		m.transit.end(m, last)
 		m.mu.Lock()
 		m.queue = m.queue[done:]
 		m.mu.Unlock()
@@ -207,7 +208,11 @@ func (m *mover) write(ctx context.Context, topic string, list []partition.Number
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout+time.Duration(size/moveSpeed)*time.Second)
 	defer cancel()
-	return m.writer(topic).Write(ctx, list)
+	if err := m.writer(topic).Write(ctx, list); err != nil {
+		return err
+	}
+	m.transit.wrote(topic)
+	return nil
 }
 
 // movePlan is where the messages of a batch go.

@@ -95,7 +95,22 @@ func (m *Machine) dueAgain(msg Message) (due int64, journaled bool) {
 	if msg.Offset < m.judged && !m.unknownDelays && !m.sizes.isLarge(msg.Offset) {
 		return 0, true
 	}
+	m.queueDelay.applied = m.queueDelay.applied || msg.Delay < 0
 	return m.due(msg), false
+}
+
+// queueDelay tracks whether a standard queue has applied Config.Delay to a message since the
+// last DelaysNeedSnapshot, and whether Config.Delay has changed since.
+type queueDelay struct{ applied, changed bool }
+
+// DelaysNeedSnapshot reports, once, that without a snapshot the next owner could apply another
+// Config.Delay to messages that were loaded here: it has changed, or the partition is closing.
+func (m *Machine) DelaysNeedSnapshot(closing bool) bool {
+	need := m.queueDelay.changed || closing && m.queueDelay.applied
+	if need {
+		m.queueDelay = queueDelay{}
+	}
+	return need
 }
 
 // DelaysUnknown says that the ops of the replay tell of no delayed messages.

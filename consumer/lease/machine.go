@@ -68,6 +68,7 @@ type Machine struct {
 	// the latter on others.
 	judged        int64
 	unknownDelays bool
+	queueDelay    queueDelay
 
 	unchecked uint64
 
@@ -269,6 +270,7 @@ func (m *Machine) Configure(now int64, cfg Config) {
 	}
 	m.cfg = cfg
 	m.seen.window = cfg.DeduplicationWindow
+	m.queueDelay.changed = m.queueDelay.changed || m.queueDelay.applied && cfg.Delay != delay
 	if cfg.FIFO && cfg.Delay != delay {
 		m.delayAgain()
 	}

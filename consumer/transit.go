@@ -1,0 +1,117 @@
+package consumer
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+)
+
+// transit tracks the moves that began or ended a moment ago, by source and target topic, so
+// that short polls and counts see their result as they see an acknowledged send. It is safe for
+// concurrent use, and its zero value is ready.
+type transit struct {
+	mu     sync.Mutex
+	topics map[string]*recentMoves
+	pruned time.Time
+}
+
+// recentMoves is the moves from and to one topic. They are ignored after the deadline, so
+// that a slow target does not delay every request.
+type recentMoves struct {
+	deadline time.Time
+	pending  map[*mover]uint64 // the last sequence that each mover has begun
+	done     chan struct{}     // closed when pending becomes empty
+	arrived  bool              // messages were written to the topic that no request has waited for
+}
+
+// extend returns the entry of a topic with a new deadline. t.mu is held.
+func (t *transit) extend(topic string) *recentMoves {
+	now := time.Now()
+	if now.Sub(t.pruned) > readYourWrites {
+		t.pruned = now
+		maps.DeleteFunc(t.topics, func(_ string, r *recentMoves) bool { return now.After(r.deadline) })
+	}
+	if t.topics == nil {
+		t.topics = make(map[string]*recentMoves)
+	}
+	r := t.topics[topic]
+	if r == nil {
+		r = &recentMoves{pending: make(map[*mover]uint64)}
+		t.topics[topic] = r
+	}
+	r.deadline = now.Add(readYourWrites)
+	return r
+}
+
+// begin records a move from or to a topic.
+func (t *transit) begin(topic string, m *mover, sequence uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.extend(topic)
+	if len(r.pending) == 0 {
+		r.done = make(chan struct{})
+	}
+	r.pending[m] = sequence
+}
+
+// wrote records that a topic has acknowledged moved messages.
+func (t *transit) wrote(topic string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.extend(topic).arrived = true
+}
+
+// end records that the moves of m up to sequence are over.
+func (t *transit) end(m *mover, sequence uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, r := range t.topics {
+		if last, ok := r.pending[m]; ok && last <= sequence {
+			if delete(r.pending, m); len(r.pending) == 0 {
+				close(r.done)
+			}
+		}
+	}
+}
+
+// await waits at most readYourWrites for the recent moves of a topic. It reports whether
+// messages have arrived in the topic since the last call.
+func (t *transit) await(ctx context.Context, topic string) (arrived bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.topics[topic]
+	if r == nil || time.Now().After(r.deadline) {
+		return false
+	}
+	if len(r.pending) > 0 {
+		done, timer := r.done, time.NewTimer(time.Until(r.deadline))
+		defer timer.Stop()
+		t.mu.Unlock()
+		select {
+		case <-done:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+		t.mu.Lock()
+	}
+	arrived, r.arrived = r.arrived, false
+	return arrived
+}
+
+// awaitMoves waits briefly for the moves from and to the queue that this process has just
+// begun. It reports whether messages have arrived; awaitLoad then waits for them.
+func (q *Queue) awaitMoves(ctx context.Context, owners []*owner) bool {
+	if !q.transit.await(ctx, q.spec.Topic) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, readYourWrites)
+	defer cancel()
+	partitions, _ := q.remote.offsets(ctx) // without them a later request finds the messages
+	for _, o := range owners {
+		if p := partitions[o.partition]; p != nil {
+			o.wrote(p.End - 1)
+		}
+	}
+	return true
+}
