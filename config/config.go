@@ -86,7 +86,7 @@ type Gateway struct {
 	RequestTimeout  time.Duration  `name:"request-timeout" default:"10s" help:"Longest work for one request, not counting the wait of a long poll. Then ServiceUnavailable is answered."`
 	StopDelay       *time.Duration `name:"stop-delay" placeholder:"DURATION" help:"Time between a signal and the stop, while /readyz fails, requests are served, and answers close their connections. Set it to what a load balancer needs to notice. At most 10m. Default 1s; 7s where this is one of several gateways: a balancer that looks every 2s and believes the third failure notices."`
 	RefreshInterval time.Duration  `name:"refresh-interval" default:"10s" help:"Time between two looks for topics that others have made or changed."`
-	QueueIdle       time.Duration  `name:"queue-idle" default:"10m" help:"Time without a request after which a queue is closed in memory, unless messages are in flight or polls wait. The next request opens it again; counts do not. 0: never, else at least 1m and twice request-timeout."`
+	QueueIdle       time.Duration  `name:"queue-idle" default:"10m" help:"Time without a request after which a queue is closed in memory, unless messages are in flight or polls wait. The next request opens it again; reading its counts usually does not. 0: never, else at least 1m and twice request-timeout."`
 	BodyCacheBytes  Bytes          `name:"body-cache-bytes" default:"128MiB" help:"Memory for message bodies that wait; more are read again when needed."`
 
 	AWSCooldowns     bool `name:"aws-cooldowns" help:"Refuse a second PurgeQueue of a queue, and CreateQueue with the name of a deleted one, for 60 seconds, as AWS does."`

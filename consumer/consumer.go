@@ -99,6 +99,7 @@ type process struct {
 	bodies   *budget        // bytes of messages that are loaded
 	delayed  *budget        // messages
 	memory   *budget        // of what is received
+	transit  transit
 	skew     *skewMonitor
 }
 

@@ -93,7 +93,7 @@ type tally struct {
 
 // count asks an owner to count the messages of the partition that p describes.
 func (o *owner) count(p *PartitionOverview) *tally {
-	t, start, end := new(tally), p.Start, p.End
+	t, start, end := new(tally), min(p.Start, p.End), p.End
 	l, posted := o.inspect(func(ep *epoch) {
 		now := ep.now()
 		ep.input(now, lease.Input{Kind: lease.Sweep, Upto: start})

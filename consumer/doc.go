@@ -66,7 +66,7 @@
 //
 // Consumer.mu, then assignment.mu, which guards some fields of window and lineage, too, then
 // the mailbox's, the readahead's, the mover's, the outbox's, the waitList's, the
-// deduplicator's and the watermarks', below which no other is taken. None is held over I/O.
+// deduplicator's, the transit's and the watermarks', below which no other is taken. None is held over I/O.
 // The fields of an epoch belong to its owner's goroutine; what others look at without asking
 // (serving, cursor, hasReady, written) is atomic.
 //

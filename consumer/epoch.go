@@ -394,6 +394,7 @@ func (ep *epoch) step(now int64) error {
 	ep.serveWaits(now)
 	ep.skipExpired(now)
 	ep.recordExpiry(now)
+	ep.recordDelays()
 	if err := ep.flush(now); err != nil {
 		return err
 	}

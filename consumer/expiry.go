@@ -37,9 +37,9 @@ func (c *Consumer) Configure(spec Spec) {
 	}
 }
 
-// recordExpiry journals expiry that no other append would make durable, so that the offset
-// is committed and the server can free the space. The append also proves that this owner,
-// whose retention period decided the expiry, has not been fenced.
+// recordExpiry journals expiry and gaps in the log when no other append would, so that the
+// offset is committed and the server can free the space. The append also proves that this
+// owner, whose retention period decided the expiry, has not been fenced.
 func (ep *epoch) recordExpiry(now int64) {
 	e, finished := &ep.expiry, ep.machine.CommitOffset()
 	e.unrecorded = finished > ep.commits.sealed && !ep.appending && ep.machine.OpsDue() == 0
@@ -70,7 +70,7 @@ func (ep *epoch) skipExpired(now int64) {
 			if serving != ep {
 				return
 			}
-			// A Gap that ends at the cursor changes nothing, but it ends the run.
+			// Even if it skips nothing, the Gap resets the count of ExpiredRun.
 			ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: first})
 			ep.readahead.skip(ep.machine.Cursor())
 		})

@@ -91,6 +91,22 @@ func TestExpiryIsCommitted(t *testing.T) {
 	})
 }
 
+// Messages that expire one by one do not cost an append each.
+func TestExpiryAppendsArePaced(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.c.Queue(retaining(false, time.Minute))
+		for range 50 {
+			s.write(0, plain("m")...)
+			after(t, 100*time.Millisecond)
+		}
+		_, before := s.bounds(journalPath(), 0)
+		after(t, 2*time.Minute)
+		if _, end := s.bounds(journalPath(), 0); end-before > 2 || s.committed(topic, shared, 0) != 50 {
+			t.Errorf("%d journal records, committed offset %d; want at most 2 and 50", end-before, s.committed(topic, shared, 0))
+		}
+	})
+}
+
 // An open queue without requests obeys a raised period.
 func TestConfigureReachesAnOpenQueue(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {

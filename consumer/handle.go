@@ -231,8 +231,6 @@ func (ep *epoch) flush(now int64) error {
 	if ep.appending {
 		return nil
 	}
-	// Messages that retention removed leave no op, but their commit also follows an append.
-	ep.pending.owned = ep.pending.owned || ep.machine.CommitOffset() > ep.commits.sealed
 	due := ep.machine.OpsDue()
 	ep.snapshots.lag(ep.owner.lag.Swap(0))
 	var snapshot []byte

@@ -55,6 +55,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		return got, err
 	}
 	if r.Wait <= 0 {
+		behind = q.awaitMoves(ctx, owners) || behind
 		if !awaitLoad(ctx, owners) && !behind {
 			return nil, nil
 		}
