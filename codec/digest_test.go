@@ -55,6 +55,13 @@ func TestBodyMD5(t *testing.T) {
 	}
 }
 
+func TestSaltedMessageID(t *testing.T) {
+	// The MD5 of "/Root//Root/topic1/0/0#ab", with the version and variant bits of MessageID.
+	if got := SaltedMessageID("/Root", "/Root/topic1", 0xab, 0, 0); got != "9F9EC977-5B5C-5319-8E8D-94AF0B10F149" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestMessageID(t *testing.T) {
 	// The native server's id of the first message of this topic.
 	if got := MessageID("/Root", "/Root/topic1", 0, 0); got != "67507D10-9D95-5D16-B4E8-D9FAD99F9125" {

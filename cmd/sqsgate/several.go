@@ -59,10 +59,13 @@ func (p *gatewayProcess) listenPeers(ctx context.Context) error {
 }
 
 // refuseToBeAlone fails where other gateways serve the database: one that does not know of them
-// would take their queues away, and they would take them back.
+// would take their queues away, and they would take them back. One of several gateways fails beside older ones.
 func (p *gatewayProcess) refuseToBeAlone(ctx context.Context) error {
-	if p.cfg.Embedded() || p.cfg.Several() {
+	if p.cfg.Embedded() {
 		return nil
+	}
+	if p.cfg.Several() {
+		return p.rejectOlderGateways(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()

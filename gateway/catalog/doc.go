@@ -15,7 +15,10 @@
 // There is one exception to "topics follow the log": while the database does not accept
 // writes, Delete drops the topic first (writable.go).
 //
-// Run has five goroutines: the tail, which alone changes the state; the appender,
+// The log also records the queue root and the default consumer. Nothing is served or changed
+// until they match the gateway's own (admission.go).
+//
+// Run has six goroutines: the settings check; the tail, which alone changes the state; the appender,
 // which owns the write session; the refresh walk; the writer of snapshots; the write probe. mu
 // guards the state, the appender has a mutex of its own, and neither is held over
 // I/O; the lock per name is, and only spares work.
