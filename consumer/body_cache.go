@@ -23,8 +23,9 @@ const (
 	// maxLoanWaste bounds the bytes that a partition's borrowed responses hold of messages that
 	// have left the cache. Delivery in offset order wastes at most one response.
 	maxLoanWaste = 2 * readaheadCredit
-	// evictInterval is how often a full cache is searched for bodies to evict, ms.
-	evictInterval = 1000
+	// tidyInterval is how often a full cache is searched for bodies to evict, and an empty one
+	// is shrunk, ms.
+	tidyInterval = 1000
 	// messageOverhead and itemOverhead are what a cached message and each of its metadata items
 	// cost in addition to their contents, bytes.
 	messageOverhead = 256
@@ -42,6 +43,7 @@ type bodies struct {
 	bytes    int64 // charged to the budget
 	swept    int64 // messages below this offset were dropped
 	evicted  int64 // when the cache was last searched for bodies to evict, ms
+	shrunk   int64 // when the map was last replaced, ms
 
 	loans   []loan // oldest first
 	settled int64  // number of loans that have left the list
@@ -151,9 +153,9 @@ func (b *bodies) settle(now int64, outlook outlook) {
 		b.loans = slices.Delete(b.loans, 0, ended)
 		b.settled += int64(ended)
 	}
-	if len(b.messages) == 0 && b.peak > keptEntries {
+	if len(b.messages) == 0 && b.peak > keptEntries && now >= b.shrunk+tidyInterval {
 		// A map never shrinks by itself.
-		b.messages, b.peak, b.loans = make(map[int64]cached), 0, nil
+		b.messages, b.peak, b.loans, b.shrunk = make(map[int64]cached), 0, nil, now
 	}
 }
 
@@ -176,7 +178,7 @@ func (b *bodies) repay(l *loan) {
 // evict makes room in a full cache: it drops the bodies that will not be needed, and those for
 // later until half of the budget is free.
 func (b *bodies) evict(now int64, outlook outlook) {
-	if now < b.evicted+evictInterval {
+	if now < b.evicted+tidyInterval {
 		return
 	}
 	b.evicted = now
