@@ -66,3 +66,20 @@ func TestCensusOfUnloadedDelays(t *testing.T) {
 		t.Errorf("census %+v after the delay, want 20 visible messages", got)
 	}
 }
+
+// A message that is loaded from the journal has its sent time for a write time. That must not
+// make the dead letters before it count as written before the raise.
+func TestRecordedMessageDoesNotMoveTheRaise(t *testing.T) {
+	m := lease.New(lease.Config{Retention: 10_000, ExpiredBefore: 900, RetentionRaised: 1000})
+	if err := m.Apply(lease.Op{Kind: lease.OpDelay, Offset: 2, Count: 1, Time: 950}); err != nil {
+		t.Fatal(err)
+	}
+	m.Replayed(2000)
+	m.StartLoading()
+	m.Step(2000, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: 0, WriteTime: 1100}})
+	m.Step(2000, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: 1, WriteTime: 1200, SentTime: 500}})
+	m.Step(2000, lease.Input{Kind: lease.Sweep, Upto: 1})
+	if got := m.Counts().Visible; got != 2 || m.Cursor() != 3 {
+		t.Errorf("%d visible messages below offset %d, want both dead letters", got, m.Cursor())
+	}
+}

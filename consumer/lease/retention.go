@@ -14,8 +14,8 @@ type expiry struct {
 	// every loaded message that is older than a predecessor; it is valid if unordered.
 	newest, oldest int64
 	unordered      bool
-	// raised is the offset after the loaded messages that were written before
-	// Config.RetentionRaised. pending is set until they were checked against it.
+	// raised is the offset below which Config.ExpiredBefore applies. pending is set until
+	// the loaded messages were checked against it.
 	raised  int64
 	pending bool
 	// run counts the consecutive messages that had expired when they were loaded, and
@@ -46,7 +46,8 @@ func (m *Machine) expiredEarlier(offset, sent int64) bool {
 // expiredOnLoad reports whether the message at the cursor has expired.
 func (m *Machine) expiredOnLoad(msg *Message, sent int64) bool {
 	e := &m.expiry
-	if msg.WriteTime <= m.cfg.RetentionRaised {
+	// In the other cases the write time is irrelevant, and loadRecorded does not know it.
+	if sent < m.cfg.ExpiredBefore && !m.expired(sent) && msg.WriteTime <= m.cfg.RetentionRaised {
 		e.raised = msg.Offset + 1
 	}
 	if !m.expired(sent) && !m.expiredEarlier(msg.Offset, sent) {
