@@ -114,6 +114,35 @@ func TestCrashSkipsFinishedBytes(t *testing.T) {
 	})
 }
 
+// Recorded messages that the topic's retention has removed do not come back with a restart.
+func TestRestartDropsRemovedMessages(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.scatter(false, 200, 100)
+		s.restart()
+		s.must(s.control.Expire(topic))
+		q := s.standard()
+		s.wantNone(q, time.Second)
+		s.wantCounts(q, 0, 0, 0)
+	})
+}
+
+// The recorded messages of a child partition still wait for their group in the parent.
+func TestRecordedMessagesWaitForTheParent(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		s.write(0, grouped("locked", "first")...)
+		q := s.fifo()
+		first := s.grabs(q, 1)
+		s.must(s.control.Split(topic, 0))
+		s.write(1, append(grouped("locked", "second"), grouped("free", numbered("m", 10)...)...)...)
+		s.delete(q, s.grabs(q, 10)...)
+		s.restart()
+		q = s.fifo()
+		s.wantNone(q, time.Minute)
+		s.delete(q, first...)
+		s.want(q, "second")
+	})
+}
+
 // delayReads delays each response with messages of the queue.
 func (s *stack) delayReads(delay time.Duration) (stop func()) {
 	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
