@@ -111,11 +111,11 @@ func TestUnservedQueueIsReported(t *testing.T) {
 					s.refused("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
 					s.call("ReceiveMessage", object{"QueueUrl": q})
 				}
-				if err := s.edge.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: SendMessage failed") {
+				if err := s.edge.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: SendMessage failed") || !strings.Contains(err.Error(), "injected fault") {
 					t.Errorf("unserved: %v", err)
 				}
 				wantGauge(1)
-				if lines := log.having("queue is unavailable", "queue=q", "cause="); len(lines) != 1 {
+				if lines := log.having("queue is unavailable", "queue=q", "injected fault"); len(lines) != 1 {
 					t.Errorf("logged %q, want one line", lines)
 				}
 				end(s, q, resume)
