@@ -101,7 +101,7 @@ type probe struct {
 	conn  *ydb.Conn
 	dir   string // of its topics
 	count int
-	// exceeded is the first response that reported a limit or a spent quota; the rows after it say
+	// exceeded is the first response that reported a limit or a spent quota. The rows after it say
 	// nothing about the cluster's features.
 	exceeded error
 	usage    usage
@@ -143,8 +143,7 @@ func (p *probe) database(ctx context.Context) error {
 		return fmt.Errorf("the database %s cannot be listed: %w", p.conn.Database(), err)
 	}
 	p.usage = countPaths(ctx, p.conn)
-	made, err := p.conn.Scheme().MakeDirectory(ctx, &Ydb_Scheme.MakeDirectoryRequest{Path: p.dir})
-	err = ydb.Operation(made.GetOperation(), err, nil)
+	err = withinQuota(ctx, p.conn.Scheme().MakeDirectory, &Ydb_Scheme.MakeDirectoryRequest{Path: p.dir})
 	if p.row("directories below the state root", has(err), "catalogue and journals"); err != nil {
 		return fmt.Errorf("nothing may be made below %s: %w", path.Dir(p.dir), err)
 	}
@@ -158,8 +157,7 @@ func (p *probe) create(ctx context.Context, change func(*Ydb_Topic.CreateTopicRe
 		PartitioningSettings: &Ydb_Topic.PartitioningSettings{MinActivePartitions: 1},
 	}
 	change(req)
-	resp, err := p.conn.Topics().CreateTopic(ctx, req)
-	err = ydb.Operation(resp.GetOperation(), err, nil)
+	err := withinQuota(ctx, p.conn.Topics().CreateTopic, req)
 	switch {
 	case ydb.OverLimit(err) || ydb.OverSchemaQuota(err):
 		p.exceeded = cmp.Or(p.exceeded, err)
@@ -323,13 +321,12 @@ func (p *probe) clean(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	for n := range p.count {
-		resp, err := p.conn.Topics().DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: path.Join(p.dir, "topic"+strconv.Itoa(n+1))})
-		if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil && !ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
+		err := withinQuota(ctx, p.conn.Topics().DropTopic, &Ydb_Topic.DropTopicRequest{Path: path.Join(p.dir, "topic"+strconv.Itoa(n+1))})
+		if err != nil && !ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
 			return fmt.Errorf("dropping what was tried below %s: %w", p.dir, err)
 		}
 	}
-	resp, err := p.conn.Scheme().RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: p.dir})
-	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
+	if err := withinQuota(ctx, p.conn.Scheme().RemoveDirectory, &Ydb_Scheme.RemoveDirectoryRequest{Path: p.dir}); err != nil {
 		return fmt.Errorf("removing %s: %w", p.dir, err)
 	}
 	return nil

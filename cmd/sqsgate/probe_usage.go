@@ -2,13 +2,16 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path"
 	"strings"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
+	"google.golang.org/grpc"
 
 	"sqsgate/internal/ydb"
 )
@@ -55,6 +58,20 @@ func countPaths(ctx context.Context, conn *ydb.Conn) usage {
 		}
 	}
 	return u
+}
+
+// withinQuota runs a schema operation, and retries while the quota is spent and the connection's
+// backoff is short. The check takes up to 18 operations, and a serverless database grants 30 a minute.
+func withinQuota[Request any, Response interface {
+	GetOperation() *Ydb_Operations.Operation
+}](ctx context.Context, call func(context.Context, Request, ...grpc.CallOption) (Response, error), req Request) error {
+	for {
+		resp, err := call(ctx, req)
+		err = ydb.Operation(resp.GetOperation(), err, nil)
+		if !ydb.OverSchemaQuota(err) || errors.Is(err, ydb.ErrBackoff) {
+			return err
+		}
+	}
 }
 
 // print writes the ceilings as YAML comments.
