@@ -136,6 +136,10 @@ func outward(err error) *api.Error {
 		return api.Errorf(api.InvalidParameterValue, "The topic of this queue does not take the message: %s.", refusal(err))
 	case errors.Is(err, codec.ErrMetadataTooLarge):
 		return api.Errorf(api.InvalidParameterValue, "One or more parameters are invalid. Reason: The ids and system attributes of the message are too long together.")
+	case errors.Is(err, catalog.ErrRefused) && ydb.SettingsRefused(err):
+		return api.Errorf(api.InvalidParameterValue, "The topic server rejects these settings: %s.", refusal(err))
+	case errors.Is(err, catalog.ErrRefused) && ydb.Missing(err):
+		return api.Errorf(api.InvalidParameterValue, "No topic can be created under this name: %s. A changefeed must exist before its queue.", refusal(err))
 	case errors.Is(err, catalog.ErrRefused):
 		return api.Errorf(api.InvalidParameterValue, "The topic server refuses these settings, or something else than a queue has this name.")
 	case errors.Is(err, catalog.ErrInvalidName):

@@ -76,6 +76,11 @@ func TestChangefeedIsAQueue(t *testing.T) {
 			t.Errorf("dead letters: %v", got)
 		}
 
+		began := time.Now()
+		s.wantError("SendMessage", object{"QueueUrl": feed, "MessageBody": "x"}, http.StatusBadRequest, "changefeed")
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the send was rejected after %v", took)
+		}
 		s.wantError("CreateQueue", object{"QueueName": "q", "Attributes": redriveTo(name)}, http.StatusBadRequest, "changefeed")
 		s.wantError("StartMessageMoveTask", object{"SourceArn": arnPrefix + "dead"}, http.StatusBadRequest, "changefeed")
 		s.wantError("StartMessageMoveTask", object{"SourceArn": arnPrefix + "dead", "DestinationArn": arnPrefix + name}, http.StatusBadRequest, "changefeed")
@@ -108,7 +113,7 @@ func TestCreateQueueOnAChangefeed(t *testing.T) {
 				s.wantError("CreateQueue", object{"QueueName": "q", "Attributes": redriveTo("orders/feed")}, http.StatusBadRequest, "changefeed")
 
 				paths := s.pathsBelow("/local")
-				s.wantError("CreateQueue", object{"QueueName": "orders/missing"}, http.StatusBadRequest, "InvalidParameterValue")
+				s.wantError("CreateQueue", object{"QueueName": "orders/missing"}, http.StatusBadRequest, "A changefeed must exist")
 				if left := s.pathsBelow("/local"); !slices.Equal(left, paths) {
 					t.Errorf("a rejected CreateQueue left %q", left)
 				}

@@ -6,12 +6,14 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 
+	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -182,16 +184,26 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 	t.Parallel()
 	for name, hold := range map[string]time.Duration{"writes are held": time.Minute, "writes are rejected": 0} {
 		t.Run(name, func(t *testing.T) {
-			probing := parts{catalog: func(o *catalog.Options) { o.WriteProbeInterval = 10 * time.Second }}
+			var edge atomic.Pointer[gateway.Server]
+			probing := parts{catalog: func(o *catalog.Options) {
+				o.RequestsFailed = func() bool { return edge.Load().RequestsFailed() }
+			}}
 			inBubble(t, probing, func(t *testing.T, s *stack) {
+				edge.Store(s.edge)
 				backlog, other := s.create("backlog", nil), s.create("other", nil)
 				s.sendAndReceive(backlog)
 				journal := s.journalOf("backlog")
+				position := s.catalog.Position()
 				elapse(t, time.Minute)
-				must(t, s.catalog.Writable())
+				if err := s.catalog.Writable(); err != nil || s.catalog.Position() != position {
+					t.Fatalf("a healthy gateway wrote %d records; Writable: %v", s.catalog.Position()-position, err)
+				}
 
 				release := s.control.ThrottleWrites("", hold)
-				elapse(t, 25*time.Second)
+				if s.attempt("SendMessage", object{"QueueUrl": backlog, "MessageBody": "x"}, http.StatusServiceUnavailable, http.StatusForbidden) {
+					t.Fatal("the full database accepted a message")
+				}
+				elapse(t, 15*time.Second)
 				for range 10 {
 					if s.catalog.Writable() == nil {
 						t.Fatal("the full database counts as writable")
@@ -214,6 +226,20 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Without earlier traffic, the first DeleteQueue finds out that writes are held, and its retry succeeds.
+func TestDeleteQueueIsTheFirstRequestInAFullDatabase(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{gateway: func(o *gateway.Options) { o.RequestTimeout = 10 * time.Second }}, func(t *testing.T, s *stack) {
+		q := object{"QueueUrl": s.create("backlog", nil)}
+		defer s.control.FillDatabase()()
+		s.wantError("DeleteQueue", q, http.StatusServiceUnavailable, "ServiceUnavailable")
+		s.call("DeleteQueue", q)
+		if s.describe("/local/backlog") != nil {
+			t.Error("the topic still takes space")
+		}
+	})
 }
 
 // A journal that takes longer to drop than the time allowed for the topic does not keep the name taken.

@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/repeats"
+	"sqsgate/partition"
 )
 
 const (
@@ -30,6 +31,8 @@ const (
 type unserved struct {
 	log   *slog.Logger
 	count atomic.Int64 // len(queues); spares successful requests the lock
+	// failedLately is set by a request that was unavailable or throttled; see RequestsFailed.
+	failedLately atomic.Bool
 
 	mu     sync.Mutex
 	queues map[string]*outage
@@ -54,6 +57,9 @@ func newUnserved(log *slog.Logger) *unserved {
 // observe records a finished request. It returns true for a failure that it has reported, which
 // needs no warning of its own.
 func (u *unserved) observe(ctx context.Context, e *event, now time.Time) (reported bool) {
+	if e.status == http.StatusServiceUnavailable || errors.Is(e.cause, partition.ErrThrottled) {
+		u.failedLately.Store(true)
+	}
 	switch {
 	case e.queue == "", e.action == "CreateQueue": // there is no queue to serve yet
 	case e.status == http.StatusOK:
@@ -140,3 +146,7 @@ func (u *unserved) list(now time.Time) []error {
 // Unserved returns the queues whose latest requests ended in ServiceUnavailable, one per line with
 // the cause, or nil if there are none.
 func (s *Server) Unserved() error { return errors.Join(s.unserved.list(s.opts.Now())...) }
+
+// RequestsFailed reports whether a request was unavailable or a send was throttled since the last
+// call. It is the catalog's RequestsFailed.
+func (s *Server) RequestsFailed() bool { return s.unserved.failedLately.Swap(false) }

@@ -255,7 +255,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		PathsFreed:      p.conn.ResumeCreates,
 		RemoveState:     func(ctx context.Context, q catalog.Queue) error { return p.edge.RemoveState(ctx, q) },
 
-		WriteProbeInterval: p.writeProbeInterval(),
+		RequestsFailed:     func() bool { return p.edge.RequestsFailed() },
 		AutoCreateConsumer: p.cfg.AutoCreateConsumer,
 		Logger:             p.log,
 		Registerer:         p.reg,
@@ -477,15 +477,6 @@ func (p *gatewayProcess) newProducerIDs() int {
 		return 0
 	}
 	return 5
-}
-
-// writeProbeInterval is how often the gateway checks that a cluster accepts writes. The embedded
-// store reports that itself.
-func (p *gatewayProcess) writeProbeInterval() time.Duration {
-	if p.cfg.Embedded() {
-		return 0
-	}
-	return 10 * time.Second
 }
 
 func (p *gatewayProcess) addresses() addresses {

@@ -46,9 +46,10 @@ type appender struct {
 	unsaid  []pendingRecord // not yet acknowledged, by seqno
 	bytes   int
 	waiters map[int64]chan outcome
-	// progress is when a record was last acknowledged, and failure is why a session has ended since.
-	progress time.Time
-	failure  error
+	// waitingSince is when the wait for the next acknowledgement began, zero if none is due. It
+	// outlasts the records' callers. failure is why a session has ended since the last one.
+	waitingSince time.Time
+	failure      error
 }
 
 type pendingRecord struct {
@@ -71,6 +72,9 @@ func (a *appender) add(data []byte) (int64, <-chan outcome, error) {
 	defer a.mu.Unlock()
 	if len(a.waiters) >= maxPending || len(a.unsaid) >= maxPending || a.bytes+len(data) > maxPendingBytes {
 		return 0, nil, unavailable(errBacklog)
+	}
+	if a.waitingSince.IsZero() {
+		a.waitingSince = time.Now()
 	}
 	seq := a.next
 	a.next++
@@ -180,7 +184,10 @@ func (a *appender) acknowledged(seq int64) {
 		n++
 	}
 	if a.unsaid = a.unsaid[n:]; n > 0 {
-		a.progress, a.failure = time.Now(), nil
+		a.waitingSince, a.failure = time.Time{}, nil
+		if len(a.unsaid) > 0 {
+			a.waitingSince = time.Now()
+		}
 	}
 	if len(a.unsaid) == 0 {
 		a.unsaid = nil // An empty slice would keep the acknowledged records alive.

@@ -53,9 +53,9 @@ type Options struct {
 	// SnapshotAfter is how many records are read before a snapshot is tried;
 	// default 1000.
 	SnapshotAfter int
-	// WriteProbeInterval is how often a record without effect is appended, so that Writable notices a
-	// full database while no queue changes. Zero means never.
-	WriteProbeInterval time.Duration
+	// RequestsFailed, if set, reports whether a request has failed since the last call in a way that a
+	// full database would explain. The catalog then tests whether its log accepts writes; see Writable.
+	RequestsFailed func() bool
 	// OnChange, if set, is told of every queue that came, changed (deleted false)
 	// or went (deleted true), in log order. It is called by the tail goroutine: it
 	// must return soon and not call methods that change queues.

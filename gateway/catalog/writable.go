@@ -21,25 +21,26 @@ const (
 	// heldAfter is the same for records that get no response. It exceeds the time that a request
 	// of maxRequestBytes waits for the smallest write quota.
 	heldAfter = 12 * time.Second
+	// probeInterval is the least time between two probes.
+	probeInterval = 2 * time.Second
 	// blockedCheck is how often a deletion that waits for its record checks the log.
 	blockedCheck = 250 * time.Millisecond
 )
 
 var errBlocked = errors.New("the database does not accept writes; it may be over its storage quota")
 
-// Writable returns an error while the log does not accept records. It knows this only while a
-// record is waiting; see Options.WriteProbeInterval.
+// Writable returns an error while the log does not accept records. The catalog learns this from its
+// own records and from probes; see Options.RequestsFailed.
 func (c *Catalog) Writable() error { return c.appender.blocked() }
 
-// blocked returns an error if records have been waiting without progress for too long.
+// blocked returns an error if no record has been acknowledged for too long.
 func (a *appender) blocked() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.unsaid) == 0 {
+	if a.waitingSince.IsZero() {
 		return nil
 	}
-	waited := min(time.Since(a.unsaid[0].at), time.Since(a.progress))
-	switch {
+	switch waited := time.Since(a.waitingSince); {
 	case waited >= rejectedAfter && ydb.Is(a.failure, Ydb.StatusIds_OVERLOADED):
 		return fmt.Errorf("%w: %w", errBlocked, a.failure)
 	case waited >= heldAfter:
@@ -48,16 +49,25 @@ func (a *appender) blocked() error {
 	return nil
 }
 
-// probeWrites queues a record without effect at every WriteProbeInterval.
+// needsProbe reports whether only a probe can tell if the log accepts records: none is waiting, and
+// either the last one was abandoned or there is another suspicion.
+func (a *appender) needsProbe(suspected bool) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.unsaid) == 0 && (suspected || !a.waitingSince.IsZero())
+}
+
+// probeWrites queues a record without effect whenever there is a sign that writes fail. An idle,
+// healthy gateway writes nothing.
 func (c *Catalog) probeWrites(ctx context.Context) {
 	// Real incarnations are odd, so this record releases nothing.
 	probe, err := (&record{Op: opReleased, Name: "write-probe", Incarnation: 2}).encode()
-	if err != nil || c.opts.WriteProbeInterval <= 0 || c.await(ctx) != nil {
+	if err != nil || c.await(ctx) != nil {
 		return
 	}
-	for retry.Wait(ctx, c.opts.WriteProbeInterval, nil) {
-		if len(c.appender.batch()) > 0 {
-			continue // a waiting record serves as the probe
+	for retry.Wait(ctx, probeInterval, nil) {
+		if !c.appender.needsProbe(c.opts.RequestsFailed != nil && c.opts.RequestsFailed()) {
+			continue
 		}
 		if seq, _, err := c.appender.add(probe); err == nil {
 			c.appender.answer(seq, outcome{}) // nothing waits for it, but it stays queued
