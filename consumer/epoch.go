@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -15,7 +14,7 @@ import (
 )
 
 const (
-	appendTimeout = 5 * time.Second
+	appendTimeout = ydb.ResponseTimeout
 	// commitDelay and commitBatch bound how far the server's committed offset may
 	// be behind.
 	commitDelay = time.Second
@@ -35,9 +34,6 @@ const (
 	// partition, which had fewer than 65,536 moves a millisecond.
 	movesPerMilli = 16
 )
-
-// errSilent ends an epoch whose journal does not answer.
-var errSilent = errors.New("no answer in time")
 
 // epoch is one time of serving a partition: the state machine, the journal
 // behind it and the readahead before it. Its fields belong to the owner's goroutine.
@@ -366,7 +362,7 @@ func (ep *epoch) loop(ctx context.Context) error {
 			return err
 		}
 		if ep.appending && now > ep.appendBy {
-			return fmt.Errorf("journal %s: %w", ep.remote.journalTopic, errSilent)
+			return fmt.Errorf("journal %s: %w", ep.remote.journalTopic, ydb.ErrNoResponse)
 		}
 		if released && !ep.appending && len(ep.pending.calls) == 0 {
 			ep.commit(now, true)

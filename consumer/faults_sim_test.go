@@ -2,8 +2,11 @@ package consumer_test
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -23,6 +26,10 @@ type faults struct {
 	in   inspector
 }
 
+// overdue is how long a gateway may keep a call open that gets no response. The longest limit is that
+// of a move whose target has been silent before.
+const overdue = 25 * time.Second
+
 type undo struct {
 	at    time.Time
 	what  string
@@ -32,12 +39,30 @@ type undo struct {
 }
 
 func (f *faults) run(ctx context.Context) {
+	var using sync.WaitGroup
+	defer using.Wait()
+	using.Go(func() { f.w.keepInUse(ctx) })
 	for rest(ctx, time.Duration(f.rnd.Int64N(int64(f.w.plan.calm)))) {
 		f.undoDue(time.Now())
 		if f.rnd.IntN(3) == 0 {
 			f.in.look(ctx)
 		}
 		f.one(ctx)
+	}
+}
+
+// keepInUse requests every queue from every gateway now and then, because the silent sessions of
+// unused queues are rightly left alone.
+func (w *world) keepInUse(ctx context.Context) {
+	for rest(ctx, 20*time.Second) {
+		w.mu.Lock()
+		gateways := slices.Clone(w.gateways)
+		w.mu.Unlock()
+		for _, g := range gateways {
+			for _, q := range w.all() {
+				g.queue(q)
+			}
+		}
 	}
 }
 
@@ -84,6 +109,10 @@ func (f *faults) one(ctx context.Context) {
 		q := w.queues[rnd.IntN(len(w.queues))]
 		w.h.note("delete %s and make it again", q.name)
 		w.remake(ctx, q, rnd)
+		return
+	}
+	if rnd.IntN(5) == 0 {
+		f.silence()
 		return
 	}
 	methods := []string{"StreamRead", "StreamWrite", "DescribeConsumer", "DescribeTopic", "CommitOffset"}
@@ -186,6 +215,33 @@ func (f *faults) one(ctx context.Context) {
 			w.h.retain(q, time.Hour)
 			q.retention.Store(int64(time.Hour))
 		}
+	}
+}
+
+// silence leaves calls without a response, or makes sessions go silent. Nothing ends them but
+// the gateway, and the seed fails if it does not.
+func (f *faults) silence() {
+	w, path := f.w, f.topic()
+	w.control.OnOverdue(overdue, func(what string) { w.t.Errorf("seed %d: %s", w.seed, what) })
+	scope := path
+	if strings.HasPrefix(path, stateRoot) && f.rnd.IntN(2) == 0 {
+		scope = stateRoot
+	}
+	switch f.rnd.IntN(4) {
+	case 0:
+		method := []string{"StreamRead", "StreamWrite"}[f.rnd.IntN(2)]
+		w.h.note("%d %s of %s go silent", w.control.Silence(method, scope), method, scope)
+		return
+	case 1:
+		methods := []string{"StreamRead", "StreamWrite", "DescribeConsumer", "DescribeTopic", "CommitOffset"}
+		method, n := methods[f.rnd.IntN(len(methods))], 1+f.rnd.IntN(2)
+		f.later(20*time.Second, fmt.Sprintf("no response to %d %s of %s", n, method, scope), true, w.control.Stall(method, scope, n))
+	default:
+		n := f.rnd.IntN(12)
+		f.later(20*time.Second, fmt.Sprintf("silence after %d messages of %s", n, scope), true, w.control.SilenceAfter(scope, n))
+	}
+	if f.rnd.IntN(3) > 0 { // so that the fault hits an opening
+		w.h.note("kill %d sessions of %s", w.control.KillSessions(path), path)
 	}
 }
 

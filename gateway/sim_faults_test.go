@@ -8,6 +8,10 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 )
 
+// simOverdue is how long a gateway may keep a call open that gets no response. No such fault begins
+// later than this before the end: a silent write session is found only when it is used.
+const simOverdue = 20 * time.Second
+
 // disturb makes faults until ctx ends, and mends all of them.
 func (w *simulation) disturb(ctx context.Context) {
 	var mends []func()
@@ -20,6 +24,10 @@ func (w *simulation) disturb(ctx context.Context) {
 	for rest(ctx, time.Duration(w.faults.IntN(6000))*time.Millisecond) {
 		if w.graceful || w.faults.IntN(4) == 0 {
 			w.comeAndGo()
+			continue
+		}
+		if time.Until(w.until) > simOverdue && w.faults.IntN(3) == 0 {
+			w.silence(later)
 			continue
 		}
 		m := w.all[w.faults.IntN(len(w.all))]
@@ -68,6 +76,27 @@ func (w *simulation) disturb(ctx context.Context) {
 	}
 	for _, mend := range mends {
 		mend()
+	}
+}
+
+// silence leaves calls without a response, or makes sessions go silent. Nothing ends them but
+// the gateways, and the seed fails if they do not.
+func (w *simulation) silence(later func(most time.Duration, what string, mend func())) {
+	w.control.OnOverdue(simOverdue, func(what string) { w.t.Error(what) })
+	queue := "/local/" + w.queues[w.faults.IntN(len(w.queues))].name
+	scopes := []string{queue, "/local/sqsgate/gateways", "/local/sqsgate/catalog", "/local/sqsgate", ""}
+	scope := scopes[w.faults.IntN(len(scopes))]
+	switch w.faults.IntN(3) {
+	case 0:
+		method := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)]
+		w.h.note("%d %s of %q go silent", w.control.Silence(method, scope), method, scope)
+	case 1:
+		methods := []string{"StreamRead", "StreamWrite", "DescribeTopic", "DescribeConsumer", "CreateTopic", "DropTopic"}
+		method := methods[w.faults.IntN(len(methods))]
+		later(6*time.Second, "no response to the next "+method, w.control.Stall(method, "", 1))
+	case 2:
+		n := w.faults.IntN(30)
+		later(6*time.Second, fmt.Sprintf("silence after %d messages of %q", n, scope), w.control.SilenceAfter(scope, n))
 	}
 }
 

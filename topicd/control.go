@@ -29,6 +29,7 @@ type Control struct {
 	streams map[*faultyStream]string // open streams and their paths
 
 	commitAncestors atomic.Bool
+	overdue         atomic.Pointer[overdue]
 	lastStream      atomic.Uint64
 	silent          atomic.Int64 // open streams that are silent
 }

@@ -164,6 +164,7 @@ func (c *Control) unary(ctx context.Context, method string, req any, next grpc.U
 	case f.Answer != nil:
 		return f.Answer, nil
 	default:
+		c.lost(ctx, method, p.Path, req)
 		return nil, c.hang(ctx)
 	}
 }
@@ -230,10 +231,14 @@ func (s *faultyStream) silence() bool {
 
 // ask returns the fault for a message of the stream.
 func (s *faultyStream) ask(d Direction, m any, first bool) Fault {
-	if s.silent.Load() {
-		return Fault{Drop: true}
+	f := Fault{Drop: true}
+	if !s.silent.Load() {
+		if f = s.control.ask(s.Context(), Passing{Method: leafOf(s.method), Path: s.path, Stream: s.id, first: first}, d, m); !f.silence {
+			return f
+		}
 	}
-	return s.control.ask(s.Context(), Passing{Method: leafOf(s.method), Path: s.path, Stream: s.id, first: first}, d, m)
+	s.control.lost(s.Context(), s.method, s.path, m)
+	return f
 }
 
 func (s *faultyStream) broken() error {

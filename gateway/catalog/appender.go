@@ -24,9 +24,10 @@ const (
 	// maxRequestBytes is of one write request, one record apart. The next one waits until the server's write
 	// quota has made up for it: 8 s at the 128 KiB/s that a cluster may give.
 	maxRequestBytes = 1 << 20
-	// ackTimeout is how long a write may stay unanswered before the session is
-	// given up and opened again.
-	ackTimeout = 15 * time.Second
+	// slowestQuota is that write quota, in bytes per second.
+	slowestQuota = 128 << 10
+	// maxQuotaWait bounds how much longer than ydb.ResponseTimeout a write may take because of it.
+	maxQuotaWait = 10 * time.Second
 )
 
 var errBacklog = errors.New("too many catalogue records are waiting")
@@ -38,6 +39,7 @@ type appender struct {
 	topics   Ydb_Topic_V1.TopicServiceClient
 	topic    string
 	producer string
+	drained  time.Time // when the slowest quota has caught up with what was written; owned by run
 	logger   *slog.Logger
 	wake     chan struct{}
 
@@ -199,43 +201,50 @@ func (a *appender) acknowledged(seq int64) {
 func (a *appender) session(ctx context.Context) (progress bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watch := time.AfterFunc(ackTimeout, cancel)
-	defer watch.Stop()
 	stream, last, err := ydb.OpenWriter(ctx, a.topics, a.topic, 0, a.producer)
 	if err != nil {
 		return false, fmt.Errorf("opening the write session: %w", err)
 	}
 	a.acknowledged(last)
 	for {
-		watch.Stop()
 		if !a.await(ctx) {
 			return progress, ctx.Err()
 		}
-		watch.Reset(ackTimeout)
 		batch := a.batch()
 		if len(batch) == 0 {
 			continue // its callers gave up
 		}
-		if err := ydb.SendWrite(stream, writeRequest(batch)); err != nil {
+		err := ydb.AwaitFor(a.ackTimeout(batch), cancel, func() error {
+			if err := ydb.SendWrite(stream, writeRequest(batch)); err != nil {
+				return err
+			}
+			for seq := int64(0); seq < batch[len(batch)-1].seq; {
+				msg, err := ydb.ReceiveWrite(stream)
+				if err != nil {
+					return err
+				}
+				if acks := msg.GetWriteResponse().GetAcks(); len(acks) > 0 {
+					seq, progress = acks[len(acks)-1].GetSeqNo(), true
+					a.acknowledged(seq)
+				}
+			}
+			return nil
+		})
+		if err != nil {
 			return progress, fmt.Errorf("writing: %w", err)
 		}
-		for last := batch[len(batch)-1].seq; ; {
-			msg, err := ydb.ReceiveWrite(stream)
-			if err != nil {
-				return progress, fmt.Errorf("writing: %w", err)
-			}
-			acks := msg.GetWriteResponse().GetAcks()
-			if len(acks) == 0 {
-				continue
-			}
-			seq := acks[len(acks)-1].GetSeqNo()
-			a.acknowledged(seq)
-			progress = true
-			if seq >= last {
-				break
-			}
-		}
 	}
+}
+
+// ackTimeout counts a batch as written and returns how long its acknowledgement may take.
+func (a *appender) ackTimeout(batch []pendingRecord) time.Duration {
+	wait := max(0, time.Until(a.drained))
+	for i := range batch {
+		wait += time.Duration(len(batch[i].data)) * time.Second / slowestQuota
+	}
+	wait = min(wait, maxQuotaWait)
+	a.drained = time.Now().Add(wait)
+	return ydb.ResponseTimeout + wait
 }
 
 func writeRequest(batch []pendingRecord) *Ydb_Topic.StreamWriteMessage_FromClient {
