@@ -61,6 +61,7 @@ type epoch struct {
 	pending, sealed batch
 	ops             []lease.Op
 	appending       bool
+	heard           time.Time // when the journal last responded
 	appendBy        int64     // deadline of the append, ms
 	skewSent        time.Time // when the append was sent, if the clock skew is measured with it
 	catchUps        []*catchUp
@@ -177,7 +178,7 @@ func (ep *epoch) open(ctx context.Context) error {
 		}
 		return err
 	}
-	ep.journal = log
+	ep.journal, ep.heard = log, time.Now()
 	ep.clock = replay.Wallclock
 	if err := ep.restore(replay); err != nil {
 		return err
@@ -362,6 +363,7 @@ func (ep *epoch) loop(ctx context.Context) error {
 			return err
 		}
 		if ep.appending && now > ep.appendBy {
+			ep.journal.Timeouts().Note(ep.heard)
 			return fmt.Errorf("journal %s: %w", ep.remote.journalTopic, ydb.ErrNoResponse)
 		}
 		if released && !ep.appending && len(ep.pending.calls) == 0 {

@@ -248,7 +248,7 @@ func (ep *epoch) flush(now int64) error {
 	}
 	ep.metrics.appends.Inc()
 	ep.metrics.ops.Add(float64(len(ep.ops)))
-	ep.appending, ep.appendBy = true, ep.pace.deadline(now)
+	ep.appending, ep.appendBy = true, ep.pace.deadline(now, ep.journal.Timeouts().Limit(ep.heard))
 	ep.pending, ep.sealed = ep.sealed, ep.pending
 	ep.commits.sealed = ep.machine.CommitOffset()
 	return nil
@@ -259,7 +259,7 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 	if ack.Err != nil {
 		return ack.Err
 	}
-	ep.appending = false
+	ep.appending, ep.heard = false, time.Now()
 	ep.commits.acked(now)
 	if sent := ep.skewSent; !sent.IsZero() {
 		ep.spawn(func(ctx context.Context) { ep.skew.measure(ctx, ep.remote, ep.owner.partition, sent) })

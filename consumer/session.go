@@ -156,7 +156,7 @@ func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened 
 		return false, err
 	}
 	heard(true)
-	watchdog := ydb.NewWatchdog(func() bool { return s.probe(stream) }, stream.cancel)
+	watchdog := ydb.NewWatchdog(stream.stream, func() bool { return s.probe(stream) }, stream.cancel)
 	defer watchdog.Stop()
 	for {
 		watchdog.Waiting()

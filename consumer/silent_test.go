@@ -145,3 +145,26 @@ func TestSlowClusterMakesProgress(t *testing.T) {
 		s.must(s.c.Ready())
 	})
 }
+
+// One node hangs: the journals of two partitions and the readers go silent together.
+func TestTimeoutsDoNotAddUp(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, s *stack) {
+		s.write(0, plain("a")...)
+		s.write(1, plain("b")...)
+		got := s.want(s.standard(), "a", "b")
+		s.control.Silence("StreamWrite", "")
+		s.control.Silence("StreamRead", "")
+		began := time.Now()
+		for _, c := range []struct {
+			body string
+			by   time.Duration
+		}{{"a", 5500 * time.Millisecond}, {"b", 7500 * time.Millisecond}} {
+			for time.Since(began) < recovery && s.standard().Delete(t.Context(), []string{got[c.body].Handle})[0] != nil {
+				after(t, 100*time.Millisecond)
+			}
+			if took := time.Since(began); took > c.by {
+				t.Errorf("%q was deleted after %v, want at most %v", c.body, took, c.by)
+			}
+		}
+	})
+}

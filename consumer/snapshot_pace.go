@@ -54,16 +54,16 @@ func (p *snapshotPace) sent(now, size int64) {
 
 // deadline is when an append sent at now has failed if it has no answer. The time that it
 // waits for the quota behind snapshots does not count.
-func (p *snapshotPace) deadline(now int64) int64 {
+func (p *snapshotPace) deadline(now int64, limit time.Duration) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return max(now, p.drained) + appendTimeout.Milliseconds()
+	return max(now, p.drained) + limit.Milliseconds()
 }
 
 // timeout is the time from now to the deadline.
 func (p *snapshotPace) timeout() time.Duration {
 	now := time.Now().UnixMilli()
-	return time.Duration(p.deadline(now)-now) * time.Millisecond
+	return time.Duration(p.deadline(now, appendTimeout)-now) * time.Millisecond
 }
 
 // snapshot returns the snapshot that is due, or nil if it has to wait for its turn.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"sqsgate/codec"
+	"sqsgate/internal/ydb"
 )
 
 // Numbered is one message of a Sequence.
@@ -211,7 +212,8 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 		run, size := nextRequest(messages, q)
 		// The previous request may have overdrawn the quota. Other writers may have, too, so every
 		// silence doubles the limit: a move must get through however slow the partition is.
-		limit := (ackTimeout + min(q.duration(session.lastSize), maxQuotaGrace)) << min(s.silences, maxDoublings)
+		limit := ydb.TimeoutsOf(session.stream).Limit(session.heard) + min(q.duration(session.lastSize), maxQuotaGrace)
+		limit <<= min(s.silences, maxDoublings)
 		if err := session.write(ctx, messages[:run], limit); err != nil {
 			if errors.Is(err, errSilent) {
 				s.silences++

@@ -18,8 +18,9 @@ import (
 type numberedSession struct {
 	stream   Ydb_Topic_V1.TopicService_StreamWriteClient
 	cancel   context.CancelFunc
-	last     int64 // the highest number the partition has
-	lastSize int64 // bytes of the last request
+	last     int64     // the highest number the partition has
+	lastSize int64     // bytes of the last request
+	heard    time.Time // when the server last responded
 }
 
 func (s *Sequence) session(ctx context.Context, id int64) (*numberedSession, error) {
@@ -35,7 +36,7 @@ func (s *Sequence) session(ctx context.Context, id int64) (*numberedSession, err
 		cancel()
 		return nil, err
 	}
-	session := &numberedSession{stream: stream, cancel: cancel, last: last}
+	session := &numberedSession{stream: stream, cancel: cancel, last: last, heard: time.Now()}
 	s.sessions[id], s.readOnly = session, readOnly{}
 	return session, nil
 }
@@ -48,8 +49,10 @@ func (n *numberedSession) write(ctx context.Context, messages []Numbered, limit 
 	timer := time.AfterFunc(limit, n.cancel)
 	err := n.exchange(messages)
 	if !timer.Stop() {
+		ydb.TimeoutsOf(n.stream).Note(n.heard)
 		return errSilent
 	}
+	n.heard = time.Now()
 	return err
 }
 

@@ -54,7 +54,7 @@ func (pr *producer) session(ctx context.Context) error {
 		return nil // the next session is of the new id
 	}
 	w := newWire(stream)
-	pr.watchSession(cancel)
+	pr.watchSession(cancel, ydb.TimeoutsOf(stream))
 	pr.open(w)
 	broken := make(chan error, 1)
 	received := make(chan struct{})
@@ -66,7 +66,7 @@ func (pr *producer) session(ctx context.Context) error {
 	cancel(nil)
 	pr.shut(w)
 	<-received
-	pr.watchSession(nil)
+	pr.watchSession(nil, nil)
 	if cause := context.Cause(ctx); errors.Is(cause, errSilent) {
 		return cause
 	}

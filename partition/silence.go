@@ -22,28 +22,30 @@ var errSilent = fmt.Errorf("waiting for an acknowledgement: %w", ydb.ErrNoRespon
 // request and re-arms itself while requests are in flight, so a busy session pays nothing per
 // request. It is guarded by producer.mu.
 type silence struct {
-	cancel  context.CancelCauseFunc // ends the session; nil while there is none
-	timer   *time.Timer             // nil while it is not armed
-	ackedAt time.Time
+	cancel   context.CancelCauseFunc // ends the session; nil while there is none
+	timer    *time.Timer             // nil while it is not armed
+	ackedAt  time.Time               // or when the session was opened
+	timeouts *ydb.Timeouts
 	// suspected says that the last session was ended as silent. Other writers may have used up
 	// the quota instead, so the next one gets the whole grace.
 	suspected bool
 }
 
 // watchSession sets the function that ends the current session; nil when it has ended.
-func (pr *producer) watchSession(cancel context.CancelCauseFunc) {
+func (pr *producer) watchSession(cancel context.CancelCauseFunc, timeouts *ydb.Timeouts) {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	if pr.silence.timer != nil {
 		pr.silence.timer.Stop()
 	}
 	pr.silence.cancel, pr.silence.timer = cancel, nil
+	pr.silence.timeouts, pr.silence.ackedAt = timeouts, time.Now()
 }
 
 // expectAck is called for every request. mu is held.
 func (pr *producer) expectAck() {
 	if pr.silence.timer == nil {
-		pr.silence.timer = time.AfterFunc(ackTimeout, pr.checkSilence)
+		pr.silence.timer = time.AfterFunc(ydb.SuspectTimeout, pr.checkSilence)
 	}
 }
 
@@ -66,10 +68,11 @@ func (pr *producer) checkSilence() {
 	if s.suspected {
 		grace = max(grace, maxQuotaGrace)
 	}
-	if left := ackTimeout + grace - now.Sub(since); left > 0 {
-		s.timer.Reset(min(left, ackTimeout))
+	if left := s.timeouts.Limit(s.ackedAt) + grace - now.Sub(since); left > 0 {
+		s.timer.Reset(min(left, ydb.SuspectTimeout))
 		return
 	}
 	s.suspected = true
+	s.timeouts.Note(s.ackedAt)
 	s.cancel(errSilent)
 }

@@ -74,6 +74,7 @@ type Log struct {
 	lsn        uint64
 	reader     sync.WaitGroup
 	inFlight   chan underWay
+	timeouts   *ydb.Timeouts
 }
 
 // underWay is the Append that has no answer yet.
@@ -98,6 +99,9 @@ func Open(ctx context.Context, opts Options) (*Log, Replay, error) {
 
 // Epoch tells the epoch of this ownership; later ones are higher.
 func (l *Log) Epoch() int64 { return l.epoch }
+
+// Timeouts are those of the journal's connection, for the wait for Acked.
+func (l *Log) Timeouts() *ydb.Timeouts { return l.timeouts }
 
 // Producer is the producer id of a key.
 func (k Key) Producer() string {
@@ -166,7 +170,7 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	l.stream = stream
+	l.stream, l.timeouts = stream, ydb.TimeoutsOf(stream)
 	l.epoch = max(last>>epochShift+1, least)
 	l.n = 0
 	if err := l.may(ctx); err != nil { // the server took its time

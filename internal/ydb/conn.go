@@ -22,7 +22,7 @@ type Conn struct {
 }
 
 func newConn(database string, cc grpc.ClientConnInterface, l *link) *Conn {
-	cc = withDeadlines{cc}
+	cc = withDeadlines{cc, new(Timeouts)}
 	limiter := &schemaLimiter{ClientConnInterface: cc}
 	return &Conn{
 		database: database,

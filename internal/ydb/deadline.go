@@ -46,7 +46,10 @@ func AwaitFor(limit time.Duration, cancel func(), wait func() error) error {
 }
 
 // withDeadlines limits every unary call. An earlier deadline of the caller still applies.
-type withDeadlines struct{ grpc.ClientConnInterface }
+type withDeadlines struct {
+	grpc.ClientConnInterface
+	timeouts *Timeouts
+}
 
 func (c withDeadlines) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	deadline := time.Now().Add(timeoutOf(method))

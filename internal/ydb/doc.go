@@ -14,6 +14,7 @@
 //   - Every wait has a limit and fails with [ErrNoResponse]: unary calls of a Conn, the opening of
 //     a session ([Await]), and a read session that stops responding ([Watchdog]). Callers limit
 //     their waits for acknowledgements, because only they know how much they have written.
+//     [Timeouts] shortens these limits after one of them was reached.
 //   - [Direct] hands messages of a stream over by calls, where the server is in this process.
 //   - [TopicMaker] makes topics on clusters that refuse some settings. An administrator may
 //     allow only certain write speeds and retentions, and may forbid important consumers;

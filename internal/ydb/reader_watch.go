@@ -40,7 +40,7 @@ func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClie
 			r.requestStatus() // the response wakes Read
 		}
 	})
-	r.watchdog = NewWatchdog(r.probe, r.cancel)
+	r.watchdog = NewWatchdog(r.stream, r.probe, r.cancel)
 	if first := r.next.Load(); first < r.end {
 		r.firstData = time.AfterFunc(max(minFirstData, 2*opening), func() {
 			if r.next.Load() == first && ctx.Err() == nil {

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"google.golang.org/grpc"
 )
 
 // probeAfter is how long a stream may be silent before the server is probed. With
@@ -16,25 +18,24 @@ const probeAfter = 7 * time.Second
 // Only time between Waiting and Heard counts as silence: a receiver that is busy elsewhere
 // cannot see a response.
 type Watchdog struct {
-	probe  func() bool
-	cancel func()
+	probe    func() bool
+	cancel   func()
+	timeouts *Timeouts
 
 	began   time.Time
 	waiting atomic.Int64 // when the current receive began, as time since began; -1 outside one
-	heard   atomic.Uint64
 	expired atomic.Bool
 
-	mu       sync.Mutex
-	timer    *time.Timer // nil once stopped
-	probed   bool
-	probedAt uint64 // the value of heard
+	mu     sync.Mutex
+	timer  *time.Timer // nil once stopped
+	probed time.Time   // when the last probe was sent
 }
 
 // NewWatchdog starts a Watchdog; Stop it. probe is called after each period of silence. It sends
 // a request that the server must respond to, or returns false to skip this period, and must not
 // block. cancel ends the stream.
-func NewWatchdog(probe func() bool, cancel func()) *Watchdog {
-	w := &Watchdog{probe: probe, cancel: cancel, began: time.Now()}
+func NewWatchdog(stream grpc.ClientStream, probe func() bool, cancel func()) *Watchdog {
+	w := &Watchdog{probe: probe, cancel: cancel, timeouts: TimeoutsOf(stream), began: time.Now()}
 	w.waiting.Store(-1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -49,7 +50,6 @@ func (w *Watchdog) Waiting() { w.waiting.Store(int64(time.Since(w.began))) }
 // the Watchdog caused it.
 func (w *Watchdog) Heard(err error) error {
 	w.waiting.Store(-1)
-	w.heard.Add(1)
 	if err != nil && w.expired.Load() {
 		return ErrNoResponse
 	}
@@ -72,20 +72,25 @@ func (w *Watchdog) check() {
 	if w.timer == nil {
 		return
 	}
-	heard := w.heard.Load()
-	if w.probed && heard == w.probedAt {
-		w.expired.Store(true)
-		w.cancel()
+	since := w.waiting.Load()
+	if since < 0 {
+		w.timer.Reset(probeAfter)
 		return
 	}
-	w.probed = false
+	now, heard := time.Now(), w.began.Add(time.Duration(since))
 	next := probeAfter
-	if since := w.waiting.Load(); since >= 0 {
-		if silent := time.Since(w.began) - time.Duration(since); silent < probeAfter {
-			next -= silent
-		} else if w.probe() {
-			w.probed, w.probedAt, next = true, heard, ResponseTimeout
+	switch {
+	case w.probed.After(heard):
+		if next = w.timeouts.Limit(heard) - now.Sub(w.probed); next <= 0 {
+			w.timeouts.Note(heard)
+			w.expired.Store(true)
+			w.cancel()
+			return
 		}
+	case now.Sub(heard) < probeAfter:
+		next -= now.Sub(heard)
+	case w.probe():
+		w.probed, next = now, w.timeouts.Limit(heard)
 	}
 	w.timer.Reset(next)
 }

@@ -1,0 +1,65 @@
+package ydb
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+)
+
+const (
+	// SuspectTimeout replaces ResponseTimeout for a suspect session.
+	SuspectTimeout = 1500 * time.Millisecond
+	// suspectSilence is how long before a timeout a session must have been silent to become suspect.
+	suspectSilence = ResponseTimeout - time.Second
+	// suspectFor is how long after a timeout it stays so.
+	suspectFor = time.Minute
+)
+
+// Timeouts remembers when a session of a connection last timed out. A node that hangs silences
+// many sessions at once, but an idle one is tested only by its next request, so a message that
+// passes through several would wait ResponseTimeout at each. A session that was silent while
+// another timed out is therefore suspect, and gets less time for its next response.
+//
+// The methods take the time of the session's last response. They are safe for concurrent use, and
+// a nil *Timeouts suspects no session.
+type Timeouts struct{ last atomic.Pointer[time.Time] }
+
+type timeoutsKey struct{}
+
+// TimeoutsOf returns the Timeouts of the Conn that opened a stream.
+func TimeoutsOf(stream grpc.ClientStream) *Timeouts {
+	t, _ := stream.Context().Value(timeoutsKey{}).(*Timeouts)
+	return t
+}
+
+// Limit returns how long the session's next response may take, apart from quotas.
+func (t *Timeouts) Limit(heard time.Time) time.Duration {
+	if t.suspect(heard) {
+		return SuspectTimeout
+	}
+	return ResponseTimeout
+}
+
+// Note records that a session has timed out. A suspect one does not count, or the short limit
+// would sustain itself on a cluster that is merely slow.
+func (t *Timeouts) Note(heard time.Time) {
+	if t != nil && !t.suspect(heard) {
+		now := time.Now()
+		t.last.Store(&now)
+	}
+}
+
+func (t *Timeouts) suspect(heard time.Time) bool {
+	if t == nil {
+		return false
+	}
+	last := t.last.Load()
+	return last != nil && last.Sub(heard) >= suspectSilence && time.Since(*last) < suspectFor
+}
+
+// NewStream puts the connection's Timeouts into the context of the stream.
+func (c withDeadlines) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	return c.ClientConnInterface.NewStream(context.WithValue(ctx, timeoutsKey{}, c.timeouts), desc, method, opts...)
+}
