@@ -12,11 +12,11 @@ import (
 // Quotas are the limits of a YDB database. They apply to all callers, those of this process included.
 // A zero field means no limit. Source: ydb/core/tx/schemeshard, schemeshard_path.cpp and ConsumeQuota.
 type Quotas struct {
-	// Paths limits directories, topics and tables; a changefeed takes two. Shards limits tablets: a topic takes
-	// one for each partition and one for its balancer, a table takes one. Partitions limits the partitions of
-	// all topics. An operation beyond any of them fails with PRECONDITION_FAILED, and partitions stop splitting.
+	// Paths limits directories, topics, tables and coordination nodes; a changefeed takes two. Shards limits tablets: a topic takes
+	// one for each partition and one for its balancer, a table or a node takes one. Partitions limits the
+	// partitions of all topics. An operation beyond any of them fails with PRECONDITION_FAILED, and partitions stop splitting.
 	Paths, Shards, Partitions int
-	// SchemaOperations limits CreateTopic, AlterTopic, DropTopic, MakeDirectory and RemoveDirectory, including
+	// SchemaOperations limits the calls that create, alter or drop topics, directories and nodes, including
 	// calls that fail or change nothing. A call beyond any of the limits fails with OVERLOADED.
 	SchemaOperations []RateLimit
 }
@@ -29,7 +29,7 @@ type RateLimit struct {
 
 // schemaMethods returns the calls that are schema operations.
 func schemaMethods() []string {
-	return []string{"CreateTopic", "AlterTopic", "DropTopic", "MakeDirectory", "RemoveDirectory"}
+	return []string{"CreateTopic", "AlterTopic", "DropTopic", "MakeDirectory", "RemoveDirectory", "CreateNode", "AlterNode", "DropNode"}
 }
 
 // SetQuotas replaces the quotas of the server, which are at first those of its profile, and refills the buckets

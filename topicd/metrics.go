@@ -7,7 +7,7 @@ import (
 
 type metrics struct {
 	calls         *prometheus.CounterVec // by method and status, both from fixed sets
-	sessions      *prometheus.GaugeVec   // by kind: read, write
+	sessions      *prometheus.GaugeVec   // by kind: read, write, coordination
 	written       prometheus.Counter
 	writtenBytes  prometheus.Counter
 	skipped       prometheus.Counter

@@ -35,7 +35,7 @@ func (u usage) minus(v usage) usage {
 func (e *entry) usage(cfg *topicConfig, value []byte) usage {
 	u := usage{paths: 1, bytes: len(value)}
 	switch {
-	case e.table:
+	case e.table, e.node != nil:
 		u.shards = 1
 	case cfg != nil:
 		u.partitions, u.shards = len(cfg.Partitions), len(cfg.Partitions)+1

@@ -26,6 +26,7 @@ const (
 	kindChoice   = 0x05
 	kindMark     = 0x06
 	kindDedup    = 0x07
+	kindRecord   = 0x08 // of a coordination node
 )
 
 const (
