@@ -136,7 +136,7 @@ func TestOnlyQueuesInUseAreProbed(t *testing.T) {
 }
 
 func TestSlowClusterMakesProgress(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.write(0, grouped("g", "a")...)
 		s.control.Intercept(func(topicd.Passing) topicd.Fault { return topicd.Fault{Delay: 700 * time.Millisecond} })
 		q := s.fifo()

@@ -102,7 +102,7 @@ func TestCreateQueueAtThePathLimit(t *testing.T) {
 
 func TestOversizedQueueDoesNotBlockSmallOnes(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
 		s.control.SetQuotas(topicd.Quotas{Shards: 30})
 		s.wantError("CreateQueue", object{"QueueName": "wide", "Attributes": object{"YdbMinActivePartitions": "50"}}, http.StatusForbidden, "OverLimit")
 		s.sendAndReceive(s.create("narrow", nil))

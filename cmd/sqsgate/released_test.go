@@ -144,7 +144,9 @@ func startEmbedded(t *testing.T, dir string) *embeddedGateway {
 			t.Fatal(err)
 		}
 	}
-	p.awaitCatalog(t.Context())
+	if err := p.awaitCatalog(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	return g
 }
 

@@ -66,8 +66,15 @@ func TestFlatPath(t *testing.T) {
 	long := strings.Repeat("x", 255)
 	seen := map[string]bool{}
 	for _, q := range [][2]string{
-		{"a", "b"}, {"a/b", "c"}, {"a", "b/c"}, {"a__b", "c"}, {"a", "b__c"},
-		{long, "a"}, {long, "b"}, {"a", long}, {long + "/" + long, "a"},
+		{"a", "b"},
+		{"a/b", "c"},
+		{"a", "b/c"},
+		{"a__b", "c"},
+		{"a", "b__c"},
+		{long, "a"},
+		{long, "b"},
+		{"a", long},
+		{long + "/" + long, "a"},
 	} {
 		for _, incarnation := range []uint64{7, 1 << 63} {
 			p := FlatPath("s", q[0], q[1], incarnation)

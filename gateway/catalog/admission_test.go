@@ -129,7 +129,7 @@ func TestWrongSettingsChangeNothing(t *testing.T) {
 	fromRecordsAndSnapshots(t, func(t *testing.T, s *server, snapshots func(*catalog.Options)) {
 		first := s.admitted("team@right", snapshots)
 		s.create(first.Catalog, "orders")
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		first.stop()
 		end := s.logEnd()
 		s.rejected(s.deploy("team@wrong", snapshots), "consumer", `"wrong"`, `"right"`, "--change-settings-from team@right")
@@ -168,7 +168,7 @@ func TestSettingsOfAnEarlierVersionAreAdopted(t *testing.T) {
 		}
 		s.createTopic("/local/team/orders", "audit")
 		want := s.create(old.Catalog, "orders")
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		old.stop()
 		s.dropTopic("/local/team/dropped")
 		s.createTopic(journal.Path("/local/sqsgate", "team/orders", consumer, want.Incarnation))
@@ -192,11 +192,11 @@ func TestSettingsOfAnEarlierVersionAreAdopted(t *testing.T) {
 
 // Under the wrong default consumer, two queues of one topic have the same name.
 func TestStoredNameContradictsTheConsumer(t *testing.T) {
-	fromRecordsAndSnapshots(t, func(t *testing.T, s *server, snapshots func(*catalog.Options)) {
+	fromRecordsAndSnapshots(t, func(_ *testing.T, s *server, snapshots func(*catalog.Options)) {
 		old := s.admitted("@a", unrecorded, snapshots)
 		s.create(old.Catalog, "orders@audit")
 		s.create(old.Catalog, "orders")
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		old.stop()
 		s.rejected(s.deploy("@audit"), "consumer", "orders@audit")
 	})
@@ -224,7 +224,7 @@ func TestUpgradeWithAFullDatabase(t *testing.T) {
 		release := s.control.FillDatabase()
 		s.admitted("@a")
 		release()
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		s.rejected(s.deploy("@b"), "consumer", "belongs to a deployment")
 	})
 }
@@ -248,7 +248,7 @@ func TestChangedSettingsRenameQueues(t *testing.T) {
 		s.rejected(s.deploy("elsewhere@a", from("team", "a")), "queue-root", "/local/team/orders", "outside")
 
 		check(s.admitted("@b", from("team", "a"), snapshots), "team/orders@a", "team/orders")
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		select {
 		case <-old.ended:
 		default:
