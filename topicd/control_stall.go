@@ -23,7 +23,7 @@ func (c *Control) Stall(method, scope string, n int) (release func()) {
 	})
 }
 
-// Silence makes the open streams of the method, StreamRead or StreamWrite, lose every further message in both
+// Silence makes the open streams of the method, such as StreamRead or Session, lose every further message in both
 // directions, their final status included, while the connection stays healthy. Streams opened later are not
 // affected. It returns the number of streams silenced. The scope is as for Stall.
 func (c *Control) Silence(method, scope string) int {
@@ -72,6 +72,8 @@ func (c *Control) pathOf(request any) string {
 		if topics := m.GetInitRequest().GetTopicsReadSettings(); len(topics) > 0 {
 			return c.absolute(topics[0].GetPath())
 		}
+	case *sessionRequest:
+		return c.absolute(m.GetSessionStart().GetPath())
 	case interface{ GetPath() string }:
 		return c.absolute(m.GetPath())
 	}

@@ -33,11 +33,17 @@
 // of its end once they have read it; balance.go gives the children to the
 // parent's reader, or to any when the parent is committed to its end.
 //
+// # Coordination
+//
+// A coordination node (node.go) is an entry of the tree. Its rules are in package internal/coordination, whose state
+// machine runs in the store's committer. A stream (node_stream.go) gets its responses when the batch is synced.
+// Pings do not reach the store. Opening the store counts as a restart of every node's tablet.
+//
 // # Faults
 //
 // Control injects what a cluster does under stress: calls without a response and silent streams
 // (control_stall.go), throttled writes (control_throttle.go), exhausted quotas (database_quota.go),
-// and any change to a single message (intercept.go).
+// restarts of coordination nodes and expired sessions (control_node.go), and any change to a single message (intercept.go).
 //
 // # Goroutines
 //

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
@@ -315,6 +316,9 @@ func (s *faultyStream) suffer(f Fault) error {
 func failure(method string, code Ydb.StatusIds_StatusCode) proto.Message {
 	if method == describePartitionMethod {
 		return &Ydb_Topic.DescribePartitionResponse{Operation: operation(nil, statusf(code, "injected fault"))}
+	}
+	if method == Ydb_Coordination_V1.CoordinationService_Session_FullMethodName {
+		return sessionFailure(code, "injected fault")
 	}
 	name := protoreflect.FullName(strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", "."))
 	desc, err := protoregistry.GlobalFiles.FindDescriptorByName(name)

@@ -23,7 +23,7 @@ const (
 // nodePool is the memory that several coordination nodes share. Those in Options.State have their own pool, so
 // that other clients cannot keep a gateway from joining.
 type nodePool struct {
-	state     coordination.Budget
+	budget    coordination.Budget
 	responses atomic.Int64 // bytes
 }
 
@@ -68,7 +68,7 @@ func newNode(s *Server, e *entry, cfg *nodeConfig) *node {
 	if below(e.path, s.opts.State) {
 		n.pool = &s.nodePools.state
 	}
-	n.state = coordination.New(&n.pool.state)
+	n.state = coordination.New(&n.pool.budget)
 	n.config.Store(cfg)
 	n.timer = time.AfterFunc(time.Hour, n.tick)
 	n.timer.Stop()
@@ -84,7 +84,7 @@ func (n *node) load(path string) error {
 
 // startNodes starts the grace period of the sessions that were loaded.
 func (s *Server) startNodes() {
-	s.nodePools.state.state.Max, s.nodePools.other.state.Max = nodeStateBytes, nodeStateBytes
+	s.nodePools.state.budget.Max, s.nodePools.other.budget.Max = nodeStateBytes, nodeStateBytes
 	for _, n := range s.tree.nodes() {
 		n.restart(time.Now())
 		n.schedule()

@@ -22,12 +22,13 @@ const (
 	smallResponseBytes = 1 << 10
 )
 
-// nodeStream is the stream of a coordination session. Its handler sends, a second goroutine receives, and a third
-// one pings and detaches the session, so that a session expires even while a send is blocked.
+// nodeStream is the stream of a coordination session. It has four goroutines: send (the handler), receive, submit
+// and supervise. A session therefore expires even while a send is blocked, and pongs count while the store is busy.
 type nodeStream struct {
 	node    *node
 	id      coordination.Stream
 	window  chan struct{} // holds a token for each request in flight
+	ops     chan *nodeOp  // from receive to submit; as large as the window
 	awaited atomic.Uint64 // the ping that has no pong yet, or 0
 	wake    chan struct{}
 	ending  chan struct{} // closed by end
@@ -47,41 +48,40 @@ type queuedResponse struct {
 func newNodeStream(n *node) *nodeStream {
 	return &nodeStream{
 		node: n, id: coordination.Stream(n.srv.cookie.Add(1)),
-		window: make(chan struct{}, nodeRequestWindow), wake: make(chan struct{}, 1), ending: make(chan struct{}),
+		window: make(chan struct{}, nodeRequestWindow), ops: make(chan *nodeOp, nodeRequestWindow),
+		wake: make(chan struct{}, 1), ending: make(chan struct{}),
 	}
 }
 
 // receive reads requests until the stream ends.
 func (s *nodeStream) receive(ctx context.Context, stream sessionStream) {
+	defer close(s.ops)
 	for {
 		req, err := stream.Recv()
 		if err != nil {
-			s.end(receiveError(err))
+			s.end(nil)
 			return
 		}
-		if pong := req.GetPong(); pong != nil {
-			if !s.awaited.CompareAndSwap(pong.GetOpaque(), 0) {
-				s.end(badRequest("the pong does not match the ping"))
+		if pong := req.GetPong(); pong == nil {
+			if !s.serve(ctx, req) {
 				return
 			}
-			continue
-		}
-		if err := s.serve(ctx, req); err != nil {
-			s.end(err)
+		} else if !s.awaited.CompareAndSwap(pong.GetOpaque(), 0) {
+			s.end(badRequest("the pong does not match the ping"))
 			return
 		}
 	}
 }
 
-// serve starts to serve a request as soon as the window has room.
-func (s *nodeStream) serve(ctx context.Context, req *sessionRequest) error {
+// serve starts to serve a request as soon as the window has room. It returns false if the stream ends first.
+func (s *nodeStream) serve(ctx context.Context, req *sessionRequest) bool {
 	n, size := s.node, proto.Size(req)
 	release := n.srv.ingress.hold(ctx, int64(size))
 	select {
 	case s.window <- struct{}{}:
 	case <-s.ending:
 		release()
-		return context.Canceled
+		return false
 	}
 	done := func(err error) {
 		release()
@@ -93,17 +93,27 @@ func (s *nodeStream) serve(ctx context.Context, req *sessionRequest) error {
 	if ping := req.GetPing(); ping != nil {
 		s.queue(&sessionResponse{Response: &Ydb_Coordination.SessionResponse_Pong{Pong: &Ydb_Coordination.SessionResponse_PingPong{Opaque: ping.GetOpaque()}}})
 		done(nil)
-		return nil
+		return true
 	}
 	op := &nodeOp{node: n, room: store.RoomNone, size: size, done: done, step: func(*store.Batch) { n.state.Handle(time.Now(), s.id, req) }}
 	if req.GetAcquireSemaphore() != nil || req.GetCreateSemaphore() != nil || req.GetUpdateSemaphore() != nil {
 		op.room = n.room
 	}
-	err := n.srv.store.Submit(ctx, op)
-	if err != nil {
-		release()
+	s.ops <- op
+	return true
+}
+
+// submit passes requests on to the store. None follows one that the store did not accept.
+func (s *nodeStream) submit(ctx context.Context) {
+	var err error
+	for op := range s.ops {
+		if err == nil {
+			err = s.node.srv.store.Submit(ctx, op)
+		}
+		if err != nil {
+			op.done(err)
+		}
 	}
-	return err
 }
 
 // supervise pings until the stream ends, and then detaches it from its session.

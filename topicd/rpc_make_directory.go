@@ -68,7 +68,7 @@ func (s *Server) missingDirectories(path string) (newDirectories, error) {
 		}
 		at += "/" + name
 		if e := s.tree.get(at); e != nil {
-			if e.topic != nil || e.table {
+			if !e.isDirectory() {
 				return newDirectories{}, schemeError("path %q is not a directory", at)
 			}
 			continue

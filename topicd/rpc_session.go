@@ -32,7 +32,7 @@ func (s *Server) Session(stream Ydb_Coordination_V1.CoordinationService_SessionS
 	var transportErr error
 	err := s.stream(stream.Context(), "Session", func(ctx context.Context) error {
 		err := s.serveSession(ctx, stream)
-		if code := status.Code(err); code == codes.InvalidArgument || code == codes.Unauthenticated {
+		if status.Code(err) == codes.InvalidArgument {
 			transportErr, err = err, nil
 		}
 		return err
@@ -46,7 +46,7 @@ func (s *Server) Session(stream Ydb_Coordination_V1.CoordinationService_SessionS
 func (s *Server) serveSession(ctx context.Context, stream sessionStream) error {
 	first, err := stream.Recv()
 	if err != nil {
-		return receiveError(err)
+		return nil // the client left before its first request
 	}
 	start := first.GetSessionStart()
 	if start == nil {
@@ -75,6 +75,7 @@ func (s *Server) serveSession(ctx context.Context, stream sessionStream) error {
 	ns.ping()
 	s.handlers.Go(func() { ns.supervise(ctx, period) })
 	s.handlers.Go(func() { ns.receive(ctx, stream) })
+	s.handlers.Go(func() { ns.submit(ctx) })
 	return ns.send(stream)
 }
 
@@ -91,14 +92,6 @@ func (s *Server) sessionNode(ctx context.Context, path string) (*node, error) {
 		return nil, err
 	}
 	return e.node, nil
-}
-
-// receiveError returns what a stream ends with after Recv has failed: nothing if the client has gone.
-func receiveError(err error) error {
-	if status.Code(err) == codes.Unauthenticated {
-		return err
-	}
-	return nil
 }
 
 func sessionFailure(code Ydb.StatusIds_StatusCode, text string) *sessionResponse {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Auth_V1"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -49,6 +50,7 @@ var ErrLocked = store.ErrLocked
 // Server is the topic server. Its methods for gRPC are not called directly.
 type Server struct {
 	Ydb_Auth_V1.UnimplementedAuthServiceServer
+	Ydb_Coordination_V1.UnimplementedCoordinationServiceServer
 	Ydb_Discovery_V1.UnimplementedDiscoveryServiceServer
 	Ydb_Scheme_V1.UnimplementedSchemeServiceServer
 	Ydb_Topic_V1.UnimplementedTopicServiceServer
@@ -62,6 +64,7 @@ type Server struct {
 	reclaimer *store.Reclaimer
 	tree      *tree
 	tails     tailCache
+	nodePools nodePools
 	tokens    *tokens
 	grpc      *grpc.Server
 	ingress   *ingress
@@ -138,6 +141,7 @@ func New(o Options) (*Server, error) {
 		grpc.InitialConnWindowSize(16<<20),
 	)
 	s.Register(s.grpc)
+	s.startNodes()
 	s.handlers.Go(s.scale)
 	s.handlers.Go(s.retain)
 	o.Control.attach(s)
@@ -149,7 +153,7 @@ func New(o Options) (*Server, error) {
 func (s *Server) Register(r grpc.ServiceRegistrar) {
 	for _, desc := range []*grpc.ServiceDesc{
 		&Ydb_Discovery_V1.DiscoveryService_ServiceDesc, &Ydb_Scheme_V1.SchemeService_ServiceDesc,
-		&Ydb_Auth_V1.AuthService_ServiceDesc, topicService(), tableService(),
+		&Ydb_Auth_V1.AuthService_ServiceDesc, &Ydb_Coordination_V1.CoordinationService_ServiceDesc, topicService(), tableService(),
 	} {
 		if s.opts.Control != nil {
 			desc = s.opts.Control.faulty(desc)
@@ -202,6 +206,7 @@ func (s *Server) Close() error {
 			s.log.Warn("calls did not end in time")
 		}
 		s.closeErr = s.store.Close()
+		s.stopNodes()
 	})
 	return s.closeErr
 }

@@ -18,12 +18,13 @@ import (
 
 const owner = "root@builtin"
 
-// entry is a directory, a table or a topic of the scheme tree. It is immutable.
+// entry is a directory, a table, a topic or a coordination node of the scheme tree. It is immutable.
 type entry struct {
 	path      string
 	id        uint64 // unique per creation, never used again
 	createdMs int64
-	topic     *topic // nil for a directory and a table
+	topic     *topic // nil unless it is a topic
+	node      *node  // nil unless it is a coordination node
 	table     bool   // has only changefeeds below it
 }
 
@@ -34,26 +35,39 @@ type entryRecord struct {
 	CreatedMs int64        `json:"created_ms"`
 	Topic     *topicConfig `json:"topic,omitempty"`
 	Table     bool         `json:"table,omitempty"`
+	Node      *nodeConfig  `json:"node,omitempty"`
 }
 
 const entryVersion = 1
 
 func (e *entry) encode(cfg *topicConfig) ([]byte, error) {
-	data, err := json.Marshal(entryRecord{Version: entryVersion, ID: e.id, CreatedMs: e.createdMs, Topic: cfg, Table: e.table})
+	if e.node != nil {
+		return e.marshal(nil, e.node.config.Load())
+	}
+	return e.marshal(cfg, nil)
+}
+
+func (e *entry) marshal(cfg *topicConfig, node *nodeConfig) ([]byte, error) {
+	data, err := json.Marshal(entryRecord{Version: entryVersion, ID: e.id, CreatedMs: e.createdMs, Topic: cfg, Table: e.table, Node: node})
 	if err != nil {
 		return nil, fmt.Errorf("encoding entry %s: %w", e.path, err)
 	}
 	return data, nil
 }
 
+func (e *entry) isDirectory() bool { return e.topic == nil && e.node == nil && !e.table }
+
 // scheme is what Scheme and Describe calls tell of the entry. The pair in
 // created_at tells a topic from one that had its name before.
 func (e *entry) scheme() *Ydb_Scheme.Entry {
 	kind := Ydb_Scheme.Entry_DIRECTORY
-	if e.topic != nil {
+	switch {
+	case e.topic != nil:
 		kind = Ydb_Scheme.Entry_TOPIC
-	} else if e.table {
+	case e.table:
 		kind = Ydb_Scheme.Entry_TABLE
+	case e.node != nil:
+		kind = Ydb_Scheme.Entry_COORDINATION_NODE
 	}
 	return &Ydb_Scheme.Entry{
 		Name: leafOf(e.path), Owner: owner, Type: kind,
@@ -200,7 +214,7 @@ func (t *tree) directory(path string) error {
 	switch e := t.get(path); {
 	case e == nil:
 		return schemeError("path %q does not exist", path)
-	case e.topic != nil, e.table:
+	case !e.isDirectory():
 		return schemeError("path %q is not a directory", path)
 	default:
 		return nil
@@ -250,6 +264,12 @@ func (s *Server) load() error {
 		if rec.Topic != nil {
 			e.topic = newTopic(s, e, rec.Topic)
 			if err := e.topic.load(); err != nil {
+				return err
+			}
+		}
+		if rec.Node != nil {
+			e.node = newNode(s, e, rec.Node)
+			if err := e.node.load(path); err != nil {
 				return err
 			}
 		}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the topic tests of ydb-go-sdk's own integration suite, unmodified, against `sqsgate topicd`.
+# Runs the topic and coordination tests of ydb-go-sdk's own integration suite, unmodified, against `sqsgate topicd`.
 # tests.txt names them.
 #
 # The write quota is off, for speed; QUOTA=enforce leaves it on (four minutes).

@@ -1,4 +1,4 @@
-// Package topictest holds a Topic API server to the behaviour of YDB. Every
+// Package topictest holds a server of the Topic and Coordination APIs to the behaviour of YDB. Every
 // test is named after what a cluster does. The suite runs against the embedded
 // server with the unit tests, and against a cluster when SQSGATE_TEST_YDB names
 // one (grpc://host:port/database):
@@ -8,5 +8,5 @@
 // The tests of changefeeds run there when SQSGATE_TEST_CHANGEFEED is the absolute path of a disposable one.
 //
 // It uses the generated stubs alone, asserts statuses and never their texts, and
-// leaves nothing behind: each test has a topic of its own and drops it.
+// leaves nothing behind: each test has a topic or a node of its own and drops it.
 package topictest

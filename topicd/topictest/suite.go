@@ -29,6 +29,8 @@ type Target struct {
 	// Changefeed is the absolute path of a disposable changefeed: tests try to write to it and to drop it.
 	// "" leaves them out.
 	Changefeed string
+	// RestartNode restarts the tablet of a coordination node and returns when it is back. nil leaves its test out.
+	RestartNode func(path string) error
 }
 
 // Run runs the whole suite.
@@ -44,6 +46,7 @@ func Run(t *testing.T, target Target) {
 		{"commit", commitTests()},
 		{"split", splitTests()},
 		{"rely", relyTests()},
+		{"coordination", append(coordinationTests(), restartTests(target.RestartNode)...)},
 		{"changefeed", changefeedTests(target.Changefeed)},
 	} {
 		t.Run(group.name, func(t *testing.T) {

@@ -42,7 +42,9 @@ func TestTopicd(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	Run(t, Target{Conn: conn, Database: "/local", Changefeed: feed})
+	Run(t, Target{Conn: conn, Database: "/local", Changefeed: feed, RestartNode: func(path string) error {
+		return control.RestartCoordinationNode(path, 0)
+	}})
 }
 
 func TestCluster(t *testing.T) {
