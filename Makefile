@@ -85,7 +85,7 @@ sim: ## simulations over seeds from SIM_FIRST: SIM_SEEDS of the shared consumer,
 	go test ./gateway -run '^TestSimulation$$' -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS) -timeout 60m
 
 .PHONY: sdk-suite
-sdk-suite: build ## topic tests of ydb-go-sdk against `sqsgate topicd`
+sdk-suite: build ## topic and coordination tests of ydb-go-sdk against `sqsgate topicd`
 	tests/sdk/run.sh
 
 .PHONY: gocloud-suite

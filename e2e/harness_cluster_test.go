@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
-	"github.com/ydb-platform/ydb-go-sdk/v3/sugar"
 )
 
 // cluster is the address of a cluster that stands in for topicd, "" for none. Tests that
@@ -48,12 +47,7 @@ func TestSweep(t *testing.T) {
 			continue
 		}
 		t.Log(e.Name)
-		if e.IsDirectory() {
-			err = sugar.RemoveRecursive(t.Context(), db, e.Name)
-		} else {
-			err = db.Topic().Drop(t.Context(), e.Name)
-		}
-		if err != nil {
+		if err := removePath(t.Context(), db, e.Name); err != nil {
 			t.Errorf("%s stays on the cluster: %v", e.Name, err)
 		}
 	}
@@ -71,7 +65,7 @@ func (d *Deployment) sweep() {
 		d.t.Errorf("%s stays on the cluster: %v", d.root, err)
 		return
 	}
-	if err := sugar.RemoveRecursive(ctx, db, d.root); err != nil {
+	if err := removePath(ctx, db, d.root); err != nil {
 		d.t.Errorf("%s stays on the cluster: %v", d.root, err)
 	}
 	if err := db.Close(ctx); err != nil {

@@ -43,6 +43,7 @@ var layers = []layer{
 	{"internal/rename", nil, "a tool for whoever hosts the module"},
 
 	{"topicd", []string{"topicd"}, "a server of its own, which shares no code with the gateway: they meet in the Topic API"},
+	{"topicd/internal/coordination", nil, "the pure state machine of a coordination node"},
 	{"config", []string{"codec", "gateway/api", "internal/human"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
 	{"e2e", nil, "only tests"},
