@@ -102,9 +102,10 @@ type Gateway struct {
 	CORS    CORS    `embed:"" prefix:"cors-" yaml:"cors"`
 	Receive Receive `embed:"" prefix:"receive-" yaml:"receive"`
 
-	FIFO   FIFO   `embed:"" prefix:"fifo-" yaml:"fifo"`
-	Limits Limits `embed:"" prefix:"limits-" yaml:"limits"`
-	Auth   Auth   `embed:"" prefix:"auth-" yaml:"auth"`
+	FIFO    FIFO    `embed:"" prefix:"fifo-" yaml:"fifo"`
+	Limits  Limits  `embed:"" prefix:"limits-" yaml:"limits"`
+	Metrics Metrics `embed:"" prefix:"metrics-" yaml:"metrics"`
+	Auth    Auth    `embed:"" prefix:"auth-" yaml:"auth"`
 }
 
 // CORS says which web pages may use the SQS port.

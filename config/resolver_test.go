@@ -88,7 +88,8 @@ func TestDefaults(t *testing.T) {
 				Queues: 20_000, PartitionsPerQueue: 100, Partitions: 40_000, NameDepth: 8,
 				DelayedMessages: 5_000_000, Requests: 20_000, RequestBytes: 256 << 20, AnswerBytes: 256 << 20, HeaderBytes: 64 << 10,
 			},
-			Auth: Auth{Mode: "none"},
+			Metrics: Metrics{MaxQueues: 1000},
+			Auth:    Auth{Mode: "none"},
 		},
 	}
 	if diff := cmp.Diff(want, defaults(t)); diff != "" {

@@ -49,10 +49,19 @@ func (q *Queue) summarize(ctx context.Context) (summary, error) {
 	if err != nil {
 		return summary{}, ErrUnavailable
 	}
-	s := summary{
+	return q.sum(ctx, owners, partitions)
+}
+
+func (q *Queue) newSummary() summary {
+	return summary{
 		incarnation: q.spec.Incarnation, settings: *q.rules.settings.Load(), taken: time.Now(),
-		until: math.MaxInt64, extents: make(map[int64]extent, len(partitions)),
+		until: math.MaxInt64, extents: make(map[int64]extent),
 	}
+}
+
+// sum asks the owners to count their partitions, and estimates the partitions that have none.
+func (q *Queue) sum(ctx context.Context, owners []*owner, partitions map[int64]*PartitionOverview) (summary, error) {
+	s := q.newSummary()
 	tallies := make(map[int64]*tally, len(owners))
 	for _, o := range owners {
 		tallies[o.partition] = o.count(cmp.Or(partitions[o.partition], new(PartitionOverview)))
@@ -61,8 +70,7 @@ func (q *Queue) summarize(ctx context.Context) (summary, error) {
 		if !t.wait(ctx) {
 			return summary{}, ErrUnavailable
 		}
-		s.counts.add(t.counts)
-		s.until, s.extents[id] = min(s.until, t.until), t.extent
+		s.addTally(id, t)
 	}
 	for id, p := range partitions {
 		if tallies[id] != nil {
@@ -77,6 +85,13 @@ func (q *Queue) summarize(ctx context.Context) (summary, error) {
 	return s, nil
 }
 
+func (s *summary) addTally(partition int64, t *tally) {
+	s.counts.add(t.counts)
+	s.noteSent(t.oldest)
+	s.until, s.extents[partition] = min(s.until, t.until), t.extent
+	s.backlog = s.backlog || t.backlog
+}
+
 func (c *Counts) add(o Counts) {
 	c.Visible += o.Visible
 	c.InFlight += o.InFlight
@@ -85,10 +100,19 @@ func (c *Counts) add(o Counts) {
 
 // tally is the counts of one partition. Its fields are valid after a successful wait.
 type tally struct {
-	asked  *inspection // nil if the owner has ended
-	counts Counts
-	until  int64 // when the counts can change without a request, ms
-	extent extent
+	asked   *inspection // nil if the owner has ended
+	counts  Counts
+	until   int64 // when the counts can change without a request, ms
+	extent  extent
+	oldest  int64 // sent time of the oldest loaded message, ms; 0 if none is loaded
+	backlog bool  // the owner has stopped reading ahead
+}
+
+// take counts the messages of a partition that ends at offset end.
+func (t *tally) take(m *lease.Machine, end int64) {
+	census := m.Census(end)
+	t.counts = Counts{Visible: census.Visible, InFlight: census.NotVisible, Delayed: census.Delayed}
+	t.until, t.extent, t.oldest = census.Until, extent{m.CommitOffset(), max(end, m.Cursor())}, m.Oldest()
 }
 
 // count asks an owner to count the messages of the partition that p describes.
@@ -97,10 +121,8 @@ func (o *owner) count(p *PartitionOverview) *tally {
 	l, posted := o.inspect(func(ep *epoch) {
 		now := ep.now()
 		ep.input(now, lease.Input{Kind: lease.Sweep, Upto: start})
-		census, cursor := ep.machine.Census(end), ep.machine.Cursor()
-		t.counts = Counts{Visible: census.Visible, InFlight: census.NotVisible, Delayed: census.Delayed}
-		t.until, t.extent = census.Until, extent{ep.machine.CommitOffset(), max(end, cursor)}
-		if cursor < end && ep.want() > 0 {
+		t.take(ep.machine, end)
+		if t.backlog = ep.want() == 0; !t.backlog && ep.machine.Cursor() < end {
 			t.until = now // the messages that are being loaded may be delayed or expired
 		}
 	})

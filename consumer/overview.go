@@ -92,9 +92,11 @@ func (c *Consumer) Overview(ctx context.Context, spec Spec) Overview {
 		return o
 	}
 	if closed != nil {
-		if o.Counts, o.Complete = c.countClosed(ctx, r, *closed, known); !o.Complete {
+		s, ok := c.countClosed(ctx, r, *closed, known)
+		if !ok {
 			return c.Queue(spec).overviewWhenLoaded(ctx)
 		}
+		o.Counts, o.Complete = s.counts, true
 	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		o.Partitions = append(o.Partitions, *known[id])

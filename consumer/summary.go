@@ -24,6 +24,9 @@ type summary struct {
 	counts      Counts
 	until       int64            // when the first message expires or becomes visible, ms
 	extents     map[int64]extent // by partition; shared between copies
+	oldest      int64            // sent time of the oldest message that was read, ms; 0 if there is none
+	backlog     bool             // some partition may hold more messages than its owner knows of
+	stored      bool             // it was taken from the journal and the topic, while the queue was closed
 }
 
 // extent is the offsets [first, end) of a partition that hold its counted messages.
@@ -41,8 +44,8 @@ func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
 	if closed != nil {
 		r := newQueue(c, spec).remote
 		if partitions, err := r.offsets(ctx); err == nil { // otherwise the open queue reports the cause
-			if counts, ok := c.countClosed(ctx, r, *closed, partitions); ok {
-				return counts, nil
+			if s, ok := c.countClosed(ctx, r, *closed, partitions); ok {
+				return s.counts, nil
 			}
 		}
 	}
@@ -51,6 +54,15 @@ func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
 
 // lookUp returns the queue if it is open, or else its summary if this process closed it as idle.
 func (c *Consumer) lookUp(spec *Spec) (*Queue, *summary) {
+	q, s := c.lookUpAny(spec)
+	if s != nil && s.stored {
+		return nil, nil // Requests must get the same counts whether or not the queue is monitored.
+	}
+	return q, s
+}
+
+// lookUpAny is lookUp, but also returns a summary that Depth has taken.
+func (c *Consumer) lookUpAny(spec *Spec) (*Queue, *summary) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if q := c.inUse(spec); q != nil {
@@ -63,25 +75,25 @@ func (c *Consumer) lookUp(spec *Spec) (*Queue, *summary) {
 	return nil, &s
 }
 
-// countClosed brings the summary of a closed queue up to date and returns its counts. It
-// returns false if only opening the queue can tell them.
-func (c *Consumer) countClosed(ctx context.Context, r *remote, s summary, partitions map[int64]*PartitionOverview) (Counts, bool) {
+// countClosed brings the summary of a closed queue up to date. It returns false if the
+// messages must be counted again.
+func (c *Consumer) countClosed(ctx context.Context, r *remote, s summary, partitions map[int64]*PartitionOverview) (summary, bool) {
 	if s.settings != r.Settings || time.Now().UnixMilli() >= s.until {
-		return Counts{}, false
+		return s, false
 	}
 	arrivals := int64(0)
 	for id, p := range partitions {
 		e := s.extents[id]
 		if max(p.Start, p.Committed) > e.first {
-			return Counts{}, false // the topic's retention or another reader has removed messages
+			return s, false // the topic's retention or another reader has removed messages
 		}
 		arrivals += max(0, p.End-e.end)
 	}
 	if arrivals == 0 {
-		return s.counts, true
+		return s, true
 	}
 	if arrivals > maxArrivals || s.addArrivals(ctx, r, partitions) != nil {
-		return Counts{}, false
+		return s, false
 	}
 	key := queueKey{r.Topic, r.Consumer}
 	c.mu.Lock()
@@ -89,7 +101,7 @@ func (c *Consumer) countClosed(ctx context.Context, r *remote, s summary, partit
 	if c.closedQueues[key].taken.Equal(s.taken) { // the queue was not opened meanwhile
 		c.closedQueues[key] = s
 	}
-	return s.counts, true
+	return s, true
 }
 
 // addArrivals reads and counts the messages after the summary's extents.
@@ -119,6 +131,13 @@ func (s *summary) addArrivals(ctx context.Context, r *remote, partitions map[int
 	return nil
 }
 
+// noteSent records the sent time of a counted message, in ms. It ignores 0.
+func (s *summary) noteSent(sent int64) {
+	if sent != 0 && (s.oldest == 0 || sent < s.oldest) {
+		s.oldest = sent
+	}
+}
+
 // add counts a message that was sent and is due at the given times, in ms.
 func (s *summary) add(sent, due int64) {
 	now := time.Now().UnixMilli()
@@ -128,6 +147,7 @@ func (s *summary) add(sent, due int64) {
 		}
 		s.until = min(s.until, sent+retention)
 	}
+	s.noteSent(sent)
 	if due <= now {
 		s.counts.Visible++
 		return

@@ -58,7 +58,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	if !found {
 		return nil, admin.ErrNoQueue
 	}
-	seen := opts.Consumer.Overview(ctx, o.s.queues.parse(q).now(opts.Catalog).spec)
+	seen, age := o.overview(ctx, &q)
 	out := &admin.Queue{
 		Version: admin.APIVersion, Time: opts.Now().UnixMilli(),
 		Name: q.Name, ARN: opts.arn(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
@@ -71,6 +71,8 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 		},
 		DeadLetter: o.deadLetter(&q),
 		Partitions: []admin.Partition{},
+
+		OldestAgeSeconds: age,
 	}
 	maps.Copy(out.Tags, q.Tags)
 	for _, err := range append([]error{opts.Catalog.Ready(), opts.Catalog.Trouble(q.Name)}, seen.Troubles...) {
@@ -108,15 +110,8 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	}
 	list.Several, list.Trouble = true, text(o.s.opts.Homes.Ready())
 	troubles, queues := o.s.opts.Homes.Troubles(), make(map[string]int)
-	for after := ""; ; {
-		page := c.Entries("", after, homesPage)
-		for i := range page {
-			queues[o.home(&page[i])]++
-			after = page[i].Name
-		}
-		if len(page) < homesPage {
-			break
-		}
+	for q := range o.s.allQueues {
+		queues[o.home(q)]++
 	}
 	for _, m := range o.s.opts.Homes.Members() {
 		list.Gateways = append(list.Gateways, admin.Gateway{
@@ -126,8 +121,22 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	return list, nil
 }
 
-// homesPage is how many queues of the catalogue are looked at together.
-const homesPage = 1000
+// allQueues iterates over the queues of the catalog in order of name.
+func (s *Server) allQueues(yield func(*catalog.Queue) bool) {
+	const pageSize = 1000 // The catalog is locked for one page at a time.
+	for after := ""; ; {
+		page := s.opts.Catalog.Entries("", after, pageSize)
+		for i := range page {
+			if !yield(&page[i]) {
+				return
+			}
+			after = page[i].Name
+		}
+		if len(page) < pageSize {
+			return
+		}
+	}
+}
 
 func state(seen *consumer.Overview) string {
 	switch {

@@ -118,6 +118,7 @@ func TestAdminNamesWhatIsWrong(t *testing.T) {
 	}{
 		"/api/queues?limit=0":                                   {400, `limit is "0"`},
 		"/api/queues?limit=1001":                                {400, `limit is "1001"`},
+		"/api/queues?depth=yes":                                 {400, `depth is "yes" and must be true or false`},
 		"/api/queues?limit=":                                    {400, `limit is ""`},
 		"/api/queues?limit=ten":                                 {400, "from 1 to 1000"},
 		"/api/queues?limit=1&limit=2":                           {400, "limit is given 2 times"},
@@ -280,7 +281,7 @@ func TestAdminOpensNothing(t *testing.T) {
 		}
 		q := s.create("orders", object{"VisibilityTimeout": "0"})
 		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-		if got := look(); got.State != admin.StateClosed || got.Counts != (admin.QueueCounts{Waiting: 1}) || got.Partitions[0].Waiting != nil {
+		if got := look(); got.State != admin.StateClosed || got.Counts != (admin.QueueCounts{Waiting: 1, Complete: true}) || got.Partitions[0].Waiting != nil {
 			t.Errorf("never opened: %+v", got)
 		}
 		if n := len(s.messages(q, nil)); n != 1 {
@@ -388,6 +389,7 @@ func fieldsOf(of reflect.Type, path string, into map[string]string) {
 	case reflect.Map:
 		fieldsOf(of.Elem(), path+".*", into)
 	case reflect.Pointer:
+		into[path] = "object" // unless the element is a plain value
 		fieldsOf(of.Elem(), path, into)
 		into[path] += " or null"
 	case reflect.String:

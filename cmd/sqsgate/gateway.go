@@ -68,6 +68,7 @@ type gatewayProcess struct {
 
 	moves    *movetask.Runner
 	edge     *gateway.Server
+	depth    *gateway.DepthMetrics
 	several  *several // nil where the process is the only gateway
 	declared []gateway.Declaration
 	// declaredAll is set once the declared queues exist.
@@ -348,6 +349,9 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		return fmt.Errorf("gateway: %w", err)
 	}
 	p.edge = edge
+	if err := p.exportDepth(); err != nil {
+		return err
+	}
 	p.sqsServer = p.httpServer(edge.Handler())
 	p.sqsServer.ConnContext, p.sqsServer.ConnState = peer.ConnContext, peer.ConnState
 	adminHandler, err := admin.New(admin.Options{
@@ -495,6 +499,9 @@ func (p *gatewayProcess) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*stopWait)
 	defer cancel()
 	var errs []error
+	if p.depth != nil {
+		p.depth.Close()
+	}
 	if p.stopDeclare != nil {
 		p.stopDeclare()
 		<-p.declareDone

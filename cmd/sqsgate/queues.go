@@ -12,6 +12,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"sqsgate/gateway/admin"
 )
 
 // adminPort is where a command asks.
@@ -38,6 +40,7 @@ type adminAnswer struct {
 	Queues  []struct {
 		Name, Topic, Home, Trouble string
 		Open                       bool
+		Depth                      *admin.QueueDepth
 	}
 	NextPageToken string `json:"next_page_token"`
 	Several       bool
@@ -53,6 +56,7 @@ type adminAnswer struct {
 		InFlight         int64 `json:"in_flight"`
 		Complete         bool
 	}
+	OldestAge  *float64 `json:"oldest_message_age_seconds"`
 	State      string
 	Partitions []struct {
 		ID        int64
@@ -83,14 +87,14 @@ func (c *queuesCommand) Run(ctx context.Context, p *process) error {
 		printQueue(out, c.Name, q)
 		return out.Flush()
 	}
-	_, _ = fmt.Fprintln(out, "QUEUE\tTOPIC\tHOME\tOPEN\tTROUBLE")
+	_, _ = fmt.Fprintln(out, "QUEUE\tTOPIC\tHOME\tOPEN\tWAITING\tIN FLIGHT\tDELAYED\tOLDEST\tTROUBLE")
 	for token := ""; ; {
-		page, err := c.ask(ctx, "/api/queues?limit=1000&page_token="+url.QueryEscape(token))
+		page, err := c.ask(ctx, "/api/queues?depth=true&limit=100&page_token="+url.QueryEscape(token))
 		if err != nil {
 			return err
 		}
 		for _, q := range page.Queues {
-			_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%t\t%s\n", q.Name, q.Topic, orDash(q.Home), q.Open, quoted(q.Trouble))
+			_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%t\t%s\t%s\n", q.Name, q.Topic, orDash(q.Home), q.Open, depthColumns(q.Depth), quoted(q.Trouble))
 		}
 		if token = page.NextPageToken; token == "" {
 			return out.Flush()
@@ -98,9 +102,22 @@ func (c *queuesCommand) Run(ctx context.Context, p *process) error {
 	}
 }
 
+// depthColumns formats four columns, with dashes for a queue that could not be counted.
+func depthColumns(d *admin.QueueDepth) string {
+	if d == nil {
+		return "-\t-\t-\t-"
+	}
+	return fmt.Sprintf("%d\t%d\t%d\t%s", d.Waiting, d.InFlight, d.Delayed, formatAge(d.OldestAgeSeconds))
+}
+
+func formatAge(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
+
 func printQueue(out io.Writer, name string, q *adminAnswer) {
 	_, _ = fmt.Fprintf(out, "%s is %s: %d waiting, %d in flight, %d delayed; of all partitions: %t\n",
 		name, q.State, q.Counts.Waiting, q.Counts.InFlight, q.Counts.Delayed, q.Counts.Complete)
+	if q.OldestAge != nil && *q.OldestAge > 0 {
+		_, _ = fmt.Fprintf(out, "age of the oldest message: %s\n", formatAge(*q.OldestAge))
+	}
 	for _, trouble := range q.Troubles {
 		_, _ = fmt.Fprintf(out, "trouble: %q\n", trouble)
 	}

@@ -40,6 +40,12 @@ type Queues interface {
 	Gateways(ctx context.Context) (*GatewayList, error)
 }
 
+// DepthCounter is an optional interface of Queues, which serves the parameter depth of a list.
+type DepthCounter interface {
+	// AddDepths sets the Depth of each entry, or else its Trouble. It must return when ctx ends.
+	AddDepths(ctx context.Context, list []QueueEntry)
+}
+
 const (
 	defaultLimit = 100
 	maxLimit     = 1000
@@ -141,7 +147,7 @@ func (a *queueAPI) gateways(ctx context.Context, r *http.Request) (any, error) {
 }
 
 func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
-	asked, err := parameters(r, "prefix", "limit", "page_token")
+	asked, err := parameters(r, "prefix", "limit", "page_token", "depth")
 	if err != nil {
 		return nil, err
 	}
@@ -150,6 +156,10 @@ func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
 		if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > maxLimit {
 			return nil, badRequest("limit is %s and must be an integer from 1 to %d", quoted(text), maxLimit)
 		}
+	}
+	depth := asked.Get("depth")
+	if asked.Has("depth") && depth != "true" && depth != "false" {
+		return nil, badRequest("depth is %s and must be true or false", quoted(depth))
 	}
 	after, err := pageAfter(asked.Get("page_token"), prefix)
 	if err != nil {
@@ -163,6 +173,9 @@ func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
 	if len(found) > limit {
 		found = found[:limit]
 		out.NextPageToken = base64.RawURLEncoding.EncodeToString([]byte(found[limit-1].Name))
+	}
+	if counter, ok := a.queues.(DepthCounter); ok && depth == "true" {
+		counter.AddDepths(ctx, found)
 	}
 	out.Queues = append(out.Queues, found...)
 	return out, nil

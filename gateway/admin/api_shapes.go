@@ -49,6 +49,17 @@ type QueueEntry struct {
 	Home string `json:"home"`
 	// Trouble that the gateway knows without a request; "" is none.
 	Trouble string `json:"trouble"`
+	// Depth is null unless it was requested and the queue could be counted.
+	Depth *QueueDepth `json:"depth"`
+}
+
+// QueueDepth is the message counts of a queue in a list, and the age of its oldest message.
+type QueueDepth struct {
+	Waiting  int64 `json:"waiting"`
+	InFlight int64 `json:"in_flight"`
+	Delayed  int64 `json:"delayed"`
+	// OldestAgeSeconds is 0 for an empty queue.
+	OldestAgeSeconds float64 `json:"oldest_message_age_seconds"`
 }
 
 // Queue is the answer of GET /api/queues/<name>.
@@ -77,6 +88,8 @@ type Queue struct {
 	Partitions []Partition `json:"partitions"`
 	// PartitionsOmitted is how many there are beyond the bound.
 	PartitionsOmitted int `json:"partitions_omitted"`
+	// OldestAgeSeconds is the age of the oldest message: 0 for an empty queue, null if unknown.
+	OldestAgeSeconds *float64 `json:"oldest_message_age_seconds"`
 }
 
 // The states of a queue in one gateway.

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
+
+func TestQueuesPrintsDepth(t *testing.T) {
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("depth") != "true" {
+			t.Errorf("the request %s does not ask for the depth", r.URL)
+		}
+		_, _ = io.WriteString(w, `{"version": 1, "queues": [
+			{"name": "a", "topic": "/local/a", "trouble": "none", "depth": {"waiting": 5, "in_flight": 1, "delayed": 2, "oldest_message_age_seconds": 61.5}},
+			{"name": "b", "topic": "/local/b", "trouble": "timeout", "depth": null}]}`)
+	}))
+	defer web.Close()
+	var out bytes.Buffer
+	if err := (&queuesCommand{adminPort: adminPort{Admin: web.URL}}).Run(t.Context(), &process{stdout: &out}); err != nil {
+		t.Fatal(err)
+	}
+	const want = `QUEUE  TOPIC     HOME  OPEN   WAITING  IN FLIGHT  DELAYED  OLDEST  TROUBLE
+a      /local/a  -     false  5        1          2        1m1s    none
+b      /local/b  -     false  -        -          -        -       timeout
+`
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", &out, want)
+	}
+}

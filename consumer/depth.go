@@ -1,0 +1,111 @@
+package consumer
+
+import (
+	"context"
+	"time"
+)
+
+// Depth is the message counts of a queue and the send time of its oldest message.
+type Depth struct {
+	Counts
+	// Oldest is the earliest SentTimestamp of the counted messages, or zero if there are none.
+	Oldest time.Time
+}
+
+// Age returns how old the oldest message is at now, or 0 for an empty queue.
+func (d Depth) Age(now time.Time) time.Duration {
+	if d.Oldest.IsZero() {
+		return 0
+	}
+	return max(0, now.Sub(d.Oldest))
+}
+
+// depth returns false if there are messages but none of them has been read yet.
+func (s *summary) depth() (Depth, bool) {
+	if s.oldest == 0 {
+		return Depth{Counts: s.counts}, s.counts == Counts{}
+	}
+	return Depth{Counts: s.counts, Oldest: time.UnixMilli(s.oldest)}, true
+}
+
+// Depth returns the depth of a queue, for monitoring. It never opens the queue or keeps it open.
+// A queue that is closed, or that another gateway owns, is counted by reading its journal and topic.
+func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
+	q, closed := c.lookUpAny(&spec)
+	if q != nil {
+		s, err := q.summarize(ctx)
+		if err != nil {
+			return Depth{}, err
+		}
+		for _, o := range q.assignment.serving() {
+			o.wrote(s.extents[o.partition].end - 1) // LoadedDepth learns what others have written.
+		}
+		if d, ok := s.depth(); ok {
+			return d, nil
+		}
+	}
+	stored := newQueue(c, spec)
+	partitions, err := stored.remote.offsets(ctx)
+	if err != nil {
+		return Depth{}, err
+	}
+	if closed != nil {
+		if s, ok := c.countClosed(ctx, stored.remote, *closed, partitions); ok {
+			if d, ok := s.depth(); ok {
+				return d, nil
+			}
+		}
+	}
+	s, err := stored.summarizeStored(ctx, partitions)
+	if err != nil {
+		return Depth{}, err
+	}
+	key := queueKey{spec.Topic, spec.Consumer}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if q == nil && c.queues[key] == nil && c.dropping[key] == nil && c.here(&spec) {
+		c.closedQueues[key] = s
+	}
+	d, _ := s.depth() // The age is unknown only if the topic lost the messages meanwhile.
+	return d, nil
+}
+
+// LoadedDepth returns the depth of an open queue from memory, without a call to the server. It
+// returns false if the queue is not open, or has a backlog beyond what it reads ahead.
+func (c *Consumer) LoadedDepth(ctx context.Context, spec Spec) (Depth, bool) {
+	q, _ := c.lookUpAny(&spec)
+	if q == nil {
+		return Depth{}, false
+	}
+	owners, partitions := q.assignment.knownEnds()
+	if owners == nil {
+		return Depth{}, false
+	}
+	s, err := q.sum(ctx, owners, partitions)
+	if err != nil || s.backlog {
+		return Depth{}, false
+	}
+	return s.depth()
+}
+
+// knownEnds returns the owners and the last known ends of their partitions. It returns nil unless
+// every unfinished partition is being served and read.
+func (a *assignment) knownEnds() ([]*owner, map[int64]*PartitionOverview) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.current == nil || a.final != nil {
+		return nil, nil
+	}
+	var owners []*owner
+	ends := make(map[int64]*PartitionOverview, len(a.owners))
+	for id, p := range a.partitions {
+		switch o := a.owners[id]; {
+		case o != nil && o.serving.Load() && o.readError() == nil:
+			owners = append(owners, o)
+			ends[id] = &PartitionOverview{End: max(p.end, o.written.Load())}
+		case !p.finished():
+			return nil, nil
+		}
+	}
+	return owners, ends
+}

@@ -1,0 +1,264 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+)
+
+const (
+	// depthMaxAge is how long counts are exported without a successful refresh.
+	depthMaxAge = 3 * time.Minute
+	// loadedTimeout bounds how long a scrape counts open queues in memory.
+	loadedTimeout = 250 * time.Millisecond
+	// refreshBudget is how long a refresh starts counting further queues. The next one begins
+	// with the queues that were left out.
+	refreshBudget = 30 * time.Second
+	// A refresh is followed by a pause of pauseFactor times its duration, at most maxPause, so
+	// that frequent scrapes do not keep the cluster busy.
+	pauseFactor = 4
+	maxPause    = 10 * time.Second
+)
+
+// DepthOptions configures DepthMetrics.
+type DepthOptions struct {
+	// MaxQueues bounds the exported queues, which are taken in order of name. 0 exports none.
+	MaxQueues int
+	// Filter selects queues by name. Nil selects all.
+	Filter *regexp.Regexp
+	// Wait is how long a scrape waits for the refresh that it starts. Leave it 0 unless the topic
+	// server is in this process.
+	Wait time.Duration
+}
+
+// DepthMetrics is a prometheus.Collector of the depth and age of the queues that this gateway owns.
+// A scrape counts open queues in memory and starts a refresh in the background, which counts all
+// queues with the server's help. Nothing runs without scrapes.
+type DepthMetrics struct {
+	s    *Server
+	opts DepthOptions
+
+	messages, age, info, omitted, unknown *prometheus.Desc
+
+	mu      sync.Mutex
+	samples map[depthKey]depthSample // of the exported queues
+	// done is closed when the latest refresh has ended, and cancel ends it. Both are nil before the first.
+	done        chan struct{}
+	cancel      context.CancelFunc
+	running     bool
+	pausedUntil time.Time
+	closed      bool
+}
+
+// depthKey distinguishes a queue from an earlier one of the same name.
+type depthKey struct {
+	name        string
+	incarnation uint64
+}
+
+func depthKeyOf(q *catalog.Queue) depthKey { return depthKey{q.Name, q.Incarnation} }
+
+// depthSample is the result of the refreshes of one queue.
+type depthSample struct {
+	depth          consumer.Depth
+	counted, tried time.Time // of the last success and the last attempt
+	failingSince   time.Time // zero if the last attempt succeeded
+}
+
+// NewDepthMetrics returns a collector for the server's queues. The caller registers and closes it.
+func (s *Server) NewDepthMetrics(opts DepthOptions) *DepthMetrics {
+	desc := func(name, help string, labels ...string) *prometheus.Desc {
+		return prometheus.NewDesc(name, help, labels, nil)
+	}
+	return &DepthMetrics{
+		s: s, opts: opts,
+		messages: desc("sqsgate_queue_messages", "Messages in a queue, by state: visible, in_flight, delayed.", "queue", "state"),
+		age:      desc("sqsgate_queue_oldest_message_age_seconds", "Age of the oldest message in a queue, or 0 if it is empty.", "queue"),
+		info:     desc("sqsgate_queue_info", "Always 1. dead_letter is true if a redrive policy names the queue.", "queue", "fifo", "dead_letter"),
+		omitted:  desc("sqsgate_queue_depth_omitted", "Queues whose depth is not exported because there are too many."),
+		unknown:  desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because no current value is known."),
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (m *DepthMetrics) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{m.messages, m.age, m.info, m.omitted, m.unknown} {
+		out <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	queues, targets, omitted := m.selectQueues()
+	if done := m.startRefresh(queues); done != nil && m.opts.Wait > 0 {
+		select {
+		case <-done:
+		case <-time.After(m.opts.Wait):
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), loadedTimeout)
+	defer cancel()
+	unknown := 0
+	for i := range queues {
+		q := &queues[i]
+		gauge(m.info, 1, q.Name, strconv.FormatBool(q.FIFO), strconv.FormatBool(targets[q.Name]))
+		d, at, ok := m.current(ctx, q)
+		if !ok {
+			unknown++
+			continue
+		}
+		gauge(m.messages, float64(d.Visible), q.Name, "visible")
+		gauge(m.messages, float64(d.InFlight), q.Name, "in_flight")
+		gauge(m.messages, float64(d.Delayed), q.Name, "delayed")
+		gauge(m.age, d.Age(at).Seconds(), q.Name)
+	}
+	gauge(m.omitted, float64(omitted))
+	gauge(m.unknown, float64(unknown))
+}
+
+// Close ends a running refresh and waits for it. Later scrapes start none.
+func (m *DepthMetrics) Close() {
+	m.mu.Lock()
+	m.closed = true
+	done, cancel := m.done, m.cancel
+	m.mu.Unlock()
+	if done != nil {
+		cancel()
+		<-done
+	}
+}
+
+// selectQueues returns the queues to export, the names of all dead-letter queues, and how many
+// queues exceed the bound.
+func (m *DepthMetrics) selectQueues() (queues []catalog.Queue, targets map[string]bool, omitted int) {
+	policies := make(map[string]bool)
+	for q := range m.s.allQueues {
+		policies[q.Attributes[api.AttrRedrivePolicy]] = true
+		switch {
+		case m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name), !m.s.owns(q):
+		case len(queues) < m.opts.MaxQueues:
+			queues = append(queues, *q)
+		default:
+			omitted++
+		}
+	}
+	targets = make(map[string]bool)
+	for text := range policies {
+		if policy, err := api.ParseRedrive(text); err == nil && policy.MaxReceive > 0 {
+			targets[m.s.opts.nameOfARN(policy.TargetARN)] = true
+		}
+	}
+	return queues, targets, omitted
+}
+
+// owns reports whether this gateway owns a queue. One that is cut off from the others owns none,
+// because they may have taken over.
+func (s *Server) owns(q *catalog.Queue) bool {
+	if s.opts.Homes == nil {
+		return true
+	}
+	spec := identity(q)
+	key := spec.Key()
+	return s.opts.Homes.Here(key) && s.opts.Homes.Mandate(key)
+}
+
+// current returns the depth of a queue and the time at which it held.
+func (m *DepthMetrics) current(ctx context.Context, q *catalog.Queue) (consumer.Depth, time.Time, bool) {
+	m.mu.Lock()
+	sample := m.samples[depthKeyOf(q)]
+	m.mu.Unlock()
+	now := time.Now()
+	// While the server is unreachable, memory does not show what others have written.
+	if ctx.Err() == nil && (sample.failingSince.IsZero() || now.Sub(sample.failingSince) < depthMaxAge) {
+		if d, ok := m.s.opts.Consumer.LoadedDepth(ctx, identity(q)); ok {
+			return d, now, true
+		}
+	}
+	return sample.depth, sample.counted, now.Sub(sample.counted) < depthMaxAge
+}
+
+// startRefresh drops the samples of other queues and starts a refresh, unless one is running or
+// has just ended. It returns a channel that is closed when the latest refresh has ended, or nil.
+func (m *DepthMetrics) startRefresh(queues []catalog.Queue) <-chan struct{} {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	samples := make(map[depthKey]depthSample, len(queues))
+	for i := range queues {
+		key := depthKeyOf(&queues[i])
+		samples[key] = m.samples[key]
+	}
+	m.samples = samples
+	if m.closed || m.running || len(queues) == 0 || time.Now().Before(m.pausedUntil) {
+		return m.done
+	}
+	keys := slices.SortedFunc(maps.Keys(samples), func(a, b depthKey) int { return samples[a].tried.Compare(samples[b].tried) })
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	m.running, m.done, m.cancel = true, done, cancel
+	go func() {
+		defer close(done)
+		defer cancel()
+		m.refresh(ctx, keys)
+	}()
+	return done
+}
+
+func (m *DepthMetrics) refresh(ctx context.Context, keys []depthKey) {
+	began := time.Now()
+	var g errgroup.Group
+	g.SetLimit(depthWorkers)
+	for _, key := range keys {
+		if ctx.Err() != nil || time.Since(began) >= refreshBudget {
+			break
+		}
+		g.Go(func() error { return m.refreshQueue(ctx, key) })
+	}
+	if err := g.Wait(); err != nil && ctx.Err() == nil {
+		m.s.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "cannot refresh the depth metrics of some queues", slog.Any("error", err))
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.running, m.pausedUntil = false, time.Now().Add(min(pauseFactor*time.Since(began), maxPause))
+}
+
+// refreshQueue counts one queue. It returns only the first of consecutive errors.
+func (m *DepthMetrics) refreshQueue(ctx context.Context, key depthKey) error {
+	q, found := m.s.opts.Catalog.Look(key.name)
+	if !found || q.Incarnation != key.incarnation {
+		return nil
+	}
+	d, err := m.s.depth(ctx, &q)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	sample, exported := m.samples[key]
+	if !exported {
+		return nil
+	}
+	sample.tried = time.Now()
+	switch {
+	case err == nil:
+		sample.depth, sample.counted, sample.failingSince = d, sample.tried, time.Time{}
+	case sample.failingSince.IsZero():
+		sample.failingSince, err = sample.tried, fmt.Errorf("queue %s: %w", q.Name, err)
+	default:
+		err = nil
+	}
+	m.samples[key] = sample
+	return err
+}
