@@ -227,18 +227,18 @@ func (f *faults) silence() {
 	if strings.HasPrefix(path, stateRoot) && f.rnd.IntN(2) == 0 {
 		scope = stateRoot
 	}
+	stream := []string{"StreamRead", "StreamWrite"}[f.rnd.IntN(2)]
 	switch f.rnd.IntN(4) {
 	case 0:
-		method := []string{"StreamRead", "StreamWrite"}[f.rnd.IntN(2)]
-		w.h.note("%d %s of %s go silent", w.control.Silence(method, scope), method, scope)
+		w.h.note("%d %s of %s go silent", w.control.Silence(stream, scope), stream, scope)
 		return
 	case 1:
 		methods := []string{"StreamRead", "StreamWrite", "DescribeConsumer", "DescribeTopic", "CommitOffset"}
 		method, n := methods[f.rnd.IntN(len(methods))], 1+f.rnd.IntN(2)
 		f.later(20*time.Second, fmt.Sprintf("no response to %d %s of %s", n, method, scope), true, w.control.Stall(method, scope, n))
 	default:
-		n := f.rnd.IntN(12)
-		f.later(20*time.Second, fmt.Sprintf("silence after %d messages of %s", n, scope), true, w.control.SilenceAfter(scope, n))
+		n := 2 + f.rnd.IntN(3) // after the init request and its response
+		f.later(20*time.Second, fmt.Sprintf("silence after %d messages of a %s of %s", n, stream, scope), true, w.control.SilenceAfter(stream, scope, n))
 	}
 	if f.rnd.IntN(3) > 0 { // so that the fault hits an opening
 		w.h.note("kill %d sessions of %s", w.control.KillSessions(path), path)

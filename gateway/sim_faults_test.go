@@ -8,12 +8,12 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 )
 
-// simOverdue is how long a gateway may keep a call open that gets no response. No such fault begins
-// later than this before the end: a silent write session is found only when it is used.
-const simOverdue = 20 * time.Second
+// simOverdue is how long a gateway may keep a call open that gets no response.
+const simOverdue = 15 * time.Second
 
 // disturb makes faults until ctx ends, and mends all of them.
 func (w *simulation) disturb(ctx context.Context) {
+	w.control.OnOverdue(simOverdue, func(what string) { w.t.Error(what) })
 	var mends []func()
 	later := func(most time.Duration, what string, mend func()) {
 		d := time.Duration(w.faults.Int64N(int64(most)))
@@ -26,7 +26,7 @@ func (w *simulation) disturb(ctx context.Context) {
 			w.comeAndGo()
 			continue
 		}
-		if time.Until(w.until) > simOverdue && w.faults.IntN(3) == 0 {
+		if w.faults.IntN(4) == 0 {
 			w.silence(later)
 			continue
 		}
@@ -82,22 +82,28 @@ func (w *simulation) disturb(ctx context.Context) {
 // silence leaves calls without a response, or makes sessions go silent. Nothing ends them but
 // the gateways, and the seed fails if they do not.
 func (w *simulation) silence(later func(most time.Duration, what string, mend func())) {
-	w.control.OnOverdue(simOverdue, func(what string) { w.t.Error(what) })
 	queue := "/local/" + w.queues[w.faults.IntN(len(w.queues))].name
 	scopes := []string{queue, "/local/sqsgate/gateways", "/local/sqsgate/catalog", "/local/sqsgate", ""}
 	scope := scopes[w.faults.IntN(len(scopes))]
+	stream := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)]
 	switch w.faults.IntN(3) {
 	case 0:
-		method := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)]
-		w.h.note("%d %s of %q go silent", w.control.Silence(method, scope), method, scope)
+		w.h.note("%d %s of %q go silent", w.control.Silence(stream, scope), stream, scope)
 	case 1:
 		methods := []string{"StreamRead", "StreamWrite", "DescribeTopic", "DescribeConsumer", "CreateTopic", "DropTopic"}
 		method := methods[w.faults.IntN(len(methods))]
 		later(6*time.Second, "no response to the next "+method, w.control.Stall(method, "", 1))
 	case 2:
-		n := w.faults.IntN(30)
-		later(6*time.Second, fmt.Sprintf("silence after %d messages of %q", n, scope), w.control.SilenceAfter(scope, n))
+		n := 2 + w.faults.IntN(3) // after the init request and its response
+		later(6*time.Second, fmt.Sprintf("silence after %d messages of a %s", n, stream), w.control.SilenceAfter(stream, "", n))
 	}
+}
+
+// silenceAll makes every session go silent, as the last fault, and gives the gateways time to recover.
+// The clients must still be running: a silent write session is found only when it is used.
+func (w *simulation) silenceAll() {
+	w.h.note("%d sessions go silent", w.control.Silence("StreamRead", "")+w.control.Silence("StreamWrite", ""))
+	rest(context.Background(), simOverdue)
 }
 
 func (w *simulation) topic() string {

@@ -25,7 +25,8 @@ var (
 
 // TestSimulation runs two to four whole gateways before one topic server in virtual time: catalogue,
 // shared consumers, log of gateways, and connections between them. Clients ask any of them by chance
-// while processes stand still, die, leave and come, and networks break in one direction or both.
+// while processes stand still, die, leave and come, networks break in one direction or both, and the
+// topic server leaves calls without a response.
 // Whatever a client was told must hold. Where gateways only leave and come no request may fail.
 func TestSimulation(t *testing.T) {
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
@@ -179,7 +180,8 @@ func (w *simulation) eachWay(name string, f func(*gate)) {
 }
 
 func (w *simulation) run() {
-	ctx, cancel := context.WithDeadline(context.Background(), w.until)
+	ctx, stopClients := context.WithCancel(context.Background())
+	faulty, cancel := context.WithDeadline(ctx, w.until)
 	defer cancel()
 	var clients sync.WaitGroup
 	for i, q := range w.queues {
@@ -191,7 +193,11 @@ func (w *simulation) run() {
 		}
 	}
 	clients.Go(func() { (&simClient{w: w, rnd: source(9, uint64(w.names))}).remake(ctx) })
-	w.disturb(ctx)
+	w.disturb(faulty)
+	if !w.graceful {
+		w.silenceAll()
+	}
+	stopClients()
 	clients.Wait()
 	w.h.note("all is well again")
 	rest(context.Background(), 5*time.Second)

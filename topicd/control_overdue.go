@@ -3,18 +3,31 @@ package topicd
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// SilenceAfter lets n stream messages in the scope pass, in either direction, and silences the stream of
-// the next one. Unlike Silence it hits sessions that are open only for an instant. The scope is as for Stall.
-func (c *Control) SilenceAfter(scope string, n int) (release func()) {
-	var seen atomic.Int64
+// SilenceAfter silences the next stream of the method that is opened in the scope, after n of its messages
+// in either direction have passed. Unlike Silence it hits sessions that are open only for an instant. If that
+// stream ends earlier, a later one is hit. The scope is as for Stall.
+func (c *Control) SilenceAfter(method, scope string, n int) (release func()) {
+	var mu sync.Mutex
+	passed := make(map[uint64]int) // by stream; nil once one was silenced
 	return c.Intercept(func(p Passing) Fault {
-		return Fault{silence: p.Stream != 0 && c.covers(scope, p.Path) && seen.Add(1) == int64(n)+1}
+		mu.Lock()
+		defer mu.Unlock()
+		count, known := passed[p.Stream]
+		if passed == nil || !known && (!p.first || p.Method != method || !c.covers(scope, p.Path)) {
+			return Fault{}
+		}
+		if count == n {
+			passed = nil
+			return Fault{silence: true}
+		}
+		passed[p.Stream]++
+		return Fault{}
 	})
 }
 
