@@ -3,12 +3,14 @@ package config
 import (
 	"errors"
 	"net/url"
+	"os"
+	"slices"
 	"strings"
 )
 
 var (
 	errPassword = errors.New("user and password belong into --ydb-user and --ydb-password-file, not into the address")
-	errAddress  = errors.New("want grpc[s]://host:port/database")
+	errAddress  = errors.New("want grpc[s]://host:port/database or grpc[s]://host:port/?database=/path")
 )
 
 // clusterDatabase checks the address of a cluster and returns its database.
@@ -21,60 +23,101 @@ func clusterDatabase(address string) (string, error) {
 		return "", errPassword
 	}
 	database := strings.TrimRight(u.Path, "/")
-	if u.Hostname() == "" || u.Port() == "" || database == "" || u.RawQuery != "" || u.Fragment != "" {
+	query, err := url.ParseQuery(u.RawQuery)
+	if values := query["database"]; database == "" && len(values) == 1 {
+		database = strings.TrimRight("/"+strings.TrimLeft(values[0], "/"), "/")
+		delete(query, "database")
+	}
+	if err != nil || u.Hostname() == "" || u.Port() == "" || database == "" || len(query) > 0 || u.Fragment != "" {
 		return "", errAddress
 	}
 	return database, nil
 }
 
-// withoutPassword makes an address fit to be shown.
+// withoutPassword masks what may be secret in an address: the user, the password, and parameters
+// such as the token that the SDK accepts there.
 func withoutPassword(address string) string {
 	scheme, rest, _ := strings.Cut(address, "://")
 	if i := strings.LastIndex(rest, "@"); i >= 0 {
-		return scheme + "://" + mask + rest[i:]
+		if strings.Contains(rest[:i], "?") { // the @ may be inside a parameter
+			return scheme + "://" + mask
+		}
+		address = scheme + "://" + mask + rest[i:]
+	}
+	if base, _, found := strings.Cut(address, "?"); found {
+		return base + "?" + mask
 	}
 	return address
 }
 
-// credentials checks what belongs to --ydb.
-func (g Gateway) credentials() error {
-	given := ""
-	for _, c := range []struct{ key, value string }{
-		{"ydb-user", g.YDBUser},
-		{"ydb-password", string(g.YDBPassword)},
-		{"ydb-password-file", g.YDBPasswordFile},
-		{"ydb-token", string(g.YDBToken)},
-		{"ydb-token-file", g.YDBTokenFile},
-		{"ydb-ca-file", g.YDBCAFile},
+// identities names the settings that say who connects to the cluster.
+func (g Gateway) identities() (keys []string) {
+	for _, s := range []struct {
+		key string
+		set bool
+	}{
+		{"ydb-user", g.YDBUser != ""},
+		{"ydb-token-file", g.YDBTokenFile != ""},
+		{"ydb-token", g.YDBToken != ""},
+		{"ydb-sa-key-file", g.YDBSAKeyFile != ""},
+		{"ydb-sa-key", g.YDBSAKey != ""},
+		{"ydb-metadata-credentials", g.YDBMetadataCredentials},
+		{"ydb-oauth2-key-file", g.YDBOAuth2KeyFile != ""},
 	} {
-		if c.value != "" {
-			given = c.key
-			break
+		if s.set {
+			keys = append(keys, s.key)
 		}
 	}
+	return keys
+}
+
+// credentials checks what belongs to --ydb.
+func (g Gateway) credentials() error {
 	if g.Embedded() {
-		if given != "" {
-			return invalid(given, "", "needs --ydb")
+		for _, name := range (Config{Gateway: g}).given("Gateway") {
+			if strings.HasPrefix(name, "ydb-") {
+				return invalid(name, "", "needs --ydb")
+			}
 		}
 		return nil
 	}
-	hasPassword := g.YDBPassword != "" || g.YDBPasswordFile != ""
-	hasToken := g.YDBToken != "" || g.YDBTokenFile != ""
+	identities := g.identities()
+	secure := strings.HasPrefix(g.YDB, "grpcs://")
+	serviceAccount := g.YDBSAKey != "" || g.YDBSAKeyFile != ""
 	switch {
+	case len(identities) > 1:
+		return invalid(identities[1], "", "cannot be combined with --%s", identities[0])
 	case g.YDBPassword != "" && g.YDBPasswordFile != "":
 		return invalid("ydb-password", "", "give either the password or --ydb-password-file")
-	case g.YDBToken != "" && g.YDBTokenFile != "":
-		return invalid("ydb-token", "", "give either the token or --ydb-token-file")
-	case hasPassword && g.YDBUser == "":
+	case (g.YDBPassword != "" || g.YDBPasswordFile != "") && g.YDBUser == "":
 		return invalid("ydb-password", "", "needs --ydb-user")
-	case g.YDBUser != "" && !hasPassword:
-		return invalid("ydb-user", g.YDBUser, "needs a password: --ydb-password-file")
-	case g.YDBUser != "" && hasToken:
-		return invalid("ydb-token", "", "cannot go with --ydb-user")
-	case g.YDBCAFile != "" && !strings.HasPrefix(g.YDB, "grpcs://"):
+	case g.YDBIAMEndpoint != "" && !serviceAccount:
+		return invalid("ydb-iam-endpoint", g.YDBIAMEndpoint, "needs --ydb-sa-key-file")
+	case g.YDBIAMEndpoint != "" && !callable(g.YDBIAMEndpoint):
+		return invalid("ydb-iam-endpoint", g.YDBIAMEndpoint, "want host:port")
+	case g.YDBMetadataURL != "" && !g.YDBMetadataCredentials:
+		return invalid("ydb-metadata-url", "", "needs --ydb-metadata-credentials")
+	case g.YDBCAFile != "" && !secure && !serviceAccount:
 		return invalid("ydb-ca-file", g.YDBCAFile, "needs a grpcs:// address in --ydb")
+	case g.YDBClientCertFile != "" && !secure:
+		return invalid("ydb-client-cert-file", g.YDBClientCertFile, "needs a grpcs:// address in --ydb")
+	case g.YDBClientCertFile != "" && g.YDBClientKeyFile == "":
+		return invalid("ydb-client-cert-file", g.YDBClientCertFile, "needs --ydb-client-key-file")
+	case g.YDBClientKeyFile != "" && g.YDBClientCertFile == "":
+		return invalid("ydb-client-key-file", g.YDBClientKeyFile, "needs --ydb-client-cert-file")
+	case !slices.Contains([]string{"", "random", "nearest-dc", "single"}, g.YDBBalancer):
+		return invalid("ydb-balancer", g.YDBBalancer, "want random, nearest-dc or single")
 	}
 	return nil
+}
+
+// clusterPassword reads the file of --ydb-password-file. Unlike other secrets it may be empty.
+func clusterPassword(file string) (Secret, error) {
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return "", &Error{Key: "ydb-password-file", Value: file, Err: err}
+	}
+	return Secret(strings.TrimRight(string(raw), "\r\n")), nil
 }
 
 // notOfCluster refuses what would protect the embedded server's port: an operator who gives it with

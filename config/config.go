@@ -74,13 +74,23 @@ type Gateway struct {
 
 	ChangeSettingsFrom string `name:"change-settings-from" placeholder:"QUEUE-ROOT@CONSUMER" help:"Replace the queue root and consumer that are recorded in the state root, if they are these, with --queue-root and --consumer. Existing queues keep their topics and consumers and are renamed accordingly."`
 
-	YDB             string `name:"ydb" placeholder:"ADDRESS" help:"Cluster that keeps the topics, grpc[s]://host:port/database. Default: the embedded server."`
-	YDBUser         string `name:"ydb-user" help:"User for the cluster. Default: anonymous."`
+	YDB             string `name:"ydb" placeholder:"ADDRESS" help:"Cluster that keeps the topics, grpc[s]://host:port/database or grpc[s]://host:port/?database=/path. Default: the embedded server."`
+	YDBUser         string `name:"ydb-user" help:"User for the cluster; the password may be empty. Without any credentials setting the YDB_* variables of YDB's SDKs apply, and without those access is anonymous."`
 	YDBPassword     Secret `name:"ydb-password" placeholder:"PASSWORD" help:"Password of --ydb-user. Visible in the process list: better the variable or --ydb-password-file."`
 	YDBPasswordFile string `name:"ydb-password-file" placeholder:"FILE" help:"File that holds the password of --ydb-user."`
 	YDBToken        Secret `name:"ydb-token" placeholder:"TOKEN" help:"Access token for the cluster. Visible in the process list: better the variable or --ydb-token-file."`
 	YDBTokenFile    string `name:"ydb-token-file" placeholder:"FILE" help:"File that holds the access token; read again when it changes."`
 	YDBCAFile       string `name:"ydb-ca-file" placeholder:"FILE" help:"PEM certificates to trust for grpcs://."`
+
+	YDBSAKeyFile           string `name:"ydb-sa-key-file" placeholder:"FILE" help:"Authorized key of a Yandex Cloud service account, in JSON."`
+	YDBSAKey               Secret `name:"ydb-sa-key" placeholder:"JSON" help:"The content of such a key. Visible in the process list: prefer the variable or --ydb-sa-key-file."`
+	YDBIAMEndpoint         string `name:"ydb-iam-endpoint" placeholder:"HOST:PORT" help:"IAM service that exchanges the service account key for tokens. Default: the endpoint in the key, or iam.api.cloud.yandex.net:443."`
+	YDBMetadataCredentials bool   `name:"ydb-metadata-credentials" help:"Use the service account of this virtual machine, with tokens from the cloud's metadata service."`
+	YDBMetadataURL         string `name:"ydb-metadata-url" placeholder:"URL" help:"Token URL for --ydb-metadata-credentials. Default: that of Yandex Cloud's metadata service."`
+	YDBOAuth2KeyFile       string `name:"ydb-oauth2-key-file" placeholder:"FILE" help:"Configuration of an OAuth 2.0 token exchange, in the JSON format of YDB's SDKs."`
+	YDBClientCertFile      string `name:"ydb-client-cert-file" placeholder:"FILE" help:"PEM client certificate for grpcs://; read again for every new connection."`
+	YDBClientKeyFile       string `name:"ydb-client-key-file" placeholder:"FILE" help:"PEM private key of --ydb-client-cert-file."`
+	YDBBalancer            string `name:"ydb-balancer" placeholder:"POLICY" help:"Nodes to use: random (any discovered node), nearest-dc (prefer the nearest data center) or single (only the address in --ydb, for a port forward or a mapped container port). Default: random."`
 
 	TopicRetention  time.Duration  `name:"topic-retention" placeholder:"DURATION" help:"Retention of new topics beyond what the queue needs. Default 24h on a cluster, 1h embedded."`
 	RequestTimeout  time.Duration  `name:"request-timeout" default:"10s" help:"Longest work for one request, not counting the wait of a long poll. Then ServiceUnavailable is answered."`

@@ -78,13 +78,14 @@ func (c Config) given(part string) (names []string) {
 func (c Config) sentSecret() string {
 	for _, s := range []struct{ key, value string }{
 		{"ydb-password-file", c.YDBPasswordFile},
-		{"ydb-token-file", c.YDBTokenFile},
 		{"ydb-password", string(c.YDBPassword)},
-		{"ydb-token", string(c.YDBToken)},
 	} {
 		if s.value != "" {
 			return s.key
 		}
+	}
+	if keys := c.identities(); len(keys) > 0 && c.YDBUser == "" {
+		return keys[0] // its token
 	}
 	return ""
 }

@@ -59,6 +59,7 @@ const (
 // Resolved returns the configuration of `serve` with every open default filled
 // in and the files and variables that hold secrets read, or an *Error.
 func (c Config) Resolved() (_ Config, err error) {
+	c.Gateway = c.withClusterDefaults()
 	if err := c.Gateway.validate(); err != nil {
 		return c, err
 	}
@@ -82,7 +83,7 @@ func (c Config) Resolved() (_ Config, err error) {
 		c.TopicRetention = cmp.Or(c.TopicRetention, defaultClusterRetention)
 	}
 	if c.YDBPasswordFile != "" {
-		if c.YDBPassword, err = secretOf("ydb-password-file", c.YDBPasswordFile); err != nil {
+		if c.YDBPassword, err = clusterPassword(c.YDBPasswordFile); err != nil {
 			return c, err
 		}
 	}

@@ -98,14 +98,12 @@ func TestResolvedRefuses(t *testing.T) {
 		"cluster database":             {func(c *Config) { c.YDB = "grpc://h:1/" }, "ydb"},
 		"password in address":          {func(c *Config) { c.YDB = "grpc://u:secret@h:1/local" }, "ydb"},
 		"other database":               {func(c *Config) { cluster(c); c.Database = "/other" }, "database"},
-		"user without password":        {func(c *Config) { cluster(c); c.YDBUser = "u" }, "ydb-user"},
 		"password without user":        {func(c *Config) { cluster(c); c.YDBPassword = "secret" }, "ydb-password"},
 		"user and token":               {func(c *Config) { cluster(c); c.YDBUser, c.YDBPassword, c.YDBToken = "u", "secret", "secret" }, "ydb-token"},
 		"unknown profile":              {func(c *Config) { c.Topics.Profile = "23.4" }, "topicd-profile"},
 		"certificate beside a cluster": {func(c *Config) { cluster(c); c.TLSCert, c.TLSKey = empty, empty }, "tls-cert"},
 		"own user beside a cluster":    {func(c *Config) { cluster(c); c.Topics.User, c.Topics.Password = "u", "secret" }, "topicd-user"},
 		"CA without TLS":               {func(c *Config) { cluster(c); c.YDBCAFile = empty }, "ydb-ca-file"},
-		"empty password file":          {func(c *Config) { cluster(c); c.YDBUser, c.YDBPasswordFile = "u", empty }, "ydb-password-file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := defaults(t)

@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/pbkdf2"
@@ -38,6 +39,7 @@ type tokens struct {
 	key            []byte
 	attempts       attempts
 	now            func() time.Time
+	lifetime       time.Duration // 0 means tokenLife
 }
 
 func newTokens(user, password string) (*tokens, error) {
@@ -72,7 +74,7 @@ var tokenEncoding = base64.RawURLEncoding //nolint:gochecknoglobals // an immuta
 const tokenHeader = `{"alg":"HS256","typ":"JWT"}`
 
 func (t *tokens) issue(now time.Time) (string, error) {
-	body, err := json.Marshal(claims{Subject: t.user, IssuedAt: now.Unix(), Expires: now.Add(tokenLife).Unix()})
+	body, err := json.Marshal(claims{Subject: t.user, IssuedAt: now.Unix(), Expires: now.Add(cmp.Or(t.lifetime, tokenLife)).Unix()})
 	if err != nil {
 		return "", err
 	}
@@ -88,6 +90,7 @@ func (t *tokens) sign(text string) []byte {
 
 // valid returns until when a token is good, and whether it is.
 func (t *tokens) valid(token string, now time.Time) (until time.Time, ok bool) {
+	token = strings.TrimPrefix(token, "Bearer ") // as an OAuth 2.0 client sends it
 	dot := strings.LastIndexByte(token, '.')
 	if dot < 0 {
 		return time.Time{}, false
@@ -136,13 +139,16 @@ func (t *tokens) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo,
 	return next(ctx, req)
 }
 
-func (t *tokens) stream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+func (t *tokens) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	if !t.required() {
 		return next(srv, stream)
 	}
 	until, err := t.check(stream.Context())
 	if err != nil {
 		return err
+	}
+	if !strings.HasPrefix(info.FullMethod, "/Ydb.Topic.") { // only topic sessions can update their token
+		return next(srv, stream)
 	}
 	return next(srv, &tokenStream{ServerStream: stream, tokens: t, until: until})
 }

@@ -45,7 +45,9 @@ type Options struct {
 	// then needs a token from Login; a channel inside the process does not.
 	// Empty = all callers are anonymous.
 	User, Password string
-	TLS            *tls.Config // of Serve; nil = plain text
+	// TokenLifetime is how long a token from Login is valid, in whole seconds. Default 12 h.
+	TokenLifetime time.Duration
+	TLS           *tls.Config // of Serve; nil = plain text
 
 	// StreamsPerConnection is how many calls a connection of Serve may have open; more
 	// wait at the client. Default 10,000.

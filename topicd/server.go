@@ -97,6 +97,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	tokens.lifetime = o.TokenLifetime
 	st, err := store.Open(store.Options{
 		Dir: o.DataDir, FS: o.FS, CacheBytes: o.CacheBytes, MemTableBytes: o.MemTableBytes, MinFreeBytes: o.MinFreeBytes, ReserveBytes: o.ReserveBytes, OpenFiles: o.OpenFiles,
 		Logger: o.Logger, Registerer: o.Registerer, Check: checkScheme,

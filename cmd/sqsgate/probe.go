@@ -69,6 +69,16 @@ func clusterOptions(cfg config.Config, log *slog.Logger) ydb.Options {
 		TokenFile: cfg.YDBTokenFile,
 		CAFile:    cfg.YDBCAFile,
 		Logger:    log,
+
+		ServiceAccountKey:     string(cfg.YDBSAKey),
+		ServiceAccountKeyFile: cfg.YDBSAKeyFile,
+		IAMEndpoint:           cfg.YDBIAMEndpoint,
+		Metadata:              cfg.YDBMetadataCredentials,
+		MetadataURL:           cfg.YDBMetadataURL,
+		OAuth2KeyFile:         cfg.YDBOAuth2KeyFile,
+		CertFile:              cfg.YDBClientCertFile,
+		KeyFile:               cfg.YDBClientKeyFile,
+		Balancer:              ydb.Balancer(cfg.YDBBalancer),
 	}
 }
 

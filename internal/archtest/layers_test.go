@@ -117,6 +117,7 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		places  []string
 	}{
 		{"github.com/ydb-platform/ydb-go-sdk", []string{"internal/ydb", "topicd/topictest", "cmd/sqsload/topic", "e2e"}}, // the load test's clients are users of the SDK
+		{"github.com/ydb-platform/ydb-go-yc", []string{"internal/ydb"}},
 		{"github.com/fullstorydev/grpchan", []string{"internal/ydb"}},
 		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e"}},
 		{"github.com/aws", []string{"cmd/sqsload", "cmd/sqsimport", "e2e", "worker"}},

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
 	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/balancers"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -27,67 +30,69 @@ var errClosed = errors.New("connection is closed")
 // ErrConnecting is the state before the first attempt has ended.
 var ErrConnecting = errors.New("not connected yet")
 
-// connectingError is the error of a call before that end: ErrConnecting with the status Unavailable.
-type connectingError struct{ error }
+// unavailableError gives the status Unavailable to the error of a call that reached no node.
+type unavailableError struct{ error }
 
-func (e connectingError) Unwrap() error { return e.error }
+func (e unavailableError) Unwrap() error { return e.error }
 
-func (e connectingError) GRPCStatus() *status.Status { return status.New(codes.Unavailable, e.Error()) }
+func (e unavailableError) GRPCStatus() *status.Status {
+	return status.New(codes.Unavailable, e.Error())
+}
 
 // Dial returns a connection to the cluster of o.DSN. It fails only for options
 // that can never work; a cluster that is down is tried again in the background
 // until Close. Cancelling ctx later does not touch the connection.
 func Dial(ctx context.Context, o Options) (*Conn, error) {
-	o.withDefaults()
-	t, driverOpts, err := o.checked()
+	l, err := newLink(o)
 	if err != nil {
 		return nil, err
 	}
 	runCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	l := &link{
-		target: t,
-		opts:   o,
-		driver: driverOpts,
-		log:    o.Logger.With(slog.String("cluster", t.String())),
-		cancel: cancel,
-		done:   make(chan struct{}),
-	}
-	l.why.Store(&ErrConnecting)
+	l.cancel = cancel
 	go l.run(runCtx)
-	return newConn(t.database, l, l), nil
+	return newConn(l.target.database, l, l), nil
 }
 
 // CheckOptions finds what Dial would find wrong with options, their files included, and
 // connects to nothing.
 func CheckOptions(o Options) error {
-	o.withDefaults()
-	_, _, err := o.checked()
+	_, err := newLink(o)
 	return err
 }
 
-// checked is what the options, which have their defaults, lead to.
-func (o *Options) checked() (target, []sdk.Option, error) {
+// newLink checks the options and starts nothing.
+func newLink(o Options) (*link, error) {
+	o.withDefaults()
 	if err := o.validate(); err != nil {
-		return target{}, nil, fmt.Errorf("connecting to YDB: %w", err)
+		return nil, fmt.Errorf("connecting to YDB: %w", err)
 	}
 	t, err := parseTarget(o.DSN)
 	if err != nil {
-		return target{}, nil, fmt.Errorf("connecting to YDB: %w", err)
+		return nil, fmt.Errorf("connecting to YDB: %w", err)
 	}
-	driver, err := o.driverOptions(t.secure)
+	driver, source, err := o.driverOptions(t)
 	if err != nil {
-		return target{}, nil, fmt.Errorf("connecting to %s: %w", t, err)
+		return nil, fmt.Errorf("connecting to %s: %w", t, err)
 	}
-	return t, driver, nil
+	l := &link{target: t, opts: o, driver: driver, log: o.Logger.With(slog.String("cluster", t.String())), done: make(chan struct{})}
+	why := ErrConnecting
+	if source != nil {
+		l.tokens = newTokenKeeper(*source, &o, l.log)
+		l.driver = append(l.driver, sdk.WithCredentials(l.tokens))
+		why = fmt.Errorf("%w (token from %s)", ErrConnecting, source.name)
+	}
+	l.why.Store(&why)
+	return l, nil
 }
 
 // link is a ClientConnInterface that exists before its driver does.
 //
-// run is its only goroutine. It alone sets conn and why; callers load them.
+// Only the goroutine of run sets conn and why; callers load them. It starts and joins that of tokens.
 type link struct {
 	target target
 	opts   Options
 	driver []sdk.Option
+	tokens *tokenKeeper // nil if the token never changes
 	log    *slog.Logger
 
 	sdk  atomic.Pointer[sdk.Driver]               // nil until it is open
@@ -122,6 +127,11 @@ func (l *link) close(ctx context.Context) error {
 
 func (l *link) run(ctx context.Context) {
 	defer close(l.done)
+	if l.tokens != nil {
+		var refreshing sync.WaitGroup
+		defer refreshing.Wait()
+		refreshing.Go(func() { l.tokens.run(ctx) })
+	}
 	driver := l.open(ctx)
 	if driver == nil {
 		l.why.Store(&errClosed)
@@ -135,10 +145,14 @@ func (l *link) run(ctx context.Context) {
 
 	l.conn.Store(nil)
 	l.why.Store(&errClosed)
-	// The caller has gone: the driver gets a bounded time of its own.
-	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.opts.ConnectTimeout)
+	l.closeDriver(ctx, driver)
+}
+
+func (l *link) closeDriver(ctx context.Context, driver *sdk.Driver) {
+	// ctx may have ended: the driver gets a bounded time of its own.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.opts.ConnectTimeout)
 	defer cancel()
-	if err := driver.Close(closeCtx); err != nil {
+	if err := driver.Close(ctx); err != nil {
 		l.log.Warn("driver did not close cleanly", slog.Any("error", err))
 	}
 }
@@ -148,9 +162,7 @@ func (l *link) open(ctx context.Context) *sdk.Driver {
 	pauses := retry.Pauses{First: 100 * time.Millisecond, Last: l.opts.MaxBackoff}
 	var line repeats.Line
 	for failures := 0; ; failures++ {
-		attempt, cancel := context.WithTimeout(ctx, l.opts.ConnectTimeout)
-		driver, err := sdk.Open(attempt, l.target.String(), append(l.driver, traceStreamNodes())...)
-		cancel()
+		driver, err := l.openOnce(ctx)
 		if err == nil {
 			l.log.Info("connected to the cluster")
 			return driver
@@ -158,15 +170,46 @@ func (l *link) open(ctx context.Context) *sdk.Driver {
 		if ctx.Err() != nil {
 			return nil
 		}
-		err = reason(err)
 		l.why.Store(&err)
-		if line.News(err) {
+		// The error for an expired certificate differs every second.
+		if cause, _, _ := strings.Cut(err.Error(), ": current time "); line.News(errors.New(cause)) {
 			l.log.Warn("cluster cannot be reached, trying again", slog.Any("error", err))
 		}
 		if !pauses.Wait(ctx, failures) {
 			return nil
 		}
 	}
+}
+
+func (l *link) openOnce(ctx context.Context) (*sdk.Driver, error) {
+	if l.tokens != nil {
+		if _, err := l.tokens.Token(ctx); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, l.opts.ConnectTimeout)
+	defer cancel()
+	if l.target.secure || l.opts.Balancer == BalancerSingle {
+		if err := l.probeAddress(ctx); err != nil {
+			return nil, err
+		}
+	}
+	driver, err := sdk.Open(ctx, l.target.String(), l.driver...)
+	if err != nil {
+		return nil, l.tokens.explain(reason(err))
+	}
+	return driver, nil
+}
+
+// probeAddress probes the address of the DSN without discovery. Opening a driver is not enough:
+// it reports a failed TLS handshake only as a timeout, and with BalancerSingle it sends nothing.
+func (l *link) probeAddress(ctx context.Context) error {
+	driver, err := sdk.Open(ctx, l.target.String(), append(slices.Clip(l.driver), sdk.WithBalancer(balancers.SingleConn()))...)
+	if err != nil {
+		return reason(err)
+	}
+	defer l.closeDriver(ctx, driver)
+	return l.probe(ctx, Ydb_Discovery_V1.NewDiscoveryServiceClient(sdk.GRPCConn(driver)))
 }
 
 // watch keeps why true to the facts until ctx ends. The SDK reconnects by
@@ -196,7 +239,7 @@ func (l *link) probe(ctx context.Context, discovery Ydb_Discovery_V1.DiscoverySe
 	defer cancel()
 	r, err := discovery.ListEndpoints(ctx, &Ydb_Discovery.ListEndpointsRequest{Database: l.target.database})
 	if err != nil {
-		return reason(err)
+		return l.tokens.explain(reason(err))
 	}
 	if code := r.GetOperation().GetStatus(); code != Ydb.StatusIds_SUCCESS {
 		return Check(code, r.GetOperation().GetIssues())
@@ -212,9 +255,9 @@ func (l *link) Invoke(ctx context.Context, method string, args, reply any, opts 
 		return err
 	}
 	if destroys(method) {
-		return invokeInTime(ctx, cc, l.target.database, method, args, reply, opts...)
+		return withStatus(ctx, invokeInTime(ctx, cc, l.target.database, method, args, reply, opts...))
 	}
-	return cc.Invoke(ctx, method, args, reply, opts...)
+	return withStatus(ctx, cc.Invoke(ctx, method, args, reply, opts...))
 }
 
 func (l *link) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
@@ -222,7 +265,24 @@ func (l *link) NewStream(ctx context.Context, desc *grpc.StreamDesc, method stri
 	if err != nil {
 		return nil, err
 	}
-	return cc.NewStream(ctx, desc, method, opts...)
+	var token *string
+	if l.tokens != nil {
+		token = l.tokens.token.Load()
+	}
+	stream, err := cc.NewStream(ctx, desc, method, opts...)
+	if err != nil || l.tokens == nil {
+		return stream, withStatus(ctx, err)
+	}
+	return l.tokens.withTokenUpdates(stream, method, token), nil
+}
+
+// withStatus makes the driver's own errors retryable, such as having no usable node. They have no
+// gRPC status, so callers would treat them as final.
+func withStatus(ctx context.Context, err error) error {
+	if _, ok := status.FromError(err); ok || ctx.Err() != nil {
+		return err
+	}
+	return unavailableError{reason(err)}
 }
 
 func (l *link) ready() (grpc.ClientConnInterface, error) {
@@ -234,7 +294,7 @@ func (l *link) ready() (grpc.ClientConnInterface, error) {
 		reason = *why
 	}
 	if errors.Is(reason, ErrConnecting) {
-		return nil, connectingError{fmt.Errorf("%s: %w", l.target, reason)}
+		return nil, unavailableError{fmt.Errorf("%s: %w", l.target, reason)}
 	}
 	return nil, status.Errorf(codes.Unavailable, "%s: %v", l.target, reason) // its own status is not the call's
 }

@@ -163,48 +163,6 @@ func TestDialRefusesWhatCannotWork(t *testing.T) {
 	}
 }
 
-func TestTokenFileIsReadAgain(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "token")
-	write := func(token string, modified time.Time) {
-		t.Helper()
-		if err := os.WriteFile(path, []byte(token), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chtimes(path, modified, modified); err != nil {
-			t.Fatal(err)
-		}
-	}
-	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	write("one", start)
-	log := new(lockedBuffer)
-	f, err := openTokenFile(path, slog.New(slog.NewTextHandler(log, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	now := time.Now()
-	f.now = func() time.Time { return now }
-	expect := func(want string) {
-		t.Helper()
-		if got, err := f.Token(t.Context()); err != nil || got != want {
-			t.Errorf("token %q (%v), want %q", got, err, want)
-		}
-	}
-	write("two", start.Add(time.Hour))
-	expect("one") // looked at a moment ago
-	now = now.Add(tokenRecheck)
-	expect("two")
-	if err := os.Remove(path); err != nil {
-		t.Fatal(err)
-	}
-	now = now.Add(tokenRecheck)
-	expect("two") // better an old token than none
-	now = now.Add(tokenRecheck)
-	expect("two")
-	if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, path) {
-		t.Errorf("log:\n%s", text)
-	}
-}
-
 // lockedBuffer is a log.
 type lockedBuffer struct {
 	mu  sync.Mutex

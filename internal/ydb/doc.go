@@ -6,6 +6,8 @@
 //   - [Conn] hands out the generated stubs. Of the SDK it uses discovery, balancing,
 //     credentials and TLS; retries are left to the callers, which know what may be
 //     repeated. Messages sent through an in-process Conn are not copied: see [InProcess].
+//   - Tokens are refreshed in the background and passed to open topic sessions. Callers never
+//     wait for a token service or see its errors.
 //   - [Check], [Operation] and the predicates beside them turn statuses into errors.
 //   - [Reader] reads a partition from an offset, without a consumer. Its bytes in flight
 //     are bounded by what the caller grants. [Source] reads single messages and ranges with it.
@@ -26,10 +28,11 @@
 //   - [TopicID] and [SameTopic] distinguish a topic from a later one at its path.
 //
 // It may use nothing of this module but internal/ondemand, internal/repeats and internal/retry, and it
-// alone uses ydb-go-sdk and grpchan.
+// alone uses ydb-go-sdk, its credential libraries and grpchan.
 //
 // Goroutines: one per dialled Conn opens the driver, with back-off, and afterwards asks the
 // cluster every few seconds whether it still answers; until the driver is open every call
-// fails with codes.Unavailable. A Reader has one while it sends a request and one while
+// fails with codes.Unavailable. A second one refreshes the token.
+// A Reader has one while it sends a request and one while
 // it describes the topic. Close stops them and waits.
 package ydb

@@ -3,28 +3,40 @@ package ydb
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/balancers"
 	ydbconfig "github.com/ydb-platform/ydb-go-sdk/v3/config"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 )
 
-// Options says which cluster to dial and as whom. Without user and token the
-// connection is anonymous.
-type Options struct {
-	// DSN is grpc[s]://host:port/database.
-	DSN string
+// Balancer selects the nodes that receive calls.
+type Balancer string
 
+// The balancers.
+const (
+	BalancerRandom    Balancer = "random"     // any node that discovery reports
+	BalancerNearestDC Balancer = "nearest-dc" // the nearest data center while it has a usable node
+	BalancerSingle    Balancer = "single"     // only the address of the DSN
+)
+
+// Options says which cluster to dial and as whom. At most one kind of credentials may be set;
+// without any the connection is anonymous.
+type Options struct {
+	// DSN is grpc[s]://host:port/database or grpc[s]://host:port/?database=/path.
+	DSN string
+	// Balancer defaults to BalancerRandom.
+	Balancer Balancer
+
+	// User logs in with Password, which may be empty.
 	User     string
 	Password string
 
@@ -33,16 +45,34 @@ type Options struct {
 	Token     string
 	TokenFile string
 
-	// CAFile holds PEM certificates to trust beside the system's.
+	// ServiceAccountKey is an authorized key of a Yandex Cloud service account, in JSON.
+	// ServiceAccountKeyFile names a file that holds one.
+	ServiceAccountKey     string
+	ServiceAccountKeyFile string
+	// IAMEndpoint is the host:port that exchanges the key for tokens. Default: the key's
+	// "endpoint", or Yandex Cloud's.
+	IAMEndpoint string
+
+	// Metadata takes tokens from the virtual machine's metadata service, at MetadataURL if it is set.
+	Metadata    bool
+	MetadataURL string
+
+	// OAuth2KeyFile configures an OAuth 2.0 token exchange, in the SDK's format.
+	OAuth2KeyFile string
+
+	// CAFile holds PEM certificates to trust beside the system's, for the cluster and IAMEndpoint.
 	CAFile string
+	// CertFile and KeyFile hold a PEM client certificate and its key. They are read at every handshake.
+	CertFile string
+	KeyFile  string
 
 	// ProbeInterval is the time between two questions whether the cluster still
 	// answers. Default 3 s.
 	ProbeInterval time.Duration
-	// ConnectTimeout bounds one attempt to open the driver and one probe.
+	// ConnectTimeout bounds one attempt to open the driver, one probe and one token refresh.
 	// Default 5 s.
 	ConnectTimeout time.Duration
-	// MaxBackoff is the longest pause between two attempts to connect.
+	// MaxBackoff is the longest pause between two attempts to connect or to get a token.
 	// Default 5 s.
 	MaxBackoff time.Duration
 
@@ -54,6 +84,7 @@ type Options struct {
 }
 
 func (o *Options) withDefaults() {
+	o.Balancer = cmp.Or(o.Balancer, BalancerRandom)
 	o.ProbeInterval = cmp.Or(o.ProbeInterval, 3*time.Second)
 	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, 5*time.Second)
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, 5*time.Second)
@@ -64,11 +95,24 @@ func (o *Options) validate() error {
 	if o.ProbeInterval < 0 || o.ConnectTimeout < 0 || o.MaxBackoff < 0 {
 		return errors.New("negative duration in the connection's options")
 	}
-	if o.User != "" && (o.Token != "" || o.TokenFile != "") {
-		return errors.New("both a user and a token are given")
+	var given []string
+	for _, c := range []struct {
+		name string
+		set  bool
+	}{
+		{"a user", o.User != ""}, {"a token", o.Token != ""}, {"a token file", o.TokenFile != ""},
+		{"a service account key", o.ServiceAccountKey != ""}, {"a service account key file", o.ServiceAccountKeyFile != ""},
+		{"metadata credentials", o.Metadata}, {"an OAuth 2.0 key file", o.OAuth2KeyFile != ""},
+	} {
+		if c.set {
+			given = append(given, c.name)
+		}
 	}
-	if o.Token != "" && o.TokenFile != "" {
-		return errors.New("both a token and a token file are given")
+	if len(given) > 1 {
+		return fmt.Errorf("both %s and %s are given", given[0], given[1])
+	}
+	if (o.CertFile == "") != (o.KeyFile == "") {
+		return errors.New("a client certificate and its key must be given together")
 	}
 	return nil
 }
@@ -88,15 +132,15 @@ func (t target) String() string {
 	return scheme + "://" + t.host + t.database
 }
 
-// ParseDSN checks a DSN of the form grpc[s]://host:port/database and returns
-// its database. Errors do not repeat the DSN, which may hold a password.
+// ParseDSN checks a DSN (see [Options]) and returns its database.
+// Errors do not repeat the DSN, which may hold a password.
 func ParseDSN(dsn string) (database string, err error) {
 	t, err := parseTarget(dsn)
 	return t.database, err
 }
 
 func parseTarget(dsn string) (target, error) {
-	const form = "want grpc[s]://host:port/database"
+	const form = "want grpc[s]://host:port/database or grpc[s]://host:port/?database=/path"
 	u, err := url.Parse(dsn)
 	if err != nil {
 		return target{}, errors.New("not a URL: " + form)
@@ -112,8 +156,13 @@ func parseTarget(dsn string) (target, error) {
 		return target{}, fmt.Errorf("host %q: %s", u.Host, form)
 	}
 	database := strings.TrimRight(u.Path, "/")
-	if database == "" || u.RawQuery != "" || u.Fragment != "" {
-		return target{}, fmt.Errorf("path %q: %s", u.RequestURI(), form)
+	query, err := url.ParseQuery(u.RawQuery)
+	if values := query["database"]; database == "" && len(values) == 1 {
+		database = strings.TrimRight("/"+strings.TrimLeft(values[0], "/"), "/")
+		delete(query, "database")
+	}
+	if err != nil || database == "" || len(query) > 0 || u.Fragment != "" || strings.ContainsAny(database, "?#%") {
+		return target{}, fmt.Errorf("path %q or its parameters: %s", u.Path, form) // a parameter may be a token
 	}
 	return target{host: u.Host, database: database, secure: u.Scheme == "grpcs"}, nil
 }
@@ -122,51 +171,47 @@ func parseTarget(dsn string) (target, error) {
 // of 64 MB, and read responses hold one message at least.
 const maxMessageBytes = 128 << 20
 
-// driverOptions reads the CA file, so its errors come at once and not from a
-// retry in the background.
-func (o *Options) driverOptions(secure bool) ([]sdk.Option, error) {
+// driverOptions returns the driver's options and the source of its tokens, if they change. It reads
+// all files, so that their errors come at once and not from a retry in the background.
+func (o *Options) driverOptions(t target) ([]sdk.Option, *tokenSource, error) {
+	tlsConfig, err := o.tlsConfig(t.secure)
+	if err != nil {
+		return nil, nil, err
+	}
+	dial := []grpc.DialOption{
+		// Fixed windows: to size them dynamically gRPC sends a ping for nearly every response. A
+		// connection carries many sessions, and readers limit their own bytes in flight.
+		grpc.WithInitialWindowSize(4 << 20), grpc.WithInitialConnWindowSize(16 << 20),
+		// gRPC's own backoff grows to two minutes, and calls fail until it is over.
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: o.MaxBackoff},
+			MinConnectTimeout: o.ConnectTimeout,
+		}),
+	}
+	if o.Dial != nil {
+		dial = append(dial, grpc.WithContextDialer(o.Dial))
+	}
+	transport := []ydbconfig.Option{ydbconfig.WithSecure(t.secure), ydbconfig.WithTLSConfig(tlsConfig), ydbconfig.WithGrpcOptions(dial...)}
 	opts := []sdk.Option{
 		sdk.WithDialTimeout(o.ConnectTimeout),
 		// A message takes more in a read response than in the request that wrote it.
 		sdk.WithGrpcMaxMessageSize(maxMessageBytes),
-		// Fixed windows: to find them out gRPC sends a ping for nearly every answer. A connection
-		// carries many sessions, and readers say themselves how much may be on its way.
-		sdk.With(ydbconfig.WithGrpcOptions(grpc.WithInitialWindowSize(4<<20), grpc.WithInitialConnWindowSize(16<<20))),
-		// gRPC's own pauses grow to two minutes, and calls fail until one is over.
-		sdk.With(ydbconfig.WithGrpcOptions(grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: o.MaxBackoff},
-			MinConnectTimeout: o.ConnectTimeout,
-		}))),
+		sdk.With(transport...),
+		traceStreamNodes(),
 	}
-	if o.Dial != nil {
-		opts = append(opts, sdk.With(ydbconfig.WithGrpcOptions(grpc.WithContextDialer(o.Dial))))
-	}
-	if o.CAFile != "" {
-		if !secure {
-			return nil, fmt.Errorf("CA file %s given for a grpc:// address, which is not encrypted", o.CAFile)
-		}
-		pem, err := os.ReadFile(o.CAFile)
-		if err != nil {
-			return nil, fmt.Errorf("reading the CA file: %w", err)
-		}
-		if !x509.NewCertPool().AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("CA file %s holds no PEM certificate", o.CAFile)
-		}
-		opts = append(opts, sdk.WithCertificatesFromPem(pem))
-	}
-	switch {
-	case o.User != "":
-		opts = append(opts, sdk.WithStaticCredentials(o.User, o.Password))
-	case o.TokenFile != "":
-		tf, err := openTokenFile(o.TokenFile, o.Logger)
-		if err != nil {
-			return nil, err
-		}
-		opts = append(opts, sdk.WithCredentials(tf))
-	case o.Token != "":
-		opts = append(opts, sdk.WithAccessTokenCredentials(o.Token))
+	switch o.Balancer {
+	case BalancerRandom:
+		opts = append(opts, sdk.WithBalancer(balancers.RandomChoice()))
+	case BalancerNearestDC:
+		opts = append(opts, sdk.WithBalancer(balancers.PreferNearestDCWithFallBack(balancers.RandomChoice())))
+	case BalancerSingle:
+		opts = append(opts, sdk.WithBalancer(balancers.SingleConn()))
 	default:
-		opts = append(opts, sdk.WithAnonymousCredentials())
+		return nil, nil, fmt.Errorf("unknown balancer %q", o.Balancer)
 	}
-	return opts, nil
+	if o.Token != "" {
+		opts = append(opts, sdk.WithAccessTokenCredentials(o.Token))
+	}
+	source, err := o.tokenSource(t.host, tlsConfig.RootCAs, ydbconfig.New(transport...).GrpcDialOptions())
+	return opts, source, err
 }

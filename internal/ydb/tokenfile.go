@@ -2,81 +2,62 @@ package ydb
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"log/slog"
+	"io"
 	"os"
 	"strings"
-	"sync"
-	"time"
 
-	"sqsgate/internal/repeats"
+	"github.com/ydb-platform/ydb-go-sdk/v3/credentials"
 )
 
-// tokenRecheck is how long a token is used before the file is looked at again.
-const tokenRecheck = 10 * time.Second
+// maxCredentialBytes bounds the files that hold a token or a key.
+const maxCredentialBytes = 1 << 20
 
-// tokenFile gives the SDK the token in a file. Orchestrators replace such files
-// while the process runs, so it is read again when it has changed.
-type tokenFile struct {
-	path string
-	now  func() time.Time
-	log  *slog.Logger
-	line repeats.Line
+// tokenFile is the path of a file that holds a token. Orchestrators replace such files while the
+// process runs, so it is read at every refresh.
+type tokenFile string
 
-	mu       sync.Mutex
-	token    string
-	modified time.Time
-	checked  time.Time
+// openTokenFile checks the file. A pipe can be read only once, so its token is fixed.
+func openTokenFile(path string) (credentials.Credentials, error) {
+	token, err := tokenFile(path).Token(context.Background())
+	if isStream(path) {
+		return credentials.NewAccessTokenCredentials(token), err
+	}
+	return tokenFile(path), err
 }
 
-func openTokenFile(path string, log *slog.Logger) (*tokenFile, error) {
-	f := &tokenFile{path: path, now: time.Now, log: log}
-	if _, err := f.Token(context.Background()); err != nil {
-		return nil, err
-	}
-	return f, nil
+func isStream(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.Mode().IsRegular()
 }
 
-// Token is called before every request. A file that cannot be read any more
-// leaves the last token in use: the cluster refuses it when it has expired.
-func (f *tokenFile) Token(context.Context) (string, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	now := f.now()
-	if f.token != "" && now.Sub(f.checked) < tokenRecheck {
-		return f.token, nil
-	}
-	f.checked = now
-	token, modified, err := f.read()
+// Token implements the SDK's credentials. Its errors leave naming the file to the caller.
+func (f tokenFile) Token(context.Context) (string, error) {
+	raw, err := readCredentialFile(string(f))
 	if err != nil {
-		if f.token != "" {
-			if f.line.News(err) {
-				f.log.Warn("no new access token, the last one is used", slog.Any("error", err))
-			}
-			return f.token, nil
-		}
 		return "", err
 	}
-	f.line.Over()
-	f.token, f.modified = token, modified
+	token := strings.TrimSpace(string(raw))
+	switch {
+	case token == "":
+		return "", errors.New("the file is empty")
+	case token[0] == '{' || strings.ContainsFunc(token, func(r rune) bool { return r < ' ' || r > '~' }):
+		// A key file given by mistake must not be sent to the cluster.
+		return "", errors.New("want a token on one line, not a key or other data")
+	}
 	return token, nil
 }
 
-func (f *tokenFile) read() (string, time.Time, error) {
-	info, err := os.Stat(f.path)
+func readCredentialFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
 	if err != nil {
-		return "", time.Time{}, fmt.Errorf("reading the token file: %w", err)
+		return nil, err
 	}
-	if f.token != "" && info.ModTime().Equal(f.modified) {
-		return f.token, f.modified, nil
+	defer func() { _ = f.Close() }() // only read
+	raw, err := io.ReadAll(io.LimitReader(f, maxCredentialBytes+1))
+	if len(raw) > maxCredentialBytes {
+		return nil, fmt.Errorf("the file is larger than %d bytes", maxCredentialBytes)
 	}
-	raw, err := os.ReadFile(f.path)
-	if err != nil {
-		return "", time.Time{}, fmt.Errorf("reading the token file: %w", err)
-	}
-	token := strings.TrimSpace(string(raw))
-	if token == "" {
-		return "", time.Time{}, fmt.Errorf("token file %s is empty", f.path)
-	}
-	return token, info.ModTime(), nil
+	return raw, err
 }

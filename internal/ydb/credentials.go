@@ -1,0 +1,204 @@
+package ydb
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ydb-platform/ydb-go-sdk/v3/credentials"
+	yc "github.com/ydb-platform/ydb-go-yc"
+	ycmetadata "github.com/ydb-platform/ydb-go-yc-metadata"
+	yctrace "github.com/ydb-platform/ydb-go-yc-metadata/trace"
+	"google.golang.org/grpc"
+)
+
+// tokenSource returns the source that the options name, or nil for a fixed token and for anonymous
+// access. It checks the source's files and connects to nothing.
+func (o *Options) tokenSource(host string, roots *x509.CertPool, dial []grpc.DialOption) (*tokenSource, error) {
+	var (
+		s   tokenSource
+		err error
+	)
+	switch {
+	case o.User != "":
+		s.name = fmt.Sprintf("the login of user %q at %s", o.User, host)
+		s.open = func() (credentials.Credentials, error) {
+			return credentials.NewStaticCredentials(o.User, o.Password, host, credentials.WithGrpcDialOptions(dial...)), nil
+		}
+	case o.TokenFile != "":
+		s.name = "token file " + o.TokenFile
+		var file credentials.Credentials
+		file, err = openTokenFile(o.TokenFile)
+		s.open = func() (credentials.Credentials, error) { return file, nil }
+	case o.ServiceAccountKey != "" || o.ServiceAccountKeyFile != "":
+		s.name = "the service account key"
+		if o.ServiceAccountKeyFile != "" {
+			s.name = "service account key file " + o.ServiceAccountKeyFile
+		}
+		s.open = func() (credentials.Credentials, error) { return o.openServiceAccount(roots) }
+		_, err = s.open()
+	case o.OAuth2KeyFile != "":
+		s.name = "OAuth 2.0 key file " + o.OAuth2KeyFile
+		s.open = func() (credentials.Credentials, error) { return openOAuth2(o.OAuth2KeyFile) }
+		_, err = s.open()
+	case o.Metadata:
+		s.name = "the metadata service"
+		s.open = func() (credentials.Credentials, error) { return openMetadata(o.MetadataURL), nil }
+		if o.MetadataURL != "" {
+			var host string
+			if host, err = httpHost(o.MetadataURL); err == nil {
+				s.name += " at " + host
+			}
+		}
+	default:
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.name, err)
+	}
+	return &s, nil
+}
+
+// keyFile has the fields that tell the two kinds of key file apart and name their token service.
+type keyFile struct {
+	ServiceAccountID string `json:"service_account_id"`
+	Endpoint         string `json:"endpoint"`
+	TokenEndpoint    string `json:"token-endpoint"` //nolint:tagliatelle // the SDK's format
+}
+
+// readKeyFile rejects pipes, because a key file is read more than once.
+func readKeyFile(path string) ([]byte, error) {
+	if isStream(path) {
+		return nil, errors.New("not a regular file")
+	}
+	return readCredentialFile(path)
+}
+
+func parseKeyFile(raw []byte) (key keyFile, err error) {
+	if json.Unmarshal(raw, &key) != nil {
+		return key, errors.New("not a key in JSON format") // the decoder's error quotes its input
+	}
+	return key, nil
+}
+
+func (o *Options) openServiceAccount(roots *x509.CertPool) (_ credentials.Credentials, err error) {
+	raw := []byte(o.ServiceAccountKey)
+	if o.ServiceAccountKeyFile != "" {
+		if raw, err = readKeyFile(o.ServiceAccountKeyFile); err != nil {
+			return nil, err
+		}
+	}
+	key, err := parseKeyFile(raw)
+	switch {
+	case err != nil:
+		return nil, err
+	case key.TokenEndpoint != "":
+		return nil, errors.New("this is an OAuth 2.0 key file, not a service account key")
+	case key.ServiceAccountID == "":
+		return nil, errors.New(`not an authorized key of a service account: "service_account_id" is missing`)
+	}
+	endpoint := cmp.Or(o.IAMEndpoint, key.Endpoint, "iam.api.cloud.yandex.net:443")
+	// Unless told otherwise, the library accepts any certificate from the IAM service.
+	client, err := yc.NewClient(yc.WithServiceKey(string(raw)), yc.WithEndpoint(endpoint),
+		yc.WithInsecureSkipVerify(false), yc.WithCertPool(roots))
+	if err != nil {
+		return nil, fmt.Errorf(`want "id" and an RSA key in "private_key": %w`, err)
+	}
+	return tokenService{client, endpoint}, nil
+}
+
+func openOAuth2(path string) (credentials.Credentials, error) {
+	raw, err := readKeyFile(path)
+	if err != nil {
+		return nil, err
+	}
+	key, err := parseKeyFile(raw)
+	switch {
+	case err != nil:
+		return nil, err
+	case key.ServiceAccountID != "":
+		return nil, errors.New("this is a service account key, not an OAuth 2.0 key file")
+	}
+	host, err := httpHost(key.TokenEndpoint)
+	if err != nil {
+		return nil, fmt.Errorf(`"token-endpoint": %w`, err)
+	}
+	client, err := credentials.NewOauth2TokenExchangeCredentialsFile(path)
+	if err != nil {
+		return nil, reason(err)
+	}
+	return tokenService{client, host}, nil
+}
+
+func httpHost(address string) (string, error) {
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		return "", errors.New("want an http:// or https:// URL")
+	}
+	return u.Host, nil
+}
+
+// tokenService adds the host of a token service to the errors of its client.
+type tokenService struct {
+	client credentials.Credentials
+	host   string
+}
+
+func (s tokenService) Token(ctx context.Context) (string, error) {
+	token, err := s.client.Token(ctx)
+	if err != nil {
+		text := reason(err).Error()
+		// The SDK quotes the cause, repeatedly, in a history of its attempts.
+		if _, cause, found := strings.Cut(text, "OAuth2 token exchange: "); found {
+			text = strings.TrimSuffix(strings.ReplaceAll(cause, `\`, ""), `")`)
+		}
+		// Not wrapped: the service's status must not be taken for the cluster's.
+		return "", fmt.Errorf("token service %s: %s", s.host, text)
+	}
+	return token, nil
+}
+
+// metadataClient takes the results of the library's refresh loop from its trace. The library's own
+// Token spins on a processor until the first response, and hides failures until the token expires.
+type metadataClient struct {
+	*ycmetadata.InstanceServiceAccountCredentials
+	last      atomic.Pointer[yctrace.RefreshTokenDoneInfo]
+	responded chan struct{} // closed when last is set
+}
+
+// openMetadata sends the first request at once. An empty address is the library's default.
+func openMetadata(address string) *metadataClient {
+	c := &metadataClient{responded: make(chan struct{})}
+	responded := sync.OnceFunc(func() { close(c.responded) })
+	opts := []ycmetadata.InstanceServiceAccountCredentialsOption{ycmetadata.WithTrace(yctrace.Trace{
+		OnRefreshToken: func(yctrace.RefreshTokenStartInfo) func(yctrace.RefreshTokenDoneInfo) {
+			return func(result yctrace.RefreshTokenDoneInfo) {
+				c.last.Store(&result)
+				responded()
+			}
+		},
+	})}
+	if address != "" {
+		opts = append(opts, ycmetadata.WithURL(address))
+	}
+	c.InstanceServiceAccountCredentials = ycmetadata.NewInstanceServiceAccount(opts...)
+	return c
+}
+
+func (c *metadataClient) Token(ctx context.Context) (string, error) {
+	select {
+	case <-c.responded:
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+	last := c.last.Load()
+	// The library's error omits its cause from its text.
+	return last.Token, cmp.Or(errors.Unwrap(last.Error), last.Error)
+}

@@ -1,0 +1,79 @@
+package ydb
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"sqsgate/internal/repeats"
+)
+
+// tlsConfig reads the CA and certificate files.
+func (o *Options) tlsConfig(secure bool) (*tls.Config, error) {
+	// A service account's token service uses TLS even if the cluster does not.
+	if !secure && o.CAFile != "" && o.ServiceAccountKey == "" && o.ServiceAccountKeyFile == "" {
+		return nil, fmt.Errorf("CA file %s given for a grpc:// address, which is not encrypted", o.CAFile)
+	}
+	if !secure && o.CertFile != "" {
+		return nil, fmt.Errorf("client certificate %s given for a grpc:// address, which is not encrypted", o.CertFile)
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	// The SDK reads this variable too, but only into the configuration that this one replaces.
+	for _, path := range []string{o.CAFile, os.Getenv("YDB_SSL_ROOT_CERTIFICATES_FILE")} {
+		if path == "" {
+			continue
+		}
+		pem, err := os.ReadFile(path)
+		if err != nil {
+			return nil, fmt.Errorf("reading the CA file: %w", err)
+		}
+		if !roots.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("CA file %s holds no PEM certificate", path)
+		}
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
+	if o.CertFile != "" {
+		c := &clientCertificate{certFile: o.CertFile, keyFile: o.KeyFile, log: o.Logger}
+		if err := c.load(); err != nil {
+			return nil, err
+		}
+		config.GetClientCertificate = c.get
+	}
+	return config, nil
+}
+
+// clientCertificate reads its files at every handshake, so that they can be rotated.
+type clientCertificate struct {
+	certFile, keyFile string
+	log               *slog.Logger
+	line              repeats.Line
+	last              atomic.Pointer[tls.Certificate]
+}
+
+func (c *clientCertificate) load() error {
+	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
+	if err != nil {
+		return fmt.Errorf("client certificate %s with key %s: %w", c.certFile, c.keyFile, err)
+	}
+	if end := pair.Leaf.NotAfter; time.Now().After(end) {
+		return fmt.Errorf("client certificate %s expired at %s", c.certFile, end.Format(time.RFC3339))
+	}
+	c.last.Store(&pair)
+	return nil
+}
+
+func (c *clientCertificate) get(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	if err := c.load(); err == nil {
+		c.line.Over()
+	} else if c.line.News(err) {
+		c.log.Warn("cannot reload the client certificate; using the last one", slog.Any("error", err))
+	}
+	return c.last.Load(), nil
+}

@@ -1,0 +1,77 @@
+package ydb
+
+import (
+	"sync/atomic"
+
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc"
+)
+
+// tokenStream passes new tokens to an open topic session and hides the responses from its user.
+//
+// The update precedes the user's next message, so it needs no goroutine and no lock. An idle
+// session needs none: a server does not end a session at the moment its token expires.
+type tokenStream struct {
+	grpc.ClientStream
+	keeper *tokenKeeper
+	write  bool    // a write session, otherwise a read session
+	sent   *string // the token that the server has; belongs to the sender
+	// mayUpdate is false before the init response, and in a write session while an update is in
+	// flight: YDB ends the session for an update at either time.
+	mayUpdate   atomic.Bool
+	initialized bool // belongs to the receiver
+}
+
+// withTokenUpdates wraps a topic session that was opened with token or a later one, and returns
+// other streams unchanged.
+func (k *tokenKeeper) withTokenUpdates(stream grpc.ClientStream, method string, token *string) grpc.ClientStream {
+	write := method == Ydb_Topic_V1.TopicService_StreamWrite_FullMethodName
+	if !write && method != Ydb_Topic_V1.TopicService_StreamRead_FullMethodName {
+		return stream
+	}
+	return &tokenStream{ClientStream: stream, keeper: k, write: write, sent: token}
+}
+
+func (s *tokenStream) SendMsg(m any) error {
+	if token := s.keeper.token.Load(); token != s.sent && s.mayUpdate.Load() {
+		s.sent = token
+		if err := s.update(&Ydb_Topic.UpdateTokenRequest{Token: *token}); err != nil {
+			return err
+		}
+	}
+	return s.ClientStream.SendMsg(m)
+}
+
+func (s *tokenStream) update(request *Ydb_Topic.UpdateTokenRequest) error {
+	if !s.write {
+		return s.ClientStream.SendMsg(&Ydb_Topic.StreamReadMessage_FromClient{
+			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_UpdateTokenRequest{UpdateTokenRequest: request},
+		})
+	}
+	s.mayUpdate.Store(false)
+	return s.ClientStream.SendMsg(&Ydb_Topic.StreamWriteMessage_FromClient{
+		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_UpdateTokenRequest{UpdateTokenRequest: request},
+	})
+}
+
+func (s *tokenStream) RecvMsg(m any) error {
+	for {
+		if err := s.ClientStream.RecvMsg(m); err != nil {
+			return err
+		}
+		if !s.initialized {
+			s.initialized = true
+			s.mayUpdate.Store(true)
+		}
+		response, ok := m.(interface {
+			GetStatus() Ydb.StatusIds_StatusCode
+			GetUpdateTokenResponse() *Ydb_Topic.UpdateTokenResponse
+		})
+		if !ok || response.GetUpdateTokenResponse() == nil || response.GetStatus() != Ydb.StatusIds_SUCCESS {
+			return nil
+		}
+		s.mayUpdate.Store(true)
+	}
+}
