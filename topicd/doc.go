@@ -37,7 +37,8 @@
 //
 // A coordination node (node.go) is an entry of the tree. Its rules are in package internal/coordination, whose state
 // machine runs in the store's committer. A stream (node_stream.go) gets its responses when the batch is synced.
-// Pings do not reach the store. Opening the store counts as a restart of every node's tablet.
+// It has two more goroutines than other streams. Pings do not reach the store.
+// Opening the store counts as a restart of every node's tablet.
 //
 // # Faults
 //

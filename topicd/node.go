@@ -114,8 +114,9 @@ func (n *node) restart(at time.Time) {
 	n.state.Restart(at, coordination.GracePeriod(time.Duration(cfg.SelfCheckMs)*time.Millisecond, time.Duration(cfg.GraceMs)*time.Millisecond))
 }
 
+// schedule sets the timer to the next deadline. Nothing times out during a shutdown.
 func (n *node) schedule() {
-	if at, ok := n.state.Next(); ok {
+	if at, ok := n.state.Next(); ok && !n.srv.closing() {
 		n.timer.Reset(time.Until(at))
 	} else {
 		n.timer.Stop()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"runtime"
 	"sync"
 	"testing"
@@ -16,6 +17,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/encoding/prototext"
 
 	"sqsgate/topicd/store"
@@ -201,7 +204,18 @@ func TestSessionsSurviveSlowShutdown(t *testing.T) {
 		ns := startNodeServer(t, Options{FS: fs})
 		c := ns.member("")
 		ns.control.Delay("DescribeNode", 1, 4*time.Second)
-		go func() { _, _ = ns.nodes.DescribeNode(t.Context(), &Ydb_Coordination.DescribeNodeRequest{}) }() // only delays Close
+		// A call over a connection delays the first phase of Close.
+		lis := bufconn.Listen(1 << 16)
+		go func() { _ = ns.Serve(lis) }() // Close ends it
+		conn, err := grpc.NewClient("passthrough:///topicd", grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) }))
+		if err != nil {
+			t.Fatal(err)
+		}
+		go func() {
+			_, _ = Ydb_Coordination_V1.NewCoordinationServiceClient(conn).DescribeNode(t.Context(), &Ydb_Coordination.DescribeNodeRequest{})
+			_ = conn.Close()
+		}()
 		synctest.Wait()
 		if err := ns.Close(); err != nil {
 			t.Fatal(err)
