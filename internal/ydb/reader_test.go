@@ -1,6 +1,7 @@
 package ydb_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -54,7 +55,9 @@ func (f *fixture) must(err error) {
 
 func (f *fixture) write() {
 	f.t.Helper()
-	stream, last, err := ydb.OpenWriter(f.t.Context(), f.conn.Topics(), topic, 0, "p")
+	ctx, cancel := context.WithCancel(f.t.Context())
+	defer cancel()
+	stream, last, err := ydb.OpenWriter(ctx, f.conn.Topics(), topic, 0, "p")
 	f.must(err)
 	f.must(ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
@@ -206,9 +209,11 @@ func TestSinceLooksPastAnOlderLastMessage(t *testing.T) {
 
 func TestTimeoutMakesSilentSessionsSuspect(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
-		stream, _, err := ydb.OpenWriter(t.Context(), f.conn.Topics(), topic, 0, "p")
+		ctx, cancel := context.WithCancel(t.Context())
+		stream, _, err := ydb.OpenWriter(ctx, f.conn.Topics(), topic, 0, "p")
 		f.must(err)
 		timeouts, began := ydb.TimeoutsOf(stream), time.Now()
+		cancel()
 		reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1})
 		f.control.Silence("StreamRead", "")
 		time.AfterFunc(ydb.ResponseTimeout, func() { timeouts.Note(began) })
