@@ -71,7 +71,7 @@ func decodeKey(node *yaml.Node) (key Key, err error) {
 		case "limits":
 			key.Limits, err = decodeKeyLimits(value)
 		default:
-			return unknownKey(name)
+			return unknownField(name)
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: key %q: %w", name.Line, name.Value, err)
@@ -95,7 +95,7 @@ func decodeKeyLimits(node *yaml.Node) (l KeyLimits, err error) {
 		case "queues":
 			l.Queues, err = strconv.Atoi(s)
 		default:
-			return unknownKey(name)
+			return unknownField(name)
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: %s: %w", name.Line, name.Value, err)
@@ -103,6 +103,15 @@ func decodeKeyLimits(node *yaml.Node) (l KeyLimits, err error) {
 		return nil
 	})
 	return l, err
+}
+
+// unknownField is unknownKey for mappings that hold secrets. A typing error such as "secret:VALUE"
+// turns the secret into part of a name, so only names that look like names are quoted.
+func unknownField(name *yaml.Node) error {
+	if matches(`^[A-Za-z_]{1,24}$`, name.Value) {
+		return unknownKey(name)
+	}
+	return fmt.Errorf("line %d: unknown key", name.Line)
 }
 
 // text keeps a scalar as it is written: an id or a secret of digits is no number.
@@ -133,43 +142,48 @@ func texts(n *yaml.Node) (all []string, err error) {
 func (k Keys) yaml() *yaml.Node {
 	list := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, key := range k {
-		item := &yaml.Node{Kind: yaml.MappingNode}
-		add := func(name, value string) {
-			if value != "" {
-				n := scalar(value)
-				n.Tag = "!!str"
-				item.Content = append(item.Content, scalar(name), n)
-			}
-		}
-		addAll := func(name string, values []string) {
-			if len(values) == 0 {
-				return
-			}
-			n := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
-			for _, value := range values {
-				n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value})
-			}
-			item.Content = append(item.Content, scalar(name), n)
-		}
-		add("access_key_id", key.AccessKeyID)
-		item.Content[1].LineComment = key.reach()
-		if key.SecretFile == "" && key.SecretEnv == "" { // else it was read from there
-			add("secret", key.Secret.String())
-		}
-		add("secret_file", key.SecretFile)
-		add("secret_env", key.SecretEnv)
-		add("principal", key.Principal)
-		addAll("queues", key.Queues)
-		addAll("actions", key.Actions)
-		if key.Limits != (KeyLimits{}) {
-			item.Content = append(item.Content, scalar("limits"), key.Limits.yaml())
-		}
-		list.Content = append(list.Content, item)
+		list.Content = append(list.Content, key.yaml(key.Secret.String()))
 	}
 	if len(k) == 0 {
 		list.Style = yaml.FlowStyle
 	}
 	return list
+}
+
+// yaml prints one key with the given text as its secret.
+func (k *Key) yaml(secret string) *yaml.Node {
+	item := &yaml.Node{Kind: yaml.MappingNode}
+	add := func(name, value string) {
+		if value != "" {
+			n := scalar(value)
+			n.Tag = "!!str"
+			item.Content = append(item.Content, scalar(name), n)
+		}
+	}
+	addAll := func(name string, values []string) {
+		if len(values) == 0 {
+			return
+		}
+		n := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
+		for _, value := range values {
+			n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value})
+		}
+		item.Content = append(item.Content, scalar(name), n)
+	}
+	add("access_key_id", k.AccessKeyID)
+	item.Content[1].LineComment = k.reach()
+	if k.SecretFile == "" && k.SecretEnv == "" { // else it was read from there
+		add("secret", secret)
+	}
+	add("secret_file", k.SecretFile)
+	add("secret_env", k.SecretEnv)
+	add("principal", k.Principal)
+	addAll("queues", k.Queues)
+	addAll("actions", k.Actions)
+	if k.Limits != (KeyLimits{}) {
+		item.Content = append(item.Content, scalar("limits"), k.Limits.yaml())
+	}
+	return item
 }
 
 func (l KeyLimits) yaml() *yaml.Node {
@@ -210,27 +224,34 @@ func (a Auth) validate() error {
 		if len(a.Keys) > 0 {
 			return invalid("auth-mode", "", "there are keys in auth.keys: say sigv4 to ask for their signatures, or none")
 		}
+		if a.KeysFile != "" {
+			return invalid("auth-keys-file", a.KeysFile, "needs --auth-mode sigv4, or none to ignore the keys")
+		}
 		if a.StrictRegion {
 			return invalid("auth-strict-region", "", "needs --auth-mode sigv4")
 		}
 	case AuthSigV4:
-		if len(a.Keys) == 0 {
-			return invalid("auth-mode", a.Mode, "needs keys: auth.keys in the file of --config")
+		if len(a.Keys) == 0 && a.KeysFile == "" {
+			return invalid("auth-mode", a.Mode, "needs keys: auth.keys in the file of --config, or --auth-keys-file")
 		}
 	default:
 		return invalid("auth-mode", a.Mode, "want %s or %s", AuthNone, AuthSigV4)
 	}
-	seen := make(map[string]bool, len(a.Keys))
-	for i, k := range a.Keys {
-		if !matches(`^[!-~]{1,128}$`, k.AccessKeyID) || strings.ContainsAny(k.AccessKeyID, ",/=") {
-			return invalid(keysPath, k.AccessKeyID, "access_key_id of key %d: want 1 to 128 visible characters without , / =", i+1)
+	return a.Keys.validate()
+}
+
+func (k Keys) validate() error {
+	seen := make(map[string]bool, len(k))
+	for i, key := range k {
+		if !matches(`^[!-~]{1,128}$`, key.AccessKeyID) || strings.ContainsAny(key.AccessKeyID, ",/=") {
+			return invalid(keysPath, key.AccessKeyID, "access_key_id of key %d: want 1 to 128 visible characters without , / =", i+1)
 		}
-		if seen[k.AccessKeyID] {
-			return invalid(keysPath, k.AccessKeyID, "the key is there twice")
+		if seen[key.AccessKeyID] {
+			return invalid(keysPath, key.AccessKeyID, "the key is there twice")
 		}
-		seen[k.AccessKeyID] = true
-		if err := k.validate(); err != nil {
-			return &Error{Key: keysPath, Value: k.AccessKeyID, Err: err}
+		seen[key.AccessKeyID] = true
+		if err := key.validate(); err != nil {
+			return &Error{Key: keysPath, Value: key.AccessKeyID, Err: err}
 		}
 	}
 	return nil

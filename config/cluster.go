@@ -127,7 +127,7 @@ func (c Config) notOfCluster() error {
 		{"tls-cert", c.TLSCert}, {"tls-key", c.TLSKey}, {"topicd-user", c.Topics.User}, {"topicd-password", string(c.Topics.Password)},
 	} {
 		if s.value != "" {
-			return invalid(s.key, "", "cannot go with --ydb: it is of the embedded server's Topic API. The SQS port has no TLS: use a proxy")
+			return invalid(s.key, "", "cannot go with --ydb: it is of the embedded server's Topic API. For the SQS port use --sqs-tls-cert")
 		}
 	}
 	return nil

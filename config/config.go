@@ -63,7 +63,7 @@ type Gateway struct {
 	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" help:"File that holds the admin token."`
 	AdminProfiles  bool   `name:"admin-profiles" help:"Serve /debug/pprof/ on the admin port. Profiles show what the process is doing, not its settings. Beyond the loopback they need an admin token."`
 	TrustedProxies List   `name:"trusted-proxies" placeholder:"ADDRESS,..." help:"Addresses, or networks such as 10.0.0.0/8, of proxies before the SQS port: X-Forwarded-Host and X-Forwarded-Proto are believed, no limit per address holds, and chunked requests keep their connection. Default: none; the X-Forwarded headers of the loopback are believed."`
-	PublicURL      string `name:"public-url" placeholder:"URL" help:"Start of the queue URLs that are handed out. Default: http:// and the Host header of the request, or what a trusted proxy says."`
+	PublicURL      string `name:"public-url" placeholder:"URL" help:"Start of the queue URLs that are handed out. Default: the scheme and the Host header of the request, or what a trusted proxy says."`
 	Region         string `name:"region" default:"us-east-1" help:"AWS region in ARNs."`
 	Account        string `name:"account" default:"000000000000" help:"AWS account in ARNs and queue URLs, 12 digits."`
 	StrictARNs     bool   `name:"strict-arns" help:"Reject dead-letter and move task ARNs whose region is not --region. By default the region that the request is signed for is accepted too, as are the ARNs of ElasticMQ and Yandex Message Queue."`
@@ -116,6 +116,10 @@ type Gateway struct {
 	Limits  Limits  `embed:"" prefix:"limits-" yaml:"limits"`
 	Metrics Metrics `embed:"" prefix:"metrics-" yaml:"metrics"`
 	Auth    Auth    `embed:"" prefix:"auth-" yaml:"auth"`
+
+	SQSTLS   SQSTLS   `embed:"" prefix:"sqs-tls-" yaml:"sqs_tls"`
+	AdminTLS AdminTLS `embed:"" prefix:"admin-tls-" yaml:"admin_tls"`
+	AuditLog string   `name:"audit-log" placeholder:"FILE" help:"File that receives a JSON line for each administrative change and each denial, or - for standard output. Reopened on SIGHUP. Default: no audit log."`
 }
 
 // CORS says which web pages may use the SQS port.
@@ -143,9 +147,10 @@ type FIFO struct {
 
 // Auth configures the authentication of callers.
 type Auth struct {
-	Mode         string `name:"mode" form:"choice" placeholder:"none|sigv4" help:"Check of the callers' signatures: none, or sigv4 with the keys of auth.keys. Default: none, which has to be said where there are keys."`
+	Mode         string `name:"mode" form:"choice" placeholder:"none|sigv4" help:"Check of the callers' signatures: none, or sigv4 with the keys of auth.keys and --auth-keys-file. Default: none, which has to be said where there are keys."`
 	StrictRegion bool   `name:"strict-region" help:"Refuse requests that are signed for another region than --region."`
 	Keys         Keys   `name:"keys" yaml:"only" hidden:"" help:"Access keys of the callers; see below."`
+	KeysFile     string `name:"keys-file" placeholder:"FILE" help:"File with access keys in addition to auth.keys, reloaded when it changes. Manage it with sqsgate keys."`
 }
 
 // Embedded says whether the topics live in this process.

@@ -47,6 +47,9 @@ func (c Config) Warnings() []Warning {
 		if len(c.Auth.Keys) > 0 {
 			warn(keysPath, "have no effect with auth.mode none: nobody is asked for a signature")
 		}
+		if c.Auth.KeysFile != "" {
+			warn("auth-keys-file", "has no effect with auth.mode none")
+		}
 		if c.Auth.StrictRegion {
 			warn("auth-strict-region", "has no effect with auth.mode none")
 		}

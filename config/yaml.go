@@ -34,7 +34,7 @@ func (c Config) WriteYAML(w io.Writer) error {
 			into, key = groups[group], rest
 		}
 		value := valueNode(s.value)
-		if read[s.name] {
+		if read[s.name] && !s.fileOnly {
 			value = scalar("")
 		}
 		into.Content = append(into.Content, scalar(key), value)

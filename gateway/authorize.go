@@ -33,7 +33,11 @@ func (s *Server) mayCall(c *call) error {
 // mayUse refuses a queue that the caller may not use with this action. It comes
 // before the look-up: whether the queue is there is not told.
 func (s *Server) mayUse(c *call, name string) error {
-	if c.may(name) {
+	allowed := c.may(name)
+	if s.opts.Audit != nil && (!allowed || isAdministrative(c.event.action)) {
+		c.event.target = name
+	}
+	if allowed {
 		return nil
 	}
 	return denied(s.queueURL(c.request, name))

@@ -19,6 +19,8 @@ type event struct {
 	action    string // "" when it is none of the table
 	queue     string
 	principal string // of the signature; "" without authentication, or while it is not known
+	target    string // for the audit log: the queue that was asked for, which may not exist
+	change    any    // for the audit log: the decoded request of an action that changes the catalog
 	status    int
 	code      string // of the error; "" = success
 	cause     error
@@ -32,6 +34,9 @@ type event struct {
 func (s *Server) finish(r *http.Request, e *event) {
 	took := s.opts.Now().Sub(e.start)
 	s.metrics.observe(e, took)
+	if s.opts.Audit != nil {
+		s.auditRequest(r, e)
+	}
 	level := slog.LevelDebug
 	reported := s.unserved.observe(r.Context(), e, e.start.Add(took))
 	if e.status >= http.StatusInternalServerError && r.Context().Err() == nil && !reported {

@@ -20,6 +20,7 @@ import (
 	"sqsgate/gateway/homes"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
+	"sqsgate/internal/audit"
 	"sqsgate/partition"
 )
 
@@ -94,6 +95,8 @@ type Options struct {
 	// of the health paths, together with Server.Ready; nil means always.
 	Healthy func(context.Context) bool
 
+	// Audit receives administrative changes and denials; nil discards them.
+	Audit *audit.Log
 	// Logger; nil discards.
 	Logger *slog.Logger
 	// Registerer of the metrics; nil keeps them unregistered.

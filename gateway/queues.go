@@ -216,6 +216,7 @@ func (s *Server) autoCreate(ctx context.Context, c *call, name string) (*queue, 
 	if _, err := s.createQueue(ctx, c, &r); err != nil {
 		return nil, err
 	}
+	s.auditAutoCreate(c, name)
 	return s.queues.get(ctx, name)
 }
 

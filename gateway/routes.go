@@ -101,6 +101,7 @@ func timed[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 // the others know of the change when the answer comes.
 func changing[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	return timed(s, func(ctx context.Context, c *call, r *Req) (*Res, error) {
+		c.event.change = r
 		res, err := run(ctx, c, r)
 		if err == nil {
 			s.TellChange(ctx)

@@ -74,7 +74,7 @@ type gatewayProcess struct {
 	// declaredAll is set once the declared queues exist.
 	declaredAll atomic.Bool
 
-	cert certificate // of the embedded server
+	security
 
 	stopDeclare context.CancelFunc // nil unless it goes on behind the start
 	declareDone chan struct{}
@@ -98,7 +98,7 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 			err = stopErr
 		}
 	}()
-	for _, start := range []func(context.Context) error{p.listen, p.connect, p.claim(ready), p.assemble, p.serve} {
+	for _, start := range []func(context.Context) error{p.loadSecurity, p.listen, p.connect, p.claim(ready), p.assemble, p.watchFiles, p.serve} {
 		if err := start(ctx); err != nil {
 			return err
 		}
@@ -215,7 +215,7 @@ func (p *gatewayProcess) listen(ctx context.Context) (err error) {
 func (p *gatewayProcess) connect(ctx context.Context) (err error) {
 	p.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if p.cfg.Embedded() {
-		if p.store, err = openTopicd(p.cfg, p.cfg.StateRoot, true, p.storeFiles, &p.cert, p.log, p.reg); err != nil {
+		if p.store, err = openTopicd(p.cfg, p.cfg.StateRoot, true, p.storeFiles, p.certs.topicTLS(), p.log, p.reg); err != nil {
 			return err
 		}
 		p.conn = ydb.InProcess(p.cfg.Database, p.store.Register)
@@ -301,10 +301,6 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("shared consumers: %w", err)
 	}
-	auth, err := p.verifier()
-	if err != nil {
-		return err
-	}
 	if p.declared, err = declarations(p.cfg.Queues); err != nil {
 		return err
 	}
@@ -322,8 +318,9 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		Pool:             p.pool,
 		Homes:            p.several.router(),
 		MoveTasks:        p.moves,
-		Auth:             auth,
-		KeyLimits:        keyLimits(p.cfg.Auth.Keys),
+		Auth:             p.keys.current.verifier,
+		KeyLimits:        p.keys.current.limits,
+		Audit:            p.audit,
 		Encodings:        encodings,
 		Database:         p.conn.Database(),
 		QueueRoot:        p.cfg.QueueRoot,
@@ -364,7 +361,10 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		Profiles: p.cfg.AdminProfiles,
 		Token:    string(p.cfg.AdminToken),
 		Local:    onLoopback(p.admin),
+		Audit:    p.audit,
 		Logger:   p.log,
+
+		ClientCertificate: p.cfg.AdminTLS.ClientCA != "",
 	})
 	if err != nil {
 		return err
@@ -418,9 +418,8 @@ func (p *gatewayProcess) serve(context.Context) error {
 	if p.store != nil {
 		go p.run("Topic API", func() error { return p.store.Serve(p.topic) })
 	}
-	go p.run("SQS API", func() error { return p.sqsServer.Serve(p.clients.Listener(p.sqs)) })
-	admins := peer.New(peer.Options{Port: "admin", Connections: adminConnections, GiveWay: true})
-	go p.run("admin", func() error { return p.adminServer.Serve(admins.Listener(p.admin)) })
+	go p.run("SQS API", func() error { return p.sqsServer.Serve(p.sqsListener()) })
+	go p.run("admin", func() error { return p.adminServer.Serve(p.adminListener()) })
 	return nil
 }
 
@@ -536,6 +535,7 @@ func (p *gatewayProcess) stop() error {
 	if p.adminServer != nil {
 		errs = append(errs, shutdown(ctx, p.adminServer))
 	}
+	p.stopSecurity()
 	p.several.close()
 	if p.conn != nil {
 		errs = append(errs, p.conn.Close(ctx))

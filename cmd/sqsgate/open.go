@@ -12,13 +12,13 @@ import (
 // authentication.
 func (p *gatewayProcess) warnOfOpenPorts() {
 	var open []string
-	if p.cfg.Auth.Mode != config.AuthSigV4 && !onLoopback(p.sqs) {
+	if p.cfg.Auth.Mode != config.AuthSigV4 && p.cfg.SQSTLS.ClientCA == "" && !onLoopback(p.sqs) {
 		open = append(open, "listen")
 	}
 	if p.topic != nil && p.cfg.Topics.User == "" && !onLoopback(p.topic) {
 		open = append(open, "topic-listen")
 	}
-	if p.cfg.AdminToken == "" && !onLoopback(p.admin) {
+	if p.cfg.AdminToken == "" && p.cfg.AdminTLS.ClientCA == "" && !onLoopback(p.admin) {
 		open = append(open, "admin-listen")
 	}
 	if len(open) > 0 {

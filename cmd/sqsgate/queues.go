@@ -20,6 +20,7 @@ import (
 type adminPort struct {
 	Admin     string `name:"admin" default:"http://127.0.0.1:9325" placeholder:"URL" help:"Admin port of the gateway, http[s]://host:port."`
 	TokenFile string `name:"token-file" placeholder:"FILE" help:"File that holds the admin token."`
+	adminTLS
 }
 
 // queuesCommand prints what the admin API of a gateway tells, as a table.
@@ -167,7 +168,7 @@ func (c *adminPort) ask(ctx context.Context, path string) (*adminAnswer, error) 
 		}
 		r.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(raw)))
 	}
-	res, err := http.DefaultClient.Do(r)
+	res, err := c.do(r)
 	if err != nil {
 		return nil, err
 	}

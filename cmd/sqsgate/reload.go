@@ -1,55 +1,19 @@
 package main
 
 import (
-	"crypto/tls"
 	"errors"
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"sqsgate/config"
+	"sqsgate/internal/audit"
 )
 
 // reloadable reports whether a running process takes a setting; others need a restart.
 func reloadable(name string) bool {
 	return slices.Contains([]string{"log-level", "auth-keys", "tls-cert", "tls-key"}, name) ||
 		strings.HasPrefix(name, "limits-") && name != "limits-header-bytes" // net/http reads it as it likes
-}
-
-// certificate is the embedded server's, which can be replaced.
-type certificate struct {
-	of atomic.Pointer[tls.Certificate]
-}
-
-// load reads certificate and key. An error is a *config.Error, and leaves what there was.
-func (c *certificate) load(cfg config.Config) error {
-	cert, err := tls.LoadX509KeyPair(cfg.TLSCert, cfg.TLSKey)
-	if err != nil {
-		return &config.Error{Key: "tls-cert", Value: cfg.TLSCert, Err: err}
-	}
-	c.of.Store(&cert)
-	return nil
-}
-
-// serverTLS is nil without a certificate.
-func (c *certificate) serverTLS() *tls.Config {
-	if c.of.Load() == nil {
-		return nil
-	}
-	return &tls.Config{
-		MinVersion:     tls.VersionTLS12,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.of.Load(), nil },
-	}
-}
-
-// reload replaces the certificate, whose file may have changed under its name. Whether
-// there is TLS at all does not change.
-func (c *certificate) reload(cfg config.Config) error {
-	if c.of.Load() == nil || cfg.TLSCert == "" {
-		return nil
-	}
-	return c.load(cfg)
 }
 
 // errStoreHasThem keeps open files with the store, which has got its share at the start.
@@ -59,24 +23,24 @@ var errStoreHasThem = errors.New("so many connections leave the embedded store f
 func (p *gatewayProcess) reload(cfg config.Config) {
 	before := p.cfg
 	p.cfg.Adopt(cfg, reloadable)
-	auth, err := p.verifier()
-	shares, limitErr := shareFiles(p.cfg, p.files, true, p.cfg.Embedded())
-	if limitErr == nil && p.cfg.Embedded() && shares.store < p.storeFiles {
-		limitErr = &config.Error{Key: "limits-connections", Err: errStoreHasThem}
+	shares, err := shareFiles(p.cfg, p.files, true, p.cfg.Embedded())
+	if err == nil && p.cfg.Embedded() && shares.store < p.storeFiles {
+		err = &config.Error{Key: "limits-connections", Err: errStoreHasThem}
 	}
-	if err = errors.Join(err, limitErr); err == nil {
-		err = p.cert.reload(cfg)
+	if err == nil {
+		err = p.keys.reloadSettings(p.cfg.Auth.Keys, func() error { return p.certs.reloadTopic(cfg) })
 	}
 	if err != nil {
 		p.cfg = before
 		p.log.Error("the settings were not reloaded", slog.Any("error", err))
+		p.audit.Record(audit.Event{Action: "ReloadSettings", Outcome: audit.Failure, Reason: err.Error()})
 		return
 	}
-	p.edge.SetAuth(auth, keyLimits(p.cfg.Auth.Keys))
 	p.clients.SetLimits(shares.sqs, shares.sqsPerAddress)
 	p.catalog.SetLimits(catalogLimits(p.cfg.Limits))
 	p.consumer.SetLimits(receivedBytes(p.cfg.Limits), int64(p.cfg.Limits.DelayedMessages))
 	p.edge.SetLimits(p.cfg.Limits.Requests, int64(p.cfg.Limits.RequestBytes), int64(p.cfg.Limits.AnswerBytes))
+	p.audit.Record(audit.Event{Action: "ReloadSettings", Outcome: audit.Success, Detail: strings.Join(config.Changed(before, p.cfg), ",")})
 	tellReload(p.log, before, cfg)
 }
 

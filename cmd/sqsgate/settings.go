@@ -19,19 +19,14 @@ func checkSettings(cfg config.Config) error {
 	if _, err := codec.NewEncodings(cfg.Codecs); err != nil {
 		return &config.Error{Key: "codecs", Err: err}
 	}
-	p := gatewayProcess{cfg: cfg}
-	if _, err := p.verifier(); err != nil {
+	if _, err := loadKeys(cfg); err != nil {
 		return err
 	}
 	if !cfg.Embedded() {
 		if err := ydb.CheckOptions(clusterOptions(cfg, nil)); err != nil {
 			return &config.Error{Key: "ydb", Value: cfg.YDB, Err: err}
 		}
-		_, err := peerTLS(cfg.Peer)
-		return err
 	}
-	if cfg.TLSCert != "" {
-		return new(certificate).load(cfg)
-	}
-	return nil
+	_, err := loadCertificates(cfg)
+	return err
 }

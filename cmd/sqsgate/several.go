@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -103,9 +100,7 @@ func (p *gatewayProcess) join() (err error) {
 		Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax,
 		Secrets: p.cfg.Peer.Secrets(), Logger: p.log, Registerer: p.reg,
 	}
-	if o.TLS, err = peerTLS(p.cfg.Peer); err != nil {
-		return err
-	}
+	o.TLS = p.certs.peerTLS()
 	if s.server, err = peers.NewServer(o, s.answer); err != nil {
 		return fmt.Errorf("port for other gateways: %w", err)
 	}
@@ -244,27 +239,4 @@ func (s *several) close() {
 		s.cluster.Close()
 	}
 	_ = s.lis.Close() // the server has closed it already
-}
-
-// peerTLS is nil without certificates.
-func peerTLS(p config.Peer) (*tls.Config, error) {
-	if p.TLSCert == "" {
-		return nil, nil
-	}
-	cert, err := tls.LoadX509KeyPair(p.TLSCert, p.TLSKey)
-	if err != nil {
-		return nil, &config.Error{Key: "peer-tls-cert", Value: p.TLSCert, Err: err}
-	}
-	raw, err := os.ReadFile(p.TLSCA)
-	if err != nil {
-		return nil, &config.Error{Key: "peer-tls-ca", Value: p.TLSCA, Err: err}
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(raw) {
-		return nil, &config.Error{Key: "peer-tls-ca", Value: p.TLSCA, Err: errors.New("has no PEM certificate")}
-	}
-	return &tls.Config{
-		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert},
-		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: pool, RootCAs: pool,
-	}, nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,7 +21,7 @@ import (
 // in state, which only this process may use where that is private. The store may have so many files
 // open. A directory that
 // is locked or cannot be used is a *config.Error.
-func openTopicd(cfg config.Config, state string, private bool, files int, cert *certificate, log *slog.Logger, reg prometheus.Registerer) (*topicd.Server, error) {
+func openTopicd(cfg config.Config, state string, private bool, files int, serverTLS *tls.Config, log *slog.Logger, reg prometheus.Registerer) (*topicd.Server, error) {
 	opts := topicd.Options{
 		DataDir:      cfg.DataDir,
 		Database:     cfg.Database,
@@ -33,6 +34,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, cert *
 		Logger:       log,
 		Registerer:   reg,
 		OpenFiles:    files,
+		TLS:          serverTLS,
 
 		StreamsPerConnection: cfg.Topics.Limits.StreamsPerConnection,
 		Sessions:             cfg.Topics.Limits.Sessions,
@@ -45,12 +47,6 @@ func openTopicd(cfg config.Config, state string, private bool, files int, cert *
 	}
 	if private {
 		opts.Private = opts.State
-	}
-	if cfg.TLSCert != "" {
-		if err := cert.load(cfg); err != nil {
-			return nil, err
-		}
-		opts.TLS = cert.serverTLS()
 	}
 	addProcessor(runtime.NumCPU())
 	srv, err := topicd.New(opts)
@@ -78,6 +74,13 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 	if err != nil {
 		return err
 	}
+	certs, err := loadCertificates(cfg)
+	if err != nil {
+		return err
+	}
+	watcher := newWatcher(log, nil, nil)
+	defer watcher.close()
+	watcher.watchCertificates(certs)
 	files, err := openFiles(log)
 	if err != nil {
 		return err
@@ -90,8 +93,7 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 	if err != nil {
 		return err
 	}
-	cert := new(certificate)
-	srv, err := openTopicd(cfg, cfg.Topics.StateRoot, false, shares.store, cert, log, nil)
+	srv, err := openTopicd(cfg, cfg.Topics.StateRoot, false, shares.store, certs.topicTLS(), log, nil)
 	if err != nil {
 		_ = lis.Close() // nothing was served
 		return err
@@ -121,7 +123,7 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 		case <-ctx.Done():
 			return nil
 		case again := <-reloads:
-			if err := cert.reload(again); err != nil {
+			if err := certs.reloadTopic(again); err != nil {
 				log.Error("the settings were not reloaded", slog.Any("error", err))
 				continue
 			}

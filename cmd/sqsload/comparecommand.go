@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +22,7 @@ type compareCommand struct {
 	loadFlags
 	Endpoint []string `placeholder:"NAME=URL" help:"An endpoint with a name, like a=http://127.0.0.1:9324."`
 	Server   []string `placeholder:"NAME=BINARY" help:"An sqsgate binary with a name, which is started and stopped, with its data beside it. With --endpoint there must be two sides; servers come first."`
+	TLS      string   `name:"tls" placeholder:"NAME" help:"Start the --server of this name with TLS and a throwaway certificate, to measure the cost of TLS."`
 	Rounds   int      `default:"5" help:"Rounds; in each the load is put on both, for the given duration."`
 }
 
@@ -32,21 +35,43 @@ func (c *compareCommand) Run(ctx context.Context, s *streams) (err error) {
 	if err := report.Writable(c.Report); err != nil {
 		return err
 	}
+	var tlsServerFlags []string
+	var tlsClient *tls.Config
+	if c.TLS != "" {
+		dir, err := os.MkdirTemp("", "sqsload-tls-")
+		if err != nil {
+			return fmt.Errorf("--tls: %w", err)
+		}
+		defer func() { _ = os.RemoveAll(dir) }() // the certificate is worthless afterwards
+		if tlsServerFlags, tlsClient, err = throwawayTLS(dir); err != nil {
+			return fmt.Errorf("--tls: %w", err)
+		}
+	}
 	var options [2]load.Options
 	for i, side := range sides {
 		url, pid := side.at, func() int { return c.PID }
+		flags, secure := []string{quotaOff}, side.name == c.TLS
+		if secure {
+			flags = append(flags, tlsServerFlags...)
+		}
 		if side.binary {
-			server, startErr := process.Start(ctx, side.at, filepath.Dir(side.at), quotaOff)
+			server, startErr := process.Start(ctx, side.at, filepath.Dir(side.at), flags...)
 			if startErr != nil {
 				return fmt.Errorf("%s: %w", side.name, startErr)
 			}
 			defer func() { err = errors.Join(err, server.Close()) }()
 			url, pid = server.Endpoint(), server.PID
 		}
+		if secure {
+			url = strings.Replace(url, "http://", "https://", 1)
+		}
 		if options[i], err = c.options(url); err != nil {
 			return usageError{err}
 		}
 		options[i].ServerPID = pid
+		if secure {
+			options[i].Endpoint = options[i].Endpoint.WithTLS(tlsClient)
+		}
 	}
 	out := report.NewComparison([2]string{sides[0].name, sides[1].name})
 	err = c.measure(ctx, s, options, out)
@@ -76,6 +101,9 @@ func (c *compareCommand) sides() (out []side, err error) {
 			return nil, fmt.Errorf("%q: want NAME=URL or NAME=BINARY", given)
 		}
 		out = append(out, side{name: name, at: at, binary: i < len(c.Server)})
+	}
+	if c.TLS != "" && !slices.ContainsFunc(out, func(s side) bool { return s.binary && s.name == c.TLS }) {
+		return nil, fmt.Errorf("--tls: no --server is called %q", c.TLS)
 	}
 	if out[0].name == out[1].name {
 		return nil, fmt.Errorf("both sides are called %q", out[0].name)

@@ -38,7 +38,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 	if err := report.Writable(c.Report); err != nil {
 		return err
 	}
-	partitions, err := c.connect(ctx, c.AllowRemote)
+	partitions, err := c.connect(ctx, c.AllowRemote, c.tlsFlags)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ type endpointFlag struct {
 // loadFlags are the flags of a load, whatever it is put on.
 type loadFlags struct {
 	viewFlags
+	tlsFlags
 	AllowRemote bool          `help:"Allow an endpoint that is not a loopback address."`
 	Sign        bool          `help:"Sign requests with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION."`
 	Scenario    load.Scenario `enum:"send,send-batch,life,life-batch,drain,backlog,hotkey,mixed" default:"life" help:"What each connection repeats: send; send-batch (tens); life (send, receive, delete); life-batch (the same in tens); drain (fill the queue first, then receive and delete in tens until it is empty); backlog (fill the queue first, then send ten and receive and delete twenty); hotkey (life on a FIFO queue, one group of which is hot and timed apart); mixed (send ten and receive and delete twenty, while others write and read the topic, --topic)."`
@@ -50,13 +51,17 @@ type loadFlags struct {
 }
 
 func (f *loadFlags) options(at string) (load.Options, error) {
+	clientTLS, err := f.clientTLS()
+	if err != nil {
+		return load.Options{}, err
+	}
 	var endpoints []sqs.Endpoint
 	for one := range strings.SplitSeq(at, ",") {
 		endpoint, err := sqs.ParseEndpoint(one, f.AllowRemote)
 		if err != nil {
 			return load.Options{}, err
 		}
-		endpoints = append(endpoints, endpoint)
+		endpoints = append(endpoints, endpoint.WithTLS(clientTLS))
 	}
 	o := load.Options{
 		Endpoint: endpoints[0], Others: endpoints[1:], Scenario: f.Scenario, Connections: f.Connections, BodyBytes: f.Body.most, BodyLeast: f.Body.least,
@@ -68,7 +73,6 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 		o.Wait = -1 // the zero value means the default
 	}
 	if f.Sign {
-		var err error
 		if o.Signer, err = sqs.NewSigner(os.Getenv); err != nil {
 			return load.Options{}, err
 		}
@@ -102,7 +106,7 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 	if o.Instance, o.Instances, err = instance(c.Instance); err != nil {
 		return usageError{err}
 	}
-	partitions, err := c.connect(ctx, c.AllowRemote)
+	partitions, err := c.connect(ctx, c.AllowRemote, c.tlsFlags)
 	if err != nil {
 		return err
 	}

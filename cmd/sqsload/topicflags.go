@@ -16,7 +16,7 @@ import (
 // topicFlags say where the partitions of the queue can be read.
 type topicFlags struct {
 	Topic        string `placeholder:"ADDRESS" help:"Topic API to read the queue's partitions from, grpc[s]://host:port/database. Default: as --admin says."`
-	Admin        string `name:"admin" placeholder:"URL" help:"Admin port of the gateway to read the partitions from where --topic is not given: http://host:port. Default: partitions are not shown."`
+	Admin        string `name:"admin" placeholder:"URL" help:"Admin port of the gateway to read the partitions from where --topic is not given: http[s]://host:port. Default: partitions are not shown."`
 	AdminToken   string `name:"admin-token-file" type:"path" placeholder:"FILE" help:"File that holds the token of the admin port."`
 	Root         string `name:"topic-root" placeholder:"PATH" help:"Directory of the queues' topics, relative to the database, as in --queue-root of the gateway."`
 	Consumer     string `name:"topic-consumer" placeholder:"NAME" help:"Consumer that makes a topic a queue. Default: the one that gateways make."`
@@ -35,12 +35,16 @@ type partitions interface {
 }
 
 // connect returns nil where no place is named.
-func (f *topicFlags) connect(ctx context.Context, remote bool) (partitions, error) {
+func (f *topicFlags) connect(ctx context.Context, remote bool, secure tlsFlags) (partitions, error) {
 	if f.Topic == "" {
 		if f.Admin == "" {
 			return nil, nil
 		}
-		return admin.Connect(ctx, admin.Options{URL: f.Admin, AllowRemote: remote, TokenFile: f.AdminToken})
+		clientTLS, err := secure.clientTLS()
+		if err != nil {
+			return nil, err
+		}
+		return admin.Connect(ctx, admin.Options{URL: f.Admin, AllowRemote: remote, TokenFile: f.AdminToken, TLS: clientTLS})
 	}
 	o := topic.Options{
 		Connection: ydb.Options{

@@ -11,6 +11,8 @@ import (
 	"github.com/gorilla/mux"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"sqsgate/internal/audit"
 )
 
 // Options is what the admin port shows. The zero value has no metrics, no
@@ -33,6 +35,11 @@ type Options struct {
 	// Token is asked for by all but /healthz and /readyz, and the reasons that /readyz
 	// gives; "" = not at all.
 	Token string
+	// ClientCertificate requires a verified TLS client certificate wherever Token is required. If
+	// both are set, a request needs both.
+	ClientCertificate bool
+	// Audit receives denials and requests that can change something; nil discards them.
+	Audit *audit.Log
 	// Local reports whether the port is of the loopback alone: then a request without a token
 	// has to name this machine as its host.
 	Local  bool

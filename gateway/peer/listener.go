@@ -17,12 +17,20 @@ type listener struct {
 // Accept closes what is too much and goes on: a client that is refused learns so at
 // once, and does not wait in the listener's backlog behind idle ones.
 func (l *listener) Accept() (net.Conn, error) {
+	c, err := l.accept()
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+func (l *listener) accept() (*conn, error) {
 	for {
 		c, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		if own := (&conn{Conn: c, table: l.table}); l.table.add(own) {
+		if own := (&conn{Conn: c, socket: c, table: l.table}); l.table.add(own) {
 			return own, nil
 		}
 		_ = c.Close() // nothing was said
@@ -31,7 +39,8 @@ func (l *listener) Accept() (net.Conn, error) {
 
 // conn is one connection of a peer.
 type conn struct {
-	net.Conn
+	net.Conn  // socket, or the TLS session on it
+	socket    net.Conn
 	table     *Table
 	peer      *Peer
 	known     atomic.Bool

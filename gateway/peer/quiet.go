@@ -14,7 +14,7 @@ const quietPoll = 5 * time.Millisecond
 
 // ConnState is that of an http.Server on a Listener of a Table. AwaitQuiet and Unwatched need it.
 func ConnState(c net.Conn, state http.ConnState) {
-	own, ok := c.(*conn)
+	own, ok := unwrap(c)
 	if !ok {
 		return
 	}

@@ -123,7 +123,7 @@ func (t *Table) makeRoom() bool {
 	c, _ := oldest.Value.(*conn) // the list has no others
 	t.refused.Inc()
 	t.forget(c)
-	_ = c.Conn.Close() // its server sees that
+	_ = c.socket.Close() // its server sees that
 	return true
 }
 
@@ -187,7 +187,7 @@ type contextKey struct{}
 
 // ConnContext is that of an http.Server on a Listener of a Table.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
-	if own, ok := c.(*conn); ok {
+	if own, ok := unwrap(c); ok {
 		return context.WithValue(ctx, contextKey{}, own)
 	}
 	return ctx

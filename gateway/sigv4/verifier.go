@@ -16,6 +16,8 @@ import (
 // Options of a Verifier. Keys are required.
 type Options struct {
 	Keys []Key
+	// AllowNoKeys accepts an empty list of keys. Such a Verifier rejects every request.
+	AllowNoKeys bool
 	// Region that requests have to be signed for. Default any: clients of a server
 	// of one's own sign for whatever region they are set to.
 	Region string
@@ -37,7 +39,7 @@ func (o Options) withDefaults() Options {
 }
 
 func (o Options) validate() error {
-	if len(o.Keys) == 0 {
+	if len(o.Keys) == 0 && !o.AllowNoKeys {
 		return errors.New("sigv4: there are no keys")
 	}
 	if o.MaxSkew < 0 || o.CachedKeys < 0 {

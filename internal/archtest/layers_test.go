@@ -20,7 +20,7 @@ type layer struct {
 var layers = []layer{
 	{"cmd/sqsgate", []string{"config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
 	{"cmd/sqsimport", []string{"gateway/api", "internal/migrate"}, "a client of two SQS endpoints"},
-	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/ydb"}, "a client of any SQS and Topic API server"},
+	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/testca", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
@@ -34,6 +34,9 @@ var layers = []layer{
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
 	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
 	{"internal/migrate", []string{"gateway/api", "internal/human"}, "translates the configuration of other servers"},
+	{"internal/audit", nil, "a leaf"},
+	{"internal/certs", nil, "a leaf"},
+	{"internal/testca", nil, "a leaf"},
 	{"internal/human", nil, "a leaf"},
 	{"internal/ondemand", nil, "a leaf"},
 	{"internal/packed", nil, "a leaf"},

@@ -145,7 +145,7 @@ func TestReopen(t *testing.T) {
 		l.Reopen()
 		synctest.Wait()
 		l.Record(Event{Action: "old", Outcome: Success, Resource: "a\n{\"action\":\"forged\"}\xff"})
-		synctest.Wait()
+		advance(tick)
 		if l.Err() == nil {
 			t.Error("the failure to reopen is not reported")
 		}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,9 +29,10 @@ const (
 
 // Options say where the admin port is.
 type Options struct {
-	URL         string // http[s]://host:port
-	AllowRemote bool   // false: it must be a loopback address
-	TokenFile   string // file with the admin token; "" = none
+	URL         string      // http[s]://host:port
+	AllowRemote bool        // false: it must be a loopback address
+	TokenFile   string      // file with the admin token; "" = none
+	TLS         *tls.Config // for https; nil = the defaults
 }
 
 // Connection asks one gateway.
@@ -47,6 +49,7 @@ func Connect(ctx context.Context, o Options) (*Connection, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--admin: %w", err)
 	}
+	endpoint = endpoint.WithTLS(o.TLS)
 	c := &Connection{base: endpoint.String(), client: &http.Client{
 		Transport: &http.Transport{
 			DialContext:     func(ctx context.Context, _, _ string) (net.Conn, error) { return endpoint.Dial(ctx) },

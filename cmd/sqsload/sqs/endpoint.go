@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -20,7 +21,8 @@ type Endpoint struct {
 	host    string // as the Host header has it
 	address string // host:port
 	tls     bool
-	remote  bool // other machines are allowed
+	remote  bool        // other machines are allowed
+	config  *tls.Config // nil: the system's roots and no client certificate
 
 	through func(context.Context) (net.Conn, error) // nil: the network
 }
@@ -28,6 +30,12 @@ type Endpoint struct {
 // Through returns the endpoint reached by connections that dial makes.
 func (e Endpoint) Through(dial func(context.Context) (net.Conn, error)) Endpoint {
 	e.through = dial
+	return e
+}
+
+// WithTLS returns the endpoint with the configuration that is used if its scheme is https.
+func (e Endpoint) WithTLS(config *tls.Config) Endpoint {
+	e.config = config
 	return e
 }
 
@@ -85,7 +93,9 @@ func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
 		dialer.Control = OnlyLoopback
 	}
 	if e.tls {
-		secure := tls.Dialer{NetDialer: &dialer, Config: &tls.Config{NextProtos: []string{"http/1.1"}}}
+		config := cmp.Or(e.config.Clone(), new(tls.Config))
+		config.NextProtos = []string{"http/1.1"}
+		secure := tls.Dialer{NetDialer: &dialer, Config: config}
 		return secure.DialContext(ctx, "tcp", e.address)
 	}
 	return dialer.DialContext(ctx, "tcp", e.address)

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"sqsgate/config"
+)
+
+// keysCommand manages the file of --auth-keys-file. Running gateways pick up its changes.
+type keysCommand struct {
+	Add    keysAddCommand    `cmd:"" help:"Generate an access key, add it to the file and print it. The file is created if it does not exist."`
+	List   keysListCommand   `cmd:"" help:"List the access keys without their secrets."`
+	Revoke keysRevokeCommand `cmd:"" help:"Remove an access key from the file."`
+}
+
+// keysFileFlag has the name of the server's flag, so that the same variable sets both.
+type keysFileFlag struct {
+	File string `name:"auth-keys-file" aliases:"file" short:"f" required:"" placeholder:"FILE" help:"Keys file."`
+}
+
+// keysAddCommand does not split its lists at commas: that would turn --queue="$UNSET" into no
+// restriction at all.
+type keysAddCommand struct {
+	keysFileFlag
+	ID                string       `name:"id" help:"Access key ID. Default: a random one."`
+	Principal         string       `name:"principal" help:"Name of the key's holder in logs and in SenderId. Default: the ID."`
+	Queues            []string     `name:"queue" sep:"none" placeholder:"PREFIX" help:"Allow queues whose names start with this prefix; repeatable. Default: all queues."`
+	Actions           []string     `name:"action" sep:"none" placeholder:"ACTION" help:"Allow this SQS action; repeatable. Default: all actions."`
+	RequestsPerSecond int          `name:"requests-per-second" placeholder:"N" help:"Request rate limit. Default: none."`
+	RequestBytes      config.Bytes `name:"request-bytes" placeholder:"SIZE" help:"Limit on the total size of request bodies in flight. Default: none."`
+	MaxQueues         int          `name:"max-queues" placeholder:"N" help:"Reject CreateQueue once this many allowed queues exist. Default: no limit."`
+}
+
+// Run adds a key and prints it in the form of an environment file.
+func (c *keysAddCommand) Run(ctx context.Context, p *process) error {
+	key := config.Key{
+		AccessKeyID: cmp.Or(c.ID, "AKIA"+rand.Text()[:16]), Secret: config.Secret((rand.Text() + rand.Text())[:40]),
+		Principal: c.Principal, Queues: c.Queues, Actions: c.Actions,
+		Limits: config.KeyLimits{RequestsPerSecond: c.RequestsPerSecond, RequestBytes: c.RequestBytes, Queues: c.MaxQueues},
+	}
+	if err := editKeysFile(ctx, c.File, true, func(f *config.KeysFile) error { return f.Add(key) }); err != nil {
+		return err
+	}
+	if _, err := fmt.Fprintf(p.stdout, "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key.AccessKeyID, string(key.Secret)); err != nil {
+		return fmt.Errorf("key %s was added but could not be printed; revoke it: %w", key.AccessKeyID, err)
+	}
+	_, _ = fmt.Fprintf(p.stderr, "Added %s (%s). The secret is not shown again.\n", key.AccessKeyID, describeKey(key)) // only a hint
+	return nil
+}
+
+type keysListCommand struct{ keysFileFlag }
+
+// Run prints the keys as a table.
+func (c *keysListCommand) Run(p *process) error {
+	file, err := openKeysFile(c.File)
+	if err != nil {
+		return fmt.Errorf("%s: %w", c.File, err)
+	}
+	out := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+	_, _ = fmt.Fprintln(out, "ACCESS KEY ID\tPRINCIPAL\tQUEUES\tACTIONS\tLIMITS") // Flush returns the error
+	for _, k := range file.Keys() {
+		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n", k.AccessKeyID, cmp.Or(k.Principal, k.AccessKeyID), listOrAll(k.Queues), listOrAll(k.Actions), describeLimits(k.Limits))
+	}
+	return out.Flush()
+}
+
+type keysRevokeCommand struct {
+	keysFileFlag
+	ID string `arg:"" name:"id" help:"Access key ID."`
+}
+
+// Run removes a key.
+func (c *keysRevokeCommand) Run(ctx context.Context, p *process) error {
+	err := editKeysFile(ctx, c.File, false, func(f *config.KeysFile) error {
+		if !f.Remove(c.ID) {
+			return fmt.Errorf("there is no key %q", c.ID)
+		}
+		return nil
+	})
+	if err == nil {
+		_, err = fmt.Fprintf(p.stdout, "Revoked %s.\n", c.ID)
+	}
+	return err
+}
+
+// describeKey summarizes a key's holder and permissions.
+func describeKey(k config.Key) string {
+	return fmt.Sprintf("principal %s, queues %s, actions %s", cmp.Or(k.Principal, k.AccessKeyID), listOrAll(k.Queues), listOrAll(k.Actions))
+}
+
+func listOrAll(list []string) string {
+	if list == nil {
+		return "*"
+	}
+	return quoted(strings.Join(list, ","))
+}
+
+func describeLimits(l config.KeyLimits) string {
+	var parts []string
+	if l.RequestsPerSecond > 0 {
+		parts = append(parts, fmt.Sprint("requests_per_second=", l.RequestsPerSecond))
+	}
+	if l.RequestBytes > 0 {
+		parts = append(parts, "request_bytes="+l.RequestBytes.String())
+	}
+	if l.Queues > 0 {
+		parts = append(parts, fmt.Sprint("queues=", l.Queues))
+	}
+	return cmp.Or(strings.Join(parts, ","), "-")
+}

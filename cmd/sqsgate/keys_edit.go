@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"sqsgate/config"
+	"sqsgate/internal/retry"
+)
+
+// lockTimeout bounds the wait for other commands that edit a keys file.
+const lockTimeout = 30 * time.Second
+
+func openKeysFile(path string) (*config.KeysFile, error) {
+	raw, err := config.ReadKeysFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return config.ParseKeysFile(raw)
+}
+
+// editKeysFile applies an edit and replaces the file atomically and durably. Concurrent edits take
+// turns. With create, a missing file counts as one without keys.
+func editKeysFile(ctx context.Context, path string, create bool, edit func(*config.KeysFile) error) (err error) {
+	defer func(given string) {
+		if err != nil {
+			err = fmt.Errorf("%s: %w", given, err)
+		}
+	}(path)
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target // replace the target and keep the link
+	}
+	// The lock is on the directory, because the file itself is replaced.
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = dir.Close() }() // releases the lock
+	if err := lockExclusive(ctx, dir); err != nil {
+		return err
+	}
+	file, err := openKeysFile(path)
+	if create && errors.Is(err, fs.ErrNotExist) {
+		file, err = config.NewKeysFile(), nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := edit(file); err != nil {
+		return err
+	}
+	raw, err := file.Encode()
+	if err != nil {
+		return err
+	}
+	if err := replaceSecretFile(path, raw); err != nil {
+		return err
+	}
+	return dir.Sync()
+}
+
+func lockExclusive(ctx context.Context, f *os.File) error {
+	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
+	defer cancel()
+	for {
+		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, syscall.EWOULDBLOCK) || !retry.Wait(ctx, 10*time.Millisecond, nil) {
+			return fmt.Errorf("cannot lock the directory %s against other edits: %w", f.Name(), err)
+		}
+	}
+}
+
+// replaceSecretFile renames a new file of mode 0600 over path. It keeps the previous owner, so that
+// an edit by root leaves the file readable for the server.
+func replaceSecretFile(path string, content []byte) (err error) {
+	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			_ = os.Remove(tmp.Name()) // the first error is the cause
+		}
+	}()
+	_, err = tmp.Write(content)
+	if err := errors.Join(err, copyOwner(tmp, path), tmp.Sync(), tmp.Close()); err != nil {
+		return err
+	}
+	return os.Rename(tmp.Name(), path)
+}
+
+func copyOwner(to *os.File, from string) error {
+	var old syscall.Stat_t
+	if err := syscall.Stat(from, &old); err != nil || int(old.Uid) == os.Geteuid() {
+		return nil // the file is new, or already belongs to this user
+	}
+	return to.Chown(int(old.Uid), int(old.Gid))
+}

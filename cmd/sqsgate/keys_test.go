@@ -1,0 +1,74 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"sqsgate/config"
+)
+
+// command runs sqsgate in this process and returns its exit status and all its output.
+func command(t *testing.T, args ...string) (int, string) {
+	var out bytes.Buffer
+	status := run(t.Context(), args, nil, &out, &out)
+	return status, out.String()
+}
+
+func TestConcurrentKeyEdits(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path := filepath.Join(dir, "keys.yaml")
+	outputs := make([]string, 8)
+	var all sync.WaitGroup
+	for i := range outputs {
+		all.Go(func() { _, outputs[i] = command(t, "keys", "add", "--file", path, "--queue", "orders-") })
+	}
+	all.Wait()
+	file, err := openKeysFile(path)
+	if err != nil || len(file.Keys()) != len(outputs) {
+		t.Fatalf("%v; output: %v", err, outputs)
+	}
+	_, list := command(t, "keys", "list", "--file", path)
+	for _, k := range file.Keys() {
+		printed := "AWS_ACCESS_KEY_ID=" + k.AccessKeyID + "\nAWS_SECRET_ACCESS_KEY=" + string(k.Secret) + "\n"
+		if !strings.Contains(strings.Join(outputs, ""), printed) || !strings.Contains(list, k.AccessKeyID) || strings.Contains(list, string(k.Secret)) {
+			t.Errorf("key %s: add printed %v, list printed %s", k.AccessKeyID, outputs, list)
+		}
+		all.Go(func() { command(t, "keys", "revoke", "--file", path, k.AccessKeyID) })
+	}
+	all.Wait()
+	keys, err := loadKeys(config.Config{Gateway: config.Gateway{Auth: config.Auth{Mode: config.AuthSigV4, KeysFile: path}}})
+	if err != nil || len(keys.current.all) != 0 || keys.current.verifier == nil {
+		t.Errorf("a file without keys must load and still require signatures: %v", err)
+	}
+	entries, _ := os.ReadDir(dir)
+	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 || len(entries) != 1 {
+		t.Errorf("%v, %v, directory %v", info, err, entries)
+	}
+}
+
+func TestRejectedKeyEditsChangeNothing(t *testing.T) {
+	t.Parallel()
+	const valid = "keys: [{access_key_id: A, secret: hush}]\n...\n"
+	for _, c := range []struct{ file, args, want string }{
+		{valid, "add --id=A", "twice"},
+		{valid, "add --queue=", "empty name"},
+		{valid, "add --action=", "not known"},
+		{valid, "add --action=Send", "not known"},
+		{valid, "revoke B", `no key "B"`},
+		{"keys: [{access_key_id: A, secret: hush}]\n", "add", "incomplete"},
+	} {
+		path := filepath.Join(t.TempDir(), "keys.yaml")
+		if err := os.WriteFile(path, []byte(c.file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		status, out := command(t, append(strings.Fields("keys "+c.args), "--file", path)...)
+		if after, _ := os.ReadFile(path); status == 0 || !strings.Contains(out, c.want) || !strings.Contains(out, path) || string(after) != c.file {
+			t.Errorf("%s: status %d, output %q, file %q", c.args, status, out, after)
+		}
+	}
+}

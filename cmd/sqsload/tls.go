@@ -1,0 +1,27 @@
+package main
+
+import (
+	"crypto/tls"
+	"path/filepath"
+
+	"sqsgate/internal/certs"
+	"sqsgate/internal/testca"
+)
+
+// tlsFlags apply to every https:// address of a command.
+type tlsFlags struct {
+	TrustFile string `name:"ca-file" type:"path" placeholder:"FILE" help:"PEM CA certificates to trust for https:// addresses. Default: those of the system."`
+	CertFile  string `name:"cert-file" type:"path" placeholder:"FILE" help:"PEM client certificate for https:// addresses."`
+	KeyFile   string `name:"key-file" type:"path" placeholder:"FILE" help:"PEM private key of --cert-file."`
+}
+
+func (f tlsFlags) clientTLS() (*tls.Config, error) {
+	return certs.Client(certs.Files{CA: f.TrustFile, Cert: f.CertFile, Key: f.KeyFile})
+}
+
+// throwawayTLS writes a new certificate into dir. It returns the flags that make a server use it and
+// the configuration of a client that trusts it.
+func throwawayTLS(dir string) (serverFlags []string, client *tls.Config, err error) {
+	ca, cert, key := testca.New(), filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")
+	return []string{"--sqs-tls-cert=" + cert, "--sqs-tls-key=" + key}, ca.Client(), ca.Issue("sqsload").Write(cert, key)
+}

@@ -1,0 +1,167 @@
+package config
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// endMarker is YAML's end of a document. A keys file must end with it, because most prefixes of a
+// YAML file are valid, and a key that is cut off before its restrictions may do everything.
+const endMarker = "..."
+
+// KeysFile is the parsed file of --auth-keys-file. Edits keep its comments. Its errors never contain
+// a secret.
+type KeysFile struct {
+	keys Keys
+	doc  *yaml.Node
+	list *yaml.Node // the sequence in doc, with one item for each of keys
+}
+
+// NewKeysFile returns a file without keys.
+func NewKeysFile() *KeysFile {
+	list := &yaml.Node{Kind: yaml.SequenceNode}
+	return &KeysFile{list: list, doc: &yaml.Node{
+		Kind: yaml.MappingNode, Content: []*yaml.Node{scalar("keys"), list},
+		HeadComment: `Access keys of sqsgate. The last line must be "...", which marks the file as complete.`,
+	}}
+}
+
+// ReadKeysFile returns the contents of a keys file, which must be a regular file of bounded size.
+func ReadKeysFile(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return nil, err
+	case !info.Mode().IsRegular():
+		return nil, errors.New("not a regular file")
+	case info.Size() > maxFileBytes:
+		return nil, fmt.Errorf("the file is larger than %s", Bytes(maxFileBytes))
+	}
+	return os.ReadFile(path)
+}
+
+// ParseKeysFile parses and validates a keys file: a mapping with the list "keys", either as JSON or
+// as YAML that ends with the line "...".
+func ParseKeysFile(raw []byte) (*KeysFile, error) {
+	if json.Valid(raw) {
+		raw = yamlOfJSON(raw)
+	} else if !bytes.HasSuffix(bytes.TrimRight(raw, " \t\r\n"), []byte("\n"+endMarker)) {
+		return nil, fmt.Errorf("the file is incomplete or not a keys file: want YAML whose last line is %q, or JSON", endMarker)
+	}
+	f := &KeysFile{doc: new(yaml.Node)}
+	dec := yaml.NewDecoder(bytes.NewReader(raw))
+	if err := dec.Decode(f.doc); err != nil {
+		// The parser's message can quote the file, so only its line number is kept.
+		return nil, fmt.Errorf("%sinvalid YAML", regexp.MustCompile(`line \d+: `).FindString(err.Error()))
+	}
+	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
+		return nil, errors.New("more than one YAML document")
+	}
+	err := eachKey(f.doc.Content[0], "a mapping with the list keys", func(name, value *yaml.Node) error {
+		if name.Value != "keys" {
+			return unknownField(name)
+		}
+		f.list = value
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if f.list == nil || f.list.Kind != yaml.SequenceNode {
+		return nil, errors.New(`want a list of keys; a file without keys has "keys: []"`)
+	}
+	for _, item := range f.list.Content {
+		key, err := decodeKey(resolveAlias(item))
+		if err != nil {
+			return nil, err
+		}
+		f.keys = append(f.keys, key)
+	}
+	if err := f.keys.validate(); err != nil {
+		return nil, withoutSetting(err)
+	}
+	return f, nil
+}
+
+// yamlOfJSON replaces the escape \/, which some JSON encoders write and the YAML parser rejects.
+func yamlOfJSON(raw []byte) []byte {
+	return regexp.MustCompile(`\\.`).ReplaceAllFunc(raw, func(escape []byte) []byte {
+		if escape[1] == '/' {
+			return escape[1:]
+		}
+		return escape
+	})
+}
+
+// withoutSetting turns an error about auth.keys into one that names only the key.
+func withoutSetting(err error) error {
+	if bad, ok := errors.AsType[*Error](err); ok {
+		return fmt.Errorf("key %q: %w", bad.Value, bad.Err)
+	}
+	return err
+}
+
+// Keys returns the keys as the file has them, without reading secret_file and secret_env.
+func (f *KeysFile) Keys() Keys { return slices.Clone(f.keys) }
+
+// Resolved returns the keys with all their secrets.
+func (f *KeysFile) Resolved() (Keys, error) {
+	a, err := Auth{Mode: AuthSigV4, Keys: f.keys}.resolved()
+	return a.Keys, withoutSetting(err)
+}
+
+// Add validates a key and appends it.
+func (f *KeysFile) Add(key Key) error {
+	keys := append(f.Keys(), key)
+	if err := keys.validate(); err != nil {
+		return withoutSetting(err)
+	}
+	item := key.yaml(string(key.Secret))
+	item.Content[1].LineComment = "" // it would be wrong after an edit
+	f.keys, f.list.Content, f.list.Style = keys, append(f.list.Content, item), 0
+	return nil
+}
+
+// Remove removes a key and reports whether the file had it.
+func (f *KeysFile) Remove(accessKeyID string) bool {
+	i := slices.IndexFunc(f.keys, func(k Key) bool { return k.AccessKeyID == accessKeyID })
+	if i < 0 {
+		return false
+	}
+	f.keys, f.list.Content = slices.Delete(f.keys, i, i+1), slices.Delete(f.list.Content, i, i+1)
+	expandAliases(f.list) // their anchors may have been in the removed key
+	return true
+}
+
+func expandAliases(n *yaml.Node) {
+	for i, child := range n.Content {
+		if child.Kind == yaml.AliasNode {
+			n.Content[i] = new(*child.Alias)
+			n.Content[i].Anchor = ""
+		}
+		expandAliases(n.Content[i])
+	}
+}
+
+// Encode returns the file as YAML, including its secrets.
+func (f *KeysFile) Encode() ([]byte, error) {
+	var b bytes.Buffer
+	enc := yaml.NewEncoder(&b)
+	enc.SetIndent(2)
+	if err := errors.Join(enc.Encode(f.doc), enc.Close()); err != nil {
+		return nil, fmt.Errorf("encoding the keys: %w", err)
+	}
+	b.WriteString(endMarker + "\n")
+	if _, err := ParseKeysFile(b.Bytes()); err != nil {
+		return nil, fmt.Errorf("the edited file would be invalid: %w", err)
+	}
+	return b.Bytes(), nil
+}

@@ -1,0 +1,51 @@
+package admin
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sqsgate/internal/audit"
+)
+
+func TestCredentialsAndAudit(t *testing.T) {
+	const token = "hush-0123456789abcdef"
+	verified := &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{}}}}
+	for _, c := range []struct {
+		method, token string
+		tls           *tls.ConnectionState
+		status        int
+		record        string
+	}{
+		{http.MethodGet, token, verified, http.StatusOK, ""},
+		{http.MethodGet, token, &tls.ConnectionState{}, http.StatusForbidden, `"outcome":"denied","reason":"missing client certificate","resource":"/metrics"`},
+		{http.MethodGet, "hush-wrong", verified, http.StatusUnauthorized, `"outcome":"denied","reason":"missing or wrong token"`},
+		{http.MethodPost, token, verified, http.StatusMethodNotAllowed, `"action":"POST","outcome":"failure","reason":"status 405","resource":"/metrics","principal":"admin-token"`},
+	} {
+		path := filepath.Join(t.TempDir(), "audit.log")
+		log, err := audit.Open(audit.Options{Path: path})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h, err := New(Options{Token: token, ClientCertificate: true, Audit: log})
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, r := httptest.NewRecorder(), httptest.NewRequest(c.method, "/metrics?token=hush", nil)
+		r.TLS = c.tls
+		r.Header.Set("Authorization", "Bearer "+c.token)
+		h.ServeHTTP(w, r)
+		if err := log.Close(); err != nil {
+			t.Fatal(err)
+		}
+		raw, _ := os.ReadFile(path)
+		if got := string(raw); w.Code != c.status || !strings.Contains(got, c.record) || (got == "") != (c.record == "") || strings.Contains(got, "hush") {
+			t.Errorf("status %d and log %q, want %d and %q", w.Code, got, c.status, c.record)
+		}
+	}
+}

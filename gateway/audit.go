@@ -1,0 +1,117 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/sigv4"
+	"sqsgate/internal/audit"
+)
+
+// isAdministrative reports whether every call of an action belongs in the audit log.
+func isAdministrative(action string) bool {
+	switch action {
+	case "CreateQueue", "DeleteQueue", "PurgeQueue", "SetQueueAttributes", "TagQueue", "UntagQueue",
+		"AddPermission", "RemovePermission", "StartMessageMoveTask", "CancelMessageMoveTask":
+		return true
+	}
+	return false
+}
+
+// isDenial reports whether a request failed authentication or authorization.
+func isDenial(err error) bool {
+	return err != nil && slices.Contains([]api.Kind{
+		api.AccessDenied, api.SignatureDoesNotMatch, api.MissingAuthenticationToken, api.IncompleteSignature, api.InvalidClientTokenID,
+	}, outward(err).Kind)
+}
+
+// auditRequest records a finished request if it was denied or administrative.
+func (s *Server) auditRequest(r *http.Request, e *event) {
+	denied := isDenial(e.cause)
+	if !denied && !isAdministrative(e.action) {
+		return
+	}
+	record := s.auditEvent(r, e)
+	record.Action, record.Resource, record.Detail = e.action, cmp.Or(e.queue, e.target), detailOf(e.change)
+	// Error messages can quote the request, so only the code is recorded.
+	record.Reason = e.code
+	switch {
+	case denied:
+		record.Outcome = audit.Denied
+	case e.status != http.StatusOK:
+		record.Outcome = audit.Failure
+	}
+	if record.Action == "" { // denied before the body was decoded
+		if action := strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS."); s.routes[action].run != nil {
+			record.Action = action
+		}
+	}
+	if bad, ok := errors.AsType[*sigv4.Error](e.cause); ok && bad.Reason == sigv4.UnknownKey {
+		record.AccessKeyID = maskUnknownKey(record.AccessKeyID)
+	}
+	s.opts.Audit.Record(record)
+}
+
+// auditAutoCreate records a queue that a request created implicitly.
+func (s *Server) auditAutoCreate(c *call, name string) {
+	if s.opts.Audit == nil {
+		return
+	}
+	record := s.auditEvent(c.request, c.event)
+	record.Action, record.Resource, record.Detail = "CreateQueue", name, "created automatically by "+c.event.action
+	s.opts.Audit.Record(record)
+}
+
+// auditEvent returns a successful event that identifies the caller.
+func (s *Server) auditEvent(r *http.Request, e *event) audit.Event {
+	record := audit.FromRequest("sqs", r)
+	record.Outcome, record.RequestID, record.Principal = audit.Success, e.requestID, e.principal
+	if s.callers.Load() != nil {
+		record.AccessKeyID = sigv4.AccessKeyID(r)
+	}
+	if values := r.Header["X-Forwarded-For"]; len(values) > 0 && s.believes(r) {
+		// The proxy appends the last address. The client controls the others.
+		last := values[len(values)-1]
+		if address, err := netip.ParseAddr(strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])); err == nil {
+			record.ForwardedFor = address.WithZone("").String()
+		}
+	}
+	return record
+}
+
+// maskUnknownKey shortens an unknown access key ID unless it has the form of an AWS ID, because a
+// client that has swapped its ID and its secret sends the secret in this place.
+func maskUnknownKey(id string) string {
+	if len(id) <= 20 && strings.HasPrefix(id, "AKIA") {
+		return id
+	}
+	return id[:min(4, len(id)/4)] + "..."
+}
+
+// detailOf names what a request changes. Values are left out, because tags and policies are free text.
+func detailOf(request any) string {
+	names := func(m map[string]string) string { return strings.Join(slices.Sorted(maps.Keys(m)), ",") }
+	switch r := request.(type) {
+	case *api.CreateQueueRequest:
+		return names(r.Attributes)
+	case *api.SetQueueAttributesRequest:
+		return names(r.Attributes)
+	case *api.TagQueueRequest:
+		return names(r.Tags)
+	case *api.UntagQueueRequest:
+		return strings.Join(r.Keys, ",")
+	case *api.AddPermissionRequest:
+		return r.Label
+	case *api.RemovePermissionRequest:
+		return r.Label
+	case *api.StartMoveTaskRequest:
+		return r.DestinationARN
+	}
+	return ""
+}

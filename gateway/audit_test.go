@@ -1,0 +1,78 @@
+package gateway_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/gateway"
+	"sqsgate/internal/audit"
+)
+
+func TestAuditRecordsChangesAndDenials(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "audit.log")
+	log, err := audit.Open(audit.Options{Path: path})
+	must(t, err)
+	s := authStack(t, func(o *gateway.Options) {
+		o.Audit, o.AutoCreateQueues, o.Forwarders = log, true, []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}
+	})
+	// Calling the handler makes sure that a record is queued before the next request starts.
+	callFrom := func(source, id, action string, params object) {
+		r := s.request(action, params)
+		if id != "" {
+			r = s.as(id, r, time.Now())
+		}
+		r.RemoteAddr, r.RequestURI = source, "/"
+		r.Header.Set("X-Forwarded-For", "198.51.100.1, 198.51.100.2")
+		s.handler.ServeHTTP(httptest.NewRecorder(), r.WithContext(t.Context()))
+	}
+	call := func(id, action string, params object) { callFrom("192.0.2.9:1", id, action, params) }
+	call("ADMIN", "CreateQueue", object{"QueueName": "q", "Attributes": object{"DelaySeconds": "1"}})
+	call("ADMIN", "SendMessage", object{"QueueUrl": "q", "MessageBody": "hush"})
+	call("ADMIN", "ListQueues", object{})
+	call("ADMIN", "TagQueue", object{"QueueUrl": "q", "Tags": object{"team": "hush"}})
+	call("ADMIN", "PurgeQueue", object{"QueueUrl": "q"})
+	call("ADMIN", "DeleteQueue", object{"QueueUrl": "missing"})
+	call("ADMIN", "SendMessage", object{"QueueUrl": "new", "MessageBody": "hush"})
+	call("ORDERS", "SendMessage", object{"QueueUrl": "q", "MessageBody": "hush"})
+	call("SENDER", "DeleteQueue", object{"QueueUrl": "q"})
+	call("hush-a-secret-in-place-of-an-id", "ListQueues", object{})
+	callFrom("192.0.2.1:1", "", "ListQueues", object{})
+	s.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/?X-Amz-Algorithm=hush", nil))
+	must(t, log.Close())
+
+	raw, err := os.ReadFile(path)
+	must(t, err)
+	var got []string
+	for line := range strings.Lines(string(raw)) {
+		var e audit.Event
+		must(t, json.Unmarshal([]byte(line), &e))
+		if e.Port != "sqs" || e.Source == "" || e.RequestID == "" {
+			t.Errorf("incomplete record: %s", line)
+		}
+		got = append(got, strings.Join([]string{e.Action, string(e.Outcome), e.Resource, e.Detail, e.Principal, e.AccessKeyID, e.ForwardedFor, e.Reason}, "|"))
+	}
+	if diff := cmp.Diff([]string{
+		"CreateQueue|success|q|DelaySeconds|root|ADMIN||",
+		"TagQueue|success|q|team|root|ADMIN||",
+		"PurgeQueue|success|q||root|ADMIN||",
+		"DeleteQueue|failure|missing||root|ADMIN||AWS.SimpleQueueService.NonExistentQueue",
+		"CreateQueue|success|new|created automatically by SendMessage|root|ADMIN||",
+		"SendMessage|denied|q||shop|ORDERS||AccessDenied",
+		"DeleteQueue|denied|||SENDER|SENDER||AccessDenied",
+		"ListQueues|denied||||hush...||InvalidClientTokenId",
+		"ListQueues|denied|||||198.51.100.2|MissingAuthenticationToken",
+		"|denied||||||IncompleteSignature",
+	}, got); diff != "" {
+		t.Errorf("records (-want +got):\n%s", diff)
+	}
+}
