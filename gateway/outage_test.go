@@ -57,10 +57,10 @@ func TestLongPollReportsOutage(t *testing.T) {
 					m.topics.mend()
 				}
 				<-time.After(10 * time.Second)
-				at.call("ReceiveMessage", poll)
 				if err := at.edge.Unserved(); err != nil {
 					t.Errorf("unserved after the outage: %v", err)
 				}
+				at.call("ReceiveMessage", poll)
 			})
 		})
 	}

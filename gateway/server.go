@@ -65,7 +65,7 @@ func New(opts Options) (*Server, error) {
 		purged:  newCooldown(opts.PurgeCooldown, opts.Now),
 		deleted: newCooldown(opts.DeleteCooldown, opts.Now),
 	}
-	s.unserved = newUnserved(opts.Logger)
+	s.unserved = newUnserved(opts.Logger, func() bool { return opts.Catalog.Ready() != nil })
 	s.metrics = newMetrics(opts.Registerer, func() float64 { return float64(len(s.unserved.list(opts.Now()))) })
 	s.waits, s.endWaits = context.WithCancel(context.Background())
 	s.callers.Store(newCallers(opts.Auth, opts.KeyLimits, nil))

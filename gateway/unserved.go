@@ -29,8 +29,10 @@ const (
 // unserved tracks the queues whose requests end in ServiceUnavailable, whatever the cause. Each
 // action is tracked by itself, because sends can work while receives fail.
 type unserved struct {
-	log   *slog.Logger
-	count atomic.Int64 // len(queues); spares successful requests the lock
+	log *slog.Logger
+	// disconnected reports whether the gateway has lost its connection to the cluster.
+	disconnected func() bool
+	count        atomic.Int64 // len(queues); spares successful requests the lock
 	// failedLately is set by a request that was unavailable or throttled; see RequestsFailed.
 	failedLately atomic.Bool
 
@@ -48,10 +50,12 @@ type outage struct {
 type failure struct {
 	at    time.Time
 	cause string
+	// disconnected: the gateway had no connection, so the failure ends when it has one again.
+	disconnected bool
 }
 
-func newUnserved(log *slog.Logger) *unserved {
-	return &unserved{log: log, queues: map[string]*outage{}}
+func newUnserved(log *slog.Logger, disconnected func() bool) *unserved {
+	return &unserved{log: log, disconnected: disconnected, queues: map[string]*outage{}}
 }
 
 // observe records a finished request. It returns true for a failure that it has reported, which
@@ -75,6 +79,7 @@ func (u *unserved) observe(ctx context.Context, e *event, now time.Time) (report
 }
 
 func (u *unserved) failed(ctx context.Context, e *event, now time.Time) (tracked bool) {
+	disconnected := u.disconnected()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	o := u.queues[e.queue]
@@ -87,7 +92,7 @@ func (u *unserved) failed(ctx context.Context, e *event, now time.Time) (tracked
 		u.count.Store(int64(len(u.queues)))
 	}
 	cause := strings.ReplaceAll(fmt.Sprint(e.cause), "\n", "; ")
-	o.actions[strings.Clone(singleAction(e.action))] = failure{now, cause}
+	o.actions[strings.Clone(singleAction(e.action))] = failure{now, cause, disconnected}
 	if o.logged.Due() {
 		u.log.LogAttrs(ctx, slog.LevelWarn, "queue is unavailable", slog.String("queue", e.queue),
 			slog.String("action", e.action), slog.String("request_id", e.requestID), slog.String("cause", cause))
@@ -127,12 +132,13 @@ func (u *unserved) remove(queue string) {
 
 // list drops expired failures and returns one error for each unserved queue, sorted by name.
 func (u *unserved) list(now time.Time) []error {
+	connected := !u.disconnected()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(u.queues)) {
 		actions := u.queues[name].actions
-		maps.DeleteFunc(actions, func(_ string, f failure) bool { return now.Sub(f.at) >= unservedExpiry })
+		maps.DeleteFunc(actions, func(_ string, f failure) bool { return now.Sub(f.at) >= unservedExpiry || f.disconnected && connected })
 		if len(actions) == 0 {
 			u.remove(name)
 			continue
