@@ -180,12 +180,26 @@ func TestSecondSignalStopsAtOnce(t *testing.T) {
 	err := p.supervise(t.Context(), config.Config{}, nil, func(ctx context.Context, _ *slog.Logger, _ <-chan config.Config) error {
 		signalSelf(t, syscall.SIGTERM)
 		<-ctx.Done()
+		<-time.After(10 * duplicateSignal)
 		signalSelf(t, syscall.SIGTERM)
 		<-release
 		return nil
 	})
 	if !errors.Is(err, errSecondSignal) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestDuplicateSignalIsIgnored(t *testing.T) {
+	for delay, want := range map[time.Duration]error{0: nil, 100 * time.Millisecond: nil, 101 * time.Millisecond: errSecondSignal} {
+		synctest.Test(t, func(t *testing.T) {
+			done, stops := make(chan error, 1), make(chan os.Signal, 1)
+			time.AfterFunc(delay, func() { stops <- syscall.SIGTERM })
+			time.AfterFunc(time.Second, func() { done <- nil })
+			if err := awaitStop(done, stops, stopTimeout); !errors.Is(err, want) {
+				t.Errorf("a second signal after %v: got %v, want %v", delay, err, want)
+			}
+		})
 	}
 }
 

@@ -16,6 +16,10 @@ import (
 // stopTimeout is how long a graceful stop may take when no client is waited for any more.
 const stopTimeout = 10 * time.Second
 
+// duplicateSignal is how long after the first signal another one is ignored: timeout(1), for
+// example, signals both the process and its group.
+const duplicateSignal = 100 * time.Millisecond
+
 var (
 	errSecondSignal = errors.New("second signal: stopped at once")
 	errStopTimeout  = errors.New("the stop took too long and was cut short")
@@ -90,15 +94,24 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 		}
 	}
 	cancel()
+	return awaitStop(done, stops, most)
+}
+
+// awaitStop waits for a graceful stop that has just begun, for at most the given time.
+func awaitStop(done <-chan error, stops <-chan os.Signal, most time.Duration) error {
 	timeout := time.NewTimer(most)
 	defer timeout.Stop()
-	select {
-	case err := <-done:
-		return err
-	case <-stops:
-		return errSecondSignal
-	case <-timeout.C:
-		return fmt.Errorf("%w after %s", errStopTimeout, most)
+	for stopping := time.Now(); ; {
+		select {
+		case err := <-done:
+			return err
+		case <-stops:
+			if time.Since(stopping) > duplicateSignal {
+				return errSecondSignal
+			}
+		case <-timeout.C:
+			return fmt.Errorf("%w after %s", errStopTimeout, most)
+		}
 	}
 }
 
