@@ -4,6 +4,8 @@
 GOLANGCI_VERSION := v2.15.0
 TOOLS            := $(CURDIR)/.tools
 GOLANGCI         := $(TOOLS)/golangci-lint
+APIDIFF_VERSION  := v0.0.0-20261211212107-2c960c75c82f
+APIDIFF          := $(TOOLS)/apidiff
 FUZZTIME         ?= 5s
 BENCH            ?= .
 BENCHTIME        ?= 1s
@@ -56,12 +58,16 @@ BULKY := CountsAfterARestart RestartPassesOverWhatIsFinished PurgeOfASplitWithAB
 POOLED := MemoryOfLargeBodies
 
 .PHONY: check
-check: fmt-check lint ## formatting, vet, lint, the examples, and the tests under the race detector
+check: fmt-check lint compat ## formatting, vet, lint, compatibility, the examples, and the tests under the race detector
 	go vet -tags e2e ./...
 	go tool preprofile -i $(PROFILE) -o /dev/null
 	cd examples && go vet ./... && go build -o /dev/null ./...
 	CGO_ENABLED=1 go test -race -vet=off -skip '^Test$(POOLED)$$' $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
 	CGO_ENABLED=1 go test -race -vet=off -cpu 1 -skip "^Test($$(echo $(BULKY) | tr ' ' '|'))\$$" $$($(VIRTUAL))
+
+.PHONY: compat
+compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the release's Go API, flags, metrics and JSON fields still exist
+	tests/compat/run.sh $(APIDIFF)
 
 .PHONY: e2e
 GATEWAYS ?= 1
@@ -169,6 +175,12 @@ $(GOLANGCI)-$(GOLANGCI_VERSION):
 	@mkdir -p $(TOOLS)
 	GOBIN=$(TOOLS) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	@rm -f $(GOLANGCI)-v*
+	@touch $@
+
+$(APIDIFF)-$(APIDIFF_VERSION):
+	@mkdir -p $(TOOLS)
+	GOBIN=$(TOOLS) go install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+	@rm -f $(APIDIFF)-v*
 	@touch $@
 
 .PHONY: clean

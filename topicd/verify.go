@@ -13,7 +13,7 @@ type StoreReport = store.Report
 // VerifyStore reads and checks everything in the data directory of a stopped server. It writes
 // nothing, so the directory may be read-only. Errors are those of New.
 func VerifyStore(ctx context.Context, dir string, log *slog.Logger) (StoreReport, error) {
-	return store.Verify(ctx, store.Options{Dir: dir, Logger: log, Check: checkScheme})
+	return store.Verify(ctx, store.Options{Dir: dir, Logger: log, Check: store.CheckFunc(checkScheme)})
 }
 
 // checkScheme loads the scheme of a store into a scratch server. A scheme that cannot be loaded is

@@ -76,7 +76,7 @@ func (s *Store) check(acked uint64, replayed []string) error {
 	if err := s.verifyPartitions(); err != nil || s.opts.Check == nil {
 		return err
 	}
-	return s.opts.Check(s)
+	return s.opts.Check.CheckStore(s)
 }
 
 // checkEmpty accepts a store without a version only if it is empty, as after a crash during its creation.

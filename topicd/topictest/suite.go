@@ -29,8 +29,14 @@ type Target struct {
 	// Changefeed is the absolute path of a disposable changefeed: tests try to write to it and to drop it.
 	// "" leaves them out.
 	Changefeed string
-	// RestartNode restarts the tablet of a coordination node and returns when it is back. nil leaves its test out.
-	RestartNode func(path string) error
+	// Restarter is nil if the server's tablets cannot be restarted, which leaves that test out.
+	Restarter Restarter
+}
+
+// Restarter restarts the tablet of a coordination node, which is away for the given time.
+// *topicd.Control implements it.
+type Restarter interface {
+	RestartCoordinationNode(path string, away time.Duration) error
 }
 
 // Run runs the whole suite.
@@ -46,7 +52,7 @@ func Run(t *testing.T, target Target) {
 		{"commit", commitTests()},
 		{"split", splitTests()},
 		{"rely", relyTests()},
-		{"coordination", append(coordinationTests(), restartTests(target.RestartNode)...)},
+		{"coordination", append(coordinationTests(), restartTests(target.Restarter)...)},
 		{"changefeed", changefeedTests(target.Changefeed)},
 	} {
 		t.Run(group.name, func(t *testing.T) {

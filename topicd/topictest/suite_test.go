@@ -42,9 +42,7 @@ func TestTopicd(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	Run(t, Target{Conn: conn, Database: "/local", Changefeed: feed, RestartNode: func(path string) error {
-		return control.RestartCoordinationNode(path, 0)
-	}})
+	Run(t, Target{Conn: conn, Database: "/local", Changefeed: feed, Restarter: control})
 }
 
 func TestCluster(t *testing.T) {

@@ -194,8 +194,8 @@ func coordinationTests() []behaviour {
 }
 
 // restartTests need a way to restart the tablet of a node, which a cluster's public API does not have.
-func restartTests(restart func(path string) error) []behaviour {
-	if restart == nil {
+func restartTests(restarter Restarter) []behaviour {
+	if restarter == nil {
 		return nil
 	}
 	return []behaviour{
@@ -203,7 +203,7 @@ func restartTests(restart func(path string) error) []behaviour {
 			s.createNode(nil)
 			a := s.join("a", nil)
 			s.join("b", nil)
-			if err := restart(s.path); err != nil {
+			if err := restarter.RestartCoordinationNode(s.path, 0); err != nil {
 				s.Fatal(err)
 			}
 			a.wantFailure(Ydb.StatusIds_UNAVAILABLE)

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Compares the tree and its built binaries with the release; see README.md. The argument is apidiff.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+export LC_ALL=C
+apidiff=$1 lists=tests/compat status=0
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+# report WHAT prints the lines of standard input, and fails if there are any.
+report() { ! sed "s/^/$1: /" | grep . >&2; }
+
+# missing FILE prints the lines of FILE that standard input lacks.
+missing() { comm -13 <(sort -u) <(sort -u "$1"); }
+
+flags() {
+	grep -v -e ' --' $lists/flags.txt | while read -r command; do
+		# shellcheck disable=SC2086 # the command has several words
+		help=$(bin/$command --help) || continue
+		echo "$command"
+		sed -nE "s/^ {2,6}(-[a-zA-Z], )?--(\[no-\])?([a-z0-9-]+).*/$command --\3/p" <<<"$help"
+	done
+}
+
+in_source() { grep -rhoE --include='*.go' --exclude='*_test.go' "$@"; }
+
+json_fields() {
+	for dir in gateway/admin cmd/sqsgate cmd/sqsload; do
+		in_source 'json:"[a-z_0-9]+' $dir | sed "s|json:\"|$dir |"
+	done
+}
+
+flags | missing $lists/flags.txt | report "flag removed" || status=1
+in_source '"sqsgate_[a-z_]+"' . | tr -d '"' | missing $lists/metrics.txt | report "metric removed" || status=1
+json_fields | missing $lists/json.txt | report "JSON field removed" || status=1
+
+gzip -dc $lists/api.export.gz >"$scratch/api.export"
+"$apidiff" -m -incompatible "$scratch/api.export" "$(go list -m)" >"$scratch/changes" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
+comm -23 <(grep '^- ' "$scratch/changes" | sort) <(sort $lists/api.allowed) | report "Go API changed" || status=1
+exit $status
