@@ -1,448 +1,261 @@
 package cluster_test
 
 import (
-	"bytes"
-	"context"
+	"errors"
 	"fmt"
-	"log/slog"
-	"slices"
-	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/grpc"
 
 	"sqsgate/cluster"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
-	"sqsgate/topicd"
 )
 
-// site is a topic server and gateways before it, all in a bubble of virtual time.
-type site struct {
-	t       *testing.T
-	control *topicd.Control
-	conn    *ydb.Conn
-	running []*cluster.Cluster
-	log     *slog.Logger // of the gateways that are started from now on
-}
-
-func onSite(t *testing.T, test func(t *testing.T, s *site)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		s := &site{t: t, control: topicd.NewControl()}
-		server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: s.control})
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.conn = ydb.InProcess("/local", server.Register)
-		defer func() {
-			for _, c := range s.running {
-				c.Close()
-			}
-			if err := s.conn.Close(context.Background()); err != nil {
-				t.Error(err)
-			}
-			if err := server.Close(); err != nil {
-				t.Error(err)
-			}
-		}()
-		test(t, s)
-	})
-}
-
-func (s *site) options(name string) cluster.Options {
-	return cluster.Options{
-		Topics: buffering{s.conn.Topics()}, Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "state", Name: name, Peer: name + ":1",
-		Protocols: members.Protocols{Min: 1, Max: 1}, Logger: s.log,
-	}
-}
-
-// buffering is a connection that takes what is written before the server does, as one over a network.
-type buffering struct {
-	Ydb_Topic_V1.TopicServiceClient
-}
-
-// StreamWrite is that of a TopicServiceClient.
-func (b buffering) StreamWrite(ctx context.Context, opts ...grpc.CallOption) (Ydb_Topic_V1.TopicService_StreamWriteClient, error) {
-	stream, err := b.TopicServiceClient.StreamWrite(ctx, opts...)
-	if err != nil {
-		return nil, err
-	}
-	s := &bufferedStream{stream, make(chan *Ydb_Topic.StreamWriteMessage_FromClient, 1000)}
-	go func() {
-		for {
-			select {
-			case m := <-s.sent:
-				_ = stream.Send(m) // Recv tells
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
-	return s, nil
-}
-
-type bufferedStream struct {
-	Ydb_Topic_V1.TopicService_StreamWriteClient
-	sent chan *Ydb_Topic.StreamWriteMessage_FromClient
-}
-
-// Send is that of a StreamWriteClient.
-func (s *bufferedStream) Send(m *Ydb_Topic.StreamWriteMessage_FromClient) error {
-	s.sent <- m
-	return nil
-}
-
-func (s *site) start(name string) *cluster.Cluster {
-	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
-	defer cancel()
-	c, err := cluster.Start(s.options(name))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.running = append(s.running, c)
-	if err := c.Await(ctx); err != nil {
-		s.t.Fatal(err)
-	}
-	return c
-}
-
-func names(c *cluster.Cluster) (list []string) {
-	all, _ := c.Members()
-	for _, m := range all {
-		list = append(list, m.Name)
-	}
-	return list
-}
-
-func wantMembers(t *testing.T, want []string, all ...*cluster.Cluster) {
-	t.Helper()
-	for i, c := range all {
-		if got := names(c); !slices.Equal(got, want) {
-			t.Errorf("gateway %d sees %v, want %v", i, got, want)
-		}
-	}
-}
-
-// within waits until it is so and tells how long that took.
-func within(t *testing.T, most time.Duration, so func() bool) {
-	t.Helper()
-	for begin := time.Now(); !so(); <-time.After(10 * time.Millisecond) {
-		if time.Since(begin) > most {
-			t.Fatalf("not so after %v", most)
-		}
-	}
-}
+const evictions = "sqsgate_gateways_expelled_total"
 
 func TestMembersAgree(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
-		a, b := s.start("a"), s.start("b")
-		c := s.start("c")
-		<-time.After(time.Second)
-		wantMembers(t, []string{"a", "b", "c"}, a, b, c)
-		homes := map[string]int{}
-		for i := range 300 {
+		all := []*gateway{s.launch("a"), s.launch("b"), s.launch("c")}
+		pause(time.Second)
+		wantServing(t, all...)
+		for i := range 100 {
 			queue := fmt.Sprint("q", i)
-			home, _, _ := a.Home(queue)
-			homes[home.Name]++
-			for _, x := range []*cluster.Cluster{a, b, c} {
-				got, here, ok := x.Home(queue)
-				if _, self := x.Members(); !ok || got.ID != home.ID || here != (self == home.ID) || x.Mandate(queue) != here {
-					t.Fatalf("home of %s: %+v %v, mandate %v, want %+v", queue, got, here, x.Mandate(queue), home)
+			owner, _, _ := all[0].Home(queue)
+			for _, g := range all {
+				if got, here, ok := g.Home(queue); !ok || got.ID != owner.ID || here != (g.opts.ID == owner.ID) || g.Mandate(queue) != here {
+					t.Fatalf("%s: owner of %s is %+v, here %v, want %+v", g.opts.Name, queue, got, here, owner)
 				}
 			}
 		}
-		if len(homes) != 3 {
-			t.Errorf("homes %v, want some at each", homes)
-		}
-		for _, x := range []*cluster.Cluster{a, b, c} {
-			if err := x.Ready(); err != nil {
-				t.Error(err)
+		for _, g := range all {
+			if g.mandates() == 0 || g.Next() != all[0].Next() {
+				t.Errorf("%s has %d queues and view %d, a has view %d", g.opts.Name, g.mandates(), g.Next(), all[0].Next())
 			}
 		}
 	})
 }
 
-func TestLeaving(t *testing.T) {
+func TestOnlyTheFirstGatewayCallsTheSchema(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a := s.start("a")
-		var warnings strings.Builder
-		s.log = slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		operations, sessions := s.control.SchemaOperations(), s.control.Calls("Session")
 		b := s.start("b")
-		if err := b.Leave(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		within(t, time.Second, func() bool { return len(names(a)) == 1 })
-		if others := a.Others(); len(others) != 1 || others[0].Name != "b" {
-			t.Errorf("others %+v, want the one that left: it may have queues to hand over", others)
-		}
-		<-time.After(time.Minute)
-		wantMembers(t, []string{"a"}, a)
-		if others := a.Others(); len(others) != 0 {
-			t.Errorf("others %+v after a minute", others)
-		}
-		if b.Close(); warnings.Len() > 0 {
-			t.Errorf("the gateway that left warns: %s", &warnings)
-		}
-	})
-}
-
-func TestSilenceIsFoundOut(t *testing.T) {
-	onSite(t, func(t *testing.T, s *site) {
-		a, b := s.start("a"), s.start("b")
-		<-time.After(time.Second)
-		b.Close()
-		within(t, 1500*time.Millisecond, func() bool { return len(names(a)) == 1 })
-		b = s.start("b") // another process of the name
-		<-time.After(time.Second)
-		wantMembers(t, []string{"a", "b"}, a, b)
-	})
-}
-
-func TestSuspected(t *testing.T) {
-	onSite(t, func(t *testing.T, s *site) {
-		a, b := s.start("a"), s.start("b")
-		<-time.After(time.Second)
-		_, of := b.Members()
-		b.Close()
-		<-time.After(10 * time.Millisecond) // its last beat has come
-		a.Suspect(of)
-		within(t, 150*time.Millisecond, func() bool { return len(names(a)) == 1 })
-	})
-}
-
-// A member that lives, and whose address refuses connections all the same, is not expelled,
-// however often it is suspected.
-func TestSuspectedInVain(t *testing.T) {
-	onSite(t, func(t *testing.T, s *site) {
-		a, b := s.start("a"), s.start("b")
-		<-time.After(time.Second)
-		_, of := b.Members()
-		_, before := s.bounds()
-		for range 5000 {
-			a.Suspect(of)
-			<-time.After(time.Millisecond)
-		}
-		if _, now := b.Members(); now != of {
-			t.Error("it was expelled")
-		}
-		wantMembers(t, []string{"a", "b"}, a, b)
-		if _, after := s.bounds(); after-before > 120 {
-			t.Errorf("%d records in five seconds", after-before)
-		}
-	})
-}
-
-// bounds are those of the log.
-func (s *site) bounds() (start, end int64) {
-	s.t.Helper()
-	r, err := ydb.OpenReader(s.t.Context(), s.conn.Topics(), ydb.ReadRequest{Path: "/local/state/gateways", Credit: 1})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer r.Close()
-	return r.Bounds()
-}
-
-// hold delays what a gateway writes until a time.
-func (s *site) hold(name string, until time.Time) {
-	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		m, ok := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
-		if !ok {
-			return topicd.Fault{}
-		}
-		for _, one := range m.GetWriteRequest().GetMessages() {
-			if r, err := members.Decode(one.GetData()); err == nil && r.Name == name {
-				return topicd.Fault{Delay: max(0, time.Until(until))}
+		reads := s.control.Calls("StreamRead")
+		pause(time.Minute)
+		wantServing(t, a, b)
+		for what, n := range map[string]int{
+			"schema operations": s.control.SchemaOperations() - operations, "write sessions": s.control.Calls("StreamWrite"),
+			"read sessions": s.control.Calls("StreamRead") - reads, "further session streams": s.control.Calls("Session") - sessions - 1,
+		} {
+			if n != 0 {
+				t.Errorf("%d %s, want none", n, what)
 			}
 		}
-		return topicd.Fault{}
 	})
 }
 
-// The beats of a while in which the log stood still do not count as many rounds: whoever gets
-// through first finds nobody silent.
-func TestLogGoesOnForOneFirst(t *testing.T) {
+func TestJoinWaitsForAfter(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		after := make(chan struct{})
+		a := s.launch("a", func(o *cluster.Options) { o.After = after })
+		pause(time.Minute)
+		wantExcluded(t, a, "not registered yet")
+		if n := s.control.Calls("Session"); n != 0 {
+			t.Errorf("%d sessions", n)
+		}
+		close(after)
+		pause(time.Second)
+		wantServing(t, a)
+	})
+}
+
+func TestLeave(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b := s.start("a"), s.start("b")
-		<-time.After(time.Second)
-		_, of := b.Members()
-		s.hold("a", time.Now().Add(3*time.Second))
-		s.hold("b", time.Now().Add(3300*time.Millisecond))
-		<-time.After(5 * time.Second)
-		if _, now := b.Members(); now != of {
-			t.Error("a gateway was expelled")
+		view := a.Next()
+		must(t, b.Leave(t.Context()))
+		pause(50 * time.Millisecond)
+		wantServing(t, a)
+		wantExcluded(t, b, "has left")
+		if others := a.Others(); len(others) != 1 || others[0].Name != "b" || !b.sees("a") || a.Next() <= view {
+			t.Errorf("a has the others %+v and view %d after %d; b sees %v", others, a.Next(), view, b.names())
 		}
-		wantMembers(t, []string{"a", "b"}, a, b)
+		b.Close()
+		pause(50 * time.Millisecond)
+		if others, n := a.Others(), a.counter(t, evictions); len(others) != 0 || n != 0 {
+			t.Errorf("after Close: others %+v, %v evictions", others, n)
+		}
 	})
 }
 
-// Two processes with one name take it from each other, and say so.
-func TestOneNameTwice(t *testing.T) {
+func TestFailover(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault func(*site, *gateway)
+		most  time.Duration
+	}{
+		"killed":   {(*site).kill, 1200 * time.Millisecond},
+		"hung":     {func(_ *site, g *gateway) { g.hung.Store(true); g.link.hold(time.Minute) }, 2600 * time.Millisecond},
+		"cut off":  {func(_ *site, g *gateway) { g.link.hold(time.Minute) }, timeout*5/3 + 50*time.Millisecond},
+		"detached": {func(_ *site, g *gateway) { g.Close() }, timeout + 50*time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, func(t *testing.T, s *site) {
+				a, b, failed := s.start("a"), s.start("b"), s.start("c")
+				c.fault(s, failed)
+				within(t, c.most, func() bool { return a.sees("a", "b") && b.sees("a", "b") })
+				wantServing(t, a, b)
+				if others, n := a.Others(), a.counter(t, evictions); len(others) != 1 || n != 1 {
+					t.Errorf("others %+v, %v evictions", others, n)
+				}
+			})
+		})
+	}
+}
+
+func TestSuspectSpeedsUpEviction(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a, b, c := s.start("a"), s.start("b"), s.start("c")
+		for range 2000 {
+			a.Suspect(c.opts.ID)
+			pause(time.Millisecond)
+		}
+		wantServing(t, a, b, c)
+		s.kill(c)
+		a.Suspect(c.opts.ID)
+		within(t, 250*time.Millisecond, func() bool { return a.sees("a", "b") })
+	})
+}
+
+func TestUnreachableGatewayOwnsNothing(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a, b := s.start("a"), s.start("b")
+		s.blocked.Store([2]string{"closed", "closed"}, true)
+		closed := s.launch("closed")
+		borrowed := s.launch("a") // name and address of another gateway
+		s.blocked.Store([2]string{"a", "c"}, true)
+		s.blocked.Store([2]string{"b", "c"}, true)
+		c := s.launch("c")
+		for range 300 {
+			pause(10 * time.Millisecond)
+			wantServing(t, a, b)
+		}
+		wantExcluded(t, closed, "its own advertised address closed:1: connection refused")
+		wantExcluded(t, borrowed, "another process listens")
+		wantExcluded(t, c, `cannot connect to it at "c:1": "connection refused"`)
+
+		s.blocked.Delete([2]string{"b", "c"}) // b can relay for a
+		pause(time.Second)
+		wantServing(t, a, b, c)
+		s.blocked.Store([2]string{"b", "c"}, true)
+		pause(1200 * time.Millisecond)
+		wantServing(t, a, b)
+		wantExcluded(t, c, "cannot connect to it")
+	})
+}
+
+func TestOneOfTwoPartitionedGatewaysServes(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a, b := s.start("a"), s.start("b")
+		s.blocked.Store([2]string{"a", "b"}, true)
+		s.blocked.Store([2]string{"b", "a"}, true)
+		pause(2 * time.Second)
+		wantServing(t, a)
+		wantExcluded(t, b, "cannot connect to it")
+		s.blocked.Clear()
+		pause(time.Second)
+		wantServing(t, a, b)
+	})
+}
+
+func TestNewerProcessTakesTheName(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		first := s.start("a")
-		o := s.options("a")
-		o.Peer = "other:1"
-		second, err := cluster.Start(o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.running = append(s.running, second)
-		within(t, time.Second, func() bool { return first.Ready() != nil })
-		if err := first.Ready(); !strings.Contains(err.Error(), `another process has its name, "a", at other:1`) {
-			t.Errorf("ready: %v", err)
-		}
-		within(t, time.Second, func() bool { return second.Mandate("q") })
-		if first.Mandate("q") {
-			t.Error("the older one has a mandate still")
-		}
-		moves, began := 0, time.Now()
-		for last := ""; time.Since(began) < 10*time.Minute; <-time.After(100 * time.Millisecond) {
-			if list, _ := first.Members(); len(list) == 1 && list[0].Peer != last {
-				last = list[0].Peer
-				moves++
-			}
-		}
-		if moves > 30 {
-			t.Errorf("the name went to and fro %d times in ten minutes", moves)
-		}
+		second := s.start("a", func(o *cluster.Options) { o.Peer = "other:1" })
+		first.link.hold(10 * time.Second) // a new session does not win the name back
+		pause(time.Minute)
+		wantServing(t, second)
+		wantExcluded(t, first, `another process has its name, "a", at "other:1"`)
+		must(t, second.Leave(t.Context()))
+		pause(50 * time.Millisecond)
+		wantServing(t, first)
 	})
 }
 
-// Who speaks no protocol in common with a member is refused, with one line, and says that it is none.
-func TestRefusedProtocol(t *testing.T) {
-	onSite(t, func(t *testing.T, s *site) {
-		var lines bytes.Buffer
-		o := s.options("a")
-		o.Logger = slog.New(slog.NewTextHandler(&lines, nil))
-		a, err := cluster.Start(o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.running = append(s.running, a)
-		<-time.After(time.Second)
-		o = s.options("b")
-		o.Protocols = members.Protocols{Min: 2, Max: 3}
-		b, err := cluster.Start(o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.running = append(s.running, b)
-		<-time.After(time.Minute)
-		wantMembers(t, []string{"a"}, a, b)
-		if b.Ready() == nil || b.Mandate("q") {
-			t.Errorf("ready %v, mandate %v", b.Ready(), b.Mandate("q"))
-		}
-		if n := strings.Count(lines.String(), "gateway is refused"); n != 1 {
-			t.Errorf("%d lines:\n%s", n, lines.String())
-		}
-	})
-}
-
-// A gateway that is expelled though it lives comes back, with another id.
-func TestExpelledComesBack(t *testing.T) {
+func TestRestartOfAllGateways(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b := s.start("a"), s.start("b")
-		<-time.After(time.Second)
-		_, before := b.Members()
-		s.hold("b", time.Now().Add(2*time.Second))
-		within(t, 1900*time.Millisecond, func() bool { return len(names(b)) == 1 })
-		if home, here, _ := b.Home("q"); here || home.Name != "a" || b.Mandate("q") || b.Ready() == nil {
-			t.Errorf("an expelled gateway takes itself for a member: home %+v", home)
-		}
-		within(t, 5*time.Second, func() bool { return len(names(a)) == 2 && b.Ready() == nil })
-		if _, after := b.Members(); after == before {
-			t.Error("it is back with its former id")
-		}
+		s.kill(a)
+		s.kill(b)
+		must(t, s.control.RestartCoordinationNode(node, 0)) // their sessions outlive them by the grace period
+		a, b = s.launch("a"), s.launch("b")
+		pause(time.Second)
+		wantServing(t, a, b)
 	})
 }
 
-// While the log stands still nobody is expelled, and mandates end.
-func TestLogThatStandsStill(t *testing.T) {
-	onSite(t, func(t *testing.T, s *site) {
-		a, b := s.start("a"), s.start("b")
-		<-time.After(time.Second)
-		until := time.Now().Add(3 * time.Second)
-		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-			if p.Method == "StreamWrite" && p.Direction == topicd.FromClient {
-				return topicd.Fault{Delay: time.Until(until)}
-			}
-			return topicd.Fault{}
-		})
-		<-time.After(2500 * time.Millisecond)
-		wantMembers(t, []string{"a", "b"}, a, b)
-		for _, x := range []*cluster.Cluster{a, b} {
-			if x.Mandate("q") {
-				t.Error("there is a mandate, though no beat came back for seconds")
-			}
-		}
-		<-time.After(10 * time.Second)
-		wantMembers(t, []string{"a", "b"}, a, b)
-		if a.Mandate("q") == b.Mandate("q") {
-			t.Error("not exactly one has the mandate")
-		}
-	})
-}
-
-// The first gateway after a long time finds a log in which nobody lives.
-func TestOldLog(t *testing.T) {
+func TestIncompatibleProtocol(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a := s.start("a")
-		<-time.After(time.Second)
-		a.Close()
-		<-time.After(10 * time.Minute)
-		b := s.start("b")
-		wantMembers(t, []string{"b"}, b)
+		b := s.launch("b", func(o *cluster.Options) { o.Protocols = members.Protocols{Min: 2, Max: 3} })
+		pause(time.Second)
+		wantServing(t, a)
+		wantExcluded(t, b, "peer protocols 2 to 3")
 	})
 }
 
-// Who wants to be alone can see who is not.
-func TestBeating(t *testing.T) {
+func TestStandalone(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
-		want := func(want ...string) {
-			t.Helper()
-			list, err := cluster.Beating(t.Context(), s.conn.Topics(), "/local", "state")
-			var got []string
-			for _, m := range list {
-				got = append(got, m.Name)
-			}
-			if err != nil || !slices.Equal(got, want) {
-				t.Errorf("%v, %v, want %v", got, err, want)
-			}
+		lost := s.start("lost", standalone)
+		lost.link.hold(time.Minute)
+		successor := s.launch("successor", standalone)
+		pause(100 * time.Millisecond)
+		wantServing(t, successor)
+
+		a := s.start("a")
+		wantServing(t, a)
+		if err := successor.Ready(); !errors.Is(err, members.ErrStandalone) || successor.mandates() > 0 || len(a.Others())+len(successor.Others()) > 0 {
+			t.Errorf("beside a group: ready %v, %d mandates", err, successor.mandates())
 		}
-		want()
-		a, b := s.start("a"), s.start("b")
-		want("a", "b")
-		if err := b.Leave(t.Context()); err != nil {
-			t.Fatal(err)
+		must(t, a.Leave(t.Context()))
+		pause(50 * time.Millisecond)
+		wantServing(t, successor)
+	})
+}
+
+func TestForeignOwnerIsIgnored(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a := s.start("a")
+		foreign := ydb.NewHolder(ydb.HolderOptions{Client: s.conn.Coordination(), Node: node, Semaphore: "gateways", Timeout: timeout})
+		foreign.SetData("not a registration")
+		done := make(chan error)
+		go func() { done <- foreign.Hold(t.Context(), func(ydb.Observation) {}) }()
+		pause(time.Second)
+		b := s.start("b")
+		wantServing(t, a, b)
+		if n := a.counter(t, "sqsgate_gateways_skipped_records_total"); n != 1 {
+			t.Errorf("%v skipped, want 1", n)
 		}
-		want("a")
-		a.Close()
-		want("a")
-		<-time.After(2 * time.Minute)
-		want()
+		foreign.Release()
+		must(t, <-done)
 	})
 }
 
 func TestOptionsAreChecked(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
-		for _, change := range []func(*cluster.Options){
+		for i, change := range []func(*cluster.Options){
 			func(o *cluster.Options) { o.Name = "" },
 			func(o *cluster.Options) { o.Peer = "" },
+			func(o *cluster.Options) { o.Standalone = true },
 			func(o *cluster.Options) { o.Topics = nil },
+			func(o *cluster.Options) { o.Coordination = nil },
+			func(o *cluster.Options) { o.SessionTimeout = time.Millisecond },
 			func(o *cluster.Options) { o.Protocols = members.Protocols{Min: 2, Max: 1} },
 		} {
 			o := s.options("a")
 			change(&o)
 			if c, err := cluster.Start(o); err == nil {
 				c.Close()
-				t.Errorf("%+v is taken", o)
+				t.Errorf("change %d is accepted", i)
 			}
 		}
 	})

@@ -1,11 +1,14 @@
-// Package cluster makes this process one of the gateways before a database
-// (docs/adr/0016-a-queue-has-one-home.md). It joins, beats, and expels members that
-// have fallen silent, and tells which gateway is the home of a queue.
+// Package cluster makes this process a member of the gateways that serve one database, and tells
+// which gateway owns a queue (docs/adr/0016-a-queue-has-one-home.md).
 //
-// It writes and reads the log <state-root>/gateways, a topic of one partition; what
-// the log means is package members' business. Nothing here is needed for the safety of
-// messages: that is the fence of the journals. A wrong answer costs availability.
+// Each gateway keeps a session on the coordination node <state-root>/members. The session holds a
+// shared ephemeral semaphore whose data is the gateway's registration, and watches the other
+// holders. The server evicts a gateway by expiring its session. Gateways also probe each other's
+// peer ports and publish the results. Package members derives the membership from the registrations.
 //
-// Goroutines: one follows the log, one writes to it, one reads the answers to that.
-// A mutex guards the view and everything that is derived of it.
+// Message safety does not depend on this package; journal fencing provides it. A wrong view of the
+// membership costs only availability.
+//
+// Goroutines: one keeps the session, and one per other gateway probes it. A mutex guards all state.
+// The roster is immutable and is read without the mutex.
 package cluster

@@ -1,53 +1,97 @@
 package cluster
 
 import (
+	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
-	"path"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/members"
 )
 
-// Options of a Cluster.
+const (
+	defaultSessionTimeout = 2500 * time.Millisecond
+	minSessionTimeout     = 100 * time.Millisecond
+)
+
+// Options configure a Cluster.
 type Options struct {
+	// Coordination keeps the session. It is required.
+	Coordination Ydb_Coordination_V1.CoordinationServiceClient
+	// Topics reads the heartbeat log of earlier versions.
 	Topics Ydb_Topic_V1.TopicServiceClient
+	// Scheme creates the state root if it is missing.
 	Scheme Ydb_Scheme_V1.SchemeServiceClient
-	// Database is the absolute path of the database, StateRoot the directory of the log
-	// below it.
+	// Database is the absolute path of the database. StateRoot is the directory in it that holds
+	// the coordination node.
 	Database, StateRoot string
-	// Name of this gateway, unlike that of any other: it decides which queues it gets.
-	// A gateway that joins with the name of another takes its place.
+	// ID identifies this process. Default: [NewID].
+	ID members.ID
+	// Name decides which queues this gateway owns and must be unique. A gateway that starts with
+	// the name of another replaces it.
 	Name string
-	// Peer is the address at which other gateways reach this one.
+	// Peer is the address at which other gateways reach this one. It is empty if Standalone is set.
 	Peer string
-	// Protocols that this gateway speaks.
+	// Standalone registers a gateway without a peer port. It owns all queues or none.
+	Standalone bool
+	// Protocols is the range of peer protocols that this gateway supports.
 	Protocols members.Protocols
+	// SessionTimeout is how long the server keeps the session of a disconnected gateway. It must
+	// exceed three round trips to the server. Default 2.5 s.
+	SessionTimeout time.Duration
+	// Probe connects to a gateway's peer address and verifies that the process there has its ID. Its
+	// context ends after 3/5 of SessionTimeout. If it is nil, addresses are not checked.
+	// Set it on all gateways or on none.
+	Probe func(ctx context.Context, gateway members.Member) error
 	// After delays the join until it is closed; nil means no delay.
 	After <-chan struct{}
-	// Logger; nil discards.
+	// Logger receives changes of membership; nil discards them.
 	Logger *slog.Logger
-	// Registerer of the metrics; nil keeps them unregistered.
+	// Registerer registers the metrics; nil leaves them unregistered.
 	Registerer prometheus.Registerer
+}
+
+// NewID returns a random process ID.
+func NewID() (id members.ID) {
+	_, _ = rand.Read(id[:]) // never fails
+	return id
+}
+
+func (o *Options) withDefaults() {
+	if o.ID == (members.ID{}) {
+		o.ID = NewID()
+	}
+	if o.SessionTimeout == 0 {
+		o.SessionTimeout = defaultSessionTimeout
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
 }
 
 func (o *Options) validate() error {
 	switch {
 	case o.Topics == nil || o.Scheme == nil || o.Database == "" || o.StateRoot == "":
-		return errors.New("cluster: no connection, database or state root given")
+		return errors.New("cluster: Topics, Scheme, Database and StateRoot are required")
+	case o.Coordination == nil:
+		return errors.New("cluster: Coordination is required; create it on the same connection as Topics")
 	case o.Name == "" || len(o.Name) > members.MaxName:
-		return fmt.Errorf("cluster: the name of the gateway has %d bytes, 1 to %d are allowed", len(o.Name), members.MaxName)
-	case o.Peer == "" || len(o.Peer) > members.MaxPeer:
-		return fmt.Errorf("cluster: the address for other gateways has %d bytes, 1 to %d are allowed", len(o.Peer), members.MaxPeer)
+		return fmt.Errorf("cluster: the gateway name has %d bytes, want 1 to %d", len(o.Name), members.MaxName)
+	case o.Standalone && (o.Peer != "" || o.Probe != nil):
+		return errors.New("cluster: a standalone gateway has no peer address and no probe")
+	case !o.Standalone && (o.Peer == "" || len(o.Peer) > members.MaxPeer):
+		return fmt.Errorf("cluster: the peer address has %d bytes, want 1 to %d", len(o.Peer), members.MaxPeer)
 	case o.Protocols.Min > o.Protocols.Max:
-		return errors.New("cluster: no protocol given")
+		return errors.New("cluster: the protocol range is empty")
+	case o.SessionTimeout < minSessionTimeout:
+		return fmt.Errorf("cluster: the session timeout is %v, want at least %v", o.SessionTimeout, minSessionTimeout)
 	}
 	return nil
 }
-
-// logPath is the path of the log of gateways.
-func logPath(database, stateRoot string) string { return path.Join(database, stateRoot, "gateways") }

@@ -40,6 +40,9 @@ func (c Config) Warnings() []Warning {
 	if p := c.Peer; c.Several() && p.TLSCert == "" && !loopback(p.Listen) {
 		warn("peer-listen", "carries messages between gateways over the network in plain text: there is no --peer-tls-cert")
 	}
+	if p := c.Peer; c.Several() && c.Auth.Mode == AuthSigV4 && p.Secret == "" && p.TLSCA == "" {
+		warn("peer-listen", "lets every local process use the queues without a signature: set --peer-secret-file or --peer-tls-ca")
+	}
 	if slices.Contains(c.CORS.Origins, "*") && c.Auth.Mode == AuthNone {
 		warn("cors-origins", "lets every web page that somebody opens use the queues: name the origins, or ask for signatures")
 	}

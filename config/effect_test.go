@@ -36,6 +36,10 @@ func TestWarningsNameWhatHasNoEffect(t *testing.T) {
 			cluster(c)
 			c.Peer.Listen, c.Peer.Secret = "0.0.0.0:1", "a secret of gateways"
 		}, []string{"--peer-listen"}},
+		"signatures, but an open peer port": {func(c *Config) {
+			cluster(c)
+			c.Peer.Listen, c.Auth.Mode, c.Auth.Keys = "127.0.0.1:1", AuthSigV4, []Key{{AccessKeyID: "id", Secret: "secret"}}
+		}, []string{"--peer-listen"}},
 		"pages of everybody": {func(c *Config) { c.CORS.Origins = List{"*"} }, []string{"--cors-origins"}},
 		"pages of one":       {func(c *Config) { c.CORS.Origins = List{"https://a.example"} }, nil},
 		"long throttle":      {func(c *Config) { c.FIFO.ThrottleWait = 10 * time.Second }, []string{"--fifo-throttle-wait"}},

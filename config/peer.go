@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"time"
 )
 
 // Peer says how a gateway and others of its database reach each other.
@@ -16,6 +17,8 @@ type Peer struct {
 	TLSCert    string `name:"tls-cert" placeholder:"FILE" help:"PEM certificate chain for other gateways, as server and as client. Default: no TLS."`
 	TLSKey     string `name:"tls-key" placeholder:"FILE" help:"PEM private key of --peer-tls-cert."`
 	TLSCA      string `name:"tls-ca" placeholder:"FILE" help:"PEM certificates that those of other gateways are signed with. Each side asks the other for one."`
+
+	SessionTimeout time.Duration `name:"session-timeout" default:"2.5s" help:"Timeout of the coordination session that keeps this gateway a member. A gateway that is cut off from the database loses its queues after 4/3 to 5/3 of it. Must exceed three round trips to the database. Also applies without --peer-listen."`
 }
 
 const (
@@ -23,6 +26,8 @@ const (
 	maxPeerName     = 255
 	maxPeerSecrets  = 2
 	peerSecretBytes = 4096
+
+	minSessionTimeout, maxSessionTimeout = 100 * time.Millisecond, 10 * time.Minute
 )
 
 // Several says whether this is one of several gateways.
@@ -41,6 +46,9 @@ func (p Peer) Secrets() [][]byte {
 
 // resolved checks the settings, and fills in what is left open.
 func (p Peer) resolved(embedded bool) (_ Peer, err error) {
+	if d := p.SessionTimeout; d != 0 && (d < minSessionTimeout || d > maxSessionTimeout) {
+		return p, invalid("peer-session-timeout", d.String(), "want %v to %v", minSessionTimeout, maxSessionTimeout)
+	}
 	if p.Listen == "" {
 		return p, p.alone()
 	}

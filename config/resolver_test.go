@@ -90,6 +90,7 @@ func TestDefaults(t *testing.T) {
 			},
 			Metrics: Metrics{MaxQueues: 1000},
 			Auth:    Auth{Mode: "none"},
+			Peer:    Peer{SessionTimeout: 2500 * time.Millisecond},
 		},
 	}
 	if diff := cmp.Diff(want, defaults(t)); diff != "" {

@@ -4,12 +4,16 @@ import (
 	"context"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
+	"google.golang.org/grpc"
+
 	"sqsgate/cluster"
 	"sqsgate/consumer"
 	"sqsgate/members"
 )
 
-// homeOf is the Home of one gateway: what it has read in the log of gateways, over its own wire.
+// homeOf is the Home of one gateway: its view of the members, over its own wire.
 type homeOf struct{ c *cluster.Cluster }
 
 func (h homeOf) Here(queue string) bool {
@@ -28,7 +32,7 @@ func (w *world) join(g *gateway) consumer.Home {
 	}
 	var err error
 	g.cluster, err = cluster.Start(cluster.Options{
-		Topics: g.wire.topics(), Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
+		Coordination: &wiredCoordination{w: g.wire}, Topics: g.wire.topics(), Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
 		Name: g.name, Peer: g.name + ":1", Protocols: members.Protocols{Min: 1, Max: 1}, Logger: w.logger(g.name),
 	})
 	if err != nil {
@@ -61,4 +65,23 @@ func (w *world) route(g *gateway, q *simQueue) *gateway {
 		}
 	}
 	return g
+}
+
+type coordinationService = Ydb_Coordination_V1.CoordinationServiceClient
+
+// wiredCoordination is the coordination service over a gateway's wire.
+type wiredCoordination struct {
+	coordinationService
+	w *wire
+}
+
+func (c *wiredCoordination) CreateNode(ctx context.Context, in *Ydb_Coordination.CreateNodeRequest, _ ...grpc.CallOption) (*Ydb_Coordination.CreateNodeResponse, error) {
+	return invoke(ctx, c.w, c.w.conn().Coordination(), in, coordinationService.CreateNode)
+}
+
+func (c *wiredCoordination) Session(ctx context.Context, _ ...grpc.CallOption) (Ydb_Coordination_V1.CoordinationService_SessionClient, error) {
+	return openWired[*Ydb_Coordination.SessionRequest, *Ydb_Coordination.SessionResponse](ctx, c.w,
+		func(ctx context.Context) (Ydb_Coordination_V1.CoordinationService_SessionClient, error) {
+			return c.w.conn().Coordination().Session(ctx)
+		})
 }

@@ -91,7 +91,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 
 // home is the name of the gateway that serves a queue, where there are several.
 func (o *Overview) home(q *catalog.Queue) string {
-	if o.s.opts.Homes == nil {
+	if o.s.opts.Homes == nil || o.s.opts.Homes.Standalone() {
 		return ""
 	}
 	spec := identity(q)
@@ -101,7 +101,7 @@ func (o *Overview) home(q *catalog.Queue) string {
 // Gateways is admin.Queues.
 func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	list := &admin.GatewayList{Version: admin.APIVersion, Gateways: []admin.Gateway{}}
-	if o.s.opts.Homes == nil {
+	if o.s.opts.Homes == nil || o.s.opts.Homes.Standalone() {
 		return list, nil
 	}
 	c := o.s.opts.Catalog

@@ -144,7 +144,7 @@ func (s *Server) store(ctx context.Context, q *queue, out []outgoing, only []int
 // wrote tells the shared consumer of the last message that a partition has.
 func (s *Server) wrote(q *queue, r *partition.Result) {
 	s.opts.Consumer.Wrote(q.Topic, r.Partition, r.Offset)
-	if s.opts.Homes != nil {
+	if s.opts.Homes != nil && !s.opts.Homes.Standalone() {
 		s.recent.note(q.Topic, r.Partition, r.Offset)
 	}
 }

@@ -94,7 +94,8 @@ func (f *fleet) begin(name string) *fellow {
 	t.Helper()
 	m := &fellow{name: name}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With(slog.String("gateway", name))
-	o := peers.Options{Database: "/local", StateRoot: "sqsgate", Name: name, Min: 1, Max: 1, Secrets: [][]byte{[]byte("a secret of gateways")}, Logger: log}
+	id := cluster.NewID()
+	o := peers.Options{Instance: id[:], Database: "/local", StateRoot: "sqsgate", Name: name, Min: 1, Max: 1, Secrets: [][]byte{[]byte("a secret of gateways")}, Logger: log}
 	if f.net != nil {
 		o.Dial = func(ctx context.Context, to string) (net.Conn, error) {
 			if m.dead.Load() {
@@ -126,7 +127,8 @@ func (f *fleet) begin(name string) *fellow {
 	t.Cleanup(conns.Close)
 	p := parts{on: f.server, log: f.log, join: func(conn *ydb.Conn) *homes.Homes {
 		m.cluster, err = cluster.Start(cluster.Options{
-			Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate",
+			ID: id, Probe: func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, o, m.Peer, m.ID[:]) },
+			Coordination: conn.Coordination(), Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate",
 			Name: name, Peer: address, Protocols: members.Protocols{Min: 1, Max: 1}, Logger: log,
 		})
 		must(t, err)

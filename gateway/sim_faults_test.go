@@ -30,6 +30,10 @@ func (w *simulation) disturb(ctx context.Context) {
 			w.silence(later)
 			continue
 		}
+		if w.faults.IntN(4) == 0 {
+			w.disturbMembership()
+			continue
+		}
 		m := w.all[w.faults.IntN(len(w.all))]
 		other := w.all[w.faults.IntN(len(w.all))]
 		there, back := w.net.way(m.name, other.name), w.net.way(other.name, m.name)
@@ -83,7 +87,7 @@ func (w *simulation) disturb(ctx context.Context) {
 // the gateways, and the seed fails if they do not.
 func (w *simulation) silence(later func(most time.Duration, what string, mend func())) {
 	queue := "/local/" + w.queues[w.faults.IntN(len(w.queues))].name
-	scopes := []string{queue, "/local/sqsgate/gateways", "/local/sqsgate/catalog", "/local/sqsgate", ""}
+	scopes := []string{queue, "/local/sqsgate/members", "/local/sqsgate/catalog", "/local/sqsgate", ""}
 	scope := scopes[w.faults.IntN(len(scopes))]
 	stream := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)]
 	switch w.faults.IntN(3) {
@@ -108,7 +112,7 @@ func (w *simulation) silenceAll() {
 
 func (w *simulation) topic() string {
 	q := w.queues[w.faults.IntN(len(w.queues))].name
-	paths := []string{"/local/" + q, "/local/sqsgate/gateways", "/local/sqsgate/catalog", "/local/sqsgate/journal/" + q + "/ydb-sqs-consumer"}
+	paths := []string{"/local/" + q, "/local/sqsgate/catalog", "/local/sqsgate/journal/" + q + "/ydb-sqs-consumer"}
 	return paths[w.faults.IntN(len(paths))]
 }
 

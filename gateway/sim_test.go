@@ -24,7 +24,7 @@ var (
 )
 
 // TestSimulation runs two to four whole gateways before one topic server in virtual time: catalogue,
-// shared consumers, log of gateways, and connections between them. Clients ask any of them by chance
+// shared consumers, membership, and connections between them. Clients ask any of them by chance
 // while processes stand still, die, leave and come, networks break in one direction or both, and the
 // topic server leaves calls without a response.
 // Whatever a client was told must hold. Where gateways only leave and come no request may fail.

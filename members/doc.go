@@ -1,11 +1,10 @@
-// Package members says which gateways there are before one database, and which
-// of them is the home of a queue (docs/adr/0016-a-queue-has-one-home.md).
+// Package members computes which gateways serve a database and which of them owns a queue
+// (docs/adr/0016-a-queue-has-one-home.md).
 //
-// A [View] is what the log of the gateways says up to an offset. It is pure: no
-// I/O, goroutine, lock or clock; records and times come in. Views that were
-// given the same records at the same offsets, from the first one on, are equal
-// and name the same homes; one that begins later is, too, when each member has beaten once.
+// Each gateway publishes a [Registration]. A [Roster] is the membership that follows from all of
+// them. The package is pure: it has no I/O, goroutine, lock or clock, so gateways that have read the
+// same registrations agree. Package cluster publishes and reads them.
 //
-// The package does not read or write the log, whose records FORMAT.md draws;
-// package cluster does. An id is a random number that a process joins with once.
+// [Record] and [View] decode the heartbeat log of earlier versions, which a gateway reads before it
+// joins to find out whether any of those still run. FORMAT.md describes both formats.
 package members

@@ -9,14 +9,14 @@ import (
 // format is the version of the bytes of a record (FORMAT.md).
 const format = 1
 
-// Limits of a record's texts in bytes.
+// Limits of a gateway's name and peer address, in bytes.
 const (
 	MaxName = 255
 	MaxPeer = 255
 )
 
-// ErrFormat means that the bytes are no record of a known format. The
-// reader skips and counts them; other programs can write to the log.
+// ErrFormat means that data is not a record or registration of a known format.
+// Readers skip it, because other programs may have written it.
 var ErrFormat = errors.New("members: not a record")
 
 // Append appends the bytes of r to b. The error names a text that is too long
@@ -43,7 +43,7 @@ func (r Record) Append(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// Decode reads the bytes of one record, all of them. The error wraps
+// Decode parses exactly one record. The error wraps
 // [ErrFormat] and says what is wrong.
 func Decode(b []byte) (Record, error) {
 	const head = 2 + len(ID{})
@@ -84,7 +84,7 @@ func Decode(b []byte) (Record, error) {
 	return r, nil
 }
 
-// text takes a text with its length before it from the front of b.
+// text takes a length-prefixed string from the front of b.
 func text(b []byte) (s string, rest []byte, ok bool) {
 	if len(b) == 0 || len(b)-1 < int(b[0]) {
 		return "", b, false

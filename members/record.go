@@ -1,21 +1,9 @@
 package members
 
-// ID names one membership of one process. It is random; a process that was
-// expelled joins again with another one.
+// ID identifies a gateway process. It is random.
 type ID [16]byte
 
-// Kind says what a [Record] does.
-type Kind uint8
-
-// Kinds of records. A view skips others.
-const (
-	Join  Kind = iota + 1 // the member comes
-	Beat                  // the member lives
-	Leave                 // the member goes
-	Expel                 // another gateway takes the member for dead
-)
-
-// Protocols is the range of versions that a gateway speaks, both ends included.
+// Protocols is the range of peer protocol versions that a gateway supports, both ends included.
 type Protocols struct{ Min, Max uint32 }
 
 // overlaps reports whether p and q have a version in common.
@@ -23,21 +11,30 @@ func (p Protocols) overlaps(q Protocols) bool {
 	return p.Min <= q.Max && q.Min <= p.Max
 }
 
-// Record is an entry of the log.
+// Kind is the type of a [Record].
+type Kind uint8
+
+// Kinds of records. A view skips other kinds.
+const (
+	Join  Kind = iota + 1 // the member joins
+	Beat                  // a heartbeat of the member
+	Leave                 // the member leaves
+	Expel                 // another gateway evicts the member
+)
+
+// Record is an entry of the heartbeat log of earlier versions.
 type Record struct {
 	Kind   Kind
-	Member ID // whom it is about
+	Member ID // the subject of the record
 
-	// Of a Join and of a Beat.
-	Name      string // of the gateway; decides which queues it gets
-	Peer      string // address for other gateways
+	// These are set in a Join and a Beat.
+	Name      string
+	Peer      string
 	Protocols Protocols
 
-	// Last is, in an Expel, the offset of the last record by the member that
-	// the writer of the Expel has read, or Ask.
+	// Last is set in an Expel. It is the offset of the member's last record that the writer has read, or Ask.
 	Last int64
 }
 
-// Ask is the Last of an Expel that expels no member: its writer does not reach the member, and wants
-// it to beat at once if it lives.
+// Ask is the Last of an Expel that evicts nobody and requests an immediate heartbeat from the member.
 const Ask = -1

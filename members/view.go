@@ -5,46 +5,45 @@ import (
 	"slices"
 )
 
-// Member is a gateway that has joined and has neither left nor been expelled.
+// Member is a gateway that serves queues.
 type Member struct {
 	ID        ID
-	Name      string
-	Peer      string
+	Name      string // decides which queues it owns
+	Peer      string // address for other gateways; empty if it is standalone
 	Protocols Protocols
-	Joined    int64 // offset of its Join
-	Last      int64 // offset of its last record
+	Joined    int64 // order of its registration; in a View, the offset of its Join
+	Last      int64 // equal to Joined; in a View, the offset of its last record
 }
 
-// Outcome says what a record did to a view.
+// Outcome is the effect of a record on a view.
 type Outcome uint8
 
 // Outcomes of [View.Apply].
 const (
 	Counted Outcome = iota // it changed the view
-	Void                   // what it is about had changed before it
+	Void                   // an earlier record made it obsolete
 	Refused                // a Join without a protocol in common with a member
-	Skipped                // no record that this version knows
+	Skipped                // an unknown or invalid record
 )
 
-// View is the state of the log up to an offset. The zero value has read
-// nothing. It may begin anywhere: every beat describes its member, so that it knows all
-// members after the time in which each beats once.
+// View is the membership according to the heartbeat log of earlier versions, up to an offset. The
+// zero value is empty. A View may start at any offset, because every heartbeat describes its member.
 type View struct {
 	next    int64
 	members []Member // by name, which is unique
-	gone    []ID     // that left or were expelled or replaced; the latest of them
+	gone    []ID     // the latest members that left or were evicted or replaced
 }
 
-// maxGone is how many ids that are gone a view remembers: their last beats may still come.
+// maxGone is how many former members a view remembers, in order to ignore their late heartbeats.
 const maxGone = 256
 
-// Next returns the offset behind the last record that v was given.
+// Next returns the offset after the last applied record.
 func (v *View) Next() int64 { return v.next }
 
 // Members returns the members in the order of their names.
 func (v *View) Members() []Member { return slices.Clone(v.members) }
 
-// Member returns the member of that id.
+// Member returns the member with the given ID.
 func (v *View) Member(id ID) (Member, bool) {
 	if i := v.index(id); i >= 0 {
 		return v.members[i], true
@@ -52,8 +51,8 @@ func (v *View) Member(id ID) (Member, bool) {
 	return Member{}, false
 }
 
-// Apply takes the record at offset, which must lie behind all former ones; an
-// offset that v has read already is Void. Offsets may have gaps.
+// Apply applies the record at offset. A record at an offset
+// below Next is Void. Offsets may have gaps.
 func (v *View) Apply(offset int64, r Record) Outcome {
 	if offset < v.next {
 		return Void
@@ -84,7 +83,7 @@ func (v *View) Apply(offset int64, r Record) Outcome {
 	return Counted
 }
 
-// join adds a member in the place of an older one of its name.
+// join adds a member and removes an older one with the same name.
 func (v *View) join(offset int64, r Record) Outcome {
 	if r.Name == "" || r.Protocols.Min > r.Protocols.Max {
 		return Skipped
@@ -107,8 +106,8 @@ func (v *View) join(offset int64, r Record) Outcome {
 	return Counted
 }
 
-// meet takes the beat of a member whose join came before the first record that v was
-// given. A member that is gone does not come back with a beat.
+// meet applies the heartbeat of a member that joined before the first record of v.
+// A heartbeat does not bring a former member back.
 func (v *View) meet(offset int64, r Record) Outcome {
 	if r.Name == "" || slices.Contains(v.gone, r.Member) {
 		return Void

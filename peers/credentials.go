@@ -30,8 +30,9 @@ func newGreeter(o *Options, ended func(net.Addr, error)) *greeter {
 // caller is the other side of a connection.
 type caller struct {
 	credentials.CommonAuthInfo
-	name string
-	conn *heardConn
+	name     string
+	instance []byte
+	conn     *heardConn
 }
 
 // AuthType is that of gRPC.
@@ -76,7 +77,7 @@ func (g *greeter) greet(ctx context.Context, conn net.Conn, client bool) (net.Co
 	if client && g.met != nil {
 		g.met(heard)
 	}
-	return heard, caller{credentials.CommonAuthInfo{SecurityLevel: g.level()}, other.Name, heard}, nil
+	return heard, caller{credentials.CommonAuthInfo{SecurityLevel: g.level()}, other.Name, other.Instance, heard}, nil
 }
 
 func (g *greeter) level() credentials.SecurityLevel {

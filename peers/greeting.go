@@ -72,7 +72,7 @@ func greet(conn net.Conn, o *Options, client bool) (other hello, err error) {
 }
 
 func newHello(o *Options) *hello {
-	h := &hello{Magic: magic, Min: o.Min, Max: o.Max, Database: o.Database, StateRoot: o.StateRoot, Name: o.Name, Nonce: make([]byte, 32)}
+	h := &hello{Magic: magic, Min: o.Min, Max: o.Max, Database: o.Database, StateRoot: o.StateRoot, Name: o.Name, Instance: o.Instance, Nonce: make([]byte, 32)}
 	_, _ = rand.Read(h.Nonce) // never fails
 	return h
 }

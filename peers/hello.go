@@ -11,6 +11,7 @@ type hello struct {
 	StateRoot string `msg:"s"`
 	Name      string `msg:"n"`
 	Nonce     []byte `msg:"r"`
+	Instance  []byte `msg:"i"`
 }
 
 // proof is what each side says then: a proof for each of its secrets, or why it ends here.

@@ -9,9 +9,9 @@ import (
 // MarshalMsg implements msgp.Marshaler
 func (z *hello) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
-	// map header, size 7
+	// map header, size 8
 	// string "m"
-	o = append(o, 0x87, 0xa1, 0x6d)
+	o = append(o, 0x88, 0xa1, 0x6d)
 	o = msgp.AppendString(o, z.Magic)
 	// string "l"
 	o = append(o, 0xa1, 0x6c)
@@ -31,6 +31,9 @@ func (z *hello) MarshalMsg(b []byte) (o []byte, err error) {
 	// string "r"
 	o = append(o, 0xa1, 0x72)
 	o = msgp.AppendBytes(o, z.Nonce)
+	// string "i"
+	o = append(o, 0xa1, 0x69)
+	o = msgp.AppendBytes(o, z.Instance)
 	return
 }
 
@@ -94,6 +97,12 @@ func (z *hello) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Nonce")
 				return
 			}
+		case "i":
+			z.Instance, bts, err = msgp.ReadBytesBytes(bts, z.Instance)
+			if err != nil {
+				err = msgp.WrapError(err, "Instance")
+				return
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -108,7 +117,7 @@ func (z *hello) UnmarshalMsg(bts []byte) (o []byte, err error) {
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *hello) Msgsize() (s int) {
-	s = 1 + 2 + msgp.StringPrefixSize + len(z.Magic) + 2 + msgp.Uint32Size + 2 + msgp.Uint32Size + 2 + msgp.StringPrefixSize + len(z.Database) + 2 + msgp.StringPrefixSize + len(z.StateRoot) + 2 + msgp.StringPrefixSize + len(z.Name) + 2 + msgp.BytesPrefixSize + len(z.Nonce)
+	s = 1 + 2 + msgp.StringPrefixSize + len(z.Magic) + 2 + msgp.Uint32Size + 2 + msgp.Uint32Size + 2 + msgp.StringPrefixSize + len(z.Database) + 2 + msgp.StringPrefixSize + len(z.StateRoot) + 2 + msgp.StringPrefixSize + len(z.Name) + 2 + msgp.BytesPrefixSize + len(z.Nonce) + 2 + msgp.BytesPrefixSize + len(z.Instance)
 	return
 }
 

@@ -16,6 +16,8 @@ const (
 	minSecret = 16
 	// maxSecrets is how many are in use at a time: two while they are changed.
 	maxSecrets = 2
+	// maxInstance bounds Options.Instance, in bytes.
+	maxInstance = 64
 )
 
 // Options of a Server and of Conns.
@@ -24,6 +26,8 @@ type Options struct {
 	Database, StateRoot string
 	// Name of this gateway, for the logs of others.
 	Name string
+	// Instance identifies this process to [Probe]. It has at most 64 bytes.
+	Instance []byte
 	// Min and Max are the protocols that this gateway speaks, both ends included.
 	Min, Max uint32
 	// Secrets that the gateways share: the first one is in use, a second one is being
@@ -43,6 +47,8 @@ func (o *Options) validate() error {
 	switch {
 	case o.Database == "" || o.StateRoot == "" || o.Name == "":
 		return errors.New("peers: no database, state root or name given")
+	case len(o.Instance) > maxInstance:
+		return fmt.Errorf("peers: the instance has %d bytes, at most %d are allowed", len(o.Instance), maxInstance)
 	case o.Min == 0 || o.Min > o.Max:
 		return errors.New("peers: no protocol given")
 	case len(o.Database)+len(o.StateRoot)+len(o.Name) > maxGreeting/2:

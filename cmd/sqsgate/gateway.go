@@ -69,7 +69,7 @@ type gatewayProcess struct {
 	moves    *movetask.Runner
 	edge     *gateway.Server
 	depth    *gateway.DepthMetrics
-	several  *several // nil where the process is the only gateway
+	several  *several // nil with the embedded server
 	declared []gateway.Declaration
 	// declaredAll is set once the declared queues exist.
 	declaredAll atomic.Bool
@@ -106,7 +106,9 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 	if err := p.awaitCatalog(ctx); err != nil {
 		return err
 	}
-	p.several.await(ctx, log)
+	if err := p.several.await(ctx, log); err != nil {
+		return err
+	}
 	if err := p.declare(ctx); err != nil {
 		return err
 	}
@@ -221,10 +223,8 @@ func (p *gatewayProcess) connect(ctx context.Context) (err error) {
 		p.conn = ydb.InProcess(p.cfg.Database, p.store.Register)
 		return nil
 	}
-	if p.conn, err = dial(ctx, p.cfg, p.log); err != nil {
-		return err
-	}
-	return p.refuseToBeAlone(ctx)
+	p.conn, err = dial(ctx, p.cfg, p.log)
+	return err
 }
 
 // assemble makes the parts of the gateway.
@@ -412,7 +412,7 @@ func (p *gatewayProcess) serve(context.Context) error {
 			p.failed <- fmt.Errorf("move tasks: %w", err)
 		}
 	}()
-	if p.several != nil {
+	if p.cfg.Several() {
 		go p.run("other gateways", func() error { return p.several.serve(p.edge) })
 	}
 	if p.store != nil {
@@ -452,7 +452,7 @@ func (p *gatewayProcess) awaitCatalog(ctx context.Context) error {
 
 // address is that of this gateway under which the Topic API shows the reader of a partition.
 func (p *gatewayProcess) address() string {
-	if p.several != nil {
+	if p.cfg.Several() {
 		return p.several.address
 	}
 	return reachable(p.sqs)

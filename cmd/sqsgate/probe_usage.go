@@ -21,7 +21,7 @@ const (
 	// not report the actual one.
 	defaultPathLimit = 10_000
 	// statePaths is what a deployment needs besides its queues: two directories, the catalog and
-	// the log of gateways, and some room to spare.
+	// the coordination node, and some room to spare.
 	statePaths = 6
 	// pathsPerQueue counts the topic and the journal.
 	pathsPerQueue = 2

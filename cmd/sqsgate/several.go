@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -29,12 +29,15 @@ const (
 	leaveWait = 2 * time.Second
 )
 
-// several is what makes this process one of several gateways; nil where it is alone.
+// several is this process's membership among the gateways of a database. It is nil with the
+// embedded server, which no other gateway can share.
 type several struct {
+	// These are unset for a standalone gateway, which has no peer port.
 	lis     net.Listener
-	address string // at which others reach it
+	address string // advertised to other gateways
 	server  *peers.Server
 	conns   *peers.Conns
+
 	cluster *cluster.Cluster
 	homes   *homes.Homes
 	edge    *gateway.Server
@@ -42,62 +45,59 @@ type several struct {
 	left    atomic.Bool
 }
 
-// listenPeers opens the port for other gateways, if there is to be one.
+// listenPeers opens the peer port, if one is configured.
 func (p *gatewayProcess) listenPeers(ctx context.Context) error {
-	if !p.cfg.Several() {
-		return nil
-	}
-	lis, err := listen(ctx, "peer-listen", p.cfg.Peer.Listen)
-	if err != nil {
-		return err
-	}
-	p.several = &several{lis: lis, address: p.cfg.Peer.AdvertisedAt(lis.Addr().String()), made: make(chan struct{})}
-	return nil
-}
-
-// refuseToBeAlone fails where other gateways serve the database: one that does not know of them
-// would take their queues away, and they would take them back. One of several gateways fails beside older ones.
-func (p *gatewayProcess) refuseToBeAlone(ctx context.Context) error {
 	if p.cfg.Embedded() {
 		return nil
 	}
+	s := &several{made: make(chan struct{})}
 	if p.cfg.Several() {
-		return p.rejectOlderGateways(ctx)
+		lis, err := listen(ctx, "peer-listen", p.cfg.Peer.Listen)
+		if err != nil {
+			return err
+		}
+		s.lis, s.address = lis, p.cfg.Peer.AdvertisedAt(lis.Addr().String())
 	}
-	ctx, cancel := context.WithTimeout(ctx, startWait)
-	defer cancel()
-	err := connected(ctx, p.conn)
-	var others []members.Member
-	if err == nil {
-		others, err = cluster.Beating(ctx, p.conn.Topics(), p.conn.Database(), p.cfg.StateRoot)
-	}
-	if err != nil {
-		p.log.Warn("whether other gateways serve the database is not known", slog.Any("error", err))
-		return nil
-	}
-	if len(others) == 0 {
-		return nil
-	}
-	var names []string
-	for _, m := range others {
-		names = append(names, m.Name)
-	}
-	return &config.Error{Key: "peer-listen", Err: fmt.Errorf("is needed: other gateways serve %s: %s", p.conn.Database(), strings.Join(names, ", "))}
+	p.several = s
+	return nil
 }
 
-// join makes the process one of several gateways.
+// join starts to register the process on the coordination node.
 func (p *gatewayProcess) join() (err error) {
 	s := p.several
 	if s == nil {
 		return nil
 	}
-	name := p.cfg.Peer.Name
-	if name == "" {
-		name = s.address
+	o := cluster.Options{
+		Coordination: p.conn.Coordination(), Topics: p.conn.Topics(), Scheme: p.conn.Scheme(),
+		Database: p.conn.Database(), StateRoot: p.cfg.StateRoot,
+		ID: cluster.NewID(), Name: cmp.Or(p.cfg.Peer.Name, p.address()), Peer: s.address, Standalone: !p.cfg.Several(),
+		Protocols:      members.Protocols{Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax},
+		SessionTimeout: p.cfg.Peer.SessionTimeout, After: p.catalog.Admitted(), Logger: p.log, Registerer: p.reg,
 	}
+	var conns homes.Conns
+	if p.cfg.Several() {
+		if err := p.connectPeers(&o); err != nil {
+			return err
+		}
+		conns = s.conns
+	} else if host, err := os.Hostname(); err == nil {
+		o.Name = host + "/" + o.Name // the address alone is often the same on every machine
+	}
+	if s.cluster, err = cluster.Start(o); err != nil {
+		return err
+	}
+	release := func(queue string) []byte { return gateway.ReleaseRequest(queue, s.cluster.Next()) }
+	s.homes = homes.New(s.cluster, conns, release, p.log, p.reg)
+	return nil
+}
+
+// connectPeers creates the server and the client of the peer protocol, and sets the membership's probe.
+func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
+	s := p.several
 	o := peers.Options{
-		Database: p.conn.Database(), StateRoot: p.cfg.StateRoot, Name: name,
-		Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax,
+		Database: member.Database, StateRoot: member.StateRoot, Name: member.Name, Instance: member.ID[:],
+		Min: member.Protocols.Min, Max: member.Protocols.Max,
 		Secrets: p.cfg.Peer.Secrets(), Logger: p.log, Registerer: p.reg,
 	}
 	o.TLS = p.certs.peerTLS()
@@ -107,16 +107,7 @@ func (p *gatewayProcess) join() (err error) {
 	if s.conns, err = peers.NewConns(o); err != nil {
 		return fmt.Errorf("connections to other gateways: %w", err)
 	}
-	s.cluster, err = cluster.Start(cluster.Options{
-		Topics: p.conn.Topics(), Scheme: p.conn.Scheme(), Database: p.conn.Database(), StateRoot: p.cfg.StateRoot,
-		Name: name, Peer: s.address, Protocols: members.Protocols{Min: o.Min, Max: o.Max},
-		After: p.catalog.Admitted(), Logger: p.log, Registerer: p.reg,
-	})
-	if err != nil {
-		return err
-	}
-	release := func(queue string) []byte { return gateway.ReleaseRequest(queue, s.cluster.Next()) }
-	s.homes = homes.New(s.cluster, s.conns, release, p.log, p.reg)
+	member.Probe = func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, o, m.Peer, m.ID[:]) }
 	return nil
 }
 
@@ -154,22 +145,26 @@ func (s *several) serve(edge *gateway.Server) error {
 	return s.server.Serve(table.Listener(s.lis))
 }
 
-// await waits until the process is a member, for a while: a log that is out of reach must not
-// keep it from telling so on /readyz.
-func (s *several) await(ctx context.Context, log *slog.Logger) {
+// await waits at most startWait for the process to become a member; after that /readyz says why it
+// is not. It fails if a standalone gateway finds a group of gateways, which it can never join.
+func (s *several) await(ctx context.Context, log *slog.Logger) error {
 	if s == nil {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
-	if err := s.cluster.Await(ctx); err != nil {
-		log.Warn("serving before this gateway is one of several", slog.Any("error", err))
+	switch err := s.cluster.Await(ctx); {
+	case errors.Is(err, members.ErrStandalone) && errors.Is(err, context.DeadlineExceeded):
+		return &config.Error{Key: "peer-listen", Err: fmt.Errorf("is needed: %w", cmp.Or(s.cluster.Ready(), err))}
+	case err != nil:
+		log.Warn("serving requests before joining the gateways", slog.Any("error", err))
 	}
+	return nil
 }
 
 // leave hands the queues over to the other gateways. False: there are none.
 func (s *several) leave(log *slog.Logger) bool {
-	if s == nil || s.cluster == nil {
+	if s == nil || s.cluster == nil || s.cluster.Standalone() {
 		return false
 	}
 	if s.left.Load() {
@@ -238,5 +233,7 @@ func (s *several) close() {
 		}
 		s.cluster.Close()
 	}
-	_ = s.lis.Close() // the server has closed it already
+	if s.lis != nil {
+		_ = s.lis.Close() // the server has closed it already
+	}
 }

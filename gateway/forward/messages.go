@@ -13,7 +13,7 @@ type Operation struct {
 	Kind        uint8     `msg:"k"`
 	Queue       string    `msg:"q"`
 	Incarnation uint64    `msg:"i"`
-	View        int64     `msg:"v"`           // how far the sender has read the log of gateways
+	View        int64     `msg:"v"`           // version of the sender's view of the members
 	Relay       bool      `msg:"r,omitempty"` // the receiver passes it on to the home
 	Repeated    bool      `msg:"d,omitempty"` // an earlier try may have taken effect
 	Wrote       []Written `msg:"w,omitempty"`

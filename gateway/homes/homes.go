@@ -23,13 +23,13 @@ type Cluster interface {
 	Mandate(queue string) bool
 	// Members lists the members by name, and this gateway's id.
 	Members() (list []members.Member, self members.ID)
-	// Others are the members beside this gateway, and those that left lately.
+	// Others are the other members and the gateways that are leaving.
 	Others() []members.Member
-	// Next is how far this gateway has read the log of gateways.
+	// Next is the version of this gateway's view of the members.
 	Next() int64
 	// Changed returns a channel that is closed with the next change of members.
 	Changed() <-chan struct{}
-	// Suspect asks for a member to be expelled whose address refuses connections.
+	// Suspect reports that a member could not be reached.
 	Suspect(id members.ID)
 	// Ready returns why this gateway is no member; nil when it is.
 	Ready() error
@@ -84,6 +84,10 @@ func New(cluster Cluster, conns Conns, release func(queue string) []byte, log *s
 	return h
 }
 
+// Standalone reports whether this gateway has no peer port. It then never forwards a request, and
+// New accepts nil for conns.
+func (h *Homes) Standalone() bool { return h.conns == nil }
+
 // Close ends the goroutine of Homes. Requests under way go on.
 func (h *Homes) Close() {
 	close(h.closing)
@@ -113,6 +117,9 @@ const releaseWait = time.Second
 
 // Release is consumer.Home's.
 func (h *Homes) Release(ctx context.Context, queue string) {
+	if h.Standalone() {
+		return
+	}
 	if request := h.release(queue); request != nil {
 		h.Tell(ctx, request, releaseWait)
 	}
@@ -137,11 +144,10 @@ func (h *Homes) Tell(ctx context.Context, request []byte, most time.Duration) {
 	asked.Wait()
 }
 
-// View is how far this gateway has read the log of gateways.
+// View is the version of this gateway's view of the members.
 func (h *Homes) View() int64 { return h.cluster.Next() }
 
-// Await waits, for a while, until this gateway has read as much of the log of gateways as the
-// sender of a request had.
+// Await waits briefly until this gateway's view is as recent as that of a request's sender.
 func (h *Homes) Await(ctx context.Context, view int64) {
 	ctx, cancel := context.WithTimeout(ctx, viewWait)
 	defer cancel()
@@ -169,7 +175,9 @@ func (h *Homes) follow() {
 			}
 		}
 		h.mu.Unlock()
-		h.conns.Keep(addresses)
+		if !h.Standalone() {
+			h.conns.Keep(addresses)
+		}
 		select {
 		case <-changed:
 		case <-h.closing:
@@ -235,7 +243,7 @@ func (h *Homes) Troubles() map[string]error {
 	list := make(map[string]error)
 	all, self := h.cluster.Members()
 	for _, m := range all {
-		if m.ID == self {
+		if m.ID == self || h.Standalone() {
 			continue
 		}
 		if err := h.conns.Trouble(m.Peer); err != nil {

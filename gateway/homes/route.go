@@ -48,6 +48,8 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 			err = errNoHome
 		case here:
 			err = r.Here(ctx)
+		case home.Peer == "" || h.Standalone():
+			err = errors.Join(errNoHome, h.cluster.Ready())
 		default:
 			err = h.send(ctx, r, home, failed >= relayAfter || h.cutOff(home))
 		}
@@ -57,8 +59,7 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 		case errors.Is(err, errNoHome), errors.Is(err, ErrElsewhere), errors.Is(err, ErrAgain), errors.Is(err, peers.ErrUnanswered):
 			failed = 0
 		case unreached(err):
-			failed++
-			if errors.Is(err, peers.ErrNobodyListens) && failed > 1 {
+			if failed++; failed > 1 {
 				h.cluster.Suspect(home.ID)
 			}
 		default:

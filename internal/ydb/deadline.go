@@ -7,6 +7,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"google.golang.org/grpc"
@@ -70,6 +71,7 @@ func timeoutOf(method string) time.Duration {
 	case Ydb_Topic_V1.TopicService_CreateTopic_FullMethodName,
 		Ydb_Topic_V1.TopicService_AlterTopic_FullMethodName,
 		Ydb_Topic_V1.TopicService_DropTopic_FullMethodName,
+		Ydb_Coordination_V1.CoordinationService_CreateNode_FullMethodName,
 		Ydb_Scheme_V1.SchemeService_MakeDirectory_FullMethodName,
 		Ydb_Scheme_V1.SchemeService_RemoveDirectory_FullMethodName:
 		return schemaTimeout

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -75,7 +76,7 @@ func classify(method string, request any) (op schemaOperation, ok bool) {
 	case Ydb_Topic_V1.TopicService_CreateTopic_FullMethodName:
 		req, _ := request.(*Ydb_Topic.CreateTopicRequest)
 		return schemaOperation{creates: true, size: max(1, req.GetPartitioningSettings().GetMinActivePartitions())}, true
-	case Ydb_Scheme_V1.SchemeService_MakeDirectory_FullMethodName:
+	case Ydb_Scheme_V1.SchemeService_MakeDirectory_FullMethodName, Ydb_Coordination_V1.CoordinationService_CreateNode_FullMethodName:
 		return schemaOperation{creates: true, size: 1}, true
 	case Ydb_Topic_V1.TopicService_AlterTopic_FullMethodName:
 		req, _ := request.(*Ydb_Topic.AlterTopicRequest)

@@ -1,0 +1,138 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"sqsgate/internal/ydb"
+	"sqsgate/members"
+)
+
+// rejoinGrace is how long gateways wait for each other after all their sessions have expired. It
+// covers the longest backoff of a connection to the database.
+const rejoinGrace = 7 * time.Second
+
+// observe updates the view from a read of the semaphore's owners.
+func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	previous, beforeLoss, awaited := c.seen.Owners, c.beforeLoss, len(c.awaited)
+	c.seen, c.beforeLoss, c.down = seen, nil, nil
+	c.awaited = slices.DeleteFunc(c.awaited, func(g members.Registration) bool {
+		p := c.probers[g.ID]
+		return !time.Now().Before(c.awaitUntil) || p != nil && p.result != ""
+	})
+	if beforeLoss == nil && awaited == len(c.awaited) && slices.Equal(previous, seen.Owners) {
+		return
+	}
+	var list []members.Registration
+	for _, owner := range seen.Owners {
+		g, err := members.DecodeRegistration(owner.Data)
+		if err == nil {
+			g.Order = owner.Order
+			list = append(list, g)
+		} else if !slices.Contains(previous, owner) {
+			c.metrics.skipped.Inc()
+			c.log.LogAttrs(ctx, slog.LevelWarn, "ignoring an invalid gateway registration", slog.Any("error", err))
+		}
+	}
+	if beforeLoss != nil {
+		c.awaitOthers(beforeLoss, list)
+	}
+	c.awaited = slices.DeleteFunc(c.awaited, func(old members.Registration) bool {
+		return slices.ContainsFunc(list, func(g members.Registration) bool {
+			return g.Name == old.Name && (!sameSession(&g, &old) || g.Stage == members.Leaving)
+		})
+	})
+	for _, old := range c.awaited {
+		if !slices.ContainsFunc(list, func(g members.Registration) bool { return g.ID == old.ID }) {
+			list = append(list, old)
+		}
+	}
+	c.install(ctx, members.NewRoster(list))
+}
+
+// awaitOthers is called when this gateway has a session again. The others may have lost theirs in
+// the same outage, so each former member stays in the view until it has a new session, a probe of it
+// fails, or rejoinGrace ends. Otherwise the first gateway to return would take all queues, only to
+// hand them back. c.mu is held.
+func (c *Cluster) awaitOthers(before *members.Roster, current []members.Registration) {
+	var present, absent []members.Registration
+	for _, old := range before.Registrations() {
+		if old.ID == c.opts.ID || old.Peer == "" || before.Excluded(old.ID) != nil {
+			continue
+		}
+		old.Probes = nil
+		if slices.ContainsFunc(current, func(g members.Registration) bool { return sameSession(&g, &old) }) {
+			present = append(present, old)
+		} else {
+			absent = append(absent, old)
+		}
+	}
+	// A gateway whose session has survived has evicted the absent ones, and the views must agree.
+	if c.awaited = present; len(present) == 0 {
+		c.awaited = absent
+	}
+	c.awaitUntil = time.Now().Add(rejoinGrace)
+}
+
+// sameSession compares Rejoined too, because the order starts again when the node is recreated.
+func sameSession(a, b *members.Registration) bool {
+	return a.ID == b.ID && a.Order == b.Order && a.Rejoined == b.Rejoined
+}
+
+// install makes a roster the view and reacts to it. c.mu is held.
+func (c *Cluster) install(ctx context.Context, roster *members.Roster) {
+	c.logChanges(ctx, c.roster.Swap(roster), roster)
+	if c.self.Stage == members.Joining && roster.Admit(c.opts.ID) == nil {
+		c.self.Stage = members.Active
+	}
+	c.updateProbers(ctx, roster)
+	c.publish()
+	select {
+	case <-c.joined:
+	default:
+		if roster.Excluded(c.opts.ID) == nil {
+			close(c.joined)
+		}
+	}
+	close(c.changed)
+	c.changed = make(chan struct{})
+}
+
+// publish hands the current registration to the session. c.mu is held.
+func (c *Cluster) publish() {
+	c.self.Probes = c.probeResults()
+	c.holder.SetData(c.self.Encode())
+}
+
+func (c *Cluster) logChanges(ctx context.Context, before, after *members.Roster) {
+	current := after.Members()
+	log := func(m members.Member) *slog.Logger {
+		return c.log.With(slog.String("name", m.Name), slog.String("peer", m.Peer), slog.Int("members", len(current)))
+	}
+	for _, m := range current {
+		if before.Excluded(m.ID) != nil {
+			log(m).LogAttrs(ctx, slog.LevelInfo, "gateway has joined")
+		}
+	}
+	if _, registered := after.Registration(c.opts.ID); !registered {
+		return // the view was dropped, which says nothing about the others
+	}
+	for _, m := range before.Members() {
+		g, registered := after.Registration(m.ID)
+		why := after.Excluded(m.ID)
+		switch {
+		case why == nil:
+		case registered && g.Stage == members.Leaving:
+			log(m).LogAttrs(ctx, slog.LevelInfo, "gateway has left")
+		case m.Peer == "" || slices.ContainsFunc(current, func(other members.Member) bool { return other.Name == m.Name }):
+			log(m).LogAttrs(ctx, slog.LevelWarn, "gateway was replaced", slog.Any("reason", why))
+		default:
+			c.metrics.evicted.Inc()
+			log(m).LogAttrs(ctx, slog.LevelWarn, "gateway was evicted", slog.Any("reason", why))
+		}
+	}
+}
