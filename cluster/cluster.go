@@ -21,18 +21,21 @@ const (
 	releaseWait = time.Second
 )
 
+var errNotRegistered = errors.New("it has not registered yet")
+
 // Cluster is this process's membership among the gateways. It is safe for concurrent use.
 type Cluster struct {
-	opts    Options
-	node    string
-	log     *slog.Logger
-	metrics *metrics
-	holder  *ydb.Holder
-	cancel  context.CancelFunc
-	tasks   sync.WaitGroup
-	joined  chan struct{} // closed when this gateway first becomes a member
-	ended   chan struct{} // closed when the session goroutine returns
-	roster  atomic.Pointer[members.Roster]
+	opts     Options
+	node     string
+	log      *slog.Logger
+	metrics  *metrics
+	holder   *ydb.Holder
+	cancel   context.CancelFunc
+	tasks    sync.WaitGroup
+	upgraded chan struct{} // see Upgraded
+	joined   chan struct{} // closed when this gateway first becomes a member
+	ended    chan struct{} // closed when the session goroutine returns
+	roster   atomic.Pointer[members.Roster]
 
 	mu         sync.Mutex
 	self       members.Registration   // as it should be published
@@ -54,10 +57,10 @@ func Start(opts Options) (*Cluster, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	c := &Cluster{
 		opts: opts, node: path.Join(opts.Database, opts.StateRoot, nodeName), log: opts.Logger, cancel: cancel,
-		joined: make(chan struct{}), ended: make(chan struct{}), changed: make(chan struct{}),
+		upgraded: make(chan struct{}), joined: make(chan struct{}), ended: make(chan struct{}), changed: make(chan struct{}),
 		self:    members.Registration{ID: opts.ID, Name: opts.Name, Peer: opts.Peer, Protocols: opts.Protocols},
 		probers: make(map[members.ID]*prober),
-		down:    errors.New("it has not registered yet"),
+		down:    errNotRegistered,
 	}
 	if opts.Probe == nil {
 		c.self.Stage = members.Active

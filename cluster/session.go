@@ -25,6 +25,12 @@ const (
 
 // run registers this gateway when it may, and keeps its session until ctx ends or the semaphore is released.
 func (c *Cluster) run(ctx context.Context) {
+	var old heartbeatLog
+	if !c.until(ctx, func(ctx context.Context) error { return old.check(ctx, &c.opts) }) {
+		return
+	}
+	c.setDown(errNotRegistered)
+	close(c.upgraded)
 	if c.opts.After != nil {
 		select {
 		case <-c.opts.After:
@@ -32,12 +38,11 @@ func (c *Cluster) run(ctx context.Context) {
 			return
 		}
 	}
-	var old heartbeatLog
-	if !c.until(ctx, c.checkAddress) || !c.until(ctx, func(ctx context.Context) error { return old.check(ctx, &c.opts) }) {
+	if !c.until(ctx, c.checkAddress) {
 		return
 	}
 	c.mu.Lock()
-	c.down = errors.New("it is registering")
+	c.down = errNotRegistered
 	c.publish()
 	c.mu.Unlock()
 	c.keepSession(ctx)
@@ -55,7 +60,7 @@ func (c *Cluster) until(ctx context.Context, check func(context.Context) error) 
 		if !errors.Is(err, ydb.ErrConnecting) && line.News(err) {
 			c.log.LogAttrs(ctx, slog.LevelWarn, "gateway cannot join yet", slog.Any("error", err))
 		}
-		if !(retry.Pauses{First: 100 * time.Millisecond, Last: time.Second}).Wait(ctx, failures) {
+		if !(retry.Pauses{First: firstBackoff, Last: time.Second}).Wait(ctx, failures) {
 			return false
 		}
 	}

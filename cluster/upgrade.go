@@ -24,6 +24,11 @@ const (
 	logCredit        = 1 << 20
 )
 
+// Upgraded returns a channel that is closed once no gateway of an earlier version is running. It does
+// not wait for [Options.After]. Until then the process must not create or adopt queues, because
+// earlier versions would serve them from another journal.
+func (c *Cluster) Upgraded() <-chan struct{} { return c.upgraded }
+
 // heartbeatLog follows the growth of the heartbeat log over several checks.
 type heartbeatLog struct {
 	end   int64

@@ -57,9 +57,15 @@ func TestWaitsForEarlierVersion(t *testing.T) {
 				}
 				wantExcluded(t, a, `gateways of an earlier version have stopped: ["old"]`)
 				wantExcluded(t, alone, "gateways of an earlier version")
+				select {
+				case <-a.Upgraded():
+					t.Error("Upgraded is closed")
+				default:
+				}
 				alone.Close()
 				write(c.last)
 				within(t, c.most, func() bool { return a.mandates() == 100 })
+				<-a.Upgraded()
 			})
 		})
 	}

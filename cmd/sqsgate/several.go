@@ -145,6 +145,19 @@ func (s *several) serve(edge *gateway.Server) error {
 	return s.server.Serve(table.Listener(s.lis))
 }
 
+// awaitUpgrade waits until no gateway of an earlier version is running. It returns false if ctx ends first.
+func (s *several) awaitUpgrade(ctx context.Context) bool {
+	if s == nil {
+		return true
+	}
+	select {
+	case <-s.cluster.Upgraded():
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // await waits at most startWait for the process to become a member; after that /readyz says why it
 // is not. It fails if a standalone gateway finds a group of gateways, which it can never join.
 func (s *several) await(ctx context.Context, log *slog.Logger) error {
