@@ -400,6 +400,9 @@ func (p *gatewayProcess) serve(context.Context) error {
 	p.stopCatalog, p.catalogDone = cancel, make(chan struct{})
 	go func() {
 		defer close(p.catalogDone)
+		if !p.several.awaitUpgrade(ctx) {
+			return
+		}
 		if err := p.catalog.Run(ctx); err != nil && ctx.Err() == nil {
 			p.failed <- catalogError(err)
 		}
