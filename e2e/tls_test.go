@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,6 +22,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testca"
@@ -273,6 +276,75 @@ func TestTLSDisconnectEndsLongPoll(t *testing.T) {
 	g.must(err)
 	if out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 5}); err != nil || len(out.Messages) != 1 {
 		t.Errorf("the message went to the closed connection: %v", err)
+	}
+}
+
+// The response is larger than the socket buffers, so its last messages never leave the server.
+func TestTLSDisconnectReleasesUnsentMessages(t *testing.T) {
+	g := newSecureGateway(t, false)
+	web := g.httpClient(false)
+	client := g.sqs(web, g.key)
+	queue := g.createQueue(client)
+	for range 10 {
+		_, err := client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: queue, MessageBody: aws.String(strings.Repeat("x", 1<<20))})
+		g.must(err)
+	}
+	count := func(name types.QueueAttributeName) string {
+		out, err := client.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: queue, AttributeNames: []types.QueueAttributeName{name}})
+		g.must(err)
+		return out.Attributes[string(name)]
+	}
+	// A receive returns only what is loaded, so each message is received and returned once.
+	var handles []*string
+	g.await("all messages", func() bool {
+		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, MaxNumberOfMessages: 10})
+		g.must(err)
+		for _, m := range out.Messages {
+			handles = append(handles, m.ReceiptHandle)
+		}
+		return len(handles) == 10
+	})
+	for _, handle := range handles {
+		_, err := client.ChangeMessageVisibility(t.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: queue, ReceiptHandle: handle})
+		g.must(err)
+	}
+	leased := ""
+	_, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, MaxNumberOfMessages: 10, WaitTimeSeconds: 5}, func(o *sqs.Options) {
+		o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+			res, err := plainBodies{web}.Do(r)
+			g.must(err)
+			leased = count(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible)
+			return nil, errors.Join(io.ErrClosedPipe, res.Body.Close())
+		})
+	})
+	if !errors.Is(err, io.ErrClosedPipe) || leased != "10" {
+		t.Fatalf("%s messages were in flight: %v", leased, err)
+	}
+	g.await("the release of messages", func() bool { return count(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible) == "0" })
+}
+
+func TestTLSBetweenGateways(t *testing.T) {
+	t.Parallel()
+	g := &secureGateway{t: t, dir: t.TempDir(), ca: testca.New()}
+	g.must(g.ca.Issue("gateway").Write(g.file("crt"), g.file("key")))
+	g.write("ca", g.ca.PEM)
+	store := launch(t, "topicd", new(tail), "topicd", "--topic-listen=127.0.0.1:0", "--data-dir", g.file("data"), "--tls-cert", g.file("crt"), "--tls-key", g.file("key"))
+	t.Cleanup(store.kill)
+	var clients []*sqs.Client
+	for range 2 {
+		g.proc = launch(t, "gateway", new(tail), "serve", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0", "--peer-listen=127.0.0.1:0",
+			"--ydb", "grpcs://"+store.addr.Topic+"/local", "--ydb-ca-file", g.file("ca"), "--sqs-tls-cert", g.file("crt"), "--sqs-tls-key", g.file("key"),
+			"--peer-tls-cert", g.file("crt"), "--peer-tls-key", g.file("key"), "--peer-tls-ca", g.file("ca"))
+		t.Cleanup(g.kill)
+		clients = append(clients, g.sqs(g.httpClient(false), aws.Credentials{AccessKeyID: "any", SecretAccessKey: "any"}))
+	}
+	queue := g.createQueue(clients[1])
+	for i, client := range clients { // one of the two forwards its receive to the queue's owner
+		_, err := clients[1-i].SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: queue, MessageBody: aws.String("m")})
+		g.must(err)
+		if out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 10}); err != nil || len(out.Messages) != 1 {
+			t.Errorf("gateway %d received nothing: %v", i, err)
+		}
 	}
 }
 

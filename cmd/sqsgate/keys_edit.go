@@ -79,8 +79,7 @@ func lockExclusive(ctx context.Context, f *os.File) error {
 	}
 }
 
-// replaceSecretFile renames a new file of mode 0600 over path. It keeps the previous owner, so that
-// an edit by root leaves the file readable for the server.
+// replaceSecretFile renames a new file of mode 0600 over path.
 func replaceSecretFile(path string, content []byte) (err error) {
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {
@@ -92,16 +91,23 @@ func replaceSecretFile(path string, content []byte) (err error) {
 		}
 	}()
 	_, err = tmp.Write(content)
-	if err := errors.Join(err, copyOwner(tmp, path), tmp.Sync(), tmp.Close()); err != nil {
+	if err := errors.Join(err, copyAccess(tmp, path), tmp.Sync(), tmp.Close()); err != nil {
 		return err
 	}
 	return os.Rename(tmp.Name(), path)
 }
 
-func copyOwner(to *os.File, from string) error {
+// copyAccess keeps the owner of the previous file, and its group if the mode was 0640 or 0440.
+// Otherwise an edit by root would lock the server out, and a revoked key would stay valid.
+func copyAccess(to *os.File, from string) error {
 	var old syscall.Stat_t
-	if err := syscall.Stat(from, &old); err != nil || int(old.Uid) == os.Geteuid() {
-		return nil // the file is new, or already belongs to this user
+	if err := syscall.Stat(from, &old); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
 	}
-	return to.Chown(int(old.Uid), int(old.Gid))
+	if old.Mode&0o077 == 0o040 {
+		return errors.Join(to.Chown(int(old.Uid), int(old.Gid)), to.Chmod(0o640))
+	}
+	return to.Chown(int(old.Uid), -1)
 }

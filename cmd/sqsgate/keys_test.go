@@ -51,6 +51,21 @@ func TestConcurrentKeyEdits(t *testing.T) {
 	}
 }
 
+func TestKeyEditKeepsOnlyDeliberateGroupAccess(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "keys.yaml")
+	command(t, "keys", "add", "--file", path)
+	for before, want := range map[os.FileMode]os.FileMode{0o640: 0o640, 0o644: 0o600} {
+		if err := os.Chmod(path, before); err != nil {
+			t.Fatal(err)
+		}
+		status, out := command(t, "keys", "add", "--file", path)
+		if info, err := os.Stat(path); status != 0 || err != nil || info.Mode().Perm() != want {
+			t.Errorf("mode %v: %v, %v, %s", before, info, err, out)
+		}
+	}
+}
+
 func TestRejectedKeyEditsChangeNothing(t *testing.T) {
 	t.Parallel()
 	const valid = "keys: [{access_key_id: A, secret: hush}]\n...\n"

@@ -41,7 +41,7 @@ func checkMachine(ctx context.Context, cfg config.Config) error {
 			return &config.Error{Key: "data-dir", Value: cfg.DataDir, Err: err}
 		}
 	}
-	return nil
+	return checkAuditLog(cfg.AuditLog)
 }
 
 // checkAddresses opens the addresses for a moment, all at once. One that is in use may be that

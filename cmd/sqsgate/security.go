@@ -2,9 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"sqsgate/config"
@@ -31,6 +34,27 @@ func (p *gatewayProcess) loadSecurity(context.Context) (err error) {
 		if p.audit, err = audit.Open(audit.Options{Path: p.cfg.AuditLog, Registerer: p.reg}); err != nil {
 			return &config.Error{Key: "audit-log", Value: p.cfg.AuditLog, Err: err}
 		}
+	}
+	return nil
+}
+
+// checkAuditLog returns why the audit log could not be opened, without creating it.
+func checkAuditLog(path string) error {
+	if path == "" || path == audit.Stdout {
+		return nil
+	}
+	const write = 2
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		err = writable(filepath.Dir(path))
+	case err == nil && info.IsDir():
+		err = syscall.EISDIR
+	case err == nil:
+		err = syscall.Access(path, write)
+	}
+	if err != nil {
+		return &config.Error{Key: "audit-log", Value: path, Err: err}
 	}
 	return nil
 }

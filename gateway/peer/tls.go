@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -58,7 +59,7 @@ func (c *tlsConn) ConnectionState() tls.ConnectionState {
 	if c.opts.HandshakeTimeout > 0 {
 		_ = c.SetDeadline(time.Now().Add(c.opts.HandshakeTimeout)) // on a closed socket the handshake fails too
 	}
-	err := c.session.Handshake() //nolint:noctx // the deadline bounds it
+	err := c.session.HandshakeContext(context.Background()) // the deadline bounds it
 	if err == nil {
 		_ = c.SetDeadline(time.Time{}) // on a closed socket the next read fails
 		return c.session.ConnectionState()
