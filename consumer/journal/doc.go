@@ -1,12 +1,11 @@
-// Package journal is the durable record of a partition's leases, deletes and
-// visibility changes.
+// Package journal durably records a partition's leases, deletes and visibility changes in a
+// separate topic. It is not a stable API.
 //
-// It lives in a topic of its own. Each data partition writes with its own
-// producer id, and its sequence numbers carry an epoch: Open first appends an
-// Epoch record, which fences every earlier owner, then replays what was written
-// up to that record. Append adds records; what they hold may be answered to
-// clients once Acked says so. There is no repair: after any error the owner
-// closes the Log, opens it again and replays.
+// Each data partition writes with its own producer ID, and its sequence numbers include an epoch.
+// Open first appends an Epoch record, which fences every earlier owner, and then replays the
+// journal up to that record. Append adds records; a response that depends on them may be sent
+// once Options.Acked reports success. A Log does not recover from errors: the owner closes it,
+// opens it again and replays.
 //
-// The bytes are drawn in FORMAT.md. A Log starts one goroutine, which Close joins.
+// FORMAT.md describes the records. A Log starts one goroutine, which Close joins.
 package journal

@@ -12,14 +12,14 @@ import (
 // take over from it. The model is of the rules, not of the code:
 //
 //   - the server appends a message whose sequence number is above the producer's
-//     last one, and answers "skipped" to others; what is under way may arrive at
+//     last one, and answers "skipped" to others; what is in progress may arrive at
 //     any time later, also from a session that another one has replaced;
-//   - a process may stand still between any two of its steps, for ever too;
-//   - a connection may break with an append under way, which then arrives or not.
+//   - a process may stand still between any two of its steps, forever too;
+//   - a connection may break with an append in progress, which then arrives or not.
 //
-// An answer to a client is wrong when the journal does not hold what was answered,
+// A response to a client is wrong when the journal does not hold what was answered,
 // or when the owner did not know of an op that lies before it in the journal and
-// was answered, too: then one owner deletes what another one hands out.
+// was answered, too: then one owner deletes what another one delivers.
 
 // fenceRules are what an owner does. The zero value is the rule in use.
 type fenceRules struct {
@@ -42,11 +42,11 @@ const (
 	stepOpen    = iota // learn the last sequence number, choose an epoch
 	stepReplay0        // replayFirst only
 	stepFence          // send the Epoch record
-	stepFencing        // wait for its answer
+	stepFencing        // wait for its response
 	stepReplay         // read the journal
 	stepServe          // send the next op, or be done
-	stepAwait          // wait for its answer
-	stepBroken         // the connection broke with an op under way
+	stepAwait          // wait for its response
+	stepBroken         // the connection broke with an op in progress
 	stepStopped
 )
 
@@ -55,7 +55,7 @@ type modelRecord struct {
 	by        int
 }
 
-// modelMessage is on its way to the server, or its answer on the way back.
+// modelMessage is on its way to the server, or its response on the way back.
 type modelMessage struct {
 	seq      int
 	record   modelRecord
@@ -72,7 +72,7 @@ type modelProcess struct {
 	ops    int // appended so far
 	resent bool
 	flight *modelMessage // at most one
-	lost   *modelMessage // sent over a connection that broke; its answer goes nowhere
+	lost   *modelMessage // sent over a connection that broke; its response goes nowhere
 	view   uint          // ops it knows of
 }
 

@@ -9,17 +9,17 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// ErrDamaged is wrapped by every error about records that do not decode or do
-// not follow each other.
-var ErrDamaged = errors.New("journal is damaged")
+// ErrDamaged is wrapped by every error about records that cannot be decoded or are out of
+// sequence.
+var ErrDamaged = errors.New("journal is corrupt")
 
 const (
 	magic0  = 0x5A
 	magic1  = 0x4A
 	version = 3
-	// withoutDelays is the version of records whose ops tell of no delayed messages.
+	// withoutDelays is the last version that does not record delayed messages.
 	withoutDelays = 2
-	// withoutIDs is the version of records whose ops tell of no deduplication ids.
+	// withoutIDs is the last version that does not record deduplication IDs.
 	withoutIDs = 1
 
 	headerBytes = 4 + 8 // magic, version, type, incarnation
@@ -52,7 +52,7 @@ type record struct {
 	lsn   uint64
 	wall  int64
 
-	version byte // it was read from a record of that version
+	version byte // set by decode
 
 	ops   []lease.Op
 	owner string
@@ -92,7 +92,7 @@ func decode(b []byte) (*record, error) {
 		return nil, fmt.Errorf("%w: not a journal record", ErrDamaged)
 	}
 	if b[2] < withoutIDs || b[2] > version {
-		return nil, fmt.Errorf("%w: record version %d, this program knows %d", ErrDamaged, b[2], version)
+		return nil, fmt.Errorf("%w: unsupported record version %d (the latest supported is %d)", ErrDamaged, b[2], version)
 	}
 	body, sum := b[:len(b)-crcBytes], binary.BigEndian.Uint32(b[len(b)-crcBytes:])
 	if crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {

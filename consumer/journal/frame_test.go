@@ -62,7 +62,7 @@ func TestRecordRoundTrip(t *testing.T) {
 	}
 }
 
-// Records of the versions before ids and before delayed messages are taken, and told from
+// Records of the versions before IDs and before delayed messages are taken, and told from
 // those that have them.
 func TestDecodeOldVersions(t *testing.T) {
 	b := opsRecord(1, 1, lease.Op{Kind: lease.OpDelete, Offset: 5, Count: 1}).encode()

@@ -20,12 +20,12 @@ var ErrFenced = errors.New("another owner has taken the partition")
 
 const (
 	epochShift = 40
-	// fenceAttempts bounds how often Open tries to get a higher epoch than the
-	// one before it, when several owners fight.
+	// fenceAttempts bounds how often Open tries to get a higher epoch when several owners
+	// compete.
 	fenceAttempts = 10
 	// opsPerRecord bounds a record, which stays below 512 KiB as those of snapshots do.
 	opsPerRecord = 10_000
-	// requestBytes bounds the records of one write request, but for the last one.
+	// requestBytes bounds the size of a write request, not counting its last record.
 	requestBytes = 4 << 20
 )
 
@@ -35,23 +35,24 @@ type Options struct {
 	Path      string // of the journal topic, absolute
 	Partition int64  // of the journal topic
 	Key       Key
-	// Scan reads for several keys at once, if this one has joined it; nil = it reads alone.
+	// Scan shares one read of the journal among the keys that have joined it. If nil, the Log
+	// reads on its own.
 	Scan *Scan
-	// New says that the data partition has just come into being. If the server knows no number of its
-	// producer either, the journal holds nothing of it, and is not read. (YDB forgets no producer
-	// whose last record is retained, below 6 million producers: sourceid.cpp, DropOldSourceIds.)
+	// New means that the data partition was just created. If the server also has no sequence number
+	// for its producer, the journal has no records of it and is not read. (Below 6 million producers,
+	// YDB keeps every producer whose last record is retained: sourceid.cpp, DropOldSourceIds.)
 	New bool
 	// Owner is this process's address, kept in the Epoch record.
 	Owner string
-	// May returns when the partition may be taken, at once if it is nil, or why it is not to be. It is
-	// called just before each step that ends an earlier owner.
+	// May blocks until the partition may be taken over, or returns why it may not. It is called
+	// just before each step that fences an earlier owner. Nil means always.
 	May func(context.Context) error
 	// Timeout returns how long a write that begins now may take, which depends on what waits for
 	// the journal's write quota. Nil means ydb.ResponseTimeout. It limits the fence and a blocked
 	// Append; the caller limits its own wait for Acked.
 	Timeout func() time.Duration
-	// Acked is called once for every Append, in their order, when all of it is
-	// durable or may not be. After an error no more calls follow. It must not block.
+	// Acked is called once for each Append, in order, when all of it is durable or its outcome
+	// is unknown. No calls follow an error. It must not block.
 	Acked func(Ack)
 }
 
@@ -68,17 +69,17 @@ type Log struct {
 	opts       Options
 	stream     Ydb_Topic_V1.TopicService_StreamWriteClient
 	cancel     context.CancelFunc
-	endSession context.CancelFunc // ends stream alone
+	endSession context.CancelFunc // ends only stream
 	epoch      int64
 	n          int64 // of the last message in this epoch
 	lsn        uint64
 	reader     sync.WaitGroup
-	inFlight   chan underWay
+	inFlight   chan pendingAppend
 	timeouts   *ydb.Timeouts
 }
 
-// underWay is the Append that has no answer yet.
-type underWay struct {
+// pendingAppend is the Append that has not been acknowledged yet.
+type pendingAppend struct {
 	records  int
 	snapshot int // how many of the records come before the snapshot; -1 without one
 }
@@ -87,7 +88,7 @@ type underWay struct {
 // journal holds. ctx bounds the life of the Log.
 func Open(ctx context.Context, opts Options) (*Log, Replay, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	log := &Log{opts: opts, cancel: cancel, inFlight: make(chan underWay, 1)}
+	log := &Log{opts: opts, cancel: cancel, inFlight: make(chan pendingAppend, 1)}
 	replay, err := log.open(ctx)
 	if err != nil {
 		cancel()
@@ -97,13 +98,13 @@ func Open(ctx context.Context, opts Options) (*Log, Replay, error) {
 	return log, replay, nil
 }
 
-// Epoch tells the epoch of this ownership; later ones are higher.
+// Epoch returns the epoch of this owner. Later owners have higher epochs.
 func (l *Log) Epoch() int64 { return l.epoch }
 
 // Timeouts are those of the journal's connection, for the wait for Acked.
 func (l *Log) Timeouts() *ydb.Timeouts { return l.timeouts }
 
-// Producer is the producer id of a key.
+// Producer is the producer ID of a key.
 func (k Key) Producer() string {
 	return fmt.Sprintf("sc/%016x/%d", k.Incarnation, k.Partition)
 }
@@ -112,7 +113,7 @@ func (l *Log) open(ctx context.Context) (Replay, error) {
 	least := int64(1)
 	for range fenceAttempts {
 		if l.endSession != nil {
-			l.endSession() // of the attempt before
+			l.endSession() // of the previous attempt
 		}
 		var session context.Context
 		session, l.endSession = context.WithCancel(ctx)
@@ -131,7 +132,7 @@ func (l *Log) open(ctx context.Context) (Replay, error) {
 			return Replay{}, err
 		}
 		if f.epoch > l.epoch {
-			// The server has forgotten the producer's sequence numbers; the log has not.
+			// The server has forgotten the producer's sequence numbers, but the journal has a higher epoch.
 			least = f.epoch + 1
 			continue
 		}
@@ -173,21 +174,21 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 	l.stream, l.timeouts = stream, ydb.TimeoutsOf(stream)
 	l.epoch = max(last>>epochShift+1, least)
 	l.n = 0
-	if err := l.may(ctx); err != nil { // the server took its time
+	if err := l.may(ctx); err != nil { // opening the session may have taken long
 		return 0, err
 	}
 	r := record{typ: typeEpoch, key: l.opts.Key, epoch: l.epoch, wall: time.Now().UnixMilli(), owner: l.opts.Owner}
-	var answer *Ydb_Topic.StreamWriteMessage_FromServer
+	var response *Ydb_Topic.StreamWriteMessage_FromServer
 	err = l.await(func() (err error) {
 		if err = stream.Send(l.request([][]byte{r.encode()})); err == nil {
-			answer, err = ydb.ReceiveWrite(stream)
+			response, err = ydb.ReceiveWrite(stream)
 		}
 		return err
 	})
 	if err != nil {
 		return 0, err
 	}
-	acks := answer.GetWriteResponse().GetAcks()
+	acks := response.GetWriteResponse().GetAcks()
 	if len(acks) != 1 || acks[0].GetWritten() == nil {
 		return 0, ErrFenced
 	}
@@ -209,9 +210,9 @@ func (l *Log) may(ctx context.Context) error {
 	return l.opts.May(ctx)
 }
 
-// Append sends ops and, when it is not nil, a snapshot of the state after them. Without either
-// its acknowledgement proves that the partition was still this owner's. When the
-// process ends meanwhile the first of the ops may be durable, and the others not. One Append may be under way at a time: the next one waits for Acked.
+// Append sends ops and, if it is not nil, a snapshot of the state after them. With neither, the
+// acknowledgement proves that this owner still held the partition. If the process dies meanwhile,
+// a prefix of the ops may be durable. Only one Append may be in flight: wait for Acked before the next.
 func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
 	var records [][]byte
 	next := func(r record) {
@@ -239,7 +240,7 @@ func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
 			next(record{typ: typeSnapshot, chunk: uint64(i), chunks: uint64(chunks), chunkBytes: part})
 		}
 	}
-	l.inFlight <- underWay{records: len(records), snapshot: at}
+	l.inFlight <- pendingAppend{records: len(records), snapshot: at}
 	// The previous Append was acknowledged, so flow control cannot block the first request.
 	rest, err := l.send(records)
 	if err == nil && len(rest) > 0 {
@@ -275,8 +276,8 @@ func (l *Log) appending(err error) error {
 	return fmt.Errorf("appending to the journal %s: %w", l.opts.Path, err)
 }
 
-// Close ends the session and waits for its goroutine. What is under way may or
-// may not become durable.
+// Close ends the session and waits for its goroutine. An Append in flight may or may not become
+// durable.
 func (l *Log) Close() {
 	l.cancel()
 	l.reader.Wait()
@@ -303,17 +304,17 @@ func (l *Log) request(records [][]byte) *Ydb_Topic.StreamWriteMessage_FromClient
 // acks counts the acknowledgements of each Append: a server may send them together or one
 // by one.
 func (l *Log) acks() {
-	var of underWay
+	var of pendingAppend
 	acked := 0
 	ack := Ack{SnapshotOffset: -1}
 	for {
-		answer, err := ydb.ReceiveWrite(l.stream)
+		response, err := ydb.ReceiveWrite(l.stream)
 		if err != nil {
 			l.opts.Acked(Ack{SnapshotOffset: -1, Err: l.appending(err)})
 			return
 		}
-		// An answer to a token update has none.
-		for _, a := range answer.GetWriteResponse().GetAcks() {
+		// The response to a token update has no acknowledgements.
+		for _, a := range response.GetWriteResponse().GetAcks() {
 			if a.GetWritten() == nil {
 				l.opts.Acked(Ack{SnapshotOffset: -1, Err: ErrFenced})
 				return

@@ -11,30 +11,29 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// replayCredit bounds the bytes under way while a journal is read.
+// replayCredit bounds the bytes in flight while a journal is read.
 const replayCredit = 4 << 20
 
-// Replay is what a journal says: a snapshot (nil = the empty state) and the ops
-// since, in order.
+// Replay is the content of a journal: a snapshot (nil = the empty state) and the later ops, in order.
 type Replay struct {
 	Snapshot []byte
 	Ops      []lease.Op
 	Records  int // ops records since the snapshot
-	// WithoutIDs: some of the ops are of a version that tells of no deduplication ids.
+	// WithoutIDs means that some ops have a version that does not record deduplication IDs.
 	WithoutIDs bool
-	// WithoutDelays: some of the ops are of a version that tells of no delayed messages.
+	// WithoutDelays means that some ops have a version that does not record delayed messages.
 	WithoutDelays bool
 	Bytes         int64 // of those records
 	// Wallclock is the latest clock reading found, ms since the epoch. A new
 	// owner's clock must not run behind it.
 	Wallclock int64
-	// SnapshotOffset is where in the journal partition the snapshot begins; without
-	// one the first record, at the latest the Epoch record of this owner. What is
-	// below it is not needed.
+	// SnapshotOffset is the journal offset at which the snapshot begins. Without a snapshot it
+	// is that of the first record, or else of this owner's Epoch record. Earlier records are
+	// not needed.
 	SnapshotOffset int64
 }
 
-// fold takes the records of one key in log order and keeps what counts.
+// fold reduces the records of one key, in log order, to a Replay.
 type fold struct {
 	key   Key
 	epoch int64
@@ -50,9 +49,8 @@ type fold struct {
 	pendingOffset int64
 }
 
-// add takes one record. The server passes over what an earlier owner writes after
-// a fence; where such a record is, it may have been answered, and two owners did
-// not know of each other.
+// add processes one record. The server discards what an earlier owner writes after a fence, so
+// such a record is corruption: it may have been acknowledged while two owners were active.
 func (f *fold) add(offset int64, data []byte) (err error) {
 	defer func() {
 		if err != nil {
@@ -70,7 +68,7 @@ func (f *fold) add(offset int64, data []byte) (err error) {
 	switch {
 	case r.epoch >= f.epoch:
 	case r.typ == typeEpoch:
-		return nil // of an owner whom the server had told no sequence number
+		return nil // from an owner whose producer the server had forgotten
 	default:
 		return fmt.Errorf("%w: a record of epoch %d follows one of epoch %d", ErrDamaged, r.epoch, f.epoch)
 	}
@@ -107,7 +105,7 @@ func (f *fold) add(offset int64, data []byte) (err error) {
 func (f *fold) addChunk(r *record) error {
 	if r.chunk != f.pendingNext || r.snapshot != f.pendingID {
 		if !f.started {
-			return nil // the first chunks were removed with what is older
+			return nil // the first chunks were trimmed
 		}
 		return fmt.Errorf("%w: chunk %d of snapshot %d is out of order", ErrDamaged, r.chunk, r.snapshot)
 	}
@@ -145,8 +143,8 @@ func (f *fold) read(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient,
 	return f.finish()
 }
 
-// readRecords hands the records of [from, upto] of a journal partition to visit, in order, as
-// long as it wants more.
+// readRecords calls visit for the records in [from, upto] of a journal partition, in order, until
+// it returns false.
 func readRecords(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition, from, upto int64, visit func(*ydb.Message) bool) error {
 	reader, err := ydb.OpenReader(ctx, topics, ydb.ReadRequest{
 		Path: path, Partition: partition, Offset: from, Credit: replayCredit,

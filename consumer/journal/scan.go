@@ -10,10 +10,9 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// Scan reads a journal partition for many keys that are opened at about the same time. Each
-// of them has its records all over it, and would read all of it alone. It holds what was
-// read for those that have joined and not been opened yet. It may be used by several goroutines and
-// starts none.
+// Scan reads a journal partition once for many keys that are opened at about the same time. Their
+// records are interleaved, so each would otherwise read the whole partition. It buffers the state
+// of keys that have joined and are not open yet. It is safe for concurrent use and starts no goroutine.
 type Scan struct {
 	topics    Ydb_Topic_V1.TopicServiceClient
 	path      string
@@ -39,7 +38,7 @@ func newScanned(key Key) *scanned {
 	return &scanned{fold: fold{key: key, replay: Replay{SnapshotOffset: -1}}}
 }
 
-// NewScan makes a Scan of one partition of a journal topic.
+// NewScan creates a Scan of one partition of a journal topic.
 func NewScan(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) *Scan {
 	return &Scan{
 		topics: topics, path: path, partition: partition,
@@ -47,15 +46,15 @@ func NewScan(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int6
 	}
 }
 
-// Join says that a key is about to be opened: from now on others read for it, too. Leave must
-// follow.
+// Join registers a key that is about to be opened, so that reads for other keys collect its
+// records too. The caller must call Leave afterwards.
 func (s *Scan) Join(key Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.joined[key.Producer()] = key
 }
 
-// Leave says that a key is open, or will not be.
+// Leave unregisters a key that has been opened or will not be.
 func (s *Scan) Leave(key Key) {
 	s.mu.Lock()
 	delete(s.joined, key.Producer())
@@ -79,9 +78,9 @@ func (s *Scan) drop() {
 	}
 }
 
-// take reads up to the offset upto and returns the fold of a key that has joined, once. False:
-// the caller has to read for itself, since another owner has written behind upto, or what was
-// read makes no sense, which may be because records were removed meanwhile.
+// take reads up to the offset upto and returns the fold of a joined key, once. If ok is false, the
+// caller must read the journal itself: another owner has written after upto, or the records are
+// inconsistent, possibly because some were trimmed meanwhile.
 func (s *Scan) take(ctx context.Context, key Key, upto int64) (f fold, ok bool, err error) {
 	select {
 	case s.turn <- struct{}{}:
@@ -90,7 +89,7 @@ func (s *Scan) take(ctx context.Context, key Key, upto int64) (f fold, ok bool, 
 		return fold{}, false, ctx.Err()
 	}
 	producer := key.Producer()
-	fresh := s.lacking()
+	fresh := s.missingFolds()
 	if s.folds[producer] == nil {
 		if fresh[producer] == nil {
 			return fold{}, false, nil
@@ -115,9 +114,9 @@ func (s *Scan) take(ctx context.Context, key Key, upto int64) (f fold, ok bool, 
 	return found.fold, true, nil
 }
 
-// lacking makes folds for the keys that have joined and have none, and drops those of keys
-// that have left.
-func (s *Scan) lacking() map[string]*scanned {
+// missingFolds creates folds for the joined keys that have none, and drops the folds of keys that
+// have left.
+func (s *Scan) missingFolds() map[string]*scanned {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.drop()
@@ -130,7 +129,7 @@ func (s *Scan) lacking() map[string]*scanned {
 	return fresh
 }
 
-// catchUp reads for fresh what the folds have already, and adds them.
+// catchUp brings the fresh folds to the position of the existing ones, and adds them.
 func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanned) error {
 	from, err := committed(ctx, s.topics, s.path, s.partition)
 	if err != nil {
@@ -148,7 +147,7 @@ func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanned) error {
 	return nil
 }
 
-// read folds the records of [from, upto]; next follows it.
+// read folds the records in [from, upto] and advances next.
 func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*scanned, next *int64) error {
 	return readRecords(ctx, s.topics, s.path, s.partition, from, upto, func(m *ydb.Message) bool {
 		if found := folds[m.ProducerID]; found != nil {

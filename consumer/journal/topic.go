@@ -25,7 +25,7 @@ const (
 	// trimConsumer is the important consumer whose committed offset is the oldest
 	// snapshot still needed.
 	trimConsumer = "journal"
-	// retention of what the consumer has passed.
+	// retention applies to records below the consumer's committed offset.
 	retention = time.Hour
 	// writeSpeed of a journal partition, bytes per second.
 	writeSpeed = 10 << 20
@@ -47,8 +47,8 @@ func FlatPath(stateRoot, topic, consumer string, incarnation uint64) string {
 // Path is the journal topic of a queue that was created before the layout of [FlatPath]:
 // <stateRoot>/journal/<topic>/__<consumer>__<incarnation in hex>. topic is relative to
 // the database. Characters that YDB does not allow in names, and '_', become '_' and
-// two hex digits, so that no two queues share a path. Incarnation 0 leaves the last
-// part out: that is the journal of a queue from before incarnations were in the path.
+// two hex digits, so that no two queues share a path. Incarnation 0 omits the suffix,
+// for queues that were created before paths included the incarnation.
 func Path(stateRoot, topic, consumer string, incarnation uint64) string {
 	parts := strings.Split(strings.Trim(topic, "/"), "/")
 	for i, p := range parts {
@@ -64,8 +64,8 @@ func Path(stateRoot, topic, consumer string, incarnation uint64) string {
 // maxPart is YDB's limit for one part of a path, in bytes.
 const maxPart = 255
 
-// part escapes one part of a path. What would be too long is cut and told apart by its
-// SHA-256, behind "_." which no escaped name contains.
+// part escapes one component of a path. A name that is too long is truncated and followed by "_."
+// and its SHA-256. No escaped name contains "_.".
 func part(prefix, name, suffix string) string {
 	escaped := prefix + escape(name) + suffix
 	if len(escaped) <= maxPart {
@@ -90,7 +90,7 @@ func escape(name string) string {
 	return b.String()
 }
 
-// Topics makes journal topics. Its zero value lacks the clients and a logger.
+// Topics creates journal topics. The clients and the logger must be set.
 type Topics struct {
 	Topics Ydb_Topic_V1.TopicServiceClient
 	Scheme Ydb_Scheme_V1.SchemeServiceClient
@@ -99,16 +99,17 @@ type Topics struct {
 	failed failures
 }
 
-// Made is a journal topic that is there.
+// Made describes an existing journal topic.
 type Made struct {
 	Partitions int64
-	Speed      int64 // of writing to a partition, bytes/s
-	// Kept is how long records stay that are needed still; 0 = for ever. Where it is
-	// not, what is needed must be written again in time.
+	Speed      int64 // write quota of a partition, bytes/s
+	// Kept is how long untrimmed records are retained; 0 = forever. If it is not 0, the state
+	// must be written again before it expires.
 	Kept time.Duration
 }
 
-// wanted is the topic of a journal. Lists of speeds that clusters may have include 1 MiB/s.
+// wanted returns the settings of a journal topic. It falls back to 1 MiB/s, which clusters that
+// restrict write speeds allow.
 func wanted(topic string) *ydb.WantedTopic {
 	return &ydb.WantedTopic{
 		Request: &Ydb_Topic.CreateTopicRequest{
@@ -122,7 +123,7 @@ func wanted(topic string) *ydb.WantedTopic {
 	}
 }
 
-// Create makes the topic and its directory.
+// Create creates the topic and its directory.
 func (t *Topics) Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (made bool, err error) {
 	if err := t.failed.recent(req.GetPath()); err != nil {
 		return false, err
@@ -193,14 +194,13 @@ func Remove(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, scheme 
 	for dir := path.Dir(topic); strings.HasPrefix(dir, path.Join(stateRoot, "journal")+"/"); dir = path.Dir(dir) {
 		resp, err := scheme.RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir})
 		if ydb.Operation(resp.GetOperation(), err, nil) != nil {
-			break // it is not empty; or it stays, which is no harm
+			break // not empty, or not removable, which is harmless
 		}
 	}
 	return nil
 }
 
-// Trim tells the server that the records of a journal partition below offset are
-// needed no more.
+// Trim tells the server that the records of a journal partition below offset are no longer needed.
 func Trim(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, topic string, partition, offset int64) error {
 	resp, err := topics.CommitOffset(ctx, &Ydb_Topic.CommitOffsetRequest{
 		Path: topic, PartitionId: partition, Consumer: trimConsumer, Offset: offset,
@@ -211,7 +211,7 @@ func Trim(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, topic str
 	return nil
 }
 
-// committed tells the offset that Trim was last called with.
+// committed returns the offset that Trim was last called with.
 func committed(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, topic string, partition int64) (int64, error) {
 	offset, err := ydb.Committed(ctx, topics, topic, trimConsumer, partition)
 	if errors.Is(err, ydb.ErrNoPartition) {

@@ -2,35 +2,34 @@ package lease
 
 import "slices"
 
-// A partition that came from a split goes on with the groups of those it came
-// from, its ancestors, so their deduplication ids count here too. The ids stand in
-// the ancestors' logs; which of them count only the ancestors know: a purge forgets
-// them, and a message that was itself a duplicate was never the first of its id.
-// That is inherited once, when the partition begins, and journaled, since the
-// ancestors' journals end with them. A purge after that is told with Forget.
+// A partition that was created by a split continues the groups of its ancestors, so their
+// deduplication IDs apply to it too. The IDs are in the ancestors' logs, but only the ancestors
+// know which of them count: a purge clears IDs, and a duplicate was never the first with its ID.
+// The partition inherits that knowledge once, when it starts, and journals it, because the
+// ancestors' journals end with them. A later purge of an ancestor is reported with Forget.
 
-// Ancestor is what a partition inherits of one it came from.
+// Ancestor is what a partition inherits from a partition that it was split from.
 type Ancestor struct {
 	Partition int64
-	// Purged: the ids of messages below are forgotten.
+	// Purged is the offset below which deduplication IDs no longer count.
 	Purged int64
 	// Last is when its last message was written, ms; 0 = it has none.
 	Last int64
-	// Duplicates are its messages whose ids do not count, in offset order: at least
-	// those of the deduplication window before Last.
+	// Duplicates lists its messages whose IDs do not count, in offset order. It covers at
+	// least the deduplication window before Last.
 	Duplicates []Duplicates
 }
 
 // Duplicates are the messages [From, To), all written at ms At.
 type Duplicates struct{ From, To, At int64 }
 
-// ancestors is what was inherited.
+// ancestors is the inherited state.
 type ancestors struct {
-	told bool
-	list []ancestor // by partition, ascending: the oldest first
-	// until: no message written from then on repeats one of an ancestor.
+	inherited bool
+	list      []ancestor // by partition, ascending: the oldest first
+	// until is the write time from which no message can duplicate one of an ancestor.
 	until int64
-	// unread: the index lacks ids of their messages that matter.
+	// unread means that the index lacks relevant IDs of the ancestors' messages.
 	unread bool
 }
 
@@ -41,7 +40,7 @@ type ancestor struct {
 	dups      duplicates
 }
 
-// forgotten is the mark of an ancestor whose ids are all forgotten.
+// forgotten is the purge mark of an ancestor none of whose IDs count.
 const forgotten = maxOffset
 
 func (s *ancestors) find(partition int64) *ancestor {
@@ -52,7 +51,7 @@ func (s *ancestors) find(partition int64) *ancestor {
 	return &s.list[i]
 }
 
-// get gives an ancestor, made if need be.
+// get returns an ancestor, creating it if necessary.
 func (s *ancestors) get(partition int64) *ancestor {
 	if s.find(partition) == nil {
 		s.unread = true
@@ -62,33 +61,32 @@ func (s *ancestors) get(partition int64) *ancestor {
 	return s.find(partition)
 }
 
-// tell notes the mark of an ancestor, which never falls.
-func (s *ancestors) tell(partition, purged, last, window int64) {
-	s.told = true
+// update records the purge mark and last write time of an ancestor. Neither decreases.
+func (s *ancestors) update(partition, purged, last, window int64) {
+	s.inherited = true
 	e := s.get(partition)
 	e.purged, e.last = max(e.purged, purged), max(e.last, last)
 	s.until = max(s.until, e.last+window)
 }
 
-// counts tells whether the id of an ancestor's message counts.
+// counts reports whether the ID of an ancestor's message counts.
 func (s *ancestors) counts(partition, offset int64) bool {
 	e := s.find(partition)
 	return e != nil && offset >= e.purged && !e.dups.has(offset)
 }
 
-// expire drops all that cannot matter to messages written from writeTime on.
+// expire drops the state that is irrelevant to messages written at or after writeTime.
 func (s *ancestors) expire(writeTime int64) {
 	if len(s.list) > 0 && writeTime >= s.until {
 		s.list = nil
 	}
 }
 
-// Inherited tells whether the machine was told of its ancestors. A partition that
-// did not come from a split never is.
-func (m *Machine) Inherited() bool { return m.ancestors.told }
+// Inherited reports whether the machine has inherited from its ancestors. It is always false
+// for a partition that was not created by a split.
+func (m *Machine) Inherited() bool { return m.ancestors.inherited }
 
-// Ancestors tells of which partitions the ids can still matter. Of their
-// duplicates it tells nothing.
+// Ancestors returns the ancestors whose IDs can still matter, without their Duplicates.
 func (m *Machine) Ancestors() []Ancestor {
 	list := make([]Ancestor, len(m.ancestors.list))
 	for i, e := range m.ancestors.list {
@@ -97,11 +95,11 @@ func (m *Machine) Ancestors() []Ancestor {
 	return list
 }
 
-// Duplicate tells whether a message of this partition is known as a duplicate.
+// Duplicate reports whether a message of this partition is known as a duplicate.
 func (m *Machine) Duplicate(offset int64) bool { return m.dups.has(offset) }
 
-// Inheritance is what the children of this partition inherit, once everything of it
-// is loaded. The caller fills in its Last.
+// Inheritance returns what the children of this partition inherit. It is complete once the
+// whole partition is loaded. The caller fills in Last of the final entry.
 func (m *Machine) Inheritance(partition int64) []Ancestor {
 	list := m.Ancestors()
 	for i := range list {
@@ -118,24 +116,23 @@ func (d *duplicates) list() []Duplicates {
 	return list
 }
 
-// KnowsAncestorIDs tells whether the machine knows the ids of its ancestors that matter to what
-// it will load. If not, the shell reads them with SeenAncestor and ends that with AncestorIDsRead.
+// KnowsAncestorIDs reports whether the machine has the ancestors' IDs that matter to unloaded
+// messages. If not, the shell feeds them to SeenAncestor and then calls AncestorIDsRead.
 func (m *Machine) KnowsAncestorIDs() bool { return !m.ancestors.unread || len(m.ancestors.list) == 0 }
 
-// AncestorIDsRead says that all that matters was fed to SeenAncestor. It is durable with the
-// next snapshot.
+// AncestorIDsRead records that all relevant IDs were fed to SeenAncestor. This becomes durable
+// with the next snapshot.
 func (m *Machine) AncestorIDsRead() { m.ancestors.unread = false }
 
-// SeenAncestor feeds the deduplication id of an ancestor's message, in the order of
-// partitions and offsets, before Seen and Load. After a restart the shell of a machine that does
-// not know them gives it
-// the window before the first message to load. It tells whether the id counts.
+// SeenAncestor feeds the deduplication ID of an ancestor's message and reports whether the ID
+// counts. Call it in order of partition and offset, before Seen and Load. If the IDs are unknown
+// after a restart, the shell feeds the deduplication window before the first message to load.
 func (m *Machine) SeenAncestor(partition int64, h Hash, writeTime, offset int64) bool {
 	if h == (Hash{}) || !m.ancestors.counts(partition, offset) {
 		return false
 	}
 	if m.seen.has(h, 0) {
-		return true // a later one of this partition counts from here on
+		return true // a later message of this partition has taken over the ID
 	}
 	if !m.seen.Add(h, writeTime, partition+1, offset) {
 		m.unchecked++
@@ -143,8 +140,8 @@ func (m *Machine) SeenAncestor(partition int64, h Hash, writeTime, offset int64)
 	return true
 }
 
-// EachAncestorID hands the ids of ancestors' messages to visit that count and that no message of
-// this partition took over. Of those that were restored the hash has IDBytes, and zeros.
+// EachAncestorID calls visit for each ancestor's ID that counts and that no message of this
+// partition has taken over. A restored hash is zero after its first IDBytes.
 func (m *Machine) EachAncestorID(visit func(h Hash, partition, at, offset int64)) {
 	m.seen.Each(func(h Hash, at, partition, offset int64) {
 		if partition > 0 && m.ancestors.counts(partition-1, offset) && h.short() != (Hash{}) {
@@ -153,8 +150,8 @@ func (m *Machine) EachAncestorID(visit func(h Hash, partition, at, offset int64)
 	})
 }
 
-// inherit takes what the ancestors say. The marks come last: a journal that ends before them
-// tells of no inheritance.
+// inherit records the state of the ancestors. The purge marks are journaled last, so a journal
+// that ends before them shows no inheritance.
 func (m *Machine) inherit(list []Ancestor) {
 	for _, e := range list {
 		for _, d := range e.Duplicates {
@@ -164,7 +161,7 @@ func (m *Machine) inherit(list []Ancestor) {
 	}
 	for _, e := range list {
 		if m.purged > 0 {
-			e.Purged = forgotten // all that its ancestors had came before what was purged here
+			e.Purged = forgotten // all messages of the ancestors precede those purged here
 		}
 		m.noteAncestor(e.Partition, e.Purged, e.Last)
 	}
@@ -173,7 +170,7 @@ func (m *Machine) inherit(list []Ancestor) {
 func (m *Machine) noteAncestor(partition, purged, last int64) {
 	last = writeTime(last)
 	m.emit(Op{Kind: OpInherit, Target: uint64(partition), Offset: purged, Time: last})
-	m.ancestors.tell(partition, purged, last, m.cfg.DeduplicationWindow)
+	m.ancestors.update(partition, purged, last, m.cfg.DeduplicationWindow)
 }
 
 // forgetAncestor notes that an ancestor was purged.
@@ -183,14 +180,14 @@ func (m *Machine) forgetAncestor(partition, upto int64) {
 	}
 }
 
-// forgetAncestors: this partition is purged, and all that its ancestors had came before.
+// forgetAncestors clears the ancestors' IDs on a purge: all their messages precede the purged ones.
 func (m *Machine) forgetAncestors() {
 	for i := range m.ancestors.list {
 		m.forgetAncestor(m.ancestors.list[i].partition, forgotten)
 	}
 }
 
-// idCounts tells whether an entry of the index makes a later message a duplicate.
+// idCounts reports whether an entry of the index makes a later message a duplicate.
 func (m *Machine) idCounts(partition, offset int64) bool {
 	if partition == 0 {
 		return offset >= m.purged

@@ -53,7 +53,7 @@ func FuzzApply(f *testing.F) {
 		cfg := lease.Config{FIFO: fifo, MaxReceives: 2}
 		m := lease.New(cfg)
 		for ; len(b) >= 8; b = b[8:] {
-			_ = m.Apply(opOf(b)) // nonsense is refused, and changes nothing
+			_ = m.Apply(opOf(b)) // nonsense is rejected, and changes nothing
 		}
 		snapshot := m.Snapshot(nil)
 		again := lease.New(cfg)

@@ -5,26 +5,26 @@ import (
 	"slices"
 )
 
-// attemptWindow is how long after its receive an attempt id counts, ms.
+// attemptWindow is how long an attempt ID stays valid after its receive, in ms.
 const attemptWindow = 5 * 60 * 1000
 
-// attempt is a receive of a FIFO queue that its client can repeat: the same id
-// gets the same messages, with the same handles. It lives as long as every one
-// of them is leased by it; whatever else happens to one ends it.
+// attempt is a receive from a FIFO queue that the client can retry: the same ID returns the same
+// messages with the same receipt handles. It lasts while all of its messages stay under its
+// lease. Any other change to one of them ends it.
 type attempt struct {
 	hash    Hash
-	at      int64   // the receive
-	offsets []int64 // what it handed out, in order; at least one
+	at      int64   // time of the receive
+	offsets []int64 // the delivered messages, in order; at least one
 	links
 }
 
-// attempts holds the receives that can be repeated, by time. Each has a leased
-// message of its own, so there are at most MaxInFlight.
+// attempts holds the receives that can be retried, ordered by time. Each has at least one
+// leased message, so there are at most MaxInFlight.
 type attempts struct {
 	all    []attempt // by time, linked; [0] has the ends of that list
 	free   uint32    // chained by next
 	byHash map[Hash]uint32
-	// open is, during a replay, the attempt that the next op may go on with.
+	// open is the attempt that the next op may continue during a replay.
 	open uint32
 }
 
@@ -32,8 +32,7 @@ func newAttempts() attempts {
 	return attempts{all: make([]attempt, 1), byHash: make(map[Hash]uint32)}
 }
 
-// begin makes an attempt without messages. Only a replay brings one that is not
-// the latest.
+// begin creates an attempt without messages. Attempts arrive out of time order only in a replay.
 func (s *attempts) begin(h Hash, at int64) uint32 {
 	id := s.free
 	if id != 0 {
@@ -53,7 +52,7 @@ func (s *attempts) begin(h Hash, at int64) uint32 {
 	return id
 }
 
-// end takes an attempt out. Its place keeps the slice for the next one.
+// end removes an attempt. Its slot keeps the slice for reuse.
 func (s *attempts) end(id uint32) {
 	a := &s.all[id]
 	a.remove(&s.all[a.prev].links, &s.all[a.next].links)
@@ -65,7 +64,7 @@ func (s *attempts) end(id uint32) {
 	}
 }
 
-// sorted gives the attempts by their first message.
+// sorted returns the attempts in the order of their first messages.
 func (s *attempts) sorted() []*attempt {
 	var list []*attempt
 	for id := s.all[0].next; id != 0; id = s.all[id].next {
@@ -75,7 +74,7 @@ func (s *attempts) sorted() []*attempt {
 	return list
 }
 
-// bind makes the leased message of node n the attempt's next one.
+// bind appends the leased message of node n to an attempt.
 func (m *Machine) bind(id uint32, offset int64, n uint32) {
 	a := &m.attempts.all[id]
 	a.offsets = append(a.offsets, offset)
@@ -101,7 +100,7 @@ func (m *Machine) forget(id uint32) {
 	m.attempts.end(id)
 }
 
-// node gives the node of a message, loaded or not, 0 if it has none.
+// node returns the node of a message, loaded or not, 0 if it has none.
 func (m *Machine) node(offset int64) uint32 {
 	if offset >= m.cursor {
 		return m.ahead.states[offset]
@@ -112,7 +111,7 @@ func (m *Machine) node(offset int64) uint32 {
 	return 0
 }
 
-// forgetOld ends the attempts whose time is over.
+// forgetOld ends the attempts that have expired.
 func (m *Machine) forgetOld() {
 	s := &m.attempts
 	for id := s.all[0].next; id != 0 && s.all[id].at+attemptWindow <= m.now; id = s.all[0].next {
@@ -120,7 +119,7 @@ func (m *Machine) forgetOld() {
 	}
 }
 
-// remember makes the receive that just handed out m.deliveries repeatable.
+// remember records the receive that just produced m.deliveries, so that it can be retried.
 func (m *Machine) remember(h Hash) {
 	id := m.attempts.begin(h, m.now)
 	for i := range m.deliveries {
@@ -146,9 +145,8 @@ func (m *Machine) journalAttempt(id uint32) {
 	m.emit(op)
 }
 
-// repeat answers a receive whose attempt id is known with the messages of the
-// first one, and starts their visibility timeout again. False: the id is not, or
-// no longer, known.
+// repeat responds to a retried receive with the messages of the original one and restarts their
+// visibility timeout. It returns false if the attempt ID is unknown or no longer valid.
 func (m *Machine) repeat(in Input) bool {
 	id := m.attempts.byHash[in.AttemptID] // there is none on standard queues
 	if id == 0 {
@@ -156,7 +154,7 @@ func (m *Machine) repeat(in Input) bool {
 	}
 	for _, offset := range m.attempts.all[id].offsets {
 		if _, s, _ := m.lookup(offset); s != leased {
-			// It expired a moment ago, or ends its lease before it is loaded.
+			// The message has just expired, or its lease ended before it was loaded.
 			if m.attempts.byHash[in.AttemptID] == id {
 				m.forget(id)
 			}
@@ -175,21 +173,21 @@ func (m *Machine) repeat(in Input) bool {
 	if visibility == 0 {
 		m.forget(id)
 		for i := range m.deliveries {
-			m.relet(&m.deliveries[i], 0)
+			m.setDeadline(&m.deliveries[i], 0)
 		}
 	} else {
 		for i := range m.deliveries {
-			m.relet(&m.deliveries[i], m.deliveries[i].Deadline)
+			m.setDeadline(&m.deliveries[i], m.deliveries[i].Deadline)
 		}
-		// For a replay the changed deadlines have ended the attempt.
+		// In a replay the changed deadlines end the attempt, so it is journaled again.
 		m.journalAttempt(id)
 	}
-	m.answerWith(m.deliveries)
+	m.respondWith(m.deliveries)
 	return true
 }
 
-// relet changes the deadline of a leased message; 0 gives it back.
-func (m *Machine) relet(d *Delivery, deadline int64) {
+// setDeadline changes the deadline of a leased message; 0 releases it.
+func (m *Machine) setDeadline(d *Delivery, deadline int64) {
 	n := m.node(d.Offset)
 	x := &m.nodes.nodes[n]
 	x.at = deadline
@@ -205,8 +203,8 @@ func (m *Machine) relet(d *Delivery, deadline int64) {
 	}
 }
 
-// applyAttempt repeats an OpAttempt. Without all of its messages in the lease
-// that it names, an attempt is not known.
+// applyAttempt replays an OpAttempt. The attempt is dropped unless all of its messages are
+// still under its lease.
 func (m *Machine) applyAttempt(op Op) {
 	s := &m.attempts
 	if op.Hash != (Hash{}) {

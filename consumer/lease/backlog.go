@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// BacklogID is the deduplication id of a message that is stored and not loaded yet, as its
-// send reported it. It has no part in what the machine takes for a duplicate: it spares the
-// next owner reading the message before it accepts sends.
+// BacklogID is the deduplication ID that a send reported for a message that is stored but not
+// yet loaded. The machine does not use it to detect duplicates. It lets the next partition owner
+// accept sends without reading the message first.
 type BacklogID struct {
 	Hash   Hash
 	Offset int64
 	Time   int64 // of the acknowledgement, ms since the epoch
 }
 
-// NoteBacklog journals the ids of those messages that are not judged yet. It sorts ids.
+// NoteBacklog journals the IDs of messages at or above Judged. It sorts ids.
 func (m *Machine) NoteBacklog(ids []BacklogID) {
 	slices.SortFunc(ids, func(a, b BacklogID) int { return cmp.Compare(a.Offset, b.Offset) })
 	for _, id := range ids {
@@ -25,7 +25,7 @@ func (m *Machine) NoteBacklog(ids []BacklogID) {
 	}
 }
 
-// Backlog returns the noted ids from Judged on, by offset; it may lack those that are older
+// Backlog returns the noted IDs from Judged on, by offset; it may lack those that are older
 // than the deduplication window. It is valid until the next call of the machine.
 func (m *Machine) Backlog() []BacklogID {
 	m.trimBacklog(m.now)
@@ -38,7 +38,7 @@ func (m *Machine) addBacklog(id BacklogID) bool {
 	if !m.cfg.FIFO || id.Hash == (Hash{}) || id.Offset < m.Judged() || len(m.backlog) >= dedupCapacity {
 		return false
 	}
-	// Sends end nearly in the order of their offsets, so few ids have to make room.
+	// Sends complete nearly in offset order, so an insert shifts few entries.
 	at, known := slices.BinarySearchFunc(m.backlog, id.Offset, func(b BacklogID, offset int64) int { return cmp.Compare(b.Offset, offset) })
 	if !known {
 		m.backlog = slices.Insert(m.backlog, at, id)
@@ -46,7 +46,7 @@ func (m *Machine) addBacklog(id BacklogID) bool {
 	return !known
 }
 
-// trimBacklog drops the ids in front that are judged, or do not count any more at now.
+// trimBacklog drops the leading IDs that are below Judged or have expired at now.
 func (m *Machine) trimBacklog(now int64) {
 	for len(m.backlog) > 0 && (m.backlog[0].Offset < m.Judged() || now-m.backlog[0].Time >= m.cfg.DeduplicationWindow) {
 		if m.backlog = m.backlog[1:]; len(m.backlog) == 0 {

@@ -7,7 +7,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// The ids of a backlog come back from ops and from a snapshot, judge nothing, and go when their
+// The IDs of a backlog come back from ops and from a snapshot, judge nothing, and go when their
 // messages are loaded or their time is over.
 func TestBacklogIDs(t *testing.T) {
 	const now = 1_000_000

@@ -26,7 +26,7 @@ var layouts = []struct {
 	{"fifo-100k", true, 100_000},
 }
 
-// BenchmarkIDs loads a FIFO queue's messages with a deduplication id each.
+// BenchmarkIDs loads a FIFO queue's messages with a deduplication ID each.
 func BenchmarkIDs(b *testing.B) {
 	var before, after runtime.MemStats
 	runtime.GC()
@@ -187,7 +187,7 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkAttempt receives ten messages with an attempt id, repeats it, and
+// BenchmarkAttempt receives ten messages with an attempt ID, repeats it, and
 // deletes them.
 func BenchmarkAttempt(b *testing.B) {
 	m := loaded(true, 100_000)

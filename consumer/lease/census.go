@@ -4,7 +4,7 @@ package lease
 // counts of SQS.
 type Census struct {
 	// Visible includes messages that wait for an earlier message of their group, and
-	// unloaded messages of which the journal says nothing else.
+	// unloaded messages that have no other state in the journal.
 	Visible int64
 	// NotVisible counts the messages that are in flight or wait for the target of their move.
 	NotVisible int64

@@ -2,8 +2,8 @@ package lease
 
 import "fmt"
 
-// Check recounts everything the machine keeps counts and lists of, and tells what is
-// wrong. It walks over all messages: it is for tests.
+// Check verifies the machine's counters and lists and returns an inconsistency, if there is one.
+// It scans all messages and is meant for tests.
 func (m *Machine) Check() error {
 	var counts [statuses]int
 	inGroup, fresh, live := 0, 0, 0

@@ -9,28 +9,28 @@ const (
 	// spareChunks bounds the free chunks kept for reuse, and the free arrays of records;
 	// the rest is left to the garbage collector.
 	spareChunks = 64
-	// sparseChunks is how many chunks with few messages keep the room of those that are
-	// gone: most of them will be empty soon.
+	// sparseChunks is how many sparse chunks are left unpacked, because most of them will be
+	// empty soon.
 	sparseChunks = 64
-	// sparseShare: a chunk has few messages when it has room for this many times more.
+	// sparseShare defines a sparse chunk: at most one in this many of its records is live.
 	sparseShare = 4
-	// noneSparse is the room that is not worth packing.
+	// noneSparse is the number of records up to which a chunk is not worth packing.
 	noneSparse = 2
 
 	allSlots = ^uint64(0)
 )
 
-// status is what a loaded message is doing. A message that is gone has no record.
+// status is the state of a loaded message. A message that is gone has no record.
 type status uint8
 
 const (
 	visible status = iota + 1
-	// leased: handed out; the node's at is the deadline.
+	// leased: delivered; the node's at is the deadline.
 	leased
-	// delayed: not due yet. On FIFO queues the node's at is when it will be, on standard
-	// ones the record's due: it has no node.
+	// delayed: not due yet. On a FIFO queue the node's at is the due time. On a standard
+	// queue the message has no node, and the record holds the due time.
 	delayed
-	// held: given back by the dead-letter mover, invisible until the node's at.
+	// held: returned by the dead-letter mover, invisible until the node's at.
 	held
 	// moving: on its way to the dead-letter queue; the node's at is the sequence.
 	moving
@@ -44,13 +44,13 @@ const (
 type record struct {
 	time  uint64 // when it was sent, ms << 8 | status
 	group uint32 // on standard queues the tenant; 0 = none
-	links        // in the group or subqueue, as refs; the halves of due
+	links        // refs of the neighbours in the group or subqueue, or the two halves of due
 	node  uint32 // 0 = none
 }
 
 func (r *record) status() status { return status(r.time & 0xff) }
 
-// due is when a delayed message of a standard queue can be handed out, ms since the epoch.
+// due is when a delayed message of a standard queue can be delivered, ms since the epoch.
 func (r *record) due() int64 { return int64(r.next) | int64(r.prev)<<32 }
 
 func (r *record) setDue(ms int64) { r.next, r.prev = uint32(ms), uint32(ms>>32) }
@@ -61,12 +61,12 @@ func (r *record) sent() int64 { return int64(r.time >> 8) }
 type chunk struct {
 	number  int64  // offset / chunkSize
 	live    uint64 // loaded and not gone
-	fresh   uint64 // standard queues: visible and never handed out or requeued
-	passed  uint64 // met by the retention pointer and left in place (moving)
+	fresh   uint64 // standard queues: visible and never delivered or requeued
+	passed  uint64 // skipped by the retention pointer because it is moving
 	delayed uint64 // standard queues: delayed
 	slots   uint64 // has a record in msgs; all, or those that were live when it was packed
 	links
-	timer  uint32 // node of the wheel for when the first of delayed is due; 0 = none
+	timer  uint32 // wheel node that fires when the first delayed message is due; 0 = none
 	sparse bool   // in window.sparse
 	msgs   []record
 }

@@ -9,11 +9,11 @@ import (
 // span is the range [from, to).
 type span struct{ from, to int64 }
 
-// deadSet is a set of offsets that are gone before they were loaded. Whole
-// chunks are spans, chunks that are dead in part are masks; so neighbours cost
-// nothing, and single offsets may come in any order.
+// deadSet is a set of offsets that were gone before they were loaded. Whole chunks are stored
+// as spans and partial chunks as masks, so long runs are cheap and single offsets can be added
+// in any order.
 type deadSet struct {
-	full []span           // of chunk numbers; sorted, apart
+	full []span           // of chunk numbers; sorted, not touching
 	part map[int64]uint64 // chunk number -> dead offsets; never all of them
 }
 
@@ -104,7 +104,7 @@ func (d *deadSet) has(offset int64) bool {
 	return ok
 }
 
-// next gives the first offset from offset on that is not in the set.
+// next returns the first offset from offset on that is not in the set.
 func (d *deadSet) next(offset int64) int64 {
 	for {
 		number := offset >> chunkBits
@@ -120,7 +120,7 @@ func (d *deadSet) next(offset int64) int64 {
 	}
 }
 
-// forget drops what is known of the chunks below the one of offset.
+// forget drops the chunks below the chunk of offset.
 func (d *deadSet) forget(from, offset int64) {
 	first, last := from>>chunkBits, offset>>chunkBits
 	if last-first <= int64(len(d.part)) {

@@ -1,7 +1,7 @@
 package lease
 
-// Index remembers deduplication ids for a window of time after they were first
-// accepted. An id costs 32 bytes and its share of the table, 37 to 43 in all
+// Index remembers deduplication IDs for a window of time after they were first
+// accepted. An ID costs 32 bytes and its share of the table, 37 to 43 in all
 // once there are many. It is not safe for concurrent use.
 type Index struct {
 	window   int64
@@ -18,17 +18,17 @@ const (
 	segmentSize = 1 << segmentBits
 	segmentMask = segmentSize - 1
 
-	// MaxIndex is how many ids an Index can hold: with as many entries that are
-	// replaced or forgotten, and a rest, their numbers must differ in placeBits.
+	// MaxIndex is the maximum number of IDs in an Index. Entry numbers must be unique in
+	// placeBits, even with as many replaced or forgotten entries again, plus a margin.
 	MaxIndex = 1 << (placeBits - 2)
 
-	maxIndexTime      = 1<<44 - 1 // ms, the year 2527; later times are taken as this one
+	maxIndexTime      = 1<<44 - 1 // ms, the year 2527; later times are clamped
 	maxIndexOffset    = 1<<60 - 1
 	maxIndexPartition = 1<<24 - 1
 )
 
-// IDBytes is how much of an id's hash journals and snapshots hold. Among a million ids that
-// were restored a new one is taken for another with a probability of 2^-44.
+// IDBytes is the length of the hash prefix that journals and snapshots store for an ID. With a
+// million restored IDs, a new ID collides with a probability of 2^-44.
 const IDBytes = 8
 
 // short is the part of a hash that is durable; the rest of it is zero.
@@ -37,7 +37,7 @@ func (h Hash) short() Hash {
 	return h
 }
 
-// same compares two hashes, by their durable parts where one of them has no more.
+// same compares two hashes. If either has only its durable prefix, only the prefixes are compared.
 func (h Hash) same(o Hash) bool {
 	if [IDBytes]byte(h[:]) != [IDBytes]byte(o[:]) {
 		return false
@@ -46,12 +46,12 @@ func (h Hash) same(o Hash) bool {
 	return a == b || a == [len(a)]byte{} || b == [len(b)]byte{}
 }
 
-// segment is a part of the entries, which are in the order they were added. It
-// has no pointers: the garbage collector does not look into it.
+// segment is a block of entries in insertion order. It has no pointers, so the garbage
+// collector does not scan it.
 type segment [segmentSize]indexEntry
 
-// indexEntry is an id and where it was accepted. One that was replaced or
-// forgotten has no hash any more, and stays until its turn to go.
+// indexEntry is an ID and the position at which it was accepted. A replaced or forgotten entry
+// has a zero hash and stays until it is the oldest.
 type indexEntry struct {
 	hash Hash
 	// time<<20 | the low 20 bits of the partition, and offset<<4 | its high 4.
@@ -73,16 +73,15 @@ func (e *indexEntry) partition() int64 {
 
 func (e *indexEntry) offset() int64 { return int64(e.word[1] >> 4) }
 
-// NewIndex makes an index of ids that count for window ms, of which it holds at
-// most capacity at a time, and never more than 2^20. Memory grows with use.
+// NewIndex creates an index whose IDs count for window ms. It holds at most capacity IDs, and
+// never more than 2^20. Memory grows with use.
 func NewIndex(window int64, capacity int) *Index {
 	return &Index{window: window, capacity: min(capacity, MaxIndex), table: newTable()}
 }
 
-// Add notes that the message at partition and offset was accepted with id h at
-// ms at. An older entry of h is replaced. False means that h was not noted, as
-// the index is full of ids that still count, or h is zero, or the offset is
-// above 2^60 or the partition above 2^24.
+// Add records that the message at partition and offset was accepted with ID h at time at, in ms.
+// It replaces an older entry for h. It returns false, and records nothing, if the index is full
+// of unexpired IDs, h is zero, the offset is above 2^60 or the partition is above 2^24.
 func (x *Index) Add(h Hash, at, partition, offset int64) bool {
 	if h == (Hash{}) || uint64(offset) > maxIndexOffset || uint64(partition) > maxIndexPartition {
 		return false
@@ -105,7 +104,7 @@ func (x *Index) Add(h Hash, at, partition, offset int64) bool {
 	return true
 }
 
-// Lookup gives the message that was accepted with id h less than the window
+// Lookup returns the message that was accepted with ID h less than the window
 // before now.
 func (x *Index) Lookup(h Hash, now int64) (partition, offset int64, ok bool) {
 	slot, ok := x.find(h)
@@ -119,7 +118,7 @@ func (x *Index) Lookup(h Hash, now int64) (partition, offset int64, ok bool) {
 	return e.partition(), e.offset(), true
 }
 
-// Forget takes back an id, for example of a message that was not written.
+// Forget removes an ID, for example that of a message that was not written.
 func (x *Index) Forget(h Hash) {
 	if slot, ok := x.find(h); ok {
 		x.entry(x.number(slot)).hash = Hash{}
@@ -127,8 +126,8 @@ func (x *Index) Forget(h Hash) {
 	}
 }
 
-// Purge drops ids that no longer count at now. It stops at the first one that
-// does; Lookup is exact without it.
+// Purge drops the IDs that have expired at now, up to the first unexpired one. Lookup is
+// correct without it.
 func (x *Index) Purge(now int64) {
 	for x.head < x.tail {
 		if e := x.entry(x.head); e.hash != (Hash{}) {
@@ -146,24 +145,24 @@ func (x *Index) Purge(now int64) {
 		}
 	}
 	if x.tail > 0 {
-		x.Clear() // gives the memory of a busy time back
+		x.Clear() // frees the memory used at the peak
 	}
 }
 
-// Clear drops all ids.
+// Clear drops all IDs.
 func (x *Index) Clear() {
 	x.segments = nil
 	x.first, x.head, x.tail = 0, 0, 0
 	x.table.resize(minTable)
 }
 
-// has tells whether the latest entry of h is of a partition.
+// has reports whether the latest entry for h belongs to the given partition.
 func (x *Index) has(h Hash, partition int64) bool {
 	slot, ok := x.find(h)
 	return ok && x.entry(x.number(slot)).partition() == partition
 }
 
-// Each hands the ids to visit in the order they were added. It may forget the one it gets.
+// Each calls visit for each ID in insertion order. visit may Forget the ID that it is given.
 func (x *Index) Each(visit func(h Hash, at, partition, offset int64)) {
 	for n := x.head; n < x.tail; n++ {
 		if e := x.entry(n); e.hash != (Hash{}) {
@@ -172,22 +171,22 @@ func (x *Index) Each(visit func(h Hash, at, partition, offset int64)) {
 	}
 }
 
-// Len is the number of ids held.
+// Len is the number of IDs held.
 func (x *Index) Len() int { return x.table.used }
 
 func (x *Index) entry(n uint64) *indexEntry {
 	return &x.segments[(n-x.first)>>segmentBits][n&segmentMask]
 }
 
-// number gives the number of the entry a slot names.
+// number returns the number of the entry that a slot refers to.
 func (x *Index) number(slot uint32) uint64 {
 	return x.head + (uint64(x.table.place(slot))-x.head)&placeMask
 }
 
-// push appends an entry and gives its number.
+// push appends an entry and returns its number.
 func (x *Index) push(e indexEntry) uint64 {
 	if x.tail&placeMask == 0 {
-		x.extend() // no place is 0; the entry stays empty
+		x.extend() // place 0 marks a free slot, so this entry stays empty
 	}
 	n := x.tail
 	x.extend()
@@ -202,7 +201,7 @@ func (x *Index) extend() {
 	x.tail++
 }
 
-// find gives the slot that names the entry of h.
+// find returns the slot that refers to the entry for h.
 func (x *Index) find(h Hash) (slot uint32, ok bool) {
 	t := &x.table
 	home := t.home(h)
@@ -214,21 +213,21 @@ func (x *Index) find(h Hash) (slot uint32, ok bool) {
 	return 0, false
 }
 
-// insert names the newest entry n, of h, which the table does not know.
+// insert adds the newest entry, number n, to the table, which must not contain h.
 func (x *Index) insert(h Hash, n uint64) {
 	if x.table.full() || !x.table.insert(h, n) {
-		x.rehash(2 * len(x.table.slots)) // takes n along
+		x.rehash(2 * len(x.table.slots)) // also inserts n
 	}
 }
 
-// shrink gives the larger part of the table back when little of it is used.
+// shrink reduces the table when little of it is used.
 func (x *Index) shrink() {
 	if n := len(x.table.slots); n > minTable && x.table.used < n/8 {
 		x.rehash(n / 4)
 	}
 }
 
-// rehash makes the table over, in a size of at least slots.
+// rehash rebuilds the table with at least the given number of slots.
 func (x *Index) rehash(slots int) {
 	for done := false; !done; slots *= 2 {
 		x.table.resize(slots)
@@ -241,7 +240,7 @@ func (x *Index) rehash(slots int) {
 	}
 }
 
-// compact leaves the entries out that were replaced or forgotten.
+// compact drops the entries that were replaced or forgotten.
 func (x *Index) compact() {
 	old := *x
 	x.segments, x.first, x.head, x.tail = nil, 0, 0, 0

@@ -80,7 +80,7 @@ func TestIndexRange(t *testing.T) {
 	}
 }
 
-// TestIndexGoesOn adds more ids than their places can number, of which a few
+// TestIndexGoesOn adds more IDs than their places can number, of which a few
 // thousand count at a time; some are renewed, some taken back.
 func TestIndexGoesOn(t *testing.T) {
 	const window, total = 1000, 1<<22 + 100_000

@@ -2,11 +2,10 @@ package lease
 
 import "math/bits"
 
-// A delayed message of a standard queue has a record and nothing else. Each chunk with
-// such messages has one timer, for the first that is due. They are not part of the
-// window that Config.Window bounds: messages behind them may be ready. They are
-// journaled (OpDelay), so that a restart need not read them: the cursor passes over
-// those that the journal tells of and that are not due yet.
+// A delayed message of a standard queue has only a record. Each chunk with such messages has
+// one timer, for the first that is due. They do not count towards Config.Window, because later
+// messages may be deliverable. They are journaled (OpDelay) so that a restart need not read them:
+// the cursor skips the journaled messages that are not due yet.
 
 // delay makes a message that is being loaded delayed until due, ms.
 func (m *Machine) delay(ref uint32, due int64) {
@@ -19,7 +18,7 @@ func (m *Machine) delay(ref uint32, due int64) {
 	}
 }
 
-// startTimer gives a chunk that has none its timer. ref is one of its messages.
+// startTimer starts the timer of a chunk that has none. ref is one of the chunk's messages.
 func (m *Machine) startTimer(c *chunk, ref uint32, at int64) {
 	c.timer = m.nodes.alloc()
 	x := &m.nodes.nodes[c.timer]
@@ -27,7 +26,7 @@ func (m *Machine) startTimer(c *chunk, ref uint32, at int64) {
 	m.wheel.add(&m.nodes, c.timer)
 }
 
-// stopTimer takes the timer of a chunk away, if it has one.
+// stopTimer removes the timer of a chunk, if it has one.
 func (m *Machine) stopTimer(c *chunk) {
 	if c.timer == 0 {
 		return
@@ -47,8 +46,8 @@ func (m *Machine) undelay(ref uint32) {
 	}
 }
 
-// surfaceDelayed makes the messages of a chunk visible that are due. Its timer n has gone
-// off and is in no list.
+// surfaceDelayed makes the due messages of a chunk visible. The chunk's timer n has fired and
+// is in no list.
 func (m *Machine) surfaceDelayed(n uint32) {
 	id := m.nodes.nodes[n].ref >> chunkBits
 	c := m.window.chunks[id]
@@ -66,7 +65,7 @@ func (m *Machine) surfaceDelayed(n uint32) {
 	if rest := c.delayed &^ due; rest != 0 {
 		m.startTimer(c, refOf(id, bits.TrailingZeros64(rest)), first)
 	}
-	// The last of them may take the chunk away.
+	// Removing the last message may free the chunk.
 	c.each(id, due, func(_ int64, ref uint32) {
 		m.undelay(ref)
 		m.surface(ref)
@@ -82,9 +81,9 @@ func (m *Machine) noteDelay(msg Message, sent, due int64) {
 	m.emit(Op{Kind: OpDelay, Offset: msg.Offset, Count: 1, Time: sent, Deadline: due, Hash: msg.Group})
 }
 
-// dueAgain tells when a message that is loaded, maybe again, is due. Of one that was loaded
-// before a restart the journal tells, and if it does not, the message was due: a changed
-// delay of the queue is for new messages.
+// dueAgain returns the due time of a message that is being loaded, possibly not for the first
+// time. For a message that was loaded before a restart, the journal has the due time; without an
+// entry the message was already due. A change of the queue's delay applies only to new messages.
 func (m *Machine) dueAgain(msg Message) (due int64, journaled bool) {
 	if m.cfg.FIFO {
 		return m.due(msg), false
@@ -113,7 +112,7 @@ func (m *Machine) DelaysNeedSnapshot(closing bool) bool {
 	return need
 }
 
-// DelaysUnknown says that the ops of the replay tell of no delayed messages.
+// DelaysUnknown records that the replayed ops have a format without delayed messages.
 func (m *Machine) DelaysUnknown() { m.unknownDelays = !m.cfg.FIFO }
 
 // delaysKnown notes that a message was loaded.
@@ -123,15 +122,14 @@ func (m *Machine) delaysKnown(offset int64) {
 	}
 }
 
-// delays are runs of delayed messages that are not loaded, as the journal tells, in
-// offset order.
+// delays holds the journaled runs of delayed messages that are not loaded, in offset order.
 type delays struct {
 	runs   []delayRun
 	head   int
 	groups []Hash // [0] = none
 }
 
-// delayRun is the messages [offset, offset+count) of a group, an index of groups.
+// delayRun is the messages [offset, offset+count) of one group. group indexes delays.groups.
 type delayRun struct {
 	offset int64
 	sent   int64
@@ -140,7 +138,7 @@ type delayRun struct {
 	group  uint32
 }
 
-// end is the offset behind the last message.
+// end returns the offset after the last message.
 func (s *delays) end() int64 {
 	if len(s.runs) == 0 {
 		return 0
@@ -149,7 +147,7 @@ func (s *delays) end() int64 {
 	return last.offset + int64(last.count)
 }
 
-// add appends a run. What is known already is ignored.
+// add appends a run, ignoring the part that is already known.
 func (s *delays) add(offset, count, sent, due int64, group Hash) {
 	if skip := s.end() - offset; skip > 0 {
 		offset, count = offset+skip, count-skip
@@ -170,7 +168,7 @@ func (s *delays) add(offset, count, sent, due int64, group Hash) {
 	s.runs = append(s.runs, delayRun{offset: offset, sent: sent, due: due, count: uint32(count), group: g})
 }
 
-// at gives the run that offset is in; those before are forgotten.
+// at returns the run that contains offset, and drops the earlier runs.
 func (s *delays) at(offset int64) (delayRun, bool) {
 	for ; s.head < len(s.runs); s.head++ {
 		if r := s.runs[s.head]; offset < r.offset+int64(r.count) {
@@ -183,7 +181,8 @@ func (s *delays) at(offset int64) (delayRun, bool) {
 	return delayRun{}, false
 }
 
-// DelayedUntil tells until when a message of a standard queue is delayed, ms; 0 = it is not.
+// DelayedUntil returns the due time of a message of a standard queue in ms, or 0 if it is not
+// delayed.
 func (m *Machine) DelayedUntil(offset int64) int64 {
 	if m.cfg.FIFO || m.counts[delayed] == 0 {
 		return 0
@@ -194,8 +193,8 @@ func (m *Machine) DelayedUntil(offset int64) int64 {
 	return 0
 }
 
-// StartLoading comes behind the replay and what else is told before the first Load: from
-// now on the cursor passes over messages that are known to be delayed.
+// StartLoading must be called after the replay and any other setup, and before the first Load.
+// From then on the cursor skips messages that are known to be delayed.
 func (m *Machine) StartLoading() {
 	m.passing = true
 	m.unknownDelays = m.unknownDelays && m.cursor < m.judged

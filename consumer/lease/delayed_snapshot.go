@@ -2,15 +2,15 @@ package lease
 
 import "encoding/binary"
 
-// How a run of delayed messages names its group.
+// The encodings of the group in a run of delayed messages.
 const (
-	delayLoose = iota // there is none
-	delayNamed        // its hash follows
-	delaySame         // that of the run before
+	delayNoGroup = iota // there is none
+	delayNamed          // its hash follows
+	delaySame           // same as in the previous run
 )
 
-// appendDelays tells which messages are delayed: nothing when they are not known, or one
-// more than there are runs.
+// appendDelays encodes the delayed messages. The count is 0 if they are unknown, and otherwise
+// the number of runs plus one.
 func (m *Machine) appendDelays(dst []byte, base int64) []byte {
 	if m.unknownDelays {
 		return binary.AppendUvarint(dst, 0)
@@ -28,7 +28,7 @@ func (m *Machine) appendDelays(dst []byte, base int64) []byte {
 		body = binary.AppendUvarint(body, uint64(run.Count))
 		switch run.Hash {
 		case Hash{}:
-			body = append(body, delayLoose)
+			body = append(body, delayNoGroup)
 		case group:
 			body = append(body, delaySame)
 		default:
@@ -62,7 +62,7 @@ func (m *Machine) restoreDelays(d *decoder, base int64) {
 		count := d.uvarint(maxDelays)
 		total += count
 		switch d.uvarint(delaySame) {
-		case delayLoose:
+		case delayNoGroup:
 			group = Hash{}
 		case delayNamed:
 			group = d.hash()

@@ -20,7 +20,7 @@ func feed(m *lease.Machine, now, upto, ready int64) {
 	}
 }
 
-// However many messages are delayed, those behind them that are ready are handed out, before
+// However many messages are delayed, those behind them that are ready are delivered, before
 // and after a restart, which reads the latter alone.
 func TestReadyBehindDelayed(t *testing.T) {
 	const count, every = 600_000, 200_000

@@ -1,7 +1,7 @@
 package lease
 
-// delete removes a message. On a standard queue any handle that was once handed
-// out does it; on a FIFO queue only the one of the running lease.
+// delete removes a message. A standard queue accepts any receipt handle that was issued for it.
+// A FIFO queue accepts only the handle of the current lease.
 func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 	if attempt == 0 || offset < 0 {
 		return Gone
@@ -14,8 +14,8 @@ func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 		case offset >= m.cursor:
 			return Gone
 		case m.cfg.Retention > 0:
-			// It may be gone by retention alone, which is not journaled, and come back
-			// with a longer one and another owner.
+			// The message may only have expired. Expiry is not journaled, so a later owner
+			// with a longer retention period could bring it back.
 			m.emit(Op{Kind: OpDelete, Offset: offset, Count: 1})
 		}
 		return Done
@@ -30,7 +30,7 @@ func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 	case m.cfg.FIFO && (s != leased || attempt != receives):
 		return Expired
 	case s == moving:
-		// To say that it is deleted would be false if the move is given up.
+		// Reporting success would be wrong if the move is later abandoned.
 		return Moving
 	}
 	m.emit(Op{Kind: OpDelete, Offset: offset, Count: 1})
@@ -43,8 +43,8 @@ func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 	return Done
 }
 
-// purge removes everything below upto. Messages on the move to the dead-letter
-// queue finish it, since the write may be under way.
+// purge removes every message below upto. Messages that are moving to the dead-letter queue
+// complete their move, because the write may be in progress.
 func (m *Machine) purge(upto int64) {
 	m.forgetAncestors()
 	if upto <= m.purged {

@@ -1,69 +1,76 @@
-// Package lease is the state machine of one partition of a queue: which
-// messages are waiting, delayed, leased or gone.
+// Package lease is the state machine of one partition of a queue. It tracks which messages are
+// visible, delayed, leased (in flight) or gone (deleted, purged, moved or expired). It is not a
+// stable API.
 //
-// Step takes one Input at a time and returns Effects; the shell carries them
-// out. No input waits: the shell keeps the long polls and looks at Ready. The package does no I/O, starts no goroutine and reads no clock: time
-// comes in as milliseconds since the Unix epoch, identities as numbers. It knows
-// no bodies, handles or names. A Machine is not safe for concurrent use.
+// The caller, called the shell, passes one Input at a time to Step and carries out the returned
+// Effects. No input blocks: the shell keeps the long polls and checks Ready. The package does no
+// I/O, starts no goroutine and reads no clock. Times are milliseconds since the Unix epoch and
+// identities are numbers; bodies, receipt handles and names never appear. A Machine is not safe
+// for concurrent use.
 //
 // # Rules
 //
-// One rule decides what a receive may hand out: a message is deliverable when it
-// is visible (not leased, delayed or moving) and, on FIFO queues, no earlier
-// message of its group is invisible. A message on its way to the dead-letter
-// queue has left its group. On FIFO queues the messages without a group form
-// one. The scripts in testdata tell the rules one by one.
+// A message is deliverable when it is visible (not leased, delayed or moving) and, on a FIFO
+// queue, no earlier message of its group is invisible. A message that is moving to the dead-letter
+// queue has left its group. On a FIFO queue, all messages without a group form one group. The
+// scripts in testdata show the rules one by one.
 //
-// An answer ends before the message that would make it larger than Config.MaxBytes,
-// and one that alone is larger leaves the queue instead (size.go).
+// A response ends before the message that would make it exceed Config.MaxBytes. A message that
+// exceeds the limit on its own is removed from the queue (size.go).
 //
-// A FIFO receive with an attempt id can be repeated (attempt.go). A FIFO group
-// can be held back until a parent partition has none of it left (hold.go). A
-// standard queue is fair among the groups of its messages (tenant.go).
+// A FIFO receive with an attempt ID can be retried (attempt.go). A FIFO group can be held until
+// a parent partition has no more messages of it (hold.go). A standard queue is fair among its
+// message groups (tenant.go).
 //
 // # State
 //
 //	base ......... commit offset ............. cursor ...................
 //	      gone          |    window (records)    |    ahead (journal)
 //
-// Between the commit offset and the cursor each message that is not gone has a
-// 24-byte record in a chunk of 64; a chunk without messages does not exist, and one with
-// few is packed. Deadlines, receive counts and receive times are in a 48-byte node, which
-// only messages have that are invisible or were received, but for the delayed ones of a
-// standard queue (delayed.go). A node is in at most one
-// list: a slot of the timing wheel, or the requeue ring of a standard queue.
-// FIFO groups are lists through the records; those whose first message is
-// visible are in the ready list, unless they are held. On a standard queue the
-// same links make the subqueue of a tenant, where the messages wait that were met
-// while it was noisy. Beyond the cursor, after a restart, there is only what the
-// journal tells. Every operation is O(1) in the messages loaded, but Purge,
-// Snapshot, Hold, Release, Sweep, a raised retention period and a changed FIFO delay,
-// which walk over them or their groups. A receive may park more messages than it hands out, each once.
+// Between the commit offset and the cursor, each message that is not gone has a 24-byte record
+// in a chunk of 64. Empty chunks are freed and sparse chunks are packed. Beyond the cursor, the
+// machine knows only what it replayed from the journal after a restart.
+//
+// Deadlines, receive counts and receive times are in a 48-byte node. Only messages that are
+// invisible or were received have a node; delayed messages of a standard queue have none
+// (delayed.go). A node is in at most one list: a slot of the timing wheel, or the requeue ring of
+// a standard queue.
+//
+// A FIFO group is a list linked through the records. A group whose first message is visible is
+// in the ready list, unless it is held. On a standard queue the same links form the subqueue of a
+// tenant, which holds the messages that were set aside while the tenant was noisy.
+//
+// Every operation is O(1) in the number of loaded messages, except Purge, Snapshot, Hold, Release,
+// Sweep, raising the retention period and changing a FIFO delay, which scan the messages or their
+// groups. A receive may park more messages than it delivers, but parks each only once.
 //
 // # Durability
 //
-// Each step's Ops are its durable part. Restore, Apply of the ops since, Replayed
-// and Load of the log from Cursor on make a machine that clients cannot tell
-// from the first, but for the order in which a standard queue hands out what
-// came back. The delays of FIFO queues, groups, retention and deduplication are not
-// journaled, since the log and the Config determine them; a duplicate's removal is, because the ids that
-// prove it are forgotten in time, and so are the ids and the delayed messages of standard
-// queues, because to read them again would take the bodies. What was loaded
-// before the restart and is not known as a duplicate was the first of its id. What
-// a partition knows of those it was split from (ancestor.go) is journaled for the
-// same reason.
-// A snapshot also records the sent time and group of messages that are in flight or
-// scattered, so that a restart need not read them (recorded.go).
-// What is held, and that the log has ended, must be told again.
+// The Ops of a step are its durable part. To recover, call Restore, Apply the later ops, call
+// Replayed, and Load the log from Cursor. Clients cannot tell the result from the original
+// machine, except by the order in which a standard queue redelivers messages.
+//
+// Groups, retention, FIFO delays and the deduplication rule follow from the log and the Config,
+// and are not journaled. These facts are journaled although they derive from the log:
+//
+//   - The removal of a duplicate, because the IDs that prove it expire. A message that was loaded
+//     before a restart and is not journaled as a duplicate was the first with its ID. What a
+//     partition inherits from its ancestors (ancestor.go) is journaled for the same reason.
+//   - Deduplication IDs, and the delayed messages of standard queues, because reading them again
+//     would mean reading the bodies.
+//   - In snapshots, the sent time and group of messages that are in flight or scattered, so that
+//     a restart need not read them (recorded.go).
+//
+// After a restart the shell must repeat Hold, Release and Ended.
 //
 // # Invariants
 //
-//   - CommitOffset never falls, and nothing below it is ever handed out.
-//   - A message that has expired stays gone, whatever the retention period becomes.
-//   - A message is handed out again only at or after the deadline in force.
-//   - Receive counts grow by one a hand-out, up to 4095.
-//   - Of an attempt that is known, every message is leased by it.
-//   - At most eighteen tenants are noisy, and what they have parked is visible.
-//   - Time never goes back: a Step with an earlier now happens at the latest one.
-//   - Move sequences are consecutive and announced in order.
+//   - CommitOffset never decreases, and no message below it is ever delivered.
+//   - A message that has expired stays gone, even if the retention period is raised.
+//   - A message is redelivered only at or after its current deadline.
+//   - The receive count grows by one per delivery, up to 4095.
+//   - Every message of a known attempt is leased by that attempt.
+//   - At most eighteen tenants are noisy, and their parked messages are visible.
+//   - Time never goes back: a Step with an earlier now runs at the latest time seen.
+//   - Move sequence numbers are consecutive and announced in order.
 package lease

@@ -5,29 +5,28 @@ import (
 	"slices"
 )
 
-// duplicates are the messages that were removed as duplicates and can still be
-// met when a restarted shell reads the log for deduplication ids. Such a message
-// must not count as the first of its id: the real first one may lie before the
-// part of the log that is read.
+// duplicates holds the messages that were removed as duplicates and that a restarted shell can
+// still encounter when it reads the log for deduplication IDs. Such a message must not count as
+// the first with its ID: the real first one may precede the part of the log that is read.
 type duplicates struct {
-	runs []duplicateRun // in offset order; those before head are over
+	runs []duplicateRun // in offset order; those before head have expired
 	head int
-	// written is the latest write time met, ms. A duplicate can mislead only about
-	// messages written within the window after it.
+	// written is the latest write time seen, in ms. A duplicate can only affect messages that
+	// were written within one deduplication window after it.
 	written int64
 }
 
 // duplicateRun is the offsets [from, to), all written at the same ms.
 type duplicateRun struct{ from, to, at int64 }
 
-// add notes a run. False means that the oldest one had to make room for it.
+// add records a run. It returns false if the oldest run was evicted to make room.
 func (d *duplicates) add(from, to, at int64) bool {
 	if n := len(d.runs); n > d.head {
 		if last := &d.runs[n-1]; last.to == from && last.at == at {
 			last.to = to
 			return true
 		} else if last.to > from {
-			return true // a journal tells nothing twice
+			return true // already recorded
 		}
 	}
 	full := len(d.runs)-d.head >= dedupCapacity

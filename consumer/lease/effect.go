@@ -11,7 +11,7 @@ const (
 	// Expired: FIFO only; the handle's lease has ended.
 	Expired
 	// Moving: a Delete on a standard queue; the message is on its way to another
-	// queue, which may yet refuse it.
+	// queue, which may still reject it.
 	Moving
 	// Gone: the message was deleted, purged, moved or expired, or never existed.
 	Gone
@@ -21,23 +21,23 @@ const (
 	OverLimit
 )
 
-// EffectKind says what an Effect wants done.
+// EffectKind is the type of an Effect.
 type EffectKind uint8
 
 // The effects of a Step.
 const (
-	// Answer gives the Outcome of the step's Receive, Delete, Visibility, MoveOut or
-	// Purge and, for a Receive, its Deliveries. Each of them has exactly one. It may leave
-	// the process only after the journal holds the step's ops and those before.
+	// Answer carries the Outcome of the step's Receive, Delete, Visibility, MoveOut or Purge,
+	// and the Deliveries of a Receive. Each of these inputs yields exactly one. It may be sent
+	// to a client only after the ops of this step and all earlier steps are durable.
 	Answer EffectKind = iota + 1
 	// Move asks for the move Sequence of message Offset to Target. The shell
 	// may start it once the op that came with it is durable.
 	Move
-	// Drained says that no message of Group is left. It comes only after Ended. It
-	// counts once the journal holds the step's ops and those before.
+	// Drained reports that no message of Group is left. It occurs only after Ended, and is
+	// valid once the ops of this step and all earlier steps are durable.
 	Drained
-	// Oversize says that message Offset has Size bytes, more than any answer, and is
-	// deleted, or with a Sequence on the move to the dead-letter queue.
+	// Oversize reports that the message at Offset has Size bytes and fits in no response. The
+	// message was deleted or, if Sequence is set, is moving to the dead-letter queue.
 	Oversize
 )
 
@@ -48,22 +48,22 @@ type Effect struct {
 	Deliveries []Delivery
 	Offset     int64
 	Sequence   uint64
-	Target     uint64 // of a Move: 0 = the dead-letter queue of now
+	Target     uint64 // of a Move: 0 = the current dead-letter queue
 	DeadLetter bool   // of a Move: because of the redrive policy
 	Moves      int    // of a MoveOut's Answer: how many moves began
 	Group      Hash
-	Receives   uint32 // of a Move: how often the message was handed out
-	// FirstReceived is when it was handed out first, of a Move, ms since the epoch; 0 = never.
+	Receives   uint32 // of a Move: the receive count
+	// FirstReceived of a Move is the time of the first receive, in ms since the epoch; 0 = never.
 	FirstReceived int64
-	// Size in bytes of an Oversize, of a Move if it is not little, and of all that a
-	// Receive's Answer holds, at most.
+	// Size is in bytes. It is the message size for an Oversize and for a Move of a message that
+	// is not small, and an upper bound on the total size for the Answer to a Receive.
 	Size int64
 }
 
-// Delivery is one message handed out by a Receive.
+// Delivery is one message delivered by a Receive.
 type Delivery struct {
 	Offset int64
-	// Receives counts the hand-outs of this message, this one included.
+	// Receives is the receive count, including this delivery.
 	Receives uint32
 	// FirstReceived and Deadline are ms since the epoch.
 	FirstReceived int64

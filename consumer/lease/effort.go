@@ -1,21 +1,20 @@
 package lease
 
-// effort is processing time: how many messages were in flight for how many ms.
-// What is past counts less: at the end of each effortPeriod half of it is
-// forgotten, for all at the same time, so that shares stay what they are.
+// effort is processing time: the number of messages in flight, integrated over time in ms. It is
+// halved at the end of each effortPeriod, for all tenants at once, so their shares are preserved.
 type effort struct {
 	ms int64
-	at int64 // up to when it is counted
+	at int64 // the time up to which it is counted
 }
 
 const (
 	effortPeriod = 60_000
-	// effortPeriods is after how many periods with the same number in flight effort
-	// changes no more.
+	// effortPeriods is the number of periods after which effort has converged if the number of
+	// messages in flight is constant.
 	effortPeriods = 62
 )
 
-// upto gives the effort up to now, with so many messages in flight since at.
+// upto returns the effort at now, given that flight messages were in flight since e.at.
 func (e effort) upto(now int64, flight int) int64 {
 	periods := now/effortPeriod - e.at/effortPeriod
 	if flight == 0 {

@@ -55,7 +55,7 @@ func (q *fairModel) forget() {
 	}
 }
 
-// noisy gives the groups with more than a tenth of the messages in flight, and at
+// noisy returns the groups with more than a tenth of the messages in flight, and at
 // least 30 of them, or with more than a tenth of the processing time, and at least
 // ten seconds.
 func (q *fairModel) noisy() map[string]bool {
@@ -80,7 +80,7 @@ func (q *fairModel) noisy() map[string]bool {
 	return noisy
 }
 
-// next checks one delivery; answered are those before it in the answer.
+// next checks one delivery; answered are those before it in the response.
 func (q *fairModel) next(t *rapid.T, offset int64, answered map[int64]bool) {
 	got := q.msgs[offset]
 	if got.gone || got.flight || answered[offset] {

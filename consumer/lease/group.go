@@ -12,9 +12,8 @@ type group struct {
 	held     bool // a parent partition has messages of it
 }
 
-// groups holds the message groups that have messages, and the list of ready
-// ones: those whose first message is visible and that are not held, in the order
-// they became so.
+// groups holds the message groups that have messages, and the list of ready groups in the order
+// in which they became ready. A group is ready if its first message is visible and it is not held.
 type groups struct {
 	all    []group // [0] has the ends of the ready list
 	free   uint32  // chained by next
@@ -27,7 +26,7 @@ func newGroups() groups {
 	return groups{all: make([]group, 1), byHash: make(map[Hash]uint32)}
 }
 
-// get gives the group of a hash, made if need be.
+// get returns the group of a hash, creating it if necessary.
 func (s *groups) get(h Hash) uint32 {
 	if g, ok := s.byHash[h]; ok {
 		return g
@@ -58,7 +57,7 @@ func (s *groups) clearReady(g uint32) {
 	s.ready--
 }
 
-// firstReady gives the group that became ready first, 0 if there is none.
+// firstReady returns the group that became ready first, 0 if there is none.
 func (s *groups) firstReady() uint32 { return s.all[0].next }
 
 // updateReady brings the ready list up to date after a change at the head of g, and
@@ -83,8 +82,8 @@ func (m *Machine) updateReady(g uint32) {
 	}
 }
 
-// link puts a message into its group by offset. New messages go to the end at
-// once; one that returns from a move walks from the front, where it was.
+// link inserts a message into its group by offset. A new message is appended. For a message that
+// returns from a move, the search starts at the front, where it was.
 func (m *Machine) link(g, ref uint32) {
 	w, x := &m.window, &m.groups.all[g]
 	r := w.at(ref)
@@ -108,18 +107,18 @@ func (m *Machine) unlink(ref uint32) {
 	r.remove(w.neighbour(l, r.prev), w.neighbour(l, r.next))
 }
 
-// runLook bounds how far NextOfRun looks into a group: an answer has no more messages.
-const runLook = 10
+// runScanLimit bounds how many messages of a group NextOfRun checks. No response holds more.
+const runScanLimit = 10
 
-// NextOfRun tells when the next message of a FIFO run is due that has begun to be: of the
-// group that a Receive would take first, the first delayed message behind the visible ones.
-// 0 = the run is complete, or as much as one answer takes.
+// NextOfRun returns the due time of the first delayed message that follows the visible messages
+// of the FIFO group that a Receive would take first. It returns 0 if there is no such message or
+// if the visible messages already fill a response.
 func (m *Machine) NextOfRun() (at int64) {
 	if !m.cfg.FIFO || m.cfg.Delay == 0 || m.groups.ready == 0 {
 		return 0
 	}
 	ref := m.groups.all[m.groups.firstReady()].messages.first()
-	for range runLook {
+	for range runScanLimit {
 		if ref == 0 {
 			return 0
 		}

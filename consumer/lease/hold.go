@@ -6,11 +6,10 @@ import (
 	"slices"
 )
 
-// After a split the messages of a group go on in a child partition, and must
-// wait there until the parent has none of the group left. The child's shell
-// tells the machine which groups the parent still has; the parent's machine
-// tells when it has no more of one. None of this is journaled: the shells ask
-// again after a restart.
+// After a split, a group continues in a child partition, where its messages must wait until the
+// parent has none of the group left. The child's shell reports which groups the parent still has,
+// and the parent's machine reports each group that drains. None of this is journaled: the shells
+// exchange it again after a restart.
 
 // holds are the groups that wait for a parent partition.
 type holds struct {
@@ -23,7 +22,7 @@ func (s *holds) has(h Hash) bool {
 	return ok || s.all
 }
 
-// hold replaces what is held.
+// hold replaces the set of held groups.
 func (m *Machine) hold(all bool, groups []Hash) {
 	if !m.cfg.FIFO {
 		return
@@ -43,7 +42,7 @@ func (m *Machine) hold(all bool, groups []Hash) {
 	m.updateAllReady(changed)
 }
 
-// free ends the wait of some groups. While all are held it has no effect.
+// free stops holding the given groups. It has no effect while all groups are held.
 func (m *Machine) free(groups []Hash) {
 	s := &m.groups
 	if s.holds.all {
@@ -75,9 +74,9 @@ func (m *Machine) updateAllReady(groups []uint32) {
 	}
 }
 
-// Groups appends to dst the groups that have messages which are not gone, those
-// on the move to the dead-letter queue included, sorted. It knows of loaded
-// messages only, so it is complete once the log is Ended.
+// Groups appends to dst, sorted, the groups that still have messages, including messages that
+// are moving to the dead-letter queue. It covers only loaded messages, so it is complete only
+// after Ended.
 func (m *Machine) Groups(dst []Hash) []Hash {
 	start := len(dst)
 	for g := range m.groups.all {

@@ -4,8 +4,8 @@ package lease
 // numbers from 1 on; 0 = none.
 type links struct{ prev, next uint32 }
 
-// list is a doubly linked list. Its ends are the neighbours of the first and the last
-// element where there is no other, so that neither is a special case.
+// list is a doubly linked list. ends is a sentinel that serves as the outer neighbour of the
+// first and last elements, so neither is a special case.
 type list struct{ ends links }
 
 func (l *list) first() uint32 { return l.ends.next }

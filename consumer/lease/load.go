@@ -2,8 +2,8 @@ package lease
 
 import "fmt"
 
-// load takes the next message of the log into the window. A message below the
-// cursor is known already; only its deduplication id may be news.
+// load adds the next message of the log to the window. A message below the cursor is already
+// known; only its deduplication ID may be new.
 func (m *Machine) load(msg Message) {
 	if msg.Offset > m.cursor {
 		panic(fmt.Sprintf("lease: load of offset %d at cursor %d without a gap", msg.Offset, m.cursor))
@@ -42,7 +42,7 @@ func (m *Machine) load(msg Message) {
 	m.skip(msg.Offset + 1)
 }
 
-// enter makes the record of a message that is alive; n is its journaled state.
+// enter creates the record of a live message. n is its journaled state.
 func (m *Machine) enter(msg Message, sent int64, n uint32) {
 	ref := m.window.add(msg.Offset)
 	r := m.window.at(ref)
@@ -77,7 +77,7 @@ func (m *Machine) enter(msg Message, sent int64, n uint32) {
 	}
 	m.tally(r, s, 1)
 	if m.cfg.FIFO {
-		// A moving one comes into the list if the move is given up.
+		// A moving message joins the list only if its move is abandoned.
 		if r.group = m.groups.get(msg.Group); s == moving {
 			m.groups.all[r.group].moves++
 		} else {
@@ -99,7 +99,7 @@ func (m *Machine) enter(msg Message, sent int64, n uint32) {
 		m.moves.loaded(m.nodes.nodes[n].at, ref)
 	case leased, delayed, held, parked, statuses:
 		if r.node == 0 {
-			break // it is the chunk that has a timer
+			break // the timer belongs to the chunk
 		}
 		m.wheel.add(&m.nodes, r.node)
 		if m.cfg.FIFO {
@@ -108,7 +108,7 @@ func (m *Machine) enter(msg Message, sent int64, n uint32) {
 	}
 }
 
-// due is when a message without receives may first be handed out.
+// due is when a message without receives may first be delivered.
 func (m *Machine) due(msg Message) int64 {
 	delay := msg.Delay
 	if m.cfg.FIFO || delay < 0 {
@@ -117,8 +117,8 @@ func (m *Machine) due(msg Message) int64 {
 	return min(msg.WriteTime+delay, maxTime)
 }
 
-// duplicate applies the deduplication rule to the next message: the first of an
-// id counts, and for the window after it no other does.
+// duplicate reports whether the next message is a duplicate. The first message with an ID is
+// accepted, and later ones within the deduplication window are duplicates.
 func (m *Machine) duplicate(msg Message) bool {
 	if !m.cfg.FIFO {
 		return false
@@ -127,7 +127,7 @@ func (m *Machine) duplicate(msg Message) bool {
 	switch {
 	case msg.Deduplication == (Hash{}):
 	case msg.Offset < m.judged && !m.unknownIDs:
-		// It was the first of its id, and the index holds it, or a later one.
+		// It was the first with its ID, and the index holds it or a later message.
 		m.counted = msg.Offset >= m.purged
 	default:
 		duplicate = !m.note(msg.Deduplication, msg.WriteTime, msg.Offset)
@@ -140,15 +140,15 @@ func (m *Machine) duplicate(msg Message) bool {
 	return duplicate
 }
 
-// judge notes that the duplicates below offset are known, and the delayed messages.
-// Every op but a purge and the end of a move names a message that was loaded.
+// judge records that the duplicates and delayed messages below offset are known. Every op
+// except a purge and the end of a move refers to a message that was loaded.
 func (m *Machine) judge(offset int64) { m.judged = max(m.judged, offset) }
 
-// writeTime brings a time of the log into the range an op can have.
+// writeTime clamps a log timestamp to the range of an op.
 func writeTime(ms int64) int64 { return min(max(ms, 0), maxTime) }
 
-// expireIDs drops what is known of ids that cannot matter to messages written from
-// writeTime on.
+// expireIDs drops the deduplication state that is irrelevant to messages written at or after
+// writeTime.
 func (m *Machine) expireIDs(writeTime int64) {
 	if m.cfg.FIFO {
 		m.dups.expire(writeTime, m.cfg.DeduplicationWindow)
@@ -156,19 +156,19 @@ func (m *Machine) expireIDs(writeTime int64) {
 	}
 }
 
-// KnowsIDs tells whether the machine knows the ids that matter to what it will load. If
-// not, the shell reads them with Seen and ends that with IDsRead.
+// KnowsIDs reports whether the machine has the deduplication IDs that matter to unloaded
+// messages. If not, the shell feeds them to Seen and then calls IDsRead.
 func (m *Machine) KnowsIDs() bool { return !m.unknownIDs }
 
-// IDsUnknown says that the ops of the replay tell of no ids.
+// IDsUnknown records that the replayed ops lack deduplication IDs.
 func (m *Machine) IDsUnknown() { m.unknownIDs = m.cfg.FIFO }
 
-// IDsRead says that all that matters was fed to Seen. It is durable with the next
+// IDsRead records that all relevant IDs were fed to Seen. This becomes durable with the next
 // snapshot.
 func (m *Machine) IDsRead() { m.unknownIDs = false }
 
-// EachID hands the ids of this partition's messages to visit that count, in offset order. Of
-// those that were restored the hash has IDBytes, and zeros.
+// EachID calls visit, in offset order, for each deduplication ID of this partition that counts.
+// A restored hash is zero after its first IDBytes.
 func (m *Machine) EachID(visit func(h Hash, at, offset int64)) {
 	m.seen.Each(func(h Hash, at, partition, offset int64) {
 		if partition == 0 && offset >= m.purged && h.short() != (Hash{}) {
@@ -177,25 +177,23 @@ func (m *Machine) EachID(visit func(h Hash, at, offset int64)) {
 	})
 }
 
-// Idle says that all messages which are still to be loaded will be written at or after ms: ids
-// that cannot matter to them are forgotten.
+// Idle declares that all unloaded messages will be written at or after ms, and drops the IDs
+// that cannot matter to them.
 func (m *Machine) Idle(ms int64) {
 	m.expireIDs(ms)
 	m.seen.Purge(m.dups.written)
 }
 
-// Written is the latest time for which ids were forgotten: that of the latest message, or
-// Idle's.
+// Written returns the time up to which IDs have been expired: the latest write time or the
+// latest argument of Idle.
 func (m *Machine) Written() int64 { return m.dups.written }
 
-// Judged is the offset behind the messages whose ids are known.
+// Judged returns the offset below which all messages have been checked for duplicates.
 func (m *Machine) Judged() int64 { return max(m.judged, m.cursor) }
 
-// Seen feeds the deduplication id of a message below the cursor, in offset
-// order with the others. After a restart the shell of a machine that does not know its
-// ids gives it the part of the log
-// the deduplication window before the first message to load. It tells whether the
-// id counts: the message was the first, and no purge has forgotten it.
+// Seen feeds the deduplication ID of a message below the cursor, in offset order. If the IDs are
+// unknown after a restart, the shell feeds the deduplication window before the first message to
+// load. Seen reports whether the ID counts: the message was the first with it and was not purged.
 func (m *Machine) Seen(h Hash, writeTime, offset int64) bool {
 	m.expireIDs(writeTime)
 	if !m.cfg.FIFO || h == (Hash{}) || m.dups.has(offset) {
@@ -204,10 +202,9 @@ func (m *Machine) Seen(h Hash, writeTime, offset int64) bool {
 	return m.note(h, writeTime, offset) && offset >= m.purged
 }
 
-// note tells whether the message is the first of its id, and remembers it then.
-// A purge forgets the ids of what it removed. A message that was judged before a
-// restart, and is not known as a duplicate, was the first of its id, whatever the
-// index can tell by now.
+// note reports whether the message is the first with its ID, and if so records it. A purge
+// clears the IDs of the messages that it removes. A message that was checked before a restart and
+// is not a known duplicate was the first with its ID, regardless of what the index holds now.
 func (m *Machine) note(h Hash, writeTime, offset int64) bool {
 	if offset < m.purged {
 		return true
@@ -224,19 +221,19 @@ func (m *Machine) note(h Hash, writeTime, offset int64) bool {
 	return true
 }
 
-// gap passes over offsets the log does not have.
+// gap skips offsets that the log does not have.
 func (m *Machine) gap(upto int64) {
 	m.expiry.run = 0
 	if upto <= m.cursor {
 		return
 	}
 	m.ahead.drop(m, m.cursor, upto)
-	m.judge(upto) // what is not there is no duplicate
+	m.judge(upto) // a missing message is not a duplicate
 	m.skip(upto)
 }
 
-// committed passes over what others have finished. It is journaled: from now on
-// deletes there have nothing to do, and say so, whatever becomes of the commit.
+// committed skips the messages that another reader has finished. This is journaled, so deletes
+// of those messages succeed without effect even if the committed offset changes later.
 func (m *Machine) committed(upto int64) {
 	if upto <= m.cursor {
 		return

@@ -10,12 +10,12 @@ const (
 	defaultWindow              = 120_000
 	defaultDeduplicationWindow = 300_000
 
-	// dedupCapacity bounds the deduplication ids of a partition: 3,400 messages/s
+	// dedupCapacity bounds the deduplication IDs of a partition: 3,400 messages/s
 	// for five minutes, above AWS's 3,000 with batches.
 	dedupCapacity = 1 << 20
-	// readAhead is how many messages are made visible when fewer than readAgain
-	// are. Between them nothing is read, so that a backlog is read in long runs
-	// and not in as small ones as it is received.
+	// readAhead is the number of visible messages to load up to once fewer than readAgain
+	// are left. Nothing is read in between, so a backlog is read in long runs even if it is
+	// received in small batches.
 	readAhead = 2000
 	readAgain = 1000
 	// keptNodes is how many nodes or chunks an empty machine may keep.
@@ -24,17 +24,17 @@ const (
 	maxLease = 12 * 60 * 60 * 1000
 )
 
-// Counts is how many loaded messages are in which state.
+// Counts holds the number of loaded messages in each state.
 type Counts struct {
 	// Visible includes messages that wait for an earlier one of their group.
 	Visible int
-	// InFlight are leased, or held back after a dead-letter move was given up.
+	// InFlight counts messages that are leased, or held after an abandoned dead-letter move.
 	InFlight int
 	Delayed  int
 	Moving   int
-	// Unchecked counts the messages that were loaded without deduplication,
-	// because the index was full, and the duplicates that were forgotten before
-	// their time, because they were too many; it never falls.
+	// Unchecked counts the messages that were loaded without deduplication because the index
+	// was full, and the duplicates that were evicted early because there were too many. It
+	// never decreases.
 	Unchecked uint64
 }
 
@@ -43,14 +43,14 @@ type Machine struct {
 	cfg    Config
 	now    int64 // the latest time seen; it never goes back
 	cursor int64 // the next offset to load; never one that is known to be gone
-	purged int64 // everything below was purged, messages on the move excepted
+	purged int64 // every message below it was purged, except moving ones
 
 	window  window
 	nodes   pool
 	wheel   wheel
 	counts  [statuses]int
-	requeue list // standard queues: visible messages that came back, by node
-	// requeued counts the hand-outs from the ring since the last fresh one.
+	requeue list // standard queues: nodes of messages that became visible again
+	// requeued counts the deliveries from the ring since the last fresh message.
 	requeued  int
 	groups    groups
 	tenants   tenants
@@ -61,11 +61,10 @@ type Machine struct {
 	dups      duplicates
 	ancestors ancestors
 	backlog   []BacklogID // by offset
-	// unknownIDs: what seen holds of messages that were judged is not complete.
+	// unknownIDs means that seen lacks IDs of messages below judged.
 	unknownIDs bool
-	// judged: of the messages below it, those that are duplicates were journaled as
-	// such, and those that are delayed, but for unknownDelays; the former on FIFO queues,
-	// the latter on others.
+	// judged is the offset below which all duplicates (FIFO queues) or, unless unknownDelays
+	// is set, all delayed messages (standard queues) are journaled as such.
 	judged        int64
 	unknownDelays bool
 	queueDelay    queueDelay
@@ -75,22 +74,22 @@ type Machine struct {
 	// ahead is what the journal says of messages that are not loaded.
 	ahead  ahead
 	ended  bool // no message comes after the cursor
-	loaded bool // no Apply or Restore any more
-	// passing: the cursor passes over delayed messages that the journal tells of.
+	loaded bool // Apply and Restore are no longer allowed
+	// passing means that the cursor skips journaled delayed messages.
 	passing bool
-	// counted: the message loaded last is the first of its id.
+	// counted means that the last loaded message is the first with its ID.
 	counted bool
 
 	ops        []Op
-	urgent     int // of them, those that are appended at once: all but ids of loaded messages and delays
+	urgent     int // ops that need a prompt append: all except OpID and OpDelay
 	effects    []Effect
 	deliveries []Delivery
-	again      []uint32 // nodes to requeue when the present answer is complete
+	again      []uint32 // nodes to requeue when the current response is complete
 	budget     int      // dead-letter moves and oversized deletes this step may still start
 	sizes      sizes
 }
 
-// New makes an empty machine that starts at offset 0.
+// New creates an empty machine that starts at offset 0.
 func New(cfg Config) *Machine {
 	cfg = cfg.withDefaults()
 	return &Machine{
@@ -121,9 +120,9 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Step takes one input at now (ms since the epoch) and returns what the shell
-// must do. Whatever is due at now has happened before the input is looked at.
-// The effects are valid until the next Step; the ops of the step are in TakeOps.
+// Step processes one input at now (ms since the epoch) and returns what the shell must do.
+// Timers that are due at now fire first. The effects are valid until the next Step, and TakeOps
+// returns the step's ops.
 func (m *Machine) Step(now int64, in Input) []Effect {
 	m.loaded = true
 	m.effects, m.deliveries = m.effects[:0], m.deliveries[:0]
@@ -141,20 +140,20 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 		m.receive(in)
 	case Repeat:
 		if !m.repeat(in) {
-			m.answer(Done)
+			m.respond(Done)
 		}
 	case MoveOut:
 		m.moveOut(in)
 	case Delete:
-		m.answer(m.delete(in.Offset, in.Attempt))
+		m.respond(m.delete(in.Offset, in.Attempt))
 	case Visibility:
-		m.answer(m.change(in.Offset, in.Attempt, in.Visibility, in.OwnLease))
+		m.respond(m.change(in.Offset, in.Attempt, in.Visibility, in.OwnLease))
 	case Purge:
 		m.purge(in.Upto)
-		m.answer(Done)
+		m.respond(Done)
 	case Tick:
 		m.trimBacklog(m.now)
-		m.rest()
+		m.shrink()
 	case Hold:
 		m.hold(true, nil)
 	case Release:
@@ -170,10 +169,10 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 	case Inherit:
 		m.inherit(in.Ancestors)
 	case Return:
-		m.answer(m.giveBack(in.Offset, in.Attempt))
+		m.respond(m.undoReceive(in.Offset, in.Attempt))
 	case Abandon:
 		m.abandon(in.Offset, in.Attempt)
-		m.answer(Done)
+		m.respond(Done)
 	case Forget:
 		m.forgetAncestor(in.Partition, in.Upto)
 	case Sweep:
@@ -186,8 +185,8 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 	return m.effects
 }
 
-// advance ends what is due: retention first, so that nothing comes back only to
-// expire, then the timers in order of time.
+// advance processes everything that is due. Expiry goes first, so that no message becomes visible
+// only to expire. The timers follow in time order.
 func (m *Machine) advance(now int64) {
 	m.now = max(m.now, now)
 	m.expire()
@@ -201,11 +200,11 @@ func (m *Machine) advance(now int64) {
 	}
 }
 
-func (m *Machine) answer(o Outcome) {
+func (m *Machine) respond(o Outcome) {
 	m.effects = append(m.effects, Effect{Kind: Answer, Outcome: o})
 }
 
-func (m *Machine) answerWith(deliveries []Delivery) {
+func (m *Machine) respondWith(deliveries []Delivery) {
 	m.effects = append(m.effects, Effect{Kind: Answer, Outcome: Done, Deliveries: deliveries})
 }
 
@@ -244,11 +243,11 @@ func (m *Machine) TakeOps(dst []Op) []Op {
 	return dst
 }
 
-// idBatch is how many ids and delays may wait for other ops.
+// idBatch is how many IDs and delays may wait for other ops.
 const idBatch = 4096
 
-// OpsDue tells how many ops there are to take, 0 while there are none but a few ids and
-// delays. They are known again by loading, as long as no other op names what follows.
+// OpsDue returns the number of ops to take, or 0 while there are only a few IDs and delays.
+// Those can be recovered by loading the log, as long as no other op refers to a later message.
 func (m *Machine) OpsDue() int {
 	if m.urgent == 0 && len(m.ops) < idBatch {
 		return 0
@@ -256,10 +255,9 @@ func (m *Machine) OpsDue() int {
 	return len(m.ops)
 }
 
-// Configure takes changed attributes. On FIFO queues a changed delay applies to
-// the messages that are there and were never received; on standard queues it is
-// for messages loaded from now on. Retention and limits apply from the next
-// Step. Whether the queue is FIFO cannot change.
+// Configure applies changed attributes. On a FIFO queue, a changed delay applies to existing
+// messages that were never received. On a standard queue it applies to messages loaded from now
+// on. Retention and limits apply from the next Step. Config.FIFO cannot change.
 func (m *Machine) Configure(now int64, cfg Config) {
 	cfg = cfg.withDefaults()
 	cfg.FIFO = m.cfg.FIFO
@@ -276,16 +274,15 @@ func (m *Machine) Configure(now int64, cfg Config) {
 	}
 }
 
-// Cursor is the offset of the next message to Load. It passes over messages that
+// Cursor is the offset of the next message to Load. It skips messages that
 // are known to be gone, so it may be beyond the last loaded one plus one.
 func (m *Machine) Cursor() int64 { return m.cursor }
 
-// Counted tells whether the id of the message that was loaded last counts: later
-// messages with it are duplicates.
+// Counted reports whether the ID of the last loaded message counts, which means that later
+// messages with the same ID are duplicates.
 func (m *Machine) Counted() bool { return m.counted }
 
-// Known is the offset behind the last message that the machine knows of: loaded,
-// gone, or told by the journal.
+// Known returns the offset after the last message that is loaded, gone or journaled.
 func (m *Machine) Known() int64 {
 	last := max(m.cursor, m.purged, m.judged, m.ahead.delays.end())
 	m.ahead.dead.each(m.cursor, func(_, to int64) { last = max(last, to) })
@@ -299,7 +296,7 @@ func (m *Machine) Known() int64 {
 }
 
 // CommitOffset is the first offset that is not gone; everything below is
-// finished. It never falls.
+// finished. It never decreases.
 func (m *Machine) CommitOffset() int64 {
 	if offset, ok := m.window.firstLive(); ok {
 		return offset
@@ -307,7 +304,7 @@ func (m *Machine) CommitOffset() int64 {
 	return m.cursor
 }
 
-// Counts tells how many loaded messages are in which state.
+// Counts returns the number of loaded messages in each state.
 func (m *Machine) Counts() Counts {
 	return Counts{
 		Visible:   m.counts[visible] + m.counts[parked],
@@ -320,20 +317,21 @@ func (m *Machine) Counts() Counts {
 
 func (m *Machine) inFlight() int { return m.counts[leased] + m.counts[held] }
 
-// Want is how many more messages should be loaded now. A queue keeps between
-// readAgain and readAhead visible, a standard one besides some of noisy tenants; a FIFO queue reads on, as
-// far as the window goes, while no group is ready, unless all are held.
+// Want returns how many more messages should be loaded now. A queue keeps between readAgain and
+// readAhead messages visible; a standard queue also keeps some of noisy tenants. While no group is
+// ready, a FIFO queue loads until the window is full, unless all groups are held.
 //
-// Delayed messages of a standard queue need no room in its window, as far as spare goes:
-// it is how many more the caller has memory for. Nor does a move that waits for its message.
+// spare is how many more delayed messages the caller has memory for. Up to that number, delayed
+// messages of a standard queue do not count towards the window. A move that waits for its message
+// is not limited by the window either.
 func (m *Machine) Want(spare int) int {
 	room := max(0, m.cfg.Window-m.window.live)
 	if !m.cfg.FIFO {
 		room = max(room, min(spare, m.cfg.Window-m.window.live+m.counts[delayed]))
 	}
 	if m.moves.unannounced() {
-		// A move that began before a restart goes on once its message is loaded, which
-		// was in the window then: less than that lies before it.
+		// A move that began before a restart resumes once its message is loaded. The message
+		// was in the window then, so less than one window of messages precedes it.
 		room = max(room, readAhead)
 	}
 	if m.cfg.FIFO && m.groups.ready == 0 && !m.groups.holds.all {
@@ -353,15 +351,14 @@ func (m *Machine) Want(spare int) int {
 	return min(room, want)
 }
 
-// MoveWaits tells whether a move that began before a restart waits for its message
+// MoveWaits reports whether a move that began before a restart waits for its message
 // to be loaded.
 func (m *Machine) MoveWaits() bool { return m.moves.unannounced() }
 
-// NextTimer gives the ms at which the next Tick is needed, since something is
-// due then. It is never late; with many timers close together and far away it
-// may be early. After a receive that began as many dead-letter moves, or deleted as
-// many oversized messages, as one step may, it is now: another receive may get what
-// lies behind them.
+// NextTimer returns the time in ms at which the next Tick is needed. It is never late, but may be
+// early if many distant timers are close together. It returns the current time after a receive
+// that reached the per-step limit on dead-letter moves and oversize deletes, because another
+// receive may find deliverable messages after them.
 func (m *Machine) NextTimer() (int64, bool) {
 	if m.budget == 0 && m.Ready() {
 		return m.now, true
@@ -391,7 +388,7 @@ func (m *Machine) tally(r *record, s status, by int) {
 	}
 }
 
-// ensure gives the node of a loaded message, made if need be.
+// ensure returns the node of a loaded message, creating it if necessary.
 func (m *Machine) ensure(ref uint32) uint32 {
 	r := m.window.at(ref)
 	if r.node == 0 {
@@ -412,7 +409,7 @@ func (m *Machine) detach(n uint32) {
 	}
 }
 
-// remove makes a loaded message gone. It is the only way out.
+// remove deletes a loaded message. Every removal goes through it.
 func (m *Machine) remove(ref uint32) {
 	r := m.window.at(ref)
 	switch {
@@ -443,8 +440,8 @@ func (m *Machine) remove(ref uint32) {
 	m.updateReady(g)
 }
 
-// rest gives the memory of a busy time back once nothing is left of it.
-func (m *Machine) rest() {
+// shrink frees the memory used at the peak once the machine is empty.
+func (m *Machine) shrink() {
 	if len(m.nodes.nodes) < keptNodes && len(m.window.chunks) < keptNodes {
 		return
 	}
@@ -471,7 +468,7 @@ func (m *Machine) skip(cursor int64) {
 	}
 }
 
-// sortedKeys is for the maps whose order must not show.
+// sortedKeys returns the keys in order, so that map order does not affect results.
 func sortedKeys[V any](m map[int64]V) []int64 {
 	keys := make([]int64, 0, len(m))
 	for k := range m {

@@ -28,7 +28,7 @@ type model struct {
 	marks     map[int64]int64      // how far those were purged
 }
 
-// try is a receive with an attempt id.
+// try is a receive with an attempt ID.
 type try struct {
 	at   int64
 	msgs []*message
@@ -46,13 +46,13 @@ type message struct {
 	forced      bool
 	inherited   bool   // last received before a restart
 	twice       bool   // that receive was repeated, since the last restart
-	move        uint64 // 0 = not on the move
+	move        uint64 // 0 = not moving
 	target      uint64 // of the move
 	letter      bool   // the move is because of the redrive policy
 	over        bool   // began to move because of its size
 	receives    uint32
 	first, last int64
-	by          *try // the receive it is leased by, if that had an attempt id
+	by          *try // the receive it is leased by, if that had an attempt ID
 }
 
 func (q *model) sent(m *message) int64 {
@@ -72,7 +72,7 @@ func (q *model) exhausted(m *message) bool {
 	return q.cfg.MaxReceives > 0 && m.receives >= q.cfg.MaxReceives && !m.forced
 }
 
-// size is what the message takes of an answer.
+// size is what the message takes of a response.
 func (q *model) size(m *message) int64 { return max(m.Size, q.cfg.MaxBytes/64) }
 
 // large: the size of the message counts.
@@ -82,7 +82,7 @@ func (q *model) oversized(m *message) bool {
 	return q.cfg.MaxBytes > 0 && q.size(m) > q.cfg.MaxBytes
 }
 
-// leaves: the message goes when it would be handed out.
+// leaves: the message goes when it would be delivered.
 func (q *model) leaves(m *message) bool { return q.exhausted(m) || q.oversized(m) }
 
 // oversize checks and follows one Oversize effect.
@@ -99,7 +99,7 @@ func (q *model) oversize(e lease.Effect) error {
 	return nil
 }
 
-// room is what an answer leaves of its bytes.
+// room is what a response leaves of its bytes.
 func (q *model) room(in lease.Input, handed []*message) int64 {
 	room := q.cfg.MaxBytes
 	if in.Room > 0 {
@@ -112,7 +112,7 @@ func (q *model) room(in lease.Input, handed []*message) int64 {
 }
 
 // deliverable is the one rule: visible, and on FIFO queues no earlier message of
-// the group is invisible. A message on the move has left its group.
+// the group is invisible. A moving message has left its group.
 func (q *model) deliverable(m *message) bool {
 	if !q.visible(m) || q.expired(m) {
 		return false
@@ -216,7 +216,7 @@ func (q *model) find(offset int64) *message {
 	return nil
 }
 
-// touch gives a message a client names; nil = gone or never there.
+// touch returns a message a client names; nil = gone or never there.
 func (q *model) touch(offset int64) *message {
 	m := q.find(offset)
 	if m == nil || m.gone {
@@ -345,7 +345,7 @@ func (q *model) move(e lease.Effect) error {
 	return nil
 }
 
-// moveOut checks the answer to a MoveOut whose moves have been followed: they are
+// moveOut checks the response to a MoveOut whose moves have been followed: they are
 // as many as were asked for, or nothing more could be moved.
 func (q *model) moveOut(in lease.Input, before uint64, answer lease.Effect) error {
 	began := int(q.sequence - before)
@@ -360,7 +360,7 @@ func (q *model) moveOut(in lease.Input, before uint64, answer lease.Effect) erro
 	return nil
 }
 
-// hand checks and follows the deliveries of one answer.
+// hand checks and follows the deliveries of one response.
 func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 	limit := max(0, min(in.Max, q.cfg.MaxInFlight-q.inFlight()))
 	if len(got) > limit {
@@ -381,7 +381,7 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 	if q.cfg.MaxBytes > 0 && q.room(in, handed) < 0 {
 		return fmt.Errorf("the answer %v has %d bytes too many", got, -q.room(in, handed))
 	}
-	// One that does not fit may have been next, and have ended the answer.
+	// One that does not fit may have been next, and have ended the response.
 	full := q.cfg.MaxBytes > 0 && slices.ContainsFunc(q.msgs, func(m *message) bool {
 		return q.deliverable(m) && !slices.Contains(handed, m) && q.size(m) > q.room(in, handed)
 	})
@@ -416,7 +416,7 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 	return nil
 }
 
-// repeatable gives the messages that the attempt id of a receive stands for:
+// repeatable returns the messages that the attempt ID of a receive stands for:
 // within five minutes of the receive, and while all of them are leased by it.
 func (q *model) repeatable(h lease.Hash) []*message {
 	a := q.attempts[h]
@@ -436,7 +436,7 @@ func (q *model) repeatable(h lease.Hash) []*message {
 	return a.msgs
 }
 
-// repeat checks and follows an answer that repeats another.
+// repeat checks and follows a response that repeats another.
 func (q *model) repeat(msgs []*message, visibility int64, got []lease.Delivery) error {
 	if len(got) != len(msgs) {
 		return fmt.Errorf("%d messages, %d when first received", len(got), len(msgs))
@@ -452,12 +452,12 @@ func (q *model) repeat(msgs []*message, visibility int64, got []lease.Delivery) 
 	return nil
 }
 
-// behind says that m waits for a message of its group that was handed out.
+// behind says that m waits for a message of its group that was delivered.
 func behind(m *message, handed []*message) bool {
 	return slices.ContainsFunc(handed, func(h *message) bool { return h.until > h.last && h.Group == m.Group })
 }
 
-// mayFollow says whether m may come next in an answer that handed out others.
+// mayFollow reports whether m may come next in a response that delivered others.
 func (q *model) mayFollow(m *message, handed []*message) error {
 	if !q.deliverable(m) || q.leaves(m) {
 		return fmt.Errorf("not deliverable: %+v", m)
@@ -480,7 +480,7 @@ func (q *model) mayFollow(m *message, handed []*message) error {
 	return nil
 }
 
-// ready says whether a receive would get or move something. While a message is
+// ready reports whether a receive would get or move something. While a message is
 // due that only the next step looks at, both answers are right.
 func (q *model) ready() (ready, sure bool) {
 	due := slices.ContainsFunc(q.msgs, func(m *message) bool { return m.hidden && q.visible(m) })
@@ -559,7 +559,7 @@ func (q *model) commit(offset int64) bool {
 	return offset == q.cursor
 }
 
-// counts gives the counts, and how many of the visible ones are stale.
+// counts returns the counts, and how many of the visible ones are stale.
 func (q *model) counts() (c lease.Counts, stale int) {
 	for _, m := range q.msgs {
 		switch {

@@ -1,10 +1,9 @@
 package lease
 
-// node is the part of a message's state that exists only while something
-// beyond "waiting in the log" is known: a timer, or a receive to remember. A
-// node is in at most one list: a slot of the wheel, or the requeue ring.
+// node is the optional part of a message's state. It exists only while the message has a timer
+// or has been received. A node is in at most one list: a slot of the wheel, or the requeue ring.
 type node struct {
-	at    int64 // deadline, due time or move sequence, by status; 0 = lease given back
+	at    int64 // deadline, due time or move sequence, by status; 0 = lease released
 	first int64 // first receive; before it, on FIFO queues, the write time
 	last  int64 // latest receive
 	ref   uint32
@@ -12,25 +11,25 @@ type node struct {
 	list uint16 // 0 = in none
 	// receives saturates at maxReceives.
 	receives uint16
-	status   status // of a message that is not loaded; else its record has it
+	status   status // only while the message is not loaded; afterwards the record has it
 	flags    uint8
-	attempt  uint32 // the repeatable receive that leases the message, 0 = none
+	attempt  uint32 // the attempt that leases the message, 0 = none
 }
 
 const (
-	// nodeForced: the dead-letter queue refused the message; the next receive
-	// hands it out whatever its count.
+	// nodeForced: the dead-letter queue rejected the message; the next receive
+	// delivers it regardless of its receive count.
 	nodeForced uint8 = 1 << iota
 	// nodeMoved: FIFO only; the message was sent before it was written here, and
 	// first keeps the write time until the first receive.
 	nodeMoved
 	// nodeWasMoved: nodeMoved, and received since: the write time is lost.
 	nodeWasMoved
-	// nodeTimer: it is not of a message but the timer of a chunk with delayed ones.
+	// nodeTimer: the node is the timer of a chunk with delayed messages, not a message.
 	nodeTimer
 	// nodeLeasedHere: the last receive was a step of this machine, and not replayed.
 	nodeLeasedHere
-	// nodeRepeated: this machine has handed the last receive out again, for its attempt id.
+	// nodeRepeated: this machine has served a retry of the last receive by its attempt ID.
 	nodeRepeated
 )
 
@@ -56,7 +55,7 @@ func (p *pool) alloc() uint32 {
 	return n
 }
 
-// release takes back a node that is in no list.
+// release frees a node that is in no list.
 func (p *pool) release(n uint32) {
 	p.nodes[n] = node{links: links{next: p.free}}
 	p.free = n

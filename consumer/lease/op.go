@@ -1,11 +1,11 @@
 package lease
 
-// OpKind says what an Op records. The numbers are part of the journal's format.
+// OpKind is the type of an Op. The numbers are part of the journal's format.
 type OpKind uint8
 
 // The ops of a partition's journal.
 const (
-	// OpLease: the messages [Offset, Offset+Count) were handed out at Time, until
+	// OpLease: the messages [Offset, Offset+Count) were delivered at Time, until
 	// Deadline; each counts one more receive.
 	OpLease OpKind = 1
 	// OpDelete: the messages [Offset, Offset+Count) are gone.
@@ -19,17 +19,17 @@ const (
 	OpMoved OpKind = 5
 	// OpPurge: everything below Offset is gone.
 	OpPurge OpKind = 6
-	// OpUnmoved: the move of Offset was given up; the message is back.
+	// OpUnmoved: the move of Offset was abandoned; the message is back in the queue.
 	OpUnmoved OpKind = 7
-	// OpAttempt: the receive at Time with the attempt id Hash handed out the
-	// messages [Offset, Offset+Count), which are still leased by it. Without a
-	// Hash: and those of the op before too.
+	// OpAttempt: the receive at Time with the attempt ID Hash delivered the messages
+	// [Offset, Offset+Count), which are still under its lease. Without a Hash, the op
+	// continues the previous one.
 	OpAttempt OpKind = 8
 	// OpDuplicate: the messages [Offset, Offset+Count), written at Time, are gone,
-	// since they repeat an earlier one.
+	// because they duplicate an earlier message.
 	OpDuplicate OpKind = 9
 	// OpInherit: of the ancestor partition Target, whose last message was written at
-	// Time, the deduplication ids below Offset do not count.
+	// Time, the deduplication IDs below Offset do not count.
 	OpInherit OpKind = 10
 	// OpAncestorDuplicate: of the ancestor partition Target the messages [Offset,
 	// Offset+Count), written at Time, are duplicates.
@@ -38,19 +38,19 @@ const (
 	OpDeadLetter OpKind = 12
 	// OpReturn: the lease of Offset has ended, and its receive does not count.
 	OpReturn OpKind = 13
-	// OpID: the message Offset, written at Time, is the first with the deduplication id
-	// Hash, of which IDBytes are kept. Without a Hash: the ids of messages before are not known.
+	// OpID: the message Offset, written at Time, is the first with the deduplication ID
+	// Hash, of which IDBytes are kept. Without a Hash: the IDs of earlier messages are unknown.
 	OpID OpKind = 14
 	// OpDelay: the messages [Offset, Offset+Count), sent at Time, of the group Hash (or
 	// none), are delayed until Deadline; standard queues only.
 	OpDelay OpKind = 15
-	// OpBacklogID: a send stored the message Offset at Time with the deduplication id Hash,
-	// of which IDBytes are kept. The message is not loaded, and not judged by this.
+	// OpBacklogID: a send stored the message Offset at Time with the deduplication ID Hash,
+	// of which IDBytes are kept. The message is not loaded, and the op does not advance Judged.
 	OpBacklogID OpKind = 16
 )
 
-// Op is one durable change of state. Ops are idempotent in order: a journal
-// replayed from a snapshot gives the state that wrote it.
+// Op is one durable state change. Replaying the ops in order from a snapshot always yields the
+// state that wrote them.
 type Op struct {
 	Kind     OpKind
 	Offset   int64

@@ -229,7 +229,7 @@ func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want
 	if (answers == 1) != (want != 0) || answers > 1 {
 		t.Fatalf("%d answers to %+v", answers, in)
 	}
-	// The messages that were moved came before those handed out, or between them;
+	// The messages that were moved came before those delivered, or between them;
 	// a move may need the hand-out of what is before it in its group.
 	var moves []lease.Effect
 	for _, e := range effects {
@@ -245,7 +245,7 @@ func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want
 		}
 		return err
 	}
-	_ = follow() // some may need this answer first
+	_ = follow() // some may need this response first
 	switch {
 	case in.Kind == lease.MoveOut:
 		if err := errors.Join(follow(), d.q.moveOut(in, before, answer)); err != nil {
@@ -455,7 +455,7 @@ func (d *driver) restart(t *rapid.T) {
 	m.StartLoading()
 	d.m = m
 	changed := d.q.restart(judged)
-	// The shell reads the log from the cursor on, and the deduplication ids of a
+	// The shell reads the log from the cursor on, and the deduplication IDs of a
 	// window before that or before now.
 	first, since := m.Cursor(), d.write
 	for _, in := range d.log {

@@ -1,8 +1,7 @@
 package lease
 
-// Ready says that a Receive would be answered with messages now, or at least
-// removes some that cannot be delivered. The caller keeps the long polls, and
-// asks for them when it is true.
+// Ready reports whether a Receive would now return messages, or at least remove undeliverable
+// ones. The caller keeps the long polls and issues a Receive for them when it is true.
 func (m *Machine) Ready() bool {
 	if m.leasable(1) <= 0 {
 		return false

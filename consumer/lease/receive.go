@@ -1,11 +1,11 @@
 package lease
 
-// freshShare is after how many messages from the requeue ring a fresh one gets
-// its turn. The ring goes first, so that what failed is tried again soon; the
-// share keeps a stream of failures from stopping the queue.
+// freshShare is how many messages are taken from the requeue ring before a fresh one gets its
+// turn. The ring goes first so that failed messages are retried soon. The share keeps a stream of
+// failures from blocking the queue.
 const freshShare = 16
 
-// receive answers with the messages that can be handed out now.
+// receive responds with the messages that are deliverable now.
 func (m *Machine) receive(in Input) {
 	if m.repeat(in) {
 		return
@@ -14,28 +14,28 @@ func (m *Machine) receive(in Input) {
 	limit := m.leasable(max(in.Max, 1))
 	if limit <= 0 {
 		if m.cfg.FIFO {
-			m.answer(Done)
+			m.respond(Done)
 		} else {
-			m.answer(OverLimit)
+			m.respond(OverLimit)
 		}
 		return
 	}
 	if m.cfg.FIFO {
 		m.takeGroups(limit, max(in.Visibility, 0))
 	} else {
-		m.takeLoose(limit, max(in.Visibility, 0))
+		m.takeStandard(limit, max(in.Visibility, 0))
 	}
 	if m.cfg.FIFO && in.AttemptID != (Hash{}) && in.Visibility > 0 && len(m.deliveries) > 0 {
 		m.remember(in.AttemptID)
 	}
-	m.answerWith(m.deliveries)
+	m.respondWith(m.deliveries)
 	m.effects[len(m.effects)-1].Size = m.sizes.given - m.sizes.room
 }
 
-// takeLoose hands out up to limit messages of a standard queue.
-func (m *Machine) takeLoose(limit int, visibility int64) {
+// takeStandard delivers up to limit messages of a standard queue.
+func (m *Machine) takeStandard(limit int, visibility int64) {
 	for limit > 0 {
-		ref := m.nextLoose()
+		ref := m.nextStandard()
 		if ref == 0 {
 			break
 		}
@@ -45,19 +45,19 @@ func (m *Machine) takeLoose(limit int, visibility int64) {
 			break
 		}
 	}
-	// With visibility 0 a message stays visible, but comes once in an answer.
+	// With visibility 0 a message stays visible, but appears only once in a response.
 	for _, n := range m.again {
 		m.nodes.push(&m.requeue, requeueList, n)
 	}
 	m.again = m.again[:0]
 }
 
-// nextLoose gives the next message to hand out. Those of noisy tenants that it
-// meets wait in their subqueues, until nothing else is left or their tenant is calm.
-func (m *Machine) nextLoose() uint32 {
+// nextStandard returns the next message to deliver from a standard queue. It parks messages of
+// noisy tenants in their subqueues, where they wait until nothing else is left or the tenant is calm.
+func (m *Machine) nextStandard() uint32 {
 	m.review()
 	for {
-		ref := m.nextMet()
+		ref := m.nextCandidate()
 		if ref == 0 {
 			return m.nextNoisy()
 		}
@@ -73,9 +73,9 @@ func (m *Machine) nextLoose() uint32 {
 	}
 }
 
-// nextMet gives the next visible message of the ring, or of those that wait
-// longer: the subqueues of calm tenants, then the fresh ones.
-func (m *Machine) nextMet() uint32 {
+// nextCandidate returns the next visible message from the requeue ring, from the subqueues of
+// calm tenants or from the fresh messages, in that order, subject to freshShare.
+func (m *Machine) nextCandidate() uint32 {
 	fresh := m.nextCalm()
 	if fresh == 0 {
 		fresh = m.window.nextFresh()
@@ -88,7 +88,7 @@ func (m *Machine) nextMet() uint32 {
 	return fresh
 }
 
-// takeGroups hands out up to limit messages of a FIFO queue: from each ready
+// takeGroups delivers up to limit messages of a FIFO queue: from each ready
 // group, in the order they became ready, its messages up to the first one that
 // is not visible.
 func (m *Machine) takeGroups(limit int, visibility int64) {
@@ -113,16 +113,16 @@ func (m *Machine) takeGroups(limit int, visibility int64) {
 		}
 		m.updateReady(g)
 		if m.groups.all[g].ready {
-			// Visibility 0: the group goes on, behind the others.
+			// With visibility 0 the group stays ready and moves to the end of the list.
 			m.groups.clearReady(g)
 			m.groups.setReady(g)
 		}
 	}
 }
 
-// deliver hands out a visible message, unless it has expired, was received too
-// often or is too large for any answer; then it leaves the queue and deliver returns
-// false, as when it does not fit into this answer.
+// deliver leases a visible message and reports whether it did. A message that has expired, was
+// received too often or is too large for any response leaves the queue instead. A message that
+// does not fit in this response stays visible.
 func (m *Machine) deliver(ref uint32, visibility int64) bool {
 	r := m.window.at(ref)
 	if m.expired(r.sent()) {
@@ -165,7 +165,7 @@ func (m *Machine) deliver(ref uint32, visibility int64) bool {
 	return true
 }
 
-// receive notes one more hand-out.
+// receive records one more delivery.
 func (x *node) receive(now, deadline int64) {
 	if x.receives == 0 {
 		x.first = now
@@ -195,8 +195,7 @@ func (m *Machine) offer(ref uint32) {
 	}
 }
 
-// surface makes an invisible message visible: its lease, delay or hold is over
-// and its node in no list.
+// surface makes a message visible after its lease, delay or hold. Its node must be in no list.
 func (m *Machine) surface(ref uint32) {
 	r := m.window.at(ref)
 	if m.expired(r.sent()) {
@@ -231,7 +230,7 @@ func (m *Machine) delayAgain() {
 		r := m.window.at(ref)
 		write := r.sent()
 		if m.expired(write) {
-			return // it will never be handed out
+			return // it will never be delivered
 		}
 		if r.node != 0 {
 			x := &m.nodes.nodes[r.node]

@@ -6,7 +6,7 @@ import "math/bits"
 // them only with the body, and with the finished messages around it. So a snapshot records both
 // for the messages that are not worth reading after a restart: those in flight, if they are
 // many, and those that are scattered among finished ones. They are stored like delayed messages,
-// with a due time of zero, and the cursor passes over them in the same way (delayed.go). Dense runs
+// with a due time of zero, and the cursor skips them in the same way (delayed.go). Dense runs
 // of waiting messages are not recorded, because their bodies are best read in one stream.
 
 const (
@@ -66,7 +66,7 @@ func (m *Machine) groupHash(r *record) Hash {
 }
 
 // loadRecorded loads the message at the cursor from what the journal recorded of it. It returns
-// false if the message must be read: for its deduplication id, or because its write time decides
+// false if the message must be read: for its deduplication ID, or because its write time decides
 // whether it has expired.
 func (m *Machine) loadRecorded(run delayRun) bool {
 	if m.needsIDs() || !m.cfg.FIFO && run.sent < m.cfg.ExpiredBefore && !m.expired(run.sent) {
@@ -79,7 +79,7 @@ func (m *Machine) loadRecorded(run delayRun) bool {
 	return true
 }
 
-// needsIDs reports whether messages must be read for their deduplication ids.
+// needsIDs reports whether messages must be read for their deduplication IDs.
 func (m *Machine) needsIDs() bool { return m.cfg.FIFO && (m.unknownIDs || !m.KnowsAncestorIDs()) }
 
 // HasRecorded reports whether the machine may load messages from the journal alone once

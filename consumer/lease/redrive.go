@@ -5,50 +5,50 @@ import (
 	"slices"
 )
 
-// maxMovesPerStep bounds the dead-letter moves one step starts, so that a queue
-// full of failing messages does not make one huge journal record. NextTimer
-// asks for the next step at once.
+// maxMovesPerStep bounds the dead-letter moves that one step starts, so that a queue full of
+// failing messages does not produce one huge journal record. NextTimer then requests the next
+// step immediately.
 const maxMovesPerStep = 256
 
 // move is one message on its way to another queue.
 type move struct {
 	destination
 	sequence uint64
-	offset   int64  // -1 = done or given up
+	offset   int64  // -1 = completed or abandoned
 	ref      uint32 // 0 = not loaded
 }
 
 // destination is where a move goes.
 type destination struct {
-	target uint64 // 0 = the dead-letter queue of the time of the move
-	letter bool   // as a dead letter, to the queue target
+	target     uint64 // 0 = the dead-letter queue at the time of the move
+	deadLetter bool   // a dead-letter move with an explicit target
 }
 
-// deadLetters is where a move goes that begins now because of the redrive policy.
+// deadLetters returns the destination under the current redrive policy.
 func (m *Machine) deadLetters() destination {
-	return destination{target: m.cfg.DeadLetters, letter: m.cfg.DeadLetters != 0}
+	return destination{target: m.cfg.DeadLetters, deadLetter: m.cfg.DeadLetters != 0}
 }
 
-// moves holds the moves that are not done, by sequence. The target takes a
-// sequence only above those it has, so they are announced in order: a move that
-// waits for its message to be loaded holds back those behind it.
+// moves holds the unfinished moves by sequence number. A target accepts only increasing sequence
+// numbers, so moves are announced in order: a move that waits for its message to be loaded blocks
+// the later ones.
 type moves struct {
 	queue     []move
-	head      int    // queue[head:] are not over, the first one surely
-	announced int    // queue[:announced] were announced, or are over
+	head      int    // index of the first unfinished move
+	announced int    // queue[:announced] are announced or finished
 	next      uint64 // sequence of the next move; the first is 1
 }
 
 func newMoves() moves { return moves{next: 1} }
 
-// find gives the place of a move in the queue.
+// find returns the index of a move in the queue.
 func (s *moves) find(sequence uint64) (int, bool) {
 	return slices.BinarySearchFunc(s.queue, sequence, func(v move, n uint64) int {
 		return cmp.Compare(v.sequence, n)
 	})
 }
 
-// first gives the move with the lowest sequence that is not over.
+// first returns the unfinished move with the lowest sequence number.
 func (s *moves) first() (move, bool) {
 	if s.head == len(s.queue) {
 		return move{}, false
@@ -64,14 +64,14 @@ func (s *moves) begin(v move) uint64 {
 	return v.sequence
 }
 
-// loaded gives a journaled move its message.
+// loaded attaches the loaded message to a journaled move.
 func (s *moves) loaded(sequence int64, ref uint32) {
 	if i, ok := s.find(uint64(sequence)); ok {
 		s.queue[i].ref = ref
 	}
 }
 
-// end marks a move as over, and drops those over at the front now and then.
+// end marks a move as finished, and periodically drops the finished moves at the front.
 func (s *moves) end(sequence int64) {
 	if i, ok := s.find(uint64(sequence)); ok {
 		s.queue[i].offset, s.queue[i].ref = -1, 0
@@ -88,7 +88,7 @@ func (s *moves) end(sequence int64) {
 
 func (s *moves) unannounced() bool { return s.announced < len(s.queue) }
 
-// offsets gives the offsets in [from, to) that are on the move, sorted.
+// offsets returns the offsets in [from, to) that are moving, sorted.
 func (s *moves) offsets(from, to int64) []int64 {
 	var out []int64
 	for _, v := range s.queue {
@@ -113,18 +113,18 @@ func (m *Machine) moveOut(in Input) {
 		m.startMove(ref, destination{target: in.Target})
 		count++
 	}
-	answer := Effect{Kind: Answer, Outcome: Done, Moves: count}
+	response := Effect{Kind: Answer, Outcome: Done, Moves: count}
 	if count > 0 {
-		answer.Sequence = m.moves.next - 1
+		response.Sequence = m.moves.next - 1
 	}
-	m.effects = append(m.effects, answer)
+	m.effects = append(m.effects, response)
 }
 
-// nextMovable gives the message that a receive would hand out next.
+// nextMovable returns the message that a receive would deliver next.
 func (m *Machine) nextMovable() uint32 {
 	switch {
 	case !m.cfg.FIFO:
-		return m.nextLoose()
+		return m.nextStandard()
 	case m.groups.ready > 0:
 		return m.groups.all[m.groups.firstReady()].messages.first()
 	}
@@ -132,7 +132,7 @@ func (m *Machine) nextMovable() uint32 {
 }
 
 // startMove sends a visible message to a target and returns the move's sequence.
-// Its group goes on without it.
+// Its group continues without it.
 func (m *Machine) startMove(ref uint32, to destination) uint64 {
 	r := m.window.at(ref)
 	if r.status() == parked {
@@ -151,14 +151,14 @@ func (m *Machine) startMove(ref uint32, to destination) uint64 {
 	sequence := m.moves.begin(move{destination: to, offset: offset, ref: ref})
 	m.nodes.nodes[r.node].at = int64(sequence)
 	kind := OpMove
-	if to.letter {
+	if to.deadLetter {
 		kind = OpDeadLetter
 	}
 	m.emit(Op{Kind: kind, Offset: offset, Sequence: sequence, Target: to.target})
 	return sequence
 }
 
-// announce asks for the moves that may start.
+// announce emits a Move effect for each move that can start.
 func (m *Machine) announce() {
 	s := &m.moves
 	for ; s.announced < len(s.queue); s.announced++ {
@@ -175,7 +175,7 @@ func (m *Machine) announce() {
 			first = x.first
 		}
 		m.effects = append(m.effects, Effect{
-			Kind: Move, Offset: v.offset, Sequence: v.sequence, Target: v.target, DeadLetter: v.letter || v.target == 0, Receives: uint32(x.receives), FirstReceived: first,
+			Kind: Move, Offset: v.offset, Sequence: v.sequence, Target: v.target, DeadLetter: v.deadLetter || v.target == 0, Receives: uint32(x.receives), FirstReceived: first,
 			Size: m.sizes.large[v.offset].bytes,
 		})
 	}
@@ -184,9 +184,9 @@ func (m *Machine) announce() {
 // LastMove is the sequence of the last move that was begun, 0 when there was none.
 func (m *Machine) LastMove() uint64 { return m.moves.next - 1 }
 
-// MovesFrom sets the sequence of the first move ever. It belongs behind Replayed,
-// and has no effect once there was a move. A partition whose journal was lost has to
-// go on above the sequences of its former life, since the targets know those.
+// MovesFrom sets the sequence number of the first move. Call it after Replayed. It has no effect
+// once there has been a move. A partition whose journal was lost must continue above its earlier
+// sequence numbers, because the targets remember those.
 func (m *Machine) MovesFrom(sequence uint64) {
 	if m.moves.next == 1 {
 		m.moves.next = min(max(sequence, 1), maxOffset)
@@ -215,8 +215,8 @@ func (m *Machine) finishMoves(sequence uint64) {
 	m.skip(m.cursor)
 }
 
-// unmovable takes a message back whose move was given up. It stays invisible
-// for ms; then the next receive hands it out, whatever its count.
+// unmovable takes back a message whose move was abandoned. It stays invisible for ms, and then
+// the next receive delivers it regardless of its receive count.
 func (m *Machine) unmovable(offset, ms int64) {
 	n, s, ref := m.lookup(offset)
 	if s != moving {
@@ -250,5 +250,5 @@ func (m *Machine) unmovable(offset, ms int64) {
 		m.link(r.group, ref)
 		m.updateReady(r.group)
 	}
-	m.wheel.add(&m.nodes, n) // a time that is over fires in the next step
+	m.wheel.add(&m.nodes, n) // a past deadline fires in the next step
 }

@@ -8,16 +8,16 @@ import (
 const (
 	// maxOffset bounds the offsets of a journal, well below overflow.
 	maxOffset = 1 << 60
-	// maxLeaseRun bounds the messages one lease op can name. An op of the machine
-	// names fewer: one receive's at a time, neighbours merged.
+	// maxLeaseRun bounds the messages in one lease op. The machine emits far fewer: those
+	// of one receive, with adjacent runs merged.
 	maxLeaseRun = 1 << 20
 )
 
-// errLoaded is the cause of a replay that comes too late.
+// errLoaded is returned for a replay after the first Step.
 var errLoaded = errors.New("the machine has been stepped")
 
-// ahead is what is known of the offsets from the cursor on: the dead ones, and
-// the states of the others as the journal left them, by node.
+// ahead is the journaled state of the offsets at or above the cursor: the set of gone messages,
+// and a node for each other message that has a state.
 type ahead struct {
 	dead   deadSet
 	states map[int64]uint32
@@ -26,7 +26,7 @@ type ahead struct {
 
 func newAhead() ahead { return ahead{dead: newDeadSet(), states: make(map[int64]uint32)} }
 
-// take removes and gives the state of an offset, 0 if it has none.
+// take removes and returns the state of an offset, or 0 if it has none.
 func (a *ahead) take(offset int64) uint32 {
 	if len(a.states) == 0 {
 		return 0
@@ -61,7 +61,7 @@ func (a *ahead) drop(m *Machine, from, to int64) {
 	}
 }
 
-// kill makes [from, to) gone; what lies below the cursor is not its matter.
+// kill marks [from, to) as gone, ignoring offsets below the cursor.
 func (a *ahead) kill(m *Machine, from, to int64) {
 	if from = max(from, m.cursor); from >= to {
 		return
@@ -70,7 +70,7 @@ func (a *ahead) kill(m *Machine, from, to int64) {
 	a.dead.add(from, to)
 }
 
-// state gives the node of a message that is not loaded, made if need be; 0 if
+// state returns the node of a message that is not loaded, creating it if necessary; 0 if
 // the message is gone.
 func (m *Machine) state(offset int64) uint32 {
 	if offset < m.cursor || m.ahead.dead.has(offset) {
@@ -85,8 +85,8 @@ func (m *Machine) state(offset int64) uint32 {
 	return n
 }
 
-// Apply repeats one op of the journal. It belongs before the first Step. An op
-// on a message that is gone has no effect; one that makes no sense is an error.
+// Apply replays one op of the journal. It must be called before the first Step. An op on a
+// message that is gone has no effect. An invalid op is an error.
 func (m *Machine) Apply(op Op) error {
 	if m.loaded {
 		return fmt.Errorf("applying op kind %d: %w", op.Kind, errLoaded)
@@ -181,8 +181,8 @@ func (m *Machine) Apply(op Op) error {
 	return nil
 }
 
-// namesMessages tells whether Offset and Count of an op are messages that were
-// loaded when it was made.
+// namesMessages reports whether Offset and Count refer to messages that were loaded when the op
+// was emitted.
 func (op *Op) namesMessages() bool {
 	return op.Kind != OpPurge && op.Kind != OpMoved && op.Kind != OpInherit && op.Kind != OpAncestorDuplicate && op.Kind != OpBacklogID
 }
@@ -193,7 +193,7 @@ func (m *Machine) applyAncestor(op Op) error {
 	}
 	partition := int64(op.Target)
 	if op.Kind == OpInherit {
-		m.ancestors.tell(partition, op.Offset, op.Time, m.cfg.DeduplicationWindow)
+		m.ancestors.update(partition, op.Offset, op.Time, m.cfg.DeduplicationWindow)
 	} else if op.Count > 0 {
 		m.ancestors.get(partition).dups.add(op.Offset, op.Offset+op.Count, op.Time)
 	}
@@ -239,11 +239,11 @@ func (m *Machine) applyMove(op Op) {
 	m.unbind(n)
 	m.nodes.nodes[n].status = moving
 	m.nodes.nodes[n].at = int64(m.moves.begin(move{
-		destination: destination{target: op.Target, letter: op.Kind == OpDeadLetter}, offset: op.Offset,
+		destination: destination{target: op.Target, deadLetter: op.Kind == OpDeadLetter}, offset: op.Offset,
 	}))
 }
 
-// Replayed ends the replay at now. Load goes on from Cursor.
+// Replayed ends the replay at now. Loading continues from Cursor.
 func (m *Machine) Replayed(now int64) {
 	m.now = max(m.now, now)
 	m.loaded = true

@@ -9,18 +9,17 @@ import (
 	"slices"
 )
 
-// ErrSnapshot is the cause of every failed Restore of damaged bytes.
-var ErrSnapshot = errors.New("damaged snapshot")
+// ErrSnapshot is wrapped by the error that Restore returns for a corrupt snapshot.
+var ErrSnapshot = errors.New("corrupt snapshot")
 
-// maxStates bounds the messages a snapshot can have states of, far above any
-// window, so that a few bytes cannot claim all memory.
+// maxStates bounds the messages that have a state in a snapshot, so that a few bytes cannot
+// exhaust memory. It is far above any window.
 const maxStates = 1 << 21
 
 // maxDelays bounds the delayed messages of a snapshot in the same way.
 const maxDelays = 1 << 26
 
-// Restore brings an empty machine to the state a Snapshot tells. After an error
-// the machine is empty again.
+// Restore loads a Snapshot into an empty machine. After an error the machine is empty again.
 func (m *Machine) Restore(snapshot []byte) error {
 	if m.loaded || m.cursor != 0 || len(m.ahead.states) > 0 {
 		return fmt.Errorf("restoring a snapshot: %w", errLoaded)
@@ -56,7 +55,7 @@ func (m *Machine) restore(snapshot []byte) error {
 	m.restoreTargets(&d)
 	if snapshot[0] != withoutAncestors {
 		m.restoreAncestors(&d)
-		m.restoreLetters(&d)
+		m.restoreDeadLetters(&d)
 	}
 	if m.unknownIDs = m.cfg.FIFO; snapshot[0] > withoutIDs {
 		m.restoreIDs(&d)
@@ -158,14 +157,14 @@ func (m *Machine) restoreAncestors(d *decoder) {
 	if n == 0 {
 		return
 	}
-	m.ancestors.told = true
+	m.ancestors.inherited = true
 	before := int64(-1)
 	for n--; n > 0 && !d.bad; n-- {
 		partition, purged, last := d.uvarint(maxOffset), d.uvarint(maxOffset), d.uvarint(maxTime)
 		if !d.check(partition > before) {
 			return
 		}
-		m.ancestors.tell(partition, purged, last, m.cfg.DeduplicationWindow)
+		m.ancestors.update(partition, purged, last, m.cfg.DeduplicationWindow)
 		m.ancestors.find(partition).dups.restore(d)
 		before = partition
 	}
@@ -198,7 +197,7 @@ func (m *Machine) restoreTargets(d *decoder) {
 	}
 }
 
-func (m *Machine) restoreLetters(d *decoder) {
+func (m *Machine) restoreDeadLetters(d *decoder) {
 	var sequence uint64
 	for n := d.uvarint(uint64(len(d.rest))); n > 0 && !d.bad; n-- {
 		step := uint64(d.uvarint(maxOffset))
@@ -207,7 +206,7 @@ func (m *Machine) restoreLetters(d *decoder) {
 		if !d.check(found && step > 0 && m.moves.queue[i].target != 0) {
 			return
 		}
-		m.moves.queue[i].letter = true
+		m.moves.queue[i].deadLetter = true
 	}
 }
 
@@ -245,7 +244,7 @@ func (m *Machine) restoreAncestorIDs(d *decoder) {
 	}
 }
 
-// decoder reads a snapshot. After damage every value is 0.
+// decoder reads a snapshot. Once it has found corruption, every value is 0.
 type decoder struct {
 	rest []byte
 	bad  bool
@@ -279,7 +278,7 @@ func (d *decoder) hash() (h Hash) {
 	return h
 }
 
-// id reads the durable part of an id's hash.
+// id reads the durable part of an ID's hash.
 func (d *decoder) id() (h Hash) {
 	if d.check(len(d.rest) >= IDBytes) {
 		d.rest = d.rest[copy(h[:IDBytes], d.rest):]

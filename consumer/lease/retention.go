@@ -4,7 +4,7 @@ package lease
 // message. Config.ExpiredBefore keeps it final when the retention period is raised.
 //
 // A log is nearly in order of sent time, so only one message has a timer: the
-// retention pointer stands on the first message that has not expired. A dead letter
+// retention pointer is at the first message that has not expired. A dead letter
 // can be older than its predecessors. It is removed by a Sweep, or when it would be
 // delivered, returned or changed.
 
@@ -118,7 +118,7 @@ func (m *Machine) removeExpired(start int64) {
 }
 
 // ExpiredRun returns how many consecutive messages had expired when they were loaded, and a
-// time in ms. The shell may pass over all messages written before that time with a Gap
+// time in ms. The shell may skip all messages written before that time with a Gap
 // instead of reading them. The count is 0 if the log has to be read.
 func (m *Machine) ExpiredRun() (count, before int64) {
 	if m.expiry.run == 0 || m.moves.unannounced() {
@@ -129,7 +129,7 @@ func (m *Machine) ExpiredRun() (count, before int64) {
 		before = max(before, m.now-m.cfg.Retention)
 	}
 	if m.cfg.FIFO {
-		before -= m.cfg.DeduplicationWindow // the id of an expired message still makes duplicates
+		before -= m.cfg.DeduplicationWindow // the ID of an expired message still counts
 	}
 	if m.expiry.written >= before {
 		return 0, 0

@@ -1,17 +1,16 @@
 package lease
 
-// smallShare of MaxBytes is the size up to which a message is not remembered; it
-// counts as that much. So an answer of ten small messages always fits.
+// smallShare defines a small message: at most MaxBytes/smallShare. Its size is not stored and is
+// taken to be that limit, so ten small messages always fit in a response.
 const smallShare = 64
 
-// Small is the size up to which messages need not be told apart, given MaxBytes.
+// Small returns the size up to which messages are treated alike, given MaxBytes.
 func Small(most int64) int64 { return most / smallShare }
 
-// sizes bounds the bytes of an answer. Of most messages only that they are small is
-// known.
+// sizes enforces the size limit of a response. It stores only the sizes of large messages.
 type sizes struct {
 	large map[int64]large // by offset; of loaded messages only
-	given int64           // the room of the answer being made
+	given int64           // size limit of the current response
 	room  int64           // what is left of it
 	full  bool            // a message did not fit into it
 }
@@ -28,7 +27,7 @@ func (s *sizes) note(msg Message, most int64) {
 	}
 }
 
-// isLarge tells whether a loaded message is not small.
+// isLarge reports whether a loaded message is not small.
 func (s *sizes) isLarge(offset int64) bool {
 	_, ok := s.large[offset]
 	return ok
@@ -40,7 +39,7 @@ func (s *sizes) drop(offset int64) {
 	}
 }
 
-// begin starts an answer with room bytes, 0 = most.
+// begin starts a response of at most room bytes; 0 means most.
 func (s *sizes) begin(room, most int64) {
 	if room <= 0 || room > most {
 		room = most
@@ -48,8 +47,8 @@ func (s *sizes) begin(room, most int64) {
 	s.given, s.room, s.full = room, room, false
 }
 
-// fits tells whether a message that would be handed out next has room in the
-// answer, and takes the room. One that has room in no answer leaves the queue.
+// fits reports whether the next message fits in the response, and reserves its space. A message
+// that fits in no response leaves the queue.
 func (m *Machine) fits(ref uint32) bool {
 	most := m.cfg.MaxBytes
 	if most <= 0 {
@@ -74,8 +73,7 @@ func (m *Machine) fits(ref uint32) bool {
 	return true
 }
 
-// discard takes a message out of the queue that is too large for any answer, as
-// far as the step allows.
+// discard removes a message that is too large for any response, if the step's budget allows.
 func (m *Machine) discard(ref uint32, offset int64, known large) {
 	if m.budget == 0 {
 		return

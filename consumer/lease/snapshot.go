@@ -7,12 +7,10 @@ import (
 	"slices"
 )
 
-// snapshotVersion is the first byte of a snapshot. FORMAT.md draws the rest.
+// snapshotVersion is the first byte of a snapshot. FORMAT.md describes the rest.
 const snapshotVersion = 7
 
-// withoutAncestors is the version before ancestors and letters came in, withoutIDs the one
-// before ids did, withoutDelays the one before delayed messages did, withoutAncestorIDs the one
-// before the ids of ancestors did, withoutBacklog the one before those of the backlog did.
+// Older snapshot versions, each named for the first section that it lacks.
 const (
 	withoutAncestors   = 2
 	withoutIDs         = 3
@@ -41,12 +39,11 @@ type state struct {
 	receives uint16
 	first    int64
 	last     int64
-	at       int64 // deadline, 0 = given back; for a move its sequence
+	at       int64 // deadline, 0 = released; for a move its sequence
 }
 
-// Snapshot appends to dst what a later Restore needs: all that Step and Apply
-// brought about and the log does not determine. It holds for the ops taken
-// and not yet taken alike.
+// Snapshot appends to dst the state that a later Restore needs: every result of Step and Apply
+// that cannot be derived from the log. It includes ops that have not been taken yet.
 func (m *Machine) Snapshot(dst []byte) []byte {
 	start := len(dst)
 	base := m.CommitOffset()
@@ -76,7 +73,7 @@ func (m *Machine) Snapshot(dst []byte) []byte {
 	dst = m.appendDuplicates(dst)
 	dst = m.appendTargets(dst)
 	dst = m.appendAncestors(dst)
-	dst = m.appendLetters(dst)
+	dst = m.appendDeadLetters(dst)
 	dst = m.appendIDs(dst)
 	dst = m.appendDelays(dst, base)
 	dst = m.appendAncestorIDs(dst)
@@ -110,9 +107,10 @@ func (m *Machine) appendDuplicates(dst []byte) []byte {
 	return m.dups.append(dst)
 }
 
-// appendAncestors tells what was inherited: nothing, or one more than there is.
+// appendAncestors encodes the inherited state. The count is 0 if nothing was inherited, and
+// otherwise the number of ancestors plus one.
 func (m *Machine) appendAncestors(dst []byte) []byte {
-	if !m.ancestors.told {
+	if !m.ancestors.inherited {
 		return binary.AppendUvarint(dst, 0)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.ancestors.list))+1)
@@ -139,8 +137,8 @@ func (d *duplicates) append(dst []byte) []byte {
 	return dst
 }
 
-// appendIDs tells the ids that matter to what is still to be loaded: nothing when they
-// are not known, or one more than there are.
+// appendIDs encodes the IDs that matter to unloaded messages. The count is 0 if they are
+// unknown, and otherwise their number plus one.
 func (m *Machine) appendIDs(dst []byte) []byte {
 	if m.unknownIDs {
 		return binary.AppendUvarint(dst, 0)
@@ -165,7 +163,7 @@ func (m *Machine) appendIDs(dst []byte) []byte {
 	return dst
 }
 
-// appendAncestorIDs tells the same of the ids of ancestors.
+// appendAncestorIDs is like appendIDs, for the IDs of ancestors.
 func (m *Machine) appendAncestorIDs(dst []byte) []byte {
 	if !m.KnowsAncestorIDs() {
 		return binary.AppendUvarint(dst, 0)
@@ -191,11 +189,11 @@ func (m *Machine) appendAncestorIDs(dst []byte) []byte {
 	return dst
 }
 
-// appendLetters tells which moves with a target are of dead letters.
-func (m *Machine) appendLetters(dst []byte) []byte {
+// appendDeadLetters encodes which moves with a target are dead-letter moves.
+func (m *Machine) appendDeadLetters(dst []byte) []byte {
 	var list []uint64
 	for _, v := range m.moves.queue {
-		if v.offset >= 0 && v.letter {
+		if v.offset >= 0 && v.deadLetter {
 			list = append(list, v.sequence)
 		}
 	}
@@ -208,7 +206,7 @@ func (m *Machine) appendLetters(dst []byte) []byte {
 	return dst
 }
 
-// appendTargets tells which moves have a target.
+// appendTargets encodes the targets of moves that have one.
 func (m *Machine) appendTargets(dst []byte) []byte {
 	var list []move
 	for _, v := range m.moves.queue {
@@ -251,7 +249,7 @@ func zigzag(v int64) uint64 { return uint64(v<<1) ^ uint64(v>>63) }
 
 func unzigzag(u uint64) int64 { return int64(u>>1) ^ -int64(u&1) }
 
-// deadRuns gives the runs of gone messages from the commit offset on.
+// deadRuns returns the runs of gone messages from the commit offset on.
 func (m *Machine) deadRuns() []span {
 	var runs []span
 	end := m.CommitOffset()
@@ -274,19 +272,19 @@ func (m *Machine) deadRuns() []span {
 	return runs
 }
 
-// states gives the journaled states in offset order, equal neighbours as one.
+// states returns the journaled states in offset order, merging equal neighbours.
 func (m *Machine) states() []state {
 	var states []state
 	put := func(offset int64, s status, x *node) {
 		next := state{offset: offset, count: 1, receives: x.receives, first: x.first, last: x.last, at: x.at}
 		next.forced = x.flags&nodeForced != 0
 		if x.receives == 0 {
-			next.first, next.last = 0, 0 // of a moved message first is its write time, which the log knows
+			next.first, next.last = 0, 0 // for a moved message, first is the write time, which is in the log
 		}
 		switch {
 		case s == moving:
 			next.class = classMove
-		case s == held, x.receives == 0: // of the latter only a given-up move is journaled
+		case s == held, x.receives == 0: // without receives, only an abandoned move is journaled
 			next.class = classHeld
 		}
 		if n := len(states); n > 0 && states[n-1].continues(next) {
@@ -311,7 +309,7 @@ func (m *Machine) states() []state {
 	return states
 }
 
-// continues says that next extends the run s.
+// continues reports whether next extends the run s.
 func (s *state) continues(next state) bool {
 	next.offset, next.count = s.offset, s.count+(next.offset-s.offset-s.count)
 	return s.class != classMove && *s == next

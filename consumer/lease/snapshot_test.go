@@ -184,8 +184,8 @@ func TestApplyMoveOfGone(t *testing.T) {
 	}
 }
 
-// TestJournalBeatsIndex: a message that was handed out is no duplicate, though
-// the ids the shell could still read after a restart say so. Here x was accepted
+// TestJournalBeatsIndex: a message that was delivered is no duplicate, though
+// the IDs the shell could still read after a restart say so. Here x was accepted
 // at 0 and 110; the duplicate at 90 is all that is left of the first window.
 func TestJournalBeatsIndex(t *testing.T) {
 	x := number(1)

@@ -260,7 +260,7 @@ func (s *story) end() string {
 			fmt.Fprintf(&s.out, "op duplicate of %d: %d+%d %d\n", op.Target, op.Offset, op.Count, op.Time)
 		case lease.OpDelay:
 			fmt.Fprintf(&s.out, "op delay %d+%d %d until %d\n", op.Offset, op.Count, op.Time, op.Deadline)
-		case lease.OpID, lease.OpBacklogID: // one for every message with an id
+		case lease.OpID, lease.OpBacklogID: // one for every message with an ID
 		}
 	}
 	return s.out.String()

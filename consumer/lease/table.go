@@ -2,16 +2,16 @@ package lease
 
 import "hash/maphash"
 
-// table finds the entries of an Index by their ids: a hash table with open
+// table finds the entries of an Index by their IDs: a hash table with open
 // addressing and linear probing.
 //
 //	slot  31        22 21                    0
 //	     | home & 1023 | number & (1<<22 - 1) |   0 = free
 //
-// Where an entry belongs shows in its slot, so that a search looks only at the
-// entries that belong where it began, and a removal at none.
+// A slot stores its entry's home position, so a search reads only the entries with the same
+// home, and a removal reads none.
 type table struct {
-	seed  maphash.Seed // it decides where ids are, never what is found
+	seed  maphash.Seed // affects placement only, never results
 	slots []uint32     // a power of two of them
 	used  int
 }
@@ -38,7 +38,7 @@ func (t *table) resize(n int) {
 
 func (t *table) mask() uint32 { return uint32(len(t.slots) - 1) }
 
-// home is the slot where the search for an id begins.
+// home is the slot where the search for an ID begins.
 func (t *table) home(h Hash) uint32 {
 	return uint32(maphash.Bytes(t.seed, h[:IDBytes])) & t.mask()
 }
@@ -48,7 +48,7 @@ func (t *table) full() bool { return t.used >= len(t.slots)/4*3 }
 
 func (t *table) place(slot uint32) uint32 { return t.slots[slot] & placeMask }
 
-// distance is how far the entry in a slot is behind its home.
+// distance returns how far the entry in a slot is from its home.
 func (t *table) distance(slot uint32) uint32 {
 	return (slot - t.slots[slot]>>placeBits) & t.mask() & tagMask
 }
@@ -56,8 +56,8 @@ func (t *table) distance(slot uint32) uint32 {
 // at is the home of the entry in a slot.
 func (t *table) at(slot uint32) uint32 { return (slot - t.distance(slot)) & t.mask() }
 
-// insert puts the entry n of h into the first free slot. False means that there
-// is none that is near enough.
+// insert puts entry n for h into the first free slot. It returns false if no free slot is
+// near enough.
 func (t *table) insert(h Hash, n uint64) bool {
 	home := t.home(h)
 	for distance := range min(t.mask(), tagMask) {
@@ -71,13 +71,12 @@ func (t *table) insert(h Hash, n uint64) bool {
 	return false
 }
 
-// set makes a slot name another entry of the same id.
+// set points a slot at another entry for the same ID.
 func (t *table) set(slot uint32, n uint64) {
 	t.slots[slot] = t.slots[slot]&^placeMask | uint32(n)&placeMask
 }
 
-// remove frees a slot and moves up those behind it that would not be found any
-// more.
+// remove frees a slot and shifts back the following entries that would become unreachable.
 func (t *table) remove(slot uint32) {
 	t.used--
 	for next := (slot + 1) & t.mask(); t.slots[next] != 0; next = (next + 1) & t.mask() {

@@ -1,24 +1,22 @@
 package lease
 
-// A standard queue whose messages have groups is fair among them: while a group,
-// its tenant, has more than a tenth of the messages in flight, and at least
-// noisyFlight, or more than a tenth of the recent processing time, and at least
-// noisyEffort, the others are served first. A message without a group is a tenant
-// of its own, and never noisy.
+// A standard queue is fair among its message groups, called tenants. Other tenants are served
+// first while a tenant is noisy. A tenant is noisy if it has more than a tenth of the messages in
+// flight and at least noisyFlight, or more than a tenth of the recent processing time and at least
+// noisyEffort. A message without a group is its own tenant and is never noisy.
 const (
 	noisyFlight = 30
 	noisyShare  = 10
-	// noisyEffort keeps queues in order in which next to nothing happens: there
-	// almost any tenant has a tenth of the time. AWS names no such limit.
+	// noisyEffort preserves the order of nearly idle queues, where almost any tenant has a
+	// tenth of the processing time. AWS documents no such threshold.
 	noisyEffort = 10_000 // ms
 	// searchAhead is how many messages of noisy tenants a queue may load in search
 	// of others.
 	searchAhead = 10_000
 )
 
-// tenant is a group of a standard queue that has loaded messages. Its subqueue is a
-// list through the records of messages that were met while it was noisy; they
-// are parked there, and nothing scans them again.
+// tenant is a group of a standard queue that has loaded messages. Its subqueue links the records
+// of messages that were encountered while it was noisy. They are parked there and not scanned again.
 type tenant struct {
 	hash     Hash
 	messages uint32 // loaded and not gone
@@ -26,23 +24,22 @@ type tenant struct {
 	effort   effort // of messages while they were in flight
 	parked   uint32 // in the subqueue
 	subqueue list
-	links          // in the list of its kind
+	links          // in the calm or the noisy list
 	in       *list // that list; nil = the subqueue is empty
 }
 
-// tenants holds the tenants of a standard queue. At most nine can be noisy by
-// their messages in flight and nine by their time, so the noisy list is short
-// whenever it was looked at.
+// tenants holds the tenants of a standard queue. At most nine can be noisy by messages in flight
+// and nine by processing time, so the noisy list is short after each review.
 type tenants struct {
 	all    []tenant // [0] is unused
 	free   uint32   // chained by next
 	byHash map[Hash]uint32
-	calm   *list // those with a subqueue that were not noisy when last looked at
+	calm   *list // tenants with a subqueue that were not noisy at the last check
 	noisy  *list // those that were
 	// waiting is how many messages are parked with noisy tenants.
 	waiting int
-	// effort is that of all messages, also of tenants that are gone and of messages
-	// without a group. It is at least the sum of those that are there.
+	// effort covers all messages, including those of removed tenants and those without a
+	// group. It is at least the sum over the current tenants.
 	effort effort
 }
 
@@ -53,7 +50,7 @@ func newTenants() tenants {
 	}
 }
 
-// enter counts a loaded message of group h and gives its tenant, 0 for none.
+// enter counts a loaded message of group h and returns its tenant, or 0 for none.
 func (s *tenants) enter(h Hash) uint32 {
 	if h == (Hash{}) {
 		return 0
@@ -73,7 +70,7 @@ func (s *tenants) enter(h Hash) uint32 {
 	return t
 }
 
-// leave forgets a message that is gone, and its tenant with the last one.
+// leave uncounts a message that is gone, and frees its tenant if it was the last one.
 func (s *tenants) leave(t uint32) {
 	if t == 0 {
 		return
@@ -111,7 +108,7 @@ func (s *tenants) neighbour(l *list, t uint32) *links {
 	return &s.all[t].links
 }
 
-// noisy tells whether the quiet tenants go before tenant t.
+// noisy reports whether the quiet tenants go before tenant t.
 func (m *Machine) noisy(t uint32) bool {
 	if t == 0 {
 		return false
@@ -125,8 +122,8 @@ func (m *Machine) noisy(t uint32) bool {
 	return effort >= noisyEffort && effort*noisyShare > m.tenants.effort.upto(m.now, all)
 }
 
-// work notes the effort so far, before the messages in flight change: those of
-// tenant t, if any.
+// work updates the total effort, and that of tenant t if any. It must be called before the number
+// of messages in flight changes.
 func (m *Machine) work(t uint32) {
 	s := &m.tenants
 	s.effort = effort{ms: s.effort.upto(m.now, m.inFlight()), at: m.now}
@@ -167,7 +164,7 @@ func (m *Machine) unpark(ref uint32) {
 	}
 }
 
-// review moves the tenants that are noisy no more to the calm ones.
+// review moves the tenants that are no longer noisy to the calm list.
 func (m *Machine) review() {
 	s := &m.tenants
 	for t := s.noisy.first(); t != 0; {
@@ -179,7 +176,7 @@ func (m *Machine) review() {
 	}
 }
 
-// nextCalm gives the first message in the subqueue of a calm tenant, 0 if there is
+// nextCalm returns the first message in the subqueue of a calm tenant, 0 if there is
 // none.
 func (m *Machine) nextCalm() uint32 {
 	s := &m.tenants
@@ -190,7 +187,7 @@ func (m *Machine) nextCalm() uint32 {
 	return s.all[t].subqueue.first()
 }
 
-// nextNoisy gives the first message of the noisy tenant that has the fewest in
+// nextNoisy returns the first message of the noisy tenant that has the fewest in
 // flight, 0 if there is none.
 func (m *Machine) nextNoisy() uint32 {
 	s := &m.tenants

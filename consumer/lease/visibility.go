@@ -1,6 +1,6 @@
 package lease
 
-// change is visibility, which with ownLease leaves the lease of a later receive alone.
+// change is like visibility, but with ownLease it does not change the lease of a later receive.
 func (m *Machine) change(offset int64, attempt uint32, ms int64, ownLease bool) Outcome {
 	if ownLease {
 		if receives, _ := m.Lease(offset); receives > attempt {
@@ -10,9 +10,9 @@ func (m *Machine) change(offset int64, attempt uint32, ms int64, ownLease bool) 
 	return m.visibility(offset, attempt, ms)
 }
 
-// visibility hides a leased message until now+ms, or gives it back. On a standard queue
-// the handle of any receive does it, though another one has the lease now; where no lease
-// runs the call succeeds without effect. So it was recorded at AWS.
+// visibility hides a leased message until now+ms, or releases it. A standard queue accepts the
+// receipt handle of any receive, even if a later receive holds the lease, and succeeds without
+// effect if the message is not leased. This matches behaviour recorded at AWS.
 func (m *Machine) visibility(offset int64, attempt uint32, ms int64) Outcome {
 	n, s, ref := m.lookup(offset)
 	if s == 0 || s == moving || attempt == 0 || n == 0 {
@@ -51,8 +51,8 @@ func (m *Machine) visibility(offset int64, attempt uint32, ms int64) Outcome {
 	return Done
 }
 
-// Lease tells how often a message was received that is leased, and until when, ms; zeros
-// stand for one that is not.
+// Lease returns the receive count and deadline (ms) of a leased message, or zeros if it is not
+// leased.
 func (m *Machine) Lease(offset int64) (receives uint32, deadline int64) {
 	n, s, _ := m.lookup(offset)
 	if n == 0 || s != leased {
@@ -62,9 +62,9 @@ func (m *Machine) Lease(offset int64) (receives uint32, deadline int64) {
 	return uint32(x.receives), x.at
 }
 
-// giveBack ends a lease whose receive reached no client. The count falls again, where
-// what is known of the message is enough to be as before.
-func (m *Machine) giveBack(offset int64, attempt uint32) Outcome {
+// undoReceive ends a lease whose response reached no client. It also decrements the receive
+// count if the message's previous state can be reconstructed.
+func (m *Machine) undoReceive(offset int64, attempt uint32) Outcome {
 	n, s, ref := m.lookup(offset)
 	if n == 0 || s != leased {
 		return m.visibility(offset, attempt, 0)
@@ -72,9 +72,9 @@ func (m *Machine) giveBack(offset int64, attempt uint32) Outcome {
 	x := &m.nodes.nodes[n]
 	if attempt != uint32(x.receives) {
 		if !m.cfg.FIFO && attempt > 0 && attempt < uint32(x.receives) {
-			return Done // another receive has it by now
+			return Done // a later receive holds the lease
 		}
-		return m.visibility(offset, attempt, 0) // refuses it
+		return m.visibility(offset, attempt, 0) // rejects it
 	}
 	if x.flags&nodeRepeated != 0 {
 		return Done
@@ -96,8 +96,8 @@ func (m *Machine) giveBack(offset int64, attempt uint32) Outcome {
 	return Done
 }
 
-// abandon ends a lease unless it has gone out in a second answer. Whether an earlier machine
-// has repeated a receive is not journaled, so its leases of a FIFO queue run out by themselves.
+// abandon ends a lease unless a second response has carried it. Retries served by an earlier
+// machine are not journaled, so replayed leases of a FIFO queue are left to expire.
 func (m *Machine) abandon(offset int64, attempt uint32) {
 	n, s, _ := m.lookup(offset)
 	if s == leased && (!m.cfg.FIFO || m.nodes.nodes[n].flags&(nodeLeasedHere|nodeRepeated) == nodeLeasedHere) {

@@ -7,12 +7,11 @@ const (
 	wheelSlots  = 1 << wheelBits
 	wheelLevels = 8
 	// maxTime is the last ms the wheel and the records can hold, about the year
-	// 10895. Later times are taken as this one.
+	// 10895. Later times are clamped.
 	maxTime = 1<<(wheelBits*wheelLevels) - 1
 	// requeueList is the list id of the requeue ring; 1..512 are wheel slots.
 	requeueList = wheelSlots*wheelLevels + 1
-	// exactSlot is up to how many timers of one slot are looked at to tell the
-	// earliest of them.
+	// exactSlot is how many timers of one slot are scanned to find the earliest.
 	exactSlot = 64
 )
 
@@ -47,7 +46,7 @@ func (w *wheel) remove(p *pool, n uint32) {
 	}
 }
 
-// earliest gives the first occupied slot and the ms it starts at.
+// earliest returns the first occupied slot and its start time in ms.
 func (w *wheel) earliest() (start int64, level, slot int, ok bool) {
 	for level := range wheelLevels {
 		if w.used[level] == 0 {
@@ -60,8 +59,7 @@ func (w *wheel) earliest() (start int64, level, slot int, ok bool) {
 	return 0, 0, 0, false
 }
 
-// pop unlinks and gives the earliest timer that is due at now, 0 if none is.
-// Timers come in order of their ms.
+// pop unlinks and returns the earliest timer that is due at now, or 0 if none is.
 func (w *wheel) pop(p *pool, now int64) uint32 {
 	for {
 		start, level, slot, ok := w.earliest()
@@ -87,9 +85,9 @@ func (w *wheel) pop(p *pool, now int64) uint32 {
 	}
 }
 
-// next gives the ms of the earliest timer. When more than exactSlot timers
-// share the earliest slot of a higher level it may give that slot's start,
-// which is earlier; a pop then brings the slot down.
+// next returns the time of the earliest timer. If more than exactSlot timers share the earliest
+// slot of a higher level, it may return that slot's start, which is earlier. A pop at that time
+// then cascades the slot.
 func (w *wheel) next(p *pool) (int64, bool) {
 	start, level, slot, ok := w.earliest()
 	if !ok || level == 0 {

@@ -8,8 +8,8 @@ import "math/bits"
 // so that a straggler costs little however much was deleted around it.
 type window struct {
 	chunks   []*chunk // by id; [0] is unused, nil = free id
-	free     []uint32 // ids without a chunk, or with a spare one
-	spare    int      // how many of the free ids still have their chunk
+	free     []uint32 // chunk IDs without a chunk, or with a spare one
+	spare    int      // how many of the free IDs still have their chunk
 	arrays   [][]record
 	sparse   []uint32 // chunks that became sparse, the first to be packed first
 	byNumber map[int64]uint32
@@ -37,7 +37,7 @@ func (w *window) offset(ref uint32) int64 {
 	return w.chunks[ref>>chunkBits].number<<chunkBits | int64(ref&chunkMask)
 }
 
-// find gives the ref of a loaded message, 0 if it is gone.
+// find returns the ref of a loaded message, 0 if it is gone.
 func (w *window) find(offset int64) uint32 {
 	number, bit := offset>>chunkBits, int(offset&chunkMask)
 	// Deletes come mostly in order: try the oldest chunk before the map.
@@ -114,7 +114,7 @@ func (w *window) drop(ref uint32) {
 		w.thinned(id)
 		return
 	}
-	w.giveArray(c)
+	w.recycleArray(c)
 	if w.fresh == id {
 		w.fresh = c.next
 	}
@@ -138,7 +138,7 @@ func (w *window) neighbourChunk(id uint32) *links {
 	return &w.chunks[id].links
 }
 
-// neighbour gives the links of a message in a group or subqueue, or the ends of that list.
+// neighbour returns the links of a message in a group or subqueue, or the ends of that list.
 func (w *window) neighbour(l *list, ref uint32) *links {
 	if ref == 0 {
 		return &l.ends
@@ -146,7 +146,7 @@ func (w *window) neighbour(l *list, ref uint32) *links {
 	return &w.at(ref).links
 }
 
-// array gives the records of a new chunk.
+// array returns the records of a new chunk.
 func (w *window) array() []record {
 	if n := len(w.arrays); n > 0 {
 		a := w.arrays[n-1]
@@ -156,8 +156,8 @@ func (w *window) array() []record {
 	return make([]record, chunkSize)
 }
 
-// giveArray takes the records of a chunk that needs them no more.
-func (w *window) giveArray(c *chunk) {
+// recycleArray takes back the records of a chunk that no longer needs them.
+func (w *window) recycleArray(c *chunk) {
 	if c.slots == allSlots && len(w.arrays) < spareChunks {
 		w.arrays = append(w.arrays, c.msgs)
 	}
@@ -174,8 +174,8 @@ func (w *window) thinned(id uint32) {
 	w.sparse = append(w.sparse, id)
 }
 
-// pack moves the messages of sparse chunks together, but for those of the chunks that
-// became sparse last. Pointers to records are not valid any more.
+// pack compacts the sparse chunks, except those that became sparse most recently. It invalidates
+// pointers to records.
 func (w *window) pack() {
 	packed := 0
 	for ; len(w.sparse)-packed > sparseChunks; packed++ {
@@ -189,7 +189,7 @@ func (w *window) pack() {
 		}
 		msgs := make([]record, 0, bits.OnesCount64(c.live))
 		c.each(id, c.live, func(_ int64, ref uint32) { msgs = append(msgs, *c.at(ref & chunkMask)) })
-		w.giveArray(c)
+		w.recycleArray(c)
 		c.msgs, c.slots = msgs, c.live
 	}
 	if packed > 0 {
@@ -197,7 +197,7 @@ func (w *window) pack() {
 	}
 }
 
-// nextFresh gives the oldest fresh message, 0 if there is none.
+// nextFresh returns the oldest fresh message, 0 if there is none.
 func (w *window) nextFresh() uint32 {
 	for w.fresh != 0 {
 		c := w.chunks[w.fresh]
@@ -222,7 +222,7 @@ func (w *window) setFresh(ref uint32) {
 
 func (w *window) clearFresh(ref uint32) { w.chunk(ref).fresh &^= 1 << (ref & chunkMask) }
 
-// oldest gives the first message the retention pointer has not passed.
+// oldest returns the first message the retention pointer has not passed.
 func (w *window) oldest() uint32 {
 	for w.old != 0 {
 		c := w.chunks[w.old]
@@ -239,7 +239,7 @@ func (w *window) oldest() uint32 {
 
 func (w *window) pass(ref uint32) { w.chunk(ref).passed |= 1 << (ref & chunkMask) }
 
-// unpass puts a passed message before the retention pointer again.
+// unpass makes the retention pointer visit a passed message again.
 func (w *window) unpass(ref uint32) {
 	c := w.chunk(ref)
 	c.passed &^= 1 << (ref & chunkMask)
@@ -248,7 +248,7 @@ func (w *window) unpass(ref uint32) {
 	}
 }
 
-// firstLive gives the lowest offset that is not gone.
+// firstLive returns the lowest offset that is not gone.
 func (w *window) firstLive() (int64, bool) {
 	if w.order.first() == 0 {
 		return 0, false
@@ -265,7 +265,7 @@ func (w *window) each(visit func(offset int64, ref uint32)) {
 	}
 }
 
-// eachOld leaves out the fresh ones, of which there is nothing to remember.
+// eachOld is like each, but skips fresh messages, which have no state to store.
 func (w *window) eachOld(visit func(offset int64, ref uint32)) {
 	for id := w.order.first(); id != 0; id = w.chunks[id].next {
 		c := w.chunks[id]

@@ -10,8 +10,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// Inspect returns what the journal holds of a data partition now, without taking it
-// from its owner, which may append more meanwhile. False: it holds nothing.
+// Inspect returns the current journal of a data partition without fencing its owner, which may
+// append more meanwhile. It returns false if the journal has no records of the partition.
 func Inspect(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, key Key) (Replay, bool, error) {
 	all, err := InspectAll(ctx, topics, path, partition, []Key{key})
 	if err != nil {
@@ -20,27 +20,27 @@ func Inspect(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path s
 	return all[0].Replay, all[0].Found, all[0].Err
 }
 
-// Inspected is what Inspect returns of one key. Err is damage of its own records.
+// Inspected is the result of Inspect for one key. Err reports corruption of that key's records.
 type Inspected struct {
 	Replay Replay
 	Found  bool
 	Err    error
 }
 
-// InspectAll is Inspect for several keys, in their order, with one reading of the journal.
+// InspectAll is Inspect for several keys, with one read of the journal. Results are in key order.
 func InspectAll(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, keys []Key) ([]Inspected, error) {
 	folds := make(map[string]*scanned, len(keys))
 	for _, key := range keys {
 		folds[key.Producer()] = newScanned(key)
 	}
 	if err := NewScan(topics, path, partition).readAll(ctx, folds); err != nil {
-		return nil, fmt.Errorf("looking into the journal %s: %w", path, err)
+		return nil, fmt.Errorf("inspecting the journal %s: %w", path, err)
 	}
 	all := make([]Inspected, len(keys))
 	for i, key := range keys {
 		s := folds[key.Producer()]
 		if err := cmp.Or(s.err, s.fold.finish()); err != nil {
-			all[i].Err = fmt.Errorf("looking into the journal of partition %d: %w", key.Partition, err)
+			all[i].Err = fmt.Errorf("inspecting the journal of partition %d: %w", key.Partition, err)
 		} else {
 			all[i] = Inspected{Replay: s.fold.replay, Found: s.fold.seen}
 		}
