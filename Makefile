@@ -74,6 +74,10 @@ GATEWAYS ?= 1
 e2e: build ## tests of the built binary, in every deployment; GATEWAYS=3: each request at one of three gateways
 	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 15m ./e2e/...
 
+.PHONY: faults
+faults: build ## a load through stalled, throttled and cut sessions for DURATION (2m), chosen by SEED (1); e2e has a short form
+	SQSGATE_E2E_FAULTS=$(or $(DURATION),2m) SQSGATE_E2E_SEED=$(or $(SEED),1) SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 0 -run '^TestClusterFaults$$' -v ./e2e/
+
 .PHONY: cluster-test
 cluster-test: build ## tries the cluster YDB=grpc://host:port/database, a load of DURATION (10m) included; report in bin/cluster-report.txt
 	YDB="$(YDB)" DURATION="$(or $(DURATION),10m)" e2e/cluster.sh
