@@ -125,9 +125,9 @@ func TestOnlyQueuesInUseAreProbed(t *testing.T) {
 		if len(probes) != 0 {
 			t.Errorf("an unused queue sent %d probes", len(probes))
 		}
-		s.wantNone(s.standard(), 70*time.Second)
-		if len(probes) != 10 {
-			t.Errorf("a polled queue sent %d probes in 70 s, want 10", len(probes))
+		s.wantNone(s.standard(), 72*time.Second)
+		if len(probes) != 14 {
+			t.Errorf("a polled queue sent %d probes in 72 s, want 14", len(probes))
 		}
 		if n := s.control.Calls("StreamRead") - sessions; n != 0 {
 			t.Errorf("%d healthy sessions were replaced", n)

@@ -216,14 +216,14 @@ func TestTimeoutMakesSilentSessionsSuspect(t *testing.T) {
 		cancel()
 		reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1})
 		f.control.Silence("StreamRead", "")
-		time.AfterFunc(ydb.ResponseTimeout, func() { timeouts.Note(began) })
-		if _, _, err := reader.Read(); !errors.Is(err, ydb.ErrNoResponse) || time.Since(began) != 8500*time.Millisecond {
-			t.Errorf("%v after %v, want ErrNoResponse after 8.5 s", err, time.Since(began))
+		time.AfterFunc(ydb.ResponseTimeout-time.Millisecond, func() { timeouts.Note(began) }) // just before the probe
+		if _, _, err := reader.Read(); !errors.Is(err, ydb.ErrNoResponse) || time.Since(began) != 6500*time.Millisecond {
+			t.Errorf("%v after %v, want ErrNoResponse after 6.5 s", err, time.Since(began))
 		}
 		if old, recent := timeouts.Limit(began), timeouts.Limit(began.Add(2*time.Second)); old != ydb.SuspectTimeout || recent != ydb.ResponseTimeout {
 			t.Errorf("limits %v and %v, want the short one only for the session that was silent throughout", old, recent)
 		}
-		<-time.After(57 * time.Second) // a minute after the first timeout; the reader's did not count
+		<-time.After(59 * time.Second) // a minute after the first timeout; the reader's did not count
 		if limit := timeouts.Limit(began); limit != ydb.ResponseTimeout {
 			t.Errorf("the limit is still %v", limit)
 		}

@@ -10,7 +10,7 @@ import (
 
 // probeAfter is how long a stream may be silent before the server is probed. With
 // ResponseTimeout and a reconnect it adds up to less than 15 s.
-const probeAfter = 7 * time.Second
+const probeAfter = 5 * time.Second
 
 // Watchdog ends a stream on which silence is normal once it no longer responds to a probe. A
 // healthy connection can carry a dead stream, so keepalive does not find these.
