@@ -28,8 +28,14 @@ type Roster struct {
 func NewRoster(registrations []Registration) *Roster {
 	r := &Roster{excluded: make(map[ID]error)}
 	for _, g := range slices.SortedFunc(slices.Values(registrations), func(a, b Registration) int { return cmp.Compare(a.Order, b.Order) }) {
-		// The abandoned session of a process lasts until its timeout.
-		r.all = append(slices.DeleteFunc(r.all, func(old Registration) bool { return old.ID == g.ID }), g)
+		// The abandoned session of a process lasts until its timeout. Until then the process has
+		// been registered without a gap, and keeps its rank.
+		if i := slices.IndexFunc(r.all, func(old Registration) bool { return old.ID == g.ID }); i >= 0 {
+			g.Order, g.Rejoined = r.all[i].Order, r.all[i].Rejoined
+			r.all[i] = g
+		} else {
+			r.all = append(r.all, g)
+		}
 	}
 	active := r.filter(func(g *Registration) bool { return g.Stage == Active })
 	var in []*Registration

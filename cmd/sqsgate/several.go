@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -39,11 +40,12 @@ type several struct {
 	server  *peers.Server
 	conns   *peers.Conns
 
-	cluster *cluster.Cluster
-	homes   *homes.Homes
-	edge    *gateway.Server
-	made    chan struct{} // closed when edge is set
-	left    atomic.Bool
+	database string
+	cluster  *cluster.Cluster
+	homes    *homes.Homes
+	edge     *gateway.Server
+	made     chan struct{} // closed when edge is set
+	left     atomic.Bool
 }
 
 // listenPeers opens the peer port, if one is configured.
@@ -69,9 +71,10 @@ func (p *gatewayProcess) join() (err error) {
 	if s == nil {
 		return nil
 	}
+	s.database = p.conn.Database()
 	o := cluster.Options{
 		Coordination: p.conn.Coordination(), Topics: p.conn.Topics(), Scheme: p.conn.Scheme(),
-		Database: p.conn.Database(), StateRoot: p.cfg.StateRoot,
+		Database: s.database, StateRoot: p.cfg.StateRoot,
 		ID: cluster.NewID(), Name: cmp.Or(p.cfg.Peer.Name, p.address()), Peer: s.address, Standalone: !p.cfg.Several(),
 		Protocols:      members.Protocols{Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax},
 		SessionTimeout: p.cfg.Peer.SessionTimeout, After: p.catalog.Admitted(), Logger: p.log, Registerer: p.reg,
@@ -169,7 +172,12 @@ func (s *several) await(ctx context.Context, log *slog.Logger) error {
 	defer cancel()
 	switch err := s.cluster.Await(ctx); {
 	case errors.Is(err, members.ErrStandalone) && errors.Is(err, context.DeadlineExceeded):
-		return &config.Error{Key: "peer-listen", Err: fmt.Errorf("is needed: %w", cmp.Or(s.cluster.Ready(), err))}
+		group, _ := s.cluster.Members()
+		var names []string
+		for _, m := range group {
+			names = append(names, quoted(m.Name))
+		}
+		return &config.Error{Key: "peer-listen", Err: fmt.Errorf("is needed: other gateways serve %s: %s", s.database, strings.Join(names, ", "))}
 	case err != nil:
 		log.Warn("serving requests before joining the gateways", slog.Any("error", err))
 	}
