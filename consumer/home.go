@@ -13,23 +13,22 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// Where several gateways serve one database (docs/adr/0016-a-queue-has-one-home.md), the home
-// of a queue serves all its partitions, and no read session decides which. A partition is
-// claimed by the fence of its journal alone, and fenced with a mandate only, so that two
-// gateways do not fence each other in turn. A read session is open for committing offsets,
-// while there are commits; partitions are served on when it ends.
+// With a Home (docs/adr/0016-a-queue-has-one-home.md), the gateway that owns a queue serves all its
+// partitions. It claims a partition by fencing its journal, and fences only with a mandate, so that
+// two gateways do not fence each other in turn. A read session is used only to commit offsets, and
+// partitions are still served when it ends.
 
-// Home tells which queues are served by this process. The names are those of Spec.Key. Its
+// Home tells which queues this process owns. Queues are named by Spec.Key. Except for Release, its
 // methods are called with locks held and must not block.
 type Home interface {
-	// Here reports whether this process is the home of the queue, as far as it knows.
+	// Here reports whether this process owns the queue in its current view.
 	Here(queue string) bool
-	// Mandate reports whether it is that for certain enough to fence the queue's journal now.
+	// Mandate reports whether that view is recent enough to fence the queue's journal now.
 	Mandate(queue string) bool
-	// Release asks other gateways to end the queue if they serve it still, and waits for them,
-	// a little: what they have answered, and their snapshots, are then in the journals.
+	// Release asks other gateways to close the queue and waits briefly for them, so that their
+	// last records and snapshots are in the journals.
 	Release(ctx context.Context, queue string)
-	// Changed returns a channel that is closed when answers of Here may have changed.
+	// Changed returns a channel that is closed when the results of Here may have changed.
 	Changed() <-chan struct{}
 }
 
@@ -74,8 +73,8 @@ func (m mandate) here() bool { return !m.atHome() || m.home.Here(m.queue) }
 // held reports whether the queue's journal may be fenced, and served from, now.
 func (m mandate) held() bool { return !m.atHome() || m.home.Mandate(m.queue) }
 
-// await waits until the queue's journal may be fenced, or served from. To give up instead, and open
-// the partition again, would make a busy process busier, and its next beat late as well.
+// await waits until the queue's journal may be fenced or served from. Failing and reopening the
+// partition instead would add load to a process that is probably overloaded.
 func (m mandate) await(ctx context.Context) error {
 	for !m.held() {
 		if !m.here() {

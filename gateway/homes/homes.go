@@ -52,8 +52,8 @@ const (
 	viewWait = 200 * time.Millisecond
 )
 
-// errExpelled ends what is under way to a gateway that is no member any more.
-var errExpelled = errors.New("the gateway is no member any more")
+// errEvicted cancels the requests in flight to a gateway that is no longer a member.
+var errEvicted = errors.New("the gateway is no longer a member")
 
 // Homes finds the homes of queues. It is safe for concurrent use.
 type Homes struct {
@@ -125,7 +125,7 @@ func (h *Homes) Release(ctx context.Context, queue string) {
 	}
 }
 
-// Tell sends a request to all other gateways, those included that left lately, and waits for their
+// Tell sends a request to all other gateways, including those that are leaving, and waits for their
 // answers, at most for the time that is given.
 func (h *Homes) Tell(ctx context.Context, request []byte, most time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, most)
@@ -170,7 +170,7 @@ func (h *Homes) follow() {
 		for id, flights := range h.flights {
 			if !known[id] {
 				for f := range flights {
-					f.cancel(errExpelled)
+					f.cancel(errEvicted)
 				}
 			}
 		}
@@ -197,7 +197,7 @@ func (h *Homes) begin(ctx context.Context, to members.ID) (flying context.Contex
 	h.flights[to][f] = struct{}{}
 	h.mu.Unlock()
 	if !h.known(to) { // it went before the note
-		cancel(errExpelled)
+		cancel(errEvicted)
 	}
 	return flying, func() {
 		h.mu.Lock()
