@@ -115,6 +115,7 @@ type Gateway struct {
 	FIFO    FIFO    `embed:"" prefix:"fifo-" yaml:"fifo"`
 	Limits  Limits  `embed:"" prefix:"limits-" yaml:"limits"`
 	Metrics Metrics `embed:"" prefix:"metrics-" yaml:"metrics"`
+	OTLP    OTLP    `embed:"" prefix:"otlp-" yaml:"otlp"`
 	Auth    Auth    `embed:"" prefix:"auth-" yaml:"auth"`
 
 	SQSTLS   SQSTLS   `embed:"" prefix:"sqs-tls-" yaml:"sqs_tls"`

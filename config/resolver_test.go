@@ -89,6 +89,7 @@ func TestDefaults(t *testing.T) {
 				DelayedMessages: 5_000_000, Requests: 20_000, RequestBytes: 256 << 20, AnswerBytes: 256 << 20, HeaderBytes: 64 << 10,
 			},
 			Metrics: Metrics{MaxQueues: 1000},
+			OTLP:    OTLP{SampleRatio: 1},
 			Auth:    Auth{Mode: "none"},
 			Peer:    Peer{SessionTimeout: 2500 * time.Millisecond},
 		},

@@ -214,7 +214,7 @@ func (g Gateway) validate() error {
 	if g.Consumer != "" && !matches(`^[A-Za-z0-9._-]{1,128}$`, g.Consumer) {
 		return invalid("consumer", g.Consumer, "want letters, digits and ._-")
 	}
-	for _, check := range []func() error{g.credentials, g.amounts, g.Limits.validate, g.Metrics.validate, g.codecNames, g.Auth.validate, g.validateTLS} {
+	for _, check := range []func() error{g.credentials, g.amounts, g.Limits.validate, g.Metrics.validate, g.OTLP.validate, g.codecNames, g.Auth.validate, g.validateTLS} {
 		if err := check(); err != nil {
 			return err
 		}

@@ -55,6 +55,8 @@ func valueNode(v reflect.Value) *yaml.Node {
 		return n
 	case int:
 		return scalar(strconv.Itoa(value))
+	case float64:
+		return scalar(strconv.FormatFloat(value, 'g', -1, 64))
 	case bool:
 		return scalar(strconv.FormatBool(value))
 	case List:

@@ -26,7 +26,7 @@ const giveBackTimeout = 5 * time.Second
 // project, returned without being asked for; the messages of a client that has
 // gone are given back at once.
 func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMessageRequest) (*api.ReceiveMessageResult, error) {
-	q, err := s.usedQueue(s.deadlines[0].context(), c, r.QueueURL)
+	q, err := s.usedQueue(c.traced(s.deadlines[0].context()), c, r.QueueURL)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	if ask.Wait > 0 {
 		s.letGo(c, r)
 	}
-	timed := s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context()
+	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
 	received, err := s.shareReceive(timed, q, ask)
 	c.encoded = func() { s.opts.Consumer.Release(received) }
 	if errors.Is(err, consumer.ErrBusy) {
@@ -136,6 +136,7 @@ func (s *Server) messages(ctx context.Context, q *queue, r *api.ReceiveMessageRe
 		if out.MessageID == "" {
 			out.MessageID = codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, got.Partition, got.Offset)
 		}
+		s.traceReceived(ctx, out.MessageID, &m)
 		out.ReceiptHandle = got.Handle
 		out.Body = m.Body
 		out.BodyMD5 = codec.BodyMD5(m.Body)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/wire"
+	"sqsgate/internal/tracing"
 )
 
 // event is what is known of one request when it is over. It becomes one log
@@ -29,6 +30,8 @@ type event struct {
 	bytesIn   int
 	bytesOut  int
 	messages  int // sent, received, deleted or changed
+
+	trace *tracing.Request // nil if tracing is off
 }
 
 func (s *Server) finish(r *http.Request, e *event) {
@@ -36,6 +39,9 @@ func (s *Server) finish(r *http.Request, e *event) {
 	s.metrics.observe(e, took)
 	if s.opts.Audit != nil {
 		s.auditRequest(r, e)
+	}
+	if e.trace != nil {
+		s.finishTrace(e)
 	}
 	level := slog.LevelDebug
 	reported := s.unserved.observe(r.Context(), e, e.start.Add(took))

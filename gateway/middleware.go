@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway/peer"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
+	"sqsgate/internal/tracing"
 )
 
 // call is a request on its way to its action.
@@ -90,6 +91,9 @@ func (s *Server) observe(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		x := &exchange{ResponseWriter: w, draining: &s.draining}
 		x.event.start = s.opts.Now()
+		if s.opts.Tracer != nil {
+			x.event.trace = tracing.Begin(r.Header)
+		}
 		x.event.requestID = newRequestID()
 		x.event.format = wire.FormatOf(r.Header)
 		x.set("X-Amzn-Requestid", headerRequestID, x.event.requestID)
@@ -229,7 +233,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.fail(x, in, err)
 		return
 	}
-	err = rt.run(r.Context(), c, in, out)
+	err = rt.run(c.traced(r.Context()), c, in, out)
 	if c.encoded != nil {
 		c.encoded()
 	}

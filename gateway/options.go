@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/tracing"
 	"sqsgate/partition"
 )
 
@@ -97,6 +98,8 @@ type Options struct {
 
 	// Audit receives administrative changes and denials; nil discards them.
 	Audit *audit.Log
+	// Tracer receives a trace of each request; nil turns tracing off.
+	Tracer *tracing.Tracer
 	// Logger; nil discards.
 	Logger *slog.Logger
 	// Registerer of the metrics; nil keeps them unregistered.

@@ -213,7 +213,10 @@ func (s *Server) autoCreate(ctx context.Context, c *call, name string) (*queue, 
 	if _, err := checkNew(&r, api.IsFIFOName(name)); err != nil {
 		return nil, catalog.ErrNotFound
 	}
-	if _, err := s.createQueue(ctx, c, &r); err != nil {
+	wait := s.startWait(ctx)
+	_, err := s.createQueue(ctx, c, &r)
+	wait.end("catalog", "change", err)
+	if err != nil {
 		return nil, err
 	}
 	s.auditAutoCreate(c, name)
@@ -229,7 +232,9 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*queue, e
 	if err := s.mayUse(c, name); err != nil {
 		return nil, err
 	}
+	wait := s.startWait(ctx)
 	q, err := s.queues.get(ctx, name)
+	wait.endLookup(err)
 	if err != nil {
 		if errors.Is(err, catalog.ErrUnavailable) && s.opts.Catalog.Has(name) {
 			c.event.queue = name // it exists, but cannot be served

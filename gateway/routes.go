@@ -102,7 +102,9 @@ func timed[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 func changing[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	return timed(s, func(ctx context.Context, c *call, r *Req) (*Res, error) {
 		c.event.change = r
+		wait := s.startWait(ctx)
 		res, err := run(ctx, c, r)
+		wait.end("catalog", "change", err)
 		if err == nil {
 			s.TellChange(ctx)
 		}
@@ -114,7 +116,7 @@ func changing[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 func detached[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	return func(ctx context.Context, c *call, r *Req) (*Res, error) {
 		peer.Unwatched(ctx)
-		return run(s.deadlines[0].context(), c, r)
+		return run(c.traced(s.deadlines[0].context()), c, r)
 	}
 }
 

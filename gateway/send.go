@@ -62,6 +62,7 @@ func codecAttributes(attributes []api.Attribute) []codec.Attribute {
 
 // send stores the messages and fills in their results or errors.
 func (s *Server) send(ctx context.Context, c *call, q *queue, out []outgoing) {
+	defer c.traceSent(out)
 	for i := range out {
 		out[i].requestBytes = cap(c.body)
 	}
@@ -117,7 +118,9 @@ func (s *Server) store(ctx context.Context, q *queue, out []outgoing, only []int
 		return results
 	}
 	detachBodies(messages, out[index[0]].requestBytes)
+	wait := s.startWait(ctx)
 	written := s.opts.Pool.Write(ctx, partition.Topic{Path: q.Topic, FIFO: q.FIFO}, messages)
+	wait.endWrite(written)
 	last := -1 // the highest offset of the partition at hand
 	for n, i := range index {
 		if results != nil {
@@ -169,7 +172,9 @@ func (s *Server) sendFIFO(ctx context.Context, q *queue, out []outgoing) {
 	for n, i := range firsts {
 		ids[n] = consumer.DeduplicationID{ID: out[i].message.DeduplicationID, Group: out[i].message.GroupID}
 	}
+	wait := s.startWait(ctx)
 	claims, err := shared.Reserve(ctx, ids)
+	wait.end("consumer", "deduplicate", err)
 	if err != nil {
 		for _, i := range firsts {
 			out[i].err = err

@@ -21,6 +21,7 @@ import (
 	"sqsgate/cluster"
 	"sqsgate/gateway"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
 	"sqsgate/peers"
@@ -38,6 +39,7 @@ type fleet struct {
 	// before is called ahead of each call to the topic server, in virtual time.
 	before func()
 	log    *logLines // of the gateways; nil = the test's
+	tracer *tracing.Tracer
 }
 
 // fellow is one of them.
@@ -138,7 +140,9 @@ func (f *fleet) begin(name string) *fellow {
 			m.cluster.Close()
 		})
 		return h
-	}, gateway: func(o *gateway.Options) { o.RequestTimeout, o.PurgeCooldown = 10*time.Second, time.Minute }}
+	}, gateway: func(o *gateway.Options) {
+		o.RequestTimeout, o.PurgeCooldown, o.Tracer = 10*time.Second, time.Minute, f.tracer
+	}}
 	if f.net == nil {
 		m.stack = p.serve(t)
 	} else {

@@ -75,7 +75,7 @@ func (o *outcome) gone(op *operation) bool {
 
 // perform carries an operation out in this process.
 func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcome) {
-	c := s.opts.Consumer
+	c, wait := s.opts.Consumer, s.startWait(ctx)
 	switch op.kind {
 	case opReceive:
 		o.received, o.err = c.Queue(q.spec).Receive(ctx, op.receive)
@@ -97,6 +97,7 @@ func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcom
 		o.counts, o.err = c.Counts(ctx, q.spec)
 	case opSend:
 		s.sendFIFO(ctx, q, op.out)
+		return o // sendFIFO traces its own waits.
 	case opMove:
 		if op.repeated {
 			return outcome{err: consumer.ErrInDoubt} // the task must learn that its count may be short
@@ -104,6 +105,7 @@ func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcom
 		o.moved, o.err = c.Queue(q.spec).MoveOut(ctx, op.target, op.most)
 	case opCatalog, opRelease: // see PeerHandler
 	}
+	wait.endOperation("consumer", op, &o)
 	return o
 }
 

@@ -75,7 +75,10 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 		first := attempt{s: s, q: q, op: a.op} // a is in use while a late answer is read
 		request.Late = first.late
 	}
-	return a.result(s.opts.Homes.Do(ctx, request))
+	wait := s.startWait(ctx)
+	o := a.result(s.opts.Homes.Do(ctx, request))
+	s.endForward(wait, q, op, &o)
+	return o
 }
 
 // result is the outcome of the whole operation; err is why it could not be carried out.

@@ -85,7 +85,9 @@ const tellWait = 200 * time.Millisecond
 // TellChange has the other gateways read the catalogue as far as this one has.
 func (s *Server) TellChange(ctx context.Context) {
 	if s.opts.Homes != nil {
+		wait := s.startWait(ctx)
 		s.opts.Homes.Tell(ctx, catalogRequest(s.opts.Catalog.Position()), tellWait)
+		wait.end("peer", "catalog", nil)
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/peer"
+	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -69,6 +70,7 @@ type gatewayProcess struct {
 	moves    *movetask.Runner
 	edge     *gateway.Server
 	depth    *gateway.DepthMetrics
+	tracer   *tracing.Tracer
 	several  *several // nil with the embedded server
 	declared []gateway.Declaration
 	// declaredAll is set once the declared queues exist.
@@ -98,7 +100,7 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 			err = stopErr
 		}
 	}()
-	for _, start := range []func(context.Context) error{p.loadSecurity, p.listen, p.connect, p.claim(ready), p.assemble, p.watchFiles, p.serve} {
+	for _, start := range []func(context.Context) error{p.loadSecurity, p.listen, p.connect, p.claim(ready), p.startTracing, p.assemble, p.watchFiles, p.serve} {
 		if err := start(ctx); err != nil {
 			return err
 		}
@@ -321,6 +323,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		Auth:             p.keys.current.verifier,
 		KeyLimits:        p.keys.current.limits,
 		Audit:            p.audit,
+		Tracer:           p.tracer,
 		Encodings:        encodings,
 		Database:         p.conn.Database(),
 		QueueRoot:        p.cfg.QueueRoot,
@@ -547,6 +550,9 @@ func (p *gatewayProcess) stop() error {
 		if err := p.store.Close(); err != nil {
 			errs = append(errs, fmt.Errorf("closing the embedded store: %w", err))
 		}
+	}
+	if p.tracer != nil {
+		p.tracer.Close()
 	}
 	for _, lis := range []net.Listener{p.sqs, p.admin, p.topic} {
 		if lis != nil {

@@ -34,6 +34,7 @@ var layers = []layer{
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
 	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
 	{"internal/migrate", []string{"gateway/api", "internal/human"}, "translates the configuration of other servers"},
+	{"internal/tracing", []string{"internal/repeats"}, "exports traces"},
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},
 	{"internal/testca", nil, "a leaf"},
@@ -125,6 +126,7 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e"}},
 		{"github.com/aws", []string{"cmd/sqsload", "cmd/sqsimport", "e2e", "worker"}},
 		{"github.com/alecthomas/kong", []string{"config", "cmd"}},
+		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
 		{"testing", []string{"topicd/topictest", "e2e"}},
 		{"log", nil}, // slog it is
