@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Message attributes are kept as native YDB keeps them, in protobuf:
+// Message attributes are stored in the protobuf format of YDB's own SQS endpoint:
 //
 //	message TMessageAttributes { repeated TMessageAttribute attributes = 1; }
 //	message TMessageAttribute {
@@ -23,14 +23,14 @@ const (
 )
 
 const (
-	// maxAttributes bounds what is taken from records of other writers; SQS
+	// maxAttributes limits the attributes accepted from other writers' records. SQS
 	// itself allows ten.
 	maxAttributes    = 100
 	maxAttributeName = 256
 	maxAttributeType = 256
 )
 
-var errBadAttributes = errors.New("message attributes do not decode")
+var errBadAttributes = errors.New("invalid message attributes")
 
 // Binary reports whether the value is raw bytes: data type Binary, with or
 // without a label.
@@ -73,9 +73,9 @@ func appendAttributes(b []byte, list []Attribute) []byte {
 	return b
 }
 
-// decodeAttributes reads what appendAttributes or a native server wrote. Values
-// alias b. Unknown fields are skipped; a list with an attribute that an SQS
-// client could not be given is refused as a whole.
+// decodeAttributes parses what appendAttributes or YDB's own SQS endpoint wrote. Values
+// alias b. Unknown fields are skipped. If any attribute is invalid in SQS, the whole list
+// is rejected.
 func decodeAttributes(b []byte) ([]Attribute, error) {
 	var list []Attribute
 	err := eachField(b, func(num int32, value []byte) error {
@@ -142,7 +142,7 @@ func decodeAttribute(b []byte) (Attribute, error) {
 	return a, nil
 }
 
-// typeName spares an allocation for the types without a label.
+// typeName avoids an allocation for data types without a custom label.
 func typeName(b []byte) string {
 	switch string(b) {
 	case "String":

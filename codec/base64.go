@@ -11,8 +11,7 @@ func base64Body(data []byte) []byte {
 	return b
 }
 
-// storedBytes returns what base64Body was given. Line breaks, which some
-// transports put in, do not count.
+// storedBytes reverses base64Body. It ignores line breaks, which some transports insert.
 func storedBytes(body string) ([]byte, error) {
 	return base64.StdEncoding.Strict().DecodeString(body)
 }

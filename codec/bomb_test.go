@@ -44,7 +44,7 @@ func bomb(t testing.TB, encoding string, size int) []byte {
 	return bytes.Repeat(b.Bytes(), 16)
 }
 
-// allocated returns how many bytes f allocated in all, also those it let go of.
+// allocated returns the total bytes that f allocated, including those it freed.
 func allocated(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -105,7 +105,7 @@ func TestMemoryOfLargeBodies(t *testing.T) {
 	}
 }
 
-// Many small frames behind much data do not move it each time.
+// Many small frames after a large one do not each copy the output.
 func TestManyZstdFrames(t *testing.T) {
 	const limit, frames = 16 << 20, 20_000
 	block := "\x02\x00\x10\x00" // 128 KiB of zeros, RLE
@@ -124,7 +124,7 @@ func TestManyZstdFrames(t *testing.T) {
 	}
 }
 
-// A few bytes that say there is much to come are not believed.
+// Large sizes declared by a few bytes of input are not trusted.
 func TestClaimsTakeNoMemory(t *testing.T) {
 	d := mustDecoder(t, DecoderOptions{})
 	be32 := func(n uint32) string { return string(binary.BigEndian.AppendUint32(nil, n)) }

@@ -1,16 +1,16 @@
 package codec
 
-// Decode makes an SQS message of any record of a topic.
+// Decode converts any topic record to an SQS message.
 //
-// A Raw body of valid SQS characters is the text itself; every other body is
-// base64 of the stored bytes, with BodyEncoding saying what they are. Metadata
-// items that do not decode are left out; problems counts them, and a damaged
-// envelope. GroupID is the record's own group: Record.Group adds the fallback to
-// the producer. The result may alias r.Data and r.Metadata.
+// A Raw body of valid SQS characters is returned as text. Any other body is returned as
+// base64 of the stored bytes, and BodyEncoding names their format. Invalid metadata items
+// are skipped; problems counts them, plus one for a corrupt envelope. GroupID is the
+// record's own group; [Header.Group] adds the fallback to the producer ID. The result may
+// alias r.Data and r.Metadata.
 func (e Encodings) Decode(r Record) (m Message, problems int) {
 	m.DelaySeconds = -1
 	for i := range r.Metadata {
-		if !m.take(&r.Metadata[i]) {
+		if !m.parseItem(&r.Metadata[i]) {
 			problems++
 		}
 	}
@@ -36,18 +36,17 @@ func (e Encodings) Decode(r Record) (m Message, problems int) {
 	return m, problems
 }
 
-// take reads one metadata item into m and reports whether it was understood.
-// Keys of other writers are none of our business and count as understood; of an
-// item given twice the first one counts.
-func (m *Message) take(item *Item) bool {
+// parseItem parses one metadata item into m and reports whether it is valid. Unknown keys are
+// ignored and count as valid. If a key occurs twice, the first value wins.
+func (m *Message) parseItem(item *Item) bool {
 	switch item.Key {
 	case keyGroup:
-		return takeText(&m.GroupID, item.Value, MaxMetadataBytes)
+		return parseText(&m.GroupID, item.Value, MaxMetadataBytes)
 	case keyDeduplication:
-		return takeText(&m.DeduplicationID, item.Value, MaxMetadataBytes)
+		return parseText(&m.DeduplicationID, item.Value, MaxMetadataBytes)
 	case keyPrivateDeduplication:
 		if m.DeduplicationID == "" {
-			m.PrivateDeduplication = takeText(&m.DeduplicationID, item.Value, MaxMetadataBytes)
+			m.PrivateDeduplication = parseText(&m.DeduplicationID, item.Value, MaxMetadataBytes)
 			return m.PrivateDeduplication
 		}
 		return true
@@ -64,13 +63,13 @@ func (m *Message) take(item *Item) bool {
 		}
 		return err == nil
 	case keyTraceHeader:
-		return takeText(&m.TraceHeader, item.Value, MaxMetadataBytes)
+		return parseText(&m.TraceHeader, item.Value, MaxMetadataBytes)
 	case keySenderID:
-		return takeText(&m.SenderID, item.Value, maxTextBytes)
+		return parseText(&m.SenderID, item.Value, maxTextBytes)
 	case keyMessageID:
-		return takeText(&m.MessageID, item.Value, maxTextBytes)
+		return parseText(&m.MessageID, item.Value, maxTextBytes)
 	case keyDeadLetterSource:
-		return takeText(&m.DeadLetterSource, item.Value, maxTextBytes)
+		return parseText(&m.DeadLetterSource, item.Value, maxTextBytes)
 	case keySentMillis:
 		v, ok := parseNumber(item.Value, maxMillis)
 		if ok && m.SentMillis == 0 {
@@ -94,8 +93,8 @@ func (m *Message) take(item *Item) bool {
 	}
 }
 
-func takeText(to *string, value []byte, most int) bool {
-	if len(value) > most || !ValidBody(value) {
+func parseText(to *string, value []byte, limit int) bool {
+	if len(value) > limit || !ValidBody(value) {
 		return false
 	}
 	if *to == "" {

@@ -134,7 +134,7 @@ func TestPeek(t *testing.T) {
 	if g := h.Group(&r, true); g != "g 1" {
 		t.Errorf("own group gives way to %q", g)
 	}
-	// Bytes that are no text order messages all the same.
+	// A group that is not valid text still orders messages.
 	foreign := Record{ProducerID: "p", Metadata: []Item{{Key: "__key", Value: []byte{0xff}}}}
 	h = Peek(foreign)
 	if h.Group(&foreign, true) != "\xff" || h.Delay != -1 {

@@ -12,40 +12,37 @@ import (
 	"sync"
 )
 
-// DefaultMaxBytes is how large a decoded body may be unless DecoderOptions say
-// otherwise.
+// DefaultMaxBytes is the default size limit of a decoded body.
 const DefaultMaxBytes = 64 << 20
 
-// What goes wrong with a body. Every error of a Decoder is one of these and
-// names the encoding in its text.
+// Every decoding error wraps one of these errors and names the encoding.
 var (
-	// ErrTooLarge: decoded, the body has more than the limit.
+	// ErrTooLarge means that the decoded body exceeds the size limit.
 	ErrTooLarge = errors.New("decoded body is too large")
-	// ErrUnknownEncoding: there is no decoder of this name.
+	// ErrUnknownEncoding means that there is no decoder for the encoding.
 	ErrUnknownEncoding = errors.New("unknown body encoding")
-	// ErrCorrupted: the body is not what its encoding says, a checksum does not
-	// hold, it ends early, or it needs what is not supported (a dictionary, a
-	// filter). Trying again gives the same.
+	// ErrCorrupted means that the body does not match its encoding, fails a checksum, is
+	// truncated, or needs an unsupported feature such as a dictionary or a filter. A
+	// retry fails in the same way.
 	ErrCorrupted = errors.New("body is corrupted")
 )
 
-// NewReader makes a reader of decoded bytes from one of stored bytes. If what
-// it returns is an io.Closer, it is closed after use.
+// NewReader returns a reader that decompresses stored. If the reader is an io.Closer, it
+// is closed after use.
 type NewReader func(stored io.Reader) (io.Reader, error)
 
-// DecoderOptions set up a Decoder. The zero value is ready for use.
+// DecoderOptions configure a [Decoder]. The zero value is ready for use.
 type DecoderOptions struct {
-	// MaxBytes limits a decoded body, in bytes. 0 is DefaultMaxBytes. A larger
-	// body gives ErrTooLarge, and memory is bounded with it: beside the stored
-	// bytes (three quarters of the base64 text) a Decode call holds at most
-	// three times MaxBytes and 20 MiB, whatever the body claims to be.
+	// MaxBytes is the size limit of a decoded body. The default is [DefaultMaxBytes]. A
+	// larger body fails with [ErrTooLarge]. The limit also bounds memory, whatever sizes
+	// the body declares: a Decode call holds at most three times MaxBytes plus 20 MiB, in
+	// addition to the stored bytes (three quarters of the base64 text).
 	MaxBytes int
-	// Custom are decoders of further codecs, by the name that the gateway's
-	// configuration gives them ({10010: brotli}: "brotli"), or by the number in
-	// decimal if it gives none ("10010"). "lz4" may be replaced; the encodings
-	// that every gateway knows may not. What a custom decoder gives out is held
-	// to MaxBytes; what memory it takes is its own affair. Calls may be
-	// concurrent.
+	// Custom holds decoders for additional codecs. The key is the codec's name in the
+	// gateway's configuration ("brotli" for {10010: brotli}), or its decimal number
+	// ("10010") if it has no name. Of the supported encodings, only "lz4" can be
+	// replaced. MaxBytes limits a custom decoder's output but not its own memory use.
+	// The functions may be called concurrently.
 	Custom map[string]NewReader
 }
 
@@ -64,7 +61,7 @@ func (o DecoderOptions) validate() error {
 		case !validCustomEncoding(name):
 			return fmt.Errorf("custom encoding %.64q: want 1-%d of A-Za-z0-9._-", name, maxEncodingName)
 		case builtIn(name):
-			return fmt.Errorf("custom encoding %q: the name has a meaning of its own", name)
+			return fmt.Errorf("custom encoding %q: the name is reserved for a built-in encoding", name)
 		case custom == nil:
 			return fmt.Errorf("custom encoding %q: its decoder is nil", name)
 		}
@@ -72,9 +69,9 @@ func (o DecoderOptions) validate() error {
 	return nil
 }
 
-// Decoder gives the original bytes of bodies that were received through SQS;
-// NewDecoder makes one. It is safe for concurrent use and keeps decoding state
-// between calls, which the function Decode does not.
+// Decoder decodes the bodies of messages received through SQS. Create one with
+// [NewDecoder]. It is safe for concurrent use. Unlike the function [Decode], it reuses
+// decompressors between calls.
 type Decoder struct {
 	limit  int
 	custom map[string]NewReader
@@ -82,34 +79,34 @@ type Decoder struct {
 	zstd   sync.Pool // of *zstd.Decoder
 }
 
-// NewDecoder returns a Decoder, or an error that says which option is wrong.
+// NewDecoder validates the options and returns a Decoder.
 func NewDecoder(o DecoderOptions) (*Decoder, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
-		return nil, fmt.Errorf("making a body decoder: %w", err)
+		return nil, fmt.Errorf("creating a body decoder: %w", err)
 	}
 	return &Decoder{limit: o.MaxBytes, custom: maps.Clone(o.Custom)}, nil
 }
 
-// Decode gives the original bytes of a message received through SQS: what the
-// Topic API writer had before its SDK compressed it. body is the message's Body
-// and encoding its attribute BodyEncoding, "" if it has none; with aws-sdk-go-v2
+// Decode returns the original bytes of a message received through SQS, as they were
+// before the Topic API writer compressed them. body is the message's Body, and encoding
+// is its BodyEncoding attribute, or "" if it has none. With aws-sdk-go-v2:
 //
 //	codec.Decode(aws.ToString(m.Body), m.Attributes["BodyEncoding"])
 //
-// The encodings are "" (the body is the text itself), "base64", "gzip", "zstd",
-// "lzop", and "lz4" (frames), the name for a custom codec in the gateway's
-// configuration. "10077" is what a gateway that is not this one makes of a
-// message with many attributes: the body comes out, the attributes are lost.
-// A decoded body has at most DefaultMaxBytes. Every error is ErrTooLarge,
-// ErrUnknownEncoding or ErrCorrupted. A Decoder takes another limit and further
-// codecs.
+// The supported encodings are "" (plain text), "base64", "gzip", "zstd", "lzop" and "lz4"
+// (LZ4 frames, if the gateway's configuration gives that name to a custom codec). Decode
+// also accepts "10077", which other SQS endpoints report for an [Envelope] record; it
+// returns the body and discards the attributes.
+//
+// The result is limited to [DefaultMaxBytes]. Every error wraps [ErrTooLarge],
+// [ErrUnknownEncoding] or [ErrCorrupted]. Use a [Decoder] for another limit or more codecs.
 func Decode(body, encoding string) ([]byte, error) {
 	d := Decoder{limit: DefaultMaxBytes}
 	return d.Decode(body, encoding)
 }
 
-// Decode is the function Decode under the Decoder's options.
+// Decode is like the function [Decode], but uses the Decoder's options.
 func (d *Decoder) Decode(body, encoding string) ([]byte, error) {
 	out, err := d.decode(body, encoding)
 	switch {
@@ -150,7 +147,7 @@ func (d *Decoder) decode(body, encoding string) ([]byte, error) {
 			return nil, ErrTooLarge
 		}
 		return inner, err
-	case len(stored) == 0: // no program or SDK compresses anything to nothing
+	case len(stored) == 0: // no compressor produces empty output
 		return nil, io.ErrUnexpectedEOF
 	}
 	switch encoding {
@@ -179,7 +176,7 @@ func (d *Decoder) readCustom(custom NewReader, stored []byte) ([]byte, error) {
 
 func unknownEncoding(encoding string) error {
 	if _, err := strconv.ParseUint(encoding, 10, 31); err == nil {
-		return fmt.Errorf("%w %q: the gateway has no name for codec %s; give it one there, or this decoder a custom one under the number",
+		return fmt.Errorf("%w %q: codec %s has no name; name it in the gateway's configuration, or add a custom decoder for this number",
 			ErrUnknownEncoding, encoding, encoding)
 	}
 	return fmt.Errorf("%w %.64q", ErrUnknownEncoding, encoding)

@@ -12,9 +12,9 @@ const (
 	fuzzMemory = 24 << 20 // the base that DecoderOptions.MaxBytes speaks of, and what the test itself takes
 )
 
-// fuzzDecode holds for every coding, whatever is stored: no panic, no more than
-// the limit, memory within bounds, one of the three errors and the encoding in
-// it, and a larger limit gives the same bytes.
+// fuzzDecode checks, for any encoding and input, that decoding does not panic, that output and
+// memory stay within their limits, that an error is one of the three and names the encoding, and
+// that a larger limit gives the same bytes.
 func fuzzDecode(f *testing.F, encoding string) {
 	for _, g := range goldenFiles(f) {
 		if g.encoding == encoding && len(g.stored) < 6000 {
@@ -62,8 +62,8 @@ func FuzzDecodeLZ4(f *testing.F) { fuzzDecode(f, encodingLZ4) }
 
 func FuzzDecodeLzop(f *testing.F) { fuzzDecode(f, encodingLzop) }
 
-// FuzzDecodeLzopBlock reaches the decompressor, which checksums of headers keep
-// FuzzDecodeLzop from.
+// FuzzDecodeLzopBlock targets the decompressor, which FuzzDecodeLzop rarely reaches because of the
+// header checksums.
 func FuzzDecodeLzopBlock(f *testing.F) {
 	f.Add([]byte(lzopZeros(1000)), 1000)
 	f.Add([]byte("\x12a\x20\x40\x00\x11\x00\x00"), 99)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Digests published by AWS's guide, its SDKs and recordings of its answers.
+// Digests from AWS's guide, its SDKs and recordings of its responses.
 func TestAttributesMD5(t *testing.T) {
 	trace, err := base64.StdEncoding.DecodeString("dHJhY2VwYXJlbnQeMDAtNzc0MDYyZDZjMzcwODFhNWEwYjliNWI4OGUzMDYyN2MtMmQyNDgyMjExZjY0ODlkYS0wMQ==")
 	if err != nil {

@@ -1,20 +1,28 @@
-// Package codec translates between SQS messages and topic records, and gives
-// receivers the original bytes of a message.
+// Package codec decodes SQS messages that a YDB Topic API writer wrote as compressed or
+// binary data.
 //
-// The gateway's side: a Message is what SendMessage gives; Encode makes the
-// topic Record of it: body bytes as they are, everything else as metadata items
-// under the names native YDB uses. Encodings.Decode goes the other way for any
-// record of a topic, also one that a Topic API writer made. It never
-// decompresses: a compressed or binary body becomes base64 with a BodyEncoding.
+// An SQS body must be text, so sqsgate returns such data as base64 and names its format in
+// the BodyEncoding attribute. [Decode] returns the original bytes. It returns plain text
+// unchanged, so you can call it on every message:
 //
-// The receiver's side: the function Decode, or a Decoder with options, takes
-// body and BodyEncoding of a message that came through SQS and undoes the base64
-// and the compression. It is for programs that receive with any AWS SDK; the
-// gateway does not use it.
+//	out, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: &queueURL})
+//	if err != nil {
+//		return err
+//	}
+//	for _, m := range out.Messages {
+//		data, err := codec.Decode(aws.ToString(m.Body), m.Attributes["BodyEncoding"])
+//		if err != nil {
+//			return err
+//		}
+//		fmt.Printf("%s\n", data)
+//	}
 //
-//	Topic API writer     gateway             SQS receiver
-//	gzip(data) -> record -> Encodings.Decode -> base64, "gzip" -> Decode -> data
+// Decode supports gzip, zstd, lzop and lz4. Use a [Decoder] to change the size limit or to
+// add codecs. The package does no I/O and works with any SQS client.
 //
-// The package does no I/O, has no goroutines and reads no clock, and knows
-// neither YDB's protobuf types nor the rest of sqsgate.
+// # Server API
+//
+// Applications need only Decode, Decoder and their options and errors. The gateway uses the
+// rest of the package: [Encode] converts an SQS [Message] to a topic [Record], and
+// [Encodings.Decode] converts any record back, without decompressing it.
 package codec

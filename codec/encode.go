@@ -5,13 +5,13 @@ import (
 	"fmt"
 )
 
-// ErrMetadataTooLarge says that a message's metadata does not fit into
-// MaxMetadataBytes even without its attributes.
+// ErrMetadataTooLarge means that a message's metadata exceeds [MaxMetadataBytes] even
+// without its attributes.
 var ErrMetadataTooLarge = errors.New("metadata of the message is too large")
 
-// Encode makes the topic record of m. The record's data is m.Body itself, not a
-// copy, unless the attributes need an envelope. It fails with
-// ErrMetadataTooLarge only.
+// Encode converts m to a topic record. The record's data aliases m.Body, unless the
+// attributes need an [Envelope]. All other fields become metadata items, with the keys of
+// YDB's own SQS endpoint where it has one. The only error is [ErrMetadataTooLarge].
 func Encode(m *Message) (Record, error) {
 	d := newMetadata(m)
 	d.text(keyGroup, m.GroupID)

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Values of BodyEncoding that every gateway knows.
+// Built-in values of BodyEncoding.
 const (
 	encodingGzip   = "gzip"
 	encodingLzop   = "lzop"
@@ -14,11 +14,11 @@ const (
 )
 
 const (
-	// encodingLZ4 is the name that a configuration gives a custom codec of LZ4
-	// frames: Decode knows it, the gateway only if it is told.
+	// encodingLZ4 is the conventional name of a custom codec for LZ4 frames. Decode
+	// always supports it, but the gateway uses it only if it is configured.
 	encodingLZ4 = "lz4"
-	// encodingEnvelope is what a reader that knows no envelopes makes of one:
-	// the number of the codec.
+	// encodingEnvelope is the codec number of Envelope, which an SQS endpoint that does
+	// not support envelopes reports as the encoding.
 	encodingEnvelope = "10077"
 )
 
@@ -27,16 +27,15 @@ const (
 	maxEncodingName = 64
 )
 
-// Encodings names the codecs of records for BodyEncoding. The zero value knows
-// the Topic API's own codecs; other numbers are given in decimal.
+// Encodings maps codec numbers to BodyEncoding values. The zero value names the Topic
+// API's standard codecs and formats other numbers in decimal.
 type Encodings struct {
 	custom map[int32]string
 }
 
-// NewEncodings returns Encodings that call each custom codec by the given name.
-// It refuses numbers below 10000 and the number of Envelope, names that are not
-// 1-64 of [A-Za-z0-9._-] with at least one that is no digit, names of the
-// built-in encodings and names given twice.
+// NewEncodings returns Encodings with the given names for custom codecs. A number must be
+// at least 10000 and must not be [Envelope]. A name must be 1 to 64 characters of
+// [A-Za-z0-9._-], not all digits, unique, and not the name of a built-in encoding.
 func NewEncodings(custom map[int32]string) (Encodings, error) {
 	taken := make(map[string]bool, len(custom))
 	own := make(map[int32]string, len(custom))
@@ -45,9 +44,9 @@ func NewEncodings(custom map[int32]string) (Encodings, error) {
 		case number < firstCustom:
 			return Encodings{}, fmt.Errorf("custom codec %d: numbers below %d are reserved", number, firstCustom)
 		case number == Envelope:
-			return Encodings{}, fmt.Errorf("custom codec %d: the number of the attribute envelope", number)
+			return Encodings{}, fmt.Errorf("custom codec %d: the number is reserved for the attribute envelope", number)
 		case !validEncodingName(name):
-			return Encodings{}, fmt.Errorf("custom codec %d: %q is no valid name", number, name)
+			return Encodings{}, fmt.Errorf("custom codec %d: %q is not a valid name", number, name)
 		case taken[name] || builtIn(name):
 			return Encodings{}, fmt.Errorf("custom codec %d: name %q is taken", number, name)
 		}
@@ -57,8 +56,8 @@ func NewEncodings(custom map[int32]string) (Encodings, error) {
 	return Encodings{custom: own}, nil
 }
 
-// Name returns the BodyEncoding of a record with this codec: "base64" for Raw,
-// the names of the Topic API's codecs and of custom ones, else the number.
+// Name returns the BodyEncoding for a codec: "base64" for Raw, the name of a standard or
+// custom codec, and otherwise the number in decimal.
 func (e Encodings) Name(codec int32) string {
 	switch codec {
 	case 0, Raw:
@@ -85,7 +84,7 @@ func builtIn(name string) bool {
 	return false
 }
 
-// validCustomEncoding: a name, or a number for a codec that has no name.
+// validCustomEncoding reports whether name is a valid codec name or a codec number.
 func validCustomEncoding(name string) bool {
 	_, err := strconv.ParseUint(name, 10, 31)
 	return err == nil || validEncodingName(name)

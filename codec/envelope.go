@@ -12,9 +12,9 @@ import (
 //	| (1 to 10 bytes)  | (protobuf)              | (what is left)  |
 //	+------------------+-------------------------+-----------------+
 //
-// The body is always stored as it is: an envelope is never compressed.
+// An envelope is never compressed.
 
-var errBadEnvelope = errors.New("envelope is damaged")
+var errBadEnvelope = errors.New("envelope is corrupt")
 
 func seal(attributes []Attribute, body []byte) []byte {
 	n := attributesSize(attributes)

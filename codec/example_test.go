@@ -12,8 +12,8 @@ import (
 	"sqsgate/codec"
 )
 
-// A message as sqs.Client.ReceiveMessage gives it: a Topic API writer sent it
-// with codec gzip.
+// The message is shown as sqs.Client.ReceiveMessage returns it. A Topic API writer
+// compressed it with gzip.
 func ExampleDecode() {
 	m := types.Message{
 		Body:       aws.String("H4sIAAAAAAACA8tIzcnJVyjPL8pJAQCFEUoNCwAAAA=="),
@@ -28,8 +28,8 @@ func ExampleDecode() {
 	// Output: hello world
 }
 
-// A message without BodyEncoding is the text itself, so that a receiver can
-// decode every message alike.
+// A message without BodyEncoding is plain text, so a receiver can call Decode on every
+// message.
 func ExampleDecode_text() {
 	m := types.Message{Body: aws.String("hello world")}
 	data, err := codec.Decode(aws.ToString(m.Body), m.Attributes["BodyEncoding"])
@@ -44,11 +44,11 @@ func ExampleDecode_errors() {
 	fmt.Println(errors.Is(err, codec.ErrUnknownEncoding), err)
 	// Output:
 	// true decoding "gzip" body: body is corrupted: gzip: invalid checksum
-	// true unknown body encoding "10010": the gateway has no name for codec 10010; give it one there, or this decoder a custom one under the number
+	// true unknown body encoding "10010": codec 10010 has no name; name it in the gateway's configuration, or add a custom decoder for this number
 }
 
-// A gateway configured with `codecs: {10010: zlib}` gives out messages that its
-// writers compressed with zlib. This receiver takes no more than 10 bytes.
+// The gateway is configured with `codecs: {10010: zlib}`, and writers compress with zlib.
+// This receiver accepts at most 10 decoded bytes.
 func ExampleDecoder() {
 	d, err := codec.NewDecoder(codec.DecoderOptions{
 		MaxBytes: 10,

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// golden is a file that a real program made of data we know; see
+// golden is a file that a real compressor produced from known data; see
 // testdata/golden.sh.
 type golden struct {
 	name     string
@@ -127,7 +127,7 @@ func TestGoldenFilesCutOff(t *testing.T) {
 	}
 }
 
-// What follows whole data is looked at.
+// Trailing data is not ignored.
 func TestGoldenFilesWithGarbage(t *testing.T) {
 	d := mustDecoder(t, DecoderOptions{})
 	for _, g := range goldenFiles(t) {
@@ -145,8 +145,7 @@ func TestGoldenFilesWithGarbage(t *testing.T) {
 	}
 }
 
-// With a checksum no changed byte goes by unseen: an error, or a byte that says
-// nothing about the data.
+// With a checksum, changing any byte either causes an error or does not affect the decoded data.
 func TestGoldenFilesChanged(t *testing.T) {
 	d := mustDecoder(t, DecoderOptions{MaxBytes: 1 << 20})
 	for _, g := range goldenFiles(t) {

@@ -12,8 +12,8 @@ import (
 	lzo "github.com/anchore/go-lzo"
 )
 
-// The format of the program lzop; numbers are big-endian. A file is one part or
-// several, one after the other:
+// The file format of the lzop program. Numbers are big-endian. A file consists of one or
+// more concatenated parts:
 //
 //	part    +-------+--------+---------+     +---------+-----------+
 //	        | magic | header | block 1 | ... | block n | 00000000  |
@@ -37,17 +37,17 @@ import (
 //	        *  extra field                 if flag
 //	        4  checksum of these two       if flag
 //
-//	block   4  length decompressed         1 to 64 MiB; the program makes 256 KiB
+//	block   4  length decompressed         1 to 64 MiB; lzop writes 256 KiB
 //	        4  length stored               1 to the length decompressed
 //	        4  Adler-32 decompressed       if flag
 //	        4  CRC-32 decompressed         if flag
 //	        4  Adler-32 stored             if flag and the lengths differ
 //	        4  CRC-32 stored               if flag and the lengths differ
-//	        *  data                        as it is if the lengths are equal
+//	        *  data                        uncompressed if the lengths are equal
 //
-// All three methods make LZO1X, which one decompressor reads. YDB's C++ library
-// writes the same, with version 1030, no checksums and blocks of 32 KiB; of no
-// data at all it makes four zero bytes without magic and header.
+// All three methods produce LZO1X, so one decompressor reads them. YDB's C++ library
+// writes the same format with version 1030, no checksums and 32 KiB blocks. For empty
+// input it writes four zero bytes, without magic or header.
 
 const (
 	lzopMagic = "\x89LZO\x00\r\n\x1a\n"
@@ -60,7 +60,7 @@ const (
 	lzopMethods  = 3
 	lzopMaxBlock = 64 << 20
 
-	// lzopMaxRatio: a length in LZO1X grows by at most 255 with each byte.
+	// lzopMaxRatio is the maximum compression ratio: a byte of LZO1X adds at most 255 to a length.
 	lzopMaxRatio = 255
 )
 
@@ -76,7 +76,7 @@ const (
 	lzopReserved    = 0x000fc000
 )
 
-// unlzop decodes lzop data. Every checksum there is gets verified.
+// unlzop decodes lzop data and verifies every checksum that is present.
 func unlzop(stored []byte, limit int) ([]byte, error) {
 	if string(stored) == lzopEnd {
 		return nil, nil
@@ -116,14 +116,14 @@ func (in *lzopInput) header() (flags uint32, err error) {
 		in.bytes(1)
 	}
 	flags = in.uint32()
-	if !in.short { // each of these tells how the rest reads
+	if !in.short { // these fields determine how the rest is parsed
 		switch {
 		case version < lzopFirstVersion:
 			return 0, fmt.Errorf("version %04x, want %04x or later", version, lzopFirstVersion)
 		case needed < lzopFirstVersion || needed > lzopNewestVersion:
 			return 0, fmt.Errorf("needs version %04x, want %04x to %04x", needed, lzopFirstVersion, lzopNewestVersion)
 		case method < 1 || method > lzopMethods:
-			return 0, fmt.Errorf("method %d is none of LZO1X", method)
+			return 0, fmt.Errorf("method %d is not an LZO1X method", method)
 		case flags&lzopFilter != 0:
 			return 0, errors.New("filters are not supported")
 		case flags&lzopReserved != 0:
@@ -145,7 +145,7 @@ func (in *lzopInput) header() (flags uint32, err error) {
 	return flags, nil
 }
 
-// headerChecksum reads the checksum of what was read since start.
+// headerChecksum reads a checksum and verifies it against the bytes read since start.
 func (in *lzopInput) headerChecksum(flags uint32, start []byte, what string) error {
 	covered := start[:len(start)-len(in.rest)]
 	want := in.uint32()
@@ -157,7 +157,7 @@ func (in *lzopInput) headerChecksum(flags uint32, start []byte, what string) err
 		sum = crc32.ChecksumIEEE
 	}
 	if sum(covered) != want {
-		return fmt.Errorf("checksum of the %s does not hold", what)
+		return fmt.Errorf("checksum mismatch in the %s", what)
 	}
 	return nil
 }
@@ -183,8 +183,8 @@ func (in *lzopInput) block(flags uint32, out []byte, limit int) (_ []byte, end b
 	case storedLength == 0 || storedLength > length:
 		return nil, false, fmt.Errorf("%d bytes stored as %d", length, storedLength)
 	}
-	// Nothing is allocated on the word of a length alone: the stored bytes are
-	// there, and are enough for what they are said to hold.
+	// Do not trust the declared length: before allocating, check that the stored bytes
+	// are present and can expand to it.
 	data := in.bytes(int(storedLength))
 	switch {
 	case in.short:
@@ -229,16 +229,16 @@ func (s *lzopSums) read(in *lzopInput, adler, crc bool) {
 
 func (s *lzopSums) verify(data []byte) error {
 	if s.hasAdler && adler32.Checksum(data) != s.adler {
-		return errors.New("Adler-32 does not hold")
+		return errors.New("Adler-32 mismatch")
 	}
 	if s.hasCRC && crc32.ChecksumIEEE(data) != s.crc {
-		return errors.New("CRC-32 does not hold")
+		return errors.New("CRC-32 mismatch")
 	}
 	return nil
 }
 
-// lzopInput is what is left of lzop data. Once it was too short for a read, it
-// is short, and reads give zeros.
+// lzopInput is the unread lzop data. After a read past the end, short is set and all
+// further reads return zeros.
 type lzopInput struct {
 	rest  []byte
 	short bool

@@ -19,7 +19,7 @@ func lzopHeader(flags uint32) string {
 
 func lzopNumber(n uint32) string { return string(binary.BigEndian.AppendUint32(nil, n)) }
 
-// lzopChecked puts the header's checksum behind it.
+// lzopChecked appends the header's checksum.
 func lzopChecked(flags uint32, s string) string {
 	if flags&lzopCRCHeader != 0 {
 		return s + lzopNumber(crc32.ChecksumIEEE([]byte(s)))
@@ -79,8 +79,8 @@ func TestLzopFormat(t *testing.T) {
 		{"CRC-32 of the data", lzopHeader(lzopCRCPlain) + sized(3, 3) + crc("abd") + "abc" + lzopEnd, "", "block 1 of part 1: CRC-32"},
 		{"Adler-32 of stored data", lzopHeader(lzopAdlerStored) + sized(zeros, len(packed)) + adler("abc") + packed + lzopEnd, "", "stored data: Adler-32"},
 		{"CRC-32 of stored data", lzopHeader(lzopCRCStored) + sized(zeros, len(packed)) + crc("abc") + packed + lzopEnd, "", "stored data: CRC-32"},
-		{"checksum of the header", strings.Replace(lzopHeader(0), "name", "nave", 1) + lzopEnd, "", "header of part 1: checksum of the header"},
-		{"checksum of the extra field", strings.Replace(extra(0), "extra", "exbra", 1) + lzopEnd, "", "checksum of the extra field"},
+		{"checksum of the header", strings.Replace(lzopHeader(0), "name", "nave", 1) + lzopEnd, "", "header of part 1: checksum mismatch in the header"},
+		{"checksum of the extra field", strings.Replace(extra(0), "extra", "exbra", 1) + lzopEnd, "", "checksum mismatch in the extra field"},
 		{"checksum of the second header", lzopHeader(0) + lzopEnd + strings.Replace(lzopHeader(0), "name", "nave", 1) + lzopEnd, "", "header of part 2"},
 		{"version too old", old("\x08\xff") + lzopEnd, "", "version 08ff"},
 		{"version to come", with(13, 0x20) + lzopEnd, "", "needs version 2040"},
@@ -116,8 +116,8 @@ func TestLzopFormat(t *testing.T) {
 	}
 }
 
-// Whatever the real program makes comes back. The golden files hold the same
-// where it is not installed.
+// The output of the real lzop program round-trips. The golden files cover this where it is not
+// installed.
 func TestLzopProgram(t *testing.T) {
 	program, err := exec.LookPath("lzop")
 	if err != nil {

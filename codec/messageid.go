@@ -5,14 +5,13 @@ import (
 	"strconv"
 )
 
-// depthShift leaves 48 bits for the offset in a sequence number. A partition
-// never gets that far, and 15 bits of split depth are more than keys have.
+// depthShift leaves 48 bits of a sequence number for the offset, which no partition
+// exhausts. The other 15 bits hold more splits than a key range allows.
 const depthShift = 48
 
-// MessageID returns the id of the message at offset of a partition. It follows
-// native YDB's rule, so both SQS endpoints name a message alike: an upper-case
-// UUID made of the MD5 of "<database>/<topic path>/<partition>/<offset>", both
-// paths absolute.
+// MessageID returns the ID of the message at an offset of a partition. It is an upper-case
+// UUID derived from the MD5 of "<database>/<topic path>/<partition>/<offset>", with both
+// paths absolute. YDB's own SQS endpoint uses the same rule, so both return the same ID.
 func MessageID(database, topicPath string, partition, offset int64) string {
 	return SaltedMessageID(database, topicPath, 0, partition, offset)
 }
@@ -21,7 +20,7 @@ func MessageID(database, topicPath string, partition, offset int64) string {
 // those of every other topic at the same path. "#<salt in hexadecimal>" is appended to the text
 // that is hashed. With a salt of 0 it returns the same as MessageID.
 func SaltedMessageID(database, topicPath string, salt uint64, partition, offset int64) string {
-	var short [256]byte // most are, and then stay off the heap
+	var short [256]byte // avoids a heap allocation for most paths
 	b := append(short[:0], database...)
 	b = append(b, '/')
 	b = append(b, topicPath...)
@@ -50,9 +49,9 @@ func SaltedMessageID(database, topicPath string, salt uint64, partition, offset 
 	return string(id[:])
 }
 
-// SequenceNumber returns the SequenceNumber of the message at offset of a
-// partition that is depth splits away from a first one: 20 decimal digits that
-// grow within a message group, over splits too.
+// SequenceNumber returns the SequenceNumber of the message at an offset of a partition that
+// is depth splits below a root partition. It has 20 decimal digits and increases within a
+// message group, also across splits.
 func SequenceNumber(depth int, offset int64) string {
 	var b [20]byte
 	n := int64(depth)<<depthShift + offset

@@ -2,8 +2,8 @@ package codec
 
 import "strconv"
 
-// Metadata keys. The first four are the names native YDB uses, so that its SQS
-// endpoint and this one understand each other's messages.
+// Metadata keys. The first four are those of YDB's own SQS endpoint, so that it and
+// sqsgate can read each other's messages.
 const (
 	keyGroup         = "__key"
 	keyDeduplication = "message_deduplication_id"
@@ -21,13 +21,13 @@ const (
 )
 
 const (
-	// maxDelaySeconds is the longest retention SQS knows. Native YDB does not
-	// limit a message's delay, so more than AWS's 900 s has to be understood.
+	// maxDelaySeconds is the longest retention period of SQS. YDB does not limit a
+	// message's delay, so values above AWS's 900 s must be accepted.
 	maxDelaySeconds = 14 * 24 * 3600
 	// maxMillis is the end of the year 9999.
 	maxMillis       = 253402300799999
 	maxReceiveCount = 1<<31 - 1
-	// maxTextBytes bounds each of the items that only this project writes.
+	// maxTextBytes limits each of the items that only sqsgate writes.
 	maxTextBytes = 1024
 )
 
@@ -59,7 +59,7 @@ func newMetadata(m *Message) metadata {
 	return metadata{items: make([]Item, 0, count), buf: make([]byte, 0, size)}
 }
 
-// put closes the item whose value is what has been appended since mark.
+// put adds an item whose value is the bytes appended since mark.
 func (d *metadata) put(key string, mark int) {
 	value := d.buf[mark:len(d.buf):len(d.buf)]
 	d.items = append(d.items, Item{Key: key, Value: value})
@@ -81,9 +81,9 @@ func (d *metadata) number(key string, value int64) {
 	d.put(key, mark)
 }
 
-// parseNumber reads plain decimal digits up to most. Signs, spaces and an empty
-// value are refused.
-func parseNumber(b []byte, most int64) (int64, bool) {
+// parseNumber parses a decimal number within a limit. It rejects signs, spaces and an
+// empty value.
+func parseNumber(b []byte, limit int64) (int64, bool) {
 	if len(b) == 0 || len(b) > 18 {
 		return 0, false
 	}
@@ -94,5 +94,5 @@ func parseNumber(b []byte, most int64) (int64, bool) {
 		}
 		v = v*10 + int64(c-'0')
 	}
-	return v, v <= most
+	return v, v <= limit
 }

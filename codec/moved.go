@@ -5,30 +5,32 @@ import (
 	"strconv"
 )
 
-// Past is what SQS keeps of a message that moves to another queue.
+// Past is the provenance of a message: the attributes that are preserved when it moves to
+// another queue.
 type Past struct {
-	MessageID    string // in the queue it leaves
-	SentMillis   int64  // when it was sent there, ms since the epoch
-	SourceARN    string // of that queue
-	ReceiveCount int    // there
-	// FirstReceivedMillis is when it was received there first, ms since the epoch; 0 = never.
+	MessageID    string // ID in the source queue
+	SentMillis   int64  // when it was sent to the source queue, in Unix milliseconds
+	SourceARN    string // ARN of the source queue
+	ReceiveCount int    // receives from the source queue
+	// FirstReceivedMillis is the time of its first receive from the source queue, in Unix
+	// milliseconds, or 0 if it was never received.
 	FirstReceivedMillis int64
-	// FIFO: both queues are FIFO queues. The deduplication id is then replaced.
+	// FIFO is set if both queues are FIFO queues. The deduplication ID is then replaced.
 	FIFO bool
-	// DeduplicationID is the new one; "" = the message id.
+	// DeduplicationID is the replacement. If it is empty, the message ID is used.
 	DeduplicationID string
 }
 
-// Moved returns r as it goes to another queue: the same data and metadata, but
-// for what depends on the queue. A message that moved before keeps its first
-// message id and times, and its receives add up. When the metadata would outgrow
-// MaxMetadataBytes the attributes go into an envelope; where that cannot be, the
-// least needed items are left out, never the message.
+// Moved returns the record to write when r moves to another queue. It keeps the data and
+// all metadata that does not depend on the queue. A message that has moved before keeps its
+// first message ID and timestamps, and its receive counts add up. If the metadata would
+// exceed MaxMetadataBytes, the attributes go into an envelope. If that is not possible, the
+// least important items are omitted; the message itself is never dropped.
 func Moved(r Record, p Past) Record {
 	h := Header{}
 	var m Message
 	for i := range r.Metadata {
-		m.take(&r.Metadata[i])
+		m.parseItem(&r.Metadata[i])
 	}
 	m.MessageID = cmp.Or(m.MessageID, p.MessageID)
 	m.SentMillis = cmp.Or(m.SentMillis, p.SentMillis)
@@ -39,8 +41,8 @@ func Moved(r Record, p Past) Record {
 		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis, keyDelay:
 			continue
 		case keyDeduplication, keyPrivateDeduplication:
-			// A server that deduplicates by the first would take another message with the
-			// id for the same one.
+			// A server that deduplicates by keyDeduplication would drop a different
+			// message with the same ID.
 			if p.FIFO {
 				continue
 			}
@@ -53,13 +55,13 @@ func Moved(r Record, p Past) Record {
 	add := func(key, value string) { out.Metadata = append(out.Metadata, Item{Key: key, Value: []byte(value)}) }
 	if p.FIFO {
 		if h.GroupID == "" && r.ProducerID != "" {
-			add(keyGroup, r.ProducerID) // as the mover writes it, it has another one
+			add(keyGroup, r.ProducerID) // the mover writes with another producer ID
 		}
 		add(keyPrivateDeduplication, cmp.Or(p.DeduplicationID, m.MessageID))
 	}
 	add(keyMessageID, m.MessageID)
 	add(keySentMillis, strconv.FormatInt(m.SentMillis, 10))
-	add(keyDelay, "0") // it was served in the first queue
+	add(keyDelay, "0") // the delay already passed in the source queue
 	add(keyDeadLetterSource, p.SourceARN)
 	add(keyReceiveCount, strconv.Itoa(m.ReceiveCount+p.ReceiveCount))
 	if m.FirstReceivedMillis > 0 {
@@ -68,7 +70,7 @@ func Moved(r Record, p Past) Record {
 	return fit(out)
 }
 
-// fit makes the metadata of a moved record small enough.
+// fit shrinks the metadata of a moved record to MaxMetadataBytes.
 func fit(r Record) Record {
 	if metadataSize(r.Metadata) <= MaxMetadataBytes {
 		return r
@@ -107,7 +109,7 @@ func metadataSize(items []Item) int {
 	return n
 }
 
-// DeadLetterSource is the ARN of the queue a dead letter came from, or "".
+// DeadLetterSource returns the ARN of the queue that a dead letter came from, or "".
 func DeadLetterSource(r Record) string {
 	for _, item := range r.Metadata {
 		if item.Key == keyDeadLetterSource {
@@ -117,10 +119,10 @@ func DeadLetterSource(r Record) string {
 	return ""
 }
 
-// Redriven returns a dead letter as it leaves the dead-letter queue: as a new
-// message, without its past. On FIFO queues it gets the deduplication id, which must be
-// its own: the one it was sent with may be that of another message, whose five minutes
-// were over then and are not now. On others deduplicationID is "".
+// Redriven returns the record to write when a dead letter leaves the dead-letter queue. It
+// is a new message, without its provenance. For a FIFO queue, deduplicationID must be unique
+// to this message: another message may have used the original ID in the last five minutes.
+// For a standard queue, deduplicationID is "".
 func Redriven(r Record, deduplicationID string) Record {
 	out := Record{Codec: r.Codec, Data: r.Data, ProducerID: r.ProducerID}
 	for _, item := range r.Metadata {

@@ -2,21 +2,20 @@ package codec
 
 import "io"
 
-// usualRatio is how many times larger than its compressed form an output is
-// guessed to be.
+// usualRatio is the assumed compression ratio, used to size the output buffer.
 const usualRatio = 4
 
-// leastOutput is the least that is allocated for decoded bytes.
-const leastOutput = 512
+// minOutput is the minimum size of an output buffer.
+const minOutput = 512
 
-// maxEmptyReads is how often in a row a reader may give nothing and no error.
+// maxEmptyReads limits consecutive reads that return no data and no error.
 const maxEmptyReads = 100
 
-// outputSize returns how much to allocate for need bytes, need <= limit: the
-// limit divided by a power of two. An output that grows in these steps and its
-// predecessor together have at most one and a half times the limit.
+// outputSize returns the buffer size for need bytes, where need <= limit. The size is the
+// limit divided by a power of two, so while a buffer grows, the old and the new one
+// together take at most 1.5 times the limit.
 func outputSize(need, limit int) int {
-	need = max(need, leastOutput)
+	need = max(need, minOutput)
 	size := limit
 	for size/2 >= need {
 		size /= 2
@@ -33,7 +32,7 @@ func reserve(out []byte, n, limit int) []byte {
 }
 
 // readAll reads r to its end and fails with ErrTooLarge at the first byte over
-// the limit. guess is the length expected.
+// the limit. guess is the expected length.
 func readAll(r io.Reader, guess, limit int) ([]byte, error) {
 	out := make([]byte, 0, outputSize(min(guess, limit), limit))
 	var over [1]byte

@@ -1,22 +1,22 @@
 package codec
 
-// Header is what the shared consumer has to know of a record before its body
-// is needed.
+// Header holds the fields of a record that the shared consumer needs for scheduling,
+// without the body.
 type Header struct {
-	// GroupID and DeduplicationID are the stored bytes, valid text or not: they
-	// order and compare messages. Empty = none.
+	// GroupID and DeduplicationID are the stored bytes, even if they are not valid text,
+	// because they are only compared. They are empty if absent.
 	GroupID         string
 	DeduplicationID string
-	// Delay in seconds, -1 = none given.
+	// Delay is the message's delay in seconds, or -1 if it has none.
 	Delay int
-	// SentMillis is the enqueue time of a moved message, 0 on others.
+	// SentMillis is the original enqueue time of a moved message, and otherwise 0.
 	SentMillis int64
-	// DeadLetter: a redrive policy has moved it here.
+	// DeadLetter is set if a redrive policy moved the message to this queue.
 	DeadLetter bool
 }
 
-// Peek reads the Header of r. It does not look at the data and allocates the two
-// strings only.
+// Peek parses the Header of r. It does not read the data and allocates only the two
+// strings.
 func Peek(r Record) Header {
 	h := Header{Delay: -1}
 	for i := range r.Metadata {
@@ -45,9 +45,9 @@ func Peek(r Record) Header {
 	return h
 }
 
-// Group returns the group that orders this record: its own, else, with
-// producerFallback (FIFO queues), the id of the producer that wrote it. So the
-// messages of a plain Topic API writer stay in the writer's order.
+// Group returns the record's message group. If the record has none and producerFallback is
+// set (FIFO queues), it returns the producer ID, so that the messages of a plain Topic API
+// writer stay in order.
 func (h *Header) Group(r *Record, producerFallback bool) string {
 	if h.GroupID == "" && producerFallback {
 		return r.ProducerID

@@ -21,7 +21,7 @@ type Item struct {
 	Value []byte
 }
 
-// Record is one topic message: what a Topic API writer sends and a reader gets.
+// Record is one topic message, as a Topic API writer sends it and a reader receives it.
 type Record struct {
 	Codec    int32
 	Data     []byte
@@ -45,8 +45,8 @@ type Message struct {
 
 	GroupID         string
 	DeduplicationID string
-	// PrivateDeduplication stores the deduplication id under a name that YDB
-	// servers do not deduplicate by.
+	// PrivateDeduplication stores the deduplication ID under a key that YDB does not use
+	// for its own deduplication.
 	PrivateDeduplication bool
 	// DelaySeconds is the delay of this message, -1 when none was given.
 	DelaySeconds int

@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	// zstdLeastMemory is enough for a block of any frame, whatever the limit.
-	zstdLeastMemory = 1 << 20
-	// zstdMaxWindow is the largest window that the program zstd makes.
+	// zstdMinMemory is enough for a block of any frame, whatever the limit.
+	zstdMinMemory = 1 << 20
+	// zstdMaxWindow is the largest window that the zstd program uses.
 	zstdMaxWindow = 1 << 31
 
-	zstdWindowAt    = 5 // where a frame has its window, if it has one
+	zstdWindowAt    = 5 // offset of the optional window descriptor in a frame
 	zstdBlockHeader = 3
 	zstdMaxBlock    = 128 << 10
 	zstdChecksum    = 4
@@ -25,15 +25,14 @@ const (
 	zstdCompressed = 2
 )
 
-// unzstd decodes one or several Zstandard frames (RFC 8878), checksums verified
-// where they are. It writes to stored.
+// unzstd decodes one or more Zstandard frames (RFC 8878) and verifies any checksums. It
+// modifies stored.
 //
-// Each frame is decoded in one piece, behind the output so far. That takes no
-// memory for its window, however large the frame says it is: the output is the
-// window. But the decoder refuses windows over its memory limit, and compressors
-// say 8 MiB and more also for a short body; so a frame that says more than the
-// output may still have is made to say as much. To an output within the limit it
-// is all the same, because a match reaches back no further than there is output.
+// Each frame is decoded in one call and appended to the output. The output serves as the
+// window, so the declared window size costs no memory. However, the decoder rejects windows
+// above its memory limit, and compressors declare 8 MiB or more even for a short body. So a
+// window larger than the remaining output limit is rewritten to that limit. This does not
+// affect output within the limit, because a match cannot refer to data before the output.
 func (d *Decoder) unzstd(stored []byte) ([]byte, error) {
 	r, ok := d.zstd.Get().(*zstd.Decoder)
 	if !ok {
@@ -58,8 +57,8 @@ func (d *Decoder) unzstd(stored []byte) ([]byte, error) {
 		if f.window > window {
 			stored[zstdWindowAt] = descriptor
 		}
-		// Room for frames that declare their content must be made here: the
-		// decoder would make it anew and exactly for each of them.
+		// Grow the buffer here. The decoder would reallocate it to the exact size for
+		// every frame that declares its content size.
 		out = reserve(out, int(min(f.content, uint64(left))), d.limit)
 		part, err := r.DecodeAll(stored[:f.size], out[len(out):])
 		switch {
@@ -69,7 +68,7 @@ func (d *Decoder) unzstd(stored []byte) ([]byte, error) {
 			return nil, err
 		case len(out) == 0:
 			out = part
-		default: // mostly a copy onto itself
+		default: // usually copies the bytes onto themselves
 			out = append(reserve(out, len(part), d.limit), part...)
 		}
 		stored = stored[f.size:]
@@ -77,10 +76,10 @@ func (d *Decoder) unzstd(stored []byte) ([]byte, error) {
 	return out, nil
 }
 
-// zstdWindow returns the smallest window that holds limit bytes, and the byte
-// that means it: five bits of exponent over 1 KiB, three bits of eighths more.
+// zstdWindow returns the smallest window that holds limit bytes, and its descriptor: five
+// bits for the exponent above 1 KiB and three bits for additional eighths.
 func zstdWindow(limit int) (size uint64, descriptor byte) {
-	want := uint64(min(max(int64(limit), zstdLeastMemory), zstdMaxWindow))
+	want := uint64(min(max(int64(limit), zstdMinMemory), zstdMaxWindow))
 	exponent := bits.Len64(want) - 1
 	eighth := uint64(1) << (exponent - 3)
 	eighths := (want - 8*eighth + eighth - 1) / eighth
@@ -90,11 +89,11 @@ func zstdWindow(limit int) (size uint64, descriptor byte) {
 	return (8 + eighths) * eighth, byte(exponent-10)<<3 | byte(eighths)
 }
 
-// zstdFrame is what a frame says of itself.
+// zstdFrame holds the sizes found in the headers of a frame.
 type zstdFrame struct {
-	size     int    // all bytes there are, if it does not parse
+	size     int    // all remaining input if the frame is malformed
 	window   uint64 // 0 if it has none
-	content  uint64 // a guess, unless declared; its blocks can bear it out
+	content  uint64 // decoded size, estimated unless declared; never more than the blocks can hold
 	declared bool
 }
 
@@ -125,14 +124,14 @@ func zstdFrameOf(b []byte) (f zstdFrame) {
 			f.content += uint64(length)
 			at++
 		case zstdCompressed:
-			// That all blocks but the last are full is a good guess.
+			// Estimate that all blocks except the last are full.
 			if full := uint64(zstdMaxBlock); last && !h.HasFCS {
 				f.content += min(usualRatio*uint64(length), full)
 			} else {
 				f.content += full
 			}
 			at += length
-		default: // raw, or one that the decoder refuses
+		default: // raw, or a type that the decoder rejects
 			f.content += uint64(length)
 			at += length
 		}

@@ -16,15 +16,14 @@ func TestZstdWindow(t *testing.T) {
 		if meant := base + base/8*uint64(descriptor&7); meant != size {
 			t.Fatalf("limit %d: window %d, but the descriptor %#02x means %d", limit, size, descriptor, meant)
 		}
-		want := min(max(uint64(limit), zstdLeastMemory), zstdMaxWindow)
+		want := min(max(uint64(limit), zstdMinMemory), zstdMaxWindow)
 		if size < want || size > want+want/8 {
 			t.Fatalf("limit %d: window %d", limit, size)
 		}
 	}
 }
 
-// What a frame is guessed to decode to, and where it ends, is right for whatever
-// an encoder makes.
+// The estimated content size and the end of a frame are correct for any encoder output.
 func TestZstdFrameOf(t *testing.T) {
 	text := readFile(t, "testdata/plain/text")
 	for _, level := range []zstd.EncoderLevel{zstd.SpeedFastest, zstd.SpeedBestCompression} {

@@ -7,21 +7,21 @@ import (
 )
 
 const (
-	firstPause = 100 * time.Millisecond
-	maxPause   = 10 * time.Second
+	minBackoff = 100 * time.Millisecond
+	maxBackoff = 10 * time.Second
 )
 
-// backoff makes pauses that double, up to 10 s, with a random part so that many
-// Workers do not come back together. The zero backoff starts at 100 ms.
+// backoff is an exponential backoff from 100 ms to 10 s, with jitter so that many
+// Workers do not retry at the same time. The zero value is ready for use.
 type backoff struct{ next time.Duration }
 
-// wait pauses, or returns the error of ctx.
+// wait sleeps for the next backoff interval. It returns ctx.Err() if ctx ends first.
 func (b *backoff) wait(ctx context.Context) error {
 	if b.next == 0 {
-		b.next = firstPause
+		b.next = minBackoff
 	}
 	pause := b.next/2 + rand.N(b.next/2)
-	b.next = min(2*b.next, maxPause)
+	b.next = min(2*b.next, maxBackoff)
 	return sleep(ctx, pause)
 }
 

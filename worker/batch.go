@@ -10,38 +10,38 @@ import (
 const (
 	minSenders = 2
 	maxSenders = 16
-	// callTimeout bounds one call, the SDK's own repetitions included.
+	// callTimeout limits one SQS call, including the SDK's own retries.
 	callTimeout = 15 * time.Second
-	queuedMost  = 100
+	maxQueued   = 100
 )
 
 // entry is one message of a batch call.
 type entry struct {
-	handle  string
-	seconds int32 // of a visibility change
-	result  chan error
-	left    atomic.Bool // no caller waits for the result any more
+	handle    string
+	seconds   int32 // new visibility timeout; unused by deletes
+	result    chan error
+	abandoned atomic.Bool // the caller no longer waits for the result
 }
 
-// batcher makes batch calls of single changes.
+// batcher combines single deletes or visibility changes into batch calls.
 type batcher struct {
 	queued chan *entry
-	// call returns the errors of the entries that failed, by their place.
+	// call returns the errors of the failed entries, keyed by their index in the batch.
 	call func(ctx context.Context, batch []*entry) (failed map[string]*entryError, err error)
 }
 
 func newBatcher(call func(context.Context, []*entry) (map[string]*entryError, error)) *batcher {
-	return &batcher{queued: make(chan *entry, queuedMost), call: call}
+	return &batcher{queued: make(chan *entry, maxQueued), call: call}
 }
 
-// senders is how many calls of one kind are under way at once. While they are,
-// entries gather for the next: batches come by themselves, without a wait. So
-// there are only as many as fill two batches each when all handlers return at once.
+// senders returns how many batch calls of one kind may be in flight. Entries queue up
+// while all senders are busy, so batches form without a linger timer. The number is
+// kept low enough that each sender fills two batches when all handlers return at once.
 func senders(concurrency int) int {
 	return min(max(concurrency/(2*maxBatch), minSenders), maxSenders)
 }
 
-// run sends what is queued until ctx ends.
+// run sends queued entries until ctx ends.
 func (b *batcher) run(ctx context.Context) {
 	for {
 		select {
@@ -55,12 +55,12 @@ func (b *batcher) run(ctx context.Context) {
 	}
 }
 
-// gather makes a batch of what is queued. An entry that was left is not sent: a
-// renewal that comes too late would be of another receiver's lease, or of none.
+// gather builds a batch from the queued entries. It skips abandoned entries, because a
+// late renewal would apply to another receiver's lease, or to none.
 func (b *batcher) gather(first *entry) []*entry {
 	batch := make([]*entry, 0, maxBatch)
 	for e := first; ; {
-		if !e.left.Load() {
+		if !e.abandoned.Load() {
 			batch = append(batch, e)
 		}
 		if len(batch) == maxBatch {
@@ -83,11 +83,11 @@ func (b *batcher) send(ctx context.Context, batch []*entry) {
 		if f, ok := failed[strconv.Itoa(i)]; ok && err == nil {
 			result = f
 		}
-		e.result <- result // has room
+		e.result <- result // buffered
 	}
 }
 
-// do makes one change and returns what became of it.
+// do queues one change and waits for its result.
 func (b *batcher) do(ctx context.Context, handle string, seconds int32) error {
 	e := &entry{handle: handle, seconds: seconds, result: make(chan error, 1)}
 	select {
@@ -99,7 +99,7 @@ func (b *batcher) do(ctx context.Context, handle string, seconds int32) error {
 	case err := <-e.result:
 		return err
 	case <-ctx.Done():
-		e.left.Store(true)
+		e.abandoned.Store(true)
 		return ctx.Err()
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 )
 
-// While a call hangs, entries gather. Those that somebody still waits for are sent
-// in full batches, the others are not.
+// Entries queue up while a call hangs. Those that a caller still waits for are sent in full
+// batches, and abandoned ones are not sent.
 func TestBatcherLeavesOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

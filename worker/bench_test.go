@@ -15,9 +15,8 @@ import (
 	"sqsgate/worker"
 )
 
-// BenchmarkWorker has handlers that do nothing empty a queue of a gateway in the
-// same process. An operation is 1000 messages received, handled and deleted, in a
-// FIFO queue 10 of each group.
+// BenchmarkWorker drains a queue of an in-process gateway with no-op handlers. One operation
+// receives, handles and deletes 1000 messages; a FIFO queue has 10 per group.
 func BenchmarkWorker(b *testing.B) {
 	const each = 1000
 	for _, suffix := range []string{"", ".fifo"} {

@@ -5,19 +5,19 @@ import (
 	"slices"
 )
 
-// group is the messages of one FIFO group that are here, in order. Only the
+// group is the messages of one FIFO group that the Worker holds, in order. Only the
 // first may be in a handler.
 type group struct {
 	id   string
-	here []*delivery
+	held []*delivery
 }
 
-// hands is what is here. A head is a message that could be in a handler: of a
-// FIFO group the first, of a standard queue every one.
-type hands struct {
+// inventory tracks the messages that the Worker holds. A head is a message that is eligible
+// for a handler: the first of a FIFO group, or any message of a standard queue.
+type inventory struct {
 	ready    []*delivery // heads without a handler, in order of arrival
 	groups   map[string]*group
-	heads    int // with those that receives under way may bring
+	heads    int // includes the slots reserved by receives in flight
 	handlers int // running
 	active   int // in handlers or being settled
 	stopping bool
@@ -29,15 +29,14 @@ func (w *Worker) changedLocked() {
 	w.changed = make(chan struct{})
 }
 
-// reserve waits until there is room, and takes it for a receive of up to n
-// messages.
+// reserve waits for free capacity and reserves it for a receive of up to n messages.
 func (w *Worker) reserve(ctx context.Context) (n int, err error) {
 	for {
 		w.mu.Lock()
-		room, batch := w.roomLocked()
+		free, batch := w.capacityLocked()
 		changed := w.changed
-		if room > 0 {
-			n = min(room, batch)
+		if free > 0 {
+			n = min(free, batch)
 			w.heads += n
 		}
 		w.mu.Unlock()
@@ -52,36 +51,36 @@ func (w *Worker) reserve(ctx context.Context) (n int, err error) {
 	}
 }
 
-// roomLocked is how many heads there is room for, and how many messages a receive
-// may ask for. With messages kept ready, a receive waits until half of them are
-// used up, so that it brings several.
-func (w *Worker) roomLocked() (room, batch int) {
+// capacityLocked returns the free capacity in heads and the maximum size of one receive.
+// With prefetch, it reports no capacity until half of the prefetched messages are
+// consumed, so that a receive fetches several at once.
+func (w *Worker) capacityLocked() (free, batch int) {
 	q := w.state.Load()
-	counted := q.maxReceives > 0 && w.opts.Prefetch <= 0 // a receive is a try
+	counted := q.maxReceives > 0 && w.opts.Prefetch <= 0 // every receive counts towards maxReceiveCount
 	ready := w.opts.Prefetch
 	if ready == 0 && !counted {
 		ready = defaultPrefetch
 	}
 	ready = max(ready, 0)
-	room = w.opts.Concurrency + ready - w.heads
-	if room < max(ready/2, 1) {
+	free = w.opts.Concurrency + ready - w.heads
+	if free < max(ready/2, 1) {
 		return 0, 0
 	}
 	if counted && q.fifo {
-		return room, 1
+		return free, 1
 	}
-	return room, maxBatch
+	return free, maxBatch
 }
 
-// admit takes over what a receive has brought, and the room it had reserved. When
-// the Worker stops, it gives the messages back.
+// admit adds the messages of a receive and frees the capacity that it had reserved. If
+// the Worker is stopping, admit releases the messages instead.
 func (w *Worker) admit(ctx context.Context, list []*delivery, reserved int) {
 	fifo := w.state.Load().fifo
 	w.mu.Lock()
 	w.heads -= reserved
 	stopping := w.stopping
 	for _, d := range list {
-		w.background.Go(func() { w.keep(ctx, d) })
+		w.background.Go(func() { w.renewLoop(ctx, d) })
 		if stopping {
 			d.stage = gone
 			continue
@@ -92,7 +91,7 @@ func (w *Worker) admit(ctx context.Context, list []*delivery, reserved int) {
 	w.changedLocked()
 	w.mu.Unlock()
 	if stopping {
-		w.giveBack(ctx, list)
+		w.release(ctx, list)
 	}
 }
 
@@ -104,8 +103,8 @@ func (w *Worker) addLocked(d *delivery, fifo bool) {
 			w.groups[g.id] = g
 		}
 		d.group = g
-		g.here = append(g.here, d)
-		if len(g.here) > 1 {
+		g.held = append(g.held, d)
+		if len(g.held) > 1 {
 			return
 		}
 	}
@@ -113,7 +112,7 @@ func (w *Worker) addLocked(d *delivery, fifo bool) {
 	w.ready = append(w.ready, d)
 }
 
-// startLocked gives ready messages to handlers.
+// startLocked starts handlers for ready messages, up to Options.Concurrency.
 func (w *Worker) startLocked(ctx context.Context) {
 	for w.handlers < w.opts.Concurrency && len(w.ready) > 0 && !w.stopping {
 		d := w.ready[0]
@@ -129,7 +128,7 @@ func (w *Worker) startLocked(ctx context.Context) {
 	}
 }
 
-// returned notes that the handler of d has returned.
+// returned records that the handler of d has returned.
 func (w *Worker) returned(ctx context.Context, d *delivery) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -140,7 +139,7 @@ func (w *Worker) returned(ctx context.Context, d *delivery) {
 	w.startLocked(ctx)
 }
 
-// settled lets the next of d's group go on.
+// settled removes d, which unblocks the next message of its group.
 func (w *Worker) settled(ctx context.Context, d *delivery) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -148,18 +147,18 @@ func (w *Worker) settled(ctx context.Context, d *delivery) {
 	w.removeLocked(ctx, d)
 }
 
-// removeLocked forgets d. A head is followed by the next of its group.
+// removeLocked removes d. If d was the head of a group, the next message becomes the head.
 func (w *Worker) removeLocked(ctx context.Context, d *delivery) {
 	head := d.group == nil
 	if g := d.group; g != nil {
-		at := slices.Index(g.here, d)
-		g.here = slices.Delete(g.here, at, at+1)
+		at := slices.Index(g.held, d)
+		g.held = slices.Delete(g.held, at, at+1)
 		switch {
-		case len(g.here) == 0:
+		case len(g.held) == 0:
 			delete(w.groups, g.id)
 			head = true
 		case at == 0:
-			w.ready = append(w.ready, g.here[0])
+			w.ready = append(w.ready, g.held[0])
 		}
 	}
 	if d.stage == waiting {
@@ -175,42 +174,42 @@ func (w *Worker) removeLocked(ctx context.Context, d *delivery) {
 	w.changedLocked()
 }
 
-// followersLocked takes the messages behind d in its group that must not be
-// handled, because d is not done. It does so once: what comes later has been
-// delivered after d came back. So has what is here from the first message on that is
-// here twice: its lease may have ended a moment before that was noticed.
+// followersLocked removes and returns the messages after d in its group. They must not
+// be handled, because d was not deleted. It does this only once: messages that arrive
+// later were received after d became visible again. The same is true from the first
+// duplicate message ID on, because a lease can expire just before the Worker notices.
 func (w *Worker) followersLocked(d *delivery) []*delivery {
 	if d.group == nil || d.broken {
 		return nil
 	}
 	d.broken = true
-	here := d.group.here
-	first := slices.Index(here, d) + 1
+	held := d.group.held
+	first := slices.Index(held, d) + 1
 	end := first
-	for end < len(here) && !slices.ContainsFunc(here[:end], func(f *delivery) bool { return f.message.ID == here[end].message.ID }) {
+	for end < len(held) && !slices.ContainsFunc(held[:end], func(f *delivery) bool { return f.message.ID == held[end].message.ID }) {
 		end++
 	}
-	followers := slices.Clone(here[first:end])
+	followers := slices.Clone(held[first:end])
 	for _, f := range followers {
 		f.stage = gone
 	}
-	d.group.here = slices.Delete(here, first, end)
+	d.group.held = slices.Delete(held, first, end)
 	return followers
 }
 
-// halt ends the start of handlers and takes everything that waits for one.
+// halt stops starting handlers. It removes and returns all messages that wait for one.
 func (w *Worker) halt() (left []*delivery) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stopping = true
 	for _, g := range w.groups {
-		if head := g.here[0]; head.stage == running {
-			left = append(left, g.here[1:]...)
-			clear(g.here[1:])
-			g.here = g.here[:1]
+		if head := g.held[0]; head.stage == running {
+			left = append(left, g.held[1:]...)
+			clear(g.held[1:])
+			g.held = g.held[:1]
 			continue
 		}
-		left = append(left, g.here...)
+		left = append(left, g.held...)
 		w.heads--
 		delete(w.groups, g.id)
 	}
@@ -227,7 +226,7 @@ func (w *Worker) halt() (left []*delivery) {
 	return left
 }
 
-// cancelHandlers ends the contexts of all handlers.
+// cancelHandlers cancels the contexts of all running handlers.
 func (w *Worker) cancelHandlers() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -236,8 +235,8 @@ func (w *Worker) cancelHandlers() {
 	}
 }
 
-// idle waits until no handler runs and everything is settled, and tells how many
-// messages are not when ctx ends first.
+// idle waits until all handlers have returned and their messages are settled. If ctx
+// ends first, it returns the number of unsettled messages.
 func (w *Worker) idle(ctx context.Context) (left int) {
 	for {
 		w.mu.Lock()

@@ -1,67 +1,77 @@
-// Package worker runs a handler over the messages of an SQS queue: one of
-// sqsgate, of Amazon or of anything else that the AWS SDK for Go can talk to.
+// Package worker consumes an SQS queue: it receives messages, calls your handler for
+// each, extends visibility timeouts while handlers run, preserves FIFO order and shuts
+// down gracefully. It works with sqsgate, Amazon SQS and any other server that the AWS
+// SDK for Go v2 supports.
 //
-// A Worker receives, calls Options.Handler for each message and settles the
-// message by the Outcome the handler returns:
+//	w, err := worker.New(worker.Options{
+//		Client:   sqs.NewFromConfig(cfg),
+//		QueueURL: queueURL,
+//		Handler: func(ctx context.Context, m worker.Message) worker.Outcome {
+//			if err := process(ctx, m.Body); err != nil {
+//				return worker.RetryAfter(time.Minute)
+//			}
+//			return worker.Ack()
+//		},
+//	})
+//	if err != nil {
+//		return err
+//	}
+//	return w.Run(ctx) // blocks until ctx is cancelled
 //
-//	Ack         deletes the message
-//	Retry       makes it visible at once
-//	RetryAfter  makes it visible after a while, at most 12 hours after the receive
-//	Drop        deletes it, but at its last allowed receive in a queue with a
-//	            redrive policy makes it visible, so that the next receive moves it
-//	            to the dead-letter queue (see Drop)
-//	Unfinished  does nothing; the message comes back when its lease ends
+// # Outcomes
 //
-// A handler that panics counts as Unfinished: its message comes back, but not
-// before its lease has ended, so that a fault which lasts does not spin.
+// The [Outcome] that the handler returns determines how the message is settled:
+//
+//   - [Ack] deletes the message.
+//   - [Retry] makes it visible immediately.
+//   - [RetryAfter] makes it visible after a delay, at most 12 hours after the receive.
+//   - [Drop] deletes it, except on its last allowed receive in a queue with a redrive
+//     policy, when it goes to the dead-letter queue.
+//   - [Unfinished] leaves it in flight until its visibility timeout expires.
+//
+// A handler that panics counts as Unfinished, so a persistent bug does not cause a
+// tight retry loop.
 //
 // # Leases
 //
-// The visibility timeout of a message that is here, in a handler or waiting for
-// one, is renewed when half of it has passed. SQS ends every lease 12 hours after
-// the receive. When a lease is lost, because it has ended or because SQS refuses
-// to renew it, the handler's context is cancelled with the cause ErrLeaseLost.
-// To delete such a message, as Ack and Drop do, is still tried: a standard queue may
-// accept it.
+// The visibility timeout of a received message is its lease. The Worker renews the
+// lease when half of it has passed, both for messages in handlers and for prefetched
+// ones. SQS ends every lease 12 hours after the receive. If a lease expires or SQS
+// rejects its renewal, the handler's context is cancelled with the cause [ErrLeaseLost].
+// Ack and Drop still try to delete such a message, because a standard queue may accept
+// the delete.
 //
-// # Order
+// # Ordering
 //
-// Messages of a standard queue are handled side by side, up to
-// Options.Concurrency. In a FIFO queue this holds for message groups: of one
-// group, one message at a time, in order. The next is handled only when SQS has
-// confirmed that the one before is deleted. If that one is to come back instead,
-// or its lease was lost, or its delete failed for good, then all later ones of its
-// group that are here are given back unhandled: SQS delivers none of them before
-// it. A delete that fails without SQS having seen it makes the message come again
-// although it was handled, as everywhere in SQS, and before its successors.
+// Up to Options.Concurrency handlers run in parallel. In a FIFO queue, the messages of
+// one group are handled one at a time and in order: the next starts only after SQS has
+// confirmed the delete of the previous one. If a message is retried, loses its lease or
+// cannot be deleted, the Worker releases the later messages of its group unhandled, and
+// SQS redelivers the group in order. As always with SQS, a message whose delete did not
+// reach the server is delivered again although it was handled.
 //
-// Every receive counts, handled or not. So that no message runs out of its
-// allowed receives unhandled, a Worker takes from a queue with a redrive policy
-// only what it can start at once, and from a FIFO queue of that kind one message
-// at a time; otherwise it takes up to ten and keeps some ready
-// (Options.Prefetch).
+// # Prefetching
+//
+// By default a Worker receives up to ten messages per call and keeps some ready
+// (Options.Prefetch). Every receive counts towards maxReceiveCount, even if no handler
+// sees the message. So if the queue has a redrive policy, the Worker receives only as
+// many messages as it can start immediately, and from a FIFO queue only one per call.
 //
 // # Outages
 //
-// Receives and attributes are asked for again until SQS answers. A settlement is
-// tried as long as the lease lasts, at most for a minute, and five times at least;
-// then the message comes back, handled or not.
+// Receives and reads of the queue's attributes are retried with backoff until SQS
+// responds. A delete or visibility change is retried until the lease ends or a minute
+// has passed, and is attempted at least five times. If it still fails, the message is
+// redelivered.
 //
-// # Stopping
+// # Shutdown
 //
-// When its context ends, Run breaks off its receives, gives back what no handler
-// has begun, lets the handlers that run finish for Options.StopTimeout, then cancels
-// them, and settles as they say. A handler that ignores this too is left behind
-// with its message, which comes back; Run then returns ErrAbandoned. A Worker that
-// dies without all that loses nothing: what it held comes back when the leases
-// end. So does what SQS may have answered to a receive that was broken off; that
-// of a standard queue sqsgate makes visible at once.
+// When its context ends, [Worker.Run] cancels its receives, releases the messages that
+// no handler has started, and gives running handlers Options.StopTimeout to finish. Then
+// it cancels their contexts and applies the outcomes they return. If a handler ignores
+// the cancellation, Run returns [ErrAbandoned] and the message is redelivered.
 //
-// # Inside
-//
-// Run owns all goroutines: receivers, one that refreshes the queue's attributes,
-// 2-16 for each of the two batchers, one per message that keeps its lease, one
-// per running handler. One mutex guards what is here (dispatch.go) and is never
-// held over a call. Invariants: of a group only the first that is here is in a
-// handler; a lease is not renewed any more when its message is being settled.
+// A crash loses no messages: they are redelivered when their leases expire. The same
+// applies to messages in the response to a cancelled receive, although sqsgate makes
+// those of a standard queue visible immediately.
 package worker

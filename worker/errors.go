@@ -11,21 +11,21 @@ import (
 )
 
 var (
-	// ErrLeaseLost is the cause of a handler's context that ends because the
-	// message is no longer leased to this Worker; another receiver may have it.
-	ErrLeaseLost = errors.New("the lease of the message is lost")
-	// ErrStopping is the cause of a handler's context that ends because the Worker
-	// stops and StopTimeout has passed.
+	// ErrLeaseLost is the cancellation cause of a handler's context when the Worker has
+	// lost the message's lease. Another receiver may have received the message.
+	ErrLeaseLost = errors.New("message lease lost")
+	// ErrStopping is the cancellation cause of a handler's context when the Worker is
+	// stopping and Options.StopTimeout has passed.
 	ErrStopping = errors.New("the worker is stopping")
-	// ErrAbandoned is returned by Run when handlers did not return although their
-	// context had ended.
-	ErrAbandoned = errors.New("handlers were left behind")
-	// ErrClosed is returned by Run after Close, and by a second Run.
-	ErrClosed = errors.New("the worker is closed or runs already")
+	// ErrAbandoned is returned by Run when handlers did not return after their contexts
+	// were cancelled.
+	ErrAbandoned = errors.New("handlers did not return after cancellation")
+	// ErrClosed is returned by Run after Close, and by a second call of Run.
+	ErrClosed = errors.New("the worker is closed or already running")
 )
 
-// entryError is why one entry of a batch failed. A Sender's fault stays one when
-// the call is repeated.
+// entryError is the failure of one entry of a batch. If sender is set, the request was
+// at fault and a retry would fail too.
 type entryError struct {
 	code, text string
 	sender     bool
@@ -33,16 +33,16 @@ type entryError struct {
 
 func (e *entryError) Error() string { return fmt.Sprintf("%s: %s", e.code, e.text) }
 
-// ErrorCode makes the SDK's classification work on entries.
+// ErrorCode lets the SDK's error classification apply to batch entries.
 func (e *entryError) ErrorCode() string { return e.code }
 
 func failedEntry(f types.BatchResultErrorEntry) *entryError {
 	return &entryError{code: aws.ToString(f.Code), text: aws.ToString(f.Message), sender: f.SenderFault}
 }
 
-// refused reports whether SQS has understood the call and will not do it: the
-// receipt handle is not valid any more, the message is gone or not in flight.
-func refused(err error) bool {
+// rejected reports whether SQS rejected a batch entry: the receipt handle is no longer
+// valid, or the message is deleted or not in flight.
+func rejected(err error) bool {
 	var e *entryError
 	if !errors.As(err, &e) {
 		return false
@@ -54,17 +54,17 @@ func refused(err error) bool {
 	return e.sender && !throttled(err)
 }
 
-// final reports whether to repeat the call is in vain.
-func final(err error) bool {
-	if refused(err) {
+// permanent reports whether err is not worth retrying.
+func permanent(err error) bool {
+	if rejected(err) {
 		return true
 	}
-	var answer interface{ HTTPStatusCode() int }
-	if !errors.As(err, &answer) || throttled(err) {
+	var response interface{ HTTPStatusCode() int }
+	if !errors.As(err, &response) || throttled(err) {
 		return false
 	}
-	switch status := answer.HTTPStatusCode(); status {
-	case http.StatusRequestTimeout, http.StatusTooManyRequests: // also of a proxy, without a code of SQS
+	switch status := response.HTTPStatusCode(); status {
+	case http.StatusRequestTimeout, http.StatusTooManyRequests: // a proxy sends these without an SQS error code
 		return false
 	default:
 		return status >= http.StatusBadRequest && status < http.StatusInternalServerError

@@ -17,8 +17,8 @@ import (
 	"sqsgate/worker"
 )
 
-// A loop over a standard queue. In a program ctx comes from signal.NotifyContext:
-// then an interrupt stops the loop gracefully.
+// This example consumes a standard queue. In a real program, take ctx from
+// signal.NotifyContext so that an interrupt shuts the Worker down gracefully.
 func Example() {
 	client, url, done := exampleQueue("orders", "book", "pen")
 	defer done()
@@ -27,7 +27,7 @@ func Example() {
 
 	orders := make(chan string, 2)
 	w, err := worker.New(worker.Options{
-		Client:   client, // *sqs.Client, made with config.LoadDefaultConfig
+		Client:   client, // an *sqs.Client
 		QueueURL: url,
 		Handler: func(_ context.Context, m worker.Message) worker.Outcome {
 			orders <- m.Body
@@ -50,9 +50,9 @@ func Example() {
 	// Output: book pen
 }
 
-// Messages that a Topic API writer has compressed are decoded like all others. One
-// that can never be decoded is dropped. To have it in the dead-letter queue instead,
-// return Retry: after its last allowed receive it is there.
+// Decode decompresses a message from a Topic API writer. This handler drops messages
+// that can never be decoded. To move them to the dead-letter queue instead, return Retry
+// until they run out of receives.
 func ExampleMessage_Decode() {
 	client, url, done := exampleQueue("events", gzipped(`{"kind":"created","id":7}`))
 	defer done()
@@ -66,7 +66,7 @@ func ExampleMessage_Decode() {
 			if errors.Is(err, codec.ErrCorrupted) || errors.Is(err, codec.ErrTooLarge) {
 				return worker.Drop()
 			}
-			if err != nil { // an encoding this program does not know, yet
+			if err != nil { // an unknown encoding, which a later version may support
 				return worker.RetryAfter(10 * time.Minute)
 			}
 			var event struct{ Kind string }
@@ -88,8 +88,8 @@ func ExampleMessage_Decode() {
 	// Output: gzip created
 }
 
-// In a FIFO queue the messages of a group come one after the other. While one is
-// to be tried again, its successors wait; other groups do not.
+// In a FIFO queue the messages of a group are handled in order. While one waits for a
+// retry, the rest of its group waits too, but other groups continue.
 func Example_fifo() {
 	client, url, done := exampleQueue("account.fifo", "open", "deposit", "close")
 	defer done()

@@ -7,52 +7,52 @@ import (
 	"time"
 )
 
-// cutMargin is how much below the bound a visibility stays when SQS has refused
-// the exact one, beside the time the refusal took.
-const cutMargin = 2 * time.Second
+// capMargin is the safety margin below the 12-hour limit after SQS has rejected a
+// visibility timeout that reached it. The latency of the rejected call is added to it.
+const capMargin = 2 * time.Second
 
-var errExpired = errors.New("it has ended")
+var errExpired = errors.New("visibility timeout expired")
 
-// stage is where a delivery is. It only grows.
+// stage is the state of a delivery. It only moves forward.
 type stage int
 
 const (
-	waiting stage = iota // for a handler, or behind others of its group
+	waiting stage = iota // for a free handler, or for earlier messages of its group
 	running              // in a handler, or being settled
 	gone
 )
 
 // delivery is one received message until it is settled.
 type delivery struct {
-	message  Message
-	handle   string
-	asked    time.Time  // when the receive was sent; SQS counts from between
-	received time.Time  // this and when its answer was here
-	queue    queueState // as it was known when the receive was sent
+	message   Message
+	handle    string
+	requested time.Time  // when the receive request was sent
+	received  time.Time  // when its response arrived; SQS starts the lease between the two
+	queue     queueState // as known when the request was sent
 
-	ended chan struct{} // closed to end the renewals
-	kept  chan struct{} // closed when they have ended
-	end   time.Time     // of the lease; keep's until kept is closed
+	stopRenewing chan struct{} // closed to stop the renewals
+	renewalsDone chan struct{} // closed when the renewals have stopped
+	end          time.Time     // when the lease expires; owned by renewLoop until renewalsDone is closed
 
 	// Guarded by Worker.mu.
-	stage    stage
-	group    *group                  // nil on standard queues
-	broken   bool                    // its followers were given back
-	lost     bool                    // so is the lease
-	released bool                    // ended is closed
-	cancel   context.CancelCauseFunc // of the handler; nil before
+	stage           stage
+	group           *group                  // nil on standard queues
+	broken          bool                    // the later messages of its group were released
+	lost            bool                    // the lease is lost
+	renewalsStopped bool                    // stopRenewing is closed
+	cancel          context.CancelCauseFunc // cancels the handler; nil until it starts
 }
 
-// keep renews the lease of d until it is released or lost.
-func (w *Worker) keep(ctx context.Context, d *delivery) {
-	defer close(d.kept)
+// renewLoop renews the lease of d until stopRenewals is called or the lease is lost.
+func (w *Worker) renewLoop(ctx context.Context, d *delivery) {
+	defer close(d.renewalsDone)
 	visibility := d.queue.visibility
 	d.end = d.received.Add(visibility)
 	next := d.received.Add(visibility / 2)
 	for last := false; ; {
 		timer := time.NewTimer(time.Until(next))
 		select {
-		case <-d.ended:
+		case <-d.stopRenewing:
 			timer.Stop()
 			return
 		case <-ctx.Done():
@@ -69,22 +69,22 @@ func (w *Worker) keep(ctx context.Context, d *delivery) {
 			next = d.end
 			continue
 		}
-		until, cut, err := w.renew(ctx, d)
+		until, capped, err := w.renew(ctx, d)
 		switch {
 		case err == nil:
 			d.end, next = until, now.Add(visibility/2)
 		case ctx.Err() != nil:
 			return
-		case refused(err):
+		case rejected(err):
 			w.lose(ctx, d, err)
 			return
 		default:
-			w.log.LogAttrs(ctx, slog.LevelDebug, "a lease could not be renewed",
+			w.log.LogAttrs(ctx, slog.LevelDebug, "failed to renew lease",
 				slog.String("message_id", d.message.ID), slog.Any("error", err))
 			now = time.Now()
-			next = now.Add(max(d.end.Sub(now)/2, firstPause)) // ever more urgent
+			next = now.Add(max(d.end.Sub(now)/2, minBackoff)) // retry more often as expiry nears
 		}
-		if cut && err == nil {
+		if capped && err == nil {
 			w.log.LogAttrs(ctx, slog.LevelWarn, "the lease cannot be renewed beyond 12 hours after the receive",
 				slog.String("message_id", d.message.ID), slog.Time("received", d.received), slog.Time("lease_ends", d.end))
 			last = true
@@ -95,38 +95,38 @@ func (w *Worker) keep(ctx context.Context, d *delivery) {
 	}
 }
 
-// renew makes one renewal. What is not answered when the lease ends has come to
-// nothing: a standard queue accepts a renewal that is too late, without effect.
-func (w *Worker) renew(ctx context.Context, d *delivery) (until time.Time, cut bool, err error) {
+// renew renews the lease once. A renewal with no response before the lease expires has
+// failed, because a standard queue accepts a late renewal without applying it.
+func (w *Worker) renew(ctx context.Context, d *delivery) (until time.Time, capped bool, err error) {
 	ctx, cancel := context.WithDeadline(ctx, d.end)
 	defer cancel()
-	return w.hide(ctx, d, d.queue.visibility, d.end)
+	return w.extendVisibility(ctx, d, d.queue.visibility, d.end)
 }
 
-// hide makes d invisible for some time from now, cut to what remains of the 12
-// hours. It returns when the lease ends then, seen with caution. It makes no
-// call that would not bring the end beyond known.
-func (w *Worker) hide(ctx context.Context, d *delivery, want time.Duration, known time.Time) (until time.Time, cut bool, err error) {
+// extendVisibility sets the visibility timeout of d to want, capped at 12 hours after the receive.
+// It returns a conservative estimate of the new expiry, and whether the cap applied. It
+// skips the call if the new expiry would not be later than known.
+func (w *Worker) extendVisibility(ctx context.Context, d *delivery, want time.Duration, known time.Time) (until time.Time, capped bool, err error) {
 	now := time.Now()
 	seconds := ceilSeconds(want)
 	if left := floorSeconds(d.received.Add(maxLease).Sub(now)); seconds > left {
-		seconds, cut = left, true
+		seconds, capped = left, true
 	}
 	until = now.Add(time.Duration(seconds) * time.Second)
 	if !until.After(known) {
-		return known, cut, nil
+		return known, capped, nil
 	}
 	err = w.visible.do(ctx, d.handle, int32(seconds)) // at most 43200
-	if !refused(err) {
-		return until, cut, err
+	if !rejected(err) {
+		return until, capped, err
 	}
-	// SQS has counted from before the answer to the receive was here, up to when it
-	// got this call.
+	// SQS measures the 12 hours from before the receive response arrived until it got
+	// this call, so its limit can be lower than ours.
 	sent := now
 	now = time.Now()
-	safe := floorSeconds(d.asked.Add(maxLease - cutMargin - now.Sub(sent)).Sub(now))
+	safe := floorSeconds(d.requested.Add(maxLease - capMargin - now.Sub(sent)).Sub(now))
 	if seconds <= safe || safe == 0 {
-		return until, cut, err // the bound is not why, or nothing is left
+		return until, capped, err // the limit was not the cause, or no time is left
 	}
 	until = now.Add(time.Duration(safe) * time.Second)
 	if !until.After(known) {
@@ -147,19 +147,20 @@ func ceilSeconds(d time.Duration) int64 {
 // floorSeconds is d in whole seconds, not below 0.
 func floorSeconds(d time.Duration) int64 { return int64(max(d, 0) / time.Second) }
 
-// release ends the renewals of d and waits for the one under way, so that it
-// cannot undo what comes after it.
-func (w *Worker) release(d *delivery) {
+// stopRenewals stops renewing the lease of d. It waits for a renewal in flight, which could
+// otherwise undo the caller's next visibility change.
+func (w *Worker) stopRenewals(d *delivery) {
 	w.mu.Lock()
-	if !d.released {
-		d.released = true
-		close(d.ended)
+	if !d.renewalsStopped {
+		d.renewalsStopped = true
+		close(d.stopRenewing)
 	}
 	w.mu.Unlock()
-	<-d.kept
+	<-d.renewalsDone
 }
 
-// lose ends what is done with a message that is no longer ours.
+// lose handles a lost lease: it cancels the handler of d, or removes d if it has none,
+// and releases the later messages of its group.
 func (w *Worker) lose(ctx context.Context, d *delivery, why error) {
 	w.mu.Lock()
 	before := d.stage
@@ -169,9 +170,9 @@ func (w *Worker) lose(ctx context.Context, d *delivery, why error) {
 		return
 	}
 	w.metrics.lost.Inc()
-	w.log.LogAttrs(ctx, slog.LevelWarn, "the lease of a message is lost", slog.String("message_id", d.message.ID),
+	w.log.LogAttrs(ctx, slog.LevelWarn, "message lease lost", slog.String("message_id", d.message.ID),
 		slog.Bool("in_handler", before == running), slog.Any("error", why))
-	w.giveBack(ctx, followers)
+	w.release(ctx, followers)
 }
 
 func (w *Worker) loseLocked(ctx context.Context, d *delivery) (followers []*delivery) {

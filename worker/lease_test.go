@@ -21,8 +21,7 @@ func setAttributes(t testing.TB, client *sqs.Client, url string, attributes map[
 	must(t, err)
 }
 
-// While a handler runs, nobody else gets its message, nor those that wait for a
-// handler.
+// While a handler runs, no other receiver gets its message or the prefetched ones.
 func TestLeasesAreRenewed(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", map[string]string{"VisibilityTimeout": "10"})
@@ -52,13 +51,13 @@ func TestLeasesAreRenewed(t *testing.T) {
 	})
 }
 
-// quiet are options for hours of virtual time: while a handler runs, nothing is
-// received, and the attributes are hardly read again.
+// quiet returns options that keep hours of virtual time cheap: nothing is received while a
+// handler runs, and the attributes are rarely refreshed.
 func quiet(url string) worker.Options {
 	return worker.Options{QueueURL: url, Concurrency: 1, Prefetch: -1, Refresh: 24 * time.Hour}
 }
 
-// SQS ends a lease 12 hours after the receive; the handler is told.
+// SQS ends a lease 12 hours after the receive, which cancels the handler.
 func TestLeaseEndsAfterTwelveHours(t *testing.T) {
 	t.Parallel()
 	for _, visibility := range []time.Duration{0, 7 * time.Hour, 12 * time.Hour} {
@@ -92,7 +91,7 @@ func TestLeaseEndsAfterTwelveHours(t *testing.T) {
 				if got := r.log.count("the lease cannot be renewed beyond 12 hours"); got != 1 {
 					t.Errorf("%d warnings of the bound", got)
 				}
-				if got := r.log.count("the lease of a message is lost"); got != 1 {
+				if got := r.log.count("message lease lost"); got != 1 {
 					t.Errorf("%d warnings of the loss", got)
 				}
 			})
@@ -100,8 +99,8 @@ func TestLeaseEndsAfterTwelveHours(t *testing.T) {
 	}
 }
 
-// SQS refuses to renew the lease of a message that is gone: the handler is told at
-// the next renewal, also if that would have been cut to the 12 hours.
+// SQS rejects the renewal for a deleted message. That cancels the handler, even if the renewal
+// would have been capped at 12 hours.
 func TestRefusedRenewalCancels(t *testing.T) {
 	t.Parallel()
 	for _, visibility := range []time.Duration{30 * time.Second, 11 * time.Hour} {
@@ -133,7 +132,7 @@ func TestRefusedRenewalCancels(t *testing.T) {
 	}
 }
 
-// hanging is a client whose changes of visibility get no answer.
+// hanging is a client whose visibility changes get no response.
 type hanging struct{ worker.SQS }
 
 func (hanging) ChangeMessageVisibilityBatch(ctx context.Context, _ *sqs.ChangeMessageVisibilityBatchInput, _ ...func(*sqs.Options)) (*sqs.ChangeMessageVisibilityBatchOutput, error) {
@@ -141,7 +140,7 @@ func (hanging) ChangeMessageVisibilityBatch(ctx context.Context, _ *sqs.ChangeMe
 	return nil, ctx.Err()
 }
 
-// A renewal that gets no answer does not keep the handler from being told in time.
+// The handler is cancelled on time even if a renewal gets no response.
 func TestRenewalsThatHang(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", map[string]string{"VisibilityTimeout": "10"})
@@ -212,15 +211,15 @@ func (f *faulty) ChangeMessageVisibilityBatch(ctx context.Context, in *sqs.Chang
 	return f.Client.ChangeMessageVisibilityBatch(ctx, in, o...)
 }
 
-// calls tells what was called: deletes, and the numbers of receives and changes.
+// calls returns the deletes, and the numbers of receives and visibility changes.
 func (f *faulty) calls() (deletes int, receives, visibility []int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.deletes, slices.Clone(f.receives), slices.Clone(f.visibility)
 }
 
-// Renewals that fail are repeated while the lease lasts; then the handler is
-// cancelled, and whoever receives the message next finds it unharmed.
+// Failed renewals are retried until the lease expires. Then the handler is cancelled, and the
+// next receiver gets the message intact.
 func TestRenewalsThatFail(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -257,9 +256,8 @@ func TestRenewalsThatFail(t *testing.T) {
 	}
 }
 
-// The server counts from before the client has the answer: when it finds the rest
-// of the 12 hours too long, a little less is asked for. What it refuses although
-// much is left is not asked for again.
+// The server starts the 12 hours before the client has the response. If it rejects the remaining
+// time as too long, the Worker requests slightly less. A rejection far from the limit is not retried.
 func TestBoundOfTheServersClock(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -299,7 +297,7 @@ func TestBoundOfTheServersClock(t *testing.T) {
 					t.Errorf("asked for %s, want %s", got, test.asked)
 				}
 				s.expect(url, "0", "1")
-				if got := r.log.count("could not be settled"); got != test.failed {
+				if got := r.log.count("failed to settle"); got != test.failed {
 					t.Errorf("%d failures", got)
 				}
 			})

@@ -10,37 +10,37 @@ import (
 	"sqsgate/codec"
 )
 
-// bodyEncoding is the attribute of messages whose body is not the text that was
-// sent: compressed or binary data of Topic API writers.
+// bodyEncoding is the system attribute that marks a base64 body: compressed or binary
+// data from a Topic API writer.
 const bodyEncoding = "BodyEncoding"
 
-// Message is what a handler gets. What the queue did not tell is zero.
+// Message is a received message. Fields that the server did not return are zero.
 type Message struct {
 	ID   string
-	Body string // as received; Decode gives what it stands for
-	// BodyEncoding says how Body stands for the bytes that were written: "" for a
-	// text as it is, else base64, gzip, zstd, lzop, lz4 or a name of one's own.
+	Body string // as received; Decode returns the original bytes
+	// BodyEncoding is "" if Body is plain text. Otherwise it is base64, gzip, zstd,
+	// lzop, lz4 or the name of a custom codec.
 	BodyEncoding string
 
 	GroupID         string
 	DeduplicationID string
-	SequenceNumber  string // FIFO: grows within a group
+	SequenceNumber  string // FIFO only; increases within a group
 	SenderID        string
 
-	ReceiveCount  int // this receive included
+	ReceiveCount  int // includes this receive
 	Sent          time.Time
 	FirstReceived time.Time
 	Received      time.Time // by this Worker
 
 	Attributes       map[string]types.MessageAttributeValue
-	SystemAttributes map[string]string // as received, with what has fields above
+	SystemAttributes map[string]string // all of them, including those parsed into the fields above
 
 	decode func(body, encoding string) ([]byte, error)
 }
 
-// Decode gives the bytes that were written to the queue: Body itself, or what it
-// stands for by BodyEncoding. The default decoder has a limit and names the
-// encoding in its errors.
+// Decode returns the bytes that were written to the queue, decoding Body according to
+// BodyEncoding. It uses Options.Decode; see [codec.Decode] for the default size limit
+// and errors.
 func (m Message) Decode() ([]byte, error) {
 	if m.decode != nil {
 		return m.decode(m.Body, m.BodyEncoding)
@@ -65,12 +65,12 @@ func newMessage(raw types.Message, received time.Time, decode func(string, strin
 		SystemAttributes: system,
 		decode:           decode,
 	}
-	// A count that is no number is as good as none.
+	// An invalid count is treated as absent.
 	m.ReceiveCount, _ = strconv.Atoi(system[string(types.MessageSystemAttributeNameApproximateReceiveCount)])
 	return m
 }
 
-// millis reads a time in milliseconds since 1970.
+// millis parses a Unix time in milliseconds.
 func millis(text string) time.Time {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {

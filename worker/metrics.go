@@ -8,13 +8,13 @@ import (
 )
 
 type metrics struct {
-	outcomes  *prometheus.CounterVec
-	panics    prometheus.Counter
-	failed    prometheus.Counter
-	givenBack prometheus.Counter
-	lost      prometheus.Counter
-	handlers  prometheus.Gauge
-	queue     string
+	outcomes *prometheus.CounterVec
+	panics   prometheus.Counter
+	failed   prometheus.Counter
+	released prometheus.Counter
+	lost     prometheus.Counter
+	handlers prometheus.Gauge
+	queue    string
 }
 
 func (m *metrics) settled(k kind) { m.outcomes.WithLabelValues(m.queue, k.String()).Inc() }
@@ -28,20 +28,20 @@ func newMetrics(r prometheus.Registerer, queue string) (*metrics, error) {
 		errs = append(errs, err)
 		return v
 	}
-	m.outcomes = counters("sqsgate_worker_messages_total", "Messages handled, by what the handler wanted to become of them.", "outcome")
+	m.outcomes = counters("sqsgate_worker_messages_total", "Messages handled, by the outcome that the handler returned.", "outcome")
 	m.panics = counters("sqsgate_worker_panics_total", "Handlers that panicked.").WithLabelValues(queue)
-	m.failed = counters("sqsgate_worker_failed_settlements_total", "Messages that could not be settled as the handler wanted.").WithLabelValues(queue)
-	m.givenBack = counters("sqsgate_worker_given_back_total", "Messages given back without having been handled.").WithLabelValues(queue)
-	m.lost = counters("sqsgate_worker_leases_lost_total", "Messages whose lease ended before they were settled.").WithLabelValues(queue)
+	m.failed = counters("sqsgate_worker_failed_settlements_total", "Messages whose delete or visibility change failed after the handler returned.").WithLabelValues(queue)
+	m.released = counters("sqsgate_worker_given_back_total", "Messages released without being handled.").WithLabelValues(queue)
+	m.lost = counters("sqsgate_worker_leases_lost_total", "Messages whose lease expired or was rejected before they were settled.").WithLabelValues(queue)
 	handlers, err := register(r, prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "sqsgate_worker_handlers", Help: "Handlers that run.",
+		Name: "sqsgate_worker_handlers", Help: "Handlers currently running.",
 	}, []string{"queue"}))
 	m.handlers = handlers.WithLabelValues(queue)
 	return m, errors.Join(append(errs, err)...)
 }
 
-// register returns the collector that counts: c, or the one of its name that is
-// registered already.
+// register registers c and returns it, or returns the identical collector that is
+// already registered.
 func register[C prometheus.Collector](r prometheus.Registerer, c C) (C, error) {
 	if r == nil {
 		return c, nil

@@ -20,15 +20,15 @@ const (
 	defaultRefresh     = time.Minute
 
 	maxConcurrency = 10_000
-	// maxLease is how long after its receive SQS hides a message at most.
+	// maxLease is the longest that SQS keeps a message in flight after a receive.
 	maxLease = 12 * time.Hour
 	maxWait  = 20 * time.Second
-	// maxBatch is SQS's bound of messages per receive and entries per batch.
+	// maxBatch is the SQS limit on messages per receive and entries per batch.
 	maxBatch = 10
 )
 
-// Handler works on one message and says what is to become of it. ctx ends when
-// the lease is lost or the Worker stops; context.Cause tells which.
+// Handler processes one message and returns its outcome. ctx is cancelled when the lease
+// is lost or the Worker stops; context.Cause returns [ErrLeaseLost] or [ErrStopping].
 type Handler func(ctx context.Context, m Message) Outcome
 
 // Options are the settings of a Worker. Client, QueueURL and Handler are
@@ -38,35 +38,35 @@ type Options struct {
 	QueueURL string
 	Handler  Handler
 
-	// Concurrency is how many handlers run at once, 1-10000; 0 is 10. In a FIFO
-	// queue they are of as many message groups.
+	// Concurrency is the maximum number of handlers running at once, from 1 to 10000.
+	// The default is 10. In a FIFO queue each of them handles a different message group.
 	Concurrency int
-	// Prefetch is how many messages (FIFO: message groups) are kept ready beyond
-	// those in handlers. 0 is 10, or none if the queue has a redrive policy;
-	// negative is none.
+	// Prefetch is the number of messages (FIFO: message groups) kept ready in addition
+	// to those in handlers. The default is 10, or none if the queue has a redrive
+	// policy. A negative value disables prefetching.
 	Prefetch int
-	// Receivers is how many ReceiveMessage calls wait at once; 0 is 1, or up to 4
-	// where messages are taken one at a time.
+	// Receivers is the number of concurrent ReceiveMessage calls. The default is 1, or
+	// up to 4 for a FIFO queue with a redrive policy, where each call fetches one message.
 	Receivers int
-	// Visibility is the visibility timeout of a receive and of each renewal, whole
-	// seconds, 1 s - 12 h. 0 is the queue's, or 30 s if that is 0.
+	// Visibility is the visibility timeout of each receive and renewal, in whole seconds
+	// from 1 s to 12 h. The default is the queue's timeout, or 30 s if that is 0.
 	Visibility time.Duration
-	// Wait is how long a receive waits for messages, whole seconds, 1-20 s; 0 is
-	// 20 s.
+	// Wait is the long polling time, in whole seconds from 1 s to 20 s. The default is 20 s.
 	Wait time.Duration
-	// StopTimeout is how long handlers may go on after Run was told to stop. 0 is
-	// 30 s; negative cancels them at once. After 12 h, when every lease has ended,
-	// they are cancelled anyway.
+	// StopTimeout is how long running handlers may continue after shutdown begins. The
+	// default is 30 s, and a negative value cancels them immediately. It is capped at
+	// 12 h, when every lease has expired.
 	StopTimeout time.Duration
-	// Refresh is how often the queue's attributes are read again; 0 is 1 minute.
+	// Refresh is the interval between reads of the queue's attributes. The default is
+	// 1 minute.
 	Refresh time.Duration
-	// Decode gives the bytes behind a body with a BodyEncoding, for
-	// Message.Decode. nil is a codec.Decoder with its defaults; the method Decode
-	// of another one brings other limits and codecs of one's own.
+	// Decode implements [Message.Decode]. The default is a [codec.Decoder] with default
+	// options. For another size limit or custom codecs, pass the Decode method of your
+	// own Decoder.
 	Decode func(body, encoding string) ([]byte, error)
 
-	Logger     *slog.Logger          // nil discards
-	Registerer prometheus.Registerer // nil keeps no metrics
+	Logger     *slog.Logger          // nil disables logging
+	Registerer prometheus.Registerer // nil disables metrics
 }
 
 func (o Options) withDefaults() Options {
@@ -81,21 +81,21 @@ func (o Options) withDefaults() Options {
 func (o Options) validate() error {
 	switch {
 	case o.Client == nil:
-		return errors.New("worker: no Client")
+		return errors.New("worker: Client is required")
 	case o.QueueURL == "":
-		return errors.New("worker: no QueueURL")
+		return errors.New("worker: QueueURL is required")
 	case o.Handler == nil:
-		return errors.New("worker: no Handler")
+		return errors.New("worker: Handler is required")
 	case o.Concurrency < 1 || o.Concurrency > maxConcurrency:
-		return fmt.Errorf("worker: Concurrency %d is not within 1 and %d", o.Concurrency, maxConcurrency)
+		return fmt.Errorf("worker: Concurrency %d must be between 1 and %d", o.Concurrency, maxConcurrency)
 	case o.Prefetch > maxConcurrency:
-		return fmt.Errorf("worker: Prefetch %d is above %d", o.Prefetch, maxConcurrency)
+		return fmt.Errorf("worker: Prefetch %d must be at most %d", o.Prefetch, maxConcurrency)
 	case o.Receivers < 0 || o.Receivers > o.Concurrency:
-		return fmt.Errorf("worker: Receivers %d is not within 0 and Concurrency, %d", o.Receivers, o.Concurrency)
+		return fmt.Errorf("worker: Receivers %d must be between 0 and Concurrency (%d)", o.Receivers, o.Concurrency)
 	case o.Visibility != 0 && (o.Visibility < time.Second || o.Visibility > maxLease || o.Visibility%time.Second != 0):
-		return fmt.Errorf("worker: Visibility %s is not whole seconds, 1 s to 12 h", o.Visibility)
+		return fmt.Errorf("worker: Visibility %s must be whole seconds between 1 s and 12 h", o.Visibility)
 	case o.Wait < time.Second || o.Wait > maxWait || o.Wait%time.Second != 0:
-		return fmt.Errorf("worker: Wait %s is not whole seconds, 1 s to 20 s", o.Wait)
+		return fmt.Errorf("worker: Wait %s must be whole seconds between 1 s and 20 s", o.Wait)
 	case o.Refresh < 0:
 		return fmt.Errorf("worker: Refresh %s is negative", o.Refresh)
 	}

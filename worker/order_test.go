@@ -15,8 +15,8 @@ import (
 	"sqsgate/worker"
 )
 
-// order checks what handlers of a FIFO queue see: of a group one message at a
-// time, and none before all earlier ones are done.
+// order checks that the handlers of a FIFO queue see one message per group at a time, and none
+// before all earlier ones are done.
 type order struct {
 	t      testing.TB
 	mu     sync.Mutex
@@ -71,7 +71,7 @@ func (o *order) done() (n int) {
 	return n
 }
 
-// Two Workers share a FIFO queue whose handlers often want their message again.
+// Two Workers share a FIFO queue, and their handlers often return Retry.
 func TestOrderUnderRetries(t *testing.T) {
 	t.Parallel()
 	for name, attributes := range map[string]map[string]string{"plain": nil, "redrive": redrive("dead.fifo", 1000)} {
@@ -141,8 +141,8 @@ func TestOrderUnderRetries(t *testing.T) {
 	}
 }
 
-// Messages behind one that fails are not tried, so their receives must not be
-// used up: only the poison message reaches the dead-letter queue.
+// Messages after a failing one are not handled, so their receives must not be used up. Only the
+// poison message reaches the dead-letter queue.
 func TestPoisonTakesNobodyWithIt(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		dead := s.create("dead.fifo", nil)
@@ -171,8 +171,8 @@ func TestPoisonTakesNobodyWithIt(t *testing.T) {
 	})
 }
 
-// After the delete of a message has failed, the message comes again before its
-// successors do, also those that were here already.
+// After a failed delete, the message is redelivered before its successors, including those that
+// the Worker already held.
 func TestFailedDeleteKeepsOrder(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", nil)
@@ -198,7 +198,7 @@ func TestFailedDeleteKeepsOrder(t *testing.T) {
 			t.Errorf("handled %s while nothing could be deleted", got)
 		}
 		s.pass(30 * time.Second) // the leases have ended
-		if got := r.log.count("could not be settled"); got != 2 {
+		if got := r.log.count("failed to settle"); got != 2 {
 			t.Errorf("%d failures", got)
 		}
 		mu.Lock()
@@ -213,8 +213,8 @@ func TestFailedDeleteKeepsOrder(t *testing.T) {
 	})
 }
 
-// A group whose head has lost its lease starts again there, and not while the
-// old handler is still at it.
+// A group whose head has lost its lease restarts at that message, but only after the old handler
+// has returned.
 func TestLostHeadKeepsOrder(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", nil)
@@ -247,7 +247,7 @@ func TestLostHeadKeepsOrder(t *testing.T) {
 	})
 }
 
-// Messages of a standard queue go side by side, also those of one group.
+// Messages of a standard queue are handled in parallel, even within one group.
 func TestStandardQueuesAreParallel(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", nil)

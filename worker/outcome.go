@@ -2,8 +2,7 @@ package worker
 
 import "time"
 
-// Outcome is what a handler wants to become of its message. The zero Outcome is
-// Unfinished.
+// Outcome tells the Worker how to settle a message. The zero value is [Unfinished].
 type Outcome struct {
 	kind  kind
 	after time.Duration
@@ -34,7 +33,7 @@ func (k kind) String() string {
 	return "unfinished"
 }
 
-// String names the outcome, with its delay if it has one.
+// String returns the name of the outcome, followed by its delay if it has one.
 func (o Outcome) String() string {
 	if o.kind == kindRetryAfter {
 		return o.kind.String() + " " + o.after.String()
@@ -42,15 +41,15 @@ func (o Outcome) String() string {
 	return o.kind.String()
 }
 
-// Ack says that the message is done: it is deleted.
+// Ack deletes the message.
 func Ack() Outcome { return Outcome{kind: kindAck} }
 
-// Retry gives the message back: it is visible at once (visibility timeout 0).
+// Retry makes the message visible immediately, by setting its visibility timeout to 0.
 func Retry() Outcome { return Outcome{kind: kindRetry} }
 
-// RetryAfter gives the message back after d, rounded up to whole seconds. SQS
-// hides no message for longer than 12 hours after its receive, so d is cut to
-// what remains of them, which is logged. A d of zero or less is Retry.
+// RetryAfter makes the message visible after d, rounded up to whole seconds. SQS keeps a
+// message in flight for at most 12 hours after the receive, so a longer delay is
+// shortened and a warning is logged. If d is zero or negative, it is the same as [Retry].
 func RetryAfter(d time.Duration) Outcome {
 	if d <= 0 {
 		return Retry()
@@ -58,19 +57,18 @@ func RetryAfter(d time.Duration) Outcome {
 	return Outcome{kind: kindRetryAfter, after: d}
 }
 
-// Drop says that no further try will help. The message is deleted; but if the
-// queue has a redrive policy and this was the message's last allowed receive
-// (ApproximateReceiveCount has reached maxReceiveCount), it is made visible, and
-// the next receive moves it to the dead-letter queue. With a maxReceiveCount of 1
-// this holds for every message; otherwise Retry is the way there.
+// Drop discards a message that no retry can help. The message is deleted, unless the
+// queue has a redrive policy and ApproximateReceiveCount has reached maxReceiveCount. In
+// that case it is made visible, and the next receive moves it to the dead-letter queue.
+// To dead-letter every failed message, set maxReceiveCount to 1 or return [Retry].
 //
-// A message that was received although its count was above maxReceiveCount is
-// deleted, with a warning: the queue does not move it. Its dead-letter queue may be
-// gone; or it lies in a dead-letter queue with a policy of its own, where the count
-// goes on from the source and does not tell the last receive. A policy that was
-// changed is seen after Options.Refresh at the latest.
+// If the receive count is already above maxReceiveCount, the queue is evidently not
+// moving the message, so Drop deletes it and logs a warning. This happens when the
+// dead-letter queue no longer exists, and in a dead-letter queue with its own redrive
+// policy, where the count continues from the source queue. A change of the policy takes
+// effect within Options.Refresh.
 func Drop() Outcome { return Outcome{kind: kindDrop} }
 
-// Unfinished says that the handler has come to no end. SQS is not told anything:
-// the lease ends by itself and the message comes back.
+// Unfinished leaves the message in flight until its visibility timeout expires. The
+// Worker stops renewing the lease and makes no call to SQS.
 func Unfinished() Outcome { return Outcome{kind: kindUnfinished} }

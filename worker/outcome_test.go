@@ -12,7 +12,7 @@ import (
 	"sqsgate/worker"
 )
 
-// When does a message come back after each outcome of its first receive?
+// Each outcome redelivers the message at the expected time, or never.
 func TestOutcomes(t *testing.T) {
 	t.Parallel()
 	const never = time.Duration(-1)
@@ -65,7 +65,7 @@ func TestOutcomes(t *testing.T) {
 						t.Errorf("came back with receive count %d", notes[1].count)
 					}
 				}
-				if got := r.log.count("a retry is cut"); got != 0 {
+				if got := r.log.count("retry delay shortened"); got != 0 {
 					t.Errorf("%d warnings of a cut", got)
 				}
 				if err := r.end(); err != nil {
@@ -80,8 +80,7 @@ func after(d time.Duration) func() worker.Outcome {
 	return func() worker.Outcome { return worker.RetryAfter(d) }
 }
 
-// No retry is later than 12 hours after the receive; these count from there, not
-// from the outcome.
+// A retry is at most 12 hours after the receive, not after the outcome.
 func TestRetryAfterIsCut(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ takes, after time.Duration }{
@@ -106,7 +105,7 @@ func TestRetryAfterIsCut(t *testing.T) {
 				r := s.run(o)
 				<-started
 				must(t, r.end()) // nobody receives while the hours pass
-				if got := r.log.count("level=WARN msg=\"a retry is cut to what remains of 12 hours"); got != 1 {
+				if got := r.log.count("level=WARN msg=\"retry delay shortened to end 12 hours"); got != 1 {
 					t.Errorf("%d warnings", got)
 				}
 				s.pass(12*time.Hour - 5*time.Second - time.Since(begin))
@@ -118,8 +117,8 @@ func TestRetryAfterIsCut(t *testing.T) {
 	}
 }
 
-// A message that is dropped at its last allowed receive is in the dead-letter
-// queue, once; one that is dropped before is nowhere.
+// A message dropped on its last allowed receive reaches the dead-letter queue once. One dropped
+// earlier is deleted.
 func TestDropAtTheLastReceive(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
@@ -155,7 +154,7 @@ func TestDropAtTheLastReceive(t *testing.T) {
 	}
 }
 
-// A policy that comes while the Worker runs is seen, and so is its end.
+// A running Worker notices when a redrive policy is added or removed.
 func TestPolicyIsReadAgain(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		dead := s.create("dead", nil)
@@ -180,9 +179,8 @@ func TestPolicyIsReadAgain(t *testing.T) {
 	})
 }
 
-// A message that is dropped is not returned for ever when its queue does not move
-// it: without the dead-letter queue, or in one whose receive count goes on from the
-// source.
+// A dropped message is not released forever if its queue does not move it: because the dead-letter
+// queue is missing, or because its receive count continues from a source queue.
 func TestDropWhereNothingMoves(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
@@ -207,8 +205,8 @@ func TestDropWhereNothingMoves(t *testing.T) {
 	}
 }
 
-// dropAll sends a message, has a Worker drop it whenever it comes at url, at its
-// first receive aside, and checks how often that was.
+// dropAll sends a message, has a Worker drop it on every delivery from url except its first
+// receive, and checks the number of deliveries.
 func (s *stack) dropAll(url, suffix string, want int, sendTo ...string) {
 	s.t.Helper()
 	for _, to := range append(sendTo, url)[:1] {
@@ -233,7 +231,7 @@ func (s *stack) dropAll(url, suffix string, want int, sendTo ...string) {
 	if got := len(seen.all()); got != want {
 		s.t.Errorf("handled %d times, want %d", got, want)
 	}
-	if got := r.log.count("level=WARN msg=\"a dropped message is deleted, since its queue does not move it"); got != 1 {
+	if got := r.log.count("level=WARN msg=\"deleting dropped message because the queue does not move it"); got != 1 {
 		s.t.Errorf("%d warnings", got)
 	}
 }

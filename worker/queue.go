@@ -15,26 +15,25 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// fallbackVisibility is for queues whose own timeout is 0: without a lease there
-// is no order and no end of doubles.
+// fallbackVisibility replaces a queue's visibility timeout of 0, which would break
+// ordering and cause endless duplicates.
 const fallbackVisibility = 30 * time.Second
 
-// errAttributes says that the queue's attributes mean nothing to us.
-var errAttributes = errors.New("unreadable queue attribute")
+// errAttributes reports a queue attribute that cannot be parsed.
+var errAttributes = errors.New("invalid queue attribute")
 
-// queueState is what the Worker knows of its queue.
+// queueState holds the queue attributes that the Worker uses.
 type queueState struct {
 	fifo        bool
 	visibility  time.Duration
 	maxReceives int // 0 = no redrive policy
 }
 
-// lastReceive reports whether a message with this receive count goes to the
-// dead-letter queue when it is received once more. before is what was known of
-// the queue when this receive was sent: a message that came although it was
-// beyond maxReceiveCount already is one that the queue does not move, because the
-// dead-letter queue is gone or refuses it, or because in a dead-letter queue with
-// a policy of its own the count goes on from the source.
+// lastReceive reports whether the next receive moves a message with this receive count
+// to the dead-letter queue. before is the queue's state when the message was requested.
+// If the count was already above maxReceiveCount then, the queue does not move the
+// message: the dead-letter queue is missing or rejects it, or this is a dead-letter queue
+// with its own policy, where the count continues from the source queue.
 func (q queueState) lastReceive(count int, before queueState) bool {
 	return q.maxReceives > 0 && count >= q.maxReceives && !before.beyond(count)
 }
@@ -43,7 +42,7 @@ func (q queueState) lastReceive(count int, before queueState) bool {
 // instead of received.
 func (q queueState) beyond(count int) bool { return q.maxReceives > 0 && count > q.maxReceives }
 
-// attributes asks SQS.
+// attributes fetches the queue's attributes.
 func (w *Worker) attributes(ctx context.Context) (queueState, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -72,8 +71,8 @@ func readAttributes(o Options, values map[string]string) (queueState, error) {
 		q.visibility = fallbackVisibility
 	}
 	if text := values[string(types.QueueAttributeNameRedrivePolicy)]; text != "" {
-		// json.Number takes a number and, as AWS does, a number in quotes.
-		var policy *struct { // nil: YDB answers null where there is none
+		// json.Number accepts a number with or without quotes, as AWS does.
+		var policy *struct { // YDB returns null if there is no policy
 			MaxReceiveCount json.Number `json:"maxReceiveCount"`
 		}
 		err := json.Unmarshal([]byte(text), &policy)
@@ -92,9 +91,9 @@ func readAttributes(o Options, values map[string]string) (queueState, error) {
 	return q, nil
 }
 
-// learn reads the attributes for the first time. It goes on trying while the
-// queue is out of reach; an answer that says no is returned.
-func (w *Worker) learn(ctx context.Context) error {
+// loadAttributes fetches the attributes at startup. It retries while the queue is unreachable and
+// returns permanent errors.
+func (w *Worker) loadAttributes(ctx context.Context) error {
 	var pause backoff
 	for {
 		q, err := w.attributes(ctx)
@@ -104,18 +103,18 @@ func (w *Worker) learn(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case final(err) || errors.Is(err, errAttributes):
+		case permanent(err) || errors.Is(err, errAttributes):
 			return err
 		}
-		w.log.LogAttrs(ctx, slog.LevelWarn, "the queue is out of reach", slog.Any("error", err))
+		w.log.LogAttrs(ctx, slog.LevelWarn, "queue is unreachable; retrying", slog.Any("error", err))
 		if err := pause.wait(ctx); err != nil {
 			return err
 		}
 	}
 }
 
-// refresh reads the attributes again and again. Only a queue that is gone ends
-// it; otherwise what was known last holds.
+// refresh fetches the attributes periodically. It fails only if the queue no longer
+// exists; after other errors the last known attributes stay in use.
 func (w *Worker) refresh(ctx context.Context) error {
 	ticker := time.NewTicker(w.opts.Refresh)
 	defer ticker.Stop()
@@ -135,7 +134,7 @@ func (w *Worker) refresh(ctx context.Context) error {
 		case queueGone(err):
 			return err
 		default:
-			w.log.LogAttrs(ctx, slog.LevelWarn, "the queue's attributes could not be read again", slog.Any("error", err))
+			w.log.LogAttrs(ctx, slog.LevelWarn, "failed to refresh queue attributes", slog.Any("error", err))
 		}
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// emptyPause is waited after an empty answer that came before its time, as from
-// a server that is about to stop.
-const emptyPause = 250 * time.Millisecond
+// emptyDelay is the delay after an empty response that arrived well before the long
+// polling time ended, as it does from a server that is shutting down.
+const emptyDelay = 250 * time.Millisecond
 
-// receive takes messages until ctx ends; calls is the context of what becomes of
-// them. An error is one that ends the Worker.
+// receive polls for messages until ctx ends. calls is the context for handling and
+// settling them. An error stops the Worker.
 func (w *Worker) receive(ctx, calls context.Context) error {
 	var pause backoff
 	attempt := rand.Text()
@@ -26,8 +26,8 @@ func (w *Worker) receive(ctx, calls context.Context) error {
 		if err != nil {
 			return nil // stopped
 		}
-		asked := time.Now()
-		list, err := w.poll(ctx, n, attempt, asked)
+		requested := time.Now()
+		list, err := w.poll(ctx, n, attempt, requested)
 		w.admit(calls, list, n)
 		if ctx.Err() != nil {
 			return nil
@@ -36,25 +36,25 @@ func (w *Worker) receive(ctx, calls context.Context) error {
 			if queueGone(err) {
 				return fmt.Errorf("receiving from %s: %w", w.queue, err)
 			}
-			w.log.LogAttrs(ctx, slog.LevelWarn, "messages could not be received", slog.Any("error", err))
+			w.log.LogAttrs(ctx, slog.LevelWarn, "failed to receive messages", slog.Any("error", err))
 			_ = pause.wait(ctx) // the next reserve sees that ctx has ended
 			continue
 		}
 		pause = backoff{}
 		attempt = rand.Text()
-		if len(list) == 0 && time.Since(asked) < w.opts.Wait/2 {
-			_ = sleep(ctx, emptyPause) // as above
+		if len(list) == 0 && time.Since(requested) < w.opts.Wait/2 {
+			_ = sleep(ctx, emptyDelay) // as above
 		}
 	}
 }
 
-// poll makes one receive. A FIFO queue that is asked again with the same attempt,
-// because the answer was lost, gives the same messages.
-func (w *Worker) poll(ctx context.Context, most int, attempt string, asked time.Time) ([]*delivery, error) {
+// poll calls ReceiveMessage once. If the response is lost, a FIFO queue returns the same
+// messages to a retry with the same attempt ID.
+func (w *Worker) poll(ctx context.Context, limit int, attempt string, requested time.Time) ([]*delivery, error) {
 	q := w.state.Load()
 	in := &sqs.ReceiveMessageInput{
 		QueueUrl:                    &w.opts.QueueURL,
-		MaxNumberOfMessages:         int32(most), // 1-10
+		MaxNumberOfMessages:         int32(limit), // 1-10
 		WaitTimeSeconds:             int32(w.opts.Wait / time.Second),
 		VisibilityTimeout:           int32(q.visibility / time.Second),
 		MessageAttributeNames:       []string{"All"},
@@ -73,13 +73,13 @@ func (w *Worker) poll(ctx context.Context, most int, attempt string, asked time.
 	list := make([]*delivery, len(out.Messages))
 	for i, m := range out.Messages {
 		list[i] = &delivery{
-			message:  newMessage(m, received, w.opts.Decode),
-			handle:   aws.ToString(m.ReceiptHandle),
-			asked:    asked,
-			received: received,
-			queue:    *q,
-			ended:    make(chan struct{}),
-			kept:     make(chan struct{}),
+			message:      newMessage(m, received, w.opts.Decode),
+			handle:       aws.ToString(m.ReceiptHandle),
+			requested:    requested,
+			received:     received,
+			queue:        *q,
+			stopRenewing: make(chan struct{}),
+			renewalsDone: make(chan struct{}),
 		}
 	}
 	return list, nil

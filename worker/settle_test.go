@@ -15,8 +15,7 @@ import (
 	"sqsgate/worker"
 )
 
-// Of a batch, entries that fail are tried again, those that are refused are not,
-// and the others are not touched by it.
+// Failed entries of a batch are retried, rejected ones are not, and the others are unaffected.
 func TestEntriesFailAlone(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", nil)
@@ -84,7 +83,7 @@ func TestEntriesFailAlone(t *testing.T) {
 				t.Errorf("message %s: %d tries to delete it, want %d", body, got, want)
 			}
 		}
-		if got := r.log.count("could not be settled"); got != 1 {
+		if got := r.log.count("failed to settle"); got != 1 {
 			t.Errorf("%d failures logged", got)
 		}
 		if deletes, _, _ := f.calls(); deletes > n/3 {
@@ -93,7 +92,7 @@ func TestEntriesFailAlone(t *testing.T) {
 	})
 }
 
-// keep is in with the entries for which it holds.
+// keep returns in with only the entries that satisfy holds.
 func keep(in *sqs.DeleteMessageBatchInput, holds func(types.DeleteMessageBatchRequestEntry) bool) *sqs.DeleteMessageBatchInput {
 	out := &sqs.DeleteMessageBatchInput{QueueUrl: in.QueueUrl}
 	for _, e := range in.Entries {
@@ -120,7 +119,7 @@ func (r receiver) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInpu
 	return out, err
 }
 
-// lossy is a client whose first receive is answered, but the answer is lost.
+// lossy is a client that loses the response to its first receive.
 type lossy struct {
 	worker.SQS
 	mu   sync.Mutex
@@ -139,8 +138,8 @@ func (l *lossy) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInput,
 	return out, err
 }
 
-// The answer to a receive of a FIFO queue may be lost on the way: asked again as
-// the same attempt, SQS gives the same messages, and no group stays blocked.
+// If the response to a FIFO receive is lost, a retry with the same attempt ID gets the same
+// messages, so no group stays blocked.
 func TestLostAnswer(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", nil)
@@ -168,7 +167,7 @@ func TestLostAnswer(t *testing.T) {
 	})
 }
 
-// A message that is done stays done when its delete fails while the lease lasts.
+// A failed delete is retried while the lease lasts, so the message is not handled again.
 func TestDeletesAreRepeated(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", nil)
@@ -193,13 +192,13 @@ func TestDeletesAreRepeated(t *testing.T) {
 		if deletes, _, _ := f.calls(); deletes > 20 {
 			t.Errorf("%d calls in an outage of 20 s", deletes)
 		}
-		if got := r.log.count("could not be settled"); got != 0 {
+		if got := r.log.count("failed to settle"); got != 0 {
 			t.Errorf("%d failures", got)
 		}
 	})
 }
 
-// An outage of the server is sat out, from before the start on.
+// The Worker retries through a server outage, including one that began before it started.
 func TestOutage(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", nil)
@@ -213,7 +212,7 @@ func TestOutage(t *testing.T) {
 			return worker.Ack()
 		}})
 		s.pass(10 * time.Minute)
-		if tries := r.log.count("the queue is out of reach"); tries < 10 || tries > 200 {
+		if tries := r.log.count("queue is unreachable"); tries < 10 || tries > 200 {
 			t.Errorf("%d tries in ten minutes", tries)
 		}
 		f.set(s.client)
@@ -223,7 +222,7 @@ func TestOutage(t *testing.T) {
 		}
 		f.set(client)
 		s.pass(10 * time.Minute)
-		if tries := r.log.count("messages could not be received"); tries < 10 || tries > 200 {
+		if tries := r.log.count("failed to receive messages"); tries < 10 || tries > 200 {
 			t.Errorf("%d receives in ten minutes", tries)
 		}
 		s.send(url, "y")
@@ -235,7 +234,7 @@ func TestOutage(t *testing.T) {
 	})
 }
 
-// switching is a client that becomes another.
+// switching is a client whose underlying client can be replaced.
 type switching struct {
 	mu sync.Mutex
 	worker.SQS

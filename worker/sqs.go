@@ -6,16 +6,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// SQS is what a Worker calls; *sqs.Client has it. All methods must be safe for
-// concurrent use and end when their context does.
+// SQS is the part of the SQS API that a Worker uses. *sqs.Client implements it. All
+// methods must be safe for concurrent use and return when their context ends.
 type SQS interface {
 	// ReceiveMessage leases messages to the caller.
 	ReceiveMessage(context.Context, *sqs.ReceiveMessageInput, ...func(*sqs.Options)) (*sqs.ReceiveMessageOutput, error)
-	// DeleteMessageBatch has deleted, durably, every entry that it does not
-	// answer as failed.
+	// DeleteMessageBatch durably deletes every entry that it does not report as failed.
 	DeleteMessageBatch(context.Context, *sqs.DeleteMessageBatchInput, ...func(*sqs.Options)) (*sqs.DeleteMessageBatchOutput, error)
-	// ChangeMessageVisibilityBatch renews leases and gives messages back.
+	// ChangeMessageVisibilityBatch renews leases and releases messages.
 	ChangeMessageVisibilityBatch(context.Context, *sqs.ChangeMessageVisibilityBatchInput, ...func(*sqs.Options)) (*sqs.ChangeMessageVisibilityBatchOutput, error)
-	// GetQueueAttributes tells the visibility timeout and the redrive policy.
+	// GetQueueAttributes returns the visibility timeout and the redrive policy.
 	GetQueueAttributes(context.Context, *sqs.GetQueueAttributesInput, ...func(*sqs.Options)) (*sqs.GetQueueAttributesOutput, error)
 }

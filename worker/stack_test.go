@@ -64,11 +64,11 @@ func newStack(t testing.TB) *stack {
 	return s
 }
 
-// seldom is the period of the server's housekeeping: in hours of virtual time its
-// usual seconds are thousands of rounds.
+// seldom is the server's housekeeping interval. The default of seconds would mean thousands of
+// runs in hours of virtual time.
 const seldom = time.Hour
 
-// open starts everything. The function ends it.
+// open starts the stack and returns a function that stops it.
 func open(log *slog.Logger) (*stack, func() error, error) {
 	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), RetentionEvery: seldom})
 	if err != nil {
@@ -122,8 +122,7 @@ func (s *stack) write(ctx context.Context, queue string, r codec.Record) error {
 	return s.pool.Write(ctx, partition.Topic{Path: "/local/" + queue}, []partition.Message{{Record: r}})[0].Err
 }
 
-// connect returns a client of its own, and a function that cuts it off: its
-// connections break and it makes no more.
+// connect returns a new client, and a function that breaks its connections and prevents new ones.
 func (s *stack) connect() (*sqs.Client, func()) {
 	s.t.Helper()
 	client, idle, cut := s.dial()
@@ -239,7 +238,7 @@ func (s *stack) drain(url string) (bodies []string) {
 	}
 }
 
-// running is a Worker whose Run goes on.
+// running is a Worker whose Run is in progress.
 type running struct {
 	t      testing.TB
 	worker *worker.Worker
@@ -276,7 +275,7 @@ func (r *running) end() error {
 	return <-r.result
 }
 
-// lines is a log to look at.
+// lines captures a log.
 type lines struct {
 	mu  sync.Mutex
 	all strings.Builder
@@ -300,7 +299,7 @@ func (l *lines) count(text string) (n int) {
 	return n
 }
 
-// journal notes what handlers see, with the time since it was made.
+// journal records what handlers see, with the time since its creation.
 type journal struct {
 	mu    sync.Mutex
 	start time.Time

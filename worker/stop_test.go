@@ -16,7 +16,7 @@ import (
 	"sqsgate/worker"
 )
 
-// A graceful stop lets handlers finish and gives back at once what none has begun.
+// A graceful stop lets handlers finish and immediately releases the messages that none has started.
 func TestGracefulStop(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
@@ -64,7 +64,7 @@ func TestGracefulStop(t *testing.T) {
 	}
 }
 
-// Handlers that go on are cancelled, and then left behind.
+// Handlers that keep running are cancelled, and then abandoned.
 func TestStopIsBounded(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -114,7 +114,7 @@ func TestStopIsBounded(t *testing.T) {
 	}
 }
 
-// The longest StopTimeout there is means to wait for the handlers.
+// The largest possible StopTimeout waits for the handlers.
 func TestStopIsPatient(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", nil)
@@ -158,7 +158,7 @@ func TestCloseAndRun(t *testing.T) {
 	})
 }
 
-// A queue that is not there, or goes away, ends Run.
+// Run fails if the queue does not exist or is deleted.
 func TestQueueThatIsGone(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", nil)
@@ -178,8 +178,7 @@ func TestQueueThatIsGone(t *testing.T) {
 	})
 }
 
-// Workers that die in the middle of everything lose nothing: what they held comes
-// back when its lease ends.
+// Workers that crash lose nothing: their messages are redelivered when the leases expire.
 func TestKilled(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
@@ -244,8 +243,8 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// inOrder reports whether the first handling of each message followed the order of
-// its group, of which there are several, in turn.
+// inOrder reports whether each message was first handled in the order of its group. The messages
+// are assigned to the groups in turn.
 func inOrder(bodies []string, groups int) bool {
 	last := make([]int, groups)
 	var seen []string

@@ -14,15 +14,22 @@ import (
 	"sqsgate/codec"
 )
 
+// Run owns all goroutines: the receivers, one that refreshes the queue's attributes, 2 to
+// 16 senders for each of the two batchers, one per message that renews its lease, and one
+// per running handler. Worker.mu guards the held messages (dispatch.go) and is never held
+// during an SQS call.
+//
+// Invariants: only the first held message of a group is in a handler, and a lease is not
+// renewed once its message is being settled.
+
 const (
-	// settleTimeout bounds what is left to do when the handlers have been
-	// cancelled.
+	// settleTimeout limits the rest of the shutdown after the handlers are cancelled.
 	settleTimeout = 5 * time.Second
-	// fewReceivers is the default where a receive takes one message.
+	// fewReceivers is the default number of receivers when each call fetches one message.
 	fewReceivers = 4
 )
 
-// Worker handles the messages of one queue. Make it with New, run it once.
+// Worker consumes one queue. Create it with [New]. It can be run only once.
 type Worker struct {
 	opts    Options
 	queue   string
@@ -32,18 +39,17 @@ type Worker struct {
 	deletes *batcher
 	visible *batcher
 
-	background sync.WaitGroup // goroutines that end with the calls' context
+	background sync.WaitGroup // batch senders and lease renewals
 
 	mu sync.Mutex
-	hands
+	inventory
 	inHandlers map[*delivery]struct{}
-	cancel     context.CancelFunc // of Run; nil before
+	cancel     context.CancelFunc // stops Run; nil until Run starts
 	closed     bool
 	done       chan struct{} // closed when Run has returned
 }
 
-// New returns a Worker that does nothing before Run. The error names the option
-// that is wrong.
+// New validates the options and returns a Worker. It makes no SQS calls until Run.
 func New(o Options) (*Worker, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -52,7 +58,7 @@ func New(o Options) (*Worker, error) {
 	w := &Worker{
 		opts:       o,
 		queue:      queueName(o.QueueURL),
-		hands:      hands{groups: map[string]*group{}, changed: make(chan struct{})},
+		inventory:  inventory{groups: map[string]*group{}, changed: make(chan struct{})},
 		inHandlers: map[*delivery]struct{}{},
 		done:       make(chan struct{}),
 	}
@@ -72,11 +78,10 @@ func New(o Options) (*Worker, error) {
 	return w, nil
 }
 
-// Run handles messages until ctx ends or Close is called, then stops gracefully
-// and returns nil. It returns an error when the queue is not there
-// (types.QueueDoesNotExist), when SQS refuses to tell the queue's attributes at
-// the start, or when handlers had to be left behind (ErrAbandoned). Everything
-// else is tried again: an outage is logged and sat out.
+// Run handles messages until ctx ends or Close is called, then shuts down gracefully and
+// returns nil. It returns an error if the queue does not exist (types.QueueDoesNotExist),
+// if SQS rejects the first GetQueueAttributes call, or if handlers do not return during
+// shutdown ([ErrAbandoned]). Other errors are logged and retried with backoff.
 func (w *Worker) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -84,7 +89,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		return err
 	}
 	defer close(w.done)
-	if err := w.learn(ctx); err != nil {
+	if err := w.loadAttributes(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -103,10 +108,10 @@ func (w *Worker) Run(ctx context.Context) error {
 	tasks.Go(func() error { return w.refresh(receiving) })
 	<-receiving.Done()
 
-	patience := min(max(w.opts.StopTimeout, 0), maxLease)
-	defer time.AfterFunc(patience, w.cancelHandlers).Stop()
-	defer time.AfterFunc(patience+settleTimeout, endCalls).Stop()
-	w.giveBack(calls, w.halt())
+	grace := min(max(w.opts.StopTimeout, 0), maxLease)
+	defer time.AfterFunc(grace, w.cancelHandlers).Stop()
+	defer time.AfterFunc(grace+settleTimeout, endCalls).Stop()
+	w.release(calls, w.halt())
 	err := tasks.Wait()
 	left := w.idle(calls)
 	endCalls()
@@ -138,8 +143,8 @@ func (w *Worker) receivers() int {
 	return 1
 }
 
-// Close has Run stop and waits for it. It may be called more than once, and
-// before Run, which then does nothing. A handler must not call it.
+// Close stops Run and waits for it to return. It may be called more than once. If it is
+// called first, Run returns [ErrClosed]. A handler must not call Close.
 func (w *Worker) Close() error {
 	w.mu.Lock()
 	w.closed = true

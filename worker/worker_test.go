@@ -101,8 +101,8 @@ func FuzzRedrivePolicy(f *testing.F) {
 func TestLastReceive(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
-		before, most, count int
-		want                bool
+		before, limit, count int
+		want                 bool
 	}{
 		{0, 0, 1, false},
 		{0, 0, 100, false},
@@ -116,8 +116,8 @@ func TestLastReceive(t *testing.T) {
 		{3, 10, 7, false},
 		{3, 0, 4, false}, // it has become milder, or has gone
 	} {
-		if got := (queueState{maxReceives: test.most}).lastReceive(test.count, queueState{maxReceives: test.before}); got != test.want {
-			t.Errorf("receive %d of %d, before of %d: %t", test.count, test.most, test.before, got)
+		if got := (queueState{maxReceives: test.limit}).lastReceive(test.count, queueState{maxReceives: test.before}); got != test.want {
+			t.Errorf("receive %d of %d, before of %d: %t", test.count, test.limit, test.before, got)
 		}
 	}
 }
@@ -154,32 +154,32 @@ func TestSenders(t *testing.T) {
 
 func TestErrors(t *testing.T) {
 	t.Parallel()
-	answer := func(status int, err error) error {
+	response := func(status int, err error) error {
 		return &smithy.OperationError{Err: &awshttp.ResponseError{ResponseError: &smithyhttp.ResponseError{
 			Response: &smithyhttp.Response{Response: &http.Response{StatusCode: status}}, Err: err,
 		}}}
 	}
 	coded := func(code string) error { return &smithy.GenericAPIError{Code: code} }
 	for name, test := range map[string]struct {
-		err            error
-		refused, final bool
+		err                 error
+		rejected, permanent bool
 	}{
 		"no way":               {errors.New("connection refused"), false, false},
 		"time":                 {context.DeadlineExceeded, false, false},
-		"unavailable":          {answer(503, coded("ServiceUnavailable")), false, false},
-		"throttled":            {answer(403, coded("RequestThrottled")), false, false},
-		"over the limit":       {answer(403, &types.OverLimit{}), false, false},
-		"not allowed":          {answer(403, coded("AccessDenied")), false, true},
-		"a proxy's limit":      {answer(429, errors.New("no code")), false, false},
-		"a proxy's patience":   {answer(408, errors.New("no code")), false, false},
-		"no queue":             {answer(400, &types.QueueDoesNotExist{}), false, true},
+		"unavailable":          {response(503, coded("ServiceUnavailable")), false, false},
+		"throttled":            {response(403, coded("RequestThrottled")), false, false},
+		"over the limit":       {response(403, &types.OverLimit{}), false, false},
+		"not allowed":          {response(403, coded("AccessDenied")), false, true},
+		"a proxy's limit":      {response(429, errors.New("no code")), false, false},
+		"a proxy's patience":   {response(408, errors.New("no code")), false, false},
+		"no queue":             {response(400, &types.QueueDoesNotExist{}), false, true},
 		"entry: handle":        {fmt.Errorf("x: %w", &entryError{code: "ReceiptHandleIsInvalid", sender: true}), true, true},
 		"entry: no fault flag": {&entryError{code: "MessageNotInflight"}, true, true},
 		"entry: other":         {&entryError{code: "SomethingNew", sender: true}, true, true},
 		"entry: throttled":     {&entryError{code: "RequestThrottled", sender: true}, false, false},
 		"entry: server":        {&entryError{code: "InternalError"}, false, false},
 	} {
-		if r, f := refused(test.err), final(test.err); r != test.refused || f != test.final {
+		if r, f := rejected(test.err), permanent(test.err); r != test.rejected || f != test.permanent {
 			t.Errorf("%s: refused %t, final %t", name, r, f)
 		}
 	}

@@ -1,4 +1,4 @@
-// Command codec receives one message with the AWS SDK alone, decodes it and deletes it.
+// Command codec receives one message with the plain AWS SDK, decodes it and deletes it.
 //
 //	codec http://127.0.0.1:9324/000000000000/orders
 package main
@@ -30,7 +30,7 @@ func run(ctx context.Context, args []string) error {
 	}
 	queue, err := url.Parse(args[0])
 	if err != nil {
-		return fmt.Errorf("the URL of the queue: %w", err)
+		return fmt.Errorf("parsing the queue URL: %w", err)
 	}
 	cfg, err := config.LoadDefaultConfig(ctx)
 	if err != nil {
@@ -43,7 +43,7 @@ func run(ctx context.Context, args []string) error {
 		return fmt.Errorf("receiving: %w", err)
 	}
 	for _, m := range got.Messages {
-		// The attribute comes without being asked for; of plain text there is none.
+		// sqsgate returns BodyEncoding even if it is not requested. Plain text has none.
 		data, err := codec.Decode(aws.ToString(m.Body), m.Attributes["BodyEncoding"])
 		if err != nil {
 			return fmt.Errorf("decoding message %s: %w", aws.ToString(m.MessageId), err)

@@ -31,14 +31,14 @@ func main() {
 	}
 }
 
-// run works until ctx ends; an interrupt lets handlers finish.
+// run consumes the queue until ctx ends, then lets running handlers finish.
 func run(ctx context.Context, args []string) error {
 	if len(args) != 1 {
 		return errors.New("usage: worker QUEUE-URL")
 	}
 	queue, err := url.Parse(args[0])
 	if err != nil {
-		return fmt.Errorf("the URL of the queue: %w", err)
+		return fmt.Errorf("parsing the queue URL: %w", err)
 	}
 	cfg, err := config.LoadDefaultConfig(ctx)
 	if err != nil {
@@ -57,8 +57,8 @@ func run(ctx context.Context, args []string) error {
 	return w.Run(ctx)
 }
 
-// handle prints a message. What can never be read goes to the dead-letter queue, if there is
-// one; what this program cannot read yet comes back.
+// handle prints a message. It drops a message that is corrupt or too large, and retries one
+// whose encoding it does not know.
 func handle(_ context.Context, m worker.Message) worker.Outcome {
 	data, err := m.Decode()
 	switch {

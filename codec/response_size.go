@@ -2,19 +2,19 @@ package codec
 
 import "encoding/base64"
 
-// What a message takes of an answer beside its texts: names of fields, handle, ids,
-// digests; and the names around message attributes, of which there are 100 at most.
+// Bytes that a message adds to a response in addition to its content: field names, receipt
+// handle, IDs and digests, and the field names around up to 100 message attributes.
 const (
-	answerOverhead    = 4 << 10
+	responseOverhead  = 4 << 10
 	attributeOverhead = 16 << 10
 )
 
-// AnswerBytes is how much a received message takes of an answer at most, in
-// whichever protocol: the body as it is returned, so base64 where Decode makes it
-// that, with the characters that have to be escaped; and all else that can be asked
-// for. When the record is so small that this cannot be above small, it is 0.
+// AnswerBytes returns an upper bound on the size of r in a ReceiveMessage response, in
+// either protocol. It counts the body after base64 encoding or escaping, and every
+// attribute that a client can request. It returns 0 without scanning the record if the
+// size cannot exceed small.
 func AnswerBytes(r Record, small int64) int64 {
-	overhead := int64(answerOverhead)
+	overhead := int64(responseOverhead)
 	for i := range r.Metadata {
 		item := &r.Metadata[i]
 		overhead += worstEscape * int64(len(item.Key)+len(item.Value))
@@ -50,17 +50,17 @@ func AnswerBytes(r Record, small int64) int64 {
 	return overhead + base64Bytes(r.Data)
 }
 
-// worstEscape is how many bytes one byte of text becomes at most: &quot;
+// worstEscape is the length of the longest escape sequence for one byte: &quot;
 const worstEscape = 6
 
-// textBytes is the length of text that is escaped, or of base64 of what is no text.
+// textBytes returns the length of b after escaping, or in base64 if b is not valid text.
 func textBytes(b []byte) int64 {
 	if !ValidBody(b) {
 		return base64Bytes(b)
 	}
 	n := int64(len(b))
 	for _, c := range b {
-		// The longer one of JSON and XML.
+		// Count the longer of the JSON and XML escapes.
 		switch c {
 		case '"':
 			n += 5
