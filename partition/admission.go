@@ -25,8 +25,8 @@ var (
 	errServerOverload = fmt.Errorf("%w: the topic server is overloaded", ErrThrottled)
 )
 
-// ticket is the claim of one call's messages to room in one partition. They are admitted or
-// rejected together, which keeps the order of a group.
+// ticket is a request to admit one call's messages to one partition. They are admitted or
+// rejected together, which preserves the order within a group.
 type ticket struct {
 	call  *call
 	w     *writer
@@ -92,7 +92,7 @@ func (g *gate) reserve(size int64) bool {
 	}
 }
 
-// fence admits nothing more until all that has been admitted is settled.
+// fence blocks admission until every admitted message has a result.
 func (g *gate) fence() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -141,7 +141,7 @@ func (g *gate) enter(t *ticket) {
 	}
 }
 
-// late reports whether a ticket behind so many bytes would miss its share of the call's timeout.
+// late reports whether a ticket with ahead bytes in front of it would miss its share of the call's timeout.
 func (g *gate) late(now time.Time, t *ticket, ahead int64, share int) bool {
 	took := g.drain.estimate(now, ahead+t.size)
 	return took > 0 && t.call.past(now.Add(took), share)
@@ -182,8 +182,8 @@ func (g *gate) remove(verdict func(*ticket) error) {
 	g.dispatch()
 }
 
-// withdraw decides on the tickets of a call that waits no longer. A partition that has been storing
-// other messages in the meantime is overloaded; one that has not is unavailable.
+// withdraw rejects the ticket of a call that has stopped waiting. If the partition stored other
+// messages in the meantime, it is overloaded; otherwise it is unavailable.
 func (g *gate) withdraw(c *call) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -255,8 +255,8 @@ func (t *ticket) decide(err error) {
 	t.call.verdicts <- t
 }
 
-// shed rejects the producer's messages that an overloaded server has kept waiting for long
-// enough, unless they may have been written. Younger ones stay, and find out when the overload ends.
+// shed rejects the producer's messages that have waited too long for an overloaded server, unless
+// they may have been written. Newer messages stay and detect when the overload ends.
 func (pr *producer) shed() {
 	t := pr.w.topic
 	t.mu.Lock() // no call is half placed, so no later message of a group is left behind

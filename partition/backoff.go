@@ -7,7 +7,7 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// backoff is the pause between tries. The zero value is ready.
+// backoff is the delay between retries. The zero value is ready for use.
 type backoff struct{ failures int }
 
 func (b *backoff) reset() { b.failures = 0 }

@@ -11,7 +11,7 @@ import (
 	"sqsgate/codec"
 )
 
-// messageOverhead is what a waiting message is counted as beside its bytes.
+// messageOverhead is added to the size of each queued message to account for its bookkeeping.
 const messageOverhead = 256
 
 // Message is one message to write.
@@ -34,22 +34,22 @@ type Result struct {
 
 type messageData = Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData
 
-// States of a pending message. Only the one that moves it away from waiting
-// writes its result.
+// States of a pending message. Only the goroutine that changes the state from stateWaiting
+// writes the result.
 const (
 	stateWaiting int32 = iota
 	stateFinished
 	stateAbandoned // the caller has given up
 )
 
-// pending is one message on its way. Its producer owns every field but state.
+// pending is a message that has no result yet. Its producer owns every field except state.
 type pending struct {
 	call    *call
 	index   int
 	state   atomic.Int32
 	grouped bool
-	// inDoubt says that the message was sent and then not found in the log. Unlike a
-	// sequence number that does not prove that it will never be there.
+	// inDoubt is set if the message was sent and then not found in the log. Unlike a check of
+	// the sequence number, that does not prove that it will never be written.
 	inDoubt bool
 	codec   int32
 	key     position // of the group
@@ -57,9 +57,9 @@ type pending struct {
 	data    *messageData
 	writer  *writer // set only while the call places the message
 
-	seq   int64     // 0 until it was put on the wire
-	floor int64     // its offset is not below
-	sent  time.Time // when it was first put on the wire
+	seq   int64     // 0 until it is sent
+	floor int64     // lower bound of its offset
+	sent  time.Time // when it was first sent
 }
 
 // finish gives the message its result, unless the caller has given up.
@@ -72,8 +72,8 @@ func (p *pending) finish(r Result) {
 
 func (p *pending) waiting() bool { return p.state.Load() == stateWaiting }
 
-// renew makes the message one that was never sent. What the server may still
-// hold is left alone.
+// renew resets the message to unsent. It copies the protobuf message, which the server may
+// still reference.
 func (p *pending) renew() {
 	if p.seq == 0 {
 		return
@@ -177,8 +177,8 @@ func (c *call) fail(err error) {
 	}
 }
 
-// wait returns when every message has a result. When ctx ends first, messages
-// still on their way get ErrUnavailable and are never put on the wire later.
+// wait returns when every message has a result. If ctx ends first, the pending messages get
+// ErrUnavailable and are not sent afterwards.
 func (c *call) wait(ctx context.Context) {
 	select {
 	case <-c.done:

@@ -23,7 +23,7 @@ func (d *deque[T]) pop() T {
 	return v
 }
 
-// remove takes out the i-th item, in time proportional to i.
+// remove removes and returns the i-th item, in time proportional to i.
 func (d *deque[T]) remove(i int) T {
 	items := d.items()
 	v := items[i]
@@ -32,8 +32,8 @@ func (d *deque[T]) remove(i int) T {
 	return v
 }
 
-// compact makes room at the end once the dead front is most of a full slice, so
-// that pushing stays amortised constant without growing for ever.
+// compact reclaims the popped front once it is at least half of a full slice, so that push
+// takes amortised constant time and the slice does not grow without bound.
 func (d *deque[T]) compact() {
 	if len(d.buf) < cap(d.buf) || d.head < len(d.buf)/2 || d.head == 0 {
 		return

@@ -1,52 +1,55 @@
-// Package partition writes to the partitions of topics.
+// Package partition writes messages to the partitions of YDB topics. It is the gateway's send
+// path and is not a stable API.
 //
-// Map (map.go, hash.go, pure) says which partition a MessageGroupId belongs to.
-// Pool keeps a writer per active partition; a writer owns producers. A producer is one
-// raw StreamWrite session with its own producer id and seqnos, so that a resend
-// after a lost stream cannot write twice. The package knows nothing of queues,
-// deduplication and receives.
+// Create a [Pool] with [New] and call [Pool.Write], which blocks until each message is durable or
+// has failed. A [Sequence] writes exactly once under the caller's own sequence numbers, for moves
+// between queues. A [Map] assigns each MessageGroupId to a partition. The package knows nothing
+// about queues, deduplication or receives.
+//
+// The Pool has one writer per active partition, and each writer owns several producers. A producer
+// is one raw StreamWrite session with its own producer ID and sequence numbers, so resending after
+// a broken stream cannot write a message twice.
 //
 // # Order
 //
-// A group hashes to one partition and to one producer of it. Messages leave a producer
-// in the order they entered it, and one that is being retried holds back what
-// is behind it. When a partition splits, a producer first learns the outcome of
-// what it had on the wire and then hands the rest, in order, to the children;
-// until that moment new messages of its groups still queue behind it.
+// A group hashes to one partition and to one of its producers. A producer sends messages in the
+// order it received them, and a message that is being retried blocks the later ones. When a
+// partition splits, each producer first resolves its messages in flight and then hands the rest
+// over to the child partitions, in order. Until then, new messages of its groups still queue on it.
 //
 // The messages of a FIFO call that go to one partition share the producer of one of their groups, so
-// that they are stored in order. Calls that overlap in time have no order among each other. After
-// a FIFO call has timed out, its partitions admit nothing until what is in flight is settled.
+// that they are stored in order. Concurrent calls are not ordered. After a FIFO call has timed out,
+// its partitions admit nothing until the messages in flight are resolved.
 //
 // # Admission
 //
 // The producers of a partition hold only a small window of bytes. Other messages wait at the
 // partition's gate (admission.go), in the goroutine of their call (place.go). The gate rejects those
-// that the drain rate (drain_rate.go) would not let finish in time. ErrThrottled is only ever given
-// to a message that is certain not to be stored. A Sequence bypasses the gate. See ADR 37.
+// that would not finish in time at the current drain rate (drain_rate.go). ErrThrottled is returned
+// only for a message that is certain not to be stored. A Sequence bypasses the gate. See ADR 37.
 //
 // # Deadlines
 //
-// Package ydb limits the opening of sessions and describe calls. A session that stops
-// acknowledging is ended (silence.go); the next one fences it and learns what it has stored.
+// Package ydb sets the timeouts for opening sessions and for describe calls. A session that stops
+// acknowledging is cancelled (silence.go). The next session fences it and finds out what it stored.
 //
 // # Goroutines
 //
-// A producer with work runs one goroutine that sends and one that receives; both
-// end when the producer has idled. With a server in this process they only do what takes
-// waiting: callers of Write send themselves, and answers come by a call (wire.go). A describe call runs in its own goroutine. The
-// pool has one sweeper. Close joins them all.
+// A busy producer runs one goroutine that sends and one that receives. Both exit after the idle
+// timeout. With an in-process server they do only the work that may block: callers of Write send
+// directly, and acknowledgements arrive through a callback (wire.go). Each describe call runs in its
+// own goroutine, and the pool has one sweeper. Close joins them all.
 //
 // # Locks
 //
-// Pool.mu, then topic.mu, then producer.mu, then gate.mu; none is held over I/O. wire.turn is held while
-// a request is sent, and comes before producer.mu; no goroutine waits for it with another lock. topic.mu is held
-// shared while messages are placed on producers and alone while the map changes or
-// a producer hands over, which makes the hand-over atomic for every group.
+// The lock order is Pool.mu, topic.mu, producer.mu, gate.mu. None of them is held during I/O.
+// wire.sendMu is held while a request is sent and is taken before producer.mu; no goroutine waits
+// for it while holding another lock. topic.mu is read-locked while messages are placed on producers,
+// and write-locked while the map changes or a producer hands over. This makes the handover atomic
+// for every group.
 //
 // # Ownership of bytes
 //
-// Record.Data and metadata values go to the server as they are, in process
-// without a copy. They must not change after Write was called. A protobuf
-// message is never changed once it has been sent.
+// Record.Data and metadata values are passed to an in-process server without a copy, so they must
+// not change after Write is called. A protobuf message is never modified after it is sent.
 package partition

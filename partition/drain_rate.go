@@ -3,12 +3,12 @@ package partition
 import "time"
 
 const (
-	// windowSpan is how much of its write speed a partition gets from this process at a time.
-	// More would only wait at the server, where it can no longer be withdrawn.
+	// windowSpan sizes the window: this process sends a partition at most this much time's worth
+	// of its write quota at once. More would only wait at the server, where it cannot be withdrawn.
 	windowSpan = 500 * time.Millisecond
 	// sampleSpan is the shortest time over which the drain rate is measured.
 	sampleSpan = time.Second
-	// evidenceSpan is how long an observation counts after the next one was due.
+	// evidenceSpan is how long an observation stays valid after the next one was due.
 	evidenceSpan = 2 * time.Second
 	// maxDrainSeconds keeps estimates within the range of a time.Duration.
 	maxDrainSeconds = 24 * 60 * 60
@@ -33,7 +33,7 @@ func drainTime(bytes int64, rate float64) time.Duration {
 
 // drainRate estimates how fast a partition stores what this process writes to it.
 //
-// The described quota alone does not tell: a server may not enforce it, and other writers share
+// The described quota is not enough: a server may not enforce it, and other writers share
 // it. So the quota only counts while acknowledgements report a wait for it, and the rate is
 // measured while there is a backlog. Every observation expires, so that neither an outage nor a
 // past overload looks like a slow partition.
@@ -57,8 +57,8 @@ type drainRate struct {
 	samplesUntil time.Time
 }
 
-// observe records an acknowledgement and reports whether the estimate has changed. backlog says
-// that more is waiting, so that the time until the next one is the partition's doing.
+// observe records an acknowledgement and reports whether the estimate has changed. backlog means
+// that more messages are waiting, so the partition alone determines when the next one arrives.
 func (d *drainRate) observe(now time.Time, bytes int64, quotaWait time.Duration, backlog bool) (changed bool) {
 	d.ackedAt, d.ackedBytes = now, bytes
 	if quotaWait > 0 {

@@ -13,25 +13,25 @@ import (
 )
 
 var (
-	// ErrThrottled says that the partition cannot take the message in time: its FIFO rate or
-	// its write quota is used up, or the server is overloaded. The message is never written.
+	// ErrThrottled means that the partition cannot store the message in time: its FIFO rate or
+	// write quota is exhausted, or the server is overloaded. The message is never written.
 	ErrThrottled = errors.New("partition rate exceeded")
-	// ErrOverloaded says that the partition's queue is full. The message was not
-	// written. Except in an outage, the error is also an ErrThrottled.
+	// ErrOverloaded means that the partition's queue is full. The message was not written.
+	// Except in an outage, the error also wraps ErrThrottled.
 	ErrOverloaded = errors.New("partition queue is full")
-	// ErrUnavailable says that the caller's time ran out, or the pool was
-	// stopped, before an answer came. The message may or may not be written.
-	ErrUnavailable = errors.New("no answer from the partition in time")
-	// ErrDenied says that the user of the connection lacks a right on the topic, which
-	// may be given back. The message may or may not be written.
-	ErrDenied = errors.New("a right on the topic is missing")
-	// ErrTopicGone says that the topic does not exist.
+	// ErrUnavailable means that the caller's deadline passed, or the pool was stopped, before
+	// a response arrived. The message may or may not be written.
+	ErrUnavailable = errors.New("partition did not respond in time")
+	// ErrDenied means that the YDB user lacks a permission on the topic, which may be granted
+	// again later. The message may or may not be written.
+	ErrDenied = errors.New("permission denied on the topic")
+	// ErrTopicGone means that the topic does not exist.
 	ErrTopicGone = errors.New("topic does not exist")
-	// ErrRefused says that the topic does not take the message, for what it is: its codec
-	// or its size. The cause is the server's own.
-	ErrRefused = errors.New("topic does not take the message")
-	// ErrReadOnly says that the topic accepts no writes at all, as a changefeed does. It is
-	// also an ErrRefused.
+	// ErrRefused means that the topic rejects this message, because of its codec or its size.
+	// The error also wraps the server's reason.
+	ErrRefused = errors.New("topic rejected the message")
+	// ErrReadOnly means that the topic accepts no writes at all, like a changefeed. It wraps
+	// ErrRefused.
 	ErrReadOnly = fmt.Errorf("%w: it is read-only, such as a changefeed", ErrRefused)
 )
 
@@ -39,22 +39,22 @@ var (
 	// errEvicted marks a topic state that the sweeper dropped; callers fetch a
 	// new one.
 	errEvicted = errors.New("topic state evicted")
-	// errProtocol is an answer that does not fit what was sent.
-	errProtocol = errors.New("answer out of order")
+	// errProtocol reports a response that does not match the request.
+	errProtocol = errors.New("unexpected response")
 )
 
-// failure is what a broken call or stream means for its messages.
+// failure classifies the error of a call or stream.
 type failure int
 
 const (
-	failureRetry      failure = iota // try again after a pause
+	failureRetry      failure = iota // retry with backoff
 	failureOverloaded                // perhaps the partition is inactive
 	failureGone                      // the topic or the partition is missing
-	failureBad                       // a message or the session was refused
-	failureFatal                     // trying again cannot help
+	failureBad                       // a message or the session was rejected
+	failureFatal                     // a retry cannot succeed
 )
 
-// denied marks an error that says that a right is missing.
+// denied wraps a permission error in ErrDenied.
 func denied(err error) error {
 	if ydb.Denied(err) {
 		return fmt.Errorf("%w: %w", ErrDenied, err)
@@ -62,14 +62,14 @@ func denied(err error) error {
 	return err
 }
 
-// repeatable reports whether a read that failed with err may work later.
-func repeatable(err error) bool {
+// retryable reports whether a read that failed with err may succeed later.
+func retryable(err error) bool {
 	kind := classify(err)
 	return kind != failureBad && kind != failureFatal
 }
 
 func classify(err error) failure {
-	var answer *ydb.Error
+	var response *ydb.Error
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, errProtocol), errors.Is(err, ydb.ErrNoInit), errors.Is(err, ErrMap), errors.Is(err, ydb.ErrReadStopped),
 		errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
@@ -78,9 +78,9 @@ func classify(err error) failure {
 		return failureOverloaded
 	case ydb.Missing(err):
 		return failureGone
-	case errors.As(err, &answer) && answer.Code == Ydb.StatusIds_BAD_REQUEST:
-		// Children of a split ask their parents for deduplication ids, which can fail.
-		if takenOver(err) || strings.Contains(answer.Issues, "Unable to check duplication info") {
+	case errors.As(err, &response) && response.Code == Ydb.StatusIds_BAD_REQUEST:
+		// After a split, a child partition asks its parent for deduplication IDs, which can fail.
+		if takenOver(err) || strings.Contains(response.Issues, "Unable to check duplication info") {
 			return failureRetry
 		}
 		return failureBad
@@ -90,22 +90,22 @@ func classify(err error) failure {
 	return failureFatal
 }
 
-// takenOver reports whether a second session began to write under the producer id: another
-// process of the same name, or the ghost of a session of our own. It is reported as a bad request.
+// takenOver reports whether another session has taken the producer ID: that of a process with the
+// same name, or a stale session of this one. YDB reports this as BAD_REQUEST.
 func takenOver(err error) bool {
-	return says(err, Ydb.StatusIds_BAD_REQUEST, "killed by another session")
+	return hasIssue(err, Ydb.StatusIds_BAD_REQUEST, "killed by another session")
 }
 
-// overloaded reports whether the server rejects writes for their rate. An inactive partition has
-// the same status, and the map may not show it yet. So has a full disk or database, which is an
-// outage: sending less does not end it.
+// overloaded reports whether the server rejects writes because of their rate. An inactive partition
+// returns the same status, possibly before the map shows it. So does a full disk or database, which
+// is an outage: sending less does not end it.
 func overloaded(err error) bool {
 	const code = Ydb.StatusIds_OVERLOADED
-	return ydb.Is(err, code) && !says(err, code, "inactive") && !says(err, code, "is full") && !says(err, code, "size exceeded")
+	return ydb.Is(err, code) && !hasIssue(err, code, "inactive") && !hasIssue(err, code, "is full") && !hasIssue(err, code, "size exceeded")
 }
 
-// says reports whether err is a response with the status whose issues contain the text.
-func says(err error, code Ydb.StatusIds_StatusCode, text string) bool {
-	var answer *ydb.Error
-	return errors.As(err, &answer) && answer.Code == code && strings.Contains(answer.Issues, text)
+// hasIssue reports whether err is a response with the status whose issues contain the text.
+func hasIssue(err error, code Ydb.StatusIds_StatusCode, text string) bool {
+	var response *ydb.Error
+	return errors.As(err, &response) && response.Code == code && strings.Contains(response.Issues, text)
 }

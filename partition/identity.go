@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// numberingStep is the range in which the first number of a producer lies above the last one of its
-// id. Numbers end at 2^63.
+// numberingStep bounds the random gap between the last sequence number of a producer ID and the
+// first that a new producer uses. Sequence numbers end at 2^63.
 const numberingStep = 1 << 40
 
-// allowance is how many producer ids may be used that the server may not know: so many a
-// second, and as many at once.
+// allowance is a token bucket that limits the rate of producer IDs that may be new to the server.
+// The burst equals the rate.
 type allowance struct {
-	rate float64 // 0 = any number
+	rate float64 // per second; 0 means unlimited
 
 	mu   sync.Mutex
 	left float64
-	at   time.Time // when left was counted
+	at   time.Time // when left was last updated
 }
 
 func (a *allowance) take() bool {
@@ -36,33 +36,33 @@ func (a *allowance) take() bool {
 	return true
 }
 
-// giveBack returns what was taken for an id that the server knew.
+// giveBack returns the token taken for an ID that the server already knew.
 func (a *allowance) giveBack() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.left++
 }
 
-// identity returns the producer id of the next session. It is empty while others use up the allowance: a
-// session without an id costs the server nothing to open.
+// identity returns the producer ID of the next session, or "" while the allowance is exhausted. An
+// anonymous session costs the server nothing to open.
 func (pr *producer) identity() string {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if pr.named || pr.leaving || pr.w.topic.pool.fresh.take() {
+	if pr.named || pr.upgrading || pr.w.topic.pool.fresh.take() {
 		return pr.id
 	}
 	return ""
 }
 
-// identify notes under which id messages are sent from now on. Nothing is on the wire.
+// identify records the producer ID of the new session. No messages are in flight.
 func (pr *producer) identify(id string, last int64) {
 	pool := pr.w.topic.pool
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	pr.anonymous, pr.leaving = id == "", false
+	pr.anonymous, pr.upgrading = id == "", false
 	pr.seq, pr.acked, pr.deleted = max(pr.seq, last), last, false
 	if !pr.named && (id == "" || pool.opts.Name != "") {
-		// Numbers say whose message it is, should another process have the same name or none.
+		// A random gap tells our messages from those of another process with the same name or no ID.
 		pr.seq += rand.Int64N(numberingStep)
 	}
 	if id == "" {
@@ -75,7 +75,7 @@ func (pr *producer) identify(id string, last int64) {
 	pr.named = true
 }
 
-// sender is the producer id under which what is on the wire was sent.
+// sender returns the producer ID under which the messages in flight were sent.
 func (pr *producer) sender() string {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
@@ -85,24 +85,24 @@ func (pr *producer) sender() string {
 	return pr.id
 }
 
-// leave reports whether an anonymous session ends for one with an id. mu is held.
-func (pr *producer) leave() bool {
-	if !pr.leaving && pr.w.topic.pool.fresh.take() {
-		pr.leaving = true
-		pr.nudge()
+// upgrade reports whether the anonymous session should be replaced by one with an ID. mu is held.
+func (pr *producer) upgrade() bool {
+	if !pr.upgrading && pr.w.topic.pool.fresh.take() {
+		pr.upgrading = true
+		pr.wakeUp()
 	}
-	return pr.leaving
+	return pr.upgrading
 }
 
-// admit lets a producer whose anonymous session has failed have its id regardless of the allowance, and reports
-// whether it was one. The status does not matter: a repeated deduplication id without a producer id ends the
-// session with UNAVAILABLE, as a restart does (YDB, write_session_actor.cpp ProcessWriteResponse).
-func (pr *producer) admit(err error) bool {
+// upgradeAfterFailure reports whether an anonymous session has failed, and if so lets the producer use its ID regardless of the
+// allowance. The status does not matter: a duplicate deduplication ID without a producer ID ends the session with
+// UNAVAILABLE, as a restart does (YDB, write_session_actor.cpp ProcessWriteResponse).
+func (pr *producer) upgradeAfterFailure(err error) bool {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	if !pr.anonymous || isInit(err) {
 		return false
 	}
-	pr.leaving = true
+	pr.upgrading = true
 	return true
 }

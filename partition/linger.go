@@ -3,44 +3,44 @@ package partition
 import "time"
 
 const (
-	// maxLingerMessages: more than these share their syncs well enough without waiting.
+	// maxLingerMessages is the largest batch worth waiting for. Larger ones amortise a sync well enough.
 	maxLingerMessages = 8
-	// maxLinger bounds a wait, which is otherwise twice as long as the last answer took.
+	// maxLinger caps the wait, which is otherwise twice the latency of the last request.
 	maxLinger = time.Millisecond
-	// maxLingerPause is how many answers go by between two tries where waiting does not pay.
+	// maxLingerPause caps the number of responses between two attempts to linger when it does not help.
 	maxLingerPause = 1023
 )
 
-// linger decides whether a request to a server in this process waits for more messages.
+// linger decides whether a request to an in-process server waits for more messages.
 //
-// A few callers who each send again as soon as they are answered fall into two halves that take
-// turns, and every message waits for two syncs. If one half waits for the other, all share one.
-// Callers who come as they please would only be held up. So a wait has paid when all came in time
-// and nobody else behind them, and the more waits fail the rarer they are tried. See ADR 33.
+// A few closed-loop callers, which send again as soon as they get a response, split into two halves
+// that alternate, so every message waits for two syncs. If one half waits for the other, all share one
+// sync. Callers that send independently would only be delayed. So a wait counts as a success if all
+// expected messages arrived in time and no others followed, and failures back off. See ADR 33.
 //
 // It has no clock and no lock. The zero value does not wait.
 type linger struct {
-	want    int       // messages that the next request waits for
-	until   time.Time // and no longer
+	want    int       // number of messages that the next request waits for
+	until   time.Time // deadline of that wait
 	held    bool      // the request has waited
-	late    bool      // and until has passed
-	penalty int       // answers without a wait that a failure costs
-	pause   int       // those that are left
+	late    bool      // the deadline has passed
+	penalty int       // responses to skip after the next failure
+	pause   int       // responses still to skip
 }
 
-// wait returns how much longer a request of so many messages waits; 0 = it is sent.
+// wait returns how much longer a request with queued messages should wait, or 0 to send it now.
 func (l *linger) wait(now time.Time, queued int) time.Duration {
 	left := l.until.Sub(now)
 	if l.late = left <= 0; l.late || queued >= l.want {
-		l.want = 0 // also if it has to be sent again
+		l.want = 0 // a resend does not wait either
 		return 0
 	}
 	l.held = true
 	return left
 }
 
-// answered notes that a request of acked messages is answered, and that queued came meanwhile.
-func (l *linger) answered(now time.Time, took time.Duration, acked, queued int) {
+// onResponse records the response to a request of acked messages. queued messages arrived meanwhile.
+func (l *linger) onResponse(now time.Time, took time.Duration, acked, queued int) {
 	switch {
 	case !l.held:
 		l.pause = max(0, l.pause-1)

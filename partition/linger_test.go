@@ -62,8 +62,7 @@ func syncsWaited(t *testing.T, load func(write func(), callers *sync.WaitGroup))
 	return mean, most
 }
 
-// Callers who send again when they are answered share each sync; the last are not left waiting
-// for those who have stopped.
+// Closed-loop callers share each sync, and the last ones do not wait for those that have stopped.
 func TestFewCallersShareASync(t *testing.T) {
 	for _, n := range []int{1, 2, 4, maxLingerMessages} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
@@ -84,7 +83,7 @@ func TestFewCallersShareASync(t *testing.T) {
 	}
 }
 
-// A message that comes by chance waits for half of the sync under way, and for its own.
+// A message that arrives at random waits for half of the sync in progress, and for its own.
 func TestCallersByChanceAreNotHeldUp(t *testing.T) {
 	mean, _ := syncsWaited(t, func(write func(), callers *sync.WaitGroup) {
 		rnd := rand.New(rand.NewPCG(1, 2))

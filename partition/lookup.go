@@ -15,19 +15,18 @@ import (
 const (
 	lookupTimeout = 10 * time.Second
 	lookupCredit  = 4 << 20
-	// contentWindow is how far back a message with the same deduplication id may
-	// lie: five minutes in YDB, and some for clocks that differ.
+	// contentWindow is how far back to search for a message with the same deduplication ID:
+	// YDB's five minutes, plus a margin for clock skew.
 	contentWindow = 6 * time.Minute
 	// contentKey is the metadata item newer YDB servers deduplicate by.
 	contentKey = "message_deduplication_id"
 )
 
-// find reads the partition without a consumer to learn the offsets of messages
-// the server has or may have written. Messages are known by producer id and seqno.
-// With repeats, one that is not found is looked for by its deduplication id: the
-// server has said that it has the message, so it took it for a repeat of another
-// one. -1 stands for not found.
-func (w *writer) find(ctx context.Context, producer string, items []*pending, repeats bool) ([]int64, error) {
+// find reads the partition without a consumer to learn the offsets of messages that the server
+// has or may have written. It matches them by producer ID and sequence number, and returns -1 for
+// those not found. With duplicates set, the server has reported the messages as stored, so a
+// missing one was deduplicated, and find searches for its deduplication ID instead.
+func (w *writer) find(ctx context.Context, producer string, items []*pending, duplicates bool) ([]int64, error) {
 	w.topic.pool.metrics.lookups.Inc()
 	s := &scan{w: w, producer: producer, items: items, offsets: make([]int64, len(items)), bySeq: make(map[int64]int, len(items))}
 	floor, since := items[0].floor, items[0].sent
@@ -43,7 +42,7 @@ func (w *writer) find(ctx context.Context, producer string, items []*pending, re
 	if err := s.read(ctx, request, s.match); err != nil {
 		return nil, fmt.Errorf("looking up offsets: %w", err)
 	}
-	if repeats && s.found < len(items) && s.contents() {
+	if duplicates && s.found < len(items) && s.contents() {
 		s.since = since.Add(-contentWindow)
 		request.Offset, request.Since = 0, s.since
 		if err := s.read(ctx, request, s.matchContent); err != nil {
@@ -56,7 +55,7 @@ func (w *writer) find(ctx context.Context, producer string, items []*pending, re
 	return s.offsets, nil
 }
 
-// scan is one look-up.
+// scan is the state of one lookup.
 type scan struct {
 	w         *writer
 	producer  string
@@ -65,7 +64,7 @@ type scan struct {
 	found     int
 	bySeq     map[int64]int
 	byContent map[string][]int
-	since     time.Time // of contents
+	since     time.Time // start of the search by deduplication ID
 }
 
 func (s *scan) match(m *ydb.Message) {
@@ -78,7 +77,7 @@ func (s *scan) match(m *ydb.Message) {
 	}
 }
 
-// contents indexes the deduplication ids of what is not found yet.
+// contents indexes the messages not found yet by deduplication ID, and reports whether there are any.
 func (s *scan) contents() bool {
 	s.byContent = make(map[string][]int)
 	for i, p := range s.items {
@@ -89,9 +88,9 @@ func (s *scan) contents() bool {
 	return len(s.byContent) > 0
 }
 
-// matchContent takes the newest message with the id: an older one may lie
-// beyond the server's window. What is read begins with the whole blob that since
-// falls into, so messages in front of since are skipped here.
+// matchContent keeps the newest message with the deduplication ID, because an older one may be
+// outside the server's window. The read starts with the whole blob that contains since, so earlier
+// messages are skipped here.
 func (s *scan) matchContent(m *ydb.Message) {
 	id, ok := content(m.Metadata)
 	if !ok || m.WriteTime < s.since.UnixMilli() {
@@ -111,9 +110,8 @@ func content(items []*Ydb_Topic.MetadataItem) (string, bool) {
 	return "", false
 }
 
-// read passes messages on to visit until all are found or the end as of now is
-// reached. Only where a time bound leaves nothing to read may the server stay
-// silent; the timeout then counts as the end.
+// read calls visit for each message until all are found or the current end is reached. The server
+// sends nothing if a time bound leaves nothing to read, so in that case a timeout counts as the end.
 func (s *scan) read(ctx context.Context, request ydb.ReadRequest, visit func(*ydb.Message)) error {
 	limited, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

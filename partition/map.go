@@ -8,7 +8,7 @@ import (
 	"sort"
 )
 
-// ErrMap says that a list of partitions makes no map: ids repeat, no partition
+// ErrMap means that a list of partitions is inconsistent: an ID is duplicated, no partition
 // is active, or the active ranges overlap or leave a gap.
 var ErrMap = errors.New("inconsistent partitions")
 
@@ -23,7 +23,7 @@ type Info struct {
 	Parents, Children []int64
 }
 
-// Map is an immutable picture of a topic's partitions. It is safe for
+// Map is an immutable snapshot of a topic's partitions. It is safe for
 // concurrent use.
 type Map struct {
 	infos  []Info // by id
@@ -57,10 +57,10 @@ func NewMap(infos []Info) (*Map, error) {
 	})
 	for k, i := range m.infos {
 		if i.ID < 0 {
-			return nil, fmt.Errorf("%w: negative id %d", ErrMap, i.ID)
+			return nil, fmt.Errorf("%w: negative ID %d", ErrMap, i.ID)
 		}
 		if k > 0 && m.infos[k-1].ID == i.ID {
-			return nil, fmt.Errorf("%w: id %d twice", ErrMap, i.ID)
+			return nil, fmt.Errorf("%w: duplicate ID %d", ErrMap, i.ID)
 		}
 		if i.Active {
 			m.active = append(m.active, i.ID)
@@ -69,17 +69,17 @@ func NewMap(infos []Info) (*Map, error) {
 	if len(m.active) == 0 {
 		return nil, fmt.Errorf("%w: none of %d is active", ErrMap, len(m.infos))
 	}
-	if err := m.cut(); err != nil {
+	if err := m.buildRanges(); err != nil {
 		return nil, err
 	}
-	if err := m.measure(); err != nil {
+	if err := m.computeDepths(); err != nil {
 		return nil, err
 	}
 	return m, nil
 }
 
-// cut fills starts and targets.
-func (m *Map) cut() error {
+// buildRanges fills starts and targets.
+func (m *Map) buildRanges() error {
 	active := make([]Info, 0, len(m.active))
 	bounded := false
 	for _, i := range m.infos {
@@ -122,9 +122,9 @@ func (m *Map) cut() error {
 	return nil
 }
 
-// measure fills depths. Parents that are no longer listed count as one
+// computeDepths fills depths. Parents that are no longer listed count as one
 // generation without parents.
-func (m *Map) measure() error {
+func (m *Map) computeDepths() error {
 	const unknown, running = -1, -2
 	m.depths = make([]int, len(m.infos))
 	for k := range m.depths {
@@ -213,8 +213,8 @@ func (m *Map) Info(id int64) (Info, bool) {
 	return m.infos[k], true
 }
 
-// Depth returns the number of generations above a partition: 0 for one that no
-// split made, and for an unknown id. It never changes while the topic lives.
+// Depth returns the number of splits between a partition and its root. It is 0 for a root
+// partition and for an unknown ID, and never changes during the life of the topic.
 func (m *Map) Depth(id int64) int {
 	k, ok := m.index(id)
 	if !ok {

@@ -37,8 +37,8 @@ func key(s string) [16]byte {
 	return k
 }
 
-// The borders YDB draws when it creates a topic of n partitions are those its
-// arithmetic rule has for topics without ranges, less one.
+// The boundaries that YDB sets for a new topic of n partitions are one less than those of its
+// arithmetic rule for topics without ranges.
 func TestFixedTopicSlices(t *testing.T) {
 	fixed := func(n int) *Map {
 		infos := make([]Info, n)

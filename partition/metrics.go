@@ -32,7 +32,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_partition_bytes_total", Help: "Bytes of data written and acknowledged.",
 		}),
 		failed: auto.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_partition_failed_messages_total", Help: "Messages that got an error instead of an offset.",
+			Name: "sqsgate_partition_failed_messages_total", Help: "Messages whose write failed, by reason.",
 		}, []string{"reason"}),
 		throttled: auto.NewCounterVec(prometheus.CounterOpts{
 			Name: "sqsgate_partition_throttled_sends_total", Help: "Messages rejected as throttled and not written, by cause.",
@@ -53,16 +53,16 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_partition_producers", Help: "Write sessions in use.",
 		}),
 		reconnects: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_partition_reconnects_total", Help: "Write sessions that broke.",
+			Name: "sqsgate_partition_reconnects_total", Help: "Write sessions that failed.",
 		}),
 		lookups: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_partition_lookups_total", Help: "Reads made to find the offset of a message already written.",
+			Name: "sqsgate_partition_lookups_total", Help: "Partition reads to find the offsets of messages that may already be written.",
 		}),
 		rerouted: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_partition_rerouted_messages_total", Help: "Messages moved to the children of a split partition.",
 		}),
 		anonymous: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_partition_anonymous_sessions_total", Help: "Write sessions without a producer id, because too many were new.",
+			Name: "sqsgate_partition_anonymous_sessions_total", Help: "Write sessions opened without a producer ID because the rate limit for new IDs was reached.",
 		}),
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// The first use of a producer id costs a cluster a transaction. A process that writes to a thousand topics
-// for the first time uses five a second, one that starts again none, and no write waits for those to others.
+// The first use of a producer ID costs a cluster a transaction. A process that writes to a thousand new topics
+// registers five IDs a second, a restarted one registers none, and no write waits for other topics' IDs.
 func TestNewProducerIDsAreFew(t *testing.T) {
 	const queues, busy, rate = 1000, 60, 5
 	synctest.Test(t, func(t *testing.T) {
@@ -88,8 +88,8 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 
 func topicNumber(i int) string { return fmt.Sprint("/local/queue-", i) }
 
-// Two processes that were given one name do not take each other's messages for their own: each is in the
-// log once, where its result says. After a moment they have ids of their own.
+// Two processes with the same name do not mistake each other's messages for their own. Each message is in the
+// log once, at the offset in its result, and the processes soon switch to distinct IDs.
 func TestTwoProcessesOfOneName(t *testing.T) {
 	topics := embedded(t, topicd.Options{FS: vfs.NewMem()}, standard.Path, 1)
 	var mu sync.Mutex

@@ -10,39 +10,39 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 )
 
-// Options configures a Pool. Only Topics has no default.
+// Options configures a Pool. Only Topics is required.
 type Options struct {
-	// Topics is the topic service, of a cluster or in process.
+	// Topics is the topic service of a YDB cluster or of the in-process server.
 	Topics Ydb_Topic_V1.TopicServiceClient
-	// Name is that of this process among those that write to the same topics, the same after a
-	// restart: its producer ids are then known to the server, which a cluster keeps
-	// in a table and registers by a transaction each. Empty = ids that are new every time.
+	// Name identifies this process among the writers of the same topics. If it is stable across
+	// restarts, the server already knows the producer IDs; a YDB cluster needs a transaction to
+	// register each new one. If it is empty, every start uses new IDs.
 	Name string
-	// NewIDs is how many producer ids that the server may not know are used a second. Partitions that have to
-	// wait for theirs are written to without one. 0 = any number.
+	// NewIDs limits the producer IDs per second that may be new to the server. Producers above the
+	// limit write without an ID until they get one. 0 means unlimited.
 	NewIDs int
-	// Producers is the number of write sessions a partition may have, 8.
+	// Producers is the maximum number of write sessions per partition. The default is 8.
 	Producers int
-	// MaxQueuedBytes bounds what waits for an answer per partition, with about
-	// 256 bytes of overhead a message. 32 MiB.
+	// MaxQueuedBytes limits the bytes waiting for a response per partition, including 256 bytes
+	// of overhead per message. The default is 32 MiB.
 	MaxQueuedBytes int64
-	// MaxInFlightBytes bounds what one producer has on the wire; a single request
-	// may exceed it. 8 MiB.
+	// MaxInFlightBytes limits the bytes in flight per producer. A single request may exceed it.
+	// The default is 8 MiB.
 	MaxInFlightBytes int64
-	// IdleTimeout is how long an unused write session stays open. 5 minutes.
+	// IdleTimeout is how long an unused write session stays open. The default is 5 minutes.
 	IdleTimeout time.Duration
-	// MapAge is the age from which a use of a partition map has it fetched again
-	// in the background. 1 minute.
+	// MapAge is the age after which using a partition map refreshes it in the background. The
+	// default is 1 minute.
 	MapAge time.Duration
-	// FIFORate and FIFOBurst are messages per second and at once, per partition
-	// of a FIFO topic. 1000; the burst equals the rate.
+	// FIFORate (messages per second) and FIFOBurst limit each partition of a FIFO topic. The
+	// default rate is 1000, and the default burst equals the rate.
 	FIFORate, FIFOBurst int
-	// ThrottleWait is how long a message may wait for the FIFO rate. 200 ms;
-	// negative means not at all.
+	// ThrottleWait is how long a message may wait for the FIFO rate limit. The default is 200 ms.
+	// A negative value disables waiting.
 	ThrottleWait time.Duration
-	// Logger, nil discards.
+	// Logger receives the log messages. nil discards them.
 	Logger *slog.Logger
-	// Registerer takes the metrics, nil leaves them unregistered.
+	// Registerer registers the metrics. nil leaves them unregistered.
 	Registerer prometheus.Registerer
 }
 

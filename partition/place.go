@@ -53,8 +53,8 @@ func (t *topic) place(ctx context.Context, c *call) error {
 	return err
 }
 
-// settle acts on the verdict of a ticket. failure is the error that has ended the call, if any;
-// it is returned.
+// settle acts on the verdict of a ticket. failure is the error that has ended the call, if any.
+// settle returns it, or a new error.
 func (t *topic) settle(ctx context.Context, decided *ticket, failure error) error {
 	c := decided.call
 	c.tickets = slices.DeleteFunc(c.tickets, func(other *ticket) bool { return other == decided })
@@ -72,7 +72,7 @@ func (t *topic) settle(ctx context.Context, decided *ticket, failure error) erro
 }
 
 // admit puts messages on their producers where there is room, and takes tickets for the others.
-// granted is the ticket that has brought them here, if any.
+// granted is the ticket that has already been granted for them, if any.
 func (t *topic) admit(c *call, items []*pending, granted *ticket) error {
 	var few [usualBatch]*producer
 	producers := few[:0]
@@ -85,7 +85,7 @@ func (t *topic) admit(c *call, items []*pending, granted *ticket) error {
 	}
 	t.mu.RUnlock()
 	for _, pr := range producers {
-		pr.hurry()
+		pr.trySend()
 	}
 	return err
 }

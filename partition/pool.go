@@ -12,12 +12,12 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 )
 
-// Topic names what is written to.
+// Topic identifies the destination of a write.
 type Topic struct {
-	// Path is the topic's path as the topic service takes it.
+	// Path is the topic's path in the topic service.
 	Path string
-	// FIFO puts the partition's rate limit on the messages, and keeps the order of a call's
-	// messages across groups.
+	// FIFO applies the per-partition rate limit, and preserves the order of a call's messages
+	// across groups.
 	FIFO bool
 }
 
@@ -26,12 +26,12 @@ type Pool struct {
 	opts    Options
 	topics  Ydb_Topic_V1.TopicServiceClient
 	metrics *metrics
-	// process makes producer ids differ between gateways: Options.Name, or something random.
+	// process makes producer IDs unique per gateway. It is Options.Name or a random string.
 	process string
 	fresh   allowance
 
 	closing chan struct{} // closed when Close begins: finish what is queued
-	abort   chan struct{} // closed when its time is over: give up
+	abort   chan struct{} // closed when the context of Close ends: give up
 	stopped chan struct{} // closed when every goroutine has ended
 	wg      sync.WaitGroup
 
@@ -58,7 +58,7 @@ func New(opts Options) (*Pool, error) {
 		fresh:   allowance{rate: float64(opts.NewIDs)},
 	}
 	if opts.Registerer != nil {
-		if err := opts.Registerer.Register(newFigureMetrics(p)); err != nil {
+		if err := opts.Registerer.Register(newStatsCollector(p)); err != nil {
 			return nil, fmt.Errorf("partition: registering metrics: %w", err)
 		}
 	}
@@ -160,17 +160,17 @@ func (p *Pool) Map(ctx context.Context, path string) (*Map, error) {
 	}
 }
 
-// Forget drops what is known of a topic and ends its write sessions. Messages
-// on their way get ErrTopicGone.
+// Forget drops the state of a topic and ends its write sessions. Pending messages get
+// ErrTopicGone.
 func (p *Pool) Forget(path string) {
 	if t := p.existing(path); t != nil {
 		t.end(ErrTopicGone)
 	}
 }
 
-// Close refuses new messages, waits until those on their way are durable, and
-// ends every session. When ctx ends first, messages still on their way get
-// ErrUnavailable and Close returns the error of ctx. Repeated calls wait too.
+// Close rejects new messages, waits until the pending ones are durable, and ends every session.
+// If ctx ends first, pending messages get ErrUnavailable and Close returns ctx.Err(). Repeated
+// calls also wait.
 func (p *Pool) Close(ctx context.Context) error {
 	p.mu.Lock()
 	if !p.closed {
@@ -205,7 +205,7 @@ func (p *Pool) Close(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// enter counts a caller among what Close waits for.
+// enter registers a caller that Close must wait for. It returns false if the pool is closed.
 func (p *Pool) enter() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()

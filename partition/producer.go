@@ -18,59 +18,57 @@ import (
 const (
 	maxRequestMessages = 1000
 	maxRequestBytes    = 4 << 20
-	// maxRequests is how many requests a producer has on the wire at most, to a server in
-	// another process. While one is, the next waits for worthMessages, or until the last was sent
-	// long enough ago: an answer's time divided by maxRequests, and requestGap at least. A server
-	// that answers within the gap gets few large requests instead of many small ones, and one that is
-	// further away gets several at even distances, so that no message waits for an answer.
-	maxRequests   = 4
-	worthMessages = 256
-	requestGap    = time.Millisecond
+	// maxRequests limits a producer's requests in flight to a remote server. While one is in
+	// flight, the next waits until it has largeRequestMessages or until an interval has passed: the last
+	// latency divided by maxRequests, but at least requestGap. So a server that responds within
+	// the gap gets a few large requests instead of many small ones. A more distant server gets
+	// evenly spaced requests, so no message waits for an earlier response.
+	maxRequests          = 4
+	largeRequestMessages = 256
+	requestGap           = time.Millisecond
 )
 
-// producer is one write session of a partition, with its own producer id. The
-// struct outlives the stream and the goroutine: both come with work and go
-// after idling.
+// producer is one write session of a partition, with its own producer ID. The struct outlives
+// its stream and goroutine, which start on demand and end after the idle timeout.
 type producer struct {
 	w      *writer
-	prefix string // of the producer id
-	part   span   // where the MD5 of the producer id lies
+	prefix string // of the producer ID
+	part   span   // key range for the MD5 of the producer ID
 	wake   chan struct{}
-	// progress is set when messages get their results from the server, and ends a
-	// series of failures.
+	// progress is set when the server resolves messages. It resets the backoff.
 	progress atomic.Bool
 	// wire is the open session; nil while there is none.
 	wire atomic.Pointer[wire]
 
-	// drained says that the partition is inactive and the producer has handed over;
+	// drained is set when the partition is inactive and the producer has handed over. It is
 	// guarded by topic.mu.
 	drained bool
 
 	mu       sync.Mutex
 	running  bool
 	cancel   context.CancelCauseFunc
-	queue    deque[*pending] // to be sent, those with a seqno again
-	flight   deque[*pending] // on the wire, by seqno
-	skipped  []*pending      // written before, offset not known yet
+	queue    deque[*pending] // to be sent; those with a sequence number are resends
+	inFlight deque[*pending] // in flight, by sequence number
+	skipped  []*pending      // already written, offset not known yet
 	requests deque[time.Time]
-	pace     time.Duration // between two requests on the wire
+	pace     time.Duration // interval between pipelined requests
 	silence  silence
 	linger   linger
-	lingered *time.Timer // ends a wait of linger; nil before the first
-	bytes    int64       // of flight
-	solo     int         // as many messages are sent one by one to find the one refused
-	used     time.Time   // when a request was last taken
-	seq      int64       // last assigned
-	acked    int64       // the highest that the server is known to have of the session's id
-	// anonymous says that what is on the wire was sent without a producer id, and leaving
-	// that the session ends for one with an id, once nothing is on the wire.
-	anonymous, leaving bool
+	lingered *time.Timer // ends the linger wait; nil before the first
+	bytes    int64       // total size of inFlight
+	solo     int         // messages to send one by one, to find the rejected one
+	used     time.Time   // when the last request was built
+	seq      int64       // last assigned sequence number
+	acked    int64       // highest sequence number that the server is known to have for the session's ID
+	// anonymous is set if the messages in flight were sent without a producer ID. upgrading is set
+	// if the session will be replaced by one with an ID once nothing is in flight.
+	anonymous, upgrading bool
 
-	// The run goroutine alone:
+	// Owned by the run goroutine.
 	id         string
-	named      bool // the server knows the id
-	deleted    bool // the server has forgotten the numbers of the id
-	claimed    bool // another process writes under the id, too
+	named      bool // the server knows the ID
+	deleted    bool // the server has forgotten the ID's sequence numbers
+	claimed    bool // another process also writes under the ID
 	overloaded bool // the last session ended with OVERLOADED
 	readOnly   readOnly
 }
@@ -79,8 +77,8 @@ func newProducer(w *writer, prefix string, part span) *producer {
 	return &producer{w: w, prefix: prefix, part: part, wake: make(chan struct{}, 1), pace: requestGap}
 }
 
-// push queues messages and starts the producer when it rests. Their bytes are
-// reserved. The caller holds topic.mu, and calls hurry or nudge afterwards.
+// push queues messages whose bytes are already reserved, and starts the producer if it is not
+// running. The caller holds topic.mu, and calls trySend or wakeUp afterwards.
 func (pr *producer) push(items []*pending) {
 	pr.mu.Lock()
 	for _, p := range items {
@@ -95,14 +93,14 @@ func (pr *producer) push(items []*pending) {
 	pr.mu.Unlock()
 }
 
-func (pr *producer) nudge() {
+func (pr *producer) wakeUp() {
 	select {
 	case pr.wake <- struct{}{}:
 	default:
 	}
 }
 
-// stop ends the producer; what is on its way gets err.
+// stop cancels the producer. Its pending messages get err.
 func (pr *producer) stop(err error) {
 	pr.mu.Lock()
 	if pr.cancel != nil {
@@ -153,22 +151,22 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 			}
 			pr.recover(ctx, err, seen, progress, &b)
 		}
-		if pr.rest(handed) {
+		if pr.stopIfDone(handed) {
 			return
 		}
 	}
 }
 
-// rest ends the run when nothing is left to do. A producer of a retiring writer must
-// have handed over first.
-func (pr *producer) rest(handed bool) bool {
+// stopIfDone marks the producer as stopped and returns true if it has no work left. A producer of a
+// retiring writer must have handed over first.
+func (pr *producer) stopIfDone(handed bool) bool {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	if !pr.emptyLocked() || pr.w.retiring.Load() && !handed {
 		return false
 	}
 	pr.running, pr.cancel = false, nil
-	pr.w.gate.failing.Store(false) // the partition gets its turn again; a busy producer sets it anew
+	pr.w.gate.failing.Store(false) // makes the partition eligible again; a producer that still fails sets it again
 	return true
 }
 
@@ -180,11 +178,11 @@ func (pr *producer) idle() bool {
 }
 
 func (pr *producer) emptyLocked() bool {
-	return pr.queue.len() == 0 && pr.flight.len() == 0 && len(pr.skipped) == 0
+	return pr.queue.len() == 0 && pr.inFlight.len() == 0 && len(pr.skipped) == 0
 }
 
-// recover decides what a failed session means and pauses before the next. The
-// session has made progress when anything was acknowledged in it.
+// recover handles a failed session and backs off before the next. progress is set if the
+// session acknowledged anything.
 func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress bool, b *backoff) {
 	t := pr.w.topic
 	t.pool.metrics.reconnects.Inc()
@@ -194,9 +192,9 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 	t.failure.Store(&timedError{err, time.Now()})
 	pr.overloaded = overloaded(err)
 	pr.w.gate.failed(pr.overloaded)
-	if pr.admit(err) {
+	if pr.upgradeAfterFailure(err) {
 		if errors.Is(err, errSilent) {
-			// Without a producer id no new session fences this one, which may still write.
+			// Without a producer ID no new session fences this one, which may still write.
 			pr.fail(fmt.Errorf("%w: %w", ErrUnavailable, err))
 		}
 		if kind == failureFatal || kind == failureBad {
@@ -208,22 +206,22 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 	}
 	switch kind {
 	case failureFatal:
-		// After progress it is the session that has aged, such as its token.
-		if !progress && pr.refuse(err) {
+		// After progress, the cause is the session's age, such as an expired token.
+		if !progress && pr.handleRejection(err) {
 			return
 		}
 	case failureBad:
-		if pr.refuse(err) {
+		if pr.handleRejection(err) {
 			return
 		}
 	case failureOverloaded, failureGone:
-		// A split partition and a missing one look alike from here. When the map
-		// shows either, it has retired this writer or ended the topic.
-		_, unknown := t.refresh(ctx, seen)
-		if unknown == nil && pr.w.retiring.Load() {
+		// The error does not distinguish a split partition from a missing one. If the new map
+		// shows either, refresh has retired this writer or ended the topic.
+		_, describeErr := t.refresh(ctx, seen)
+		if describeErr == nil && pr.w.retiring.Load() {
 			return
 		}
-		if rejection := pr.readOnly.check(err, unknown == nil); rejection != nil {
+		if rejection := pr.readOnly.check(err, describeErr == nil); rejection != nil {
 			pr.failSent(fmt.Errorf("%w: %w", ErrUnavailable, err))
 			pr.fail(fmt.Errorf("writing to %s: %w", t.path, rejection))
 			return
@@ -238,9 +236,9 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 	b.pause(ctx, t.pool.abort)
 }
 
-// refuse handles a refused request. One message on the wire is the one meant
-// and gets the error; of several, each is sent again alone to find it.
-func (pr *producer) refuse(err error) bool {
+// handleRejection handles a rejected request and reports whether to reconnect without backoff. A single
+// message in flight gets the error. Several are resent one by one to find the rejected one.
+func (pr *producer) handleRejection(err error) bool {
 	err = denied(fmt.Errorf("writing to %s: %w", pr.w.topic.path, err))
 	if isInit(err) {
 		pr.fail(err)
@@ -248,40 +246,40 @@ func (pr *producer) refuse(err error) bool {
 	}
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if pr.flight.len() == 1 {
+	if pr.inFlight.len() == 1 {
 		if classify(err) == failureBad {
 			err = fmt.Errorf("%w: %w", ErrRefused, err)
 		}
-		pr.finishLocked(pr.flight.pop(), Result{Err: err})
+		pr.finishLocked(pr.inFlight.pop(), Result{Err: err})
 		return true
 	}
-	pr.solo = pr.flight.len()
+	pr.solo = pr.inFlight.len()
 	return pr.solo > 0
 }
 
-// take moves what may be sent now into one request; nil when nothing may. A server that is
-// near, in this process, gets what came while it was busy with the last request.
-func (pr *producer) take(near bool) *Ydb_Topic.StreamWriteMessage_WriteRequest {
+// take builds a request from the messages that may be sent now, or returns nil. An in-process
+// server gets one request at a time, with the messages that arrived during the previous one.
+func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequest {
 	o := &pr.w.topic.pool.opts
 	now := time.Now()
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if pr.queue.len() == 0 || pr.bytes >= o.MaxInFlightBytes || pr.w.retiring.Load() || pr.anonymous && pr.leave() {
+	if pr.queue.len() == 0 || pr.bytes >= o.MaxInFlightBytes || pr.w.retiring.Load() || pr.anonymous && pr.upgrade() {
 		return nil
 	}
 	switch n := pr.requests.len(); {
 	case n == 0:
-		if near && pr.lingers(now) {
+		if inProcess && pr.lingers(now) {
 			return nil
 		}
-	case near, n >= maxRequests:
+	case inProcess, n >= maxRequests:
 		return nil
-	case pr.queue.len() < worthMessages && now.Sub(pr.requests.at(n-1)) < pr.pace:
+	case pr.queue.len() < largeRequestMessages && now.Sub(pr.requests.at(n-1)) < pr.pace:
 		return nil
 	}
 	limit := min(pr.queue.len(), maxRequestMessages)
 	if pr.solo > 0 {
-		if pr.flight.len() > 0 {
+		if pr.inFlight.len() > 0 {
 			return nil
 		}
 		limit = min(limit, 1)
@@ -307,7 +305,7 @@ func (pr *producer) take(near bool) *Ydb_Topic.StreamWriteMessage_WriteRequest {
 			p.floor, p.sent = pr.w.acked.Load(), now
 		}
 		request.Messages = append(request.Messages, p.data)
-		pr.flight.push(p)
+		pr.inFlight.push(p)
 		bytes += p.size
 	}
 full:
@@ -331,40 +329,40 @@ func (pr *producer) lingers(now time.Time) bool {
 	left := pr.linger.wait(now, pr.queue.len())
 	switch {
 	case left > 0 && !waiting:
-		pr.lingered = time.AfterFunc(left, pr.nudge)
+		pr.lingered = time.AfterFunc(left, pr.wakeUp)
 	case left == 0 && waiting:
 		pr.lingered.Stop()
 	}
 	return left > 0
 }
 
-// acknowledge gives the oldest messages on the wire their results. The caller sees to what waits.
+// acknowledge gives the oldest messages in flight their results. The caller sends the queued ones.
 func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResponse) error {
 	m := pr.w.topic.pool.metrics
 	written, bytes := 0, 0
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	if pr.requests.len() == 0 {
-		return fmt.Errorf("%w: nothing was asked", errProtocol)
+		return fmt.Errorf("%w: no request is in flight", errProtocol)
 	}
 	now := time.Now()
 	took := now.Sub(pr.requests.pop())
-	pr.linger.answered(now, took, len(response.GetAcks()), pr.queue.len())
+	pr.linger.onResponse(now, took, len(response.GetAcks()), pr.queue.len())
 	m.latency.Observe(took.Seconds())
 	pr.pace = max(requestGap, took/maxRequests)
 	pr.silence.ackedAt, pr.silence.suspected = now, false
 	size := int64(0)
-	for i := range min(len(response.GetAcks()), pr.flight.len()) {
-		size += pr.flight.at(i).size
+	for i := range min(len(response.GetAcks()), pr.inFlight.len()) {
+		size += pr.inFlight.at(i).size
 	}
 	stats := response.GetWriteStatistics()
 	pr.w.gate.acknowledged(now, size, stats.GetPartitionQuotaWaitTime().AsDuration()+stats.GetTopicQuotaWaitTime().AsDuration())
 	for _, ack := range response.GetAcks() {
-		if pr.flight.len() == 0 || pr.flight.at(0).seq != ack.GetSeqNo() {
+		if pr.inFlight.len() == 0 || pr.inFlight.at(0).seq != ack.GetSeqNo() {
 			return fmt.Errorf("%w: unexpected seqno %d", errProtocol, ack.GetSeqNo())
 		}
 		w := ack.GetWritten()
-		p := pr.flight.pop()
+		p := pr.inFlight.pop()
 		pr.bytes -= p.size
 		if w == nil {
 			pr.skipped = append(pr.skipped, p)
@@ -379,24 +377,24 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	pr.progress.Store(true)
 	m.messages.Add(float64(written))
 	m.bytes.Add(float64(bytes))
-	pr.w.counted.messages.Add(int64(written))
-	pr.w.counted.bytes.Add(int64(bytes))
-	if len(pr.skipped) > 0 || pr.flight.len() == 0 && pr.mustEnd() {
-		pr.nudge()
+	pr.w.stats.messages.Add(int64(written))
+	pr.w.stats.bytes.Add(int64(bytes))
+	if len(pr.skipped) > 0 || pr.inFlight.len() == 0 && pr.mustEnd() {
+		pr.wakeUp()
 	}
 	return nil
 }
 
-// waits reports whether messages are to be sent.
-func (pr *producer) waits() bool {
+// hasQueued reports whether any messages are waiting to be sent.
+func (pr *producer) hasQueued() bool {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	return pr.queue.len() > 0
 }
 
-// mustEnd reports whether a session ends when nothing is on the wire. mu is held.
+// mustEnd reports whether the session must end once nothing is in flight. mu is held.
 func (pr *producer) mustEnd() bool {
-	if pr.w.retiring.Load() || pr.leaving {
+	if pr.w.retiring.Load() || pr.upgrading {
 		return true
 	}
 	select {
@@ -407,14 +405,14 @@ func (pr *producer) mustEnd() bool {
 	}
 }
 
-// gap returns how long to wait for news: until the next request may be sent, else
-// until the producer counts as idle.
-func (pr *producer) gap(near bool) time.Duration {
+// gap returns how long the run goroutine may sleep: until the next request may be sent, or else
+// until the idle timeout.
+func (pr *producer) gap(inProcess bool) time.Duration {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	o := &pr.w.topic.pool.opts
-	if n := pr.requests.len(); !near && n > 0 && n < maxRequests && pr.queue.len() > 0 &&
-		pr.bytes < o.MaxInFlightBytes && pr.solo == 0 && !pr.w.retiring.Load() && !pr.leaving {
+	if n := pr.requests.len(); !inProcess && n > 0 && n < maxRequests && pr.queue.len() > 0 &&
+		pr.bytes < o.MaxInFlightBytes && pr.solo == 0 && !pr.w.retiring.Load() && !pr.upgrading {
 		return max(pr.pace-time.Since(pr.requests.at(n-1)), requestGap/8)
 	}
 	if !pr.emptyLocked() {
@@ -427,23 +425,23 @@ func (pr *producer) result(offset int64) Result {
 	return Result{Partition: pr.w.id, Offset: offset, Depth: pr.w.depth}
 }
 
-// finishLocked ends a message that is on no list of the producer any more.
+// finishLocked sets the result of a message that the caller removes from the producer's lists.
 func (pr *producer) finishLocked(p *pending, r Result) {
 	pr.w.gate.release(p.size)
 	p.finish(r)
 }
 
-// fail ends everything on the producer.
+// fail fails all of the producer's messages with err.
 func (pr *producer) fail(err error) {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	for _, list := range [][]*pending{pr.skipped, pr.flight.items(), pr.queue.items()} {
+	for _, list := range [][]*pending{pr.skipped, pr.inFlight.items(), pr.queue.items()} {
 		for _, p := range list {
 			pr.finishLocked(p, Result{Err: err})
 		}
 	}
 	pr.skipped = nil
-	pr.flight.set(nil)
+	pr.inFlight.set(nil)
 	pr.queue.set(nil)
 	pr.requests.set(nil)
 	pr.bytes, pr.solo = 0, 0

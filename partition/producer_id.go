@@ -5,16 +5,13 @@ import (
 	"strconv"
 )
 
-// maxNonce bounds the search for a producer id. A producer's part of the key space
-// is met once in (key space / part) tries, so the search ends early but for
-// partitions split more than a dozen times.
+// maxNonce limits the search for a producer ID. The search takes (key space / producer's range)
+// attempts on average, so it reaches the limit only after more than a dozen splits.
 const maxNonce = 1 << 17
 
-// producerID returns prefix followed by the first nonce with which the MD5 of
-// the whole lies in want. YDB takes the boundary of a split from the MD5
-// positions of the partition's producers. Where the search fails the position
-// is that of the last try: writing is right everywhere, only the split
-// boundary is less good.
+// producerID returns prefix followed by the first nonce that puts the MD5 of the whole ID in
+// want. YDB derives a split boundary from the MD5 hashes of the partition's producer IDs. If the
+// search fails, the last candidate is used: writes are still correct, but a split may be less even.
 func producerID(prefix string, want span) string {
 	buf := make([]byte, 0, len(prefix)+8)
 	buf = append(buf, prefix...)

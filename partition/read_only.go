@@ -22,15 +22,15 @@ type readOnly struct {
 // The texts are those of YDB's persqueue_utils.cpp, ProcessMetaCacheTopicResponse. A rejection
 // with another text counts once it has outlasted schemeLag.
 func (r *readOnly) check(err error, described bool) error {
-	lagging := says(err, Ydb.StatusIds_SCHEME_ERROR, "no path") || says(err, Ydb.StatusIds_SCHEME_ERROR, "has no balancer")
-	if !described || !isInit(err) || lagging || !says(err, Ydb.StatusIds_SCHEME_ERROR, "") {
+	lagging := hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "no path") || hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "has no balancer")
+	if !described || !isInit(err) || lagging || !hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "") {
 		r.since = time.Time{}
 		return nil
 	}
 	if r.since.IsZero() {
 		r.since = time.Now()
 	}
-	if !says(err, Ydb.StatusIds_SCHEME_ERROR, "is not a topic") && time.Since(r.since) < schemeLag {
+	if !hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "is not a topic") && time.Since(r.since) < schemeLag {
 		return nil
 	}
 	return fmt.Errorf("%w: %w", ErrReadOnly, err)

@@ -8,17 +8,17 @@ import (
 	"slices"
 )
 
-// retire has a writer hand its messages to the partitions that follow. known is
-// false when the partition is not listed any more. The caller holds mu.
+// retire makes a writer hand its messages over to the successor partitions. known is false if
+// the partition is no longer listed. The caller holds mu.
 func (t *topic) retire(w *writer, known bool) {
 	t.pool.opts.Logger.LogAttrs(context.Background(), slog.LevelInfo, "partition is inactive",
 		slog.String("topic", t.path), slog.Int64("partition", w.id), slog.Bool("listed", known))
-	w.vanished.Store(!known)
+	w.unlisted.Store(!known)
 	w.retiring.Store(true)
 	t.retiring = append(t.retiring, w)
 	for _, pr := range w.producers {
 		if pr.busy() {
-			pr.nudge()
+			pr.wakeUp()
 		} else {
 			pr.drained = true
 		}
@@ -37,37 +37,37 @@ func (t *topic) dismiss(w *writer) {
 	t.retiring = slices.DeleteFunc(t.retiring, func(other *writer) bool { return other == w })
 }
 
-// drain hands the producer over to the partitions that follow: it learns the outcome
-// of what was on the wire, then moves the rest.
+// drain resolves the producer's messages in flight, then hands the rest over to the successor
+// partitions.
 func (pr *producer) drain(ctx context.Context) error {
-	pr.forgetAbandoned()
-	if pr.w.vanished.Load() {
+	pr.dropAbandoned()
+	if pr.w.unlisted.Load() {
 		pr.failSent(fmt.Errorf("partition %d of %s: %w", pr.w.id, pr.w.topic.path, ErrTopicGone))
 	}
 	if err := pr.locateSkipped(ctx); err != nil {
 		return err
 	}
-	if err := pr.learnOutcomesOfEnded(ctx); err != nil {
+	if err := pr.resolveByReading(ctx); err != nil {
 		return err
 	}
 	pr.requeue()
 	return pr.w.topic.handOver(pr)
 }
 
-// learnOutcomesOfEnded learns the outcome of what was on the wire by reading. Nothing is
-// added to an inactive partition, nor under a producer id that was taken over, so what is not there was never written. An older
-// message with the same deduplication id says nothing: its five minutes may be over.
-// No stream may be open.
-func (pr *producer) learnOutcomesOfEnded(ctx context.Context) error {
+// resolveByReading resolves the messages in flight by reading the partition. Nothing more is
+// written to an inactive partition or under a producer ID that was taken over, so a message that is
+// not found was never written. An older message with the same deduplication ID proves nothing,
+// because its five minutes may have passed. No stream may be open.
+func (pr *producer) resolveByReading(ctx context.Context) error {
 	pr.mu.Lock()
-	items := slices.Clone(pr.flight.items())
+	items := slices.Clone(pr.inFlight.items())
 	pr.mu.Unlock()
 	if len(items) == 0 {
 		return nil
 	}
 	offsets, err := pr.w.find(ctx, pr.sender(), items, false)
 	if err != nil {
-		if !repeatable(err) {
+		if !retryable(err) {
 			pr.failSent(fmt.Errorf("%w: %w", ErrUnavailable, err))
 			return nil
 		}
@@ -84,25 +84,25 @@ func (pr *producer) learnOutcomesOfEnded(ctx context.Context) error {
 		}
 		pr.finishLocked(p, pr.result(offsets[i]))
 	}
-	pr.flight.set(rest)
+	pr.inFlight.set(rest)
 	return nil
 }
 
-// failSent ends what was on the wire or is without an offset.
+// failSent fails the messages that are in flight or whose offset is unknown.
 func (pr *producer) failSent(err error) {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	for _, list := range [][]*pending{pr.skipped, pr.flight.items()} {
+	for _, list := range [][]*pending{pr.skipped, pr.inFlight.items()} {
 		for _, p := range list {
 			pr.finishLocked(p, Result{Err: err})
 		}
 	}
 	pr.skipped = nil
-	pr.flight.set(nil)
+	pr.inFlight.set(nil)
 }
 
-// handOver moves the producer's queue to the producers its messages belong to now. No
-// message can be placed meanwhile, so none overtakes.
+// handOver moves the producer's queue to the producers that its messages now belong to. No
+// message can be placed meanwhile, so none overtakes them.
 func (t *topic) handOver(pr *producer) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,10 +128,10 @@ func (t *topic) handOver(pr *producer) error {
 			continue
 		}
 		p.renew()
-		// The limit was passed once; what was accepted is not refused now.
+		// The message was already admitted, so it bypasses the new partition's limit.
 		w.gate.queued.Add(p.size)
 		target.push([]*pending{p})
-		target.nudge()
+		target.wakeUp()
 		moved++
 	}
 	t.pool.metrics.rerouted.Add(float64(moved))
@@ -139,7 +139,7 @@ func (t *topic) handOver(pr *producer) error {
 	return nil
 }
 
-// successor finds the producer of a message anew. The caller holds mu alone.
+// successor returns the new writer and producer of a message. The caller holds mu for writing.
 func (t *topic) successor(p *pending) (*writer, *producer, error) {
 	if !p.grouped {
 		w := t.openLocked(t.spread())
@@ -158,7 +158,7 @@ func (t *topic) successor(p *pending) (*writer, *producer, error) {
 	return w, w.producerFor(p.key), nil
 }
 
-var errNoSuccessor = errors.New("no active partition follows")
+var errNoSuccessor = errors.New("no active successor partition")
 
 // known returns the current map.
 func (t *topic) known() *Map {

@@ -13,71 +13,68 @@ import (
 
 // Numbered is one message of a Sequence.
 type Numbered struct {
-	// Number is above 0 and grows from message to message.
+	// Number is positive and increases from message to message.
 	Number int64
-	// Group decides on the partition, without one Key does. A message that is
-	// written again must have the same.
+	// Group selects the partition; if it is empty, Key does. A retry must use the same values.
 	Group, Key string
 	Record     codec.Record
-	// Tried says that an earlier call, perhaps of another process, may have written the
-	// message.
+	// Tried is set if an earlier call, possibly in another process, may have written the message.
 	Tried bool
-	// Since is a time before which it was not written, by the server's clock, ms since
-	// the epoch.
+	// Since is the earliest time at which the message may have been written, in Unix
+	// milliseconds by the server's clock.
 	Since int64
 }
 
-// RefusedError says that the topic does not take a message, and why: repeating it is of
-// no use. Those with lower numbers are durable. Before one with a higher number is
-// written the caller has to record the refusal, for the number counts as written then.
+// RefusedError reports that the topic rejected a message permanently. Messages with lower numbers
+// are durable. The caller must record the rejection before it writes a higher number, because the
+// rejected number then counts as written.
 type RefusedError struct {
 	Number int64
 	Err    error
 }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("message %d is refused: %v", e.Number, e.Err)
+	return fmt.Sprintf("message %d was rejected: %v", e.Number, e.Err)
 }
 
 func (e *RefusedError) Unwrap() error { return e.Err }
 
-// Sequence writes messages exactly once under numbers of the caller, which can repeat them
-// after a crash. Unlike the producers it waits for each batch, and it tells no offsets. It is
-// not safe for concurrent use.
+// Sequence writes messages exactly once under the caller's sequence numbers, so the caller can
+// retry them after a crash. Unlike Pool.Write, it waits for each request before sending the next and
+// returns no offsets. It is not safe for concurrent use.
 //
-// A topic binds a producer id to one partition, so each partition is written under an id
-// of its own. In a partition that a split made, a message that may have been written
-// before is looked for in what that was split from. See docs/adr/0013.
+// A topic binds a producer ID to one partition, so each partition gets its own ID. After a split, a
+// message that may already be written is searched for in the partition's ancestors. See ADR 13.
 type Sequence struct {
 	pool     *Pool
 	path     string
 	producer string
 	sessions map[int64]*numberedSession // by partition
-	searched map[int64]map[int64]bool   // by ancestor: the numbers found there, or not
-	single   int                        // so many messages go one by one, since one was refused
+	searched map[int64]map[int64]bool   // by ancestor and number: whether the message is there
+	single   int                        // messages still to write one by one after a rejection
 	silences int                        // consecutive sessions that were ended as silent
 	readOnly readOnly
 }
 
-// singles is how many messages are written one by one after a refusal: where one is
-// refused others often are.
+// singles is how many messages are written one by one after a rejection, because rejections
+// tend to cluster.
 const singles = 64
 
 // maxDoublings bounds the growth of the wait for an acknowledgement.
 const maxDoublings = 4
 
-// Sequence opens nothing before the first Write. The producer id must not
-// be in use elsewhere at the same time: the later session ends the earlier one.
+// Sequence returns a Sequence, which opens no session before its first Write. The producer ID must
+// not be in use elsewhere, because a new session ends the previous one.
 func (p *Pool) Sequence(path, producer string) *Sequence {
 	return &Sequence{pool: p, path: path, producer: producer, sessions: make(map[int64]*numberedSession)}
 }
 
-// ProducerOf is the producer id that a Sequence has in a partition.
+// ProducerOf returns the producer ID that a Sequence uses in a partition.
 func ProducerOf(producer string, partition int64) string {
 	return producer + "/" + strconv.FormatInt(partition, 10)
 }
 
-// Close ends the sessions. What the Sequence was told stays.
+// Close ends the sessions. The Sequence keeps its other state and can be used again.
 func (s *Sequence) Close() {
 	for id, session := range s.sessions {
 		session.cancel()
@@ -85,9 +82,9 @@ func (s *Sequence) Close() {
 	}
 }
 
-// Write returns nil when every message is durable, by this call or an earlier
-// one. Partitions that were split meanwhile are followed. After an error some of
-// the messages may be durable; repeating the call is safe if they count as Tried.
+// Write returns nil when every message is durable, through this call or an earlier one. It follows
+// partition splits. After an error some of the messages may be durable; a retry is safe if they
+// have Tried set.
 // Errors: *RefusedError, ErrTopicGone, ErrUnavailable when ctx ended first.
 func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 	messages = slices.Clone(messages)
@@ -101,23 +98,23 @@ func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 			return nil
 		}
 		s.Close()
-		var refused *RefusedError
+		var rejected *RefusedError
 		switch kind := classify(err); {
-		case errors.As(err, &refused), errors.Is(err, ErrTopicGone):
+		case errors.As(err, &rejected), errors.Is(err, ErrTopicGone):
 			return err
 		case kind == failureGone && isInit(err):
-			now, unknown := s.pool.topic(s.path).refresh(ctx, m)
-			if errors.Is(unknown, ErrTopicGone) {
-				return unknown
+			now, describeErr := s.pool.topic(s.path).refresh(ctx, m)
+			if errors.Is(describeErr, ErrTopicGone) {
+				return describeErr
 			}
-			if rejection := s.readOnly.check(err, unknown == nil && slices.Equal(now.Active(), m.Active())); rejection != nil {
+			if rejection := s.readOnly.check(err, describeErr == nil && slices.Equal(now.Active(), m.Active())); rejection != nil {
 				return &RefusedError{Number: messages[0].Number, Err: rejection}
 			}
 		case kind == failureGone:
 			return fmt.Errorf("%w: %w", ErrTopicGone, err)
 		case kind == failureBad || kind == failureFatal:
 			if s.single == 0 {
-				s.single = max(singles, len(messages)) // which one is it?
+				s.single = max(singles, len(messages)) // find the rejected message
 				markTried(messages)
 				continue
 			}
@@ -141,9 +138,8 @@ func markTried(messages []Numbered) {
 	}
 }
 
-// write sends each partition its messages, in order, and waits for all of them. After a
-// refusal messages go one by one, in the order of their numbers, up to the one that is
-// refused.
+// write sends each partition its messages, in order, and waits for all of them. After a rejection
+// it sends them one by one, in the order of their numbers, until it reaches the rejected one.
 func (s *Sequence) write(ctx context.Context, m *Map, messages []Numbered) error {
 	for len(messages) > 0 && s.single > 0 {
 		id, err := partitionOf(m, &messages[0])
@@ -192,7 +188,7 @@ func partitionOf(m *Map, msg *Numbered) (int64, error) {
 }
 
 func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []Numbered) error {
-	messages, err := s.unwritten(ctx, m, id, messages)
+	messages, err := s.skipInAncestors(ctx, m, id, messages)
 	if err != nil || len(messages) == 0 {
 		return err
 	}
@@ -200,10 +196,10 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 	if err != nil {
 		return err
 	}
-	// The server knows these: an earlier call stored them.
+	// Skip the messages that an earlier call stored.
 	messages = slices.DeleteFunc(slices.Clone(messages), func(m Numbered) bool { return m.Number <= session.last })
 	if session.last == 0 {
-		if messages, err = s.unknown(ctx, id, messages); err != nil {
+		if messages, err = s.skipInPartition(ctx, id, messages); err != nil {
 			return err
 		}
 	}
@@ -212,7 +208,7 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 		run, size := nextRequest(messages, q)
 		// The previous request may have overdrawn the quota. Other writers may have, too, so every
 		// silence doubles the limit: a move must get through however slow the partition is.
-		limit := ydb.TimeoutsOf(session.stream).Limit(session.heard) + min(q.duration(session.lastSize), maxQuotaGrace)
+		limit := ydb.TimeoutsOf(session.stream).Limit(session.respondedAt) + min(q.duration(session.lastSize), maxQuotaGrace)
 		limit <<= min(s.silences, maxDoublings)
 		if err := session.write(ctx, messages[:run], limit); err != nil {
 			if errors.Is(err, errSilent) {

@@ -13,39 +13,39 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// searchTimeout bounds the look through what a partition was split from.
+// searchTimeout limits the scan of one partition.
 const searchTimeout = 5 * time.Minute
 
-// maxSearched bounds what is remembered of an ancestor, in messages.
+// maxSearched limits the cached search results per ancestor, in messages.
 const maxSearched = 1024
 
-// unwritten leaves out the messages that are in an ancestor of the partition: written
-// there before it was split, by a call that may not have heard of it. Nothing can be
-// written there any more.
-func (s *Sequence) unwritten(ctx context.Context, m *Map, id int64, messages []Numbered) ([]Numbered, error) {
+// skipInAncestors filters out the messages that are already in an ancestor of the partition. They were
+// written before the split, by a call that may have missed the acknowledgement. An ancestor accepts
+// no more writes, so the result is final.
+func (s *Sequence) skipInAncestors(ctx context.Context, m *Map, id int64, messages []Numbered) ([]Numbered, error) {
 	ancestors := m.ancestors(id)
 	if len(ancestors) == 0 {
 		return messages, nil
 	}
 	for _, ancestor := range ancestors {
 		if err := s.search(ctx, ancestor, messages); err != nil {
-			return nil, fmt.Errorf("looking for moved messages in partition %d: %w", ancestor, err)
+			return nil, fmt.Errorf("searching partition %d for moved messages: %w", ancestor, err)
 		}
 	}
 	var left []Numbered
 	for i := range messages {
-		there := false
+		stored := false
 		for _, ancestor := range ancestors {
-			there = there || messages[i].Tried && s.searched[ancestor][messages[i].Number]
+			stored = stored || messages[i].Tried && s.searched[ancestor][messages[i].Number]
 		}
-		if !there {
+		if !stored {
 			left = append(left, messages[i])
 		}
 	}
 	return left, nil
 }
 
-// ancestors are the listed partitions above one, by splits.
+// ancestors returns the listed partitions that a partition was split from, at any depth.
 func (m *Map) ancestors(id int64) (list []int64) {
 	info, _ := m.Info(id)
 	for _, parent := range info.Parents {
@@ -56,7 +56,7 @@ func (m *Map) ancestors(id int64) (list []int64) {
 	return list
 }
 
-// search finds out which of the tried messages an ancestor has, if that is not known.
+// search finds out which of the tried messages are in an ancestor, unless that is cached.
 func (s *Sequence) search(ctx context.Context, ancestor int64, messages []Numbered) error {
 	known := s.searched[ancestor]
 	wanted := make(map[int64]bool)
@@ -81,18 +81,18 @@ func (s *Sequence) search(ctx context.Context, ancestor int64, messages []Number
 		s.searched = make(map[int64]map[int64]bool)
 	}
 	if known == nil || len(known) > maxSearched {
-		s.searched[ancestor] = wanted // what is forgotten is looked for again
+		s.searched[ancestor] = wanted // evicted numbers are searched for again
 	} else {
 		maps.Copy(known, wanted)
 	}
-	s.pool.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "looked for moved messages in a split partition",
+	s.pool.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "searched a split partition for moved messages",
 		slog.String("topic", s.path), slog.Int64("partition", ancestor), slog.Int("wanted", len(wanted)))
 	return nil
 }
 
-// unknown leaves out the messages that the partition has, where the server knows no number of the producer: it forgets
-// them when it has too many. The caller has the session, so no other session writes any.
-func (s *Sequence) unknown(ctx context.Context, id int64, messages []Numbered) ([]Numbered, error) {
+// skipInPartition filters out the messages that are already in the partition. It is needed when the server has no sequence
+// number for the producer, which it evicts when it has too many. The caller holds the session, so no other one writes.
+func (s *Sequence) skipInPartition(ctx context.Context, id int64, messages []Numbered) ([]Numbered, error) {
 	wanted := make(map[int64]bool)
 	since := int64(math.MaxInt64)
 	for i := range messages {
@@ -105,16 +105,16 @@ func (s *Sequence) unknown(ctx context.Context, id int64, messages []Numbered) (
 		return messages, nil
 	}
 	newest, err := s.newest(ctx, id)
-	if err == nil && newest >= since { // else the server would be silent
+	if err == nil && newest >= since { // otherwise the server would send nothing
 		err = s.scan(ctx, id, time.UnixMilli(since), wanted)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("looking for moved messages: %w", err)
+		return nil, fmt.Errorf("searching for moved messages: %w", err)
 	}
 	return slices.DeleteFunc(messages, func(m Numbered) bool { return wanted[m.Number] }), nil
 }
 
-// newest is when the last message of a partition was written, ms since the epoch; -1 without one.
+// newest returns the write time of a partition's last message in Unix milliseconds, or -1 if it is empty.
 func (s *Sequence) newest(ctx context.Context, id int64) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -130,7 +130,7 @@ func (s *Sequence) newest(ctx context.Context, id int64) (int64, error) {
 	return last.WriteTime, nil
 }
 
-// scan reads a partition to its end as of now and sets those of wanted that are there.
+// scan reads a partition to its current end and marks the numbers in wanted that it finds.
 func (s *Sequence) scan(ctx context.Context, ancestor int64, since time.Time, wanted map[int64]bool) error {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
@@ -145,7 +145,7 @@ func (s *Sequence) scan(ctx context.Context, ancestor int64, since time.Time, wa
 		messages, cost, err := reader.Read()
 		var ended *ydb.PartitionEndedError
 		if errors.As(err, &ended) {
-			return nil // of an ancestor, also when all of it is older
+			return nil // an ancestor reports its end even if all its messages are older than since
 		}
 		if err != nil {
 			return err

@@ -16,11 +16,11 @@ import (
 
 // numberedSession is a write session of a Sequence to one partition.
 type numberedSession struct {
-	stream   Ydb_Topic_V1.TopicService_StreamWriteClient
-	cancel   context.CancelFunc
-	last     int64     // the highest number the partition has
-	lastSize int64     // bytes of the last request
-	heard    time.Time // when the server last responded
+	stream      Ydb_Topic_V1.TopicService_StreamWriteClient
+	cancel      context.CancelFunc
+	last        int64     // the highest number the partition has
+	lastSize    int64     // bytes of the last request
+	respondedAt time.Time // when the server last responded
 }
 
 func (s *Sequence) session(ctx context.Context, id int64) (*numberedSession, error) {
@@ -36,7 +36,7 @@ func (s *Sequence) session(ctx context.Context, id int64) (*numberedSession, err
 		cancel()
 		return nil, err
 	}
-	session := &numberedSession{stream: stream, cancel: cancel, last: last, heard: time.Now()}
+	session := &numberedSession{stream: stream, cancel: cancel, last: last, respondedAt: time.Now()}
 	s.sessions[id], s.readOnly = session, readOnly{}
 	return session, nil
 }
@@ -49,10 +49,10 @@ func (n *numberedSession) write(ctx context.Context, messages []Numbered, limit 
 	timer := time.AfterFunc(limit, n.cancel)
 	err := n.exchange(messages)
 	if !timer.Stop() {
-		ydb.TimeoutsOf(n.stream).Note(n.heard)
+		ydb.TimeoutsOf(n.stream).Note(n.respondedAt)
 		return errSilent
 	}
-	n.heard = time.Now()
+	n.respondedAt = time.Now()
 	return err
 }
 
@@ -75,13 +75,13 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 		return err
 	}
 	for acked := 0; acked < len(messages); {
-		answer, err := ydb.ReceiveWrite(n.stream)
+		response, err := ydb.ReceiveWrite(n.stream)
 		if err != nil {
 			return err
 		}
-		for _, ack := range answer.GetWriteResponse().GetAcks() {
-			// The server passes over numbers that it has, of which this is none. Were it
-			// taken for another message's content it would be lost.
+		for _, ack := range response.GetWriteResponse().GetAcks() {
+			// The server skips numbers that it already has, but this one is new. If it was
+			// deduplicated against another message, accepting the skip would lose it.
 			if ack.GetSkipped() != nil {
 				return fmt.Errorf("%w: message %d is new and was skipped", errProtocol, ack.GetSeqNo())
 			}

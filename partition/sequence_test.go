@@ -49,9 +49,9 @@ func batchOf(first, n int, tried bool) []Numbered {
 	return list
 }
 
-// Messages whose acknowledgement was lost are not written again by the next process,
-// whatever splits have come between, and those that were not written are: also several
-// generations later, and to every child, though a producer id has one partition.
+// After any number of splits, the next process does not rewrite messages whose acknowledgement was
+// lost, and does write the missing ones. It writes to every child, although a producer ID is bound
+// to one partition.
 func TestSequenceOverSplits(t *testing.T) {
 	topics, control := splitting(t)
 	pool, err := New(Options{Topics: topics})
@@ -104,8 +104,7 @@ func TestSequenceOverSplits(t *testing.T) {
 	}
 }
 
-// A message that the topic does not take is named, those before it are durable, and
-// none behind it is written.
+// The error names the rejected message. Earlier messages are durable, and no later one is written.
 func TestSequenceRefused(t *testing.T) {
 	topics, _ := splitting(t)
 	response, err := topics.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{

@@ -40,9 +40,9 @@ type scripted struct {
 
 	// onWrite decides the fate of a request; nil writes and acknowledges.
 	onWrite func(producer string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate
-	// onOpen refuses a session when it returns an error.
+	// onOpen rejects a session by returning an error.
 	onOpen func(partition int64) error
-	// onRead runs before a read session answers.
+	// onRead runs before a read session responds.
 	onRead func()
 }
 
@@ -351,7 +351,7 @@ func (s *scripted) StreamRead(stream Ydb_Topic_V1.TopicService_StreamReadServer)
 			}
 		}
 	}()
-	// One message an answer makes a reader go the whole way.
+	// One message per response forces the reader through its whole loop.
 	for i := from; i < int64(len(log)); i++ {
 		if log[i].at.Before(settings.GetReadFrom().AsTime()) {
 			continue

@@ -15,7 +15,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// initError marks a session that was refused before it began.
+// initError marks a session that failed while it was being opened.
 type initError struct{ err error }
 
 func (e *initError) Error() string { return "opening write session: " + e.err.Error() }
@@ -26,10 +26,10 @@ func isInit(err error) bool {
 	return errors.As(err, &e)
 }
 
-// session writes over one stream until it breaks, or until nothing is left to
-// write for a while. A nil error means the producer has nothing on the wire.
+// session writes over one stream until the stream breaks or the producer is idle. A nil error
+// means that nothing is in flight.
 func (pr *producer) session(ctx context.Context) error {
-	if pr.forgetAbandoned() {
+	if pr.dropAbandoned() {
 		return nil
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -39,7 +39,7 @@ func (pr *producer) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := pr.learnOutcomes(ctx, last); err != nil {
+	if err := pr.resolveInFlight(ctx, last); err != nil {
 		return err
 	}
 	pr.requeue()
@@ -51,7 +51,7 @@ func (pr *producer) session(ctx context.Context) error {
 	if pr.claimed {
 		pr.claimed, pr.named = false, false
 		pr.id = producerID(pr.prefix+rand.Text()+"/", pr.part)
-		return nil // the next session is of the new id
+		return nil // the next session uses the new ID
 	}
 	w := newWire(stream)
 	pr.watchSession(cancel, ydb.TimeoutsOf(stream))
@@ -73,8 +73,8 @@ func (pr *producer) session(ctx context.Context) error {
 	return err
 }
 
-// openStream begins a write session and returns the last seqno the server has of
-// the producer. Its errors are marked as those of the beginning.
+// openStream opens a write session and returns the server's last sequence number for the
+// producer. Its errors are initErrors.
 func openStream(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string) (Ydb_Topic_V1.TopicService_StreamWriteClient, int64, error) {
 	stream, last, err := ydb.OpenWriter(ctx, topics, path, partition, producer)
 	if err != nil {
@@ -83,7 +83,7 @@ func openStream(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, pat
 	return stream, last, nil
 }
 
-// pump sends until the stream breaks or the producer has idled.
+// pump sends until the stream breaks or the producer is idle.
 func (pr *producer) pump(ctx context.Context, w *wire, broken <-chan error) error {
 	pool := pr.w.topic.pool
 	closing := pool.closing
@@ -115,19 +115,19 @@ func (pr *producer) pump(ctx context.Context, w *wire, broken <-chan error) erro
 				return nil
 			}
 		case <-closing:
-			closing = nil // from now on done says when to end
+			closing = nil // from now on pr.done decides when to end
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
 
-// done reports whether the session should end: the pool closes and everything is
-// written, or the partition is inactive and nothing is on the wire.
+// done reports whether the session should end: the pool is closing and everything is written, or
+// nothing is in flight and the partition is inactive or the session is being replaced.
 func (pr *producer) done() bool {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if (pr.w.retiring.Load() || pr.leaving) && pr.flight.len() == 0 {
+	if (pr.w.retiring.Load() || pr.upgrading) && pr.inFlight.len() == 0 {
 		return true
 	}
 	select {
@@ -138,30 +138,30 @@ func (pr *producer) done() bool {
 	}
 }
 
-// receive takes acknowledgements until the stream ends, and returns why.
+// receive handles acknowledgements until the stream ends, and returns the stream's error.
 func (pr *producer) receive(stream Ydb_Topic_V1.TopicService_StreamWriteClient) error {
 	for {
-		answer, err := ydb.ReceiveWrite(stream)
+		msg, err := ydb.ReceiveWrite(stream)
 		if err != nil {
 			return err
 		}
-		if response := answer.GetWriteResponse(); response != nil {
+		if response := msg.GetWriteResponse(); response != nil {
 			if err := pr.acknowledge(response); err != nil {
 				return err
 			}
-			if pr.waits() {
-				pr.nudge()
+			if pr.hasQueued() {
+				pr.wakeUp()
 			}
 		}
 	}
 }
 
-// forgetAbandoned drops messages whose callers have left, on the wire or not, and
+// dropAbandoned drops the messages whose callers have given up, whether sent or not, and
 // reports whether the producer is empty. No stream may be open.
 //
 // FIFO messages in flight stay until the next session has fenced the one that carried them: they
 // hold back their successors on other producers (see topic.fence).
-func (pr *producer) forgetAbandoned() bool {
+func (pr *producer) dropAbandoned() bool {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	keep := func(list []*pending, fifo bool) []*pending {
@@ -176,39 +176,39 @@ func (pr *producer) forgetAbandoned() bool {
 		return kept
 	}
 	pr.skipped = keep(pr.skipped, false)
-	pr.flight.set(keep(pr.flight.items(), !pr.mustEnd()))
+	pr.inFlight.set(keep(pr.inFlight.items(), !pr.mustEnd()))
 	pr.queue.set(keep(pr.queue.items(), false))
 	pr.requests.set(nil)
 	pr.bytes = 0
 	return pr.emptyLocked()
 }
 
-// learnOutcomes uses the producer's last seqno to learn the outcome of what was on the
-// wire when the last stream broke. The server orders a new session behind the
-// accepted writes of the old one, so messages up to last are durable and later
-// ones never will be. Where last says nothing of them the log does: of an id that another process
-// has taken, or that the server has forgotten, and of a session without one.
-func (pr *producer) learnOutcomes(ctx context.Context, last int64) error {
-	if pr.claimed || pr.anonymous || pr.deleted || last < pr.acked { // last is not the number of what was on the wire
-		if err := pr.learnOutcomesOfEnded(ctx); err != nil {
+// resolveInFlight resolves the messages that were in flight when the last stream broke, using the
+// producer's last sequence number. The server orders a new session after the accepted writes of the
+// old one, so messages up to last are durable and later ones never will be. last proves nothing if
+// another process took the ID, the server forgot it, or the session was anonymous. In those cases
+// the partition is read instead.
+func (pr *producer) resolveInFlight(ctx context.Context, last int64) error {
+	if pr.claimed || pr.anonymous || pr.deleted || last < pr.acked {
+		if err := pr.resolveByReading(ctx); err != nil {
 			return err
 		}
 		return pr.locateSkipped(ctx)
 	}
 	pr.mu.Lock()
 	n := 0
-	for n < pr.flight.len() && pr.flight.at(n).seq <= last {
+	for n < pr.inFlight.len() && pr.inFlight.at(n).seq <= last {
 		n++
 	}
 	for range n {
-		pr.skipped = append(pr.skipped, pr.flight.pop())
+		pr.skipped = append(pr.skipped, pr.inFlight.pop())
 	}
 	pr.mu.Unlock()
 	return pr.locateSkipped(ctx)
 }
 
-// locateSkipped finds the offsets of messages that are durable without an
-// acknowledgement that says where.
+// locateSkipped finds the offsets of messages that are durable but were not acknowledged with an
+// offset.
 func (pr *producer) locateSkipped(ctx context.Context) error {
 	pr.mu.Lock()
 	items := slices.Clone(pr.skipped)
@@ -217,7 +217,7 @@ func (pr *producer) locateSkipped(ctx context.Context) error {
 		return nil
 	}
 	offsets, err := pr.w.find(ctx, pr.sender(), items, true)
-	if err != nil && repeatable(err) {
+	if err != nil && retryable(err) {
 		return err
 	}
 	pr.mu.Lock()
@@ -236,17 +236,17 @@ func (pr *producer) locateSkipped(ctx context.Context) error {
 	return nil
 }
 
-// requeue puts what was on the wire and is not durable in front of the queue.
+// requeue moves the messages in flight, which are not durable, to the front of the queue.
 func (pr *producer) requeue() {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	if pr.anonymous {
-		for _, p := range pr.flight.items() {
+		for _, p := range pr.inFlight.items() {
 			p.renew()
 		}
 	}
-	pr.queue.set(append(slices.Clone(pr.flight.items()), pr.queue.items()...))
-	pr.flight.set(nil)
+	pr.queue.set(append(slices.Clone(pr.inFlight.items()), pr.queue.items()...))
+	pr.inFlight.set(nil)
 	pr.requests.set(nil)
 	pr.bytes = 0
 }

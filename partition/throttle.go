@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// throttle takes a token of its partition for every message. It waits for the
-// tokens that come within ThrottleWait; messages whose token comes later get
-// ErrThrottled, and so do all later ones of the same group and call, which
-// keeps its order. It returns false if ctx ended during the wait.
+// throttle takes a token from the partition's limiter for every message, waiting at most
+// ThrottleWait. A message whose token would take longer gets ErrThrottled. So do the later
+// messages of its group in the call, which preserves their order. throttle returns false if ctx
+// ended during the wait.
 func (t *topic) throttle(ctx context.Context, c *call) bool {
 	now := time.Now()
 	limit := max(t.pool.opts.ThrottleWait, 0)
@@ -21,7 +21,7 @@ func (t *topic) throttle(ctx context.Context, c *call) bool {
 	for i := range c.items {
 		w := t.limited(&c.items[i])
 		if w == nil {
-			continue // placing it will say why
+			continue // place reports the error
 		}
 		r := w.limiter.ReserveN(now, 1)
 		delay := r.DelayFrom(now)

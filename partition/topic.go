@@ -8,7 +8,7 @@ import (
 	"sqsgate/internal/repeats"
 )
 
-// topic is what the pool knows of one topic: the map and the writers.
+// topic is the pool's state for one topic: its map and its writers.
 type topic struct {
 	pool *Pool
 	path string
@@ -17,29 +17,29 @@ type topic struct {
 	// failure is why a session or a describe call last failed; nil if none has.
 	failure atomic.Pointer[timedError]
 
-	mu      sync.RWMutex
-	dead    error // why the state is of no use any more
-	current *Map  // nil before the first describe
-	fetched time.Time
-	ends    map[int64]int64 // end offset of each partition when the map was fetched
-	quota   quota           // of each partition
-	pending *description    // the describe call under way
-	line    repeats.Line    // about describe calls that fail
-	writers map[int64]*writer
-	tallies map[int64]*tally
+	mu           sync.RWMutex
+	dead         error // set when this state must no longer be used
+	current      *Map  // nil before the first describe
+	fetched      time.Time
+	ends         map[int64]int64 // end offset of each partition when the map was fetched
+	quota        quota           // of each partition
+	pending      *description    // the describe call in flight
+	line         repeats.Line    // suppresses duplicate logs of describe errors
+	writers      map[int64]*writer
+	countersByID map[int64]*counters
 	// retiring holds writers of inactive partitions, oldest first, until all
 	// their producers have handed over.
 	retiring []*writer
 }
 
 func newTopic(p *Pool, path string) *topic {
-	t := &topic{pool: p, path: path, writers: make(map[int64]*writer), tallies: make(map[int64]*tally)}
+	t := &topic{pool: p, path: path, writers: make(map[int64]*writer), countersByID: make(map[int64]*counters)}
 	t.used.Store(time.Now().UnixNano())
 	return t
 }
 
-// route finds the producer of a group. A nil writer means that the one of the
-// partition must be opened first. The caller holds mu.
+// route finds the producer of a group. If the writer is nil, the caller must first open the
+// writer of the returned partition. The caller holds mu.
 func (t *topic) route(key position) (*writer, *producer, int64) {
 	for _, w := range t.retiring {
 		if w.span.contains(key) {
@@ -56,7 +56,7 @@ func (t *topic) route(key position) (*writer, *producer, int64) {
 	return w, w.producerFor(key), id
 }
 
-// open makes the writer of an active partition.
+// open creates the writer of an active partition.
 func (t *topic) open(id int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -76,7 +76,7 @@ func (t *topic) openLocked(id int64) *writer {
 	return w
 }
 
-// end stops the topic for good: messages on their way get err.
+// end stops the topic permanently. Pending messages get err.
 func (t *topic) end(err error) {
 	t.pool.drop(t)
 	t.mu.Lock()
@@ -99,8 +99,8 @@ func (t *topic) end(err error) {
 	}
 }
 
-// sweep drops unused writers and reports whether the topic itself is unused,
-// which ends it.
+// sweep drops idle writers. If the topic itself has not been used since before, sweep evicts it
+// and returns true.
 func (t *topic) sweep(before time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -109,7 +109,7 @@ func (t *topic) sweep(before time.Time) bool {
 			delete(t.writers, id)
 		}
 	}
-	t.forgetTallies()
+	t.pruneCounters()
 	if len(t.writers) > 0 || len(t.retiring) > 0 || t.pending != nil || t.used.Load() >= before.UnixNano() {
 		return false
 	}

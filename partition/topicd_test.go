@@ -205,7 +205,7 @@ func TestEmbeddedServerRefuses(t *testing.T) {
 }
 
 // BenchmarkEmbedded writes 1 KiB messages through one partition to the embedded
-// server on disk, durable before every answer.
+// server on disk, which syncs before every response.
 func BenchmarkEmbedded(b *testing.B) {
 	body := bytes.Repeat([]byte("x"), 1024)
 	for _, c := range []struct {

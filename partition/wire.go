@@ -9,44 +9,44 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// wire is the stream of a write session that is open. To a server in this process the goroutine that
-// brings messages sends them, and the one that makes them durable brings the answer: on
-// the way of a message no goroutine waits but its own. To a server elsewhere the producer's
-// goroutines send and receive, which may take waiting.
+// wire is the stream of an open write session. With an in-process server, the caller's goroutine
+// sends its own messages and the goroutine that makes them durable delivers the response, so no other
+// goroutine has to be woken. With a remote server, the producer's goroutines send and receive, which
+// may block.
 type wire struct {
 	stream Ydb_Topic_V1.TopicService_StreamWriteClient
-	direct *ydb.Direct // nil: the server is elsewhere
+	direct *ydb.Direct // nil for a remote server
 
-	// turn is held from when a request is taken from the queue until it is sent.
-	turn   sync.Mutex
+	// sendMu is held from when a request is taken from the queue until it is sent.
+	sendMu sync.Mutex
 	closed bool
-	next   *Ydb_Topic.StreamWriteMessage_FromClient // taken, and refused by direct
+	next   *Ydb_Topic.StreamWriteMessage_FromClient // built, but not accepted by direct
 }
 
 func newWire(stream Ydb_Topic_V1.TopicService_StreamWriteClient) *wire {
 	return &wire{stream: stream, direct: ydb.DirectOf(stream)}
 }
 
-// open lets messages onto the wire.
+// open makes w the producer's current stream.
 func (pr *producer) open(w *wire) {
 	if w.direct != nil {
-		w.direct.Take(pr.answered)
+		w.direct.Take(pr.onResponse)
 	}
 	pr.wire.Store(w)
 }
 
-// shut ends the use of the wire: nothing is sent any more, and no answer comes.
+// shut detaches w. Afterwards nothing is sent on it and no response is delivered.
 func (pr *producer) shut(w *wire) {
 	pr.wire.Store(nil)
-	w.turn.Lock()
+	w.sendMu.Lock()
 	w.closed = true
-	w.turn.Unlock()
+	w.sendMu.Unlock()
 	if w.direct != nil {
 		w.direct.Take(nil)
 	}
 }
 
-// take makes the next request of the queue. The caller has the turn.
+// take returns the next request to send, or nil. The caller holds sendMu.
 func (w *wire) take(pr *producer) *Ydb_Topic.StreamWriteMessage_FromClient {
 	m := w.next
 	if w.next = nil; m != nil {
@@ -61,10 +61,10 @@ func (w *wire) take(pr *producer) *Ydb_Topic.StreamWriteMessage_FromClient {
 	}
 }
 
-// send sends one request, if there is one that may go; it may wait for the server.
+// send sends one request if one is ready. It may block on the server.
 func (pr *producer) send(w *wire) (sent bool, err error) {
-	w.turn.Lock()
-	defer w.turn.Unlock()
+	w.sendMu.Lock()
+	defer w.sendMu.Unlock()
 	m := w.take(pr)
 	if m == nil {
 		return false, nil
@@ -72,26 +72,26 @@ func (pr *producer) send(w *wire) (sent bool, err error) {
 	return true, w.stream.Send(m)
 }
 
-// hurry sends what the server takes at once, and leaves the rest to the run goroutine.
-func (pr *producer) hurry() {
+// trySend sends what the server accepts without blocking, and leaves the rest to the run goroutine.
+func (pr *producer) trySend() {
 	w := pr.wire.Load()
 	if w == nil || w.direct == nil {
-		pr.nudge()
+		pr.wakeUp()
 		return
 	}
 	for pr.offer(w) {
 	}
 }
 
-// offer sends one request; false when it was the last.
+// offer sends one request without blocking and reports whether it did.
 func (pr *producer) offer(w *wire) bool {
-	if !w.turn.TryLock() {
-		pr.nudge() // the holder of the turn may have looked at the queue already
+	if !w.sendMu.TryLock() {
+		pr.wakeUp() // the lock holder may have checked the queue already
 		return false
 	}
-	defer w.turn.Unlock()
+	defer w.sendMu.Unlock()
 	if w.closed {
-		pr.nudge()
+		pr.wakeUp()
 		return false
 	}
 	m := w.take(pr)
@@ -100,23 +100,23 @@ func (pr *producer) offer(w *wire) bool {
 	}
 	if !w.direct.Offer(m) {
 		w.next = m
-		pr.nudge()
+		pr.wakeUp()
 		return false
 	}
 	return true
 }
 
-// answered takes an acknowledgement from a server in this process. What else comes, and
-// what is wrong, is received in order.
-func (pr *producer) answered(m any) bool {
-	answer, ok := m.(*Ydb_Topic.StreamWriteMessage_FromServer)
-	if !ok || ydb.Check(answer.GetStatus(), answer.GetIssues()) != nil {
+// onResponse handles an acknowledgement from an in-process server. It returns false for errors and
+// other responses, which then go to the receiving goroutine in order.
+func (pr *producer) onResponse(m any) bool {
+	msg, ok := m.(*Ydb_Topic.StreamWriteMessage_FromServer)
+	if !ok || ydb.Check(msg.GetStatus(), msg.GetIssues()) != nil {
 		return false
 	}
-	response := answer.GetWriteResponse()
+	response := msg.GetWriteResponse()
 	if response == nil || pr.acknowledge(response) != nil {
 		return false
 	}
-	pr.hurry()
+	pr.trySend()
 	return true
 }

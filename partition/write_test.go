@@ -172,7 +172,7 @@ func TestDeadlineWhileServerIsDown(t *testing.T) {
 		down = false
 		s.mu.Unlock()
 		s.check(t, one(t.Context(), p, standard, "g", "next"), "next")
-		// What its caller has given up before it was sent is never sent.
+		// A message whose caller gave up before it was sent is never sent.
 		if got := fmt.Sprint(s.bodies(0)); got != "[next]" {
 			t.Errorf("log %s", got)
 		}
@@ -180,8 +180,8 @@ func TestDeadlineWhileServerIsDown(t *testing.T) {
 	})
 }
 
-// The request under way meets the split; the ones behind it wait, and so do
-// those that come while the producer still asks what became of it.
+// The partition splits with a request in flight. Later messages wait, including those that arrive
+// while the producer is resolving that request.
 func TestSplitMovesMessagesInOrder(t *testing.T) {
 	for _, stored := range []bool{false, true} {
 		t.Run(fmt.Sprintf("stored=%v", stored), func(t *testing.T) {
@@ -521,8 +521,8 @@ func TestAccessDenied(t *testing.T) {
 	})
 }
 
-// While a request is under way the next one grows; on a far server it still
-// leaves before the first is answered.
+// The next request grows while one is in flight. To a distant server it is still sent before the
+// first is acknowledged.
 func TestRequestsGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const far = 10 * time.Millisecond
@@ -554,7 +554,7 @@ func TestRequestsGrow(t *testing.T) {
 		if got := fmt.Sprint(sizes); got != "[1 100]" {
 			t.Errorf("requests of %s messages", got)
 		}
-		// The scripted server answers one request after the other.
+		// The scripted server handles one request at a time.
 		if d := time.Since(start); d != 2*far {
 			t.Errorf("took %v", d)
 		}
@@ -562,8 +562,8 @@ func TestRequestsGrow(t *testing.T) {
 	})
 }
 
-// To a far server requests leave at even distances. With a fixed gap the first four would be sent
-// within four milliseconds, and what came then would wait until the first was answered.
+// Requests to a distant server are evenly spaced. With a fixed gap the first four would be sent
+// within four milliseconds, and later messages would wait for the first response.
 func TestRequestsAreSpreadOverTheWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const far = 40 * time.Millisecond
@@ -583,7 +583,7 @@ func TestRequestsAreSpreadOverTheWay(t *testing.T) {
 			<-time.After(time.Millisecond)
 		}
 		all.Wait()
-		// The first answer tells how far the server is.
+		// The first response reveals the latency.
 		if most := slices.Max(took[100:]); most > far+far/maxRequests+time.Millisecond {
 			t.Errorf("a message took %v", most)
 		}

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// spreadBytes is how much goes to one producer before messages without a group move
-// on to the next. Few streams at a time make large requests; YDB still sees
-// several producers within the five seconds it looks at before a split.
+// spreadBytes is how much goes to one producer before messages without a group move on to the
+// next. Using few streams at a time gives large requests, and YDB still sees several producers
+// within the five seconds that it examines before a split.
 const spreadBytes = 128 << 10
 
 // writer owns the producers of one partition.
@@ -23,19 +23,19 @@ type writer struct {
 	cuts      []position // first key of each producer
 
 	limiter *rate.Limiter
-	counted *tally
+	stats   *counters
 	gate    gate
 	spreads atomic.Int64 // bytes placed without a group
-	// acked is 1 + the highest acknowledged offset, at first the end of the
-	// partition as it was described: new messages are not below.
+	// acked is a lower bound for the offsets of new messages: the highest acknowledged offset
+	// plus 1, or initially the described end of the partition.
 	acked atomic.Int64
 
 	retiring atomic.Bool
-	// vanished says that the partition is not even listed any more.
-	vanished atomic.Bool
+	// unlisted is set if the partition is no longer listed at all.
+	unlisted atomic.Bool
 }
 
-// newWriter makes the writer of a partition. t.mu is held for writing.
+// newWriter creates the writer of a partition. t.mu is held for writing.
 func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 	o := &t.pool.opts
 	w := &writer{
@@ -44,7 +44,7 @@ func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 		span:    keys,
 		depth:   depth,
 		limiter: rate.NewLimiter(rate.Limit(o.FIFORate), o.FIFOBurst),
-		counted: t.tallyOf(id),
+		stats:   t.countersOf(id),
 	}
 	w.gate.limit = o.MaxQueuedBytes
 	w.gate.describe(t.quota)
@@ -69,7 +69,7 @@ func (w *writer) producerFor(key position) *producer {
 
 // spread returns the producer for size bytes without a group.
 func (w *writer) spread(size int64) *producer {
-	size = min(size, spreadBytes) // or a stride of whole rounds would always pick the same one
+	size = min(size, spreadBytes) // otherwise a multiple of a whole round would always pick the same producer
 	at := w.spreads.Add(size) - size
 	return w.producers[at/spreadBytes%int64(len(w.producers))]
 }
@@ -77,7 +77,7 @@ func (w *writer) spread(size int64) *producer {
 // reject gives err to messages that are certain not to have been written.
 func (w *writer) reject(items []*pending, err error) {
 	if errors.Is(err, ErrThrottled) {
-		w.counted.throttled.Add(int64(len(items)))
+		w.stats.throttled.Add(int64(len(items)))
 	}
 	for _, p := range items {
 		p.finish(Result{Err: err})
@@ -94,7 +94,7 @@ func (w *writer) idle() bool {
 	return true
 }
 
-// raise notes the highest acknowledged offset.
+// raise records an acknowledged offset.
 func (w *writer) raise(offset int64) {
 	for {
 		old := w.acked.Load()

@@ -50,8 +50,8 @@ func TestMapIsDescribedOnceAndRenewed(t *testing.T) {
 	})
 }
 
-// A list of partitions that makes no map, as one taken in the middle of a
-// split, is fetched again until it does.
+// An inconsistent list of partitions, such as one taken during a split, is fetched again until it
+// is consistent.
 func TestBrokenMapIsFetchedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true, To: []byte{0x80}})
@@ -72,8 +72,8 @@ func TestBrokenMapIsFetchedAgain(t *testing.T) {
 	})
 }
 
-// A session that wrote and is then denied has aged, as its token did: a new one
-// is opened. One that is denied from the start is not.
+// A session that is denied after it has written is reopened, because its token may have expired.
+// One that is denied from the start is not.
 func TestAgedSessionIsRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})
@@ -99,8 +99,8 @@ func TestAgedSessionIsRenewed(t *testing.T) {
 	})
 }
 
-// A topic that was dropped and made again with fewer partitions: what was on the
-// wire to a partition that is gone fails, the next messages find their way.
+// A topic is dropped and recreated with fewer partitions. Messages in flight to a removed partition
+// fail, and later ones are routed by the new map.
 func TestVanishedPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mid := []byte{0x80}

@@ -8,8 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// What is written to a partition is in metrics by partition, and no more than a bound of
-// partitions.
+// Writes are exported per partition, for a limited number of partitions.
 func TestFigureMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 7, Active: true})
@@ -60,11 +59,11 @@ func TestFigureMetrics(t *testing.T) {
 		topic := p.byPath[fifo.Path]
 		p.mu.RUnlock()
 		topic.mu.Lock()
-		for id := range int64(shownFigures + 5) {
-			topic.tallyOf(id)
+		for id := range int64(maxExportedPartitions + 5) {
+			topic.countersOf(id)
 		}
 		topic.mu.Unlock()
-		if n := len(values("sqsgate_partition_sent_messages_total")); n != shownFigures {
+		if n := len(values("sqsgate_partition_sent_messages_total")); n != maxExportedPartitions {
 			t.Errorf("%d partitions have metrics", n)
 		}
 		if got := values("sqsgate_partition_omitted"); got[""] != 5 {

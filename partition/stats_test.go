@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// What was written and refused is counted by partition, over an idle writer, and forgotten
-// with the topic.
+// Written and rejected messages are counted per partition. The counts outlive an idle writer and
+// are dropped with the topic.
 func TestFigures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})

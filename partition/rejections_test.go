@@ -13,8 +13,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// A cluster that has too many producer ids forgets the number of one that is writing. What was on the wire then is
-// written once all the same, where its result says.
+// A cluster with too many producer IDs forgets the sequence number of an active one. Its messages in flight are
+// still written once, at the offsets in their results.
 func TestForgottenNumbersWriteNothingTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		control := topicd.NewControl()
@@ -56,8 +56,8 @@ func TestForgottenNumbersWriteNothingTwice(t *testing.T) {
 	})
 }
 
-// Numbered messages, such as dead letters, are written once, though the server has forgotten the numbers of those
-// that were stored and not answered.
+// Numbered messages, such as dead letters, are written once even if the server has forgotten the numbers of
+// those that it stored without acknowledging them.
 func TestForgottenNumbersMoveNothingTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		control := topicd.NewControl()
@@ -94,8 +94,8 @@ func TestForgottenNumbersMoveNothingTwice(t *testing.T) {
 	})
 }
 
-// Sessions that a serverless database refuses for want of request units, and requests whose deduplication ids it
-// cannot ask the parents of a split for, are tried again until it takes them.
+// Two rejections are retried until they succeed: a serverless database is out of request units, or a partition
+// cannot check deduplication IDs with its parents after a split.
 func TestRefusedForAMoment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		topics, control := splitting(t)

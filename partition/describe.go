@@ -20,8 +20,8 @@ type description struct {
 	err    error
 }
 
-// fetch returns the map, describing the topic until that works or ctx ends. If it is for a
-// call to Write, an overloaded server ends it early.
+// fetch returns the map. If there is none yet, it retries DescribeTopic until that succeeds or ctx
+// ends. On behalf of a Write (c is not nil), it gives up early if the server is overloaded.
 func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
 	t.used.Store(time.Now().UnixNano())
 	t.mu.RLock()
@@ -52,8 +52,8 @@ func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
 	}
 }
 
-// renew has a map that has aged fetched again, without waiting for it. Splits
-// are noticed by writing; partitions added by hand only this way.
+// renew refreshes the map in the background if it is older than age. Writes detect splits, but
+// only this detects partitions that were added manually.
 func (t *topic) renew(seen *Map, age time.Duration) {
 	t.mu.RLock()
 	old := time.Since(t.fetched) > age && t.pending == nil && t.current == seen
@@ -78,8 +78,8 @@ func (t *topic) refresh(ctx context.Context, seen *Map) (*Map, error) {
 	}
 }
 
-// describe starts a describe call or joins the one under way. It returns the
-// known map instead when that is not the one seen.
+// describe starts a describe call or joins the one in flight. If the current map is already newer
+// than seen, it returns that map instead.
 func (t *topic) describe(seen *Map) (*description, *Map, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -103,7 +103,7 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 	if t.pool.aborted() {
 		d.cancel()
 	}
-	found, err := t.ask(ctx)
+	found, err := t.describeOnce(ctx)
 	m := found.m
 	gone := err != nil && classify(err) == failureGone
 	if gone {
@@ -141,8 +141,8 @@ type described struct {
 	quota quota
 }
 
-// ask describes the topic.
-func (t *topic) ask(ctx context.Context) (described, error) {
+// describeOnce calls DescribeTopic.
+func (t *topic) describeOnce(ctx context.Context) (described, error) {
 	response, err := t.pool.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: t.path, IncludeStats: true})
 	result := &Ydb_Topic.DescribeTopicResult{}
 	if err := ydb.Operation(response.GetOperation(), err, result); err != nil {

@@ -8,40 +8,39 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// shownFigures bounds the partitions that have metrics of their own: the first by topic
-// and id.
-const shownFigures = 1000
+// maxExportedPartitions limits the number of partitions with their own metrics. The first ones by topic
+// and ID are exported.
+const maxExportedPartitions = 1000
 
-// figureMetrics are the Figures of the partitions that are written to. They are counted
-// when they are asked for.
-type figureMetrics struct {
+// statsCollector exports the Figures of each partition. It reads them at scrape time.
+type statsCollector struct {
 	pool                                *Pool
 	messages, bytes, throttled, omitted *prometheus.Desc
 }
 
-func newFigureMetrics(p *Pool) *figureMetrics {
+func newStatsCollector(p *Pool) *statsCollector {
 	desc := func(name, help string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, []string{"topic", "partition"}, nil)
 	}
-	return &figureMetrics{
+	return &statsCollector{
 		pool:      p,
-		messages:  desc("sqsgate_partition_sent_messages_total", "Messages of this gateway that were written to a partition."),
-		bytes:     desc("sqsgate_partition_sent_bytes_total", "Bytes of data of this gateway that were written to a partition."),
+		messages:  desc("sqsgate_partition_sent_messages_total", "Messages that this gateway wrote to the partition."),
+		bytes:     desc("sqsgate_partition_sent_bytes_total", "Bytes of message data that this gateway wrote to the partition."),
 		throttled: desc("sqsgate_partition_throttled_messages_total", "Messages rejected as throttled: the partition's FIFO rate or write quota was used up, or the server was overloaded."),
 		omitted: prometheus.NewDesc("sqsgate_partition_omitted",
-			"Partitions written to that have no metrics of their own, because there are too many.", nil, nil),
+			"Partitions omitted from the per-partition metrics because there are too many.", nil, nil),
 	}
 }
 
-// Describe is of prometheus.Collector.
-func (m *figureMetrics) Describe(out chan<- *prometheus.Desc) {
+// Describe implements prometheus.Collector.
+func (m *statsCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{m.messages, m.bytes, m.throttled, m.omitted} {
 		out <- d
 	}
 }
 
-// Collect is of prometheus.Collector.
-func (m *figureMetrics) Collect(out chan<- prometheus.Metric) {
+// Collect implements prometheus.Collector.
+func (m *statsCollector) Collect(out chan<- prometheus.Metric) {
 	m.pool.mu.RLock()
 	topics := maps.Clone(m.pool.byPath)
 	m.pool.mu.RUnlock()
@@ -49,7 +48,7 @@ func (m *figureMetrics) Collect(out chan<- prometheus.Metric) {
 	for _, path := range slices.Sorted(maps.Keys(topics)) {
 		figures := topics[path].figures()
 		for _, id := range slices.Sorted(maps.Keys(figures)) {
-			if shown == shownFigures {
+			if shown == maxExportedPartitions {
 				omitted++
 				continue
 			}

@@ -1,0 +1,77 @@
+package partition
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+)
+
+// Figures are the statistics of this process's writes to a partition. They are reset when the
+// topic has been idle for Options.IdleTimeout.
+type Figures struct {
+	Messages  int64 // acknowledged
+	Bytes     int64 // of their data
+	Throttled int64 // messages that got ErrThrottled
+	Queued    int64 // bytes currently waiting for a response
+}
+
+// counters holds the counters behind a partition's Figures. It outlives the partition's writer.
+type counters struct {
+	messages, bytes, throttled atomic.Int64
+}
+
+// countersOf returns the tally of a partition. The caller holds mu for writing.
+func (t *topic) countersOf(id int64) *counters {
+	stats := t.countersByID[id]
+	if stats == nil {
+		stats = new(counters)
+		t.countersByID[id] = stats
+	}
+	return stats
+}
+
+// pruneCounters drops the counters of partitions that are no longer listed and have no writer.
+// The caller holds mu for writing.
+func (t *topic) pruneCounters() {
+	if t.current == nil {
+		return
+	}
+	for id := range t.countersByID {
+		_, listed := t.current.Info(id)
+		retiring := slices.ContainsFunc(t.retiring, func(w *writer) bool { return w.id == id })
+		if !listed && !retiring && t.writers[id] == nil {
+			delete(t.countersByID, id)
+		}
+	}
+}
+
+// Figures returns the statistics of each partition of a topic that this process wrote to. It
+// makes no server call and does not count as a use of the topic.
+func (p *Pool) Figures(path string) map[int64]Figures {
+	t := p.existing(path)
+	if t == nil {
+		return nil
+	}
+	return t.figures()
+}
+
+func (t *topic) figures() map[int64]Figures {
+	t.mu.RLock()
+	countersByID := maps.Clone(t.countersByID)
+	queued := make(map[int64]int64, len(t.writers))
+	for id, w := range t.writers {
+		queued[id] += w.gate.queued.Load() + w.gate.waiting.Load()
+	}
+	for _, w := range t.retiring {
+		queued[w.id] += w.gate.queued.Load() + w.gate.waiting.Load()
+	}
+	t.mu.RUnlock()
+	out := make(map[int64]Figures, len(countersByID))
+	for id, stats := range countersByID {
+		out[id] = Figures{
+			Messages: stats.messages.Load(), Bytes: stats.bytes.Load(),
+			Throttled: stats.throttled.Load(), Queued: queued[id],
+		}
+	}
+	return out
+}
