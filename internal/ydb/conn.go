@@ -34,21 +34,21 @@ func newConn(database string, cc grpc.ClientConnInterface, l *link) *Conn {
 	}
 }
 
-// Topics returns the topic service. Statuses inside its answers are not read:
-// a gRPC success may carry a YDB error.
+// Topics returns the topic service. The caller must check the status in each response, because a
+// successful gRPC call may carry a YDB error.
 func (c *Conn) Topics() Ydb_Topic_V1.TopicServiceClient { return c.topics }
 
-// Scheme returns the scheme service, with statuses unread as in Topics.
+// Scheme returns the scheme service. As with Topics, the caller checks the statuses.
 func (c *Conn) Scheme() Ydb_Scheme_V1.SchemeServiceClient { return c.scheme }
 
-// Tables returns the table service, with statuses unread as in Topics.
+// Tables returns the table service. As with Topics, the caller checks the statuses.
 func (c *Conn) Tables() Ydb_Table_V1.TableServiceClient { return c.tables }
 
 // Database returns the path of the database, with a leading slash.
 func (c *Conn) Database() string { return c.database }
 
-// Driver returns the SDK's connection to the cluster, for what its own clients do. It is nil before
-// Ready is, and for an in-process connection. Close closes it.
+// Driver returns the SDK's driver, for use with the SDK's own clients. It is nil until the
+// connection is first ready, and for an in-process connection. Close closes it.
 func (c *Conn) Driver() *sdk.Driver {
 	if c.link == nil {
 		return nil
@@ -56,7 +56,7 @@ func (c *Conn) Driver() *sdk.Driver {
 	return c.link.sdk.Load()
 }
 
-// Ready returns nil while the cluster answers, otherwise why it does not.
+// Ready returns nil while the cluster responds, and otherwise the last error.
 func (c *Conn) Ready() error {
 	if c.link == nil {
 		return nil

@@ -39,9 +39,9 @@ func (e unavailableError) GRPCStatus() *status.Status {
 	return status.New(codes.Unavailable, e.Error())
 }
 
-// Dial returns a connection to the cluster of o.DSN. It fails only for options
-// that can never work; a cluster that is down is tried again in the background
-// until Close. Cancelling ctx later does not touch the connection.
+// Dial returns a connection to the cluster of o.DSN. It fails only for invalid options. If the
+// cluster is down, it retries in the background until Close. Cancelling ctx later does not affect
+// the connection.
 func Dial(ctx context.Context, o Options) (*Conn, error) {
 	l, err := newLink(o)
 	if err != nil {
@@ -53,8 +53,7 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	return newConn(l.target.database, l, l), nil
 }
 
-// CheckOptions finds what Dial would find wrong with options, their files included, and
-// connects to nothing.
+// CheckOptions validates the options and their files as Dial would, without connecting.
 func CheckOptions(o Options) error {
 	_, err := newLink(o)
 	return err
@@ -75,19 +74,19 @@ func newLink(o Options) (*link, error) {
 		return nil, fmt.Errorf("connecting to %s: %w", t, err)
 	}
 	l := &link{target: t, opts: o, driver: driver, log: o.Logger.With(slog.String("cluster", t.String())), done: make(chan struct{})}
-	why := ErrConnecting
+	lastErr := ErrConnecting
 	if source != nil {
 		l.tokens = newTokenKeeper(*source, &o, l.log)
 		l.driver = append(l.driver, sdk.WithCredentials(l.tokens))
-		why = fmt.Errorf("%w (token from %s)", ErrConnecting, source.name)
+		lastErr = fmt.Errorf("%w (token from %s)", ErrConnecting, source.name)
 	}
-	l.why.Store(&why)
+	l.lastErr.Store(&lastErr)
 	return l, nil
 }
 
 // link is a ClientConnInterface that exists before its driver does.
 //
-// Only the goroutine of run sets conn and why; callers load them. It starts and joins that of tokens.
+// Only the run goroutine sets conn and lastErr. It also starts and joins the token refresh goroutine.
 type link struct {
 	target target
 	opts   Options
@@ -95,9 +94,9 @@ type link struct {
 	tokens *tokenKeeper // nil if the token never changes
 	log    *slog.Logger
 
-	sdk  atomic.Pointer[sdk.Driver]               // nil until it is open
-	conn atomic.Pointer[grpc.ClientConnInterface] // likewise
-	why  atomic.Pointer[error]                    // nil while the cluster answers
+	sdk     atomic.Pointer[sdk.Driver]               // nil until it is open
+	conn    atomic.Pointer[grpc.ClientConnInterface] // likewise
+	lastErr atomic.Pointer[error]                    // nil while the cluster responds
 
 	cancel  context.CancelFunc
 	done    chan struct{} // closed when run has returned and the driver is closed
@@ -105,8 +104,8 @@ type link struct {
 }
 
 func (l *link) state() error {
-	if why := l.why.Load(); why != nil {
-		return fmt.Errorf("%s: %w", l.target, *why)
+	if lastErr := l.lastErr.Load(); lastErr != nil {
+		return fmt.Errorf("%s: %w", l.target, *lastErr)
 	}
 	return nil
 }
@@ -134,17 +133,17 @@ func (l *link) run(ctx context.Context) {
 	}
 	driver := l.open(ctx)
 	if driver == nil {
-		l.why.Store(&errClosed)
+		l.lastErr.Store(&errClosed)
 		return
 	}
 	cc := sdk.GRPCConn(driver)
 	l.sdk.Store(driver)
 	l.conn.Store(&cc)
-	l.why.Store(nil)
+	l.lastErr.Store(nil)
 	l.watch(ctx, Ydb_Discovery_V1.NewDiscoveryServiceClient(cc))
 
 	l.conn.Store(nil)
-	l.why.Store(&errClosed)
+	l.lastErr.Store(&errClosed)
 	l.closeDriver(ctx, driver)
 }
 
@@ -157,7 +156,7 @@ func (l *link) closeDriver(ctx context.Context, driver *sdk.Driver) {
 	}
 }
 
-// open tries until the driver is open. It returns nil when ctx has ended.
+// open retries until the driver is open. It returns nil if ctx ends first.
 func (l *link) open(ctx context.Context) *sdk.Driver {
 	pauses := retry.Pauses{First: 100 * time.Millisecond, Last: l.opts.MaxBackoff}
 	var line repeats.Line
@@ -170,10 +169,10 @@ func (l *link) open(ctx context.Context) *sdk.Driver {
 		if ctx.Err() != nil {
 			return nil
 		}
-		l.why.Store(&err)
+		l.lastErr.Store(&err)
 		// The error for an expired certificate differs every second.
 		if cause, _, _ := strings.Cut(err.Error(), ": current time "); line.News(errors.New(cause)) {
-			l.log.Warn("cluster cannot be reached, trying again", slog.Any("error", err))
+			l.log.Warn("cannot connect to the YDB cluster; retrying", slog.Any("error", err))
 		}
 		if !pauses.Wait(ctx, failures) {
 			return nil
@@ -212,24 +211,24 @@ func (l *link) probeAddress(ctx context.Context) error {
 	return l.probe(ctx, Ydb_Discovery_V1.NewDiscoveryServiceClient(sdk.GRPCConn(driver)))
 }
 
-// watch keeps why true to the facts until ctx ends. The SDK reconnects by
-// itself; what it lacks is a way to ask whether it has.
+// watch probes the cluster and updates the connection's state until ctx ends. The SDK reconnects
+// by itself, but does not report whether it is connected.
 func (l *link) watch(ctx context.Context, discovery Ydb_Discovery_V1.DiscoveryServiceClient) {
 	for retry.Wait(ctx, jitter(l.opts.ProbeInterval), nil) {
 		err := l.probe(ctx, discovery)
 		if ctx.Err() != nil {
 			return
 		}
-		was := l.why.Load()
+		was := l.lastErr.Load()
 		switch {
 		case err == nil && was != nil:
-			l.why.Store(nil)
-			l.log.Info("cluster answers again")
+			l.lastErr.Store(nil)
+			l.log.Info("YDB cluster is responding again")
 		case err != nil && was == nil:
-			l.why.Store(&err)
-			l.log.Warn("cluster does not answer", slog.Any("error", err))
+			l.lastErr.Store(&err)
+			l.log.Warn("YDB cluster is not responding", slog.Any("error", err))
 		case err != nil:
-			l.why.Store(&err)
+			l.lastErr.Store(&err)
 		}
 	}
 }
@@ -247,7 +246,7 @@ func (l *link) probe(ctx context.Context, discovery Ydb_Discovery_V1.DiscoverySe
 	return nil
 }
 
-// Invoke and NewStream pass to the driver, once there is one.
+// Invoke and NewStream delegate to the driver once it is open.
 
 func (l *link) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	cc, err := l.ready()
@@ -290,8 +289,8 @@ func (l *link) ready() (grpc.ClientConnInterface, error) {
 		return *cc, nil
 	}
 	reason := ErrConnecting
-	if why := l.why.Load(); why != nil {
-		reason = *why
+	if lastErr := l.lastErr.Load(); lastErr != nil {
+		reason = *lastErr
 	}
 	if errors.Is(reason, ErrConnecting) {
 		return nil, unavailableError{fmt.Errorf("%s: %w", l.target, reason)}
@@ -299,7 +298,7 @@ func (l *link) ready() (grpc.ClientConnInterface, error) {
 	return nil, status.Errorf(codes.Unavailable, "%s: %v", l.target, reason) // its own status is not the call's
 }
 
-// jitter spreads the clients of a cluster that comes back: 75-125 % of d.
+// jitter returns 75 to 125 % of d, so that clients do not all probe a recovering cluster at once.
 func jitter(d time.Duration) time.Duration {
 	return d*3/4 + rand.N(d/2+1)
 }

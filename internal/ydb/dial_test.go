@@ -143,7 +143,7 @@ func TestDialRefusesWhatCannotWork(t *testing.T) {
 		"scheme":         {Options{DSN: "http://h:1/local"}, "http"},
 		"no database":    {Options{DSN: "grpc://h:1"}, "path"},
 		"no port":        {Options{DSN: "grpc://h/local"}, "host"},
-		"password":       {Options{DSN: "grpc://u:secret@h:1/local"}, "options of their own"},
+		"password":       {Options{DSN: "grpc://u:secret@h:1/local"}, "their own options"},
 		"two identities": {Options{DSN: "grpc://h:1/local", User: "u", Token: "t"}, "both"},
 		"plain with CA":  {Options{DSN: "grpc://h:1/local", CAFile: notPEM}, "not encrypted"},
 		"CA not PEM":     {Options{DSN: "grpcs://h:1/local", CAFile: notPEM}, "no PEM"},
@@ -181,8 +181,7 @@ func (b *lockedBuffer) String() string {
 	return b.buf.String()
 }
 
-// What keeps a cluster out of reach is said once, in the cluster's own words, however often
-// it is tried.
+// A connection error is logged once, with the cluster's own text, however often it is retried.
 func TestDialSaysWhyOnce(t *testing.T) {
 	t.Run("database that is not there", func(t *testing.T) {
 		s, log := &server{}, new(lockedBuffer)

@@ -8,14 +8,14 @@ import (
 	"google.golang.org/grpc"
 )
 
-// Direct is the short way of a stream whose other end is in this process: one end hands a
-// message over by calling the other's function, in its own goroutine, where a channel
-// costs two switches of goroutines. Both ways keep one order. Each end has a Direct of its
-// own; a server finds it as the [grpc.ServerTransportStream] of the call's context.
+// Direct is a fast path for a stream whose other end is in this process. The sender calls the
+// receiver's function in its own goroutine, which saves the two goroutine switches of a channel.
+// Messages stay in order across both paths. Each end has its own Direct; a server finds it as the
+// [grpc.ServerTransportStream] of the call's context.
 type Direct struct{ out, in *direction }
 
-// DirectOf returns the client's Direct of a stream whose server takes messages by it, as
-// it decides before its first answer. Else it is nil: the server is elsewhere, for one.
+// DirectOf returns the client's Direct for a stream, or nil if the server is remote or does not
+// use the fast path. The server decides this before its first response.
 func DirectOf(stream grpc.ClientStream) *Direct {
 	d, _ := stream.Context().Value(directKey{}).(*Direct)
 	if d == nil || !d.out.served() {
@@ -26,21 +26,21 @@ func DirectOf(stream grpc.ClientStream) *Direct {
 
 type directKey struct{}
 
-// Offer hands a message over if the other end takes it at once, as one that was sent.
-// Else it does nothing. It excludes SendMsg, as SendMsg excludes itself.
+// Offer delivers m if the other end accepts it immediately, and reports whether it did. Like
+// SendMsg, it must not be called concurrently with SendMsg or with itself.
 func (d *Direct) Offer(m any) bool { return d.out.offer(m) }
 
-// Take has f called with each message that is offered while nothing waits to be received:
-// f returns whether it has taken the message, and must not block. After Take(nil) f is not
-// running any more.
+// Take sets the function that receives offered messages. f is called only while no earlier message
+// is pending. It must not block, and returns whether it accepted the message. After Take(nil)
+// returns, f is no longer running.
 func (d *Direct) Take(f func(m any) bool) { d.in.serve(f) }
 
 // direction is one half of a stream.
 type direction struct {
-	mu     sync.Mutex
-	take   func(m any) bool
-	behind int  // messages sent and not received, or still at work
-	atWork bool // the last one received is: the next has not been asked for
+	mu         sync.Mutex
+	take       func(m any) bool
+	pending    int  // messages sent on the stream that the receiver has not finished with
+	processing bool // the receiver has taken a message and not yet asked for the next
 }
 
 func (l *direction) serve(f func(m any) bool) {
@@ -58,27 +58,27 @@ func (l *direction) served() bool {
 func (l *direction) offer(m any) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.take != nil && l.behind == 0 && l.take(m)
+	return l.take != nil && l.pending == 0 && l.take(m)
 }
 
 func (l *direction) send(send func(m any) error, m any) error {
 	l.mu.Lock()
-	l.behind++
+	l.pending++
 	l.mu.Unlock()
 	return send(m)
 }
 
 func (l *direction) receive(receive func(m any) error, m any) error {
 	l.mu.Lock()
-	if l.atWork {
-		l.behind--
-		l.atWork = false
+	if l.processing {
+		l.pending--
+		l.processing = false
 	}
 	l.mu.Unlock()
 	err := receive(m)
 	if err == nil {
 		l.mu.Lock()
-		l.atWork = true
+		l.processing = true
 		l.mu.Unlock()
 	}
 	return err
@@ -108,7 +108,7 @@ func (s *directClient) RecvMsg(m any) error { return s.direct.in.receive(s.Clien
 type directServer struct {
 	grpc.ServerStream
 	direct *Direct
-	ctx    context.Context // it is what Context returns
+	ctx    context.Context // returned by Context
 }
 
 func (s *directServer) Context() context.Context { return s.ctx }

@@ -52,7 +52,7 @@ func seqOf(m any) int64 {
 	return m.(*Ydb_Topic.StreamWriteMessage_FromClient).GetWriteRequest().GetMessages()[0].GetSeqNo() //nolint:errcheck // nothing else is sent
 }
 
-// Messages that are handed over and messages that are sent come in one order, each once.
+// Offered and sent messages arrive in order, each exactly once.
 func TestDirectKeepsTheOrder(t *testing.T) {
 	s := &taker{got: make(chan int64, 1000)}
 	c := InProcess("/local", func(r grpc.ServiceRegistrar) { Ydb_Topic_V1.RegisterTopicServiceServer(r, s) })
@@ -93,7 +93,7 @@ func TestDirectKeepsTheOrder(t *testing.T) {
 	}
 }
 
-// A server that takes nothing gets its messages as ever.
+// A server that does not use Direct receives its messages on the stream.
 func TestNoDirectWithoutTake(t *testing.T) {
 	c := InProcess("/local", (&server{}).register)
 	stream, err := c.Topics().StreamWrite(t.Context())

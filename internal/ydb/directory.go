@@ -13,16 +13,16 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// MakeDirectory makes the directory dir, an absolute path, and those above it. It asks once,
-// and nothing for the database itself, or for a path that is not below it: a server refuses
-// those, though they are there. A directory that is there already is no error.
+// MakeDirectory creates the directory dir, an absolute path, and its parents, without retries. An
+// existing directory is not an error. It does nothing for the database itself or a path outside
+// it, because a server rejects those even if they exist.
 func MakeDirectory(ctx context.Context, scheme Ydb_Scheme_V1.SchemeServiceClient, database, dir string) error {
 	if !strings.HasPrefix(dir, strings.TrimRight(database, "/")+"/") {
 		return nil
 	}
 	resp, err := scheme.MakeDirectory(ctx, &Ydb_Scheme.MakeDirectoryRequest{Path: dir})
 	if err := Operation(resp.GetOperation(), err, nil); err != nil && !Is(err, Ydb.StatusIds_ALREADY_EXISTS) {
-		return fmt.Errorf("making directory %s: %w", dir, err)
+		return fmt.Errorf("creating directory %s: %w", dir, err)
 	}
 	return nil
 }

@@ -20,20 +20,20 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// destroys reports whether a call can remove a topic or a consumer. It names them by path, so
-// one that comes late hits what was made there meanwhile.
+// destroys reports whether a call can remove a topic or a consumer. Such a call names its target
+// by path, so a delayed one could remove something created at that path in the meantime.
 func destroys(method string) bool {
 	return method == Ydb_Topic_V1.TopicService_DropTopic_FullMethodName || method == Ydb_Topic_V1.TopicService_AlterTopic_FullMethodName
 }
 
-// invokeInTime is Invoke for a call that the server must not begin late, however long this process
-// is stopped at whichever instruction.
+// invokeInTime is Invoke for a call that the server must not start late, no matter where and for
+// how long this process is paused.
 //
-// A gRPC timeout counts from when the server gets the headers. A call that lay in the buffers
-// of a stopped process therefore arrives with all of its time left. So the headers go first, and the
-// request follows only if the deadline has not passed a round trip later. Both use one connection,
-// so by then the server's timer runs, and it rejects the request after twice the timeout at the latest.
-// See ADR 17.
+// A gRPC timeout starts when the server receives the headers, so a call that sat in the buffers of
+// a paused process arrives with its full timeout. Therefore the headers are sent first, and the
+// request follows only if the deadline has not passed one round trip later. Both use one connection,
+// so the server's timer is running by then, and the server rejects the request after at most twice
+// the timeout. See ADR 17.
 func invokeInTime(ctx context.Context, cc grpc.ClientConnInterface, database, method string, args, reply any, opts ...grpc.CallOption) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -42,7 +42,7 @@ func invokeInTime(ctx context.Context, cc grpc.ClientConnInterface, database, me
 	if err != nil {
 		return err
 	}
-	// Once Context is called, gRPC does not repeat the call on another connection with new headers.
+	// Once Context is called, gRPC does not retry the call on another connection with new headers.
 	headers, _ := peer.FromContext(stream.Context())
 	var roundTrip peer.Peer
 	if _, err := Ydb_Discovery_V1.NewDiscoveryServiceClient(cc).ListEndpoints(balancers.WithNodeID(ctx, node.Load()),

@@ -17,10 +17,9 @@ const databaseHeader = "x-ydb-database"
 // InProcess returns a connection to services in this process; register is
 // called once to add them.
 //
-// Messages pass by reference. A sender must not change a message, nor anything
-// it points to, after handing it over, and a receiver must treat what it gets
-// as read-only. The message struct itself is the receiver's own, unless it came by the
-// stream's [Direct].
+// Messages are passed by reference. A sender must not modify a message, or anything it points to,
+// after sending it, and a receiver must treat it as read-only. The top-level struct belongs to the
+// receiver, unless the message arrived through the stream's [Direct].
 func InProcess(database string, register func(grpc.ServiceRegistrar)) *Conn {
 	ch := new(inprocgrpc.Channel).WithCloner(handOver{})
 	register(withDirect{ch})
@@ -43,7 +42,7 @@ func (w *withDatabase) NewStream(ctx context.Context, desc *grpc.StreamDesc, met
 	})
 }
 
-// handOver is the Cloner that does not clone.
+// handOver is a Cloner that passes messages by reference.
 type handOver struct{}
 
 // Clone is called with each message sent on a stream.
@@ -57,7 +56,7 @@ func (handOver) Clone(in any) (any, error) { return in, nil }
 func (handOver) Copy(out, in any) error {
 	dst, src := reflect.ValueOf(out), reflect.ValueOf(in)
 	if dst.Type() != src.Type() || dst.Kind() != reflect.Pointer {
-		return fmt.Errorf("handing over a message: got %T, receiver wants %T", in, out)
+		return fmt.Errorf("passing a message in process: got %T, receiver wants %T", in, out)
 	}
 	dst, src = dst.Elem(), src.Elem()
 	assigned := false
@@ -74,7 +73,7 @@ func (handOver) Copy(out, in any) error {
 	outMsg, ok1 := out.(proto.Message)
 	inMsg, ok2 := in.(proto.Message)
 	if !ok1 || !ok2 {
-		return fmt.Errorf("handing over a message: %T is not a protobuf message", in)
+		return fmt.Errorf("passing a message in process: %T is not a protobuf message", in)
 	}
 	proto.Merge(outMsg, inMsg)
 	return nil

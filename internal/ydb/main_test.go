@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// server answers the few methods the tests call: DropTopic with success,
+// server implements the few methods the tests call: DropTopic with success,
 // StreamWrite with one response for each request, echoing the data length as
 // offset, and discovery with its own address.
 type server struct {

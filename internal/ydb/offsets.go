@@ -12,8 +12,8 @@ import (
 // ErrNoPartition means that a topic does not have the partition that was asked for.
 var ErrNoPartition = errors.New("no such partition")
 
-// Committed is the offset that a consumer has committed of a partition of the topic at an absolute
-// path. Errors: ErrNoPartition, and those of Operation.
+// Committed returns a consumer's committed offset in a partition. path is absolute. It fails with
+// ErrNoPartition or an error of Operation.
 func Committed(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path, consumer string, partition int64) (int64, error) {
 	resp, err := topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{Path: path, Consumer: consumer, IncludeStats: true})
 	var result Ydb_Topic.DescribeConsumerResult

@@ -60,24 +60,23 @@ type Options struct {
 	// OAuth2KeyFile configures an OAuth 2.0 token exchange, in the SDK's format.
 	OAuth2KeyFile string
 
-	// CAFile holds PEM certificates to trust beside the system's, for the cluster and IAMEndpoint.
+	// CAFile holds PEM certificates to trust in addition to the system's, for the cluster and IAMEndpoint.
 	CAFile string
 	// CertFile and KeyFile hold a PEM client certificate and its key. They are read at every handshake.
 	CertFile string
 	KeyFile  string
 
-	// ProbeInterval is the time between two questions whether the cluster still
-	// answers. Default 3 s.
+	// ProbeInterval is the time between health probes of the cluster. Default 3 s.
 	ProbeInterval time.Duration
 	// ConnectTimeout bounds one attempt to open the driver, one probe and one token refresh.
 	// Default 5 s.
 	ConnectTimeout time.Duration
-	// MaxBackoff is the longest pause between two attempts to connect or to get a token.
+	// MaxBackoff is the longest delay between two attempts to connect or to get a token.
 	// Default 5 s.
 	MaxBackoff time.Duration
 
-	// Dial connects to one address of the cluster, those that it names itself included.
-	// nil: every address is allowed.
+	// Dial connects to an address of the cluster, including those from discovery. If it is nil,
+	// gRPC's default dialer is used, which allows every address.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	Logger *slog.Logger // nil discards
@@ -149,7 +148,7 @@ func parseTarget(dsn string) (target, error) {
 		return target{}, fmt.Errorf("scheme %q: %s", u.Scheme, form)
 	}
 	if u.User != nil {
-		return target{}, errors.New("user and password belong in options of their own, not in the address")
+		return target{}, errors.New("the address must not contain a user or password; set them in their own options")
 	}
 	host, port, err := net.SplitHostPort(u.Host)
 	if err != nil || host == "" || port == "" {

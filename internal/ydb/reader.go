@@ -14,18 +14,18 @@ import (
 	"sqsgate/internal/ondemand"
 )
 
-// ErrReadStopped is returned by Read when the server took the partition back; a new
-// Reader may go on.
+// ErrReadStopped is returned by Read when the server has revoked the partition session. A new
+// Reader can continue.
 var ErrReadStopped = errors.New("the server stopped the partition session")
 
-// PartitionEndedError is returned by Read behind the last message of a partition that was
-// split: it will get no more messages.
+// PartitionEndedError is returned by Read after the last message of a partition that was split.
+// The partition will get no more messages.
 type PartitionEndedError struct {
 	Children []int64
 }
 
 func (e *PartitionEndedError) Error() string {
-	return fmt.Sprintf("the partition has ended in %v", e.Children)
+	return fmt.Sprintf("the partition has ended; its children are %v", e.Children)
 }
 
 // Message is one message of the log.
@@ -66,7 +66,7 @@ type Reader struct {
 
 	next      atomic.Int64 // see Position
 	credit    atomic.Int64 // bytes granted and not used
-	granted   atomic.Int64 // bytes not told to the server yet
+	granted   atomic.Int64 // bytes granted but not yet sent to the server
 	statusDue atomic.Bool  // a status request is to be sent
 	emptiedTo atomic.Int64 // the partition was seen empty with this end
 	sender    *ondemand.Task
@@ -78,7 +78,7 @@ type Reader struct {
 
 	// These belong to the goroutine that calls Read.
 	filtering bool      // Since may exclude every message that is left
-	stalled   time.Time // since when messages are overdue; zero if they are not
+	stalled   time.Time // when messages became overdue; zero if they are not
 	ended     *PartitionEndedError
 }
 
@@ -154,19 +154,19 @@ func (r *Reader) Bounds() (start, end int64) { return r.start, r.end }
 // Position is the offset below which Read returns no more messages.
 func (r *Reader) Position() int64 { return r.next.Load() }
 
-// Grant lets the server send this many bytes more. It does not block.
+// Grant allows the server to send this many more bytes. It does not block.
 func (r *Reader) Grant(bytes int64) {
 	r.credit.Add(bytes)
 	r.granted.Add(bytes)
 	r.sender.Wake()
 }
 
-// sendRequests is the only sender once the session is open. It has a goroutine of
-// its own because the receiving one must never wait in a send: the server may be in
-// a send itself, of the reason why it ends the session.
+// sendRequests is the only sender once the session is open. It has its own goroutine because
+// the receiver must never block in a send: the server may itself be blocked sending the reason
+// why it is ending the session.
 func (r *Reader) sendRequests() {
 	if bytes := r.granted.Swap(0); bytes != 0 {
-		_ = r.stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{ // Read tells why it fails
+		_ = r.stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{ // Read reports the failure
 			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
 				ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
 			},
@@ -189,8 +189,8 @@ func StatusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClie
 	}
 }
 
-// Read waits for messages. It returns those of one response, in offset order, and the bytes they
-// cost of what was granted. It returns no messages if retention has emptied the partition;
+// Read waits for messages. It returns those of one response, in offset order, and the credit in
+// bytes that they used. It returns no messages if retention has emptied the partition;
 // Position has then advanced to where the next message will be written.
 func (r *Reader) Read() (messages []Message, cost int64, err error) {
 	for r.ended == nil {

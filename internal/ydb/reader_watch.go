@@ -17,7 +17,7 @@ import (
 // without a consumer always reports 0 as the start of the partition.
 
 const (
-	// minFirstData is the least that the first messages are awaited before the topic is described.
+	// minFirstData is the minimum wait for the first messages before the topic is described.
 	minFirstData = 20 * time.Millisecond
 	// stallTimeout ends a session that responds to status requests but withholds messages. It is
 	// long, because a read quota has the same effect.

@@ -8,10 +8,10 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 )
 
-// scanCredit bounds the bytes under way in a scan.
+// scanCredit limits the bytes in flight during a scan.
 const scanCredit = 4 << 20
 
-// scanOverhead is what a message is expected to take of it beside its data, bytes.
+// scanOverhead is the estimated credit, in bytes, that a message uses in addition to its data.
 const scanOverhead = 256
 
 // TransactionSlack is how much older a message can look than those before it: one that was written
@@ -22,7 +22,7 @@ const TransactionSlack = 10 * time.Minute
 // OpenReader and Read.
 type Source func(ctx context.Context, req ReadRequest) (*Reader, error)
 
-// SourceOf is the Source of a partition of the topic at an absolute path.
+// SourceOf returns the Source of a partition. path is absolute.
 func SourceOf(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) Source {
 	return func(ctx context.Context, req ReadRequest) (*Reader, error) {
 		req.Path, req.Partition = path, partition
@@ -30,7 +30,7 @@ func SourceOf(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int
 	}
 }
 
-// Bounds are those of [Reader.Bounds].
+// Bounds returns the offsets of [Reader.Bounds].
 func (open Source) Bounds(ctx context.Context) (start, end int64, err error) {
 	reader, err := open(ctx, ReadRequest{})
 	if err != nil {
@@ -41,14 +41,14 @@ func (open Source) Bounds(ctx context.Context) (start, end int64, err error) {
 	return start, end, nil
 }
 
-// End is the offset behind the last message.
+// End returns the offset after the last message.
 func (open Source) End(ctx context.Context) (int64, error) {
 	_, end, err := open.Bounds(ctx)
 	return end, err
 }
 
-// At returns the message at offset, or the first retained one behind it; ok is
-// false when nothing that old or newer is retained.
+// At returns the message at offset, or the first retained one after it. ok is false if there is
+// no such message.
 func (open Source) At(ctx context.Context, offset int64) (m Message, ok bool, err error) {
 	reader, err := open(ctx, ReadRequest{Offset: offset, Credit: 1})
 	if err != nil {
@@ -63,8 +63,7 @@ func (open Source) At(ctx context.Context, offset int64) (m Message, ok bool, er
 	return m, ok, err
 }
 
-// Since hands the messages of [from, upto) that were written at or after t to visit,
-// in order.
+// Since calls visit, in order, for the messages in [from, upto) that were written at or after t.
 func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
 	if from >= upto {
 		return nil
@@ -91,8 +90,8 @@ func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int6
 	})
 }
 
-// Each hands the messages of offsets, which ascend, to visit. Those that
-// retention has removed are passed over.
+// Each calls visit for the message at each of the ascending offsets. It skips those that retention
+// has removed.
 func (open Source) Each(ctx context.Context, offsets []int64, visit func(*Message)) error {
 	for len(offsets) > 0 {
 		rest, err := open.run(ctx, offsets, visit)
@@ -110,7 +109,7 @@ const (
 	runGapBytes = 256 << 10
 )
 
-// run reads from the first offset on as long as the next one is near.
+// run reads in one session while the next offset is near, and returns the remaining offsets.
 func (open Source) run(ctx context.Context, offsets []int64, visit func(*Message)) ([]int64, error) {
 	reader, err := open(ctx, ReadRequest{Offset: offsets[0], Credit: 1})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Error is an answer of YDB with a status other than SUCCESS.
+// Error is a YDB response with a status other than SUCCESS.
 type Error struct {
 	Code   Ydb.StatusIds_StatusCode
 	Issues string // issue texts, joined; may be empty
@@ -64,15 +64,14 @@ func Is(err error, code Ydb.StatusIds_StatusCode) bool {
 	return errors.As(err, &e) && e.Code == code
 }
 
-// Missing reports whether err says that what the call was about does not exist:
-// YDB answers SCHEME_ERROR, newer servers NOT_FOUND in places.
+// Missing reports whether err means that the object of the call does not exist. YDB returns
+// SCHEME_ERROR, and newer servers return NOT_FOUND for some calls.
 func Missing(err error) bool {
 	return Is(err, Ydb.StatusIds_SCHEME_ERROR) || Is(err, Ydb.StatusIds_NOT_FOUND)
 }
 
-// Retryable reports whether the call that failed with err may succeed when it
-// is made again: the server was overloaded, restarting or out of reach, or did not take the
-// token, which may be a fresh one soon.
+// Retryable reports whether a retry of the failed call may succeed: the server was overloaded,
+// restarting or unreachable, or it rejected a token that may soon be refreshed.
 func Retryable(err error) bool {
 	var e *Error
 	if errors.As(err, &e) {
@@ -88,8 +87,8 @@ func Retryable(err error) bool {
 	}, status.Code(err))
 }
 
-// Denied reports whether the user of the connection lacks a right that the call needs. It
-// works again when the right is given; nothing says that anything does not exist.
+// Denied reports whether the connection's user lacks a permission for the call. The call succeeds
+// again once the permission is granted. The error does not mean that the object is missing.
 func Denied(err error) bool {
 	return Is(err, Ydb.StatusIds_UNAUTHORIZED) || status.Code(err) == codes.PermissionDenied
 }

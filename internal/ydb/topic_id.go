@@ -6,8 +6,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 )
 
-// TopicID is the identity of the topic whose entry this is; "" when the server does not
-// say when it was created.
+// TopicID returns the identity of a topic from its scheme entry, or "" if the server does not
+// report when it was created.
 func TopicID(entry *Ydb_Scheme.Entry) string {
 	created := entry.GetCreatedAt()
 	if created.GetPlanStep() == 0 && created.GetTxId() == 0 {

@@ -14,49 +14,49 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// TopicServer makes the calls. Errors carry the status of the server ([Error]).
+// TopicServer is the server that a TopicMaker calls. Its errors carry the server's status ([Error]).
 type TopicServer interface {
-	// Create makes the topic, and its directories if that is needed; made is false when
-	// it was there already.
-	Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (made bool, err error)
+	// Create creates the topic and any missing directories. created is false if the topic
+	// already existed.
+	Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (created bool, err error)
 	Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error
-	// Describe describes a topic; nil when there is none.
+	// Describe describes a topic. It returns nil if the topic does not exist.
 	Describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error)
 }
 
-// ErrChanging says that another program drops the topic, or takes its settings back, at this moment.
-var ErrChanging = errors.New("is gone again, may not be described, or keeps its settings")
+// ErrChanging means that another program is dropping the topic or reverting its settings.
+var ErrChanging = errors.New("was dropped, cannot be described, or did not keep the new settings")
 
-// protectTries bounds how often a topic is altered and described: a consumer is added first,
-// and what the server did not keep of it shows then.
+// protectTries limits the rounds of altering and describing a topic. It takes more than one, because
+// only the description shows which settings of a new consumer the server dropped.
 const protectTries = 3
 
-// TopicMaker makes topics of one kind. Its zero value is ready; it may be shared.
+// TopicMaker creates topics of one kind. The zero value is ready for use and safe for concurrent use.
 type TopicMaker struct {
-	mu     sync.Mutex
-	taken  *TopicChoice // by the server, most recently
-	raised *Keep        // of an existing topic, most recently
+	mu       sync.Mutex
+	accepted *TopicChoice // the choice that the server last accepted
+	fallback *Keep        // the fallback last applied to an existing topic
 }
 
-// Create makes the topic in the first way that the server takes. The error is the
-// refusal of the first way when it takes none. made is false when it was there already.
-func (m *TopicMaker) Create(ctx context.Context, server TopicServer, t *WantedTopic, logger *slog.Logger) (made bool, err error) {
-	var refusal error
+// Create creates the topic with the first settings that the server accepts. If it accepts none, the
+// error is the first rejection. created is false if the topic already existed.
+func (m *TopicMaker) Create(ctx context.Context, server TopicServer, t *WantedTopic, logger *slog.Logger) (created bool, err error) {
+	var rejection error
 	for _, choice := range m.order(t) {
-		made, err = server.Create(ctx, t.create(choice))
+		created, err = server.Create(ctx, t.create(choice))
 		if !SettingsRefused(err) {
-			if err == nil && made {
-				m.took(ctx, t, choice, refusal, logger)
+			if err == nil && created {
+				m.recordChoice(ctx, t, choice, rejection, logger)
 			}
-			return made, err
+			return created, err
 		}
-		refusal = cmp.Or(refusal, err)
+		rejection = cmp.Or(rejection, err)
 	}
-	return false, refusal
+	return false, rejection
 }
 
-// Protect protects an existing topic, as described, until nothing is left to change, and
-// returns its description. Errors are those of the server, and ErrChanging.
+// Protect alters an existing topic until it retains the consumer's messages, and returns its new
+// description. It fails with the server's error or ErrChanging.
 func (m *TopicMaker) Protect(ctx context.Context, server TopicServer, t *WantedTopic, described *Ydb_Topic.DescribeTopicResult, logger *slog.Logger) (*Ydb_Topic.DescribeTopicResult, error) {
 	for n := 0; described != nil && n < protectTries; n++ {
 		changed, err := m.alterOnce(ctx, server, t, described, logger)
@@ -70,26 +70,26 @@ func (m *TopicMaker) Protect(ctx context.Context, server TopicServer, t *WantedT
 	return nil, fmt.Errorf("topic %s: %w", t.Request.GetPath(), ErrChanging)
 }
 
-// alterOnce makes an existing topic, as described, keep the consumer's messages if it does
-// not yet: by a consumer that is missing, else by retention. Servers that drop an
-// availability period without a word leave a topic so. changed tells that it was altered.
+// alterOnce makes one change so that the described topic retains the consumer's messages: it adds
+// the consumer if that is missing, and otherwise raises the retention. The latter is needed on servers
+// that silently drop an availability period. changed reports whether the topic was altered.
 func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *WantedTopic, described *Ydb_Topic.DescribeTopicResult, logger *slog.Logger) (changed bool, err error) {
 	path := t.Request.GetPath()
-	there := slices.ContainsFunc(described.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() == t.Consumer })
-	if there && t.kept(described) {
+	hasConsumer := slices.ContainsFunc(described.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() == t.Consumer })
+	if hasConsumer && t.kept(described) {
 		return false, nil
 	}
-	var refusal error
+	var rejection error
 	for _, k := range t.Keeps {
-		if there && k.Less && described.GetRetentionPeriod().AsDuration() >= k.Retention {
-			m.raise(ctx, path, k, logger)
+		if hasConsumer && k.Less && described.GetRetentionPeriod().AsDuration() >= k.Retention {
+			m.recordFallback(ctx, path, k, logger)
 			return false, nil
 		}
-		if there && k.Retention == 0 {
+		if hasConsumer && k.Retention == 0 {
 			continue
 		}
 		req := &Ydb_Topic.AlterTopicRequest{Path: path}
-		if !there {
+		if !hasConsumer {
 			req.AddConsumers = []*Ydb_Topic.Consumer{t.consumer(k)}
 		}
 		if k.Retention > described.GetRetentionPeriod().AsDuration() {
@@ -99,55 +99,55 @@ func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *Wante
 			req.SetRetentionStorageMb = &k.StorageMB
 		}
 		err := server.Alter(ctx, req)
-		if Is(err, Ydb.StatusIds_ALREADY_EXISTS) { // the consumer, meanwhile
+		if Is(err, Ydb.StatusIds_ALREADY_EXISTS) { // the consumer was added concurrently
 			return true, nil
 		}
 		if SettingsRefused(err) {
-			refusal = cmp.Or(refusal, err)
+			rejection = cmp.Or(rejection, err)
 			continue
 		}
 		if err == nil {
-			m.raise(ctx, path, k, logger)
+			m.recordFallback(ctx, path, k, logger)
 		}
 		return true, err
 	}
-	return false, fmt.Errorf("no way to keep the messages of %s until %s has read them: %w", path, t.Consumer, refusal)
+	return false, fmt.Errorf("cannot retain the messages of %s until %s has read them: %w", path, t.Consumer, rejection)
 }
 
-// order begins with what was taken before.
+// order returns the choices, starting with the one that the server last accepted.
 func (m *TopicMaker) order(t *WantedTopic) []TopicChoice {
 	all := t.choices()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.taken == nil {
+	if m.accepted == nil {
 		return all
 	}
-	if i := slices.Index(all, *m.taken); i > 0 {
+	if i := slices.Index(all, *m.accepted); i > 0 {
 		all = slices.Concat(all[i:], all[:i])
 	}
 	return all
 }
 
-func (m *TopicMaker) took(ctx context.Context, t *WantedTopic, choice TopicChoice, refusal error, logger *slog.Logger) {
+func (m *TopicMaker) recordChoice(ctx context.Context, t *WantedTopic, choice TopicChoice, rejection error, logger *slog.Logger) {
 	m.mu.Lock()
-	news := m.taken == nil || *m.taken != choice
-	m.taken = &choice
+	changed := m.accepted == nil || *m.accepted != choice
+	m.accepted = &choice
 	m.mu.Unlock()
-	if !news || choice == t.choices()[0] {
+	if !changed || choice == t.choices()[0] {
 		return
 	}
-	logger.LogAttrs(ctx, slog.LevelWarn, "server refuses the settings wanted for a topic, others are used",
+	logger.LogAttrs(ctx, slog.LevelWarn, "server rejected the preferred topic settings; using fallback settings",
 		slog.String("topic", t.Request.GetPath()), slog.Int64("write_speed", choice.Speed),
-		slog.String("kept_by", choice.Keep.String()), slog.Any("refusal", refusal))
+		slog.String("kept_by", choice.Keep.String()), slog.Any("refusal", rejection))
 }
 
-func (m *TopicMaker) raise(ctx context.Context, path string, k Keep, logger *slog.Logger) {
+func (m *TopicMaker) recordFallback(ctx context.Context, path string, k Keep, logger *slog.Logger) {
 	m.mu.Lock()
-	news := m.raised == nil || *m.raised != k
-	m.raised = &k
+	changed := m.fallback == nil || *m.fallback != k
+	m.fallback = &k
 	m.mu.Unlock()
-	if news {
-		logger.LogAttrs(ctx, slog.LevelWarn, "server keeps no availability period, messages are kept otherwise",
+	if changed {
+		logger.LogAttrs(ctx, slog.LevelWarn, "server does not keep the availability period; using a fallback to retain messages",
 			slog.String("topic", path), slog.String("kept_by", k.String()))
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// picky is a server that refuses what its allow says no to.
+// picky is a server that rejects the requests that allow returns false for.
 type picky struct {
 	allow func(req *Ydb_Topic.CreateTopicRequest) bool
 	tried []string
@@ -80,7 +80,7 @@ func TestCreate(t *testing.T) {
 			if c.fails {
 				return
 			}
-			// The next one begins with what was taken, and says no more about it.
+			// The next create starts with the accepted settings and logs nothing more.
 			before := log.String()
 			server.tried = nil
 			if made, err := maker.Create(t.Context(), server, wanted(), logger); !made || err != nil || len(server.tried) != 1 || server.tried[0] != c.last || log.String() != before {
@@ -90,7 +90,7 @@ func TestCreate(t *testing.T) {
 	}
 }
 
-// An error that is no refusal ends it: another way would only hide it.
+// An error other than a rejection of the settings is returned, because a fallback would hide it.
 func TestCreateFails(t *testing.T) {
 	server := &picky{err: refusal(Ydb.StatusIds_UNAUTHORIZED)}
 	if _, err := new(ydb.TopicMaker).Create(t.Context(), server, wanted(), slog.New(slog.DiscardHandler)); !errors.Is(err, server.err) || len(server.tried) != 1 {

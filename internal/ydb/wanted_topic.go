@@ -9,14 +9,14 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// Keep is a way to make messages stay until a consumer has passed them: one of the
-// first three is set.
+// Keep is one way to retain messages until a consumer has committed them. Exactly one of the
+// first three fields is set.
 type Keep struct {
-	Important    bool          // for ever
+	Important    bool          // an important consumer, which retains them indefinitely
 	Availability time.Duration // availability period of the consumer
-	Retention    time.Duration // of the whole topic
-	StorageMB    int64         // beside Retention: bytes of a partition to keep, MiB; 0 = no such limit
-	Less         bool          // Retention is less than what is wanted: only if all else is refused
+	Retention    time.Duration // retention period of the topic
+	StorageMB    int64         // storage per partition in MiB, used with Retention; 0 means no limit
+	Less         bool          // Retention is shorter than wanted: a last resort
 }
 
 func (k Keep) String() string {
@@ -34,44 +34,41 @@ func (k Keep) String() string {
 	}
 }
 
-// Retentions are the ways to keep messages for the period by retention alone. The
-// second one fits clusters that allow more than a day only with reserved storage.
+// Retentions returns the ways to keep messages for period by retention alone. The second is
+// for clusters that allow more than a day only with reserved storage.
 func Retentions(period time.Duration) []Keep {
 	const week, reserved = 7 * 24 * time.Hour, 50 << 10
 	return []Keep{{Retention: period}, {Retention: min(period, week), StorageMB: reserved}}
 }
 
-// stateKept is how long topics with the gateway's own state are kept where there are no
-// important consumers.
+// stateKept is the retention of the gateway's state topics on clusters without important consumers.
 const stateKept = 30 * 24 * time.Hour
 
-// StateKeeps are the ways to keep the gateway's own state.
+// StateKeeps returns the ways to retain the gateway's own state, best first.
 func StateKeeps() []Keep {
 	return append([]Keep{{Important: true}, {Availability: stateKept}}, Retentions(stateKept)...)
 }
 
-// RewriteAfter is after how long state must be written again that the server keeps for so
-// long; 0 = never, as it is kept for ever.
+// RewriteAfter returns how often state must be rewritten if the server retains it for kept. For
+// 0, which means indefinitely, it returns 0, which means never.
 func RewriteAfter(kept time.Duration) time.Duration { return kept / 8 }
 
-// WantedTopic is a topic as it is wanted.
+// WantedTopic describes a topic to create, with its acceptable settings in order of preference.
 type WantedTopic struct {
-	// Request has all that is not tried in several ways; its RetentionPeriod is the
-	// least one.
+	// Request holds the settings that have no alternatives. Its RetentionPeriod is the minimum.
 	Request  *Ydb_Topic.CreateTopicRequest
 	Consumer string
-	Speeds   []int64 // bytes per second of a partition, and its burst; 0 = what the server likes
+	Speeds   []int64 // write speed and burst per partition, in bytes per second; 0 is the server's default
 	Keeps    []Keep
 }
 
-// TopicChoice is what a topic is made with.
+// TopicChoice is one combination of the alternative settings.
 type TopicChoice struct {
 	Speed int64
 	Keep  Keep
 }
 
-// choices returns all combinations. How messages are kept matters more than how fast
-// they are written.
+// choices returns all combinations, best first. Retention matters more than write speed.
 func (t *WantedTopic) choices() []TopicChoice {
 	var all []TopicChoice
 	for _, k := range t.Keeps {
@@ -101,8 +98,7 @@ func (t *WantedTopic) consumer(k Keep) *Ydb_Topic.Consumer {
 	return c
 }
 
-// kept reports whether the topic, as the server describes it, keeps messages in one of
-// the ways.
+// kept reports whether the described topic retains messages in an acceptable way.
 func (t *WantedTopic) kept(topic *Ydb_Topic.DescribeTopicResult) bool {
 	for _, c := range topic.GetConsumers() {
 		if c.GetName() == t.Consumer && (c.GetImportant() || c.GetAvailabilityPeriod() != nil) {
@@ -117,8 +113,8 @@ func (t *WantedTopic) kept(topic *Ydb_Topic.DescribeTopicResult) bool {
 	return false
 }
 
-// KeptFor tells for how long the topic keeps messages that the consumer has not passed; 0 =
-// for ever.
+// KeptFor returns how long the topic retains messages that the consumer has not committed. 0
+// means indefinitely.
 func KeptFor(topic *Ydb_Topic.DescribeTopicResult, consumer string) time.Duration {
 	for _, c := range topic.GetConsumers() {
 		if c.GetName() != consumer {

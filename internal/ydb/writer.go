@@ -9,12 +9,12 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// ErrNoInit means that the server's first answer did not open the session.
+// ErrNoInit means that the server's first response did not open the session.
 var ErrNoInit = errors.New("no init response")
 
-// OpenWriter begins a write session of a producer id and returns the last sequence
-// number the partition has of it. An earlier session of the same producer id is
-// over then, and what it wrote is counted. ctx bounds the life of the session.
+// OpenWriter opens a write session for a producer ID and returns the partition's last sequence
+// number for it. Opening ends any earlier session with the same ID, and the number includes that
+// session's writes. ctx bounds the life of the session.
 // A rejection is an *Error; no response within ResponseTimeout is ErrNoResponse.
 func OpenWriter(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string) (stream Ydb_Topic_V1.TopicService_StreamWriteClient, last int64, err error) {
 	ctx, cancel := context.WithCancel(ctx) // after a success it ends with the caller's
@@ -45,19 +45,19 @@ func initWriter(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, pat
 	if err != nil {
 		return nil, 0, err
 	}
-	answer, err := ReceiveWrite(stream)
+	response, err := ReceiveWrite(stream)
 	if err != nil {
 		return nil, 0, err
 	}
-	init := answer.GetInitResponse()
+	init := response.GetInitResponse()
 	if init == nil {
 		return nil, 0, ErrNoInit
 	}
 	return stream, init.GetLastSeqNo(), nil
 }
 
-// SendWrite sends a message. When the stream has ended it returns why. It must not
-// run beside a receive.
+// SendWrite sends a message. If the stream has ended, it returns the cause. It must not be called
+// concurrently with a receive.
 func SendWrite(stream Ydb_Topic_V1.TopicService_StreamWriteClient, msg *Ydb_Topic.StreamWriteMessage_FromClient) error {
 	err := stream.Send(msg)
 	if errors.Is(err, io.EOF) {
@@ -68,7 +68,7 @@ func SendWrite(stream Ydb_Topic_V1.TopicService_StreamWriteClient, msg *Ydb_Topi
 	return err
 }
 
-// ReceiveWrite returns the next answer, or the error that its status is.
+// ReceiveWrite returns the next response, and an *Error if its status is not SUCCESS.
 func ReceiveWrite(stream Ydb_Topic_V1.TopicService_StreamWriteClient) (*Ydb_Topic.StreamWriteMessage_FromServer, error) {
 	msg, err := stream.Recv()
 	if err != nil {
