@@ -1,6 +1,6 @@
-// Package ondemand runs work that is seldom due in a goroutine that exists only meanwhile. One that
-// waits for it keeps 4 to 8 KiB of stack, for each of thousands of queues.
+// Package ondemand runs infrequent background work in a goroutine that exists only while there is
+// work. An idle goroutine would hold 4 to 8 KiB of stack for each of thousands of queues. Create a
+// Task with New and call Wake when work is due.
 //
-// A Task has at most one goroutine, which Close joins. No Wake before Close is lost: a run begins
-// after each.
+// A Task has at most one goroutine, which Close joins. Every Wake before Close is followed by a run.
 package ondemand

@@ -2,7 +2,7 @@ package ondemand
 
 import "sync"
 
-// Task is a function that is run when it is woken, one run at a time. It is safe for concurrent use.
+// Task runs a function on demand, one run at a time. It is safe for concurrent use.
 type Task struct {
 	work    func()
 	running sync.WaitGroup
@@ -11,10 +11,10 @@ type Task struct {
 	due, awake, closed bool
 }
 
-// New makes a Task that sleeps. Close it.
+// New returns an idle Task. The caller must close it.
 func New(work func()) *Task { return &Task{work: work} }
 
-// Wake has the function run, without waiting for that. Wakes during a run share the next one.
+// Wake schedules a run and returns immediately. Calls during a run are coalesced into one more run.
 func (t *Task) Wake() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -31,7 +31,7 @@ func (t *Task) Wake() {
 	}
 }
 
-// next reports whether another run is due; if not, the Task sleeps from now on.
+// next reports whether another run is due. If not, the Task becomes idle.
 func (t *Task) next() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -39,7 +39,7 @@ func (t *Task) next() bool {
 	return t.awake
 }
 
-// Close ignores further wakes, and waits for the runs of earlier ones.
+// Close waits for the scheduled runs to finish. Later calls of Wake are ignored.
 func (t *Task) Close() {
 	t.mu.Lock()
 	t.closed = true

@@ -1,6 +1,6 @@
-// Package packed reads msgpack that came over a network.
+// Package packed decodes untrusted MessagePack with bounded memory. Use Unmarshal instead of
+// calling UnmarshalMsg directly.
 //
-// The library takes the number of elements that a list announces at its word and makes room for
-// them: eight bytes are worth gigabytes. So the lengths are held to what is there before it gets to
-// see a message.
+// The msgp library allocates as many elements as an array header declares, so eight bytes of
+// input can allocate gigabytes. Unmarshal first checks all declared lengths against the input.
 package packed

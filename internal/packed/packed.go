@@ -8,17 +8,17 @@ import (
 	"github.com/tinylib/msgp/msgp"
 )
 
-// maxValues bounds the values of a message, those in others included. Ten messages with as much
-// metadata as they can have take a third of it.
+// maxValues limits the values in a message, including nested ones. Ten SQS messages with the
+// maximum of metadata use a third of it.
 const maxValues = 1 << 18
 
 var (
-	errLengths = errors.New("the message announces more than it has")
+	errLengths = errors.New("a length in the message exceeds the remaining data")
 	errMany    = fmt.Errorf("the message has more than %d values", maxValues)
-	errType    = errors.New("the message has a value of no known type")
+	errType    = errors.New("the message has a value of unknown type")
 )
 
-// Unmarshal reads a message. It takes no more memory than the message is worth.
+// Unmarshal decodes a message. Its memory use is proportional to the size of data.
 func Unmarshal(data []byte, into msgp.Unmarshaler) error {
 	if err := check(data); err != nil {
 		return err
@@ -27,8 +27,8 @@ func Unmarshal(data []byte, into msgp.Unmarshaler) error {
 	return err
 }
 
-// check walks over a message without reading it. Every value takes a byte at least, so there
-// are never more to come than there are bytes.
+// check validates the lengths in a message without decoding it. Every value takes at least one
+// byte, so the number of outstanding values cannot exceed the remaining bytes.
 func check(data []byte) error {
 	for values, left := 0, uint64(1); left > 0; left-- {
 		if values++; values > maxValues {
@@ -52,17 +52,17 @@ func check(data []byte) error {
 	return nil
 }
 
-// head tells how many bytes the first value takes, without the values in it, and how many of these
-// there are. Values of other lengths than the specification has are errors.
+// head returns the size of the first value, excluding nested values, and the number of values
+// nested directly in it. A type that the specification does not define is an error.
 func head(data []byte) (bytes, inner uint64, err error) {
 	switch c := data[0]; {
 	case c <= 0x7f || c >= 0xe0 || c == 0xc0 || c == 0xc2 || c == 0xc3: // small integers, nil, booleans
 		return 1, 0, nil
-	case c <= 0x8f: // a small map
+	case c <= 0x8f: // fixmap
 		return 1, 2 * uint64(c&0xf), nil
-	case c <= 0x9f: // a small list
+	case c <= 0x9f: // fixarray
 		return 1, uint64(c & 0xf), nil
-	case c <= 0xbf: // a small text
+	case c <= 0xbf: // fixstr
 		return 1 + uint64(c&0x1f), 0, nil
 	case c >= 0xc4 && c <= 0xc6: // bytes
 		return measured(data, 1<<(c-0xc4), 0)
@@ -74,11 +74,11 @@ func head(data []byte) (bytes, inner uint64, err error) {
 		return 1 + 1<<(c-0xcc), 0, nil
 	case c >= 0xd0 && c <= 0xd3: // integers
 		return 1 + 1<<(c-0xd0), 0, nil
-	case c >= 0xd4 && c <= 0xd8: // a small extension, with its type
+	case c >= 0xd4 && c <= 0xd8: // fixext, with its type
 		return 2 + 1<<(c-0xd4), 0, nil
-	case c >= 0xd9 && c <= 0xdb: // a text
+	case c >= 0xd9 && c <= 0xdb: // a string
 		return measured(data, 1<<(c-0xd9), 0)
-	case c >= 0xdc: // lists and maps
+	case c >= 0xdc: // arrays and maps
 		width := 2 << (c & 1)
 		n, err := length(data, width)
 		if c >= 0xde {
@@ -89,7 +89,7 @@ func head(data []byte) (bytes, inner uint64, err error) {
 	return 0, 0, errType
 }
 
-// measured is a value that begins with its length, in width bytes.
+// measured is head for a value with a length prefix of width bytes.
 func measured(data []byte, width int, more uint64) (bytes, inner uint64, err error) {
 	n, err := length(data, width)
 	return 1 + uint64(width) + more + n, 0, err

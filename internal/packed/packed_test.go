@@ -12,7 +12,7 @@ import (
 	"github.com/tinylib/msgp/msgp"
 )
 
-// What the library writes is read as it was, whatever its lengths.
+// Everything that the library writes round-trips, at any length.
 func TestReads(t *testing.T) {
 	t.Parallel()
 	many := make(map[string]any)

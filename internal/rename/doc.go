@@ -1,7 +1,7 @@
-// Command rename gives the module another path, that of the place where it is hosted:
+// Command rename changes the module path to the location where the module is hosted:
 //
 //	make rename-module MODULE=example.org/team/sqsgate
 //
-// It rewrites go.mod, imports and other quoted package paths, the settings of the linter, and
-// the module in examples/. It may run at any time, and again for another path.
+// It rewrites go.mod, imports and other quoted package paths, the linter's configuration and the
+// module in examples/. It can be run again to change the path later.
 package main

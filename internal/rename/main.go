@@ -21,14 +21,14 @@ func main() {
 	}
 }
 
-// fetchable is what a module path needs for the go command to fetch it: a host with a dot, and
-// a place there.
+// fetchable matches a module path that the go command can fetch: a host name with a dot,
+// followed by a path.
 var fetchable = regexp.MustCompile(`^[a-z0-9-]+(\.[a-z0-9-]+)+(/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+$`)
 
-// rename gives the module in the folder root the path to.
+// rename changes the path of the module in the directory root.
 func rename(root, to string) error {
 	if !fetchable.MatchString(to) {
-		return fmt.Errorf("%q is no module path that can be fetched: it begins with a host, as in example.org/team/sqsgate", to)
+		return fmt.Errorf("%q is not a fetchable module path: it must begin with a host, as in example.org/team/sqsgate", to)
 	}
 	mod, err := os.ReadFile(filepath.Join(root, "go.mod"))
 	if err != nil {
@@ -40,7 +40,7 @@ func rename(root, to string) error {
 	}
 	old := regexp.QuoteMeta(string(line[1]))
 	packages := regexp.MustCompile(`"` + old + `/([A-Za-z0-9_/-]+)`)
-	// In files that are not Go the path stands by itself.
+	// In go.mod and the linter's configuration the path is not quoted.
 	settings := regexp.MustCompile(`(?m)(^module |^replace |^require |^\t|prefix\(|module-path: )` + old + `([ )}]|$)`)
 
 	return filepath.WalkDir(root, func(file string, entry fs.DirEntry, err error) error {

@@ -1,6 +1,5 @@
-// Package repeats keeps loops that try something again and again from logging the same
-// failure each time.
+// Package repeats suppresses duplicate log messages in retry loops.
 //
-// A Line is what one loop says. It has a lock, no goroutines, and keeps a bounded number of
-// texts.
+// Give each loop a Line. Log an error only if Line.News returns true, and call Line.Over after a
+// success. A Line has a lock, starts no goroutines and remembers a bounded number of errors.
 package repeats

@@ -7,51 +7,51 @@ import (
 )
 
 const (
-	// reminder is after how long a failure that goes on is news again.
+	// reminder is the interval at which a persistent error is logged again.
 	reminder = 10 * time.Minute
-	// most is how many different failures are remembered.
-	most = 100
+	// maxErrors is the number of distinct errors that are remembered.
+	maxErrors = 100
 )
 
-// Line remembers the failures that were logged. Its zero value is ready; it is safe for
-// concurrent use.
+// Line remembers the errors that one loop has logged. The zero value is ready for use. It is
+// safe for concurrent use.
 type Line struct {
-	mu   sync.Mutex
-	said map[string]time.Time // by their text
+	mu     sync.Mutex
+	logged map[string]time.Time // by error text
 }
 
-// News reports whether a failure is worth a line of the log: none with this text was in the
-// last ten minutes, or it works since.
+// News reports whether err should be logged: no error with the same text was logged in the last
+// ten minutes, or Over was called since.
 func (l *Line) News(err error) bool { return l.news(err.Error()) }
 
-// Due is News for a condition that is logged as one, however its description changes.
+// Due is like News for a single condition whose description may change.
 func (l *Line) Due() bool { return l.news("") }
 
 func (l *Line) news(text string) bool {
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if at, ok := l.said[text]; ok && now.Sub(at) < reminder {
+	if at, ok := l.logged[text]; ok && now.Sub(at) < reminder {
 		return false
 	}
-	if len(l.said) >= most {
-		maps.DeleteFunc(l.said, func(_ string, at time.Time) bool { return now.Sub(at) >= reminder })
-		if len(l.said) >= most {
-			return false // too many to tell each
+	if len(l.logged) >= maxErrors {
+		maps.DeleteFunc(l.logged, func(_ string, at time.Time) bool { return now.Sub(at) >= reminder })
+		if len(l.logged) >= maxErrors {
+			return false // too many distinct errors to log each
 		}
 	}
-	if l.said == nil {
-		l.said = map[string]time.Time{}
+	if l.logged == nil {
+		l.logged = map[string]time.Time{}
 	}
-	l.said[text] = now
+	l.logged[text] = now
 	return true
 }
 
-// Over notes that it works, and reports whether a failure was logged before.
+// Over records a success and reports whether an error was logged since the previous one.
 func (l *Line) Over() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	failed := len(l.said) > 0
-	clear(l.said)
+	failed := len(l.logged) > 0
+	clear(l.logged)
 	return failed
 }

@@ -1,3 +1,3 @@
-// Package retry knows how long to wait before something that failed is tried again. It
-// starts no goroutines and keeps nothing.
+// Package retry provides exponential backoff with jitter. Declare a Pauses and call its Wait
+// method with the number of failures so far. The package has no state and starts no goroutines.
 package retry
