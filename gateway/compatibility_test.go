@@ -10,18 +10,18 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// docs/COMPATIBILITY.md has a row for every action, and for every attribute of
+// docs/compatibility.md has a row for every action, and for every attribute of
 // queues and messages that AWS's model has.
 func TestCompatibilityNamesEverything(t *testing.T) {
 	t.Parallel()
-	raw, err := os.ReadFile(filepath.Join("..", "docs", "COMPATIBILITY.md"))
+	raw, err := os.ReadFile(filepath.Join("..", "docs", "compatibility.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := map[string]bool{}
 	for line := range strings.SplitSeq(string(raw), "\n") {
 		cells := strings.Split(line, "|")
-		if len(cells) < 4 || !slices.Contains([]string{"yes", "limited", "never", "own"}, strings.TrimSpace(cells[2])) {
+		if len(cells) < 4 || !slices.Contains([]string{"yes", "limited", "no", "extension"}, strings.TrimSpace(cells[2])) {
 			continue
 		}
 		for part := range strings.SplitSeq(cells[1], ",") {
