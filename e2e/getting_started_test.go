@@ -1,0 +1,183 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// manualAddress is the default SQS address, which the test replaces with that of its own server.
+const manualAddress = "127.0.0.1:9324"
+
+var (
+	codeBlock = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
+	printed   = regexp.MustCompile(`(?m)# prints: (.*)$`)
+)
+
+// TestGettingStarted runs the commands of docs/getting-started.md and the README's example, and
+// checks the output that their "# prints:" comments promise. It always runs them with the stand-in
+// in testdata/aws, and also with the AWS CLI if that is installed.
+func TestGettingStarted(t *testing.T) {
+	t.Parallel()
+	clients := map[string]string{"stand-in": filepath.Join(t.TempDir(), "aws")}
+	if out, err := exec.Command("go", "build", "-o", clients["stand-in"], "./testdata/aws").CombinedOutput(); err != nil {
+		t.Fatalf("building the stand-in for the AWS CLI: %v\n%s", err, out)
+	}
+	if cli, err := exec.LookPath("aws"); err == nil {
+		clients["cli"] = cli
+	}
+	for name, aws := range clients {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			user := newTerminal(t, aws)
+			user.follow(codeBlocks(t, "../docs/getting-started.md"))
+			if user.checked == 0 {
+				t.Error("the page promises no output")
+			}
+
+			user = newTerminal(t, aws)
+			user.serve("sqsgate serve")
+			for _, block := range codeBlocks(t, "../README.md") {
+				if strings.Contains(block.text, "aws --endpoint-url") {
+					user.run(block.text)
+				}
+			}
+			if user.checked == 0 {
+				t.Error("the README has no example that promises output")
+			}
+		})
+	}
+}
+
+type pageBlock struct{ language, text string }
+
+func codeBlocks(t *testing.T, page string) []pageBlock {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var blocks []pageBlock
+	for _, match := range codeBlock.FindAllStringSubmatch(string(text), -1) {
+		blocks = append(blocks, pageBlock{language: match[1], text: match[2]})
+	}
+	return blocks
+}
+
+// terminal is a reader's working directory and server.
+type terminal struct {
+	t       *testing.T
+	dir     string
+	prelude string // shell commands that precede every block
+	server  *proc
+	log     tail
+	checked int // number of "# prints:" comments checked
+}
+
+func newTerminal(t *testing.T, aws string) *terminal {
+	t.Helper()
+	sqsgate, err := filepath.Abs(binary)
+	if err != nil {
+		t.Fatal(err)
+	}
+	u := &terminal{t: t, dir: t.TempDir()}
+	for name, program := range map[string]string{"aws": aws, "sqsgate": sqsgate} {
+		script := "#!/bin/sh\nexec " + shellQuote(program) + " \"$@\"\n"
+		if err := os.WriteFile(filepath.Join(u.dir, name), []byte(script), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The CLI must not use the developer's profile or proxy, or the EC2 metadata service.
+	u.prelude = "set -eu -o pipefail\ncd " + shellQuote(u.dir) + `
+unset ${!AWS_@} ${!SQSGATE_@}
+export PATH="$PWD:$PATH" TMPDIR="$PWD" no_proxy=127.0.0.1
+export AWS_EC2_METADATA_DISABLED=true AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null
+`
+	t.Cleanup(func() {
+		if u.server != nil {
+			u.server.kill()
+		}
+		if t.Failed() {
+			t.Logf("gateway log:\n%s", &u.log)
+		}
+	})
+	return u
+}
+
+func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+
+// follow does what the page tells its reader to do with each block.
+func (u *terminal) follow(blocks []pageBlock) {
+	u.t.Helper()
+	var setup string
+	for _, block := range blocks {
+		switch {
+		case block.language == "yaml":
+			if err := os.WriteFile(filepath.Join(u.dir, "sqsgate.yaml"), []byte(block.text), 0o600); err != nil {
+				u.t.Fatal(err)
+			}
+		case block.language != "sh":
+			u.t.Fatalf("cannot run a block of %s", block.language)
+		case strings.HasPrefix(block.text, "sqsgate serve"):
+			u.serve(strings.TrimSpace(block.text))
+		case strings.HasPrefix(block.text, "export "):
+			setup += block.text
+		default:
+			u.run(setup + block.text)
+		}
+	}
+}
+
+// serve stops the running server, if any, and starts the command on free ports.
+func (u *terminal) serve(command string) {
+	u.t.Helper()
+	if u.server != nil {
+		if err := u.server.stop(); err != nil {
+			u.t.Fatal(err)
+		}
+	}
+	server, err := launchCommand(u.t, "gateway", &u.log, "bash", "-c", u.prelude+"exec "+command+` "$@"`, "bash",
+		"--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--topic-listen", "127.0.0.1:0")
+	if err != nil {
+		u.t.Fatalf("%s: %v", command, err)
+	}
+	u.server = server
+}
+
+// run executes a script and checks that it prints the promised lines in order.
+func (u *terminal) run(script string) {
+	u.t.Helper()
+	if u.server == nil {
+		u.t.Fatalf("no server was started before:\n%s", script)
+	}
+	ctx, cancel := context.WithTimeout(u.t.Context(), 3*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", "-c", u.prelude+strings.ReplaceAll(script, manualAddress, u.server.addr.SQS))
+	// A script can start a server of its own, so a timeout kills its process group.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = stopTimeout
+	cmd.Stderr = &u.log
+	out, err := cmd.Output()
+	if err != nil {
+		u.t.Fatalf("%v:\n%s\noutput:\n%s", err, script, out)
+	}
+	lines := strings.Split(strings.ReplaceAll(string(out), "\t", " "), "\n")
+	for _, match := range printed.FindAllStringSubmatch(script, -1) {
+		i := slices.Index(lines, match[1])
+		if i < 0 {
+			u.t.Fatalf("%q was not printed by:\n%s\noutput:\n%s", match[1], script, out)
+		}
+		lines = lines[i+1:]
+		u.checked++
+	}
+}
