@@ -112,13 +112,13 @@ func TestWaitsHaveLimits(t *testing.T) {
 			_, err := f.source.End(f.t.Context())
 			return err
 		}},
-		"silent at the end": {12 * time.Second, func(f *fixture) error {
+		"silent at the end": {10 * time.Second, func(f *fixture) error {
 			reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1})
 			f.control.Silence("StreamRead", "")
 			_, _, err := reader.Read()
 			return err
 		}},
-		"messages withheld": {70 * time.Second, func(f *fixture) error {
+		"messages withheld": {65 * time.Second, func(f *fixture) error {
 			f.onData(func(*Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault { return topicd.Fault{Drop: true} })
 			_, _, err := f.source.At(f.t.Context(), 0)
 			return err
