@@ -33,8 +33,7 @@ func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
 	if m != nil {
 		return m, nil
 	}
-	var b backoff
-	for {
+	for failures := 0; ; failures++ {
 		m, err := t.refresh(ctx, nil)
 		if err == nil || errors.Is(err, errEvicted) || errors.Is(err, ErrTopicGone) {
 			return m, err
@@ -48,7 +47,7 @@ func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
 		if c != nil && overloaded(err) && c.past(time.Now(), overloadShare) {
 			return nil, errServerOverload
 		}
-		b.pause(ctx, t.pool.abort)
+		t.pool.backOff(ctx, failures)
 	}
 }
 

@@ -2,53 +2,29 @@ package partition
 
 import (
 	"math/rand/v2"
-	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // numberingStep bounds the random gap between the last sequence number of a producer ID and the
 // first that a new producer uses. Sequence numbers end at 2^63.
 const numberingStep = 1 << 40
 
-// allowance is a token bucket that limits the rate of producer IDs that may be new to the server.
-// The burst equals the rate.
-type allowance struct {
-	rate float64 // per second; 0 means unlimited
-
-	mu   sync.Mutex
-	left float64
-	at   time.Time // when left was last updated
-}
-
-func (a *allowance) take() bool {
-	if a.rate == 0 {
-		return true
+// newIDLimiter limits the producer IDs per second that may be new to the server. 0 means unlimited.
+func newIDLimiter(perSecond int) *rate.Limiter {
+	if perSecond == 0 {
+		return rate.NewLimiter(rate.Inf, 0)
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	now := time.Now()
-	a.left = min(a.rate, a.left+a.rate*now.Sub(a.at).Seconds())
-	a.at = now
-	if a.left < 1 {
-		return false
-	}
-	a.left--
-	return true
+	return rate.NewLimiter(rate.Limit(perSecond), perSecond)
 }
 
-// giveBack returns the token taken for an ID that the server already knew.
-func (a *allowance) giveBack() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.left++
-}
-
-// identity returns the producer ID of the next session, or "" while the allowance is exhausted. An
+// identity returns the producer ID of the next session, or "" while Options.NewIDs is exhausted. An
 // anonymous session costs the server nothing to open.
 func (pr *producer) identity() string {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if pr.named || pr.upgrading || pr.w.topic.pool.fresh.take() {
+	if pr.named || pr.upgrading || pr.w.topic.pool.newIDs.Allow() {
 		return pr.id
 	}
 	return ""
@@ -70,7 +46,8 @@ func (pr *producer) identify(id string, last int64) {
 		return
 	}
 	if !pr.named && last > 0 {
-		pool.fresh.giveBack()
+		// The server knew the ID, so refund its token. Reservation.Cancel cannot do that this late.
+		pool.newIDs.AllowN(time.Now(), -1)
 	}
 	pr.named = true
 }
@@ -87,7 +64,7 @@ func (pr *producer) sender() string {
 
 // upgrade reports whether the anonymous session should be replaced by one with an ID. mu is held.
 func (pr *producer) upgrade() bool {
-	if !pr.upgrading && pr.w.topic.pool.fresh.take() {
+	if !pr.upgrading && pr.w.topic.pool.newIDs.Allow() {
 		pr.upgrading = true
 		pr.wakeUp()
 	}
@@ -95,7 +72,7 @@ func (pr *producer) upgrade() bool {
 }
 
 // upgradeAfterFailure reports whether an anonymous session has failed, and if so lets the producer use its ID regardless of the
-// allowance. The status does not matter: a duplicate deduplication ID without a producer ID ends the session with
+// rate limit. The status does not matter: a duplicate deduplication ID without a producer ID ends the session with
 // UNAVAILABLE, as a restart does (YDB, write_session_actor.cpp ProcessWriteResponse).
 func (pr *producer) upgradeAfterFailure(err error) bool {
 	pr.mu.Lock()

@@ -86,6 +86,26 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 	})
 }
 
+// A producer ID that the server already knows does not count towards Options.NewIDs.
+func TestKnownProducerIDIsRefunded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		topics := embedded(t, topicd.Options{FS: vfs.NewMem()}, topicNumber(0), 1)
+		for start, want := range []bool{false, true} { // only the second start finds its ID known
+			p, err := New(Options{Topics: topics, Name: "gateway", NewIDs: 1})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if r := p.Write(t.Context(), Topic{Path: topicNumber(0)}, []Message{message("g", "m")})[0]; r.Err != nil {
+				t.Error(r.Err)
+			}
+			if got := p.newIDs.Allow(); got != want {
+				t.Errorf("start %d: a token is left = %v, want %v", start, got, want)
+			}
+			closePool(t, p)
+		}
+	})
+}
+
 func topicNumber(i int) string { return fmt.Sprint("/local/queue-", i) }
 
 // Two processes with the same name do not mistake each other's messages for their own. Each message is in the

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"golang.org/x/time/rate"
+
+	"sqsgate/internal/retry"
 )
 
 // Topic identifies the destination of a write.
@@ -28,7 +31,7 @@ type Pool struct {
 	metrics *metrics
 	// process makes producer IDs unique per gateway. It is Options.Name or a random string.
 	process string
-	fresh   allowance
+	newIDs  *rate.Limiter
 
 	closing chan struct{} // closed when Close begins: finish what is queued
 	abort   chan struct{} // closed when the context of Close ends: give up
@@ -55,7 +58,7 @@ func New(opts Options) (*Pool, error) {
 		abort:   make(chan struct{}),
 		stopped: make(chan struct{}),
 		byPath:  make(map[string]*topic),
-		fresh:   allowance{rate: float64(opts.NewIDs)},
+		newIDs:  newIDLimiter(opts.NewIDs),
 	}
 	if opts.Registerer != nil {
 		if err := opts.Registerer.Register(newStatsCollector(p)); err != nil {
@@ -252,6 +255,11 @@ func (p *Pool) aborted() bool {
 	default:
 		return false
 	}
+}
+
+// backOff sleeps before a retry. It returns early if ctx ends or the pool is aborted.
+func (p *Pool) backOff(ctx context.Context, failures int) {
+	retry.Wait(ctx, retry.Pauses{First: 10 * time.Millisecond, Last: time.Second}.After(failures), p.abort)
 }
 
 // sweep drops writers and topics that have not been used for IdleTimeout.

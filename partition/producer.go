@@ -127,7 +127,7 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 	if pr.id == "" {
 		pr.id = producerID(pr.prefix, pr.part)
 	}
-	var b backoff
+	failures := 0
 	pr.overloaded, pr.readOnly = false, readOnly{}
 	for handed := false; ; {
 		var err error
@@ -146,10 +146,10 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 		case err != nil:
 			progress := pr.progress.Swap(false)
 			if progress {
-				b.reset()
+				failures = 0
 				pr.readOnly = readOnly{}
 			}
-			pr.recover(ctx, err, seen, progress, &b)
+			pr.recover(ctx, err, seen, progress, &failures)
 		}
 		if pr.stopIfDone(handed) {
 			return
@@ -183,7 +183,7 @@ func (pr *producer) emptyLocked() bool {
 
 // recover handles a failed session and backs off before the next. progress is set if the
 // session acknowledged anything.
-func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress bool, b *backoff) {
+func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress bool, failures *int) {
 	t := pr.w.topic
 	t.pool.metrics.reconnects.Inc()
 	t.pool.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "write session ended",
@@ -233,7 +233,8 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 		pr.claimed = pr.claimed || takenOver(err)
 		pr.deleted = pr.deleted || ydb.Is(err, Ydb.StatusIds_ABORTED)
 	}
-	b.pause(ctx, t.pool.abort)
+	t.pool.backOff(ctx, *failures)
+	*failures++
 }
 
 // handleRejection handles a rejected request and reports whether to reconnect without backoff. A single

@@ -88,8 +88,7 @@ func (s *Sequence) Close() {
 // Errors: *RefusedError, ErrTopicGone, ErrUnavailable when ctx ended first.
 func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 	messages = slices.Clone(messages)
-	var b backoff
-	for {
+	for failures := 0; ; {
 		m, err := s.pool.Map(ctx, s.path)
 		if err == nil {
 			err = s.write(ctx, m, messages)
@@ -128,7 +127,8 @@ func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 		if ctx.Err() != nil || s.pool.aborted() {
 			return fmt.Errorf("writing to %s: %w: %w", s.path, ErrUnavailable, err)
 		}
-		b.pause(ctx, s.pool.abort)
+		s.pool.backOff(ctx, failures)
+		failures++
 	}
 }
 

@@ -20,7 +20,7 @@ type counters struct {
 	messages, bytes, throttled atomic.Int64
 }
 
-// countersOf returns the tally of a partition. The caller holds mu for writing.
+// countersOf returns the counters of a partition. The caller holds mu for writing.
 func (t *topic) countersOf(id int64) *counters {
 	stats := t.countersByID[id]
 	if stats == nil {
