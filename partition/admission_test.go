@@ -127,8 +127,8 @@ func (r *rig) offer(p *Pool, n, size int, gap time.Duration) {
 	senders.Wait()
 }
 
-// counters counts the results so far; slowest is the longest wait for a rejection.
-func (r *rig) counters() (stored, throttled, failed int, slowest time.Duration) {
+// tally counts the results so far; slowest is the longest wait for a rejection.
+func (r *rig) tally() (stored, throttled, failed int, slowest time.Duration) {
 	for _, o := range r.sent {
 		switch {
 		case o.Err == nil:
@@ -176,7 +176,7 @@ func (r *rig) audit() {
 func TestBurstIsThrottledEarly(t *testing.T) {
 	withRig(t, true, 1, 1, func(r *rig, p *Pool) {
 		r.offer(p, 24, large, 0)
-		if stored, _, failed, slowest := r.counters(); stored < 8 || failed > 0 || slowest > time.Second {
+		if stored, _, failed, slowest := r.tally(); stored < 8 || failed > 0 || slowest > time.Second {
 			r.t.Error("want at least 8 stored and the rest throttled within a second")
 		}
 		r.mustSend(p, large, time.Second)
@@ -193,7 +193,7 @@ func TestUnenforcedQuotaThrottlesNothing(t *testing.T) {
 		})()
 		began := time.Now()
 		r.offer(p, 100, large, 0)
-		if stored, _, _, _ := r.counters(); stored != 100 || time.Since(began) > 200*time.Millisecond {
+		if stored, _, _, _ := r.tally(); stored != 100 || time.Since(began) > 200*time.Millisecond {
 			r.t.Errorf("100 times the described speed took %v", time.Since(began))
 		}
 	})
@@ -212,7 +212,7 @@ func TestSharedQuota(t *testing.T) {
 					gateways.Go(func() { r.offer(p, 2*seconds*perSecond, size, time.Second/time.Duration(2*perSecond)) })
 				}
 				gateways.Wait()
-				if stored, _, failed, _ := r.counters(); stored < seconds*perSecond || failed > 0 {
+				if stored, _, failed, _ := r.tally(); stored < seconds*perSecond || failed > 0 {
 					r.t.Errorf("want the quota used up, %d messages, and no timeout", seconds*perSecond)
 				}
 			})
@@ -230,7 +230,7 @@ func TestSlowServerIsMeasured(t *testing.T) {
 			return topicd.Fault{}
 		})()
 		r.offer(p, 24, large, 0)
-		if stored, _, failed, slowest := r.counters(); stored < 6 || failed > 0 || slowest > 3*time.Second {
+		if stored, _, failed, slowest := r.tally(); stored < 6 || failed > 0 || slowest > 3*time.Second {
 			r.t.Error("want at least 6 stored and the rest throttled within 3 s")
 		}
 	})
@@ -242,7 +242,7 @@ func TestThrottledPartitionSplits(t *testing.T) {
 			withRig(t, true, 1, 2, func(r *rig, p *Pool) {
 				perSecond := 3 * testSpeed / size
 				r.offer(p, 40*perSecond, size, time.Second/time.Duration(perSecond))
-				if _, throttled, failed, _ := r.counters(); throttled == 0 || failed > 0 {
+				if _, throttled, failed, _ := r.tally(); throttled == 0 || failed > 0 {
 					r.t.Error("want sends throttled and no timeout")
 				}
 				if n := len(r.partitions()); n != 3 {
@@ -308,7 +308,7 @@ func TestOverloadedServer(t *testing.T) {
 			withRig(t, true, 1, 1, func(r *rig, p *Pool) {
 				end := fault(r.control)
 				r.offer(p, 60, 4000, 200*time.Millisecond)
-				if _, throttled, _, slowest := r.counters(); throttled != 60 || slowest > 3*time.Second {
+				if _, throttled, _, slowest := r.tally(); throttled != 60 || slowest > 3*time.Second {
 					r.t.Error("want all throttled within 3 s")
 				}
 				end()
@@ -354,7 +354,7 @@ func TestOutageIsNotThrottling(t *testing.T) {
 		end()
 		r.offer(p, 6, large, 0)
 		<-time.After(time.Minute)
-		if stored, _, _, _ := r.counters(); stored != 10 || len(r.log()) != 10 {
+		if stored, _, _, _ := r.tally(); stored != 10 || len(r.log()) != 10 {
 			r.t.Errorf("the log has %d messages, want the 4 before and the 6 after the outage", len(r.log()))
 		}
 	})
@@ -382,7 +382,7 @@ func TestMovesPassAnOverloadedPartition(t *testing.T) {
 		if slices.ContainsFunc(moves, func(m Numbered) bool { return copies[fmt.Sprint("move", m.Number-1)] != 1 }) {
 			r.t.Errorf("the log has %v", copies)
 		}
-		if _, _, failed, _ := r.counters(); failed > 0 {
+		if _, _, failed, _ := r.tally(); failed > 0 {
 			r.t.Error("sends timed out")
 		}
 	})
