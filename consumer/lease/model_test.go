@@ -283,7 +283,7 @@ func (q *model) unmovable(offset, ms int64) {
 		return
 	}
 	m.move = 0
-	if offset < q.purged || q.expiredEarlier(m) {
+	if offset < q.purged || q.expired(m) {
 		m.gone = true
 		return
 	}

@@ -223,7 +223,7 @@ func (m *Machine) unmovable(offset, ms int64) {
 		return
 	}
 	x := &m.nodes.nodes[n]
-	if offset < m.purged || ref != 0 && m.expiredEarlier(offset, m.window.at(ref).sent()) {
+	if offset < m.purged || ref != 0 && (m.expired(m.window.at(ref).sent()) || m.expiredEarlier(offset, m.window.at(ref).sent())) {
 		m.emit(Op{Kind: OpDelete, Offset: offset, Count: 1})
 		m.moves.end(x.at)
 		if ref != 0 {
