@@ -23,7 +23,7 @@ const (
 
 // Options configure a Cluster.
 type Options struct {
-	// Coordination keeps the session. It is required.
+	// Coordination keeps the session. Default: a client on the connection of Topics, if that is a generated client.
 	Coordination Ydb_Coordination_V1.CoordinationServiceClient
 	// Topics reads the heartbeat log of earlier versions.
 	Topics Ydb_Topic_V1.TopicServiceClient
@@ -67,6 +67,9 @@ func NewID() (id members.ID) {
 func (o *Options) withDefaults() {
 	if o.ID == (members.ID{}) {
 		o.ID = NewID()
+	}
+	if o.Coordination == nil {
+		o.Coordination = coordinationOf(o.Topics)
 	}
 	if o.SessionTimeout == 0 {
 		o.SessionTimeout = defaultSessionTimeout
