@@ -346,10 +346,10 @@ func TestAdminDescribesTrouble(t *testing.T) {
 	})
 }
 
-// docs/API.md has the fields of the answers, each with its type, and no others.
+// docs/admin-api.md has the fields of the answers, each with its type, and no others.
 func TestAPIDocument(t *testing.T) {
 	t.Parallel()
-	raw, err := os.ReadFile(filepath.Join("..", "docs", "API.md"))
+	raw, err := os.ReadFile(filepath.Join("..", "docs", "admin-api.md"))
 	must(t, err)
 	documented := map[string]map[string]string{} // by section: type of each field
 	section := ""
@@ -371,7 +371,7 @@ func TestAPIDocument(t *testing.T) {
 		fields := map[string]string{}
 		fieldsOf(reflect.TypeOf(value), "", fields)
 		if diff := cmp.Diff(fields, documented[title]); diff != "" {
-			t.Errorf("%s: the answer (-) and docs/API.md (+) differ:\n%s", title, diff)
+			t.Errorf("%s: the answer (-) and docs/admin-api.md (+) differ:\n%s", title, diff)
 		}
 	}
 }
