@@ -21,25 +21,24 @@ import (
 )
 
 const (
-	ticketHeader = "x-ydb-auth-ticket"
-	loginMethod  = "/Ydb.Auth.V1.AuthService/Login"
-	tokenLife    = 12 * time.Hour
+	ticketHeader         = "x-ydb-auth-ticket"
+	loginMethod          = "/Ydb.Auth.V1.AuthService/Login"
+	defaultTokenLifetime = 12 * time.Hour
 )
 
-// keyIterations makes the key of the tokens cost a tenth of a second and more: to test
-// a password against a stolen token takes as long (OWASP's number for PBKDF2 with
-// HMAC-SHA-256).
+// keyIterations is OWASP's iteration count for PBKDF2 with HMAC-SHA-256. Deriving the token key takes at least
+// 0.1 s, and so does testing one password against a stolen token.
 const keyIterations = 600_000
 
-// tokens makes and checks the tokens of the one static user: JSON web tokens
-// (HS256), as clients read the end of their life from them. The key comes from
-// the password, so tokens outlive a restart and end with a new password.
+// tokens issues and validates the tokens of the static user. They are JSON Web Tokens (HS256), because clients
+// read the expiry time from them. The key is derived from the password, so tokens survive a restart and become
+// invalid when the password changes.
 type tokens struct {
 	user, password string
 	key            []byte
 	attempts       attempts
 	now            func() time.Time
-	lifetime       time.Duration // 0 means tokenLife
+	lifetime       time.Duration // 0 means defaultTokenLifetime
 }
 
 func newTokens(user, password string) (*tokens, error) {
@@ -49,7 +48,7 @@ func newTokens(user, password string) (*tokens, error) {
 	}
 	var err error
 	if t.key, err = pbkdf2.Key(sha256.New, password, []byte("topicd token\x00"+user), keyIterations, sha256.Size); err != nil {
-		return nil, fmt.Errorf("making the key of the tokens: %w", err)
+		return nil, fmt.Errorf("deriving the token key: %w", err)
 	}
 	return t, nil
 }
@@ -74,7 +73,7 @@ var tokenEncoding = base64.RawURLEncoding //nolint:gochecknoglobals // an immuta
 const tokenHeader = `{"alg":"HS256","typ":"JWT"}`
 
 func (t *tokens) issue(now time.Time) (string, error) {
-	body, err := json.Marshal(claims{Subject: t.user, IssuedAt: now.Unix(), Expires: now.Add(cmp.Or(t.lifetime, tokenLife)).Unix()})
+	body, err := json.Marshal(claims{Subject: t.user, IssuedAt: now.Unix(), Expires: now.Add(cmp.Or(t.lifetime, defaultTokenLifetime)).Unix()})
 	if err != nil {
 		return "", err
 	}
@@ -84,11 +83,11 @@ func (t *tokens) issue(now time.Time) (string, error) {
 
 func (t *tokens) sign(text string) []byte {
 	mac := hmac.New(sha256.New, t.key)
-	_, _ = mac.Write([]byte(text)) // a hash takes everything
+	_, _ = mac.Write([]byte(text)) // writing to a hash never fails
 	return mac.Sum(nil)
 }
 
-// valid returns until when a token is good, and whether it is.
+// valid returns the expiry time of a token and whether the token is valid now.
 func (t *tokens) valid(token string, now time.Time) (until time.Time, ok bool) {
 	token = strings.TrimPrefix(token, "Bearer ") // as an OAuth 2.0 client sends it
 	dot := strings.LastIndexByte(token, '.')
@@ -117,8 +116,7 @@ func (t *tokens) valid(token string, now time.Time) (until time.Time, ok bool) {
 
 var errNoToken = status.Error(codes.Unauthenticated, "Access denied: no valid token")
 
-// check refuses a call over the network that comes without a valid token, and tells how
-// long the token is good.
+// check rejects a network call without a valid token. Otherwise it returns the token's expiry time.
 func (t *tokens) check(ctx context.Context) (until time.Time, err error) {
 	if md, ok := metadata.FromIncomingContext(ctx); ok {
 		for _, token := range md.Get(ticketHeader) {
@@ -153,15 +151,15 @@ func (t *tokens) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServ
 	return next(srv, &tokenStream{ServerStream: stream, tokens: t, until: until})
 }
 
-// tokenStream is a stream that takes nothing from its client after the token's end, unless
-// the client has sent another one.
+// tokenStream is a stream that rejects client messages after its token has expired, unless the client has
+// updated the token.
 type tokenStream struct {
 	grpc.ServerStream
 	tokens *tokens
 	until  time.Time
 }
 
-// RecvMsg looks at the token whenever a message has come.
+// RecvMsg checks the token for every message received.
 func (s *tokenStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
@@ -179,7 +177,7 @@ func (s *tokenStream) RecvMsg(m any) error {
 	return nil
 }
 
-// newToken is that of an UpdateTokenRequest.
+// newToken returns the token of m if m is an UpdateTokenRequest.
 func newToken(m any) (token string, ok bool) {
 	switch m := m.(type) {
 	case *Ydb_Topic.StreamWriteMessage_FromClient:

@@ -33,7 +33,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// With a static user nothing works without a token, and everything with one.
+// With a static user, every call needs a token.
 func TestLogin(t *testing.T) {
 	ts := start(t, Options{User: "root", Password: "secret"})
 	ctx := t.Context()
@@ -101,7 +101,7 @@ func TestTokensExpire(t *testing.T) {
 		_, ok := tok.valid(token, now)
 		return ok
 	}
-	if !valid(tok, now.Add(tokenLife-time.Second)) || valid(tok, now.Add(tokenLife)) {
+	if !valid(tok, now.Add(defaultTokenLifetime-time.Second)) || valid(tok, now.Add(defaultTokenLifetime)) {
 		t.Error("the token does not live as long as it should")
 	}
 	if valid(makeTokens(t, "u", "q"), now) {
@@ -121,7 +121,7 @@ func makeTokens(t testing.TB, user, password string) *tokens {
 	return tok
 }
 
-// Who has a token cannot try passwords on it quickly.
+// The key derivation slows down password guessing against a stolen token.
 func TestTokenKeyIsDear(t *testing.T) {
 	t.Parallel()
 	want, err := pbkdf2.Key(sha256.New, "p", []byte("topicd token\x00u"), 600_000, 32)
@@ -130,18 +130,18 @@ func TestTokenKeyIsDear(t *testing.T) {
 	}
 }
 
-// said is a stream whose client says what it is told to.
-type said struct {
+// scriptedStream is a stream that receives prepared messages.
+type scriptedStream struct {
 	grpc.ServerStream
 	next proto.Message
 }
 
-func (s *said) RecvMsg(m any) error {
-	proto.Merge(m.(proto.Message), s.next) //nolint:errcheck // generated messages are messages
+func (s *scriptedStream) RecvMsg(m any) error {
+	proto.Merge(m.(proto.Message), s.next) //nolint:errcheck // all generated messages implement proto.Message
 	return nil
 }
 
-// A stream takes nothing more when its token has expired, unless it was sent a new one.
+// A stream rejects messages after its token has expired, unless the token was updated.
 func TestStreamsEndWithTheirTokens(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)
@@ -159,7 +159,7 @@ func TestStreamsEndWithTheirTokens(t *testing.T) {
 			UpdateTokenRequest: &Ydb_Topic.UpdateTokenRequest{Token: token},
 		}}
 	}
-	client := new(said)
+	client := new(scriptedStream)
 	until, ok := tok.valid(token(), now)
 	if !ok {
 		t.Fatal("the token is not valid")
@@ -169,7 +169,7 @@ func TestStreamsEndWithTheirTokens(t *testing.T) {
 		client.next = m
 		return status.Code(stream.RecvMsg(new(Ydb_Topic.StreamReadMessage_FromClient)))
 	}
-	now = now.Add(tokenLife - time.Second)
+	now = now.Add(defaultTokenLifetime - time.Second)
 	if code := receive(new(Ydb_Topic.StreamReadMessage_FromClient)); code != codes.OK {
 		t.Errorf("before the end: %v", code)
 	}
@@ -179,7 +179,7 @@ func TestStreamsEndWithTheirTokens(t *testing.T) {
 	if code := receive(update(token())); code != codes.OK {
 		t.Errorf("a new token: %v", code)
 	}
-	now = now.Add(tokenLife - time.Second)
+	now = now.Add(defaultTokenLifetime - time.Second)
 	if code := receive(new(Ydb_Topic.StreamReadMessage_FromClient)); code != codes.OK {
 		t.Errorf("with the new token: %v", code)
 	}
@@ -189,8 +189,7 @@ func TestStreamsEndWithTheirTokens(t *testing.T) {
 	}
 }
 
-// Whoever tries passwords may do so once a second, and learns nothing in between; other
-// addresses are not concerned.
+// After its burst, an address may try one password a second. Other addresses are not affected.
 func TestWrongPasswordsAreSlowed(t *testing.T) {
 	t.Parallel()
 	var a attempts
@@ -204,13 +203,13 @@ func TestWrongPasswordsAreSlowed(t *testing.T) {
 		}
 		return passed
 	}
-	if n := tried(5000); n != maxWrong {
+	if n := tried(5000); n != maxFailedLogins {
 		t.Errorf("%d attempts at once", n)
 	}
 	if _, ok := a.take(other, now); !ok {
 		t.Error("another address is refused")
 	}
-	now = now.Add(3 * wrongEvery)
+	now = now.Add(3 * failedLoginInterval)
 	if n := tried(5000); n != 3 {
 		t.Errorf("%d attempts after 3 s", n)
 	}
@@ -220,21 +219,21 @@ func TestWrongPasswordsAreSlowed(t *testing.T) {
 		if !ok {
 			t.Fatal("the right password is refused")
 		}
-		a.forgive(place)
+		a.refund(place)
 	}
-	if n := tried(5000); n != maxWrong {
+	if n := tried(5000); n != maxFailedLogins {
 		t.Errorf("%d attempts after an hour", n)
 	}
-	// However many addresses there are, no more than so many are remembered.
-	for i := range 3 * maxAttempting {
+	// The number of tracked addresses is bounded.
+	for i := range 3 * maxLoginAddresses {
 		a.take(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), now)
 	}
-	if n := len(a.forgotten); n > maxAttempting+1 {
+	if n := len(a.fullAt); n > maxLoginAddresses+1 {
 		t.Errorf("%d addresses are remembered", n)
 	}
 }
 
-// The eleventh attempt is refused even with the right password.
+// The eleventh attempt is rejected even with the right password.
 func TestLoginIsSlowed(t *testing.T) {
 	ts := start(t, Options{User: "root", Password: "secret"})
 	login := Ydb_Auth_V1.NewAuthServiceClient(ts.conn)
@@ -243,7 +242,7 @@ func TestLoginIsSlowed(t *testing.T) {
 		res, err := login.Login(t.Context(), &Ydb_Auth.LoginRequest{User: "root", Password: password})
 		wantStatus(t, want)(res, err)
 	}
-	for range maxWrong {
+	for range maxFailedLogins {
 		try("wrong", Ydb.StatusIds_UNAUTHORIZED)
 	}
 	try("secret", Ydb.StatusIds_OVERLOADED)

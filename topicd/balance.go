@@ -6,13 +6,12 @@ import (
 	"sync"
 )
 
-// group shares the partitions of a topic among the read sessions of one
-// consumer. A partition has at most one reader; readers without an explicit
-// choice get even shares; a reader with too many gives the surplus back
-// gracefully; a dead reader's partitions are free at once.
+// group balances the partitions of a topic among the read sessions of one consumer. A partition has at most one
+// reader. Readers that name no partitions get equal shares, and a reader with too many releases the surplus
+// gracefully. The partitions of a reader that has ended are free immediately.
 //
-// Children of a split partition are given out when their parent is committed to
-// its end, or to the parent's reader when that has read it to the end.
+// The children of a split partition are assigned when the parent is committed to its end. Before that, they go
+// to the parent's reader once it has read the parent to its end.
 type group struct {
 	topic    *topic
 	consumer string
@@ -22,10 +21,10 @@ type group struct {
 	owner   map[uint32]*partSession
 }
 
-// member is a session's part in one group.
+// member is a session's membership in one group.
 type member struct {
 	session  *readSession
-	explicit []uint32 // partitions asked for; empty = a fair share of all
+	explicit []uint32 // partitions that the session named; empty = a fair share of all
 	settings readSettings
 }
 
@@ -52,7 +51,7 @@ func (g *group) leave(m *member) {
 	g.balance()
 }
 
-// released takes a partition back from a session that has let go of it.
+// released frees a partition that its session has released.
 func (g *group) released(ps *partSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -62,8 +61,8 @@ func (g *group) released(ps *partSession) {
 	}
 }
 
-// interrupt takes the partition from its reader at once and gives it out
-// again, to go on from the committed offset as it is now.
+// interrupt revokes a partition without waiting for its reader and reassigns it. Reading resumes at the current
+// committed offset.
 func (g *group) interrupt(part uint32) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -77,8 +76,7 @@ func (g *group) interrupt(part uint32) {
 	g.balance()
 }
 
-// finished is called when a reader has all of a partition that was split, and
-// has been told so.
+// finished is called when a reader has received all messages of a split partition and its EndPartitionSession.
 func (g *group) finished(ps *partSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -88,20 +86,19 @@ func (g *group) finished(ps *partSession) {
 	}
 }
 
-// shake takes every partition back gracefully and deals all of them anew, to
-// other members first.
-func (g *group) shake() {
+// reassign revokes every partition gracefully and assigns all of them again, preferring other members.
+func (g *group) reassign() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.members) > 1 {
 		g.members = append(g.members[1:], g.members[0])
 	}
 	for _, id := range slices.Sorted(maps.Keys(g.owner)) {
-		g.takeBack(g.owner[id])
+		g.revoke(g.owner[id])
 	}
 }
 
-// restart takes every partition back without asking, and deals all of them anew.
+// restart revokes every partition without waiting for its reader, and assigns all of them again.
 func (g *group) restart() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -114,15 +111,14 @@ func (g *group) restart() {
 	g.balance()
 }
 
-// rebalance is called when the topic has got more partitions, or when others
-// may be given out than before.
+// rebalance is called when the topic has more partitions, or when the set of assignable partitions has changed.
 func (g *group) rebalance() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.balance()
 }
 
-// end finishes every session of the group.
+// end ends every session of the group.
 func (g *group) end(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -136,14 +132,14 @@ func (g *group) free(part uint32, ps *partSession) {
 	ps.part.clearReader(g.consumer, ps)
 }
 
-func (g *group) give(p *partition, m *member) {
+func (g *group) grant(p *partition, m *member) {
 	ps := newPartSession(m.session, p, g, m)
 	g.owner[p.id] = ps
 	p.setReader(g.consumer, ps)
 	m.session.post(readEvent{kind: eventStart, ps: ps})
 }
 
-func (g *group) takeBack(ps *partSession) {
+func (g *group) revoke(ps *partSession) {
 	if ps.releasing {
 		return
 	}
@@ -151,16 +147,16 @@ func (g *group) takeBack(ps *partSession) {
 	ps.session.post(readEvent{kind: eventRelease, ps: ps})
 }
 
-// place is what the graph of splits says about a partition.
+// place says which members may read a partition, given the state of its parents.
 type place int
 
 const (
-	placeFree   place = iota // any member may have it
-	placeBound               // it goes with its parent, which is read but not committed to the end
-	placeClosed              // its parent is not read to the end
+	placeFree   place = iota // any member
+	placeBound               // only the reader of its parent, which is read but not committed to its end
+	placeClosed              // none: its parent is not read to its end
 )
 
-// places returns for every partition which members may have it.
+// places returns the place of every partition.
 func (g *group) places(cfg *topicConfig) []place {
 	out := make([]place, len(cfg.parts))
 	for i := range cfg.parts { // parents have lower ids
@@ -179,14 +175,14 @@ func (g *group) places(cfg *topicConfig) []place {
 	return out
 }
 
-// balance brings the owners closer to the fair state. It is deterministic:
-// it depends only on the order of joining and on the present owners.
+// balance moves the assignment towards a fair one. It is deterministic: the result depends only on the order of
+// joining and on the current owners.
 func (g *group) balance() {
 	if g.topic.gone.Load() {
 		return
 	}
 	cfg := g.topic.config.Load()
-	// Partitions asked for by id belong to the first session that asked.
+	// A partition that sessions name explicitly belongs to the first of them.
 	wanted := make(map[uint32]*member)
 	var common []*member
 	for _, m := range g.members {
@@ -216,14 +212,14 @@ func (g *group) balance() {
 	if len(common) > 0 {
 		g.share(common, shared)
 		for _, p := range spent {
-			// A move of these would change no share: they stay where they are.
+			// Finished partitions do not count towards a share, so they are not moved.
 			if g.owner[p.id] == nil {
-				g.give(p, common[int(p.id)%len(common)])
+				g.grant(p, common[int(p.id)%len(common)])
 			}
 		}
 	}
-	// The owner of the parent gets the children. What was shared out just now may
-	// have closed some.
+	// The owner of a parent gets its children. The places are computed again, because the assignments above may
+	// have closed some partitions.
 	for i, at := range g.places(cfg) {
 		p := cfg.parts[i]
 		switch at {
@@ -240,17 +236,17 @@ func (g *group) balance() {
 	}
 }
 
-// assign brings a partition to a member; nil takes it from its owner.
+// assign moves a partition to a member. With a nil member it only revokes the partition.
 func (g *group) assign(p *partition, m *member) {
 	switch ps := g.owner[p.id]; {
 	case ps != nil && ps.member != m:
-		g.takeBack(ps)
+		g.revoke(ps)
 	case ps == nil && m != nil:
-		g.give(p, m)
+		g.grant(p, m)
 	}
 }
 
-// share deals partitions to the members without a choice of their own.
+// share distributes partitions among the members that named none.
 func (g *group) share(members []*member, parts []*partition) {
 	held := make(map[*member]int, len(members))
 	for _, p := range parts {
@@ -259,7 +255,7 @@ func (g *group) share(members []*member, parts []*partition) {
 		}
 	}
 	base, extra := len(parts)/len(members), len(parts)%len(members)
-	// The members with most partitions keep the larger shares: fewest partitions move.
+	// The members with the most partitions keep the larger shares, so that the fewest partitions move.
 	order := slices.Clone(members)
 	slices.SortStableFunc(order, func(a, b *member) int { return held[b] - held[a] })
 	quota := make(map[*member]int, len(order))
@@ -274,11 +270,10 @@ func (g *group) share(members []*member, parts []*partition) {
 		if ps == nil || ps.releasing {
 			continue
 		}
-		// An explicit member has no quota: it keeps nothing that others did not
-		// leave to it.
+		// A member that named its partitions has a quota of 0, so it loses any shared partition.
 		if held[ps.member] > quota[ps.member] {
 			held[ps.member]--
-			g.takeBack(ps)
+			g.revoke(ps)
 		}
 	}
 	for _, p := range parts {
@@ -292,7 +287,7 @@ func (g *group) share(members []*member, parts []*partition) {
 			}
 		}
 		held[best]++
-		g.give(p, best)
+		g.grant(p, best)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// The server has no real tables, so these two names stand in for the statements that create and fill a
-// changefeed. A cluster knows neither.
+// The server has no real tables, so these two names replace the statements that create and fill a changefeed. A
+// YDB cluster supports neither.
 const (
 	// ChangefeedAttribute is a topic attribute. CreateTopic of "table/feed" with the value "true" creates a
 	// changefeed, and the table if it does not exist. AlterTopic with the value "drop" drops the changefeed, and
@@ -68,7 +68,7 @@ func checkChangefeedAlter(old *topicConfig, req *Ydb_Topic.AlterTopicRequest) er
 	return nil
 }
 
-// checkWriter rejects a write session on a changefeed, which YDB does not take for a topic
+// checkWriter rejects a write session on a changefeed, which YDB does not treat as a topic
 // (ydb/services/persqueue_v1/actors/persqueue_utils.cpp).
 func (t *topic) checkWriter(producer string) error {
 	if t.config.Load().Changefeed && !strings.HasPrefix(producer, ChangefeedProducer) {

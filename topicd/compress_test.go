@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Compressed calls are served, and answers compressed alike: an option of the drivers for Java,
-// Python and JDBC; ydb-go-sdk takes it as an option of gRPC.
+// Compressed calls are served, and their responses use the same compression. The Java, Python and JDBC drivers
+// have an option for it; ydb-go-sdk takes it as a gRPC option.
 func TestCompressedCalls(t *testing.T) {
 	for _, compressor := range []string{gzip.Name, "deflate"} {
 		t.Run(compressor, func(t *testing.T) {
@@ -64,8 +64,7 @@ func TestCompressedCalls(t *testing.T) {
 	}
 }
 
-// A small request that becomes larger than what may be sent is refused, and takes no
-// memory for it.
+// A small request that decompresses beyond the size limit is rejected without allocating that size.
 func TestCompressedBomb(t *testing.T) {
 	ts := start(t, Options{})
 	bomb := &Ydb_Topic.DescribeTopicRequest{Path: strings.Repeat("x", maxRecvBytes+1)}

@@ -13,15 +13,14 @@ const (
 	defaultRetention  = 24 * time.Hour
 	defaultWriteSpeed = 1 << 20 // bytes per second and partition
 	maxConsumers      = 3000
-	// Bounds of ours.
-	maxPartitions     = 10_000 // of one topic
+	// The remaining limits are topicd's own.
+	maxPartitions     = 10_000 // per topic
 	maxConsumerName   = 255    // bytes
 	maxAttributeBytes = 10_240 // names and values, of a topic or a consumer
-	maxCodecs         = 100    // in one list
+	maxCodecs         = 100    // per list
 )
 
-// topicConfig is the durable description of a topic. It is immutable: a
-// change makes a new one.
+// topicConfig is the durable configuration of a topic. It is immutable: a change creates a new value.
 type topicConfig struct {
 	MinActive   int64             `json:"min_active"`
 	MaxActive   int64             `json:"max_active,omitempty"`
@@ -38,8 +37,7 @@ type topicConfig struct {
 	Changefeed  bool              `json:"changefeed,omitempty"`
 	Partitions  []partitionConfig `json:"partitions"` // dense ids from 0
 
-	// Filled in when the topic takes the configuration, so that a reader
-	// of the pointer sees partitions that belong together.
+	// These are set by topic.setConfig, so that one load of the pointer yields a consistent set of partitions.
 	parts  []*partition // by id
 	active int          // number of active partitions
 }
@@ -60,8 +58,7 @@ type consumerConfig struct {
 	AvailabilityMs int64             `json:"availability_ms,omitempty"`
 }
 
-// partitionConfig is a partition's place in the key space and in the graph of
-// splits. Active is false once it has been split.
+// partitionConfig holds a partition's key range, parents and children. Active is false once it has been split.
 type partitionConfig struct {
 	ID       uint32   `json:"id"`
 	From     []byte   `json:"from,omitempty"` // first key; empty = from the beginning
@@ -93,8 +90,8 @@ func (c *topicConfig) clone() *topicConfig {
 	return &out
 }
 
-// addPartitions makes n more active partitions, with key bounds when they are
-// the first ones of a topic that may split.
+// addPartitions adds n active partitions. They get key bounds if they are the first partitions of an
+// auto-partitioned topic.
 func (c *topicConfig) addPartitions(n int) {
 	first := len(c.Partitions)
 	for range n {
@@ -105,7 +102,7 @@ func (c *topicConfig) addPartitions(n int) {
 	}
 }
 
-// setBounds deals the key space evenly to n partitions that have not split.
+// setBounds divides the key space evenly among n partitions that have not split.
 func (c *topicConfig) setBounds(first, n int) {
 	for i := range n {
 		p := &c.Partitions[first+i]
@@ -169,8 +166,7 @@ func newTopicConfig(req *Ydb_Topic.CreateTopicRequest, r *rules) (*topicConfig, 
 	return c, nil
 }
 
-// defaults fills what was left open; up and down are the percentages of a
-// strategy chosen now.
+// defaults fills in the unset fields. up and down are the default utilization percentages of auto-partitioning.
 func (c *topicConfig) defaults(up, down int32) {
 	c.MinActive = cmp.Or(c.MinActive, 1)
 	c.WriteSpeed = cmp.Or(c.WriteSpeed, defaultWriteSpeed)
@@ -200,11 +196,10 @@ func newConsumerConfig(in *Ydb_Topic.Consumer, r *rules) (consumerConfig, error)
 	return c, nil
 }
 
-// lastMs is the end of the year 9999, the last moment that a Timestamp may name.
+// lastMs is the end of the year 9999, the latest valid Timestamp.
 const lastMs = 253_402_300_799_999
 
-// clientMillis is a moment that a client names, in Unix milliseconds: those before 1970 and
-// after 9999 count as the nearest between.
+// clientMillis converts a client's timestamp to Unix milliseconds, clamped to the years 1970 to 9999.
 func clientMillis(t *timestamppb.Timestamp) int64 {
 	s := min(max(t.GetSeconds(), 0), lastMs/1000)
 	return min(s*1000+int64(t.GetNanos())/int64(time.Millisecond), lastMs)

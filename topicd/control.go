@@ -11,10 +11,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 )
 
-// Control injects faults into a Server; it is for tests and cannot be reached
-// from the wire. Calls are named by their method: "CreateTopic",
-// "StreamWrite". A rule of Fail or Delay for a stream acts when the stream is
-// opened; Intercept (intercept.go) acts on every message.
+// Control injects faults into a Server. It is meant for tests and cannot be reached over the network. Calls are
+// identified by their method name, such as "CreateTopic" or "StreamWrite". For a stream, Fail and Delay act when
+// the stream is opened; Intercept acts on every message.
 type Control struct {
 	mu     sync.Mutex
 	faults map[string][]*fault
@@ -22,11 +21,11 @@ type Control struct {
 	server atomic.Pointer[Server]
 	stale  time.Duration
 	hooks  []*func(Passing) Fault
-	// orphans is by topic path how many writes to children fail.
-	orphans map[string]int
-	blocks  []*writeBlock
-	calls   map[string]int           // by method
-	streams map[*faultyStream]string // open streams and their paths
+	// parentFailures holds, by topic path, how many more writes LoseParents fails.
+	parentFailures map[string]int
+	blocks         []*writeBlock
+	calls          map[string]int           // by method
+	streams        map[*faultyStream]string // open streams and their paths
 
 	commitAncestors atomic.Bool
 	overdue         atomic.Pointer[overdue]
@@ -34,24 +33,24 @@ type Control struct {
 	silent          atomic.Int64 // open streams that are silent
 }
 
-var errNoServer = errors.New("topicd: the control belongs to no server")
+var errNoServer = errors.New("topicd: the Control is not attached to a server")
 
 type fault struct {
 	left  int
-	code  Ydb.StatusIds_StatusCode // unspecified = let the call go on
+	code  Ydb.StatusIds_StatusCode // unspecified = the call proceeds
 	delay time.Duration
-	text  string // of the refusal; "" = one that says it is injected
+	text  string // issue text of the status; "" = "injected fault"
 }
 
 // NewControl returns a Control without faults. It serves one Server.
 func NewControl() *Control {
 	return &Control{
-		faults: make(map[string][]*fault), held: make(map[string]chan struct{}), orphans: make(map[string]int),
+		faults: make(map[string][]*fault), held: make(map[string]chan struct{}), parentFailures: make(map[string]int),
 		calls: make(map[string]int), streams: make(map[*faultyStream]string),
 	}
 }
 
-// Fail answers the next n calls of the method with the status.
+// Fail responds to the next n calls of the method with the status.
 func (c *Control) Fail(method string, n int, code Ydb.StatusIds_StatusCode) {
 	c.add(method, &fault{left: n, code: code})
 }
@@ -67,8 +66,8 @@ func (c *Control) add(method string, f *fault) {
 	c.faults[method] = append(c.faults[method], f)
 }
 
-// KillSessions ends every read and write session of the topic with
-// UNAVAILABLE, as a restart of the partitions' node would, and returns how many.
+// KillSessions ends every read and write session of the topic with UNAVAILABLE, as a restart of the partitions'
+// node would. It returns the number of sessions.
 func (c *Control) KillSessions(path string) int {
 	_, t, err := c.topic(path)
 	if err != nil {
@@ -77,8 +76,7 @@ func (c *Control) KillSessions(path string) int {
 	return t.endSessions(statusf(Ydb.StatusIds_UNAVAILABLE, "the session was killed"))
 }
 
-// HoldAcks keeps back the write responses of the topic, whose messages are
-// stored all the same, until release is called.
+// HoldAcks withholds the write responses of the topic until release is called. The messages are still stored.
 func (c *Control) HoldAcks(path string) (release func()) {
 	held := make(chan struct{})
 	c.mu.Lock()
@@ -94,8 +92,8 @@ func (c *Control) HoldAcks(path string) (release func()) {
 	})
 }
 
-// Split splits a partition of an auto partitioned topic where its load says,
-// else in the middle. It returns when the children are durable and visible.
+// Split splits a partition of an auto-partitioned topic at the key that balances its load, or else in the middle
+// of its key range. It returns when the children are durable and visible.
 func (c *Control) Split(path string, partition int64) error {
 	s, t, err := c.topic(path)
 	if err != nil {
@@ -129,21 +127,20 @@ func (c *Control) Expire(path string) error {
 	return nil
 }
 
-// Rebalance takes all partitions from the consumer's readers gracefully and
-// gives them out anew.
+// Rebalance revokes all partitions from the consumer's readers gracefully and assigns them again.
 func (c *Control) Rebalance(path, consumer string) error {
 	g, err := c.group(path, consumer)
 	if err != nil {
 		return err
 	}
-	g.shake()
+	g.reassign()
 	return nil
 }
 
-// RestartBalancer takes all partitions from the consumer's readers at once, without asking,
-// and gives them out anew: what a cluster does when the topic's balancer restarts. That
-// readers had come to the end of split partitions is forgotten with it.
-// Source: ydb/core/persqueue/pqrb, ydb/services/persqueue_v1 Handle(TEvPartitionReleased).
+// RestartBalancer revokes all partitions from the consumer's readers without waiting for them, and assigns them
+// again, as a YDB cluster does when the topic's balancer restarts. The balancer also forgets which split
+// partitions have been read to their end. Source: ydb/core/persqueue/pqrb, ydb/services/persqueue_v1
+// Handle(TEvPartitionReleased).
 func (c *Control) RestartBalancer(path, consumer string) error {
 	g, err := c.group(path, consumer)
 	if err != nil {
@@ -153,10 +150,9 @@ func (c *Control) RestartBalancer(path, consumer string) error {
 	return nil
 }
 
-// RestartPartition ends the write sessions that asked for a partition, as a restart of its
-// tablet does: with UNAVAILABLE, or, silently, with the end of the stream and no status,
-// which happens when it comes while a session is opened. Readers do not notice. It returns
-// how many there were.
+// RestartPartition ends the write sessions that named a partition, as a restart of its tablet does, and returns
+// their number. They end with UNAVAILABLE. If silently is set, their streams end without a status, as happens
+// when the restart coincides with the opening of a session. Readers are not affected.
 func (c *Control) RestartPartition(path string, partition int64, silently bool) int {
 	_, t, err := c.topic(path)
 	if err != nil {
@@ -169,7 +165,7 @@ func (c *Control) RestartPartition(path string, partition int64, silently bool) 
 	return t.endWriters(partition, why)
 }
 
-// StaleMaps lets DescribeTopic show a topic without the children for so long after each split.
+// StaleMaps makes DescribeTopic omit the new children for the duration d after each split.
 func (c *Control) StaleMaps(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -197,7 +193,7 @@ func (c *Control) group(path, consumer string) (*group, error) {
 	return t.group(consumer), nil
 }
 
-// topic finds a topic by its path, absolute or below the database.
+// topic finds a topic by its path, absolute or relative to the database.
 func (c *Control) topic(path string) (*Server, *topic, error) {
 	s := c.server.Load()
 	if s == nil {
@@ -217,8 +213,7 @@ func (c *Control) attach(s *Server) {
 	}
 }
 
-// heldAcks returns a channel that is closed when acks may go out, nil when
-// they may go out now.
+// heldAcks returns a channel that is closed when acks may be sent, or nil if they may be sent now.
 func (c *Control) heldAcks(path string) <-chan struct{} {
 	if c == nil {
 		return nil
@@ -231,8 +226,8 @@ func (c *Control) heldAcks(path string) <-chan struct{} {
 	return nil
 }
 
-// watches reports whether messages of streams have to be shown or held back.
-func (c *Control) watches() bool {
+// intercepts reports whether stream messages must be inspected or withheld, which rules out the direct path.
+func (c *Control) intercepts() bool {
 	if c == nil {
 		return false
 	}
@@ -241,7 +236,7 @@ func (c *Control) watches() bool {
 	return len(c.hooks) > 0 || len(c.held) > 0 || len(c.blocks) > 0 || c.silent.Load() > 0
 }
 
-// check applies the first fault that is left for the method.
+// check applies the next pending fault of the method.
 func (c *Control) check(ctx context.Context, method string) error {
 	if c == nil {
 		return nil

@@ -10,9 +10,9 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// RestartCoordinationNode imitates a restart of the node's tablet that takes the time away. It returns at once.
-// The node's streams end with UNAVAILABLE, and so do new ones until the tablet is back. From then on, each session
-// has its timeout plus the node's grace period to attach again. Watches are lost.
+// RestartCoordinationNode imitates a restart of the node's tablet that lasts for the duration away. It returns
+// immediately. The node's streams end with UNAVAILABLE, and so do new ones until the tablet is back. From then
+// on, each session has its timeout plus the node's grace period to attach again. Watches are lost.
 func (c *Control) RestartCoordinationNode(path string, away time.Duration) error {
 	return c.onNode(path, func(n *node) { n.restart(time.Now().Add(away)) })
 }

@@ -38,7 +38,7 @@ func (c *Control) Silence(method, scope string) int {
 	return n
 }
 
-// Calls returns how many calls of the method have arrived, whatever became of them.
+// Calls returns how many calls of the method have arrived, regardless of their outcome.
 func (c *Control) Calls(method string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -79,7 +79,7 @@ func TestSilence(t *testing.T) {
 		}
 		w.request(1, message(1, "lost"))
 		other.write(1, "a")
-		// The new session ends the silent one, which does not learn of that either.
+		// The new session ends the silent one, whose client is not notified of that either.
 		if at := ts.mustWriter(t, "t", "p", 0).write(1, "a").GetWritten(); at == nil || at.GetOffset() != 0 {
 			t.Errorf("the write of a new session was acknowledged with %v", at)
 		}

@@ -8,39 +8,39 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// LimitThroughput refuses the next n sessions of the method, StreamWrite or StreamRead, as a serverless database
-// does that has used up its request units. Source: ydb/services/persqueue_v1/actors/write_session_actor.cpp,
+// LimitThroughput rejects the next n sessions of the method, StreamWrite or StreamRead, like a serverless
+// database that has used up its request units. Source: ydb/services/persqueue_v1/actors/write_session_actor.cpp,
 // RlInitNoResource.
 func (c *Control) LimitThroughput(method string, n int) {
 	c.add(method, &fault{left: n, code: Ydb.StatusIds_OVERLOADED, text: "Throughput limit exceeded"})
 }
 
-// LoseParents lets the next n writes of messages with a deduplication id fail that go to a partition of the topic
-// which a split made: it asks its parents for the id, and they do not answer. Nothing of such a request is
-// written, and its session ends. Source: ydb/core/persqueue/pqtablet/partition, deduplication_write_queue.cpp and
-// partition_write.cpp HandleOnWrite.
+// LoseParents fails the next n write requests that carry a deduplication ID and go to a child partition of the
+// topic, as if the partition's parents did not respond to its lookup of the ID. Nothing of such a request is
+// written, and its session ends. Source: ydb/core/persqueue/pqtablet/partition, deduplication_write_queue.cpp
+// and partition_write.cpp HandleOnWrite.
 func (c *Control) LoseParents(path string, n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.orphans[path] = n
+	c.parentFailures[path] = n
 }
 
-// orphaned reports whether a request with a deduplication id fails.
-func (c *Control) orphaned(path string) bool {
+// parentCheckFails consumes one failure of LoseParents, and reports whether there was one.
+func (c *Control) parentCheckFails(path string) bool {
 	if c == nil {
 		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.orphans[path] == 0 {
+	if c.parentFailures[path] == 0 {
 		return false
 	}
-	c.orphans[path]--
+	c.parentFailures[path]--
 	return true
 }
 
-// ForgetProducers forgets the sequence numbers of the producers that write to a partition, as a cluster does that
-// has too many of them. What they write next is refused, and their sessions end. It returns how many there were.
+// ForgetProducers deletes the sequence numbers of the producers that write to a partition, as a YDB cluster does
+// when it has too many. Their next write is rejected and ends their session. It returns the number of producers.
 // Source: ydb/core/persqueue/pqtablet/partition, sourceid.cpp DropOldSourceIds and partition_write.cpp
 // HandleOnWrite (SourceIdDeleted).
 func (c *Control) ForgetProducers(path string, partition int64) int {
@@ -86,16 +86,15 @@ func (o *forgetOp) Apply(b *store.Batch) {
 
 func (o *forgetOp) Done(error) { close(o.done) }
 
-func errForgotten() error {
+func errSeqNoDeleted() error {
 	return statusf(Ydb.StatusIds_ABORTED, "status is not ok: Yours maximum written sequence number for session was deleted, need to recreate session")
 }
 
-func errOrphaned() error {
+func errParentCheck() error {
 	return badRequest("status is not ok: Unable to check duplication info in parent partition")
 }
 
-// mustAskParents reports whether the request has a message with a deduplication id, and the partition parents to
-// ask for it.
+// mustAskParents reports whether the request has a deduplication ID that must be looked up in parent partitions.
 func (o *writeOp) mustAskParents() bool {
 	t, p := o.s.topic, o.s.part
 	if t.srv.rules.noContentID || len(t.config.Load().Partitions[p.id].Parents) == 0 {

@@ -6,7 +6,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 )
 
-// A request to a child whose parents do not tell of its ids is refused whole, and written when it is repeated.
+// If a child cannot look up IDs in its parents, the whole request is rejected, and a retry succeeds.
 func TestParentsDoNotTellOfIDs(t *testing.T) {
 	control := NewControl()
 	ts := start(t, Options{Control: control})
@@ -31,7 +31,8 @@ func TestParentsDoNotTellOfIDs(t *testing.T) {
 	}
 }
 
-// The open session of a producer whose number was deleted ends at its next write, and the next one begins anew.
+// If a producer's sequence number is deleted, its open session ends at the next write, and a new session starts
+// over.
 func TestForgottenProducer(t *testing.T) {
 	control := NewControl()
 	ts := start(t, Options{Control: control})

@@ -32,11 +32,11 @@ func schemaMethods() []string {
 	return []string{"CreateTopic", "AlterTopic", "DropTopic", "MakeDirectory", "RemoveDirectory", "CreateNode", "AlterNode", "DropNode"}
 }
 
-// SetQuotas replaces the quotas of the server, which are at first those of its profile, and refills the buckets
-// of schema operations. It must be called after New.
+// SetQuotas replaces the quotas of the server, initially those of its profile, and refills the buckets of schema
+// operations. It must be called after New.
 func (c *Control) SetQuotas(q Quotas) { c.server.Load().quotas.set(q) }
 
-// SchemaOperations returns how many schema operations have arrived, whatever became of them.
+// SchemaOperations returns how many schema operations have arrived, regardless of their outcome.
 func (c *Control) SchemaOperations() int {
 	n := 0
 	for _, method := range schemaMethods() {

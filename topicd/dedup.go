@@ -11,12 +11,11 @@ import (
 )
 
 const (
-	// dedupKey is the metadata item whose value names the content of a message.
+	// dedupKey is the metadata key that holds a message's deduplication ID.
 	dedupKey = "message_deduplication_id"
-	// dedupWindow is how long a partition refuses to write an id again.
+	// dedupWindow is how long a partition skips messages with an ID that it has written.
 	dedupWindow = 5 * time.Minute
-	// maxDedupIDs bounds the ids that one partition remembers; beyond it the
-	// oldest are forgotten early.
+	// maxDedupIDs bounds the IDs that one partition keeps. Beyond it, the oldest are evicted early.
 	maxDedupIDs = 300_000
 )
 
@@ -67,8 +66,8 @@ func (x *dedupIndex) expired(now int64) bool {
 	return x.head < len(x.order) && now-x.order[x.head].ms >= dedupWindow.Milliseconds()
 }
 
-// trim drops ids that have left the window, or are too many, and calls forget
-// for those that were not written again since.
+// trim evicts the IDs that have left the window or exceed maxDedupIDs. It calls forget for those that have not
+// been written again since.
 func (x *dedupIndex) trim(now int64, forget func(store.DedupID)) {
 	for x.expired(now) || len(x.order)-x.head > maxDedupIDs {
 		e := x.order[x.head]
@@ -79,12 +78,12 @@ func (x *dedupIndex) trim(now int64, forget func(store.DedupID)) {
 		}
 	}
 	if x.head*2 > len(x.order) {
-		x.order = slices.Clone(x.order[x.head:]) // memory goes back after a burst
+		x.order = slices.Clone(x.order[x.head:]) // frees memory after a burst
 		x.head = 0
 	}
 }
 
-// load reads the index from the store once. The caller holds wmu.
+// loadDedup reads the index from the store on first use. The caller holds wmu.
 func (p *partition) loadDedup() error {
 	if p.dedup.loaded {
 		return nil
@@ -104,9 +103,8 @@ func (p *partition) loadDedup() error {
 	return nil
 }
 
-// duplicate reports whether the id was written within the window, to this
-// partition or to what it was split from; otherwise it remembers it. It runs in
-// the committer, which holds p.wmu.
+// duplicate reports whether the ID was written within the window to this partition or to an ancestor. If not, it
+// records the ID. It runs in the committer, which holds p.wmu.
 func (p *partition) duplicate(b *store.Batch, item []byte, now int64) (bool, error) {
 	id := dedupID(item)
 	if err := p.loadDedup(); err != nil {
@@ -127,7 +125,7 @@ func (p *partition) duplicate(b *store.Batch, item []byte, now int64) (bool, err
 	return false, nil
 }
 
-// hasWritten asks a partition that was split, and so changes no more.
+// hasWritten looks an ID up in a split partition, which accepts no more writes.
 func (p *partition) hasWritten(id store.DedupID, now int64) (bool, error) {
 	p.wmu.Lock()
 	defer p.wmu.Unlock()
@@ -141,7 +139,7 @@ func (p *partition) trimDedup(b *store.Batch, now int64) {
 	p.dedup.trim(now, func(id store.DedupID) { b.DeleteDedup(p.topic.id, p.id, id) })
 }
 
-// forgetIDs drops what has left the window of a partition without writes.
+// forgetIDs evicts expired IDs, which a partition without writes would otherwise keep.
 func (p *partition) forgetIDs(now time.Time) error {
 	ms := now.UnixMilli()
 	p.wmu.Lock()

@@ -26,7 +26,7 @@ func withID(seqNo int64, id string) *Ydb_Topic.StreamWriteMessage_WriteRequest_M
 	return m
 }
 
-// An id is written once in five minutes per partition, by whatever producer.
+// An ID is written once in five minutes per partition, regardless of the producer.
 func TestDeduplicationByID(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	virtual(t, Options{FS: fs}, func(t *testing.T, ts *testServer) {
@@ -70,7 +70,7 @@ func TestDeduplicationByID(t *testing.T) {
 	}
 }
 
-// Ids are remembered over a crash, and by the children of a split partition.
+// IDs survive a crash, and the children of a split partition inherit them.
 func TestDeduplicationSurvives(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	ts := start(t, Options{FS: fs})

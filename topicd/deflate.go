@@ -9,11 +9,11 @@ import (
 	"google.golang.org/grpc/encoding"
 )
 
-// deflate is the compression of calls that gRPC has in C++, Python and Node.js beside gzip, and
-// not in Go: zlib streams.
+// deflate is gRPC's "deflate" compressor, which uses zlib streams. gRPC for C++, Python and Node.js has it in
+// addition to gzip, but gRPC for Go does not.
 type deflate struct{ writers, readers sync.Pool }
 
-func init() { //nolint:gochecknoinits // gRPC takes compressors only while the program begins
+func init() { //nolint:gochecknoinits // gRPC compressors must be registered during initialization
 	encoding.RegisterCompressor(new(deflate))
 }
 
@@ -28,7 +28,7 @@ func (d *deflate) Compress(w io.Writer) (io.WriteCloser, error) {
 	return &deflating{z, d}, nil
 }
 
-// deflating gives its writer back when the message is complete.
+// deflating returns its writer to the pool when the message is complete.
 type deflating struct {
 	*zlib.Writer
 	of *deflate
@@ -45,14 +45,14 @@ func (d *deflate) Decompress(r io.Reader) (io.Reader, error) {
 		z, err := zlib.NewReader(r)
 		return &inflating{z, d}, err
 	}
-	if err := z.(zlib.Resetter).Reset(r, nil); err != nil { //nolint:errcheck // readers are made by zlib
+	if err := z.(zlib.Resetter).Reset(r, nil); err != nil { //nolint:errcheck // the pool holds only zlib readers
 		d.readers.Put(z)
 		return nil, err
 	}
 	return &inflating{z, d}, nil
 }
 
-// inflating gives its reader back at the end of the message.
+// inflating returns its reader to the pool at the end of the message.
 type inflating struct {
 	io.Reader
 	of *deflate

@@ -65,8 +65,8 @@ func (c *consumerConfig) describe(r *rules) *Ydb_Topic.Consumer {
 	return out
 }
 
-// storeSize is in whole KiB: a cluster counts finished blobs and tells nothing
-// of the last few bytes either.
+// storeSize rounds down to whole KiB. A YDB cluster counts only finished blobs, so it omits the last few bytes
+// too.
 func storeSize(bytes int64) int64 { return bytes &^ 1023 }
 
 func (p *partition) location() *Ydb_Topic.PartitionLocation {
@@ -138,7 +138,7 @@ func (t *topic) describe(req *Ydb_Topic.DescribeTopicRequest) *Ydb_Topic.Describ
 	return out
 }
 
-// consumerStats sums up what the partitions know of a consumer.
+// consumerStats sums a consumer's statistics over all partitions.
 func (c *topicConfig) consumerStats(consumer string) *Ydb_Topic.Consumer_ConsumerStats {
 	read := new(Ydb_Topic.MultipleWindowsStat)
 	for _, p := range c.parts {

@@ -7,26 +7,26 @@ import (
 	"google.golang.org/grpc"
 )
 
-// direct is the transport of a stream whose client is in this process and hands its
-// messages over by calls. Offer gives the client a message if it takes it at once; Take has
-// f called with each message that comes while none waits to be received, and f, which must
-// not block, returns whether it has taken it.
+// direct is the transport of a stream whose client is in this process and passes messages by function calls.
+// Offer delivers a message if the client can accept it immediately. Take registers f, which is called with each
+// client message that arrives while none is queued. f must not block, and reports whether it consumed the
+// message.
 type direct interface {
 	Offer(m any) bool
 	Take(f func(m any) bool)
 }
 
-// directOf returns nil when the client is elsewhere.
+// directOf returns nil if the client is in another process.
 func directOf(ctx context.Context) direct {
 	d, _ := grpc.ServerTransportStreamFromContext(ctx).(direct)
 	return d
 }
 
-// take serves a write request in the goroutine of the client, if it has to wait for
-// nothing. Everything else is received in its turn, errors included.
+// take serves a write request in the client's goroutine if that requires no waiting. Any other message,
+// including an invalid one, is left to the receiver.
 func (s *writeSession) take(m any) bool {
 	in, ok := m.(*writeFromClient)
-	if !ok || s.topic.srv.opts.Control.watches() {
+	if !ok || s.topic.srv.opts.Control.intercepts() {
 		return false
 	}
 	request := in.GetWriteRequest()
@@ -45,7 +45,7 @@ func (s *writeSession) take(m any) bool {
 		s.flow.release(n)
 		return false
 	}
-	s.expectAnswer()
+	s.expectResponse()
 	if s.passQuota(int64(op.charge)) && s.topic.srv.store.Submit(s.topic.srv.noWait, op) == nil {
 		return true
 	}
@@ -57,8 +57,8 @@ func (s *writeSession) take(m any) bool {
 	return false
 }
 
-// passQuota is throttle for callers that cannot wait. A full store, which is rare, makes a request
-// pay twice.
+// passQuota is the non-blocking form of throttle. If the store's queue is full afterwards, which is rare, the
+// request is charged twice.
 func (s *writeSession) passQuota(n int64) bool {
 	if !s.topic.srv.opts.EnforceQuota {
 		return true
@@ -67,10 +67,10 @@ func (s *writeSession) passQuota(n int64) bool {
 	return s.part.quota.pass(time.Now(), n, cfg.WriteSpeed, cfg.WriteBurst)
 }
 
-// offer gives an answer to a client in this process, unless others are before it. It
-// runs in the store's finisher.
+// offer delivers a response directly to an in-process client, unless earlier responses are still queued. It runs
+// in the store's finisher.
 func (s *writeSession) offer(m *writeFromServer) bool {
-	if s.direct == nil || s.topic.srv.opts.Control.watches() {
+	if s.direct == nil || s.topic.srv.opts.Control.intercepts() {
 		return false
 	}
 	s.mu.Lock()
@@ -87,8 +87,8 @@ func (s *writeSession) offer(m *writeFromServer) bool {
 	return taken
 }
 
-// ended returns a context that has ended.
-func ended() context.Context {
+// cancelledContext returns a context that is already cancelled.
+func cancelledContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// What cannot wait for its quota takes nothing of it, and what has passed is charged.
+// A non-blocking request is charged to the quota only if it passes.
 func TestQuotaPass(t *testing.T) {
 	var q quota
 	now := time.Unix(1, 0)

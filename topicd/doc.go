@@ -1,37 +1,35 @@
-// Package topicd is an embedded, durable server of the YDB Topic API. Clients
-// of a YDB cluster (ydb-go-sdk, the CLI, other SDKs) work on it unchanged, and
-// what a cluster refuses it refuses as well. SKIPPED.md lists what is missing.
+// Package topicd is an embedded, durable server of the YDB Topic API. YDB clients (ydb-go-sdk, the CLI and other
+// SDKs) work with it unchanged, and it rejects what a YDB cluster rejects. SKIPPED.md lists the differences.
 //
-// It is not a database: no queries, no transactions, one node. It shares no code with the
-// gateway, which knows it by its gRPC services alone; only package store touches the disk.
+// Create a Server with New. Call Serve to accept network clients, or Register to serve an in-process channel,
+// and Close to stop it. Tests inject faults through Options.Control.
+//
+// It is not a database: it has no queries, no transactions and only one node. It shares no code with the
+// gateway, which uses only its gRPC services. Only package store accesses the disk.
 //
 // # Main types
 //
-// Server owns everything and implements the gRPC services, one file per call
-// (rpc_*.go). The scheme tree (tree.go) maps paths to directories and topics.
-// A topic has partitions; a partition has a write side, run by the store's
-// committer, and a read side: bounds, a tail of recent messages, committed
-// offsets and the sessions to wake. A group (balance.go) shares a topic's
-// partitions among the read sessions of one consumer.
+// Server owns all state and implements the gRPC services (rpc_*.go). The scheme tree (tree.go) maps paths to
+// directories and topics. Each partition of a topic has a write side, run by the store's committer, and a read
+// side with its offset bounds, a tail cache of recent messages, the committed offsets and the sessions to wake.
+// A group (balance.go) balances a topic's partitions among the read sessions of one consumer.
 //
-// # A write
+// # Writes
 //
-// The session's receiver checks a request and queues a writeOp. The committer
-// calls Apply in queue order: it drops what the producer has written before,
-// gives offsets and adds to the batch. Once the batch is synced, Done makes the
-// messages visible to readers and puts the answer into the session's outbox.
-// Taking over a producer id is an openOp in the same queue, which is why its
-// answer comes after all earlier writes and why no later write of the old
-// session gets through. A client in this process does without the receiver and the outbox,
-// where nothing has to wait (direct.go).
+// The session's receiver validates a request and queues a writeOp. The committer calls Apply in queue order,
+// which skips duplicates, assigns offsets and adds the messages to the batch. Once the batch is synced, Done
+// makes the messages visible to readers and puts the response into the session's outbox.
 //
-// # A split
+// Taking over a producer ID is an openOp in the same queue. Its response therefore follows all earlier writes,
+// and no later write of the old session succeeds. An in-process client bypasses the receiver and the outbox when
+// no waiting is needed (direct.go).
 //
-// A write that finds its partition too busy asks for it. splitOp stores the new
-// configuration; from its Apply on the parent takes no writes, and its Done shows
-// the children before those refused are answered. Readers of the parent are told
-// of its end once they have read it; balance.go gives the children to the
-// parent's reader, or to any when the parent is committed to its end.
+// # Splits
+//
+// A write that finds its partition overloaded requests a split. splitOp stores the new configuration. After its
+// Apply the parent rejects writes, and its Done publishes the children before those rejections are sent. Readers
+// get EndPartitionSession once they have read the whole parent. The balancer assigns the children to the
+// parent's reader, or to any reader once the parent is committed to its end.
 //
 // # Coordination
 //
@@ -48,14 +46,14 @@
 //
 // # Goroutines
 //
-// Each stream has its handler, which alone sends (but for direct.go), and a receiver. Both are
-// counted in Server.handlers and joined by Close, as are unary calls. So are
-// the two that split partitions (scale in split.go) and remove old messages
-// (retain in retention.go). The store has its own two, and starts others to reclaim space.
+// Each stream has a receiver and a handler. Only the handler sends, except on the direct path. Both are counted
+// in Server.handlers, and Close waits for them. The same holds for unary calls and for the two goroutines that
+// split partitions (scale in split.go) and apply retention (retain in retention.go). The store has two
+// goroutines of its own, and starts others to reclaim space.
 //
-// # Locks, outer to inner
+// # Lock order
 //
-// tree.gate (a channel: one scheme change at a time), group.mu, partition.mu,
-// readSession.mu. Write-side state has partition.wmu, under which no other lock
-// is taken. No lock is held over a sync or a send.
+// From outer to inner: tree.gate (a channel that serializes scheme changes), group.mu, partition.mu,
+// readSession.mu. partition.wmu guards the write side, and no other lock is taken under it. No lock is held
+// during a sync or a send.
 package topicd

@@ -23,8 +23,8 @@ func (f *usageFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: f.avail.Load()}, nil
 }
 
-// As the disk fills up, messages and what adds to the scheme stop first, and what consumers need
-// goes on: commits, and the topics of a gateway. Then these stop. What frees space never does.
+// As the disk fills up, messages and additions to the scheme are rejected first, while commits and a gateway's
+// state topics still work. Then those are rejected too. Operations that free space are never rejected.
 func TestDiskFull(t *testing.T) {
 	fs := &usageFS{FS: vfs.NewMem()}
 	fs.avail.Store(1 << 40)
@@ -47,7 +47,7 @@ func TestDiskFull(t *testing.T) {
 
 	fs.avail.Store(1<<20 - 1)
 	w.request(1, message(2, "b"))
-	w.wantEnd(Ydb.StatusIds_OVERLOADED, "Disk is full: messages are refused until there is room")
+	w.wantEnd(Ydb.StatusIds_OVERLOADED, "Disk is full: messages are rejected until space is freed")
 	if _, m := ts.openWriter(t, &writeInit{Path: "t", ProducerId: "other"}); m.GetStatus() != Ydb.StatusIds_OVERLOADED {
 		t.Errorf("a new write session: %v", m)
 	}
@@ -67,7 +67,7 @@ func TestDiskFull(t *testing.T) {
 
 	fs.avail.Store(1<<10 - 1)
 	journal.request(1, message(3, "c"))
-	journal.wantEnd(Ydb.StatusIds_OVERLOADED, "Disk is full: no write is taken until there is room")
+	journal.wantEnd(Ydb.StatusIds_OVERLOADED, "Disk is full: all writes are rejected until space is freed")
 	wantStatus(t, Ydb.StatusIds_OVERLOADED)(commit(0))
 	wantStatus(t, Ydb.StatusIds_OVERLOADED)(create("state/other"))
 	if err := ts.Writable(); err == nil {
@@ -86,7 +86,7 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
-// The space of a topic that is dropped comes back without further writes.
+// The space of a dropped topic is reclaimed without further writes.
 func TestDropFreesDisk(t *testing.T) {
 	fs := vfs.NewMem()
 	virtual(t, Options{FS: fs, DataDir: "data", MemTableBytes: 1 << 20}, func(t *testing.T, ts *testServer) {

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// gate bounds bytes in flight. It lets an acquirer in while less than max is
-// taken, so one message larger than max still passes.
+// gate bounds the bytes in flight. It admits a caller while fewer than max bytes are taken, so a single message
+// larger than max still passes.
 type gate struct {
 	max int64
 
@@ -50,7 +50,7 @@ func (g *gate) release(n int64) {
 	}
 }
 
-// tryAcquire is acquire for callers that cannot wait.
+// tryAcquire is the non-blocking form of acquire.
 func (g *gate) tryAcquire(n int64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -280,7 +280,7 @@ func TestHostileReaderNeverReads(t *testing.T) {
 		r.accept(0)
 		r.credit(1 << 50)
 	}
-	// A writer that never reads its answers stops being read itself.
+	// The server stops reading from a writer that never reads its responses.
 	mute := ts.mustWriter(t, "t", "mute", 0) // on a connection that is read
 	sent := make(chan int, 1)
 	go func() {
@@ -298,12 +298,12 @@ func TestHostileReaderNeverReads(t *testing.T) {
 	for i := range 8 {
 		w.write(int64(100_000+i), strings.Repeat("x", 1<<20))
 	}
-	// The readers have asked for 100 PiB. Each has a response on the way, and one behind it.
+	// The readers have requested 100 PiB. Each has one response in flight and one queued behind it.
 	if sending := ts.sending.Load(); sending > sendBytes+2*readers*minResponseBytes+4*maxResponseBytes {
 		t.Errorf("%d MiB are on the way to readers", sending>>20)
 	}
-	// What is on the way is in memory as messages and as bytes, and buffers are larger
-	// than what is in them. What the rest of the process does ends by itself.
+	// Responses in flight are in memory both as messages and as bytes, and buffers are larger than their
+	// contents. Other allocations of the process are temporary.
 	grown := heap() - before
 	for i := 0; i < 100 && grown > 6*sendBytes; i++ {
 		<-time.After(100 * time.Millisecond)
@@ -318,7 +318,7 @@ func TestHostileReaderNeverReads(t *testing.T) {
 	<-sent
 }
 
-// Sessions that read at the same time share what is free, before they know what they find.
+// Concurrent readers share the free send budget before they know how much data they will find.
 func TestResponsesAreReserved(t *testing.T) {
 	t.Parallel()
 	s := new(Server)
@@ -341,12 +341,12 @@ func TestResponsesAreReserved(t *testing.T) {
 func heap() int64 {
 	var m runtime.MemStats
 	runtime.GC()
-	runtime.GC() // pools let go of what two collections have not seen used
+	runtime.GC() // pools drop unused entries after two collections
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
 }
 
-// Thousands of sessions come and go; nothing of them is left.
+// Thousands of short sessions leak nothing.
 func TestHostileManySessions(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 4, "c")

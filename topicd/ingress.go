@@ -14,21 +14,20 @@ import (
 )
 
 const (
-	// ingressWait is how long a connection is not read for lack of room. When none of
-	// its own bytes have gone meanwhile, it is closed.
+	// ingressWait is how long reading from a connection may pause for lack of memory. The connection is closed
+	// if none of its own bytes are released in that time.
 	ingressWait = 10 * time.Second
-	// writeTimeout is how long a client may take none of what is written to it.
+	// writeTimeout is how long a write may block on a client that does not read.
 	writeTimeout = 20 * time.Second
 )
 
-// ingress bounds the memory for requests of the network that have not come whole, and for
-// writes that wait for the store. A request may have maxRecvBytes, a connection thousands of streams,
-// and grpc takes all of it in.
+// ingress bounds the memory of partially received network requests and of writes that wait for the store.
+// Without it, gRPC would buffer up to maxRecvBytes for each of a connection's thousands of streams.
 //
-// It sits between the transport security and HTTP/2, counts the bytes of each stream as they are
-// read, and takes them off again when the request is handed to its handler (as a stats.Handler)
-// or the call has ended. A connection that has half of the limit, and all of them when the limit
-// is reached, are not read until there is room.
+// It sits between the transport security and HTTP/2 and counts the bytes of each stream as they are read. It
+// releases them when the request reaches its handler, which it learns as a stats.Handler, or when the call ends.
+// Reading pauses on a connection that holds half of the limit, and, once the limit is reached, on every
+// connection that holds any bytes.
 type ingress struct {
 	credentials.TransportCredentials
 	limit int64 // bytes
@@ -36,7 +35,7 @@ type ingress struct {
 	used atomic.Int64
 
 	mu   sync.Mutex
-	room chan struct{} // closed when bytes have gone; nil while no read waits
+	room chan struct{} // closed when bytes are released; nil while no read waits
 }
 
 func newIngress(creds credentials.TransportCredentials, limit int64) *ingress {
@@ -57,14 +56,14 @@ func (in *ingress) Clone() credentials.TransportCredentials {
 	return newIngress(in.TransportCredentials.Clone(), in.limit)
 }
 
-// take counts bytes of a connection; negative ones have gone.
+// take charges n bytes to a connection. A negative n releases bytes.
 func (in *ingress) take(c *ingressConn, n int64) {
 	in.used.Add(n)
 	c.used.Add(n)
 	if n >= 0 {
 		return
 	}
-	c.gone.Add(-n)
+	c.released.Add(-n)
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.room != nil {
@@ -73,22 +72,22 @@ func (in *ingress) take(c *ingressConn, n int64) {
 	}
 }
 
-// full reports whether the connection is not to be read.
+// full reports whether reading from the connection must pause.
 func (in *ingress) full(c *ingressConn) bool {
 	used := c.used.Load()
 	return used > in.limit/2 || used > 0 && in.used.Load() > in.limit
 }
 
-var errIngress = errors.New("the client sends more requests at once than the server has memory for")
+var errIngress = errors.New("the client's requests in flight exceed the server's memory limit")
 
-// await returns when the connection may be read. errIngress when it has to be closed.
+// await blocks until the connection may be read. It returns errIngress if the connection must be closed.
 func (in *ingress) await(c *ingressConn) error {
 	if !in.full(c) {
 		return nil
 	}
 	timer := time.NewTimer(ingressWait)
 	defer timer.Stop()
-	gone := c.gone.Load()
+	released := c.released.Load()
 	for in.full(c) {
 		in.mu.Lock()
 		if in.room == nil {
@@ -104,10 +103,10 @@ func (in *ingress) await(c *ingressConn) error {
 		case <-c.closed:
 			return net.ErrClosed
 		case <-timer.C:
-			if c.gone.Load() == gone {
+			if c.released.Load() == released {
 				return errIngress
 			}
-			gone = c.gone.Load()
+			released = c.released.Load()
 			timer.Reset(ingressWait)
 		}
 	}
@@ -120,7 +119,7 @@ type inbound struct {
 	stream uint32
 
 	mu    sync.Mutex
-	held  int64 // bytes read of requests that the handler has not got
+	held  int64 // bytes read that the handler has not received yet
 	ended bool
 }
 
@@ -137,7 +136,7 @@ func (in *ingress) TagConn(ctx context.Context, info *stats.ConnTagInfo) context
 	return ctx
 }
 
-// HandleConn takes what is left of a connection off.
+// HandleConn releases the remaining bytes of a connection that has ended.
 func (in *ingress) HandleConn(ctx context.Context, s stats.ConnStats) {
 	if _, ok := s.(*stats.ConnEnd); !ok {
 		return
@@ -147,8 +146,8 @@ func (in *ingress) HandleConn(ctx context.Context, s stats.ConnStats) {
 	}
 }
 
-// begin is told of each call by the goroutine that reads the connection, before it reads on
-// behind the headers of the call. ctx ends with the call.
+// begin is called for each new call by the goroutine that reads the connection, before it reads past the call's
+// headers. ctx ends with the call.
 func (in *ingress) begin(ctx context.Context, _ *tap.Info) (context.Context, error) {
 	conn, ok := ctx.Value(connKey{}).(*ingressConn)
 	if !ok {
@@ -162,7 +161,7 @@ func (in *ingress) begin(ctx context.Context, _ *tap.Info) (context.Context, err
 // TagRPC is part of stats.Handler.
 func (in *ingress) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
 
-// HandleRPC takes requests off that the handler has got.
+// HandleRPC releases the bytes of a request that has reached its handler.
 func (in *ingress) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	if got, ok := s.(*stats.InPayload); ok {
 		if c, ok := ctx.Value(callKey{}).(*inbound); ok {
@@ -171,7 +170,7 @@ func (in *ingress) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	}
 }
 
-// count adds bytes that were read, or takes off what the handler has got.
+// count adds bytes that were read. A negative n releases bytes that the handler has received.
 func (c *inbound) count(n int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -194,7 +193,7 @@ func (c *inbound) end() {
 	c.conn.forget(c.stream)
 }
 
-// hold counts bytes that a handler keeps of the call of ctx, until release is called.
+// hold charges n bytes that a handler retains to the connection of ctx, until release is called.
 func (in *ingress) hold(ctx context.Context, n int64) (release func()) {
 	c, ok := ctx.Value(callKey{}).(*inbound)
 	if !ok {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// What is known of HTTP/2 (RFC 9113 sections 3.4, 4.1, 6.1, 6.2, 6.10).
+// HTTP/2 framing constants (RFC 9113 sections 3.4, 4.1, 6.1, 6.2, 6.10).
 const (
 	prefaceBytes      = 24
 	frameHeaderBytes  = 9
@@ -18,30 +18,30 @@ const (
 	flagEndHeaders    = 0x4
 )
 
-// ingressConn is a connection whose frames are looked at as they are read.
+// ingressConn is a connection that parses HTTP/2 frame headers as they are read.
 type ingressConn struct {
 	net.Conn
 	in *ingress
 
-	used, gone atomic.Int64 // bytes: counted now; taken off ever
-	closed     chan struct{}
-	closeOnce  sync.Once
+	used, released atomic.Int64 // bytes charged now, and bytes released in total
+	closed         chan struct{}
+	closeOnce      sync.Once
 
-	// The reader's.
-	ahead  []byte   // read, and not handed out: it stands behind the headers of a call
-	skip   int      // bytes of the frame, or of the preface, that are still to come
-	data   *inbound // the account of these bytes; nil = uncounted
-	header []byte   // of the next frame, as far as it is there
+	// Only the reading goroutine uses these.
+	ahead  []byte   // bytes after a call's headers that were read but not returned yet
+	skip   int      // remaining bytes of the current frame or of the preface
+	data   *inbound // the call that these bytes are charged to; nil = none
+	header []byte   // the part of the next frame header that has arrived
 	stop   bool     // the frame ends the headers of a call
 	last   uint32   // stream of the headers that were read last
 
-	wrote time.Time // the deadline of writes counts from here; the writer's
+	wrote time.Time // when the write deadline was last set; only the writing goroutine uses it
 
 	mu    sync.Mutex
 	calls map[uint32]*inbound // by stream
 }
 
-// ingressAddr is how grpc hands the connection to TagConn.
+// ingressAddr carries the connection through gRPC to TagConn.
 type ingressAddr struct {
 	net.Addr
 	conn *ingressConn
@@ -57,8 +57,8 @@ func newIngressConn(c net.Conn, in *ingress) *ingressConn {
 // RemoteAddr is the client's address.
 func (c *ingressConn) RemoteAddr() net.Addr { return ingressAddr{c.Conn.RemoteAddr(), c} }
 
-// Read hands out bytes up to the end of the headers of a call at most: when grpc tells of the
-// call, these headers were the last that it has read.
+// Read never returns bytes past the end of a call's headers. So when gRPC reports a new call, that call's
+// headers are the last ones read.
 func (c *ingressConn) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
@@ -73,7 +73,7 @@ func (c *ingressConn) Read(p []byte) (int, error) {
 		if n, err = c.Conn.Read(p); n == 0 {
 			return 0, err
 		}
-		// An error comes again with the next read.
+		// If there was an error, the next read returns it again.
 	}
 	if end := c.scan(p[:n]); end < n {
 		c.ahead = append(append(make([]byte, 0, n-end+len(c.ahead)), p[end:n]...), c.ahead...)
@@ -82,7 +82,7 @@ func (c *ingressConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// scan follows the frames and returns the end of the first headers of a call, or len(b).
+// scan parses the frames in b. It returns the position where the first header block ends, or len(b).
 func (c *ingressConn) scan(b []byte) int {
 	at := 0
 	for at < len(b) {
@@ -110,7 +110,7 @@ func (c *ingressConn) scan(b []byte) int {
 	return at
 }
 
-// frame begins a frame, whose header is there.
+// frame starts a frame whose header is complete.
 func (c *ingressConn) frame() {
 	h := c.header
 	c.header = h[:0]
@@ -128,13 +128,13 @@ func (c *ingressConn) frame() {
 	}
 }
 
-// begin makes the call whose headers were read last.
+// begin registers the call whose headers were read last.
 func (c *ingressConn) begin() *inbound {
-	made := &inbound{conn: c, stream: c.last}
+	call := &inbound{conn: c, stream: c.last}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.calls[c.last] = made
-	return made
+	c.calls[c.last] = call
+	return call
 }
 
 func (c *ingressConn) forget(stream uint32) {
@@ -143,7 +143,7 @@ func (c *ingressConn) forget(stream uint32) {
 	delete(c.calls, stream)
 }
 
-// end takes all calls off that are left.
+// end releases the bytes of all remaining calls.
 func (c *ingressConn) end() {
 	c.mu.Lock()
 	left := make([]*inbound, 0, len(c.calls))
@@ -156,7 +156,7 @@ func (c *ingressConn) end() {
 	}
 }
 
-// Write fails when the client takes nothing for too long. grpc has one writer.
+// Write fails if the client does not read for writeTimeout. gRPC writes from a single goroutine.
 func (c *ingressConn) Write(p []byte) (int, error) {
 	if now := time.Now(); now.Sub(c.wrote) > time.Second {
 		c.wrote = now
@@ -167,7 +167,7 @@ func (c *ingressConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// Close ends a read that waits, too.
+// Close also unblocks a paused read.
 func (c *ingressConn) Close() error {
 	c.closeOnce.Do(func() { close(c.closed) })
 	return c.Conn.Close()

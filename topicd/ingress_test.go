@@ -26,7 +26,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 )
 
-// bubbled is a server in virtual time, with clients over memory.
+// bubbled is a server in virtual time with in-memory connections.
 func bubbled(t *testing.T, o Options) (*Server, *bufconn.Listener) {
 	t.Helper()
 	o.FS = vfs.NewMem()
@@ -106,7 +106,7 @@ func (c *rawClient) open(stream uint32, method string) error {
 	return c.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: block.Bytes(), EndHeaders: true})
 }
 
-// begin sends the start of a message that is said to have n bytes.
+// begin sends the start of a message with a declared length of n bytes.
 func (c *rawClient) begin(stream uint32, n, sent int) error {
 	data := make([]byte, 5+sent)
 	binary.BigEndian.PutUint32(data[1:], uint32(n))
@@ -122,9 +122,8 @@ func (c *rawClient) begin(stream uint32, n, sent int) error {
 
 const writeMethod = "/Ydb.Topic.V1.TopicService/StreamWrite"
 
-// A client that begins large requests and does not end them is read up to its share of
-// the memory, and then no more; when nothing comes of it the connection is closed. Others
-// are served all the while.
+// A client that starts large requests and never finishes them is read only up to its share of the memory. If it
+// makes no progress, its connection is closed. Other clients are served throughout.
 func TestUnfinishedRequestsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, lis := bubbled(t, Options{})
@@ -180,7 +179,7 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 	})
 }
 
-// However calls end, nothing of them stays counted.
+// The bytes of a call are released however it ends.
 func TestIngressForgets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, lis := bubbled(t, Options{StreamsPerConnection: 4})
@@ -219,7 +218,7 @@ func TestIngressForgets(t *testing.T) {
 	})
 }
 
-// memoryConn is a connection that hands out what it holds.
+// memoryConn is a connection that reads from a buffer.
 type memoryConn struct {
 	net.Conn
 	io.Reader
@@ -227,8 +226,7 @@ type memoryConn struct {
 
 func (c memoryConn) Read(p []byte) (int, error) { return c.Reader.Read(p) }
 
-// Whatever pieces bytes come in, they go on as they are, and no read goes beyond the headers
-// of a call.
+// Bytes pass through unchanged however they are chunked, and no read goes past the headers of a call.
 func TestIngressPassesBytesOn(t *testing.T) {
 	var all bytes.Buffer
 	all.WriteString(http2.ClientPreface)
@@ -282,7 +280,7 @@ func TestIngressPassesBytesOn(t *testing.T) {
 	}
 }
 
-// Beyond the limit of sessions the network gets no more, and this process does.
+// The session limit applies to network clients, but not to in-process ones.
 func TestSessionLimit(t *testing.T) {
 	ts := start(t, Options{Sessions: 2})
 	ts.createTopic(t, "t", 1)

@@ -41,8 +41,8 @@ func TestInProcess(t *testing.T) {
 	wantStatus(t, Ydb.StatusIds_UNAVAILABLE)(res, err)
 }
 
-// A client that reads and gives credit in one thread does not lock itself up
-// on a channel without buffers: its credit is taken while the server sends.
+// A client that reads and grants credit in one goroutine does not deadlock on an unbuffered channel, because the
+// server accepts credit while it sends.
 func TestInProcessOneThread(t *testing.T) {
 	virtual(t, Options{}, func(t *testing.T, ts *testServer) {
 		ts.createTopic(t, "t", 1)

@@ -30,39 +30,36 @@ const (
 	FromServer
 )
 
-// Passing is a message on its way through the server's edge: the request or
-// the reply of a unary call, or one message of a stream.
+// Passing is an intercepted message: the request or the response of a unary call, or one message of a stream.
 type Passing struct {
 	Method    string // such as "CreateTopic" or "StreamWrite"
 	Direction Direction
-	Message   proto.Message // not to be changed
+	Message   proto.Message // must not be modified
 	Path      string        // absolute path that the request or the stream's init request names, if any
 	Stream    uint64        // identifies the stream; 0 in a unary call
 
 	first bool // the request of a unary call, or the first request of a stream
 }
 
-// Fault is what happens to a message. The zero value lets it pass. Delay comes
-// first; of the others the first that is set counts, in the order of the fields.
+// Fault is what happens to a message. The zero value lets it pass. Delay is applied first. Of the other fields,
+// the first one that is set applies.
 type Fault struct {
-	Delay time.Duration // before anything else; later messages of the stream wait behind it
+	Delay time.Duration // later messages of the stream are delayed too
 	// Err ends the call with a gRPC error, as a broken connection does.
 	Err error
-	// Status ends the call with a YDB status: as its reply, or as the last
-	// message of the stream.
+	// Status ends the call with a YDB status, in its response or in the last message of the stream.
 	Status Ydb.StatusIds_StatusCode
-	// Answer goes to the client instead: of the reply, of the message from the
-	// server, or of serving the one from the client.
+	// Answer is sent to the client in place of the server's message. If the intercepted message is the client's,
+	// it is not served.
 	Answer proto.Message
-	// Drop loses the message. A unary call is then never answered.
+	// Drop discards the message. A unary call then never gets a response.
 	Drop bool
 
 	silence bool // loses the message and all later ones of the call
 }
 
-// Intercept asks f about every message from now on, until remove is called. f
-// may be called concurrently and must not block. Of several the latest that
-// does not let the message pass counts.
+// Intercept calls f for every message until remove is called. f may be called concurrently and must not block.
+// If there are several interceptors, the newest one that returns a fault wins.
 func (c *Control) Intercept(f func(Passing) Fault) (remove func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,7 +72,7 @@ func (c *Control) Intercept(f func(Passing) Fault) (remove func()) {
 	})
 }
 
-// ask returns the fault for a message, its delay already served.
+// ask returns the fault for a message, after waiting for its delay.
 func (c *Control) ask(ctx context.Context, p Passing, d Direction, m any) Fault {
 	c.mu.Lock()
 	hooks := slices.Clone(c.hooks)
@@ -107,7 +104,7 @@ func (c *Control) ask(ctx context.Context, p Passing, d Direction, m any) Fault 
 	return Fault{}
 }
 
-// faulty returns the service with every message shown to the control.
+// faulty wraps a service so that the Control intercepts every message.
 func (c *Control) faulty(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 	out := *desc
 	out.Methods = slices.Clone(desc.Methods)
@@ -187,7 +184,7 @@ func (f Fault) passes() bool {
 
 var errInjected = errors.New("the stream was ended by an injected fault")
 
-// faultyStream is a stream whose messages are shown to the control.
+// faultyStream is a stream whose messages the Control intercepts.
 type faultyStream struct {
 	grpc.ServerStream
 	control *Control
@@ -197,9 +194,9 @@ type faultyStream struct {
 	opened  bool   // the first request has arrived
 	silent  atomic.Bool
 
-	mu    sync.Mutex // one sender at a time: faults send beside the handler
+	mu    sync.Mutex // serializes sends, because faults send concurrently with the handler
 	ended bool
-	err   error // what the stream ends with
+	err   error // the error that the stream ends with
 }
 
 // open registers the stream under the path of its first request.
@@ -248,7 +245,7 @@ func (s *faultyStream) broken() error {
 	return s.err
 }
 
-// RecvMsg passes the client's next message on that no fault takes away.
+// RecvMsg returns the next client message that no fault consumes.
 func (s *faultyStream) RecvMsg(m any) error {
 	for {
 		if err := s.ServerStream.RecvMsg(m); err != nil {
@@ -262,19 +259,19 @@ func (s *faultyStream) RecvMsg(m any) error {
 		if f.passes() {
 			return nil
 		}
-		if err := s.suffer(f); err != nil {
+		if err := s.inject(f); err != nil {
 			return err
 		}
 	}
 }
 
-// SendMsg passes a message on to the client unless a fault takes it away.
+// SendMsg sends a message to the client unless a fault consumes it.
 func (s *faultyStream) SendMsg(m any) error {
 	f := s.ask(FromServer, m, false)
 	if f.passes() {
 		return s.send(m)
 	}
-	return s.suffer(f)
+	return s.inject(f)
 }
 
 func (s *faultyStream) send(m any) error {
@@ -286,9 +283,8 @@ func (s *faultyStream) send(m any) error {
 	return s.ServerStream.SendMsg(m)
 }
 
-// suffer does what the fault says instead of passing a message on. It returns
-// an error when the stream has ended.
-func (s *faultyStream) suffer(f Fault) error {
+// inject applies a fault in place of passing a message on. It returns an error if the stream has ended.
+func (s *faultyStream) inject(f Fault) error {
 	switch {
 	case f.Err != nil:
 		s.mu.Lock()
@@ -311,8 +307,8 @@ func (s *faultyStream) suffer(f Fault) error {
 	}
 }
 
-// failure makes the message that ends a call with a status: a reply with a
-// finished operation, or a message of a stream.
+// failure builds the message that ends a call with a status: a response with a finished operation, or a stream
+// message.
 func failure(method string, code Ydb.StatusIds_StatusCode) proto.Message {
 	if method == describePartitionMethod {
 		return &Ydb_Topic.DescribePartitionResponse{Operation: operation(nil, statusf(code, "injected fault"))}

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// once returns a hook that does the fault to the first message that fits.
+// once returns a hook that applies the fault to the first matching message.
 func once(method string, d Direction, fits func(proto.Message) bool, f Fault) func(Passing) Fault {
 	done := make(chan struct{}, 1)
 	return func(p Passing) Fault {
@@ -114,14 +114,14 @@ func TestInterceptStream(t *testing.T) {
 		t.Errorf("the stream ends with %v", err)
 	}
 
-	// An answer that the server never gave.
+	// A response that the server never sent.
 	r := ts.mustReaderOf(t, control)
 	if m := r.recv(); m.GetReadResponse().GetBytesSize() != 42 {
 		t.Errorf("got %v", m)
 	}
 }
 
-// mustReaderOf opens a session whose credit is answered with made up data.
+// mustReaderOf opens a session that gets fabricated data in response to its credit.
 func (ts *testServer) mustReaderOf(t *testing.T, control *Control) *reader {
 	t.Helper()
 	r := ts.mustReader(t, "t", "", 0)
@@ -151,7 +151,7 @@ func TestInterceptDelay(t *testing.T) {
 	})
 }
 
-// Every call has a failure of its own kind.
+// The failure message of every call has that call's response type.
 func TestFailureOfEveryCall(t *testing.T) {
 	t.Parallel()
 	for _, method := range []string{

@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	// maxLoadProducers bounds the producers whose share of a partition's load is
-	// known; more do not change where its middle is by much.
+	// maxLoadProducers bounds the producers whose load is tracked per partition. More would hardly move the
+	// split boundary.
 	maxLoadProducers = 1024
-	// producerWindow is how far back a producer counts as writing.
+	// producerWindow is how long after its last write a producer counts as active.
 	producerWindow = 5 * time.Second
 )
 
-// writeLoad is what decides about splitting a partition: the bytes written
-// over the stabilization window, by producer. Guarded by the partition's wmu.
+// writeLoad tracks the bytes written over the stabilization window, in total and by producer, to decide when and
+// where a partition splits. It is guarded by the partition's wmu.
 type writeLoad struct {
 	total     slidingSum
-	within    quota // the write quota where it is not enforced
+	within    quota // simulates the write quota when it is not enforced
 	producers map[string]*producerLoad
 }
 
@@ -31,9 +31,9 @@ type producerLoad struct {
 	last  time.Time
 }
 
-// add counts a write and tells whether the partition should split now. Unless the write quota is enforced, only
-// what the quota would have let through counts. So a split takes as long a load as on a cluster, and a short burst
-// at the speed of the disk does not leave a topic with all the partitions it may have.
+// add counts a write and reports whether the partition should split now. If the write quota is not enforced,
+// only the bytes that it would have admitted count. A split therefore needs load for as long as on a YDB
+// cluster, and a short burst at disk speed does not split a topic to its maximum.
 func (l *writeLoad) add(now time.Time, cfg *topicConfig, producer string, n int64, enforced bool) bool {
 	span := time.Duration(cfg.Auto.WindowMs) * time.Millisecond
 	if l.total.span != span {
@@ -77,7 +77,7 @@ func (c *topicConfig) scalesUp() bool {
 	return false
 }
 
-// writers counts the producers that have written since, up to 2.
+// writers counts the producers that have written since the given time, up to 2.
 func (l *writeLoad) writers(since time.Time) int {
 	n := 0
 	for _, p := range l.producers {
@@ -98,12 +98,12 @@ func (l *writeLoad) forget(before time.Time) {
 	}
 }
 
-// boundary is the key that divides the bytes of the producers between from and
-// to most evenly; nil when fewer than two of them wrote.
+// boundary returns the key that most evenly divides the bytes of the producers in [from, to), or nil if there
+// are fewer than two.
 func (l *writeLoad) boundary(from, to []byte) []byte {
 	var in []*producerLoad
 	for id, p := range l.producers {
-		// A session without a producer id has no place among the keys.
+		// A session without a producer ID has no key.
 		if id != "" && bytes.Compare(p.hash[:], from) >= 0 && (len(to) == 0 || bytes.Compare(p.hash[:], to) < 0) {
 			in = append(in, p)
 		}
@@ -112,7 +112,7 @@ func (l *writeLoad) boundary(from, to []byte) []byte {
 		return nil
 	}
 	slices.SortFunc(in, func(a, b *producerLoad) int { return bytes.Compare(a.hash[:], b.hash[:]) })
-	// From both ends towards the middle, always on the lighter side.
+	// Advance from both ends towards the middle, always on the lighter side.
 	i, j := 0, len(in)-1
 	left, right := in[i].weight(), in[j].weight()
 	for i+1 < j {
@@ -129,7 +129,7 @@ func (l *writeLoad) boundary(from, to []byte) []byte {
 
 func (p *producerLoad) weight() int64 { return p.bytes.sum(p.last) }
 
-// slidingSum adds up an amount over the last span, exact to one of its slices.
+// slidingSum sums an amount over the last span, with the resolution of one slice.
 type slidingSum struct {
 	span time.Duration
 	sum  int64

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// What is kept with every message is bounded, and counts: the metadata of the session and the
-// producer id, which a request of a few bytes would unfold to gigabytes.
+// The session metadata and the producer ID are stored with every message, so they are bounded and count towards
+// the request size. Otherwise a small request could expand to gigabytes.
 func TestSessionMetadata(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 1)
@@ -53,7 +53,7 @@ func TestSessionMetadata(t *testing.T) {
 	}
 }
 
-// Items without key and value are items.
+// Empty items count towards the limit.
 func TestManyMetadataItems(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 1)
@@ -75,7 +75,7 @@ func TestManyMetadataItems(t *testing.T) {
 	w.wantEnd(Ydb.StatusIds_BAD_REQUEST, "metadata is limited to 1000 items")
 }
 
-// A response is bounded by all that is in it, whether it comes from the store or from memory.
+// The size limit of a response covers all its contents, whether they come from the store or from memory.
 func TestResponsesCountMetadata(t *testing.T) {
 	for name, o := range map[string]Options{"memory": {TailBytes: 64 << 20}, "store": {TailBytes: 1}} {
 		ts := start(t, o)

@@ -32,10 +32,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		}, []string{"kind"}),
 		written:       counter("sqsgate_topicd_written_messages", "Messages stored."),
 		writtenBytes:  counter("sqsgate_topicd_written_bytes", "Bytes of message data stored."),
-		skipped:       counter("sqsgate_topicd_skipped_messages", "Messages not stored because their producer had written them before."),
+		skipped:       counter("sqsgate_topicd_skipped_messages", "Messages skipped as duplicates."),
 		read:          counter("sqsgate_topicd_read_messages", "Messages sent to readers."),
 		readBytes:     counter("sqsgate_topicd_read_bytes", "Bytes sent to readers."),
-		readFromStore: counter("sqsgate_topicd_read_store_messages", "Messages sent to readers that were no longer in the memory tail."),
+		readFromStore: counter("sqsgate_topicd_read_store_messages", "Messages sent to readers from the store rather than the in-memory tail cache."),
 		removed:       counter("sqsgate_topicd_removed_messages", "Messages removed by retention."),
 		splits:        counter("sqsgate_topicd_splits", "Partitions split."),
 	}

@@ -16,7 +16,7 @@ const (
 	// nodeStateBytes bounds the sessions, semaphores and watches of a pool. It keeps the description of any
 	// semaphore below the largest message that ydb-go-sdk accepts.
 	nodeStateBytes = 32 << 20
-	// nodeResponseBytes bounds the responses of a pool that clients have not taken yet.
+	// nodeResponseBytes bounds the responses of a pool that clients have not read yet.
 	nodeResponseBytes = 128 << 20
 )
 
@@ -36,7 +36,7 @@ type node struct {
 	srv    *Server
 	id     uint64
 	pool   *nodePool
-	room   store.Room // that requests need if they add to the state
+	room   store.Room // disk space that requests need if they add to the state
 	config atomic.Pointer[nodeConfig]
 	timer  *time.Timer // for the next deadline
 

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// nodeRequestWindow is how many requests of a stream may be without a sent response. Further ones are not read.
+	// nodeRequestWindow bounds the requests in flight on a stream. Further requests are not read.
 	nodeRequestWindow = 32
 	// smallResponseBytes is the size up to which a response is queued even if its pool is full.
 	smallResponseBytes = 1 << 10
@@ -152,7 +152,7 @@ func (s *nodeStream) ping() {
 	s.queue(&sessionResponse{Response: &Ydb_Coordination.SessionResponse_Ping{Ping: &Ydb_Coordination.SessionResponse_PingPong{Opaque: opaque}}})
 }
 
-// deliver takes an event of the node.
+// deliver queues an event of the node.
 func (s *nodeStream) deliver(m *sessionResponse) {
 	if f := m.GetFailure(); f != nil {
 		s.end(statusf(f.GetStatus(), "%s", f.GetIssues()[0].GetMessage()))
@@ -184,7 +184,7 @@ func (s *nodeStream) queue(m *sessionResponse) {
 	}
 }
 
-// end makes the stream end with err after the responses that are queued. The first call counts.
+// end makes the stream end with err after the queued responses. Only the first call has an effect.
 func (s *nodeStream) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -208,7 +208,7 @@ func (s *nodeStream) send(stream sessionStream) error {
 		err := stream.Send(r.message)
 		s.node.pool.responses.Add(-r.size)
 		if err != nil {
-			return nil // the client has gone
+			return nil // the client has disconnected
 		}
 	}
 }

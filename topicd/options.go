@@ -13,66 +13,64 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Options configures New. DataDir is needed unless FS is given.
+// Options configures New. DataDir is required unless FS is set.
 type Options struct {
 	DataDir  string // directory of the store; default "topicd" inside a given FS
 	FS       vfs.FS // nil = the disk; tests use vfs.NewCrashableMem
 	Database string // absolute path of the database; default "/local"
 
-	// Advertise is the host:port that ListEndpoints names. Empty = the host the
-	// caller asked for (:authority) and the port its call came in on.
+	// Advertise is the host:port that ListEndpoints returns. If it is empty, the host is the one that the caller
+	// requested (:authority) and the port is the one that the call arrived on.
 	Advertise string
 
 	CacheBytes    int64 // block cache of the store, bytes; default 64 MiB
 	MemTableBytes int64 // memtable of the store, bytes; default 32 MiB
-	TailBytes     int64 // recent messages kept decoded for live readers, all partitions together; default 32 MiB
+	TailBytes     int64 // cache of recent decoded messages, bytes for all partitions together; default 32 MiB
 	OpenFiles     int   // files that the store keeps open, at least 64; default 512
-	MinFreeBytes  int64 // free disk space below which messages are refused; default 128 MiB
-	ReserveBytes  int64 // free disk space below which all writes are; default half of MinFreeBytes
+	MinFreeBytes  int64 // free disk space below which messages are rejected; default 128 MiB
+	ReserveBytes  int64 // free disk space below which all writes are rejected; default half of MinFreeBytes
 
-	// Private is a directory, an absolute path, that only callers of this process may use:
-	// the gateway's own topics. "" = none.
+	// Private is the absolute path of a directory that only in-process callers may use. It holds the gateway's
+	// internal topics. "" = none.
 	Private string
-	// State is a directory, an absolute path, whose topics are what a gateway needs to hand
-	// messages out and to delete them: they are written until only ReserveBytes are
-	// free. "" = none.
+	// State is the absolute path of a directory with the topics that a gateway needs to deliver and delete
+	// messages. They stay writable until only ReserveBytes are free. "" = none.
 	State string
 	// Profile is the kind of cluster to imitate, its Quotas included. The default is ProfileNewest without Quotas.
 	Profile Profile
 	// EnforceQuota delays writes above the partition's write speed, as a cluster does.
 	EnforceQuota bool
-	// User and Password are the one user there is. Every call over the network
-	// then needs a token from Login; a channel inside the process does not.
-	// Empty = all callers are anonymous.
+	// User and Password are the credentials of the only user. If they are set, every network call needs a token
+	// from Login; in-process calls do not. If they are empty, all callers are anonymous.
 	User, Password string
 	// TokenLifetime is how long a token from Login is valid, in whole seconds. Default 12 h.
 	TokenLifetime time.Duration
-	TLS           *tls.Config // of Serve; nil = plain text
+	TLS           *tls.Config // used by Serve; nil = plaintext
 
-	// StreamsPerConnection is how many calls a connection of Serve may have open; more
-	// wait at the client. Default 10,000.
+	// StreamsPerConnection limits the concurrent calls of a network connection. Further calls wait in the
+	// client. Default 10,000.
 	StreamsPerConnection int
-	// Sessions is how many streams all connections of Serve may have together; more are OVERLOADED.
-	// Default 20,000.
+	// Sessions limits the streams of all network connections together. Further streams are rejected with
+	// OVERLOADED. Default 20,000.
 	Sessions int
-	// RequestBytes is the memory for requests of Serve's clients that are not whole yet and for writes in
-	// front of the store, bytes; at most half of it of one connection. Beyond it they are not read,
-	// and closed when that lasts. At least 256 MiB; default 512 MiB.
+	// RequestBytes limits the memory of partially received network requests and of writes that wait for the
+	// store. One connection may use half of it. Beyond the limit, reading from connections pauses, and they are
+	// closed if that persists. At least 256,000,000; default 512 MiB.
 	RequestBytes int64
 
-	// MaxPaths and MaxPartitions bound the topics and directories, and the partitions of all topics, split ones
-	// included, that clients of Serve may make. Partitions split up to twice their bound. Default 100,000 each.
+	// MaxPaths limits the topics and directories that network clients may create, and MaxPartitions the
+	// partitions of all topics, including split ones. Splits may reach twice MaxPartitions. Default 100,000
+	// each.
 	MaxPaths, MaxPartitions int
 
-	// BlobBytes is the size of a blob, bytes: old messages are removed, and read_from is
-	// found, by whole blobs, of which the last one stays unless EmptyPartitions is set.
-	// 1 = by messages; default 8 MiB, as on a cluster.
+	// BlobBytes is the size of a blob. Retention and read_from work on whole blobs, and the last blob is kept
+	// unless EmptyPartitions is set. With 1 they work on single messages. Default 8 MiB, as on a YDB cluster.
 	BlobBytes int64
 	// EmptyPartitions lets retention remove the last blob too, as YDB does with the feature flag
 	// EnableTopicRetentionDeleteLastBlob. Offsets, sequence numbers and deduplication ids stay.
 	EmptyPartitions bool
 
-	RetentionEvery time.Duration // how often old messages are looked for; default 30 s
+	RetentionEvery time.Duration // interval of retention checks; default 30 s
 
 	Logger     *slog.Logger          // nil = discard
 	Registerer prometheus.Registerer // nil = no metrics exported
@@ -111,16 +109,16 @@ func (o Options) validate() error {
 		return fmt.Errorf("topicd: blob size %d is negative", o.BlobBytes)
 	}
 	if o.StreamsPerConnection < 1 || o.Sessions < 1 {
-		return fmt.Errorf("topicd: %d streams per connection and %d in all: there must be some", o.StreamsPerConnection, o.Sessions)
+		return fmt.Errorf("topicd: the limits of streams per connection (%d) and of sessions (%d) must be positive", o.StreamsPerConnection, o.Sessions)
 	}
 	if o.MaxPaths < 1 || o.MaxPartitions < 1 {
-		return fmt.Errorf("topicd: %d paths and %d partitions: there must be some", o.MaxPaths, o.MaxPartitions)
+		return fmt.Errorf("topicd: the limits of paths (%d) and of partitions (%d) must be positive", o.MaxPaths, o.MaxPartitions)
 	}
 	if o.RequestBytes < 4*maxRecvBytes {
-		return fmt.Errorf("topicd: %d bytes for requests are less than %d", o.RequestBytes, 4*maxRecvBytes)
+		return fmt.Errorf("topicd: the request memory limit (%d bytes) must be at least %d bytes", o.RequestBytes, 4*maxRecvBytes)
 	}
 	if o.User == "" && o.Password != "" {
-		return errors.New("topicd: a password without a user")
+		return errors.New("topicd: a password requires a user")
 	}
 	if o.RetentionEvery < 0 {
 		return fmt.Errorf("topicd: retention interval %v is negative", o.RetentionEvery)

@@ -9,8 +9,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// partSession is a partition in the hands of a read session. Fields without a
-// remark belong to the session's handler.
+// partSession is a partition assigned to a read session. Only the session's handler uses its fields, unless
+// their comments say otherwise.
 type partSession struct {
 	id      int64
 	session *readSession
@@ -19,30 +19,29 @@ type partSession struct {
 	member  *member
 	created time.Time
 
-	releasing bool        // group's: asked to give the partition back
-	ended     bool        // group's: the client has all of a partition that was split, and knows
-	dead      atomic.Bool // taken away; what the client still says about it is ignored
-	queued    bool        // session.mu: is in the ready list
+	releasing bool        // guarded by group.mu: a graceful release was requested
+	ended     bool        // guarded by group.mu: the client was sent EndPartitionSession
+	dead      atomic.Bool // revoked; further client messages about it are ignored
+	queued    bool        // guarded by session.mu: it is in the ready list
 
-	// interrupted is set when the consumer's offset was set from outside or the
-	// consumer was dropped: commits of the session that wait in the store's queue
-	// must not undo that. Guarded by the partition's mu.
+	// interrupted is set when the consumer's offset was set outside the session or the consumer was dropped. The
+	// session's commits that are still in the store's queue must not undo that. Guarded by the partition's mu.
 	interrupted bool
 
 	announced bool // StartPartitionSessionRequest was sent
-	started   bool // the client has answered it
+	started   bool // the client has confirmed the start
 	stopping  bool // a graceful stop was requested from the client
-	leaving   bool // the client has agreed; a commit is still under way
+	leaving   bool // the client has confirmed the stop, but a commit is still in flight
 	finished  bool // EndPartitionSession was sent
 	next      atomic.Int64
 	lastRead  atomic.Int64 // Unix milliseconds, 0 = nothing read
 
 	committed  int64 // acknowledged to the client, or the start of the session
-	committing int64 // offset of the commit under way; equal to committed when none is
+	committing int64 // offset of the commit in flight; equal to committed if there is none
 	wanted     int64 // offset to commit next: everything below is contiguous
 	ranges     []offsetRange
-	inflight   []sentRange // sent and not committed, kept when the session has a limit
-	inflightN  int64       // bytes of these
+	inflight   []sentRange // sent but not committed; tracked only if the session has a limit
+	inflightN  int64       // total bytes of inflight
 }
 
 type offsetRange struct{ start, end int64 }
@@ -55,9 +54,9 @@ func newPartSession(s *readSession, p *partition, g *group, m *member) *partSess
 	}
 }
 
-// start makes the request that announces the partition to the client.
+// start builds the request that announces the partition to the client.
 func (ps *partSession) start() *Ydb_Topic.StreamReadMessage_StartPartitionSessionRequest {
-	// Without a consumer both are 0, whatever retention has removed. With one the
+	// Without a consumer, the start and the committed offset are 0 regardless of retention. With a consumer, the
 	// committed offset may be below the first message; a commit must then cover the gap.
 	start, end := ps.part.bounds()
 	committed := int64(0)
@@ -78,8 +77,8 @@ func (ps *partSession) start() *Ydb_Topic.StreamReadMessage_StartPartitionSessio
 	}
 }
 
-// addCommit takes a range that the client has finished with. wanted moves on
-// as far as the finished ranges are contiguous; the others wait.
+// addCommit adds a range that the client commits. wanted advances over the contiguous ranges, and the others
+// wait for their gaps to close.
 func (ps *partSession) addCommit(start, end int64) error {
 	_, last := ps.part.bounds()
 	clamped := min(end, last)
@@ -114,7 +113,7 @@ func (ps *partSession) sent(end, bytes int64) {
 	ps.inflightN += bytes
 }
 
-// account drops what is committed from the in-flight account.
+// account removes the committed ranges from the bytes in flight.
 func (ps *partSession) account() {
 	n := 0
 	for n < len(ps.inflight) && ps.inflight[n].end <= ps.committed {
@@ -124,7 +123,7 @@ func (ps *partSession) account() {
 	ps.inflight = slices.Delete(ps.inflight, 0, n)
 }
 
-// paused tells that the client must commit before it gets more.
+// paused reports whether the client must commit before it gets more data.
 func (ps *partSession) paused() bool {
 	limit := ps.session.maxInflight
 	return limit > 0 && ps.inflightN >= limit

@@ -10,8 +10,8 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// partitionInflightBytes bounds what all sessions together have on the way to
-// one partition; beyond it the sessions stop reading their streams.
+// partitionInflightBytes bounds the bytes that all sessions together have in flight to one partition. Beyond it,
+// the sessions stop reading their streams.
 const partitionInflightBytes = 30_000_000
 
 // partition is one partition of a topic.
@@ -19,20 +19,20 @@ type partition struct {
 	topic    *topic
 	id       uint32
 	inflight *gate
-	quota    quota // of writes
+	quota    quota // write quota
 
 	// The write side belongs to the store's committer and finisher.
 	wmu    sync.Mutex
 	owners map[string]*producerOwner // producers with a session or writes in flight
 	next   store.State               // as of the last Apply
-	sealed bool                      // split: takes no more writes
+	sealed bool                      // split, so it accepts no more writes
 
 	load      writeLoad
 	dedup     dedupIndex
-	splitting bool  // waits for its split
+	splitting bool  // queued for a split
 	marked    int64 // bytes ever written as of the last mark
 
-	// The read side: what is durable.
+	// The read side holds only durable state.
 	mu        sync.Mutex
 	start     int64
 	end       int64 // offset after the last durable message
@@ -43,11 +43,11 @@ type partition struct {
 	written   windows
 	tail      tail
 	readBytes map[string]*windows       // by consumer
-	readQuota map[string]*quota         // by consumer, "" = all that read without one; only where the profile limits reads
+	readQuota map[string]*quota         // by consumer, "" for all readers without one; used only if the profile limits reads
 	commits   map[string]int64          // by consumer
 	readers   map[string]*partSession   // the owners, by consumer
-	direct    map[*partSession]struct{} // those that read it without a consumer
-	waiting   map[*partSession]struct{} // those to wake at the next message
+	direct    map[*partSession]struct{} // readers without a consumer
+	waiting   map[*partSession]struct{} // readers to wake at the next message
 }
 
 // producerOwner is the session that may write under a producer id, and the
@@ -97,8 +97,7 @@ func (p *partition) committed(consumer string) int64 {
 	return p.commits[consumer]
 }
 
-// ended reports whether the consumer is done with the partition: it was split and
-// all its messages are committed.
+// ended reports whether the partition was split and the consumer has committed all its messages.
 func (p *partition) ended(consumer string) bool {
 	// The end is final once the configuration shows the split.
 	if p.config().Active {
@@ -109,7 +108,7 @@ func (p *partition) ended(consumer string) bool {
 	return p.commits[consumer] >= p.end
 }
 
-// parentsEnded reports whether the consumer is done with what the partition came from.
+// parentsEnded reports whether all parents of the partition have ended for the consumer.
 func (p *partition) parentsEnded(consumer string) bool {
 	cfg := p.topic.config.Load()
 	for _, id := range cfg.Partitions[p.id].Parents {
@@ -164,7 +163,7 @@ func (p *partition) countRead(consumer string, n int64) {
 	w.add(time.Now(), n)
 }
 
-// bytesRead is what was sent to a consumer lately.
+// bytesRead returns the bytes sent to a consumer in the last minute, hour and day.
 func (p *partition) bytesRead(consumer string) *Ydb_Topic.MultipleWindowsStat {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -174,8 +173,8 @@ func (p *partition) bytesRead(consumer string) *Ydb_Topic.MultipleWindowsStat {
 	return &Ydb_Topic.MultipleWindowsStat{}
 }
 
-// wait has ps woken by the next message at or after offset from. It returns
-// false when there is one already.
+// wait registers ps to be woken by the next message at or after the offset from. It returns false if such a
+// message already exists.
 func (p *partition) wait(ps *partSession, from int64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -193,8 +192,8 @@ func (p *partition) unwait(ps *partSession) {
 	delete(p.waiting, ps)
 }
 
-// read appends to dst durable messages from offset from on, up to about
-// maxBytes; it returns where the next read goes on.
+// read appends to dst the durable messages starting at the offset from, up to about maxBytes. It also returns
+// the offset of the next read.
 func (p *partition) read(dst []*store.Message, from int64, maxBytes int) ([]*store.Message, int64, error) {
 	p.mu.Lock()
 	from = max(from, p.start)
@@ -206,7 +205,7 @@ func (p *partition) read(dst []*store.Message, from int64, maxBytes int) ([]*sto
 		dst = p.tail.read(dst, from, maxBytes)
 		p.mu.Unlock()
 	} else {
-		// Not beyond the tail: what follows is cheaper from there.
+		// Stop at the tail, which is cheaper to read from memory.
 		end := min(p.end, p.tail.start)
 		p.mu.Unlock()
 		n := len(dst)
@@ -263,17 +262,17 @@ func (t *tail) drop(n int) {
 	}
 }
 
-// messageOverhead is what a message costs beside its data and metadata, bytes.
+// messageOverhead is the size in bytes charged for a message in addition to its data and metadata.
 const messageOverhead = 64
 
-// tailCache bounds the tails of all partitions together: the oldest messages
-// leave first. Only the store's finisher adds, so it needs no lock.
+// tailCache bounds the tails of all partitions together, and evicts the oldest messages first. Only the store's
+// finisher adds to it, so it needs no lock.
 type tailCache struct {
 	max   int64
 	used  int64
 	items []tailItem
 	head  int
-	size  atomic.Int64 // used, for others to look at
+	size  atomic.Int64 // copy of used for other goroutines
 }
 
 type tailItem struct {
@@ -302,15 +301,14 @@ func (c *tailCache) add(p *partition, n int, memory int64) {
 	c.size.Store(c.used)
 }
 
-// clock gives the write time of a partition's next message: Unix
-// milliseconds that never fall.
+// clock returns the write time of a partition's next message, in Unix milliseconds. It never decreases.
 func (p *partition) clock(now time.Time) int64 {
 	return max(now.UnixMilli(), p.next.WrittenMs)
 }
 
-// seekTime returns where a read from offset from on begins that wants what was written
-// at or after ms: the beginning of its blob, so older messages come as well, or the end
-// when there is nothing (YDB, pqtablet/partition GetReadOffset).
+// seekTime returns the offset, at least from, at which to read the messages written at or after ms. That is the
+// start of the first such message's blob, so older messages may be delivered too, or the end of the partition if
+// there is no such message (YDB, pqtablet/partition GetReadOffset).
 func (p *partition) seekTime(from, ms int64) (int64, error) {
 	start, end := p.bounds()
 	from = max(from, start)

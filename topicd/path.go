@@ -11,7 +11,7 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// maxNameLen is YDB's limit on one part of a path, bytes.
+// maxNameLen is YDB's limit on one path component, in bytes.
 const maxNameLen = 255
 
 // resolve turns the path of a request into an absolute one inside the
@@ -42,7 +42,7 @@ func (s *Server) resolve(ctx context.Context, path string) (string, error) {
 		}
 	}
 	if s.isPrivate(trimmed) && fromNetwork(ctx) {
-		return "", statusf(Ydb.StatusIds_UNAUTHORIZED, "path %q belongs to the gateway of this process alone", path)
+		return "", statusf(Ydb.StatusIds_UNAUTHORIZED, "path %q is reserved for the gateway in this process", path)
 	}
 	return trimmed, nil
 }
@@ -50,7 +50,7 @@ func (s *Server) resolve(ctx context.Context, path string) (string, error) {
 // isPrivate reports whether a path lies in Options.Private.
 func (s *Server) isPrivate(path string) bool { return below(path, s.opts.Private) }
 
-// roomBelow is what writes to a path need of the disk: less in Options.State.
+// roomBelow returns the free disk space that writes to a path need. Those in Options.State need less.
 func (s *Server) roomBelow(path string) store.Room {
 	if below(path, s.opts.State) {
 		return store.RoomReserve
@@ -58,7 +58,7 @@ func (s *Server) roomBelow(path string) store.Room {
 	return store.RoomData
 }
 
-// below reports whether a path is the directory or lies in it; "" is no directory.
+// below reports whether path is dir or lies below it. It is false for an empty dir.
 func below(path, dir string) bool {
 	return dir != "" && strings.HasPrefix(path, dir) && (len(path) == len(dir) || path[len(dir)] == '/')
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// What is private to the process cannot be touched over the network, and nothing else is
-// kept from anybody.
+// The private directory cannot be accessed over the network, and all other paths can.
 func TestPrivateDirectory(t *testing.T) {
 	ts := start(t, Options{Private: "/local/state"})
 	raw := new(inprocgrpc.Channel)

@@ -10,62 +10,61 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Profile names a kind of cluster. The server refuses, ignores and leaves out what
-// such a cluster does.
+// Profile names a kind of YDB cluster. The server rejects, ignores and omits the same things as such a cluster.
 type Profile string
 
-// The profiles. Key ranges of partitions and OVERLOADED for inactive ones come with
-// 24.4, so every profile has them.
+// The profiles. Partition key ranges and OVERLOADED for inactive partitions exist since 24.4, so every profile
+// has them.
 const (
-	// ProfileNewest has all that the newest version in use has: 26.1 without limits of
-	// an administrator.
+	// ProfileNewest imitates the newest version in use, 26.1, without limits set by an administrator.
 	ProfileNewest Profile = "26.1"
-	// Profile253 does not know message_deduplication_id and shows no consumer types.
+	// Profile253 ignores message_deduplication_id and does not describe consumer types.
 	Profile253 Profile = "25.3"
-	// Profile251 also drops availability_period without a word, and ends a session that
-	// commits on a partition before its parents are finished.
+	// Profile251 also silently ignores availability_period, and ends a session that commits on a partition
+	// before its parents are finished.
 	Profile251 Profile = "25.1"
-	// Profile244 is as 25.1 in all that the server imitates.
+	// Profile244 equals Profile251 in everything that the server imitates.
 	Profile244 Profile = "24.4"
-	// ProfileCloud is 25.3 with the lists of speeds and retentions of a public cloud, and
-	// reading at most at twice the write speed.
+	// ProfileCloud is 25.3 with the allowed write speeds and retention settings of a public cloud. It limits
+	// reads to twice the write speed.
 	ProfileCloud Profile = "cloud"
 	// ProfileServerless is ProfileCloud with the default quotas of a serverless database: 100 partitions, and
 	// 30 schema operations a minute and 1,000 a day.
 	ProfileServerless Profile = "serverless"
-	// ProfileStrict refuses whatever one of the others does, apart from the serverless quotas, and important consumers.
+	// ProfileStrict rejects everything that another profile rejects, except for the serverless quotas. It also
+	// rejects important consumers.
 	ProfileStrict Profile = "strict"
 )
 
-// Profiles returns the names of all profiles in the order of their texts.
+// Profiles returns the names of all profiles, sorted.
 func Profiles() []Profile {
 	return slices.Sorted(maps.Keys(profiles()))
 }
 
-// rules are what a profile means.
+// rules are the behaviours that a profile selects.
 type rules struct {
 	writeSpeeds []int64          // allowed bytes per second, ascending; nil = any
-	retentions  []retentionLimit // of which one must fit; nil = any
+	retentions  []retentionLimit // a topic must fit one of them; nil = any
 
-	noImportant      bool // important consumers are refused
-	noAvailability   bool // availability_period is dropped
+	noImportant      bool // important consumers are rejected
+	noAvailability   bool // availability_period is ignored
 	noContentID      bool // message_deduplication_id is only metadata
 	noConsumerTypes  bool // consumers are described without their type
-	childCommitsEnd  bool // a commit on a child before its parents ends the session, instead of waiting
+	childCommitsEnd  bool // a commit on a child whose parents are unfinished ends the session instead of waiting
 	serverless       bool // few partitions and schema operations
 	readQuotaOfWrite bool // each consumer of a partition reads at twice the write speed; those without one count as one
 }
 
-// retentionLimit is one entry of YDB's ValidRetentionLimits: both must fit.
+// retentionLimit is one entry of YDB's ValidRetentionLimits. Both the period and the storage limit must fit.
 type retentionLimit struct {
 	period       time.Duration // at most
 	minMB, maxMB int64         // storage limit, MiB
 }
 
 func profiles() map[Profile]rules {
-	// ydb/core/persqueue/public/schema/validation.cpp, ValidWriteSpeedLimitsKbPerSec and
-	// ValidRetentionLimits; the values are those of the cluster that YDB's own tests of
-	// data streams start, which the documentation of the public cloud repeats.
+	// Source: ydb/core/persqueue/public/schema/validation.cpp, ValidWriteSpeedLimitsKbPerSec and
+	// ValidRetentionLimits. The values come from the cluster in YDB's own data streams tests, and match the
+	// documentation of the public cloud.
 	speeds := []int64{128 << 10, 512 << 10, 1 << 20}
 	retentions := []retentionLimit{
 		{period: 24 * time.Hour},
@@ -77,18 +76,16 @@ func profiles() map[Profile]rules {
 	serverless.serverless = true
 	return map[Profile]rules{
 		ProfileNewest: {},
-		// Both came with 26.1; availability_period with 25.2 and 25.3.
+		// Both features appeared in 26.1; availability_period appeared in 25.2 and 25.3.
 		Profile253: {noContentID: true, noConsumerTypes: true},
-		// Commits of children are held back (partition_actor.cpp, NotCommitedToFinishParents)
-		// by versions after 25.1.
+		// Versions after 25.1 defer commits on children (partition_actor.cpp, NotCommitedToFinishParents).
 		Profile251: old,
 		Profile244: old,
 		// persqueue/pqtablet/quota/read_quoter.cpp GetConsumerReadSpeed with
 		// PartitionReadQuotaIsTwiceWriteQuota.
 		ProfileCloud:      cloud,
 		ProfileServerless: serverless,
-		// schema/common.cpp AddConsumer refuses important consumers where
-		// EnableTopicDiskSubDomainQuota is off.
+		// schema/common.cpp AddConsumer rejects important consumers if EnableTopicDiskSubDomainQuota is off.
 		ProfileStrict: {
 			writeSpeeds: speeds, retentions: retentions, noImportant: true, noAvailability: true, noContentID: true,
 			noConsumerTypes: true, childCommitsEnd: true, readQuotaOfWrite: true,
@@ -107,8 +104,8 @@ func (p Profile) rules() (rules, error) {
 	return rules{}, fmt.Errorf("topicd: profile %q is not one of %s", string(p), strings.Join(names, ", "))
 }
 
-// quotas returns the limits of a new database (ydb/core/tx/schemeshard, TSchemeLimits; for a serverless one
-// Yandex Cloud's page of quotas, whose shards are taken for partitions).
+// quotas returns the limits of a new database (ydb/core/tx/schemeshard, TSchemeLimits). The serverless limits
+// come from Yandex Cloud's quota page, whose "shards" are interpreted as partitions.
 func (r *rules) quotas() Quotas {
 	q := Quotas{Paths: 10_000, Shards: 200_000}
 	if r.serverless {
@@ -118,7 +115,7 @@ func (r *rules) quotas() Quotas {
 	return q
 }
 
-// check holds a configuration against the lists of the profile.
+// check validates a configuration against the profile's allowed values.
 func (r *rules) check(c *topicConfig) error {
 	if r.writeSpeeds != nil && !slices.Contains(r.writeSpeeds, c.WriteSpeed) {
 		return badRequest("write_speed per second in partition must have values from set {%s}, got %d", joined(r.writeSpeeds), c.WriteSpeed)
@@ -150,8 +147,8 @@ func joined(in []int64) string {
 	return strings.Join(out, ",")
 }
 
-// streamingType is the field of a described consumer that says that it is a streaming
-// one, an empty message; the generated code does not have it yet.
+// streamingType returns the encoded field that marks a described consumer as a streaming consumer. The field is
+// an empty message that the generated code does not have yet.
 func streamingType() []byte {
 	const streamingConsumerType = 9
 	return protowire.AppendBytes(protowire.AppendTag(nil, streamingConsumerType, protowire.BytesType), nil)

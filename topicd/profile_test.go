@@ -20,8 +20,8 @@ func TestUnknownProfile(t *testing.T) {
 	}
 }
 
-// What each profile refuses when a topic is created and altered: schema/validation.cpp
-// ValidateConfig for the lists, schema/common.cpp AddConsumer for important consumers.
+// Each profile rejects certain settings in CreateTopic and AlterTopic. Sources: schema/validation.cpp
+// ValidateConfig for the allowed values, schema/common.cpp AddConsumer for important consumers.
 func TestProfileLimits(t *testing.T) {
 	type create = Ydb_Topic.CreateTopicRequest
 	speed := func(n int64) *create {
@@ -80,8 +80,7 @@ func TestProfileLimits(t *testing.T) {
 	}
 }
 
-// What each profile does not know: availability_period (25.3 and later), the type of a
-// consumer and message_deduplication_id (26.1).
+// Older profiles lack availability_period (25.3 and later), consumer types and message_deduplication_id (26.1).
 func TestProfileKnows(t *testing.T) {
 	for profile, knows := range map[Profile]struct{ availability, types, ids bool }{
 		ProfileNewest: {true, true, true},

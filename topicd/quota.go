@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// quota is the write quota of a partition, or the read quota of a consumer of it: a
-// bucket of bytes that fills at the speed up to the burst. A request passes while anything is left and may
-// overdraw, so that one larger than the burst passes too; the next ones wait.
+// quota is the write quota of a partition, or the read quota of one of its consumers. It is a token bucket of
+// bytes. A request passes unless the bucket is overdrawn, and may overdraw it, so a request larger than the
+// burst passes too and the following ones wait.
 type quota struct {
 	mu    sync.Mutex
 	level float64 // bytes; below 0 = overdrawn
@@ -29,7 +29,7 @@ func (q *quota) take(now time.Time, n, speed, burst int64) time.Duration {
 	return wait
 }
 
-// pass takes n bytes if their write need not wait, else nothing.
+// pass takes n bytes and returns true if their write need not wait. Otherwise it takes nothing.
 func (q *quota) pass(now time.Time, n, speed, burst int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -50,8 +50,8 @@ func (q *quota) fill(now time.Time, speed, burst int64) {
 	q.at = now
 }
 
-// takeRead takes n bytes of the consumer's read quota and returns how long its next
-// read must wait; 0 bytes ask without taking.
+// takeRead takes n bytes of the consumer's read quota and returns how long its next read must wait. With n = 0
+// it only returns the wait.
 func (p *partition) takeRead(ps *partSession, n int64) time.Duration {
 	if !p.topic.srv.rules.readQuotaOfWrite {
 		return 0
@@ -65,11 +65,10 @@ func (p *partition) takeRead(ps *partSession, n int64) time.Duration {
 	}
 	p.mu.Unlock()
 	cfg := p.topic.config.Load()
-	return q.take(time.Now(), n, saturated(cfg.WriteSpeed, cfg.WriteSpeed), saturated(cfg.WriteBurst, cfg.WriteBurst))
+	return q.take(time.Now(), n, saturatingAdd(cfg.WriteSpeed, cfg.WriteSpeed), saturatingAdd(cfg.WriteBurst, cfg.WriteBurst))
 }
 
-// throttle holds a request of n bytes until the partition's quota lets it
-// pass, and returns how long that took.
+// throttle delays a request of n bytes until the partition's quota admits it, and returns the delay.
 func (s *writeSession) throttle(ctx context.Context, n int64) (time.Duration, error) {
 	if !s.topic.srv.opts.EnforceQuota {
 		return 0, nil
@@ -79,8 +78,8 @@ func (s *writeSession) throttle(ctx context.Context, n int64) (time.Duration, er
 	if wait <= 0 {
 		return 0, nil
 	}
-	if s.topic.slowed.CompareAndSwap(false, true) {
-		s.topic.srv.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "writes are delayed to the write speed of their partition, as on a cluster",
+	if s.topic.throttleLogged.CompareAndSwap(false, true) {
+		s.topic.srv.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "throttling writes to the partition's write speed, as a YDB cluster does",
 			slog.String("topic", s.topic.entry.path), slog.Int64("partition", int64(s.part.id)), slog.Int64("bytes_per_second", cfg.WriteSpeed))
 	}
 	timer := time.NewTimer(wait)

@@ -9,7 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// Above the write speed acks come later and say why; nothing is refused.
+// Above the write speed, acks are delayed and report the quota wait. Nothing is rejected.
 func TestWriteQuota(t *testing.T) {
 	for _, enforce := range []bool{true, false} {
 		virtual(t, Options{EnforceQuota: enforce}, func(t *testing.T, ts *testServer) {

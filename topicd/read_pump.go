@@ -10,18 +10,17 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// A ReadResponse is bounded whatever credit the client gave, except that a
-// single message always fits. Every client may stop reading, so what all
-// sessions have on the way shares sendBytes; when that is used up, there is only
-// the minimum for each.
+// The size of a ReadResponse is bounded regardless of the client's credit, but a single message always fits. Any
+// client may stop reading, so the responses in flight of all sessions share sendBytes. Once that is used up,
+// each response gets only the minimum.
 const (
-	minResponseBytes = 16 << 10 // what follows 32 KiB takes a buffer of 1 MiB in grpc
+	minResponseBytes = 16 << 10 // above 32 KiB, gRPC uses a buffer of 1 MiB
 	maxResponseBytes = 4 << 20
 	sendBytes        = 64 << 20
 )
 
-// reserve takes the room of a response before it is read: a part of what is free. Many
-// sessions may read at once, and none knows yet how much it will find.
+// reserve reserves a fraction of the free send budget before a response is read. Many sessions may read
+// concurrently, and none knows in advance how much data it will find.
 func (s *Server) reserve() int64 {
 	for {
 		taken := s.sending.Load()
@@ -32,33 +31,31 @@ func (s *Server) reserve() int64 {
 	}
 }
 
-// reserve takes the room of the session's next response.
+// reserve reserves memory for the session's next response.
 func (s *readSession) reserve() int64 {
 	s.reserved = s.srv.reserve()
 	return s.reserved
 }
 
-// unreserve gives back the room of a response that is not sent.
+// unreserve releases the reservation of a response that was not sent.
 func (s *readSession) unreserve() {
 	s.srv.sending.Add(-s.reserved)
 	s.reserved = 0
 }
 
-// sendCounted sends a response of n bytes, for which there is room, and counts it as on
-// the way until the next one of the session has been sent: the transport holds one behind
-// it.
+// sendCounted sends a response of n reserved bytes. It counts them as in flight until the session's next
+// response has been sent, because the transport buffers one response.
 func (s *readSession) sendCounted(m *readFromServer, n int64) error {
 	s.srv.sending.Add(n - s.reserved)
 	s.reserved = 0
 	err := s.send(m)
-	s.srv.sending.Add(-s.onTheWay)
-	s.onTheWay = n
+	s.srv.sending.Add(-s.lastResponseBytes)
+	s.lastResponseBytes = n
 	return err
 }
 
-// pump sends data while the client has credit: one partition per response,
-// the partitions in turn. It stops when the client or the balancer has
-// something to say, to be back soon.
+// pump sends data while the client has credit, one partition per response in round-robin order. Between
+// responses it handles client requests and balancer events.
 func (s *readSession) pump() error {
 	for {
 		s.takeCredit()
@@ -87,13 +84,13 @@ func (s *readSession) pump() error {
 	}
 }
 
-// readOnce sends one response from the partition, or has it wait for a write.
+// readOnce sends one response from the partition, or registers to be woken by the next write.
 func (s *readSession) readOnce(ps *partSession) error {
 	if !ps.started || ps.stopping || ps.dead.Load() || ps.paused() {
-		return nil // every change of this marks it ready again
+		return nil // any change of these conditions marks it ready again
 	}
 	if wait := ps.part.takeRead(ps, 0); wait > 0 {
-		time.AfterFunc(wait, func() { s.markReady(ps) }) // nothing is read before; the session may have ended
+		time.AfterFunc(wait, func() { s.markReady(ps) }) // harmless if the session has ended by then
 		return nil
 	}
 	from := ps.next.Load()
@@ -108,7 +105,7 @@ func (s *readSession) readOnce(ps *partSession) error {
 		if err != nil {
 			return err
 		}
-		if at > from { // else older messages of the blob come along
+		if at > from { // otherwise the older messages of the blob are delivered too
 			ps.next.Store(at)
 			s.markReady(ps)
 			return s.finishEnded(ps)
@@ -148,12 +145,11 @@ func (s *readSession) sendData(ps *partSession, msgs []*store.Message) error {
 	}}, size)
 }
 
-// batches groups neighbours with equal write time, producer, codec and
-// session metadata.
+// batches groups consecutive messages with equal write time, producer, codec and session metadata.
 func batches(msgs []*store.Message) []*Ydb_Topic.StreamReadMessage_ReadResponse_Batch {
 	type messageData = Ydb_Topic.StreamReadMessage_ReadResponse_MessageData
 	var out []*Ydb_Topic.StreamReadMessage_ReadResponse_Batch
-	// One allocation each instead of one per message; they live and die together.
+	// Allocate per response rather than per message; all of them have the same lifetime.
 	bodies := make([]messageData, len(msgs))
 	created := make([]timestamppb.Timestamp, len(msgs))
 	refs := make([]*messageData, len(msgs))
@@ -193,12 +189,12 @@ func sameBatch(a, b *store.Message) bool {
 	return true
 }
 
-// itemSlab makes the metadata of a few neighbours at once. Not of more: a
-// reference to one of the messages keeps the metadata of all of them.
+// itemSlab allocates the metadata of a few consecutive messages at once. Slabs are small because a reference to
+// one message keeps its whole slab alive.
 type itemSlab struct {
 	bodies []Ydb_Topic.MetadataItem
 	refs   []*Ydb_Topic.MetadataItem
-	size   int // of the next slab; they grow
+	size   int // size of the next slab; slabs grow
 }
 
 const slabItems = 32

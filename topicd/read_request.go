@@ -14,7 +14,7 @@ import (
 func (s *readSession) handle(m *readFromClient) error {
 	switch m := m.GetClientMessage().(type) {
 	case *Ydb_Topic.StreamReadMessage_FromClient_ReadRequest:
-		// The receiver passes on only what is not credit.
+		// The receiver has consumed the valid read requests.
 		return badRequest("bytes_size of a read request must be greater than 0, got %d", m.ReadRequest.GetBytesSize())
 	case *Ydb_Topic.StreamReadMessage_FromClient_StartPartitionSessionResponse:
 		return s.onStarted(m.StartPartitionSessionResponse)
@@ -37,13 +37,12 @@ func (s *readSession) handle(m *readFromClient) error {
 	}
 }
 
-// onStarted begins reading at the highest of the committed offset, the offset
-// the client wants and the first one kept. An offset beyond the end waits for the
-// messages to come (YDB, partition_actor.cpp InitStartReading).
+// onStarted starts reading at the highest of the committed offset, the requested offset and the first offset
+// kept. If that is beyond the end, the session waits for messages (YDB, partition_actor.cpp InitStartReading).
 func (s *readSession) onStarted(r *Ydb_Topic.StreamReadMessage_StartPartitionSessionResponse) error {
 	ps := s.parts[r.GetPartitionSessionId()]
 	if ps == nil || ps.dead.Load() {
-		return nil // taken away while the answer was under way
+		return nil // revoked while the response was in flight
 	}
 	if ps.started {
 		return badRequest("double partition locking of partition %d", ps.part.id)
@@ -78,7 +77,7 @@ func (s *readSession) onStarted(r *Ydb_Topic.StreamReadMessage_StartPartitionSes
 	return s.finishEnded(ps)
 }
 
-// onReleased takes the client's word that it has let go of a partition.
+// onReleased handles the client's confirmation that it has released a partition.
 func (s *readSession) onReleased(r *Ydb_Topic.StreamReadMessage_StopPartitionSessionResponse) error {
 	ps := s.parts[r.GetPartitionSessionId()]
 	if ps == nil || ps.dead.Load() || ps.leaving {
@@ -87,8 +86,7 @@ func (s *readSession) onReleased(r *Ydb_Topic.StreamReadMessage_StopPartitionSes
 	if !ps.stopping {
 		return badRequest("graceful release of partition that is not requested for release is forbidden, partition session %d", ps.id)
 	}
-	// The next reader starts from the committed offset, so what this one has
-	// committed must be in it first.
+	// The next reader starts at the committed offset, so this reader's commits must be stored first.
 	ps.leaving = true
 	if ps.committing == ps.committed {
 		s.release(ps)
@@ -126,9 +124,9 @@ func (s *readSession) onCommit(r *Ydb_Topic.StreamReadMessage_CommitOffsetReques
 	return nil
 }
 
-// commitNext sends the contiguous prefix to the store, one commit at a time:
-// what comes meanwhile goes with the next one. Commits of a partition wait
-// until those of its parent have come to the end.
+// commitNext submits the contiguous prefix of the committed ranges to the store. One commit is in flight at a
+// time, and ranges that arrive meanwhile go into the next one. Commits on a partition wait until its parents are
+// committed to their ends.
 func (s *readSession) commitNext(ps *partSession) error {
 	if ps.committing != ps.committed || ps.wanted <= ps.committed {
 		return nil
@@ -138,7 +136,7 @@ func (s *readSession) commitNext(ps *partSession) error {
 		if s.srv.rules.childCommitsEnd {
 			return statusf(Ydb.StatusIds_UNAVAILABLE, "partition %d has parents that are not committed to their ends", ps.part.id)
 		}
-		return nil // eventParentEnded comes back to it
+		return nil // retried on eventParentEnded
 	}
 	ps.committing = ps.wanted
 	return s.srv.store.Submit(s.stream.Context(), &sessionCommit{ps: ps, offset: ps.wanted, ancestors: skipped})
@@ -154,7 +152,7 @@ func (s *readSession) onCommitted(ps *partSession, offset int64, err error) erro
 		return nil
 	}
 	if ps.leaving {
-		// The client has forgotten the partition session and wants no answer.
+		// The client has released the partition session and expects no response.
 		if err := s.commitNext(ps); err != nil {
 			return err
 		}
@@ -198,8 +196,8 @@ func (s *readSession) onStatus(r *Ydb_Topic.StreamReadMessage_PartitionSessionSt
 	}})
 }
 
-// committedTo follows up a commit: the end of a partition that was split frees
-// its children from the session that has them, and their commits.
+// committedTo runs after a commit. Once a split partition is committed to its end, its children may move to
+// other sessions, and their deferred commits proceed.
 func (p *partition) committedTo(consumer string) {
 	if !p.ended(consumer) {
 		return
@@ -211,9 +209,8 @@ func (p *partition) committedTo(consumer string) {
 	}
 }
 
-// sessionCommit commits an offset for the session that held the partition
-// when the client asked. It counts also if the session has ended since, but not
-// if the offset was set from outside.
+// sessionCommit commits an offset for the session that held the partition at the time of the request. It applies
+// even if the session has ended since, but not if the offset was set outside the session.
 type sessionCommit struct {
 	ps     *partSession
 	offset int64
@@ -244,7 +241,7 @@ func (o *sessionCommit) applyOwn(b *store.Batch, p *partition, consumer string) 
 		return
 	}
 	if at := p.commits[consumer]; o.offset <= at {
-		// A CommitOffset call of the same session was ahead.
+		// A CommitOffset call of the same session has already committed further.
 		o.offset = at
 		return
 	}

@@ -25,11 +25,11 @@ type readStream interface {
 	Context() context.Context
 }
 
-// readSettings is what a session said about one topic.
+// readSettings holds a session's settings for one topic.
 type readSettings struct {
-	path     string // as the client wrote it: it finds its topic by it
-	fromMs   int64  // skip what was written before; Unix milliseconds
-	maxLagMs int64  // skip what is older; 0 = off
+	path     string // as the client wrote it, because the client identifies its topic by it
+	fromMs   int64  // skip messages written earlier; Unix milliseconds
+	maxLagMs int64  // skip older messages; 0 = off
 }
 
 // readSession is one StreamRead call after its init request. One goroutine,
@@ -40,32 +40,32 @@ type readSession struct {
 	consumer    string // "" = reading without a consumer
 	name        string // reader_name, free text of the client
 	maxInflight int64  // bytes of one partition sent and not committed; 0 = no limit
-	aware       bool   // the client knows of splits
+	splitAware  bool   // the client supports auto-partitioning
 
 	nextPartSession atomic.Int64
 	ending          chan struct{} // closed by end
 	wake            chan struct{} // holds a token when there are events or ready partitions
 	requests        chan *readFromClient
 
-	// The handler's own.
-	stream   readStream
-	parts    map[int64]*partSession
-	direct   []*partSession // all of a session without a consumer
-	budget   int64          // bytes the client still takes
-	onTheWay int64          // bytes of the last response
-	reserved int64          // bytes that the next response may have
-	msgs     []*store.Message
+	// Only the handler uses these.
+	stream            readStream
+	parts             map[int64]*partSession
+	direct            []*partSession // all partitions of a session without a consumer
+	budget            int64          // remaining credit, bytes
+	lastResponseBytes int64          // size of the last response, which counts as in flight
+	reserved          int64          // bytes reserved for the next response
+	msgs              []*store.Message
 
 	mu     sync.Mutex
 	endErr error
 	ended  bool
 	events []readEvent
-	credit int64 // bytes the client has allowed since the handler looked
+	credit int64 // bytes that the client has granted since the last takeCredit
 	ready  []*partSession
 }
 
-// readEvent is something the balancer or the store has to tell a session. The
-// list is bounded by the partitions and the requests under way.
+// readEvent is a notification to a session from the balancer or the store. The number of queued events is
+// bounded by the partitions and the requests in flight.
 type readEvent struct {
 	kind   eventKind
 	ps     *partSession
@@ -76,12 +76,12 @@ type readEvent struct {
 type eventKind int
 
 const (
-	eventStart       eventKind = iota // the partition is ours
-	eventRelease                      // give it back gracefully
-	eventStop                         // it has been taken away
+	eventStart       eventKind = iota // the partition was assigned to the session
+	eventRelease                      // release the partition gracefully
+	eventStop                         // the partition was revoked
 	eventCommitted                    // an offset is durable
 	eventEnded                        // the partition was split: nothing will be added to it
-	eventParentEnded                  // what the partition came from is committed to its end
+	eventParentEnded                  // the partition's parent is committed to its end
 )
 
 func newReadSession(s *Server, consumer string) *readSession {
@@ -92,8 +92,7 @@ func newReadSession(s *Server, consumer string) *readSession {
 	}
 }
 
-// end makes the session finish with err; nil = without an error message. The
-// first call counts.
+// end ends the session with err, or without a status if err is nil. Only the first call has an effect.
 func (s *readSession) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,7 +117,7 @@ func (s *readSession) post(ev readEvent) {
 	s.signal()
 }
 
-// markReady puts the partition into the line of those to read from.
+// markReady queues the partition for reading.
 func (s *readSession) markReady(ps *partSession) {
 	s.mu.Lock()
 	queued := ps.queued
@@ -134,21 +133,21 @@ func (s *readSession) markReady(ps *partSession) {
 
 func (s *readSession) giveCredit(n int64) {
 	s.mu.Lock()
-	s.credit = saturated(s.credit, n)
+	s.credit = saturatingAdd(s.credit, n)
 	s.mu.Unlock()
 	s.signal()
 }
 
-// takeCredit adds to the budget what the client has allowed meanwhile.
+// takeCredit adds the newly granted credit to the budget.
 func (s *readSession) takeCredit() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.budget = saturated(s.budget, s.credit)
+	s.budget = saturatingAdd(s.budget, s.credit)
 	s.credit = 0
 }
 
-// saturated is a+b, at most the largest number; b is not negative.
-func saturated(a, b int64) int64 {
+// saturatingAdd returns a+b, capped at math.MaxInt64. b must not be negative.
+func saturatingAdd(a, b int64) int64 {
 	if a > math.MaxInt64-b {
 		return math.MaxInt64
 	}
@@ -173,12 +172,12 @@ func (s *readSession) receive(stream readStream) {
 	for {
 		m, err := stream.Recv()
 		if err != nil {
-			// The end of the client's half ends a read session too.
+			// A half-close by the client also ends a read session.
 			s.end(nil)
 			return
 		}
-		// Credit does not wait for the handler: that may be in a send, to a client
-		// that reads only when it has given the credit back.
+		// Credit bypasses the handler, which may be blocked in a send to a client that reads only after it has
+		// sent its credit.
 		if n := m.GetReadRequest().GetBytesSize(); n > 0 {
 			s.giveCredit(n)
 			continue
@@ -214,7 +213,7 @@ func (s *readSession) run() error {
 	}
 }
 
-// send sends a message; a client that has gone ends the session silently.
+// send sends a message. If the client has disconnected, the session ends without a status.
 func (s *readSession) send(m *readFromServer) error {
 	m.Status = Ydb.StatusIds_SUCCESS
 	if err := s.stream.Send(m); err != nil {
@@ -274,10 +273,10 @@ func (s *readSession) handleEvent(ev readEvent) error {
 	}
 }
 
-// finishEnded tells the client that a partition which was split has no more
-// messages for it, once it has got them all. It takes no credit.
+// finishEnded sends EndPartitionSession once the client has received all messages of a split partition. It needs
+// no credit.
 func (s *readSession) finishEnded(ps *partSession) error {
-	if ps.finished || !s.aware || !ps.started || ps.stopping || ps.dead.Load() {
+	if ps.finished || !s.splitAware || !ps.started || ps.stopping || ps.dead.Load() {
 		return nil
 	}
 	c := ps.part.config()

@@ -96,7 +96,7 @@ func TestReadHandshakeCreditCommit(t *testing.T) {
 	if n := len(first.GetPartitionData()[0].GetBatches()[0].GetMessageData()); n != 1 {
 		t.Fatalf("one byte of credit brought %d messages", n)
 	}
-	// The budget is below zero now: the next answer is to the commit.
+	// The budget is now below zero, so the next response is that of the commit.
 	r.commit(id, 0, 1)
 	if got := r.recvCommitted(); got != 1 {
 		t.Errorf("committed %d", got)
@@ -279,8 +279,8 @@ func TestBalance(t *testing.T) {
 	a.wantEnd(Ydb.StatusIds_BAD_REQUEST, "not requested")
 }
 
-// What a reader commits before it lets go of a partition is where the next
-// reader starts, and a commit sent just before the stream ends counts.
+// The next reader starts at the offset that a reader committed before it released the partition. A commit sent
+// just before the stream ends is applied.
 func TestCommitBeforeLettingGo(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 2, "c")
@@ -306,7 +306,7 @@ func TestCommitBeforeLettingGo(t *testing.T) {
 	if err := b.stream.CloseSend(); err != nil {
 		t.Fatal(err)
 	}
-	for { // the stream ends after whatever was on the way
+	for { // the stream ends after the messages in flight
 		if _, err := b.stream.Recv(); err != nil {
 			break
 		}

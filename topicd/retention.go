@@ -10,14 +10,13 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// markEvery is the distance of size marks, bytes, and so the precision of
-// retention by size.
+// markEvery is the distance between size marks in bytes, and thus the precision of size-based retention.
 const markEvery = 1 << 20
 
 // maxRetentionMB is the largest amount whose bytes an int64 holds. Larger ones keep everything.
 const maxRetentionMB = math.MaxInt64 >> 20
 
-// retain removes old messages now and then, until the server closes.
+// retain applies retention periodically until the server closes.
 func (s *Server) retain() {
 	ticker := time.NewTicker(s.opts.RetentionEvery)
 	defer ticker.Stop()
@@ -32,12 +31,12 @@ func (s *Server) retain() {
 	}
 }
 
-// retainTogether is how many partitions are cut together. Pebble sorts all range deletions of its memtable again
-// at the first read after each new one, so reads and deletions must not alternate.
-const retainTogether = 256
+// retentionBatch is how many partitions are truncated together. Pebble sorts all range deletions of its memtable
+// again at the first read after each new one, so reads and deletions must not alternate.
+const retentionBatch = 256
 
-// removeOld removes from every partition what is older than the retention period or, with a storage
-// limit, more than that, except what consumers have a right to.
+// removeOld removes from every partition the messages that exceed the storage limit or, if there is none, the
+// retention period. It keeps those that important consumers or availability periods protect.
 func (s *Server) removeOld() {
 	var ops []*retainOp
 	apply := func() {
@@ -57,7 +56,7 @@ func (s *Server) removeOld() {
 			} else if op != nil {
 				ops = append(ops, op)
 			}
-			if len(ops) == retainTogether {
+			if len(ops) == retentionBatch {
 				apply()
 			}
 		}
@@ -102,11 +101,11 @@ func (p *partition) cutAt(offset int64) (*retainOp, error) {
 	return &retainOp{p: p, start: offset, dropped: dropped, firstMs: firstMs, done: make(chan error, 1)}, nil
 }
 
-// cut is the offset below which everything goes, 0 when nothing does.
+// cut returns the offset below which messages are removed, or 0 if none are.
 func (p *partition) cut(now time.Time) (int64, error) {
 	cfg := p.topic.config.Load()
 	start, end := p.bounds()
-	last := end - 1 // stays, as the blob that is written to does on a cluster
+	last := end - 1 // kept, like the blob being written on a YDB cluster
 	if p.topic.srv.opts.EmptyPartitions {
 		last = end
 	}
@@ -150,8 +149,8 @@ func (p *partition) cut(now time.Time) (int64, error) {
 	return cut, nil
 }
 
-// blobStart is the first offset of the blob that an offset lies in. Blobs are the runs
-// of marks, counted from the first message kept, that hold at most BlobBytes.
+// blobStart returns the first offset of the blob that contains an offset. A blob is a run of marks that holds at
+// most BlobBytes. Blobs are counted from the first message kept.
 func (p *partition) blobStart(offset int64) (int64, error) {
 	size := p.topic.srv.opts.BlobBytes
 	if size < markEvery {
@@ -162,14 +161,14 @@ func (p *partition) blobStart(offset int64) (int64, error) {
 	p.mu.Unlock()
 	last := blob
 	err := p.topic.srv.store.Marks(p.topic.id, p.id, blob.Offset, end+1, func(m store.Mark) bool {
-		if m.Bytes-blob.Bytes > size { // the last mark was as far as it could go
+		if m.Bytes-blob.Bytes > size { // the blob ended at the previous mark
 			blob = last
 		}
 		if m.Offset > offset {
 			return false
 		}
 		if m.Bytes-blob.Bytes >= size {
-			blob = m // full, or one write that is larger
+			blob = m // the blob is full, or is a single larger write
 		}
 		last = m
 		return true
@@ -239,8 +238,8 @@ func (p *partition) writtenAt(offset int64) (int64, error) {
 	return msgs[0].WrittenMs, nil
 }
 
-// bytesBefore is how many bytes of data the partition ever had before the
-// offset: a mark tells most of it, the messages behind that the rest.
+// bytesBefore returns the bytes of data ever written to the partition before the offset. It starts at the
+// nearest mark and adds the messages after it.
 func (p *partition) bytesBefore(offset int64) (int64, error) {
 	p.mu.Lock()
 	from, bytes := p.start, p.dropped

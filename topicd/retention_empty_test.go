@@ -82,7 +82,7 @@ func TestEmptiedParentEnds(t *testing.T) {
 	}
 }
 
-// Small topics share their tables with messages that stay. Their space comes back without further writes.
+// Small topics share their tables with retained messages. Their space is reclaimed without further writes.
 func TestSmallTopicsFreeTheDisk(t *testing.T) {
 	fs := vfs.NewMem()
 	tableBytes := func() (total int64) {

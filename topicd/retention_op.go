@@ -38,8 +38,7 @@ func (o *retainOp) Apply(b *store.Batch) {
 	b.PutState(p.topic.id, p.id, p.next)
 }
 
-// needed reports whether an important consumer has gone back below the offset
-// since that was chosen.
+// needed reports whether an important consumer has rewound below the offset since the offset was chosen.
 func (p *partition) needed(offset int64) bool {
 	return slices.ContainsFunc(p.topic.config.Load().Consumers, func(c consumerConfig) bool {
 		return c.Important && p.committed(c.Name) < offset

@@ -17,8 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// virtual runs a test against a server inside a bubble: time passes when
-// everybody waits.
+// virtual runs a test against a server in a synctest bubble, where time passes when all goroutines are blocked.
 func virtual(t *testing.T, o Options, f func(t *testing.T, ts *testServer)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -45,7 +44,7 @@ func virtual(t *testing.T, o Options, f func(t *testing.T, ts *testServer)) {
 // pass lets virtual time pass.
 func pass(d time.Duration) { <-time.After(d) }
 
-// createRetained makes a topic that keeps messages for an hour.
+// createRetained creates a topic that keeps messages for an hour.
 func (ts *testServer) createRetained(t *testing.T, retentionMB int64, consumers ...*Ydb_Topic.Consumer) {
 	t.Helper()
 	res, err := ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
@@ -86,8 +85,8 @@ func TestRetentionByTime(t *testing.T) {
 		}
 		r := ts.mustReader(t, "t", "c")
 		st := r.recvStart()
-		// The consumer's offset stays where it was (a cluster's answer: committed 0, start
-		// 29), and the first commit must cover what is gone.
+		// The consumer's offset does not move (a YDB cluster reports committed 0, start 29), and the first
+		// commit must cover the removed messages.
 		if st.GetCommittedOffset() != 0 || st.GetPartitionOffsets().GetStart() != 3 {
 			t.Errorf("start request %v", st)
 		}
@@ -127,8 +126,8 @@ func TestRetentionIsDurable(t *testing.T) {
 	}
 }
 
-// An important consumer holds what it has not committed, for ever; one with an
-// availability period that long; others nothing.
+// Uncommitted messages are kept forever for an important consumer, and for the availability period for a
+// consumer that has one. They are not kept for other consumers.
 func TestRetentionHolds(t *testing.T) {
 	for _, tc := range []struct {
 		name      string
@@ -210,8 +209,8 @@ func TestRetentionByBlobs(t *testing.T) {
 	})
 }
 
-// read_from is found by blobs: messages that are older come along, and nothing comes when
-// nothing is newer (pqtablet/partition GetReadOffset).
+// read_from works on blobs: older messages of the blob are delivered too, and nothing is delivered if no message
+// is newer (pqtablet/partition GetReadOffset).
 func TestReadFromByBlobs(t *testing.T) {
 	virtual(t, Options{}, func(t *testing.T, ts *testServer) {
 		ts.createTopic(t, "t", 1, "c")
@@ -238,8 +237,7 @@ func TestReadFromByBlobs(t *testing.T) {
 	})
 }
 
-// A read_from beyond all times that can be is later than every message, and one before them
-// earlier, whatever number it is.
+// A read_from above the valid range of timestamps is later than every message, and one below it is earlier.
 func TestReadFromSaturates(t *testing.T) {
 	for seconds, passes := range map[int64]bool{
 		math.MinInt64: true, -1: true, 1: true,

@@ -16,8 +16,8 @@ import (
 // Errors: BAD_REQUEST (validate.go), SCHEME_ERROR for a missing topic,
 // NOT_FOUND for a missing consumer, ALREADY_EXISTS for a consumer added twice,
 // PRECONDITION_FAILED beyond the limits of the server (usage.go).
-// A topic that may split gets no partitions from a larger minimum; one that
-// begins to gets key bounds on those it has.
+// A larger minimum adds no partitions to an auto-partitioned topic. Enabling auto-partitioning gives key bounds
+// to the existing partitions.
 func (s *Server) AlterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) (*Ydb_Topic.AlterTopicResponse, error) {
 	err := s.unary(ctx, "AlterTopic", func(ctx context.Context) error { return s.alterTopic(ctx, req) })
 	return &Ydb_Topic.AlterTopicResponse{Operation: operation(&Ydb_Topic.AlterTopicResult{}, err)}, nil

@@ -11,16 +11,15 @@ import (
 
 // CommitOffset sets the offset of a consumer on one partition.
 //
-// Without a read session it may go back, and the session that reads the partition
-// is interrupted and starts again from the new offset. With the id of a read
-// session it is a compare-and-set: only the session that has the partition may
-// commit, and never backwards.
+// Without a read session ID, the offset may move backwards, and the session that reads the partition is
+// interrupted and restarts at the new offset. With a read session ID, only the session that holds the partition
+// may commit, and only forwards.
 //
-// Errors: BAD_REQUEST for offsets outside of what is kept, SCHEME_ERROR for a
-// missing topic, consumer or partition, SESSION_EXPIRED for another session.
+// The ancestors of the partition are committed to their ends too. Rewinding a split partition resets the offsets
+// of its descendants.
 //
-// After splits the partitions that this one came from are committed to their
-// ends as well; going back on a split one makes its descendants unread again.
+// Errors: BAD_REQUEST for an offset outside the retained range; SCHEME_ERROR for a missing topic, consumer or
+// partition; SESSION_EXPIRED if another session holds the partition.
 func (s *Server) CommitOffset(ctx context.Context, req *Ydb_Topic.CommitOffsetRequest) (*Ydb_Topic.CommitOffsetResponse, error) {
 	err := s.unary(ctx, "CommitOffset", func(ctx context.Context) error { return s.commitOffset(ctx, req) })
 	return &Ydb_Topic.CommitOffsetResponse{Operation: operation(&Ydb_Topic.CommitOffsetResult{}, err)}, nil
@@ -58,9 +57,8 @@ func (s *Server) commitOffset(ctx context.Context, req *Ydb_Topic.CommitOffsetRe
 	return nil
 }
 
-// setCommit checks and stores an offset, and what follows for the partitions
-// that this one came from (committed to the end) or was split into (when it is
-// to be read again, so are they). It returns all that it changed and runs in the
+// setCommit validates and stores an offset. It also commits the ancestors to their ends, and resets the
+// descendants of a partition that is rewound. It returns the partitions that it changed, and runs in the
 // committer.
 func (p *partition) setCommit(b *store.Batch, req *Ydb_Topic.CommitOffsetRequest) ([]*partition, error) {
 	if p.topic.gone.Load() {
@@ -70,23 +68,23 @@ func (p *partition) setCommit(b *store.Batch, req *Ydb_Topic.CommitOffsetRequest
 	if err != nil || !changed {
 		return nil, err
 	}
-	consumer, byHand := req.GetConsumer(), req.GetReadSessionId() == ""
+	consumer, external := req.GetConsumer(), req.GetReadSessionId() == ""
 	moved := []*partition{p}
 	cfg := p.topic.config.Load()
 	for ids := cfg.Partitions[p.id].Parents; len(ids) > 0; ids = cfg.Partitions[ids[0]].Parents {
 		parent := cfg.parts[ids[0]]
 		if !parent.ended(consumer) {
-			parent.moveCommit(b, consumer, byHand, func() int64 { return parent.end })
+			parent.moveCommit(b, consumer, external, func() int64 { return parent.end })
 			moved = append(moved, parent)
 		}
 	}
-	if !byHand || p.ended(consumer) {
+	if !external || p.ended(consumer) {
 		return moved, nil
 	}
 	for _, id := range cfg.descendants(p.id) {
 		child := cfg.parts[id]
 		if child.committed(consumer) > 0 {
-			child.moveCommit(b, consumer, byHand, func() int64 { return 0 })
+			child.moveCommit(b, consumer, external, func() int64 { return 0 })
 			moved = append(moved, child)
 		}
 	}
@@ -105,7 +103,7 @@ func (p *partition) moveCommit(b *store.Batch, consumer string, interrupt bool, 
 	b.PutCommit(p.topic.id, p.id, consumer, offset)
 }
 
-// setOwnCommit is setCommit for the partition named; false = nothing to do.
+// setOwnCommit is the part of setCommit for the named partition. It returns false if there is nothing to change.
 func (p *partition) setOwnCommit(b *store.Batch, req *Ydb_Topic.CommitOffsetRequest) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,12 +9,11 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// CreateTopic makes a topic, and the directories above it that do not exist. With ChangefeedAttribute
-// it creates a changefeed.
+// CreateTopic creates a topic and the missing directories above it. With ChangefeedAttribute it creates a
+// changefeed.
 //
-// Errors: BAD_REQUEST (validate.go), SCHEME_ERROR for a topic in the place of a
-// directory or a directory of that name and for one that is too deep, ALREADY_EXISTS, PRECONDITION_FAILED
-// for a metering mode and beyond the limits of the server (usage.go).
+// Errors: BAD_REQUEST (validate.go); SCHEME_ERROR if another kind of entry is in the way or the path is too
+// deep; ALREADY_EXISTS; PRECONDITION_FAILED for a metering mode and beyond the limits of the server (usage.go).
 func (s *Server) CreateTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (*Ydb_Topic.CreateTopicResponse, error) {
 	err := s.unary(ctx, "CreateTopic", func(ctx context.Context) error { return s.createTopic(ctx, req) })
 	return &Ydb_Topic.CreateTopicResponse{Operation: operation(&Ydb_Topic.CreateTopicResult{}, err)}, nil
@@ -62,7 +61,7 @@ func (s *Server) createTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequ
 	}); err != nil {
 		return err
 	}
-	above.show(s.tree)
+	above.publish(s.tree)
 	e.topic = newTopic(s, e, cfg)
 	s.tree.put(e, e.usage(cfg, value))
 	return nil

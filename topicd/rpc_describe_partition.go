@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// DescribePartition tells of one partition what DescribeTopic tells of all.
+// DescribePartition returns the information of DescribeTopic for a single partition.
 //
 // Errors: SCHEME_ERROR when there is no such topic or partition.
 func (s *Server) DescribePartition(ctx context.Context, req *Ydb_Topic.DescribePartitionRequest) (*Ydb_Topic.DescribePartitionResponse, error) {
@@ -34,8 +34,8 @@ func (s *Server) DescribePartition(ctx context.Context, req *Ydb_Topic.DescribeP
 
 const describePartitionMethod = "/Ydb.Topic.V1.TopicService/DescribePartition"
 
-// topicService is the service as newer protocols have it: the generated code
-// knows the messages of DescribePartition but not the call.
+// topicService returns the Topic service with DescribePartition added. The generated code has its messages but
+// not the method.
 func topicService() *grpc.ServiceDesc {
 	desc := Ydb_Topic_V1.TopicService_ServiceDesc
 	desc.Methods = append(slices.Clone(desc.Methods), unaryMethod(describePartitionMethod, (*Server).DescribePartition))

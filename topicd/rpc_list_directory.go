@@ -38,7 +38,7 @@ func (s *Server) ListDirectory(ctx context.Context, req *Ydb_Scheme.ListDirector
 	return &Ydb_Scheme.ListDirectoryResponse{Operation: operation(result, err)}, nil
 }
 
-// isAbove reports whether a path is a directory that holds the database.
+// isAbove reports whether a path is the parent directory of the database.
 func isAbove(path, database string) bool {
 	parent := parentOf(database)
 	return path == "/" && parent == "" || path != "" && path == parent

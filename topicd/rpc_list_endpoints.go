@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// ListEndpoints names the one endpoint there is: Options.Advertise, else the
-// host the caller asked for with the port its call came in on.
+// ListEndpoints returns the only endpoint: Options.Advertise, or else the host that the caller requested with
+// the port that the call arrived on.
 //
 // Errors: NOT_FOUND for another database.
 func (s *Server) ListEndpoints(ctx context.Context, req *Ydb_Discovery.ListEndpointsRequest) (*Ydb_Discovery.ListEndpointsResponse, error) {

@@ -7,21 +7,21 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Auth"
 )
 
-// Login gives the static user of the options a token for 12 hours.
+// Login issues a token to the static user. It is valid for Options.TokenLifetime.
 //
-// Errors: UNAUTHORIZED for another user or password, and without a static user;
-// OVERLOADED for an address that has sent too many wrong passwords, whatever this one is.
+// Errors: UNAUTHORIZED for a wrong user or password, or if no user is configured; OVERLOADED if the address has
+// too many failed logins, even if this password is right.
 func (s *Server) Login(ctx context.Context, req *Ydb_Auth.LoginRequest) (*Ydb_Auth.LoginResponse, error) {
 	result := new(Ydb_Auth.LoginResult)
 	err := s.unary(ctx, "Login", func(context.Context) error {
-		place, ok := s.tokens.attempts.take(remoteAddress(ctx), s.tokens.now())
+		bucket, ok := s.tokens.attempts.take(remoteAddress(ctx), s.tokens.now())
 		if !ok {
-			return statusf(Ydb.StatusIds_OVERLOADED, "Too many wrong passwords from this address: try again in a second")
+			return statusf(Ydb.StatusIds_OVERLOADED, "Too many failed logins from this address; retry in one second")
 		}
 		if !s.tokens.correct(req.GetUser(), req.GetPassword()) {
 			return statusf(Ydb.StatusIds_UNAUTHORIZED, "Invalid user or password")
 		}
-		s.tokens.attempts.forgive(place)
+		s.tokens.attempts.refund(bucket)
 		token, err := s.tokens.issue(s.tokens.now())
 		result.Token = token
 		return err

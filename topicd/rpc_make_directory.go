@@ -9,11 +9,11 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// MakeDirectory makes a directory and those above it; one that exists is fine.
+// MakeDirectory creates a directory and its missing parents. It succeeds if the directory exists.
 //
-// Errors: BAD_REQUEST for the database itself and all that is not below it (YDB,
-// core/base/path.cpp TrySplitPathByDb); SCHEME_ERROR when a topic is in the way or a
-// name is not allowed or the path too deep; PRECONDITION_FAILED beyond the limits of the server (usage.go).
+// Errors: BAD_REQUEST for the database itself and any path outside it (YDB, core/base/path.cpp
+// TrySplitPathByDb); SCHEME_ERROR if a topic is in the way, a name is invalid or the path is too deep;
+// PRECONDITION_FAILED beyond the limits of the server (usage.go).
 func (s *Server) MakeDirectory(ctx context.Context, req *Ydb_Scheme.MakeDirectoryRequest) (*Ydb_Scheme.MakeDirectoryResponse, error) {
 	err := s.unary(ctx, "MakeDirectory", func(ctx context.Context) error { return s.makeDirectory(ctx, req.GetPath()) })
 	return &Ydb_Scheme.MakeDirectoryResponse{Operation: operation(nil, err)}, nil
@@ -47,7 +47,7 @@ func (s *Server) makeDirectory(ctx context.Context, path string) error {
 	if err := s.commit(ctx, s.roomBelow(full), func(b *store.Batch) error { fresh.put(b); return nil }); err != nil {
 		return err
 	}
-	fresh.show(s.tree)
+	fresh.publish(s.tree)
 	return nil
 }
 
@@ -57,8 +57,7 @@ type newDirectories struct {
 	values  [][]byte
 }
 
-// missingDirectories makes entries for the directories down to path that do
-// not exist. The caller holds the tree's gate.
+// missingDirectories creates entries for the missing directories down to path. The caller holds the tree's gate.
 func (s *Server) missingDirectories(path string) (newDirectories, error) {
 	var fresh newDirectories
 	at := s.opts.Database
@@ -96,7 +95,7 @@ func (d *newDirectories) put(b *store.Batch) {
 	}
 }
 
-func (d *newDirectories) show(t *tree) {
+func (d *newDirectories) publish(t *tree) {
 	for i, e := range d.entries {
 		t.put(e, e.usage(nil, d.values[i]))
 	}

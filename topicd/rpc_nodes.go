@@ -56,7 +56,7 @@ func (s *Server) createNode(ctx context.Context, req *Ydb_Coordination.CreateNod
 	if err := s.commit(ctx, e.node.room, func(b *store.Batch) error { fresh.put(b); return nil }); err != nil {
 		return err
 	}
-	fresh.show(s.tree)
+	fresh.publish(s.tree)
 	return nil
 }
 

@@ -9,14 +9,13 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// StreamRead serves one read session, for a consumer or without one (then the
-// partitions must be named).
+// StreamRead serves one read session. A session without a consumer must name its partitions.
 //
-// The client gets a partition by StartPartitionSessionRequest and no data of
-// it before its answer. Data is sent within the client's byte credit. Commits
-// are ranges; the contiguous prefix is stored and answered.
+// The server assigns a partition with StartPartitionSessionRequest, and sends none of its data before the client
+// confirms. Data is sent within the client's byte credit. Commits are ranges, of which the contiguous prefix is
+// stored and acknowledged.
 //
-// Not served: direct_read.
+// direct_read is not supported.
 func (s *Server) StreamRead(stream Ydb_Topic_V1.TopicService_StreamReadServer) error {
 	return s.stream(stream.Context(), "StreamRead", func(ctx context.Context) error {
 		return s.serveRead(ctx, stream)
@@ -25,7 +24,7 @@ func (s *Server) StreamRead(stream Ydb_Topic_V1.TopicService_StreamReadServer) e
 	})
 }
 
-// readTarget is one topic of an init request, checked.
+// readTarget is one validated topic of an init request.
 type readTarget struct {
 	topic      *topic
 	partitions []uint32
@@ -50,7 +49,7 @@ func (s *Server) serveRead(ctx context.Context, stream readStream) error {
 	}
 	session := newReadSession(s, init.GetConsumer())
 	session.stream, session.name = stream, init.GetReaderName()
-	session.aware = init.GetAutoPartitioningSupport()
+	session.splitAware = init.GetAutoPartitioningSupport()
 	session.maxInflight = int64(min(init.GetPartitionMaxInFlightBytes(), math.MaxInt64))
 	for _, t := range targets {
 		if !t.topic.join(session) {
@@ -61,7 +60,7 @@ func (s *Server) serveRead(ctx context.Context, stream readStream) error {
 	if s.closing() {
 		return errShutdown()
 	}
-	defer func() { s.sending.Add(-session.onTheWay) }()
+	defer func() { s.sending.Add(-session.lastResponseBytes) }()
 	s.metrics.sessions.WithLabelValues("read").Inc()
 	defer s.metrics.sessions.WithLabelValues("read").Dec()
 	if err := session.send(&readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_InitResponse{
@@ -84,11 +83,11 @@ func (s *Server) serveRead(ctx context.Context, stream readStream) error {
 	stop := context.AfterFunc(ctx, func() { session.end(nil) })
 	defer stop()
 	err = session.run()
-	session.end(nil) // the receiver may wait to hand over a message
+	session.end(nil) // unblocks the receiver
 	return err
 }
 
-// takeAll starts the named partitions without a consumer: nothing is shared.
+// takeAll starts the named partitions of a session without a consumer. They are not balanced.
 func (s *readSession) takeAll(t readTarget, m *member) {
 	for _, id := range t.partitions {
 		ps := newPartSession(s, t.topic.partition(int64(id)), nil, m)
@@ -144,7 +143,7 @@ func (s *Server) readTargets(ctx context.Context, init *Ydb_Topic.StreamReadMess
 			return nil, badRequest("no read rule provided for consumer '%s' in topic '%s' in current cluster ''", consumer, set.GetPath())
 		}
 		if seen[t] {
-			return nil, badRequest("topic %q is twice in init request", set.GetPath())
+			return nil, badRequest("topic %q occurs twice in the init request", set.GetPath())
 		}
 		seen[t] = true
 		target := readTarget{topic: t, settings: readSettings{path: set.GetPath()}}

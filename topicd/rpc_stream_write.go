@@ -11,15 +11,15 @@ import (
 
 // StreamWrite serves one write session.
 //
-// Init forms: producer_id alone or with an equal message_group_id (partition
-// by MD5, remembered); producer_id with partition_id or
-// partition_with_generation; no producer_id (no deduplication), optionally with
-// a partition. One WriteResponse per WriteRequest, after the sync.
+// The init request may have a producer_id alone or with an equal message_group_id; the partition is then chosen
+// by the ID's MD5 hash and stored. It may have a producer_id with partition_id or partition_with_generation. It
+// may also have no producer_id, optionally with a partition, which disables deduplication. Each WriteRequest
+// gets one WriteResponse after the sync.
 //
-// Limits: 1,000,000 bytes in flight per session and 30 MB per partition delay
-// the reading of the stream; 4096 bytes and 1000 items of metadata per message, and per
-// session; 125,829,120 bytes of data per message; 2048 bytes of producer id; 128 MiB per request,
-// session metadata and producer id counted for each message.
+// The server stops reading the stream at 1,000,000 bytes in flight per session or 30 MB per partition. Metadata
+// is limited to 4096 bytes and 1000 items per message and per session, the data of a message to 125,829,120
+// bytes, and a producer ID to 2048 bytes. A request is limited to 128 MiB, with the session metadata and the
+// producer ID counted for each message.
 func (s *Server) StreamWrite(stream Ydb_Topic_V1.TopicService_StreamWriteServer) error {
 	return s.stream(stream.Context(), "StreamWrite", func(ctx context.Context) error {
 		return s.serveWrite(ctx, stream)
@@ -60,8 +60,8 @@ func (s *Server) serveWrite(ctx context.Context, stream writeStream) error {
 	defer s.metrics.sessions.WithLabelValues("write").Dec()
 	if session.producer != "" {
 		defer func() {
-			// The ownership is given back also when the call was cancelled; an error
-			// means that the store is closed and the memory with it.
+			// Release the producer ID even if the call was cancelled. An error means that the store is closed,
+			// so there is nothing left to release.
 			_ = s.store.Submit(context.WithoutCancel(ctx), &closeOp{s: session})
 		}()
 	}
@@ -79,13 +79,13 @@ func (s *Server) serveWrite(ctx context.Context, stream writeStream) error {
 		Status:        Ydb.StatusIds_SUCCESS,
 		ServerMessage: &Ydb_Topic.StreamWriteMessage_FromServer_InitResponse{InitResponse: init},
 	}); err != nil {
-		return nil // the client has gone
+		return nil // the client has disconnected
 	}
 	s.handlers.Go(func() { session.receive(stream) })
 	stop := context.AfterFunc(ctx, func() { session.end(nil) })
 	defer stop()
 	err = session.run(stream)
-	session.end(nil) // the receiver may wait at a gate
+	session.end(nil) // unblocks a receiver that waits at a gate
 	return err
 }
 
@@ -151,10 +151,10 @@ func (s *Server) initWrite(ctx context.Context, first *writeFromClient) (*writeS
 	return session, nil
 }
 
-// errNoPartition refuses a session to a partition that does not exist. On an auto
-// partitioned topic YDB asks for the ownership of a partition it knows nothing of and
-// takes it for one that was split (core/persqueue/writer/partition_chooser_impl__*,
-// GetOwnershipFast); on others the chooser refuses it (partition_chooser_impl__old_chooser_actor.h).
+// errNoPartition rejects a session to a partition that does not exist. On an auto-partitioned topic, YDB
+// requests ownership of the unknown partition and treats it as one that was split
+// (core/persqueue/writer/partition_chooser_impl__*, GetOwnershipFast). On other topics the partition chooser
+// rejects it (partition_chooser_impl__old_chooser_actor.h).
 func errNoPartition(t *topic, id int64) error {
 	if t.config.Load().autoPartitioned() {
 		return statusf(Ydb.StatusIds_OVERLOADED, "Write to inactive partition %d", id)

@@ -7,8 +7,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// UpdateOffsetsInTransaction needs the query service, which is not here:
-// always UNSUPPORTED.
+// UpdateOffsetsInTransaction always returns UNSUPPORTED, because the server has no query service.
 func (s *Server) UpdateOffsetsInTransaction(
 	ctx context.Context, _ *Ydb_Topic.UpdateOffsetsInTransactionRequest,
 ) (*Ydb_Topic.UpdateOffsetsInTransactionResponse, error) {

@@ -6,8 +6,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
 )
 
-// WhoAmI answers with the configured user; the interceptor lets no other through.
-// Without one all callers are anonymous.
+// WhoAmI returns the configured user, the only one that the interceptor admits. If no user is configured, all
+// callers are anonymous.
 func (s *Server) WhoAmI(ctx context.Context, _ *Ydb_Discovery.WhoAmIRequest) (*Ydb_Discovery.WhoAmIResponse, error) {
 	err := s.unary(ctx, "WhoAmI", func(context.Context) error { return nil })
 	user := "anonymous"

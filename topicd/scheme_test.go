@@ -54,7 +54,7 @@ func TestScheme(t *testing.T) {
 	mkdir("/local/a/b", Ydb.StatusIds_SUCCESS)
 	mkdir("a/b", Ydb.StatusIds_SUCCESS)
 	mkdir("/else/a", Ydb.StatusIds_BAD_REQUEST)
-	mkdir("/local", Ydb.StatusIds_BAD_REQUEST) // it is there, and no directory to be made
+	mkdir("/local", Ydb.StatusIds_BAD_REQUEST) // the database exists, but cannot be created as a directory
 	mkdir("/local/", Ydb.StatusIds_BAD_REQUEST)
 	mkdir("a//b", Ydb.StatusIds_SCHEME_ERROR)
 	mkdir("a/ü", Ydb.StatusIds_SCHEME_ERROR)

@@ -28,26 +28,26 @@ import (
 
 const (
 	nodeID     = 1
-	generation = 1 // of every partition: nothing ever moves to another node
+	generation = 1 // of every partition, because none ever moves to another node
 
-	// maxRecvBytes is what ydb-go-sdk may send in one message; of a compressed one
-	// both what is sent and what it becomes.
+	// maxRecvBytes is the largest message that ydb-go-sdk sends. It limits a compressed message both before and
+	// after decompression.
 	maxRecvBytes = 64_000_000
-	// maxHeaderBytes bounds the headers of a call, where tokens are the largest part.
+	// maxHeaderBytes bounds the headers of a call, which consist mostly of the token.
 	maxHeaderBytes = 64 << 10
 	// maxIdle is how long a connection may be without a call.
 	maxIdle = 15 * time.Minute
-	// closeGrace is how long Close waits for calls to notice it.
+	// closeGrace is how long Close waits for calls to finish.
 	closeGrace = 5 * time.Second
-	// handshakeTimeout is how long a connection may take to begin. It is below
-	// closeGrace: a stop waits for connections that have not begun.
+	// handshakeTimeout bounds the handshake of a connection. It is below closeGrace, because stopping the gRPC
+	// server waits for handshakes in progress.
 	handshakeTimeout = 2 * time.Second
 )
 
 // ErrLocked is returned by New when another process has the data directory open.
 var ErrLocked = store.ErrLocked
 
-// Server is the topic server. Its methods for gRPC are not called directly.
+// Server is the topic server. Its gRPC methods are not meant to be called directly.
 type Server struct {
 	Ydb_Auth_V1.UnimplementedAuthServiceServer
 	Ydb_Coordination_V1.UnimplementedCoordinationServiceServer
@@ -69,10 +69,10 @@ type Server struct {
 	grpc      *grpc.Server
 	ingress   *ingress
 	cookie    atomic.Uint64
-	streams   atomic.Int64    // of the network
-	sending   atomic.Int64    // bytes of responses that readers may not have taken yet
-	splits    chan *partition // that have too much to do
-	noWait    context.Context // ended: Submit under it does not wait
+	streams   atomic.Int64    // open network streams
+	sending   atomic.Int64    // bytes of read responses in flight
+	splits    chan *partition // partitions whose load requires a split
+	noWait    context.Context // already cancelled, so Submit with it does not block
 
 	handlers  waitGroup
 	closeOnce sync.Once
@@ -80,8 +80,8 @@ type Server struct {
 	closed    chan struct{} // closed when Close begins
 }
 
-// New opens the store. Errors: ErrLocked when the data directory is in use; a
-// *store.DamagedError that names the file when the store cannot be trusted.
+// New opens the store and returns a server. It fails with ErrLocked if the data directory is in use, and with a
+// *store.DamagedError that names the file if the store is corrupt.
 func New(o Options) (*Server, error) {
 	cluster := o.Profile != ""
 	o = o.withDefaults()
@@ -109,7 +109,7 @@ func New(o Options) (*Server, error) {
 		opts: o, rules: rules, log: o.Logger, metrics: m, store: st, tree: newTree(o.Database),
 		tails: tailCache{max: o.TailBytes}, closed: make(chan struct{}),
 		tokens: tokens, reclaimer: st.NewReclaimer(),
-		splits: make(chan *partition, 64), noWait: ended(),
+		splits: make(chan *partition, 64), noWait: cancelledContext(),
 	}
 	if cluster {
 		s.quotas.set(rules.quotas())
@@ -149,8 +149,8 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// Register adds the services to r, such as an in-process channel. Messages
-// received are treated as immutable, messages sent are never used again.
+// Register adds the services to r, such as an in-process channel. The server does not modify the messages that
+// it receives, and never reuses those that it sends.
 func (s *Server) Register(r grpc.ServiceRegistrar) {
 	for _, desc := range []*grpc.ServiceDesc{
 		&Ydb_Discovery_V1.DiscoveryService_ServiceDesc, &Ydb_Scheme_V1.SchemeService_ServiceDesc,
@@ -172,15 +172,15 @@ func (s *Server) Serve(lis net.Listener) error {
 	return nil
 }
 
-// Failed is closed when nothing can be made durable any more, or damage was
-// met: the process must stop. Err says why.
+// Failed returns a channel that is closed when the store can no longer make writes durable, or has found
+// corruption. The process must then stop. Err returns the cause.
 func (s *Server) Failed() <-chan struct{} { return s.store.Failed() }
 
-// Err returns why the store failed, nil while it works.
+// Err returns the cause of the store's failure, or nil.
 func (s *Server) Err() error { return s.store.Err() }
 
-// Writable returns why not even what consumers need is stored at present: the store has
-// failed, or the disk is full to its last reserve. Messages are refused before that.
+// Writable returns an error if even the writes that consumers need are rejected, because the store has failed or
+// less than ReserveBytes are free. Messages are rejected earlier than that.
 func (s *Server) Writable() error { return s.store.Writable(store.RoomReserve) }
 
 // Close ends all sessions with UNAVAILABLE, waits for the calls and closes the
@@ -191,8 +191,8 @@ func (s *Server) Close() error {
 		for _, t := range s.tree.topics() {
 			t.endSessions(errShutdown())
 		}
-		// Calls in progress get the grace; GracefulStop alone would wait for ever
-		// for a client that does not read.
+		// Calls in progress get closeGrace to finish. GracefulStop alone would wait forever for a client that
+		// does not read.
 		graceful := make(chan struct{})
 		go func() { s.grpc.GracefulStop(); close(graceful) }()
 		timer := time.NewTimer(closeGrace)
@@ -204,7 +204,7 @@ func (s *Server) Close() error {
 			<-graceful
 		}
 		if !s.handlers.wait(closeGrace) {
-			s.log.Warn("calls did not end in time")
+			s.log.Warn("timed out waiting for topic calls to finish")
 		}
 		s.closeErr = s.store.Close()
 		s.stopNodes()
@@ -221,7 +221,7 @@ func (s *Server) closing() bool {
 	}
 }
 
-// sessionID makes an id in the form that YDB gives to sessions.
+// sessionID returns a new session ID in YDB's format.
 func (s *Server) sessionID(consumer string) string {
 	return fmt.Sprintf("%s_%d_%d_%d_v1", consumer, nodeID, s.cookie.Add(1), rand.Uint64())
 }
@@ -260,19 +260,19 @@ func (s *Server) stream(ctx context.Context, method string, f func(ctx context.C
 	if err == nil || ctx.Err() != nil {
 		return nil
 	}
-	// The client may have gone meanwhile; the stream ends either way.
+	// The client may have disconnected; the stream ends either way.
 	_ = send(statusOf(err))
 	return nil
 }
 
-// countSession runs a stream if there may be one more. Those of this process always may.
+// countSession runs a stream unless the session limit is reached. In-process streams are not limited.
 func (s *Server) countSession(ctx context.Context, f func(ctx context.Context) error) error {
 	if !fromNetwork(ctx) {
 		return f(ctx)
 	}
 	defer s.streams.Add(-1)
 	if n := s.streams.Add(1); n > int64(s.opts.Sessions) {
-		return statusf(Ydb.StatusIds_OVERLOADED, "the server has %d sessions, which is the most that it takes", s.opts.Sessions)
+		return statusf(Ydb.StatusIds_OVERLOADED, "the server's session limit (%d) is reached", s.opts.Sessions)
 	}
 	return f(ctx)
 }
@@ -287,12 +287,12 @@ func (s *Server) finished(ctx context.Context, method string, err error) {
 		s.log.LogAttrs(ctx, slog.LevelError, "topic call failed", slog.String("method", method), slog.Any("error", err))
 		return
 	}
-	s.log.LogAttrs(ctx, slog.LevelDebug, "topic call refused",
+	s.log.LogAttrs(ctx, slog.LevelDebug, "topic call rejected",
 		slog.String("method", method), slog.String("status", code.String()), slog.String("issue", text))
 }
 
-// commit runs apply in the committer and waits until its writes, which need that
-// room, are synced.
+// commit runs apply in the committer and waits until its writes are synced. room is the free disk space that
+// they need.
 func (s *Server) commit(ctx context.Context, room store.Room, apply func(*store.Batch) error) error {
 	op := &funcOp{apply: apply, room: room, done: make(chan error, 1)}
 	if err := s.store.Submit(ctx, op); err != nil {
@@ -301,8 +301,8 @@ func (s *Server) commit(ctx context.Context, room store.Room, apply func(*store.
 	return s.await(op.done)
 }
 
-// await waits for an op that has been queued. It does not watch the caller's
-// context: the op will happen, and its effect must follow.
+// await waits for a queued op. It ignores the caller's context, because the op runs regardless and the caller
+// must then apply its effects.
 func (s *Server) await(done <-chan error) error {
 	select {
 	case err := <-done:

@@ -76,7 +76,7 @@ func start(tb testing.TB, o Options) *testServer {
 	return ts
 }
 
-// call is any unary answer.
+// call is any unary response.
 type call interface {
 	GetOperation() *Ydb_Operations.Operation
 }
@@ -140,7 +140,7 @@ func partitionID(id int64) *Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId
 	return &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: id}
 }
 
-// openWriter sends the init request and returns the first answer.
+// openWriter sends the init request and returns the first response.
 func (ts *testServer) openWriter(tb testing.TB, init *Ydb_Topic.StreamWriteMessage_InitRequest) (*writer, *Ydb_Topic.StreamWriteMessage_FromServer) {
 	tb.Helper()
 	stream, err := ts.client.StreamWrite(tb.Context())
@@ -325,7 +325,7 @@ func (r *reader) recvCommitted() int64 {
 	return m.GetCommitOffsetResponse().GetPartitionsCommittedOffsets()[0].GetCommittedOffset()
 }
 
-// take reads n messages, giving credit back as it goes.
+// take reads n messages and renews the credit as it goes.
 func (r *reader) take(n int) []*Ydb_Topic.StreamReadMessage_ReadResponse_MessageData {
 	r.tb.Helper()
 	var out []*Ydb_Topic.StreamReadMessage_ReadResponse_MessageData
@@ -345,8 +345,8 @@ func (r *reader) take(n int) []*Ydb_Topic.StreamReadMessage_ReadResponse_Message
 	return out
 }
 
-// Connections that say nothing, as those of port scanners and health checks, are closed
-// before a stop would have to wait for them beyond its grace.
+// Silent connections, such as those of port scanners and health checks, are closed before they could delay a
+// shutdown beyond its grace period.
 func TestSilentConnectionIsClosed(t *testing.T) {
 	t.Parallel()
 	ts := start(t, Options{})

@@ -34,7 +34,7 @@ func (c *topicConfig) mayGrow() bool {
 	return (c.MaxActive == 0 || int64(c.active) < c.MaxActive) && len(c.Partitions)+2 <= maxPartitions
 }
 
-// descends reports whether a partition came from another one by splits.
+// descends reports whether id is the ancestor or one of its descendants.
 func (c *topicConfig) descends(id, ancestor uint32) bool {
 	for {
 		if id == ancestor {
@@ -44,11 +44,11 @@ func (c *topicConfig) descends(id, ancestor uint32) bool {
 		if len(parents) == 0 {
 			return false
 		}
-		id = parents[0] // nothing merges, so there is one
+		id = parents[0] // partitions never merge, so there is one parent
 	}
 }
 
-// descendants returns all partitions that came from id, in the order of ids.
+// descendants returns the descendants of a partition, sorted by ID.
 func (c *topicConfig) descendants(id uint32) []uint32 {
 	out := slices.Clone(c.Partitions[id].Children)
 	for i := 0; i < len(out); i++ {
@@ -95,11 +95,11 @@ func padded(key []byte) []byte {
 	return out
 }
 
-// splitPartition splits p at the key, or where the load of its producers says.
-// It returns when the children are durable and visible.
+// splitPartition splits p at the given key or, if that is nil, at the key that balances the load of its
+// producers. It returns when the children are durable and visible.
 //
-// Errors: PRECONDITION_FAILED for a topic that does not split, a partition that
-// is split already, or when there are as many partitions as allowed.
+// Errors: PRECONDITION_FAILED if the topic is not auto-partitioned, the partition is already split, or a
+// partition limit is reached.
 func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) error {
 	if err := s.tree.lock(ctx); err != nil {
 		return err
@@ -114,9 +114,9 @@ func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) er
 	case !cfg.autoPartitioned():
 		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "topic %q is not auto partitioned", t.entry.path)
 	case !pc.Active:
-		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "partition %d is split already", p.id)
+		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "partition %d is already split", p.id)
 	case !cfg.mayGrow():
-		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "topic %q has all the partitions it may have", t.entry.path)
+		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "topic %q has reached its partition limit", t.entry.path)
 	}
 	if at == nil {
 		p.wmu.Lock()
@@ -135,7 +135,7 @@ func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) er
 		return err
 	}
 	if s.tree.used().partitions >= 2*s.opts.MaxPartitions {
-		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "the server has all the partitions it may have, %d", 2*s.opts.MaxPartitions)
+		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "the server's partition limit (%d) is reached", 2*s.opts.MaxPartitions)
 	}
 	now := t.entry.usage(next, value)
 	if err := s.quotas.admit(s.tree.used(), now.minus(s.tree.usage(t.entry.path))); err != nil {
@@ -155,9 +155,8 @@ func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) er
 	return nil
 }
 
-// splitOp makes a split durable. From its Apply on the parent takes no writes,
-// but those refused are answered after Done, which shows the children: a writer
-// that gets OVERLOADED finds them.
+// splitOp makes a split durable. After its Apply, the parent rejects writes. The rejections are sent after its
+// Done, which publishes the children, so a writer that gets OVERLOADED finds them.
 type splitOp struct {
 	part   *partition
 	config *topicConfig
@@ -192,7 +191,7 @@ func (o *splitOp) Done(err error) {
 	o.done <- err
 }
 
-// scale splits the partitions that ask for it, until the server closes.
+// scale serves split requests until the server closes.
 func (s *Server) scale() {
 	for {
 		select {
@@ -212,9 +211,9 @@ func (s *Server) scale() {
 	}
 }
 
-// askSplit queues the partition for a split; the caller holds p.wmu. When many
-// wait already, the next write asks again.
-func (p *partition) askSplit() {
+// requestSplit queues the partition for a split. If the queue is full, the next write retries. The caller holds
+// p.wmu.
+func (p *partition) requestSplit() {
 	if p.splitting {
 		return
 	}

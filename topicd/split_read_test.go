@@ -49,8 +49,8 @@ func (r *reader) recvEnd(session int64) {
 	}
 }
 
-// wantNothing fails when the server has something to say: whatever it sends
-// because of what was sent before comes ahead of the answer to this question.
+// wantNothing fails if the server has sent a message. It sends a request as a barrier: messages caused by
+// earlier requests arrive before the response.
 func (r *reader) wantNothing(session int64) {
 	r.tb.Helper()
 	r.send(&Ydb_Topic.StreamReadMessage_FromClient{
@@ -76,9 +76,8 @@ func splitTopic(t *testing.T) (*testServer, *Control) {
 	return ts, control
 }
 
-// Parent first; its end is told after its last message; the children come to
-// the same session; commits of a child wait for the parent's; then another
-// session may have a child.
+// The parent is read first, and EndPartitionSession follows its last message. The children go to the same
+// session, and their commits wait for the parent's. After that, another session may get a child.
 func TestReadSplit(t *testing.T) {
 	ts, _ := splitTopic(t)
 	r := ts.awareReader(t, "c")
@@ -126,8 +125,8 @@ func TestReadSplit(t *testing.T) {
 	}
 }
 
-// A session that begins at the end of a partition that was split is told so
-// at once, without any credit: with a consumer and without.
+// A session that starts at the end of a split partition gets EndPartitionSession immediately and without credit,
+// with or without a consumer.
 func TestReadStartsAtEndOfSplit(t *testing.T) {
 	ts, _ := splitTopic(t)
 	res, err := ts.client.CommitOffset(t.Context(), &Ydb_Topic.CommitOffsetRequest{Path: "t", Consumer: "c", Offset: 3})
@@ -163,8 +162,8 @@ func TestReadDirectSeesSplit(t *testing.T) {
 	r.recvEnd(id)
 }
 
-// A client that does not know of splits gets the children when it has
-// committed the parent, and no message it does not know.
+// A client without auto-partitioning support gets the children once it has committed the parent, and never gets
+// EndPartitionSession.
 func TestReadSplitUnaware(t *testing.T) {
 	ts, _ := splitTopic(t)
 	r := ts.mustReader(t, "t", "c")
@@ -233,7 +232,7 @@ func TestCommitOffsetOnSplit(t *testing.T) {
 	want(1, 0, 0)
 }
 
-// A forced rebalance asks for every partition and gives it out again.
+// A forced rebalance revokes every partition gracefully and assigns it again.
 func TestRebalance(t *testing.T) {
 	ts, control := startControlled(t, Options{})
 	ts.createTopic(t, "t", 1, "c")
@@ -254,9 +253,9 @@ func TestRebalance(t *testing.T) {
 	second.accept(0)
 }
 
-// A restart of the balancer takes partitions away without asking; the same reader gets them
-// again, from the committed offset. Source: reader restarts after a dead balancer get
-// StopPartitionSession(graceful=false) and a new Start (Handle(TEvBalancerDead)).
+// A restart of the balancer revokes partitions without waiting. The same reader gets them again, from the
+// committed offset. Source: after a dead balancer, readers get StopPartitionSession(graceful=false) and a new
+// Start (Handle(TEvBalancerDead)).
 func TestRestartBalancer(t *testing.T) {
 	ts, control := startControlled(t, Options{})
 	ts.createTopic(t, "t", 1, "c")
@@ -297,7 +296,7 @@ func TestRestartPartition(t *testing.T) {
 	}
 }
 
-// Who is told OVERLOADED may not find the children at once.
+// A writer that gets OVERLOADED may not find the children immediately.
 func TestStaleMap(t *testing.T) {
 	control := NewControl()
 	virtual(t, Options{Control: control}, func(t *testing.T, ts *testServer) {

@@ -21,7 +21,7 @@ const (
 	scalePaused = Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_PAUSED
 )
 
-// createAuto makes a topic that splits a partition that gets 1000 bytes within 10 seconds.
+// createAuto creates a topic that splits a partition after 1000 bytes within 10 seconds.
 func (ts *testServer) createAuto(tb testing.TB, path string, strategy Ydb_Topic.AutoPartitioningStrategy, minActive, maxActive int64, consumers ...string) {
 	tb.Helper()
 	req := &Ydb_Topic.CreateTopicRequest{
@@ -118,7 +118,7 @@ func TestSlidingSumForgets(t *testing.T) {
 	}
 }
 
-// A forced split: graph, ranges, refusal of writes, memory of producers.
+// A forced split updates the graph and key ranges, rejects writes to the parent, and keeps the producers' state.
 func TestSplit(t *testing.T) {
 	ts, control := startControlled(t, Options{})
 	ts.createAuto(t, "t", scaleUp, 2, 0)
@@ -177,7 +177,7 @@ func TestSplit(t *testing.T) {
 	}
 }
 
-// The load decides: speed over the window, two producers, room for more.
+// A split needs enough bytes over the window, two producers, and a topic below its partition limit.
 func TestSplitByLoad(t *testing.T) {
 	for _, tc := range []struct {
 		name      string
@@ -220,7 +220,7 @@ func TestSplitByLoad(t *testing.T) {
 	}
 }
 
-// A split survives a crash as a whole, with the memory of producers.
+// A split survives a crash atomically, with the producers' state.
 func TestSplitSurvivesCrash(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	ts, control := startControlled(t, Options{FS: fs})

@@ -15,7 +15,7 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// statusError is an answer with a YDB status other than SUCCESS.
+// statusError is a YDB status other than SUCCESS, with its issue text.
 type statusError struct {
 	code Ydb.StatusIds_StatusCode
 	text string
@@ -41,7 +41,7 @@ func errShutdown() error {
 	return statusf(Ydb.StatusIds_UNAVAILABLE, "the server is shutting down")
 }
 
-// statusOf maps any error to the status and text that the client is told.
+// statusOf maps any error to the status and issue text that the client receives.
 func statusOf(err error) (Ydb.StatusIds_StatusCode, string) {
 	var se *statusError
 	switch {
@@ -70,8 +70,8 @@ func issues(text string) []*Ydb_Issue.IssueMessage {
 	return []*Ydb_Issue.IssueMessage{{Message: text, Severity: severityError}}
 }
 
-// operation builds the answer of a unary call: errors travel inside with gRPC
-// status OK.
+// operation builds the response of a unary call. An error is carried in the operation, and the gRPC status is
+// OK.
 func operation(result proto.Message, err error) *Ydb_Operations.Operation {
 	if err == nil && result != nil {
 		packed, perr := anypb.New(result)

@@ -10,17 +10,16 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// topic is one topic of the tree. A topic created again under the same path
-// is another topic.
+// topic is one topic of the tree. Recreating a topic under the same path creates a new value.
 type topic struct {
 	srv   *Server
 	entry *entry
 	id    uint64
 
-	config atomic.Pointer[topicConfig] // replaced as a whole by AlterTopic and by splits
-	stale  atomic.Pointer[staleConfig] // what DescribeTopic still shows after a split; nil = config
-	gone   atomic.Bool                 // set by the committer when the drop is applied
-	slowed atomic.Bool                 // a write was delayed by the quota, and the log says so
+	config         atomic.Pointer[topicConfig] // replaced as a whole by AlterTopic and by splits
+	stale          atomic.Pointer[staleConfig] // what DescribeTopic still shows after a split; nil = config
+	gone           atomic.Bool                 // set by the committer when the drop is applied
+	throttleLogged atomic.Bool                 // the first throttled write has been logged
 
 	mu       sync.Mutex
 	groups   map[string]*group    // by consumer
@@ -34,9 +33,9 @@ type staleConfig struct {
 	until  time.Time
 }
 
-// described is the configuration that DescribeTopic shows. On a cluster it comes from the scheme
-// cache of a node, which may not know the children yet when their parent takes no more writes
-// (rpc_describe_topic, ForceSyncVersion=false); here when Control.StaleMaps says so.
+// described returns the configuration that DescribeTopic shows. On a YDB cluster it comes from a node's scheme
+// cache, which may still lack the children when their parent already rejects writes (rpc_describe_topic,
+// ForceSyncVersion=false). Control.StaleMaps imitates that.
 func (t *topic) described() *topicConfig {
 	if old := t.stale.Load(); old != nil && time.Now().Before(old.until) {
 		return old.config
@@ -60,8 +59,8 @@ func newTopic(s *Server, e *entry, cfg *topicConfig) *topic {
 	return t
 }
 
-// setConfig takes a new configuration and makes partitions that it adds. The
-// caller holds the tree's gate, or acts for its holder.
+// setConfig installs a new configuration and creates the partitions that it adds. The caller holds the tree's
+// gate, or acts on behalf of its holder.
 func (t *topic) setConfig(cfg *topicConfig) {
 	var old []*partition
 	if c := t.config.Load(); c != nil {
@@ -80,12 +79,12 @@ func (t *topic) setConfig(cfg *topicConfig) {
 	t.config.Store(cfg)
 }
 
-// room is what writes to the topic need of the disk.
+// room returns the free disk space that writes to the topic need.
 func (t *topic) room() store.Room { return t.srv.roomBelow(t.entry.path) }
 
 func (t *topic) partitions() []*partition { return t.config.Load().parts }
 
-// load restores what the store knows of the partitions.
+// load restores the state of the partitions from the store.
 func (t *topic) load() error {
 	states, err := t.srv.store.States(t.id)
 	if err != nil {
@@ -104,14 +103,14 @@ func (t *topic) load() error {
 // partition returns the partition with the id, or nil.
 func (t *topic) partition(id int64) *partition {
 	parts := t.partitions()
-	// Ids are given densely from 0 and partitions are never removed.
+	// IDs are consecutive from 0, and partitions are never removed.
 	if id < 0 || id >= int64(len(parts)) {
 		return nil
 	}
 	return parts[id]
 }
 
-// join registers a session; false when the topic is dropped already.
+// join registers a session. It returns false if the topic has been dropped.
 func (t *topic) join(s session) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,7 +127,7 @@ func (t *topic) leave(s session) {
 	delete(t.sessions, s)
 }
 
-// endSessions ends every session of the topic and returns how many.
+// endSessions ends every session of the topic and returns their number.
 func (t *topic) endSessions(err error) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -138,8 +137,7 @@ func (t *topic) endSessions(err error) int {
 	return len(t.sessions)
 }
 
-// endWriters ends the write sessions that asked for a partition; nil ends their streams
-// without a status.
+// endWriters ends the write sessions that named a partition. If err is nil, their streams end without a status.
 func (t *topic) endWriters(partition int64, err error) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -153,7 +151,7 @@ func (t *topic) endWriters(partition int64, err error) int {
 	return n
 }
 
-// group returns the consumer's group, making it when needed.
+// group returns the consumer's group, and creates it if needed.
 func (t *topic) group(consumer string) *group {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -175,24 +173,23 @@ func (t *topic) allGroups() []*group {
 	return out
 }
 
-// errDropped answers calls that begin when the topic is dropped.
+// errDropped is the status of calls that start after the topic was dropped.
 func (t *topic) errDropped() error {
 	return schemeError("path %q does not exist: the topic is dropped", t.entry.path)
 }
 
-// errDroppedWriter ends a write session that was open: YDB's loses the connection to
-// the partition's tablet (write_session_actor.cpp TEvClientDestroyed).
+// errDroppedWriter is the status of an open write session. In YDB, the session loses its connection to the
+// partition's tablet (write_session_actor.cpp TEvClientDestroyed).
 func (t *topic) errDroppedWriter() error {
 	return statusf(Ydb.StatusIds_UNAVAILABLE, "pipe to partition of dropped topic %q is dead", t.entry.path)
 }
 
-// errDroppedReader ends a read session that was open (YDB, read_session_actor.cpp
-// TEvClientConnected).
+// errDroppedReader is the status of an open read session (YDB, read_session_actor.cpp TEvClientConnected).
 func (t *topic) errDroppedReader() error {
 	return badRequest("topic %q: one of topics is deleted", t.entry.path)
 }
 
-// endDropped ends every session of a topic that is gone.
+// endDropped ends every session of a dropped topic.
 func (t *topic) endDropped() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -205,7 +202,7 @@ func (t *topic) endDropped() {
 	}
 }
 
-// dropOp removes the topic: after its Apply no write or commit gets through.
+// dropOp removes the topic. No write or commit succeeds after its Apply.
 type dropOp struct {
 	t     *topic
 	paths []string // of the entries to delete

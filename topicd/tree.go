@@ -21,7 +21,7 @@ const owner = "root@builtin"
 // entry is a directory, a table, a topic or a coordination node of the scheme tree. It is immutable.
 type entry struct {
 	path      string
-	id        uint64 // unique per creation, never used again
+	id        uint64 // unique per creation and never reused
 	createdMs int64
 	topic     *topic // nil unless it is a topic
 	node      *node  // nil unless it is a coordination node
@@ -57,8 +57,8 @@ func (e *entry) marshal(cfg *topicConfig, node *nodeConfig) ([]byte, error) {
 
 func (e *entry) isDirectory() bool { return e.topic == nil && e.node == nil && !e.table }
 
-// scheme is what Scheme and Describe calls tell of the entry. The pair in
-// created_at tells a topic from one that had its name before.
+// scheme returns the entry as the Scheme and Describe calls report it. created_at distinguishes a topic from an
+// earlier one of the same name.
 func (e *entry) scheme() *Ydb_Scheme.Entry {
 	kind := Ydb_Scheme.Entry_DIRECTORY
 	switch {
@@ -75,8 +75,8 @@ func (e *entry) scheme() *Ydb_Scheme.Entry {
 	}
 }
 
-// tree holds the scheme entries below the database root. Changes are made one
-// at a time by the holder of gate; mu guards the maps for a moment only.
+// tree holds the scheme entries below the database root. The holder of gate makes one change at a time. mu
+// guards the maps and is held only briefly.
 type tree struct {
 	root string
 	gate chan struct{} // one token: the right to change the tree
@@ -109,7 +109,7 @@ func (t *tree) lock(ctx context.Context) error {
 
 func (t *tree) unlock() { t.gate <- struct{}{} }
 
-// nextEntry makes an entry with a fresh id; the caller holds the gate.
+// nextEntry creates an entry with a new ID. The caller holds the gate.
 func (t *tree) nextEntry(path string) *entry {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -117,7 +117,7 @@ func (t *tree) nextEntry(path string) *entry {
 	return &entry{path: path, id: t.lastID, createdMs: time.Now().UnixMilli()}
 }
 
-// put adds an entry, which takes u.
+// put adds an entry with the usage u.
 func (t *tree) put(e *entry, u usage) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -132,7 +132,7 @@ func (t *tree) put(e *entry, u usage) {
 	t.setUsage(e.path, u)
 }
 
-// resized returns what an entry takes now.
+// resized records the new usage of an entry.
 func (t *tree) resized(path string, u usage) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -160,14 +160,14 @@ func (t *tree) remove(path string) {
 	delete(t.usages, path)
 }
 
-// used is what the whole tree takes.
+// used returns the usage of the whole tree.
 func (t *tree) used() usage {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.total
 }
 
-// usage is what an entry takes.
+// usage returns the usage of an entry.
 func (t *tree) usage(path string) usage {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

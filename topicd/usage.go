@@ -8,14 +8,13 @@ import (
 )
 
 const (
-	// maxDepth is how many names a path may have below the database (YDB,
-	// schemeshard MaxDepth).
+	// maxDepth is how many components a path may have below the database (YDB, schemeshard MaxDepth).
 	maxDepth = 32
-	// maxSchemeBytes bounds what all entries take as they are stored, bytes.
+	// maxSchemeBytes bounds the stored size of all entries.
 	maxSchemeBytes = 256 << 20
 )
 
-// usage is what a part of the tree takes.
+// usage counts the limited resources that a part of the tree uses.
 type usage struct {
 	paths      int
 	partitions int // split ones included
@@ -31,7 +30,7 @@ func (u usage) minus(v usage) usage {
 	return usage{u.paths - v.paths, u.partitions - v.partitions, u.shards - v.shards, u.bytes - v.bytes}
 }
 
-// usage is what the entry takes with this stored form; cfg is nil unless it is a topic.
+// usage returns the usage of the entry with this stored form. cfg is nil unless the entry is a topic.
 func (e *entry) usage(cfg *topicConfig, value []byte) usage {
 	u := usage{paths: 1, bytes: len(value)}
 	switch {
@@ -46,8 +45,8 @@ func (e *entry) usage(cfg *topicConfig, value []byte) usage {
 	return u
 }
 
-// admit rejects what would take the tree beyond the quotas of the database or the limits of the server. The
-// latter do not apply to this process, whose gateway has limits of its own. The caller holds the tree's gate.
+// admit rejects growth beyond the quotas of the database or the limits of the server. The server's limits do not
+// apply to in-process callers, because the gateway has its own. The caller holds the tree's gate.
 func (s *Server) admit(ctx context.Context, more usage) error {
 	used := s.tree.used()
 	if err := s.quotas.admit(used, more); err != nil || !fromNetwork(ctx) {
@@ -62,21 +61,22 @@ func (s *Server) admit(ctx context.Context, more usage) error {
 
 // limit is a request for more of a limited resource.
 type limit struct {
-	text, unit       string
-	used, more, most int // most = 0: no limit
+	text, unit          string
+	used, more, allowed int // allowed = 0: no limit
 }
 
-// checkLimits reports the first limit that is exceeded, in YDB's words. What does not grow always passes.
+// checkLimits reports the first limit that is exceeded, in YDB's wording. A resource that does not grow always
+// passes.
 func checkLimits(limits ...limit) error {
 	for _, l := range limits {
-		if l.most > 0 && l.more > 0 && l.used+l.more > l.most {
-			return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "%s, limit: %d, %s: %d, delta: %d", l.text, l.most, l.unit, l.used, l.more)
+		if l.allowed > 0 && l.more > 0 && l.used+l.more > l.allowed {
+			return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "%s, limit: %d, %s: %d, delta: %d", l.text, l.allowed, l.unit, l.used, l.more)
 		}
 	}
 	return nil
 }
 
-// checkDepth refuses a new path that is too deep.
+// checkDepth rejects a new path that is too deep.
 func (s *Server) checkDepth(path string) error {
 	if n := strings.Count(strings.TrimPrefix(path, s.opts.Database), "/"); n > maxDepth {
 		return schemeError("paths depth limit exceeded, limit: %d, depth: %d", maxDepth, n)

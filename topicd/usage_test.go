@@ -15,8 +15,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// What clients of the network make is bounded; the gateway of the process is not refused, and
-// what is taken away makes room, also after a restart.
+// The limits apply to network clients but not to the in-process gateway. Removing entries frees quota, also
+// after a restart.
 func TestSchemeLimits(t *testing.T) {
 	fs := vfs.NewMem()
 	o := Options{FS: fs, MaxPaths: 6, MaxPartitions: 10}
@@ -107,7 +107,7 @@ func TestTopicLimits(t *testing.T) {
 	wantStatus(t, Ydb.StatusIds_SUCCESS)(res, err)
 }
 
-// Listing a directory costs what is in it, whatever else there is.
+// The cost of listing a directory depends only on its own entries.
 func BenchmarkListDirectory(b *testing.B) {
 	for _, others := range []int{10, 100_000} {
 		b.Run(fmt.Sprint("others=", others), func(b *testing.B) {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// validate holds a configuration against YDB's rules for Create and Alter.
+// validate checks a configuration against YDB's rules for CreateTopic and AlterTopic.
 func (c *topicConfig) validate() error {
 	switch {
 	case c.MinActive < 0:
@@ -47,7 +47,7 @@ func (c *topicConfig) validate() error {
 		return err
 	}
 	if n := attributeBytes(c.Attributes); n > maxAttributeBytes {
-		return badRequest("attributes of a topic may have %d bytes, these have %d", maxAttributeBytes, n)
+		return badRequest("attributes of a topic are limited to %d bytes, got %d", maxAttributeBytes, n)
 	}
 	for i := range c.Consumers {
 		if err := c.Consumers[i].validate(c.Codecs); err != nil {
@@ -62,9 +62,9 @@ func (c *consumerConfig) validate(topicCodecs []int32) error {
 	case c.Name == "":
 		return badRequest("consumer with empty name is forbidden")
 	case len(c.Name) > maxConsumerName:
-		return badRequest("the name of a consumer may have %d bytes, one has %d", maxConsumerName, len(c.Name))
+		return badRequest("the name of a consumer is limited to %d bytes, got %d", maxConsumerName, len(c.Name))
 	case attributeBytes(c.Attributes) > maxAttributeBytes:
-		return badRequest("consumer '%s': attributes may have %d bytes, these have %d", c.Name, maxAttributeBytes, attributeBytes(c.Attributes))
+		return badRequest("consumer '%s': attributes are limited to %d bytes, got %d", c.Name, maxAttributeBytes, attributeBytes(c.Attributes))
 	case strings.ContainsAny(c.Name, "/|"):
 		return badRequest("consumer '%s' has illegal symbols", c.Name)
 	case c.Important && c.AvailabilityMs != 0:
@@ -94,7 +94,7 @@ func attributeBytes(attrs map[string]string) (n int) {
 
 func checkCodecs(codecs []int32) error {
 	if len(codecs) > maxCodecs {
-		return badRequest("a list of codecs may have %d, this one has %d", maxCodecs, len(codecs))
+		return badRequest("a list of codecs is limited to %d entries, got %d", maxCodecs, len(codecs))
 	}
 	for _, c := range codecs {
 		if c < int32(Ydb_Topic.Codec_CODEC_RAW) || (c > int32(Ydb_Topic.Codec_CODEC_ZSTD) && c < int32(Ydb_Topic.Codec_CODEC_CUSTOM)) {
@@ -104,8 +104,7 @@ func checkCodecs(codecs []int32) error {
 	return nil
 }
 
-// checkAttributes refuses attributes that a cluster does not know: what does
-// not work there must not work here.
+// checkAttributes rejects the attributes that a YDB cluster rejects.
 func checkAttributes(attrs map[string]string) error {
 	for name, value := range attrs {
 		switch {
@@ -130,7 +129,7 @@ func checkAttributes(attrs map[string]string) error {
 	return nil
 }
 
-// consumerAttributes keeps what a cluster keeps of a consumer's attributes.
+// consumerAttributes returns the consumer attributes that a YDB cluster keeps.
 func consumerAttributes(in map[string]string) map[string]string {
 	out := make(map[string]string)
 	for _, name := range []string{"_version", "_service_type", "_service_type_password"} {
@@ -155,8 +154,8 @@ func retentionMs(d *durationpb.Duration) (int64, error) {
 	return max(d.AsDuration().Milliseconds(), 1), nil
 }
 
-// sharedConsumer looks for the field of newer protocols that asks for a
-// shared consumer; the streaming type (field 9) is the only one supported.
+// sharedConsumer reports whether the unknown fields request a shared consumer, which newer protocol versions
+// define. Only the streaming type (field 9) is supported.
 func sharedConsumer(unknown []byte) bool {
 	const sharedConsumerType = 10
 	for len(unknown) > 0 {

@@ -7,7 +7,7 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// StoreReport is what a data directory holds.
+// StoreReport summarizes the contents of a data directory.
 type StoreReport = store.Report
 
 // VerifyStore reads and checks everything in the data directory of a stopped server. It writes

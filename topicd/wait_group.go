@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// waitGroup counts calls and their goroutines. Unlike sync.WaitGroup it can be
-// shut: after wait no call is admitted.
+// waitGroup counts calls and their goroutines. Unlike sync.WaitGroup, it admits no new calls once wait has been
+// called.
 type waitGroup struct {
 	mu   sync.Mutex
 	n    int
@@ -33,8 +33,7 @@ func (w *waitGroup) leave() {
 	}
 }
 
-// Go runs f in a goroutine that is counted. The caller is counted itself, so
-// it cannot come too late.
+// Go runs f in a counted goroutine. The caller must itself be counted, so that wait cannot have returned yet.
 func (w *waitGroup) Go(f func()) {
 	w.mu.Lock()
 	w.n++
@@ -45,8 +44,7 @@ func (w *waitGroup) Go(f func()) {
 	}()
 }
 
-// wait admits no more calls and waits for those under way; false when the
-// time was over first.
+// wait stops admitting calls and waits for those in flight. It returns false on timeout.
 func (w *waitGroup) wait(limit time.Duration) bool {
 	w.mu.Lock()
 	w.shut = true

@@ -6,8 +6,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// window counts an amount over the last span: the current span and a share of
-// the one before it. That is exact at the turn of spans and close in between.
+// window estimates an amount over the last span from the current span and a share of the previous one. The
+// estimate is exact at span boundaries.
 type window struct {
 	span      time.Duration
 	start     time.Time // of the current span
@@ -35,7 +35,7 @@ func (w *window) sum(at time.Time) int64 {
 	return w.now + int64(float64(w.last)*left)
 }
 
-// windows are the three spans that descriptions tell.
+// windows holds the three spans that the Describe calls report.
 type windows struct{ minute, hour, day window }
 
 func newWindows() windows {

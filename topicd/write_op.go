@@ -10,8 +10,8 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// openOp gives a session its partition and, if it has a producer id, the
-// ownership of that id. It is answered when all earlier writes are on disk.
+// openOp assigns a session its partition and the ownership of its producer ID, if it has one. It completes when
+// all earlier writes are durable.
 type openOp struct {
 	s     *writeSession
 	done  chan struct{} // closed by Done
@@ -78,8 +78,8 @@ func (o *openOp) Done(err error) {
 	close(o.done)
 }
 
-// closeOp gives the ownership back. The sequence number stays in memory until
-// it is certainly in the store.
+// closeOp releases the ownership of a producer ID. The sequence number stays in memory until it is known to be
+// in the store.
 type closeOp struct {
 	s     *writeSession
 	owner *producerOwner
@@ -111,11 +111,11 @@ func (o *closeOp) Done(error) {
 // writeOp is one WriteRequest.
 type writeOp struct {
 	s         *writeSession
-	msgs      []store.Message // offset and write time are still open
-	size      int             // bytes that it keeps and writes
+	msgs      []store.Message // offsets and write times are set by Apply
+	size      int             // bytes that it holds in memory and writes
 	charge    int             // bytes of data and metadata of its messages, for the write quota
 	received  time.Time
-	throttled time.Duration // by the write quota
+	throttled time.Duration // delay caused by the write quota
 
 	err      error
 	applied  time.Time
@@ -123,7 +123,7 @@ type writeOp struct {
 	memory   int64
 	data     int64
 	response *Ydb_Topic.StreamWriteMessage_WriteResponse
-	refused  error // ends the session though messages were written
+	endErr   error // ends the session even though messages were written
 }
 
 func (o *writeOp) Size() int { return o.size }
@@ -149,13 +149,13 @@ func (o *writeOp) Apply(b *store.Batch) {
 			return
 		}
 		if own.forgotten {
-			o.err = errForgotten()
+			o.err = errSeqNoDeleted()
 			delete(p.owners, s.producer)
 			return
 		}
 	}
-	if t.srv.opts.Control != nil && o.mustAskParents() && t.srv.opts.Control.orphaned(t.entry.path) {
-		o.err = errOrphaned()
+	if t.srv.opts.Control != nil && o.mustAskParents() && t.srv.opts.Control.parentCheckFails(t.entry.path) {
+		o.err = errParentCheck()
 		return
 	}
 	o.applied = time.Now()
@@ -177,11 +177,11 @@ func (o *writeOp) Apply(b *store.Batch) {
 				return
 			}
 			if seen {
-				// The producer's sequence number stays (YDB, partition_write.cpp
-				// ExecRequest: what is written already registers no source id).
+				// The producer's sequence number does not advance (YDB, partition_write.cpp ExecRequest: a
+				// duplicate registers no source ID).
 				acks[i] = skippedAck(m.SeqNo)
 				if own == nil {
-					o.refused = errRepeatWithoutProducer()
+					o.endErr = errDuplicateWithoutProducer()
 				}
 				continue
 			}
@@ -209,7 +209,7 @@ func (o *writeOp) Apply(b *store.Batch) {
 		b.PutProducer(t.id, p.id, s.producer, store.Producer{SeqNo: own.seqNo, WriteMs: ms})
 	}
 	if cfg := t.config.Load(); cfg.autoPartitioned() && o.data > 0 && p.load.add(o.applied, cfg, s.producer, o.data, t.srv.opts.EnforceQuota) {
-		p.askSplit()
+		p.requestSplit()
 	}
 	o.response = &Ydb_Topic.StreamWriteMessage_WriteResponse{Acks: acks, PartitionId: int64(p.id)}
 }
@@ -233,8 +233,8 @@ func (o *writeOp) Done(err error) {
 	if n := len(o.msgs) - len(o.written); n > 0 {
 		s.topic.srv.metrics.skipped.Add(float64(n))
 	}
-	if o.refused != nil {
-		s.end(o.refused)
+	if o.endErr != nil {
+		s.end(o.endErr)
 		return
 	}
 	queued := durationpb.New(o.applied.Sub(o.received) - o.throttled)
@@ -245,7 +245,7 @@ func (o *writeOp) Done(err error) {
 		PartitionQuotaWaitTime: durationpb.New(o.throttled),
 		TopicQuotaWaitTime:     &durationpb.Duration{},
 	}
-	s.answer(&Ydb_Topic.StreamWriteMessage_FromServer{
+	s.respond(&Ydb_Topic.StreamWriteMessage_FromServer{
 		Status:        Ydb.StatusIds_SUCCESS,
 		ServerMessage: &Ydb_Topic.StreamWriteMessage_FromServer_WriteResponse{WriteResponse: o.response},
 	}, int64(o.size))
@@ -255,15 +255,14 @@ func errInactive(p *partition) error {
 	return statusf(Ydb.StatusIds_OVERLOADED, "Write to inactive partition %d", p.id)
 }
 
-// errRepeatWithoutProducer answers a repeated message_deduplication_id of a session without a producer id, where
-// a cluster does not expect one (YDB, write_session_actor.cpp ProcessWriteResponse "already written requires
-// deduplication"; persqueue_utils.cpp maps its inner code ERROR to UNAVAILABLE).
-func errRepeatWithoutProducer() error {
+// errDuplicateWithoutProducer is the status for a duplicate message_deduplication_id in a session without a
+// producer ID, where YDB does not expect duplicates (write_session_actor.cpp ProcessWriteResponse "already
+// written requires deduplication"; persqueue_utils.cpp maps its internal code ERROR to UNAVAILABLE).
+func errDuplicateWithoutProducer() error {
 	return statusf(Ydb.StatusIds_UNAVAILABLE, "Internal error")
 }
 
-// written holds an acknowledgement in one object; those of a request are made
-// together.
+// written holds the parts of an acknowledgement, so that all those of a request need one allocation.
 type written struct {
 	ack    Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck
 	status Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck_Written_

@@ -20,10 +20,10 @@ const (
 	sessionInflightBytes = 1_000_000   // a session stops reading its stream at this much unwritten data
 	maxMessageBytes      = 125_829_120 // largest data of one message
 	maxMetadataBytes     = 4096        // keys and values of the metadata of a message, or of a session
-	maxMetadataItems     = 1000        // of a message, or of a session; a bound of ours
+	maxMetadataItems     = 1000        // per message and per session; topicd's own limit
 	maxProducerBytes     = 2048        // of a producer id
-	// maxRequestBytes bounds a request as it is kept: each message has its own copy of the
-	// producer id and of the session's metadata.
+	// maxRequestBytes bounds the stored size of a request, in which each message has its own copy of the
+	// producer ID and the session metadata.
 	maxRequestBytes = 128 << 20
 )
 
@@ -44,29 +44,29 @@ type writeSession struct {
 	topic     *topic
 	id        string
 	producer  string
-	wanted    *partition // asked for explicitly; nil = by producer id
+	wanted    *partition // named by the client; nil = chosen by producer ID
 	part      *partition // set by openOp
 	meta      []store.Item
-	metaBytes int // of meta
+	metaBytes int // size of meta
 	flow      *gate
 	direct    direct // nil: the client is in another process
 
 	ending chan struct{} // closed by end
-	wake   chan struct{} // holds a token when the outbox may have something
+	wake   chan struct{} // holds a token when the outbox may have responses
 
 	mu      sync.Mutex
 	endErr  error
 	ended   bool
-	outbox  []writeAnswer
-	sending bool // a goroutine is sending an answer
-	pending int  // requests whose answer is not in the outbox yet
+	outbox  []queuedWriteResponse
+	sending bool // a goroutine is sending a response
+	pending int  // requests whose response is not in the outbox yet
 	eof     bool // the client will send nothing more
 }
 
-// itemBytes is what an item of metadata costs beside key and value.
+// itemBytes is the size charged for a metadata item in addition to its key and value.
 const itemBytes = 40
 
-// setMeta takes the metadata of the session, which every message is kept with.
+// setMeta sets the session metadata, which is stored with every message.
 func (s *writeSession) setMeta(meta map[string]string) error {
 	if len(meta) > maxMetadataItems {
 		return badRequest("Session level metadata is limited to %d items, got %d", maxMetadataItems, len(meta))
@@ -83,9 +83,8 @@ func (s *writeSession) setMeta(meta map[string]string) error {
 	return nil
 }
 
-// writeAnswer is a response with the bytes that its request still holds in
-// the session's flow gate.
-type writeAnswer struct {
+// queuedWriteResponse is a response and the bytes that its request still holds in the session's flow gate.
+type queuedWriteResponse struct {
 	m    *writeFromServer
 	held int64
 }
@@ -97,8 +96,7 @@ func newWriteSession(t *topic, id string) *writeSession {
 	}
 }
 
-// end makes the session finish with err; nil = without an error message. The
-// first call counts.
+// end ends the session with err, or without a status if err is nil. Only the first call has an effect.
 func (s *writeSession) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,16 +107,16 @@ func (s *writeSession) end(err error) {
 	close(s.ending)
 }
 
-// answer queues a response. The request's bytes leave the flow gate only when
-// the answer has been sent, so a client that does not read bounds its own outbox.
-func (s *writeSession) answer(m *writeFromServer, held int64) {
+// respond queues a response. The request's bytes leave the flow gate only once the response has been sent, which
+// bounds the outbox of a client that does not read.
+func (s *writeSession) respond(m *writeFromServer, held int64) {
 	taken := s.offer(m)
 	if taken {
 		s.flow.release(held)
 	}
 	s.mu.Lock()
 	if !taken {
-		s.outbox = append(s.outbox, writeAnswer{m, held})
+		s.outbox = append(s.outbox, queuedWriteResponse{m, held})
 	}
 	s.pending--
 	quiet := taken && len(s.outbox) == 0 && !s.eof
@@ -135,7 +133,7 @@ func (s *writeSession) signal() {
 	}
 }
 
-// run sends answers until the session ends. It is the only sender of the stream.
+// run sends the queued responses until the session ends. Only offer also sends on the stream.
 func (s *writeSession) run(stream writeStream) error {
 	control := s.topic.srv.opts.Control
 	for {
@@ -208,8 +206,8 @@ func (s *writeSession) handle(ctx context.Context, m *writeFromClient) error {
 		if err := s.flow.acquire(ctx, s.ending, messageOverhead); err != nil {
 			return err
 		}
-		s.expectAnswer()
-		s.answer(&writeFromServer{
+		s.expectResponse()
+		s.respond(&writeFromServer{
 			Status: Ydb.StatusIds_SUCCESS,
 			ServerMessage: &Ydb_Topic.StreamWriteMessage_FromServer_UpdateTokenResponse{
 				UpdateTokenResponse: &Ydb_Topic.UpdateTokenResponse{},
@@ -223,7 +221,7 @@ func (s *writeSession) handle(ctx context.Context, m *writeFromClient) error {
 	}
 }
 
-func (s *writeSession) expectAnswer() {
+func (s *writeSession) expectResponse() {
 	s.mu.Lock()
 	s.pending++
 	s.mu.Unlock()
@@ -238,7 +236,7 @@ func (s *writeSession) write(ctx context.Context, req *Ydb_Topic.StreamWriteMess
 		return err
 	}
 	n := int64(op.size)
-	defer s.topic.srv.ingress.hold(ctx, n)() // until the store has it, which bounds what waits there
+	defer s.topic.srv.ingress.hold(ctx, n)() // until the store's queue accepts it, which bounds the writes that wait
 	held, err := s.topic.srv.opts.Control.holdWrite(ctx, s)
 	if err != nil {
 		return err
@@ -256,7 +254,7 @@ func (s *writeSession) write(ctx context.Context, req *Ydb_Topic.StreamWriteMess
 		return err
 	}
 	op.throttled += held
-	s.expectAnswer()
+	s.expectResponse()
 	if err := s.topic.srv.store.Submit(ctx, op); err != nil {
 		s.flow.release(n)
 		s.part.inflight.release(n)
@@ -265,8 +263,8 @@ func (s *writeSession) write(ctx context.Context, req *Ydb_Topic.StreamWriteMess
 	return nil
 }
 
-// newWriteOp checks a request and turns its messages into stored ones, which
-// share the memory of the request.
+// newWriteOp validates a request and converts its messages to the stored form, which shares the request's
+// memory.
 func (s *writeSession) newWriteOp(req *Ydb_Topic.StreamWriteMessage_WriteRequest) (*writeOp, error) {
 	msgs := req.GetMessages()
 	if len(msgs) == 0 {
@@ -276,10 +274,10 @@ func (s *writeSession) newWriteOp(req *Ydb_Topic.StreamWriteMessage_WriteRequest
 	if allowed := s.topic.config.Load().Codecs; codec <= 0 || (len(allowed) > 0 && !slices.Contains(allowed, codec)) {
 		return nil, badRequest("bad write request - codec is invalid: %d", codec)
 	}
-	// Each message of the session costs this much beside what is its own.
+	// Each message is charged this much in addition to its own data and metadata.
 	each := messageOverhead + len(s.producer) + s.metaBytes
 	if len(msgs) > maxRequestBytes/each {
-		return nil, badRequest("bad write request - %d messages of %d bytes of producer id and session metadata each are more than %d bytes", len(msgs), each, maxRequestBytes)
+		return nil, badRequest("bad write request - %d messages with %d bytes of producer id and session metadata each exceed the limit of %d bytes", len(msgs), each, maxRequestBytes)
 	}
 	op := &writeOp{s: s, msgs: make([]store.Message, len(msgs)), received: time.Now()}
 	last := int64(0)
@@ -308,7 +306,7 @@ func (s *writeSession) newWriteOp(req *Ydb_Topic.StreamWriteMessage_WriteRequest
 		op.size += len(out.Data) + size + itemBytes*len(items) + each
 	}
 	if op.size > maxRequestBytes {
-		return nil, badRequest("bad write request - it takes %d bytes, more than %d", op.size, maxRequestBytes)
+		return nil, badRequest("bad write request - its size of %d bytes exceeds the limit of %d", op.size, maxRequestBytes)
 	}
 	return op, nil
 }

@@ -213,7 +213,7 @@ func TestDeduplication(t *testing.T) {
 	}
 }
 
-// offsets returns what acks say, -1 for skipped.
+// offsets returns the offsets of the acks, with -1 for a skipped message.
 func offsets(acks []*Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck) []int64 {
 	out := make([]int64, len(acks))
 	for i, a := range acks {
@@ -225,8 +225,8 @@ func offsets(acks []*Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck) []int6
 	return out
 }
 
-// A newer session of a producer id ends the older one although it idles, and
-// its init answer counts every write of the older one, acknowledged or not.
+// A newer session of a producer ID ends the older one even if that is idle. Its init response counts every write
+// of the older session, acknowledged or not.
 func TestTakeover(t *testing.T) {
 	control := NewControl()
 	ts := start(t, Options{Control: control})
@@ -308,7 +308,7 @@ func TestWriteToMissingPartitionOfSplittingTopic(t *testing.T) {
 
 // A dropped topic ends its sessions as the lost tablets do on a cluster
 // (write_session_actor.cpp TEvClientDestroyed, read_session_actor.cpp TEvClientConnected);
-// only the next one is told that the topic is missing.
+// only a new session gets the status of a missing topic.
 func TestDropEndsSessions(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 1, "c")
@@ -367,7 +367,7 @@ func TestMessageFields(t *testing.T) {
 	check() // from the store
 }
 
-// A client that closes its half gets all answers before the stream ends.
+// A client that half-closes its stream gets all responses before the stream ends.
 func TestCloseSendFlushes(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 1)
@@ -423,8 +423,8 @@ func TestCloseEndsSessions(t *testing.T) {
 	}
 }
 
-// A producer id is bound to the partition that it wrote to first, also where the client
-// names another: until that one is inactive, or the other one knows the id. YDB:
+// A producer ID stays bound to the partition that it first wrote to, even if the client names another, until the
+// bound partition is inactive or the other one knows the ID. Source:
 // persqueue/writer/partition_chooser_impl__sm_chooser_actor.h OnPartitionChosen.
 func TestProducerIsBound(t *testing.T) {
 	ts, control := startControlled(t, Options{FS: vfs.NewMem()})

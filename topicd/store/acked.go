@@ -13,14 +13,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Pebble takes damage in the write-ahead log for the torn end of the last write, when it
-// lies behind what the log itself says was synced, and that is far behind what was. So
-// batches are numbered, the last number is part of each batch, and the last one that was
-// acknowledged is kept outside the log. A store that has lost it is damaged.
+// Pebble treats corruption in the write-ahead log as a torn last write if it lies after the position that the
+// log records as synced, and that position lags far behind the real one. So batches are numbered, each batch
+// stores its number, and the number of the last acknowledged batch is kept outside the log. A store that lacks
+// that batch is corrupt.
 
 const (
-	// ackedFile is written over without a sync after each acknowledged batch: it survives
-	// the process. After a power failure it may be old, never new.
+	// ackedFile is overwritten without a sync after each acknowledged batch, so it survives a process crash.
+	// After a power failure it may be behind the log, but never ahead.
 	ackedFile  = "ACKED"
 	ackedMagic = "sqsgACK1"
 	ackedBytes = len(ackedMagic) + 8 + crc32.Size
@@ -31,8 +31,8 @@ func ackedRecord(round uint64) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// readAcked reads the last acknowledged batch. 0 = not known: it was never written, or is
-// damaged itself, which is no reason to keep the data back.
+// readAcked returns the number of the last acknowledged batch. It returns 0 if the file is missing or corrupt,
+// which is no reason to reject the store.
 func (s *Store) readAcked() (uint64, error) {
 	path := s.opts.FS.PathJoin(s.opts.Dir, ackedFile)
 	b, err := readFile(s.opts.FS, path)
@@ -47,11 +47,11 @@ func (s *Store) readAcked() (uint64, error) {
 			return round, nil
 		}
 	}
-	s.opts.Logger.Warn("file is damaged, the end of the log cannot be checked", slog.String("file", path))
+	s.opts.Logger.Warn("ACKED file is corrupt; cannot check the WAL for lost writes", slog.String("file", path))
 	return 0, nil
 }
 
-// openAcked opens the file for the batches to come.
+// openAcked opens the file for writing.
 func (s *Store) openAcked() error {
 	path := s.opts.FS.PathJoin(s.opts.Dir, ackedFile)
 	f, err := s.opts.FS.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
@@ -62,11 +62,11 @@ func (s *Store) openAcked() error {
 	return nil
 }
 
-// noteAcked keeps the number of a batch that is durable, before its ops are answered.
+// noteAcked records the number of a durable batch, before its ops complete.
 func (s *Store) noteAcked(round uint64) {
 	if _, err := s.acked.WriteAt(ackedRecord(round), 0); err != nil && !s.ackedFailed {
 		s.ackedFailed = true
-		s.opts.Logger.Warn("the acknowledged end of the log cannot be kept", slog.String("file", ackedFile), slog.Any("error", err))
+		s.opts.Logger.Warn("cannot record the last acknowledged batch", slog.String("file", ackedFile), slog.Any("error", err))
 	}
 }
 
@@ -97,7 +97,7 @@ func (s *Store) checkAcked(acked uint64, replayed []string) error {
 	}
 }
 
-// logs names the write-ahead logs of the directory, oldest first.
+// logs returns the names of the directory's write-ahead logs, oldest first.
 func (s *Store) logs() ([]string, error) {
 	names, err := s.opts.FS.List(s.opts.Dir)
 	if err != nil {

@@ -41,7 +41,7 @@ func killed(t *testing.T, rounds int) (map[string][]byte, int64) {
 	return files, int64(rounds) * 5
 }
 
-// disk makes a file system with the files.
+// disk creates a file system with the files.
 func disk(t *testing.T, files map[string][]byte) vfs.FS {
 	t.Helper()
 	mem := vfs.NewMem()
@@ -63,7 +63,7 @@ func disk(t *testing.T, files map[string][]byte) vfs.FS {
 	return mem
 }
 
-// whole opens the store on the files. It must refuse them and name a file, or have all.
+// whole opens the store on the files. It must either reject them and name a file, or contain every message.
 func whole(t *testing.T, what, log string, files map[string][]byte, acked int64) (refused bool) {
 	t.Helper()
 	fsys := disk(t, files)
@@ -73,7 +73,7 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 		if !strings.HasSuffix(damaged.File, log) {
 			t.Errorf("%s: blames %s: %v", what, damaged.File, err)
 		}
-		// Opening once more does not make it good, and the log is still there.
+		// A second Open fails too, and the log still exists.
 		again, err := Open(memOptions(fsys))
 		if !errors.As(err, &damaged) {
 			t.Errorf("%s: opened again: %v, %v", what, again, err)
@@ -99,8 +99,7 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 	return false
 }
 
-// A log that is damaged anywhere, cut or removed after a kill is refused, or nothing is
-// missing.
+// If a log is corrupted anywhere, truncated or removed after a kill, the store is rejected or has lost nothing.
 func TestDamagedLogAfterAKill(t *testing.T) {
 	for _, rounds := range []int{1, 40, 400} {
 		files, acked := killed(t, rounds)
@@ -151,8 +150,7 @@ func TestDamagedLogAfterAKill(t *testing.T) {
 	}
 }
 
-// The file that tells what was acknowledged is no reason to keep data back when it is
-// damaged, missing or old itself.
+// The store opens even if the ACKED file is corrupt, missing or stale.
 func TestDamagedAckedFile(t *testing.T) {
 	files, acked := killed(t, 40)
 	for what, content := range map[string][]byte{

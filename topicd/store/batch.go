@@ -6,19 +6,19 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Batch collects what the ops of one round write. It becomes durable as a
-// whole or not at all. Its methods are called from Op.Apply only.
+// Batch collects the writes of one group commit. It becomes durable atomically. Its methods may be called only
+// from Op.Apply.
 type Batch struct {
 	b    *pebble.Batch
 	busy *busyPartitions
-	// states holds the last state of each partition in the round: a partition
-	// that many ops write to is stored once.
+	// states holds the last state of each partition in the batch, so that it is stored once however many ops
+	// write to the partition.
 	states map[stateKey]State
 	// err is the first error of building the batch. Building fails only when a
 	// batch outgrows 4 GiB, which the bounded queue excludes; the committer
 	// treats it as a failed store.
 	err error
-	// freed is the size of what the round deletes, as far as the ops told.
+	// freed is the size of the deleted data, as reported by the ops.
 	freed   int64
 	deleted []keyRange
 }
@@ -41,12 +41,12 @@ func (b *Batch) PutMessage(topic uint64, part uint32, m *Message) {
 	op := b.b.SetDeferred(messageKeyLen, n)
 	putMessageKey(op.Key, topic, part, m.Offset)
 	if got := len(m.appendTo(op.Value[:0])); got != n {
-		panic("store: message record has another length than computed")
+		panic("store: message record length differs from the computed length")
 	}
 	b.keep(op.Finish())
 }
 
-// Producer is what is remembered of a producer id on a partition.
+// Producer is the stored state of a producer ID on a partition.
 type Producer struct {
 	SeqNo   int64 // highest sequence number written
 	WriteMs int64 // time of its last write, Unix milliseconds
@@ -74,7 +74,7 @@ type stateKey struct {
 	part  uint32
 }
 
-// PutState stores the state of a partition; of several in one round the last.
+// PutState stores the state of a partition. The last call for a partition in a batch wins.
 func (b *Batch) PutState(topic uint64, part uint32, s State) {
 	if b.states == nil {
 		b.states = make(map[stateKey]State)
@@ -82,7 +82,7 @@ func (b *Batch) PutState(topic uint64, part uint32, s State) {
 	b.states[stateKey{topic, part}] = s
 }
 
-// finish writes what was held back for the end of the round.
+// finish writes the partition states that PutState has collected.
 func (b *Batch) finish() {
 	for k, s := range b.states {
 		b.putState(k.topic, k.part, s)
@@ -99,21 +99,21 @@ func (b *Batch) putState(topic uint64, part uint32, s State) {
 	b.set(partitionKey(topic, kindState, part, ""), value)
 }
 
-// PutMark remembers how many bytes of data the partition has before an
-// offset. Marks are what finds an offset by size.
+// PutMark records how many bytes of data the partition has before an offset. Marks allow finding an offset by
+// size.
 func (b *Batch) PutMark(topic uint64, part uint32, offset, bytes int64) {
 	b.busy.note(stateKey{topic, part})
 	b.set(markKey(topic, part, offset), binary.AppendUvarint([]byte{FormatVersion}, uint64(bytes)))
 }
 
-// DeleteMessages removes messages and marks with offsets in [from, to), whose
-// data has this many bytes, by range deletions.
+// DeleteMessages removes the messages and marks with offsets in [from, to) by range deletions. bytes is the size
+// of their data.
 func (b *Batch) DeleteMessages(topic uint64, part uint32, from, to, bytes int64) {
 	b.free(keyRange{messageKey(topic, part, from), messageKey(topic, part, to)}, bytes)
 	b.keep(b.b.DeleteRange(markKey(topic, part, 0), markKey(topic, part, to), nil))
 }
 
-// free deletes keys that are never written again, and has the store get their space back.
+// free deletes keys that are never written again, and schedules reclaiming their space.
 func (b *Batch) free(r keyRange, bytes int64) {
 	b.keep(b.b.DeleteRange(r.from, r.to, nil))
 	b.deleted, b.freed = append(b.deleted, r), b.freed+bytes
@@ -122,12 +122,12 @@ func (b *Batch) free(r keyRange, bytes int64) {
 // DedupID is the hash of a message's deduplication id.
 type DedupID [16]byte
 
-// PutDedup remembers that a message with the id was written at ms (Unix milliseconds).
+// PutDedup records that a message with the ID was written at ms (Unix milliseconds).
 func (b *Batch) PutDedup(topic uint64, part uint32, id DedupID, ms int64) {
 	b.set(partitionKey(topic, kindDedup, part, string(id[:])), binary.AppendUvarint([]byte{FormatVersion}, uint64(ms)))
 }
 
-// DeleteDedup forgets the id.
+// DeleteDedup deletes a deduplication ID.
 func (b *Batch) DeleteDedup(topic uint64, part uint32, id DedupID) {
 	b.keep(b.b.Delete(partitionKey(topic, kindDedup, part, string(id[:])), nil))
 }
@@ -137,17 +137,17 @@ func (b *Batch) PutCommit(topic uint64, part uint32, consumer string, offset int
 	b.set(partitionKey(topic, kindCommit, part, consumer), binary.AppendUvarint([]byte{FormatVersion}, uint64(offset)))
 }
 
-// DeleteCommit forgets the committed offset of a consumer on the partition.
+// DeleteCommit deletes the committed offset of a consumer on the partition.
 func (b *Batch) DeleteCommit(topic uint64, part uint32, consumer string) {
 	b.keep(b.b.Delete(partitionKey(topic, kindCommit, part, consumer), nil))
 }
 
-// PutChoice remembers the partition a producer id was bound to.
+// PutChoice stores the partition that a producer ID is bound to.
 func (b *Batch) PutChoice(topic uint64, producer string, part uint32) {
 	b.set(topicKey(topic, kindChoice, producer), binary.AppendUvarint([]byte{FormatVersion}, uint64(part)))
 }
 
-// PutEntry stores a scheme entry under its path. The value is the caller's.
+// PutEntry stores a scheme entry under its path. The value is opaque to the store.
 func (b *Batch) PutEntry(path string, value []byte) { b.set(entryKey(path), value) }
 
 // DeleteEntry removes the scheme entry.
@@ -158,8 +158,7 @@ func (b *Batch) PutCounter(n uint64) {
 	b.set(counterKey(), binary.AppendUvarint([]byte{FormatVersion}, n))
 }
 
-// DropTopic removes everything kept for the topic, whose messages have this many bytes of
-// data, by one range deletion.
+// DropTopic removes all data of the topic by one range deletion. bytes is the size of its messages' data.
 func (b *Batch) DropTopic(topic uint64, bytes int64) {
 	for k := range b.states {
 		if k.topic == topic {

@@ -10,9 +10,8 @@ import (
 	"time"
 )
 
-// BenchmarkAppend writes 1 KiB messages from 64 writers, each waiting for the
-// sync of its request, to 100 partitions on the real disk. It reports the processor time of
-// the process and what it wrote for each byte of data.
+// BenchmarkAppend writes 1 KiB messages from 64 writers, each waiting for the sync of its request, to 100
+// partitions on the real disk. It reports the CPU time and the write amplification of the process.
 func BenchmarkAppend(b *testing.B) {
 	for _, per := range []int{1, 10} {
 		b.Run(fmt.Sprintf("batch=%d", per), func(b *testing.B) {
@@ -61,7 +60,7 @@ func processorTime(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// bytesWritten is what the process has sent towards the disk; 0 where the system does not tell.
+// bytesWritten returns the bytes that the process has written to disk, or 0 if the system does not report them.
 func bytesWritten(b *testing.B) (n int64) {
 	b.Helper()
 	stat, err := os.ReadFile("/proc/self/io")

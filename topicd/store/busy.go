@@ -11,16 +11,16 @@ import (
 // maxBusy is how many partitions have tables of their own.
 const maxBusy = 16
 
-// busyPartitions gives the messages of partitions that are written to much tables of their own.
-// Offsets only grow, so such a table overlaps no older one, and after its first compaction moves down
-// the levels without being written again. With any other key in it, it would span all older
-// messages of the partition, and its compaction would rewrite those.
+// busyPartitions puts the messages of heavily written partitions into tables of their own. Offsets only grow, so
+// such a table overlaps no older one, and after its first compaction it moves down the levels without being
+// rewritten. With any other key in it, the table would span all older messages of the partition, and its
+// compaction would rewrite them.
 type busyPartitions struct {
 	mu     sync.Mutex
-	recent []stateKey // the latest last
+	recent []stateKey // most recent last
 }
 
-// note says that a partition has taken another mark's worth of data.
+// note records that a partition has written another mark.
 func (b *busyPartitions) note(p stateKey) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The messages of a busy partition share no table with what is before or behind them.
+// The messages of a busy partition share no table with the keys before or after them.
 func TestBusyPartitionHasItsOwnTables(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
 	defer func() { _ = s.Close() }()

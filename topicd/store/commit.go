@@ -11,14 +11,13 @@ import (
 )
 
 const (
-	// maxRoundBytes bounds one batch. Larger batches bypass pebble's memtable
-	// and make every op of the round wait longer.
+	// maxRoundBytes bounds one batch. Larger batches bypass pebble's memtable and delay every op in them.
 	maxRoundBytes = 4 << 20
 	// maxRoundsInFlight is how many batches may wait for their sync.
 	maxRoundsInFlight = 2
 )
 
-// round is one batch on its way to the disk.
+// round is one group commit: a batch and the ops that wrote it.
 type round struct {
 	batch *pebble.Batch // nil when no op wrote anything
 	ops   []Op
@@ -60,14 +59,14 @@ func (s *Store) commitLoop() {
 	}
 }
 
-// commitRound lets the ops write one batch and hands it to the finisher. It
-// returns false when the store has failed.
+// commitRound applies the ops to one batch and passes it to the finisher. It returns false if the store has
+// failed.
 func (s *Store) commitRound(ops []Op) bool {
 	r := round{start: time.Now(), ops: make([]Op, 0, len(ops))}
 	room := s.updateRoom()
 	b := Batch{b: s.db.NewBatch(), busy: &s.busy}
 	for _, op := range ops {
-		if err := refusal(op.Room(), room); err != nil {
+		if err := roomError(op.Room(), room); err != nil {
 			op.Done(err)
 			continue
 		}
@@ -79,7 +78,7 @@ func (s *Store) commitRound(ops []Op) bool {
 	switch {
 	case err != nil:
 	case b.b.Empty():
-		_ = b.b.Close() // an empty batch holds nothing that could fail
+		_ = b.b.Close() // closing an empty batch cannot fail
 	default:
 		r.batch = b.b
 		s.round++
@@ -108,8 +107,7 @@ func (s *Store) finishLoop() {
 		var err error
 		if r.batch != nil {
 			err = r.batch.SyncWait()
-			// A failed write-ahead log is reported by pebble's logger as well; both
-			// ways end in the same state.
+			// Pebble also reports a failed write-ahead log through its logger. Both paths fail the store.
 			if err == nil {
 				err = s.Err()
 			}

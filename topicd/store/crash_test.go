@@ -69,8 +69,7 @@ func verify(t *testing.T, s *Store, models []*model, acked []int64) {
 	}
 }
 
-// A crash in front of any sync loses nothing that was acknowledged, whichever
-// part of the unsynced data survives.
+// A crash before any sync loses nothing that was acknowledged, whichever part of the unsynced data survives.
 func TestCrashAtEverySync(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	type crash struct {
@@ -198,7 +197,7 @@ func TestLocked(t *testing.T) {
 	s := mustOpen(t, Options{Dir: dir})
 	if _, err := Open(Options{Dir: dir}); !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), dir) {
 		t.Errorf("second open: %v", err)
-	} // Who cleans up may take LOCK for rubbish.
+	} // A cleanup may remove LOCK as a stale file.
 	if err := os.Remove(filepath.Join(dir, "LOCK")); err != nil {
 		t.Fatal(err)
 	}

@@ -7,20 +7,19 @@ import (
 )
 
 const (
-	// flushFreedBytes of deleted data are worth a flush of their own.
+	// flushFreedBytes is the amount of deleted data that triggers a flush.
 	flushFreedBytes = 8 << 20
-	// maxRepeated is how many of the latest deletions are repeated, and repeatPause how long
-	// between two looks at whether it is time for that.
-	maxRepeated = 1024
-	repeatPause = time.Second
+	// maxRepeated is how many of the latest deletions are repeated. repeatPollInterval is how often
+	// repeatDeletions checks whether pebble is idle.
+	maxRepeated        = 1024
+	repeatPollInterval = time.Second
 )
 
 // keyRange is the keys [from, to).
 type keyRange struct{ from, to []byte }
 
-// flushDeletions gets the space of deleted data back: tables are dropped only
-// when the deletion itself has left the memtable, which takes long on a store
-// with little to write. On a full disk every byte is worth it.
+// flushDeletions reclaims the space of deleted data. Tables are dropped only once the deletion has left the
+// memtable, which takes long on a store with few writes. On a full disk, any deletion triggers a flush.
 func (s *Store) flushDeletions(b *Batch) {
 	s.freed += b.freed
 	s.deleted = append(s.deleted, b.deleted...)
@@ -34,7 +33,7 @@ func (s *Store) flushDeletions(b *Batch) {
 	}
 	s.freed = 0
 	if _, err := s.db.AsyncFlush(); err != nil {
-		s.opts.Logger.Warn("flushing deletions", slog.Any("error", err))
+		s.opts.Logger.Warn("cannot flush deletions", slog.Any("error", err))
 	}
 	if len(s.deleted) > 0 && !s.repeating {
 		s.repeating = true
@@ -42,27 +41,27 @@ func (s *Store) flushDeletions(b *Batch) {
 	}
 }
 
-// repeatDeletions has the latest deletions written again once pebble is at rest. Pebble looks
-// once for the tables that a deletion covers, and passes over those that are being compacted: on
-// a store with little to write these would stay.
+// repeatDeletions writes the latest deletions again once pebble is idle. Pebble searches only once for the
+// tables that a deletion covers, and skips those that are being compacted. On a store with few writes, these
+// tables would remain.
 func (s *Store) repeatDeletions() {
 	for {
 		select {
-		case <-time.After(repeatPause):
+		case <-time.After(repeatPollInterval):
 		case <-s.closing:
 			return
 		case <-s.failed:
 			return
 		}
 		if m := s.db.Metrics(); m.Flush.NumInProgress == 0 && m.Compact.NumInProgress == 0 {
-			_ = s.Submit(context.Background(), repeatOp{s}) // refused only by a store that ends
+			_ = s.Submit(context.Background(), repeatOp{s}) // rejected only by a store that is closed or has failed
 			return
 		}
 	}
 }
 
-// repeatOp deletes again what was deleted. Offsets and numbers of topics are never used twice, so
-// it removes nothing else.
+// repeatOp writes the latest deletions again. Offsets and topic numbers are never reused, so it removes nothing
+// else.
 type repeatOp struct{ s *Store }
 
 func (repeatOp) Size() int  { return 0 }

@@ -1,26 +1,24 @@
-// Package store keeps everything the topic server must not lose on one pebble
-// database: scheme entries, messages, producers' sequence numbers, partition
-// bounds and consumers' offsets. FORMAT.md draws the keys and the values.
+// Package store keeps the durable state of the topic server in one pebble database: scheme entries, messages,
+// producers' sequence numbers, partition bounds and consumers' offsets. FORMAT.md describes the keys and values.
 //
-// It knows nothing of gRPC or of YDB's rules. Rules live in Ops, which the
-// caller writes: an Op is handed to Submit, the committer calls Apply in queue
-// order, and Done when everything the op wrote is on disk.
+// The package knows nothing of gRPC or of YDB's rules. The caller implements those as an Op and passes it to
+// Submit. The committer calls its Apply in queue order, and its Done is called when everything that it wrote is
+// durable.
 //
 // # Goroutines
 //
-// The committer takes whatever has queued, lets each op write into one batch
-// and hands the batch to pebble. The finisher waits for the sync of one batch
-// after the other and reports to the ops. While one batch is being synced the
-// next one is being built, so a slow disk makes batches larger and not the
-// queue longer. Two more wait for pebble while space is got back (deletions.go,
-// room.go). All are joined by Close.
+// The committer performs group commits, called rounds in the code: it takes the queued ops, applies them to one
+// batch and passes the batch to pebble. The finisher waits for the sync of each batch in order and completes its
+// ops. The next batch is built while one is being synced, so a slow disk makes the batches larger rather than
+// the queue longer. Further goroutines wait for pebble while space is reclaimed (deletions.go, reclaimer.go,
+// room.go). Close waits for all of them.
 //
 // # Invariants
 //
 //   - Apply calls never overlap and happen in the order of Submit. State that
 //     only Apply touches needs no lock.
 //   - Done calls never overlap and happen in the order of Apply.
-//   - Done(nil) means synced: a crash after it cannot take the op back.
+//   - Done(nil) means synced: the op survives any later crash.
 //   - After a failed sync nothing is acknowledged any more, Failed is closed
 //     and the process has to stop; what the disk holds is known only after
 //     reopening.

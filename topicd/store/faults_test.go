@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// apart runs the test in a process of its own, whose leftovers nobody counts. It returns false there.
+// apart runs the test in a subprocess without the leak check. It returns false in the subprocess.
 func apart(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(abandoning) != "" {
@@ -46,8 +46,8 @@ func contents(t *testing.T, fs vfs.FS) map[string][]byte {
 	return files
 }
 
-// A disk that fails while a store is made, at whichever write, is told with its error and leaves a
-// directory that opens when it works again.
+// If any write fails while a store is created, Open returns that error, and the directory opens once the disk
+// works again.
 func TestErrorWhileCreating(t *testing.T) {
 	if apart(t) {
 		return

@@ -59,7 +59,7 @@ func TestTablesArePacedUnlessBehind(t *testing.T) {
 	}{{2, 2, 3, true}, {4, 1, 0, false}, {2, 3, 0, false}, {2, 1, 4, false}} {
 		var m pebble.Metrics
 		m.MemTable.Count, m.Levels[0].Sublevels = c.memTables, c.sublevels
-		if got := paces(c.processors, &m); got != c.want {
+		if got := shouldPace(c.processors, &m); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}

@@ -34,7 +34,7 @@ func (s *Store) checkGaps(replayed []string) error {
 		if !slices.Contains(replayed, path) {
 			continue
 		}
-		// The end of the newest log is checkAcked's concern, which saves reading all of it.
+		// checkAcked covers the end of the newest log, so that log need not be read in full.
 		first, end, err := roundsOf(log, i == len(logs)-1)
 		if err != nil {
 			return fmt.Errorf("reading %s: %w", path, err)

@@ -12,7 +12,7 @@ import (
 )
 
 // errNoStore means that a directory holds no store. Open then creates one.
-var errNoStore = fmt.Errorf("%w: no topic store is there", fs.ErrNotExist)
+var errNoStore = fmt.Errorf("%w: no topic store found", fs.ErrNotExist)
 
 // inspect opens the database read-only, checks it, calls then (unless nil) and closes it again.
 //
@@ -59,7 +59,7 @@ func (s *Store) check(acked uint64, replayed []string) error {
 		return openError(s.opts.FS, s.opts.Dir, err)
 	}
 	if version != nil && !bytes.Equal(version, []byte{FormatVersion}) {
-		return fmt.Errorf("%w: %s has version %v, this program knows %d", ErrVersion, s.opts.Dir, version, FormatVersion)
+		return fmt.Errorf("%w: %s has version %v, but this program supports version %d", ErrVersion, s.opts.Dir, version, FormatVersion)
 	}
 	if err := s.verifyTables(); err != nil {
 		return err

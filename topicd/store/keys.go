@@ -8,7 +8,7 @@ import (
 // FormatVersion is the version of keys and values that this package writes.
 const FormatVersion = 1
 
-// Key spaces; the drawing is in FORMAT.md.
+// Key spaces; see FORMAT.md.
 const (
 	spaceFormat  = 0x01
 	spaceEntry   = 0x02

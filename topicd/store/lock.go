@@ -91,7 +91,7 @@ func (l *dirLock) lockForWriting() (err error) {
 	return l.explain(err)
 }
 
-// explain turns the error of a lock that someone else holds into ErrLocked.
+// explain converts the error for a lock that is already held into ErrLocked.
 func (l *dirLock) explain(err error) error {
 	var opening *fs.PathError // EACCES from opening the file is about permissions
 	switch {

@@ -18,18 +18,18 @@ import (
 // logFS is the file system that pebble writes to. Pebble keeps obsolete write-ahead logs to reuse
 // them, which saves time; on a full disk, logFS removes them.
 //
-// It also waits where pebble would panic: for the file of the next log, when the process has
-// no descriptor left or the disk no space. How logs and tables are written is in files.go.
+// It also retries where pebble would panic: when the next log cannot be created for lack of file descriptors or
+// disk space. files.go has the writers of logs and tables.
 type logFS struct {
 	vfs.FS
-	log     *slog.Logger
-	closing <-chan struct{} // ends the wait
-	fail    func(error)     // takes an error that no wait ends
-	paces   func() bool     // whether the next table is written with pauses; called only when running
-	running atomic.Bool     // set when the database is open
+	log        *slog.Logger
+	closing    <-chan struct{} // ends the retries
+	fail       func(error)     // reports a permanent error
+	shouldPace func() bool     // whether the next table is written with pauses; called only when running
+	running    atomic.Bool     // set when the database is open
 
 	mu      sync.Mutex
-	dropped map[string]struct{} // paths that pebble believes to be there
+	dropped map[string]struct{} // removed logs that pebble still tracks
 }
 
 // Remove removes a file, unless drop has removed it already.
@@ -43,7 +43,7 @@ func (l *logFS) Remove(path string) error {
 	return l.FS.Remove(path)
 }
 
-// ReuseForWrite makes a log out of one that pebble has done with.
+// ReuseForWrite recycles an obsolete log.
 func (l *logFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -53,20 +53,20 @@ func (l *logFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCat
 	}
 	return l.nextLog(newname, func() (vfs.File, error) {
 		f, err := l.FS.ReuseForWrite(oldname, newname, category)
-		if errors.Is(err, fs.ErrNotExist) { // renamed by an earlier try
+		if errors.Is(err, fs.ErrNotExist) { // renamed by an earlier attempt
 			f, err = l.FS.Create(newname, category)
 		}
 		return f, err
 	})
 }
 
-// Create makes a file.
+// Create creates a file.
 func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	running := l.running.Load()
 	if !running || !strings.HasSuffix(path, ".log") {
 		f, err := l.FS.Create(path, category)
 		if err == nil && strings.HasSuffix(path, ".sst") {
-			f = newTableFile(f, running && l.paces())
+			f = newTableFile(f, running && l.shouldPace())
 		}
 		return f, err
 	}
@@ -82,8 +82,8 @@ func (l *logFS) OpenDir(path string) (vfs.File, error) {
 	return &syncedDir{File: f, path: path, fs: l}, nil
 }
 
-// syncedDir is a directory whose failed sync fails the store. Pebble would panic with its locks
-// in disorder, so the error is not returned to it, as in pebbleLogger.Fatalf.
+// syncedDir is a directory whose failed sync fails the store. Pebble would panic with its locks in an
+// inconsistent state, so the error is never returned to it, as in pebbleLogger.Fatalf.
 type syncedDir struct {
 	vfs.File
 	path string
@@ -99,9 +99,9 @@ func (d *syncedDir) Sync() error {
 	return nil
 }
 
-// nextLog makes the next log, without which nothing is written. It tries until there is
-// a descriptor and room, and does not return before: pebble panics on an error. One that
-// does not pass fails the store, and so does Close.
+// nextLog creates the next log, without which nothing can be written. It retries until it succeeds and never
+// returns an error, because pebble would panic. A permanent error fails the store, and so does Close during the
+// retries.
 func (l *logFS) nextLog(path string, create func() (vfs.File, error)) (vfs.File, error) {
 	closing := l.closing
 	for try := 0; ; try++ {
@@ -110,26 +110,25 @@ func (l *logFS) nextLog(path string, create func() (vfs.File, error)) (vfs.File,
 			return newLogFile(f), nil
 		}
 		if try == 0 {
-			l.log.Error("no log can be made, writes wait", slog.String("file", path), slog.Any("error", err))
+			l.log.Error("cannot create WAL file; writes are blocked", slog.String("file", path), slog.Any("error", err))
 		}
-		if !passing(err) {
-			l.fail(fmt.Errorf("making a log: %w", err))
+		if !transient(err) {
+			l.fail(fmt.Errorf("creating a WAL file: %w", err))
 		}
 		select {
-		case <-time.After(createPause):
+		case <-time.After(createRetryDelay):
 		case <-closing:
-			l.fail(fmt.Errorf("making a log: %w", err))
+			l.fail(fmt.Errorf("creating a WAL file: %w", err))
 			closing = nil
 		}
 	}
 }
 
-// createPause is the time between two tries to make a log.
-const createPause = 100 * time.Millisecond
+// createRetryDelay is the time between two attempts to create a log.
+const createRetryDelay = 100 * time.Millisecond
 
-// passing reports whether an error says something of the moment alone: no descriptor is left,
-// or no room.
-func passing(err error) bool {
+// transient reports whether an error is a lack of file descriptors or disk space.
+func transient(err error) bool {
 	return slices.ContainsFunc([]error{syscall.EMFILE, syscall.ENFILE, syscall.ENOSPC, syscall.EDQUOT},
 		func(of error) bool { return errors.Is(err, of) })
 }
@@ -137,8 +136,8 @@ func passing(err error) bool {
 // Unwrap is part of vfs.FS.
 func (l *logFS) Unwrap() vfs.FS { return l.FS }
 
-// drop removes logs whose content is in tables. A number is used for one log only, so
-// one that was renamed meanwhile is safe.
+// drop removes logs whose contents are in tables. Log numbers are never reused, so a log that was recycled under
+// a new name in the meantime is not affected.
 func (l *logFS) drop(dir string, logs []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// noFiles is a file system on which for a while no file can be made.
+// noFiles is a file system that temporarily cannot create files.
 func noFiles(mem vfs.FS, err error) (vfs.FS, *atomic.Bool) {
 	broken := new(atomic.Bool)
 	return errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -26,8 +26,8 @@ func noFiles(mem vfs.FS, err error) (vfs.FS, *atomic.Bool) {
 	})), broken
 }
 
-// Without a descriptor or room for the next log, writes wait and nothing breaks; then all
-// of them are there. The log has a few lines of it.
+// Without a file descriptor or disk space for the next log, writes block and later succeed. Only a few lines are
+// logged.
 func TestNoFileForTheNextLog(t *testing.T) {
 	for _, cause := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOSPC, syscall.EDQUOT} {
 		synctest.Test(t, func(t *testing.T) {
@@ -82,7 +82,7 @@ func TestNoFileForTheNextLog(t *testing.T) {
 	}
 }
 
-// A log that can never be made fails the store, which says so, and does not end the process.
+// A permanent error in creating a log fails the store with that error, and does not crash the process.
 func TestLogThatCannotBeMade(t *testing.T) {
 	fs, broken := noFiles(vfs.NewMem(), syscall.EIO)
 	o := memOptions(fs)

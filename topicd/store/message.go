@@ -17,7 +17,7 @@ type Item struct {
 type Message struct {
 	Offset    int64
 	SeqNo     int64
-	WrittenMs int64 // server's time of writing, Unix milliseconds; never falls within a partition
+	WrittenMs int64 // write time on the server, Unix milliseconds; never decreases within a partition
 	// Creation time as the producer gave it: Unix seconds and nanoseconds.
 	CreatedSec       int64
 	CreatedNano      int32
@@ -68,7 +68,7 @@ func itemsLen(items []Item) int {
 	return n
 }
 
-// encodedLen is the exact length of what encode writes.
+// encodedLen is the exact length that appendTo appends.
 func (m *Message) encodedLen() int {
 	return 1 + uvarintLen(uint64(m.SeqNo)) + uvarintLen(uint64(m.WrittenMs)) +
 		uvarintLen(zigzag(m.CreatedSec)) + uvarintLen(uint64(uint32(m.CreatedNano))) +
@@ -104,7 +104,7 @@ func (m *Message) appendTo(dst []byte) []byte {
 	return append(dst, m.Data...)
 }
 
-// cursor reads a record front to back; the first error sticks.
+// cursor reads a record sequentially. It keeps the first error.
 type cursor struct {
 	rest []byte
 	err  error
@@ -137,8 +137,8 @@ func (c *cursor) bytes() []byte {
 	return out
 }
 
-// text reads a string, which is known if it equals the one that the message before
-// had there.
+// text reads a string. If that equals known, the previous message's value, it returns known to save an
+// allocation.
 func (c *cursor) text(known string) string {
 	if b := c.bytes(); string(b) != known {
 		return string(b)
@@ -146,15 +146,14 @@ func (c *cursor) text(known string) string {
 	return known
 }
 
-// items reads a list of items. Those of the message before tell which keys to
-// expect.
+// items reads a list of items. It reuses the keys of before, the previous message's items, where they are equal.
 func (c *cursor) items(before []Item, l *itemSlab) []Item {
 	n := c.uvarint()
 	if c.err != nil || n == 0 {
 		return nil
 	}
-	// An item takes two bytes at least, so a count beyond that is damage; the
-	// check keeps a hostile count from allocating.
+	// An item takes at least two bytes, so a larger count means corruption. The check prevents a huge
+	// allocation.
 	if n > uint64(len(c.rest)/2) {
 		c.err = errRecord
 		return nil
@@ -171,10 +170,10 @@ func (c *cursor) items(before []Item, l *itemSlab) []Item {
 	return items
 }
 
-// itemSlab gives out slices of items that share their memory.
+// itemSlab allocates slices of items from shared arrays.
 type itemSlab struct {
 	free []Item
-	size int // of the next slab; they grow
+	size int // size of the next slab; slabs grow
 }
 
 const slabItems = 128
@@ -189,11 +188,11 @@ func (l *itemSlab) take(n int) []Item {
 	return items
 }
 
-// decoder reads messages that live and die together: they share memory, and the
-// strings in which they equal their neighbours.
+// decoder reads messages that have the same lifetime. They share allocations, and consecutive messages share
+// equal strings.
 type decoder struct {
 	free  []Message
-	size  int // of the next slab of messages; they grow
+	size  int // size of the next slab of messages; slabs grow
 	items itemSlab
 	last  *Message
 }

@@ -2,5 +2,5 @@
 
 package store
 
-// damagePlaces is at how many places of a log damage is tried.
+// damagePlaces is the number of positions at which a log is corrupted.
 const damagePlaces = 100

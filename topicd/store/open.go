@@ -49,13 +49,13 @@ func newStore(o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		opts: o, metrics: newMetrics(o.Registerer), troubles: &troubles{log: o.Logger},
+		opts: o, metrics: newMetrics(o.Registerer), errorLog: &errorLog{log: o.Logger},
 		queue:  newQueue(o.QueueOps, o.QueueBytes),
 		rounds: make(chan round, maxRoundsInFlight),
 		failed: make(chan struct{}), stuck: make(chan struct{}), closing: make(chan struct{}), reclaimed: make(chan struct{}),
 	}
-	s.logFS = &logFS{FS: o.FS, log: o.Logger, closing: s.closing, fail: s.giveUp}
-	s.logFS.paces = func() bool { return paces(runtime.GOMAXPROCS(0), s.db.Metrics()) }
+	s.logFS = &logFS{FS: o.FS, log: o.Logger, closing: s.closing, fail: s.abort}
+	s.logFS.shouldPace = func() bool { return shouldPace(runtime.GOMAXPROCS(0), s.db.Metrics()) }
 	close(s.reclaimed) // nothing is in progress
 	return s, nil
 }
@@ -94,47 +94,46 @@ func (s *Store) openForWriting() error {
 	return nil
 }
 
-// blockBytes is the size of a table's blocks; a larger message has one of its own.
+// blockBytes is the block size of tables. A larger message gets a block of its own.
 const blockBytes = 64 << 10
 
 func (s *Store) pebbleOptions() *pebble.Options {
-	logger := pebbleLogger{troubles: s.troubles, giveUp: s.giveUp}
+	logger := pebbleLogger{errorLog: s.errorLog, abort: s.abort}
 	po := &pebble.Options{
 		CacheSize:    s.opts.CacheBytes,
 		Logger:       logger,
 		MemTableSize: uint64(s.opts.MemTableBytes),
-		// One active and three waiting for their flush: a burst does not stall
-		// on the first slow flush, and memory stays bounded.
+		// One memtable is active and three may wait for their flush. A burst then does not stall on the first
+		// slow flush, and memory stays bounded.
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       4,
 		L0StopWritesThreshold:       32,
 		LBaseMaxBytes:               256 << 20,
 		CompactionConcurrencyRange:  s.compactions,
 		MaxOpenFiles:                s.opts.OpenFiles,
-		// The version is pinned: a newer pebble must not lift the format of an
-		// existing directory by itself.
+		// The version is pinned, so that a newer pebble does not upgrade the format of an existing directory.
 		FormatMajorVersion: pebble.FormatValueSeparation,
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) {
-				s.troubles.report("pebble background error", err.Error())
+				s.errorLog.report("pebble background error", err.Error())
 			},
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				s.fail(&DamagedError{File: info.Path, Err: info.Details})
 			},
 		},
 	}
-	// Each block of a table is a system call when it is written, and each table two syncs.
-	// Deeper levels follow the first.
+	// Writing a table costs one system call per block and two syncs. Deeper levels inherit the settings of level
+	// 0.
 	po.Levels[0].BlockSize, po.TargetFileSizes[0] = blockBytes, 8<<20
 	po.Experimental.SpanPolicyFunc = s.busy.span
-	// Bodies are often compressed by their producers, and two cores are better
-	// spent on requests: tables are not compressed on the way down.
+	// Tables are not compressed: producers often compress bodies already, and the CPU time is better spent on
+	// requests.
 	po.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	return po
 }
 
-// compactions is how many may run at a time. Pebble goes beyond lower only when it falls behind,
-// as under minutes of full load on many partitions. Each needs room for its output.
+// compactions returns the range of concurrent compactions. Pebble exceeds lower only when it falls behind, for
+// example after minutes of full load on many partitions. Each compaction needs disk space for its output.
 func (s *Store) compactions() (lower, upper int) {
 	if Room(s.room.Load()) != RoomData {
 		return 1, 1
@@ -161,7 +160,7 @@ func openError(fsys vfs.FS, dir string, err error) error {
 	case strings.Contains(err.Error(), "unknown format major version"): // pebble has no sentinel for it
 		return fmt.Errorf("%w: %w", ErrVersion, err)
 	default:
-		return &DamagedError{File: blame(fsys, dir, err), Err: err}
+		return &DamagedError{File: corruptFile(fsys, dir, err), Err: err}
 	}
 }
 

@@ -16,17 +16,17 @@ type Options struct {
 	FS  vfs.FS // nil = the disk
 
 	CacheBytes    int64 // block cache, bytes; default 64 MiB
-	MemTableBytes int64 // size of one memtable, bytes; at most four are alive; default 32 MiB
+	MemTableBytes int64 // size of one memtable, bytes; at most four exist at a time; default 32 MiB
 	OpenFiles     int   // files that pebble keeps open; default 512
 	QueueBytes    int64 // bytes of waiting ops; Submit blocks above it; default 64 MiB
 	QueueOps      int   // number of waiting ops; default 16384
 
-	// MinFreeBytes is the free space of the file system below which ops that need RoomData
-	// are refused with ErrDiskFull. Default 128 MiB.
+	// MinFreeBytes is the free disk space below which ops that need RoomData are rejected with ErrDiskFull.
+	// Default 128 MiB.
 	MinFreeBytes int64
-	// ReserveBytes is the free space below which those that need RoomReserve are refused,
-	// too. It is what pebble needs to flush and compact what it has accepted. Default half of
-	// MinFreeBytes, which it may not exceed.
+	// ReserveBytes is the free disk space below which ops that need RoomReserve are rejected too. Pebble needs
+	// this space to flush and compact the data that it has accepted. It must not exceed MinFreeBytes, and
+	// defaults to half of it.
 	ReserveBytes int64
 
 	// VerifyBytes bounds how much table data has its checksums verified when
@@ -65,7 +65,7 @@ func (o Options) validate() error {
 			o.CacheBytes, o.MemTableBytes, o.QueueBytes, o.QueueOps)
 	}
 	if o.MinFreeBytes < 0 || o.ReserveBytes < 0 || o.ReserveBytes > o.MinFreeBytes {
-		return fmt.Errorf("topic store: %d bytes to keep free and %d of them in reserve do not fit", o.MinFreeBytes, o.ReserveBytes)
+		return fmt.Errorf("topic store: the minimum free space (%d bytes) must be at least the reserve (%d bytes), and neither may be negative", o.MinFreeBytes, o.ReserveBytes)
 	}
 	return nil
 }

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// Message bodies stand in the files of the store: a directory that it makes is closed
-// to other users.
+// The store's files contain message bodies, so other users cannot access a directory that it creates.
 func TestDirectoryIsPrivate(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")

@@ -9,18 +9,18 @@ import (
 type Op interface {
 	// Size is the number of payload bytes the op holds while it waits.
 	Size() int
-	// Room is what the op needs of the disk.
+	// Room is the free disk space that the op needs.
 	Room() Room
-	// Apply decides and writes into the batch. It is called once, by the
-	// committer, in the order of Submit, and must not block.
+	// Apply performs the op and writes to the batch. The committer calls it once, in the order of Submit. It
+	// must not block.
 	Apply(b *Batch)
-	// Done is called once: with nil when all that Apply wrote is on disk;
-	// with ErrDiskFull inside when Apply was not called for lack of room; with ErrFailed or ErrClosed when
-	// the outcome is unknown. It must not block.
+	// Done is called once and must not block. err is nil if everything that Apply wrote is durable. It wraps
+	// ErrDiskFull if Apply was not called for lack of disk space, and ErrFailed or ErrClosed if the outcome is
+	// unknown.
 	Done(err error)
 }
 
-// queue is the bounded line in front of the committer.
+// queue is the bounded queue of the committer.
 type queue struct {
 	maxOps   int
 	maxBytes int64
@@ -37,8 +37,8 @@ func newQueue(maxOps int, maxBytes int64) *queue {
 	return &queue{maxOps: maxOps, maxBytes: maxBytes, ready: make(chan struct{}, 1)}
 }
 
-// put appends op, waiting for room. An op larger than the whole bound is
-// taken when the queue is empty.
+// put appends op, and blocks while the queue is full. An op larger than maxBytes is accepted when the queue is
+// empty.
 func (q *queue) put(ctx context.Context, stop <-chan struct{}, op Op) error {
 	size := int64(op.Size())
 	for {
@@ -99,7 +99,7 @@ func (q *queue) take(dst []Op, maxBytes int64) (ops []Op, closed bool) {
 	return dst, q.closed && rest == 0
 }
 
-// close refuses further ops; those already in are still taken.
+// close rejects further ops. Those already queued can still be taken.
 func (q *queue) close() {
 	q.mu.Lock()
 	q.closed = true

@@ -2,6 +2,6 @@
 
 package store
 
-// damagePlaces is at how many places of a log damage is tried: few, since the detector makes
-// each of them ten times as slow.
+// damagePlaces is the number of positions at which a log is corrupted. It is small because the race detector
+// makes each ten times slower.
 const damagePlaces = 12

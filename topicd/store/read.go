@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// get returns a copy of the value, or nil when the key is not there.
+// get returns a copy of the value, or nil if the key does not exist.
 func (s *Store) get(key []byte) ([]byte, error) {
 	value, closer, err := s.db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -37,7 +37,7 @@ func numbers(key, value []byte, n int) ([]int64, error) {
 	return out, nil
 }
 
-// getNumbers returns nil when the key is not there.
+// getNumbers returns nil if the key does not exist.
 func (s *Store) getNumbers(key []byte, n int) ([]int64, error) {
 	value, err := s.get(key)
 	if err != nil || value == nil {
@@ -46,8 +46,7 @@ func (s *Store) getNumbers(key []byte, n int) ([]int64, error) {
 	return numbers(key, value, n)
 }
 
-// Producer returns what is remembered of a producer on the partition; ok is
-// false for an unknown one.
+// Producer returns the stored state of a producer on the partition. ok is false for an unknown producer.
 func (s *Store) Producer(topic uint64, part uint32, id string) (p Producer, ok bool, err error) {
 	v, err := s.getNumbers(partitionKey(topic, kindProducer, part, id), 2)
 	if err != nil {
@@ -71,7 +70,7 @@ func (s *Store) Choice(topic uint64, producer string) (part uint32, ok bool, err
 	return uint32(v[0]), true, nil
 }
 
-// Counter returns the last number stored by PutCounter, 0 at first.
+// Counter returns the last number stored by PutCounter, or 0.
 func (s *Store) Counter() (uint64, error) {
 	v, err := s.getNumbers(counterKey(), 1)
 	if err != nil || v == nil {
@@ -124,7 +123,7 @@ func (s *Store) States(topic uint64) (map[uint32]State, error) {
 	return states, nil
 }
 
-// DedupIDs calls f for every deduplication id remembered of the partition.
+// DedupIDs calls f for every stored deduplication ID of the partition.
 func (s *Store) DedupIDs(topic uint64, part uint32, f func(id DedupID, ms int64)) error {
 	err := s.scan(partitionKey(topic, kindDedup, part, ""), partitionKey(topic, kindDedup, part+1, ""), func(key, value []byte) error {
 		v, err := numbers(key, value, 1)
@@ -211,12 +210,11 @@ func (s *Store) Commits(topic uint64, f func(part uint32, consumer string, offse
 	return nil
 }
 
-// messageOverhead is what a message costs beside its record, bytes.
+// messageOverhead is the size in bytes charged for a message in addition to its record.
 const messageOverhead = 64
 
-// Read appends to dst the messages with offsets in [from, to), in order, until
-// about maxBytes of data are there; at least one if there is one. The messages
-// share memory: a caller that keeps one of them for long must copy it.
+// Read appends to dst the messages with offsets in [from, to), in order, up to about maxBytes. It reads at least
+// one message if there is one. The messages share memory, so a caller that keeps one for long must copy it.
 func (s *Store) Read(dst []*Message, topic uint64, part uint32, from, to int64, maxBytes int) ([]*Message, error) {
 	if from >= to {
 		return dst, nil
@@ -268,9 +266,8 @@ func blockFor(n, expected int) int {
 	return max(n, min(expected, most))
 }
 
-// Seek returns the first offset in [from, to) whose message was written at or
-// after ms (Unix milliseconds), or to. Write times never fall in a partition,
-// so it is a binary search.
+// Seek returns the first offset in [from, to) whose message was written at or after ms (Unix milliseconds), or
+// to if there is none. Write times never decrease in a partition, so it uses binary search.
 func (s *Store) Seek(topic uint64, part uint32, from, to, ms int64) (int64, error) {
 	for from < to {
 		mid := from + (to-from)/2

@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	// garbageShare: the tables are compacted when one part in so many of them is deleted data. That bounds the
-	// extra writes at three bytes for each byte freed.
+	// The tables are compacted when 1/garbageShare of them is deleted data. That bounds the extra writes at
+	// three bytes for each byte freed.
 	garbageShare = 4
 	// compactPieceBytes of tables are compacted at a time, so that Close does not wait for long.
 	compactPieceBytes = 64 << 20
-	// compactRoomBytes bounds the free space that the compaction of a piece needs: it takes along what overlaps it.
+	// compactRoomBytes bounds the free space that compacting one piece needs, including the tables that overlap
+	// it.
 	compactRoomBytes = 1 << 30
 )
 
@@ -45,12 +46,12 @@ type deletion struct {
 // NewReclaimer returns a Reclaimer of the store. Its owner must call Step periodically.
 func (s *Store) NewReclaimer() *Reclaimer { return &Reclaimer{s: s} }
 
-// DeletedMessages records a Batch.DeleteMessages that is durable and freed about so many bytes.
+// DeletedMessages records a durable Batch.DeleteMessages and the approximate number of bytes that it freed.
 func (r *Reclaimer) DeletedMessages(topic uint64, part uint32, from, to, bytes int64) {
 	r.add(deletion{keyRange{messageKey(topic, part, from), messageKey(topic, part, to)}, bytes})
 }
 
-// DroppedTopic records a Batch.DropTopic that is durable and freed about so many bytes.
+// DroppedTopic records a durable Batch.DropTopic and the approximate number of bytes that it freed.
 func (r *Reclaimer) DroppedTopic(topic uint64, bytes int64) {
 	from, to := topicSpan(topic)
 	r.add(deletion{keyRange{from, to}, bytes})

@@ -2,8 +2,8 @@ package store
 
 import "fmt"
 
-// PutRecord stores a record of the coordination node with this entry number. Key and value are the caller's.
-// DropTopic with the same number removes all records.
+// PutRecord stores a record of the coordination node with this entry number. The key and the value are opaque to
+// the store. DropTopic with the same number removes all records.
 func (b *Batch) PutRecord(node uint64, key, value []byte) {
 	b.set(topicKey(node, kindRecord, string(key)), append([]byte{FormatVersion}, value...))
 }

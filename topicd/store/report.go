@@ -13,12 +13,12 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Report is what a store holds.
+// Report summarizes the contents of a store.
 type Report struct {
-	Topics     int // with partitions that were written to
-	Partitions int // that were written to
+	Topics     int // topics that were written to
+	Partitions int // partitions that were written to
 	Messages   int64
-	Bytes      int64 // of their data
+	Bytes      int64 // total size of the messages' data
 }
 
 // Verify checks the store in o.Dir as Open does, verifies every table and reads every message. It
@@ -67,7 +67,7 @@ func (s *Store) count(ctx context.Context, report *Report) error {
 	return nil
 }
 
-// verifyStep is how much of a partition is read at once, bytes.
+// verifyStep is how many bytes of a partition are read at a time.
 const verifyStep = 4 << 20
 
 func (s *Store) readAll(ctx context.Context, topic uint64, part uint32, st State, report *Report) error {
@@ -89,7 +89,7 @@ func (s *Store) readAll(ctx context.Context, topic uint64, part uint32, st State
 			report.Bytes += int64(len(m.Data))
 		}
 		if len(msgs) == 0 || msgs[len(msgs)-1].Offset != next-1 {
-			return &DamagedError{File: s.opts.Dir, Err: fmt.Errorf("topic %d partition %d has no message %d and ends at %d", topic, part, next, st.End)}
+			return &DamagedError{File: s.opts.Dir, Err: fmt.Errorf("topic %d partition %d lacks the message at offset %d, although it ends at %d", topic, part, next, st.End)}
 		}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Verify counts what is there, names a damaged table however old it is, and makes no store of its own.
+// Verify counts the contents, names a corrupt table of any age, and never creates a store.
 func TestVerify(t *testing.T) {
 	dir := filled(t)
 	report, err := Verify(t.Context(), Options{Dir: dir})
@@ -48,7 +48,7 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// A partition from whose middle a message is missing is damaged, though its last one is there.
+// A partition with a missing message in the middle is corrupt, even if its last message exists.
 func TestVerifyFindsHoles(t *testing.T) {
 	dir := filled(t)
 	s := mustOpen(t, Options{Dir: dir})
@@ -56,7 +56,7 @@ func TestVerifyFindsHoles(t *testing.T) {
 		t.Fatal(err)
 	}
 	var damaged *DamagedError
-	if _, err := Verify(t.Context(), Options{Dir: dir}); !errors.As(err, &damaged) || !strings.Contains(err.Error(), "no message 1234") {
+	if _, err := Verify(t.Context(), Options{Dir: dir}); !errors.As(err, &damaged) || !strings.Contains(err.Error(), "lacks the message at offset 1234") {
 		t.Errorf("a missing message: %v", err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// Deleted messages give their disk space back without further writes.
+// The disk space of deleted messages is reclaimed without further writes.
 func TestDeleteMessagesFreesDisk(t *testing.T) {
 	o := memOptions(vfs.NewMem())
 	o.MemTableBytes = 1 << 20
@@ -52,7 +52,7 @@ func TestDeleteMessagesFreesDisk(t *testing.T) {
 	t.Errorf("%d bytes of %d are still in use\n%s", s.db.Metrics().DiskSpaceUsage(), before, s.db.DebugString())
 }
 
-// The same when the tables were being compacted as the deletion came, and what is kept stays.
+// Space is also reclaimed if the tables were being compacted during the deletion, and retained messages stay.
 func TestDeletionDuringACompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool // the next table takes a minute

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// Room is what an op needs of the disk. Each needs less than the one before it, so
-// that what comes later still works when the disk fills up.
+// Room is the class of free disk space that an op needs. Each class needs less than the previous one, so the
+// later classes keep working as the disk fills up.
 type Room int
 
 const (
-	// RoomData is needed by messages and by whatever adds to the scheme. Refused when less
-	// than Options.MinFreeBytes are free.
+	// RoomData is for messages and for additions to the scheme. They are rejected when less than
+	// Options.MinFreeBytes are free.
 	RoomData Room = iota
-	// RoomReserve is needed by small writes without which nothing can be received and
-	// deleted, and so no space comes back. Refused when less than Options.ReserveBytes are free.
+	// RoomReserve is for the small writes that receiving and deleting messages require, without which no space
+	// would be freed. They are rejected when less than Options.ReserveBytes are free.
 	RoomReserve
-	// RoomNone is for ops that write nothing or that free space. They are never refused.
+	// RoomNone is for ops that write nothing or that free space. They are never rejected.
 	RoomNone
 )
 
-// String is the word of logs.
+// String returns the name of the class for logs.
 func (r Room) String() string {
 	switch r {
 	case RoomData:
@@ -36,51 +36,51 @@ func (r Room) String() string {
 	}
 }
 
-// reclaimPause is the time between two flushes that get space back on a full disk.
-const reclaimPause = 5 * time.Second
+// reclaimInterval is the minimum time between two flushes that reclaim space on a full disk.
+const reclaimInterval = 5 * time.Second
 
-var errNoData = fmt.Errorf("%w: messages are refused until there is room, reading and committing go on", ErrDiskFull)
+var errMessagesRejected = fmt.Errorf("%w: messages are rejected until space is freed; reads and commits still work", ErrDiskFull)
 
-var errNothing = fmt.Errorf("%w: no write is taken until there is room", ErrDiskFull)
+var errWritesRejected = fmt.Errorf("%w: all writes are rejected until space is freed", ErrDiskFull)
 
-// Room is the least need that is met at present: what an op that needs more is refused.
-// It asks the file system, so that the answer changes without a write.
+// Room returns the most demanding class that is currently accepted. It queries the file system, so the result
+// can change without a write.
 func (s *Store) Room() Room { return s.roomFor(s.available()) }
 
-// Writable returns why data with a need is refused at present: the store has failed, or
-// the file system is full.
+// Writable returns an error if writes of the class are currently rejected, because the store has failed or the
+// disk is full.
 func (s *Store) Writable(need Room) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
-	return refusal(need, s.Room())
+	return roomError(need, s.Room())
 }
 
-// refusal is the answer to an op when has is the least need that is met.
-func refusal(need, has Room) error {
+// roomError returns the error for an op of the class need when has is the most demanding class accepted, or nil.
+func roomError(need, has Room) error {
 	switch {
 	case need >= has:
 		return nil
 	case has == RoomReserve:
-		return errNoData
+		return errMessagesRejected
 	default:
-		return errNothing
+		return errWritesRejected
 	}
 }
 
-// available is the free space of the file system, bytes.
+// available returns the free space of the file system in bytes.
 func (s *Store) available() uint64 {
 	usage, err := s.opts.FS.GetDiskUsage(s.opts.Dir)
 	if err != nil {
-		// Memory file systems cannot tell; a real disk that cannot tell will say
-		// so at the next write.
+		// In-memory file systems do not report usage. If a real disk fails here, the next write reports the
+		// error.
 		return math.MaxUint64
 	}
 	return usage.AvailBytes
 }
 
-// roomFor is the least need that so many free bytes meet. Once below a mark, an eighth more
-// has to be free to be above it again: compactions move the free space all the time.
+// roomFor returns the most demanding class that the free space allows. Once the free space is below a threshold,
+// it must exceed that by an eighth to count as above it again, because compactions make it fluctuate.
 func (s *Store) roomFor(free uint64) Room {
 	was := Room(s.room.Load())
 	above := func(mark int64, then Room) bool {
@@ -99,7 +99,7 @@ func (s *Store) roomFor(free uint64) Room {
 	}
 }
 
-// updateRoom looks at the disk, once per round. The committer calls it.
+// updateRoom checks the free disk space. The committer calls it once per round.
 func (s *Store) updateRoom() Room {
 	free := s.available()
 	now, was := s.roomFor(free), Room(s.room.Load())
@@ -110,14 +110,14 @@ func (s *Store) updateRoom() Room {
 	s.metrics.setFull(now)
 	attrs := []any{slog.String("dir", s.opts.Dir), slog.Uint64("available_bytes", free)}
 	if now == RoomData {
-		s.opts.Logger.Info("disk has room again, taking messages", attrs...)
+		s.opts.Logger.Info("disk space recovered; accepting messages", attrs...)
 		return now
 	}
 	attrs = append(attrs, slog.Int64("min_free_bytes", s.opts.MinFreeBytes), slog.Int64("reserve_bytes", s.opts.ReserveBytes))
 	if now == RoomReserve {
-		s.opts.Logger.Error("disk is full, refusing messages", attrs...)
+		s.opts.Logger.Error("disk is full; rejecting messages", attrs...)
 	} else {
-		s.opts.Logger.Error("disk is full, refusing all writes", attrs...)
+		s.opts.Logger.Error("disk is full; rejecting all writes", attrs...)
 	}
 	if now > was {
 		s.reclaimAt = time.Time{}
@@ -126,28 +126,28 @@ func (s *Store) updateRoom() Room {
 	return now
 }
 
-// reclaim gets space back that pebble would keep: it flushes, which makes tables of dropped data
-// go, and removes the write-ahead logs that are done with, which are kept for the next ones
-// otherwise. The committer calls it.
+// reclaim frees space that pebble would keep. It flushes the memtable, which lets pebble drop the tables of
+// deleted data, and removes the obsolete write-ahead logs that pebble keeps for recycling. The committer calls
+// it.
 func (s *Store) reclaim() {
-	if now := time.Now(); now.Sub(s.reclaimAt) < reclaimPause {
+	if now := time.Now(); now.Sub(s.reclaimAt) < reclaimInterval {
 		return
 	}
 	select {
 	case <-s.reclaimed:
 	default:
-		return // the last one is under way
+		return // the previous reclaim is still in progress
 	}
 	s.reclaimAt = time.Now()
 	s.freed = 0
 	logs, err := s.logs()
 	if err != nil {
-		s.opts.Logger.Warn("getting space back", slog.Any("error", err))
+		s.opts.Logger.Warn("cannot reclaim disk space", slog.Any("error", err))
 		return
 	}
 	flushed, err := s.db.AsyncFlush()
 	if err != nil {
-		s.opts.Logger.Warn("getting space back", slog.Any("error", err))
+		s.opts.Logger.Warn("cannot reclaim disk space", slog.Any("error", err))
 		return
 	}
 	done := make(chan struct{})
@@ -161,9 +161,9 @@ func (s *Store) reclaim() {
 		case <-s.failed:
 			return
 		}
-		// The flush began with a new log: all that was in the older ones is in tables.
+		// The flush started a new log, so the contents of all older logs are now in tables.
 		if err := s.logFS.drop(s.opts.Dir, logs); err != nil {
-			s.opts.Logger.Warn("removing logs that are done with", slog.Any("error", err))
+			s.opts.Logger.Warn("cannot remove obsolete WAL files", slog.Any("error", err))
 		}
 	})
 }

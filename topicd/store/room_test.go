@@ -19,7 +19,7 @@ func (f *usageFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: f.avail.Load()}, nil
 }
 
-// try runs an op with a need that commits an offset.
+// try runs an op of the given Room class that commits an offset.
 func try(t *testing.T, s *Store, need Room) error {
 	t.Helper()
 	op := &funcOp{room: need, apply: func(b *Batch) { b.PutCommit(7, 0, "c", 2) }, done: make(chan error, 1)}
@@ -29,8 +29,8 @@ func try(t *testing.T, s *Store, need Room) error {
 	return <-op.done
 }
 
-// As the disk fills up messages are refused first, then all that is stored, never what frees
-// space; with room again the store goes on where it was.
+// As the disk fills up, messages are rejected first and then all writes, except those that free space. The store
+// resumes once space is available.
 func TestDiskFullRefusesAndRecovers(t *testing.T) {
 	const mark, reserve = 1 << 20, 1 << 18
 	fs := &usageFS{FS: vfs.NewMem()}
@@ -45,7 +45,7 @@ func TestDiskFullRefusesAndRecovers(t *testing.T) {
 	}
 	for _, step := range []struct {
 		avail uint64
-		least Room // need that is met
+		least Room // most demanding class that is accepted
 	}{
 		{mark, RoomData},
 		{mark - 1, RoomReserve},
@@ -76,8 +76,8 @@ func TestDiskFullRefusesAndRecovers(t *testing.T) {
 	verify(t, s, []*model{m}, []int64{7})
 }
 
-// Write-ahead logs that are done with are kept to be written over, and go when the disk
-// is full. The store works with and without them, and so does the next one.
+// Obsolete write-ahead logs are kept for recycling, and removed when the disk is full. The store works with and
+// without them, also after reopening.
 func TestFullDiskDropsOldLogs(t *testing.T) {
 	t.Parallel()
 	fs := &usageFS{FS: vfs.Default}
@@ -119,7 +119,7 @@ func TestFullDiskDropsOldLogs(t *testing.T) {
 		t.Errorf("below the reserve: %v", err)
 	}
 	fs.avail.Store(1 << 30)
-	put(300) // over many logs, some of which pebble believes it can write over
+	put(300) // spans many logs, some of which pebble expects to recycle
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

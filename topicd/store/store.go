@@ -12,47 +12,47 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Store is an open topic store. All methods may be called concurrently,
-// except Close with any other.
+// Store is an open topic store. Its methods may be called concurrently, except that Close must not run
+// concurrently with another method.
 type Store struct {
 	opts     Options
 	db       *pebble.DB
 	lock     *dirLock
 	metrics  *metrics
-	troubles *troubles
+	errorLog *errorLog
 	queue    *queue
 	rounds   chan round
 	wg       sync.WaitGroup
-	room     atomic.Int32 // Room that the committer saw last
-	round    uint64       // number of the last batch; the committer's
+	room     atomic.Int32 // the Room that the committer last observed
+	round    uint64       // number of the last batch; committer only
 	logFS    *logFS
 	busy     busyPartitions
-	acked    vfs.File // the finisher's
-	// ackedFailed: acked cannot be written, which was logged; the finisher's.
+	acked    vfs.File // finisher only
+	// ackedFailed records that a failed write to acked has been logged; finisher only.
 	ackedFailed bool
-	freed       int64         // bytes deleted since the last flush for that; the committer's
-	deleted     []keyRange    // to be repeated; the committer's
-	repeating   bool          // repeatDeletions is under way; the committer's
-	reclaimAt   time.Time     // of the last reclaim; the committer's
-	reclaimed   chan struct{} // closed when that is done; the committer's
+	freed       int64         // bytes deleted since the last flush of deletions; committer only
+	deleted     []keyRange    // deletions to repeat; committer only
+	repeating   bool          // repeatDeletions is running; committer only
+	reclaimAt   time.Time     // start of the last reclaim; committer only
+	reclaimed   chan struct{} // closed when the last reclaim has finished; committer only
 
 	failOnce sync.Once
 	failed   chan struct{}
 	failErr  error // set before failed is closed
 
 	stuckOnce sync.Once
-	stuck     chan struct{} // closed when a goroutine of pebble has been stopped for good
+	stuck     chan struct{} // closed when a goroutine of pebble has been blocked permanently
 
 	closeOnce sync.Once
 	closeErr  error
 	closing   chan struct{} // closed when Close begins
 }
 
-// Failed is closed when the store can make nothing durable any more.
+// Failed returns a channel that is closed when the store can no longer make writes durable.
 func (s *Store) Failed() <-chan struct{} { return s.failed }
 
-// Err returns nil while the store works, else why it failed (ErrFailed or a
-// *DamagedError inside).
+// Err returns nil while the store works. After a failure it returns the cause, which wraps ErrFailed and, for
+// corruption, a *DamagedError.
 func (s *Store) Err() error {
 	select {
 	case <-s.failed:
@@ -70,8 +70,8 @@ func (s *Store) fail(err error) {
 	})
 }
 
-// giveUp fails the store and tells Open not to wait for pebble.
-func (s *Store) giveUp(err error) {
+// abort fails the store and makes Open stop waiting for pebble.
+func (s *Store) abort(err error) {
 	s.fail(err)
 	s.stuckOnce.Do(func() { close(s.stuck) })
 }
@@ -100,21 +100,20 @@ func (s *Store) Close() error {
 	return s.closeErr
 }
 
-// pebbleLogger passes pebble's messages on. Fatalf is pebble's way to say
-// that it cannot go on: the store is marked as failed and the goroutine never
-// returns into pebble, as returning would let it acknowledge what is lost.
+// pebbleLogger forwards pebble's log messages. Pebble calls Fatalf when it cannot continue. Fatalf then fails
+// the store and never returns, because pebble would go on to acknowledge lost writes.
 type pebbleLogger struct {
-	troubles *troubles
-	giveUp   func(error)
+	errorLog *errorLog
+	abort    func(error)
 }
 
 func (pebbleLogger) Infof(string, ...any) {}
 
 func (l pebbleLogger) Errorf(format string, args ...any) {
-	l.troubles.report("pebble reports an error", fmt.Sprintf(format, args...))
+	l.errorLog.report("pebble error", fmt.Sprintf(format, args...))
 }
 
 func (l pebbleLogger) Fatalf(format string, args ...any) {
-	l.giveUp(fmt.Errorf(format, args...))
+	l.abort(fmt.Errorf(format, args...))
 	select {}
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blame finds the file an error of pebble is about; pebble names it in the
-// details of the error and not always in its text.
-func blame(fsys vfs.FS, dir string, err error) string {
+// corruptFile returns the file that a pebble error refers to. Pebble names it in the error's details, but not
+// always in its text.
+func corruptFile(fsys vfs.FS, dir string, err error) string {
 	if info := pebble.ExtractDataCorruptionInfo(err); info != nil && info.Path != "" {
 		return info.Path
 	}
@@ -42,10 +42,9 @@ func blame(fsys vfs.FS, dir string, err error) string {
 	return dir
 }
 
-// checkManifest rejects a MANIFEST with damage before its end. Pebble takes
-// the first bad chunk for the torn end of the last write and would go on
-// without the tables named later, deleting them as garbage. If only the last
-// record is incomplete, it returns the file's path.
+// checkManifest rejects a MANIFEST that is corrupt before its end. Pebble treats the first bad chunk as a torn
+// last write, and would delete the tables listed after it as garbage. If only the last record is incomplete,
+// checkManifest returns the file's path.
 func checkManifest(fsys vfs.FS, dir string) (torn string, err error) {
 	name, err := currentManifest(fsys, dir)
 	if err != nil || name == "" {
@@ -80,8 +79,7 @@ func checkManifest(fsys vfs.FS, dir string) (torn string, err error) {
 	return path, nil
 }
 
-// anyChunk reports whether a whole chunk of a log stands somewhere after the
-// unreadable one: then the break is no torn end.
+// anyChunk reports whether a valid chunk follows the unreadable one, which rules out a torn last write.
 func anyChunk(data []byte, base int64) bool {
 	const block, header = 32 << 10, 7
 	for i := 1; i+header < len(data); i++ {
@@ -122,7 +120,7 @@ func currentManifest(fsys vfs.FS, dir string) (string, error) {
 	if name == "" && orphan != "" {
 		return "", &DamagedError{
 			File: fsys.PathJoin(dir, "marker.manifest.*"),
-			Err:  fmt.Errorf("the marker is missing, yet %s exists", orphan),
+			Err:  fmt.Errorf("the marker is missing, but %s exists", orphan),
 		}
 	}
 	return name, nil
@@ -185,10 +183,10 @@ func (s *Store) verifyTable(path string) error {
 	return errors.Join(err, r.Close())
 }
 
-var errLargeBlock = errors.New("wrong checksum of a large block")
+var errLargeBlock = errors.New("checksum mismatch in a large block")
 
-// verifyLargeBlocks checks the blocks of large messages before pebble does. Pebble looks for the flipped
-// bit in a damaged block by computing its checksum 300,000 times: 14 s for a mebibyte.
+// verifyLargeBlocks checks the blocks of large messages before pebble does. Pebble searches a corrupt block for
+// a flipped bit by computing its checksum 300,000 times, which takes 14 s for 1 MiB.
 func verifyLargeBlocks(r *sstable.Reader, f io.ReaderAt) error {
 	layout, err := r.Layout()
 	if err != nil {
@@ -199,7 +197,7 @@ func verifyLargeBlocks(r *sstable.Reader, f io.ReaderAt) error {
 		if h.Length <= 2*blockBytes {
 			continue
 		}
-		n := int(h.Length) + 1 // with the kind of compression
+		n := int(h.Length) + 1 // including the compression type byte
 		block = slices.Grow(block[:0], n+crc32.Size)[:n+crc32.Size]
 		if _, err := f.ReadAt(block, int64(h.Offset)); err != nil {
 			return err
@@ -217,8 +215,8 @@ func maskedCRC(data []byte) uint32 {
 	return (crc>>15 | crc<<17) + 0xa282ead8
 }
 
-// verifyPartitions holds the last message of every partition against the end
-// offset: both are written in one batch, so a difference means lost files.
+// verifyPartitions compares the last message of every partition with its end offset. Both are written in one
+// batch, so a mismatch means that files were lost.
 func (s *Store) verifyPartitions() error {
 	topics, err := s.topics()
 	if err != nil {

@@ -16,7 +16,7 @@ type (
 	incoming   = Ydb_Topic.StreamReadMessage_ReadResponse_MessageData
 )
 
-// reader is a read session that knows of splits.
+// reader is a read session that supports auto-partitioning.
 type reader struct {
 	s       *subject
 	stream  Ydb_Topic_V1.TopicService_StreamReadClient
@@ -32,7 +32,7 @@ func (s *subject) read(consumer string, partitions ...int64) *reader {
 		TopicsReadSettings: []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: s.path, PartitionIds: partitions}},
 	})
 	if m.GetInitResponse() == nil {
-		s.Fatalf("a read session is refused: %v", m)
+		s.Fatalf("a read session was rejected: %v", m)
 	}
 	return r
 }
@@ -68,8 +68,8 @@ func (r *reader) recv() *fromServer {
 	return m
 }
 
-// refused waits for the end of the session with BAD_REQUEST.
-func (r *reader) refused() {
+// wantRejected waits for the session to end with BAD_REQUEST.
+func (r *reader) wantRejected() {
 	r.s.Helper()
 	if m := r.recv(); m.GetStatus() != Ydb.StatusIds_BAD_REQUEST {
 		r.s.Fatalf("got %v, want the end with BAD_REQUEST", m)
@@ -85,7 +85,7 @@ func (r *reader) start() *Ydb_Topic.StreamReadMessage_StartPartitionSessionReque
 	return m.GetStartPartitionSessionRequest()
 }
 
-// accept takes the next partition and returns its session and number.
+// accept confirms the next assigned partition, and returns its partition session ID and partition ID.
 func (r *reader) accept() (session, partition int64) {
 	r.s.Helper()
 	st := r.start().GetPartitionSession()
@@ -127,7 +127,7 @@ func (r *reader) commit(session, from, to int64) {
 	}})
 }
 
-// committedTo waits until the server has answered commits up to an offset.
+// committedTo waits until the server has acknowledged commits up to an offset.
 func (r *reader) committedTo(session, offset int64) {
 	r.s.Helper()
 	for {
@@ -163,9 +163,9 @@ func (r *reader) take(n int) []*incoming {
 	return out
 }
 
-// quiet fails when the server has sent something; what it sends because of
-// earlier requests comes ahead of the answer to this one.
-func (r *reader) quiet(session int64) {
+// wantNothing fails if the server has sent a message. It sends a request as a barrier: messages caused by
+// earlier requests arrive before the response.
+func (r *reader) wantNothing(session int64) {
 	r.s.Helper()
 	r.send(&fromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_PartitionSessionStatusRequest{
 		PartitionSessionStatusRequest: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusRequest{PartitionSessionId: session},

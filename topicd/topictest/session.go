@@ -36,7 +36,7 @@ func (s *subject) createNode(cfg *Ydb_Coordination.Config) {
 	res, err := s.nodes().CreateNode(s.ctx, &Ydb_Coordination.CreateNodeRequest{Path: s.path, Config: cfg})
 	s.must(res, err, Ydb.StatusIds_SUCCESS, nil)
 	s.Cleanup(func() {
-		ctx, cancel := s.cleaning()
+		ctx, cancel := s.cleanupContext()
 		defer cancel()
 		// Some tests drop it themselves.
 		_, _ = s.nodes().DropNode(ctx, &Ydb_Coordination.DropNodeRequest{Path: s.path})
@@ -68,7 +68,7 @@ func (s *subject) connect(change func(*sessionStart), further ...*sessionRequest
 		s.Fatal(err)
 	}
 	c := &session{s: s, cut: cancel, stream: stream, inbox: make(chan *sessionResponse, 64)}
-	start := &sessionStart{Path: s.path, TimeoutMillis: uint64(2 * patience / time.Millisecond), ProtectionKey: []byte("key"), SeqNo: 1}
+	start := &sessionStart{Path: s.path, TimeoutMillis: uint64(2 * waitLimit / time.Millisecond), ProtectionKey: []byte("key"), SeqNo: 1}
 	if change != nil {
 		change(start)
 	}

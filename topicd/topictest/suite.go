@@ -17,19 +17,18 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// patience is how long a test waits for something that has to come, seconds
-// on a cluster.
-const patience = 30 * time.Second
+// waitLimit is how long a test waits for an expected event, which can take seconds on a YDB cluster.
+const waitLimit = 30 * time.Second
 
 // Target is the server under test.
 type Target struct {
-	Conn     grpc.ClientConnInterface // with whatever headers the server asks for
-	Database string                   // absolute path; topics are made directly below it
-	Prefix   string                   // of their names
-	// Changefeed is the absolute path of a disposable changefeed: tests try to write to it and to drop it.
-	// "" leaves them out.
+	Conn     grpc.ClientConnInterface // must add any headers that the server requires
+	Database string                   // absolute path; topics are created directly below it
+	Prefix   string                   // prefix of the topics' names
+	// Changefeed is the absolute path of a disposable changefeed, which tests try to write to and to drop. If it
+	// is empty, those tests are skipped.
 	Changefeed string
-	// Restarter is nil if the server's tablets cannot be restarted, which leaves that test out.
+	// Restarter is nil if the server's tablets cannot be restarted; the restart test is then skipped.
 	Restarter Restarter
 }
 
@@ -51,14 +50,14 @@ func Run(t *testing.T, target Target) {
 		{"read", readTests()},
 		{"commit", commitTests()},
 		{"split", splitTests()},
-		{"rely", relyTests()},
+		{"rely", gatewayTests()},
 		{"coordination", append(coordinationTests(), restartTests(target.Restarter)...)},
 		{"changefeed", changefeedTests(target.Changefeed)},
 	} {
 		t.Run(group.name, func(t *testing.T) {
 			for _, b := range group.tests {
 				t.Run(b.name, func(t *testing.T) {
-					ctx, cancel := context.WithTimeout(t.Context(), patience)
+					ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 					defer cancel()
 					b.run(newSubject(ctx, t, target))
 				})
@@ -109,7 +108,7 @@ func (s *subject) must(res answer, err error, want Ydb.StatusIds_StatusCode, int
 	}
 }
 
-// create makes the topic with one consumer "c", and drops it in the end.
+// create creates the topic with the consumer "c", and drops it when the test ends.
 func (s *subject) create(change func(*Ydb_Topic.CreateTopicRequest)) {
 	s.Helper()
 	req := &Ydb_Topic.CreateTopicRequest{
@@ -122,16 +121,16 @@ func (s *subject) create(change func(*Ydb_Topic.CreateTopicRequest)) {
 	res, err := s.topics.CreateTopic(s.ctx, req)
 	s.must(res, err, Ydb.StatusIds_SUCCESS, nil)
 	s.Cleanup(func() {
-		ctx, cancel := s.cleaning()
+		ctx, cancel := s.cleanupContext()
 		defer cancel()
 		// Some tests drop it themselves.
 		_, _ = s.topics.DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: s.path})
 	})
 }
 
-// cleaning is for calls after the end of a test.
-func (s *subject) cleaning() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(s.ctx), patience)
+// cleanupContext returns a context for calls after the test has ended.
+func (s *subject) cleanupContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(s.ctx), waitLimit)
 }
 
 func (s *subject) describe() *Ydb_Topic.DescribeTopicResult {
@@ -155,7 +154,7 @@ type writer struct {
 	s      *subject
 	stream Ydb_Topic_V1.TopicService_StreamWriteClient
 	init   *Ydb_Topic.StreamWriteMessage_InitResponse
-	status Ydb.StatusIds_StatusCode // of the first answer
+	status Ydb.StatusIds_StatusCode // status of the first response
 }
 
 func (s *subject) open(change func(*Ydb_Topic.StreamWriteMessage_InitRequest)) *writer {
@@ -185,7 +184,7 @@ func (s *subject) producer(id string) *writer {
 		i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{}
 	})
 	if w.init == nil {
-		s.Fatalf("a write session is refused with %v", w.status)
+		s.Fatalf("a write session was rejected with %v", w.status)
 	}
 	return w
 }
@@ -241,7 +240,7 @@ func (w *writer) ends(want Ydb.StatusIds_StatusCode) {
 	}
 }
 
-// fill writes messages 1..n to partition 0 by a producer of its own.
+// fill writes the messages 1 to n to partition 0 with a dedicated producer.
 func (s *subject) fill(n int) {
 	s.Helper()
 	w := s.producer(rand.Text())

@@ -13,7 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// changefeedTests use an existing changefeed; there are none without one.
+// changefeedTests returns the tests that need an existing changefeed, or none if the target has no changefeed.
 func changefeedTests(feed string) []behaviour {
 	if feed == "" {
 		return nil

@@ -23,7 +23,7 @@ func commitTests() []behaviour {
 			r.credit(1 << 20)
 			r.take(6)
 			r.commit(id, 2, 4)
-			r.quiet(id)
+			r.wantNothing(id)
 			r.commit(id, 0, 2)
 			r.committedTo(id, 4)
 			if got := s.committed(0); got != 4 {
@@ -50,7 +50,7 @@ func commitTests() []behaviour {
 			r.commit(id, 0, 1)
 			r.committedTo(id, 1)
 			r.commit(id, 0, 1)
-			r.refused()
+			r.wantRejected()
 		}},
 		{"an offset set by hand may go back but not beyond the end", func(s *subject) {
 			s.create(nil)
@@ -80,14 +80,14 @@ func commitTests() []behaviour {
 			s.setOffset(2, "", Ydb.StatusIds_SUCCESS)
 			r := s.read("c")
 			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), ptr(1), nil)
-			r.refused()
+			r.wantRejected()
 		}},
 		{"committing beyond what is read is BAD_REQUEST at the start", func(s *subject) {
 			s.create(nil)
 			s.fill(3)
 			r := s.read("c")
 			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), ptr(1), ptr(2))
-			r.refused()
+			r.wantRejected()
 		}},
 	}
 }

@@ -38,7 +38,8 @@ func (c *session) wantStatus(want Ydb.StatusIds_StatusCode) *session {
 	return c
 }
 
-// coordinationTests hold what the membership of gateways relies on. Sources: ydb/core/kesus, ydb/services/kesus.
+// coordinationTests check the behaviours that gateway membership relies on. Sources: ydb/core/kesus,
+// ydb/services/kesus.
 func coordinationTests() []behaviour {
 	return []behaviour{
 		{"creating a node twice succeeds and keeps its configuration", func(s *subject) {

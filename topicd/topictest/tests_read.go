@@ -19,7 +19,7 @@ func readTests() []behaviour {
 				s.Errorf("start request %v", st)
 			}
 			r.confirm(id, nil, nil)
-			r.quiet(id)
+			r.wantNothing(id)
 			r.credit(1 << 20)
 			if got := r.take(3); got[2].GetOffset() != 2 || string(got[0].GetData()) != "data" {
 				s.Errorf("read %v", got)
@@ -60,7 +60,7 @@ func readTests() []behaviour {
 				s.Errorf("read %v", got)
 			}
 			r.commit(id, 0, 1)
-			r.refused()
+			r.wantRejected()
 		}},
 		{"an unknown consumer is BAD_REQUEST, an unknown topic SCHEME_ERROR", func(s *subject) {
 			s.create(nil)
@@ -79,7 +79,7 @@ func readTests() []behaviour {
 				TopicsReadSettings: []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: s.path, PartitionIds: []int64{7}}},
 			})
 			if m.GetInitResponse() != nil {
-				m = r.recv() // the partition is looked up after the answer to the init request
+				m = r.recv() // the partition is looked up after the init response
 			}
 			if m.GetStatus() != Ydb.StatusIds_BAD_REQUEST {
 				s.Errorf("got %v", m)
@@ -92,7 +92,7 @@ func readTests() []behaviour {
 			id := r.start().GetPartitionSession().GetPartitionSessionId()
 			r.confirm(id, ptr(4), nil)
 			r.credit(1 << 20)
-			r.quiet(id)
+			r.wantNothing(id)
 			w := s.producer("late")
 			w.write(msg(1, "2"), msg(2, "3"), msg(3, "4"))
 			if got := r.take(1); got[0].GetOffset() != 4 {

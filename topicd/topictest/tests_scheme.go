@@ -50,7 +50,7 @@ func schemeTests() []behaviour {
 				got := res.GetOperation().GetStatus()
 				if got == Ydb.StatusIds_SUCCESS && req.GetConsumers()[0].GetAvailabilityPeriod() != nil &&
 					s.describe().GetConsumers()[0].GetAvailabilityPeriod() == nil {
-					// Versions before 25.2 know no such period and drop it.
+					// Versions before 25.2 ignore the availability period.
 					dropped, err := s.topics.DropTopic(s.ctx, &Ydb_Topic.DropTopicRequest{Path: s.path})
 					s.must(dropped, err, Ydb.StatusIds_SUCCESS, nil)
 					continue

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// createAuto makes a topic whose partitions split at 20 KiB/s over two seconds.
+// createAuto creates a topic whose partitions split at 20 KiB/s over two seconds.
 func (s *subject) createAuto(minActive int64) {
 	s.Helper()
 	s.create(func(r *Ydb_Topic.CreateTopicRequest) {
@@ -28,8 +28,8 @@ func (s *subject) createAuto(minActive int64) {
 	})
 }
 
-// split writes to partition 0 by two producers until it is split. It returns
-// the first producer's session, which is as far as last says.
+// split writes to partition 0 with two producers until the partition splits. It returns the first producer's
+// session and its last sequence number.
 func (s *subject) split() (parent *Ydb_Topic.DescribeTopicResult_PartitionInfo, idle *writer, last int64) {
 	s.Helper()
 	s.createAuto(1)
@@ -42,7 +42,7 @@ func (s *subject) split() (parent *Ydb_Topic.DescribeTopicResult_PartitionInfo, 
 		for _, w := range []*writer{a, b} {
 			w.request(int32(Ydb_Topic.Codec_CODEC_RAW), msg(last, data))
 			if m := w.recv(); m.GetStatus() == Ydb.StatusIds_OVERLOADED {
-				// Refused: the children must be there already.
+				// The write was rejected, so the children must already be visible.
 				if p := s.describe().GetPartitions(); len(p) < 3 {
 					s.Fatalf("OVERLOADED with %d partitions", len(p))
 				}
@@ -121,7 +121,7 @@ func splitTests() []behaviour {
 			if partition != 0 {
 				s.Fatalf("partition %d comes first", partition)
 			}
-			r.quiet(id)
+			r.wantNothing(id)
 			r.credit(64 << 20)
 			for {
 				m := r.recv()

@@ -13,7 +13,7 @@ func (n *Node) Next() (time.Time, bool) {
 	return n.deadlines[0].at, true
 }
 
-// Tick ends the sessions and the waits whose time is up.
+// Tick ends the sessions and waits that have timed out.
 func (n *Node) Tick(now time.Time) {
 	for len(n.deadlines) > 0 && !n.deadlines[0].at.After(now) {
 		if d := n.deadlines[0]; d.waiter != nil {

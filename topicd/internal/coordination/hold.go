@@ -11,7 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
 )
 
-// forever is the timeout of a waiter that never gives up.
+// forever is the timeout of a waiter that never times out.
 const forever = math.MaxUint64
 
 // hold is a session's place at a semaphore, as an owner or as a waiter.
@@ -178,7 +178,7 @@ func (n *Node) resolve(h *hold, st status, got bool) {
 	}
 }
 
-// remove takes an owner or a waiter away and lets others move up.
+// remove removes an owner or a waiter, and promotes the waiters that now fit.
 func (n *Node) remove(h *hold) {
 	sem := h.semaphore
 	i, _ := slices.BinarySearchFunc(sem.holds, h.order, func(h *hold, order uint64) int { return cmp.Compare(h.order, order) })

@@ -40,7 +40,7 @@ type Change struct {
 	Key, Value []byte
 }
 
-// Effects is what the calls of a Node ask of the caller, in order.
+// Effects holds the changes to store and the events to send, in order.
 type Effects struct {
 	Changes []Change
 	Events  []Event
@@ -115,8 +115,8 @@ func (n *Node) Handle(now time.Time, from Stream, req *Ydb_Coordination.SessionR
 	}
 }
 
-// Restart does what a restart of the tablet does that is complete at the given time. Streams end, and cannot attach
-// until then. From then on, sessions have their timeout plus the grace period, and waiters their whole timeout.
+// Restart imitates a tablet restart that completes at the given time. Streams end, and cannot attach until then.
+// From then on, sessions have their timeout plus the grace period, and waiters their whole timeout.
 func (n *Node) Restart(at time.Time, grace time.Duration) {
 	n.availableAt = at
 	for _, s := range sorted(n.sessions) {
@@ -156,7 +156,7 @@ func GracePeriod(selfCheck, grace time.Duration) time.Duration {
 	return max(min(grace, 30*time.Second), selfCheck+time.Second)
 }
 
-// fits reports whether the budget has so many more bytes. What does not grow always fits.
+// fits reports whether the budget allows the additional bytes. A change that adds none always fits.
 func (n *Node) fits(bytes int) bool { return bytes <= 0 || n.budget.used+bytes <= n.budget.Max }
 
 func (n *Node) charge(bytes int) {

@@ -133,7 +133,7 @@ func (n *Node) describe(s *session, req *Ydb_Coordination.SessionRequest_Describ
 	d := &Ydb_Coordination.SemaphoreDescription{Name: sem.name, Data: sem.data, Count: sem.count, Limit: sem.limit, Ephemeral: sem.ephemeral}
 	if req.GetIncludeOwners() {
 		d.Owners = describeHolds(sem.holds[:sem.owners])
-		// YDB lists the owners in the order of a hash table, so clients must not expect that of their requests.
+		// YDB lists the owners in hash table order, so clients must not expect the order of their requests.
 		slices.Reverse(d.Owners)
 	}
 	if req.GetIncludeWaiters() {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// filled makes a store on disk with tables and a log, and returns its directory.
+// filled creates a store on disk with tables and a log, and returns its directory.
 func filled(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -43,7 +43,7 @@ func newest(t *testing.T, dir, pattern string) string {
 	return names[len(names)-1]
 }
 
-// The torn end of the last write is no damage.
+// A torn last write is not corruption.
 func TestTornLogEndIsAccepted(t *testing.T) {
 	dir := t.TempDir()
 	s, m := mustOpen(t, Options{Dir: dir}), &model{p: &testPartition{topic: 7}}
@@ -72,7 +72,7 @@ func TestTornLogEndIsAccepted(t *testing.T) {
 	}
 }
 
-// Damage in a large message is found without pebble's search for the bit.
+// Corruption in a large message is found without pebble's search for the flipped bit.
 func TestDamageInALargeBlock(t *testing.T) {
 	dir := t.TempDir()
 	s, p := mustOpen(t, Options{Dir: dir}), &testPartition{topic: 7}

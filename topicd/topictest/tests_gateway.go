@@ -13,9 +13,9 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// relyTests are about what a gateway needs beyond what readers and writers do every day. The
-// sources are those of YDB.
-func relyTests() []behaviour {
+// gatewayTests check the behaviours that a gateway relies on beyond ordinary reads and writes. The comments name
+// YDB's source files.
+func gatewayTests() []behaviour {
 	return []behaviour{
 		// ydb/core/base/path.cpp TrySplitPathByDb
 		{"the database itself is no directory to make", func(s *subject) {
@@ -110,7 +110,7 @@ func relyTests() []behaviour {
 				}
 			}
 		}},
-		// GetReadOffset: by blobs, so that older ones may come, too
+		// GetReadOffset works on blobs, so older messages may be delivered too.
 		{"read_from leaves out nothing that was written later", func(s *subject) {
 			s.create(nil)
 			s.fill(2)
@@ -121,7 +121,7 @@ func relyTests() []behaviour {
 				}},
 			})
 			if m.GetInitResponse() == nil {
-				s.Fatalf("refused: %v", m)
+				s.Fatalf("rejected: %v", m)
 			}
 			r.accept()
 			r.credit(1 << 20)
@@ -232,7 +232,7 @@ func (s *subject) makeDirectory(dir string, want Ydb.StatusIds_StatusCode) {
 }
 
 func (s *subject) removeDirectories(dirs ...string) {
-	ctx, cancel := s.cleaning()
+	ctx, cancel := s.cleanupContext()
 	defer cancel()
 	for _, dir := range dirs {
 		if res, err := s.scheme().RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir}); err != nil || res.GetOperation().GetStatus() != Ydb.StatusIds_SUCCESS {
