@@ -197,7 +197,7 @@ func TestWrongPasswordsAreSlowed(t *testing.T) {
 	one, other := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
 	tried := func(n int) (passed int) {
 		for range n {
-			if _, ok := a.take(one, now); ok {
+			if a.allow(one, now, true) {
 				passed++
 			}
 		}
@@ -206,8 +206,8 @@ func TestWrongPasswordsAreSlowed(t *testing.T) {
 	if n := tried(5000); n != maxFailedLogins {
 		t.Errorf("%d attempts at once", n)
 	}
-	if _, ok := a.take(other, now); !ok {
-		t.Error("another address is refused")
+	if !a.allow(other, now, true) {
+		t.Error("another address is rejected")
 	}
 	now = now.Add(3 * failedLoginInterval)
 	if n := tried(5000); n != 3 {
@@ -215,21 +215,24 @@ func TestWrongPasswordsAreSlowed(t *testing.T) {
 	}
 	now = now.Add(time.Hour)
 	for range 100 {
-		place, ok := a.take(one, now)
-		if !ok {
-			t.Fatal("the right password is refused")
+		if !a.allow(one, now, false) {
+			t.Fatal("the right password is rejected")
 		}
-		a.refund(place)
 	}
 	if n := tried(5000); n != maxFailedLogins {
 		t.Errorf("%d attempts after an hour", n)
 	}
 	// The number of tracked addresses is bounded.
 	for i := range 3 * maxLoginAddresses {
-		a.take(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), now)
+		a.allow(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), now, true)
 	}
-	if n := len(a.fullAt); n > maxLoginAddresses+1 {
+	if n := len(a.buckets); n > maxLoginAddresses+1 {
 		t.Errorf("%d addresses are remembered", n)
+	}
+	// Buckets that have refilled are removed.
+	a.allow(other, now.Add(maxFailedLogins*failedLoginInterval), true)
+	if n := len(a.buckets); n != 1 {
+		t.Errorf("%d buckets after all have refilled, want 1", n)
 	}
 }
 

@@ -2,11 +2,13 @@ package topicd
 
 import (
 	"context"
+	"maps"
 	"net"
 	"net/netip"
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc/peer"
 )
 
@@ -19,55 +21,36 @@ const (
 )
 
 // attempts rate-limits password guessing with a token bucket per address (per /64 for IPv6). An address whose
-// bucket is empty is rejected before its password is checked, so it does not learn whether the password was
-// right.
+// bucket is empty is rejected whatever its password, so it does not learn whether the password was right.
 type attempts struct {
-	mu sync.Mutex
-	// fullAt is the time when the bucket of an address is full again. Each attempt adds failedLoginInterval.
-	fullAt map[netip.Addr]time.Time
+	mu      sync.Mutex
+	buckets map[netip.Addr]*rate.Limiter
+	swept   time.Time // when full buckets were last removed; scanning them for every login would be slow
 }
 
-// take counts an attempt as failed, or rejects it. If the login succeeds, the caller passes the returned bucket
-// to refund.
-func (a *attempts) take(from netip.Addr, now time.Time) (bucket netip.Addr, ok bool) {
+// allow reports whether the address may attempt a login. Only a failed login takes a token.
+func (a *attempts) allow(from netip.Addr, now time.Time, failed bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.fullAt == nil {
-		a.fullAt = make(map[netip.Addr]time.Time)
+	if a.buckets == nil {
+		a.buckets = make(map[netip.Addr]*rate.Limiter)
 	}
-	if _, known := a.fullAt[from]; !known && len(a.fullAt) >= maxLoginAddresses {
-		a.sweep(now)
-		if len(a.fullAt) >= maxLoginAddresses {
+	if a.buckets[from] == nil && len(a.buckets) >= maxLoginAddresses {
+		if now.Sub(a.swept) >= failedLoginInterval {
+			a.swept = now
+			maps.DeleteFunc(a.buckets, func(_ netip.Addr, b *rate.Limiter) bool { return b.TokensAt(now) >= maxFailedLogins })
+		}
+		if len(a.buckets) >= maxLoginAddresses {
 			from = netip.Addr{}
 		}
 	}
-	until := a.fullAt[from]
-	if until.Before(now) {
-		until = now
+	if a.buckets[from] == nil {
+		a.buckets[from] = rate.NewLimiter(rate.Every(failedLoginInterval), maxFailedLogins)
 	}
-	if until = until.Add(failedLoginInterval); until.After(now.Add(maxFailedLogins * failedLoginInterval)) {
-		return from, false
+	if failed {
+		return a.buckets[from].AllowN(now, 1)
 	}
-	a.fullAt[from] = until
-	return from, true
-}
-
-// refund returns the token of a successful login.
-func (a *attempts) refund(bucket netip.Addr) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if until, ok := a.fullAt[bucket]; ok {
-		a.fullAt[bucket] = until.Add(-failedLoginInterval)
-	}
-}
-
-// sweep removes the buckets that are full.
-func (a *attempts) sweep(now time.Time) {
-	for from, until := range a.fullAt {
-		if !until.After(now) {
-			delete(a.fullAt, from)
-		}
-	}
+	return a.buckets[from].TokensAt(now) >= 1
 }
 
 // remoteAddress returns the caller's address, reduced to its /64 for IPv6, or the zero Addr if it has no IP

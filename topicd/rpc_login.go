@@ -14,14 +14,13 @@ import (
 func (s *Server) Login(ctx context.Context, req *Ydb_Auth.LoginRequest) (*Ydb_Auth.LoginResponse, error) {
 	result := new(Ydb_Auth.LoginResult)
 	err := s.unary(ctx, "Login", func(context.Context) error {
-		bucket, ok := s.tokens.attempts.take(remoteAddress(ctx), s.tokens.now())
-		if !ok {
+		failed := !s.tokens.correct(req.GetUser(), req.GetPassword())
+		if !s.tokens.attempts.allow(remoteAddress(ctx), s.tokens.now(), failed) {
 			return statusf(Ydb.StatusIds_OVERLOADED, "Too many failed logins from this address; retry in one second")
 		}
-		if !s.tokens.correct(req.GetUser(), req.GetPassword()) {
+		if failed {
 			return statusf(Ydb.StatusIds_UNAUTHORIZED, "Invalid user or password")
 		}
-		s.tokens.attempts.refund(bucket)
 		token, err := s.tokens.issue(s.tokens.now())
 		result.Token = token
 		return err
