@@ -1,0 +1,94 @@
+# Prometheus alert rules for sqsgate. A deployment is identified by its job and, in Kubernetes, its namespace.
+# Queue metrics are aggregated with max, so that an alert survives its queue's move to another gateway.
+groups:
+  - name: sqsgate
+    rules:
+      - alert: SqsgateDown
+        expr: up{job=~".*sqsgate.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped."
+
+      - alert: SqsgateBacklogOld
+        # The age includes a message's delay, which is at most 15 minutes.
+        expr: |
+          max by (namespace, job, queue) (sqsgate_queue_oldest_message_age_seconds) > 1800
+          unless on (namespace, job, queue) sqsgate_queue_info{dead_letter="true"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The oldest message in {{ $labels.queue }} is {{ $value | humanizeDuration }} old. Check its consumers."
+
+      - alert: SqsgateDeadLetters
+        expr: |
+          max by (namespace, job, queue) (sqsgate_queue_messages{state="visible"}) > 0
+          and on (namespace, job, queue) sqsgate_queue_info{dead_letter="true"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The dead-letter queue {{ $labels.queue }} holds {{ $value }} messages."
+
+      - alert: SqsgateDeadLettersNotMoved
+        expr: sum by (namespace, job) (increase(sqsgate_deadletter_unmovable_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A dead-letter queue is missing or rejects messages. The log names it.
+
+      - alert: SqsgateThrottling
+        expr: sum by (namespace, job, cause) (rate(sqsgate_partition_throttled_sends_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sends are being throttled ({{ $labels.cause }}). The dashboard shows the topics."
+
+      - alert: SqsgateQueuesUnserved
+        expr: sqsgate_gateway_queues_unserved > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve {{ $value }} queues. /queuez on its admin port lists the causes."
+
+      - alert: SqsgatePartitionsUnserved
+        expr: sqsgate_consumer_partitions_unserved > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve {{ $value }} partitions. /queuez on its admin port lists the causes."
+
+      - alert: SqsgateServerErrors
+        expr: |
+          sum by (namespace, job) (rate(sqsgate_gateway_requests_total{code=~"ServiceUnavailable|InternalError"}[5m]))
+          / sum by (namespace, job) (rate(sqsgate_gateway_requests_total[5m])) > 0.01
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of requests fail with a server error."
+
+      - alert: SqsgateCatalogUnavailable
+        expr: sqsgate_catalog_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read the queue catalog. /readyz on its admin port has the cause."
+
+      - alert: SqsgateDiskFull
+        expr: sqsgate_topicd_store_disk_full > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects messages because its disk is full."
+
+      - alert: SqsgateFileFailing
+        expr: sqsgate_file_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the file of --{{ $labels.file }}. The log has the cause."
+
+      - alert: SqsgateCertificateExpiring
+        expr: sqsgate_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of the {{ $labels.port }} port of {{ $labels.instance }} expires within a week."

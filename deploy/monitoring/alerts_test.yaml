@@ -1,0 +1,129 @@
+# promtool test rules alerts_test.yaml. Each alert is checked before it is due and when it fires.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: an old backlog fires across a move to another gateway, but not in a dead-letter queue
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{job="a",instance="1",queue="orders"}', values: 3600x5 stale}
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{job="a",instance="2",queue="orders"}', values: _x5 3600x10}
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{job="a",instance="1",queue="delayed"}', values: 900x15}
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{job="a",instance="1",queue="dead"}', values: 9000x15}
+      - {series: 'sqsgate_queue_info{job="a",instance="1",queue="dead",dead_letter="true"}', values: 1x15}
+      - {series: 'sqsgate_queue_info{job="b",instance="3",queue="orders",dead_letter="true"}', values: 1x15}
+    alert_rule_test:
+      - {alertname: SqsgateBacklogOld, eval_time: 9m, exp_alerts: []}
+      - alertname: SqsgateBacklogOld
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, queue: orders}
+            exp_annotations: {summary: "The oldest message in orders is 1h 0m 0s old. Check its consumers."}
+
+  - name: only dead-letter queues with messages fire
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_queue_messages{queue="dead",state="visible"}', values: 0 3x10}
+      - {series: 'sqsgate_queue_messages{queue="empty",state="visible"}', values: 0x10}
+      - {series: 'sqsgate_queue_messages{queue="orders",state="visible"}', values: 50x10}
+      - {series: 'sqsgate_queue_info{queue="dead",dead_letter="true"}', values: 1x10}
+      - {series: 'sqsgate_queue_info{queue="empty",dead_letter="true"}', values: 1x10}
+      - {series: 'sqsgate_queue_info{queue="orders",dead_letter="false"}', values: 1x10}
+      - {series: 'sqsgate_deadletter_unmovable_total', values: 4x5 5x5}
+    alert_rule_test:
+      - {alertname: SqsgateDeadLetters, eval_time: 5m, exp_alerts: []}
+      - alertname: SqsgateDeadLetters
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: dead}
+            exp_annotations: {summary: "The dead-letter queue dead holds 3 messages."}
+      - {alertname: SqsgateDeadLettersNotMoved, eval_time: 5m, exp_alerts: []}
+      - alertname: SqsgateDeadLettersNotMoved
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "A dead-letter queue is missing or rejects messages. The log names it."}
+
+  - name: lasting throttling fires, a burst does not
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_partition_throttled_sends_total{cause="fifo_rate"}', values: 0+60x15}
+      - {series: 'sqsgate_partition_throttled_sends_total{cause="backlog"}', values: 0 500x15}
+    alert_rule_test:
+      - {alertname: SqsgateThrottling, eval_time: 10m, exp_alerts: []}
+      - alertname: SqsgateThrottling
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, cause: fifo_rate}
+            exp_annotations: {summary: "Sends are being throttled (fifo_rate). The dashboard shows the topics."}
+
+  - name: server errors fire, client errors do not
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_gateway_requests_total{job="a",code="OK"}', values: 0+900x15}
+      - {series: 'sqsgate_gateway_requests_total{job="a",code="ServiceUnavailable"}', values: 0+60x15}
+      - {series: 'sqsgate_gateway_requests_total{job="a",code="InternalError"}', values: 0+40x15}
+      - {series: 'sqsgate_gateway_requests_total{job="b",code="OK"}', values: 0+900x15}
+      - {series: 'sqsgate_gateway_requests_total{job="b",code="InternalError"}', values: 0+1x15}
+      - {series: 'sqsgate_gateway_requests_total{job="b",code="InvalidParameterValue"}', values: 0+900x15}
+    alert_rule_test:
+      - {alertname: SqsgateServerErrors, eval_time: 10m, exp_alerts: []}
+      - alertname: SqsgateServerErrors
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: a}
+            exp_annotations: {summary: "10% of requests fail with a server error."}
+
+  - name: failures of one gateway
+    interval: 1m
+    input_series:
+      - {series: 'up{job="sqsgate-admin",instance="gw"}', values: 1 0x10}
+      - {series: 'up{job="other"}', values: 0x10}
+      - {series: 'sqsgate_gateway_queues_unserved{instance="gw"}', values: 0 2x10}
+      - {series: 'sqsgate_consumer_partitions_unserved{instance="gw"}', values: 0 4x10}
+      - {series: 'sqsgate_catalog_ready{instance="gw"}', values: 1 0x10}
+      - {series: 'sqsgate_topicd_store_disk_full{instance="gw"}', values: 0 1x10}
+      - {series: 'sqsgate_file_failing{instance="gw",file="sqs-tls-cert"}', values: 0 1x10}
+      - {series: 'sqsgate_tls_certificate_expiry_timestamp_seconds{instance="gw",port="sqs"}', values: 604800x15}
+    alert_rule_test:
+      - {alertname: SqsgateDown, eval_time: 2m, exp_alerts: []}
+      - alertname: SqsgateDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw, job: sqsgate-admin}
+            exp_annotations: {summary: "gw cannot be scraped."}
+      - {alertname: SqsgateQueuesUnserved, eval_time: 5m, exp_alerts: []}
+      - alertname: SqsgateQueuesUnserved
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw}
+            exp_annotations: {summary: "gw cannot serve 2 queues. /queuez on its admin port lists the causes."}
+      - {alertname: SqsgatePartitionsUnserved, eval_time: 5m, exp_alerts: []}
+      - alertname: SqsgatePartitionsUnserved
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw}
+            exp_annotations: {summary: "gw cannot serve 4 partitions. /queuez on its admin port lists the causes."}
+      - {alertname: SqsgateCatalogUnavailable, eval_time: 2m, exp_alerts: []}
+      - alertname: SqsgateCatalogUnavailable
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw}
+            exp_annotations: {summary: "gw cannot read the queue catalog. /readyz on its admin port has the cause."}
+      - {alertname: SqsgateDiskFull, eval_time: 1m, exp_alerts: []}
+      - alertname: SqsgateDiskFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw}
+            exp_annotations: {summary: "gw rejects messages because its disk is full."}
+      - {alertname: SqsgateFileFailing, eval_time: 5m, exp_alerts: []}
+      - alertname: SqsgateFileFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: gw, file: sqs-tls-cert}
+            exp_annotations: {summary: "gw cannot use the file of --sqs-tls-cert. The log has the cause."}
+      - {alertname: SqsgateCertificateExpiring, eval_time: 10m, exp_alerts: []}
+      - alertname: SqsgateCertificateExpiring
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: gw, port: sqs}
+            exp_annotations: {summary: "The certificate of the sqs port of gw expires within a week."}
