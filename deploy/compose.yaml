@@ -1,0 +1,27 @@
+# sqsgate in front of a single-node YDB, for development: docker compose -f deploy/compose.yaml up --build
+# YDB keeps its data in memory here, so the queues are lost when its container stops.
+name: sqsgate
+
+services:
+  ydb:
+    image: ydbplatform/local-ydb:latest
+    platform: linux/amd64
+    hostname: localhost
+    environment:
+      GRPC_PORT: "2136"
+      YDB_USE_IN_MEMORY_PDISKS: "true"
+    ports: ["127.0.0.1:2136:2136"]
+
+  sqsgate:
+    build: ..
+    environment:
+      SQSGATE_YDB: grpc://ydb:2136/local
+      # Discovery returns localhost, which is right for clients on the host but not for this container.
+      SQSGATE_YDB_BALANCER: single
+      SQSGATE_TOPIC_LISTEN: "" # There is no embedded server.
+    ports: ["127.0.0.1:9324:9324", "127.0.0.1:9325:9325"]
+    # sqsgate retries until YDB is up, and becomes healthy then.
+    depends_on: [ydb]
+    read_only: true
+    cap_drop: [ALL]
+    stop_grace_period: 15s

@@ -1,0 +1,54 @@
+# Installation, release files and checks of the deployment files. See docs/deployment.md.
+
+PREFIX ?= /usr/local
+DEST    = $(DESTDIR)$(PREFIX)
+
+# The commit's tag without the v, or else 0.0.0 with the commit's date and hash, which package managers sort by age.
+VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null)),$(UNTAGGED))
+UNTAGGED = 0.0.0-$(shell TZ=UTC git log -1 --abbrev=7 --date=format-local:%Y%m%d%H%M%S --format=%cd.g%h)
+
+# A tool that is not on the PATH is installed into .tools.
+GORELEASER ?= $(or $(shell command -v goreleaser),$(TOOLS)/goreleaser/bin/goreleaser)
+HELM       ?= $(or $(shell command -v helm),$(TOOLS)/helm/bin/helm)
+PROMTOOL   ?= $(or $(shell command -v promtool),$(TOOLS)/promtool/usr/bin/promtool)
+
+.PHONY: install
+install: build ## install the three programs and shell completion under PREFIX (/usr/local), staged in DESTDIR
+	mkdir -p "$(DEST)/bin" "$(DEST)/share/bash-completion/completions" "$(DEST)/share/zsh/site-functions" "$(DEST)/share/fish/vendor_completions.d"
+	install -m 755 bin/sqsgate bin/sqsload bin/sqsimport "$(DEST)/bin"
+	install -m 644 deploy/completions/sqsgate.bash "$(DEST)/share/bash-completion/completions/sqsgate"
+	install -m 644 deploy/completions/_sqsgate "$(DEST)/share/zsh/site-functions"
+	install -m 644 deploy/completions/sqsgate.fish "$(DEST)/share/fish/vendor_completions.d"
+
+.PHONY: dist
+dist: $(filter $(TOOLS)/%,$(GORELEASER)) ## build archives, .deb and .rpm packages and checksums in bin/dist
+	VERSION=$(VERSION) SOURCE_DATE_EPOCH=$$(git log -1 --format=%ct) \
+		COMMIT_DATE=$$(TZ=UTC git log -1 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format=%cd) \
+		$(GORELEASER) release --snapshot --clean --timeout 2h $(DISTFLAGS)
+
+.PHONY: deploy-check
+deploy-check: $(filter $(TOOLS)/%,$(HELM) $(PROMTOOL)) ## test the alert rules; lint and render the Helm chart and start what it renders
+	$(PROMTOOL) check rules deploy/monitoring/alerts.yaml
+	$(PROMTOOL) test rules deploy/monitoring/alerts_test.yaml
+	HELM=$(HELM) PROMTOOL=$(PROMTOOL) go test -tags e2e -count=1 -run '^TestDeploy' ./cmd/sqsgate
+
+missing = { echo "$(1) is not on the PATH; install it first, or $(2)" >&2; exit 1; }
+
+$(TOOLS)/goreleaser/bin/goreleaser:
+	@command -v micromamba >/dev/null || $(call missing,goreleaser,install micromamba)
+	micromamba create -q -y -p $(TOOLS)/goreleaser -c conda-forge 'goreleaser>=2.11,<3'
+
+$(TOOLS)/helm/bin/helm:
+	@command -v micromamba >/dev/null || $(call missing,helm,install micromamba)
+	micromamba create -q -y -p $(TOOLS)/helm -c conda-forge 'kubernetes-helm>=3'
+
+# The package is only unpacked, because installing it would start a Prometheus server. The package
+# lists are private, so root is not needed. Since Debian 13, promtool has a package of its own.
+APT = apt-get -qq -o Dir::State::Lists=$(TOOLS)/promtool/apt/lists -o Dir::Cache=$(TOOLS)/promtool/apt
+$(TOOLS)/promtool/usr/bin/promtool:
+	@command -v apt-get >/dev/null || $(call missing,promtool,use Debian or Ubuntu)
+	rm -rf $(TOOLS)/promtool && mkdir -p $(TOOLS)/promtool/apt/lists/partial
+	$(APT) update
+	cd $(TOOLS)/promtool/apt && { $(APT) download promtool 2>/dev/null || $(APT) download prometheus; }
+	dpkg-deb --fsys-tarfile $(TOOLS)/promtool/apt/*.deb | tar -x -C $(TOOLS)/promtool ./usr/bin/promtool
+	rm -rf $(TOOLS)/promtool/apt

@@ -1,0 +1,87 @@
+# Build the image from the repository's Dockerfile and push it to your registry.
+image:
+  repository: sqsgate
+  tag: latest
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Address of a YDB database, such as grpcs://ydb.example.com:2135/eu/prod.
+# If it is set, the chart runs `gateways`. If it is empty, it runs `embedded`.
+ydb: ""
+
+# A Deployment of stateless gateways.
+gateways:
+  replicas: 3
+  # Required. Name of a Secret whose key `secret` holds at least 16 random characters.
+  peerSecret: ""
+  disruptionBudget:
+    enabled: true
+    maxUnavailable: 1
+
+# One server that stores its queues on a volume. The volume outlives the release.
+embedded:
+  storage: 10Gi
+  storageClass: ""
+  # Serve the Topic API on port 2136 of the Service. It has its own login: config.topicd.user.
+  topicAPI: false
+
+# Contents of the configuration file (docs/CONFIG.md). A change restarts the pods.
+# It is stored in a ConfigMap, so pass secrets through env or volumes.
+config:
+  log_format: json
+
+# Names of existing Secrets. Keys and certificates are reloaded without a restart.
+secrets:
+  # Key `keys.yaml`, written by `sqsgate keys add`. Requires signatures on the SQS port.
+  authKeys: ""
+  # Key `token`. Requires that bearer token on the admin port; the ServiceMonitor sends it.
+  adminToken: ""
+  # Secrets of type kubernetes.io/tls. The port then serves only HTTPS.
+  sqsTLS: ""
+  adminTLS: ""
+
+# Additions to the container, for example SQSGATE_YDB_PASSWORD from a Secret.
+env: []
+envFrom: []
+volumes: []
+volumeMounts: []
+
+service:
+  type: ClusterIP
+  port: 9324
+  annotations: {}
+
+# Needs the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+  # With secrets.adminTLS: how Prometheus verifies the certificate (ca, serverName).
+  tlsConfig: {}
+
+resources:
+  requests: {cpu: 250m, memory: 512Mi}
+
+# At least config.stop_delay plus 25 seconds.
+terminationGracePeriodSeconds: 40
+
+serviceAccountName: ""
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+# By default, gateways are spread over nodes where possible.
+topologySpreadConstraints: []
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
