@@ -190,3 +190,5 @@ $(APIDIFF)-$(APIDIFF_VERSION):
 .PHONY: clean
 clean: ## remove binaries and tools
 	rm -rf bin .tools
+
+include deploy/deploy.mk

@@ -14,6 +14,7 @@ import (
 )
 
 func main() {
+	completeForShell()
 	os.Exit(run(context.Background(), os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
 
@@ -30,6 +31,7 @@ type commandLine struct {
 	Check    checkCommand    `cmd:"" help:"Check the settings of serve and print them resolved, secrets masked; with --ydb try what the cluster can do."`
 	Queues   queuesCommand   `cmd:"" help:"Print the queues of a running gateway, or the partitions of one, from its admin port."`
 	Gateways gatewaysCommand `cmd:"" help:"Print the gateways of a database as a running one knows them, from its admin port."`
+	Health   healthCommand   `cmd:"" help:"Exit with status 0 if the server that runs with these settings is ready."`
 	Keys     keysCommand     `cmd:"" help:"Add, list and revoke the access keys of a keys file."`
 	Store    storeCommand    `cmd:"" help:"Look after a data directory while no server runs on it."`
 	Import   importCommand   `cmd:"" help:"Translate the queues of an ElasticMQ or GoAWS file, or of a running SQS endpoint, into a file for --config."`

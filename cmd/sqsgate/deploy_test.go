@@ -1,0 +1,135 @@
+//go:build e2e
+
+package main
+
+// `make deploy-check` runs these tests, and names the tools in HELM and PROMTOOL.
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const (
+	chartDir = "../../deploy/helm/sqsgate"
+	// The retention period would be 1.2096e+06 if a template printed it as Helm stores it.
+	declaredQueue = "config: {queues: [{name: orders, attributes: {MessageRetentionPeriod: 1209600}}]}\n"
+)
+
+func TestDeployChartEmbedded(t *testing.T) {
+	objects := renderChart(t, declaredQueue, "ConfigMap", "Service", "Service", "StatefulSet")
+	pod := startPod(t, objects, "sqsgate-0", nil)
+	if out := pod.sqsgate(t, "queues", "--admin", "http://"+pod.admin); !strings.Contains(out, "orders") {
+		t.Errorf("the declared queue is missing:\n%s", out)
+	}
+}
+
+func TestDeployChartGateways(t *testing.T) {
+	dir := t.TempDir()
+	topics := startProcess(t, "--data-dir", filepath.Join(dir, "data"), "--state-root", "other")
+	cert, key := writeCertificate(t, dir)
+	keys, token, peer := filepath.Join(dir, "keys.yaml"), filepath.Join(dir, "token"), filepath.Join(dir, "peer")
+	writeFile(t, token, "the-token-of-the-admin-port")
+	writeFile(t, peer, "the secret of the gateways")
+	if status, text := command(t, "keys", "add", "--auth-keys-file", keys); status != exitOK {
+		t.Fatal(text)
+	}
+	secrets := map[string]map[string]string{
+		"peer": {"secret": peer}, "keys": {"keys.yaml": keys}, "token": {"token": token}, "tls": {"tls.crt": cert, "tls.key": key},
+	}
+	objects := renderChart(t, declaredQueue+`
+ydb: grpc://`+topics.topic.Addr().String()+`/local
+gateways: {peerSecret: peer}
+secrets: {authKeys: keys, adminToken: token, sqsTLS: tls, adminTLS: tls}
+serviceMonitor: {enabled: true, tlsConfig: {serverName: localhost}}
+`, "ConfigMap", "Deployment", "PodDisruptionBudget", "Service", "Service", "ServiceMonitor")
+	startPod(t, objects, "pod-a", secrets)
+	pod := startPod(t, objects, "pod-b", secrets)
+	eventually(t, "both pods are members", func() bool {
+		out := pod.sqsgate(t, "gateways", "--admin", "https://"+pod.admin, "--ca-file", cert, "--token-file", token)
+		return strings.Contains(out, "pod-a") && strings.Contains(out, "pod-b (this one)")
+	})
+}
+
+func TestDeployChartRejectsBadValues(t *testing.T) {
+	for values, want := range map[string]string{
+		"ydb=grpc://ydb:2136/local":                      "gateways.peerSecret must name",
+		"config.listen=:80":                              "config.listen is set by the chart",
+		"serviceMonitor.enabled=true,secrets.adminTLS=x": "serviceMonitor.tlsConfig must be set",
+	} {
+		if out, err := runTool(t, "helm", "template", chartDir, "--set", values); err == nil || !strings.Contains(out, want) {
+			t.Errorf("%s: got %v, want %q in:\n%s", values, err, want, out)
+		}
+	}
+}
+
+func TestDeployDashboardQueriesParse(t *testing.T) {
+	var rules []map[string]string
+	for _, query := range dashboardQueries(t) {
+		rules = append(rules, map[string]string{"record": "panel", "expr": strings.ReplaceAll(query, "$__rate_interval", "1m")})
+	}
+	raw, err := yaml.Marshal(map[string]any{"groups": []any{map[string]any{"name": "dashboard", "rules": rules}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "rules.yaml")
+	writeFile(t, file, string(raw))
+	if out, err := runTool(t, "promtool", "check", "rules", "--lint=none", file); err != nil {
+		t.Errorf("%v:\n%s", err, out)
+	}
+}
+
+func runTool(t *testing.T, name string, args ...string) (string, error) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), cmp.Or(os.Getenv(strings.ToUpper(name)), name), args...)
+	out, err := cmd.Output()
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		out = append(out, failed.Stderr...)
+	}
+	return string(out), err
+}
+
+func writeFile(t *testing.T, path, content string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// renderChart lints and renders the chart, checks which kinds of object it has, and returns them by kind.
+func renderChart(t *testing.T, values string, wantKinds ...string) map[string]kubeObject {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "values.yaml")
+	writeFile(t, file, values)
+	if out, err := runTool(t, "helm", "lint", "--strict", chartDir, "--values", file); err != nil {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+	out, err := runTool(t, "helm", "template", chartDir, "--values", file)
+	if err != nil {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+	objects := make(map[string]kubeObject)
+	var kinds []string
+	for decoder := yaml.NewDecoder(bytes.NewBufferString(out)); ; {
+		var object kubeObject
+		if err := decoder.Decode(&object); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		objects[object.Kind], kinds = object, append(kinds, object.Kind)
+	}
+	if slices.Sort(kinds); !slices.Equal(kinds, wantKinds) {
+		t.Fatalf("rendered %v, want %v", kinds, wantKinds)
+	}
+	return objects
+}

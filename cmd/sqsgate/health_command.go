@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"sqsgate/config"
+)
+
+// healthCommand probes the server that serve starts with the same settings. It is the health
+// check of the container image, which has no shell and no HTTP client.
+type healthCommand struct {
+	config.Config
+}
+
+// healthTimeout is shorter than the timeout of the Dockerfile's HEALTHCHECK.
+const healthTimeout = 4 * time.Second
+
+// Run fails unless the server is ready.
+func (c *healthCommand) Run(ctx context.Context, p *process) error {
+	target, err := healthURL(c.Config)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+	if err != nil {
+		return err
+	}
+	client := http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true,
+		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // The certificate does not name the local address, and no secret is sent.
+	}}
+	response, err := client.Do(request)
+	if err != nil {
+		return fmt.Errorf("not healthy: %w", err)
+	}
+	_ = response.Body.Close() // Only the status matters.
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("not healthy: %s returned status %d; /readyz on the admin port and the log have the cause", target, response.StatusCode)
+	}
+	_, err = fmt.Fprintln(p.stdout, "healthy")
+	return err
+}
+
+// healthURL prefers the SQS port, whose check also waits for the declared queues. If that port
+// requires a client certificate, it uses the admin port, whose probes never do.
+func healthURL(cfg config.Config) (string, error) {
+	flag, address, cert, path := "listen", cfg.Listen, cfg.SQSTLS.Cert, "/health"
+	if cfg.SQSTLS.ClientCA != "" {
+		flag, address, cert, path = "admin-listen", cfg.AdminListen, cfg.AdminTLS.Cert, "/readyz"
+	}
+	host, port, err := net.SplitHostPort(address)
+	if err == nil && port == "0" {
+		err = errors.New("the server picks this port at random; pass the address from its log")
+	}
+	if err != nil {
+		return "", &config.Error{Key: flag, Value: address, Err: err}
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1" // A wildcard listener accepts both IPv4 and IPv6.
+	}
+	target := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: path}
+	if cert != "" {
+		target.Scheme = "https"
+	}
+	return target.String(), nil
+}

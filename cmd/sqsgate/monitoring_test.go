@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/testca"
+)
+
+// Every metric and label in the dashboard and the alert rules is one that a gateway registers.
+func TestMonitoringNamesExistingMetrics(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	cert, key := writeCertificate(t, dir)
+	embedded := startProcess(t, "--data-dir", filepath.Join(dir, "data"), "--sqs-tls-cert", cert, "--sqs-tls-key", key)
+	member := startProcess(t, "--ydb", "grpc://"+embedded.topic.Addr().String()+"/local", "--state-root", "other", "--peer-listen", "127.0.0.1:0")
+	labelsOf := registeredMetrics(embedded.reg, member.reg)
+	labelsOf["up"] = nil
+
+	metricPattern := regexp.MustCompile(`\b(?:(?:sqsgate|process|go)_\w+|up\b)`)
+	labelPattern := regexp.MustCompile(`(\w+)(?:=|!=|=~|!~)"|\b(?:by|on) \(([^)]*)\)`)
+	quoted := regexp.MustCompile(`"[^"]*"`)
+	for _, query := range slices.Concat(dashboardQueries(t), alertQueries(t)) {
+		query = quoted.ReplaceAllString(query, `""`)
+		names := metricPattern.FindAllString(query, -1)
+		if len(names) == 0 {
+			t.Errorf("no metric in %s", query)
+		}
+		known := []string{"namespace", "job", "instance", "le"}
+		for _, name := range names {
+			labels, ok := labelsOf[strings.TrimSuffix(name, "_bucket")]
+			if !ok {
+				t.Errorf("unknown metric %s in %s", name, query)
+			}
+			known = append(known, labels...)
+		}
+		for _, match := range labelPattern.FindAllStringSubmatch(query, -1) {
+			for label := range strings.SplitSeq(match[1]+match[2], ", ") {
+				if !slices.Contains(known, label) {
+					t.Errorf("unknown label %s in %s", label, query)
+				}
+			}
+		}
+	}
+}
+
+// registeredMetrics returns the variable labels by metric name. Unlike a scrape, it includes
+// metrics that have no sample yet.
+func registeredMetrics(registries ...*prometheus.Registry) map[string][]string {
+	descs := make(chan *prometheus.Desc)
+	go func() {
+		defer close(descs)
+		for _, reg := range registries {
+			reg.Describe(descs)
+		}
+	}()
+	pattern := regexp.MustCompile(`fqName: "(\w+)".*variableLabels: \{([^}]*)\}`)
+	labelsOf := make(map[string][]string)
+	for desc := range descs {
+		if match := pattern.FindStringSubmatch(desc.String()); match != nil {
+			labelsOf[match[1]] = strings.Split(match[2], ",")
+		}
+	}
+	return labelsOf
+}
+
+func dashboardQueries(t *testing.T) (queries []string) {
+	t.Helper()
+	var dashboard struct {
+		Panels []struct {
+			Targets []struct{ Expr string }
+		}
+	}
+	readMonitoringFile(t, "dashboard.json", json.Unmarshal, &dashboard)
+	for _, panel := range dashboard.Panels {
+		for _, target := range panel.Targets {
+			queries = append(queries, target.Expr)
+		}
+	}
+	if len(queries) == 0 {
+		t.Fatal("the dashboard has no queries")
+	}
+	return queries
+}
+
+func alertQueries(t *testing.T) (queries []string) {
+	t.Helper()
+	var alerts struct {
+		Groups []struct {
+			Rules []struct{ Expr string }
+		}
+	}
+	readMonitoringFile(t, "alerts.yaml", yaml.Unmarshal, &alerts)
+	for _, group := range alerts.Groups {
+		for _, rule := range group.Rules {
+			queries = append(queries, rule.Expr)
+		}
+	}
+	if len(queries) == 0 {
+		t.Fatal("there are no alert rules")
+	}
+	return queries
+}
+
+func readMonitoringFile(t *testing.T, name string, unmarshal func([]byte, any) error, into any) {
+	t.Helper()
+	raw, err := os.ReadFile(filepath.Join("..", "..", "deploy", "monitoring", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := unmarshal(raw, into); err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+}
+
+func writeCertificate(t *testing.T, dir string) (cert, key string) {
+	t.Helper()
+	cert, key = filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")
+	if err := testca.New().Issue("server").Write(cert, key); err != nil {
+		t.Fatal(err)
+	}
+	return cert, key
+}
+
+// startProcess runs the parts of serve on free ports until the test ends.
+func startProcess(t *testing.T, flags ...string) *gatewayProcess {
+	t.Helper()
+	p := &gatewayProcess{cfg: served(t, flags...), log: slog.New(slog.DiscardHandler), reg: prometheus.NewRegistry(), failed: make(chan error, 6)}
+	t.Cleanup(func() {
+		if err := p.stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	for _, step := range []func(context.Context) error{p.loadSecurity, p.listen, p.connect, p.assemble, p.watchFiles, p.serve, p.awaitCatalog} {
+		if err := step(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return p
+}
