@@ -12,15 +12,15 @@ import (
 	"sqsgate/partition"
 )
 
-// absent tells which moves are not in their targets, whose topics (the empty one
-// aside) are no queues any more: only these may go back to their queue. The write
-// of a move that was tried before may have succeeded, though its answer was lost.
+// absent returns the moves that did not reach their targets, among moves whose target topics are
+// no longer queues (or unknown, under the empty topic). Only these may return to their queue: the
+// write of an earlier attempt may have succeeded although its response was lost.
 func (m *mover) absent(ctx context.Context, lost map[string][]move, records map[int64]ydb.Message) ([]move, error) {
 	var out []move
 	for _, topic := range slices.Sorted(maps.Keys(lost)) {
 		list := lost[topic]
 		tried := make(map[int64]bool)
-		since := int64(-1) // nothing was moved before it was written
+		since := int64(-1) // a message cannot have been moved before its write time
 		for _, v := range list {
 			if at := records[v.offset].WriteTime; v.sequence <= m.begun {
 				tried[int64(v.sequence)] = true
@@ -45,7 +45,7 @@ func (m *mover) absent(ctx context.Context, lost map[string][]move, records map[
 	return out, nil
 }
 
-// find reads which of the numbers the topic holds. A topic that is gone holds none.
+// find returns which of the sequence numbers the topic holds. A deleted topic holds none.
 func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, since int64) (map[int64]bool, error) {
 	there := make(map[int64]bool)
 	topics := m.opts.Topics
@@ -66,7 +66,7 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 			}
 		}
 	}
-	// What came before the writes were stopped counts, too.
+	// Writes that arrived before they were stopped count too.
 	resp, err = topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic, IncludeStats: true})
 	if err := ydb.Operation(resp.GetOperation(), err, &result); err != nil {
 		return nil, err
@@ -89,8 +89,8 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 	return there, nil
 }
 
-// stopWrites ends what an earlier session of the producer may have under way: the
-// server refuses it once there is a newer session.
+// stopWrites fences the writes that an earlier session of the producer may have in flight. The
+// server rejects them once there is a newer session.
 func (m *mover) stopWrites(ctx context.Context, topic string, id int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

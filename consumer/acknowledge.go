@@ -19,10 +19,10 @@ func (q *Queue) Delete(ctx context.Context, handles []string) []error {
 	return q.apply(ctx, handles, inputs)
 }
 
-// Return gives messages back: if no client has seen their receive, nor will, it does not
-// count. seen: one may have, in this answer or, with an attempt id, in an earlier one. What was
-// handed out twice for an attempt id stays leased. It returns one error (or nil) per handle,
-// as ChangeVisibility does.
+// Return releases messages whose response did not reach the client. The receive does not count
+// unless seen is set, which means that a client may have seen them in this response or, with an
+// attempt ID, in an earlier one. A message that was delivered twice for an attempt ID stays leased.
+// It returns one error (or nil) per handle, as ChangeVisibility does.
 func (q *Queue) Return(ctx context.Context, handles []string, seen bool) []error {
 	inputs := make([]lease.Input, len(handles))
 	for i := range inputs {
@@ -50,7 +50,7 @@ func (q *Queue) ChangeVisibility(ctx context.Context, changes []VisibilityChange
 	return errs
 }
 
-// repeatError is what the error of a repeated visibility change says of all its tries.
+// retryError converts the error of a retried visibility change to the result of all its attempts.
 func repeatError(err error, timeout time.Duration) error {
 	over := errors.Is(err, ErrGone) || errors.Is(err, ErrExpired)
 	switch {
@@ -62,8 +62,7 @@ func repeatError(err error, timeout time.Duration) error {
 	return err
 }
 
-// apply sends each input to the owner of its handle, those of one owner in one
-// call.
+// apply sends each input to the partition owner of its handle, in one call per owner.
 func (q *Queue) apply(ctx context.Context, handles []string, inputs []lease.Input) []error {
 	errs := make([]error, len(handles))
 	groups := make(map[int64][]int)
@@ -88,8 +87,7 @@ func (q *Queue) apply(ctx context.Context, handles []string, inputs []lease.Inpu
 	return errs
 }
 
-// applyIn sends the inputs at the places members to one partition and sets their
-// errors.
+// applyIn sends the inputs at the indexes in members to one partition and sets their errors.
 func (q *Queue) applyIn(ctx context.Context, partition int64, members []int, inputs []lease.Input, errs []error) {
 	o, err := q.assignment.owner(ctx, partition)
 	var c *call
@@ -113,8 +111,7 @@ func (q *Queue) applyIn(ctx context.Context, partition int64, members []int, inp
 	}
 }
 
-// outcomeError is the caller's view of an outcome of a delete or a visibility
-// change.
+// outcomeError converts the outcome of a delete or a visibility change to an error.
 func outcomeError(kind lease.Kind, outcome lease.Outcome) error {
 	switch outcome {
 	case lease.Done:
@@ -124,7 +121,7 @@ func outcomeError(kind lease.Kind, outcome lease.Outcome) error {
 	case lease.TooLong:
 		return ErrTooLong
 	case lease.Moving:
-		return ErrUnavailable // soon it is gone, or can be deleted
+		return ErrUnavailable // a retry will find it moved or deletable
 	case lease.Gone, lease.OverLimit:
 		if kind == lease.Delete {
 			return ErrHandle

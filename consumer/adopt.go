@@ -2,17 +2,17 @@ package consumer
 
 import "context"
 
-// adopt serves the children of split partitions that this process serves. The
-// server hands children out only when their parent has been read to its end by
-// the read session, which reads nothing; but it gives them to the session that
-// has the parent, so the claim to the parent is one to its children. Their
-// journals fence an owner elsewhere.
+// adopt starts owners for the children of split partitions that this process serves; in cluster
+// mode, for all unfinished partitions. The server assigns children only after the read session has
+// read their parent to its end, and this session reads nothing. But it assigns them to the session
+// that has the parent, so a claim to the parent is also a claim to its children. Opening their
+// journals fences any other owner.
 func (s *session) adopt(ctx context.Context) {
 	a := s.assignment
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.current != s {
-		return // the server has not accepted it yet
+		return // the server has not accepted the session yet
 	}
 	for again := true; again; {
 		again = false
@@ -31,9 +31,9 @@ func (s *session) adopt(ctx context.Context) {
 	}
 }
 
-// keep reports whether an owner that has lost its partition may try to take it back.
-// An adopted one may not when the claim has gone meanwhile: it and the new owner would
-// fence each other in turn.
+// keep reports whether an owner that has lost its partition may try to take it back. The owner of
+// an adopted partition may not once the claim is gone, or it and the new owner would keep fencing
+// each other.
 func (s *session) keep(ctx context.Context, o *owner) bool {
 	if s.mandate.atHome() || o.partitionSession.Load() != noSession || s.refresh(ctx) != nil {
 		return true

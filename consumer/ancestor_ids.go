@@ -11,13 +11,12 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// A child of a FIFO partition judges its messages by the ids of its ancestors, too. The machine
-// of a parent that is loaded to its end knows the last five minutes of them, its own and
-// those of its own ancestors, and they are kept until the last descendant has inherited. Otherwise, in
-// a process that did not load the parent, they are read from the logs. Snapshots hold them, so that
-// this happens once.
+// A child of a FIFO partition also deduplicates against the IDs of its ancestors. Once a parent is
+// fully loaded, its machine has the last five minutes of IDs, including those of its own ancestors.
+// They are kept in memory until the last descendant has inherited. A process that did not load the
+// parent reads them from the logs instead. Snapshots store them, so this happens only once.
 
-// ancestorID is the deduplication id of a message of an ancestor.
+// ancestorID is the deduplication ID of a message of an ancestor.
 type ancestorID struct {
 	key       lease.Hash
 	partition int64
@@ -25,15 +24,15 @@ type ancestorID struct {
 	offset    int64
 }
 
-// knownIDs are deduplication ids that a machine knows.
+// knownIDs are deduplication IDs that a machine knows.
 type knownIDs struct {
-	ids []ancestorID // shared, not to be changed
-	// since tells for partitions from which time on ids has all of theirs, ms. Those of others
-	// stand in their logs alone.
+	ids []ancestorID // shared; must not be modified
+	// since maps a partition to the time in ms from which its IDs are complete here. The IDs of
+	// other partitions are only in their logs.
 	since map[int64]int64
 }
 
-// idsOf are the ids of a partition and its ancestors that its machine knows.
+// idsOf returns the IDs of a partition and its ancestors that its machine knows.
 func idsOf(m *lease.Machine, partition int64) knownIDs {
 	if !m.KnowsIDs() {
 		return knownIDs{}
@@ -54,7 +53,7 @@ func idsOf(m *lease.Machine, partition int64) knownIDs {
 	return k
 }
 
-// and adds what another machine knows.
+// and returns the union of k and o.
 func (k knownIDs) and(o knownIDs) knownIDs {
 	switch {
 	case len(k.since) == 0:
@@ -67,7 +66,7 @@ func (k knownIDs) and(o knownIDs) knownIDs {
 	return knownIDs{slices.Concat(k.ids, o.ids), since}
 }
 
-// tell keeps the ids of a partition for its children, when all of it is loaded.
+// shareIDs stores the IDs of a fully loaded partition for its children.
 func (ep *epoch) tell() {
 	known := idsOf(ep.machine, ep.owner.partition)
 	ep.assignment.mu.Lock()
@@ -75,8 +74,8 @@ func (ep *epoch) tell() {
 	ep.lineage.ids[ep.owner.partition] = known
 }
 
-// noteAncestorWindows puts the last five minutes of ancestors into the window of sends, when
-// nothing is written to them any more.
+// noteAncestorWindows adds the ancestors' last five minutes of IDs to the send window. Ancestors
+// receive no more writes.
 func (ep *epoch) noteAncestorWindows() {
 	ancestors := ep.machine.Ancestors()
 	if !ep.machine.KnowsAncestorIDs() || ep.window.coveredAll(ancestors) {
@@ -93,14 +92,14 @@ func (ep *epoch) noteAncestorWindows() {
 	}
 }
 
-// coveredAll tells whether the window holds all of these partitions.
+// coveredAll reports whether the window holds all of these partitions.
 func (w *window) coveredAll(list []lease.Ancestor) bool {
 	w.assignment.mu.Lock()
 	defer w.assignment.mu.Unlock()
 	return !slices.ContainsFunc(list, func(e lease.Ancestor) bool { return !w.loaded[e.Partition] })
 }
 
-// told gives what tell kept.
+// sharedIDs returns what shareIDs stored for a partition.
 func (l *lineage) told(partition int64) (knownIDs, bool) {
 	l.assignment.mu.Lock()
 	defer l.assignment.mu.Unlock()
@@ -108,7 +107,7 @@ func (l *lineage) told(partition int64) (knownIDs, bool) {
 	return known, ok
 }
 
-// untell drops what was kept for a partition that has inherited and for no other.
+// dropInherited drops the shared IDs of a partition's ancestors that no other descendant needs.
 func (l *lineage) untell(partition int64) {
 	l.assignment.mu.Lock()
 	ancestors := l.assignment.partitions.ancestors(partition)
@@ -122,14 +121,13 @@ func (l *lineage) untell(partition int64) {
 	}
 }
 
-// ancestorIDs finds the ids of ancestors' messages that may matter to those of a partition from
-// offset on, and to those to come. What the ancestors' machines did not tell is read from their
-// logs.
+// ancestorIDs returns the ancestors' IDs that may matter to a partition's present and future
+// messages from offset on. IDs that the ancestors' machines did not provide are read from their logs.
 func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from inheritance) ([]ancestorID, error) {
 	since := time.Now().Add(-deduplicationWindow).UnixMilli()
 	first, ok, err := l.remote.source(partition).At(ctx, offset)
 	if err != nil {
-		return nil, fmt.Errorf("reading the first message to judge: %w", err)
+		return nil, fmt.Errorf("reading the first message to deduplicate: %w", err)
 	}
 	if ok {
 		since = min(since, first.WriteTime-deduplicationWindow.Milliseconds())
@@ -150,7 +148,7 @@ func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from
 			}
 		})
 		if err != nil {
-			return nil, fmt.Errorf("reading deduplication ids of partition %d: %w", e.Partition, err)
+			return nil, fmt.Errorf("reading deduplication IDs of partition %d: %w", e.Partition, err)
 		}
 	}
 	return ids, nil

@@ -7,20 +7,19 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// A FIFO partition that was split has children, and a message of a group in a
-// child must wait until no ancestor has any of the group left: not the parent
-// alone, since one without messages may be finished before its own parent. So a
-// child holds all groups until each of its ancestors, loaded to its end, names those
-// it still has, and then one after the other as the ancestors report them drained.
-// Nothing of this is durable: a child that starts anew asks again, and an ancestor
-// that starts anew tells again. But what an ancestor tells is durable in its own
-// journal before.
+// After a FIFO partition is split, a message in a child must wait until no ancestor has a message
+// of its group left. Checking only the parent is not enough, because an empty parent may finish
+// before its own parent. So a child holds all groups until every ancestor is fully loaded and has
+// listed its remaining groups. It then frees each group when the ancestors report it drained.
+//
+// The child journals none of this: a restarted child asks again, and a restarted ancestor reports
+// again. An ancestor reports only state that is durable in its own journal.
 
-// ancestors are the ancestors of a partition that were not finished when its epoch
-// began, each with the groups it still has; nil = it has not told yet.
+// ancestors maps each ancestor that was unfinished when the epoch began to its remaining groups,
+// or to nil if it has not reported yet.
 type ancestors map[int64]map[lease.Hash]struct{}
 
-// groups is the union of what the ancestors have; false while one has not told.
+// groups returns the union of the ancestors' groups, or false if one has not reported yet.
 func (e ancestors) groups() ([]lease.Hash, bool) {
 	var list []lease.Hash
 	for _, has := range e {
@@ -45,7 +44,7 @@ func (e ancestors) has(g lease.Hash) bool {
 	return false
 }
 
-// asked is an answer to a child that waits until it is durable.
+// asked is a response to a child that is sent once the state behind it is durable.
 type asked struct {
 	child  *owner
 	groups []lease.Hash
@@ -87,11 +86,11 @@ func (ep *epoch) held(now, ancestor int64, groups []lease.Hash) {
 	}
 }
 
-// freed notes which groups an ancestor has no longer.
+// freed records that an ancestor has drained some groups.
 func (ep *epoch) freed(now, ancestor int64, groups []lease.Hash) {
 	has := ep.ancestors[ancestor]
 	if has == nil {
-		return // it will tell, without these
+		return // its first report will omit these groups
 	}
 	var free []lease.Hash
 	for _, g := range groups {
@@ -103,7 +102,7 @@ func (ep *epoch) freed(now, ancestor int64, groups []lease.Hash) {
 	ep.input(now, lease.Input{Kind: lease.Free, Groups: free})
 }
 
-// end notes that everything of a split partition is loaded.
+// end records that a split partition is fully loaded.
 func (ep *epoch) end(now int64) {
 	ep.input(now, lease.Input{Kind: lease.Ended})
 	ep.ended = true
@@ -122,16 +121,16 @@ func (ep *epoch) end(now int64) {
 	ep.owner.session.refreshTopology() // for the children
 }
 
-// answerChild tells a child which groups it must hold, when that is durable:
-// until then the group's last message may come back. Before the end that is not
-// known; then the child hears of it from end.
+// respondToChild queues the list of groups that a child must hold. It is sent once it is durable,
+// because until then a group's last message may reappear. Before the partition is fully loaded the
+// list is unknown, and end sends it later.
 func (ep *epoch) answerChild(child *owner) {
 	if ep.ended {
 		ep.pending.asked = append(ep.pending.asked, asked{child, ep.machine.Groups(nil)})
 	}
 }
 
-// tellFamily tells the descendants what has become durable.
+// notifyDescendants sends the descendants the state that has become durable.
 func (ep *epoch) tellFamily(b *batch) {
 	for _, a := range b.asked {
 		a.child.post(event{kind: eventHeld, ancestor: ep.owner.partition, groups: a.groups})
@@ -143,7 +142,7 @@ func (ep *epoch) tellFamily(b *batch) {
 	}
 }
 
-// drained tells the children which groups they hold no longer.
+// drained tells the descendants which groups they no longer need to hold.
 func (ep *epoch) drained(groups []lease.Hash) {
 	if len(groups) == 0 {
 		return

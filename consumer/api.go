@@ -7,35 +7,33 @@ import (
 	"sqsgate/codec"
 )
 
-// The errors of a Queue's methods. Those of batches come one per entry.
+// The errors of a Queue's methods. Batch methods return one per entry.
 var (
-	// ErrHandle: the receipt handle was not made by this server, or for another
-	// queue.
+	// ErrHandle means that the receipt handle is malformed or names no delivered message.
 	ErrHandle = errors.New("receipt handle is not valid")
-	// ErrOtherQueue: the handle is of a message of another queue, or of one that had the name before.
-	ErrOtherQueue = errors.New("receipt handle is of another queue")
-	// ErrExpired: FIFO queues; the lease of the handle has ended.
+	// ErrOtherQueue means that the handle belongs to another queue, or to an earlier queue of the same name.
+	ErrOtherQueue = errors.New("receipt handle belongs to another queue")
+	// ErrExpired means that the handle's lease has ended (FIFO queues only).
 	ErrExpired = errors.New("receipt handle has expired")
-	// ErrGone: the message of a visibility change is not there any more.
+	// ErrGone means that the message of a visibility change no longer exists.
 	ErrGone = errors.New("message does not exist")
-	// ErrTooLong: the visibility would end more than 12 hours after the receive.
+	// ErrTooLong means that the visibility timeout would end more than 12 hours after the receive.
 	ErrTooLong = errors.New("total visibility timeout is beyond 12 hours")
-	// ErrOverLimit: as many messages are in flight as the queue allows.
+	// ErrOverLimit means that the queue has reached its limit of in-flight messages.
 	ErrOverLimit = errors.New("too many messages in flight")
-	// ErrThrottled: a FIFO send; the deduplication window holds as many ids as it
-	// can.
-	ErrThrottled = errors.New("too many deduplication ids within five minutes")
-	// ErrBusy: messages that are received take all the memory they may. Small ones always
-	// have some.
-	ErrBusy = errors.New("too much is being received")
-	// ErrUnavailable: the state could not be made durable or the topic not be
-	// reached. The outcome is unknown; the caller may try again.
+	// ErrThrottled means that a FIFO send was rejected because the deduplication window is full.
+	ErrThrottled = errors.New("too many deduplication IDs within five minutes")
+	// ErrBusy means that the memory limit for received messages is reached. Small responses are
+	// exempt from it.
+	ErrBusy = errors.New("memory limit for received messages reached")
+	// ErrUnavailable means that the state could not be made durable or the topic is unreachable.
+	// The outcome is unknown, and the caller may retry.
 	ErrUnavailable = errors.New("queue is not available")
-	// ErrInDoubt: an earlier attempt may have taken effect, and a retry cannot tell whether it did.
+	// ErrInDoubt means that an earlier attempt may have taken effect, and a retry cannot tell whether it did.
 	ErrInDoubt = errors.New("the outcome of an earlier attempt is not known")
-	// ErrMoved: another gateway is the home of the queue (Options.Home). The call had no effect.
+	// ErrMoved means that another gateway owns the queue (Options.Home). The call had no effect.
 	ErrMoved = errors.New("queue is served by another gateway")
-	// ErrQueueGone: the topic or its consumer does not exist (any more).
+	// ErrQueueGone means that the topic or its consumer does not exist.
 	ErrQueueGone = errors.New("queue does not exist")
 )
 
@@ -45,12 +43,12 @@ type Spec struct {
 	Consumer    string
 	Incarnation uint64
 	FIFO        bool
-	// TopicCreated tells the topic from a later one at the same path (ydb.TopicID):
-	// the state of the one is not used for the other. "" = not known.
+	// TopicCreated distinguishes the topic from a later one at the same path (ydb.TopicID), so
+	// that its state is never applied to the later one. "" = unknown.
 	TopicCreated string
-	// OwnJournal says that the path of the journal names the incarnation, so that what
-	// is done late to an earlier queue of the name never meets this one's. Only queues
-	// made by versions that did not know of it are without.
+	// OwnJournal means that the journal's path includes the incarnation, so a late operation on
+	// an earlier queue of the same name cannot affect this journal. It is false only for queues
+	// that were created by older versions.
 	OwnJournal bool
 	// FlatJournal says that the journal lies in a directory shared by all queues, not in a
 	// directory of its own.
@@ -68,7 +66,7 @@ func (s *Spec) journalIncarnation() uint64 {
 	return 0
 }
 
-// Settings are the attributes of a queue that the shared consumer obeys.
+// Settings are the queue attributes that affect the shared consumer.
 type Settings struct {
 	Delay           time.Duration // DelaySeconds
 	Retention       time.Duration // MessageRetentionPeriod
@@ -77,10 +75,10 @@ type Settings struct {
 	// absolute path of its topic, and its consumer.
 	DeadLetterTopic    string
 	DeadLetterConsumer string
-	// DeadLetterTarget is TargetOf that queue. Moves that have begun go there, though
-	// the policy changes. 0: they go wherever the policy says by then.
+	// DeadLetterTarget is TargetOf that queue. A move that has begun keeps this target if the
+	// policy changes. With 0, a move follows the policy in force when it is written.
 	DeadLetterTarget uint64
-	SourceARN        string // this queue's ARN, noted on messages it moves
+	SourceARN        string // this queue's ARN, recorded on the messages that it moves
 	// DeduplicationPerGroup is DeduplicationScope messageGroup.
 	DeduplicationPerGroup bool
 	// ExpiredBefore is the write time before which messages are expired regardless of Retention:
@@ -97,12 +95,12 @@ type ReceiveRequest struct {
 	Visibility time.Duration // of these messages
 	Wait       time.Duration // how long to wait for the first one; 0 = not at all
 	AttemptID  string        // ReceiveRequestAttemptId, FIFO queues only
-	// Gone returns a channel that is closed when the client has gone;
-	// nil is never. It ends a wait as the context does.
+	// Gone returns a channel that is closed when the client disconnects, which ends the wait
+	// like a cancelled context. It may be nil.
 	Gone func() <-chan struct{}
 }
 
-// Received is one message handed out, not yet decoded.
+// Received is one delivered message, not yet decoded.
 type Received struct {
 	Handle        string
 	Partition     int64
@@ -111,15 +109,15 @@ type Received struct {
 	FirstReceived time.Time
 	ReceiveCount  int // in this queue, this one included
 	Record        codec.Record
-	held          int64 // bytes of Consumer.memory, for the whole answer
+	held          int64 // bytes of Consumer.memory held for the whole response
 }
 
 // VisibilityChange is one entry of ChangeVisibility.
 type VisibilityChange struct {
 	Handle  string
 	Timeout time.Duration
-	// Repeated says that an earlier try may have taken effect. The change then leaves the lease
-	// of a later receive alone, and is not refused for what may have come of that try.
+	// Repeated marks a retry whose earlier attempt may have taken effect. The change then does not
+	// affect the lease of a later receive, and is not rejected because of that attempt's effect.
 	Repeated bool
 }
 
@@ -130,10 +128,10 @@ type Counts struct {
 	Delayed  int64
 }
 
-// Reservation is the answer of the deduplication window for one FIFO send.
+// Reservation is the result of checking one FIFO send against the deduplication window.
 type Reservation struct {
-	// Duplicate: the message was sent before, as Partition and Offset. Otherwise
-	// the caller must send it and report to Complete.
+	// Duplicate means that the message was already sent, at Partition and Offset. Otherwise
+	// the caller must send it and then call Complete.
 	Duplicate bool
 	Partition int64
 	Offset    int64
@@ -141,7 +139,7 @@ type Reservation struct {
 	key [16]byte
 }
 
-// Written is where a reserved message ended; Err tells that it may not be stored.
+// Written is the position of a reserved message. If Err is set, the message may not be stored.
 type Written struct {
 	Partition int64
 	Offset    int64

@@ -11,7 +11,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// assignment is which partitions a queue has, and which of them are served here.
+// assignment tracks a queue's partitions and which of them this process serves.
 type assignment struct {
 	mandate mandate
 
@@ -20,8 +20,8 @@ type assignment struct {
 	children   map[int64][]int64 // of the partitions that were split
 	owners     map[int64]*owner
 	sessions   map[int64]*owner // by partition session
-	written    map[int64]int64  // behind the last message that was acknowledged while no owner was there
-	view       *view            // what is served; nil = look again
+	written    map[int64]int64  // offset after the last message acknowledged while the partition had no owner
+	view       *view            // cached; nil = must be recomputed
 	current    *session         // the read session; nil while there is none
 	err        error            // why there is none
 	final      error            // set when the queue has been stopped
@@ -35,7 +35,7 @@ func newAssignment(m mandate) *assignment {
 	}
 }
 
-// reset forgets what was known of the topic: it may be another one.
+// reset forgets the topic's partitions, because the topic may have been recreated.
 func (a *assignment) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -58,7 +58,7 @@ func (a *assignment) setError(err error) {
 	a.notify()
 }
 
-// fail says that the queue has ended for good.
+// fail marks the queue as permanently stopped.
 func (a *assignment) fail(final error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -80,14 +80,14 @@ func (a *assignment) notify() {
 	a.changed = make(chan struct{})
 }
 
-// missing reports whether the read session failed because the queue is not there.
+// missing reports whether the read session failed because the queue does not exist.
 func (a *assignment) missing() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return isGone(a.err)
 }
 
-// refusal is the answer to a call that no owner has begun with.
+// rejection returns the error for a call that no owner has started to process.
 func (a *assignment) refusal() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -97,7 +97,7 @@ func (a *assignment) refusal() error {
 	return ErrUnavailable
 }
 
-// trouble tells what keeps the queue from being served; nil when nothing does.
+// failure returns the errors that prevent the queue from being served, or nil.
 func (a *assignment) trouble() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -121,8 +121,8 @@ func (a *assignment) broken() int {
 	return n
 }
 
-// turnsOutGone reports whether a queue whose partition has failed is not there any
-// more: the server ends sessions one by one when a topic is dropped.
+// isDeleted waits briefly after a partition has failed and reports whether the queue was deleted.
+// When a topic is dropped, the server ends its sessions one by one.
 func (a *assignment) turnsOutGone(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, goneWait)
 	defer cancel()
@@ -174,8 +174,7 @@ func (a *assignment) ready(ctx context.Context) ([]*owner, error) {
 	}
 }
 
-// owner waits for the owner of one partition. A partition that the topic does
-// not have is ErrHandle.
+// owner waits for the owner of a partition. It returns ErrHandle if the topic has no such partition.
 func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error) {
 	a.mu.Lock()
 	o := a.owners[partition]
@@ -200,7 +199,7 @@ func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error)
 	return nil, ErrUnavailable
 }
 
-// of is the owner of a partition, nil if it has none here.
+// of returns the owner of a partition, or nil if it has none in this process.
 func (a *assignment) of(partition int64) *owner {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -214,7 +213,7 @@ func (a *assignment) serving() []*owner {
 	return a.viewed().owners()
 }
 
-// anyOwner reports whether something is so of a partition that is served here.
+// anyOwner reports whether any owner in this process satisfies is.
 func (a *assignment) anyOwner(is func(*owner) bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -226,7 +225,7 @@ func (a *assignment) anyOwner(is func(*owner) bool) bool {
 	return false
 }
 
-// viewed is the present view. a.mu is held.
+// viewed returns the current view. a.mu is held.
 func (a *assignment) viewed() *view {
 	if a.view == nil {
 		a.view = &view{a: a, allServed: a.allServed()}
@@ -234,8 +233,8 @@ func (a *assignment) viewed() *view {
 	return a.view
 }
 
-// allServed: every partition that can be served now is served, or known to be
-// broken. a.mu is held.
+// allServed reports whether every partition that can be served now is either served or known to
+// have failed. a.mu is held.
 func (a *assignment) allServed() bool {
 	if a.partitions == nil || a.current == nil {
 		return false
@@ -255,7 +254,7 @@ func (a *assignment) allServed() bool {
 	return true
 }
 
-// wrote notes that a message was acknowledged to a send, on a FIFO queue with its deduplication id.
+// wrote records that a send was acknowledged at offset, with its deduplication ID on a FIFO queue.
 func (a *assignment) wrote(partition, offset int64, ids ...lease.BacklogID) {
 	a.mu.Lock()
 	o := a.owners[partition]
@@ -290,7 +289,7 @@ func (a *assignment) bind(o *owner, id int64) {
 	o.mailbox.poke()
 }
 
-// dropOwners ends the owners of a session that is over.
+// dropOwners aborts the owners of a session that has ended.
 func (a *assignment) dropOwners() {
 	a.mu.Lock()
 	a.current = nil
@@ -303,7 +302,8 @@ func (a *assignment) dropOwners() {
 	}
 }
 
-// foreignReader is the name of a reader of the consumer that claims partitions by its session.
+// foreignReader returns the name of a reader that claims partitions by its read session, such as
+// a standalone gateway, or "" if there is none.
 func (a *assignment) foreignReader() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -315,7 +315,7 @@ func (a *assignment) foreignReader() string {
 	return ""
 }
 
-// refresh waits for a look at the topic that begins after the call.
+// refresh waits for a topology refresh that begins after the call.
 func (a *assignment) refresh(ctx context.Context) error {
 	a.mu.Lock()
 	s := a.current

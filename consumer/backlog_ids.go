@@ -8,20 +8,20 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// The Topic API reads no metadata without bodies, and a cluster may allow 2 MiB/s. So that
-// the next owner of a FIFO partition need not read a backlog before it accepts sends, the ids
-// of messages that stay unloaded are journaled (ADR 32). No send waits for that: what the
-// journal lacks is read from the log.
+// The Topic API cannot read metadata without bodies, and a cluster may limit reads to 2 MiB/s. The
+// deduplication IDs of unloaded messages are therefore journaled, so that the next owner of a FIFO
+// partition can accept sends without reading the backlog (ADR 32). Sends do not wait for this: IDs
+// that are missing from the journal are read from the log.
 
 const (
-	// backlogDelay is how long the ids of sends are collected. Without a backlog nearly
+	// backlogDelay is how long the IDs of sends are collected. Without a backlog nearly
 	// all of their messages are loaded by then, and nothing is journaled for them here.
 	backlogDelay = time.Second
-	// maxBacklogRuns bounds the gaps between journaled ids that are read one by one.
+	// maxBacklogRuns bounds the gaps between journaled IDs that are read one by one.
 	maxBacklogRuns = 32
 )
 
-// sentIDs are the ids of sends that the machine has not been given yet.
+// sentIDs holds the IDs of sends that have not been passed to the machine yet.
 type sentIDs struct {
 	ids []lease.BacklogID
 	due int64 // ms
@@ -34,7 +34,7 @@ func (s *sentIDs) add(now int64, ids []lease.BacklogID) {
 	s.ids = append(s.ids, ids...)
 }
 
-// journalBacklog gives the machine the ids of sends when they are due, or the epoch ends.
+// journalBacklog passes the IDs of sends to the machine when they are due or the epoch ends.
 func (ep *epoch) journalBacklog(now int64) {
 	if len(ep.sent.ids) > 0 && (now >= ep.sent.due || ep.owner.released()) {
 		ep.machine.NoteBacklog(ep.sent.ids)
@@ -42,8 +42,8 @@ func (ep *epoch) journalBacklog(now int64) {
 	}
 }
 
-// backlogRuns copies the ids of a machine's backlog, as runs of consecutive offsets in their
-// order. Of too many, as between the messages of a Topic API writer, it keeps the longest.
+// backlogRuns copies a machine's backlog IDs as runs of consecutive offsets, in order. If there are
+// too many runs, for example between the messages of a Topic API writer, it keeps the longest.
 func backlogRuns(m *lease.Machine) (runs [][]lease.BacklogID) {
 	for ids := slices.Clone(m.Backlog()); len(ids) > 0; {
 		n := 1

@@ -10,7 +10,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// record is the topic record of a message.
+// record converts a message to a codec record.
 func record(m *ydb.Message) codec.Record {
 	items := make([]codec.Item, len(m.Metadata))
 	for i, item := range m.Metadata {
@@ -19,8 +19,8 @@ func record(m *ydb.Message) codec.Record {
 	return codec.Record{Codec: m.Codec, Data: m.Data, Metadata: items, ProducerID: m.ProducerID}
 }
 
-// deliver answers a receive whose lease is durable, with the bodies at hand, or
-// hands it to the rereader when some must be read again.
+// deliver responds to a receive whose lease is durable. If some bodies are not cached, a
+// goroutine reads them again and responds.
 func (ep *epoch) deliver(c *call) {
 	c.received = make([]Received, len(c.leased))
 	var missing []int64
@@ -54,8 +54,8 @@ func (ep *epoch) deliver(c *call) {
 	})
 }
 
-// reread fills in the bodies of the offsets. Messages that retention removed
-// meanwhile leave the answer.
+// reread fills in the bodies at the given offsets. Messages that retention has removed meanwhile
+// are left out of the response.
 func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 	busy := false
 	err := ep.source.Each(ctx, offsets, func(m *ydb.Message) {
@@ -67,7 +67,7 @@ func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 		c.received[i] = ep.received(c.leased[i], &own)
 	})
 	if err != nil {
-		ep.log.Warn("reading bodies again failed", slog.Any("error", err))
+		ep.log.Warn("failed to reread message bodies", slog.Any("error", err))
 		return ErrUnavailable
 	}
 	if busy {

@@ -14,7 +14,7 @@ func newBudget(limit int64) *budget {
 	return b
 }
 
-// take reserves n bytes, or says that there is no room.
+// take reserves n bytes and reports whether there was room.
 func (b *budget) take(n int64) bool {
 	if b.used.Add(n) > b.limit.Load() {
 		b.used.Add(-n)
@@ -28,14 +28,14 @@ func (b *budget) give(n int64) { b.used.Add(-n) }
 // charge reserves n bytes whether there is room or not.
 func (b *budget) charge(n int64) { b.used.Add(n) }
 
-// takeSpare reserves n bytes unless that would leave less than half for what is more
-// urgent.
+// takeSpare reserves n bytes unless that would leave less than half of the budget for more
+// urgent uses.
 func (b *budget) takeSpare(n int64) bool { return b.used.Load()+n <= b.limit.Load()/2 && b.take(n) }
 
 func (b *budget) spare() int64 { return max(0, b.limit.Load()-b.used.Load()) }
 
-// SetLimits replaces Options.MaxReceivedBytes and MaxDelayed. What is above a limit that is
-// lowered goes as it is used up.
+// SetLimits replaces Options.MaxReceivedBytes and MaxDelayed. Lowering a limit evicts nothing:
+// usage falls as messages leave.
 func (c *Consumer) SetLimits(maxReceivedBytes, maxDelayed int64) {
 	c.memory.limit.Store(maxReceivedBytes)
 	c.delayed.limit.Store(maxDelayed)

@@ -8,7 +8,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// call is one request to an owner: one or more inputs that are answered together.
+// call is one request to an owner: one or more inputs with a common response.
 // The owner sets outcomes, received and err before it closes done.
 type call struct {
 	inputs   []lease.Input
@@ -18,24 +18,24 @@ type call struct {
 	done     chan struct{}
 	state    atomic.Int32
 
-	// place is where a long poll stands in the queue's waitList, which guards it.
+	// place is a long poll's element in the queue's waitList, whose mutex guards it.
 	place *list.Element
-	// expired: the poll's time ran out while an owner had it. Guarded like place.
+	// expired means that the poll timed out while an owner had it. It is guarded like place.
 	expired bool
-	// leased are the deliveries of a receive; the owner makes received of them
-	// once they are durable.
+	// leased holds the deliveries of a receive. The owner converts them to received once they
+	// are durable.
 	leased []lease.Delivery
-	bytes  int64 // of the answer's messages, at most
-	held   int64 // of Consumer.memory
-	// moves is how many moves a MoveOut began, the last one numbered lastMove;
-	// refused how many of them the targets did not take.
+	bytes  int64 // upper bound on the size of the response's messages
+	held   int64 // bytes of Consumer.memory
+	// moves is the number of moves that a MoveOut began, and lastMove is the sequence number of
+	// the last one. rejected counts those that their targets rejected.
 	moves, refused int
-	refusal        error // of one of them
+	refusal        error // the cause for one of them
 	lastMove       uint64
 }
 
-// The states of a call. A caller that leaves and the owner that answers race;
-// the second one cleans up.
+// The states of a call. A caller that gives up races with the owner that responds, and the loser
+// cleans up.
 const (
 	callOpen int32 = iota
 	callAnswered
@@ -62,7 +62,7 @@ func newCall(inputs ...lease.Input) *call {
 // abandoned reports whether the caller has left.
 func (c *call) abandoned() bool { return c.state.Load() == callAbandoned }
 
-// answer ends the call. It returns false when the caller has left before.
+// respond completes the call. It returns false if the caller has already given up.
 func (c *call) answer(err error) bool {
 	c.err = err
 	if !c.state.CompareAndSwap(callOpen, callAnswered) {
@@ -72,8 +72,8 @@ func (c *call) answer(err error) bool {
 	return true
 }
 
-// wait waits for the answer. When ctx ends first the call counts as abandoned,
-// and what it leased is given back by the owner; the error is then ErrUnavailable.
+// wait waits for the response. If ctx ends first, it abandons the call and returns
+// ErrUnavailable, and the owner releases the messages that the call leased.
 func (c *call) wait(ctx context.Context) error {
 	select {
 	case <-c.done:
@@ -87,8 +87,8 @@ func (c *call) wait(ctx context.Context) error {
 	return c.err
 }
 
-// tellsState reports whether the answer may say how a message stands now. Another owner can
-// have changed that, but not that a message is deleted.
+// reportsState reports whether the response may depend on a message's current state, which a newer
+// owner could have changed. A completed delete is exempt, because no owner can undo it.
 func (c *call) tellsState() bool {
 	for i := range c.inputs {
 		kind, done := c.inputs[i].Kind, c.outcomes[i] == lease.Done
@@ -99,7 +99,7 @@ func (c *call) tellsState() bool {
 	return false
 }
 
-// take notes the machine's answer to the i-th input. The answer is not kept.
+// take copies the machine's response to the i-th input. The effect is not retained.
 func (c *call) take(i int, answer *lease.Effect) {
 	c.outcomes[i] = answer.Outcome
 	c.moves, c.lastMove, c.bytes = answer.Moves, answer.Sequence, answer.Size

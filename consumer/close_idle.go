@@ -8,19 +8,19 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// A queue without a request in a while ends: its goroutines, its read session and its memory
-// go. The next request opens it again, and finds it as after a restart of the process.
+// A queue that has had no request for a while is closed, which frees its goroutines, read session
+// and memory. The next request reopens it, as after a restart of the process.
 
 const (
-	// idleCheck is how often queues are looked at, and idleBatch how many are closed at
-	// most each time: closing writes snapshots.
+	// idleCheck is the interval between checks for idle queues. idleBatch limits how many are
+	// closed per check, because closing writes snapshots.
 	idleCheck = 15 * time.Second
 	idleBatch = 500
-	// summaryTimeout bounds what a queue is asked before it is closed.
+	// summaryTimeout bounds the inspection of a queue before it is closed.
 	summaryTimeout = 5 * time.Second
 )
 
-// closeIdleQueues ends idle queues until the consumer is closed.
+// closeIdleQueues closes idle queues until the Consumer is closed.
 func (c *Consumer) closeIdleQueues() {
 	ticker := time.NewTicker(idleCheck)
 	defer ticker.Stop()
@@ -34,7 +34,7 @@ func (c *Consumer) closeIdleQueues() {
 	}
 }
 
-// closeIdle ends the queues without a request since after.
+// closeIdle closes the queues that have had no request for the given time.
 func (c *Consumer) closeIdle(after time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,8 +57,8 @@ func (c *Consumer) closeIdle(after time.Duration) {
 	}
 }
 
-// closeIfIdle ends a queue unless messages are in flight in it that are not loaded, or
-// a request has come by now.
+// closeIfIdle closes a queue unless it has unloaded messages in flight or has had a request
+// meanwhile.
 func (c *Consumer) closeIfIdle(key queueKey, q *Queue, after time.Duration) {
 	if q.busyAhead() {
 		return
@@ -68,7 +68,7 @@ func (c *Consumer) closeIfIdle(key queueKey, q *Queue, after time.Duration) {
 		c.mu.Unlock()
 		return
 	}
-	done := c.beginDrop(key) // a request that opens it again waits for the end
+	done := c.beginDrop(key) // a request that reopens the queue waits for this
 	c.mu.Unlock()
 	c.metrics.idle.Inc()
 	q.log.Debug("queue is idle, closing it", slog.Duration("after", after))
@@ -87,14 +87,13 @@ func (c *Consumer) closeIfIdle(key queueKey, q *Queue, after time.Duration) {
 // touch notes a request for the queue.
 func (q *Queue) touch() { q.used.Store(time.Now().UnixNano()) }
 
-// idle reports whether the queue has had no request for a time, and nothing goes on in what is
-// loaded of it.
+// idle reports whether the queue has had no request for the given time and is not busy.
 func (q *Queue) idle(after time.Duration) bool {
 	return time.Since(time.Unix(0, q.used.Load())) >= after && !q.busy()
 }
 
-// busyAhead reports whether messages are in flight or move that are not loaded: the journal
-// told of them after a restart.
+// busyAhead reports whether unloaded messages, known from the journal after a restart, are in
+// flight or moving.
 func (q *Queue) busyAhead() bool {
 	deadline := time.NewTimer(summaryTimeout)
 	defer deadline.Stop()
@@ -107,7 +106,7 @@ func (q *Queue) busyAhead() bool {
 		select {
 		case <-l.done:
 		case <-deadline.C:
-			return true // it has something to do
+			return true // the owner is busy
 		}
 		if l.ok && ahead.InFlight+ahead.Moving > 0 {
 			return true
@@ -116,8 +115,7 @@ func (q *Queue) busyAhead() bool {
 	return false
 }
 
-// busy reports whether something goes on in the queue without a new request: polls wait,
-// messages are in flight or move.
+// busy reports whether the queue has waiting long polls, or messages in flight or moving.
 func (q *Queue) busy() bool {
 	return q.waits.waiting() || q.assignment.anyOwner(func(o *owner) bool { return o.busy.Load() })
 }

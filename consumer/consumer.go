@@ -30,31 +30,31 @@ type Options struct {
 	StateRoot string
 	// Address is this gateway's internal address: reader_name of its read sessions.
 	Address string
-	// Writers write messages that move to other queues. Without it no message is moved,
-	// whatever the redrive policies say, and MoveOut must not be called.
+	// Writers writes the messages that move to other queues. If it is nil, no message is moved,
+	// regardless of redrive policies, and MoveOut must not be called.
 	Writers *partition.Pool
-	// Resolve finds the queue of a target of MoveOut. sourceARN is where the message
-	// came from, for TargetSources. False: there is no such queue (any more).
+	// Resolve returns the queue for a target of MoveOut, or false if it does not exist. For
+	// TargetSources, sourceARN is the queue that the message came from.
 	Resolve func(target uint64, sourceARN string) (Destination, bool)
 	// BodyCacheBytes bounds the bodies kept in memory, over all queues; default 128 MiB.
 	BodyCacheBytes int64
-	// MaxAnswerBytes bounds what the messages of one receive have together, as they
-	// are returned; default 16 MiB.
+	// MaxAnswerBytes bounds the total encoded size of the messages in one receive response;
+	// default 16 MiB.
 	MaxAnswerBytes int64
-	// MaxReceivedBytes bounds the memory of what is received until it is encoded, over all
-	// queues; default 128 MiB.
+	// MaxReceivedBytes bounds the memory that received messages hold until they are encoded, over
+	// all queues; default 128 MiB.
 	MaxReceivedBytes int64
-	// SkipOversized deletes messages that have more by themselves. Without it they
-	// go to the dead-letter queue of the redrive policy, where there is one.
+	// SkipOversized deletes messages that exceed MaxAnswerBytes on their own. Otherwise they
+	// move to the dead-letter queue, if there is one.
 	SkipOversized bool
 	// MaxDelayed bounds the delayed messages of standard queues in memory, over all
 	// queues, at 24 bytes and more each; default 5,000,000.
 	MaxDelayed int64
-	// IdleAfter is after how long without a call a queue ends that is not busy; at least a
-	// minute, which no call takes. 0 = never.
+	// IdleAfter is the time without calls after which a queue that is not busy is closed. It must
+	// be at least a minute, which is longer than any call. 0 = never.
 	IdleAfter time.Duration
-	// Home tells which queues this process serves where it is one of several; nil = all that
-	// the read sessions of their consumers get.
+	// Home decides which queues this process owns in cluster mode. If it is nil, the process
+	// serves the partitions that the server assigns to its read sessions.
 	Home Home
 	// CheckClock compares the local clock with the server's write times once a minute while
 	// journals are written, and logs a warning if they differ by more than a second.
@@ -77,10 +77,10 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	if o.Topics == nil || o.Scheme == nil {
-		return errors.New("consumer: no connection given")
+		return errors.New("consumer: Topics and Scheme are required")
 	}
 	if o.Database == "" || o.StateRoot == "" {
-		return errors.New("consumer: no database or no state root given")
+		return errors.New("consumer: Database and StateRoot are required")
 	}
 	if o.MaxAnswerBytes < 0 || o.BodyCacheBytes < 0 || o.MaxDelayed < 0 || o.MaxReceivedBytes < 0 {
 		return errors.New("consumer: a limit is negative")
@@ -95,10 +95,10 @@ func (o Options) validate() error {
 type process struct {
 	opts     Options
 	metrics  *metrics
-	journals journal.Topics // makes those of queues
-	bodies   *budget        // bytes of messages that are loaded
-	delayed  *budget        // messages
-	memory   *budget        // of what is received
+	journals journal.Topics // creates the queues' journals
+	bodies   *budget        // bytes of cached messages
+	delayed  *budget        // number of delayed messages
+	memory   *budget        // bytes of received messages
 	transit  transit
 	skew     *skewMonitor
 }
@@ -112,20 +112,20 @@ type Consumer struct {
 	mu     sync.RWMutex
 	queues map[queueKey]*Queue
 	topics map[string][]*Queue // by topic, for Wrote
-	// dropping holds the queues that are being ended and their journals removed: a
-	// queue made again under the name waits for it.
+	// dropping holds the queues that are being stopped or whose journals are being removed.
+	// Opening a queue of the same name waits for the channel.
 	dropping map[queueKey]chan struct{}
-	// closedQueues holds those that are closed because they were idle.
+	// closedQueues holds the summaries of queues that are not open.
 	closedQueues map[queueKey]summary
 	ending       sync.WaitGroup // the goroutines of Forget
-	// impatient: EndWaits was called.
+	// waitsEnded means that EndWaits was called.
 	impatient bool
 	closed    bool
 }
 
 type queueKey struct{ topic, consumer string }
 
-// New makes a Consumer without queues. Close it.
+// New creates a Consumer with no open queues. The caller must Close it.
 func New(opts Options) (*Consumer, error) {
 	opts = opts.withDefaults()
 	if err := opts.validate(); err != nil {
@@ -171,8 +171,8 @@ func (c *Consumer) unserved() float64 {
 	return float64(n)
 }
 
-// Queue returns the shared consumer of a queue, opening it on first use. A Spec
-// with other settings updates them; one with another incarnation ends the old.
+// Queue returns the shared consumer of a queue, opening it on first use. Changed settings in spec
+// are applied. A different incarnation stops the old queue.
 func (c *Consumer) Queue(spec Spec) *Queue {
 	key := queueKey{spec.Topic, spec.Consumer}
 	c.mu.RLock()
@@ -237,9 +237,8 @@ func (c *Consumer) forget(key queueKey) {
 	c.topics[key.topic] = rest
 }
 
-// Forget ends the shared consumer of a queue that is not there any more, when it
-// is open in that incarnation. It does not wait; what happens to the queue's
-// journal is up to the caller of Drop.
+// Forget stops the shared consumer of a deleted queue, if that incarnation is open. It does not
+// wait, and it leaves the journal for Drop to remove.
 func (c *Consumer) Forget(topic, consumer string, incarnation uint64) {
 	key := queueKey{topic, consumer}
 	c.mu.Lock()
@@ -256,8 +255,8 @@ func (c *Consumer) Forget(topic, consumer string, incarnation uint64) {
 	})
 }
 
-// beginDrop takes a queue out of the maps that is about to end: opening it again
-// waits until endDrop. c.mu is held.
+// beginDrop removes a queue that is about to stop from the maps. Reopening it waits for endDrop.
+// c.mu is held.
 func (c *Consumer) beginDrop(key queueKey) (done chan struct{}) {
 	c.forget(key)
 	done = make(chan struct{})
@@ -265,7 +264,8 @@ func (c *Consumer) beginDrop(key queueKey) (done chan struct{}) {
 	return done
 }
 
-// awaitDrop returns when no queue of the key is ending. c.mu is held, but for the wait.
+// awaitDrop waits until no queue with this key is stopping. c.mu is held, and is unlocked while
+// waiting.
 func (c *Consumer) awaitDrop(key queueKey) {
 	for c.dropping[key] != nil {
 		ended := c.dropping[key]
@@ -282,10 +282,9 @@ func (c *Consumer) endDrop(key queueKey, done chan struct{}) {
 	close(done)
 }
 
-// Drop ends the shared consumer of a deleted queue, where it is open, and removes its
-// journal: waiting receives are answered with ErrQueueGone. It may be called on any
-// gateway, any number of times, and when the name has a queue of another incarnation
-// by now, which goes on undisturbed.
+// Drop stops the shared consumer of a deleted queue, if it is open, and removes its journal.
+// Waiting receives fail with ErrQueueGone. Drop is idempotent and may be called on any gateway. It
+// does not affect a newer incarnation of the same name.
 func (c *Consumer) Drop(ctx context.Context, spec Spec) error {
 	key := queueKey{spec.Topic, spec.Consumer}
 	c.mu.Lock()
@@ -294,7 +293,7 @@ func (c *Consumer) Drop(ctx context.Context, spec Spec) error {
 	if q != nil && q.spec.Incarnation != spec.Incarnation {
 		c.mu.Unlock()
 		if !spec.OwnJournal && !q.spec.OwnJournal {
-			return nil // theirs is at the same path
+			return nil // both incarnations use the same journal path
 		}
 		return c.removeJournal(ctx, &spec)
 	}
@@ -336,8 +335,8 @@ func (c *Consumer) Wrote(topic string, partition, offset int64) {
 	}
 }
 
-// Ready tells why some partition in use is not served, and where ready messages may wait
-// (CrowdedError); nil when nothing is wrong.
+// Ready returns the errors of all open queues, or nil if there are none: partitions that are not
+// served, and visible messages that may be blocked by delayed ones (CrowdedError).
 func (c *Consumer) Ready() error {
 	c.mu.RLock()
 	queues := make([]*Queue, 0, len(c.queues))
@@ -357,8 +356,8 @@ func (c *Consumer) Ready() error {
 	return errors.Join(errs...)
 }
 
-// EndWaits answers the receives that wait, and makes later ones answer at once:
-// the process is about to stop.
+// EndWaits completes all long polls and makes later ones return immediately. Call it when the
+// process is about to stop.
 func (c *Consumer) EndWaits() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -368,9 +367,9 @@ func (c *Consumer) EndWaits() {
 	}
 }
 
-// Close ends every queue: calls that wait are answered, journals are flushed and
-// get a snapshot, finished offsets are committed. Leases stand, for the next owner.
-// It waits for all of it; what is not over when ctx ends is cut short.
+// Close stops every queue: it completes waiting calls, flushes journals, writes snapshots and
+// commits finished offsets. Leases stay valid for the next owner. Close waits for all of this, and
+// aborts what is still running when ctx ends.
 func (c *Consumer) Close(ctx context.Context) error {
 	c.mu.Lock()
 	if !c.closed {
@@ -402,7 +401,7 @@ func (c *Consumer) Close(ctx context.Context) error {
 	}
 }
 
-// backOff is how long the n-th attempt (from 0) waits for its turn.
+// backOff returns the delay after the n-th failed attempt, counted from 0.
 func backOff(n int) time.Duration {
 	return retry.Pauses{First: 50 * time.Millisecond, Last: 2 * time.Second}.After(n)
 }

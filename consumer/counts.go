@@ -9,11 +9,11 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// inspection is a question to an owner, asked between two steps.
+// inspection is a function that an owner runs between two steps.
 type inspection struct {
 	ask  func(*epoch)
-	ok   bool          // it was asked
-	done chan struct{} // closed behind ask, or when no epoch is there to be asked
+	ok   bool          // ask was called
+	done chan struct{} // closed after ask, or when there is no epoch to run it
 }
 
 func (ep *epoch) inspect(l *inspection) {
@@ -22,7 +22,7 @@ func (ep *epoch) inspect(l *inspection) {
 	close(l.done)
 }
 
-// inspect posts a question; false when the owner has ended.
+// inspect posts an inspection. It returns false if the owner has stopped.
 func (o *owner) inspect(ask func(*epoch)) (*inspection, bool) {
 	l := &inspection{ask: ask, done: make(chan struct{})}
 	return l, o.post(event{kind: eventLook, inspection: l})
@@ -170,18 +170,17 @@ func (q *Queue) Purge(ctx context.Context) error {
 		}
 	}
 	for id, p := range partitions {
-		q.window.forget(id, p.end) // those without an owner have nothing left but their ids
+		q.window.forget(id, p.end) // a partition without an owner has only its IDs left
 	}
 	q.window.sweep()
 	return nil
 }
 
-// wholeAttempts bounds how often whole looks for owners of partitions that came from a
-// split a moment ago.
+// wholeAttempts bounds how often whole checks for owners of partitions from a recent split.
 const wholeAttempts = 3
 
-// whole returns the owners, which have all messages that the topic holds, and the
-// topic as it is described once they are there.
+// whole returns owners that together cover all messages of the topic, and the topology as
+// described after they were ready.
 func (q *Queue) whole(ctx context.Context) ([]*owner, topology, error) {
 	for range wholeAttempts {
 		owners, err := q.assignment.ready(ctx)

@@ -16,21 +16,21 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// The targets of moves. Any other number is a queue's, by TargetOf; dead letters
-// have one, too, where Settings tell it.
+// Special targets of moves. Any other number identifies a queue (TargetOf). Dead letters use such
+// a number too if Settings.DeadLetterTarget is set.
 const (
 	// toDeadLetters: the dead-letter queue of the redrive policy as it is when the
 	// message is written.
 	toDeadLetters uint64 = 0
-	// TargetSources: the queue each message came to its dead-letter queue from.
+	// TargetSources: the source queue from which each message was dead-lettered.
 	TargetSources uint64 = 1
 )
 
-// TargetOf is the number of a queue as a target of MoveOut. It follows from the
-// name, so that a move goes on after a restart.
+// TargetOf returns the number that identifies a queue as a target of MoveOut. It is derived from
+// the name, so a move can resume after a restart.
 func TargetOf(queue string) uint64 {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(queue)) // a hash takes everything
+	_, _ = h.Write([]byte(queue)) // writing to a hash never fails
 	return max(h.Sum64(), TargetSources+1)
 }
 
@@ -42,32 +42,31 @@ type Destination struct {
 
 const (
 	moveBatch      = 64
-	moveBatchBytes = 16 << 20 // one message aside
+	moveBatchBytes = 16 << 20 // a single message may exceed it
 	moveTimeout    = 10 * time.Second
-	// moveSpeed, bytes/s, is what a topic takes at least: half of what it takes by
-	// default.
+	// moveSpeed is the assumed minimum write throughput of a topic in bytes/s: half of the
+	// default quota.
 	moveSpeed = 512 << 10
-	// maxMovedBytes is what a message may have that moves because of its size: a
-	// cluster takes requests of 64 MB, and its metadata grow.
+	// maxMovedBytes is the largest oversized message that can be moved. A cluster accepts
+	// requests of up to 64 MB, and a move adds metadata.
 	maxMovedBytes = 63_900_000
-	// unmovableDelay is how long a message stays hidden that its target does not
-	// take.
+	// unmovableDelay is how long a message stays invisible after its target has rejected it.
 	unmovableDelay = 30 * time.Second
-	// countedWait is how long messages that are counted may take to be there to be
-	// moved out, and countedPause the time between two looks.
+	// countedWait is how long MoveOut waits for messages that are counted but not loaded, and
+	// countedPause is its polling interval.
 	countedWait  = 5 * time.Second
 	countedPause = 20 * time.Millisecond
 )
 
-// errNoTarget means that the target queue is gone, or no queue any more.
+// errNoTarget means that the target queue was deleted or its topic is no longer a queue.
 var errNoTarget = errors.New("the target queue does not exist")
 
-// UnmovableError says that a target does not take a message, and why. The message stays
-// in its queue and can be received.
+// UnmovableError reports that a target rejected a message. The message stays in its queue and can
+// be received.
 type UnmovableError struct{ Reason error }
 
 func (e *UnmovableError) Error() string {
-	return "the target does not take a message: " + e.Reason.Error()
+	return "the target queue rejected a message: " + e.Reason.Error()
 }
 
 func (e *UnmovableError) Unwrap() error { return e.Reason }
@@ -79,16 +78,15 @@ type move struct {
 	target   uint64
 	letter   bool
 	receives uint32
-	first    int64 // when it was received first, ms; 0 = never
-	size     int64 // bytes, 0 = little
-	// refusal is why the target does not take the message, nil until it was refused;
-	// errNoTarget: there is no target.
+	first    int64 // time of the first receive, ms; 0 = never
+	size     int64 // bytes, 0 = small
+	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
+	// if the target does not exist.
 	refusal error
 }
 
-// destination tells where a message goes, and as which record. A dead letter
-// keeps what SQS keeps of its past; a message that leaves a dead-letter queue is
-// a new one.
+// destination returns the target queue of a message and the record to write. A dead letter keeps
+// the attributes that SQS preserves. A message that leaves a dead-letter queue becomes a new message.
 func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings) (Destination, codec.Record, error) {
 	if !v.letter {
 		if r.opts.Resolve == nil {
@@ -107,7 +105,7 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 	}
 	to, ok := r.deadLetters(v.target, s)
 	if !ok {
-		return Destination{}, codec.Record{}, fmt.Errorf("%w: the dead-letter queue is gone, or the redrive policy", errNoTarget)
+		return Destination{}, codec.Record{}, fmt.Errorf("%w: the dead-letter queue or the redrive policy was removed", errNoTarget)
 	}
 	return to, codec.Moved(record(m), codec.Past{
 		MessageID:    codec.SaltedMessageID(r.opts.Database, r.Topic, r.IDSalt, partition, m.Offset),
@@ -134,8 +132,7 @@ func (r *remote) checkTarget(ctx context.Context, to Destination) error {
 	return err
 }
 
-// moveStarted notes a move that the machine began; it may start when what was
-// journaled with it is durable.
+// moveStarted queues a move that the machine began. It starts once its journal op is durable.
 func (ep *epoch) moveStarted(e *lease.Effect) {
 	ep.transit.begin(ep.spec.Topic, &ep.mover, e.Sequence)
 	if target := ep.rules.settings.Load().DeadLetterTopic; e.DeadLetter && target != "" {
@@ -146,7 +143,7 @@ func (ep *epoch) moveStarted(e *lease.Effect) {
 	})
 }
 
-// oversized counts and tells a message that no answer can hold.
+// oversized counts and logs a message that fits in no response.
 func (ep *epoch) oversized(e *lease.Effect) {
 	outcome, reason := "skipped", "it is a dead letter already, or too large to be moved"
 	switch {
@@ -158,11 +155,12 @@ func (ep *epoch) oversized(e *lease.Effect) {
 		reason = "there is no dead-letter queue"
 	}
 	ep.metrics.oversized.WithLabelValues(outcome).Inc()
-	ep.log.Warn("message is too large for an answer", slog.Int64("offset", e.Offset),
+	ep.log.Warn("message exceeds the response size limit", slog.Int64("offset", e.Offset),
 		slog.Int64("bytes", e.Size), slog.String("outcome", outcome), slog.String("reason", reason))
 }
 
-// moved takes the outcome of moves up to a number; those in refused stay.
+// moved applies the outcome of the moves up to sequence number upto. Rejected messages stay in
+// the queue.
 func (ep *epoch) moved(now int64, upto uint64, refused []move) {
 	for _, v := range refused {
 		ep.input(now, lease.Input{Kind: lease.Unmovable, Offset: v.offset, Visibility: unmovableDelay.Milliseconds()})
@@ -177,19 +175,21 @@ func (ep *epoch) moved(now int64, upto uint64, refused []move) {
 	ep.pending.moved = max(ep.pending.moved, upto)
 }
 
-// MoveOut moves up to most visible messages to a target: TargetSources, or
-// another queue by TargetOf. It returns when they are in their new place and
-// gone from here, also after a crash; 0 without an error says that none is
-// visible. ErrQueueGone: a target is gone, *UnmovableError: it does not take a message.
-// Such messages stay; moved counts the others. After ErrUnavailable some may be moved.
+// MoveOut moves up to most visible messages to a target: TargetSources, or TargetOf another queue.
+// It returns once the messages are durably in the target and removed from this queue. A result of
+// 0 without an error means that no message is visible.
+//
+// It returns ErrQueueGone if a target does not exist, and *UnmovableError if a target rejects a
+// message. Those messages stay, and moved counts the others. After ErrUnavailable, some messages
+// may have been moved.
 func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int, err error) {
 	for deadline := time.Now().Add(countedWait); ; {
 		if moved, err = q.moveOut(ctx, target, most); moved > 0 || err != nil || time.Now().After(deadline) {
 			return moved, err
 		}
-		// Of a queue that was not served until now, and of a long one, messages are
-		// still being loaded. Those behind a FIFO group in flight count as visible,
-		// too, and cannot be waited for.
+		// Messages may still be loading if the queue was just opened or has a long backlog.
+		// Messages that wait for an in-flight message of their FIFO group also count as
+		// visible, so the wait is bounded.
 		counts, err := q.Counts(ctx)
 		if err != nil || counts.Visible == 0 {
 			return 0, err

@@ -12,27 +12,27 @@ import (
 )
 
 const (
-	// deduplicationCapacity bounds the ids a queue remembers for its sends: 5 minutes
+	// deduplicationCapacity bounds the IDs a queue remembers for its sends: 5 minutes
 	// of ten partitions at 1,000 sends a second each, and their bursts.
 	deduplicationCapacity = 3_100_000
-	// indexShards is how many indexes share them: one holds 2^20.
+	// indexShards is the number of indexes that share the IDs. One index holds 2^20.
 	indexShards = 4
 )
 
-// DeduplicationID is the id of one FIFO send and its group.
+// DeduplicationID is the deduplication ID and message group of one FIFO send.
 type DeduplicationID struct {
 	ID    string
 	Group string
 }
 
-// deduplicator is the deduplication window of one FIFO queue, for sends. It holds
-// what the log says of the last five minutes, and the sends under way.
+// deduplicator is the deduplication window that the sends to one FIFO queue are checked against.
+// It holds the IDs of the last five minutes of the log, and the sends in flight.
 type deduplicator struct {
 	mu       sync.Mutex
 	shards   [indexShards]*lease.Index
 	underWay map[lease.Hash]chan struct{} // closed when the send is completed
 	purged   int64                        // time of the last purge, ms
-	marks    map[int64]int64              // by partition: up to where it is durably purged
+	marks    map[int64]int64              // by partition: the offset below which it is durably purged
 	capacity int
 }
 
@@ -48,12 +48,12 @@ func newDeduplicator(capacity int) *deduplicator {
 	return d
 }
 
-// index is the shard of an id, by the part of it that is journaled. d.mu is held.
+// index returns the shard of an ID, chosen by the journaled part of its hash. d.mu is held.
 func (d *deduplicator) index(key lease.Hash) *lease.Index {
 	return d.shards[key[lease.IDBytes-1]%indexShards]
 }
 
-// size counts the ids. d.mu is held.
+// size counts the IDs. d.mu is held.
 func (d *deduplicator) size() (n int) {
 	for _, x := range d.shards {
 		n += x.Len()
@@ -61,7 +61,7 @@ func (d *deduplicator) size() (n int) {
 	return n
 }
 
-// purge drops the ids that do not count any more. d.mu is held.
+// purge drops the expired IDs. d.mu is held.
 func (d *deduplicator) purge(now int64) {
 	for _, x := range d.shards {
 		x.Purge(now)
@@ -77,7 +77,7 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 	}
 }
 
-// refute takes back the id of a message that turned out to be a duplicate itself.
+// retract removes the ID of a message that turned out to be a duplicate itself.
 func (d *deduplicator) refute(key lease.Hash, at, partition, offset int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -86,14 +86,14 @@ func (d *deduplicator) refute(key lease.Hash, at, partition, offset int64) {
 	}
 }
 
-// lookup finds the message that makes a send of the id at ms a duplicate. One that is
-// purged does not. d.mu is held.
+// lookup finds the message that makes a send of the ID at the given time a duplicate. Purged
+// messages do not count. d.mu is held.
 func (d *deduplicator) lookup(key lease.Hash, at int64) (partition, offset int64, known bool) {
 	partition, offset, known = d.index(key).Lookup(key, at)
 	return partition, offset, known && offset >= d.marks[partition]
 }
 
-// purging notes that a purge begins: the server will know ids that do not count any more.
+// purging records the start of a purge. The server will still know IDs that no longer count.
 func (d *deduplicator) purging() { d.purgedBefore(time.Now().UnixMilli()) }
 
 // forget notes that the messages of a partition below upto are durably purged.
@@ -103,14 +103,14 @@ func (d *deduplicator) forget(partition, upto int64) {
 	d.marks[partition] = max(d.marks[partition], upto)
 }
 
-// expire gives the memory of ids back that do not count any more.
+// expire frees the expired IDs.
 func (d *deduplicator) expire(now int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.purge(now)
 }
 
-// sweep gives the room of ids back that a purge has forgotten.
+// sweep frees the IDs of purged messages.
 func (d *deduplicator) sweep() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -123,32 +123,31 @@ func (d *deduplicator) sweep() {
 	}
 }
 
-// purgedBefore notes a purge of an earlier owner, at ms at the latest.
+// purgedBefore records that there was a purge no later than at, in ms.
 func (d *deduplicator) purgedBefore(at int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.purged = max(d.purged, at)
 }
 
-// PrivateDeduplication reports whether messages must hide their deduplication id
-// from the server's own deduplication, which knows ids alone: the scope is the
-// group, or the queue was purged within the window.
+// PrivateDeduplication reports whether messages must hide their deduplication ID from the server's
+// own deduplication, which knows neither groups nor purges. That is the case if the scope is the
+// message group or the queue was purged recently.
 func (q *Queue) PrivateDeduplication() bool {
 	return q.rules.settings.Load().DeduplicationPerGroup || q.window.purgedLately()
 }
 
-// purgedLately reports whether the server may know ids that a purge has forgotten.
+// purgedLately reports whether the server may still know IDs that a purge has cleared.
 func (d *deduplicator) purgedLately() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return time.Now().UnixMilli()-d.purged < 2*deduplicationWindow.Milliseconds()
 }
 
-// Reserve asks the deduplication window of a FIFO queue for each id (with its
-// group); the ids of one call differ. It waits for earlier sends of the same id
-// that are under way. Every reservation that is not a duplicate must be completed. On error
-// nothing is reserved: ErrQueueGone, ErrUnavailable, or ErrThrottled when the window
-// is full, so that no id is ever forgotten.
+// Reserve checks each ID against the deduplication window of a FIFO queue. The IDs of one call must
+// be distinct. It waits for in-flight sends with the same ID. Every reservation that is not a
+// duplicate must be passed to Complete. On error nothing is reserved. The errors are ErrQueueGone,
+// ErrUnavailable, and ErrThrottled if the window is full; an ID is never evicted early.
 func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservation, error) {
 	if _, err := q.assignment.ready(ctx); err != nil {
 		return nil, err
@@ -181,8 +180,8 @@ func (w *window) reserve(ctx context.Context, ids []DeduplicationID) ([]Reservat
 	return reservations, nil
 }
 
-// reservationOrder is the order in which ids are reserved: by their bytes, everywhere. Otherwise
-// two senders that each hold a reservation could wait for that of the other.
+// reservationOrder returns the order in which IDs are reserved. All callers use byte order, so two
+// senders that each hold a reservation cannot deadlock.
 func reservationOrder(reservations []Reservation) []int {
 	order := make([]int, len(reservations))
 	for i := range order {
@@ -215,9 +214,9 @@ func (w *window) reserveOne(ctx context.Context, key lease.Hash) (Reservation, e
 	}
 }
 
-// begin reserves an id for a send. While another send of the id is under way it
-// reserves nothing and returns what is closed when that one is completed. Several ids are
-// reserved in the order of reservationOrder.
+// begin reserves an ID for a send. If another send with the ID is in flight, it reserves nothing
+// and returns a channel that is closed when that send completes. Several IDs must be reserved in
+// reservationOrder.
 func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation, other <-chan struct{}, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -236,15 +235,15 @@ func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation
 	return Reservation{key: key}, nil, nil
 }
 
-// full reports whether the window could not take an id beside those under way: clients can choose ids
-// that all fall into one shard. d.mu is held.
+// full reports whether the window has no room for an ID in addition to those in flight. It checks
+// the shard too, because clients can choose IDs that all fall into one shard. d.mu is held.
 func (d *deduplicator) full(key lease.Hash) bool {
 	return d.size()+len(d.underWay) >= d.capacity || d.index(key).Len()+len(d.underWay) >= lease.MaxIndex
 }
 
-// Complete ends reservations: written[i] says what became of reservations[i]; duplicates are
-// skipped. A message that may not be stored stays unknown: when it is in the log
-// after all, the owner notes it as it loads it.
+// Complete ends reservations. written[i] is the result of reservations[i], and duplicates are
+// skipped. The ID of a send with an unknown outcome is not recorded. If the message was stored
+// after all, the partition owner records the ID when it loads the message.
 func (q *Queue) Complete(reservations []Reservation, written []Written) {
 	q.window.complete(reservations, written)
 }
@@ -273,10 +272,10 @@ func (w *window) complete(reservations []Reservation, written []Written) {
 	}
 }
 
-// loadDeduplication reads from the log the ids of the partition that matter to the messages
-// to be loaded, where the journal does not tell of them.
+// loadDeduplication reads the IDs that matter to the partition's unloaded messages from the log,
+// if the journal lacks them.
 func (ep *epoch) loadDeduplication(ctx context.Context) error {
-	judged, purged := ep.machine.Judged(), ep.machine.PurgeMark() // a purge forgets the ids
+	judged, purged := ep.machine.Judged(), ep.machine.PurgeMark() // a purge forgets the IDs
 	var end int64
 	if purged > 0 || !ep.machine.KnowsIDs() {
 		var err error
@@ -297,7 +296,7 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if ok { // the first message to be judged
+		if ok { // the first message that has not been deduplicated
 			before = min(before, first.WriteTime-window)
 		}
 	}
@@ -314,8 +313,8 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 	return nil
 }
 
-// notePurge finds out how long ago the partition or one before it was purged, at
-// least: the server may still know the ids.
+// notePurge records the latest time at which the partition or an ancestor can have been purged,
+// because the server may still know the purged IDs.
 func (ep *epoch) notePurge(ctx context.Context, mark, end int64) error {
 	for _, e := range ep.machine.Ancestors() {
 		if e.Purged > 0 {

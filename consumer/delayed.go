@@ -8,8 +8,8 @@ import (
 // defaultMaxDelayed takes about 150 MiB.
 const defaultMaxDelayed = 5_000_000
 
-// countDelayed tells the process how many delayed messages of a standard queue this
-// partition has loaded.
+// countDelayed charges the process's budget for the n delayed messages that this partition of a
+// standard queue has loaded.
 func (ep *epoch) countDelayed(n int) {
 	ep.process.delayed.charge(int64(n - ep.delayed))
 	ep.delayed = n
@@ -23,7 +23,7 @@ func (ep *epoch) recordDelays() {
 	}
 }
 
-// crowded is a *CrowdedError when ready messages may wait behind delayed ones.
+// crowded returns a *CrowdedError if visible messages may be blocked by delayed ones.
 func (q *Queue) crowded() error {
 	if !q.assignment.anyOwner(func(o *owner) bool { return o.crowded.Load() }) {
 		return nil
@@ -31,9 +31,9 @@ func (q *Queue) crowded() error {
 	return &CrowdedError{q.delayed.limit.Load()}
 }
 
-// spareDelayed is for how many more delayed messages the process has memory. Without
-// any a partition loads as many as fit into its window, and messages behind them that
-// are ready wait: that is told once while it lasts.
+// spareDelayed returns how many more delayed messages the process has memory for. At zero, a
+// partition loads only as many as fit in its window, which blocks the visible messages after them.
+// That is logged once per occurrence.
 func (ep *epoch) spareDelayed() int {
 	if ep.spec.FIFO {
 		return 0
@@ -41,7 +41,7 @@ func (ep *epoch) spareDelayed() int {
 	spare := ep.process.delayed.spare()
 	crowded := spare == 0 && ep.machine.Want(0) == 0 && ep.machine.Want(1) > 0
 	if ep.owner.crowded.Swap(crowded) != crowded && crowded {
-		ep.log.Warn("too many delayed messages, ready ones behind them wait", slog.Int("delayed", ep.delayed))
+		ep.log.Warn("delayed message limit reached; later visible messages are blocked", slog.Int("delayed", ep.delayed))
 	}
 	return int(spare)
 }
@@ -52,5 +52,5 @@ type CrowdedError struct {
 }
 
 func (e *CrowdedError) Error() string {
-	return fmt.Sprintf("messages behind delayed ones may wait: all of the %d delayed messages are loaded that may be", e.Limit)
+	return fmt.Sprintf("delayed message limit (%d) reached; later visible messages may be blocked", e.Limit)
 }

@@ -1,89 +1,95 @@
-// Package consumer is the shared consumer: it hands out single messages of a
-// topic with leases, as SQS does, and remembers them durably.
+// Package consumer implements the receiving side of an SQS queue on a topic. It delivers single
+// messages under leases (visibility timeouts) and records the leases durably in a journal. It is
+// not a stable API.
 //
-// It is the shell of package lease: it owns goroutines, clocks and streams. It knows
-// nothing of HTTP or of SQS attributes. Start reading at receive.go, then handle.go.
+// Create a Consumer with New, get a Queue from Consumer.Queue, and call Receive, Delete and
+// ChangeVisibility on it. The queue rules are in package lease; this package is its shell and owns
+// the goroutines, clocks and streams. It knows nothing of HTTP or SQS attribute names. Start reading
+// at receive.go, then event_loop.go.
+//
+// # Ownership
+//
+// Each partition that this process serves has an owner (owner.go). There are two ways to decide
+// which partitions those are:
+//
+//   - Standalone, each Queue keeps one read session open (session.go), and the server's assignment
+//     of partitions to that session is the claim to them. A child of a split partition that the
+//     server has not assigned yet is adopted under the claim to its parent (split_adopt.go).
+//   - In cluster mode (Options.Home), the queue owner serves all partitions, and only the fence of
+//     the journal claims them. A read session is open only while there are commits (home.go).
+//
+// In both modes the read session commits offsets and reads no data.
 //
 // # Main types
 //
-// Consumer holds the queues in use. A Queue (queue.go) has one read session
-// (session.go), which is its claim to partitions and the way to commit offsets; it
-// reads no data. A partition that the session is given has an owner (owner.go). So
-// has a child of a split partition of ours that the server has not handed out yet:
-// it is adopted, under the claim to its parent (adopt.go).
+// Consumer holds the open queues. The components of a Queue share its parts (queue.go), none of
+// which refers back to the Queue: its settings (rules.go), its topic and journal (remote.go), its
+// ownership (home.go), its partitions and their owners (assignment.go, split_topology.go), the
+// deduplication window (dedup_window.go), what partitions inherit (dedup_inherit.go), the journal's
+// trim watermarks (progress.go) and the long polls (waits.go).
 //
-// What serves a queue shares its parts (queue.go), each made once with what it needs, none of
-// which leads back to the Queue: the rules that it obeys (rules.go), what it has at the topic
-// server (remote.go), whether this gateway may serve it (home.go), which partitions there are
-// and their owners (assignment.go, topology.go), the window of deduplication ids (window.go),
-// what partitions inherit (inherited.go), what the journal still needs (progress.go), and the long
-// polls (waits.go).
+// Each attempt of an owner to serve its partition is an epoch (epoch.go). An epoch fences and
+// replays the journal into a lease.Machine. Its event loop (event_loop.go) then takes events from
+// the mailbox (events.go), steps the machine and appends the changes to the journal. Any journal
+// failure ends the epoch, and the next one starts with a new fence; nothing is rolled back.
 //
-// Each attempt of an owner to serve is an epoch (epoch.go, handle.go): fence and
-// replay of the journal, a lease.Machine made of that, then a loop that takes events
-// from the mailbox (events.go), steps the machine and appends what changed to the
-// journal. Any failure of the journal ends the epoch, and the next one begins with
-// a fence; nothing is ever rolled back. Messages come from the readahead (readahead.go), which
-// reads as much as the machine wants; their bodies are kept while the process's
-// budget lasts (body_cache.go) and read again after that (bodies.go).
+// The readahead (readahead.go) reads as many messages as the machine wants. Their bodies are cached
+// within the process's budget (body_cache.go) and otherwise read again on delivery (bodies.go).
 //
-// # A call
+// # Calls
 //
-// A call (call.go) is one request to an owner: a receive (receive.go), deletes and
-// visibility changes (acknowledge.go), a purge (counts.go) or moves (deadletter.go). The
-// owner steps the machine through it and puts it into the batch pending; with the
-// next append pending becomes sealed, and when that append is acknowledged its calls
-// are answered. What changes nothing is answered at once. A caller that leaves
-// marks its call abandoned; what was leased for it is given back.
+// A call (call.go) is one request to an owner: a receive (receive.go), deletes or visibility changes
+// (acknowledge.go), a purge (counts.go) or moves (move.go). The owner steps the machine and adds the
+// call to the pending batch. The next append seals that batch, and its calls complete when the
+// append is acknowledged. An empty receive completes immediately. A caller that gives up marks its
+// call abandoned, and the messages leased for it are released.
 //
-// Long polls wait in one list of the queue (waits.go), in arrival order; an owner with
-// messages takes them from there.
+// Long polls wait in one list per queue, in arrival order. An owner that has messages takes them
+// from that list.
 //
 // # FIFO queues
 //
-// The window of deduplication ids is the queue's, in memory (deduplicate.go): a send
-// reserves its id when the window holds what the logs of all partitions say of the last
-// five minutes (window.go). A child partition holds the groups that its ancestors still
-// have (ancestors.go), and inherits what is needed to judge by their logs which messages
-// are duplicates (inherited.go); it is served before, but loads nothing.
+// Each queue has an in-memory deduplication window (dedup.go). A send can reserve its ID once the
+// window holds the last five minutes of all partitions (dedup_window.go). A child partition holds
+// the groups that its ancestors still have (split_ancestors.go), and inherits what it needs to
+// deduplicate against their logs (dedup_inherit.go). Until then it is served but loads nothing.
 //
 // # Goroutines
 //
-// A session and an epoch start theirs with spawn, which hands them the context they end with.
+// A session and an epoch start goroutines with spawn, which passes the context that ends them.
 //
-//   - Queue: run, until stop. Forget has one that stops the queue, Close one for each.
-//   - session: the sender and the refresher of the topology while they have work (package
-//     ondemand); the watch for the stop; on FIFO queues one for the window; one for each owner,
-//     and one for each partition that is being given back or taken again.
-//   - epoch: the readahead; the journal's receiver; the mover while there are moves; at most
-//     4 that read bodies again, and those that wait for their turn; one for a trim; in a
-//     child one that waits for what it inherits.
+//   - Queue: run, until stop. Forget and Close start one for each queue that they stop.
+//   - session: the sender and the topology refresher while they have work (package ondemand); one
+//     that waits for the stop; one that fills the window of a FIFO queue; one for each owner; and
+//     one for each partition that is being released or taken again.
+//   - epoch: the readahead; the journal's receiver; the mover while there are moves; one for each
+//     reread of bodies, of which 4 run at a time; one for a trim; and, in a child, one that waits
+//     for its inheritance.
 //
-// A session joins its owners, an owner its epoch's tasks, stop the session, and
-// Close everything.
+// An owner joins its epoch's goroutines, a session joins its owners, stop joins the session, and
+// Close joins everything.
 //
 // # Locks
 //
-// Consumer.mu, then assignment.mu, which guards some fields of window and lineage, too, then
-// the mailbox's, the readahead's, the mover's, the outbox's, the waitList's, the
-// deduplicator's, the transit's and the watermarks', below which no other is taken. None is held over I/O.
-// The fields of an epoch belong to its owner's goroutine; what others look at without asking
-// (serving, cursor, hasReady, written) is atomic.
+// The lock order is Consumer.mu, then assignment.mu (which also guards some fields of window and
+// lineage), then the leaf locks: those of the mailbox, readahead, mover, outbox, waitList,
+// deduplicator, transit and watermarks. No lock is held during I/O. The fields of an epoch belong
+// to its owner's goroutine. The owner's fields that other goroutines read (serving, cursor,
+// hasReady, written) are atomic.
 //
 // # Invariants
 //
-//   - Nothing is answered to a client before the journal append that holds it is
-//     acknowledged, in journal order. One append is under way per owner.
-//   - A message that moves is written to its target after its move is durable in the
-//     journal, under that move's number, and leaves the queue after the write. It comes
-//     back only when it is not in the target (absent.go).
-//   - What is told to a child partition of its parent's groups is durable.
-//   - Which messages are duplicates follows from the logs of a partition and its
-//     ancestors, and from what their journals said when the partition began.
-//   - The committed offset is one that a durable state implies; a child's is committed
-//     only in a session of its own, after its parent's.
-//   - The journal is trimmed only below the snapshots of all partitions that share it,
-//     except those that are finished and served no more, and whose descendants have
-//     inherited.
-//   - The clock of a machine never runs back, not behind an earlier owner's either.
+//   - No response is sent before the journal append behind it is acknowledged, and responses follow
+//     journal order. Each owner has at most one append in flight.
+//   - A moving message is written to its target, under the move's sequence number, after the move
+//     is durable in the journal. It leaves the queue after that write, and returns to the queue
+//     only if it is not in the target (move_absent.go).
+//   - A parent reports only durable state about its groups to a child.
+//   - Which messages are duplicates depends only on the logs of a partition and its ancestors, and
+//     on the ancestors' journals at the time the partition started.
+//   - The committed offset always follows from durable state. A child's offset is committed only in
+//     its own partition session, after its parent's.
+//   - The journal is trimmed only below the snapshots of all partitions that share it, except
+//     partitions that are finished, no longer served, and whose descendants have inherited.
+//   - A machine's clock never goes back, even relative to an earlier owner's.
 package consumer

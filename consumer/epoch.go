@@ -15,28 +15,27 @@ import (
 
 const (
 	appendTimeout = ydb.ResponseTimeout
-	// commitDelay and commitBatch bound how far the server's committed offset may
-	// be behind.
+	// commitDelay and commitBatch bound the lag of the server's committed offset.
 	commitDelay = time.Second
 	commitBatch = 10_000
-	// readaheadCredit bounds the bytes of messages under way to an owner.
+	// readaheadCredit bounds the bytes of messages in flight to an owner.
 	readaheadCredit = 4 << 20
-	// aheadBytes and aheadMessages bound what is read before it is asked for, where
-	// something is ready; the larger counts.
+	// aheadBytes and aheadMessages bound how far an owner reads ahead while it has deliverable
+	// messages. The larger limit applies.
 	aheadBytes    = 64 << 20
 	aheadMessages = 32
 	// maxRereads bounds the sessions that read bodies again, per owner.
 	maxRereads = 4
 
 	deduplicationWindow = 5 * time.Minute
-	// movesPerMilli: the moves of a journal are numbered from the time of its first
-	// owner on, ms << movesPerMilli. That is above all of an earlier journal of the
-	// partition, which had fewer than 65,536 moves a millisecond.
+	// movesPerMilli is a shift: a journal's move sequence numbers start at its first owner's time
+	// in ms << movesPerMilli. That exceeds every number in an earlier journal of the partition,
+	// which had fewer than 65,536 moves per millisecond.
 	movesPerMilli = 16
 )
 
-// epoch is one time of serving a partition: the state machine, the journal
-// behind it and the readahead before it. Its fields belong to the owner's goroutine.
+// epoch is one period of serving a partition, with its state machine, journal and readahead. Its
+// fields belong to the owner's goroutine.
 type epoch struct {
 	parts     // the owner's
 	owner     *owner
@@ -50,14 +49,14 @@ type epoch struct {
 	bodies    bodies
 	rereads   chan struct{}
 	clock     int64 // the latest now, ms
-	average   int64 // bytes of a message
-	delayed   int   // messages of a standard queue, as the process was told
+	average   int64 // average message size, bytes
+	delayed   int   // delayed messages charged to the process's budget
 	peeker
 	events  []event
 	opening *opening
 
-	// What waits to be durable stands in pending until the next append, then in
-	// sealed until that append is acknowledged.
+	// Work that waits for durability is in pending until the next append, and then in sealed
+	// until that append is acknowledged.
 	pending, sealed batch
 	ops             []lease.Op
 	appending       bool
@@ -66,14 +65,14 @@ type epoch struct {
 	skewSent        time.Time // when the append was sent, if the clock skew is measured with it
 	catchUps        []*catchUp
 	mover           mover
-	moving          []*call // MoveOuts whose moves are not over
+	moving          []*call // MoveOut calls with unfinished moves
 	ancestors       ancestors
 	ended           bool // the partition was split and is loaded to its end
 	inheritRequests []*inheritRequest
-	// waiting: the partition came from a split and has not inherited yet; it loads
-	// nothing.
+	// waiting means that the partition was created by a split and has not inherited yet, so it
+	// loads nothing.
 	waiting bool
-	begin   int64 // where the journal begins that this epoch replayed
+	begin   int64 // journal offset at which this epoch's replay began
 	// backlogEnd is the end of the partition when the epoch began.
 	backlogEnd int64
 
@@ -81,21 +80,21 @@ type epoch struct {
 	commits   commitProgress
 	expiry    expiry
 	sent      sentIDs
-	gathers   int64 // since when waiting receives are held back for a run of a group, ms
-	idleAt    int64 // when ids may be freed, ms; 0 = there was nothing loaded
+	gathers   int64 // when long polls began to be held back for a run of a FIFO group, ms
+	idleAt    int64 // when IDs may be freed, ms; 0 = there was nothing loaded
 }
 
-// batch is what becomes true with one append to the journal.
+// batch is the work that takes effect with one journal append.
 type batch struct {
-	calls           []*call           // to answer
+	calls           []*call           // to complete
 	moves           []move            // to carry out
-	drained         []lease.Hash      // groups that the children need not hold any more
-	moved           uint64            // moves up to this one are over
+	drained         []lease.Hash      // groups that the children no longer need to hold
+	moved           uint64            // moves up to this sequence number are finished
 	asked           []asked           // children that asked which groups they must hold
 	inheritRequests []*inheritRequest // children that asked what they inherit
 	inherited       bool              // the partition has inherited
-	// owned: a call is told how a message stands without a change to it. That is true only
-	// while the partition is ours, which an append proves.
+	// owned means that a response reports a message's state without changing it. That state is
+	// valid only if this process still owns the partition, which an append proves.
 	owned bool
 }
 
@@ -104,7 +103,7 @@ func (b *batch) reset() {
 	*b = batch{calls: b.calls[:0], moves: b.moves[:0], drained: b.drained[:0]}
 }
 
-// epoch serves the partition until it is released (nil) or something fails.
+// serveEpoch serves the partition until it is released, which returns nil, or until it fails.
 func (o *owner) serveEpoch(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	o.epochs++
@@ -150,7 +149,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	}
 	o.trouble.Store(nil)
 	o.serving.Store(true)
-	// A change since the machine was made was told to serving owners only.
+	// Settings may have changed since the machine was created, and only serving owners are notified.
 	ep.machine.Configure(ep.now(), o.rules.config())
 	o.assignment.ownerChanged()
 	return ep.loop(ctx)
@@ -174,7 +173,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	ep.opening.scan.Leave(o.remote.journalKey(o.partition))
 	if err != nil {
 		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
-			o.session.cancel() // the next one makes the journal again
+			o.session.cancel() // the next session recreates the journal
 		}
 		return err
 	}
@@ -201,10 +200,10 @@ func (ep *epoch) open(ctx context.Context) error {
 	}
 	ep.begin = replay.SnapshotOffset
 	if err := ep.beginInheriting(ctx); err != nil {
-		return fmt.Errorf("inheriting deduplication ids: %w", err)
+		return fmt.Errorf("inheriting deduplication IDs: %w", err)
 	}
 	if ep.snapshots.kept = o.remote.journalKept; ep.snapshots.kept > 0 {
-		ep.snapshots.need() // how old the last one is, is not known
+		ep.snapshots.need() // the age of the last snapshot is unknown
 	}
 	ep.snapshots.begin(replay, ep.now())
 	ep.watermarks.setSize(o.partition, int64(len(replay.Snapshot)))
@@ -239,7 +238,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	return nil
 }
 
-// startReadahead begins to load messages. Of a child none is handed out yet.
+// startReadahead starts loading messages. A child delivers none until its ancestors have reported.
 func (ep *epoch) startReadahead() {
 	ep.holdForAncestors()
 	ep.machine.StartLoading()
@@ -247,7 +246,7 @@ func (ep *epoch) startReadahead() {
 	ep.spawn(ep.readahead.run)
 }
 
-// skipRemoved passes over the messages that the topic's retention has removed, so that the machine
+// skipRemoved skips the messages that the topic's retention has removed, so that the machine
 // does not load them from the journal.
 func (ep *epoch) skipRemoved(ctx context.Context) error {
 	if !ep.machine.HasRecorded() {
@@ -292,8 +291,8 @@ func replayInto(m *lease.Machine, replay journal.Replay) error {
 	return nil
 }
 
-// checkAhead refuses a journal that knows of messages which the topic has not
-// got: the end of the topic was lost.
+// checkAhead rejects a journal that refers to messages beyond the end of the topic, which means
+// that the topic has lost data.
 func (ep *epoch) checkAhead(ctx context.Context, replay journal.Replay) error {
 	last := ep.known(replay)
 	if ep.assignment.outdated(ep.owner.partition) || last > ep.assignment.end(ep.owner.partition) {
@@ -302,14 +301,14 @@ func (ep *epoch) checkAhead(ctx context.Context, replay journal.Replay) error {
 		}
 	}
 	end := ep.assignment.end(ep.owner.partition)
-	ep.owner.wrote(end - 1) // a first receive waits for what is there
+	ep.owner.wrote(end - 1) // the first receive waits for the existing messages to load
 	if last > end {
-		return fmt.Errorf("%w: it knows messages up to offset %d, the topic ends at %d", journal.ErrDamaged, last, end)
+		return fmt.Errorf("%w: it refers to messages up to offset %d, but the topic ends at %d", journal.ErrDamaged, last, end)
 	}
 	return nil
 }
 
-// known is the offset behind the last message that the journal knows of.
+// known returns the offset after the last message that the journal refers to.
 func (ep *epoch) known(replay journal.Replay) int64 {
 	last := ep.machine.Known()
 	for _, op := range replay.Ops {
@@ -336,8 +335,7 @@ func (ep *epoch) post(e event) {
 	ep.owner.post(e)
 }
 
-// now is the clock of the machine: it never runs backwards, not even behind an
-// earlier owner's.
+// now returns the machine's clock. It never goes back, even relative to an earlier owner's.
 func (ep *epoch) now() int64 {
 	ep.clock = max(ep.clock, time.Now().UnixMilli())
 	return ep.clock
@@ -374,7 +372,7 @@ func (ep *epoch) loop(ctx context.Context) error {
 	}
 }
 
-// step handles what is in the mailbox and what is due, and sends what came of it.
+// step handles the mailbox and the due timers, and appends the resulting changes.
 func (ep *epoch) step(now int64) error {
 	events := ep.owner.mailbox.take(ep.events)
 	for i := range events {
@@ -403,7 +401,7 @@ func (ep *epoch) step(now int64) error {
 	return nil
 }
 
-// publish tells the callers what they look at without asking.
+// publish updates the owner's atomic fields and wakes the callers that wait for loading.
 func (ep *epoch) publish() {
 	cursor := ep.machine.Cursor()
 	ep.owner.cursor.Store(cursor)
@@ -429,8 +427,8 @@ func (ep *epoch) publish() {
 	ep.catchUps = rest
 }
 
-// want is how many more messages should be loaded. Of large ones, which would not be
-// kept, fewer lie ahead than the machine asks for.
+// want returns how many more messages should be loaded. If messages are large, it returns fewer
+// than the machine asks for, because the cache could not keep them.
 func (ep *epoch) want() int64 {
 	if ep.waiting {
 		return 0
@@ -452,7 +450,7 @@ func (ep *epoch) read() {
 	ep.readahead.request(ep.want() * ep.average)
 }
 
-// wait tells how long nothing is due, if no event comes.
+// wait returns the time until the next timer is due.
 func (ep *epoch) wait(now int64) time.Duration {
 	next := now + time.Hour.Milliseconds()
 	if at, ok := ep.machine.NextTimer(); ok {
@@ -485,7 +483,7 @@ func (ep *epoch) wait(now int64) time.Duration {
 	return time.Duration(max(0, next-time.Now().UnixMilli())) * time.Millisecond
 }
 
-// failAll answers what has no answer yet when the epoch ends.
+// failAll fails every outstanding request when the epoch ends.
 func (ep *epoch) failAll() {
 	for _, c := range slices.Concat(ep.sealed.calls, ep.pending.calls, ep.moving) {
 		ep.giveBackNext(c)

@@ -8,17 +8,17 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// eventKind says what an event tells an owner.
+// eventKind is the type of an event for an owner.
 type eventKind uint8
 
 const (
 	eventCall           eventKind = iota + 1 // a request: call
 	eventData                                // messages of the readahead
-	eventAck                                 // the journal answered
+	eventAck                                 // the journal acknowledged an append, or failed: ack
 	eventConfigure                           // the queue's settings changed
-	eventLook                                // a question: inspection
-	eventCatchUp                             // tell when the cursor has passed: catchUp
-	eventReadaheadLost                       // the readahead cannot go on: err
+	eventLook                                // a function to run: inspection
+	eventCatchUp                             // signal when the cursor has passed an offset: catchUp
+	eventReadaheadLost                       // the readahead has failed permanently: err
 	eventChildAsks                           // a child wants to know which groups it must hold
 	eventHeld                                // the groups to hold for an ancestor
 	eventFreed                               // groups to hold no longer
@@ -26,13 +26,13 @@ const (
 	eventInherited                           // what the partition inherits is known: from, or err
 	eventInheritRequest                      // a child that begins wants its inheritance: inheritRequest
 	eventAncestorPurged                      // an ancestor was purged up to offset
-	eventMoved                               // the moves up to sequence are done, those in moves refused
-	eventSent                                // sends have stored messages with these deduplication ids: sent
+	eventMoved                               // the moves up to sequence are done, those in moves rejected
+	eventSent                                // sends have stored messages with these deduplication IDs: sent
 )
 
 type event struct {
 	kind           eventKind
-	epoch          int64 // of what an epoch's own tasks report; 0 for calls from outside
+	epoch          int64 // set by an epoch's own goroutines; 0 for events from outside
 	call           *call
 	messages       []ydb.Message
 	cost           int64
@@ -45,7 +45,7 @@ type event struct {
 	child          *owner
 	inheritRequest *inheritRequest
 	from           *ancestry
-	ancestor       int64 // the partition that tells
+	ancestor       int64 // the reporting partition
 	offset         int64
 	sent           []lease.BacklogID
 	groups         []lease.Hash
@@ -67,7 +67,7 @@ type mailbox struct {
 
 func newMailbox() mailbox { return mailbox{wake: make(chan struct{}, 1)} }
 
-// put adds an event. It refuses calls above the limit, and everything once the
+// put adds an event. It rejects calls above the limit, and everything once the
 // mailbox is closed.
 func (m *mailbox) put(e event) bool {
 	m.mu.Lock()
@@ -96,7 +96,7 @@ func (m *mailbox) poke() {
 	}
 }
 
-// take returns what is in the mailbox; buf is used for what comes next.
+// take returns the queued events. buf is reused for the next ones.
 func (m *mailbox) take(buf []event) []event {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -105,7 +105,7 @@ func (m *mailbox) take(buf []event) []event {
 	return taken
 }
 
-// close refuses what comes from now on and returns what is left.
+// close rejects further events and returns the remaining ones.
 func (m *mailbox) close() []event {
 	m.mu.Lock()
 	m.closed = true

@@ -51,7 +51,7 @@ func (ep *epoch) recordExpiry(now int64) {
 	e.unrecorded, e.nextRecord = false, now+expiryInterval.Milliseconds()
 }
 
-// skipExpired passes over a long expired backlog. Reading it would take as long as
+// skipExpired skips a long expired backlog. Reading it would take as long as
 // receiving it, and meanwhile it would be counted and block the messages after it.
 func (ep *epoch) skipExpired(now int64) {
 	count, before := ep.machine.ExpiredRun()

@@ -13,7 +13,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// handle takes one event.
+// handle processes one event.
 func (ep *epoch) handle(now int64, e *event) error {
 	if e.epoch != 0 && e.epoch != ep.id {
 		return nil // of an earlier epoch
@@ -56,8 +56,8 @@ func (ep *epoch) handle(now int64, e *event) error {
 	return nil
 }
 
-// input steps the machine. It returns the answer to a request, which is valid
-// until the next input, and notes the moves that began and the groups that ended.
+// input steps the machine and records its effects, such as started moves and drained groups. It
+// returns the response to a request, which is valid until the next input.
 func (ep *epoch) input(now int64, in lease.Input) (answer *lease.Effect) {
 	effects := ep.machine.Step(now, in)
 	for i := range effects {
@@ -75,8 +75,8 @@ func (ep *epoch) input(now int64, in lease.Input) (answer *lease.Effect) {
 	return answer
 }
 
-// call steps the machine through the inputs of a call. What it leased or changed
-// is answered when it is durable.
+// call steps the machine through the inputs of a call. The call completes once its changes are
+// durable.
 func (ep *epoch) call(now int64, c *call) {
 	if c.abandoned() {
 		return
@@ -98,8 +98,8 @@ func (ep *epoch) call(now int64, c *call) {
 	ep.pending.calls = append(ep.pending.calls, c)
 }
 
-// undo is how a receive is undone that did not reach its client: as if it had not been, unless an
-// answer to it may have been seen, an earlier one if it can be repeated.
+// undo returns the input that undoes a receive which did not reach its client. The receive does
+// not count unless a response to it may have been seen, such as an earlier one for its attempt ID.
 func undo(seen bool) lease.Kind {
 	if seen {
 		return lease.Abandon
@@ -107,7 +107,7 @@ func undo(seen bool) lease.Kind {
 	return lease.Return
 }
 
-// finish answers a call. Messages that do not reach their client are given back.
+// finish completes a call. Messages that do not reach their client are released.
 func (ep *epoch) finish(c *call, err error) {
 	kind := undo(c.inputs[0].AttemptID != (lease.Hash{}))
 	if err != nil || len(c.received) == 0 {
@@ -123,7 +123,7 @@ func (ep *epoch) finish(c *call, err error) {
 		ep.giveBackNext(c)
 		c.answer(err)
 	case err != nil:
-		ep.owner.giveBack(kind, c.leased) // before the answer, so that the next receive finds them
+		ep.owner.giveBack(kind, c.leased) // before the response, so that the next receive finds them
 		c.answer(err)
 	case !c.answer(nil):
 		ep.release(c)
@@ -131,8 +131,8 @@ func (ep *epoch) finish(c *call, err error) {
 	}
 }
 
-// gathering reports whether a run of a FIFO group becomes due just now, one message after the
-// other: a receive of the first of them alone would lock the rest.
+// gathering reports whether messages of a FIFO group are becoming due in quick succession. Receives
+// are held back briefly, because delivering only the first message would block the rest.
 func (ep *epoch) gathering(now int64) bool {
 	if at := ep.machine.NextOfRun(); at == 0 || at > now+readYourWrites.Milliseconds() {
 		ep.gathers = 0
@@ -144,8 +144,7 @@ func (ep *epoch) gathering(now int64) bool {
 	return now-ep.gathers < readYourWrites.Milliseconds()
 }
 
-// serveWaits hands ready messages to the receives that wait, first come first
-// served.
+// serveWaits delivers messages to the long polls in arrival order.
 func (ep *epoch) serveWaits(now int64) {
 	for ep.machine.Ready() && !ep.gathering(now) {
 		c := ep.waits.pop()
@@ -163,7 +162,7 @@ func (ep *epoch) serveWaits(now int64) {
 	}
 }
 
-// load brings messages of the readahead into the machine.
+// load passes messages from the readahead to the machine.
 func (ep *epoch) load(now int64, e *event) {
 	if e.start > ep.machine.Cursor() {
 		ep.input(now, lease.Input{Kind: lease.Gap, Upto: e.start})
@@ -202,7 +201,7 @@ func (ep *epoch) load(now int64, e *event) {
 	}
 }
 
-// message is what the machine needs to know of m.
+// message extracts the fields of m that the machine needs.
 func (ep *epoch) message(m *ydb.Message) lease.Message {
 	r, h, group := ep.peek(m, ep.spec.FIFO)
 	msg := lease.Message{
@@ -211,7 +210,7 @@ func (ep *epoch) message(m *ydb.Message) lease.Message {
 		Immovable: h.DeadLetter || len(m.Data) > maxMovedBytes,
 	}
 	if ep.spec.FIFO {
-		msg.SentTime = 0 // retention begins anew with a move
+		msg.SentTime = 0 // a move restarts the retention period
 	}
 	if h.Delay >= 0 {
 		msg.Delay = int64(h.Delay) * 1000
@@ -225,8 +224,8 @@ func (ep *epoch) message(m *ydb.Message) lease.Message {
 	return msg
 }
 
-// flush sends what changed to the journal, one append at a time, and answers
-// what does not depend on one.
+// flush appends the changes to the journal, one append at a time. If no append is needed, it
+// completes the pending calls immediately.
 func (ep *epoch) flush(now int64) error {
 	if ep.appending {
 		return nil
@@ -254,7 +253,7 @@ func (ep *epoch) flush(now int64) error {
 	return nil
 }
 
-// acked answers the calls whose append is durable.
+// acked completes the calls whose append is durable.
 func (ep *epoch) acked(now int64, ack journal.Ack) error {
 	if ack.Err != nil {
 		return ack.Err
@@ -273,14 +272,14 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 	return nil
 }
 
-// publishBatch lets what is durable now take its effect.
+// publishBatch carries out a batch that has become durable.
 func (ep *epoch) publishBatch(b *batch) {
 	if b.inherited {
 		ep.noteInherited()
 	}
 	for _, c := range b.calls {
 		if in := &c.inputs[0]; in.Kind == lease.Purge {
-			ep.tellPurge(in.Upto) // before the answer: what is sent after it is loaded later
+			ep.tellPurge(in.Upto) // before the response, so that later sends are loaded after it
 		}
 		switch {
 		case len(c.leased) > 0:
@@ -304,7 +303,7 @@ func (ep *epoch) publishBatch(b *batch) {
 	b.reset()
 }
 
-// trim lets the journal forget what no partition needs any more.
+// trim trims the journal records that no partition needs.
 func (ep *epoch) trim() {
 	o := ep.owner
 	offset, ok := o.watermarks.due(o.partition, o.remote.journalPartitions)
@@ -313,14 +312,13 @@ func (ep *epoch) trim() {
 	}
 	ep.spawn(func(ctx context.Context) {
 		if err := o.remote.trimJournal(ctx, o.partition%o.remote.journalPartitions, offset); err != nil && ctx.Err() == nil {
-			o.log.Warn("trimming the journal failed", slog.Any("error", err))
+			o.log.Warn("failed to trim the journal", slog.Any("error", err))
 		}
 	})
 }
 
-// requestSnapshots asks partitions that hold the trim back for new snapshots. A journal has one
-// partition for all of a topic's, so one in which nothing happens would keep
-// everything that the others write.
+// requestSnapshots requests new snapshots from the partitions that prevent trimming. All partitions
+// of a topic share one journal partition, so an idle one would retain everything that the others write.
 func (ep *epoch) requestSnapshots(offset int64) {
 	for p, lag := range ep.watermarks.lags(ep.owner.partition, ep.remote.journalPartitions, offset) {
 		ep.assignment.mu.Lock()
@@ -337,26 +335,26 @@ func (ep *epoch) requestSnapshots(offset int64) {
 	}
 }
 
-// heldCommit is how long commits of a partition wait before its ancestors are looked at again.
+// heldCommit is how long a partition's commits wait before its ancestors are checked again.
 const heldCommit = 5 * time.Second
 
-// commit tells the server how far the partition is finished, when that is due and its
-// ancestors are finished: some servers end a session that commits before.
+// commit commits the partition's finished offset when a commit is due and all ancestors are
+// finished. Some servers end a session that commits earlier.
 func (ep *epoch) commit(now int64, force bool) {
 	id := ep.owner.partitionSession.Load()
 	if id == noSession {
-		ep.commits.session = noSession // one that ended: nothing is due in it
+		ep.commits.session = noSession // no commit is due in a session that has ended
 		if ep.mandate.atHome() && ep.commits.durable > ep.owner.committed.Load() {
 			ep.owner.session.needStream()
 		}
-		return // the server commits no child before its parent
+		return // a child gets no partition session until its parent is committed
 	}
 	if binding := ep.owner.bindings.Load(); ep.commits.session != id || ep.commits.binding != binding {
 		ep.commits.session, ep.commits.binding, ep.commits.sent = id, binding, ep.owner.committed.Load()
 	}
 	if _, behind := ep.commits.due(); behind && now >= ep.commits.held && !ep.assignment.ancestorsFinished(ep.owner.partition) {
 		ep.commits.held = now + heldCommit.Milliseconds()
-		ep.owner.session.refreshTopology() // they may be by now
+		ep.owner.session.refreshTopology() // they may have finished meanwhile
 	}
 	if from, to, ok := ep.commits.take(now, force); ok {
 		ep.owner.session.commit(id, from, to)

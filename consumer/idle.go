@@ -7,13 +7,13 @@ import (
 
 const (
 	// idleAfter is how long after the last message of a FIFO partition its deduplication
-	// ids are freed.
+	// IDs are freed.
 	idleAfter = deduplicationWindow + time.Minute
 	// clockSlack is how far the server's clock may be behind.
 	clockSlack = time.Minute
 )
 
-// idle frees the deduplication ids of a busy time, some time after its last message.
+// idle frees a partition's deduplication IDs once idleAfter has passed since its last message.
 func (ep *epoch) idle(now int64) {
 	if ep.idleAt == 0 || now < ep.idleAt {
 		return

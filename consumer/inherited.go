@@ -10,25 +10,25 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// A FIFO partition that came from a split inherits what its ancestors know of
-// their deduplication ids, beside what their logs tell: how far they were purged,
-// and which of their messages were duplicates. It asks when its first epoch
-// begins, and loads no message before it has the answer. A parent that is
-// not finished answers when all of it is loaded;
-// of one that is finished the journal knows everything, and is kept until
-// every child has its own. So what a partition takes for a duplicate does not depend
-// on which gateway reads it, or when. A child that waits is served all the same: it can be
-// purged, its messages are counted, and its journal has its place.
+// A FIFO partition that was created by a split inherits the deduplication state that is not in its
+// ancestors' logs: how far they were purged, and which of their messages were duplicates. It
+// requests that state in its first epoch and loads no message until it has it. An unfinished parent
+// responds once it is fully loaded. For a finished parent the state comes from its journal, which is
+// kept until every child has journaled its own copy. Which messages are duplicates therefore does
+// not depend on which gateway reads the partition, or when.
+//
+// A waiting child is still served: it can be purged, its messages are counted, and its journal
+// records are protected from trimming.
 
-// inheritRequest is a child that asks what it inherits.
+// inheritRequest is a child's request for its inheritance.
 type inheritRequest struct {
 	inheritance inheritance
 	known       bool
-	done        chan struct{} // closed with the answer; unknown when the epoch ended
+	done        chan struct{} // closed with the response, or with known unset if the epoch ended
 }
 
-// ancestry is what a partition learns of its ancestors: what it inherits, unless it has, and
-// the deduplication ids that matter to it.
+// ancestry is what a partition learns about its ancestors: its inheritance, unless it already has
+// it, and the deduplication IDs that matter to it.
 type ancestry struct {
 	ancestors []lease.Ancestor
 	ids       []ancestorID
@@ -41,9 +41,9 @@ type lineage struct {
 	assignment *assignment
 	window     *window
 	reading    chan struct{} // held while purge marks are read from the journal
-	// Of partitions served here; assignment.mu guards both.
-	purged map[int64]int64    // up to where they were purged
-	ids    map[int64]knownIDs // of those loaded to their ends whose descendants have not inherited
+	// Both maps are by partition, and assignment.mu guards them.
+	purged map[int64]int64    // purge marks
+	ids    map[int64]knownIDs // of fully loaded partitions whose descendants have not inherited
 }
 
 func newLineage(p *parts) *lineage {
@@ -60,8 +60,8 @@ func (l *lineage) reset() {
 // errAncestorAbsent: a parent is neither finished nor served here.
 var errAncestorAbsent = errors.New("a parent partition is not served here")
 
-// beginInheriting prepares an epoch's machine for what its ancestors had: it has to wait
-// until they are loaded, and one that has inherited until their ids are read again.
+// beginInheriting starts to fetch the ancestors' state for an epoch. A partition that has not
+// inherited waits until its ancestors are loaded. One that has inherited may have to reread their IDs.
 func (ep *epoch) beginInheriting(ctx context.Context) error {
 	if !ep.spec.FIFO || len(ep.assignment.parents(ep.owner.partition)) == 0 {
 		ep.noteInherited()
@@ -84,23 +84,23 @@ func (ep *epoch) beginInheriting(ctx context.Context) error {
 	}
 	ep.waiting = true
 	if len(ep.assignment.livingAncestors(ep.owner.partition)) > 0 {
-		// The journal is kept for those as long as they live, and until their children
-		// have inherited.
+		// The ancestors' journal records are kept while they are unfinished, and until their
+		// children have inherited.
 		ep.watermarks.set(ep.owner.partition, ep.begin)
 	}
 	ep.spawn(func(ctx context.Context) { ep.awaitInheritance(ctx, judged) })
 	return nil
 }
 
-// noteInherited notes that the journal holds what was inherited, or that there is nothing.
+// noteInherited records that the inheritance is durable, or that there is none.
 func (ep *epoch) noteInherited() {
 	ep.owner.inherited.Store(true)
 	ep.lineage.untell(ep.owner.partition)
 	ep.watermarks.set(ep.owner.partition, ep.begin)
 }
 
-// awaitInheritance finds out what the partition inherits, and tells the owner. It takes until
-// the ancestors are loaded to their ends.
+// awaitInheritance fetches the partition's inheritance and posts it to the owner. It blocks until
+// the ancestors are fully loaded.
 func (ep *epoch) awaitInheritance(ctx context.Context, judged int64) {
 	for attempt := 0; ; attempt++ {
 		all, err := ep.lineage.inheritedFromAll(ctx, ep.owner.partition)
@@ -144,16 +144,16 @@ func (l *lineage) lastWritten(ctx context.Context, ancestors []lease.Ancestor) e
 	return nil
 }
 
-// inherit tells the machine what it inherits, when that is news, and the ids of its ancestors. From
-// then on the partition loads messages.
+// inherit passes the inheritance, if it is new, and the ancestors' IDs to the machine. The partition
+// then starts loading messages.
 func (ep *epoch) inherit(now int64, e *event) error {
 	if e.err != nil {
-		return fmt.Errorf("inheriting deduplication ids: %w", e.err)
+		return fmt.Errorf("inheriting deduplication IDs: %w", e.err)
 	}
 	if !ep.machine.Inherited() {
 		ep.input(now, lease.Input{Kind: lease.Inherit, Ancestors: e.from.ancestors})
 		for _, ancestor := range e.from.ancestors {
-			// A purge may have been told before there was an ancestor to know of it.
+			// A purge may have been announced before the machine knew this ancestor.
 			ep.input(now, lease.Input{Kind: lease.Forget, Partition: ancestor.Partition, Upto: ep.lineage.knownPurge(ancestor.Partition)})
 		}
 		if len(e.from.ancestors) == 0 {
@@ -171,28 +171,28 @@ func (ep *epoch) inherit(now int64, e *event) error {
 	return nil
 }
 
-// seen tells the machine of ids of its ancestors.
+// seen feeds the ancestors' IDs to the machine.
 func (ep *epoch) seen(ids []ancestorID) {
 	for _, id := range ids {
 		ep.machine.SeenAncestor(id.partition, id.key, id.at, id.offset)
 	}
 }
 
-// knownPurge is up to where a partition is known to be purged.
+// knownPurge returns the known purge mark of a partition.
 func (l *lineage) knownPurge(partition int64) int64 {
 	l.assignment.mu.Lock()
 	defer l.assignment.mu.Unlock()
 	return l.purged[partition]
 }
 
-// hearPurges tells the machine of purges of its ancestors that an earlier epoch was
-// told of and could not journal any more.
+// learnPurges passes to the machine the ancestors' purges that an earlier epoch was notified of
+// but could not journal.
 func (ep *epoch) hearPurges(ctx context.Context) error {
 	now := ep.now()
 	waiting := ep.machine.Cursor() < ep.assignment.end(ep.owner.partition)
 	for _, e := range ep.machine.Ancestors() {
 		if !waiting && e.Last+deduplicationWindow.Milliseconds() <= now {
-			continue // its ids matter to nothing that is still to come
+			continue // its IDs cannot affect any future message
 		}
 		upto, err := ep.lineage.purgeMark(ctx, e.Partition, ep.opening.leave)
 		if err != nil {
@@ -203,8 +203,8 @@ func (ep *epoch) hearPurges(ctx context.Context) error {
 	return nil
 }
 
-// purgeMark tells up to where a partition is purged, as far as that can be known. It
-// waits for an owner that is being opened, and calls waits before.
+// purgeMark returns the purge mark of a partition, or 0 if it cannot be determined. If the
+// partition's owner is still opening, it calls waits and then blocks.
 func (l *lineage) purgeMark(ctx context.Context, partition int64, waits func()) (int64, error) {
 	for {
 		l.assignment.mu.Lock()
@@ -231,8 +231,8 @@ func (l *lineage) purgeMark(ctx context.Context, partition int64, waits func()) 
 	}
 }
 
-// readPurgeMarks learns the mark of a finished partition from the journal, and with the same
-// reading those of all other finished ones: each descendant asks for each of its ancestors.
+// readPurgeMarks reads the purge mark of a finished partition from the journal. The same read
+// covers all other finished partitions, because each descendant asks for each of its ancestors.
 func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 	select {
 	case l.reading <- struct{}{}:
@@ -255,7 +255,7 @@ func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 	}
 	all, err := journal.InspectAll(ctx, r.topics, r.journalTopic, partition%r.journalPartitions, keys)
 	for i, found := range all {
-		mark := int64(0) // of a journal whose beginning has been trimmed
+		mark := int64(0) // if the start of its journal has been trimmed
 		if m := lease.New(l.rules.config()); found.Err == nil && replayInto(m, found.Replay) == nil {
 			mark = m.PurgeMark()
 		}
@@ -264,7 +264,7 @@ func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 	return err
 }
 
-// notePurge remembers up to where a partition is durably purged.
+// notePurge records the durable purge mark of a partition.
 func (l *lineage) notePurge(partition, upto int64) {
 	l.assignment.mu.Lock()
 	defer l.assignment.mu.Unlock()
@@ -279,12 +279,12 @@ type inheritance struct {
 	known     knownIDs
 }
 
-// and adds what another partition leaves.
+// and returns the union of e and o.
 func (e inheritance) and(o inheritance) inheritance {
 	return inheritance{append(e.ancestors, o.ancestors...), e.known.and(o.known)}
 }
 
-// inheritedFromAll is what a partition inherits of all its ancestors.
+// inheritedFromAll returns what a partition inherits from all its ancestors.
 func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all inheritance, err error) {
 	for _, p := range l.assignment.parents(partition) {
 		e, err := l.inheritedFrom(ctx, p)
@@ -296,14 +296,14 @@ func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all in
 	return all, nil
 }
 
-// inheritedFrom is what the children of a partition inherit: from its owner, or from its
-// journal when it is finished and no owner here has loaded all of it.
+// inheritedFrom returns what the children of a partition inherit. It asks the partition's owner, or
+// reads the journal if the partition is finished and no owner in this process has fully loaded it.
 func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before inheritance, err error) {
 	l.assignment.mu.Lock()
 	placed, o := l.assignment.partitions[partition], l.assignment.owners[partition]
 	l.assignment.mu.Unlock()
 	known, told := l.told(partition)
-	// An owner that has finished the partition itself hears of its end in a moment.
+	// An owner that has finished the partition itself is about to see its end.
 	loaded := o != nil && o.serving.Load() && (told || placed.end > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.end)
 	if !placed.finished() || loaded {
 		if o == nil {
@@ -344,7 +344,7 @@ func (o *owner) inheritance(ctx context.Context) (inheritance, error) {
 	return h.inheritance, nil
 }
 
-// answerInheritRequest tells a child what it inherits, when that is durable and complete.
+// respondToInheritRequest sends a child its inheritance once that is complete and durable.
 func (ep *epoch) answerInheritRequest(h *inheritRequest) {
 	if !ep.ended {
 		ep.inheritRequests = append(ep.inheritRequests, h)
@@ -355,8 +355,8 @@ func (ep *epoch) answerInheritRequest(h *inheritRequest) {
 	ep.pending.inheritRequests = append(ep.pending.inheritRequests, h)
 }
 
-// tellPurge tells the descendants of a purge that is durable. Those that have not
-// inherited yet will learn of it then, and those whose epoch ends, with the next.
+// announcePurge notifies the descendants of a durable purge. A descendant that has not inherited
+// learns of it when it does, and one whose epoch is ending learns of it in the next epoch.
 func (ep *epoch) tellPurge(upto int64) {
 	if !ep.spec.FIFO {
 		return

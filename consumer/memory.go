@@ -2,19 +2,19 @@ package consumer
 
 import "sqsgate/internal/ydb"
 
-// What is received is in memory several times until it is written to its client: as the log
-// has it, decoded, and as the answer has it. Consumer.memory bounds that over all queues;
-// the caller of a receive calls Release when its messages are encoded.
+// Until a received message is written to its client, it is in memory in three forms: as stored,
+// decoded, and encoded in the response. Consumer.memory bounds that memory over all queues. The
+// caller of Receive calls Release once the messages are encoded.
 
 const (
-	// heldFactor is how often a body is in memory while it is encoded.
+	// heldFactor is the number of copies of a body in memory while it is encoded.
 	heldFactor = 3
-	// freelyHeld is what a receive may hold in any case: small answers are never refused
-	// because of large ones.
+	// freelyHeld is the memory that a receive may always hold, so that small responses are never
+	// rejected because of large ones.
 	freelyHeld = 256 << 10
 )
 
-// hold reserves the memory of a message that is handed out; false = there is none.
+// hold reserves memory for a message that is being delivered, and reports whether there was room.
 func (ep *epoch) hold(c *call, m *ydb.Message) bool {
 	n := heldFactor * int64(len(m.Data))
 	memory := ep.memory
@@ -28,13 +28,13 @@ func (ep *epoch) hold(c *call, m *ydb.Message) bool {
 	return true
 }
 
-// release gives back what a call holds whose messages do not reach its client.
+// release frees the memory of a call whose messages will not reach its client.
 func (p *process) release(of *call) {
 	p.memory.give(of.held)
 	of.held = 0
 }
 
-// Release says that the messages of a Receive are not needed any more.
+// Release frees the memory reserved for the messages of a Receive.
 func (c *Consumer) Release(received []Received) { c.releaseMemory(received) }
 
 func (p *process) releaseMemory(received []Received) {

@@ -17,15 +17,15 @@ type metrics struct {
 	movedAway  prometheus.Counter
 }
 
-// newMetrics registers the metrics; unserved counts the partitions in trouble, delayed the
+// newMetrics registers the metrics. unserved counts the failed partitions, and delayed counts the
 // delayed messages in memory.
 func newMetrics(r prometheus.Registerer, unserved, delayed func() float64) *metrics {
 	auto := promauto.With(r)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_consumer_partitions_unserved", Help: "Partitions of this process that are not served because of a failure, damage included.",
+		Name: "sqsgate_consumer_partitions_unserved", Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal.",
 	}, unserved)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_consumer_delayed_messages", Help: "Delayed messages of standard queues in memory; limits.delayed-messages bounds them.",
+		Name: "sqsgate_consumer_delayed_messages", Help: "Delayed messages of standard queues in memory, bounded by limits.delayed_messages.",
 	}, delayed)
 	return &metrics{
 		appends: auto.NewCounter(prometheus.CounterOpts{
@@ -35,25 +35,25 @@ func newMetrics(r prometheus.Registerer, unserved, delayed func() float64) *metr
 			Name: "sqsgate_journal_ops_total", Help: "Leases, deletes and other changes appended to journals, merged into runs.",
 		}),
 		rereads: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_rereads_total", Help: "Bodies read again because the cache did not hold them.",
+			Name: "sqsgate_consumer_rereads_total", Help: "Message bodies reread from the topic after a cache miss.",
 		}),
 		epochsLost: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_epochs_lost_total", Help: "Times a partition ceased to be served because of a failure.",
+			Name: "sqsgate_consumer_epochs_lost_total", Help: "Times that a failure stopped a partition from being served.",
 		}),
 		moved: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_deadletter_moved_total", Help: "Messages moved to other queues: dead letters, and those of move tasks.",
+			Name: "sqsgate_deadletter_moved_total", Help: "Messages moved to other queues by redrive policies and message move tasks.",
 		}),
 		unmovable: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_deadletter_unmovable_total", Help: "Moves given up because their target is gone, or does not take the message; the messages stay in their queue.",
+			Name: "sqsgate_deadletter_unmovable_total", Help: "Moves abandoned because the target queue does not exist or rejected the message. The message stays in its queue.",
 		}),
 		idle: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_idle_closed_total", Help: "Queues that were closed because nobody had asked for them in a while.",
+			Name: "sqsgate_consumer_idle_closed_total", Help: "Queues closed because they were idle.",
 		}),
 		movedAway: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_queues_moved_total", Help: "Queues that were given up because another gateway is their home.",
+			Name: "sqsgate_consumer_queues_moved_total", Help: "Queues closed because another gateway became their owner.",
 		}),
 		oversized: auto.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_oversized_messages_total", Help: "Messages too large for an answer, by outcome: dead_letter, skipped.",
+			Name: "sqsgate_consumer_oversized_messages_total", Help: "Messages that exceed the response size limit, by outcome: dead_letter, skipped.",
 		}, []string{"outcome"}),
 	}
 }

@@ -17,12 +17,12 @@ import (
 	"sqsgate/partition"
 )
 
-// mover carries out the moves of one epoch, in the order of their numbers. Its
-// goroutine runs while there are some.
+// mover carries out the moves of one epoch in sequence order. Its goroutine runs only while there
+// are moves.
 //
-// A number that a target has counts as written there, and so do all below it. So after
-// a move that is not made, because there is no target or it takes no such message, none
-// with a higher number is written before the journal says so.
+// A target treats its highest sequence number, and all lower ones, as written. So after a move
+// fails because its target is missing or rejects the message, no later move is written until the
+// journal has recorded that failure.
 type mover struct {
 	parts
 	partition int64
@@ -30,22 +30,22 @@ type mover struct {
 	spawn     func(func(context.Context))
 	post      func(event) // to the owner
 
-	writers map[string]*partition.Sequence // by topic; the goroutine's
-	// begun is the highest sequence that may be in its target already, because this
-	// epoch or an earlier one tried.
+	writers map[string]*partition.Sequence // by topic; used only by the goroutine
+	// begun is the highest sequence number that may already be in its target, because this epoch
+	// or an earlier one attempted the write.
 	begun uint64
 
 	mu       sync.Mutex
 	queue    []move
 	running  bool
-	recorded uint64        // the moves up to here are over for the journal
+	recorded uint64        // the journal has recorded the end of the moves up to here
 	progress chan struct{} // closed and replaced when recorded grows
 }
 
-// maxWriters is of how many target topics it is remembered what was found there.
+// maxWriters bounds the target topics whose writer state is cached.
 const maxWriters = 64
 
-// add takes moves that are durable in the journal.
+// add queues moves that are durable in the journal.
 func (m *mover) add(moves []move) {
 	if len(moves) == 0 {
 		return
@@ -60,7 +60,7 @@ func (m *mover) add(moves []move) {
 	}
 }
 
-// record takes that the end of the moves up to sequence is durable.
+// record notes that the end of the moves up to sequence is durable.
 func (m *mover) record(sequence uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -73,8 +73,8 @@ func (m *mover) record(sequence uint64) {
 	}
 }
 
-// awaitRecord waits until the end of the moves up to sequence is durable; false when ctx
-// ended.
+// awaitRecord waits until the end of the moves up to sequence is durable. It returns false if ctx
+// ends first.
 func (m *mover) awaitRecord(ctx context.Context, sequence uint64) bool {
 	for {
 		m.mu.Lock()
@@ -108,11 +108,11 @@ func (m *mover) run(ctx context.Context) {
 		done, refused, err := m.move(ctx, batch, size)
 		if ctx.Err() != nil {
 			m.closeWriters()
-			return // the next epoch goes on
+			return // the next epoch resumes the moves
 		}
 		if err != nil {
 			if line.News(err) {
-				m.log.Warn("moving messages failed, trying again", slog.Any("error", err), slog.Int("attempt", attempt))
+				m.log.Warn("failed to move messages; retrying", slog.Any("error", err), slog.Int("attempt", attempt))
 			}
 			m.closeWriters()
 			if !retry.Wait(ctx, backOff(attempt), nil) {
@@ -126,7 +126,7 @@ func (m *mover) run(ctx context.Context) {
 		m.metrics.moved.Add(float64(done - len(refused)))
 		m.metrics.unmovable.Add(float64(len(refused)))
 		for _, v := range refused {
-			m.log.Warn("a message stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.refusal))
+			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.refusal))
 		}
 		last := batch[done-1].sequence
 		m.post(event{kind: eventMoved, moves: refused, sequence: last})
@@ -141,7 +141,7 @@ func (m *mover) run(ctx context.Context) {
 	}
 }
 
-// next is what to move together, and about how many bytes that is.
+// next returns the next batch of moves and its approximate size in bytes.
 func (m *mover) next() (batch []move, size int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -153,8 +153,8 @@ func (m *mover) next() (batch []move, size int64) {
 	return m.queue[:n], size
 }
 
-// idle ends the goroutine unless moves have come meanwhile. The writers are closed
-// before the next goroutine can make its own.
+// idle reports whether the goroutine should exit because no moves are left. It closes the writers
+// first, before the next goroutine can open its own.
 func (m *mover) idle() bool {
 	m.closeWriters()
 	m.mu.Lock()
@@ -163,8 +163,8 @@ func (m *mover) idle() bool {
 	return !m.running
 }
 
-// move writes a batch to its targets, and tells how many of it are over: all, unless a
-// target refuses one. Those in refused are not made.
+// move writes a batch to its targets and returns how many of its moves are finished: all of them,
+// unless a target rejects one. The moves in rejected were not carried out.
 func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, refused []move, err error) {
 	records, err := m.read(ctx, batch)
 	if err != nil {
@@ -219,7 +219,7 @@ func (m *mover) write(ctx context.Context, topic string, list []partition.Number
 type movePlan struct {
 	topics   []string
 	messages map[string][]partition.Numbered // by topic
-	lost     map[string][]move               // by topic, those without a queue on it
+	lost     map[string][]move               // by topic: moves whose target queue does not exist
 }
 
 func (m *mover) plan(ctx context.Context, batch []move, records map[int64]ydb.Message) (movePlan, error) {
@@ -280,7 +280,7 @@ func (m *mover) numbered(v move, r codec.Record, written int64) partition.Number
 		Group:  h.Group(&r, m.spec.FIFO),
 		Key:    strconv.FormatInt(m.partition, 10) + "/" + strconv.FormatInt(v.offset, 10),
 		Record: r,
-		Since:  written, // it was not moved before
+		Since:  written, // it cannot have been moved earlier
 	}
 }
 
@@ -294,7 +294,7 @@ func (m *mover) writer(topic string) *partition.Sequence {
 	return m.writers[topic]
 }
 
-// producer is what the producer ids of the partition's moves begin with.
+// producer returns the prefix of the producer IDs for this partition's moves.
 func (m *mover) producer() string {
 	return fmt.Sprintf("dlq/%016x/%d", m.spec.Incarnation, m.partition)
 }

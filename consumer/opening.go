@@ -7,19 +7,19 @@ import (
 	"sqsgate/consumer/journal"
 )
 
-// maxOpenings is how many partitions of a queue are opened at a time. To open one takes
-// several sessions, and memory for what is read of the journal.
+// maxOpenings is how many partitions of a queue are opened concurrently. Opening one takes several
+// sessions, and memory for the journal replay.
 const maxOpenings = 32
 
-// opening is a place among the partitions that are being opened.
+// opening is one of the maxOpenings slots.
 type opening struct {
 	places <-chan struct{}
 	scan   *journal.Scan
 	once   sync.Once
 }
 
-// enter waits for a place. A partition that waits has joined the scan of the journal, so that
-// those that are being opened read for it.
+// enter waits for a slot. The partition joins the journal scan first, so that the partitions being
+// opened collect its records too.
 func (o *owner) enter(ctx context.Context) (*opening, error) {
 	p := &opening{places: o.session.openings, scan: o.session.scans.of(o.partition % o.remote.journalPartitions)}
 	p.scan.Join(o.remote.journalKey(o.partition))
@@ -32,11 +32,10 @@ func (o *owner) enter(ctx context.Context) (*opening, error) {
 	}
 }
 
-// leave gives the place up: the partition is open, or waits for another one to be opened. It
-// may be called again.
+// leave frees the slot when the partition is open or waits for another one to open. It is idempotent.
 func (p *opening) leave() { p.once.Do(func() { <-p.places }) }
 
-// scans are those of a queue's journal, by its partitions.
+// scans holds the scans of a queue's journal, by journal partition.
 type scans struct {
 	remote *remote
 	mu     sync.Mutex

@@ -22,17 +22,17 @@ const (
 	reopenTimeout   = time.Second
 )
 
-// Overview is what this process knows of a queue at one moment, with what the server says.
+// Overview is the state of a queue at one moment, as known to this process and the server.
 type Overview struct {
-	// Open: the queue is in use here. AllServed: and every partition that this process was
-	// given is served or known to be in trouble, and none waits for an owner.
+	// Open means that the queue is open in this process. AllServed means that, in addition, every
+	// assigned partition is served or known to have failed, and none waits for an owner.
 	Open, AllServed bool
 	// Counts are the sums of what is known; Complete says that no partition is missing.
 	Counts   Counts
 	Complete bool
-	// Partitions by id.
+	// Partitions is sorted by ID.
 	Partitions []PartitionOverview
-	// Troubles of the queue, beside those of its partitions.
+	// Troubles lists the errors of the queue, excluding those of its partitions.
 	Troubles []error
 }
 
@@ -43,25 +43,25 @@ type PartitionOverview struct {
 	From, To []byte // key range, From inclusive, To exclusive; empty = no bound
 	Parents  []int64
 	Children []int64
-	// Start and End are the offsets of the first message that is stored and behind the
-	// last one. Committed is the queue's offset: all before it are finished.
+	// Start is the offset of the first stored message, and End is the offset after the last one.
+	// Committed is the queue's offset: all earlier messages are finished.
 	Start, End, Committed int64
 	BytesLastMinute       int64  // written by all writers, as the server counts it
 	Owner                 string // address of the gateway that serves it, "" = none
-	// Served: it is served by this process. Counts are nil of what is not, or did not
-	// answer in time.
+	// Served means that this process serves the partition. Counts is nil if it does not, or if
+	// the owner did not respond in time.
 	Served  bool
 	Counts  *Counts
 	Trouble error
 }
 
-// Finished tells that the partition gets no more messages and all it had are done.
+// Finished reports whether the partition is closed for writes and all its messages are finished.
 func (p *PartitionOverview) Finished() bool {
 	return placement{active: p.Active, end: p.End, committed: p.Committed}.finished()
 }
 
-// ownerless: no gateway serves the partition, though its turn has come. A child of a split has no
-// owner of its own while a parent is not finished: the owner of that serves it, too.
+// ownerless reports whether a partition should be served but is not. A child of a split has no
+// owner of its own while a parent is unfinished, because the parent's owner serves it too.
 func ownerless(known map[int64]*PartitionOverview, p *PartitionOverview) bool {
 	if p.Owner != "" || p.Finished() {
 		return false
@@ -117,7 +117,7 @@ func (q *Queue) overviewWhenLoaded(ctx context.Context) Overview {
 	return q.overview(ctx)
 }
 
-// overview is that of a queue in use.
+// overview describes an open queue.
 func (q *Queue) overview(ctx context.Context) Overview {
 	q.assignment.mu.Lock()
 	view := Overview{Open: true, AllServed: q.assignment.current != nil, Complete: true}
@@ -218,7 +218,7 @@ func (r *remote) survey(ctx context.Context) (known map[int64]*PartitionOverview
 		return nil, err
 	}
 	for _, p := range described.GetPartitions() {
-		if k := known[p.GetPartitionId()]; k != nil { // else it came from a split between the answers
+		if k := known[p.GetPartitionId()]; k != nil { // otherwise a split created it between the two responses
 			k.From, k.To = p.GetKeyRange().GetFromBound(), p.GetKeyRange().GetToBound()
 		}
 	}
@@ -232,7 +232,7 @@ func (c *Consumer) Open(spec Spec) bool {
 	return c.inUse(&spec) != nil
 }
 
-// inUse is the queue in that incarnation; nil when it is not open. c.mu is held.
+// inUse returns that incarnation of the queue, or nil if it is not open. c.mu is held.
 func (c *Consumer) inUse(spec *Spec) *Queue {
 	q := c.queues[queueKey{spec.Topic, spec.Consumer}]
 	if q == nil || q.spec.Incarnation != spec.Incarnation {

@@ -17,20 +17,19 @@ import (
 const (
 	// releaseTimeout bounds a graceful end of an owner.
 	releaseTimeout = 5 * time.Second
-	// damagedRetry is how often a partition whose journal is damaged is tried again.
+	// damagedRetry is the retry interval for a partition whose journal is corrupt.
 	damagedRetry = 30 * time.Second
 )
 
-// owner serves one partition for as long as the read session holds it. Each
-// attempt to do so is an epoch: it begins with a fence and ends with the first
-// failure of the journal.
+// owner serves one partition for as long as this process has the claim to it. Each attempt is an
+// epoch, which begins with a fence and ends with the first journal failure.
 type owner struct {
 	parts            // with a log of its own
 	session          *session
 	partition        int64
 	partitionSession atomic.Int64 // noSession for an adopted child
-	// bindings counts the partition sessions that it was given later. Their ids do not tell them apart:
-	// each read session numbers its own.
+	// bindings counts the partition sessions bound to the owner after its start. Their IDs do not
+	// distinguish them, because each read session numbers its own.
 	bindings atomic.Int64
 	mailbox  mailbox
 
@@ -53,24 +52,24 @@ type owner struct {
 	cursor atomic.Int64
 	// inherited: the partition needs nothing of its ancestors' journals any more.
 	inherited atomic.Bool
-	// busy: messages are in flight or move.
+	// busy: messages are in flight or moving.
 	busy atomic.Bool
 	// recovering: the owner is still loading messages that were there when its epoch began.
 	recovering atomic.Bool
-	// crowded: messages that are ready may wait behind delayed ones.
+	// crowded: visible messages may be blocked by delayed ones.
 	crowded atomic.Bool
-	// hasReady tells that a receive would find a message now.
+	// hasReady: a receive would find a message now.
 	hasReady atomic.Bool
-	// unanswered are leases of an epoch that ended whose receives got no answer.
+	// unanswered holds the leases of receives that failed when an epoch ended.
 	unanswered unanswered
-	// written is the offset behind the last message this process saw acknowledged.
+	// written is the offset after the last message that this process saw acknowledged.
 	written atomic.Int64
-	// lag is how many records of others follow what the partition needs of the
-	// journal, where it keeps that from being trimmed.
+	// lag is the number of journal records after this partition's last snapshot. It is set when
+	// that snapshot prevents trimming.
 	lag atomic.Int64
 }
 
-// newOwner makes the owner of a partition that was just given to this process. assignment.mu is held.
+// newOwner creates the owner of a partition that was just assigned to this process. assignment.mu is held.
 func newOwner(ctx context.Context, s *session, partition, partitionSession int64) *owner {
 	ctx, cancel := context.WithCancel(ctx)
 	o := &owner{
@@ -103,13 +102,13 @@ func (o *owner) run(ctx context.Context) {
 		began := time.Now()
 		err := o.serveEpoch(ctx)
 		if o.serving.Swap(false) {
-			o.window.uncover(o.partition) // the next owner may take sends, too
+			o.window.uncover(o.partition) // another gateway may accept sends meanwhile
 		}
 		o.hasReady.Store(false)
 		if err == nil || ctx.Err() != nil || o.released() {
 			break
 		}
-		if errors.Is(err, ErrMoved) { // the queue is about to end here
+		if errors.Is(err, ErrMoved) { // the queue is about to be closed on this gateway
 			o.assignment.ownerChanged()
 			if !retry.Wait(ctx, backOff(attempt), o.releasing) {
 				break
@@ -121,7 +120,7 @@ func (o *owner) run(ctx context.Context) {
 		o.metrics.epochsLost.Inc()
 		failCalls(o.mailbox.take(nil), ErrUnavailable)
 		if !retry.Wait(ctx, backOff(attempt), nil) {
-			break // the queue was deleted, and its journal went first
+			break // the queue was deleted, and its journal was removed first
 		}
 		if line.News(err) {
 			o.log.Error("partition is not served", slog.Any("error", err), slog.Int("attempt", attempt))
@@ -137,7 +136,7 @@ func (o *owner) run(ctx context.Context) {
 	failCalls(o.mailbox.close(), o.assignment.refusal())
 }
 
-// failCalls answers the calls among events with err.
+// failCalls fails the calls among events with err, and wakes the other waiters.
 func failCalls(events []event, err error) {
 	for _, e := range events {
 		switch {
@@ -153,8 +152,8 @@ func failCalls(events []event, err error) {
 	}
 }
 
-// release ends the owner gracefully: what waits is answered, the journal gets a
-// snapshot, the offset is committed. It waits for the end.
+// release stops the owner gracefully and waits for it. The owner completes pending calls, writes a
+// snapshot and commits its offset.
 func (o *owner) release() {
 	o.releaseOnce.Do(func() { close(o.releasing) })
 	if o.serving.Load() {
@@ -179,14 +178,14 @@ func (o *owner) released() bool {
 	}
 }
 
-// abort ends the owner at once and waits for the end.
+// abort stops the owner immediately and waits for it.
 func (o *owner) abort() {
 	o.cancel()
 	<-o.done
 }
 
-// broken tells why the partition is not served; nil while it is, or is being
-// opened for the first time.
+// broken returns why the partition is not served. It returns nil if the partition is served or is
+// being opened for the first time.
 func (o *owner) broken() error {
 	if o.serving.Load() {
 		return nil
@@ -199,7 +198,7 @@ func (o *owner) broken() error {
 
 func (o *owner) post(e event) bool { return o.mailbox.put(e) }
 
-// do sends a call and waits for its answer.
+// do sends a call and waits for its response.
 func (o *owner) do(ctx context.Context, c *call) error {
 	if !o.post(event{kind: eventCall, call: c}) {
 		return o.assignment.refusal()
@@ -214,7 +213,7 @@ func (o *owner) giveBack(kind lease.Kind, leased []lease.Delivery) {
 	for i, d := range leased {
 		inputs[i] = lease.Input{Kind: kind, Offset: d.Offset, Attempt: d.Receives}
 	}
-	// When it is refused the leases end by themselves.
+	// If the mailbox rejects the call, the leases expire normally.
 	o.post(event{kind: eventCall, call: newCall(inputs...)})
 }
 
@@ -234,8 +233,8 @@ type catchUp struct {
 	passed chan struct{}
 }
 
-// caughtUp returns a channel that is closed when everything this process saw
-// acknowledged has been loaded; nil when that is so already.
+// caughtUp returns a channel that is closed once every message that this process saw acknowledged
+// is loaded. It returns nil if they already are.
 func (o *owner) caughtUp() <-chan struct{} {
 	if !o.behind() {
 		return nil

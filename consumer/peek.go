@@ -6,8 +6,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// peeker reads what is known of messages without their bodies. It is not safe for
-// concurrent use.
+// peeker reads message headers without decoding the bodies. It is not safe for concurrent use.
 type peeker struct{ items []codec.Item }
 
 // peek returns the record of a message, valid until the next peek, its header and its
@@ -25,7 +24,7 @@ func (p *peeker) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.Header
 // forgetPeeked drops the references to peeked messages, which would keep their responses alive.
 func (p *peeker) forgetPeeked() { clear(p.items[:cap(p.items)]) }
 
-// deduplicationKey is that of a message of a FIFO queue.
+// deduplicationKey returns the deduplication key of a message of a FIFO queue.
 func (p *peeker) deduplicationKey(r *rules, m *ydb.Message) lease.Hash {
 	_, h, group := p.peek(m, true)
 	return r.deduplicationKey(DeduplicationID{ID: h.DeduplicationID, Group: group})

@@ -12,19 +12,21 @@ const (
 	snapshotRecords  = 256
 	snapshotBytes    = 1 << 20
 	snapshotInterval = 5 * time.Minute
-	// recordBytes and opBytes are what a record and an op take, about.
+	// recordBytes and opBytes are the approximate sizes of a record and an op.
 	recordBytes = 64
 	opBytes     = 16
-	// maxLag is how many records of others may follow the snapshot of a partition
-	// before it gets another, though nothing has changed: as long as the old one is
-	// needed, nothing behind it is trimmed.
+	// maxLag is how many records of other partitions may follow a partition's snapshot before it
+	// is rewritten without changes. Nothing after the old snapshot can be trimmed while it is needed.
 	maxLag = 1024
 )
 
-// snapshotPolicy says when an owner's journal gets a snapshot: after 256 records,
-// if they take twice as much as the last snapshot, so that a large one is not written
-// for every few changes; after as many bytes as make replay slow; when the last one
-// is old; and at the end. Times are ms since the epoch.
+// snapshotPolicy decides when an owner writes a snapshot. Times are ms since the epoch. A snapshot
+// is due:
+//   - after 256 records, if they are twice the size of the last snapshot, so that a large snapshot
+//     is not rewritten for a few changes;
+//   - after enough bytes to make a replay slow;
+//   - when the last snapshot is old;
+//   - when the owner is released.
 type snapshotPolicy struct {
 	records int
 	bytes   int64
@@ -32,12 +34,12 @@ type snapshotPolicy struct {
 	at      int64 // when it was taken
 	forced  bool
 	lags    bool
-	turn    int64 // of a snapshot that is due and waits; 0 = none does
-	// kept is how long the server keeps the last snapshot; 0 = for ever.
+	turn    int64 // when a due snapshot may be sent (snapshotPace); 0 = none is waiting
+	// kept is how long the server keeps the last snapshot; 0 = forever.
 	kept time.Duration
 }
 
-// stale is when the last snapshot must be written again if it is not kept for ever.
+// stale returns when the last snapshot must be rewritten if its retention is limited.
 func (p *snapshotPolicy) stale() int64 { return p.at + ydb.RewriteAfter(p.kept).Milliseconds() }
 
 func (p *snapshotPolicy) begin(replay journal.Replay, now int64) {
@@ -46,17 +48,17 @@ func (p *snapshotPolicy) begin(replay journal.Replay, now int64) {
 
 func (p *snapshotPolicy) force() { p.forced = true }
 
-// need asks for a snapshot though no op has changed anything.
+// need requests a snapshot even if no op has changed anything.
 func (p *snapshotPolicy) need() { p.lags = true }
 
-// lag notes that so many records of others follow the last snapshot. A large one is
-// not written again for a few of them.
+// lag records how many records of other partitions follow the last snapshot. A large snapshot is
+// not rewritten for a few of them.
 func (p *snapshotPolicy) lag(records int64) {
 	p.lags = p.lags || records > maxLag && records*recordBytes >= p.last
 }
 
-// take notes whether a record is about to be appended, and with how many ops, and tells whether
-// a snapshot belongs behind it.
+// take accounts for the record that is about to be appended, if any, and reports whether a
+// snapshot should follow it.
 func (p *snapshotPolicy) take(now int64, ops int, record bool) bool {
 	if record {
 		p.records++
@@ -79,7 +81,7 @@ func (p *snapshotPolicy) taken(size, now int64) {
 	*p = snapshotPolicy{last: size, at: now, kept: p.kept}
 }
 
-// due tells when a snapshot will be due because of its age, or has its turn.
+// due returns when the next snapshot is due, because of its age or its reserved turn.
 func (p *snapshotPolicy) due() (int64, bool) {
 	if p.turn > 0 {
 		return p.turn, true
@@ -90,19 +92,18 @@ func (p *snapshotPolicy) due() (int64, bool) {
 	return p.stale(), p.kept > 0
 }
 
-// commitProgress follows how far a partition is finished: in the append under
-// way, durably, and as told to the server.
+// commitProgress tracks the finished offset of a partition: in the append in flight (sealed), in
+// the journal (durable) and as committed to the server (sent).
 type commitProgress struct {
-	session, binding      int64 // partition session that sent counts in; see owner.bindings
+	session, binding      int64 // the partition session that sent refers to; see owner.bindings
 	sealed, durable, sent int64
 	since                 int64 // when durable went ahead of sent, ms
-	// held: nothing is committed before, because an ancestor of the partition was not
-	// finished; ms.
+	// held is the time in ms until which commits wait because an ancestor was unfinished.
 	held int64
 }
 
-// begin takes what the server was told, and how far the journal says that the partition
-// is finished: an earlier owner may have had no time to tell.
+// begin sets the server's committed offset and the journal's finished offset. They differ if an
+// earlier owner had no time to commit.
 func (c *commitProgress) begin(session, sent, durable, now int64) {
 	c.session, c.sent, c.sealed = session, sent, durable
 	c.acked(now)
@@ -130,8 +131,8 @@ func (c *commitProgress) take(now int64, force bool) (from, to int64, ok bool) {
 	return from, to, true
 }
 
-// watermarks knows, for each data partition, where in its journal partition the
-// records begin that it still needs.
+// watermarks tracks, for each data partition, the offset of the first journal record that it
+// still needs.
 type watermarks struct {
 	mu     sync.Mutex
 	needed map[int64]int64 // -1 = not known yet
@@ -143,8 +144,8 @@ func newWatermarks() *watermarks {
 	return &watermarks{needed: make(map[int64]int64), sent: make(map[int64]int64), sizes: make(map[int64]int64)}
 }
 
-// expect names the partitions of the topic: nothing is trimmed before all of
-// them are known.
+// expect registers the topic's unfinished partitions. Nothing is trimmed until all their watermarks
+// are known.
 func (t *watermarks) expect(partitions topology) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -155,8 +156,7 @@ func (t *watermarks) expect(partitions topology) {
 	}
 }
 
-// begin names a partition that is about to be served, which a finished one may be,
-// too.
+// begin registers a partition that is about to be served, even if it is finished.
 func (t *watermarks) begin(partition int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -165,8 +165,8 @@ func (t *watermarks) begin(partition int64) {
 	}
 }
 
-// forget says that a partition is finished, and served no more: only children need its
-// journal, which have places of their own here.
+// forget unregisters a partition that is finished and no longer served. Only its children need its
+// journal records, and they have their own watermarks.
 func (t *watermarks) forget(partition int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -174,9 +174,9 @@ func (t *watermarks) forget(partition int64) {
 	delete(t.sizes, partition)
 }
 
-// lags tells which partitions hold back the trim of the journal partition of
-// partition, whose newest record is about at offset, and by how many records. A trim takes new
-// snapshots of all partitions, so the records must outweigh these together.
+// lags returns the partitions that prevent trimming of partition's journal partition, whose newest
+// record is near offset, and their lag in records. A trim needs new snapshots of all partitions, so
+// the lag must exceed the total size of those snapshots.
 func (t *watermarks) lags(partition, journalPartitions, offset int64) map[int64]int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -208,8 +208,8 @@ func (t *watermarks) setSize(partition, bytes int64) {
 	t.sizes[partition] = bytes
 }
 
-// due returns the offset below which the journal partition of partition is
-// needed no more, if that is news.
+// due returns the offset below which partition's journal partition can be trimmed, if that offset
+// has changed.
 func (t *watermarks) due(partition, journalPartitions int64) (int64, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -229,7 +229,7 @@ func (t *watermarks) due(partition, journalPartitions int64) (int64, bool) {
 	if least < 0 || least == t.sent[of] {
 		return 0, false
 	}
-	// What is needed lies below what was trimmed only where the journal was made again.
+	// The offset decreases only if the journal was recreated.
 	t.sent[of] = least
 	return least, true
 }

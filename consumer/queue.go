@@ -16,8 +16,8 @@ import (
 // prepareTimeout bounds the calls that come before a read session.
 const prepareTimeout = 10 * time.Second
 
-// parts are what a queue is made of, for all that serves it. Each part may be used by
-// several goroutines.
+// parts holds the components that a queue, its session, its owners and their epochs share. Each is
+// safe for concurrent use.
 type parts struct {
 	*process
 	log        *slog.Logger
@@ -28,7 +28,7 @@ type parts struct {
 	watermarks *watermarks
 	pace       *snapshotPace
 	assignment *assignment
-	window     *window // FIFO queues only, as lineage
+	window     *window // FIFO queues only, like lineage
 	lineage    *lineage
 	waits      *waitList
 	used       *atomic.Int64 // time of the last request, ns since the epoch
@@ -42,12 +42,12 @@ func (p *parts) unused() bool {
 	return time.Since(time.Unix(0, p.used.Load())) >= unusedAfter && !p.waits.waiting()
 }
 
-// Queue is the shared consumer of one queue: a read session, the owners of the
-// partitions it was given, and the receives that wait.
+// Queue is the shared consumer of one queue: its read session, the owners of its partitions and
+// its long polls.
 type Queue struct {
 	parts
 	forget func() // takes the queue out of its Consumer
-	// closingIdle: it is being looked at whether the queue can be closed.
+	// closingIdle is set while closeIfIdle runs for the queue.
 	closingIdle atomic.Bool
 	cancel      context.CancelFunc
 	stopping    chan struct{} // closed first on stop: owners end gracefully
@@ -82,7 +82,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 	return q
 }
 
-// start runs the queue until stop; it begins once after, if any, is closed.
+// start runs the queue until stop. If after is not nil, it first waits for it to be closed.
 func (q *Queue) start(after <-chan struct{}) {
 	ctx, cancel := context.WithCancel(context.Background())
 	q.cancel = cancel
@@ -96,12 +96,11 @@ func (q *Queue) start(after <-chan struct{}) {
 	}()
 }
 
-// stop ends the queue gracefully: every call that waits is answered with final,
-// journals get their snapshots. It returns when everything has ended; what does
-// not end by itself is cut short.
+// stop stops the queue gracefully: waiting calls fail with final, and the owners write snapshots. It
+// returns when everything has stopped, and aborts whatever takes too long.
 func (q *Queue) stop(final error) { q.stopWithin(final, releaseTimeout+2*drainTimeout) }
 
-// stopWithin is stop with the time after which what has not ended is cut short.
+// stopWithin is stop with an explicit timeout.
 func (q *Queue) stopWithin(final error, most time.Duration) {
 	q.stopOnce.Do(func() {
 		q.fail(final)
@@ -117,7 +116,7 @@ func (q *Queue) stopWithin(final error, most time.Duration) {
 	}
 }
 
-// fail ends what waits with final, and everything that comes after.
+// fail makes all waiting and future calls return final.
 func (q *Queue) fail(final error) {
 	q.assignment.fail(final)
 	q.waits.close(final)
@@ -158,7 +157,7 @@ func (q *Queue) run(ctx context.Context) {
 			q.waits.answerAll(ErrQueueGone)
 		}
 		if missing == maxMissing {
-			q.log.Warn("queue is given up: it is not there", slog.Any("error", err))
+			q.log.Warn("closing queue: its topic or consumer does not exist", slog.Any("error", err))
 			q.forget()
 			return
 		}
@@ -168,16 +167,16 @@ func (q *Queue) run(ctx context.Context) {
 	}
 }
 
-// maxMissing is how often a topic or consumer is looked for in vain before the queue
-// ends: about a minute. The next request opens it again.
+// maxMissing is how many consecutive attempts, about a minute in all, may find the topic or consumer
+// missing before the queue is closed. The next request reopens it.
 const maxMissing = 30
 
-// isGone tells that the topic or the consumer of the queue does not exist (any more).
+// isGone reports whether err means that the queue's topic or consumer does not exist.
 func isGone(err error) bool {
 	return ydb.Missing(err) || errors.Is(err, errAnotherTopic)
 }
 
-// pauseOrStop waits before the next attempt; false = the queue ends.
+// pauseOrStop waits for the backoff. It returns false if the queue is stopping.
 func (q *Queue) pauseOrStop(ctx context.Context, attempt int) bool {
 	if !retry.Wait(ctx, backOff(attempt), q.stopping) {
 		return false
@@ -190,7 +189,7 @@ func (q *Queue) pauseOrStop(ctx context.Context, attempt int) bool {
 	}
 }
 
-// prepare learns the partitions of the data topic and makes the journal topic.
+// prepare describes the partitions of the data topic and ensures that the journal topic exists.
 func (q *Queue) prepare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
@@ -209,7 +208,7 @@ func (q *Queue) prepare(ctx context.Context) error {
 	return nil
 }
 
-// configure takes new settings over.
+// configure applies new settings.
 func (q *Queue) configure(s Settings) {
 	if !q.rules.configure(s) {
 		return

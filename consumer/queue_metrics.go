@@ -8,12 +8,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// shownQueues bounds the queues that have metrics of their own: the first by topic and
-// consumer.
+// shownQueues bounds the queues with per-queue metrics. They are the first ones in order of topic
+// and consumer.
 const shownQueues = 500
 
-// queueMetrics are metrics by queue. They are counted when they are asked for, of what the
-// process knows of the queues in use, so that they cost nothing otherwise.
+// queueMetrics collects the per-queue metrics of open queues. They are computed at scrape time, so
+// they cost nothing otherwise.
 type queueMetrics struct {
 	c                           *Consumer
 	partitions, splits, omitted *prometheus.Desc
@@ -24,21 +24,21 @@ func newQueueMetrics(c *Consumer) *queueMetrics {
 	return &queueMetrics{
 		c: c,
 		partitions: prometheus.NewDesc("sqsgate_queue_partitions",
-			"Partitions of a queue in use, by state: active, closed (split).", append(slices.Clone(by), "state"), nil),
-		splits: prometheus.NewDesc("sqsgate_queue_splits_total", "Partitions of a queue in use that were split.", by, nil),
+			"Partitions of an open queue, by state: active, closed (split).", append(slices.Clone(by), "state"), nil),
+		splits: prometheus.NewDesc("sqsgate_queue_splits_total", "Partitions of an open queue that were split.", by, nil),
 		omitted: prometheus.NewDesc("sqsgate_queue_omitted",
-			"Queues in use that have no metrics of their own, because there are too many.", nil, nil),
+			"Open queues without per-queue metrics because there are too many queues.", nil, nil),
 	}
 }
 
-// Describe is of prometheus.Collector.
+// Describe implements prometheus.Collector.
 func (m *queueMetrics) Describe(out chan<- *prometheus.Desc) {
 	out <- m.partitions
 	out <- m.splits
 	out <- m.omitted
 }
 
-// Collect is of prometheus.Collector.
+// Collect implements prometheus.Collector.
 func (m *queueMetrics) Collect(out chan<- prometheus.Metric) {
 	m.c.mu.RLock()
 	keys := slices.SortedFunc(maps.Keys(m.c.queues), func(a, b queueKey) int {
@@ -52,7 +52,7 @@ func (m *queueMetrics) Collect(out chan<- prometheus.Metric) {
 	for _, q := range queues {
 		active, closed, split, known := q.assignment.family()
 		if !known {
-			continue // a counter that fell to zero would seem to rise anew
+			continue // reporting zero would look like a counter reset
 		}
 		gauge := func(state string, n int) {
 			out <- prometheus.MustNewConstMetric(m.partitions, prometheus.GaugeValue, float64(n), q.spec.Topic, q.spec.Consumer, state)

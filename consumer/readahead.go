@@ -17,9 +17,9 @@ import (
 // new session, which is about three round trips; a cluster may limit reading to 2 MiB/s.
 const skipBytes = 256 << 10
 
-// readahead reads one partition's messages for its owner, as far as the owner grants
-// bytes. It reconnects by itself and never skips or repeats a message, but for
-// those that retention removed.
+// readahead reads one partition's messages for its owner, up to the bytes that the owner grants. It
+// reconnects automatically. It never repeats a message, and omits only messages that the owner skips
+// or that retention has removed.
 type readahead struct {
 	open func(ctx context.Context, offset int64) (*ydb.Reader, error)
 	post func(event)
@@ -30,7 +30,7 @@ type readahead struct {
 	next   int64 // offset of the next message wanted
 	credit int64 // granted and not used
 	limit  int64 // of credit; it is low after a skip, since the next one discards what is in flight
-	reset  bool  // next was moved: the reader is of no use any more
+	reset  bool  // next was moved, so the current reader is obsolete
 }
 
 // run reads until ctx ends or the topic is gone.
@@ -60,11 +60,11 @@ func (f *readahead) run(ctx context.Context) {
 			attempt = 0
 			continue
 		}
-		if !retry.Wait(ctx, backOff(attempt), nil) { // such as that of a queue which is deleted
+		if !retry.Wait(ctx, backOff(attempt), nil) { // wait before logging: the queue may be being deleted
 			return
 		}
 		if line.News(err) {
-			f.log.Warn("readahead lost, reading again", slog.Any("error", err), slog.Int("attempt", attempt))
+			f.log.Warn("readahead session failed; reconnecting", slog.Any("error", err), slog.Int("attempt", attempt))
 		}
 	}
 }

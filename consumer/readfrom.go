@@ -8,9 +8,9 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// The topic's owner can set read_from on the queue's consumer. As for every reader of the
-// consumer, messages that were written before it are not for the queue: they count as
-// finished. A change applies to what is loaded from the next look at the topic on.
+// An administrator of the topic can set read_from on the queue's consumer. As for any reader of the
+// consumer, messages written before that time count as finished. A change applies to the messages
+// that are loaded after the next topology refresh.
 
 // readFrom is the read_from of the consumer, zero if it has none.
 func (ep *epoch) readFrom() time.Time {
@@ -20,8 +20,8 @@ func (ep *epoch) readFrom() time.Time {
 	return time.Time{}
 }
 
-// skipUnread passes over a partition that has nothing but messages from before read_from:
-// the server would not send any of them, and be silent.
+// skipUnread skips a partition whose messages all precede read_from. The server would send none of
+// them, so the readahead would never advance.
 func (ep *epoch) skipUnread(ctx context.Context) error {
 	from, end := ep.readFrom(), ep.assignment.end(ep.owner.partition)
 	if from.IsZero() || ep.machine.Cursor() >= end {

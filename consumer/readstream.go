@@ -16,16 +16,15 @@ import (
 // drainTimeout bounds how long a graceful end waits for its last messages.
 const drainTimeout = time.Second
 
-// readStream is an open read session of a queue's consumer, to commit offsets with. It never
-// asks for data, which each owner reads for itself, so that one partition's backlog cannot
-// use up the credit of another.
+// readStream is an open read session of a queue's consumer, used to commit offsets. It never requests
+// data. Each owner reads its own, so one partition's backlog cannot use up the credit of another.
 type readStream struct {
 	stream Ydb_Topic_V1.TopicService_StreamReadClient
 	cancel context.CancelFunc // ends the stream
 
-	// outbox holds what is to be sent: at most an answer and a commit for each
-	// partition. A goroutine of its own sends it, because the receiving one must not
-	// wait in a send while the server is in one, too.
+	// outbox holds the messages to send: at most one response and one commit per partition. A
+	// separate goroutine sends them, because the receiving goroutine would deadlock if it blocked
+	// in a send while the server does too.
 	outMu  sync.Mutex
 	outbox []outgoing
 	sender *ondemand.Task
@@ -33,8 +32,8 @@ type readStream struct {
 	commits map[int64]int64
 }
 
-// outgoing is a message to send, or, without one, a mark: reached is closed when
-// everything before it was sent.
+// outgoing is a message to send or, if msg is nil, a marker whose reached channel is closed once all
+// earlier messages are sent.
 type outgoing struct {
 	msg     *Ydb_Topic.StreamReadMessage_FromClient
 	reached chan struct{}
@@ -52,7 +51,7 @@ func (r *readStream) close() {
 	r.sender.Close()
 }
 
-// receive returns the next message, or the error that its status is.
+// receive returns the next message, and an error if its status is a failure.
 func (r *readStream) receive() (*Ydb_Topic.StreamReadMessage_FromServer, error) {
 	msg, err := r.stream.Recv()
 	if err != nil {
@@ -104,7 +103,7 @@ func (r *readStream) sendAll() {
 		if o.msg == nil {
 			close(o.reached)
 		} else {
-			_ = r.stream.Send(o.msg) // Recv tells why it fails
+			_ = r.stream.Send(o.msg) // Recv reports the error
 		}
 	}
 }

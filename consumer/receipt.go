@@ -12,26 +12,26 @@ import (
 //
 //	version u8 | partition uv | offset uv | receives uv | epoch uv | mac u64 | crc32c u32
 //
-// big endian, uv = unsigned varint. The mac is SipHash-2-4 of what stands before it, with the
-// incarnation of the queue as its key. Every gateway knows that from the catalogue, and no client
-// does: so a handle is good for one incarnation of one queue, and cannot be made by a client.
-// The checksum tells the handle of another queue from garbage.
+// big endian, uv = unsigned varint. The MAC is SipHash-2-4 of the preceding bytes, keyed with the
+// queue's incarnation. Every gateway knows the incarnation from the catalog and no client does, so
+// a handle is valid for one incarnation of one queue and cannot be forged. The checksum
+// distinguishes another queue's handle from garbage.
 type receipt struct {
 	partition int64
 	offset    int64
 	receives  uint32
-	epoch     int64 // of the owner that handed the message out
+	epoch     int64 // of the owner that delivered the message
 }
 
 const (
 	receiptVersion = 2
 	macBytes       = 8
-	// receiptKey is the half of the key that is the same for all queues: it keeps this use of
-	// the incarnation apart from others.
+	// receiptKey is the constant half of the MAC key. It separates this use of the incarnation
+	// from others.
 	receiptKey = 0x7371732072637074
 )
 
-// handle is the text for a queue of that incarnation.
+// handle encodes the receipt for the given incarnation of a queue.
 func (r receipt) handle(incarnation uint64) string {
 	b := make([]byte, 0, 48)
 	b = append(b, receiptVersion)
@@ -46,7 +46,7 @@ func (r receipt) handle(incarnation uint64) string {
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// parseReceipt reads a handle that a queue of that incarnation has given, or fails with ErrHandle
+// parseReceipt decodes a handle issued by the given incarnation of a queue. It fails with ErrHandle
 // or ErrOtherQueue.
 func parseReceipt(handle string, incarnation uint64) (receipt, error) {
 	if len(handle) > 128 {
@@ -77,7 +77,7 @@ func parseReceipt(handle string, incarnation uint64) (receipt, error) {
 		return receipt{}, ErrHandle
 	}
 	r := receipt{partition: int64(fields[0]), offset: int64(fields[1]), receives: uint32(fields[2]), epoch: int64(fields[3])}
-	if r.handle(incarnation) != handle { // base64 takes line breaks anywhere
+	if r.handle(incarnation) != handle { // the base64 decoder ignores line breaks
 		return receipt{}, ErrHandle
 	}
 	return r, nil

@@ -10,14 +10,13 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// readYourWrites bounds how long a receive is held back until the messages this
-// process has seen acknowledged are loaded: one without a wait that would have an
-// empty answer, and every one of a FIFO queue.
+// readYourWrites bounds how long a receive waits for the messages that this process saw acknowledged
+// to be loaded. It applies to short polls that would be empty, and to FIFO receives of several messages.
 const readYourWrites = 200 * time.Millisecond
 
-// Receive hands out messages of any partition, or waits for them. An empty slice
-// is not an error. When ctx ends early the messages are given back and the error
-// is ErrUnavailable. Other errors: ErrQueueGone, ErrOverLimit.
+// Receive delivers messages from any partition, or waits for them. An empty result is not an error.
+// If ctx ends early, the messages are released and the error is ErrUnavailable. Other errors include
+// ErrQueueGone, ErrOverLimit and ErrBusy.
 func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	got, err := q.receive(ctx, r)
 	if err == nil && len(got) == 0 && !q.waits.isClosed() {
@@ -44,11 +43,11 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		}
 	}
 	if q.spec.FIFO && r.Max > 1 {
-		// A receive of a part of a group locks the rest: what belongs to the answer
-		// must be there before it is made.
+		// Receiving part of a group blocks the rest, so the messages that belong in the response
+		// must be loaded first.
 		awaitLoad(ctx, owners)
 	}
-	// Messages may be loaded behind the look of receiveNow and before awaitLoad asks.
+	// Messages may be loaded after receiveNow has checked and before awaitLoad does.
 	behind := slices.ContainsFunc(owners, (*owner).behind)
 	got, err := q.receiveNow(ctx, owners, r)
 	if err != nil || len(got) > 0 {
@@ -85,8 +84,8 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 	}
 }
 
-// repeat hands out again what an earlier receive with the same attempt id got,
-// from every owner that remembers it.
+// repeat returns the messages of an earlier receive with the same attempt ID, from every owner that
+// remembers it.
 func (q *Queue) repeat(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	var got []Received
 	for _, o := range owners {
@@ -99,7 +98,7 @@ func (q *Queue) repeat(ctx context.Context, owners []*owner, r ReceiveRequest) (
 	return got, nil
 }
 
-// input is the request as one owner sees it.
+// input converts the request to an input for one owner.
 func (r *ReceiveRequest) input(kind lease.Kind, most int) lease.Input {
 	in := lease.Input{Kind: kind, Max: most, Visibility: r.Visibility.Milliseconds()}
 	if r.AttemptID != "" {
@@ -108,8 +107,8 @@ func (r *ReceiveRequest) input(kind lease.Kind, most int) lease.Input {
 	return in
 }
 
-// receiveNow asks one owner after the other until Max messages are there: first
-// those known to have some, beginning at another one each time.
+// receiveNow asks the owners in turn until it has Max messages. Owners that are known to have
+// messages go first, and the starting owner rotates.
 func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	order := owners
 	if len(owners) > 1 {
@@ -130,7 +129,7 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 		c := newCall(in)
 		if err := o.do(ctx, c); err != nil {
 			if len(got) > 0 {
-				break // the answer holds what is leased already
+				break // respond with the messages that are already leased
 			}
 			return nil, err
 		}
@@ -161,7 +160,7 @@ func (q *Queue) receiveLater(ctx context.Context, r ReceiveRequest) ([]Received,
 	if q.assignment.missing() && q.leave(c) { // setError may have come before the push
 		return nil, ErrQueueGone
 	}
-	// A message may have come since receiveNow looked.
+	// A message may have arrived since receiveNow checked.
 	for _, o := range q.assignment.serving() {
 		if o.hasReady.Load() {
 			o.mailbox.poke()
@@ -176,8 +175,8 @@ func (q *Queue) receiveLater(ctx context.Context, r ReceiveRequest) ([]Received,
 	for answered, left := false, false; !answered && !left; {
 		select {
 		case <-timer.C:
-			// Of an owner that has leased messages for the poll its client gets them: to
-			// give them back would count a receive that was not made.
+			// If an owner has already leased messages for the poll, wait for them. Releasing
+			// them would count a receive that did not happen.
 			if q.waits.expire(c) {
 				return nil, nil
 			}
@@ -202,8 +201,7 @@ func (q *Queue) receiveLater(ctx context.Context, r ReceiveRequest) ([]Received,
 	return c.received, nil
 }
 
-// leave ends the wait of a call. It returns false when the call was answered
-// meanwhile.
+// leave abandons a waiting call. It returns false if the call has completed meanwhile.
 func (q *Queue) leave(c *call) bool {
 	q.waits.remove(c)
 	if c.state.CompareAndSwap(callOpen, callAbandoned) {
@@ -213,7 +211,7 @@ func (q *Queue) leave(c *call) bool {
 	return false
 }
 
-// giveBack ends the leases of messages that cannot be handed to their client.
+// giveBack ends the leases of messages that cannot be delivered to their client.
 func (q *Queue) giveBack(r ReceiveRequest, messages []Received) {
 	q.releaseMemory(messages)
 	kind := undo(r.AttemptID != "")

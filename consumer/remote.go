@@ -15,7 +15,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// remote is what a queue has at the topic server: its topic with the consumer, and its journal.
+// remote accesses a queue's resources on the topic server: its topic, consumer and journal.
 type remote struct {
 	*Spec
 	topics   Ydb_Topic_V1.TopicServiceClient
@@ -23,14 +23,14 @@ type remote struct {
 
 	journalTopic      string
 	journalPartitions int64
-	journalKept       time.Duration // of records that are needed; 0 = for ever
+	journalKept       time.Duration // retention of untrimmed records; 0 = forever
 }
 
-// errAnotherTopic: the topic was made again since the queue was opened.
-var errAnotherTopic = errors.New("there is another topic at the path")
+// errAnotherTopic means that the topic was recreated after the queue was opened.
+var errAnotherTopic = errors.New("the topic was deleted and recreated")
 
-// checkTopic makes sure that the topic is the one the queue was opened for. A read
-// session that is open by then ends when another one takes its place.
+// checkTopic verifies that the topic is the one that the queue was opened for. A read session that
+// is already open ends if the topic is replaced later.
 func (r *remote) checkTopic(ctx context.Context) error {
 	if r.TopicCreated == "" {
 		return nil
@@ -88,7 +88,7 @@ func (r *remote) journalKey(partition int64) journal.Key {
 	return journal.Key{Incarnation: r.Incarnation, Partition: partition}
 }
 
-// inspectJournal makes the machine of a partition from its journal, for looking at.
+// inspectJournal rebuilds a partition's machine from its journal, without fencing the owner.
 func (r *remote) inspectJournal(ctx context.Context, partition int64, cfg lease.Config) (*lease.Machine, error) {
 	replay, _, err := journal.Inspect(ctx, r.topics, r.journalTopic, partition%r.journalPartitions, r.journalKey(partition))
 	if err != nil {

@@ -10,10 +10,9 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// rules are what a queue obeys: its kind, its settings at present and the limits of the
-// process.
+// rules holds a queue's type, its current settings and the limits of the process.
 type rules struct {
-	*Spec    // Settings aside, which are in settings
+	*Spec    // its Settings may be stale; use settings
 	opts     *Options
 	settings atomic.Pointer[Settings]
 }
@@ -25,17 +24,17 @@ func newRules(spec *Spec, opts *Options) *rules {
 	return r
 }
 
-// configure takes new settings over, and reports whether they differ.
+// configure applies new settings and reports whether they changed.
 func (r *rules) configure(s Settings) bool {
 	if *r.settings.Load() == s {
 		return false
 	}
-	changed := s // s itself stays off the heap where nothing has changed
+	changed := s // the copy keeps s off the heap when nothing has changed
 	r.settings.Store(&changed)
 	return true
 }
 
-// config is what the lease machines of the queue obey.
+// config returns the configuration of the queue's lease machines.
 func (r *rules) config() lease.Config {
 	settings := r.settings.Load()
 	return lease.Config{
@@ -59,13 +58,13 @@ func (r *rules) maxReceives(s *Settings) uint32 {
 	return uint32(s.MaxReceiveCount)
 }
 
-// deduplicationKey is what equals for duplicates: the id, with the group where
-// the scope is the group. The zero Hash means that there is no id.
+// deduplicationKey returns the hash that duplicates share: that of the ID, plus the group if the
+// scope is the message group. The zero Hash means that there is no ID.
 func (r *rules) deduplicationKey(id DeduplicationID) lease.Hash {
 	if id.ID == "" {
 		return lease.Hash{}
 	}
-	var stack [2*128 + binary.MaxVarintLen64]byte // as long as AWS allows both to be
+	var stack [2*128 + binary.MaxVarintLen64]byte // fits the longest ID and group that AWS allows
 	b := append(binary.AppendUvarint(stack[:0], uint64(len(id.ID))), id.ID...)
 	if r.settings.Load().DeduplicationPerGroup {
 		b = append(b, id.Group...)
@@ -73,15 +72,15 @@ func (r *rules) deduplicationKey(id DeduplicationID) lease.Hash {
 	return md5.Sum(b)
 }
 
-// deadLetterID is the deduplication id of a dead letter. The message id would not do:
-// without a salt, a queue created again under the name repeats them, and the dead-letter
-// queue would take its dead letters for copies of those of the deleted queue.
+// deadLetterID returns the deduplication ID of a dead letter. The message ID is not suitable: without
+// a salt, a recreated queue reuses message IDs, and the dead-letter queue would treat its dead
+// letters as duplicates of those from the deleted queue.
 func (r *rules) deadLetterID(partition, offset int64) string {
 	return codec.MessageID(r.opts.Database, fmt.Sprintf("%s/%016x", r.Topic, r.Incarnation), partition, offset)
 }
 
-// deadLetters finds the dead-letter queue of a move. It stays the one that the
-// policy named when the move began: the message may be there already.
+// deadLetters returns the dead-letter queue of a move. It is the queue that the policy named when the
+// move began, because the message may already be there.
 func (r *rules) deadLetters(target uint64, s Settings) (Destination, bool) {
 	if s.DeadLetterTopic != "" && (target == toDeadLetters || target == s.DeadLetterTarget) {
 		return Destination{Topic: s.DeadLetterTopic, Consumer: s.DeadLetterConsumer}, true

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// pacedSnapshot is the write time from which on a snapshot waits for its turn, ms.
+// pacedSnapshot is the write duration in ms at or above which a snapshot waits for its turn.
 const pacedSnapshot = 100
 
-// snapshotPace spreads the large snapshots of a queue's partitions over time. They share the
-// write quota of the journal with each other, and with every append that a client waits for:
-// together they would hold appends up until their epochs end. Times are ms since the epoch.
+// snapshotPace spreads the large snapshots of a queue's partitions over time. They share the journal's
+// write quota with the appends that clients wait for. Sent together, they would delay those appends
+// until the epochs time out. Times are ms since the epoch.
 type snapshotPace struct {
 	mu      sync.Mutex
 	speed   int64 // of the journal, bytes/s; 0 = not known
@@ -24,7 +24,7 @@ func (p *snapshotPace) setSpeed(bytesPerSecond int64) {
 	p.speed = bytesPerSecond
 }
 
-// writeTime is how long the quota takes for size bytes. p.mu is held.
+// writeTime returns how long writing size bytes takes at the quota. p.mu is held.
 func (p *snapshotPace) writeTime(size int64) int64 {
 	if p.speed <= 0 {
 		return 0
@@ -52,8 +52,8 @@ func (p *snapshotPace) sent(now, size int64) {
 	p.drained = max(now, p.drained) + p.writeTime(size)
 }
 
-// deadline is when an append sent at now has failed if it has no answer. The time that it
-// waits for the quota behind snapshots does not count.
+// deadline returns when an append sent at now times out. The time that it waits for quota used by
+// snapshots does not count.
 func (p *snapshotPace) deadline(now int64, limit time.Duration) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

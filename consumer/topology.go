@@ -6,23 +6,23 @@ import (
 	"slices"
 )
 
-// placement is what the server says of one partition and the queue's consumer.
+// placement is the server's description of one partition and the consumer's position in it.
 type placement struct {
 	active    bool
 	parents   []int64
-	end       int64 // behind the last message
+	end       int64 // offset after the last message
 	committed int64
 	reader    string // of its read session, as last described
-	isNew     bool   // it was not there when the session began, and has not been opened here
+	isNew     bool   // created after the session began, and not yet opened by this process
 }
 
-// finished: the partition gets no more messages and all it had are done.
+// finished reports whether the partition is closed for writes and all its messages are committed.
 func (p placement) finished() bool { return !p.active && p.committed >= p.end }
 
-// topology is the partitions of a queue's topic, by id.
+// topology holds the partitions of a queue's topic, by ID.
 type topology map[int64]placement
 
-// ancestors are the known partitions that one came from by splits.
+// ancestors returns the known partitions that a partition descends from by splits.
 func (t topology) ancestors(id int64) []int64 {
 	var list []int64
 	next := t[id].parents
@@ -37,7 +37,7 @@ func (t topology) ancestors(id int64) []int64 {
 	return list
 }
 
-// children are the partitions that each came from by a split.
+// children maps each split partition to its children.
 func (t topology) children() map[int64][]int64 {
 	children := make(map[int64][]int64)
 	for _, id := range slices.Sorted(maps.Keys(t)) {
@@ -48,8 +48,8 @@ func (t topology) children() map[int64][]int64 {
 	return children
 }
 
-// merge adds what was known before. Looks may end in another order than they
-// began, but nothing of a partition ever goes back.
+// merge combines t with an earlier topology. Refreshes may complete out of order, but the state of a
+// partition never goes back.
 func (t topology) merge(before topology) {
 	for id, p := range t {
 		old, known := before[id]
@@ -68,7 +68,7 @@ func (t topology) merge(before topology) {
 	}
 }
 
-// learn takes over what the server says of the topic at present.
+// learn refreshes the topology from the server.
 func (p *parts) learn(ctx context.Context) error {
 	partitions, err := p.remote.describe(ctx)
 	if err != nil {
@@ -89,7 +89,7 @@ func (p *parts) learn(ctx context.Context) error {
 	return nil
 }
 
-// end is the offset behind the last message of a partition, as last described.
+// end returns the offset after the last message of a partition, as last described.
 func (a *assignment) end(partition int64) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -107,13 +107,13 @@ func (a *assignment) lacksPartitionSession() bool {
 	return false
 }
 
-// takeNew reports, once, whether a partition has come into being during the session.
+// takeNew reports, once, whether a partition was created during the session.
 func (a *assignment) takeNew(partition int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p, known := a.partitions[partition]
 	if !known {
-		return a.partitions != nil // the read session has told of it first
+		return a.partitions != nil // the read session reported it before any refresh did
 	}
 	was := p.isNew
 	p.isNew = false
@@ -121,7 +121,7 @@ func (a *assignment) takeNew(partition int64) bool {
 	return was
 }
 
-// noteEnd notes how far a partition goes at least. a.mu is held.
+// noteEnd raises the known end offset of a partition. a.mu is held.
 func (a *assignment) noteEnd(partition, end int64) {
 	if p, known := a.partitions[partition]; known && p.end < end {
 		p.end = end
@@ -129,9 +129,9 @@ func (a *assignment) noteEnd(partition, end int64) {
 	}
 }
 
-// outdated reports whether what is known of the topic may not be enough to serve a partition: it
-// is newer, or an ancestor may be finished by now. What a look costs grows with the number of
-// partitions, so that not each of them takes one.
+// outdated reports whether the topology needs a refresh before a partition is served: the partition
+// is unknown, or an ancestor may have finished. A refresh costs O(partitions), so it is not done for
+// every partition.
 func (a *assignment) outdated(partition int64) bool {
 	a.mu.Lock()
 	_, known := a.partitions[partition]
@@ -139,7 +139,7 @@ func (a *assignment) outdated(partition int64) bool {
 	return !known || len(a.livingAncestors(partition)) > 0
 }
 
-// parents are the known partitions that one came from by a split.
+// parents returns the known parents of a partition.
 func (a *assignment) parents(partition int64) (parents []int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -162,8 +162,8 @@ func (a *assignment) ancestorsFinished(partition int64) bool {
 	})
 }
 
-// livingAncestors are the ancestors of a partition that are not finished, with
-// their owners; nil stands for one that is not served here (yet).
+// livingAncestors returns the unfinished ancestors of a partition and their owners. The owner is nil
+// if this process does not serve the ancestor.
 func (a *assignment) livingAncestors(partition int64) map[int64]*owner {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -176,7 +176,7 @@ func (a *assignment) livingAncestors(partition int64) map[int64]*owner {
 	return living
 }
 
-// descendants lists the owners of the partitions that came from one by splits.
+// descendants returns the owners of a partition's descendants.
 func (a *assignment) descendants(partition int64) []*owner {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -191,10 +191,9 @@ func (a *assignment) descendants(partition int64) []*owner {
 	return list
 }
 
-// eachDescendant visits the partitions that came from one by splits, until visit says that
-// it is enough. a.mu is held.
+// eachDescendant calls visit for each descendant of a partition until it returns false. a.mu is held.
 func (a *assignment) eachDescendant(partition int64, visit func(id int64) bool) {
-	seen := make(map[int64]bool) // one that came from two partitions is met twice
+	seen := make(map[int64]bool) // a partition with two parents is reached twice
 	next := slices.Clone(a.children[partition])
 	for len(next) > 0 {
 		id := next[len(next)-1]
@@ -209,7 +208,7 @@ func (a *assignment) eachDescendant(partition int64, visit func(id int64) bool) 
 	}
 }
 
-// awaited reports whether a descendant of a partition may still need what its journal says.
+// awaited reports whether a descendant of a partition may still need its journal records.
 func (a *assignment) awaited(partition int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -222,8 +221,8 @@ func (a *assignment) awaited(partition int64) bool {
 	return found
 }
 
-// family counts the known partitions of the queue: those that are active, those that are
-// not, and those that have children. Not known: the topic has not been described yet.
+// partitionCounts counts the queue's active, closed and split partitions. known is false until the
+// topic has been described.
 func (a *assignment) family() (active, closed, split int, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -242,9 +241,10 @@ func (a *assignment) family() (active, closed, split int, known bool) {
 	return active, closed, split, a.partitions != nil
 }
 
-// adoptable: this process is the queue's home and the partition not finished. Without homes: every
-// parent is done with, or served here, and one is served here that is not finished; the children
-// of finished parents go to any session. a.mu is held.
+// adoptable reports whether a partition may be served without a partition session. In cluster mode,
+// any unfinished partition may. Standalone, every parent must be finished or served here, and at
+// least one must be unfinished, because the server may assign the children of finished parents to
+// any session. a.mu is held.
 func (a *assignment) adoptable(id int64) bool {
 	if a.mandate.atHome() {
 		return !a.partitions[id].finished()
@@ -264,9 +264,8 @@ func (a *assignment) adoptable(id int64) bool {
 	return ours
 }
 
-// orphans takes out the owners of adopted children none of whose parents is
-// served here any more: the claim to them has gone with the parent, and its
-// next owner adopts them. a.mu is held.
+// orphans removes and returns the owners of adopted children that no longer have a parent served
+// here. The claim to them went with the parent, whose next owner adopts them. a.mu is held.
 func (a *assignment) orphans() []*owner {
 	var list []*owner
 	for again := true; again; {
@@ -285,8 +284,8 @@ func (a *assignment) orphans() []*owner {
 	return list
 }
 
-// waitsForParent: a parent of the partition is neither finished nor served here, so the
-// partition's turn has not come. a.mu is held.
+// waitsForParent reports whether a partition has a parent that is neither finished nor served here.
+// a.mu is held.
 func (a *assignment) waitsForParent(id int64) bool {
 	for _, parent := range a.partitions[id].parents {
 		p, known := a.partitions[parent]

@@ -7,7 +7,7 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// refreshTopology asks for a look at the topic's partitions.
+// refreshTopology requests a topology refresh without waiting for it.
 func (s *session) refreshTopology() { s.refreshes.Wake() }
 
 // lookAtTopology refreshes the queue's partitions when there may be others: a partition has
@@ -25,16 +25,15 @@ func (s *session) lookAtTopology(ctx context.Context) {
 		told <- err
 	}
 	if err != nil && ctx.Err() == nil {
-		s.log.Warn("looking at the topic failed", slog.Any("error", err))
+		s.log.Warn("failed to refresh the topic's partitions", slog.Any("error", err))
 		if retry.Wait(ctx, refreshRetry, nil) {
 			s.refreshTopology()
 		}
 	}
 }
 
-// refresh waits for a look that begins after the call. Calls at the same time, as from
-// many partitions that are opened, share one: it costs as much as the topic has
-// partitions.
+// refresh waits for a topology refresh that begins after the call. A refresh costs O(partitions), so
+// concurrent calls, such as those of partitions being opened, share one.
 func (s *session) refresh(ctx context.Context) error {
 	told := make(chan error, 1)
 	s.refreshMu.Lock()

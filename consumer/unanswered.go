@@ -6,16 +6,16 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// unanswered holds the leases of receives that failed because their epoch ended. They may
-// be durable: the next epoch gives them back, if no other gateway had the partition in between.
+// unanswered holds the leases of receives that failed because their epoch ended. They may be durable,
+// so the next epoch releases them, unless another gateway owned the partition in between.
 type unanswered struct {
 	mu     sync.Mutex
 	epoch  int64
 	leased []lease.Delivery
 }
 
-// giveBackNext leaves what a call leased to the next epoch. A receive with an attempt id
-// may have been answered before, and gets its messages again by that.
+// giveBackNext leaves a call's leases for the next epoch to release. A receive with an attempt ID
+// keeps them: it may have had an earlier response, and a retry returns the same messages.
 func (ep *epoch) giveBackNext(c *call) {
 	if len(c.leased) == 0 || c.inputs[0].AttemptID != (lease.Hash{}) || ep.journal == nil {
 		return
@@ -29,8 +29,8 @@ func (ep *epoch) giveBackNext(c *call) {
 	u.leased = append(u.leased, c.leased...)
 }
 
-// giveBackUnanswered ends the leases that the epoch before this one left: their receives do
-// not count. A lease that did not become durable is not there, or is another one.
+// giveBackUnanswered releases the leases that the previous epoch left, and their receives do not
+// count. A lease that did not become durable is missing or does not match, and is ignored.
 func (ep *epoch) giveBackUnanswered() {
 	u := &ep.owner.unanswered
 	u.mu.Lock()

@@ -1,12 +1,12 @@
 package consumer
 
-// view is what is served of a queue, until something changes: to find out takes a look at
-// every partition, and every request asks.
+// view caches which partitions of a queue are served, until that changes. Every request needs it,
+// and computing it scans all partitions.
 type view struct {
 	a         *assignment
 	allServed bool
 	serving   []*owner
-	listed    bool // serving is there
+	listed    bool // serving has been computed
 }
 
 // owners lists the owners that serve, lowest partition first. The list is shared. a.mu is

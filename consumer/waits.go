@@ -10,13 +10,13 @@ import (
 type waitList struct {
 	mu    sync.Mutex
 	calls list.List
-	// closed: polls do not wait any more, but are answered with final; nil is "no
-	// messages".
+	// closed means that polls no longer wait but complete with final. A nil final is an empty
+	// response.
 	closed bool
 	final  error
 }
 
-// waiting reports whether polls wait.
+// waiting reports whether any poll is waiting.
 func (w *waitList) waiting() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -30,7 +30,7 @@ func (w *waitList) isClosed() bool {
 	return w.closed
 }
 
-// push adds a poll at the end. After close the poll is answered at once.
+// push adds a poll at the end. After close, the poll completes immediately.
 func (w *waitList) push(c *call) {
 	w.mu.Lock()
 	closed, final := w.closed, w.final
@@ -43,8 +43,8 @@ func (w *waitList) push(c *call) {
 	}
 }
 
-// putBack returns a poll that was popped to the front: it got nothing. One whose
-// time ran out meanwhile is answered.
+// putBack returns a popped poll that got no messages to the front. If it has timed out meanwhile, it
+// completes instead.
 func (w *waitList) putBack(c *call) {
 	w.mu.Lock()
 	over, final := w.closed || c.expired, w.final
@@ -71,8 +71,8 @@ func (w *waitList) pop() *call {
 	return nil
 }
 
-// expire ends the wait of a poll. False means that the poll is not in the list: a
-// owner has taken it and answers it, or putBack does.
+// expire removes a poll that has timed out. It returns false if an owner has taken the poll; then
+// the owner or putBack completes it.
 func (w *waitList) expire(c *call) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -85,7 +85,7 @@ func (w *waitList) expire(c *call) bool {
 	return true
 }
 
-// remove takes a poll out that waits no longer.
+// remove takes a poll out of the list.
 func (w *waitList) remove(c *call) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -95,8 +95,7 @@ func (w *waitList) remove(c *call) {
 	}
 }
 
-// close answers every poll with final (nil = no messages), and those that come
-// later.
+// close completes all present and future polls with final. A nil final is an empty response.
 func (w *waitList) close(final error) {
 	w.mu.Lock()
 	w.closed, w.final = true, final
@@ -104,7 +103,7 @@ func (w *waitList) close(final error) {
 	w.answerAll(final)
 }
 
-// answerAll answers the polls that wait now.
+// answerAll completes the waiting polls with err.
 func (w *waitList) answerAll(err error) {
 	w.mu.Lock()
 	var waiting []*call

@@ -14,20 +14,19 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// The deduplication window of sends belongs to the queue. It is complete when the last
-// five minutes of every partition of the topic are in it: those that are served, those
-// that are finished, those whose turn has not come, and those whose journal does not
-// open. A reservation waits for that. An owner loads its own partition when it begins; the
-// session loads those that have no owner, or one that fails.
+// A queue has one deduplication window for sends. It is complete when it holds the last five minutes
+// of every partition, including partitions that are finished, that wait for a parent, or whose journal
+// cannot be opened. Reservations wait until then. An owner loads its own partition when it starts.
+// The session loads the partitions that have no owner or a failed one.
 
-// window is the deduplication window of a FIFO queue, with what it takes to fill it.
+// window is the deduplication window of a FIFO queue and the means to fill it.
 type window struct {
 	*deduplicator
 	rules      *rules
 	remote     *remote
 	assignment *assignment
 	log        *slog.Logger
-	loaded     map[int64]bool // partitions whose last five minutes are there; assignment.mu guards it
+	loaded     map[int64]bool // partitions whose last five minutes are loaded; assignment.mu guards it
 }
 
 func newWindow(p *parts) *window {
@@ -81,7 +80,7 @@ func (w *window) awaitWindow(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("%w: the last five minutes of the topic are not read yet", ErrUnavailable)
+			return fmt.Errorf("%w: the deduplication window is still loading", ErrUnavailable)
 		}
 	}
 }
@@ -110,7 +109,7 @@ func (w *window) fill(ctx context.Context) {
 			return
 		}
 		if line.News(err) {
-			w.log.Warn("reading deduplication ids failed", slog.Any("error", err), slog.Int64("partition", partition), slog.Int("attempt", attempt))
+			w.log.Warn("failed to read deduplication IDs", slog.Any("error", err), slog.Int64("partition", partition), slog.Int("attempt", attempt))
 		}
 		if !retry.Wait(ctx, backOff(attempt), nil) {
 			return
@@ -120,7 +119,7 @@ func (w *window) fill(ctx context.Context) {
 }
 
 // uncovered finds a partition that the window lacks and no owner is about to load. Owners
-// bring the ids of their ancestors, so finished partitions wait until all are open.
+// bring the IDs of their ancestors, so finished partitions wait until all are open.
 func (w *window) uncovered() (partition int64, found bool, changed <-chan struct{}) {
 	w.assignment.mu.Lock()
 	defer w.assignment.mu.Unlock()
@@ -151,15 +150,15 @@ func (w *window) loadWindow(ctx context.Context, partition int64) error {
 	m, err := w.remote.inspectJournal(ctx, partition, w.rules.config())
 	switch {
 	case errors.Is(err, journal.ErrDamaged):
-		m = lease.New(w.rules.config()) // what the log says is all there is
+		m = lease.New(w.rules.config()) // rely on the log alone
 	case err != nil:
 		return err
 	}
 	return w.readWindow(ctx, partition, w.noteWindow(partition, m), end, backlogRuns(m), m.Duplicate)
 }
 
-// noteWindow puts what a partition's machine knows into the window, and tells from which
-// offset on the log has to be read.
+// noteWindow adds the IDs that a partition's machine knows to the window, and returns the offset from
+// which the log must be read.
 func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
 	w.noteMarks(partition, m)
 	if !m.KnowsIDs() {
@@ -174,9 +173,9 @@ func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
 	return m.Judged()
 }
 
-// readWindow puts the last five minutes of a partition's messages [from, end) into the window, in
-// their order: the journaled runs, and from the log what lies around them and is not known as
-// a duplicate.
+// readWindow adds the last five minutes of a partition's messages [from, end) to the window, in order.
+// It takes the journaled runs as they are and reads the gaps between them from the log, skipping
+// known duplicates.
 func (w *window) readWindow(ctx context.Context, partition, from, end int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
 	since := time.Now().Add(-deduplicationWindow)
 	var p peeker
@@ -201,12 +200,11 @@ func (w *window) readWindow(ctx context.Context, partition, from, end int64, run
 	return read(end)
 }
 
-// unjudged: of messages that were never loaded none is known as a duplicate.
+// unjudged is the duplicate test for messages that were never loaded: none is a known duplicate.
 func unjudged(int64) bool { return false }
 
-// loadWindow puts the last five minutes of the partition into the queue's window. What the
-// machine knows is there at once; the rest of the log, which waits to be loaded, is read
-// while the partition is served.
+// loadWindow adds the last five minutes of the partition to the queue's window. The IDs that the
+// machine knows are added immediately. The unloaded rest of the log is read in the background.
 func (ep *epoch) loadWindow() {
 	o := ep.owner
 	from, runs := o.window.noteWindow(o.partition, ep.machine), backlogRuns(ep.machine)
@@ -226,7 +224,7 @@ func (ep *epoch) loadWindow() {
 				return
 			}
 			if line.News(err) {
-				o.log.Warn("reading deduplication ids failed", slog.Any("error", err), slog.Int("attempt", attempt))
+				o.log.Warn("failed to read deduplication IDs", slog.Any("error", err), slog.Int("attempt", attempt))
 			}
 			if !retry.Wait(ctx, backOff(attempt), nil) {
 				return
@@ -235,8 +233,7 @@ func (ep *epoch) loadWindow() {
 	})
 }
 
-// noteMarks tells the window what a partition's machine knows of purges: of the
-// partition, and of those it came from.
+// noteMarks passes the purge marks of a partition and its ancestors to the window.
 func (w *window) noteMarks(partition int64, m *lease.Machine) {
 	now := time.Now().UnixMilli()
 	if mark := m.PurgeMark(); mark > 0 {
