@@ -44,14 +44,14 @@ func (q *Queue) ChangeVisibility(ctx context.Context, changes []VisibilityChange
 	errs := q.apply(ctx, handles, inputs)
 	for i, c := range changes {
 		if c.Repeated {
-			errs[i] = repeatError(errs[i], c.Timeout)
+			errs[i] = retryError(errs[i], c.Timeout)
 		}
 	}
 	return errs
 }
 
 // retryError converts the error of a retried visibility change to the result of all its attempts.
-func repeatError(err error, timeout time.Duration) error {
+func retryError(err error, timeout time.Duration) error {
 	over := errors.Is(err, ErrGone) || errors.Is(err, ErrExpired)
 	switch {
 	case over && timeout == 0:

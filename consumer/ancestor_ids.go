@@ -67,7 +67,7 @@ func (k knownIDs) and(o knownIDs) knownIDs {
 }
 
 // shareIDs stores the IDs of a fully loaded partition for its children.
-func (ep *epoch) tell() {
+func (ep *epoch) shareIDs() {
 	known := idsOf(ep.machine, ep.owner.partition)
 	ep.assignment.mu.Lock()
 	defer ep.assignment.mu.Unlock()
@@ -100,7 +100,7 @@ func (w *window) coveredAll(list []lease.Ancestor) bool {
 }
 
 // sharedIDs returns what shareIDs stored for a partition.
-func (l *lineage) told(partition int64) (knownIDs, bool) {
+func (l *lineage) sharedIDs(partition int64) (knownIDs, bool) {
 	l.assignment.mu.Lock()
 	defer l.assignment.mu.Unlock()
 	known, ok := l.ids[partition]
@@ -108,12 +108,12 @@ func (l *lineage) told(partition int64) (knownIDs, bool) {
 }
 
 // dropInherited drops the shared IDs of a partition's ancestors that no other descendant needs.
-func (l *lineage) untell(partition int64) {
+func (l *lineage) dropInherited(partition int64) {
 	l.assignment.mu.Lock()
 	ancestors := l.assignment.partitions.ancestors(partition)
 	l.assignment.mu.Unlock()
 	for _, p := range ancestors {
-		if _, kept := l.told(p); kept && !l.assignment.awaited(p) {
+		if _, kept := l.sharedIDs(p); kept && !l.assignment.awaited(p) {
 			l.assignment.mu.Lock()
 			delete(l.ids, p)
 			l.assignment.mu.Unlock()
@@ -139,7 +139,7 @@ func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from
 		if end == 0 || e.Last < since || e.Purged >= end {
 			continue
 		}
-		if all, told := from.known.since[e.Partition]; told && all <= since {
+		if all, shared := from.known.since[e.Partition]; shared && all <= since {
 			continue
 		}
 		err := l.remote.source(e.Partition).Since(ctx, e.Purged, millis(since), end, func(m *ydb.Message) {

@@ -107,15 +107,15 @@ func (ep *epoch) end(now int64) {
 	ep.input(now, lease.Input{Kind: lease.Ended})
 	ep.ended = true
 	if ep.spec.FIFO {
-		ep.tell()
+		ep.shareIDs()
 	}
 	for _, h := range ep.inheritRequests {
-		ep.answerInheritRequest(h)
+		ep.respondToInheritRequest(h)
 	}
 	ep.inheritRequests = nil
 	if ep.spec.FIFO {
 		for _, child := range ep.assignment.descendants(ep.owner.partition) {
-			ep.answerChild(child)
+			ep.respondToChild(child)
 		}
 	}
 	ep.owner.session.refreshTopology() // for the children
@@ -124,14 +124,14 @@ func (ep *epoch) end(now int64) {
 // respondToChild queues the list of groups that a child must hold. It is sent once it is durable,
 // because until then a group's last message may reappear. Before the partition is fully loaded the
 // list is unknown, and end sends it later.
-func (ep *epoch) answerChild(child *owner) {
+func (ep *epoch) respondToChild(child *owner) {
 	if ep.ended {
 		ep.pending.asked = append(ep.pending.asked, asked{child, ep.machine.Groups(nil)})
 	}
 }
 
 // notifyDescendants sends the descendants the state that has become durable.
-func (ep *epoch) tellFamily(b *batch) {
+func (ep *epoch) notifyDescendants(b *batch) {
 	for _, a := range b.asked {
 		a.child.post(event{kind: eventHeld, ancestor: ep.owner.partition, groups: a.groups})
 	}

@@ -88,7 +88,7 @@ func (a *assignment) missing() bool {
 }
 
 // rejection returns the error for a call that no owner has started to process.
-func (a *assignment) refusal() error {
+func (a *assignment) rejection() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if errors.Is(a.final, ErrMoved) {
@@ -98,7 +98,7 @@ func (a *assignment) refusal() error {
 }
 
 // failure returns the errors that prevent the queue from being served, or nil.
-func (a *assignment) trouble() error {
+func (a *assignment) failure() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	errs := []error{a.final, a.err}
@@ -123,7 +123,7 @@ func (a *assignment) broken() int {
 
 // isDeleted waits briefly after a partition has failed and reports whether the queue was deleted.
 // When a topic is dropped, the server ends its sessions one by one.
-func (a *assignment) turnsOutGone(ctx context.Context) bool {
+func (a *assignment) isDeleted(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, goneWait)
 	defer cancel()
 	for {
@@ -169,7 +169,7 @@ func (a *assignment) ready(ctx context.Context) ([]*owner, error) {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: %w", ErrUnavailable, cmp.Or(a.trouble(), ctx.Err()))
+			return nil, fmt.Errorf("%w: %w", ErrUnavailable, cmp.Or(a.failure(), ctx.Err()))
 		}
 	}
 }

@@ -96,8 +96,8 @@ func TestReadyWaitsForEveryPartition(t *testing.T) {
 		if _, err := a.ready(ctx); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("ready returns %v when its caller leaves", err)
 		}
-		if a.fail(ErrMoved); !errors.Is(a.refusal(), ErrMoved) {
-			t.Errorf("calls are refused with %v", a.refusal())
+		if a.fail(ErrMoved); !errors.Is(a.rejection(), ErrMoved) {
+			t.Errorf("calls are refused with %v", a.rejection())
 		}
 	})
 }

@@ -29,16 +29,16 @@ type call struct {
 	held   int64 // bytes of Consumer.memory
 	// moves is the number of moves that a MoveOut began, and lastMove is the sequence number of
 	// the last one. rejected counts those that their targets rejected.
-	moves, refused int
-	refusal        error // the cause for one of them
-	lastMove       uint64
+	moves, rejected int
+	rejection       error // the cause for one of them
+	lastMove        uint64
 }
 
 // The states of a call. A caller that gives up races with the owner that responds, and the loser
 // cleans up.
 const (
 	callOpen int32 = iota
-	callAnswered
+	callCompleted
 	callAbandoned
 )
 
@@ -63,9 +63,9 @@ func newCall(inputs ...lease.Input) *call {
 func (c *call) abandoned() bool { return c.state.Load() == callAbandoned }
 
 // respond completes the call. It returns false if the caller has already given up.
-func (c *call) answer(err error) bool {
+func (c *call) respond(err error) bool {
 	c.err = err
-	if !c.state.CompareAndSwap(callOpen, callAnswered) {
+	if !c.state.CompareAndSwap(callOpen, callCompleted) {
 		return false
 	}
 	close(c.done)
@@ -89,7 +89,7 @@ func (c *call) wait(ctx context.Context) error {
 
 // reportsState reports whether the response may depend on a message's current state, which a newer
 // owner could have changed. A completed delete is exempt, because no owner can undo it.
-func (c *call) tellsState() bool {
+func (c *call) reportsState() bool {
 	for i := range c.inputs {
 		kind, done := c.inputs[i].Kind, c.outcomes[i] == lease.Done
 		if kind == lease.Visibility || kind == lease.Return || kind == lease.Delete && !done || kind == lease.MoveOut && c.moves == 0 {
@@ -100,8 +100,8 @@ func (c *call) tellsState() bool {
 }
 
 // take copies the machine's response to the i-th input. The effect is not retained.
-func (c *call) take(i int, answer *lease.Effect) {
-	c.outcomes[i] = answer.Outcome
-	c.moves, c.lastMove, c.bytes = answer.Moves, answer.Sequence, answer.Size
-	c.leased = append(c.leased, answer.Deliveries...)
+func (c *call) take(i int, response *lease.Effect) {
+	c.outcomes[i] = response.Outcome
+	c.moves, c.lastMove, c.bytes = response.Moves, response.Sequence, response.Size
+	c.leased = append(c.leased, response.Deliveries...)
 }

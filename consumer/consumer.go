@@ -119,8 +119,8 @@ type Consumer struct {
 	closedQueues map[queueKey]summary
 	ending       sync.WaitGroup // the goroutines of Forget
 	// waitsEnded means that EndWaits was called.
-	impatient bool
-	closed    bool
+	waitsEnded bool
+	closed     bool
 }
 
 type queueKey struct{ topic, consumer string }
@@ -193,19 +193,19 @@ func (c *Consumer) Queue(spec Spec) *Queue {
 		return old
 	}
 	q = newQueue(c, spec)
-	var refused error
+	var rejected error
 	switch {
 	case c.closed:
-		refused = ErrUnavailable
+		rejected = ErrUnavailable
 	case !c.here(&spec):
-		refused = ErrMoved
+		rejected = ErrMoved
 	}
-	if refused != nil {
+	if rejected != nil {
 		c.mu.Unlock()
-		q.fail(refused)
+		q.fail(rejected)
 		return q
 	}
-	if c.impatient {
+	if c.waitsEnded {
 		q.waits.close(nil)
 	}
 	c.forget(key)
@@ -346,7 +346,7 @@ func (c *Consumer) Ready() error {
 	c.mu.RUnlock()
 	var errs []error
 	for _, q := range queues {
-		if err := q.assignment.trouble(); err != nil {
+		if err := q.assignment.failure(); err != nil {
 			errs = append(errs, fmt.Errorf("queue %s consumer %s: %w", q.spec.Topic, q.spec.Consumer, err))
 		}
 		if err := q.crowded(); err != nil {
@@ -361,7 +361,7 @@ func (c *Consumer) Ready() error {
 func (c *Consumer) EndWaits() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.impatient = true
+	c.waitsEnded = true
 	for _, q := range c.queues {
 		q.waits.close(nil)
 	}

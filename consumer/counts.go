@@ -25,7 +25,7 @@ func (ep *epoch) inspect(l *inspection) {
 // inspect posts an inspection. It returns false if the owner has stopped.
 func (o *owner) inspect(ask func(*epoch)) (*inspection, bool) {
 	l := &inspection{ask: ask, done: make(chan struct{})}
-	return l, o.post(event{kind: eventLook, inspection: l})
+	return l, o.post(event{kind: eventInspect, inspection: l})
 }
 
 // Counts returns the numbers of messages, loaded or not. Every message that is not deleted,

@@ -73,22 +73,22 @@ func (e *UnmovableError) Unwrap() error { return e.Reason }
 
 // move is one move that the machine began.
 type move struct {
-	offset   int64
-	sequence uint64
-	target   uint64
-	letter   bool
-	receives uint32
-	first    int64 // time of the first receive, ms; 0 = never
-	size     int64 // bytes, 0 = small
+	offset     int64
+	sequence   uint64
+	target     uint64
+	deadLetter bool
+	receives   uint32
+	first      int64 // time of the first receive, ms; 0 = never
+	size       int64 // bytes, 0 = small
 	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
 	// if the target does not exist.
-	refusal error
+	rejection error
 }
 
 // destination returns the target queue of a message and the record to write. A dead letter keeps
 // the attributes that SQS preserves. A message that leaves a dead-letter queue becomes a new message.
 func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings) (Destination, codec.Record, error) {
-	if !v.letter {
+	if !v.deadLetter {
 		if r.opts.Resolve == nil {
 			return Destination{}, codec.Record{}, errNoTarget
 		}
@@ -139,7 +139,7 @@ func (ep *epoch) moveStarted(e *lease.Effect) {
 		ep.transit.begin(target, &ep.mover, e.Sequence)
 	}
 	ep.pending.moves = append(ep.pending.moves, move{
-		offset: e.Offset, sequence: e.Sequence, target: e.Target, letter: e.DeadLetter, receives: e.Receives, first: e.FirstReceived, size: e.Size,
+		offset: e.Offset, sequence: e.Sequence, target: e.Target, deadLetter: e.DeadLetter, receives: e.Receives, first: e.FirstReceived, size: e.Size,
 	})
 }
 
@@ -161,13 +161,13 @@ func (ep *epoch) oversized(e *lease.Effect) {
 
 // moved applies the outcome of the moves up to sequence number upto. Rejected messages stay in
 // the queue.
-func (ep *epoch) moved(now int64, upto uint64, refused []move) {
-	for _, v := range refused {
+func (ep *epoch) moved(now int64, upto uint64, rejected []move) {
+	for _, v := range rejected {
 		ep.input(now, lease.Input{Kind: lease.Unmovable, Offset: v.offset, Visibility: unmovableDelay.Milliseconds()})
 		for _, c := range ep.moving {
 			if v.sequence > c.lastMove-uint64(c.moves) && v.sequence <= c.lastMove {
-				c.refused++
-				c.refusal = v.refusal
+				c.rejected++
+				c.rejection = v.rejection
 			}
 		}
 	}
@@ -205,26 +205,26 @@ func (q *Queue) moveOut(ctx context.Context, target uint64, most int) (moved int
 	if err != nil {
 		return 0, err
 	}
-	refused := 0
-	var refusal error
+	rejected := 0
+	var rejection error
 	for _, o := range owners {
-		if moved+refused >= most {
+		if moved+rejected >= most {
 			break
 		}
-		c := newCall(lease.Input{Kind: lease.MoveOut, Max: most - moved - refused, Target: target})
+		c := newCall(lease.Input{Kind: lease.MoveOut, Max: most - moved - rejected, Target: target})
 		if err := o.do(ctx, c); err != nil {
 			return moved, err
 		}
-		moved += c.moves - c.refused
-		refused += c.refused
-		if c.refusal != nil {
-			refusal = c.refusal
+		moved += c.moves - c.rejected
+		rejected += c.rejected
+		if c.rejection != nil {
+			rejection = c.rejection
 		}
 	}
 	switch {
-	case refused > 0 && refusal != nil && !errors.Is(refusal, errNoTarget):
-		return moved, &UnmovableError{refusal}
-	case refused > 0:
+	case rejected > 0 && rejection != nil && !errors.Is(rejection, errNoTarget):
+		return moved, &UnmovableError{rejection}
+	case rejected > 0:
 		return moved, ErrQueueGone
 	}
 	return moved, nil

@@ -30,7 +30,7 @@ type DeduplicationID struct {
 type deduplicator struct {
 	mu       sync.Mutex
 	shards   [indexShards]*lease.Index
-	underWay map[lease.Hash]chan struct{} // closed when the send is completed
+	inFlight map[lease.Hash]chan struct{} // closed when the send is completed
 	purged   int64                        // time of the last purge, ms
 	marks    map[int64]int64              // by partition: the offset below which it is durably purged
 	capacity int
@@ -39,7 +39,7 @@ type deduplicator struct {
 func newDeduplicator(capacity int) *deduplicator {
 	d := &deduplicator{
 		capacity: capacity,
-		underWay: make(map[lease.Hash]chan struct{}),
+		inFlight: make(map[lease.Hash]chan struct{}),
 		marks:    make(map[int64]int64),
 	}
 	for i := range d.shards {
@@ -78,7 +78,7 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 }
 
 // retract removes the ID of a message that turned out to be a duplicate itself.
-func (d *deduplicator) refute(key lease.Hash, at, partition, offset int64) {
+func (d *deduplicator) retract(key lease.Hash, at, partition, offset int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if p, o, known := d.index(key).Lookup(key, at); known && p == partition && o == offset {
@@ -223,7 +223,7 @@ func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation
 	if partition, offset, known := d.lookup(key, now); known {
 		return Reservation{Duplicate: true, Partition: partition, Offset: offset}, nil, nil
 	}
-	if other := d.underWay[key]; other != nil {
+	if other := d.inFlight[key]; other != nil {
 		return Reservation{}, other, nil
 	}
 	if d.full(key) {
@@ -231,14 +231,14 @@ func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation
 			return Reservation{}, nil, ErrThrottled
 		}
 	}
-	d.underWay[key] = make(chan struct{})
+	d.inFlight[key] = make(chan struct{})
 	return Reservation{key: key}, nil, nil
 }
 
 // full reports whether the window has no room for an ID in addition to those in flight. It checks
 // the shard too, because clients can choose IDs that all fall into one shard. d.mu is held.
 func (d *deduplicator) full(key lease.Hash) bool {
-	return d.size()+len(d.underWay) >= d.capacity || d.index(key).Len()+len(d.underWay) >= lease.MaxIndex
+	return d.size()+len(d.inFlight) >= d.capacity || d.index(key).Len()+len(d.inFlight) >= lease.MaxIndex
 }
 
 // Complete ends reservations. written[i] is the result of reservations[i], and duplicates are
@@ -259,9 +259,9 @@ func (w *window) complete(reservations []Reservation, written []Written) {
 		if w := written[i]; w.Err == nil && w.Offset >= 0 && w.Offset >= d.marks[w.Partition] {
 			d.index(c.key).Add(c.key, now, w.Partition, w.Offset)
 		}
-		if done := d.underWay[c.key]; done != nil {
+		if done := d.inFlight[c.key]; done != nil {
 			close(done)
-			delete(d.underWay, c.key)
+			delete(d.inFlight, c.key)
 		}
 	}
 	d.mu.Unlock()

@@ -147,7 +147,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o.trouble.Store(nil)
+	o.failure.Store(nil)
 	o.serving.Store(true)
 	// Settings may have changed since the machine was created, and only serving owners are notified.
 	ep.machine.Configure(ep.now(), o.rules.config())
@@ -191,7 +191,7 @@ func (ep *epoch) open(ctx context.Context) error {
 		// Another reader finished these, or the journal is new to an old topic.
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
 	}
-	ep.giveBackUnanswered()
+	ep.releaseUndelivered()
 	if err := ep.skipUnread(ctx); err != nil {
 		return err
 	}
@@ -486,8 +486,8 @@ func (ep *epoch) wait(now int64) time.Duration {
 // failAll fails every outstanding request when the epoch ends.
 func (ep *epoch) failAll() {
 	for _, c := range slices.Concat(ep.sealed.calls, ep.pending.calls, ep.moving) {
-		ep.giveBackNext(c)
-		c.answer(ErrUnavailable)
+		ep.releaseInNextEpoch(c)
+		c.respond(ErrUnavailable)
 	}
 	for _, b := range ep.catchUps {
 		close(b.passed)

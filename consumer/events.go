@@ -16,7 +16,7 @@ const (
 	eventData                                // messages of the readahead
 	eventAck                                 // the journal acknowledged an append, or failed: ack
 	eventConfigure                           // the queue's settings changed
-	eventLook                                // a function to run: inspection
+	eventInspect                             // a function to run: inspection
 	eventCatchUp                             // signal when the cursor has passed an offset: catchUp
 	eventReadaheadLost                       // the readahead has failed permanently: err
 	eventChildAsks                           // a child wants to know which groups it must hold

@@ -99,7 +99,7 @@ func (s Still) Answers() error {
 	ep := s.ep
 	for _, b := range []*batch{&ep.sealed, &ep.pending} {
 		for _, c := range b.calls {
-			if c.state.Load() == callAnswered {
+			if c.state.Load() == callCompleted {
 				return fmt.Errorf("a call with inputs %+v is answered, and not durable", c.inputs)
 			}
 		}

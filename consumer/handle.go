@@ -27,7 +27,7 @@ func (ep *epoch) handle(now int64, e *event) error {
 		return ep.acked(now, e.ack)
 	case eventConfigure:
 		ep.machine.Configure(now, ep.rules.config())
-	case eventLook:
+	case eventInspect:
 		ep.inspect(e.inspection)
 	case eventCatchUp:
 		ep.catchUps = append(ep.catchUps, e.catchUp)
@@ -37,7 +37,7 @@ func (ep *epoch) handle(now int64, e *event) error {
 		ep.owner.ended.Store(true)
 		ep.end(now)
 	case eventChildAsks:
-		ep.answerChild(e.child)
+		ep.respondToChild(e.child)
 	case eventHeld:
 		ep.held(now, e.ancestor, e.groups)
 	case eventFreed:
@@ -45,7 +45,7 @@ func (ep *epoch) handle(now int64, e *event) error {
 	case eventInherited:
 		return ep.inherit(now, e)
 	case eventInheritRequest:
-		ep.answerInheritRequest(e.inheritRequest)
+		ep.respondToInheritRequest(e.inheritRequest)
 	case eventAncestorPurged:
 		ep.input(now, lease.Input{Kind: lease.Forget, Partition: e.ancestor, Upto: e.offset})
 	case eventSent:
@@ -58,12 +58,12 @@ func (ep *epoch) handle(now int64, e *event) error {
 
 // input steps the machine and records its effects, such as started moves and drained groups. It
 // returns the response to a request, which is valid until the next input.
-func (ep *epoch) input(now int64, in lease.Input) (answer *lease.Effect) {
+func (ep *epoch) input(now int64, in lease.Input) (response *lease.Effect) {
 	effects := ep.machine.Step(now, in)
 	for i := range effects {
 		switch effects[i].Kind {
 		case lease.Answer:
-			answer = &effects[i]
+			response = &effects[i]
 		case lease.Move:
 			ep.moveStarted(&effects[i])
 		case lease.Oversize:
@@ -72,7 +72,7 @@ func (ep *epoch) input(now int64, in lease.Input) (answer *lease.Effect) {
 			ep.pending.drained = append(ep.pending.drained, effects[i].Group)
 		}
 	}
-	return answer
+	return response
 }
 
 // call steps the machine through the inputs of a call. The call completes once its changes are
@@ -82,8 +82,8 @@ func (ep *epoch) call(now int64, c *call) {
 		return
 	}
 	for i, in := range c.inputs {
-		if answer := ep.input(now, in); answer != nil {
-			c.take(i, answer)
+		if response := ep.input(now, in); response != nil {
+			c.take(i, response)
 		}
 		if in.Kind == lease.Purge {
 			ep.bodies.below(in.Upto)
@@ -94,7 +94,7 @@ func (ep *epoch) call(now int64, c *call) {
 		ep.finish(c, nil) // nothing to make durable
 		return
 	}
-	ep.pending.owned = ep.pending.owned || c.tellsState()
+	ep.pending.owned = ep.pending.owned || c.reportsState()
 	ep.pending.calls = append(ep.pending.calls, c)
 }
 
@@ -118,16 +118,16 @@ func (ep *epoch) finish(c *call, err error) {
 	}
 	switch {
 	case len(c.leased) == 0:
-		c.answer(err)
+		c.respond(err)
 	case err != nil && ep.over():
-		ep.giveBackNext(c)
-		c.answer(err)
+		ep.releaseInNextEpoch(c)
+		c.respond(err)
 	case err != nil:
-		ep.owner.giveBack(kind, c.leased) // before the response, so that the next receive finds them
-		c.answer(err)
-	case !c.answer(nil):
+		ep.owner.releaseLeases(kind, c.leased) // before the response, so that the next receive finds them
+		c.respond(err)
+	case !c.respond(nil):
 		ep.release(c)
-		ep.owner.giveBack(kind, c.leased)
+		ep.owner.releaseLeases(kind, c.leased)
 	}
 }
 
@@ -151,8 +151,8 @@ func (ep *epoch) serveWaits(now int64) {
 		if c == nil {
 			return
 		}
-		if answer := ep.input(now, c.inputs[0]); answer != nil {
-			c.take(0, answer)
+		if response := ep.input(now, c.inputs[0]); response != nil {
+			c.take(0, response)
 		}
 		if len(c.leased) == 0 {
 			ep.waits.putBack(c)
@@ -191,7 +191,7 @@ func (ep *epoch) load(now int64, e *event) {
 		if ep.machine.Counted() {
 			ep.window.add(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
 		} else if msg.Deduplication != (lease.Hash{}) {
-			ep.window.refute(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
+			ep.window.retract(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
 		}
 	}
 	if n := int64(len(e.messages)); n > 0 {
@@ -279,7 +279,7 @@ func (ep *epoch) publishBatch(b *batch) {
 	}
 	for _, c := range b.calls {
 		if in := &c.inputs[0]; in.Kind == lease.Purge {
-			ep.tellPurge(in.Upto) // before the response, so that later sends are loaded after it
+			ep.announcePurge(in.Upto) // before the response, so that later sends are loaded after it
 		}
 		switch {
 		case len(c.leased) > 0:
@@ -299,7 +299,7 @@ func (ep *epoch) publishBatch(b *batch) {
 	})
 	ep.mover.record(b.moved)
 	ep.mover.add(b.moves)
-	ep.tellFamily(b)
+	ep.notifyDescendants(b)
 	b.reset()
 }
 

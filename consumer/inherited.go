@@ -70,7 +70,7 @@ func (ep *epoch) beginInheriting(ctx context.Context) error {
 	judged := ep.machine.Judged()
 	if ep.machine.Inherited() {
 		ep.noteInherited()
-		if err := ep.hearPurges(ctx); err != nil {
+		if err := ep.learnPurges(ctx); err != nil {
 			return err
 		}
 		if ancestors := ep.machine.Ancestors(); !ep.machine.KnowsAncestorIDs() {
@@ -95,7 +95,7 @@ func (ep *epoch) beginInheriting(ctx context.Context) error {
 // noteInherited records that the inheritance is durable, or that there is none.
 func (ep *epoch) noteInherited() {
 	ep.owner.inherited.Store(true)
-	ep.lineage.untell(ep.owner.partition)
+	ep.lineage.dropInherited(ep.owner.partition)
 	ep.watermarks.set(ep.owner.partition, ep.begin)
 }
 
@@ -187,7 +187,7 @@ func (l *lineage) knownPurge(partition int64) int64 {
 
 // learnPurges passes to the machine the ancestors' purges that an earlier epoch was notified of
 // but could not journal.
-func (ep *epoch) hearPurges(ctx context.Context) error {
+func (ep *epoch) learnPurges(ctx context.Context) error {
 	now := ep.now()
 	waiting := ep.machine.Cursor() < ep.assignment.end(ep.owner.partition)
 	for _, e := range ep.machine.Ancestors() {
@@ -302,9 +302,9 @@ func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before in
 	l.assignment.mu.Lock()
 	placed, o := l.assignment.partitions[partition], l.assignment.owners[partition]
 	l.assignment.mu.Unlock()
-	known, told := l.told(partition)
+	known, shared := l.sharedIDs(partition)
 	// An owner that has finished the partition itself is about to see its end.
-	loaded := o != nil && o.serving.Load() && (told || placed.end > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.end)
+	loaded := o != nil && o.serving.Load() && (shared || placed.end > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.end)
 	if !placed.finished() || loaded {
 		if o == nil {
 			return inheritance{}, errAncestorAbsent
@@ -320,7 +320,7 @@ func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before in
 			return inheritance{}, err
 		}
 	}
-	if !told {
+	if !shared {
 		known = idsOf(m, partition)
 	}
 	return before.and(inheritance{m.Inheritance(partition), known}), nil
@@ -345,19 +345,19 @@ func (o *owner) inheritance(ctx context.Context) (inheritance, error) {
 }
 
 // respondToInheritRequest sends a child its inheritance once that is complete and durable.
-func (ep *epoch) answerInheritRequest(h *inheritRequest) {
+func (ep *epoch) respondToInheritRequest(h *inheritRequest) {
 	if !ep.ended {
 		ep.inheritRequests = append(ep.inheritRequests, h)
 		return
 	}
-	known, _ := ep.lineage.told(ep.owner.partition)
+	known, _ := ep.lineage.sharedIDs(ep.owner.partition)
 	h.inheritance = inheritance{ep.machine.Inheritance(ep.owner.partition), known}
 	ep.pending.inheritRequests = append(ep.pending.inheritRequests, h)
 }
 
 // announcePurge notifies the descendants of a durable purge. A descendant that has not inherited
 // learns of it when it does, and one whose epoch is ending learns of it in the next epoch.
-func (ep *epoch) tellPurge(upto int64) {
+func (ep *epoch) announcePurge(upto int64) {
 	if !ep.spec.FIFO {
 		return
 	}

@@ -105,7 +105,7 @@ func (m *mover) run(ctx context.Context) {
 			}
 			continue
 		}
-		done, refused, err := m.move(ctx, batch, size)
+		done, rejected, err := m.move(ctx, batch, size)
 		if ctx.Err() != nil {
 			m.closeWriters()
 			return // the next epoch resumes the moves
@@ -123,18 +123,18 @@ func (m *mover) run(ctx context.Context) {
 		}
 		attempt = 0
 		line.Over()
-		m.metrics.moved.Add(float64(done - len(refused)))
-		m.metrics.unmovable.Add(float64(len(refused)))
-		for _, v := range refused {
-			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.refusal))
+		m.metrics.moved.Add(float64(done - len(rejected)))
+		m.metrics.unmovable.Add(float64(len(rejected)))
+		for _, v := range rejected {
+			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
 		}
 		last := batch[done-1].sequence
-		m.post(event{kind: eventMoved, moves: refused, sequence: last})
+		m.post(event{kind: eventMoved, moves: rejected, sequence: last})
 		m.transit.end(m, last)
 		m.mu.Lock()
 		m.queue = m.queue[done:]
 		m.mu.Unlock()
-		if len(refused) > 0 && !m.awaitRecord(ctx, last) {
+		if len(rejected) > 0 && !m.awaitRecord(ctx, last) {
 			m.closeWriters()
 			return
 		}
@@ -165,7 +165,7 @@ func (m *mover) idle() bool {
 
 // move writes a batch to its targets and returns how many of its moves are finished: all of them,
 // unless a target rejects one. The moves in rejected were not carried out.
-func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, refused []move, err error) {
+func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, rejected []move, err error) {
 	records, err := m.read(ctx, batch)
 	if err != nil {
 		return 0, nil, fmt.Errorf("reading messages to move: %w", err)
@@ -174,7 +174,7 @@ func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, r
 	if err != nil {
 		return 0, nil, err
 	}
-	if refused, err = m.absent(ctx, plan.lost, records); err != nil {
+	if rejected, err = m.absent(ctx, plan.lost, records); err != nil {
 		return 0, nil, err
 	}
 	done = len(batch)
@@ -190,16 +190,16 @@ func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, r
 		if errors.As(err, &no) {
 			at := slices.IndexFunc(batch, func(v move) bool { return v.sequence == uint64(no.Number) })
 			v := batch[at]
-			v.refusal = no.Err
-			done, refused = at+1, append(refused, v)
+			v.rejection = no.Err
+			done, rejected = at+1, append(rejected, v)
 			continue
 		}
 		if err != nil {
 			return 0, nil, fmt.Errorf("writing to %s: %w", topic, err)
 		}
 	}
-	refused = slices.DeleteFunc(refused, func(v move) bool { return v.sequence > batch[done-1].sequence })
-	return done, refused, nil
+	rejected = slices.DeleteFunc(rejected, func(v move) bool { return v.sequence > batch[done-1].sequence })
+	return done, rejected, nil
 }
 
 func (m *mover) write(ctx context.Context, topic string, list []partition.Numbered, size int64) error {
@@ -243,7 +243,7 @@ func (m *mover) plan(ctx context.Context, batch []move, records map[int64]ydb.Me
 		}
 		switch {
 		case errors.Is(err, errNoTarget):
-			v.refusal = err
+			v.rejection = err
 			p.lost[to.Topic] = append(p.lost[to.Topic], v)
 			continue
 		case err != nil:

@@ -17,8 +17,8 @@ import (
 const (
 	// releaseTimeout bounds a graceful end of an owner.
 	releaseTimeout = 5 * time.Second
-	// damagedRetry is the retry interval for a partition whose journal is corrupt.
-	damagedRetry = 30 * time.Second
+	// corruptRetry is the retry interval for a partition whose journal is corrupt.
+	corruptRetry = 30 * time.Second
 )
 
 // owner serves one partition for as long as this process has the claim to it. Each attempt is an
@@ -41,7 +41,7 @@ type owner struct {
 	epochs      int64
 
 	serving atomic.Bool
-	trouble atomic.Pointer[error]
+	failure atomic.Pointer[error]
 	// readErr is why the readahead could not open its session; see noteRead.
 	readErr atomic.Pointer[error]
 	// ended: the partition was split, and the readahead has reached its end.
@@ -60,8 +60,8 @@ type owner struct {
 	crowded atomic.Bool
 	// hasReady: a receive would find a message now.
 	hasReady atomic.Bool
-	// unanswered holds the leases of receives that failed when an epoch ended.
-	unanswered unanswered
+	// undelivered holds the leases of receives that failed when an epoch ended.
+	undelivered undelivered
 	// written is the offset after the last message that this process saw acknowledged.
 	written atomic.Int64
 	// lag is the number of journal records after this partition's last snapshot. It is set when
@@ -115,7 +115,7 @@ func (o *owner) run(ctx context.Context) {
 			}
 			continue
 		}
-		o.trouble.Store(&err)
+		o.failure.Store(&err)
 		o.assignment.ownerChanged()
 		o.metrics.epochsLost.Inc()
 		failCalls(o.mailbox.take(nil), ErrUnavailable)
@@ -128,12 +128,12 @@ func (o *owner) run(ctx context.Context) {
 		if time.Since(began) > time.Minute {
 			attempt = 0
 		}
-		if errors.Is(err, journal.ErrDamaged) && !retry.Wait(ctx, damagedRetry, nil) || !o.session.keep(ctx, o) {
+		if errors.Is(err, journal.ErrDamaged) && !retry.Wait(ctx, corruptRetry, nil) || !o.session.keep(ctx, o) {
 			break
 		}
 	}
 	o.assignment.ownerChanged()
-	failCalls(o.mailbox.close(), o.assignment.refusal())
+	failCalls(o.mailbox.close(), o.assignment.rejection())
 }
 
 // failCalls fails the calls among events with err, and wakes the other waiters.
@@ -141,7 +141,7 @@ func failCalls(events []event, err error) {
 	for _, e := range events {
 		switch {
 		case e.call != nil:
-			e.call.answer(err)
+			e.call.respond(err)
 		case e.inspection != nil:
 			close(e.inspection.done)
 		case e.catchUp != nil:
@@ -190,7 +190,7 @@ func (o *owner) broken() error {
 	if o.serving.Load() {
 		return nil
 	}
-	if err := o.trouble.Load(); err != nil {
+	if err := o.failure.Load(); err != nil {
 		return *err
 	}
 	return nil
@@ -201,14 +201,14 @@ func (o *owner) post(e event) bool { return o.mailbox.put(e) }
 // do sends a call and waits for its response.
 func (o *owner) do(ctx context.Context, c *call) error {
 	if !o.post(event{kind: eventCall, call: c}) {
-		return o.assignment.refusal()
+		return o.assignment.rejection()
 	}
 	return c.wait(ctx)
 }
 
-// giveBack ends the leases of messages that did not reach a client: kind is
+// releaseLeases ends the leases of messages that did not reach a client: kind is
 // Abandon or Return.
-func (o *owner) giveBack(kind lease.Kind, leased []lease.Delivery) {
+func (o *owner) releaseLeases(kind lease.Kind, leased []lease.Delivery) {
 	inputs := make([]lease.Input, len(leased))
 	for i, d := range leased {
 		inputs[i] = lease.Input{Kind: kind, Offset: d.Offset, Attempt: d.Receives}

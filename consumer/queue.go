@@ -154,7 +154,7 @@ func (q *Queue) run(ctx context.Context) {
 		}
 		q.assignment.setError(err)
 		if gone {
-			q.waits.answerAll(ErrQueueGone)
+			q.waits.respondAll(ErrQueueGone)
 		}
 		if missing == maxMissing {
 			q.log.Warn("closing queue: its topic or consumer does not exist", slog.Any("error", err))

@@ -50,7 +50,7 @@ func (m *queueMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 	m.c.mu.RUnlock()
 	for _, q := range queues {
-		active, closed, split, known := q.assignment.family()
+		active, closed, split, known := q.assignment.partitionCounts()
 		if !known {
 			continue // reporting zero would look like a counter reset
 		}

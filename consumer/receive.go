@@ -22,7 +22,7 @@ func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	if err == nil && len(got) == 0 && !q.waits.isClosed() {
 		err = q.readable(ctx)
 	}
-	if errors.Is(err, ErrUnavailable) && q.assignment.turnsOutGone(ctx) {
+	if errors.Is(err, ErrUnavailable) && q.assignment.isDeleted(ctx) {
 		err = ErrQueueGone
 	}
 	return got, err
@@ -147,7 +147,7 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 		}
 		return nil, nil
 	case ctx.Err() != nil:
-		q.giveBack(r, got)
+		q.releaseLeases(r, got)
 		return nil, ErrUnavailable
 	}
 	return got, nil
@@ -172,7 +172,7 @@ func (q *Queue) receiveLater(ctx context.Context, r ReceiveRequest) ([]Received,
 	}
 	timer := time.NewTimer(r.Wait)
 	defer timer.Stop()
-	for answered, left := false, false; !answered && !left; {
+	for completed, left := false, false; !completed && !left; {
 		select {
 		case <-timer.C:
 			// If an owner has already leased messages for the poll, wait for them. Releasing
@@ -181,7 +181,7 @@ func (q *Queue) receiveLater(ctx context.Context, r ReceiveRequest) ([]Received,
 				return nil, nil
 			}
 		case <-c.done:
-			answered = true
+			completed = true
 		case <-gone:
 			left = true
 		case <-ctx.Done():
@@ -195,7 +195,7 @@ func (q *Queue) receiveLater(ctx context.Context, r ReceiveRequest) ([]Received,
 	case c.err != nil:
 		return nil, c.err
 	case ctx.Err() != nil:
-		q.giveBack(r, c.received)
+		q.releaseLeases(r, c.received)
 		return nil, ErrUnavailable
 	}
 	return c.received, nil
@@ -211,13 +211,13 @@ func (q *Queue) leave(c *call) bool {
 	return false
 }
 
-// giveBack ends the leases of messages that cannot be delivered to their client.
-func (q *Queue) giveBack(r ReceiveRequest, messages []Received) {
+// releaseLeases ends the leases of messages that cannot be delivered to their client.
+func (q *Queue) releaseLeases(r ReceiveRequest, messages []Received) {
 	q.releaseMemory(messages)
 	kind := undo(r.AttemptID != "")
 	for _, m := range messages {
 		if o := q.assignment.of(m.Partition); o != nil {
-			o.giveBack(kind, []lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
+			o.releaseLeases(kind, []lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
 		}
 	}
 }

@@ -223,7 +223,7 @@ func (a *assignment) awaited(partition int64) bool {
 
 // partitionCounts counts the queue's active, closed and split partitions. known is false until the
 // topic has been described.
-func (a *assignment) family() (active, closed, split int, known bool) {
+func (a *assignment) partitionCounts() (active, closed, split int, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, p := range a.partitions {

@@ -21,8 +21,8 @@ func (s *session) lookAtTopology(ctx context.Context) {
 	if err == nil {
 		s.adopt(ctx)
 	}
-	for _, told := range waiters {
-		told <- err
+	for _, result := range waiters {
+		result <- err
 	}
 	if err != nil && ctx.Err() == nil {
 		s.log.Warn("failed to refresh the topic's partitions", slog.Any("error", err))
@@ -35,13 +35,13 @@ func (s *session) lookAtTopology(ctx context.Context) {
 // refresh waits for a topology refresh that begins after the call. A refresh costs O(partitions), so
 // concurrent calls, such as those of partitions being opened, share one.
 func (s *session) refresh(ctx context.Context) error {
-	told := make(chan error, 1)
+	result := make(chan error, 1)
 	s.refreshMu.Lock()
-	s.refreshWaiters = append(s.refreshWaiters, told)
+	s.refreshWaiters = append(s.refreshWaiters, result)
 	s.refreshMu.Unlock()
 	s.refreshTopology()
 	select {
-	case err := <-told:
+	case err := <-result:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()

@@ -6,21 +6,21 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// unanswered holds the leases of receives that failed because their epoch ended. They may be durable,
+// undelivered holds the leases of receives that failed because their epoch ended. They may be durable,
 // so the next epoch releases them, unless another gateway owned the partition in between.
-type unanswered struct {
+type undelivered struct {
 	mu     sync.Mutex
 	epoch  int64
 	leased []lease.Delivery
 }
 
-// giveBackNext leaves a call's leases for the next epoch to release. A receive with an attempt ID
+// releaseInNextEpoch leaves a call's leases for the next epoch to release. A receive with an attempt ID
 // keeps them: it may have had an earlier response, and a retry returns the same messages.
-func (ep *epoch) giveBackNext(c *call) {
+func (ep *epoch) releaseInNextEpoch(c *call) {
 	if len(c.leased) == 0 || c.inputs[0].AttemptID != (lease.Hash{}) || ep.journal == nil {
 		return
 	}
-	u := &ep.owner.unanswered
+	u := &ep.owner.undelivered
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if epoch := ep.journal.Epoch(); u.epoch != epoch {
@@ -29,10 +29,10 @@ func (ep *epoch) giveBackNext(c *call) {
 	u.leased = append(u.leased, c.leased...)
 }
 
-// giveBackUnanswered releases the leases that the previous epoch left, and their receives do not
+// releaseUndelivered releases the leases that the previous epoch left, and their receives do not
 // count. A lease that did not become durable is missing or does not match, and is ignored.
-func (ep *epoch) giveBackUnanswered() {
-	u := &ep.owner.unanswered
+func (ep *epoch) releaseUndelivered() {
+	u := &ep.owner.undelivered
 	u.mu.Lock()
 	epoch, leased := u.epoch, u.leased
 	u.leased = nil

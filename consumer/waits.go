@@ -39,7 +39,7 @@ func (w *waitList) push(c *call) {
 	}
 	w.mu.Unlock()
 	if closed {
-		c.answer(final)
+		c.respond(final)
 	}
 }
 
@@ -53,7 +53,7 @@ func (w *waitList) putBack(c *call) {
 	}
 	w.mu.Unlock()
 	if over {
-		c.answer(final)
+		c.respond(final)
 	}
 }
 
@@ -100,11 +100,11 @@ func (w *waitList) close(final error) {
 	w.mu.Lock()
 	w.closed, w.final = true, final
 	w.mu.Unlock()
-	w.answerAll(final)
+	w.respondAll(final)
 }
 
-// answerAll completes the waiting polls with err.
-func (w *waitList) answerAll(err error) {
+// respondAll completes the waiting polls with err.
+func (w *waitList) respondAll(err error) {
 	w.mu.Lock()
 	var waiting []*call
 	for e := w.calls.Front(); e != nil; e = w.calls.Front() {
@@ -114,6 +114,6 @@ func (w *waitList) answerAll(err error) {
 	}
 	w.mu.Unlock()
 	for _, c := range waiting {
-		c.answer(err)
+		c.respond(err)
 	}
 }
