@@ -11,8 +11,8 @@ import (
 	"sqsgate/partition"
 )
 
-// A message that is in the dead-letter topic does not come back when the queue on
-// that topic is gone before anybody heard of the write; one that is not, does.
+// If the dead-letter queue is deleted before a move is acknowledged, a message that reached its topic
+// does not return to the source queue. A message that did not reach it does.
 func TestDeadLetterQueueGoneInBetween(t *testing.T) {
 	for name, arrived := range map[string]bool{"written": true, "not written": false} {
 		t.Run(name, func(t *testing.T) {

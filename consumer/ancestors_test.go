@@ -32,8 +32,8 @@ func splittingAs(t *testing.T, profile topicd.Profile, test func(t *testing.T, s
 	})
 }
 
-// A group waits for the oldest of its partitions, though the generation between
-// has no messages and is finished.
+// A group waits for its oldest ancestor partition, even if the generation in between is empty and
+// finished.
 func TestGrandchildWaits(t *testing.T) {
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -59,8 +59,8 @@ func TestGrandchildWaits(t *testing.T) {
 	}
 }
 
-// The children of a finished partition belong to whom the server gives them, not
-// to whom has the parent. Otherwise two gateways would fence each other for ever.
+// The children of a finished partition belong to the gateway that the server assigns them to, not to
+// the one that has the parent. Otherwise two gateways would fence each other forever.
 func TestChildrenOfAFinishedPartition(t *testing.T) {
 	splitting(t, func(t *testing.T, s *stack) {
 		s.must(s.control.Split(topic, 0))
@@ -88,8 +88,8 @@ func TestChildrenOfAFinishedPartition(t *testing.T) {
 	})
 }
 
-// Nothing is committed on a partition before its ancestors are finished: some servers end
-// the session of who does.
+// Nothing is committed on a partition before its ancestors are finished, because some servers end a
+// session that does so.
 func TestChildrenCommitAfterTheirParents(t *testing.T) {
 	splitting(t, func(t *testing.T, s *stack) {
 		s.write(0, grouped("old", "parent's")...)

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 )
 
-// owned is an assignment with owners of some partitions, those of served serving.
+// owned returns an assignment with owners for some partitions. Those in served are serving.
 func owned(m mandate, t topology, owners, served []int64) *assignment {
 	a := newAssignment(m)
 	a.partitions, a.children, a.current = t, t.children(), new(session)
@@ -21,7 +21,7 @@ func owned(m mandate, t topology, owners, served []int64) *assignment {
 	return a
 }
 
-// split is partition 0 with the children 1 and 2, and 3 of 1.
+// split returns a topology in which partition 0 has the children 1 and 2, and 1 has the child 3.
 func split() topology {
 	return topology{
 		0: {end: 10, committed: 5},

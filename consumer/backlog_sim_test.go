@@ -15,8 +15,8 @@ import (
 // backlogGroups is how many groups the messages of a backlog have, on a FIFO queue.
 const backlogGroups = 40
 
-// backlog stores the messages of a plan that are there before the clients are, of a size
-// of which only a part is loaded ahead.
+// backlog stores a plan's initial messages before the clients start. They are large enough that only a
+// part is read ahead.
 func (w *world) backlog(q *simQueue) {
 	g := w.gateways[0]
 	pad := strings.Repeat(".", 400)
@@ -47,7 +47,7 @@ func (w *world) backlog(q *simQueue) {
 	}
 }
 
-// counted holds the counts of a queue that nobody uses to the history.
+// counted checks the counts of an unused queue against the history.
 func (w *world) counted(q *simQueue) {
 	counts, err := consumer.Counts{}, errors.New("not asked")
 	for try := 0; err != nil && try < 5; try++ { // a fault may be left that no call has met yet
@@ -85,7 +85,7 @@ func (w *world) counted(q *simQueue) {
 	}
 }
 
-// surelyDeleted tells whether a delete of the message was answered.
+// surelyDeleted reports whether a delete of the message was acknowledged.
 func (m *simMessage) surelyDeleted() bool {
 	for _, d := range m.deliveries {
 		for _, r := range d.deletes {
@@ -97,7 +97,7 @@ func (m *simMessage) surelyDeleted() bool {
 	return false
 }
 
-// purgeAll empties a queue that nobody uses: that must work whatever its partitions are at.
+// purgeAll empties an unused queue, which must work in any state of its partitions.
 func (w *world) purgeAll(q *simQueue) {
 	p := &simPurge{queue: q}
 	for try := range 5 {

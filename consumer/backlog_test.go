@@ -18,8 +18,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// long is a backlog of which a partition loads only a part ahead, and short one that it
-// loads to its end.
+// long is a backlog that a partition loads only in part, and short is one that it loads fully.
 const (
 	short = 100
 	long  = 10_000
@@ -61,7 +60,7 @@ func (s *stack) giveBack(q *consumer.Queue, list []consumer.Received) {
 	s.must(errors.Join(q.ChangeVisibility(s.t.Context(), changes)...))
 }
 
-// bounds are the offsets of the first retained message of a partition and behind its last.
+// bounds returns the offset of a partition's first retained message and the offset after its last.
 func (s *stack) bounds(path string, partition int64) (start, end int64) {
 	s.t.Helper()
 	resp, err := s.conn.Topics().DescribeTopic(s.t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: true})
@@ -76,8 +75,8 @@ func (s *stack) bounds(path string, partition int64) (start, end int64) {
 	return 0, 0
 }
 
-// What is in flight, or deleted, behind messages that are not loaded again yet is counted
-// as what it is.
+// Messages that are in flight or deleted are counted correctly even if they follow messages that have
+// not been reloaded yet.
 func TestCountsAfterARestart(t *testing.T) {
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
@@ -120,8 +119,8 @@ func (s *stack) counting() (read *atomic.Int64, stop func()) {
 	return read, stop
 }
 
-// What is known to be finished is not read again after a restart, though an old message
-// before it is not, and its ids count.
+// Finished messages are not reread after a restart, even if an older message is unfinished, and their
+// deduplication IDs still count.
 func TestRestartPassesOverWhatIsFinished(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		for name, goOn := range restarts {
@@ -162,7 +161,7 @@ func TestRestartPassesOverWhatIsFinished(t *testing.T) {
 	}
 }
 
-// A journal takes more at once than one record, or one request, can hold.
+// One append can exceed the size of a record and of a request.
 func TestLargeAppend(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.wantNone(s.fifo(), 0)
@@ -229,7 +228,7 @@ func TestPurgeOfASplitWithABacklog(t *testing.T) {
 	}
 }
 
-// A child whose ancestors' ids take long to be read is served meanwhile, but for its messages.
+// While a child reads its ancestors' IDs, it is served but delivers no messages.
 func TestChildIsServedWhileItsEldersAreRead(t *testing.T) {
 	for name, goOn := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -292,7 +291,8 @@ func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 	}
 }
 
-// Groups stay in order over splits whose parents have a backlog, whoever reads them.
+// Groups stay in order across splits whose parents have a backlog, regardless of which gateway reads
+// them.
 func TestOrderOverSplitsWithABacklog(t *testing.T) {
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
@@ -348,7 +348,7 @@ func TestOrderOverSplitsWithABacklog(t *testing.T) {
 	}
 }
 
-// A send to a partition that another process serves asks the server for nothing.
+// A send to a partition that another process serves causes no call to the server.
 func TestSendToAPartitionOfAnotherGateway(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, s *stack) {
 		s.fifo()
@@ -377,7 +377,7 @@ func TestSendToAPartitionOfAnotherGateway(t *testing.T) {
 	})
 }
 
-// A journal that was removed and made again under a living queue is trimmed.
+// A journal that was removed and recreated while its queue was open is trimmed.
 func TestRemadeJournalIsTrimmed(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain(numbered("m", 10)...)...)

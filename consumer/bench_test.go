@@ -82,8 +82,8 @@ func kinds(b *testing.B, waiting []int, bench func(b *testing.B, fifo bool, wait
 	}
 }
 
-// BenchmarkLives sends, receives and deletes ten messages while others wait. The
-// rate must not depend on how many.
+// BenchmarkLives sends, receives and deletes ten messages on a queue with a backlog. The throughput
+// must not depend on the backlog's size.
 func BenchmarkLives(b *testing.B) {
 	kinds(b, []int{1_000, 1_000_000}, func(b *testing.B, fifo bool, waiting int) {
 		l := newBacklog(b, fifo, waiting)
@@ -100,8 +100,8 @@ func BenchmarkLives(b *testing.B) {
 	})
 }
 
-// BenchmarkOpen takes a queue over that has messages waiting, up to the first one
-// received, and tells what each of them costs in memory.
+// BenchmarkOpen takes over a queue with a backlog, up to the first received message, and reports the
+// memory per message.
 func BenchmarkOpen(b *testing.B) {
 	kinds(b, []int{1_000_000}, func(b *testing.B, fifo bool, waiting int) {
 		l := newBacklog(b, fifo, waiting)
@@ -126,8 +126,8 @@ func BenchmarkOpen(b *testing.B) {
 	})
 }
 
-// processorTime is what the process has used, on all cores. It holds on a busy
-// machine, where the time that passes does not.
+// processorTime returns the CPU time of the process. Unlike elapsed time, it is reliable on a busy
+// machine.
 func processorTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

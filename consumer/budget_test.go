@@ -2,7 +2,7 @@ package consumer
 
 import "testing"
 
-// Other limits hold for what is taken from now on.
+// Changed limits apply to later reservations.
 func TestSetLimits(t *testing.T) {
 	t.Parallel()
 	c := &Consumer{process: &process{memory: newBudget(10), delayed: newBudget(10)}}

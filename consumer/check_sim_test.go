@@ -6,10 +6,9 @@ import (
 	"time"
 )
 
-// check holds a history to the invariants of a queue. A request that was not
-// answered, or with an error, may have taken effect at any time from its begin
-// on; so may one that is under way. What is reported was wrong whatever became
-// of those.
+// check verifies a history against the invariants of a queue. A request that got no response or an
+// error, or is still in flight, may have taken effect at any time after it began. A reported violation
+// holds for every outcome of those requests.
 type check struct {
 	w *world
 	h *history
@@ -52,9 +51,8 @@ func (c *check) run() {
 	}
 }
 
-// sortDeliveries puts the deliveries of a message in the order of their counts
-// and takes repeats, which have the count of the receive they repeat, for
-// changes of its visibility.
+// sortDeliveries sorts the deliveries of a message by receive count. It treats retries, which have the
+// count of the original receive, as visibility changes.
 func (c *check) sortDeliveries(m *simMessage) {
 	slices.SortStableFunc(m.deliveries, func(a, b *simDelivery) int { return a.count - b.count })
 	m.deliveries = slices.DeleteFunc(m.deliveries, func(d *simDelivery) bool {
@@ -72,7 +70,7 @@ func (c *check) sortDeliveries(m *simMessage) {
 			continue
 		}
 		for _, r := range c.h.receives {
-			// One that failed may have started the visibility anew and given it back.
+			// A failed retry may have restarted the visibility timeout and then released the message.
 			switch {
 			case r == d.call || r.attempt != d.call.attempt || r.queue != m.queue:
 			case r.got != nil:
@@ -95,7 +93,7 @@ func (c *check) sortDeliveries(m *simMessage) {
 	}
 }
 
-// leased is until when a delivery's lease surely held, as seen at a later moment.
+// leased returns the time until which a delivery's lease certainly held, as seen at a later moment.
 func (d *simDelivery) leased(seen moment) time.Time {
 	until := d.call.from.at.Add(d.call.visibility)
 	for _, change := range d.changes {
@@ -163,8 +161,8 @@ func (c *check) message(m *simMessage) {
 	}
 }
 
-// delivered checks I18 for a delivery and the deletes of its handle: before an answer
-// leaves, the gateway has made what it says durable.
+// delivered checks I18 for a delivery and the deletes of its handle: the state behind a response is
+// durable before the response is sent.
 func (c *check) delivered(m *simMessage, d *simDelivery) {
 	name := m.queue.journalName(m.at.partition)
 	if d.call.attempt == "" && !c.h.durableBetween(name, &d.call.request) {
@@ -177,8 +175,8 @@ func (c *check) delivered(m *simMessage, d *simDelivery) {
 	}
 }
 
-// mayBeGone tells whether something else than the delete r may have removed the
-// message before it was answered.
+// mayBeGone reports whether something other than the delete r may have removed the message before r's
+// response.
 func (c *check) mayBeGone(m *simMessage, r *request) bool {
 	return c.mayBePurged(m, r.to) || c.mayBeExpired(m, r.to) || m.mayHaveMoved(c.h) ||
 		slices.ContainsFunc(m.deliveries, func(d *simDelivery) bool {
@@ -201,8 +199,8 @@ func (c *check) redelivery(first, second *simDelivery) {
 	}
 }
 
-// unseen counts the receives between two deliveries that may have leased the
-// message without handing it out.
+// unseen counts the receives between two deliveries that may have leased the message without
+// delivering it.
 func (c *check) unseen(first, second *simDelivery) int {
 	n := 0
 	for _, r := range c.h.receives {
@@ -213,9 +211,8 @@ func (c *check) unseen(first, second *simDelivery) int {
 	return n
 }
 
-// mayHaveGotMore tells whether messages may have been leased for a receive that
-// were not in its answer: it failed, in all or in one of its partitions, or it was
-// a long poll whose time ended just then.
+// mayHaveGotMore reports whether a receive may have leased messages that were not in its response: it
+// failed in some or all partitions, or it was a long poll that timed out just then.
 func (r *simReceive) mayHaveGotMore() bool {
 	if len(r.got) == 0 {
 		return r.long || r.verdict == unknown
@@ -223,7 +220,7 @@ func (r *simReceive) mayHaveGotMore() bool {
 	return len(r.got) < r.max
 }
 
-// mayHaveCount tells whether the message may have been received n times.
+// mayHaveCount reports whether the message may have been received n times.
 func (m *simMessage) mayHaveCount(h *history, n int) bool {
 	if k := len(m.deliveries); k > 0 {
 		n -= m.deliveries[k-1].count
@@ -239,14 +236,14 @@ func (m *simMessage) mayHaveCount(h *history, n int) bool {
 	return n <= 0
 }
 
-// mayBePurged tells whether a purge that began before m may have removed it.
+// mayBePurged reports whether a purge that began before m may have removed it.
 func (c *check) mayBePurged(msg *simMessage, m moment) bool {
 	return slices.ContainsFunc(c.h.purges, func(p *simPurge) bool {
 		return p.queue == msg.queue && p.verdict != refused && p.from.before(m) && msg.send.from.before(p.to)
 	})
 }
 
-// mayBeExpired tells whether the retention of the queue may have removed a
+// mayBeExpired reports whether the retention of the queue may have removed a
 // message before m.
 func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
 	return slices.ContainsFunc(c.h.retained, func(r simRetention) bool {
@@ -254,7 +251,7 @@ func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
 	})
 }
 
-// surelyExpired tells whether a message had expired when it was delivered, by a
+// surelyExpired reports whether a message had expired when it was delivered, by a
 // retention that was in force for a while before or had been raised since.
 func (c *check) surelyExpired(msg *simMessage, d *simDelivery) bool {
 	if r := msg.queue.raise.Load(); r != nil && d.call.from.at.Sub(r.at) > time.Second && r.expiredBefore.Sub(msg.written) > clockStep {
@@ -269,8 +266,8 @@ func (c *check) surelyExpired(msg *simMessage, d *simDelivery) bool {
 	return last != nil && d.call.from.at.Sub(last.at) > time.Second && d.call.from.at.Sub(msg.written) > last.d+clockStep
 }
 
-// commits checks I10: what is below a committed offset is done with, and the
-// offset does not go back while the server lives.
+// commits checks I10: every message below a committed offset is finished, and the offset does not
+// decrease while the server runs.
 func (c *check) commits(ids map[string][]*simMessage) {
 	type partition struct {
 		queue *simQueue
@@ -301,14 +298,14 @@ func (c *check) commits(ids map[string][]*simMessage) {
 	}
 }
 
-// mayBeDeleted tells whether a delete that began before m may have removed it.
+// mayBeDeleted reports whether a delete that began before m may have removed it.
 func (m *simMessage) mayBeDeleted(at moment) bool {
 	return slices.ContainsFunc(m.deliveries, func(d *simDelivery) bool {
 		return slices.ContainsFunc(d.deletes, func(r *request) bool { return r.verdict != refused && r.from.before(at) })
 	})
 }
 
-// mayBeRepeated tells whether another message with its id may have come before
+// mayBeRepeated reports whether another message with its id may have come before
 // it within the window, so that it is never delivered.
 func (m *simMessage) mayBeRepeated(ids map[string][]*simMessage) bool {
 	return slices.ContainsFunc(ids[m.id()], func(o *simMessage) bool {
@@ -368,8 +365,8 @@ func (c *check) earlier(a, b *simMessage) int {
 	return int(a.at.offset - b.at.offset)
 }
 
-// group checks the order of a FIFO group: I5, I6 and I14. A message that is
-// leased blocks those behind it; one in front of it may be delivered.
+// group checks the order of a FIFO group: I5, I6 and I14. A leased message blocks later ones, but an
+// earlier one may be delivered.
 func (c *check) group(list []*simMessage, ids map[string][]*simMessage) {
 	list = slices.DeleteFunc(slices.Clone(list), func(m *simMessage) bool {
 		return !m.placed || len(m.deliveries) == 0 && m.mayBeRepeated(ids)
@@ -394,7 +391,7 @@ func (c *check) group(list []*simMessage, ids map[string][]*simMessage) {
 	}
 }
 
-// inFront tells whether m was surely in front of a later message of its group
+// inFront reports whether m was surely in front of a later message of its group
 // when that was delivered as d.
 func (c *check) inFront(m *simMessage, d *simDelivery) bool {
 	if m.mayBeDeleted(d.call.to) || c.mayBePurged(m, d.call.to) || c.mayBeExpired(m, d.call.to) || m.mayHaveMoved(c.h) {
@@ -404,7 +401,7 @@ func (c *check) inFront(m *simMessage, d *simDelivery) bool {
 	return at < 0 || at > slices.Index(d.call.got, d)
 }
 
-// mayHaveMoved tells whether the message may have left its group for a
+// mayHaveMoved reports whether the message may have left its group for a
 // dead-letter queue, from which it comes back only when that is gone.
 func (m *simMessage) mayHaveMoved(h *history) bool {
 	most := m.queue.spec.Settings.MaxReceiveCount

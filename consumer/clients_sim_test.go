@@ -217,8 +217,8 @@ func (w *world) change(ctx context.Context, g *gateway, d *simDelivery, visibili
 	w.h.end(&c.request, w.verdict(q, d, err), err)
 }
 
-// verdict is that of a request with the handle of d to q. A handle of a deleted queue
-// must be of no use.
+// verdict returns the verdict of a request to q with the handle of d. A handle of a deleted queue must
+// be rejected.
 func (w *world) verdict(q *simQueue, d *simDelivery, err error) verdict {
 	if q == d.call.queue {
 		return verdictOf(err)

@@ -15,8 +15,8 @@ func idleAfter(d time.Duration) func(*consumer.Options) {
 	return func(o *consumer.Options) { o.IdleAfter = d }
 }
 
-// A queue that nobody asks for is closed, and is as before when somebody does: counts of
-// receives, delays, deletes, the ids of a FIFO queue.
+// An idle queue is closed. When it is reopened, its receive counts, delays, deletes and deduplication
+// IDs are intact.
 func TestIdleQueueIsClosed(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -64,7 +64,7 @@ func TestIdleQueueIsClosed(t *testing.T) {
 	}
 }
 
-// A queue with messages in flight, or a poll that waits, is not idle.
+// A queue with messages in flight or a waiting long poll is not idle.
 func TestBusyQueueStays(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.standard()
@@ -92,8 +92,8 @@ func TestBusyQueueStays(t *testing.T) {
 	}, idleAfter(time.Minute))
 }
 
-// Messages in flight keep a queue open also where they are not loaded: after a restart, those
-// behind enough others.
+// In-flight messages keep a queue open even if they are not loaded, as happens after a restart when
+// enough other messages precede them.
 func TestQueueWithUnloadedLeasesStays(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {

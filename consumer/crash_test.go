@@ -15,8 +15,8 @@ import (
 	"sqsgate/consumer"
 )
 
-// ledger is what the clients of the crash test were told. An answer counts only
-// if it was written down before the power failed.
+// ledger records the responses that the clients of the crash test received. A response counts only if
+// it was recorded before the power failure.
 type ledger struct {
 	t    *testing.T
 	fifo bool
@@ -39,13 +39,13 @@ func (l *ledger) tell(e *entry, format string, args ...any) {
 	e.story = append(e.story, time.Now().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))
 }
 
-// violation reports what must not be. l.mu is held.
+// violation reports a broken invariant. l.mu is held.
 func (l *ledger) violation(body string, format string, args ...any) {
 	l.t.Errorf("%s: %s\n  %s", body, fmt.Sprintf(format, args...), strings.Join(l.entries[body].story, "\n  "))
 }
 
-// received holds an answer to a receive against the ledger. It returns the
-// messages the client has got for sure.
+// received checks the response to a receive against the ledger. It returns the messages that the
+// client has certainly received.
 func (l *ledger) received(got []consumer.Received, visibility time.Duration) []consumer.Received {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,9 +140,8 @@ func (l *ledger) work(q *consumer.Queue, rnd *rand.Rand) {
 	}
 }
 
-// The power fails again and again while clients receive, delete, extend and give
-// back. What was answered before holds after it, however much of what was not
-// synced the disk has kept.
+// The power fails repeatedly while clients receive, delete, extend and release messages. Every earlier
+// response still holds afterwards, however much unsynced data the disk has kept.
 func TestPowerFailures(t *testing.T) {
 	const rounds, clients = 40, 4
 	for _, fifo := range []bool{false, true} {
@@ -204,8 +203,7 @@ func (s *stack) receiveNothing(q *consumer.Queue) {
 	}
 }
 
-// drain deletes all that comes within the longest lease, and looks for what did
-// not.
+// drain deletes every message that arrives within the longest lease, and checks for missing ones.
 func drain(s *stack, l *ledger, q *consumer.Queue) {
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); {
 		got := l.received(s.receive(q, 5*time.Second), time.Minute)

@@ -50,7 +50,7 @@ func (s *stack) forge(data []byte) {
 	}
 }
 
-// forged is a journal record as FORMAT.md draws it.
+// forged returns a journal record as FORMAT.md specifies it.
 func forged(kind byte, incarnation, partition, epoch, lsn uint64, body ...byte) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{0x5a, 0x4a, 1, kind}, incarnation)
 	for _, v := range []uint64{partition, epoch, lsn, uint64(time.Now().UnixMilli())} {
@@ -60,8 +60,8 @@ func forged(kind byte, incarnation, partition, epoch, lsn uint64, body ...byte) 
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// A partition with a journal that cannot be right is not served, Ready and a
-// metric tell so, and the other partitions go on.
+// A partition with a corrupt journal is not served. Ready and a metric report it, and the other
+// partitions keep working.
 func TestDamagedJournal(t *testing.T) {
 	const first = 1 // the only epoch so far
 	deleteOp := func(offset byte) []byte { return []byte{1, byte(lease.OpDelete), 2 * offset, 1} }
@@ -117,7 +117,7 @@ func TestDamagedJournal(t *testing.T) {
 	}
 }
 
-// deleted is the snapshot of a machine whose first messages wait, and the one at
+// deleted returns the snapshot of a machine whose first messages are visible and whose message at
 // offset is deleted.
 func deleted(t *testing.T, offset int64) []byte {
 	t.Helper()

@@ -15,7 +15,7 @@ func TestFullDeduplicationWindow(t *testing.T) {
 	if reservation, other, err := d.begin(key(2), 1); reservation.Duplicate || other != nil || err != nil {
 		t.Fatalf("second id: %v, %v", reservation, err)
 	}
-	// One id is known and one under way: a third would have to be forgotten.
+	// One ID is known and one is in flight, so there is no room for a third.
 	if _, _, err := d.begin(key(3), 2); !errors.Is(err, ErrThrottled) {
 		t.Errorf("third id: error %v, want ErrThrottled", err)
 	}
@@ -25,13 +25,13 @@ func TestFullDeduplicationWindow(t *testing.T) {
 	if _, other, err := d.begin(key(2), 3); other == nil || err != nil {
 		t.Errorf("an id under way is not waited for: %v", err)
 	}
-	// The first id counts no longer: there is room.
+	// The first ID has expired, so there is room.
 	if reservation, _, err := d.begin(key(3), window); err != nil || reservation.Duplicate {
 		t.Errorf("third id after the window: %+v, %v", reservation, err)
 	}
 }
 
-// The window holds more ids than one index does. Ids that crowd one shard are refused, not forgotten.
+// The window holds more IDs than one index does. Ids that crowd one shard are rejected, not forgotten.
 func TestWindowOfTenPartitions(t *testing.T) {
 	d := newDeduplicator(deduplicationCapacity)
 	id := func(n int, shard byte) (key lease.Hash) {

@@ -22,8 +22,8 @@ func (s *stack) delayedBacklog(count int) {
 	s.write(0, plain("ready")...)
 }
 
-// A ready message is received at once however many in front of it are delayed, and the
-// counts tell of each what it is: also after a restart.
+// A visible message is received immediately, however many delayed messages precede it, and the counts
+// are correct, also after a restart.
 func TestReadyBehindDelayed(t *testing.T) {
 	const count = 130_000
 	for name, goOn := range goOnWith {
@@ -49,7 +49,7 @@ func TestReadyBehindDelayed(t *testing.T) {
 	}
 }
 
-// Where more messages are delayed than the process may keep, that is told.
+// Exceeding the process's limit of delayed messages is reported.
 func TestTooManyDelayed(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.delayedBacklog(125_000)

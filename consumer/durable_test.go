@@ -20,8 +20,8 @@ var restarts = map[string]func(s *stack){
 	"crash": (*stack).crash,
 }
 
-// What was answered holds after a restart: leases with their deadlines and
-// counts, deletes, changed visibility.
+// Acknowledged state survives a restart: leases with their deadlines and counts, deletes and
+// visibility changes.
 func TestRestartKeepsLeases(t *testing.T) {
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -101,8 +101,7 @@ func TestSnapshots(t *testing.T) {
 	}
 }
 
-// A partition in which nothing happens does not keep what the others write to the
-// journal, nor does one that is finished.
+// Neither an idle nor a finished partition prevents the journal from being trimmed.
 func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 	busy := func(t *testing.T, s *stack, partition int64) {
 		t.Helper()
@@ -155,8 +154,8 @@ func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 	})
 }
 
-// Another owner's fence ends this one: what it answers afterwards is an error,
-// and it serves again only after it has read what the other may have written.
+// After another owner has fenced it, an owner returns errors. It serves again only after it has
+// replayed what the other may have written.
 func TestFencedOwnerAnswersNothing(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("a", "b")...)
@@ -178,7 +177,7 @@ func TestFencedOwnerAnswersNothing(t *testing.T) {
 		if err := <-result; !errors.Is(err, consumer.ErrUnavailable) && err != nil {
 			t.Errorf("the fenced owner answered %v", err)
 		}
-		// It fences in turn. Nothing is handed out twice within a minute.
+		// It fences in turn. Nothing is delivered twice within a minute.
 		seen := map[string]int{}
 		for deadline := time.Now().Add(50 * time.Second); time.Now().Before(deadline); {
 			got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 10, Visibility: time.Minute, Wait: time.Second})
@@ -239,8 +238,8 @@ func TestTakeover(t *testing.T) {
 	})
 }
 
-// A journal that cannot be written answers nobody; when it can be written again
-// the state is what the journal says.
+// While the journal cannot be written, no request succeeds. Once it can, the state is that of the
+// journal.
 func TestJournalLost(t *testing.T) {
 	faults := map[string]func(s *stack) (repair func()){
 		"sessions killed": func(s *stack) func() {
@@ -301,7 +300,7 @@ func TestJournalLost(t *testing.T) {
 	}
 }
 
-// Ready tells which partition is not served and why, and only as long.
+// Ready reports which partition is not served and why, but only while that lasts.
 func TestReady(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.wantNone(s.standard(), 0)
@@ -317,8 +316,8 @@ func TestReady(t *testing.T) {
 	})
 }
 
-// A journal that knows more than the topic has is damage, not a reason to hand
-// out what was deleted.
+// A journal that refers to messages beyond the topic's end is corrupt. Deleted messages must not be
+// redelivered because of it.
 func TestTopicLostItsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, vfs.NewMem())
@@ -340,8 +339,7 @@ func TestTopicLostItsEnd(t *testing.T) {
 	})
 }
 
-// A snapshot that gets due while the journal does not answer waits for the answer
-// without keeping the processor busy.
+// A snapshot that becomes due while the journal does not respond waits without spinning.
 func TestSnapshotDueWhileAppending(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("a", "b")...)

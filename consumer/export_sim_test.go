@@ -12,8 +12,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// ReceiveOwn is Receive from the partitions that are served here, as a gateway
-// answers a peer: it waits for none that others own. The errors are Receive's.
+// ReceiveOwn is Receive from the partitions that this process serves. It does not wait for partitions
+// that others own. The errors are those of Receive.
 func (q *Queue) ReceiveOwn(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	owners := q.assignment.serving()
 	if r.AttemptID != "" {
@@ -25,7 +25,7 @@ func (q *Queue) ReceiveOwn(ctx context.Context, r ReceiveRequest) ([]Received, e
 	return q.receiveNow(ctx, owners, r)
 }
 
-// IDs counts the deduplication ids in memory: in the window of sends, and in machines.
+// IDs counts the deduplication IDs in memory: in the window of sends, and in machines.
 func (q *Queue) IDs() int {
 	q.window.mu.Lock()
 	n := q.window.size()
@@ -39,13 +39,13 @@ func (q *Queue) IDs() int {
 	return n
 }
 
-// Still is one epoch to be looked at while nothing moves in the bubble: its
-// methods but Rebuilt belong between Park and the end of its channel.
+// Still is an epoch to inspect while nothing runs in the bubble. Its methods, except Rebuilt, may be
+// called only between Park and the closing of its channel.
 type Still struct{ ep *epoch }
 
-// Park makes the epoch stand still until resume is closed. Called when all in the
-// bubble is blocked, it stands where it is then. Behind the next synctest.Wait the
-// function tells whether it does: not if it ended, or another began in its place.
+// Park stalls the epoch until resume is closed. If every goroutine in the bubble is blocked, the epoch
+// stalls in its current state. After the next synctest.Wait, the returned function reports whether it
+// is stalled, which it is not if it ended or was replaced.
 func (s Still) Park(resume <-chan struct{}) (stands func() bool) {
 	var parked atomic.Bool
 	s.ep.owner.inspect(func(ep *epoch) { // false: it has ended
@@ -57,7 +57,7 @@ func (s Still) Park(resume <-chan struct{}) (stands func() bool) {
 	return parked.Load
 }
 
-// Epochs are the queue's epochs that answer within ctx.
+// Epochs returns the queue's epochs that respond before ctx ends.
 func (q *Queue) Epochs(ctx context.Context) []Still {
 	var list []Still
 	for _, o := range q.assignment.serving() {
@@ -78,23 +78,22 @@ func (q *Queue) Epochs(ctx context.Context) []Still {
 	return list
 }
 
-// Serves tells whether the epoch goes on.
+// Serves reports whether the epoch goes on.
 func (s Still) Serves() bool { return !s.ep.over() && s.ep.owner.serving.Load() }
 
 // Partition is the one that is served.
 func (s Still) Partition() int64 { return s.ep.owner.partition }
 
-// Epoch is that of the epoch.
+// Epoch returns the epoch's number.
 func (s Still) Epoch() int64 { return s.ep.journal.Epoch() }
 
-// Known is the offset behind the last message the machine knows of.
+// Known returns the offset after the last message that the machine knows.
 func (s Still) Known() int64 { return s.ep.machine.Known() }
 
-// Recount finds counters and lists that do not hold what they should.
+// Recount checks the machine's counters and lists.
 func (s Still) Recount() error { return s.ep.machine.Check() }
 
-// Answers tells what is wrong about the answers that wait: what is not durable must
-// not have been answered, and what is must have been.
+// Answers checks the pending calls: a call must be complete if and only if its state is durable.
 func (s Still) Answers() error {
 	ep := s.ep
 	for _, b := range []*batch{&ep.sealed, &ep.pending} {
@@ -110,7 +109,7 @@ func (s Still) Answers() error {
 	return nil
 }
 
-// Frozen is what a machine holds that is durable.
+// Frozen is the durable state of a machine.
 type Frozen struct {
 	digest    []byte
 	counts    lease.Counts
@@ -125,7 +124,7 @@ func (f Frozen) String() string {
 	return fmt.Sprintf("%+v cursor %d snapshot %x", f.counts, f.cursor, f.digest)
 }
 
-// Same tells whether clients cannot tell two machines apart.
+// Same reports whether clients cannot tell two machines apart.
 func (f Frozen) Same(o Frozen) bool {
 	return f.counts == o.counts && f.cursor == o.cursor && string(f.digest) == string(o.digest)
 }
@@ -144,11 +143,11 @@ func freeze(m *lease.Machine, now, committed int64) Frozen {
 	return Frozen{digest: m.Snapshot(nil), counts: counts, now: now, cursor: m.Cursor(), committed: committed, lastMove: m.LastMove(), written: m.Written()}
 }
 
-// ErrNotRebuilt: something was in the way.
+// ErrNotRebuilt means that the machine could not be rebuilt at this moment.
 var ErrNotRebuilt = errors.New("not rebuilt")
 
-// Rebuilt is what the next owner would make of the journal and the log, if it began
-// when f was frozen; held is f made comparable with it.
+// Rebuilt returns the state that the next owner would build from the journal and the log if it started
+// when f was frozen. held is f in comparable form.
 func (s Still) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err error) {
 	q := s.ep
 	replay, _, err := journal.Inspect(ctx, q.opts.Topics, q.remote.journalTopic, s.Partition()%q.remote.journalPartitions, q.remote.journalKey(s.Partition()))
@@ -197,8 +196,8 @@ func (s Still) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err
 	return f, rebuilt, err
 }
 
-// forget drops what is known of ids that cannot matter to messages written from
-// writeTime on: when a machine does depends on what it loads.
+// forget drops the IDs that cannot matter to messages written at or after writeTime. When a machine
+// does so itself depends on what it loads.
 func (f *Frozen) forget(cfg lease.Config, writeTime int64) error {
 	m := lease.New(cfg)
 	if err := m.Restore(f.digest); err != nil {

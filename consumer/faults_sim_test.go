@@ -17,8 +17,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// faults is the one who breaks things: one at a time, at the pace of the plan.
-// What it holds back it lets go some time later.
+// faults injects one fault at a time, at the pace of the plan. Whatever it holds back is released
+// later.
 type faults struct {
 	w    *world
 	rnd  *rand.Rand
@@ -245,7 +245,7 @@ func (f *faults) silence() {
 	}
 }
 
-// refuse lets the server answer writers as a cluster does that has run out of something.
+// reject makes the server reject writers, as a cluster does that has exhausted a resource.
 func (f *faults) refuse() {
 	w, path, n := f.w, f.topic(), 1+f.rnd.IntN(4)
 	switch f.rnd.IntN(3) {
@@ -264,7 +264,7 @@ func (f *faults) refuse() {
 
 func (f *faults) gateway() int { return f.rnd.IntN(len(f.w.gateways)) }
 
-// release ends what holds a gateway that is going to be stopped.
+// release ends the faults that block a gateway that is about to be stopped.
 func (f *faults) release(g *gateway) {
 	f.undo = slices.DeleteFunc(f.undo, func(u undo) bool {
 		if u.what == "stall "+g.name || u.what == "cut "+g.name {
@@ -325,7 +325,7 @@ func (f *faults) split() {
 	f.w.h.note("split %s partition %d, seen after %v: %v", path, id, stale, f.w.control.Split(path, id))
 }
 
-// under tells whether a fault lasts.
+// under reports whether a fault is active.
 func (f *faults) under(what string) bool {
 	return slices.ContainsFunc(f.undo, func(u undo) bool { return u.what == what })
 }
@@ -345,12 +345,12 @@ func (f *faults) dropDead() {
 	f.later(20*time.Second, "no "+q.dead, false, func() { f.w.createTopic(q.dead, 1) })
 }
 
-// closed tells whether the dead-letter queue of q takes no messages at present.
+// closed reports whether the dead-letter queue of q takes no messages at present.
 func (f *faults) closed(q *simQueue) bool {
 	return f.under("no consumer on "+q.dead) || f.under("no "+q.dead) || f.under("no codec of ours on "+q.dead)
 }
 
-// vanish lets a dead-letter queue cease to be one for a while, or take none of our messages.
+// vanish temporarily makes a dead-letter queue stop being a queue, or reject all moved messages.
 func (f *faults) vanish() {
 	q := f.w.queues[f.rnd.IntN(len(f.w.queues))]
 	if q.spec.Settings.MaxReceiveCount == 0 || f.closed(q) {

@@ -22,8 +22,8 @@ func grouped(group string, bodies ...string) []message {
 	return list
 }
 
-// A group is handed out in order, to one receive at a time, over expiry,
-// give-backs and restarts.
+// A group is delivered in order, to one receive at a time, across expired leases, releases and
+// restarts.
 func TestFIFOOrder(t *testing.T) {
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -70,8 +70,8 @@ func settle(q *consumer.Queue, c consumer.Reservation, offset int64, err error) 
 	q.Complete([]consumer.Reservation{c}, []consumer.Written{{Offset: offset, Err: err}})
 }
 
-// The window knows what the log holds, from a restart on as before, and forgets
-// it after five minutes.
+// The deduplication window matches the log before and after a restart, and forgets IDs after five
+// minutes.
 func TestReservations(t *testing.T) {
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -135,8 +135,8 @@ func TestReservationWaitsForTheSendUnderWay(t *testing.T) {
 	})
 }
 
-// A send whose outcome nobody knows, but which is in the log, is known once it
-// was loaded; and if it is there twice all the same, it is handed out once.
+// The ID of a send with an unknown outcome is known once its message is loaded. If the message was
+// stored twice, it is delivered once.
 func TestUnknownSendIsFound(t *testing.T) {
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -160,7 +160,7 @@ func TestUnknownSendIsFound(t *testing.T) {
 	}
 }
 
-// The scope decides whether ids of two groups are the same.
+// The scope decides whether IDs of two groups are the same.
 func TestReservationScope(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		perGroup := spec(true)
@@ -184,8 +184,8 @@ func TestReservationScope(t *testing.T) {
 	})
 }
 
-// What this process has seen acknowledged comes with the first receive, as far
-// as it fits: who gets a part of a group locks the rest of it.
+// The first receive returns every message that this process saw acknowledged, as far as they fit,
+// because receiving part of a group blocks the rest.
 func TestFIFOReceiveIsWhole(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, s *stack) {
 		q := s.fifo()
@@ -204,7 +204,7 @@ func TestFIFOReceiveIsWhole(t *testing.T) {
 	})
 }
 
-// Senders that reserve the same ids in different orders do not wait for each other: all are
+// Senders that reserve the same IDs in different orders do not wait for each other: all are
 // served in turn, however many there are.
 func TestReservationsInDifferentOrders(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
@@ -225,7 +225,7 @@ func TestReservationsInDifferentOrders(t *testing.T) {
 			<-after.C
 			written := make([]consumer.Written, len(reservations))
 			for i := range written {
-				written[i].Err = errors.New("not sent") // so that all ids stay free
+				written[i].Err = errors.New("not sent") // so that all IDs stay free
 			}
 			q.Complete(reservations, written)
 		}
@@ -261,7 +261,7 @@ func TestDelayedRunComesTogether(t *testing.T) {
 			t.Errorf("received %v after %v", bodies(got), took)
 		}
 		s.delete(q, got...)
-		// Of a run without an end a poll gets what is due after a while.
+		// If the run never ends, a poll gets the messages that are due after a short wait.
 		began = time.Now()
 		sent := make(chan struct{})
 		go func() {

@@ -10,9 +10,8 @@ import (
 	"sqsgate/consumer"
 )
 
-// A delete of a message of a partition that was split and is finished is answered as
-// before when it is repeated, and its visibility cannot be changed, though nobody serves
-// the partition any more.
+// After a split partition is finished and no longer served, a retried delete of one of its messages
+// gets the same response as before, and a visibility change fails.
 func TestDeleteAgainInAFinishedPartition(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		for name, goOn := range map[string]func(*stack){"as it is": func(*stack) {}, "stop": (*stack).restart, "crash": (*stack).crash} {
@@ -43,8 +42,8 @@ func TestDeleteAgainInAFinishedPartition(t *testing.T) {
 	}
 }
 
-// No dead letter is lost or doubled when acknowledgements are lost while the dead-letter
-// queue splits.
+// No dead letter is lost or duplicated when acknowledgements are lost while the dead-letter queue
+// splits.
 func TestDeadLettersOverASplitOfTheTarget(t *testing.T) {
 	for name, goOn := range map[string]func(*stack){"as it is": func(*stack) {}, "stop": (*stack).restart} {
 		t.Run(name, func(t *testing.T) {

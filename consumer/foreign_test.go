@@ -18,7 +18,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// commit sets the offset of the queue's consumer as somebody else would.
+// commit sets the offset of the queue's consumer as another reader would.
 func (s *stack) commit(t *testing.T, partition, offset int64) {
 	t.Helper()
 	resp, err := s.conn.Topics().CommitOffset(s.t.Context(), &Ydb_Topic.CommitOffsetRequest{
@@ -37,8 +37,8 @@ func offsets(messages []consumer.Received) []int64 {
 	return list
 }
 
-// What others commit forward on the queue's consumer is done with: it is not
-// delivered any more, and who has it in hand can delete it.
+// Messages that another reader commits on the queue's consumer are finished. They are no longer
+// delivered, and a client that has received one can still delete it.
 func TestOthersCommitForward(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -77,8 +77,8 @@ func TestOthersCommitForward(t *testing.T) {
 	}
 }
 
-// Nothing deleted comes back when others set the offset back, not after a restart
-// either; what was not deleted is still there, with its receives.
+// Deleted messages do not reappear when another reader rewinds the offset, even after a restart.
+// Undeleted messages stay, with their receive counts.
 func TestOthersCommitBack(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -122,8 +122,8 @@ func TestOthersCommitBack(t *testing.T) {
 	}
 }
 
-// The groups of a FIFO queue on a topic without key ranges keep their order. Where
-// its records are was decided by their writers.
+// The groups of a FIFO queue keep their order on a topic without key ranges, where the writers choose
+// the partitions.
 func TestFIFOWithoutKeyRanges(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, s *stack) {
 		item := func(group string) []codec.Item { return []codec.Item{{Key: "__key", Value: []byte(group)}} }
@@ -156,8 +156,8 @@ func TestFIFOWithoutKeyRanges(t *testing.T) {
 	})
 }
 
-// A queue whose topic is gone tells who waits, looks for it for a minute, and ends. A
-// topic that is made again at the path is served by the next one alone.
+// A queue whose topic is deleted fails its long polls, retries for a minute and closes. A topic that
+// is recreated at the path is served only by the next queue.
 func TestTopicIsDropped(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		identity := func() string {
@@ -207,7 +207,7 @@ func TestTopicIsDropped(t *testing.T) {
 		next := spec(false)
 		next.TopicCreated, next.Incarnation = identity(), 8
 		s.want(s.c.Queue(next), "new")
-		// Late news of the old one leave the new one alone.
+		// Late calls for the old queue do not affect the new one.
 		if err := s.c.Drop(t.Context(), first); err != nil {
 			t.Error(err)
 		}
@@ -223,7 +223,7 @@ func TestTopicIsDropped(t *testing.T) {
 	})
 }
 
-// has tells whether there is a topic.
+// has reports whether there is a topic.
 func (s *stack) has(path string) bool {
 	s.t.Helper()
 	resp, err := s.conn.Topics().DescribeTopic(s.t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: path})
@@ -234,8 +234,7 @@ func (s *stack) has(path string) bool {
 	return err == nil
 }
 
-// Messages that were written before the consumer's read_from are not for the queue, nor
-// counted in it.
+// Messages that were written before the consumer's read_from are neither delivered nor counted.
 func TestReadFrom(t *testing.T) {
 	for name, late := range map[string]int{"none since": 0, "some since": 3} {
 		t.Run(name, func(t *testing.T) {

@@ -10,9 +10,8 @@ import (
 	"sqsgate/consumer"
 )
 
-// history is everything the clients of a simulation asked for and were told.
-// The checks look at nothing else, but for what the dead-letter topics hold in
-// the end.
+// history records every request and response of a simulation's clients. The checks use only the
+// history and the final content of the dead-letter topics.
 type history struct {
 	mu       sync.Mutex
 	began    time.Time
@@ -31,7 +30,7 @@ type history struct {
 }
 
 // moment is a point of the history. Much happens in one instant of virtual time;
-// n tells what came first.
+// n orders such events.
 type moment struct {
 	n  int64
 	at time.Time
@@ -50,20 +49,20 @@ const (
 
 // request is one request of a client. Until it is answered its verdict is unknown.
 type request struct {
-	from, to moment // to is zero while it is under way
+	from, to moment // to is zero while it is in progress
 	gateway  string
 	verdict  verdict
 	err      error
 }
 
-// over tells whether the request was answered before m.
+// over reports whether the request was answered before m.
 func (r *request) over(m moment) bool { return r.to.n > 0 && r.to.before(m) }
 
 // place is where a message lies in its topic.
 type place struct{ partition, offset int64 }
 
 // simMessage is one body. A client that sends again sends another body with the
-// same deduplication id.
+// same deduplication ID.
 type simMessage struct {
 	queue         *simQueue
 	body          string
@@ -90,7 +89,7 @@ type simReceive struct {
 	got        []*simDelivery
 }
 
-// simDelivery is one message in the answer of a receive.
+// simDelivery is one message in the response of a receive.
 type simDelivery struct {
 	message *simMessage
 	call    *simReceive
@@ -151,10 +150,10 @@ func newHistory() *history {
 	return &history{began: time.Now(), messages: make(map[string]*simMessage), journals: make(map[string]*journalOf)}
 }
 
-// of is a name within one life of a queue.
+// of qualifies a name with one incarnation of a queue.
 func (q *simQueue) of(name string) string { return fmt.Sprintf("%d/%s", q.spec.Incarnation, name) }
 
-// id is the deduplication id, in the life of the queue.
+// id returns the deduplication ID, qualified with the queue's incarnation.
 func (m *simMessage) id() string { return m.queue.of(m.deduplication) }
 
 func (h *history) moment() moment {
@@ -177,15 +176,15 @@ func (h *history) movingOut(p *simPurge, gateway string) {
 	p.from, p.gateway = h.now(), gateway
 }
 
-// mayBeMovedOut tells whether a task may have moved the message.
+// mayBeMovedOut reports whether a task may have moved the message.
 func (h *history) mayBeMovedOut(m *simMessage) bool {
 	return slices.ContainsFunc(h.tasks, func(p *simPurge) bool {
 		return m.mayLieIn(p.queue) && (p.to.n == 0 || m.send.from.before(p.to) || p.verdict != done)
 	})
 }
 
-// mayLieIn tells whether the message may be one of q. One that was sent while its queue was made
-// again may lie in the topic that came after.
+// mayLieIn reports whether the message may belong to q. A message that was sent while its queue was
+// being recreated may be in the new topic.
 func (m *simMessage) mayLieIn(q *simQueue) bool {
 	return q == m.queue || m.queue.deleted.Load() && q.name == m.queue.name && (m.send.verdict == unknown || !m.send.over(q.born))
 }
@@ -197,7 +196,7 @@ func (h *history) dropping(dead string) {
 	h.drops = append(h.drops, simDrop{h.now(), dead})
 }
 
-// droppedBetween tells whether the dead-letter topic of a queue was dropped.
+// droppedBetween reports whether the dead-letter topic of a queue was dropped.
 func (h *history) droppedBetween(q *simQueue, from, to moment) bool {
 	return slices.ContainsFunc(h.drops, func(d simDrop) bool {
 		return d.dead == q.dead && from.before(d.moment) && d.before(to)
@@ -234,7 +233,7 @@ func (h *history) committed(q *simQueue, server int, partition, offset int64) {
 	h.commits = append(h.commits, simCommit{h.now(), q, server, partition, offset})
 }
 
-// end notes its answer.
+// end notes its response.
 func (h *history) end(r *request, v verdict, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -309,7 +308,7 @@ func (h *history) asking(add func(), r *request, gateway string) {
 
 func (v verdict) String() string { return [...]string{"unknown", "done", "refused"}[v] }
 
-// story tells what happened to messages, in the order of time.
+// story describes what happened to messages, in time order.
 func (h *history) story(messages ...*simMessage) string {
 	type line struct {
 		moment

@@ -12,8 +12,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// hidden is a message whose deduplication id the server does not look at, as a
-// gateway writes it that has been standing still.
+// hidden returns a message whose deduplication ID the server does not check, as a stalled gateway
+// would write it.
 func hidden(body, group string) message {
 	return message{body: body, group: group, deduplication: "d", private: true}
 }
@@ -31,8 +31,8 @@ var goOnWith = map[string]func(s *stack){
 	"crash":    (*stack).crash,
 }
 
-// A copy that got into a child partition is a duplicate of what is in the
-// parent, whoever reads the two, and whatever has become of the first.
+// A copy in a child partition is a duplicate of the message in the parent, regardless of which gateway
+// reads them and of what happened to the original.
 func TestDuplicateAfterASplit(t *testing.T) {
 	for name, goOn := range goOnWith {
 		for _, parent := range []string{"in flight", "done before", "done after"} {
@@ -71,8 +71,8 @@ func TestDuplicateAfterASplit(t *testing.T) {
 	}
 }
 
-// Children learn the ids of their parent from its machine: to read its last five minutes again takes as
-// long as half of the five minutes where a cluster bounds the speed of reading.
+// Children get their parent's IDs from its machine. On a cluster that limits the read speed, rereading
+// the last five minutes would take half that time.
 func TestChildrenReadNothingAgain(t *testing.T) {
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
 		const megabytes = 40
@@ -102,8 +102,8 @@ func TestChildrenReadNothingAgain(t *testing.T) {
 	})
 }
 
-// Another process learns the ids of the ancestors from the snapshot of a child, though it must not
-// read their logs fast.
+// Another process gets the ancestors' IDs from a child's snapshot, even if their logs can only be read
+// slowly.
 func TestNextOwnerOfAChildReadsNothingAgain(t *testing.T) {
 	for _, how := range []string{"stop", "crash"} {
 		t.Run(how, func(t *testing.T) {
@@ -142,8 +142,8 @@ func TestNextOwnerOfAChildReadsNothingAgain(t *testing.T) {
 	}
 }
 
-// A message that was itself a duplicate does not count as the first of its id,
-// in its children neither, though the first is out of the window.
+// A duplicate does not count as the first message with its ID, in child partitions either, even once
+// the original has left the window.
 func TestDuplicateOfADuplicateAfterASplit(t *testing.T) {
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
@@ -169,8 +169,7 @@ func TestDuplicateOfADuplicateAfterASplit(t *testing.T) {
 	}
 }
 
-// A purge forgets the ids of what it removed, for the children too: those there
-// are, and those to come.
+// A purge clears the IDs of the removed messages, also for present and future children.
 func TestPurgeForgetsIDsOverASplit(t *testing.T) {
 	for name, goOn := range goOnWith {
 		for _, when := range []string{"before the split", "after the split", "before the second split"} {
@@ -225,8 +224,8 @@ func TestPurgeForgetsIDsOverASplit(t *testing.T) {
 	}
 }
 
-// A purge reaches the children that were not there when it began. One that was told
-// of it, and could not write that down before the power failed, learns of it again.
+// A purge reaches children that were created after it began. A child that was notified but could not
+// journal it before a power failure learns of it again.
 func TestPurgeDuringASplit(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		t.Run(fmt.Sprintf("crash: %v", crash), func(t *testing.T) {
@@ -257,7 +256,7 @@ func TestPurgeDuringASplit(t *testing.T) {
 	}
 }
 
-// A purge forgets the ids of partitions that are finished, too.
+// A purge forgets the IDs of partitions that are finished, too.
 func TestPurgeForgetsIDsOfFinishedPartitions(t *testing.T) {
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
@@ -284,8 +283,8 @@ func TestPurgeForgetsIDsOfFinishedPartitions(t *testing.T) {
 	}
 }
 
-// A purge leaves the ids of what was sent after it, also when all of that has been
-// done with since, and the partition too.
+// A purge keeps the IDs of messages sent after it, even once those messages and their partition are
+// finished.
 func TestPurgeInTheMiddleOfAParent(t *testing.T) {
 	for name, goOn := range goOnWith {
 		for _, done := range []bool{false, true} {

@@ -14,18 +14,18 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// inspector looks into the gateways while they run: at I11, I13, I16, I18, and
-// whether the journals are trimmed too far (I10). One goroutine uses it.
+// inspector checks running gateways for I11, I13, I16 and I18, and for journals that are trimmed too
+// far (I10). It is used by one goroutine.
 type inspector struct {
 	w *world
 	// compared counts the states that were compared with their journals.
 	compared int
 }
 
-// inspection bounds what one look takes, since a gateway may stand still.
+// inspection bounds one inspection, because a gateway may stall.
 const inspection = 300 * time.Millisecond
 
-// seen is one epoch at the moment of a look.
+// seen is one epoch at the moment of an inspection.
 type seen struct {
 	consumer.Still
 	queue   *simQueue
@@ -108,7 +108,7 @@ func (i *inspector) compare(ctx context.Context, s *seen) {
 	}
 }
 
-// ends checks I13: nobody knows of messages that the topic has not got.
+// ends checks I13: no owner knows of messages beyond the end of the topic.
 func (i *inspector) ends(ctx context.Context, all []seen) {
 	ends := make(map[*simQueue]map[int64]int64)
 	for _, q := range i.w.all() {
@@ -152,7 +152,7 @@ func (i *inspector) trimmed(ctx context.Context) {
 	}
 }
 
-// raised tells whether the retention of a queue was ever made longer.
+// raised reports whether the retention of a queue was ever made longer.
 func (h *history) raised(q *simQueue) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -52,8 +52,8 @@ func (s *stack) stored(t *testing.T, path string) []string {
 	return list
 }
 
-// The dead letters of a queue that was deleted and made again are no copies of those
-// of the deleted one, though they have the same places, and so the same message ids.
+// The dead letters of a recreated queue are not duplicates of those of the deleted one, although they
+// have the same positions and therefore the same message IDs.
 func TestDeadLettersOfAQueueMadeAgain(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.moving(t)
@@ -77,8 +77,8 @@ func TestDeadLettersOfAQueueMadeAgain(t *testing.T) {
 	})
 }
 
-// A journal that was dropped under a living queue takes no dead letter with it:
-// the next moves are not taken for repeats of the old ones.
+// Dropping the journal of an open queue loses no dead letter: later moves are not mistaken for retries
+// of earlier ones.
 func TestDroppedJournal(t *testing.T) {
 	for name, goOn := range map[string]func(s *stack){
 		"while it serves": func(*stack) {},
@@ -119,8 +119,8 @@ func TestDroppedJournal(t *testing.T) {
 	}
 }
 
-// A move that may have been written is repeated to where it was written, though
-// the redrive policy names another queue by then, or none.
+// A move that may have been written is retried to the same target, even if the redrive policy has
+// since been changed or removed.
 func TestRedrivePolicyChangesUnderAMove(t *testing.T) {
 	const other = "/local/other"
 	topics := map[uint64]string{consumer.TargetOf("dead"): dead, consumer.TargetOf("other"): other}

@@ -11,9 +11,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// However many partitions a queue has, it takes some looks at the topic to open it, and some
-// times as much reading as its journal has, not some for each partition. Not all are opened at
-// the same time.
+// Opening a queue takes a few topic describes and a few reads of its journal, regardless of the number
+// of partitions. The partitions are not all opened at the same time.
 func TestOpeningManyPartitions(t *testing.T) {
 	const count, slow = 120, time.Second
 	for _, fifo := range []bool{false, true} {

@@ -22,7 +22,7 @@ import (
 
 const kib = 1 << 10
 
-// put stores records of a writer with or without a producer id.
+// put stores records of a writer with or without a producer ID.
 func (s *stack) put(path string, partition int64, producer string, records ...codec.Record) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -79,7 +79,7 @@ func letters(messages []consumer.Received) string {
 	return b.String()
 }
 
-// limited makes the answers of a stack small.
+// limited makes the responses of a stack small.
 func limited(skip bool) func(*consumer.Options) {
 	return func(o *consumer.Options) {
 		o.MaxAnswerBytes, o.SkipOversized, o.Registerer = 64*kib, skip, prometheus.NewRegistry()
@@ -129,8 +129,8 @@ func (s *stack) read(path string, partition int64) []ydb.Message {
 	return all
 }
 
-// An answer ends before the message that would make it too large. One that is too
-// large for every answer does not block those behind it, nor come back.
+// A response ends before the message that would make it too large. A message that is too large for any
+// response neither blocks later ones nor reappears.
 func TestAnswersAreBounded(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -160,7 +160,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	}
 }
 
-// Several partitions fill one answer together.
+// Several partitions fill one response together.
 func TestAnswersAreBoundedOverPartitions(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, s *stack) {
 		for p := range int64(3) {
@@ -179,8 +179,8 @@ func TestAnswersAreBoundedOverPartitions(t *testing.T) {
 	}, limited(true))
 }
 
-// With a redrive policy an oversized message is moved once, whatever breaks; the
-// dead-letter queue skips it, also when that has a policy of its own that leads back.
+// With a redrive policy, an oversized message is moved exactly once despite failures. The dead-letter
+// queue skips it, even if its own policy leads back to the source.
 func TestOversizedDeadLetters(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		const dead = "/local/dead"
@@ -230,7 +230,7 @@ func TestOversizedDeadLetters(t *testing.T) {
 	}, limited(false))
 }
 
-// Of a long queue of large messages only a part is read before somebody asks.
+// A long queue of large messages is only partly read ahead.
 func TestLargeMessagesAhead(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		const size, count = 1 << 20, 100

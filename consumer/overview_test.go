@@ -12,7 +12,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// An overview tells what counts tell, and per partition, over a split.
+// An overview agrees with Counts and breaks them down by partition, across a split.
 func TestOverviewOfSplitQueue(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		splitting(t, func(t *testing.T, s *stack) {
@@ -120,7 +120,7 @@ func TestOverviewOfOthersPartitions(t *testing.T) {
 	})
 }
 
-// A server that does not answer, and partitions that are not served, are named in time.
+// An unresponsive server and unserved partitions are reported within the timeout.
 func TestOverviewInTrouble(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("a", "b")...)
@@ -145,7 +145,7 @@ func TestOverviewInTrouble(t *testing.T) {
 		if got = s.c.Overview(t.Context(), spec(false)); len(got.Troubles) != 0 || !got.Complete {
 			t.Errorf("afterwards: %+v", got)
 		}
-		// Of an incarnation that is not open nothing is taken from the one that is.
+		// The overview of an incarnation that is not open takes nothing from the one that is.
 		later := spec(false)
 		later.Incarnation++
 		if got = s.c.Overview(context.WithoutCancel(t.Context()), later); got.Open || got.Counts.InFlight != 0 {

@@ -54,7 +54,7 @@ func TestSnapshotPolicy(t *testing.T) {
 	}
 }
 
-// Where the server does not keep a snapshot for ever, it is written again in time though
+// Where the server does not keep a snapshot forever, it is written again in time though
 // nothing has changed.
 func TestSnapshotsGrowStale(t *testing.T) {
 	p := snapshotPolicy{kept: 8 * time.Hour}

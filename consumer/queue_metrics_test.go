@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Partitions and splits of queues in use are in metrics, and no more than a bound of queues.
+// The metrics show the partitions and splits of open queues, for a bounded number of queues.
 func TestQueueMetrics(t *testing.T) {
 	splitting(t, func(t *testing.T, s *stack) {
 		reg := prometheus.NewPedanticRegistry()
@@ -63,7 +63,7 @@ func TestQueueMetrics(t *testing.T) {
 			other.Topic = fmt.Sprintf("/local/none%d", i)
 			s.c.Queue(other)
 		}
-		// It comes behind those, whose partitions nobody knows.
+		// This queue sorts after those whose partitions are unknown.
 		if got := values("sqsgate_queue_splits_total"); len(got) != 0 {
 			t.Errorf("metrics of %v", got)
 		}

@@ -46,8 +46,8 @@ func TestReceiptRefusesGarbage(t *testing.T) {
 	}
 }
 
-// Who has a handle cannot make that of another message, whatever checksum it is given: nothing in
-// it tells the key.
+// A client cannot turn its handle into that of another message, even with a valid checksum, because
+// the handle does not reveal the key.
 func TestReceiptIsNotForged(t *testing.T) {
 	const own = 0x0123456789abcdef
 	given := receipt{partition: 1, offset: 5, receives: 1, epoch: 1}

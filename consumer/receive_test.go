@@ -38,7 +38,7 @@ func TestReceiveAndDelete(t *testing.T) {
 	})
 }
 
-// A lease ends when it was to end, not before and not much later.
+// A lease ends at its deadline, not before and not much later.
 func TestLeaseEnds(t *testing.T) {
 	for _, visibility := range []time.Duration{time.Second, 30 * time.Second, 12 * time.Hour} {
 		t.Run(visibility.String(), func(t *testing.T) {
@@ -182,8 +182,7 @@ func TestPollEnds(t *testing.T) {
 	})
 }
 
-// A caller that leaves while its lease is being made durable gives the message
-// back.
+// If a caller gives up while its lease is being made durable, the message is released.
 func TestCallerLeavesMeanwhile(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("m")...)
@@ -271,7 +270,7 @@ func TestEndWaits(t *testing.T) {
 	})
 }
 
-// Drop ends what waits, and the queue made again knows nothing of the old one.
+// Drop fails the long polls, and the recreated queue has no state of the old one.
 func TestDrop(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("m")...)
@@ -308,7 +307,7 @@ func TestNoTopic(t *testing.T) {
 	})
 }
 
-// Bodies that do not fit into memory are read again when they are handed out.
+// Bodies that do not fit into memory are read again when they are delivered.
 func TestBodiesBeyondTheBudget(t *testing.T) {
 	small := func(o *consumer.Options) { o.BodyCacheBytes = 2000 }
 	bubble(t, 1, func(t *testing.T, s *stack) {

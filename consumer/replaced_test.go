@@ -13,8 +13,7 @@ import (
 	"sqsgate/consumer"
 )
 
-// silence is a connection that brings nothing of the write sessions any more from hush on: not
-// even that they have ended.
+// silence is a connection that, after hush, delivers nothing on write sessions, not even their end.
 type silence struct {
 	Ydb_Topic_V1.TopicServiceClient
 	hush chan struct{}
@@ -41,8 +40,8 @@ func (s *silentStream) Recv() (*Ydb_Topic.StreamWriteMessage_FromServer, error) 
 	}
 }
 
-// An owner that was replaced and has not heard of it says nothing about how messages stand:
-// its successor may have changed that. That a message is deleted stays true.
+// An owner that has been replaced without knowing it reports no message state, because its successor
+// may have changed it. A completed delete stays valid.
 func TestReplacedOwnerTellsNoState(t *testing.T) {
 	for name, call := range map[string]func(q *consumer.Queue, over, deleted consumer.Received) error{
 		"visibility": func(q *consumer.Queue, over, _ consumer.Received) error {

@@ -11,8 +11,8 @@ import (
 	"sqsgate/consumer"
 )
 
-// The lease of a receive that got no answer because the journal fell silent is not kept,
-// durable or not.
+// If a receive fails because the journal stops responding, its lease is released, whether or not it
+// became durable.
 func TestLeaseOfALostTenureIsGivenBack(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -35,8 +35,8 @@ func TestLeaseOfALostTenureIsGivenBack(t *testing.T) {
 	}
 }
 
-// A receive that fails because a body cannot be read again does not count, but
-// where an earlier answer to it may have been seen.
+// A receive that fails because a body cannot be reread does not count, unless an earlier response to
+// it may have been seen.
 func TestFailedRereadIsNoReceive(t *testing.T) {
 	for name, c := range map[string]struct {
 		fifo    bool
@@ -75,8 +75,8 @@ func TestFailedRereadIsNoReceive(t *testing.T) {
 	}
 }
 
-// What is received and not encoded yet is bounded: more is refused, stays as it was, and
-// small messages go on.
+// The memory of received but unencoded messages is bounded. Further receives are rejected without
+// changing their messages, and small messages are still delivered.
 func TestReceivedMessagesAreBounded(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.standard()

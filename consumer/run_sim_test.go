@@ -101,7 +101,7 @@ func simulate(t *testing.T, seed uint64) int {
 }
 
 // settle waits until every gateway serves all that it owns. Two that both think
-// they own a partition would fence each other for ever.
+// they own a partition would fence each other forever.
 func (w *world) settle() {
 	var trouble error
 	for calm, tries := 0, 0; calm < 20; tries++ {

@@ -156,7 +156,7 @@ func (s *stack) delayReads(delay time.Duration) (stop func()) {
 	})
 }
 
-// After a restart a short poll waits for a slow server rather than miss a message, but not for ever.
+// After a restart a short poll waits for a slow server rather than miss a message, but not forever.
 func TestShortPollWaitsForRecovery(t *testing.T) {
 	for delay, want := range map[time.Duration]int{2 * time.Second: 1, 8 * time.Second: 0} {
 		t.Run(delay.String(), func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 )
 
 // A FIFO queue splits under load where its journal is slow, as in a public cloud. Children do
-// not read the journal of all others first, and their snapshots, each with the ids of its
+// not read the journal of all others first, and their snapshots, each with the IDs of its
 // ancestors, do not take the quota from each other's appends.
 func TestSplitsWithASlowJournal(t *testing.T) {
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {

@@ -108,14 +108,13 @@ func (s *stack) restart() {
 	s.c = s.another("restarted")
 }
 
-// crash goes on with what the disk holds when the power fails now: a new server
-// and a new consumer.
+// crash simulates a power failure: it starts a new server and a new consumer on what the disk holds
+// now.
 func (s *stack) crash() {
 	s.goOn(s.powerFailure(vfs.CrashCloneCfg{}))
 }
 
-// powerFailure is what the disk holds when the power fails now. The stack itself
-// works on.
+// powerFailure returns what the disk would hold after a power failure now. The stack keeps running.
 func (s *stack) powerFailure(cfg vfs.CrashCloneCfg) *vfs.MemFS {
 	mem, ok := s.fs.(*vfs.MemFS)
 	if !ok {
@@ -389,7 +388,7 @@ func numbered(name string, count int) []string {
 	return list
 }
 
-// unavailable is a status the server answers with when it has lost a node.
+// unavailable is the status that the server returns when it has lost a node.
 const unavailable = Ydb.StatusIds_UNAVAILABLE
 
 // tenForAMinute is a receive that does not wait.

@@ -10,8 +10,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// A gateway that stood still, and was replaced without hearing of it, does not answer from what it
-// knew: a change of visibility that it takes for one without effect has one at its successor.
+// A gateway that stalled and was replaced without knowing it does not respond from its stale state. A
+// visibility change that looks like a no-op there has an effect at its successor.
 func TestSleeperDoesNotAnswerFromMemory(t *testing.T) {
 	for _, claims := range []string{"by session", "by mandate"} {
 		t.Run(claims, func(t *testing.T) {
@@ -43,7 +43,8 @@ func TestSleeperDoesNotAnswerFromMemory(t *testing.T) {
 	}
 }
 
-// sleepThrough lets b take a queue from a, which hears nothing of it, and asks a what b alone knows.
+// sleepThrough lets b take a queue from a without a noticing, and then asks a about state that only b
+// has.
 func sleepThrough(t *testing.T, s *stack, a, b *consumer.Consumer, replace func()) {
 	t.Helper()
 	s.write(0, plain("one", "two", "three")...)

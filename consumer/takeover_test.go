@@ -15,8 +15,8 @@ import (
 // Of five minutes at 1,000 messages a second it is 300,000, which takes a minute of real time.
 var takeoverIDs = flag.Int("takeover.ids", 20_000, "deduplication ids that TestTakeoverWithinTheReadQuota leaves to the next owner")
 
-// Where a cluster lets a partition be read at twice its write speed, whoever takes a FIFO partition
-// over after the power failed knows the ids of the last five minutes soon, and serves.
+// On a cluster that limits reads to twice the write speed, the gateway that takes over a FIFO
+// partition after a power failure quickly has the IDs of the last five minutes and serves it.
 func TestTakeoverWithinTheReadQuota(t *testing.T) {
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
 		const second = 1000

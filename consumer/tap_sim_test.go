@@ -16,8 +16,8 @@ type tap struct {
 	gateway string
 }
 
-// simAppend is one append to a journal; to is when the gateway heard that it is
-// durable, zero while it did not.
+// simAppend is one append to a journal. to is when the gateway received its acknowledgement, or zero
+// until then.
 type simAppend struct {
 	gateway  string
 	from, to moment
@@ -41,7 +41,7 @@ type tappedWrite struct {
 
 func (s *tappedWrite) Send(m *Ydb_Topic.StreamWriteMessage_FromClient) error {
 	if id := m.GetInitRequest().GetProducerId(); strings.HasPrefix(id, "sc/") {
-		s.journal, s.sent = m.GetInitRequest().GetPath()+" "+id, make(chan *simAppend, 2) // one is under way, as a rule
+		s.journal, s.sent = m.GetInitRequest().GetPath()+" "+id, make(chan *simAppend, 2) // one is in progress, as a rule
 	}
 	if list := m.GetWriteRequest().GetMessages(); s.journal != "" && len(list) > 0 {
 		s.sent <- s.tap.h.appending(s.tap.gateway, s.journal, list[len(list)-1].GetSeqNo())
@@ -100,8 +100,8 @@ func (h *history) lastSent(name string) (seqNo int64, durable bool) {
 	return of.last, of.durable
 }
 
-// durableBetween tells whether a gateway made an append within a request of its, and
-// heard that it is durable.
+// durableBetween reports whether a gateway sent an append and received its acknowledgement during one
+// of its requests.
 func (h *history) durableBetween(name string, r *request) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

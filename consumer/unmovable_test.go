@@ -23,8 +23,8 @@ func (s *stack) onlyRaw() {
 	s.must(ydb.Operation(resp.GetOperation(), err, nil))
 }
 
-// A dead letter that its queue does not take stays in the source and can be received.
-// It holds no other back, neither before nor after a restart, and moves once it can.
+// A dead letter that the target rejects stays in the source and can be received. It blocks no other
+// message, before or after a restart, and moves once the target accepts it.
 func TestRefusedDeadLetter(t *testing.T) {
 	for name, restart := range map[string]bool{"served on": false, "restarted": true} {
 		t.Run(name, func(t *testing.T) {
@@ -51,7 +51,7 @@ func TestRefusedDeadLetter(t *testing.T) {
 				after(t, 30*time.Second)
 				again := s.want(q, "zipped")["zipped"]
 				s.hide(q, again, 0)
-				s.wantNone(q, time.Second) // refused once more
+				s.wantNone(q, time.Second) // rejected once more
 				after(t, 30*time.Second)
 				s.hide(q, s.want(q, "zipped")["zipped"], 0)
 
@@ -73,7 +73,7 @@ func TestRefusedDeadLetter(t *testing.T) {
 	}
 }
 
-// A purge takes a message that cannot move, and a move task says why it could not.
+// A purge removes a message that cannot be moved, and a move task reports why it could not.
 func TestRefusedMoveOut(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.options.Resolve = func(uint64, string) (consumer.Destination, bool) {
@@ -104,8 +104,7 @@ func TestRefusedMoveOut(t *testing.T) {
 	})
 }
 
-// Messages that had one deduplication id, each in its time, are moved as what they are:
-// several messages.
+// Distinct messages that had the same deduplication ID in different windows are all moved.
 func TestMovesWithOneDeduplicationID(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		t.Run(fmt.Sprint("fifo ", fifo), func(t *testing.T) {
@@ -135,7 +134,7 @@ func TestMovesWithOneDeduplicationID(t *testing.T) {
 	}
 }
 
-// The same of dead letters of a standard queue, whose writers may repeat ids at will.
+// The same holds for dead letters of a standard queue, whose writers may reuse IDs freely.
 func TestDeadLettersWithOneDeduplicationID(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.moving(t)

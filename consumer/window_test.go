@@ -15,7 +15,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// reservation reserves an id of a group for a send; true: it is a duplicate.
+// reservation reserves an ID of a group for a send and reports whether it is a duplicate.
 func (s *stack) reservation(q *consumer.Queue, id, group string) ([]consumer.Reservation, bool) {
 	s.t.Helper()
 	reservations, err := q.Reserve(s.t.Context(), []consumer.DeduplicationID{{ID: id, Group: group}})
@@ -23,8 +23,8 @@ func (s *stack) reservation(q *consumer.Queue, id, group string) ([]consumer.Res
 	return reservations, reservations[0].Duplicate
 }
 
-// A FIFO partition whose messages are done with is taken over without reading them, and
-// knows their ids.
+// A FIFO partition whose messages are finished is taken over without reading them, and still has their
+// IDs.
 func TestTakeOverReadsNoBodies(t *testing.T) {
 	for name, goOn := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -57,7 +57,7 @@ func TestTakeOverReadsNoBodies(t *testing.T) {
 	}
 }
 
-// The ids of a busy time are freed when their time is over, though nothing is sent any more.
+// IDs are freed when they expire, even if nothing more is sent.
 func TestIDsOfAnIdleQueueAreFreed(t *testing.T) {
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
@@ -85,8 +85,7 @@ func TestIDsOfAnIdleQueueAreFreed(t *testing.T) {
 	}
 }
 
-// Where the journal does not tell of ids, as one that is new to an old topic, they are read
-// from the log once.
+// If the journal has no IDs, such as a new journal on an old topic, they are read from the log once.
 func TestIDsAreReadWhereTheJournalDoesNotTell(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, hidden("first", "g"))
@@ -94,7 +93,7 @@ func TestIDsAreReadWhereTheJournalDoesNotTell(t *testing.T) {
 		s.delete(q, s.want(q, "first")["first"])
 		after(t, 2*time.Second) // committed
 		s.closeConsumer(s.c)
-		after(t, time.Second) // a trim that was under way must not be of the next journal
+		after(t, time.Second) // a trim that was in progress must not be of the next journal
 		s.dropTopic(journalPath())
 		s.c = s.another("second")
 		q = s.fifo()
@@ -112,8 +111,8 @@ func TestIDsAreReadWhereTheJournalDoesNotTell(t *testing.T) {
 	})
 }
 
-// A copy that is loaded when its first is out of the window was a duplicate nevertheless,
-// and does not stand in the way of a send.
+// A copy that is loaded after its original has left the window is still a duplicate, and does not
+// block a send.
 func TestLateCopyDoesNotCountForSends(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, hidden("first", "g"))
@@ -135,7 +134,7 @@ func TestLateCopyDoesNotCountForSends(t *testing.T) {
 	})
 }
 
-// sends sends a message with the id d, unless it is a duplicate; true: it is one.
+// sends sends a message with the ID d unless it is a duplicate, and reports whether it is one.
 func (s *stack) sends(q *consumer.Queue, partition int64, body, group string) bool {
 	s.t.Helper()
 	reservations, duplicate := s.reservation(q, "d", group)
@@ -228,7 +227,7 @@ func TestReservationWaitsForTheWindow(t *testing.T) {
 	})
 }
 
-// A send that is under way during a purge, and whose message is purged, leaves no id.
+// A send that is in progress during a purge, and whose message is purged, leaves no id.
 func TestPurgeForgetsASendUnderWay(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()

@@ -15,9 +15,9 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// wire is one gateway's connection to the topic server. It can be cut, which
-// ends its streams, and it can stall, which holds whatever passes in either
-// direction: to the server a stalled gateway is a process that stands still.
+// wire is one gateway's connection to the topic server. It can be cut, which ends its streams, or
+// stalled, which holds traffic in both directions. To the server, a stalled connection looks like a
+// paused process.
 type wire struct {
 	conn func() *ydb.Conn // the server may be another one after a crash
 	tap  tap
@@ -119,8 +119,7 @@ func invoke[C, Q, R any](ctx context.Context, w *wire, client C, in *Q, method f
 	return out, err
 }
 
-// topics is the topic service over the wire. What the gateway does not call is
-// not there.
+// topics is the topic service over the wire. It implements only the calls that the gateway makes.
 func (w *wire) topics() Ydb_Topic_V1.TopicServiceClient { return &wiredTopics{w: w} }
 
 type wiredTopics struct {

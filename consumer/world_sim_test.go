@@ -62,7 +62,7 @@ type plan struct {
 	backlog    int  // messages of each queue that wait when the clients begin
 	homes      bool // the gateways agree on homes; otherwise sessions decide
 	purged     bool // in the end the queues are purged rather than drained
-	newIDs     int  // so many producer ids that are new are used a second
+	newIDs     int  // so many producer IDs that are new are used a second
 }
 
 func newPlan(rnd, more *rand.Rand) plan {
@@ -76,7 +76,7 @@ func newPlan(rnd, more *rand.Rand) plan {
 		crashes:    rnd.IntN(2) == 0,
 		splits:     rnd.IntN(3) > 0,
 	}
-	if rnd.IntN(6) == 0 { // long enough for ids to be forgotten and old snapshots to be renewed
+	if rnd.IntN(6) == 0 { // long enough for IDs to be forgotten and old snapshots to be renewed
 		p.duration, p.pace, p.calm = 20*time.Minute, 20*time.Second, time.Minute
 	}
 	if rnd.IntN(3) == 0 {
@@ -94,8 +94,8 @@ func newPlan(rnd, more *rand.Rand) plan {
 	return p
 }
 
-// simQueue is a queue with its dead-letter queue, from when it is made until it is
-// deleted. One made again under the name is another simQueue.
+// simQueue is one incarnation of a queue, with its dead-letter queue. A recreated queue is a new
+// simQueue.
 type simQueue struct {
 	name  string
 	topic string
@@ -130,7 +130,7 @@ func (w *world) newQueue(name string, fifo bool, rnd *rand.Rand) *simQueue {
 	return q
 }
 
-// life is the queue that has the name of q now.
+// life returns the current incarnation of the queue with q's name.
 func (w *world) life(q *simQueue) *simQueue {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -142,7 +142,7 @@ func (w *world) life(q *simQueue) *simQueue {
 	return q
 }
 
-// remake deletes a queue as gateways do, and makes it again.
+// remake deletes a queue as gateways do, and recreates it.
 func (w *world) remake(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	q.depth = w.depths(q.topic)
 	q.deleted.Store(true)
@@ -181,7 +181,7 @@ func (w *world) remake(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	}
 }
 
-// identity tells the topic from a later one at the path.
+// identity distinguishes the topic from a later one at the path.
 func (w *world) identity(path string) string {
 	for {
 		resp, err := w.conn.Load().Topics().DescribeTopic(context.Background(), &Ydb_Topic.DescribeTopicRequest{Path: path})
@@ -193,7 +193,7 @@ func (w *world) identity(path string) string {
 	}
 }
 
-// depths tells how many splits each partition of a topic came from.
+// depths returns how many splits each partition of a topic came from.
 func (w *world) depths(topic string) map[int64]int {
 	depth := make(map[int64]int)
 	for _, p := range w.describe(topic) { // parents come first
@@ -241,7 +241,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	rnd := rand.New(rand.NewPCG(seed, 0))                                                 //nolint:gosec // not for security
 	w := &world{t: t, seed: seed, plan: newPlan(rnd, rand.New(rand.NewPCG(seed, 1<<32))), //nolint:gosec // not for security
 		h: newHistory(), fs: vfs.NewCrashableMem()}
-	// What the cloud refuses is speed; the simulation sends little.
+	// The cloud profile rejects high write speeds, and the simulation sends little.
 	profiles := []topicd.Profile{topicd.ProfileNewest, topicd.ProfileNewest, topicd.Profile253, topicd.Profile251, topicd.ProfileStrict}
 	w.profile = profiles[seed%uint64(len(profiles))]
 	w.h.note("profile %s", w.profile)
@@ -362,14 +362,13 @@ func (g *gateway) stop(graceful bool) {
 	}
 }
 
-// crash cuts the power of the topic server. The gateways fall with it, or see
-// only that their connections have ended.
+// crash cuts the power of the topic server. The gateways either crash with it or only lose their
+// connections.
 func (w *world) crash(rnd *rand.Rand, gateways bool) {
 	w.mu.Lock()
 	all := append([]*gateway(nil), w.gateways...)
 	w.mu.Unlock()
-	// First no more answers pass, then comes the moment of the disk: so all that
-	// was answered is on it.
+	// Responses are stopped before the disk is captured, so everything that was acknowledged is on it.
 	for _, g := range all {
 		g.wire.cut()
 	}

@@ -55,8 +55,8 @@ func (s *splitStream) Recv() (*Ydb_Topic.StreamWriteMessage_FromServer, error) {
 	}, nil
 }
 
-// An append is durable with the last of its acknowledgements, in however many answers they
-// come, and none of them counts for the next append.
+// An append is durable with its last acknowledgement, however many responses carry them, and none of
+// them counts for the next append.
 func TestSplitAcknowledgements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := inProcess(t)

@@ -17,9 +17,8 @@ import (
 //   - a process may stand still between any two of its steps, forever too;
 //   - a connection may break with an append in progress, which then arrives or not.
 //
-// A response to a client is wrong when the journal does not hold what was answered,
-// or when the owner did not know of an op that lies before it in the journal and
-// was answered, too: then one owner deletes what another one delivers.
+// A response to a client is wrong if the journal lacks the acknowledged op, or if the owner did not
+// know of an earlier acknowledged op in the journal. Then one owner deletes what another delivers.
 
 // fenceRules are what an owner does. The zero value is the rule in use.
 type fenceRules struct {
@@ -157,7 +156,7 @@ func (w *modelWorld) number(p *modelProcess) int {
 	return p.epoch << modelShift
 }
 
-// answer tells a client that an op is done, and what is wrong with that.
+// answer acknowledges an op to a client and returns the violation, if there is one.
 func (w *modelWorld) answer(p *modelProcess, op int) (wrong string) {
 	p.view |= 1 << op
 	p.ops++
@@ -183,7 +182,7 @@ func (w *modelWorld) answer(p *modelProcess, op int) (wrong string) {
 	return ""
 }
 
-// tell answers a question from what an owner knows.
+// tell responds to a query from an owner's state.
 func (w *modelWorld) tell(p *modelProcess) (wrong string) {
 	for op := range w.answered {
 		if p.view&(1<<op) == 0 {

@@ -62,8 +62,8 @@ func TestRecordRoundTrip(t *testing.T) {
 	}
 }
 
-// Records of the versions before IDs and before delayed messages are taken, and told from
-// those that have them.
+// Records of the versions without IDs and without delayed messages are accepted, and are distinguished
+// from newer ones.
 func TestDecodeOldVersions(t *testing.T) {
 	b := opsRecord(1, 1, lease.Op{Kind: lease.OpDelete, Offset: 5, Count: 1}).encode()
 	b[2] = withoutIDs

@@ -37,8 +37,7 @@ func TestPathsDiffer(t *testing.T) {
 	}
 }
 
-// A name that is legal for a topic, or a consumer, has a journal that is legal too, and
-// of its own.
+// Every legal topic and consumer name has a legal and unique journal path.
 func TestPathOfLongNames(t *testing.T) {
 	paths := map[string]string{}
 	for _, name := range []string{

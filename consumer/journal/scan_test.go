@@ -29,8 +29,8 @@ func inProcess(t *testing.T) *ydb.Conn {
 	return conn
 }
 
-// Keys that are opened with one scan get what each would read alone: those that joined when it
-// had begun, those that are opened twice, and those that did not join, too.
+// Keys that share a scan get the same replay as if they read on their own. That includes keys that
+// join late, are opened twice, or never join.
 func TestScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := inProcess(t)

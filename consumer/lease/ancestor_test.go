@@ -6,8 +6,8 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// A journal that ends within what a partition inherits tells of no inheritance: the
-// partition inherits again, and then knows all of it.
+// A journal that ends partway through an inheritance shows no inheritance. The partition inherits
+// again and then has all of it.
 func TestInheritanceIsWholeOrNot(t *testing.T) {
 	var inherited []lease.Ancestor
 	for _, partition := range []int64{1, 3} {

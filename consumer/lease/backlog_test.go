@@ -7,8 +7,8 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// The IDs of a backlog come back from ops and from a snapshot, judge nothing, and go when their
-// messages are loaded or their time is over.
+// Backlog IDs are restored from ops and from a snapshot, mark nothing as a duplicate, and are dropped
+// when their messages are loaded or they expire.
 func TestBacklogIDs(t *testing.T) {
 	const now = 1_000_000
 	cfg := lease.Config{FIFO: true}

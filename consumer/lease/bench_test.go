@@ -177,8 +177,8 @@ func life(b *testing.B, fifo bool, groups int, op string) {
 	}
 }
 
-// processorTime is what the process has used, on all cores. It holds on a busy
-// machine, where the time that passes does not.
+// processorTime returns the CPU time of the process. Unlike elapsed time, it is reliable on a busy
+// machine.
 func processorTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -80,8 +80,8 @@ func TestIndexRange(t *testing.T) {
 	}
 }
 
-// TestIndexGoesOn adds more IDs than their places can number, of which a few
-// thousand count at a time; some are renewed, some taken back.
+// TestIndexGoesOn adds enough IDs for the entry numbers to wrap around. A few thousand count at a
+// time; some are replaced and some forgotten.
 func TestIndexGoesOn(t *testing.T) {
 	const window, total = 1000, 1<<22 + 100_000
 	x := lease.NewIndex(window, 1<<20)

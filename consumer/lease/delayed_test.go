@@ -20,8 +20,8 @@ func feed(m *lease.Machine, now, upto, ready int64) {
 	}
 }
 
-// However many messages are delayed, those behind them that are ready are delivered, before
-// and after a restart, which reads the latter alone.
+// Visible messages are delivered however many delayed messages precede them, before and after a
+// restart. The restart reads only the visible ones.
 func TestReadyBehindDelayed(t *testing.T) {
 	const count, every = 600_000, 200_000
 	m := lease.New(lease.Config{})

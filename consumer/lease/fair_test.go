@@ -8,7 +8,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// fairModel is the rule of fair queues written down the slow way.
+// fairModel is a naive implementation of the fair queue rule.
 type fairModel struct {
 	msgs  []*fairMessage
 	noise bool // a tenant was noisy once; the order of sending is no more kept
@@ -198,8 +198,8 @@ func TestFair(t *testing.T) {
 	})
 }
 
-// TestSearchAhead: a queue reads on behind the messages of a noisy tenant, in
-// search of others, but not without end.
+// TestSearchAhead: a queue reads past the messages of a noisy tenant in search of others, up to a
+// limit.
 func TestSearchAhead(t *testing.T) {
 	m := lease.New(lease.Config{})
 	load := func(n int) {

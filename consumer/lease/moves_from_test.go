@@ -6,8 +6,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// The first sequence can be chosen as long as there was no move, in this life of
-// the machine or an earlier one.
+// The first sequence number can be set only until there has been a move, before or after a restart.
 func TestMovesFrom(t *testing.T) {
 	begin := func(from uint64, ops []lease.Op, snapshot []byte) *lease.Machine {
 		m := lease.New(lease.Config{MaxReceives: 1})

@@ -203,8 +203,8 @@ func TestJournalBeatsIndex(t *testing.T) {
 	}
 }
 
-// TestApplyAttempts: an attempt whose messages are not all leased by it, as its
-// ops tell, is none; those of others live on.
+// TestApplyAttempts: an attempt is dropped if the ops show that not all of its messages are under its
+// lease. Other attempts are kept.
 func TestApplyAttempts(t *testing.T) {
 	lent := lease.Op{Kind: lease.OpLease, Offset: 0, Count: 4, Time: 100, Deadline: 5000}
 	of := func(h byte, offset, count int64) lease.Op {
@@ -361,8 +361,8 @@ func FuzzRestore(f *testing.F) {
 	})
 }
 
-// A message that ran out, and one that the log has removed by then, leave the same
-// state behind: who reads the log later must not know less.
+// An expired message leaves the same state whether or not the log has removed it, so an owner that
+// reads the log later does not know less.
 func TestSnapshotBehindAGap(t *testing.T) {
 	cfg := lease.Config{FIFO: true, Retention: 1000}
 	ranOut, removed := lease.New(cfg), lease.New(cfg)

@@ -98,8 +98,8 @@ func TestBacklogOfMoves(t *testing.T) {
 	}
 }
 
-// A move that began before a restart goes on though as many messages as the window takes
-// wait in front of its own: the read that brought that was larger than the window.
+// A move that began before a restart resumes even if a full window of messages precedes its own, which
+// happens when one read was larger than the window.
 func TestMoveBehindAFullWindow(t *testing.T) {
 	for name, cfg := range map[string]lease.Config{
 		"standard": {MaxReceives: 1, Window: 3000},
