@@ -35,7 +35,7 @@ func (s *session) adopt(ctx context.Context) {
 // an adopted partition may not once the claim is gone, or it and the new owner would keep fencing
 // each other.
 func (s *session) keep(ctx context.Context, o *owner) bool {
-	if s.mandate.atHome() || o.partitionSession.Load() != noSession || s.refresh(ctx) != nil {
+	if s.mandate.clustered() || o.partitionSession.Load() != noSession || s.refresh(ctx) != nil {
 		return true
 	}
 	a := s.assignment

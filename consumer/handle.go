@@ -344,7 +344,7 @@ func (ep *epoch) commit(now int64, force bool) {
 	id := ep.owner.partitionSession.Load()
 	if id == noSession {
 		ep.commits.session = noSession // no commit is due in a session that has ended
-		if ep.mandate.atHome() && ep.commits.durable > ep.owner.committed.Load() {
+		if ep.mandate.clustered() && ep.commits.durable > ep.owner.committed.Load() {
 			ep.owner.session.needStream()
 		}
 		return // a child gets no partition session until its parent is committed

@@ -33,45 +33,46 @@ type Home interface {
 }
 
 const (
-	// mandateRetry is the pause before a mandate that is missing is asked for again.
+	// mandateRetry is the polling interval while the mandate is missing.
 	mandateRetry = 20 * time.Millisecond
-	// commitIdle is after how long without a word of the server the read session for commits ends.
+	// commitIdle is how long the read session for commits stays open without a message from the server.
 	commitIdle = 30 * time.Second
-	// leavingAtOnce is how many queues that have another home are ended at a time, and
-	// leavingTimeout is what each may take: the new home waits no longer.
+	// leavingAtOnce is how many queues that another gateway now owns are closed concurrently.
+	// leavingTimeout bounds each close, because the new owner waits no longer.
 	leavingAtOnce  = 64
 	leavingTimeout = time.Second
 )
 
-// Key names the queue among those of a database.
+// Key returns a name for the queue that is unique in its database.
 func (s *Spec) Key() string { return s.Topic + "@" + s.Consumer }
 
-// SplitKey is the topic and the consumer of a Key.
+// SplitKey returns the topic and the consumer of a Key.
 func SplitKey(key string) (topic, consumer string, ok bool) {
-	i := strings.LastIndexByte(key, '@') // a topic may have one in its path
+	i := strings.LastIndexByte(key, '@') // the topic path may contain @ too
 	if i < 0 {
 		return "", "", false
 	}
 	return key[:i], key[i+1:], true
 }
 
-// homeReader begins the reader names of gateways that have homes.
+// homeReader is the prefix of the reader names of gateways in cluster mode.
 const homeReader = "home/"
 
-// mandate says whether this process serves a queue, where it is one of several.
+// mandate decides whether this process may serve a queue in cluster mode. It only keeps gateways from
+// competing; safety comes from the journal's fence.
 type mandate struct {
-	home  Home // nil: the read session of the queue's consumer says it
+	home  Home // nil = the read session decides
 	queue string
 }
 
-// atHome reports whether a home, not a read session, decides which gateway serves.
-func (m mandate) atHome() bool { return m.home != nil }
+// clustered reports whether a Home, not a read session, decides which gateway serves the queue.
+func (m mandate) clustered() bool { return m.home != nil }
 
 // here reports whether this process may serve the queue at all.
-func (m mandate) here() bool { return !m.atHome() || m.home.Here(m.queue) }
+func (m mandate) here() bool { return !m.clustered() || m.home.Here(m.queue) }
 
 // held reports whether the queue's journal may be fenced, and served from, now.
-func (m mandate) held() bool { return !m.atHome() || m.home.Mandate(m.queue) }
+func (m mandate) held() bool { return !m.clustered() || m.home.Mandate(m.queue) }
 
 // await waits until the queue's journal may be fenced or served from. Failing and reopening the
 // partition instead would add load to a process that is probably overloaded.
@@ -87,16 +88,15 @@ func (m mandate) await(ctx context.Context) error {
 	return nil
 }
 
-// readerName is the name that the queue's read session shows, of a gateway at address.
+// readerName returns the reader name of the queue's read session for the gateway at address.
 func (m mandate) readerName(address string) string {
-	if m.atHome() {
+	if m.clustered() {
 		return homeReader + address
 	}
 	return address
 }
 
-// Move ends a queue that has another home by now, if it is open here, and returns when it has
-// ended.
+// Move closes a queue that another gateway now owns, if it is open here, and waits until it is closed.
 func (c *Consumer) Move(topic, consumer string) {
 	key := queueKey{topic, consumer}
 	c.mu.Lock()
@@ -105,12 +105,12 @@ func (c *Consumer) Move(topic, consumer string) {
 	c.moveAway(key)
 }
 
-// moveAway ends a queue that has another home, if it is open: its journal gets a last snapshot, and
-// calls that wait are answered with ErrMoved.
+// moveAway closes a queue that another gateway now owns, if it is open. Its journal gets a final
+// snapshot, and waiting calls fail with ErrMoved.
 func (c *Consumer) moveAway(key queueKey) {
 	c.mu.Lock()
 	if c.queues[key] != nil {
-		c.awaitDrop(key) // it was opened again while it ended, and has yet to begin
+		c.awaitDrop(key) // it was reopened while closing, and has not started yet
 	}
 	q := c.queues[key]
 	if q == nil || c.closed || c.here(q.spec) {
@@ -127,9 +127,9 @@ func (c *Consumer) moveAway(key queueKey) {
 // here reports whether this process may serve the queue at all.
 func (c *Consumer) here(spec *Spec) bool { return mandate{c.opts.Home, spec.Key()}.here() }
 
-// serveAtHome serves the partitions of the queue until it is stopped, its topic is gone, or its
-// journal has to be made again.
-func (q *Queue) serveAtHome(ctx context.Context) (opened bool, err error) {
+// serveClustered serves all partitions of the queue until the queue is stopped, its topic is deleted,
+// or its journal must be recreated.
+func (q *Queue) serveClustered(ctx context.Context) (opened bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if err := q.prepare(ctx); err != nil {
@@ -139,7 +139,7 @@ func (q *Queue) serveAtHome(ctx context.Context) (opened bool, err error) {
 		return false, err
 	}
 	if reader := q.assignment.foreignReader(); reader != "" {
-		return false, fmt.Errorf("a gateway that knows nothing of others, %q, serves the queue: stop it first", reader)
+		return false, fmt.Errorf("standalone gateway %q serves the queue; stop it first", reader)
 	}
 	if err := q.mandate.await(ctx); err != nil {
 		return false, err
@@ -153,8 +153,8 @@ func (q *Queue) serveAtHome(ctx context.Context) (opened bool, err error) {
 	return true, s.keepCommitting(ctx)
 }
 
-// keepCommitting has a read session open while there is something to commit. It returns when the
-// queue has ended or its topic is gone.
+// keepCommitting keeps a read session open while there is something to commit. It returns when the
+// queue has stopped or its topic is deleted.
 func (s *session) keepCommitting(ctx context.Context) error {
 	for {
 		select {
@@ -166,16 +166,16 @@ func (s *session) keepCommitting(ctx context.Context) error {
 			return err
 		}
 		select {
-		case <-s.behind: // asked for while that session was being opened
+		case <-s.behind: // requested while that session was being opened
 		default:
 		}
 		for _, o := range s.assignment.serving() {
-			o.mailbox.poke() // one that is still behind asks again
+			o.mailbox.poke() // an owner that still has offsets to commit asks again
 		}
 	}
 }
 
-// commitUntilIdle opens read sessions until one has ended for being idle.
+// commitUntilIdle reopens the read session until one ends for being idle.
 func (s *session) commitUntilIdle(ctx context.Context) error {
 	var line repeats.Line
 	for attempt, first := 0, true; ; attempt, first = attempt+1, false {
@@ -189,9 +189,9 @@ func (s *session) commitUntilIdle(ctx context.Context) error {
 			return ctx.Err()
 		case err == nil, isGone(err):
 			return err
-		case first && opened: // as when its topic is dropped: the next one tells
+		case first && opened: // the topic may have been dropped, which the next attempt will show
 		case line.News(err):
-			s.log.Warn("offsets are not committed at present", slog.Any("error", err), slog.Int("attempt", attempt))
+			s.log.Warn("failed to commit offsets; retrying", slog.Any("error", err), slog.Int("attempt", attempt))
 		}
 		if !retry.Wait(ctx, backOff(attempt), nil) {
 			return ctx.Err()
@@ -199,7 +199,8 @@ func (s *session) commitUntilIdle(ctx context.Context) error {
 	}
 }
 
-// commitStream is one read session, for committing only. The error is nil when it was idle.
+// commitStream runs one read session, only for commits. It returns nil if the session ended for being
+// idle.
 func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -221,7 +222,7 @@ func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 	return opened, err
 }
 
-// needStream asks for a read session: there is something to commit.
+// needStream requests a read session because there is something to commit.
 func (s *session) needStream() {
 	select {
 	case s.behind <- struct{}{}:
@@ -229,7 +230,8 @@ func (s *session) needStream() {
 	}
 }
 
-// grant notes that offsets of a partition can be committed. assignment.mu is held.
+// grant records the partition session in which a partition's offsets can be committed. assignment.mu
+// is held.
 func (s *session) grant(o *owner, partition, id, committed int64) {
 	s.granted[partition] = id
 	if o == nil {
@@ -240,7 +242,7 @@ func (s *session) grant(o *owner, partition, id, committed int64) {
 	s.assignment.bind(o, id)
 }
 
-// withdraw notes that the server has taken a partition session away.
+// withdraw records that the server has revoked a partition session.
 func (s *session) withdraw(id int64) {
 	s.assignment.mu.Lock()
 	defer s.assignment.mu.Unlock()
@@ -267,7 +269,7 @@ func (s *session) withdrawAll() {
 	clear(s.assignment.sessions)
 }
 
-// followHome ends the queues that have another home, until the consumer is closed.
+// followHome closes the queues that other gateways come to own, until the Consumer is closed.
 func (c *Consumer) followHome() {
 	for {
 		changed := c.opts.Home.Changed()
@@ -280,14 +282,14 @@ func (c *Consumer) followHome() {
 	}
 }
 
-// leaveMoved ends the queues whose home is not here, some at a time. One that comes back before its
-// turn goes on.
+// leaveMoved closes the queues that this process no longer owns, leavingAtOnce at a time. A queue
+// whose ownership returns before its turn stays open.
 func (c *Consumer) leaveMoved() {
 	var list []queueKey
 	c.mu.Lock()
 	for key := range c.closedQueues {
 		if !c.here(&Spec{Topic: key.topic, Consumer: key.consumer}) {
-			delete(c.closedQueues, key) // another one serves it meanwhile
+			delete(c.closedQueues, key) // another gateway serves it now
 		}
 	}
 	for key, q := range c.queues {

@@ -16,7 +16,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// where is who serves the queues, for several consumers on one server.
+// where decides which of several consumers on one server owns the queues.
 type where struct {
 	mu      sync.Mutex
 	home    string
@@ -27,7 +27,7 @@ type where struct {
 type seat struct {
 	w    *where
 	name string
-	// frozen is what it believes while it hears of nothing, "" = what is so.
+	// frozen is its stale view while it gets no updates; "" = the current view.
 	frozen string
 	// without: it has no mandate.
 	without bool
@@ -43,7 +43,7 @@ func (w *where) move(to string) {
 	w.changed = make(chan struct{})
 }
 
-// with runs f while nobody looks.
+// with runs f under the lock.
 func (w *where) with(f func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -91,7 +91,7 @@ func twoHomes(t *testing.T, partitions int64, test func(t *testing.T, s *stack, 
 	})
 }
 
-// A queue moves with its messages, leases, counts and deletes; calls that wait are told.
+// A queue moves with its messages, leases, counts and deletes, and waiting calls fail with ErrMoved.
 func TestQueueMoves(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		for _, partitions := range []int64{1, 3} {
@@ -135,8 +135,8 @@ func TestQueueMoves(t *testing.T) {
 	}
 }
 
-// A home that hears of nothing is replaced; it does not take the queue back when its journal
-// was lost, and hears of it then.
+// An owner that gets no updates is replaced. It does not take the queue back after it has been fenced,
+// and learns of the move then.
 func TestSleeperDoesNotFight(t *testing.T) {
 	twoHomes(t, 1, func(t *testing.T, s *stack, w *where, a, b *consumer.Consumer, at map[string]*seat) {
 		s.write(0, plain("one", "two", "three")...)
@@ -163,7 +163,7 @@ func TestSleeperDoesNotFight(t *testing.T) {
 	})
 }
 
-// A queue that is opened again while it ends, and moves then, is not kept.
+// A queue that is reopened while it is closing, and then moves, does not stay open.
 func TestReopenedQueueMoves(t *testing.T) {
 	twoHomes(t, 1, func(t *testing.T, s *stack, w *where, a, _ *consumer.Consumer, _ map[string]*seat) {
 		s.write(0, plain("one")...)
@@ -259,7 +259,7 @@ func TestLostCommitIsRepeated(t *testing.T) {
 	}
 }
 
-// A queue that is split at its home is served whole, and its children at the next home, too.
+// A queue that splits is served completely by its owner, and its children by the next owner too.
 func TestSplitQueueMoves(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		twoHomes(t, 1, func(t *testing.T, s *stack, w *where, a, b *consumer.Consumer, _ map[string]*seat) {
@@ -294,7 +294,7 @@ func missing(got []consumer.Received, want ...string) []string {
 	return slices.DeleteFunc(want, func(body string) bool { return slices.Contains(bodies(got), body) })
 }
 
-// reader is the name of who has a read session for partition 0.
+// reader returns the reader name of the read session that has partition 0.
 func (s *stack) reader(t *testing.T) string {
 	t.Helper()
 	resp, err := s.conn.Topics().DescribeConsumer(t.Context(), &Ydb_Topic.DescribeConsumerRequest{Path: topic, Consumer: shared, IncludeStats: true})

@@ -25,7 +25,7 @@ func (h homeOf) Mandate(queue string) bool       { return h.c.Mandate(queue) }
 func (h homeOf) Release(context.Context, string) {}
 func (h homeOf) Changed() <-chan struct{}        { return h.c.Changed() }
 
-// join makes a gateway one of several, where the plan has homes.
+// join adds a gateway to the gateway cluster, if the plan uses cluster mode.
 func (w *world) join(g *gateway) consumer.Home {
 	if !w.plan.homes {
 		return nil
@@ -41,7 +41,7 @@ func (w *world) join(g *gateway) consumer.Home {
 	return homeOf{g.cluster}
 }
 
-// leave tells the others that a gateway goes.
+// leave announces that a gateway is leaving.
 func (g *gateway) leave(ctx context.Context) {
 	if g.cluster == nil {
 		return

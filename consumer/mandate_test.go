@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// homeAt is a home that is here until moved, with a mandate from a time on.
+// homeAt is a Home that owns the queue until it is moved, and has a mandate from a given time.
 type homeAt struct {
 	Home
 	moved bool

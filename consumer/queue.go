@@ -127,8 +127,8 @@ func (q *Queue) run(ctx context.Context) {
 	missing := 0
 	var line repeats.Line
 	serve := q.session
-	if q.mandate.atHome() {
-		serve = q.serveAtHome
+	if q.mandate.clustered() {
+		serve = q.serveClustered
 	}
 	for attempt := 0; ; attempt++ {
 		opened, err := serve(ctx)

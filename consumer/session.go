@@ -15,44 +15,44 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// session is a time of serving a queue's partitions: its owners, and what they share. Where
-// this process is the only gateway, it lasts as long as a read session of the queue's
-// consumer, which is the claim to partitions; otherwise see home.go.
+// session is one period of serving a queue's partitions, with their owners and shared state.
+// Standalone, it lasts as long as one read session of the queue's consumer, which is the claim to the
+// partitions. For cluster mode, see home.go.
 type session struct {
 	parts
 	cancel context.CancelFunc
 	spawn  func(func(context.Context)) // starts a goroutine that ends with the session
-	wait   func()                      // for all of them
+	wait   func()                      // waits for those goroutines
 	stream atomic.Pointer[readStream]
-	// granted are the partition sessions of the read session, by partition. assignment.mu guards it.
+	// granted maps partitions to their partition sessions. assignment.mu guards it.
 	granted map[int64]int64
 
-	// behind says that there is something to commit.
+	// behind signals that there is something to commit.
 	behind chan struct{}
 
 	openings  chan struct{} // bounds how many partitions are opened at a time
 	scans     *scans
-	refreshes *ondemand.Task // looks at the topic's partitions
-	// refreshWaiters wait for the next look that begins.
+	refreshes *ondemand.Task // refreshes the topology
+	// refreshWaiters wait for the next refresh that begins.
 	refreshMu      sync.Mutex
 	refreshWaiters []chan<- error
 }
 
 const (
-	// refreshRetry is the pause before a look at the partitions that failed is repeated.
+	// refreshRetry is the delay before a failed topology refresh is retried.
 	refreshRetry = 500 * time.Millisecond
 	// noSession stands for the partition session of an adopted partition.
 	noSession = -1
 )
 
-// spawner returns what starts goroutines that end with ctx, and what waits for them.
+// spawner returns a function that starts goroutines that end with ctx, and one that waits for them.
 func spawner(ctx context.Context) (spawn func(func(context.Context)), wait func()) {
 	var tasks sync.WaitGroup
 	return func(f func(context.Context)) { tasks.Go(func() { f(ctx) }) }, tasks.Wait
 }
 
-// session opens the read session and serves it until it ends. opened tells
-// whether the server accepted it.
+// session opens the read session and serves it until it ends. opened reports whether the server
+// accepted it.
 func (q *Queue) session(ctx context.Context) (opened bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -81,7 +81,7 @@ func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *sess
 		parts: *p, cancel: cancel, granted: make(map[int64]int64), behind: make(chan struct{}, 1),
 		openings: make(chan struct{}, maxOpenings), scans: &scans{remote: p.remote},
 	}
-	s.refreshes = ondemand.New(func() { s.lookAtTopology(ctx) })
+	s.refreshes = ondemand.New(func() { s.updateTopology(ctx) })
 	return s
 }
 
@@ -102,7 +102,8 @@ func (s *session) open(ctx context.Context) (*readStream, error) {
 	return r, nil
 }
 
-// start starts what the owners share, and ends all gracefully when the queue is stopped.
+// start starts the session's shared goroutines, including the one that stops it gracefully when the
+// queue is stopped.
 func (s *session) start(stopping <-chan struct{}) {
 	if s.spec.FIFO {
 		s.spawn(s.window.fill)
@@ -120,7 +121,7 @@ func (s *session) start(stopping <-chan struct{}) {
 	})
 }
 
-// finish ends what start and the owners have started.
+// finish stops and joins the goroutines of the session and its owners.
 func (s *session) finish() {
 	s.cancel()
 	s.refreshes.Close() // it may start owners
@@ -128,8 +129,8 @@ func (s *session) finish() {
 	s.assignment.dropOwners()
 }
 
-// serve takes what the server says until the read session ends. It calls heard behind each
-// message; accepted: with that one the server has accepted the session.
+// serve handles the server's messages until the read session ends. It calls heard after each message,
+// with accepted set for the one that accepts the session.
 func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened bool, err error) {
 	stream := s.stream.Load()
 	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
@@ -190,8 +191,8 @@ func (s *session) probe(stream *readStream) bool {
 	if stream.unconfirmed(a.sessions) {
 		return true
 	}
-	if s.mandate.atHome() || s.unused() || !a.lacksPartitionSession() {
-		return false // at home, commitIdle ends a silent session
+	if s.mandate.clustered() || s.unused() || !a.lacksPartitionSession() {
+		return false // in cluster mode, commitIdle ends a silent session
 	}
 	for id := range a.sessions {
 		stream.queue(outgoing{msg: ydb.StatusRequest(id)})
@@ -200,9 +201,8 @@ func (s *session) probe(stream *readStream) bool {
 	return true
 }
 
-// begin takes a partition over. The session itself starts behind the last
-// message: it is never asked for data, and what is written later stays with the
-// server.
+// begin handles the assignment of a partition. The partition session starts after the last message and
+// never requests data, so later messages stay on the server.
 func (s *session) begin(ctx context.Context, start *Ydb_Topic.StreamReadMessage_StartPartitionSessionRequest) {
 	id := start.GetPartitionSession().GetPartitionSessionId()
 	end := start.GetPartitionOffsets().GetEnd()
@@ -214,12 +214,12 @@ func (s *session) begin(ctx context.Context, start *Ydb_Topic.StreamReadMessage_
 		},
 	})
 	partition := start.GetPartitionSession().GetPartitionId()
-	s.log.Debug("partition taken", slog.Int64("partition", partition), slog.Int64("committed", start.GetCommittedOffset()))
+	s.log.Debug("partition assigned", slog.Int64("partition", partition), slog.Int64("committed", start.GetCommittedOffset()))
 	s.assignment.mu.Lock()
 	defer s.assignment.mu.Unlock()
 	s.assignment.noteEnd(partition, end)
 	before := s.assignment.owners[partition]
-	if s.mandate.atHome() {
+	if s.mandate.clustered() {
 		s.grant(before, partition, id, start.GetCommittedOffset())
 		return
 	}
@@ -235,15 +235,15 @@ func (s *session) begin(ctx context.Context, start *Ydb_Topic.StreamReadMessage_
 		o.start()
 		return
 	}
-	s.spawn(func(context.Context) { // the one that was taken away has to end first
+	s.spawn(func(context.Context) { // the previous owner must stop first
 		before.abort()
 		o.start()
 	})
 }
 
-// end gives a partition back because the server wants it.
+// end releases a partition at the server's request.
 func (s *session) end(stop *Ydb_Topic.StreamReadMessage_StopPartitionSessionRequest) {
-	if s.mandate.atHome() {
+	if s.mandate.clustered() {
 		s.withdraw(stop.GetPartitionSessionId())
 		if stop.GetGraceful() {
 			s.stopped(stop.GetPartitionSessionId())
@@ -281,7 +281,7 @@ func (s *session) end(stop *Ydb_Topic.StreamReadMessage_StopPartitionSessionRequ
 	})
 }
 
-// stopped tells the server that a partition is given back.
+// stopped confirms to the server that a partition session has stopped.
 func (s *session) stopped(partitionSession int64) {
 	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_StopPartitionSessionResponse{
@@ -326,7 +326,7 @@ func (s *session) releaseAll() {
 	wg.Wait()
 }
 
-// send sends a message, where a read session is open. What fails is seen by Recv.
+// send queues a message if a read session is open. Recv reports any failure.
 func (s *session) send(msg *Ydb_Topic.StreamReadMessage_FromClient) {
 	if r := s.stream.Load(); r != nil {
 		r.queue(outgoing{msg: msg})

@@ -246,7 +246,7 @@ func (a *assignment) partitionCounts() (active, closed, split int, known bool) {
 // least one must be unfinished, because the server may assign the children of finished parents to
 // any session. a.mu is held.
 func (a *assignment) adoptable(id int64) bool {
-	if a.mandate.atHome() {
+	if a.mandate.clustered() {
 		return !a.partitions[id].finished()
 	}
 	ours := false

@@ -10,9 +10,9 @@ import (
 // refreshTopology requests a topology refresh without waiting for it.
 func (s *session) refreshTopology() { s.refreshes.Wake() }
 
-// lookAtTopology refreshes the queue's partitions when there may be others: a partition has
+// updateTopology refreshes the queue's partitions when there may be others: a partition has
 // ended, or a message was written to one that is not known.
-func (s *session) lookAtTopology(ctx context.Context) {
+func (s *session) updateTopology(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
