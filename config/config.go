@@ -14,33 +14,33 @@ type Config struct {
 
 // Process holds the settings of every long-running command.
 type Process struct {
-	File      string `name:"config" placeholder:"FILE" yaml:"-" help:"YAML file with settings."`
-	LogLevel  string `name:"log-level" form:"choice" default:"info" enum:"debug,info,warn,error" help:"Least level that is logged: ${enum}. debug has one line a request."`
-	LogFormat string `name:"log-format" form:"choice" default:"text" enum:"text,json" help:"Form of the log on standard error: ${enum}."`
-	ReadyFile string `name:"ready-file" placeholder:"FILE" help:"File that receives the listening addresses as JSON once everything serves; removed at the stop."`
+	File      string `name:"config" placeholder:"FILE" yaml:"-" group:"general" help:"YAML configuration file."`
+	LogLevel  string `name:"log-level" form:"choice" default:"info" enum:"debug,info,warn,error" group:"general" help:"Minimum log level: debug, info, warn or error. debug logs every request."`
+	LogFormat string `name:"log-format" form:"choice" default:"text" enum:"text,json" group:"general" help:"Format of the log on standard error: text or json."`
+	ReadyFile string `name:"ready-file" placeholder:"FILE" group:"general" help:"File to write the listen addresses to, as JSON, once the server is ready. Removed on shutdown."`
 }
 
 // Topicd holds the settings of the embedded topic server. `sqsgate serve --ydb`
 // uses none of them.
 type Topicd struct {
-	TopicListen    string `name:"topic-listen" form:"address" default:"127.0.0.1:2136" placeholder:"HOST:PORT" help:"Address of the embedded server's Topic API (gRPC). Port 0 picks a free one."`
-	TopicAdvertise string `name:"topic-advertise" placeholder:"HOST:PORT" help:"Address that discovery tells Topic API clients. Default: the one the client has called."`
-	DataDir        string `name:"data-dir" default:"./sqsgate-data" placeholder:"DIR" help:"Directory of the embedded server's store. One process at a time."`
-	Database       string `name:"database" placeholder:"PATH" help:"Path of the database. Default /local, with --ydb the one of its address."`
-	TLSCert        string `name:"tls-cert" placeholder:"FILE" help:"PEM certificate chain of the embedded server's Topic API. Default: no TLS."`
-	TLSKey         string `name:"tls-key" placeholder:"FILE" help:"PEM private key of --tls-cert."`
+	TopicListen    string `name:"topic-listen" form:"address" default:"127.0.0.1:2136" placeholder:"HOST:PORT" group:"topicd" help:"Listen address of the Topic API (gRPC). Port 0 picks a free port."`
+	TopicAdvertise string `name:"topic-advertise" placeholder:"HOST:PORT" group:"topicd" help:"Address that discovery returns to Topic API clients. Default: the address that the client connected to."`
+	DataDir        string `name:"data-dir" default:"./sqsgate-data" placeholder:"DIR" group:"topicd" help:"Data directory. Only one process can use it at a time."`
+	Database       string `name:"database" placeholder:"PATH" group:"topicd" help:"Database path. Default: /local, or the database in --ydb."`
+	TLSCert        string `name:"tls-cert" placeholder:"FILE" group:"topicd" help:"PEM certificate chain of the Topic API. Default: no TLS."`
+	TLSKey         string `name:"tls-key" placeholder:"FILE" group:"topicd" help:"PEM private key of --tls-cert."`
 
-	Topics Topics `embed:"" prefix:"topicd-" yaml:"topicd"`
+	Topics Topics `embed:"" prefix:"topicd-" yaml:"topicd" group:"topicd"`
 }
 
 // Topics says how the embedded topic server treats its clients.
 type Topics struct {
-	WriteQuota string      `name:"write-quota" form:"choice" placeholder:"off|enforce" help:"Whether writes above a partition's write speed are delayed, as on a cluster: off, enforce. Default: off in serve without --topicd-profile, otherwise enforce."`
-	Profile    string      `name:"profile" form:"choice" placeholder:"PROFILE" help:"Kind of cluster that the embedded server imitates, with its limits and quotas: strict, cloud, serverless, 24.4, 25.1, 25.3, 26.1. Default: the features of 26.1 without its quotas, and every finished message is freed."`
-	User       string      `name:"user" help:"The one user of the Topic API. Default: everybody is anonymous."`
-	Password   Secret      `name:"password" placeholder:"PASSWORD" help:"Password of --topicd-user. Visible in the process list: better the variable."`
-	Limits     TopicLimits `embed:"" prefix:"limits-" yaml:"limits"`
-	StateRoot  string      `name:"state-root" default:"sqsgate" placeholder:"PATH" help:"The --state-root of gateways that use this server from elsewhere: on a full disk their topics there are written longer than others, so that messages can be received and deleted. In serve it is --state-root."`
+	WriteQuota string      `name:"write-quota" form:"choice" placeholder:"off|enforce" help:"Throttling of writes above a partition's write speed, as on a YDB cluster. Default: off for serve without --topicd-profile, otherwise enforce."`
+	Profile    string      `name:"profile" form:"choice" placeholder:"PROFILE" help:"YDB deployment to emulate, with its limits and quotas: strict, cloud, serverless, 24.4, 25.1, 25.3 or 26.1. Default: the features of 26.1 without quotas, and every finished message is freed."`
+	User       string      `name:"user" help:"User name that Topic API clients must log in with. Default: anonymous access."`
+	Password   Secret      `name:"password" placeholder:"PASSWORD" help:"Password of --topicd-user."`
+	Limits     TopicLimits `embed:"" prefix:"limits-" yaml:"limits" group:"topicd-limits"`
+	StateRoot  string      `name:"state-root" default:"sqsgate" placeholder:"PATH" help:"The --state-root of remote gateways. When the disk is nearly full, its topics stay writable longer than others, so that messages can still be received and deleted. serve uses --state-root instead."`
 }
 
 // EnforcesWriteQuota reports whether the server of a resolved configuration delays writes.
@@ -57,81 +57,81 @@ const (
 // Gateway holds the settings of `sqsgate serve` beside those of the embedded
 // server.
 type Gateway struct {
-	Listen         string `name:"listen" form:"address" default:"127.0.0.1:9324" placeholder:"HOST:PORT" help:"Address of the SQS API (HTTP). Port 0 picks a free one."`
-	AdminListen    string `name:"admin-listen" form:"address" default:"127.0.0.1:9325" placeholder:"HOST:PORT" help:"Address of metrics and health (HTTP). Port 0 picks a free one. Not for the public."`
-	AdminToken     Secret `name:"admin-token" placeholder:"TOKEN" help:"What the admin port asks for, but on /healthz and /readyz: Authorization: Bearer TOKEN. At least 16 visible characters. Default: nothing. Visible in the process list: better the variable or --admin-token-file."`
-	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" help:"File that holds the admin token."`
-	AdminProfiles  bool   `name:"admin-profiles" help:"Serve /debug/pprof/ on the admin port. Profiles show what the process is doing, not its settings. Beyond the loopback they need an admin token."`
-	TrustedProxies List   `name:"trusted-proxies" placeholder:"ADDRESS,..." help:"Addresses, or networks such as 10.0.0.0/8, of proxies before the SQS port: X-Forwarded-Host and X-Forwarded-Proto are believed, no limit per address holds, and chunked requests keep their connection. Default: none; the X-Forwarded headers of the loopback are believed."`
-	PublicURL      string `name:"public-url" placeholder:"URL" help:"Start of the queue URLs that are handed out. Default: the scheme and the Host header of the request, or what a trusted proxy says."`
-	Region         string `name:"region" default:"us-east-1" help:"AWS region in ARNs."`
-	Account        string `name:"account" default:"000000000000" help:"AWS account in ARNs and queue URLs, 12 digits."`
-	StrictARNs     bool   `name:"strict-arns" help:"Reject dead-letter and move task ARNs whose region is not --region. By default the region that the request is signed for is accepted too, as are the ARNs of ElasticMQ and Yandex Message Queue."`
+	Listen         string `name:"listen" form:"address" default:"127.0.0.1:9324" placeholder:"HOST:PORT" group:"sqs" help:"Listen address of the SQS API (HTTP). Port 0 picks a free port."`
+	AdminListen    string `name:"admin-listen" form:"address" default:"127.0.0.1:9325" placeholder:"HOST:PORT" group:"admin" help:"Listen address for metrics, health checks and the admin API (HTTP). Do not expose it publicly. Port 0 picks a free port."`
+	AdminToken     Secret `name:"admin-token" placeholder:"TOKEN" group:"admin" help:"Bearer token required on the admin port, except for /healthz and /readyz (at least 16 printable characters). Default: none."`
+	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" group:"admin" help:"File that contains the admin token."`
+	AdminProfiles  bool   `name:"admin-profiles" group:"admin" help:"Serve Go profiles at /debug/pprof/; they do not include settings. Requires an admin token on a non-loopback address."`
+	TrustedProxies List   `name:"trusted-proxies" placeholder:"ADDRESS,..." group:"sqs" help:"Addresses or networks (10.0.0.0/8) of reverse proxies. Their X-Forwarded-Host and X-Forwarded-Proto headers are trusted, the per-address connection limit does not apply, and chunked requests keep their connection. Default: none, but these headers are trusted from loopback."`
+	PublicURL      string `name:"public-url" placeholder:"URL" group:"sqs" help:"Base of the queue URLs in responses. Default: the request's scheme and Host header, or the X-Forwarded headers of a trusted proxy."`
+	Region         string `name:"region" default:"us-east-1" group:"sqs" help:"AWS region in ARNs."`
+	Account        string `name:"account" default:"000000000000" group:"sqs" help:"AWS account ID in ARNs and queue URLs (12 digits)."`
+	StrictARNs     bool   `name:"strict-arns" group:"sqs" help:"Reject dead-letter and move task ARNs whose region is not --region. By default the region that the request is signed for is accepted too, as are the ARNs of ElasticMQ and Yandex Message Queue."`
 
-	QueueRoot string `name:"queue-root" placeholder:"PATH" help:"Directory of the queues' topics, relative to the database. Default: the database itself."`
-	StateRoot string `name:"state-root" default:"sqsgate" placeholder:"PATH" help:"Directory of the gateway's own topics, relative to the database. All gateways of a database share one."`
-	Consumer  string `name:"consumer" placeholder:"NAME" help:"Consumer that makes a topic a queue. Default: ydb-sqs-consumer, with --ydb sqsgate, since YDB calls its own consumers by the former name."`
+	QueueRoot string `name:"queue-root" placeholder:"PATH" group:"queues" help:"Directory of the queues' topics, relative to the database. Default: the database root."`
+	StateRoot string `name:"state-root" default:"sqsgate" placeholder:"PATH" group:"queues" help:"Directory of sqsgate's internal topics, relative to the database. Must be the same on all gateways of a database."`
+	Consumer  string `name:"consumer" placeholder:"NAME" group:"queues" help:"Name of the topic consumer that marks a topic as a queue. Default: ydb-sqs-consumer, or sqsgate with --ydb, because YDB's own SQS API uses the first name."`
 
-	ChangeSettingsFrom string `name:"change-settings-from" placeholder:"QUEUE-ROOT@CONSUMER" help:"Replace the queue root and consumer that are recorded in the state root, if they are these, with --queue-root and --consumer. Existing queues keep their topics and consumers and are renamed accordingly."`
+	ChangeSettingsFrom string `name:"change-settings-from" placeholder:"QUEUE-ROOT@CONSUMER" group:"queues" help:"Previous queue root and consumer. If the state root has these on record, they are replaced with --queue-root and --consumer. Existing queues keep their topics and consumers and are renamed accordingly."`
 
-	YDB             string `name:"ydb" placeholder:"ADDRESS" help:"Cluster that keeps the topics, grpc[s]://host:port/database or grpc[s]://host:port/?database=/path. Default: the embedded server."`
-	YDBUser         string `name:"ydb-user" help:"User for the cluster; the password may be empty. Without any credentials setting the YDB_* variables of YDB's SDKs apply, and without those access is anonymous."`
-	YDBPassword     Secret `name:"ydb-password" placeholder:"PASSWORD" help:"Password of --ydb-user. Visible in the process list: better the variable or --ydb-password-file."`
-	YDBPasswordFile string `name:"ydb-password-file" placeholder:"FILE" help:"File that holds the password of --ydb-user."`
-	YDBToken        Secret `name:"ydb-token" placeholder:"TOKEN" help:"Access token for the cluster. Visible in the process list: better the variable or --ydb-token-file."`
-	YDBTokenFile    string `name:"ydb-token-file" placeholder:"FILE" help:"File that holds the access token; read again when it changes."`
-	YDBCAFile       string `name:"ydb-ca-file" placeholder:"FILE" help:"PEM certificates to trust for grpcs://."`
+	YDB             string `name:"ydb" placeholder:"ADDRESS" group:"ydb" help:"YDB database that stores the topics: grpc[s]://host:port/database or grpc[s]://host:port/?database=/path. Default: the embedded topic server."`
+	YDBUser         string `name:"ydb-user" group:"ydb" help:"User name; the password may be empty. If no credentials are set, the YDB_* variables of the YDB SDKs apply, and without them access is anonymous."`
+	YDBPassword     Secret `name:"ydb-password" placeholder:"PASSWORD" group:"ydb" help:"Password of --ydb-user."`
+	YDBPasswordFile string `name:"ydb-password-file" placeholder:"FILE" group:"ydb" help:"File that contains the password of --ydb-user."`
+	YDBToken        Secret `name:"ydb-token" placeholder:"TOKEN" group:"ydb" help:"Access token."`
+	YDBTokenFile    string `name:"ydb-token-file" placeholder:"FILE" group:"ydb" help:"File that contains the access token. Reloaded when it changes."`
+	YDBCAFile       string `name:"ydb-ca-file" placeholder:"FILE" group:"ydb" help:"PEM CA certificates to trust for grpcs://."`
 
-	YDBSAKeyFile           string `name:"ydb-sa-key-file" placeholder:"FILE" help:"Authorized key of a Yandex Cloud service account, in JSON."`
-	YDBSAKey               Secret `name:"ydb-sa-key" placeholder:"JSON" help:"The content of such a key. Visible in the process list: prefer the variable or --ydb-sa-key-file."`
-	YDBIAMEndpoint         string `name:"ydb-iam-endpoint" placeholder:"HOST:PORT" help:"IAM service that exchanges the service account key for tokens. Default: the endpoint in the key, or iam.api.cloud.yandex.net:443."`
-	YDBMetadataCredentials bool   `name:"ydb-metadata-credentials" help:"Use the service account of this virtual machine, with tokens from the cloud's metadata service."`
-	YDBMetadataURL         string `name:"ydb-metadata-url" placeholder:"URL" help:"Token URL for --ydb-metadata-credentials. Default: that of Yandex Cloud's metadata service."`
-	YDBOAuth2KeyFile       string `name:"ydb-oauth2-key-file" placeholder:"FILE" help:"Configuration of an OAuth 2.0 token exchange, in the JSON format of YDB's SDKs."`
-	YDBClientCertFile      string `name:"ydb-client-cert-file" placeholder:"FILE" help:"PEM client certificate for grpcs://; read again for every new connection."`
-	YDBClientKeyFile       string `name:"ydb-client-key-file" placeholder:"FILE" help:"PEM private key of --ydb-client-cert-file."`
-	YDBBalancer            string `name:"ydb-balancer" placeholder:"POLICY" help:"Nodes to use: random (any discovered node), nearest-dc (prefer the nearest data center) or single (only the address in --ydb, for a port forward or a mapped container port). Default: random."`
+	YDBSAKeyFile           string `name:"ydb-sa-key-file" placeholder:"FILE" group:"ydb" help:"File that contains the authorized key (JSON) of a Yandex Cloud service account."`
+	YDBSAKey               Secret `name:"ydb-sa-key" placeholder:"JSON" group:"ydb" help:"Authorized key of a Yandex Cloud service account."`
+	YDBIAMEndpoint         string `name:"ydb-iam-endpoint" placeholder:"HOST:PORT" group:"ydb" help:"IAM service that exchanges the service account key for tokens. Default: the endpoint in the key, or iam.api.cloud.yandex.net:443."`
+	YDBMetadataCredentials bool   `name:"ydb-metadata-credentials" group:"ydb" help:"Use the service account of this virtual machine, with tokens from the cloud's metadata service."`
+	YDBMetadataURL         string `name:"ydb-metadata-url" placeholder:"URL" group:"ydb" help:"Token URL for --ydb-metadata-credentials. Default: Yandex Cloud's metadata service."`
+	YDBOAuth2KeyFile       string `name:"ydb-oauth2-key-file" placeholder:"FILE" group:"ydb" help:"OAuth 2.0 token exchange configuration, in the JSON format of the YDB SDKs."`
+	YDBClientCertFile      string `name:"ydb-client-cert-file" placeholder:"FILE" group:"ydb" help:"PEM client certificate for grpcs://. Reloaded for every new connection."`
+	YDBClientKeyFile       string `name:"ydb-client-key-file" placeholder:"FILE" group:"ydb" help:"PEM private key of --ydb-client-cert-file."`
+	YDBBalancer            string `name:"ydb-balancer" placeholder:"POLICY" group:"ydb" help:"Nodes to use: random (any discovered node), nearest-dc (prefer the nearest data center) or single (only the address in --ydb, for a port forward or a mapped container port). Default: random."`
 
-	TopicRetention  time.Duration  `name:"topic-retention" placeholder:"DURATION" help:"Retention of new topics beyond what the queue needs. Default 24h on a cluster, 1h embedded."`
-	RequestTimeout  time.Duration  `name:"request-timeout" default:"10s" help:"Longest work for one request, not counting the wait of a long poll. Then ServiceUnavailable is answered."`
-	StopDelay       *time.Duration `name:"stop-delay" placeholder:"DURATION" help:"Time between a signal and the stop, while /readyz fails, requests are served, and answers close their connections. Set it to what a load balancer needs to notice. At most 10m. Default 1s; 7s where this is one of several gateways: a balancer that looks every 2s and believes the third failure notices."`
-	RefreshInterval time.Duration  `name:"refresh-interval" default:"10s" help:"Time between two looks for topics that others have made or changed."`
-	QueueIdle       time.Duration  `name:"queue-idle" default:"10m" help:"Time without a request after which a queue is closed in memory, unless messages are in flight or polls wait. The next request opens it again; reading its counts usually does not. 0: never, else at least 1m and twice request-timeout."`
-	BodyCacheBytes  Bytes          `name:"body-cache-bytes" default:"128MiB" help:"Memory for message bodies that wait; more are read again when needed."`
+	TopicRetention  time.Duration  `name:"topic-retention" placeholder:"DURATION" group:"queues" help:"Retention of new topics in addition to what the queue needs. Default: 24h with --ydb, otherwise 1h."`
+	RequestTimeout  time.Duration  `name:"request-timeout" default:"10s" group:"sqs" help:"Maximum time to process a request, excluding the wait of a long poll. Slower requests fail with ServiceUnavailable."`
+	StopDelay       *time.Duration `name:"stop-delay" placeholder:"DURATION" group:"sqs" help:"Time from SIGTERM to shutdown, for load balancers to notice (at most 10m). Meanwhile /readyz fails, requests are served and responses close their connections. Default: 1s, or 7s with --peer-listen, which covers three failed health checks 2s apart."`
+	RefreshInterval time.Duration  `name:"refresh-interval" default:"10s" group:"queues" help:"Interval between scans for topics that other programs created or changed."`
+	QueueIdle       time.Duration  `name:"queue-idle" default:"10m" group:"queues" help:"Idle time after which a queue without in-flight messages or long polls is unloaded from memory. The next request loads it again; reading its counts usually does not. At least 1m and twice --request-timeout; 0 disables unloading."`
+	BodyCacheBytes  Bytes          `name:"body-cache-bytes" default:"128MiB" group:"limits" help:"Maximum memory for cached bodies of visible messages. Other bodies are read from the topic again when needed."`
 
-	AWSCooldowns     bool `name:"aws-cooldowns" help:"Refuse a second PurgeQueue of a queue, and CreateQueue with the name of a deleted one, for 60 seconds, as AWS does."`
-	AutoCreateQueues bool `name:"auto-create-queues" help:"Make a queue that SendMessage, ReceiveMessage or GetQueueUrl name and that is not there."`
+	AWSCooldowns     bool `name:"aws-cooldowns" group:"sqs" help:"Enforce AWS's 60-second cooldowns: between two PurgeQueue calls, and between DeleteQueue and CreateQueue with the same name."`
+	AutoCreateQueues bool `name:"auto-create-queues" group:"queues" help:"Create a missing queue on SendMessage, ReceiveMessage or GetQueueUrl."`
 
-	AutoCreateConsumer bool `name:"auto-create-consumer" help:"Make the consumer of a queue that is asked for by name and whose topic is there without it."`
+	AutoCreateConsumer bool `name:"auto-create-consumer" group:"queues" help:"Add the consumer to an existing topic when a request names that topic as a queue."`
 
-	Queues Queues `name:"queues" yaml:"only" hidden:"" help:"Queues to make, or bring up to date, at the start; see below."`
+	Queues Queues `name:"queues" yaml:"only" hidden:"" group:"queues" help:"Queues to create or update at startup; see Declared queues."`
 
-	Codecs map[int32]string `name:"codecs" placeholder:"NUMBER=NAME" help:"Names that BodyEncoding shows for custom codecs of the Topic API, e.g. 10010=brotli."`
+	Codecs map[int32]string `name:"codecs" placeholder:"NUMBER=NAME" group:"sqs" help:"Names of custom Topic API codecs in the BodyEncoding attribute, such as 10010=brotli."`
 
-	Peer    Peer    `embed:"" prefix:"peer-" yaml:"peer"`
-	CORS    CORS    `embed:"" prefix:"cors-" yaml:"cors"`
-	Receive Receive `embed:"" prefix:"receive-" yaml:"receive"`
+	Peer    Peer    `embed:"" prefix:"peer-" yaml:"peer" group:"peer"`
+	CORS    CORS    `embed:"" prefix:"cors-" yaml:"cors" group:"security"`
+	Receive Receive `embed:"" prefix:"receive-" yaml:"receive" group:"limits"`
 
-	FIFO    FIFO    `embed:"" prefix:"fifo-" yaml:"fifo"`
-	Limits  Limits  `embed:"" prefix:"limits-" yaml:"limits"`
-	Metrics Metrics `embed:"" prefix:"metrics-" yaml:"metrics"`
-	OTLP    OTLP    `embed:"" prefix:"otlp-" yaml:"otlp"`
-	Auth    Auth    `embed:"" prefix:"auth-" yaml:"auth"`
+	FIFO    FIFO    `embed:"" prefix:"fifo-" yaml:"fifo" group:"limits"`
+	Limits  Limits  `embed:"" prefix:"limits-" yaml:"limits" group:"limits"`
+	Metrics Metrics `embed:"" prefix:"metrics-" yaml:"metrics" group:"admin"`
+	OTLP    OTLP    `embed:"" prefix:"otlp-" yaml:"otlp" group:"admin"`
+	Auth    Auth    `embed:"" prefix:"auth-" yaml:"auth" group:"security"`
 
-	SQSTLS   SQSTLS   `embed:"" prefix:"sqs-tls-" yaml:"sqs_tls"`
-	AdminTLS AdminTLS `embed:"" prefix:"admin-tls-" yaml:"admin_tls"`
-	AuditLog string   `name:"audit-log" placeholder:"FILE" help:"File that receives a JSON line for each administrative change and each denial, or - for standard output. Reopened on SIGHUP. Default: no audit log."`
+	SQSTLS   SQSTLS   `embed:"" prefix:"sqs-tls-" yaml:"sqs_tls" group:"security"`
+	AdminTLS AdminTLS `embed:"" prefix:"admin-tls-" yaml:"admin_tls" group:"admin"`
+	AuditLog string   `name:"audit-log" placeholder:"FILE" group:"security" help:"File that receives a JSON line for each administrative change and each denied request, or - for standard output. Reopened on SIGHUP. Default: no audit log."`
 }
 
 // CORS says which web pages may use the SQS port.
 type CORS struct {
-	Origins List `name:"origins" placeholder:"ORIGIN,..." help:"Origins of web pages whose scripts may use the SQS port, such as https://app.example.com; * for all. Default: none, and without signatures requests of web pages are refused."`
+	Origins List `name:"origins" placeholder:"ORIGIN,..." help:"Web origins allowed to call the SQS API, such as https://app.example.com, or * for all. Default: none; without authentication, requests from web pages are rejected."`
 }
 
 // Receive says what is received of large messages.
 type Receive struct {
-	MaxAnswerBytes Bytes  `name:"max-answer-bytes" default:"16MiB" help:"Most that the messages of one ReceiveMessage have together, as they are returned: base64 of compressed and binary bodies, characters escaped. 8MiB to 64MiB."`
-	Oversize       string `name:"oversize" form:"choice" default:"dead_letter" help:"What becomes of a message of a Topic API writer that has more: dead_letter moves it as the RedrivePolicy says, and skips it where there is none; skip deletes it from the queue. Its topic keeps it."`
+	MaxAnswerBytes Bytes  `name:"max-answer-bytes" default:"16MiB" help:"Maximum total size of the messages in a ReceiveMessage response, after base64 encoding and escaping (8MiB to 64MiB)."`
+	Oversize       string `name:"oversize" form:"choice" default:"dead_letter" help:"Handling of a Topic API message above that size: dead_letter moves it according to the RedrivePolicy, or skips it if there is none; skip deletes it from the queue. It stays in the topic."`
 }
 
 // Values of Receive.Oversize.
@@ -142,15 +142,15 @@ const (
 
 // FIFO holds the limits of FIFO queues.
 type FIFO struct {
-	MessagesPerSecondPerPartition int           `name:"messages-per-second-per-partition" default:"1000" help:"Messages a second that one partition of a FIFO queue takes; bursts of the same size."`
-	ThrottleWait                  time.Duration `name:"throttle-wait" default:"200ms" help:"How long a send above that rate waits before RequestThrottled is answered."`
+	MessagesPerSecondPerPartition int           `name:"messages-per-second-per-partition" default:"1000" help:"Maximum send rate and burst size of a FIFO partition, in messages."`
+	ThrottleWait                  time.Duration `name:"throttle-wait" default:"200ms" help:"Maximum time that a send above that rate waits before it fails with RequestThrottled."`
 }
 
 // Auth configures the authentication of callers.
 type Auth struct {
-	Mode         string `name:"mode" form:"choice" placeholder:"none|sigv4" help:"Check of the callers' signatures: none, or sigv4 with the keys of auth.keys and --auth-keys-file. Default: none, which has to be said where there are keys."`
-	StrictRegion bool   `name:"strict-region" help:"Refuse requests that are signed for another region than --region."`
-	Keys         Keys   `name:"keys" yaml:"only" hidden:"" help:"Access keys of the callers; see below."`
+	Mode         string `name:"mode" form:"choice" placeholder:"none|sigv4" help:"Authentication of SQS requests. sigv4 verifies signatures with auth.keys and --auth-keys-file. Default: none, but required if keys are configured."`
+	StrictRegion bool   `name:"strict-region" help:"Reject requests signed for a region other than --region."`
+	Keys         Keys   `name:"keys" yaml:"only" hidden:"" help:"Access keys of SQS clients; see Access keys."`
 	KeysFile     string `name:"keys-file" placeholder:"FILE" help:"File with access keys in addition to auth.keys, reloaded when it changes. Manage it with sqsgate keys."`
 }
 

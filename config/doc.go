@@ -7,6 +7,6 @@
 //
 // The structs carry the tags of the command line parser, which fills them;
 // Resolver feeds it environment and file. Resolved then completes and checks
-// the values. docs/CONFIG.md is written from the same structs. The package has
+// the values. docs/configuration.md is written from the same structs. The package has
 // no goroutines and no state.
 package config

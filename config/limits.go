@@ -8,31 +8,31 @@ import (
 // Limits are what clients may take of the process and of the cluster. 0 is no limit
 // where the help says so.
 type Limits struct {
-	Queues             int `name:"queues" default:"20000" help:"Queues in the catalogue. CreateQueue of one more is OverLimit. 0: no limit."`
-	PartitionsPerQueue int `name:"partitions-per-queue" default:"100" help:"Most that the attributes YdbMinActivePartitions and YdbMaxActivePartitions may ask for. At least 10. 0: no limit."`
-	Partitions         int `name:"partitions" default:"40000" help:"Sum of YdbMinActivePartitions over all queues. 0: no limit."`
-	NameDepth          int `name:"name-depth" default:"8" help:"Parts between slashes in the name of a new queue. 0: no limit."`
-	DelayedMessages    int `name:"delayed-messages" default:"5000000" help:"Delayed messages of standard queues in memory, 24 bytes and more each. Beyond it ready messages behind delayed ones may wait. At least 200000."`
+	Queues             int `name:"queues" default:"20000" help:"Maximum number of queues; beyond it CreateQueue fails with OverLimit. 0 is unlimited."`
+	PartitionsPerQueue int `name:"partitions-per-queue" default:"100" help:"Maximum value of the attributes YdbMinActivePartitions and YdbMaxActivePartitions (at least 10). 0 is unlimited."`
+	Partitions         int `name:"partitions" default:"40000" help:"Maximum sum of YdbMinActivePartitions over all queues. 0 is unlimited."`
+	NameDepth          int `name:"name-depth" default:"8" help:"Maximum number of slash-separated segments in a new queue's name. 0 is unlimited."`
+	DelayedMessages    int `name:"delayed-messages" default:"5000000" help:"Maximum number of delayed messages of standard queues in memory, at 24 bytes or more each (at least 200000). Beyond it, visible messages that follow delayed ones may be delivered late."`
 
-	Connections           int   `name:"connections" placeholder:"N" help:"Connections of SQS clients; more are closed at once. Default: 10000, or half of the open files the process may have if that is less."`
-	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Part of them that one remote address (IPv6: one /64) may hold. Default: half."`
-	HeaderBytes           Bytes `name:"header-bytes" default:"64KiB" help:"Size of a request's first line and headers; more are answered with status 431. 8KiB to 1MiB."`
+	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of SQS client connections; further ones are closed. Default: 10000, or half the open file limit if that is lower."`
+	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Maximum number of connections from one address (IPv6: one /64). Default: half of --limits-connections."`
+	HeaderBytes           Bytes `name:"header-bytes" default:"64KiB" help:"Maximum size of the request line and headers (8KiB to 1MiB). Larger requests fail with status 431."`
 
-	Requests     int   `name:"requests" default:"20000" help:"Requests at work, waiting long polls included; more are ServiceUnavailable."`
-	RequestBytes Bytes `name:"request-bytes" default:"256MiB" help:"Memory for the bodies of requests that are being read or at work; more are ServiceUnavailable. At least 64MiB."`
-	AnswerBytes  Bytes `name:"answer-bytes" default:"256MiB" help:"Memory for answers over 64KiB that are being written, and half of it again for messages that are being read for them; above three quarters nothing is received, and requests are ServiceUnavailable. At least 128MiB."`
+	Requests     int   `name:"requests" default:"20000" help:"Maximum number of requests in flight, including long polls. Further ones fail with ServiceUnavailable."`
+	RequestBytes Bytes `name:"request-bytes" default:"256MiB" help:"Maximum memory for the bodies of requests in flight (at least 64MiB). Further requests fail with ServiceUnavailable."`
+	AnswerBytes  Bytes `name:"answer-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, no messages are delivered and requests fail with ServiceUnavailable."`
 }
 
 // TopicLimits are what clients of the embedded server's Topic API may take. The gateway of the same process
 // is none of them.
 type TopicLimits struct {
-	Connections           int   `name:"connections" placeholder:"N" help:"Connections of Topic API clients; more are closed at once. Default: 1000, or an eighth of the open files the process may have if that is less."`
-	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Part of them that one remote address (IPv6: one /64) may hold. Default: half."`
-	StreamsPerConnection  int   `name:"streams-per-connection" default:"10000" help:"Calls that a connection may have open, sessions included; more wait at the client."`
-	Sessions              int   `name:"sessions" default:"20000" help:"Read and write sessions of all connections; more are OVERLOADED."`
-	Paths                 int   `name:"paths" default:"100000" help:"Topics and directories that Topic API clients may make; those of the process's own gateway count, and are not refused."`
-	Partitions            int   `name:"partitions" default:"100000" help:"Partitions of all topics, split ones included, in the same way; beyond twice that none splits."`
-	RequestBytes          Bytes `name:"request-bytes" default:"512MiB" help:"Memory for requests that are not whole yet and for writes in front of the store, half of it for one connection. Beyond it clients are not read, and their connections are closed after 10s without progress. At least 256MiB."`
+	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of Topic API connections; further ones are closed. Default: 1000, or an eighth of the open file limit if that is lower."`
+	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Maximum number of connections from one address (IPv6: one /64). Default: half of --topicd-limits-connections."`
+	StreamsPerConnection  int   `name:"streams-per-connection" default:"10000" help:"Maximum number of concurrent calls and sessions per connection. Further ones wait in the client."`
+	Sessions              int   `name:"sessions" default:"20000" help:"Maximum total number of read and write sessions. Further ones fail with OVERLOADED."`
+	Paths                 int   `name:"paths" default:"100000" help:"Maximum number of topics and directories. Those of the in-process gateway count, but are never rejected."`
+	Partitions            int   `name:"partitions" default:"100000" help:"Maximum total number of partitions, including split ones, counted in the same way. Splitting stops at twice this number."`
+	RequestBytes          Bytes `name:"request-bytes" default:"512MiB" help:"Maximum memory for partly received requests and pending writes (at least 256MiB); one connection may use half. At the limit, reading pauses, and connections are closed after 10s without progress."`
 }
 
 func (l TopicLimits) validate() error {

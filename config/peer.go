@@ -9,14 +9,14 @@ import (
 
 // Peer says how a gateway and others of its database reach each other.
 type Peer struct {
-	Listen     string `name:"listen" form:"address" placeholder:"HOST:PORT" help:"Address for other gateways of the database (gRPC); with it this is one of several, each the home of some queues. Needs --ydb. Port 0 picks a free one. Not for clients. Default: it is alone."`
-	Advertise  string `name:"advertise" placeholder:"HOST:PORT" help:"Address at which other gateways reach this one. Default: --peer-listen, with the host name where that is no single address."`
-	Name       string `name:"name" placeholder:"NAME" help:"Name of this gateway, unlike that of any other; the same after a restart, so that it gets its queues back. Default: the address that is advertised."`
-	Secret     Secret `name:"secret" placeholder:"SECRET" help:"What all gateways of the database know, at least 16 bytes. Needed beyond the loopback, unless there is --peer-tls-ca. Visible in the process list: better the variable or --peer-secret-file."`
-	SecretFile string `name:"secret-file" placeholder:"FILE" help:"File that holds the secret. A second line holds another one that is believed, too, while secrets are changed."`
-	TLSCert    string `name:"tls-cert" placeholder:"FILE" help:"PEM certificate chain for other gateways, as server and as client. Default: no TLS."`
+	Listen     string `name:"listen" form:"address" placeholder:"HOST:PORT" help:"Listen address for other gateways (gRPC), not for clients. Enables multi-gateway mode, in which each gateway owns some of the queues. Requires --ydb. Port 0 picks a free port. Default: standalone."`
+	Advertise  string `name:"advertise" placeholder:"HOST:PORT" help:"Address that other gateways connect to. Default: --peer-listen, with the host name in place of a wildcard address."`
+	Name       string `name:"name" placeholder:"NAME" help:"Unique name of this gateway. Keep it across restarts, so that the gateway gets its queues back. Default: the advertised address."`
+	Secret     Secret `name:"secret" placeholder:"SECRET" help:"Shared secret for peer authentication (at least 16 bytes). Required on a non-loopback address unless --peer-tls-ca is set."`
+	SecretFile string `name:"secret-file" placeholder:"FILE" help:"File that contains the shared secret. During rotation, a second line holds another accepted secret."`
+	TLSCert    string `name:"tls-cert" placeholder:"FILE" help:"PEM certificate chain for peer connections, as both server and client. Default: no TLS."`
 	TLSKey     string `name:"tls-key" placeholder:"FILE" help:"PEM private key of --peer-tls-cert."`
-	TLSCA      string `name:"tls-ca" placeholder:"FILE" help:"PEM certificates that those of other gateways are signed with. Each side asks the other for one."`
+	TLSCA      string `name:"tls-ca" placeholder:"FILE" help:"PEM CA certificates that verify other gateways (mutual TLS)."`
 
 	SessionTimeout time.Duration `name:"session-timeout" default:"2.5s" help:"Timeout of the coordination session that keeps this gateway a member. A gateway that is cut off from the database loses its queues after 4/3 to 5/3 of it. Must exceed three round trips to the database. Also applies without --peer-listen."`
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -10,12 +11,12 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/CONFIG.md")
+var update = flag.Bool("update", false, "rewrite docs/configuration.md")
 
-// TestReference keeps docs/CONFIG.md true to the structs. `make gen` rewrites
+// TestReference keeps docs/configuration.md true to the structs. `make gen` rewrites
 // the page.
 func TestReference(t *testing.T) {
-	path := filepath.Join("..", "docs", "CONFIG.md")
+	path := filepath.Join("..", "docs", "configuration.md")
 	want := reference()
 	if *update {
 		if err := os.WriteFile(path, want, 0o644); err != nil {
@@ -27,81 +28,81 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Error("docs/CONFIG.md is stale: run make gen")
+		t.Error("docs/configuration.md is stale: run make gen")
 	}
 }
 
+// reference renders the page. Its prose is written with ´ in place of backquotes.
 func reference() []byte {
 	var b bytes.Buffer
-	b.WriteString(`<!-- Generated from package config by make gen. Do not edit. -->
+	b.WriteString(referenceIntro)
+	cell := func(text string) string {
+		if text == "" {
+			return ""
+		}
+		return "`" + text + "`"
+	}
+	for _, group := range helpGroups() {
+		fmt.Fprintf(&b, "\n## %s\n\n", group.Title)
+		if group.Description != "" {
+			fmt.Fprintf(&b, "%s\n\n", group.Description)
+		}
+		b.WriteString("| YAML key | Default | Description |\n|---|---|---|\n")
+		for _, s := range new(Config).settings() {
+			if s.group == group.Key {
+				fmt.Fprintf(&b, "| %s | %s | %s |\n", cell(cmp.Or(s.path, "--"+s.name)), cell(s.fallback), strings.ReplaceAll(s.help, "|", `\|`))
+			}
+		}
+	}
+	b.WriteString(referenceEnd)
+	return bytes.ReplaceAll(b.Bytes(), []byte("´"), []byte("`"))
+}
+
+const referenceIntro = `<!-- Generated from package config by make gen. Do not edit. -->
 
 # Configuration
 
-Every setting has one name in three places: the flag ` + "`--topic-listen`" + `, the variable
-` + "`SQSGATE_TOPIC_LISTEN`" + ` and the YAML key ` + "`topic_listen`" + ` of the file given with ` + "`--config`" + `
-or ` + "`SQSGATE_CONFIG`" + `. A dot in a key stands for nesting. Flags beat variables, variables beat
-the file. An unknown flag or key, a bad value, or an address in use ends the process with one
-message and exit status 2. Unknown ` + "`SQSGATE_*`" + ` variables are ignored.
+Every setting is a YAML key, a flag and an environment variable: ´fifo.throttle_wait´ is also ´--fifo-throttle-wait´ and
+´SQSGATE_FIFO_THROTTLE_WAIT´. Flags override variables, and variables override the file. In YAML, a dot stands for
+nesting, and dashes may replace underscores. Pass secrets in files or variables, because flags are visible in the process list.
 
-` + "`sqsgate check`" + ` takes the same settings, checks them and prints the outcome with secrets masked.
+An unknown flag or key, an invalid value or an address in use stops sqsgate with exit status 2. Unknown ´SQSGATE_*´
+variables are ignored. ´sqsgate check´ validates the settings and prints them with secrets masked.
 
-| kind of value | accepted forms |
+| Type | Accepted values |
 |---|---|
-| duration | 200ms, 10s, 1h30m, 4d, 5 minutes. A number other than 0 needs a unit |
-| size | 128MiB or 128Mi (powers of 1024), 128MB or 128M (powers of 1000), 1.5GiB, in any letter case. A bare number is bytes |
-| choice, such as the log level | any letter case |
-| switch | true, false, yes, no, on, off, 1, 0 |
-| listen address | HOST:PORT; :PORT for all interfaces; a bare PORT for 127.0.0.1 |
+| Duration | 200ms, 10s, 1h30m, 4d, 5 minutes. Only 0 needs no unit. |
+| Size | 128MiB or 128Mi (powers of 1024), 128MB or 128M (powers of 1000), 1.5GiB, or a number of bytes. Case-insensitive. |
+| Choice, such as the log level | Case-insensitive. |
+| Boolean | true, false, yes, no, on, off, 1, 0 |
+| Listen address | HOST:PORT, :PORT for all interfaces, or PORT for 127.0.0.1 |
+`
 
-In YAML keys, a dash means the same as an underscore.
-`)
-	titles := map[string]string{
-		"Process": "Process (`serve`, `topicd`)",
-		"Topicd":  "Embedded topic server (`serve` without `--ydb`, `topicd`)",
-		"Gateway": "Gateway (`serve`)",
-	}
-	part := ""
-	for _, s := range new(Config).settings() {
-		if s.part != part {
-			part = s.part
-			fmt.Fprintf(&b, "\n## %s\n\n| flag | YAML key | default | meaning |\n|---|---|---|---|\n", titles[part])
-		}
-		cell := func(text string) string {
-			if text == "" {
-				return ""
-			}
-			return "`" + text + "`"
-		}
-		flag := "--" + s.name
-		if s.fileOnly {
-			flag = ""
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", cell(flag), cell(s.path), cell(s.fallback), strings.ReplaceAll(s.help, "|", `\|`))
-	}
-	b.WriteString(`
+const referenceEnd = `
 ## Access keys
 
-` + "`auth.keys`" + ` can stand in the file alone. Each key has:
+´auth.keys´ can be set only in the file. Each key has these fields:
 
-| key | meaning |
+| Field | Description |
 |---|---|
-| ` + "`access_key_id`" + ` | the id that callers name: 1 to 128 visible characters without , / = |
-| ` + "`secret`, `secret_file`, `secret_env`" + ` | the secret, or the file or the environment variable that holds it: one of the three |
-| ` + "`principal`" + ` | who holds the key; messages sent with it have it as SenderId. Default: the id |
-| ` + "`queues`" + ` | beginnings of the queue names the key is good for. Default: all |
-| ` + "`actions`" + ` | names of the actions the key is good for. The action of one message covers its batch. Default: all |
-| ` + "`limits`" + ` | ` + "`requests_per_second`" + `, with bursts of the same number, batches count once; ` + "`request_bytes`" + ` of the bodies of its requests at work, at least 8MiB; ` + "`queues`" + ` that there may be among those it is good for, for it to make another. Default: no limits but those of the process |
+| ´access_key_id´ | 1 to 128 printable characters, except , / = |
+| ´secret´, ´secret_file´, ´secret_env´ | The secret, or the file or variable that contains it. Set exactly one. |
+| ´principal´ | Name of the key's holder, reported as SenderId. Default: the ID. |
+| ´queues´ | Allowed queue name prefixes. Default: all queues. |
+| ´actions´ | Allowed actions. An action includes its batch form. Default: all actions. |
+| ´limits.requests_per_second´ | Maximum request rate and burst size. A batch counts once. Default: unlimited. |
+| ´limits.request_bytes´ | Maximum total size of request bodies in flight (at least 8MiB). Default: unlimited. |
+| ´limits.queues´ | CreateQueue fails once this many queues match the key's prefixes. Default: unlimited. |
 
-## Queues
+## Declared queues
 
-` + "`queues`" + ` can stand in the file alone. Each queue has a ` + "`name`" + `, ` + "`attributes`" + ` as those of CreateQueue, and
-` + "`tags`" + `. A policy can be written as a mapping. A queue that is not there is made; one that is gets the attributes
-and tags that stand here and keeps its others, and its messages. FifoQueue need not be named. A queue that cannot be
-had so ends the process with a message that names it, and exit status 2.
+´queues´ can be set only in the file. Each queue has a ´name´, ´attributes´ as in CreateQueue, and ´tags´. Policies may be
+written as mappings, and FifoQueue may be omitted. A missing queue is created. An existing queue gets the listed attributes
+and tags, and keeps its other ones and its messages. If a queue cannot be created or updated, sqsgate exits with status 2.
 
 ## Example
 
-` + "```yaml" + `
+´´´yaml
 listen: 0.0.0.0:9324
 public_url: https://sqs.example.com
 ydb: grpcs://ydb.example.com:2135/eu/prod
@@ -131,10 +132,8 @@ auth:
       queues: [orders-]
       actions: [SendMessage, GetQueueUrl]
       limits: {requests_per_second: 500, request_bytes: 32MiB}
-` + "```" + `
-`)
-	return b.Bytes()
-}
+´´´
+`
 
 // The example of the page is a valid file.
 func TestReferenceExample(t *testing.T) {

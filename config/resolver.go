@@ -54,6 +54,9 @@ func (r *Resolver) Resolve(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (an
 			return nil, err
 		}
 	}
+	if isAction(flag) {
+		return nil, nil
+	}
 	value, source := r.lookUp(flag.Name)
 	if source == "" {
 		return nil, nil

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 )
@@ -11,9 +12,9 @@ type setting struct {
 	name     string // of the flag, without dashes
 	path     string // in YAML, dots between levels; "" when it cannot stand there
 	fileOnly bool   // can stand in YAML alone
+	group    string // key of its group in the help
 	help     string
 	fallback string // default; "" when it is empty or depends on others
-	enum     string
 	value    reflect.Value
 }
 
@@ -28,28 +29,28 @@ func (c *Config) settings() []setting {
 	root := reflect.ValueOf(c).Elem()
 	for i := range root.NumField() {
 		part := root.Type().Field(i)
-		all = appendSettings(all, part.Name, "", "", root.Field(i))
+		all = appendSettings(all, part.Name, "", "", "", root.Field(i))
 	}
 	return all
 }
 
-func appendSettings(all []setting, part, flagPrefix, pathPrefix string, group reflect.Value) []setting {
-	for i := range group.NumField() {
-		tag := group.Type().Field(i).Tag
+func appendSettings(all []setting, part, group, flagPrefix, pathPrefix string, fields reflect.Value) []setting {
+	for i := range fields.NumField() {
+		tag := fields.Type().Field(i).Tag
 		if prefix, ok := tag.Lookup("prefix"); ok {
-			all = appendSettings(all, part, flagPrefix+prefix, pathPrefix+tag.Get("yaml")+".", group.Field(i))
+			all = appendSettings(all, part, cmp.Or(tag.Get("group"), group), flagPrefix+prefix, pathPrefix+tag.Get("yaml")+".", fields.Field(i))
 			continue
 		}
 		s := setting{
 			part:     part,
 			name:     flagPrefix + tag.Get("name"),
 			path:     pathPrefix + strings.ReplaceAll(tag.Get("name"), "-", "_"),
+			group:    cmp.Or(tag.Get("group"), group),
 			fallback: tag.Get("default"),
-			enum:     tag.Get("enum"),
+			help:     tag.Get("help"),
 			fileOnly: tag.Get("yaml") == "only",
-			value:    group.Field(i),
+			value:    fields.Field(i),
 		}
-		s.help = strings.ReplaceAll(tag.Get("help"), "${enum}", strings.ReplaceAll(s.enum, ",", ", "))
 		if tag.Get("yaml") == "-" {
 			s.path = ""
 		}

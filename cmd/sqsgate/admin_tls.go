@@ -8,7 +8,7 @@ import (
 
 // adminTLS holds the TLS flags of the commands that call the admin port.
 type adminTLS struct {
-	CAFile   string `name:"ca-file" placeholder:"FILE" help:"PEM CA certificates to trust for an https:// address. Default: those of the system."`
+	CAFile   string `name:"ca-file" placeholder:"FILE" help:"PEM CA certificates to trust for an https:// address. Default: the system's certificates."`
 	CertFile string `name:"cert-file" placeholder:"FILE" help:"PEM client certificate, for an admin port that requires one."`
 	KeyFile  string `name:"key-file" placeholder:"FILE" help:"PEM private key of --cert-file."`
 }

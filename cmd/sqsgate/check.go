@@ -10,7 +10,7 @@ import (
 // checkCommand takes the settings of serve and starts nothing.
 type checkCommand struct {
 	config.Config
-	Offline bool `name:"offline" help:"Look at the settings alone. Otherwise addresses and directories of this machine are looked at, and with --ydb the cluster is tried, which makes topics of its own below the state root and drops them."`
+	Offline bool `name:"offline" help:"Validate only the settings. By default, check also tests the listen addresses and directories and, with --ydb, the database, by creating and dropping topics under the state root."`
 }
 
 // Run prints the settings that serve would use, as YAML, and, in comments, what the

@@ -16,14 +16,6 @@ type importCommand struct {
 	migrate.Flags
 }
 
-// Help is shown by `sqsgate import --help`.
-func (*importCommand) Help() string {
-	return `Examples:
-
-	sqsgate import elasticmq.conf > sqsgate.yaml
-	sqsgate import http://localhost:4566 --messages --to http://127.0.0.1:9324`
-}
-
 // Run prints the configuration, and on standard error what it could not translate.
 func (c *importCommand) Run(p *process) error {
 	if !c.IsEndpoint() {

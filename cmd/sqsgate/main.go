@@ -26,16 +26,18 @@ const (
 
 // commandLine is the whole of it, in the form the parser wants.
 type commandLine struct {
-	Serve    serveCommand    `cmd:"" help:"Serve the SQS API, with the embedded topic server unless --ydb names a cluster."`
-	Topicd   topicdCommand   `cmd:"" help:"Run the embedded topic server alone."`
-	Check    checkCommand    `cmd:"" help:"Check the settings of serve and print them resolved, secrets masked; with --ydb try what the cluster can do."`
-	Queues   queuesCommand   `cmd:"" help:"Print the queues of a running gateway, or the partitions of one, from its admin port."`
-	Gateways gatewaysCommand `cmd:"" help:"Print the gateways of a database as a running one knows them, from its admin port."`
+	Serve    serveCommand    `cmd:"" help:"Serve the SQS API. Queues are stored in the embedded topic server, or in YDB with --ydb."`
+	Topicd   topicdCommand   `cmd:"" help:"Run the embedded topic server without a gateway."`
+	Check    checkCommand    `cmd:"" help:"Validate the settings of serve and print them with secrets masked. With --ydb, also test the database."`
+	Queues   queuesCommand   `cmd:"" help:"List the queues of a running gateway, or the partitions of one queue."`
+	Gateways gatewaysCommand `cmd:"" help:"List the gateways that serve a database, as seen by one of them."`
 	Health   healthCommand   `cmd:"" help:"Exit with status 0 if the server that runs with these settings is ready."`
 	Keys     keysCommand     `cmd:"" help:"Add, list and revoke the access keys of a keys file."`
-	Store    storeCommand    `cmd:"" help:"Look after a data directory while no server runs on it."`
-	Import   importCommand   `cmd:"" help:"Translate the queues of an ElasticMQ or GoAWS file, or of a running SQS endpoint, into a file for --config."`
-	Version  versionCommand  `cmd:"" help:"Print version, commit and Go version."`
+	Store    storeCommand    `cmd:"" help:"Inspect the data directory of a stopped server."`
+	Import   importCommand   `cmd:"" help:"Convert the queues of an ElasticMQ or GoAWS file, or of an SQS endpoint, into a configuration file."`
+	Version  versionCommand  `cmd:"" help:"Print the version, commit and Go version."`
+
+	ShowVersion kong.VersionFlag `name:"version" help:"Print the version and exit."`
 }
 
 // process is what a command gets from its surroundings.
@@ -54,7 +56,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	parser := newParser(&commandLine{}, settings,
 		kong.Writers(stdout, stderr),
 		kong.BindTo(ctx, (*context.Context)(nil)), // first argument of Run
-		kong.Exit(func(int) { helped = true }),    // only --help exits
+		kong.Exit(func(int) { helped = true }),    // only --help and --version exit
 	)
 	line, err := parser.Parse(args)
 	if helped {
@@ -75,7 +77,10 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 func newParser(line *commandLine, settings *config.Resolver, options ...kong.Option) *kong.Kong {
 	parser, err := kong.New(line, append(append(config.Forms(), options...),
 		kong.Name("sqsgate"),
-		kong.Description("The Amazon SQS API on top of YDB topics. Every flag can also be set as SQSGATE_NAME or in the file of --config; see docs/CONFIG.md."),
+		kong.Description("The Amazon SQS API on top of YDB topics. A flag --name can also be set with the variable SQSGATE_NAME or in the --config file; see docs/configuration.md."),
+		kong.Vars{"version": versionLine()},
+		kong.Help(printHelp),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120}),
 		kong.Resolvers(settings),
 	)...)
 	if err != nil {

@@ -18,15 +18,15 @@ import (
 
 // adminPort is where a command asks.
 type adminPort struct {
-	Admin     string `name:"admin" default:"http://127.0.0.1:9325" placeholder:"URL" help:"Admin port of the gateway, http[s]://host:port."`
-	TokenFile string `name:"token-file" placeholder:"FILE" help:"File that holds the admin token."`
+	Admin     string `name:"admin" default:"http://127.0.0.1:9325" placeholder:"URL" help:"URL of the gateway's admin port."`
+	TokenFile string `name:"token-file" placeholder:"FILE" help:"File that contains the admin token."`
 	adminTLS
 }
 
 // queuesCommand prints what the admin API of a gateway tells, as a table.
 type queuesCommand struct {
 	adminPort
-	Name string `arg:"" optional:"" help:"Queue whose partitions are printed. Default: the list of queues."`
+	Name string `arg:"" optional:"" help:"Queue whose partitions to list. Default: list all queues."`
 }
 
 const (

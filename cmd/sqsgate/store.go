@@ -10,7 +10,7 @@ import (
 
 // storeCommand is what can be done with a data directory while no server has it open.
 type storeCommand struct {
-	Verify verifyCommand `cmd:"" help:"Check a whole data directory and report its contents, without changing it. The server must be stopped."`
+	Verify verifyCommand `cmd:"" help:"Check a data directory for corruption and summarize its contents, without changing it. The server must be stopped."`
 }
 
 // verifyCommand reads a data directory.

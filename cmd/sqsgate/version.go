@@ -6,11 +6,17 @@ import (
 	"runtime/debug"
 )
 
-// versionCommand prints which build this is.
+// versionCommand prints the version of this build.
 type versionCommand struct{}
 
-// Run prints what Go has stamped into the binary.
+// Run prints the version.
 func (versionCommand) Run(p *process) error {
+	_, err := fmt.Fprintln(p.stdout, versionLine())
+	return err
+}
+
+// versionLine formats the build information that Go stamped into the binary.
+func versionLine() string {
 	version, commit := "unknown", "unknown"
 	if info, ok := debug.ReadBuildInfo(); ok {
 		if info.Main.Version != "" {
@@ -25,7 +31,5 @@ func (versionCommand) Run(p *process) error {
 			}
 		}
 	}
-	_, err := fmt.Fprintf(p.stdout, "sqsgate %s, commit %s, %s %s/%s\n",
-		version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-	return err
+	return fmt.Sprintf("sqsgate %s, commit %s, %s %s/%s", version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

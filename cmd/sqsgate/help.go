@@ -1,0 +1,51 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"sqsgate/config"
+)
+
+// examples returns the example command lines of each command.
+func examples() map[string][]string {
+	return map[string][]string{
+		"serve": {
+			"sqsgate serve --data-dir ./data --auto-create-queues",
+			"sqsgate serve --ydb grpcs://ydb.example.com:2135/prod --ydb-token-file token",
+		},
+		"topicd":   {"sqsgate topicd --data-dir ./data", "sqsgate topicd --topicd-profile serverless"},
+		"check":    {"sqsgate check --config sqsgate.yaml --offline", "sqsgate check --ydb grpc://localhost:2136/local"},
+		"queues":   {"sqsgate queues", "sqsgate queues orders --admin http://gw1:9325 --token-file token"},
+		"gateways": {"sqsgate gateways --admin http://gw1:9325 --token-file token"},
+		"health":   {"sqsgate health", "sqsgate health --config sqsgate.yaml"},
+		"keys add": {
+			"sqsgate keys add -f keys.yaml --principal admin",
+			"sqsgate keys add -f keys.yaml --queue orders- --action SendMessage",
+		},
+		"keys list":    {"sqsgate keys list -f keys.yaml"},
+		"keys revoke":  {"sqsgate keys revoke -f keys.yaml AKIAORDERS"},
+		"store verify": {"sqsgate store verify ./sqsgate-data"},
+		"import": {
+			"sqsgate import elasticmq.conf > sqsgate.yaml",
+			"sqsgate import http://localhost:4566 --messages --to http://127.0.0.1:9324",
+		},
+		"version": {"sqsgate version"},
+	}
+}
+
+// printHelp is the parser's help, with examples, flag groups and variables added.
+func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
+	if command := ctx.Selected(); command != nil {
+		if lines := examples()[command.Path()]; len(lines) > 0 {
+			command.Detail = "Examples:\n\n\t" + strings.Join(lines, "\n\t")
+		}
+		if command.Name != "import" { // It passes its flags to sqsimport, which reads no SQSGATE_* variables.
+			flags := command.Flags
+			defer func() { command.Flags = flags }() // Parsing continues after the help.
+			command.Flags = config.DescribeFlags(flags)
+		}
+	}
+	return kong.DefaultHelpPrinter(options, ctx)
+}
