@@ -20,7 +20,7 @@ type Limits struct {
 
 	Requests     int   `name:"requests" default:"20000" help:"Maximum number of requests in flight, including long polls. Further ones fail with ServiceUnavailable."`
 	RequestBytes Bytes `name:"request-bytes" default:"256MiB" help:"Maximum memory for the bodies of requests in flight (at least 64MiB). Further requests fail with ServiceUnavailable."`
-	AnswerBytes  Bytes `name:"answer-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, no messages are delivered and requests fail with ServiceUnavailable."`
+	AnswerBytes  Bytes `name:"response-bytes" aliases:"limits-answer-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, no messages are delivered and requests fail with ServiceUnavailable."`
 }
 
 // TopicLimits are what clients of the embedded server's Topic API may take. The gateway of the same process
@@ -82,7 +82,7 @@ func (l Limits) validate() error {
 		return invalid("limits-request-bytes", l.RequestBytes.String(), "want at least 64MiB")
 	}
 	if l.AnswerBytes < 128<<20 {
-		return invalid("limits-answer-bytes", l.AnswerBytes.String(), "want at least 128MiB")
+		return invalid("limits-response-bytes", l.AnswerBytes.String(), "want at least 128MiB")
 	}
 	if n := l.HeaderBytes; n < 8<<10 || n > 1<<20 {
 		return invalid("limits-header-bytes", n.String(), "want 8KiB to 1MiB")

@@ -50,6 +50,9 @@ func reference() []byte {
 		b.WriteString("| YAML key | Default | Description |\n|---|---|---|\n")
 		for _, s := range new(Config).settings() {
 			if s.group == group.Key {
+				if former := formerName(s.name); former != "" {
+					s.help += " Alias: " + cell(strings.ReplaceAll(strings.Replace(former, "-", ".", 1), "-", "_")) + "."
+				}
 				fmt.Fprintf(&b, "| %s | %s | %s |\n", cell(cmp.Or(s.path, "--"+s.name)), cell(s.fallback), strings.ReplaceAll(s.help, "|", `\|`))
 			}
 		}

@@ -71,8 +71,10 @@ func (r *Resolver) Resolve(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (an
 }
 
 func (r *Resolver) lookUp(name string) (value any, source string) {
-	if v, ok := r.env[envName(name)]; ok {
-		return v, envName(name)
+	for _, one := range allNames(name) {
+		if v, ok := r.env[envName(one)]; ok {
+			return v, envName(one)
+		}
 	}
 	if v, ok := r.values[name]; ok {
 		return v.value, r.place(v.line)
@@ -117,7 +119,9 @@ func (r *Resolver) Lookalikes() []string {
 	squeezed := func(name string) string { return strings.ReplaceAll(name, "_", "") }
 	known := make(map[string]string)
 	for _, s := range new(Config).settings() {
-		known[squeezed(envName(s.name))] = envName(s.name)
+		for _, name := range allNames(s.name) {
+			known[squeezed(envName(name))] = envName(name)
+		}
 	}
 	var found []string
 	for name := range r.env {
@@ -200,7 +204,9 @@ func parseYAML(file string) (map[string]fileValue, error) {
 	groups := make(map[string]bool)
 	for _, s := range new(Config).settings() {
 		if s.path != "" {
-			byName[s.name] = s
+			for _, name := range allNames(s.name) {
+				byName[name] = s
+			}
 		}
 		for i, c := range s.path {
 			if c == '.' {

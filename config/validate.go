@@ -254,7 +254,7 @@ func (g Gateway) amounts() error {
 	}
 	// The least holds every message of SendMessage, whatever has to be escaped in it.
 	if n := g.Receive.MaxAnswerBytes; n < 8<<20 || n > 64<<20 {
-		return invalid("receive-max-answer-bytes", n.String(), "want 8MiB to 64MiB")
+		return invalid("receive-max-response-bytes", n.String(), "want 8MiB to 64MiB")
 	}
 	if o := g.Receive.Oversize; o != OversizeDeadLetter && o != OversizeSkip {
 		return invalid("receive-oversize", o, "want dead_letter or skip")

@@ -106,7 +106,7 @@ func TestReloadLimits(t *testing.T) {
 	after.Limits.Queues, after.Limits.HeaderBytes, after.Limits.AnswerBytes, after.Region = 2, 8<<10, 128<<20, "eu-west-1"
 	reloads <- after
 	eventually(t, "the log", func() bool { return log.has("need a restart") })
-	if !log.has(`changed="limits-queues limits-answer-bytes"`) || !log.has(`settings="region limits-header-bytes"`) {
+	if !log.has(`changed="limits-queues limits-response-bytes"`) || !log.has(`settings="region limits-header-bytes"`) {
 		t.Errorf("the log: %s", log.all.String())
 	}
 	if two, three := create("two"), create("three"); two != 200 || three == 200 {

@@ -25,7 +25,7 @@ embedded:
   # Serve the Topic API on port 2136 of the Service. It has its own login: config.topicd.user.
   topicAPI: false
 
-# Contents of the configuration file (docs/CONFIG.md). A change restarts the pods.
+# Contents of the configuration file (docs/configuration.md). A change restarts the pods.
 # It is stored in a ConfigMap, so pass secrets through env or volumes.
 config:
   log_format: json
