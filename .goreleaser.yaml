@@ -15,7 +15,7 @@ builds:
     binary: sqsgate
     env: [CGO_ENABLED=0]
     targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64]
-    flags: [-trimpath, -pgo=cmd/sqsgate/bench.pgo]
+    flags: [-trimpath, -buildvcs=true, -pgo=cmd/sqsgate/bench.pgo]
     ldflags: [-s -w] # The default adds the build time.
     mod_timestamp: "{{ .Env.SOURCE_DATE_EPOCH }}"
   - <<: *build

@@ -20,11 +20,12 @@ install: build ## install the three programs and shell completion under PREFIX (
 	install -m 644 deploy/completions/_sqsgate "$(DEST)/share/zsh/site-functions"
 	install -m 644 deploy/completions/sqsgate.fish "$(DEST)/share/fish/vendor_completions.d"
 
+# Parallel builds would enter the archives in the order in which they finish.
 .PHONY: dist
 dist: $(filter $(TOOLS)/%,$(GORELEASER)) ## build archives, .deb and .rpm packages and checksums in bin/dist
 	VERSION=$(VERSION) SOURCE_DATE_EPOCH=$$(git log -1 --format=%ct) \
 		COMMIT_DATE=$$(TZ=UTC git log -1 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format=%cd) \
-		$(GORELEASER) release --snapshot --clean --timeout 2h $(DISTFLAGS)
+		$(GORELEASER) release --snapshot --clean --parallelism 1 --timeout 2h $(DISTFLAGS)
 
 .PHONY: deploy-check
 deploy-check: $(filter $(TOOLS)/%,$(HELM) $(PROMTOOL)) ## test the alert rules; lint and render the Helm chart and start what it renders
