@@ -1,4 +1,3 @@
-// Package docs has no code: its tests hold documents to the code that they speak of.
+// Package docs contains no code. Its tests check the Markdown files of the repository: links
+// resolve, named files and symbols exist, and the text uses standard terms.
 package docs
-
-//go:generate go test . -run ^TestTour$ -args update
