@@ -7,11 +7,11 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// addPermission serves AddPermission: one more statement of the queue's Policy.
+// addPermission serves AddPermission, which adds a statement to the queue's Policy.
 //
-// Limits: a label of 1-80 letters, digits, - and _, not used yet; 7 actions; 50
-// accounts of 12 digits; 20 statements and 8192 bytes in all, beyond which
-// OverLimit is answered. Divergence: accounts are not looked up.
+// Limits: an unused label of 1-80 letters, digits, - and _; 7 actions; 50 accounts of 12 digits.
+// A policy of more than 20 statements or 8192 bytes is rejected with OverLimit.
+// Divergence: accounts are not looked up.
 func (s *Server) addPermission(ctx context.Context, c *call, r *api.AddPermissionRequest) (*api.Nothing, error) {
 	if err := api.CheckPermission(r); err != nil {
 		return nil, err
@@ -21,8 +21,8 @@ func (s *Server) addPermission(ctx context.Context, c *call, r *api.AddPermissio
 	})
 }
 
-// changePolicy replaces the Policy of a queue by what change makes of it. A
-// policy may have "" for none.
+// changePolicy replaces the Policy of a queue with the result of change. An empty string means
+// no policy.
 func (s *Server) changePolicy(ctx context.Context, c *call, queueURL string, change func(policy, arn string) (string, error)) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, queueURL)
 	if err != nil {

@@ -9,10 +9,11 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// cancelMessageMoveTask serves CancelMessageMoveTask: a RUNNING task is CANCELLING
-// until the messages it is just moving have moved, then CANCELLED. Errors:
-// InvalidParameterValue for what is no handle, or of a task that is not RUNNING;
-// ResourceNotFoundException for the queue, or for a task that is unknown.
+// cancelMessageMoveTask serves CancelMessageMoveTask. A RUNNING task is CANCELLING until the moves
+// in progress have finished, and then CANCELLED.
+//
+// Errors: InvalidParameterValue for a malformed handle or a task that is not RUNNING;
+// ResourceNotFoundException for an unknown queue or task.
 func (s *Server) cancelMessageMoveTask(ctx context.Context, c *call, r *api.CancelMoveTaskRequest) (*api.CancelMoveTaskResult, error) {
 	handle, err := api.ParseTaskHandle(r.TaskHandle)
 	if err != nil {

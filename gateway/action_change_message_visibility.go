@@ -12,7 +12,7 @@ import (
 //
 // Limits: 0-43200 s, and not beyond 12 hours after the receive. Errors:
 // ReceiptHandleIsInvalid; InvalidParameterValue for a number out of range and
-// for a message that is gone, which AWS does not call MessageNotInflight.
+// for a message that no longer exists (AWS does not return MessageNotInflight here).
 func (s *Server) changeMessageVisibility(ctx context.Context, c *call, r *api.ChangeMessageVisibilityRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
@@ -24,7 +24,7 @@ func (s *Server) changeMessageVisibility(ctx context.Context, c *call, r *api.Ch
 	if err := checkVisibility(r.Visibility); err != nil {
 		return nil, err
 	}
-	errs := s.shareVisibility(ctx, q, []consumer.VisibilityChange{
+	errs := s.dispatchVisibility(ctx, q, []consumer.VisibilityChange{
 		{Handle: r.ReceiptHandle, Timeout: time.Duration(r.Visibility.Value) * time.Second},
 	})
 	if errs[0] != nil {

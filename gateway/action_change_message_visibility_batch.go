@@ -27,7 +27,7 @@ func (s *Server) changeMessageVisibilityBatch(ctx context.Context, c *call, r *a
 		}
 	}
 	if len(changes) > 0 {
-		b.fill(s.shareVisibility(ctx, q, changes))
+		b.fill(s.dispatchVisibility(ctx, q, changes))
 	}
 	return b.result(c)
 }

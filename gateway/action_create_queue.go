@@ -9,11 +9,10 @@ import (
 
 // createQueue serves CreateQueue.
 //
-// An existing queue is the answer too, when the attributes named in the request
-// have the queue's values; tags are not compared. Errors: InvalidParameterValue
-// for the name, InvalidAttributeName and InvalidAttributeValue, QueueNameExists,
-// QueueDeletedRecently (with a DeleteCooldown), OverLimit for a key that may make no
-// more queues. Divergence: names with / and @.
+// It also succeeds for an existing queue if the attributes in the request match the queue's.
+// Tags are not compared. Errors: InvalidParameterValue for the name, InvalidAttributeName,
+// InvalidAttributeValue, QueueNameExists, QueueDeletedRecently (with a DeleteCooldown), and
+// OverLimit if the access key has reached its queue limit. Divergence: names may contain / and @.
 func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueRequest) (*api.QueueURLResult, error) {
 	c.event.queue = r.QueueName
 	if err := s.mayUse(c, r.QueueName); err != nil {
@@ -30,11 +29,11 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	if s.deleted.cooling(r.QueueName) {
 		return nil, api.Errorf(api.QueueDeletedRecently, "You must wait 60 seconds after deleting a queue before you can create another with the same name.")
 	}
-	made, err := s.mayMake(c, r.QueueName)
+	done, err := s.reserveQueue(c, r.QueueName)
 	if err != nil {
 		return nil, err
 	}
-	defer made()
+	defer done()
 	asked := make(map[string]string, len(r.Attributes))
 	for name := range r.Attributes {
 		asked[name] = stored[name]
@@ -59,8 +58,8 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	return &api.QueueURLResult{QueueURL: s.queueURL(c.request, q.Name)}, nil
 }
 
-// checkNew checks all of a queue to create but the target of its RedrivePolicy,
-// and returns its attributes in canonical text.
+// checkNew validates a CreateQueue request, except for the target of its RedrivePolicy, and
+// returns the attributes in canonical form.
 func checkNew(r *api.CreateQueueRequest, fifo bool) (map[string]string, error) {
 	if err := api.CheckNewName(r.QueueName, fifo); err != nil {
 		return nil, err
@@ -72,8 +71,8 @@ func checkNew(r *api.CreateQueueRequest, fifo bool) (map[string]string, error) {
 	return stored, api.CheckTags(r.Tags, nil)
 }
 
-// storable leaves out what a new queue has no need to store: removals, and the
-// type, which the catalogue knows.
+// storable omits the attributes that a new queue need not store: empty values, and FifoQueue,
+// which the catalog records separately.
 func storable(attributes map[string]string) map[string]string {
 	out := make(map[string]string, len(attributes))
 	for name, value := range attributes {

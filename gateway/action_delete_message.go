@@ -8,9 +8,9 @@ import (
 
 // deleteMessage serves DeleteMessage.
 //
-// Errors: ReceiptHandleIsInvalid for a handle this server did not make;
-// InvalidParameterValue on FIFO queues when its lease has ended. On standard
-// queues a handle that was valid once is never an error.
+// Errors: ReceiptHandleIsInvalid for a handle that this server did not issue;
+// InvalidParameterValue on a FIFO queue if the lease has expired. On a standard
+// queue, a handle that was once valid never causes an error.
 func (s *Server) deleteMessage(ctx context.Context, c *call, r *api.DeleteMessageRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
@@ -19,7 +19,7 @@ func (s *Server) deleteMessage(ctx context.Context, c *call, r *api.DeleteMessag
 	if r.ReceiptHandle == "" {
 		return nil, api.Missing("ReceiptHandle")
 	}
-	errs := s.shareDelete(ctx, q, []string{r.ReceiptHandle})
+	errs := s.dispatchDelete(ctx, q, []string{r.ReceiptHandle})
 	if errs[0] != nil {
 		return nil, handleError(errs[0], r.ReceiptHandle, 0)
 	}

@@ -24,7 +24,7 @@ func (s *Server) deleteMessageBatch(ctx context.Context, c *call, r *api.HandleB
 		}
 	}
 	if len(handles) > 0 {
-		b.fill(s.shareDelete(ctx, q, handles))
+		b.fill(s.dispatchDelete(ctx, q, handles))
 	}
 	return b.result(c)
 }

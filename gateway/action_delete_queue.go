@@ -6,8 +6,8 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// deleteQueue serves DeleteQueue. Waiting receives of the queue end with
-// QueueDoesNotExist. Divergence: the queue is gone at once, not after up to 60 s.
+// deleteQueue serves DeleteQueue. Long polls of the queue end with QueueDoesNotExist.
+// Divergence: the queue is deleted immediately, not within 60 s.
 func (s *Server) deleteQueue(ctx context.Context, c *call, r *api.QueueRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {

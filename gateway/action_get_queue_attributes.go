@@ -9,9 +9,9 @@ import (
 
 // getQueueAttributes serves GetQueueAttributes.
 //
-// Without names it answers nothing. An unknown name is InvalidAttributeName; a
-// name that has no value, or none on this type of queue, is left out. The Ydb
-// attributes come only when asked for by name.
+// A request without names returns no attributes. An unknown name is InvalidAttributeName.
+// An attribute that has no value, or does not apply to the queue's type, is omitted. The Ydb
+// attributes are returned only when requested by name.
 func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueueAttributesRequest) (*api.AttributesResult, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
@@ -31,7 +31,7 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 	add(api.AttrCreated, strconv.FormatInt(q.Created, 10))
 	add(api.AttrModified, strconv.FormatInt(max(q.Modified, q.Created), 10))
 	if want.Has(api.AttrVisible) || want.Has(api.AttrNotVisible) || want.Has(api.AttrDelayed) {
-		counts, err := s.shareCounts(ctx, q)
+		counts, err := s.dispatchCounts(ctx, q)
 		if err != nil {
 			return nil, err
 		}

@@ -8,14 +8,14 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// listDeadLetterSourceQueues serves ListDeadLetterSourceQueues: the queues whose
-// RedrivePolicy names this one. Pages are those of ListQueues.
+// listDeadLetterSourceQueues serves ListDeadLetterSourceQueues, which lists the queues whose
+// RedrivePolicy names this queue. Pagination works as in ListQueues.
 func (s *Server) listDeadLetterSourceQueues(ctx context.Context, c *call, r *api.ListSourcesRequest) (*api.ListSourcesResult, error) {
 	most, err := api.CheckList(r.MaxResults)
 	if err != nil {
 		return nil, err
 	}
-	after, err := listedTo(r.NextToken)
+	after, err := parseNextToken(r.NextToken)
 	if err != nil {
 		return nil, err
 	}
@@ -30,11 +30,11 @@ func (s *Server) listDeadLetterSourceQueues(ctx context.Context, c *call, r *api
 	return res, nil
 }
 
-// redrivesTo tells of a queue whether it has target for its dead-letter queue.
+// redrivesTo returns a filter for the queues whose dead-letter queue is target.
 func (o *Options) redrivesTo(target string) func(catalog.Queue) bool {
 	return func(q catalog.Queue) bool {
 		text := q.Attributes[api.AttrRedrivePolicy]
-		// Most queues have none or another: not worth parsing.
+		// Most queues have no policy or a different target, so avoid parsing them.
 		if topic, _ := api.SplitName(target); !strings.Contains(text, topic) {
 			return false
 		}

@@ -7,9 +7,9 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// listMessageMoveTasks serves ListMessageMoveTasks: the newest tasks of a queue,
-// newest first, 1-10 of them and one unless MaxResults says otherwise. Only a
-// RUNNING task shows its handle. Errors: ResourceNotFoundException.
+// listMessageMoveTasks serves ListMessageMoveTasks. It returns up to MaxResults (1-10, default 1)
+// tasks of a queue, newest first. Only a RUNNING task includes its handle.
+// Errors: ResourceNotFoundException.
 func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListMoveTasksRequest) (*api.ListMoveTasksResult, error) {
 	most, err := api.CheckListMoveTasks(r)
 	if err != nil {

@@ -12,16 +12,16 @@ import (
 
 // listQueues serves ListQueues.
 //
-// At most 1000 names, and a NextToken only when MaxResults was given, as AWS
-// does it. The token holds the last name: pages stay right while queues come
-// and go. With authentication only queues the caller may use. A catalogue that
-// has been read and is being reconnected answers what it knows.
+// As at AWS, it returns at most 1000 names, and a NextToken only if MaxResults is set.
+// The token holds the last name, so pagination stays correct while queues are created and
+// deleted. With authentication, only the queues that the caller may use are listed. While
+// a loaded catalog reconnects, its last known state is used.
 func (s *Server) listQueues(ctx context.Context, c *call, r *api.ListQueuesRequest) (*api.ListQueuesResult, error) {
 	most, err := api.CheckList(r.MaxResults)
 	if err != nil {
 		return nil, err
 	}
-	after, err := listedTo(r.NextToken)
+	after, err := parseNextToken(r.NextToken)
 	if err != nil {
 		return nil, err
 	}
@@ -39,8 +39,8 @@ func (s *Server) listQueues(ctx context.Context, c *call, r *api.ListQueuesReque
 	return res, nil
 }
 
-// page makes one page of at most most queues from their names, one of which may
-// be the first of the next page.
+// page returns the URLs of the first most names. If paged is set and there are more names, it also
+// returns the token of the next page.
 func (s *Server) page(r *http.Request, names []string, most int, paged bool) (urls []string, token string) {
 	if len(names) > most {
 		names = names[:most]
@@ -55,8 +55,8 @@ func (s *Server) page(r *http.Request, names []string, most int, paged bool) (ur
 	return urls, token
 }
 
-// listedTo is the last queue of the page before, which a NextToken holds.
-func listedTo(token string) (string, error) {
+// parseNextToken decodes a NextToken into the last queue name of the previous page.
+func parseNextToken(token string) (string, error) {
 	raw, err := base64.RawURLEncoding.DecodeString(token)
 	if err != nil || token != "" && !api.ValidName(string(raw)) {
 		return "", api.Errorf(api.InvalidParameterValue, "Invalid or expired next token.")

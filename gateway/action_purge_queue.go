@@ -9,13 +9,13 @@ import (
 
 // purgeQueue serves PurgeQueue: everything sent before the call is removed, in
 // flight or not. Errors: PurgeQueueInProgress within the PurgeCooldown.
-// Divergence: it is done when the answer comes.
+// Divergence: the purge is complete when the response is sent.
 func (s *Server) purgeQueue(ctx context.Context, c *call, r *api.QueueRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err
 	}
-	switch err := s.sharePurge(ctx, q); {
+	switch err := s.dispatchPurge(ctx, q); {
 	case errors.Is(err, errPurged):
 		return nil, api.Errorf(api.PurgeQueueInProgress, "Only one PurgeQueue operation on %s is allowed every 60 seconds.", q.Name)
 	case err != nil:

@@ -15,16 +15,16 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// giveBackTimeout bounds the return of messages whose client has gone.
-const giveBackTimeout = 5 * time.Second
+// releaseTimeout bounds the release of messages whose client has disconnected.
+const releaseTimeout = 5 * time.Second
 
 // receiveMessage serves ReceiveMessage.
 //
 // Limits: 1-10 messages, wait 0-20 s, visibility 0-43200 s. Errors:
 // InvalidParameterValue, OverLimit (standard queues, short polls; a long poll
-// answers nothing instead). Divergences: BodyEncoding is an attribute of this
-// project, returned without being asked for; the messages of a client that has
-// gone are given back at once.
+// returns an empty response instead). Divergences: BodyEncoding is an attribute specific to
+// sqsgate and is returned without being requested; messages received for a client that has
+// disconnected are released immediately.
 func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMessageRequest) (*api.ReceiveMessageResult, error) {
 	q, err := s.usedQueue(c.traced(s.deadlines[0].context()), c, r.QueueURL)
 	if err != nil {
@@ -43,15 +43,15 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	if q.FIFO {
 		ask.AttemptID = r.AttemptID.Value
 	}
-	repeatable := ask.AttemptID != "" // an earlier answer may have been seen
-	if s.answers.full() {
+	replayable := ask.AttemptID != "" // the client may have seen an earlier response
+	if s.responses.full() {
 		return nil, errOverload
 	}
 	if ask.Wait > 0 {
-		s.letGo(c, r)
+		s.releaseBody(c, r)
 	}
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
-	received, err := s.shareReceive(timed, q, ask)
+	received, err := s.dispatchReceive(timed, q, ask)
 	c.encoded = func() { s.opts.Consumer.Release(received) }
 	if errors.Is(err, consumer.ErrBusy) {
 		return nil, errOverload
@@ -63,53 +63,53 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		return nil, err
 	}
 	if ctx.Err() != nil && len(received) > 0 {
-		s.giveBack(ctx, q, received, repeatable)
+		s.releaseMessages(ctx, q, received, replayable)
 		return nil, ctx.Err()
 	}
 	res, err := s.messages(timed, q, r, received)
 	if err != nil {
-		s.giveBack(ctx, q, received, repeatable)
+		s.releaseMessages(ctx, q, received, replayable)
 		return nil, err
 	}
 	c.event.messages = len(res.Messages)
 	if len(received) > 0 {
 		for i := range received {
-			received[i].Record = codec.Record{} // the answer has its own
+			received[i].Record = codec.Record{} // the response holds its own reference
 		}
 		c.undelivered = func(written []byte) {
 			seen := received
 			if i := slices.IndexFunc(received, func(m consumer.Received) bool { return !bytes.Contains(written, []byte(m.Handle)) }); i >= 0 {
 				seen = received[:i]
-				s.giveBack(ctx, q, received[i:], repeatable)
+				s.releaseMessages(ctx, q, received[i:], replayable)
 			}
-			s.giveBack(ctx, q, seen, true)
+			s.releaseMessages(ctx, q, seen, true)
 		}
 	}
 	return res, nil
 }
 
-// giveBack makes messages visible again whose client has gone. seen: it may have seen them,
-// in this answer or in an earlier one; if not, their receive does not count. It outlives the
-// request's context, which may be over.
-func (s *Server) giveBack(ctx context.Context, q *queue, received []consumer.Received, seen bool) {
+// releaseMessages makes messages visible again after their client has disconnected. seen means
+// that the client may have seen them, in this response or an earlier one; otherwise the receive
+// is not counted. It runs even if ctx is already canceled.
+func (s *Server) releaseMessages(ctx context.Context, q *queue, received []consumer.Received, seen bool) {
 	if len(received) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 	defer cancel()
 	handles := make([]string, len(received))
 	for i := range received {
 		handles[i] = received[i].Handle
 	}
-	s.metrics.givenBack.Add(float64(len(handles)))
-	if err := s.shareReturn(ctx, q, handles, seen); err != nil {
-		// They come back when their visibility timeout ends.
-		s.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "received messages could not be given back",
+	s.metrics.released.Add(float64(len(handles)))
+	if err := s.dispatchReturn(ctx, q, handles, seen); err != nil {
+		// The messages become visible when their visibility timeout expires.
+		s.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot release undelivered messages",
 			slog.String("queue", q.Name), slog.Any("error", err))
 	}
 }
 
-// messages makes the answer of what was received.
+// messages builds the ReceiveMessage result from the received records.
 func (s *Server) messages(ctx context.Context, q *queue, r *api.ReceiveMessageRequest, received []consumer.Received) (*api.ReceiveMessageResult, error) {
 	want := api.SelectSystem(r.AttributeNames, r.SystemAttributeNames)
 	depth := func(int64) int { return 0 }
@@ -132,7 +132,7 @@ func (s *Server) messages(ctx context.Context, q *queue, r *api.ReceiveMessageRe
 			m.GroupID = header.Group(&got.Record, true)
 		}
 		out := &res.Messages[i]
-		out.MessageID = m.MessageID // a moved message keeps its first id
+		out.MessageID = m.MessageID // a moved message keeps its original ID
 		if out.MessageID == "" {
 			out.MessageID = codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, got.Partition, got.Offset)
 		}
@@ -146,7 +146,7 @@ func (s *Server) messages(ctx context.Context, q *queue, r *api.ReceiveMessageRe
 	return res, nil
 }
 
-// systemAttributes are those that are wanted and apply.
+// systemAttributes returns the requested system attributes that apply to a message.
 func (s *Server) systemAttributes(q *queue, want api.SystemAttributes, got *consumer.Received, m *codec.Message, depth func(int64) int) []api.Pair {
 	if want == 0 && m.BodyEncoding == "" {
 		return nil
@@ -159,7 +159,7 @@ func (s *Server) systemAttributes(q *queue, want api.SystemAttributes, got *cons
 	}
 	sender := m.SenderID
 	sender = cmp.Or(sender, s.opts.Account)
-	sent := m.SentMillis // of moved messages
+	sent := m.SentMillis // set only for moved messages
 	sent = cmp.Or(sent, got.Written.UnixMilli())
 	first := m.FirstReceivedMillis
 	first = cmp.Or(first, got.FirstReceived.UnixMilli())
@@ -172,7 +172,7 @@ func (s *Server) systemAttributes(q *queue, want api.SystemAttributes, got *cons
 	add(api.DeadLetterQueueSourceArn, "DeadLetterQueueSourceArn", m.DeadLetterSource)
 	if q.FIFO {
 		deduplication := m.DeduplicationID
-		if m.DeadLetterSource != "" { // stored is one that tells queues made again apart
+		if m.DeadLetterSource != "" { // the stored ID is internal: it distinguishes re-created source queues
 			deduplication = cmp.Or(m.MessageID, deduplication)
 		}
 		add(api.MessageDeduplicationID, "MessageDeduplicationId", deduplication)
@@ -184,8 +184,8 @@ func (s *Server) systemAttributes(q *queue, want api.SystemAttributes, got *cons
 	return pairs
 }
 
-// selectAttributes keeps what MessageAttributeNames selects; the digest covers
-// just that.
+// selectAttributes keeps the attributes that MessageAttributeNames selects. The digest covers
+// only those.
 func selectAttributes(out *api.ReceivedMessage, attributes []codec.Attribute, names []string) {
 	if len(attributes) == 0 || len(names) == 0 {
 		return

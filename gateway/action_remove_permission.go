@@ -6,8 +6,8 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// removePermission serves RemovePermission: the statement with this label goes,
-// and with the last one the Policy.
+// removePermission serves RemovePermission, which removes the statement with the given label.
+// Removing the last statement removes the Policy.
 func (s *Server) removePermission(ctx context.Context, c *call, r *api.RemovePermissionRequest) (*api.Nothing, error) {
 	if r.Label == "" {
 		return nil, api.Missing("Label")

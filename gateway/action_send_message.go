@@ -7,14 +7,13 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// maxTrace bounds a trace header that came with HTTP; real ones have about 100
-// bytes.
+// maxTrace bounds the X-Amzn-Trace-Id HTTP header, in bytes. Real ones have about 100.
 const maxTrace = 1024
 
 // sendMessage serves SendMessage.
 //
 // Limits: 1 MiB or the queue's MaximumMessageSize, attributes included; 10
-// attributes; delay 0-900 s, on FIFO queues none but 0. Errors: MissingParameter,
+// attributes; delay 0-900 s, and only 0 on FIFO queues. Errors: MissingParameter,
 // InvalidParameterValue, InvalidMessageContents, UnsupportedOperation (a changefeed),
 // RequestThrottled (the message is not stored), ServiceUnavailable (it may be).
 func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageRequest) (*api.SendResult, error) {
@@ -25,8 +24,8 @@ func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageReq
 	if err := api.CheckSend(&r.SendEntry, q.rules, false); err != nil {
 		return nil, err
 	}
-	// The trace header may come with the HTTP request as well. It is then no part
-	// of MD5OfMessageSystemAttributes, and no reason to refuse the message.
+	// The trace header may also be an HTTP header. It is then excluded from
+	// MD5OfMessageSystemAttributes, and an invalid one is ignored.
 	trace := c.request.Header.Get("X-Amzn-Trace-Id")
 	if len(trace) > maxTrace || !codec.ValidBody([]byte(trace)) {
 		trace = ""

@@ -8,11 +8,11 @@ import (
 
 // sendMessageBatch serves SendMessageBatch.
 //
-// Limits: 1-10 entries, 1 MiB together whatever the queue's own limit. What is
-// wrong with the batch as such fails the request (api.CheckSendBatch), what is
-// wrong with one entry fails that entry. Divergence: when every entry fails
-// because the server cannot serve, the request fails with ServiceUnavailable, so
-// that clients repeat it; or with QueueDoesNotExist, when the queue has gone.
+// Limits: 1-10 entries, 1 MiB in total regardless of the queue's own limit. An invalid batch
+// fails the request (api.CheckSendBatch); an invalid entry fails only that entry.
+// Divergence: if every entry fails because the queue is unavailable, the request fails with
+// ServiceUnavailable so that clients retry it. If the queue was deleted, the request fails
+// with QueueDoesNotExist.
 func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessageBatchRequest) (*api.SendMessageBatchResult, error) {
 	q, err := s.usedQueue(ctx, c, r.QueueURL)
 	if err != nil {
@@ -35,7 +35,7 @@ func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessa
 	unavailable := 0
 	for i := range out {
 		if err := out[i].err; err != nil {
-			if ofQueue(err) {
+			if isQueueFailure(err) {
 				unavailable++
 			}
 			res.Failed = append(res.Failed, batchError(out[i].entry.ID, err))

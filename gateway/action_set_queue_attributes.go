@@ -6,9 +6,9 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// setQueueAttributes serves SetQueueAttributes. "" removes a policy or a key.
-// FifoQueue may be repeated but not changed. Divergence: the new values count at
-// once, not after up to 60 s.
+// setQueueAttributes serves SetQueueAttributes. An empty value removes a policy or a KMS key.
+// FifoQueue is accepted only with its current value. Divergence: new values take effect
+// immediately, not within 60 s.
 func (s *Server) setQueueAttributes(ctx context.Context, c *call, r *api.SetQueueAttributesRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
@@ -35,7 +35,7 @@ func (s *Server) setAttributes(ctx context.Context, c *call, q *queue, attribute
 	if _, err := s.opts.Catalog.SetAttributes(ctx, q.Name, set); err != nil {
 		return err
 	}
-	// The shared consumer learns of it now, not with its next request.
+	// Apply the change to the shared consumer now instead of on its next request.
 	if q, err = s.queues.get(ctx, q.Name); err == nil && (s.opts.Homes == nil || s.opts.Homes.Here(q.spec.Key())) {
 		s.opts.Consumer.Queue(q.spec)
 	}

@@ -9,13 +9,13 @@ import (
 	"sqsgate/gateway/sigv4"
 )
 
-// startMessageMoveTask serves StartMessageMoveTask: the messages of a dead-letter
-// queue move to another queue, or each back to where it came from.
+// startMessageMoveTask serves StartMessageMoveTask, which moves the messages of a dead-letter
+// queue to another queue, or each back to its source queue.
 //
-// Limits: 1-500 messages a second if a rate is given; one active task a source
-// and 100 in all. Errors: ResourceNotFoundException for either queue (404), and
-// InvalidParameterValue when no queue has the source for its dead-letter queue,
-// or a task of it is active. A key needs the rights of what the task does.
+// Limits: a rate of 1-500 messages per second, if set; one active task per source and 100 in
+// total. Errors: ResourceNotFoundException (404) for either queue; InvalidParameterValue if the
+// source is not a dead-letter queue or already has an active task. The caller needs the
+// permissions for the task's work; see mayMove.
 func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.StartMoveTaskRequest) (*api.StartMoveTaskResult, error) {
 	if err := api.CheckStartMoveTask(r); err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	if err := s.rejectChangefeedTarget(source.Name, task.Destination); err != nil {
 		return nil, err
 	}
-	counts, err := s.shareCounts(ctx, source)
+	counts, err := s.dispatchCounts(ctx, source)
 	if err != nil {
 		return nil, err
 	}
@@ -65,9 +65,9 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	return &api.StartMoveTaskResult{TaskHandle: s.taskHandle(&task)}, nil
 }
 
-// mayMove refuses a task to a caller without the rights that its work takes: to receive and
-// delete in the source, and to send to the destination. Without a destination messages go back to any of the queues that
-// have the source for their dead-letter queue.
+// mayMove checks that the caller may receive from and delete in the source, and send to the
+// destination. Without a destination, the caller must be allowed to send to every queue that
+// uses the source as its dead-letter queue.
 func (s *Server) mayMove(caller *sigv4.Identity, source, destination string) error {
 	if caller == nil || caller.Unlimited() {
 		return nil
@@ -90,7 +90,7 @@ func (s *Server) mayMove(caller *sigv4.Identity, source, destination string) err
 	return nil
 }
 
-// taskQueue returns the queue of an ARN, or the error gone.
+// taskQueue returns the queue that an ARN names. It returns gone if there is no such queue.
 func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error) (*queue, error) {
 	name := s.opts.nameOfARN(arn)
 	if name == "" {

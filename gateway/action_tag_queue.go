@@ -6,7 +6,7 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// tagQueue serves TagQueue: at most 50 tags a queue, keys of 1-128 and values of
+// tagQueue serves TagQueue. Limits: 50 tags per queue, keys of 1-128 and values of
 // 0-256 characters.
 func (s *Server) tagQueue(ctx context.Context, c *call, r *api.TagQueueRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)

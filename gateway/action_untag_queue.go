@@ -6,7 +6,7 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// untagQueue serves UntagQueue. Removing a key that is not there is no error.
+// untagQueue serves UntagQueue. Keys that do not exist are ignored.
 func (s *Server) untagQueue(ctx context.Context, c *call, r *api.UntagQueueRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {

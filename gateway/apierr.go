@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	modelled = "com.amazonaws.sqs"        // errors of the service's model
-	coral    = "com.amazon.coral.service" // errors of the framework around it
-	legacy   = "AWS.SimpleQueueService."  // front of older Query codes
+	modelled = "com.amazonaws.sqs"        // namespace of errors in the SQS API model
+	coral    = "com.amazon.coral.service" // namespace of errors of AWS's service framework
+	legacy   = "AWS.SimpleQueueService."  // prefix of older Query error codes
 	gone     = "The specified queue does not exist."
 	goneWSDL = "The specified queue does not exist for this wsdl version."
 )
 
-// faultOf is the table of errors: what a Kind is called in both protocols, its
-// status and whose fault it is.
+// faultOf maps an error kind to its names in both protocols, its HTTP status, and whether the
+// sender is at fault.
 func faultOf(kind api.Kind) wire.Fault {
 	sender := func(namespace, shape, code string, status int) wire.Fault {
 		return wire.Fault{Namespace: namespace, Shape: shape, Code: code, Status: status, Sender: true}
@@ -99,8 +99,8 @@ func faultOf(kind api.Kind) wire.Fault {
 	return wire.Fault{Namespace: coral, Shape: "InternalFailure", Code: "InternalError", Status: http.StatusInternalServerError}
 }
 
-// outward turns any error into the one the client is shown. What is not known
-// becomes an InternalFailure without its cause.
+// outward converts any error to the error that the client sees. An unknown error
+// becomes an InternalFailure that does not reveal its cause.
 func outward(err error) *api.Error {
 	var known *api.Error
 	var unsigned *sigv4.Error
@@ -112,59 +112,59 @@ func outward(err error) *api.Error {
 	case errors.As(err, &unsigned):
 		return signatureError(unsigned)
 	case errors.As(err, &shared):
-		return api.Errorf(api.UnsupportedOperation, "The consumer %s of the topic %s is a shared consumer, which YDB itself serves: its messages cannot be had from here. "+
-			"Choose another consumer, by the queue name TOPIC@CONSUMER, or with the gateway's --consumer for all queues.", shared.Consumer, shared.Topic)
+		return api.Errorf(api.UnsupportedOperation, "The consumer %s of the topic %s is a shared consumer, which YDB itself serves, so this server cannot receive its messages. "+
+			"Choose another consumer with the queue name TOPIC@CONSUMER, or with the gateway's --consumer for all queues.", shared.Consumer, shared.Topic)
 	case errors.As(err, &limit):
-		return api.Errorf(api.OverLimit, "The operator of this service allows no more: limits.%s is %d.", limit.Limit, limit.Value)
+		return api.Errorf(api.OverLimit, "A limit of this server has been reached: limits.%s is %d.", limit.Limit, limit.Value)
 	case errors.Is(err, catalog.ErrDatabaseLimit):
-		return api.Errorf(api.OverLimit, "The database has reached one of its limits: %s. Delete a queue, or have the limit raised.", refusal(err))
+		return api.Errorf(api.OverLimit, "The database has reached one of its limits: %s. Delete a queue, or have the limit raised.", rejectionReason(err))
 	case ydb.OverSchemaQuota(err):
 		return api.Errorf(api.ServiceUnavailable, "The database's quota of schema operations is used up. Try again later.")
 	case errors.Is(err, catalog.ErrNotFound), isGone(err):
 		return &api.Error{Kind: api.QueueDoesNotExist, Message: gone}
 	case errors.Is(err, partition.ErrThrottled):
-		return api.Errorf(api.RequestThrottled, "The queue's partition cannot take the message in time, and it was not stored. Try again later.")
+		return api.Errorf(api.RequestThrottled, "The queue's partition cannot accept the message in time, and it was not stored. Try again later.")
 	case errors.Is(err, partition.ErrOverloaded):
 		return api.Errorf(api.ServiceUnavailable, "The queue is overloaded. Try again later.")
 	case errors.Is(err, consumer.ErrThrottled):
-		return api.Errorf(api.RequestThrottled, "The queue remembers as many deduplication ids as it can. Try again later.")
+		return api.Errorf(api.RequestThrottled, "The queue has reached its limit of deduplication IDs. Try again later.")
 	case errors.Is(err, consumer.ErrOverLimit):
 		return api.Errorf(api.OverLimit, "Too many messages are in flight for this queue.")
 	case errors.Is(err, partition.ErrReadOnly):
 		return api.Errorf(api.UnsupportedOperation, "Messages cannot be sent to this queue: its topic is read-only, such as the changefeed of a table.")
 	case errors.Is(err, partition.ErrRefused):
-		return api.Errorf(api.InvalidParameterValue, "The topic of this queue does not take the message: %s.", refusal(err))
+		return api.Errorf(api.InvalidParameterValue, "The queue's topic rejected the message: %s.", rejectionReason(err))
 	case errors.Is(err, codec.ErrMetadataTooLarge):
-		return api.Errorf(api.InvalidParameterValue, "One or more parameters are invalid. Reason: The ids and system attributes of the message are too long together.")
+		return api.Errorf(api.InvalidParameterValue, "One or more parameters are invalid. Reason: The combined size of the message's IDs and system attributes is too large.")
 	case errors.Is(err, catalog.ErrRefused) && ydb.SettingsRefused(err):
-		return api.Errorf(api.InvalidParameterValue, "The topic server rejects these settings: %s.", refusal(err))
+		return api.Errorf(api.InvalidParameterValue, "The topic server rejects these settings: %s.", rejectionReason(err))
 	case errors.Is(err, catalog.ErrRefused) && ydb.Missing(err):
-		return api.Errorf(api.InvalidParameterValue, "No topic can be created under this name: %s. A changefeed must exist before its queue.", refusal(err))
+		return api.Errorf(api.InvalidParameterValue, "No topic can be created under this name: %s. A changefeed must exist before its queue.", rejectionReason(err))
 	case errors.Is(err, catalog.ErrRefused):
-		return api.Errorf(api.InvalidParameterValue, "The topic server refuses these settings, or something else than a queue has this name.")
+		return api.Errorf(api.InvalidParameterValue, "The topic server rejects these settings, or the name is in use by an object that is not a queue.")
 	case errors.Is(err, catalog.ErrInvalidName):
 		return api.Errorf(api.InvalidParameterValue, "Invalid queue name.")
 	case errors.Is(err, catalog.ErrUnavailable), errors.Is(err, consumer.ErrUnavailable), errors.Is(err, consumer.ErrMoved), errors.Is(err, partition.ErrUnavailable), errors.Is(err, partition.ErrDenied),
 		errors.Is(err, consumer.ErrInDoubt), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return api.Errorf(api.ServiceUnavailable, "The queue is not available at present. Try again later.")
+		return api.Errorf(api.ServiceUnavailable, "The queue is temporarily unavailable. Try again later.")
 	}
 	return api.Errorf(api.InternalFailure, "The request processing has failed because of an unknown error.")
 }
 
-// refusal is what the topic server says about a message it does not take.
-func refusal(err error) string {
-	var answer *ydb.Error
-	if !errors.As(err, &answer) || answer.Issues == "" {
-		return "its owner has set other codecs or limits"
+// rejectionReason returns the topic server's reason for rejecting a request, shortened for display.
+func rejectionReason(err error) string {
+	var status *ydb.Error
+	if !errors.As(err, &status) || status.Issues == "" {
+		return "the topic's codecs or limits do not allow it"
 	}
 	const most = 200
-	if len(answer.Issues) > most {
-		return answer.Issues[:most] + "..."
+	if len(status.Issues) > most {
+		return status.Issues[:most] + "..."
 	}
-	return answer.Issues
+	return status.Issues
 }
 
-// fault is what the client of a format sees of e.
+// fault converts e to its representation in the given format.
 func fault(e *api.Error, format wire.Format) wire.Fault {
 	f := faultOf(e.Kind)
 	f.Message = e.Message
@@ -177,7 +177,7 @@ func fault(e *api.Error, format wire.Format) wire.Fault {
 	return f
 }
 
-// handleError is the error of a receipt handle, given the consumer's.
+// handleError converts a consumer error about a receipt handle to an SQS error.
 func handleError(err error, handle string, visibility int64) error {
 	switch {
 	case errors.Is(err, consumer.ErrHandle):
@@ -194,9 +194,8 @@ func handleError(err error, handle string, visibility int64) error {
 	return err
 }
 
-// entryError is handleError for an entry of a batch. Recorded at AWS: a handle whose
-// message is gone, or whose lease is over, has another code and text there than in the
-// single action.
+// entryError is handleError for a batch entry. As recorded at AWS, a batch uses a different code
+// and text than the single action for a deleted message or an expired lease.
 func entryError(err error, handle string, visibility int64) error {
 	switch {
 	case errors.Is(err, consumer.ErrGone):
@@ -207,16 +206,16 @@ func entryError(err error, handle string, visibility int64) error {
 	return handleError(err, handle, visibility)
 }
 
-// batchError is the failed entry of a batch.
+// batchError builds the result of a failed batch entry.
 func batchError(id string, err error) api.BatchError {
 	e := outward(err)
 	f := faultOf(e.Kind)
 	return api.BatchError{ID: id, Code: f.Code, Message: e.Message, SenderFault: f.Sender}
 }
 
-// ofQueue reports whether an entry of a batch failed because of the queue: it cannot
-// be served at present, or does not exist.
-func ofQueue(err error) bool {
+// isQueueFailure reports whether a batch entry failed because the queue is unavailable or does
+// not exist.
+func isQueueFailure(err error) bool {
 	kind := outward(err).Kind
 	return kind == api.ServiceUnavailable || kind == api.QueueDoesNotExist
 }

@@ -75,7 +75,7 @@ func (s *Server) auditEvent(r *http.Request, e *event) audit.Event {
 	if s.callers.Load() != nil {
 		record.AccessKeyID = sigv4.AccessKeyID(r)
 	}
-	if values := r.Header["X-Forwarded-For"]; len(values) > 0 && s.believes(r) {
+	if values := r.Header["X-Forwarded-For"]; len(values) > 0 && s.fromTrustedProxy(r) {
 		// The proxy appends the last address. The client controls the others.
 		last := values[len(values)-1]
 		if address, err := netip.ParseAddr(strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])); err == nil {

@@ -22,7 +22,7 @@ func authenticate(callers *callers, r *http.Request, body []byte, claimed sigv4.
 	return &caller, nil
 }
 
-// mayCall refuses an action that the caller may call on no queue at all.
+// mayCall rejects an action that the caller may not call on any queue.
 func (s *Server) mayCall(c *call) error {
 	if c.caller == nil || c.caller.AllowsAction(c.event.action) || c.event.action == getCallerIdentity {
 		return nil
@@ -30,8 +30,8 @@ func (s *Server) mayCall(c *call) error {
 	return denied(s.baseURL(c.request) + "/")
 }
 
-// mayUse refuses a queue that the caller may not use with this action. It comes
-// before the look-up: whether the queue is there is not told.
+// mayUse rejects a queue that the caller may not use with this action. It runs before the
+// lookup, so that the response does not reveal whether the queue exists.
 func (s *Server) mayUse(c *call, name string) error {
 	allowed := c.may(name)
 	if s.opts.Audit != nil && (!allowed || isAdministrative(c.event.action)) {
@@ -48,13 +48,13 @@ func (c *call) may(name string) bool {
 	return c.caller == nil || c.caller.Allows(c.event.action, name)
 }
 
-// mayDo reports whether a caller could call another action on a queue: what a request
-// makes the server do needs the same rights as doing it. Nil may do everything.
+// mayDo reports whether the caller may call another action on a queue. Work that the server does
+// on a caller's behalf needs the same permissions as a direct call. A nil caller may do everything.
 func mayDo(caller *sigv4.Identity, action, name string) bool {
 	return caller == nil || caller.Allows(action, name)
 }
 
-// sender is the SenderId of what the caller sends; "" stands for the account.
+// sender returns the SenderId of the caller's messages. An empty string means the account.
 func (c *call) sender() string {
 	if c.caller == nil {
 		return ""
@@ -66,8 +66,8 @@ func denied(resource string) error {
 	return api.Errorf(api.AccessDenied, "Access to the resource %.256s is denied.", resource)
 }
 
-// signatureError is what a client is shown of a refused signature. AWS has one
-// name for all that makes a whole signature a wrong one.
+// signatureError converts a signature verification failure to an SQS error. AWS returns
+// SignatureDoesNotMatch for every signature that is complete but invalid.
 func signatureError(err *sigv4.Error) *api.Error {
 	kind := api.SignatureDoesNotMatch
 	switch err.Reason {
@@ -82,8 +82,8 @@ func signatureError(err *sigv4.Error) *api.Error {
 	return &api.Error{Kind: kind, Message: err.Message}
 }
 
-// canonicalStrings is what Query errors say beside the message: what should have
-// been signed.
+// canonicalStrings returns the text that Query errors append to their message to show what
+// should have been signed.
 func canonicalStrings(err error, format wire.Format) string {
 	var bad *sigv4.Error
 	if format == wire.JSON || !errors.As(err, &bad) || bad.CanonicalRequest == "" {

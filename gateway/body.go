@@ -12,20 +12,19 @@ import (
 )
 
 const (
-	// maxBody bounds a request's body, in bytes: the messages of a request have a MiB,
-	// of which each byte takes six when a JSON encoder escapes it (\u0026), and there
-	// is more than messages in it.
+	// maxBody bounds a request body, in bytes. A request holds up to 1 MiB of messages, JSON
+	// escaping can turn each byte into six (\u0026), and the other fields need room too.
 	maxBody = 6<<20 + 512<<10
-	// maxDrained is how much of a body that is too large is read before the answer, so
-	// that clients which write everything first get to read it.
+	// maxDrained is how much of an oversized body is read before the response is sent, so that
+	// clients that write the whole request first can read the error.
 	maxDrained = 16 << 20
 
-	// firstPiece is how much memory a body gets before it has arrived, where memory is
-	// short. It doubles as the bytes come.
+	// firstPiece is the initial buffer size of a body when memory is short. The buffer doubles
+	// as data arrives.
 	firstPiece = 8 << 10
-	// A larger body than smallBody comes in pieces of that size, or smaller ones, each
-	// within bodyGrace and the time that bodyRate, bytes/s, allows it. A smaller one is
-	// held to the time that a whole request has.
+	// A body larger than smallBody is read in chunks of at most that size. Each chunk must arrive
+	// within bodyGrace plus its transfer time at bodyRate bytes per second. Smaller bodies are
+	// subject only to the read timeout of the whole request.
 	smallBody = 64 << 10
 	bodyGrace = 10 * time.Second
 	bodyRate  = 16 << 10
@@ -33,13 +32,13 @@ const (
 
 var errOverload = api.Errorf(api.ServiceUnavailable, "The server is handling too many requests. Try again later.")
 
-// bodies reads the bodies of requests and bounds the memory they take together. While
-// three quarters of it are free a body gets what it announces at once. Beyond that it
-// gets memory as its bytes arrive: a large Content-Length alone takes none.
+// bodies reads request bodies and bounds their total memory. While three quarters of the budget
+// are free, a body is allocated at its Content-Length. Otherwise it is allocated as data
+// arrives, so that a large Content-Length alone reserves nothing.
 type bodies struct{ *budget }
 
-// read returns the whole body, in memory of its own: what is decoded from it shares that
-// memory. release must be called with it.
+// read returns the whole body in a new buffer, which the decoded request refers to. The caller
+// must pass the body to release.
 func (b bodies) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.ContentLength > maxBody {
 		drain(w, r)
@@ -59,16 +58,16 @@ func (b bodies) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	return b.readPieces(w, r)
 }
 
-// release gives the memory of a body back.
+// release returns the memory of a body to the budget.
 func (b bodies) release(body []byte) { b.used.Add(-int64(cap(body))) }
 
-// smallPoll is how many bytes of a long poll's body stay in memory uncounted.
+// smallPoll is the size up to which a long poll's body stays in memory without being counted.
 const smallPoll = 2 << 10
 
-// letGo gives the memory of a long poll's body back, which is not needed while the poll waits:
-// at most 20,000 small ones stay, uncounted. Of a large one nothing stays but what the
-// request says.
-func (s *Server) letGo(c *call, r *api.ReceiveMessageRequest) {
+// releaseBody returns the body of a long poll to the budget before the poll waits. A small body
+// stays in memory uncounted, and MaxInFlight bounds their number. From a large body, the decoded
+// fields are copied so that it can be garbage collected.
+func (s *Server) releaseBody(c *call, r *api.ReceiveMessageRequest) {
 	if cap(c.body) > smallPoll {
 		r.QueueURL, r.AttemptID.Value = strings.Clone(r.QueueURL), strings.Clone(r.AttemptID.Value)
 		for _, names := range [][]string{r.AttributeNames, r.SystemAttributeNames, r.MessageAttributeNames} {
@@ -84,7 +83,7 @@ func (s *Server) letGo(c *call, r *api.ReceiveMessageRequest) {
 	c.body = nil
 }
 
-// readPieces reads a body that gets memory as it arrives, or does not say how long it is.
+// readPieces reads a body into a growing buffer. It is used when memory is short or the length is unknown.
 func (b bodies) readPieces(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	address := addressOf(r)
 	size := int64(firstPiece)
@@ -116,7 +115,7 @@ func (b bodies) readPieces(w http.ResponseWriter, r *http.Request) ([]byte, erro
 			b.give(address, int64(cap(body)))
 			drain(w, r)
 			return nil, tooLarge()
-		case !b.take(address, grown): // both are there for a moment
+		case !b.take(address, grown): // both buffers exist during the copy
 			b.give(address, int64(cap(body)))
 			return nil, errOverload
 		}
@@ -126,7 +125,7 @@ func (b bodies) readPieces(w http.ResponseWriter, r *http.Request) ([]byte, erro
 	}
 }
 
-// more fills the room that a body has. It ends with io.EOF when all is read.
+// more reads until the body's capacity is full. It returns io.EOF at the end of the body.
 func (b bodies) more(w http.ResponseWriter, r *http.Request, body []byte) (n int, err error) {
 	room := body[len(body):cap(body)]
 	if r.ContentLength > 0 {
@@ -151,7 +150,7 @@ func (b bodies) more(w http.ResponseWriter, r *http.Request, body []byte) (n int
 	return n, nil
 }
 
-// readFull fills a piece of a body of known length.
+// readFull fills piece from a body of known length.
 func readFull(w http.ResponseWriter, r *http.Request, piece []byte) error {
 	for len(piece) > 0 {
 		n := min(len(piece), smallBody)
@@ -169,21 +168,21 @@ func readFull(w http.ResponseWriter, r *http.Request, piece []byte) error {
 	return nil
 }
 
-// pace cuts a client off that sends the next n bytes too slowly. The function ends that.
+// pace sets a read deadline for the next n bytes. The returned function clears it.
 func pace(w http.ResponseWriter, n int) (end func(http.ResponseWriter)) {
-	// A connection that knows no deadlines is none of a client.
+	// Only writers that are not network connections lack deadlines.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyGrace + time.Duration(n/bodyRate)*time.Second))
 	return func(w http.ResponseWriter) { _ = http.NewResponseController(w).SetReadDeadline(time.Time{}) }
 }
 
-// drain reads some of a body that is too large, unless its sender waits for a word first.
+// drain discards the start of an oversized body, unless the client is waiting for 100 Continue.
 func drain(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Expect") != "" {
 		return
 	}
 	c := http.NewResponseController(w)
 	_ = c.SetReadDeadline(time.Now().Add(bodyGrace))
-	_, _ = io.CopyN(io.Discard, r.Body, maxDrained) // what is left is cut off with the connection
+	_, _ = io.CopyN(io.Discard, r.Body, maxDrained) // closing the connection discards the rest
 	_ = c.SetReadDeadline(time.Time{})
 }
 
@@ -195,5 +194,5 @@ func incomplete(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
 	}
-	return api.Errorf(api.Serialization, "The request ended before its body.")
+	return api.Errorf(api.Serialization, "The request body is incomplete.")
 }

@@ -9,15 +9,15 @@ import (
 	"sqsgate/gateway/peer"
 )
 
-// budget bounds the memory that requests take of one kind. While three quarters of it
-// are free every request gets some; beyond that one remote address has no more than a
-// quarter.
+// budget bounds the memory of request bodies or of responses. While three quarters of it are
+// free, it is granted without regard to the client. Beyond that, each remote address can
+// reserve at most a quarter.
 type budget struct {
 	limit atomic.Int64
 	used  atomic.Int64
 
 	mu        sync.Mutex
-	addresses map[string]int64 // bytes taken where memory is short
+	addresses map[string]int64 // bytes reserved per address while memory is short
 }
 
 func newBudget(limit int64) *budget {
@@ -26,8 +26,8 @@ func newBudget(limit int64) *budget {
 	return b
 }
 
-// addressOf is the remote address of a request without its port, for IPv6 its /64; "" for
-// a proxy, which has the requests of many.
+// addressOf returns the remote IP address of a request, or its /64 prefix for IPv6. It returns ""
+// for a proxy, which carries the requests of many clients.
 func addressOf(r *http.Request) string {
 	if p := peer.Of(r.Context()); p != nil {
 		if p.Proxy() {
@@ -42,7 +42,7 @@ func addressOf(r *http.Request) string {
 	return address
 }
 
-// takeFreely takes memory where there is plenty.
+// takeFreely reserves n bytes if usage stays within a quarter of the limit.
 func (b *budget) takeFreely(n int64) bool { return b.takeWithin(n, b.limit.Load()/4) }
 
 func (b *budget) takeWithin(n, limit int64) bool {
@@ -53,7 +53,7 @@ func (b *budget) takeWithin(n, limit int64) bool {
 	return true
 }
 
-// take takes memory for an address.
+// take reserves n bytes for an address.
 func (b *budget) take(address string, n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -64,13 +64,13 @@ func (b *budget) take(address string, n int64) bool {
 	return true
 }
 
-// give gives memory back that was taken for an address.
+// give releases n bytes that were reserved for an address.
 func (b *budget) give(address string, n int64) {
 	b.used.Add(-n)
 	b.debit(address, n)
 }
 
-// debit no longer counts n bytes as the address's; they stay taken.
+// debit stops attributing n bytes to an address. They stay reserved.
 func (b *budget) debit(address string, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

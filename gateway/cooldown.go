@@ -5,11 +5,10 @@ import (
 	"time"
 )
 
-// maxCooling bounds the names a cooldown remembers. Beyond it they may be
-// forgotten early.
+// maxCooling bounds the names that a cooldown tracks. Above it, names may be evicted early.
 const maxCooling = 10000
 
-// cooldown refuses what was done a moment ago.
+// cooldown limits an operation to once per period for each name.
 type cooldown struct {
 	every time.Duration
 	now   func() time.Time
@@ -33,7 +32,7 @@ func (c *cooldown) cooling(name string) bool {
 	return ok && c.now().Sub(at) < c.every
 }
 
-// mark notes that it was done; false = it was done within the period.
+// mark starts the period of name. It returns false if the previous period has not expired.
 func (c *cooldown) mark(name string) bool {
 	if c.every == 0 {
 		return true
@@ -51,8 +50,8 @@ func (c *cooldown) mark(name string) bool {
 	return true
 }
 
-// evict makes room: what is over goes, and if that is little, everything, so
-// that the scan is paid for by many marks. c.mu is held.
+// evict removes expired names. If that frees too little, it removes all names, which amortizes
+// the scan over many marks. c.mu must be held.
 func (c *cooldown) evict(now time.Time) {
 	for name, at := range c.last {
 		if now.Sub(at) >= c.every {
@@ -64,7 +63,7 @@ func (c *cooldown) evict(now time.Time) {
 	}
 }
 
-// clear takes a mark back.
+// clear removes the mark of name.
 func (c *cooldown) clear(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

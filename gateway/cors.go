@@ -9,19 +9,18 @@ import (
 )
 
 const (
-	// exposed are the headers of answers that scripts may read.
+	// exposed lists the response headers that scripts may read.
 	exposed = "x-amzn-RequestId, x-amzn-query-error, Date"
-	// preflightSeconds is how long a browser may remember the answer to a preflight.
+	// preflightSeconds is how long a browser may cache a preflight response.
 	preflightSeconds = "3600"
-	// maxAskedHeaders bounds what a preflight may ask for, in bytes.
+	// maxAskedHeaders bounds Access-Control-Request-Headers, in bytes.
 	maxAskedHeaders = 4 << 10
 )
 
-// pages deals with requests that web pages send. Pages of Options.Origins get the headers
-// that let their scripts read answers, and their preflights an answer. Without
-// authentication those of other origins are refused: a browser sends them without its user's
-// consent. With it, the signature proves the consent.
-func (s *Server) pages(next http.Handler) http.Handler {
+// cors handles requests from browsers. For the origins in Options.Origins it adds CORS headers
+// and responds to preflights. Without authentication it rejects other origins, because any web page
+// can make a browser send a request. With authentication, the signature prevents such forgery.
+func (s *Server) cors(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		origin := ""
 		if values := r.Header["Origin"]; len(values) > 0 {
@@ -40,7 +39,7 @@ func (s *Server) pages(next http.Handler) http.Handler {
 			}
 		}
 		if s.callers.Load() == nil {
-			if err := s.uninvited(r, origin); err != nil {
+			if err := s.originError(r, origin); err != nil {
 				w.Header()["Connection"] = []string{"close"} // the body is not read
 				s.fail(exchangeOf(w), nil, err)
 				return
@@ -50,36 +49,36 @@ func (s *Server) pages(next http.Handler) http.Handler {
 	})
 }
 
-// uninvited is the error of a request from a page whose origin is not allowed.
-func (s *Server) uninvited(r *http.Request, origin string) error {
+// originError returns an error if a request comes from a web page whose origin is not allowed.
+func (s *Server) originError(r *http.Request, origin string) error {
 	if origin != "" {
-		return api.Errorf(api.AccessDenied, "Requests of web pages of the origin %.256s are refused: it is not one of cors.origins.", origin)
+		return api.Errorf(api.AccessDenied, "The origin %.256s is not allowed: it is not listed in cors.origins.", origin)
 	}
 	if browser.CrossSite(r) {
-		return api.Errorf(api.AccessDenied, "Requests of web pages of other sites are refused.")
+		return api.Errorf(api.AccessDenied, "Cross-site browser requests are not allowed.")
 	}
-	// A page reads what is of its own name without an Origin, also when that name leads
-	// to this machine.
+	// A same-origin GET has no Origin header, even if the page's host name resolves to this
+	// machine (DNS rebinding).
 	if r.Method == http.MethodGet && calledLocally(r) && !browser.LocalHost(r.Host) && r.Host != s.publicHost {
-		return api.Errorf(api.AccessDenied, "The host %.256s is not this machine: call it by an address or localhost, or make the host that of public_url.", r.Host)
+		return api.Errorf(api.AccessDenied, "The host %.256s is not allowed: use an IP address or localhost, or set public_url to this host.", r.Host)
 	}
 	return nil
 }
 
-// calledLocally reports whether a request came to an address of the loopback.
+// calledLocally reports whether a request arrived on a loopback address.
 func calledLocally(r *http.Request) bool {
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	return ok && local.IP.IsLoopback()
 }
 
-// preflight tells a browser that a page may send what it is about to send.
+// preflight responds to a CORS preflight request from an allowed origin.
 func (s *Server) preflight(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Access-Control-Allow-Methods", "GET, POST")
 	if asked := r.Header.Get("Access-Control-Request-Headers"); asked != "" && len(asked) <= maxAskedHeaders {
 		h.Set("Access-Control-Allow-Headers", asked)
 	}
-	// Of pages of the internet, to servers on one's own network.
+	// Browsers send this header when a public page calls a server on a private network.
 	if r.Header.Get("Access-Control-Request-Private-Network") == "true" {
 		h.Set("Access-Control-Allow-Private-Network", "true")
 	}

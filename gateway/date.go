@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// dates formats the Date of answers once a second; net/http would for each.
+// dates caches the Date header for a second. net/http would format it for every response.
 type dates struct{ last atomic.Pointer[date] }
 
 type date struct {

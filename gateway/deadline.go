@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// deadlineShare is the part of the timeout for which requests share a context.
+// Requests share a context for 1/deadlineShare of the timeout.
 const deadlineShare = 64
 
-// deadlines hands out contexts that end at most timeout from now, and at least
-// 63/64 of that. Requests that come at about the same time share one: a context
-// with a timer for each of them is a tenth of all a small request allocates.
+// deadlines provides contexts that expire after between 63/64 of timeout and timeout. Requests
+// that arrive at about the same time share one, because a context and timer per request would
+// be a tenth of a small request's allocations.
 //
-// They do not end when a client disconnects: a send or a delete is completed all the
-// same, and a receive checks that its client is still connected before it answers.
+// The contexts are not canceled when a client disconnects. A send or a delete completes
+// regardless, and a receive checks that its client is still connected before it responds.
 type deadlines struct {
 	timeout time.Duration
 	current atomic.Pointer[deadline]
-	mu      sync.Mutex // held while the next one is made
+	mu      sync.Mutex // held while the next context is created
 }
 
-// deadline is one context and the time from which on it is too old to be shared.
+// deadline is a shared context and the time at which it becomes too old to share.
 type deadline struct {
 	ctx    context.Context
 	cancel context.CancelFunc // never called: requests use the context until its deadline

@@ -9,7 +9,7 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// Declaration is a queue that shall exist with at least these attributes and
+// Declaration describes a queue that must exist with at least these attributes and
 // tags.
 type Declaration struct {
 	Name       string
@@ -17,7 +17,7 @@ type Declaration struct {
 	Tags       map[string]string
 }
 
-// DeclarationError is a Declaration that cannot be met. Err names the attribute.
+// DeclarationError reports a Declaration that cannot be applied. Err names the attribute.
 type DeclarationError struct {
 	Queue string
 	Err   error
@@ -27,8 +27,8 @@ func (e *DeclarationError) Error() string { return fmt.Sprintf("queue %s: %v", e
 
 func (e *DeclarationError) Unwrap() error { return e.Err }
 
-// CheckDeclarations finds what is wrong with declarations by themselves: a
-// *DeclarationError.
+// CheckDeclarations validates declarations without consulting the catalog. It returns a
+// *DeclarationError for the first invalid one.
 func CheckDeclarations(all []Declaration) error {
 	names := make(map[string]bool, len(all))
 	for _, d := range all {
@@ -44,8 +44,8 @@ func CheckDeclarations(all []Declaration) error {
 	return nil
 }
 
-// request is the CreateQueue of a declaration. A name that ends in .fifo says all
-// there is to say about the type.
+// request converts a declaration to a CreateQueue request. A name that ends in .fifo implies
+// FifoQueue.
 func (d *Declaration) request() api.CreateQueueRequest {
 	r := api.CreateQueueRequest{QueueName: d.Name, Attributes: maps.Clone(d.Attributes), Tags: d.Tags}
 	if _, said := r.Attributes[api.AttrFifoQueue]; !said && api.IsFIFOName(d.Name) {
@@ -57,16 +57,15 @@ func (d *Declaration) request() api.CreateQueueRequest {
 	return r
 }
 
-// Declare makes the queues that are not there, and gives those that are the
-// attributes and tags declared. Whatever is not declared stays as it is: nothing
-// is deleted, emptied or reset. It may be repeated. Errors: *DeclarationError, or
-// what says that the topic server is out of reach, after which some of it may
-// have been done.
+// Declare creates the missing queues and sets the declared attributes and tags on existing ones.
+// It is idempotent, and it never deletes, purges or resets anything that is not declared.
+// It returns a *DeclarationError for an invalid declaration, and another error if the topic
+// server is unreachable. After an error, some declarations may have been applied.
 func (s *Server) Declare(ctx context.Context, all []Declaration) error {
 	if err := CheckDeclarations(all); err != nil {
 		return err
 	}
-	// Policies come last: they name other queues of the same list.
+	// Redrive policies are set last, because they can name other queues of the list.
 	for i := range all {
 		if err := s.declare(ctx, &all[i], false); err != nil {
 			return declarationError(all[i].Name, err)
@@ -80,7 +79,7 @@ func (s *Server) Declare(ctx context.Context, all []Declaration) error {
 	return nil
 }
 
-// declarationError returns what the operator has to correct from what passes.
+// declarationError wraps err in a DeclarationError if the operator must fix it, but not if it is transient.
 func declarationError(name string, err error) error {
 	if outward(err).Kind == api.ServiceUnavailable || outward(err).Kind == api.InternalFailure {
 		return fmt.Errorf("declaring queue %s: %w", name, err)
@@ -138,7 +137,7 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 	return s.setAttributes(ctx, nil, q, set)
 }
 
-// differing returns the members of want that have does not have like this.
+// differing returns the entries of want that are missing or different in have.
 func differing(want, have map[string]string) map[string]string {
 	out := map[string]string{}
 	for key, value := range want {

@@ -1,21 +1,24 @@
-// Package gateway is the HTTP edge: the SQS API in front of the catalogue, the
-// partition writers and the shared consumers. It reaches the topic server through
-// these alone, and knows neither the configuration nor the listeners: cmd/sqsgate
-// owns the http.Server around Server.Handler.
+// Package gateway is the HTTP front end of sqsgate. It serves the SQS API on top of the catalog,
+// the partition writers and the shared consumers, and reaches the topic server only through them.
+// Create a Server with New and serve its Handler; cmd/sqsgate owns the configuration, the
+// listeners and the http.Server. The package is not a stable API.
 //
-// A request goes through the middlewares (middleware.go: request id, one
-// log line and metric, limits, a guard against panics), the one route table
-// (routes.go) and its action (action_<name>.go, one an action). An action works
-// on the shapes of package api; package wire reads and writes both protocols.
-// Every error leaves through the one table in apierr.go.
+// A request passes through the middleware (middleware.go: request ID, logging, metrics, limits,
+// panic recovery), the route table (routes.go) and its action (action_<name>.go). Actions work on
+// the types of package api, and package wire decodes and encodes both protocols. apierr.go maps
+// every error to an SQS error.
 //
-// Move tasks are records of the catalogue; package movetask does their work. With several
-// gateways, package homes brings each operation to the one that serves its queue.
+// Operations on a queue's shared consumer go through dispatch*.go, which runs them locally or, in
+// cluster mode, at the queue owner that package homes selects. forward*.go encodes operations for
+// other gateways and serves theirs. Message move tasks are catalog records that package movetask runs.
 //
-// The package starts no goroutine. Each mutex is inside the type it guards and
-// none is held over I/O: the cache of parsed queue attributes, the two cooldowns,
-// and the deadlines that requests share.
+// Most work runs on the goroutine of its request. The package starts goroutines for three purposes:
+//   - A long poll that is forwarded or retried has one that watches for a disconnect or shutdown.
+//   - Overview counts messages concurrently, and waits for the counts before it returns.
+//   - DepthMetrics refreshes in the background after a scrape. Its Close waits for the refresh.
 //
-// Invariants: an answer is written after the state behind it is durable. Bodies of sent messages share the memory
-// of their request, which is therefore never pooled.
+// Each mutex is a field of the type that it guards, and none is held during network I/O.
+//
+// Invariants: a response is written only after the state behind it is durable. The bodies of sent
+// messages can refer to the request's buffer, so that buffer is never pooled.
 package gateway

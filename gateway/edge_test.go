@@ -385,7 +385,7 @@ func TestReady(t *testing.T) {
 	for name, full := range map[string]func(by int64){
 		"requests": func(by int64) { s.inFlight.Add(3 * by) },
 		"bodies":   func(by int64) { s.bodies.used.Add(s.bodies.limit.Load() * by) },
-		"answers":  func(by int64) { s.answers.used.Add(s.answers.limit.Load() * by) },
+		"answers":  func(by int64) { s.responses.used.Add(s.responses.limit.Load() * by) },
 	} {
 		if full(1); s.Ready() == nil {
 			t.Errorf("ready without room for %s", name)
@@ -417,11 +417,11 @@ func TestSetLimits(t *testing.T) {
 	if got := request(); got != 400 {
 		t.Errorf("with more room for bodies: %d", got)
 	}
-	s.answers.used.Add(100 << 20)
-	if !s.answers.full() {
+	s.responses.used.Add(100 << 20)
+	if !s.responses.full() {
 		t.Error("there is room for answers")
 	}
-	if s.SetLimits(2, 128<<20, 256<<20); s.answers.full() {
+	if s.SetLimits(2, 128<<20, 256<<20); s.responses.full() {
 		t.Error("there is no room for answers")
 	}
 }

@@ -11,22 +11,22 @@ import (
 	"sqsgate/internal/tracing"
 )
 
-// event is what is known of one request when it is over. It becomes one log
-// line: at debug level, or as a warning for a server error that unserved does not report.
+// event describes a finished request. It is logged as one line, at debug level, or as a warning
+// for a server error that unserved does not report.
 type event struct {
 	start     time.Time
 	requestID string
 	format    wire.Format
-	action    string // "" when it is none of the table
+	action    string // "" if the action is unknown
 	queue     string
-	principal string // of the signature; "" without authentication, or while it is not known
+	principal string // the signer; "" without authentication, or until the signature is verified
 	target    string // for the audit log: the queue that was asked for, which may not exist
 	change    any    // for the audit log: the decoded request of an action that changes the catalog
 	status    int
-	code      string // of the error; "" = success
+	code      string // the error code; "" on success
 	cause     error
-	unsent    error // the answer could not be written
-	written   int   // bytes of it that were, if not all
+	unsent    error // why the response could not be written
+	written   int   // response bytes that were written
 	bytesIn   int
 	bytesOut  int
 	messages  int // sent, received, deleted or changed
@@ -51,9 +51,9 @@ func (s *Server) finish(r *http.Request, e *event) {
 	if !s.opts.Logger.Enabled(r.Context(), level) {
 		return
 	}
-	refused := int64(0)
+	rejected := int64(0)
 	if errors.Is(e.cause, errOverload) {
-		if refused = s.overload.count(e.start); refused == 0 {
+		if rejected = s.overload.count(e.start); rejected == 0 {
 			return
 		}
 	}
@@ -68,8 +68,8 @@ func (s *Server) finish(r *http.Request, e *event) {
 		slog.Int("bytes_out", e.bytesOut),
 		slog.Int("messages", e.messages),
 	}
-	if refused > 0 {
-		attrs = append(attrs, slog.Int64("refused", refused))
+	if rejected > 0 {
+		attrs = append(attrs, slog.Int64("refused", rejected))
 	}
 	if e.principal != "" {
 		attrs = append(attrs, slog.String("principal", e.principal))
@@ -77,7 +77,7 @@ func (s *Server) finish(r *http.Request, e *event) {
 	if e.code != "" {
 		attrs = append(attrs, slog.String("code", e.code))
 	}
-	// The causes of client errors repeat what the client sent.
+	// Causes of client errors are not logged, because they can quote the request.
 	if e.cause != nil && e.status >= http.StatusInternalServerError {
 		attrs = append(attrs, slog.Any("cause", e.cause))
 	}
@@ -97,24 +97,24 @@ func protocolName(f wire.Format) string {
 	return "query"
 }
 
-// overload counts requests that are refused because there are too many, which are logged
-// once a second.
+// overload counts the requests rejected because of overload, so that they are logged only once
+// per second.
 type overload struct {
-	mu      sync.Mutex
-	since   time.Time // of the last line
-	refused int64     // since then
+	mu       sync.Mutex
+	since    time.Time // time of the last log line
+	rejected int64     // rejections since then
 }
 
-// count returns how many were refused since the last line, if it is time for another.
+// count records a rejection. It returns the rejections since the last log line if a line is due, or 0.
 func (o *overload) count(now time.Time) int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.refused++
+	o.rejected++
 	if now.Sub(o.since) < time.Second {
 		return 0
 	}
-	n := o.refused
-	o.since, o.refused = now, 0
+	n := o.rejected
+	o.since, o.rejected = now, 0
 	return n
 }
 

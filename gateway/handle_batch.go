@@ -6,15 +6,15 @@ import "sqsgate/gateway/api"
 type handleBatch struct {
 	entries []api.HandleEntry
 	errs    []error
-	asked   []int // entries that went to the consumer
+	asked   []int // indexes of the entries passed to the consumer
 }
 
 func newHandleBatch(entries []api.HandleEntry) *handleBatch {
 	return &handleBatch{entries: entries, errs: make([]error, len(entries)), asked: make([]int, 0, len(entries))}
 }
 
-// check notes the error of entry i, or one of its own; true = the entry goes to
-// the consumer.
+// check records the validation error of entry i, or a missing receipt handle. It returns true if
+// the entry is valid and must be passed to the consumer.
 func (b *handleBatch) check(i int, err error) bool {
 	if err == nil && b.entries[i].ReceiptHandle == "" {
 		err = api.Missing("ReceiptHandle")
@@ -26,7 +26,7 @@ func (b *handleBatch) check(i int, err error) bool {
 	return true
 }
 
-// fill takes the consumer's answers for the entries that were asked.
+// fill records the consumer's results for the valid entries.
 func (b *handleBatch) fill(errs []error) {
 	for n, i := range b.asked {
 		if errs[n] != nil {
@@ -35,8 +35,8 @@ func (b *handleBatch) fill(errs []error) {
 	}
 }
 
-// result is the answer. When no entry could be served, or the queue is gone, the
-// request fails as a whole, so that clients repeat it, or know.
+// result builds the response. If every entry failed because the queue is unavailable or deleted,
+// the whole request fails, so that clients retry it or notice the deletion.
 func (b *handleBatch) result(c *call) (*api.BatchResult, error) {
 	res := &api.BatchResult{Successful: make([]string, 0, len(b.entries))}
 	unavailable := 0
@@ -45,7 +45,7 @@ func (b *handleBatch) result(c *call) (*api.BatchResult, error) {
 			res.Successful = append(res.Successful, b.entries[i].ID)
 			continue
 		}
-		if ofQueue(err) {
+		if isQueueFailure(err) {
 			unavailable++
 		}
 		res.Failed = append(res.Failed, batchError(b.entries[i].ID, err))

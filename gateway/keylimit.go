@@ -11,25 +11,25 @@ import (
 	"sqsgate/gateway/sigv4"
 )
 
-// KeyLimits are what the requests of one access key may take. Zero is no limit.
+// KeyLimits are the resource limits of one access key. Zero means no limit.
 type KeyLimits struct {
-	// RequestsPerSecond, with bursts of the same number.
+	// RequestsPerSecond is the request rate limit, and also the burst size.
 	RequestsPerSecond int
-	// RequestBytes bounds the bodies of the requests that are at work; those of long polls
-	// that wait do not count.
+	// RequestBytes bounds the total body size of the requests in flight. Waiting long polls
+	// are not counted.
 	RequestBytes int64
-	// Queues that there may be among those the key is good for, for it to make another.
+	// Queues bounds the queues that the key is authorized to create. At the limit, CreateQueue fails.
 	Queues int
 }
 
-// callers are the access keys that may call, with the use each makes of its limits. It is immutable.
+// callers holds the accepted access keys and their usage. It is immutable.
 type callers struct {
 	verifier *sigv4.Verifier
-	use      map[string]*keyUse // by access key id, of those with limits
+	use      map[string]*keyUse // by access key ID; only keys with limits
 }
 
-// newCallers keeps what keys have taken before whose limits are the same; nil without
-// a verifier.
+// newCallers carries over from before the usage of keys whose limits are unchanged. It returns nil
+// without a verifier.
 func newCallers(v *sigv4.Verifier, limits map[string]KeyLimits, before *callers) *callers {
 	if v == nil {
 		return nil
@@ -49,26 +49,26 @@ func newCallers(v *sigv4.Verifier, limits map[string]KeyLimits, before *callers)
 	return c
 }
 
-// keyUse is what the requests of one key take at present. A nil one has no limits.
+// keyUse is the current usage of one access key. A nil keyUse has no limits.
 type keyUse struct {
-	limits KeyLimits
-	rate   *rate.Limiter // nil = no limit
-	bytes  atomic.Int64
-	making atomic.Int64 // queues that are being made
+	limits   KeyLimits
+	rate     *rate.Limiter // nil = no limit
+	bytes    atomic.Int64
+	creating atomic.Int64 // queues being created
 }
 
-// admit counts a request whose body has n bytes, or says why there may be none. leave
-// takes the bytes back.
+// admit counts a request with a body of n bytes, or returns the limit that it exceeds. The caller
+// releases the bytes with leave.
 func (u *keyUse) admit(n int64, now time.Time) error {
 	if u == nil {
 		return nil
 	}
 	if u.rate != nil && !u.rate.AllowN(now, 1) {
-		return api.Errorf(api.RequestThrottled, "The access key may send %d requests a second. Try again later.", u.limits.RequestsPerSecond)
+		return api.Errorf(api.RequestThrottled, "Rate limit (%d requests per second) exceeded for this access key. Try again later.", u.limits.RequestsPerSecond)
 	}
 	if taken := u.bytes.Add(n); u.limits.RequestBytes > 0 && taken > u.limits.RequestBytes {
 		u.bytes.Add(-n)
-		return api.Errorf(api.RequestThrottled, "The requests of the access key that are at work may have %d bytes together. Try again later.", u.limits.RequestBytes)
+		return api.Errorf(api.RequestThrottled, "Limit on requests in flight (%d bytes) exceeded for this access key. Try again later.", u.limits.RequestBytes)
 	}
 	return nil
 }
@@ -79,18 +79,18 @@ func (u *keyUse) leave(n int64) {
 	}
 }
 
-// mayMake counts a queue that a key is about to make until made is called, or says why it
-// may not. A queue that is there is not made.
-func (s *Server) mayMake(c *call, name string) (made func(), err error) {
+// reserveQueue counts a queue that is being created against the key's queue limit until done is
+// called. It fails if the limit is reached. An existing queue needs no reservation.
+func (s *Server) reserveQueue(c *call, name string) (done func(), err error) {
 	if c.use == nil || c.use.limits.Queues == 0 || s.opts.Catalog.Has(name) {
 		return func() {}, nil
 	}
-	limit, making := c.use.limits.Queues, c.use.making.Add(1)
-	made = func() { c.use.making.Add(-1) }
-	there := s.opts.Catalog.Select("", limit, func(q catalog.Queue) bool { return c.caller.Allows("CreateQueue", q.Name) })
-	if len(there)+int(making) > limit {
-		made()
-		return nil, api.Errorf(api.OverLimit, "The access key makes no more queues: of those it is good for there may be %d.", limit)
+	limit, creating := c.use.limits.Queues, c.use.creating.Add(1)
+	done = func() { c.use.creating.Add(-1) }
+	existing := s.opts.Catalog.Select("", limit, func(q catalog.Queue) bool { return c.caller.Allows("CreateQueue", q.Name) })
+	if len(existing)+int(creating) > limit {
+		done()
+		return nil, api.Errorf(api.OverLimit, "Queue limit (%d) reached for this access key.", limit)
 	}
-	return made, nil
+	return done, nil
 }

@@ -63,7 +63,7 @@ func TestReloadKeepsWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := edge(nil)
 		a := &attempt{s: s, op: operation{kind: opReceive}}
-		waits, cancel := a.untilLeft(t.Context())
+		waits, cancel := a.untilDisconnect(t.Context())
 		defer cancel()
 		synctest.Wait() // it waits
 		s.SetAuth(nil, nil)
@@ -83,7 +83,7 @@ func TestKeyBytesOfLongPolls(t *testing.T) {
 	if err := c.use.admit(60, time.Unix(1000, 0)); err != nil {
 		t.Fatal(err)
 	}
-	s.letGo(c, &api.ReceiveMessageRequest{})
+	s.releaseBody(c, &api.ReceiveMessageRequest{})
 	if n := c.use.bytes.Load(); n != 0 {
 		t.Errorf("%d bytes are counted", n)
 	}

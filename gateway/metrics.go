@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// metrics are those of the HTTP edge. Actions and codes are bounded by the route
-// table and the error table.
+// metrics holds the metrics of the HTTP front end. The route table and the error table bound the
+// values of the labels action and code.
 type metrics struct {
 	requests    *prometheus.CounterVec
 	durations   *prometheus.HistogramVec
@@ -19,7 +19,7 @@ type metrics struct {
 	inFlight    prometheus.Gauge
 	panics      prometheus.Counter
 	undecodable prometheus.Counter
-	givenBack   prometheus.Counter
+	released    prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer, unservedQueues func() float64) *metrics {
@@ -29,10 +29,10 @@ func newMetrics(r prometheus.Registerer, unservedQueues func() float64) *metrics
 	}, unservedQueues)
 	return &metrics{
 		requests: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_gateway_requests_total", Help: "Requests answered, by action, protocol and error code.",
+			Name: "sqsgate_gateway_requests_total", Help: "Completed requests, by action, protocol and error code.",
 		}, []string{"action", "protocol", "code"}),
 		durations: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "sqsgate_gateway_request_seconds", Help: "Time to answer, long polls included.",
+			Name: "sqsgate_gateway_request_seconds", Help: "Request duration, including the wait of long polls.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2.5, 15),
 		}, []string{"action"}),
 		messages: f.NewCounterVec(prometheus.CounterOpts{
@@ -42,10 +42,10 @@ func newMetrics(r prometheus.Registerer, unservedQueues func() float64) *metrics
 			Name: "sqsgate_gateway_received_bytes_total", Help: "Bytes of request bodies.",
 		}),
 		bytesOut: f.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_gateway_sent_bytes_total", Help: "Bytes of answers.",
+			Name: "sqsgate_gateway_sent_bytes_total", Help: "Bytes of response bodies.",
 		}),
 		inFlight: f.NewGauge(prometheus.GaugeOpts{
-			Name: "sqsgate_gateway_in_flight_requests", Help: "Requests at work, waiting long polls included.",
+			Name: "sqsgate_gateway_in_flight_requests", Help: "Requests in flight, including waiting long polls.",
 		}),
 		panics: f.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_gateway_panics_total", Help: "Requests that ended in a panic.",
@@ -53,8 +53,8 @@ func newMetrics(r prometheus.Registerer, unservedQueues func() float64) *metrics
 		undecodable: f.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_gateway_undecodable_items_total", Help: "Metadata items of received messages that could not be decoded.",
 		}),
-		givenBack: f.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_gateway_returned_messages_total", Help: "Received messages given back because their client had gone.",
+		released: f.NewCounter(prometheus.CounterOpts{
+			Name: "sqsgate_gateway_returned_messages_total", Help: "Received messages that were released because the response could not be delivered.",
 		}),
 	}
 }

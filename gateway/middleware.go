@@ -18,36 +18,35 @@ import (
 	"sqsgate/internal/tracing"
 )
 
-// call is a request on its way to its action.
+// call holds the per-request state that an action needs.
 type call struct {
 	request *http.Request
 	event   *event
 	caller  *sigv4.Identity // nil without authentication
 	input   *wire.Input
-	use     *keyUse // what the caller's key takes; nil = it has no limits
-	body    []byte  // whose memory is counted; nil when it is not any more
-	// undelivered, when set, takes back what an answer has handed out beyond the part of
-	// it that was written.
+	use     *keyUse // usage of the caller's access key; nil if it has no limits
+	body    []byte  // counted against the budget; nil once released
+	// undelivered, if set, releases the messages of a response that could not be written in
+	// full. written is the part that was written.
 	undelivered func(written []byte)
-	// encoded, when set, gives back the memory that what is answered takes beside the
-	// answer.
+	// encoded, if set, releases the memory of the received records once the response is encoded.
 	encoded func()
 }
 
-// exchange is the ResponseWriter of a request inside the middlewares. It carries
-// what they and the event need, so that no request has to be copied for it.
+// exchange wraps the ResponseWriter and carries the per-request state through the middleware,
+// which avoids copying the request to attach a context value.
 type exchange struct {
 	http.ResponseWriter
 	event event
 	call  call
 	wrote bool
-	// draining is the server's.
+	// draining points to Server.draining.
 	draining *atomic.Bool
-	// headers holds the values of the answer's header, one each.
+	// headers is the backing array of single-valued response headers.
 	headers [4]string
 }
 
-// Places in exchange.headers.
+// Indexes into exchange.headers.
 const (
 	headerRequestID = iota
 	headerContentType
@@ -55,18 +54,18 @@ const (
 	headerDate
 )
 
-// set gives a header its value without an allocation of its own.
+// set sets a response header without allocating.
 func (x *exchange) set(key string, place int, value string) {
 	x.headers[place] = value
 	x.Header()[key] = x.headers[place : place+1 : place+1]
 }
 
-// Unwrap serves http.ResponseController.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 
-// WriteHeader notes that the answer has begun. It asks for the connection to be closed if the process
-// is about to stop, also where that was not known when the request came, as with long polls: a
-// connection that is kept is closed while its client sends the next one.
+// WriteHeader records the status and adds Connection: close if the server is draining. The check
+// is made here because draining may begin during a long poll, and a kept-alive connection would
+// then be closed while its client sends the next request.
 func (x *exchange) WriteHeader(status int) {
 	if x.draining.Load() {
 		x.Header()["Connection"] = []string{"close"}
@@ -76,7 +75,7 @@ func (x *exchange) WriteHeader(status int) {
 	x.ResponseWriter.WriteHeader(status)
 }
 
-// exchangeOf is the exchange that observe put around the writer.
+// exchangeOf returns the exchange in which observe wrapped the writer.
 func exchangeOf(w http.ResponseWriter) *exchange {
 	x, ok := w.(*exchange)
 	if !ok {
@@ -85,8 +84,7 @@ func exchangeOf(w http.ResponseWriter) *exchange {
 	return x
 }
 
-// observe gives the request its id and, when it is over, its log line and
-// metrics.
+// observe assigns the request ID, and logs and measures the request when it finishes.
 func (s *Server) observe(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		x := &exchange{ResponseWriter: w, draining: &s.draining}
@@ -98,9 +96,9 @@ func (s *Server) observe(next http.Handler) http.Handler {
 		x.event.format = wire.FormatOf(r.Header)
 		x.set("X-Amzn-Requestid", headerRequestID, x.event.requestID)
 		if len(r.TransferEncoding) > 0 && !peer.Of(r.Context()).Proxy() {
-			// A chunked request may have had a Content-Length, too, which is not told: a
-			// connection on which two parties may disagree where a request ends is not used
-			// for another (RFC 9112, 6.3). Proxies that are trusted send one of them.
+			// A chunked request may also have had a Content-Length, which net/http hides. Two parties
+			// could then disagree on where the request ends, so the connection is not reused
+			// (RFC 9112, 6.3). Trusted proxies send only one of the two headers.
 			x.Header()["Connection"] = []string{"close"}
 		}
 		s.metrics.inFlight.Inc()
@@ -112,7 +110,7 @@ func (s *Server) observe(next http.Handler) http.Handler {
 	})
 }
 
-// newRequestID makes a random UUID. It names a request in logs, nothing secret.
+// newRequestID returns a random UUID. It identifies a request in logs and need not be unpredictable.
 func newRequestID() string {
 	var b [16]byte
 	for i, v := 0, rand.Uint64(); i < 8; i++ {
@@ -132,8 +130,8 @@ func newRequestID() string {
 	return string(t[:])
 }
 
-// guard makes an InternalFailure of a panic.
-func (s *Server) guard(next http.Handler) http.Handler {
+// recoverPanics turns a panic into an InternalFailure.
+func (s *Server) recoverPanics(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			p := recover()
@@ -159,7 +157,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 
 var errPanic = errors.New("panic in a request")
 
-// serve finds the action of a request, runs it and writes its answer.
+// serve authenticates and routes a request, runs its action and writes the response.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	x := exchangeOf(w)
 	var claimed sigv4.Claimed
@@ -168,7 +166,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		var err error
 		if claimed, err = callers.verifier.Check(r, s.opts.Now()); err != nil {
 			if r.ContentLength < 0 || r.ContentLength > smallBody {
-				x.Header().Set("Connection", "close") // a stranger's body is not read
+				x.Header().Set("Connection", "close") // do not read a large unauthenticated body
 			}
 			s.fail(x, nil, err)
 			return
@@ -176,7 +174,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	body, err := s.bodies.read(x, r)
 	if err != nil {
-		// What is left of a refused body is not worth reading.
+		// Close the connection instead of reading the rest of a rejected body.
 		x.Header().Set("Connection", "close")
 		s.fail(x, nil, err)
 		return
@@ -238,10 +236,10 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		c.encoded()
 	}
 	if err != nil {
-		s.fail(x, in, s.lost(c, err))
+		s.fail(x, in, s.recheckQueue(c, err))
 		return
 	}
-	done, ok := s.answers.hold(r, out.Cap())
+	done, ok := s.responses.hold(r, out.Cap())
 	if !ok {
 		if c.undelivered != nil {
 			c.undelivered(nil)
@@ -270,7 +268,7 @@ func (s *Server) route(r *http.Request, x *exchange, in *wire.Input) (route, err
 		return route{run: s.callerIdentity}, nil
 	}
 	if in.Action == "" {
-		return route{}, api.Errorf(api.UnknownOperation, "The request names no action.")
+		return route{}, api.Errorf(api.UnknownOperation, "The request does not specify an action.")
 	}
 	if _, address := s.nameOfPath(r.URL.Path); !known || rt.notAtQueue && address {
 		return route{}, invalidAction(in.Action)
@@ -282,15 +280,15 @@ func invalidAction(name string) error {
 	return api.Errorf(api.InvalidAction, "The action %.256s is not valid for this endpoint.", name)
 }
 
-// fail writes an error. in is nil when the request could not be read.
+// fail writes an error response. in is nil if the request could not be decoded.
 func (s *Server) fail(x *exchange, in *wire.Input, err error) {
-	action := "Unknown" // the request may well name one
+	action := "Unknown" // the undecoded request may still name one
 	if in != nil {
 		action = in.Action
 	}
 	e := outward(err)
 	if e.Kind == api.UnknownOperation {
-		x.event.format = wire.XML // whatever the request accepts
+		x.event.format = wire.XML // regardless of the Accept header
 	}
 	f := fault(e, x.event.format)
 	f.Message += canonicalStrings(err, x.event.format)

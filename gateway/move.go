@@ -8,11 +8,10 @@ import (
 	"sqsgate/consumer"
 )
 
-// moveRoundTimeout bounds one round of a move task. The moves that it began go on.
+// moveRoundTimeout bounds one round of a move task. Moves that have started continue after it.
 const moveRoundTimeout = time.Minute
 
-// MoveMessages moves up to most visible messages of a queue for message move tasks, which
-// call it by the interface movetask.Mover.
+// MoveMessages moves up to most visible messages of a queue. It implements movetask.Mover.
 func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
 	defer cancel()
@@ -24,7 +23,7 @@ func (s *Server) MoveMessages(ctx context.Context, source, destination string, m
 	if destination != "" {
 		target = consumer.TargetOf(destination)
 	}
-	moved, err := s.shareMove(ctx, q, target, most)
+	moved, err := s.dispatchMove(ctx, q, target, most)
 	if err != nil {
 		err = fmt.Errorf("moving messages of %s: %w", source, err)
 	}
@@ -37,6 +36,6 @@ func (s *Server) VisibleMessages(ctx context.Context, name string) (int64, error
 	if err != nil {
 		return 0, err
 	}
-	counts, err := s.shareCounts(ctx, q)
+	counts, err := s.dispatchCounts(ctx, q)
 	return counts.Visible, err
 }

@@ -25,71 +25,68 @@ import (
 	"sqsgate/partition"
 )
 
-// Options of a Server. Catalog, Consumer and Pool are required.
+// Options configures a Server. Catalog, Consumer and Pool are required.
 type Options struct {
 	Catalog  *catalog.Catalog
 	Consumer *consumer.Consumer
 	Pool     *partition.Pool
-	// Homes are the gateways that serve queues, where this is one of several; nil = it is alone.
+	// Homes routes operations to queue owners in cluster mode; nil means standalone.
 	Homes *homes.Homes
-	// Auth verifies signatures, which decide about the rights of a request; nil allows
-	// every request everything.
+	// Auth verifies signatures and determines the caller's permissions; nil allows every request.
 	Auth *sigv4.Verifier
-	// KeyLimits are those of access keys, by their ids.
+	// KeyLimits holds the limits of access keys, by access key ID.
 	KeyLimits map[string]KeyLimits
 	// Encodings names the codecs of message bodies.
 	Encodings codec.Encodings
 
-	// MoveTasks runs the tasks of StartMessageMoveTask; without it that action and
-	// its two sisters answer UnsupportedOperation.
+	// MoveTasks runs message move tasks. Without it, the three move task actions return
+	// UnsupportedOperation.
 	MoveTasks *movetask.Runner
 
 	// Database is the absolute path of the database; default "/local".
 	Database string
-	// QueueRoot is the directory of the queues' topics below the database, and
-	// DefaultConsumer their consumer, as the catalogue has them: both are needed
-	// to read native queue URLs only. Defaults "" and "ydb-sqs-consumer".
+	// QueueRoot is the directory of the queues' topics in the database, and DefaultConsumer is
+	// their consumer. Both must match the catalog's. They are used to resolve native queue URLs
+	// and dead-letter targets. Defaults "" and "ydb-sqs-consumer".
 	QueueRoot       string
 	DefaultConsumer string
 
-	// Region and Account are those of ARNs and queue URLs. Defaults "us-east-1"
+	// Region and Account appear in ARNs and queue URLs. Defaults "us-east-1"
 	// and "000000000000".
 	Region  string
 	Account string
 	// StrictARNs rejects ARNs of any other region. Without it, the region that a request is signed
 	// for is accepted too, and so are the ARNs of ElasticMQ and Yandex Message Queue.
 	StrictARNs bool
-	// PublicURL is the front of queue URLs, "https://sqs.example.org"; by default
-	// it comes from each request's Host, or what its X-Forwarded headers say where they
-	// are believed.
+	// PublicURL is the base of queue URLs, such as "https://sqs.example.org". By default the base
+	// comes from each request's Host header, or from the X-Forwarded headers of a trusted proxy.
 	PublicURL string
-	// Forwarders are the addresses whose X-Forwarded headers are believed; nil = none.
+	// Forwarders are the proxies whose X-Forwarded headers are trusted; nil trusts none.
 	Forwarders []netip.Prefix
 
-	// Origins are those of the web pages whose scripts may use the server, such as
-	// https://app.example.com, or * for all; nil = none.
+	// Origins are the allowed CORS origins, such as https://app.example.com, or * for all;
+	// nil allows none.
 	Origins []string
 
-	// RequestTimeout bounds the work of a request, beside the wait of a long
+	// RequestTimeout bounds the duration of a request, excluding the wait of a long
 	// poll; default 20 s.
 	RequestTimeout time.Duration
-	// PurgeCooldown is how long after a PurgeQueue the next one of the same queue
-	// is refused, and DeleteCooldown how long after a DeleteQueue its name cannot
-	// be created again. AWS has 60 s for both; 0 = none. Of several
-	// gateways the home of a queue counts its purges.
+	// PurgeCooldown is how long after a PurgeQueue another purge of the queue is rejected.
+	// DeleteCooldown is how long after a DeleteQueue the name cannot be reused. AWS uses 60 s
+	// for both; 0 disables them. In cluster mode, the queue owner enforces PurgeCooldown.
 	PurgeCooldown  time.Duration
 	DeleteCooldown time.Duration
-	// AutoCreateQueues makes the queue that SendMessage, its batch, ReceiveMessage
-	// or GetQueueUrl name when it is not there, and its name can be a queue's.
+	// AutoCreateQueues creates a missing queue when SendMessage, SendMessageBatch,
+	// ReceiveMessage or GetQueueUrl names it, provided that the name is valid.
 	AutoCreateQueues bool
-	// MaxInFlight bounds the requests at work, waiting long polls included;
-	// default 20,000. More are answered with ServiceUnavailable.
+	// MaxInFlight bounds the requests in flight, including waiting long polls;
+	// default 20,000. Further requests fail with ServiceUnavailable.
 	MaxInFlight int
-	// MaxInFlightBytes bounds the memory of requests' bodies, those that are being read
-	// included; default 256 MiB.
+	// MaxInFlightBytes bounds the memory of request bodies, including those still being read;
+	// default 256 MiB.
 	MaxInFlightBytes int64
-	// MaxAnswerBytes bounds the memory of large answers that are being written;
-	// default 256 MiB. Above it messages are not received.
+	// MaxAnswerBytes bounds the memory of large responses that are being written;
+	// default 256 MiB. Receives are rejected while more than three quarters of it are in use.
 	MaxAnswerBytes int64
 
 	// Healthy reports whether the rest of the process can serve requests. It decides the response
@@ -100,9 +97,9 @@ type Options struct {
 	Audit *audit.Log
 	// Tracer receives a trace of each request; nil turns tracing off.
 	Tracer *tracing.Tracer
-	// Logger; nil discards.
+	// Logger receives the log; nil discards it.
 	Logger *slog.Logger
-	// Registerer of the metrics; nil keeps them unregistered.
+	// Registerer registers the metrics; nil leaves them unregistered.
 	Registerer prometheus.Registerer
 	// Now is the clock of cooldowns and durations; default time.Now.
 	Now func() time.Time

@@ -16,28 +16,27 @@ import (
 )
 
 const (
-	// shownPartitions and shownSources bound the answer for one queue.
+	// shownPartitions and shownSources bound the description of one queue.
 	shownPartitions = 2000
 	shownSources    = 100
 )
 
-// Overview shows the queues of a Server to its operators: the Queues of the admin port. It
-// creates no queue and keeps none open.
+// Overview implements admin.Queues for a Server. It never creates a queue or keeps one open.
 type Overview struct {
 	s *Server
 }
 
-// Overview returns that of the server.
+// Overview returns the server's view for the admin API.
 func (s *Server) Overview() *Overview { return &Overview{s} }
 
-// List is admin.Queues.
+// List implements admin.Queues.
 func (o *Overview) List(ctx context.Context, prefix, after string, most int) (list []admin.QueueEntry, trouble string, err error) {
 	c := o.s.opts.Catalog
 	if err := c.Await(ctx); err != nil {
 		return nil, "", errors.Join(admin.ErrNotReady, err)
 	}
 	if err := c.Ready(); err != nil {
-		trouble = "the catalogue is not followed at present: " + err.Error()
+		trouble = "the catalog may be out of date: " + err.Error()
 	}
 	for _, q := range c.Entries(prefix, after, most) {
 		list = append(list, admin.QueueEntry{
@@ -48,7 +47,7 @@ func (o *Overview) List(ctx context.Context, prefix, after string, most int) (li
 	return list, trouble, nil
 }
 
-// Describe is admin.Queues.
+// Describe implements admin.Queues.
 func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, error) {
 	opts := &o.s.opts
 	if err := opts.Catalog.Await(ctx); err != nil {
@@ -89,7 +88,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	return out, nil
 }
 
-// home is the name of the gateway that serves a queue, where there are several.
+// home returns the name of the queue owner, or "" in standalone mode.
 func (o *Overview) home(q *catalog.Queue) string {
 	if o.s.opts.Homes == nil || o.s.opts.Homes.Standalone() {
 		return ""
@@ -98,7 +97,7 @@ func (o *Overview) home(q *catalog.Queue) string {
 	return o.s.opts.Homes.Home(spec.Key())
 }
 
-// Gateways is admin.Queues.
+// Gateways implements admin.Queues.
 func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	list := &admin.GatewayList{Version: admin.APIVersion, Gateways: []admin.Gateway{}}
 	if o.s.opts.Homes == nil || o.s.opts.Homes.Standalone() {
@@ -148,7 +147,7 @@ func state(seen *consumer.Overview) string {
 	return admin.StateOpen
 }
 
-// shownAttributes are those that have a value, with the defaults of what was never set.
+// shownAttributes returns the attributes that have a value, including defaults.
 func shownAttributes(q *catalog.Queue) map[string]string {
 	selection, err := api.SelectQueueAttributes([]string{
 		api.AttrAll, api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention,
@@ -179,8 +178,8 @@ func (o *Overview) deadLetter(q *catalog.Queue) admin.DeadLetter {
 	return out
 }
 
-// mostImportant leaves out partitions beyond most: first those that are finished, the
-// oldest before others. The rest is in the order of the ids.
+// mostImportant returns up to most partitions, sorted by ID. It omits finished partitions first,
+// and older ones before newer ones.
 func mostImportant(all []consumer.PartitionOverview, most int) []consumer.PartitionOverview {
 	if len(all) <= most {
 		return all
@@ -222,7 +221,7 @@ func shownPartition(p *consumer.PartitionOverview, written partition.Figures) ad
 	return out
 }
 
-// text is that of an error, "" for none.
+// text returns the message of err, or "" if err is nil.
 func text(err error) string {
 	if err == nil {
 		return ""

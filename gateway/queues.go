@@ -18,7 +18,7 @@ import (
 // maxParsed bounds the cache of parsed queues.
 const maxParsed = 10000
 
-// queue is a queue of the catalogue with its attributes parsed. It is immutable.
+// queue is a catalog entry with its attributes parsed. It is immutable.
 type queue struct {
 	catalog.Queue
 	rules      api.SendRules
@@ -27,23 +27,23 @@ type queue struct {
 	wait       time.Duration
 	spec       consumer.Spec
 	key        string // spec.Key
-	// deadLetter is the target of the RedrivePolicy, and undirected the queue
-	// without that policy: what counts while the target does not exist.
-	deadLetter string
-	undirected *queue
+	// deadLetter is the target of the RedrivePolicy. withoutRedrive is the same queue without
+	// that policy, and applies while the target does not exist.
+	deadLetter     string
+	withoutRedrive *queue
 }
 
-// now is the queue as it is at present: its messages stay, and go on being
-// received, while there is nowhere to move them.
+// now returns the queue with the settings that currently apply. While its dead-letter queue does
+// not exist, messages stay in the queue and can still be received.
 func (q *queue) now(c *catalog.Catalog) *queue {
-	if q.undirected != nil && !c.Has(q.deadLetter) {
-		return q.undirected
+	if q.withoutRedrive != nil && !c.Has(q.deadLetter) {
+		return q.withoutRedrive
 	}
 	return q
 }
 
-// queues parses the attributes of queues, and remembers the result for as long
-// as the catalogue hands out the same attributes.
+// queues caches the parsed attributes of queues. An entry is valid for as long as the catalog
+// returns the same attributes.
 type queues struct {
 	opts Options
 
@@ -55,7 +55,7 @@ func newQueues(opts Options) *queues {
 	return &queues{opts: opts, parsed: map[string]*queue{}}
 }
 
-// get returns the queue of a name.
+// get returns the named queue.
 func (s *queues) get(ctx context.Context, name string) (*queue, error) {
 	if !api.ValidName(name) {
 		return nil, catalog.ErrNotFound
@@ -79,7 +79,7 @@ func (s *queues) get(ctx context.Context, name string) (*queue, error) {
 			break
 		}
 	}
-	s.parsed[strings.Clone(name)] = q // The name is a part of a URL of any length.
+	s.parsed[strings.Clone(name)] = q // name is a slice of a URL, which may be long.
 	return q.now(s.opts.Catalog), nil
 }
 
@@ -89,8 +89,8 @@ func (s *queues) forget(name string) {
 	delete(s.parsed, name)
 }
 
-// same reports whether found is what q was parsed from. Maps of the catalogue are
-// never changed, and q keeps its own alive: the same address is the same map.
+// same reports whether q was parsed from found. The catalog never modifies its maps, and q keeps
+// its maps alive, so equal addresses mean equal maps.
 func (q *queue) same(found *catalog.Queue) bool {
 	return q.Incarnation == found.Incarnation && q.FIFO == found.FIFO && q.Topic == found.Topic && q.TopicCreated == found.TopicCreated &&
 		q.Created == found.Created && q.Modified == found.Modified &&
@@ -129,7 +129,7 @@ func (s *queues) parse(found catalog.Queue) *queue {
 	if policy, err := api.ParseRedrive(found.Attributes[api.AttrRedrivePolicy]); err == nil && policy.MaxReceive > 0 {
 		if target := s.opts.nameOfARN(policy.TargetARN); target != "" {
 			without := *q
-			q.deadLetter, q.undirected = target, &without
+			q.deadLetter, q.withoutRedrive = target, &without
 			q.spec.Settings.MaxReceiveCount = policy.MaxReceive
 			q.spec.Settings.DeadLetterTopic, q.spec.Settings.DeadLetterConsumer = s.topicOf(target)
 			q.spec.Settings.DeadLetterTarget = consumer.TargetOf(target)
@@ -138,9 +138,9 @@ func (s *queues) parse(found catalog.Queue) *queue {
 	return q
 }
 
-// QueueChanged takes notice of a queue that came, changed or went, on this or another
-// gateway: the catalogue's OnChange. Writers of a topic end only with the last queue on
-// it, for those of the others are in use.
+// QueueChanged is the catalog's OnChange callback. It handles a queue that any gateway created,
+// changed or deleted. Queues can share a topic, so its writers are closed only when the last
+// of them is deleted.
 func (s *Server) QueueChanged(q catalog.Queue, deleted bool) {
 	if !deleted {
 		if s.opts.Consumer.Open(identity(&q)) {
@@ -151,7 +151,7 @@ func (s *Server) QueueChanged(q catalog.Queue, deleted bool) {
 	s.queues.forget(q.Name)
 	s.purged.clear(q.Name)
 	s.unserved.forget(q.Name)
-	if s.opts.Catalog.Ready() == nil { // else it may have been long ago
+	if s.opts.Catalog.Ready() == nil { // otherwise the deletion may be an old one that is being replayed
 		s.deleted.mark(q.Name)
 	}
 	s.opts.Consumer.Forget(q.Topic, q.Consumer, q.Incarnation)
@@ -160,12 +160,12 @@ func (s *Server) QueueChanged(q catalog.Queue, deleted bool) {
 	}
 }
 
-// RemoveState removes the journal of a queue that is deleted or gone: the catalogue's RemoveState.
+// RemoveState removes the journal of a deleted or vanished queue. It is the catalog's RemoveState.
 func (s *Server) RemoveState(ctx context.Context, q catalog.Queue) error {
 	return s.opts.Consumer.Drop(ctx, identity(&q))
 }
 
-// identity is the spec of a queue without its settings.
+// identity returns the spec of a queue without its settings.
 func identity(q *catalog.Queue) consumer.Spec {
 	return consumer.Spec{
 		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO,
@@ -173,7 +173,7 @@ func identity(q *catalog.Queue) consumer.Spec {
 	}
 }
 
-// topicOf is the topic and the consumer of a queue that may not exist (any more).
+// topicOf returns the topic and the consumer of a queue, which need not exist.
 func (s *queues) topicOf(name string) (topic, consumer string) {
 	topic, consumer = api.SplitName(name)
 	if consumer == "" {
@@ -186,8 +186,8 @@ func (s *queues) topicOf(name string) (topic, consumer string) {
 	return path + topic, consumer
 }
 
-// usedQueue is queue for the actions that make a queue which is not there, where
-// AutoCreateQueues is on and the caller may create it.
+// usedQueue is like queue, but creates a missing queue if AutoCreateQueues is set and the caller
+// may create it.
 func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*queue, error) {
 	q, err := s.queue(ctx, c, queueURL)
 	if err == nil || !s.opts.AutoCreateQueues || !errors.Is(err, catalog.ErrNotFound) {
@@ -203,8 +203,8 @@ func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*queu
 	return s.autoCreate(ctx, c, name)
 }
 
-// autoCreate makes a queue with the attributes of a new one; what cannot be the
-// name of a queue to create does not exist.
+// autoCreate creates a queue with default attributes. It returns catalog.ErrNotFound if the name
+// is not valid for a new queue.
 func (s *Server) autoCreate(ctx context.Context, c *call, name string) (*queue, error) {
 	r := api.CreateQueueRequest{QueueName: name}
 	if api.IsFIFOName(name) {
@@ -245,22 +245,21 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*queue, e
 	return q, nil
 }
 
-// isGone reports whether an error says that the topic or the consumer of a queue is not there.
+// isGone reports whether err means that the topic or the consumer of a queue does not exist.
 func isGone(err error) bool {
 	return errors.Is(err, consumer.ErrQueueGone) || errors.Is(err, partition.ErrTopicGone)
 }
 
-// lost looks again for the queue of a request that found its topic or consumer gone,
-// so that the catalogue knows at once. A queue that is there, because its topic was
-// made again or its consumer supplied, is worth another try.
-func (s *Server) lost(c *call, err error) error {
+// recheckQueue makes the catalog check a queue immediately after a request found its topic or
+// consumer missing. If the topic or consumer exists again, it returns a retryable error.
+func (s *Server) recheckQueue(c *call, err error) error {
 	name := c.event.queue
 	if name == "" || !isGone(err) {
 		return err
 	}
 	switch _, checkErr := s.opts.Catalog.Check(s.deadlines[0].context(), name); {
 	case checkErr == nil:
-		return fmt.Errorf("%w: it was gone, and is there again", consumer.ErrUnavailable)
+		return fmt.Errorf("%w: its topic or consumer was missing and exists again", consumer.ErrUnavailable)
 	case errors.Is(checkErr, catalog.ErrNotFound):
 		s.queues.forget(name)
 		return err

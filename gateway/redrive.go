@@ -11,9 +11,9 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// checkRedrive checks that the target of a queue's RedrivePolicy exists, is of
-// the queue's type and admits it, and that the caller may send there. value is the
-// policy as it was sent, which errors repeat; "" is none. c is nil for a declared queue.
+// checkRedrive checks that the target of a queue's RedrivePolicy exists, has the queue's type and
+// allows it as a source, and that the caller may send to it. value is the policy as the client
+// sent it, which errors quote; "" means no policy. c is nil for a declared queue.
 func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo bool, value string) error {
 	if value == "" {
 		return nil
@@ -53,13 +53,13 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	return nil
 }
 
-// warnOfCodecs tells the operator of a dead-letter queue whose topic does not take all
-// that a queue can hold: such messages will stay in their queue.
+// warnOfCodecs logs a warning if the topic of a dead-letter queue does not accept every codec
+// that a queue uses. Messages in other codecs stay in the source queue.
 func (s *Server) warnOfCodecs(ctx context.Context, source, target string) {
 	codecs, err := s.opts.Catalog.Codecs(ctx, target)
 	if err != nil || len(codecs) == 0 || slices.Contains(codecs, codec.Raw) && slices.Contains(codecs, codec.Envelope) {
 		return
 	}
-	s.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a dead-letter queue does not take all codecs: other messages will not move there",
+	s.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "dead-letter queue's topic does not accept all codecs; messages in other codecs will not be moved",
 		slog.String("queue", source), slog.String("dead_letter_queue", target), slog.Any("codecs", codecs))
 }

@@ -17,11 +17,11 @@ import (
 // result.
 type route struct {
 	run runner
-	// notAtQueue: AWS does not know this action at the URL of a queue (Query).
+	// notAtQueue marks an action that AWS rejects when a Query request is sent to a queue URL.
 	notAtQueue bool
 }
 
-// table is the one table of actions.
+// table returns the routes by action name.
 func (s *Server) table() map[string]route {
 	return map[string]route{
 		"CreateQueue":        {run: on((*wire.Input).CreateQueue, changing(s, s.createQueue), (*wire.Encoder).QueueURL), notAtQueue: true},
@@ -56,22 +56,22 @@ func (s *Server) table() map[string]route {
 
 type runner = func(ctx context.Context, c *call, in *wire.Input, out *wire.Encoder) error
 
-// tasks serves an action of move tasks; without a runner for them it is unsupported.
+// tasks returns run, or rejects the action if the server has no move task runner.
 func (s *Server) tasks(run runner) runner {
 	if s.opts.MoveTasks == nil {
-		return notYet
+		return rejectUnsupported
 	}
 	return run
 }
 
-// notYet answers the actions that are known but not served.
-func notYet(_ context.Context, _ *call, in *wire.Input, _ *wire.Encoder) error {
+// rejectUnsupported rejects an action that is known but not served.
+func rejectUnsupported(_ context.Context, _ *call, in *wire.Input, _ *wire.Encoder) error {
 	return unsupported(in.Action)
 }
 
 type action[Req, Res any] func(ctx context.Context, c *call, r *Req) (*Res, error)
 
-// on makes a route's run of an action and its wire forms.
+// on combines an action with its decoder and encoder.
 func on[Req, Res any](decode func(*wire.Input, *Req) error, run action[Req, Res], encode func(*wire.Encoder, *Res),
 ) func(context.Context, *call, *wire.Input, *wire.Encoder) error {
 	return func(ctx context.Context, c *call, in *wire.Input, out *wire.Encoder) error {
@@ -97,8 +97,8 @@ func timed[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	}
 }
 
-// changing is timed for the actions that change the catalogue: where there are several gateways,
-// the others know of the change when the answer comes.
+// changing is like timed, for actions that change the catalog. In cluster mode it notifies the
+// other gateways of the change before the response is sent.
 func changing[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	return timed(s, func(ctx context.Context, c *call, r *Req) (*Res, error) {
 		c.event.change = r
@@ -112,7 +112,7 @@ func changing[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	})
 }
 
-// detached is timed for the actions that are completed when their client disconnects.
+// detached is like timed, for actions that complete even if the client disconnects.
 func detached[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	return func(ctx context.Context, c *call, r *Req) (*Res, error) {
 		peer.Unwatched(ctx)
@@ -124,19 +124,18 @@ func actionNames(table map[string]route) []string {
 	return slices.Sorted(maps.Keys(table))
 }
 
-// router puts the actions behind the middlewares. Which action it is stands in
-// the request, not in its path: every path is an endpoint. The chain is made
-// once; mux's own Use would make it anew for every request.
+// router wraps the actions in the middleware. The request names its action, so every path is an
+// endpoint. The chain is built once; mux's Use would rebuild it for every request.
 func (s *Server) router() http.Handler {
 	r := mux.NewRouter()
 	r.SkipClean(true) // native queue URLs have an empty path part
 	r.Methods(http.MethodGet).HandlerFunc(s.serve)
-	r.NewRoute().HandlerFunc(s.refuseMethod)
-	return s.health(s.observe(s.guard(s.pages(s.post(r)))))
+	r.NewRoute().HandlerFunc(s.rejectMethod)
+	return s.health(s.observe(s.recoverPanics(s.cors(s.post(r)))))
 }
 
-// post serves what nearly every request is. There is nothing to choose for it,
-// and mux would copy the request to note what it has chosen.
+// post serves POST requests, which are nearly all requests, without mux. They need no routing,
+// and mux would copy each request to record its match.
 func (s *Server) post(other http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
@@ -147,8 +146,8 @@ func (s *Server) post(other http.Handler) http.Handler {
 	})
 }
 
-func (s *Server) refuseMethod(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) rejectMethod(w http.ResponseWriter, _ *http.Request) {
 	x := exchangeOf(w)
 	x.Header().Set("Allow", "GET, POST")
-	s.fail(x, nil, api.Errorf(api.MethodNotAllowed, "Requests are GET or POST."))
+	s.fail(x, nil, api.Errorf(api.MethodNotAllowed, "The HTTP method must be GET or POST."))
 }

@@ -13,7 +13,7 @@ import (
 	"sqsgate/partition"
 )
 
-// outgoing is one message on its way: its result, or err.
+// outgoing is a message being sent, with its result or error.
 type outgoing struct {
 	entry   *api.SendEntry
 	message codec.Message
@@ -23,7 +23,7 @@ type outgoing struct {
 	requestBytes int
 }
 
-// newOutgoing makes the message of a valid entry. sender is its SenderId, "" for
+// newOutgoing builds the message of a valid entry. sender is its SenderId, "" for
 // the account, and trace the trace header of the HTTP request.
 func newOutgoing(q *queue, e *api.SendEntry, sender, trace string) outgoing {
 	m := codec.Message{Body: e.Body, DelaySeconds: -1, GroupID: e.GroupID.Value, SenderID: sender, TraceHeader: trace}
@@ -38,14 +38,14 @@ func newOutgoing(q *queue, e *api.SendEntry, sender, trace string) outgoing {
 	}
 	switch {
 	case q.FIFO:
-		// The queue's delay counts, also for messages that are there already.
+		// No delay is stored: the queue's current delay applies, even to messages already sent.
 		if m.DeduplicationID = e.DeduplicationID.Value; !e.DeduplicationID.Set {
 			sum := sha256.Sum256(e.Body)
 			m.DeduplicationID = hex.EncodeToString(sum[:])
 		}
 	default:
-		// The delay is fixed at the send, 0 as well: a later change of the queue's
-		// does not reach messages that are there.
+		// The delay is fixed at send time, even if it is 0, so a later change of the queue's
+		// delay does not affect the message.
 		m.DelaySeconds = int(e.Delay.Or(int64(q.delay)))
 	}
 	o.message = m
@@ -67,7 +67,7 @@ func (s *Server) send(ctx context.Context, c *call, q *queue, out []outgoing) {
 		out[i].requestBytes = cap(c.body)
 	}
 	if q.FIFO {
-		s.do(ctx, q, &operation{kind: opSend, out: out})
+		s.dispatch(ctx, q, &operation{kind: opSend, out: out})
 		return
 	}
 	s.store(ctx, q, out, nil)
@@ -78,13 +78,13 @@ func (s *Server) send(ctx context.Context, c *call, q *queue, out []outgoing) {
 func doubtThrottled(out []outgoing) {
 	for i := range out {
 		if err := out[i].err; errors.Is(err, partition.ErrThrottled) || errors.Is(err, consumer.ErrThrottled) {
-			out[i].err = fmt.Errorf("%w: an attempt had no outcome, and the next was rejected: %s", partition.ErrUnavailable, err.Error())
+			out[i].err = fmt.Errorf("%w: the outcome of an attempt is unknown, and the retry was rejected: %s", partition.ErrUnavailable, err.Error())
 		}
 	}
 }
 
-// store stores those of out that have no error yet, in order. With only, it
-// takes the indexes named there, and returns the results by the indexes of out.
+// store writes, in order, the messages of out that have no error yet. If only is not nil, it
+// writes just those indexes and returns the results, indexed like out.
 func (s *Server) store(ctx context.Context, q *queue, out []outgoing, only []int) []partition.Result {
 	messages := make([]partition.Message, 0, len(out))
 	var few [api.MaxBatchEntries]int
@@ -121,7 +121,7 @@ func (s *Server) store(ctx context.Context, q *queue, out []outgoing, only []int
 	wait := s.startWait(ctx)
 	written := s.opts.Pool.Write(ctx, partition.Topic{Path: q.Topic, FIFO: q.FIFO}, messages)
 	wait.endWrite(written)
-	last := -1 // the highest offset of the partition at hand
+	last := -1 // index in written of the current partition's highest offset
 	for n, i := range index {
 		if results != nil {
 			results[i] = written[n]
@@ -144,7 +144,7 @@ func (s *Server) store(ctx context.Context, q *queue, out []outgoing, only []int
 	return results
 }
 
-// wrote tells the shared consumer of the last message that a partition has.
+// wrote notifies the shared consumer of the last message written to a partition.
 func (s *Server) wrote(q *queue, r *partition.Result) {
 	s.opts.Consumer.Wrote(q.Topic, r.Partition, r.Offset)
 	if s.opts.Homes != nil && !s.opts.Homes.Standalone() {
@@ -152,7 +152,7 @@ func (s *Server) wrote(q *queue, r *partition.Result) {
 	}
 }
 
-// stored fills in the ids of a message that lies at a place of the log.
+// stored derives the message ID and sequence number from the position of a stored message.
 func (s *Server) stored(q *queue, o *outgoing, partition, offset int64, depth int) {
 	o.result.MessageID = codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, partition, offset)
 	if q.FIFO {
@@ -160,8 +160,8 @@ func (s *Server) stored(q *queue, o *outgoing, partition, offset int64, depth in
 	}
 }
 
-// sendFIFO stores what the deduplication window does not know. A duplicate
-// answers the ids of the first message and the digests of its own request.
+// sendFIFO stores the messages that are not in the deduplication window. The result of a duplicate
+// has the IDs of the original message and the digests of its own request.
 func (s *Server) sendFIFO(ctx context.Context, q *queue, out []outgoing) {
 	shared := s.opts.Consumer.Queue(q.spec)
 	firsts, sameAs := distinct(out, q.spec.Settings.DeduplicationPerGroup)
@@ -192,7 +192,7 @@ func (s *Server) sendFIFO(ctx context.Context, q *queue, out []outgoing) {
 }
 
 // writeClaimed stores the claimed messages; firsts[n] is the index of claims[n].
-// Every reservation is completed, whatever happens on the way.
+// Every reservation is completed, even after an error or a panic.
 func (s *Server) writeClaimed(ctx context.Context, q *queue, shared *consumer.Queue, out []outgoing, firsts []int, claims []consumer.Reservation) {
 	written := make([]consumer.Written, len(claims))
 	for n := range written {
@@ -203,7 +203,7 @@ func (s *Server) writeClaimed(ctx context.Context, q *queue, shared *consumer.Qu
 	fresh := make([]int, 0, len(firsts))
 	for n, i := range firsts {
 		if claims[n].Duplicate {
-			s.repeat(ctx, q, &out[i], claims[n])
+			s.duplicate(ctx, q, &out[i], claims[n])
 			continue
 		}
 		out[i].message.PrivateDeduplication = private
@@ -217,8 +217,8 @@ func (s *Server) writeClaimed(ctx context.Context, q *queue, shared *consumer.Qu
 	}
 }
 
-// repeat answers a duplicate with the ids of the first.
-func (s *Server) repeat(ctx context.Context, q *queue, o *outgoing, first consumer.Reservation) {
+// duplicate gives a duplicate the IDs of the original message.
+func (s *Server) duplicate(ctx context.Context, q *queue, o *outgoing, first consumer.Reservation) {
 	m, err := s.opts.Pool.Map(ctx, q.Topic)
 	if err != nil {
 		o.err = err
@@ -227,9 +227,8 @@ func (s *Server) repeat(ctx context.Context, q *queue, o *outgoing, first consum
 	s.stored(q, o, first.Partition, first.Offset, m.Depth(first.Partition))
 }
 
-// distinct separates the messages without an error by deduplication id: firsts
-// are the indexes of the first of each id, sameAs[i] is the index of the first
-// that message i repeats, or -1.
+// distinct groups the messages that have no error by deduplication ID. firsts holds the index of
+// the first message with each ID. sameAs[i] is the index of the message that i duplicates, or -1.
 func distinct(out []outgoing, perGroup bool) (firsts, sameAs []int) {
 	firsts, sameAs = make([]int, 0, len(out)), make([]int, len(out))
 	for i := range out {

@@ -17,7 +17,7 @@ import (
 	"sqsgate/gateway/wire"
 )
 
-// Server answers the SQS API. It is safe for concurrent use.
+// Server serves the SQS API. It is safe for concurrent use.
 type Server struct {
 	opts    Options
 	metrics *metrics
@@ -26,7 +26,7 @@ type Server struct {
 	queues  *queues
 	purged  *cooldown
 	deleted *cooldown
-	// deadlines are those of requests that may wait so many seconds for messages.
+	// deadlines is indexed by the wait time of a request, in seconds.
 	deadlines [api.MaxWaitSeconds + 1]deadlines
 	// prefix is the path of PublicURL, which a proxy may pass on.
 	prefix string
@@ -40,10 +40,10 @@ type Server struct {
 	maxInFlight atomic.Int64
 	draining    atomic.Bool
 	bodies      bodies
-	answers     answers
+	responses   responses
 	recent      recentWrites
 	unserved    *unserved
-	// waits ends with EndWaits.
+	// waits is canceled by EndWaits.
 	waits    context.Context
 	endWaits context.CancelFunc
 	overload overload
@@ -51,19 +51,19 @@ type Server struct {
 	encoders sync.Pool // of *wire.Encoder
 }
 
-// New makes a Server.
+// New creates a Server.
 func New(opts Options) (*Server, error) {
 	opts = opts.withDefaults()
 	if err := opts.validate(); err != nil {
 		return nil, err
 	}
 	s := &Server{
-		opts:    opts,
-		queues:  newQueues(opts),
-		bodies:  bodies{newBudget(opts.MaxInFlightBytes)},
-		answers: answers{newBudget(opts.MaxAnswerBytes)},
-		purged:  newCooldown(opts.PurgeCooldown, opts.Now),
-		deleted: newCooldown(opts.DeleteCooldown, opts.Now),
+		opts:      opts,
+		queues:    newQueues(opts),
+		bodies:    bodies{newBudget(opts.MaxInFlightBytes)},
+		responses: responses{newBudget(opts.MaxAnswerBytes)},
+		purged:    newCooldown(opts.PurgeCooldown, opts.Now),
+		deleted:   newCooldown(opts.DeleteCooldown, opts.Now),
 	}
 	s.unserved = newUnserved(opts.Logger, func() bool { return opts.Catalog.Ready() != nil })
 	s.metrics = newMetrics(opts.Registerer, func() float64 { return float64(len(s.unserved.list(opts.Now()))) })
@@ -89,40 +89,40 @@ func New(opts Options) (*Server, error) {
 // Handler serves the SQS API.
 func (s *Server) Handler() http.Handler { return s.handler }
 
-// SetAuth replaces Options.Auth and KeyLimits for the requests that come from now on.
+// SetAuth replaces Options.Auth and KeyLimits for subsequent requests.
 func (s *Server) SetAuth(v *sigv4.Verifier, limits map[string]KeyLimits) {
 	s.callers.Store(newCallers(v, limits, s.callers.Load()))
 }
 
-// SetLimits replaces Options.MaxInFlight, MaxInFlightBytes and MaxAnswerBytes. What is
-// above a limit that is lowered stays until it ends.
+// SetLimits replaces Options.MaxInFlight, MaxInFlightBytes and MaxAnswerBytes. Lowering a limit
+// does not abort requests in flight.
 func (s *Server) SetLimits(maxInFlight int, maxInFlightBytes, maxAnswerBytes int64) {
 	s.maxInFlight.Store(int64(maxInFlight))
 	s.bodies.limit.Store(maxInFlightBytes)
-	s.answers.limit.Store(maxAnswerBytes)
+	s.responses.limit.Store(maxAnswerBytes)
 }
 
-// Drain makes every answer ask for its connection to be closed, and Ready fail: the
-// process is about to stop. Requests are served as before.
+// Drain prepares for shutdown: Ready fails, and every response carries Connection: close.
+// Requests are still served.
 func (s *Server) Drain() { s.draining.Store(true) }
 
-// Ready returns why requests are refused at present for lack of room, or will soon be;
-// nil when they are not.
+// Ready returns an error if the server is draining, or is at or near a limit at which it rejects
+// requests.
 func (s *Server) Ready() error {
 	switch {
 	case s.draining.Load():
 		return errors.New("the process is stopping")
 	case s.inFlight.Load() >= s.maxInFlight.Load():
-		return fmt.Errorf("%d requests are at work, as many as may be", s.inFlight.Load())
+		return fmt.Errorf("in-flight request limit reached: %d requests", s.inFlight.Load())
 	case s.bodies.used.Load() > s.bodies.limit.Load()-maxBody:
-		return fmt.Errorf("the memory for requests is used up: %d bytes", s.bodies.used.Load())
-	case s.answers.full():
-		return fmt.Errorf("the memory for answers is used up: %d bytes", s.answers.used.Load())
+		return fmt.Errorf("request memory limit reached: %d bytes", s.bodies.used.Load())
+	case s.responses.full():
+		return fmt.Errorf("response memory limit reached: %d bytes", s.responses.used.Load())
 	}
 	return nil
 }
 
-// encoder borrows an Encoder; release gives it back.
+// encoder takes an Encoder from the pool; release returns it.
 func (s *Server) encoder() *wire.Encoder {
 	e, ok := s.encoders.Get().(*wire.Encoder)
 	if !ok {
@@ -132,7 +132,7 @@ func (s *Server) encoder() *wire.Encoder {
 }
 
 func (s *Server) release(e *wire.Encoder) {
-	// A buffer that held ten large messages is not kept for answers of 400 bytes.
+	// Do not keep a large buffer for responses that are typically 400 bytes.
 	if e.Cap() <= 64<<10 {
 		s.encoders.Put(e)
 	}

@@ -25,7 +25,7 @@ func isAccount(s string) bool {
 	return true
 }
 
-// baseURL is the front of the queue URLs this request's answer shows.
+// baseURL returns the base of the queue URLs in the response to r.
 func (s *Server) baseURL(r *http.Request) string {
 	if s.opts.PublicURL != "" {
 		return s.opts.PublicURL
@@ -35,7 +35,7 @@ func (s *Server) baseURL(r *http.Request) string {
 		scheme = "https"
 	}
 	proto, forwarded := firstOf(r.Header.Get("X-Forwarded-Proto")), firstOf(r.Header.Get("X-Forwarded-Host"))
-	if (proto != "" || forwarded != "") && s.believes(r) {
+	if (proto != "" || forwarded != "") && s.fromTrustedProxy(r) {
 		if proto == "http" || proto == "https" {
 			scheme = proto
 		}
@@ -43,7 +43,7 @@ func (s *Server) baseURL(r *http.Request) string {
 			host = forwarded
 		}
 	}
-	if host == "" { // HTTP/1.0 asks for none
+	if host == "" { // HTTP/1.0 does not require a Host header
 		if local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
 			host = local.String()
 		}
@@ -51,8 +51,8 @@ func (s *Server) baseURL(r *http.Request) string {
 	return scheme + "://" + host
 }
 
-// believes reports whether a request comes from a proxy that may speak for clients.
-func (s *Server) believes(r *http.Request) bool {
+// fromTrustedProxy reports whether a request comes from one of Options.Forwarders.
+func (s *Server) fromTrustedProxy(r *http.Request) bool {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
 		return false
@@ -61,8 +61,8 @@ func (s *Server) believes(r *http.Request) bool {
 	return slices.ContainsFunc(s.opts.Forwarders, func(p netip.Prefix) bool { return p.Contains(address) })
 }
 
-// isHost reports whether a text is a name or address with or without a port, and nothing
-// that would be more in a URL.
+// isHost reports whether text is a host name or IP address with an optional port, and has no other
+// URL components.
 func isHost(text string) bool {
 	if text == "" || len(text) > 255+len(":65535") {
 		return false
@@ -81,7 +81,7 @@ func isHost(text string) bool {
 	return name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_") == "" && !strings.HasPrefix(name, ".")
 }
 
-// firstOf is the client's side of a header that proxies append to.
+// firstOf returns the first value of a header that proxies append to, which is the one nearest the client.
 func firstOf(list string) string {
 	first, _, _ := strings.Cut(list, ",")
 	return strings.TrimSpace(first)
@@ -139,8 +139,8 @@ func invalidAddress(queueURL string) error {
 	return api.Errorf(api.InvalidAddress, "The address %.256s is not valid for this endpoint.", queueURL)
 }
 
-// nameOfPath reads /<account>/<name>, the native /v1/... form, or a bare name;
-// the bare name is not the address of a queue.
+// nameOfPath parses /<account>/<name>, the native /v1/... form, or a bare name.
+// address is false for a bare name, which is not a queue URL.
 func (s *Server) nameOfPath(path string) (name string, address bool) {
 	path = strings.TrimPrefix(path, "/")
 	if prefix := strings.TrimPrefix(s.prefix, "/"); prefix != "" {
@@ -159,8 +159,8 @@ func (s *Server) nameOfPath(path string) (name string, address bool) {
 	return path, false
 }
 
-// nativeName reads the rest of a native queue URL: the database, the topic in it
-// and the consumer, each after its length in bytes, and .fifo for FIFO queues.
+// nativeName parses the part of a native queue URL after /v1/: the database, the topic and the
+// consumer, each prefixed with its length in bytes, followed by .fifo for a FIFO queue.
 func (o *Options) nativeName(rest string) (string, bool) {
 	var parts [3]string
 	for i := range parts {

@@ -1,15 +1,14 @@
 package api
 
-// idsOf is what the checks of a batch need of its entries.
+// idsOf gives the batch checks access to the ID of an entry.
 type idsOf interface{ entryID() string }
 
 func (e *SendEntry) entryID() string   { return e.ID }
 func (e *HandleEntry) entryID() string { return e.ID }
 
-// CheckSendBatch checks what makes a SendMessageBatch fail as a whole: no
-// entries, ids, total size, number, and on FIFO queues a missing group or
-// deduplication id. The order is the one clients know from other servers; AWS
-// documents none.
+// CheckSendBatch checks for the errors that fail a whole SendMessageBatch: an empty batch, invalid
+// or duplicate IDs, the total size, the number of entries, and on FIFO queues a missing group or
+// deduplication ID. AWS documents no order of checks, so the order follows other SQS servers.
 func CheckSendBatch(entries []SendEntry, fifo, contentBased bool) error {
 	if err := checkIDs[*SendEntry](entries, "SendMessageBatchRequestEntry"); err != nil {
 		return err
@@ -29,7 +28,7 @@ func CheckSendBatch(entries []SendEntry, fifo, contentBased bool) error {
 	}
 	for i := range entries {
 		e := &entries[i]
-		// A single send answers MissingParameter here, a batch does not.
+		// SendMessage returns MissingParameter here, but a batch does not.
 		if !e.GroupID.Set {
 			return Errorf(InvalidParameterValue, "The request must contain the parameter MessageGroupId.")
 		}
@@ -40,9 +39,8 @@ func CheckSendBatch(entries []SendEntry, fifo, contentBased bool) error {
 	return nil
 }
 
-// CheckHandleBatch checks what makes a DeleteMessageBatch or a
-// ChangeMessageVisibilityBatch fail as a whole. entry is the name AWS has for
-// their entries.
+// CheckHandleBatch checks for the errors that fail a whole DeleteMessageBatch or
+// ChangeMessageVisibilityBatch. entry is AWS's name for the entry type.
 func CheckHandleBatch(entries []HandleEntry, entry string) error {
 	if err := checkIDs[*HandleEntry](entries, entry); err != nil {
 		return err
@@ -73,7 +71,7 @@ func checkDistinct[P interface {
 }, E any](entries []E,
 ) error {
 	if len(entries) > MaxBatchEntries {
-		// Beyond the limit the ids are not compared pairwise.
+		// An oversized batch uses a map, because pairwise comparison is quadratic.
 		seen := make(map[string]struct{}, len(entries))
 		for i := range entries {
 			id := P(&entries[i]).entryID()

@@ -1,9 +1,9 @@
 package api
 
-// What names queues where nothing else is set.
+// Defaults for the names of queues, consumers and topics.
 const (
 	DefaultRegion    = "us-east-1"
 	DefaultAccount   = "000000000000"
-	DefaultConsumer  = "ydb-sqs-consumer" // that of YDB's own SQS
+	DefaultConsumer  = "ydb-sqs-consumer" // the consumer that YDB's own SQS uses
 	DefaultStateRoot = "sqsgate"          // directory of the gateway's own topics
 )

@@ -1,8 +1,7 @@
-// Package api holds what both protocols of the SQS API share: the requests and
-// results of its actions, the limits, and the rules that make a request valid,
-// with the texts AWS answers.
+// Package api defines what both SQS protocols share: the request and result types of the actions,
+// the limits, and the validation rules with AWS's error messages. Package wire decodes requests
+// into these types, and package gateway validates them with the Check functions.
 //
-// It is pure and knows nothing of HTTP, of topics or of how an Error looks on
-// the wire: an Error names its Kind, and package gateway has the one table from
-// kinds to codes and statuses.
+// The package does no I/O and does not depend on HTTP or topics. An Error has only a Kind and a
+// message; package gateway maps kinds to error codes and HTTP statuses.
 package api

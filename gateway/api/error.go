@@ -2,12 +2,12 @@ package api
 
 import "fmt"
 
-// Kind classifies an error by the name AWS has for it.
+// Kind classifies an error by its AWS name.
 type Kind uint8
 
 // The kinds of errors. Their codes and statuses are in gateway/apierr.go.
 const (
-	InternalFailure Kind = iota // the zero Kind, so that a forgotten one is a server error
+	InternalFailure Kind = iota // the zero value, so that an unset Kind is a server error
 	ServiceUnavailable
 	RequestThrottled
 	UnsupportedOperation
@@ -55,24 +55,24 @@ type Error struct {
 // Error returns the message.
 func (e *Error) Error() string { return e.Message }
 
-// Errorf makes an Error with a formatted message.
+// Errorf returns an Error with a formatted message.
 func Errorf(kind Kind, format string, args ...any) *Error {
 	return &Error{Kind: kind, Message: fmt.Sprintf(format, args...)}
 }
 
-// Missing is the error of an absent required parameter.
+// Missing returns the error for a missing required parameter.
 func Missing(parameter string) *Error {
 	return Errorf(MissingParameter, "The request must contain the parameter %s.", parameter)
 }
 
-// InvalidValue is the error of a parameter whose value is refused. The reason
-// carries its own full stop.
+// InvalidValue returns the error for an invalid parameter value. reason must include its
+// final period.
 func InvalidValue(parameter, value, reason string) *Error {
 	return Errorf(InvalidParameterValue, "Value %s for parameter %s is invalid. Reason: %s", clip(value), parameter, reason)
 }
 
-// maxEcho bounds how much of a refused value an error repeats, in bytes. It is
-// above every value that is valid, and above AWS's 1024 of a receipt handle.
+// maxEcho bounds how much of an invalid value an error quotes, in bytes. It exceeds
+// every valid value, including AWS's limit of 1024 for a receipt handle.
 const maxEcho = 4096
 
 func clip(value string) string {

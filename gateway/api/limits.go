@@ -9,7 +9,7 @@ const (
 	MaxReceive       = 10
 	MaxWaitSeconds   = 20
 	MaxDelaySeconds  = 900
-	// MaxVisibilitySeconds also bounds the whole time since the receive.
+	// MaxVisibilitySeconds also bounds the total time since the receive.
 	MaxVisibilitySeconds   = 43200
 	MinRetentionSeconds    = 60
 	MaxRetentionSeconds    = 1209600

@@ -34,8 +34,8 @@ func checkAttributes(attributes []Attribute) error {
 	return nil
 }
 
-// checkAttributeName follows what AWS does rather than what it documents:
-// letters outside ASCII pass.
+// checkAttributeName follows AWS's behavior rather than its documentation:
+// non-ASCII letters are accepted.
 func checkAttributeName(name string) error {
 	lower := strings.ToLower(name)
 	switch {
@@ -56,8 +56,8 @@ func checkAttributeName(name string) error {
 	return nil
 }
 
-// Transport is the part of a data type before its label: String, Number or
-// Binary, or something SQS does not know.
+// Transport returns the part of a data type before its custom label: String, Number,
+// Binary, or an invalid type.
 func Transport(dataType string) string {
 	transport, _, _ := strings.Cut(dataType, ".")
 	return transport
@@ -96,14 +96,15 @@ func checkAttributeValue(a *Attribute) error {
 	if transport == "Number" && !validNumber(string(a.Value)) {
 		return Errorf(InvalidParameterValue, "Can't cast the value of message (user) attribute '%s' to a number.", a.Name)
 	}
-	// Unlike a body's, a bad character here is an invalid parameter.
+	// An invalid character is InvalidParameterValue here, but InvalidMessageContents in a body.
 	if !codec.ValidBody(a.Value) {
 		return &Error{Kind: InvalidParameterValue, Message: charactersText}
 	}
 	return nil
 }
 
-// validNumber: up to 38 significant digits, magnitude from 10^-128 to 10^126.
+// validNumber reports whether text has at most 38 significant digits and is 0 or has a magnitude
+// from 10^-128 to 10^126.
 func validNumber(text string) bool {
 	digits, seen, significant := 0, false, false
 	mantissa, _, _ := strings.Cut(strings.ToLower(text), "e")
@@ -115,7 +116,7 @@ func validNumber(text string) bool {
 				digits++
 			}
 		case c != '.':
-			return false // ParseFloat would take Inf, hexadecimals and _
+			return false // ParseFloat would accept Inf, hexadecimal numbers and _
 		}
 	}
 	if !seen || digits > 38 {

@@ -14,7 +14,7 @@ const (
 	destinationGoneText = "The resource that you specified for the DestinationArn parameter doesn't exist."
 )
 
-// The errors of move tasks that have no value in their texts.
+// Move task errors with constant messages.
 var (
 	ErrTaskSourceGone      = &Error{Kind: ResourceNotFound, Message: sourceGoneText}
 	ErrTaskDestinationGone = &Error{Kind: ResourceNotFound, Message: destinationGoneText}
@@ -39,7 +39,7 @@ func CheckStartMoveTask(r *StartMoveTaskRequest) error {
 }
 
 // CheckListMoveTasks checks the parameters of a ListMessageMoveTasks and returns
-// how many tasks it wants.
+// the maximum number of tasks to list.
 func CheckListMoveTasks(r *ListMoveTasksRequest) (int, error) {
 	if r.SourceARN == "" {
 		return 0, Missing("SourceArn")
@@ -50,22 +50,22 @@ func CheckListMoveTasks(r *ListMoveTasksRequest) (int, error) {
 	return int(r.MaxResults.Or(1)), nil
 }
 
-// TaskHandle is what a task handle holds.
+// TaskHandle is a decoded task handle.
 type TaskHandle struct {
 	TaskID    string `json:"taskId"`
 	SourceARN string `json:"sourceArn"`
 }
 
-// String is the handle in AWS's form: base64 of JSON.
+// String encodes the handle as AWS does, as base64 of JSON.
 func (h TaskHandle) String() string {
 	b, err := json.Marshal(h)
 	if err != nil {
-		panic("api: two strings have no JSON: " + err.Error())
+		panic("api: cannot encode a task handle: " + err.Error())
 	}
 	return base64.StdEncoding.EncodeToString(b)
 }
 
-// ParseTaskHandle reads a handle, or fails with ErrTaskHandle.
+// ParseTaskHandle decodes a handle. It returns ErrTaskHandle for a malformed one.
 func ParseTaskHandle(handle string) (TaskHandle, error) {
 	if handle == "" {
 		return TaskHandle{}, Missing("TaskHandle")

@@ -52,8 +52,8 @@ func CheckNewName(name string, fifo bool) error {
 	return &Error{Kind: InvalidParameterValue, Message: nameText}
 }
 
-// ValidName reports whether a queue can have this name at all: the parts of its
-// path, and its consumer, hold letters, digits, '-', '_' and '.'.
+// ValidName reports whether name is a possible queue name: its path segments and its
+// consumer contain only letters, digits, '-', '_' and '.'.
 func ValidName(name string) bool {
 	if len(name) > maxExtendedName {
 		return false
@@ -84,7 +84,7 @@ func validPart(part string) bool {
 }
 
 // simple reports whether s is one or more of [A-Za-z0-9_-], the alphabet of queue
-// names and batch entry ids.
+// names and batch entry IDs.
 func simple(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; !alphanumeric(c) && c != '-' && c != '_' {

@@ -20,14 +20,14 @@ const (
 	policyVersion = "2008-10-17"
 )
 
-// document is an access policy. What its rules do not look at is kept as it is.
+// document is an access policy. Its statements are kept verbatim.
 type document struct {
 	Version    string            `json:"Version,omitempty"`
 	ID         string            `json:"Id,omitempty"`
 	Statements []json.RawMessage `json:"Statement"`
 }
 
-// statement is what the rules look at of a statement.
+// statement holds the fields of a statement that are validated.
 type statement struct {
 	Sid          string                                `json:"Sid"`
 	Effect       string                                `json:"Effect"`
@@ -42,7 +42,7 @@ type statement struct {
 // oneOrMany is a string or a list of strings.
 type oneOrMany []string
 
-// UnmarshalJSON takes both forms.
+// UnmarshalJSON accepts both forms.
 func (l *oneOrMany) UnmarshalJSON(b []byte) error {
 	var one string
 	if json.Unmarshal(b, &one) == nil {
@@ -52,7 +52,7 @@ func (l *oneOrMany) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, (*[]string)(l))
 }
 
-// MarshalJSON writes a list of one as the string.
+// MarshalJSON writes a one-element list as a string.
 func (l oneOrMany) MarshalJSON() ([]byte, error) {
 	if len(l) == 1 {
 		return json.Marshal(l[0])
@@ -76,8 +76,7 @@ func parseDocument(text string) (document, error) {
 	return d, json.Unmarshal(raw.Statements, &d.Statements)
 }
 
-// checkAccessPolicy checks the form of a Policy and its limits. Whom it admits
-// is not looked at.
+// checkAccessPolicy checks the syntax and the limits of a Policy. It does not evaluate the policy.
 func checkAccessPolicy(text string) error {
 	invalid := Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", AttrPolicy)
 	if len(text) > MaxPolicyBytes {
@@ -126,8 +125,8 @@ func (s *statement) valid() bool {
 	})
 }
 
-// countPrincipals counts those of "*", {"AWS": "..."} or {"Service": [...]}; 0 =
-// it is none of these.
+// countPrincipals counts the principals in "*", {"AWS": "..."} or {"Service": [...]}. It returns 0
+// for any other form.
 func countPrincipals(raw json.RawMessage) int {
 	var all string
 	if json.Unmarshal(raw, &all) == nil {
@@ -176,7 +175,7 @@ func CheckPermission(r *AddPermissionRequest) error {
 	return nil
 }
 
-// permitted are the actions that can be shared by AddPermission.
+// permitted returns the actions that AddPermission can grant.
 func permitted() []string {
 	return []string{
 		"ChangeMessageVisibility", "DeleteMessage", "GetQueueAttributes", "GetQueueUrl",
@@ -184,8 +183,8 @@ func permitted() []string {
 	}
 }
 
-// AddStatement returns the policy of the queue with one more statement. "" is
-// no policy.
+// AddStatement returns the queue's policy with the statement for r appended. An empty string
+// means no policy.
 func AddStatement(policy, queueARN string, r *AddPermissionRequest) (string, error) {
 	d := document{Version: policyVersion, ID: queueARN + "/SQSDefaultPolicy"}
 	if policy != "" {
@@ -221,8 +220,8 @@ func AddStatement(policy, queueARN string, r *AddPermissionRequest) (string, err
 	return d.text()
 }
 
-// RemoveStatement returns the policy without the statement of this label; "" if
-// it was the last one.
+// RemoveStatement returns the policy without the statement that has this label, or "" if
+// no statement remains.
 func RemoveStatement(policy, label string) (string, error) {
 	if policy == "" {
 		return "", InvalidValue("Label", label, "can't find label.")

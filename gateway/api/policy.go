@@ -20,8 +20,8 @@ func policyError(name, value, reason string) error {
 	return InvalidValue(name, value, reason)
 }
 
-// ParseRedrive reads a RedrivePolicy; maxReceiveCount may be a number or its
-// text. "" is the zero Redrive.
+// ParseRedrive parses a RedrivePolicy. maxReceiveCount may be a number or a string. An empty
+// value yields the zero Redrive.
 func ParseRedrive(value string) (Redrive, error) {
 	if value == "" {
 		return Redrive{}, nil
@@ -47,23 +47,23 @@ func ParseRedrive(value string) (Redrive, error) {
 	return Redrive{TargetARN: *doc.Target, MaxReceive: n}, nil
 }
 
-// RedriveTargetMissing is the error of a RedrivePolicy whose target is no queue.
+// RedriveTargetMissing returns the error for a RedrivePolicy whose target does not exist.
 func RedriveTargetMissing(value string) error {
 	return policyError(AttrRedrivePolicy, value, "Dead letter target does not exist.")
 }
 
-// RedriveTargetType is the error of a target of the other type.
+// RedriveTargetType returns the error for a target whose queue type differs from the source's.
 func RedriveTargetType(value string) error {
 	return policyError(AttrRedrivePolicy, value, "Dead-letter queue must be same type of queue as the source..") // two periods: as recorded at AWS
 }
 
-// RedriveRefused is the error of a target that admits no such source.
+// RedriveRefused returns the error for a target whose RedriveAllowPolicy rejects the source.
 func RedriveRefused(p Redrive) error {
 	value := fmt.Sprintf("RedrivePolicy(maxReceiveCount=%d, deadLetterTargetArn=%s)", p.MaxReceive, p.TargetARN)
 	return policyError(AttrRedrivePolicy, value, "The value for the dead-letter queue's RedriveAllowPolicy attribute prevents you from completing this request.")
 }
 
-// RedriveToItself is the error of a queue that is its own target.
+// RedriveToItself returns the error for a queue that is its own target.
 func RedriveToItself(value string) error {
 	return policyError(AttrRedrivePolicy, value, "A queue cannot be its own dead-letter queue.")
 }
@@ -74,7 +74,7 @@ type redriveAllow struct {
 }
 
 // RedriveAdmits reports whether a dead-letter queue with this RedriveAllowPolicy
-// admits the source.
+// allows the source.
 func RedriveAdmits(policy, sourceARN string) bool {
 	return RedriveAdmitsAny(policy, func(arn string) bool { return arn == sourceARN })
 }
@@ -86,7 +86,7 @@ func RedriveAdmitsAny(policy string, isSource func(arn string) bool) bool {
 	}
 	var p redriveAllow
 	if json.Unmarshal([]byte(policy), &p) != nil {
-		return true // was refused when it was set
+		return true // an invalid policy is rejected when it is set
 	}
 	switch p.Permission {
 	case "denyAll":
@@ -97,7 +97,7 @@ func RedriveAdmitsAny(policy string, isSource func(arn string) bool) bool {
 	return true
 }
 
-// checkPolicy checks one of the attributes that hold JSON. "" removes any.
+// checkPolicy checks an attribute that holds JSON. An empty value is valid and removes the policy.
 func checkPolicy(name, value string) error {
 	if value == "" {
 		return nil
@@ -115,8 +115,8 @@ func checkPolicy(name, value string) error {
 	return checkAccessPolicy(value)
 }
 
-// canonicalPolicy is a valid policy as it is kept and returned: without spaces, and those about
-// dead letters with their own members alone, in one order.
+// canonicalPolicy returns a valid policy in the form in which it is stored and returned: compact
+// JSON. The two redrive policies keep only their known fields, in a fixed order.
 func canonicalPolicy(name, value string) (string, error) {
 	if value == "" {
 		return "", nil
@@ -163,8 +163,8 @@ func checkRedriveAllow(value string) error {
 	return nil
 }
 
-// samePolicy compares by meaning: spacing, order of members and 100 against
-// "100" make no difference.
+// samePolicy compares policies semantically. It ignores whitespace, the order of fields, and
+// whether maxReceiveCount is 100 or "100".
 func samePolicy(name, a, b string) bool {
 	if name == AttrRedrivePolicy {
 		x, errX := ParseRedrive(a)

@@ -38,7 +38,7 @@ const (
 	AttrPartitionWriteSpeedBytes = "YdbPartitionWriteSpeedBytes"
 	AttrTopicRetention           = "YdbTopicRetentionSeconds"
 
-	// ScopeMessageGroup is the DeduplicationScope that looks at one group only.
+	// ScopeMessageGroup is the DeduplicationScope that deduplicates within each message group.
 	ScopeMessageGroup  = "messageGroup"
 	throughputPerGroup = "perMessageGroupId"
 )
@@ -47,7 +47,7 @@ const (
 type attrKind uint8
 
 const (
-	attrComputed attrKind = iota // made by the server: cannot be set
+	attrComputed attrKind = iota // computed by the server; read-only
 	attrInt
 	attrBool
 	attrEnum
@@ -55,16 +55,16 @@ const (
 	attrJSON
 )
 
-// attrRule is what SQS says of one queue attribute.
+// attrRule describes the valid values and the default of a queue attribute.
 type attrRule struct {
 	kind     attrKind
 	min, max int64    // of attrInt
 	enum     []string // of attrEnum
-	// value is the default; "" = the attribute is absent until it is set.
+	// value is the default; "" means that the attribute is absent until it is set.
 	value string
-	// fifo: only on FIFO queues.
+	// fifo restricts the attribute to FIFO queues.
 	fifo bool
-	// onRequest: not listed under All.
+	// onRequest excludes the attribute from All.
 	onRequest bool
 }
 
@@ -120,15 +120,14 @@ func storedNames() []string {
 	}
 }
 
-// FIFOAsked reads FifoQueue from the attributes of a CreateQueue.
+// FIFOAsked reports whether the attributes of a CreateQueue request a FIFO queue.
 func FIFOAsked(attributes map[string]string) bool {
 	return strings.EqualFold(attributes[AttrFifoQueue], "true")
 }
 
-// CheckQueueAttributes checks attributes to set and returns what to store:
-// canonical text, "" for what is to be removed. current is what is stored of an
-// existing queue, nil for a new one. Whether the target of a RedrivePolicy
-// exists is for the caller to find out.
+// CheckQueueAttributes validates the attributes in set and returns them in canonical form, with ""
+// for those to remove. current holds the stored attributes, and is nil for a new queue. The
+// caller must check that the target of a RedrivePolicy exists.
 func CheckQueueAttributes(set, current map[string]string, fifo bool) (map[string]string, error) {
 	stored := make(map[string]string, len(set)+1)
 	for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -158,7 +157,7 @@ func CheckQueueAttributes(set, current map[string]string, fifo bool) (map[string
 	return stored, checkThroughput(stored, current)
 }
 
-// joinEncryption keeps KMS and SQS-managed encryption apart.
+// joinEncryption makes KMS and SQS-managed encryption mutually exclusive.
 func joinEncryption(stored map[string]string) error {
 	key, keySet := stored[AttrKmsKey]
 	managed := stored[AttrManagedSSE] == "true"
@@ -229,7 +228,7 @@ func canonical(name, value string, rule attrRule) (string, error) {
 	return "", unknownAttribute(name)
 }
 
-// QueueValue is a stored attribute of a queue, or its default, or "".
+// QueueValue returns the stored value of a queue attribute, or its default, or "".
 func QueueValue(stored map[string]string, name string) string {
 	if v := stored[name]; v != "" {
 		return v
@@ -249,7 +248,7 @@ func QueueInt(stored map[string]string, name string) int64 {
 	return n
 }
 
-// Selection is which attributes a GetQueueAttributes asks for.
+// Selection is the set of attributes that a GetQueueAttributes requests.
 type Selection struct {
 	all   bool
 	names map[string]struct{}
@@ -271,7 +270,7 @@ func SelectQueueAttributes(names []string) (Selection, error) {
 	return s, nil
 }
 
-// Has reports whether the attribute is asked for.
+// Has reports whether the attribute is requested.
 func (s Selection) Has(name string) bool {
 	if _, ok := s.names[name]; ok {
 		return true
@@ -280,8 +279,7 @@ func (s Selection) Has(name string) bool {
 	return s.all && !rule.onRequest
 }
 
-// Stored returns the selected attributes that have a value. The computed ones
-// are the caller's.
+// Stored returns the selected attributes that have a value. The caller adds the computed ones.
 func (s Selection) Stored(stored map[string]string, fifo bool) []Pair {
 	var pairs []Pair
 	for _, name := range storedNames() {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// CheckReceive checks the numbers and ids of a ReceiveMessage.
+// CheckReceive validates the numeric parameters and the attempt ID of a ReceiveMessage.
 func CheckReceive(r *ReceiveMessageRequest, fifo bool) error {
 	if r.Max.Set && (r.Max.Value < 1 || r.Max.Value > MaxReceive) {
 		return InvalidValue("MaxNumberOfMessages", strconv.FormatInt(r.Max.Value, 10), "Must be between 1 and 10, if provided.")
@@ -18,8 +18,7 @@ func CheckReceive(r *ReceiveMessageRequest, fifo bool) error {
 			return err
 		}
 	}
-	// Some clients send an attempt id to every queue; it has no meaning on
-	// standard ones.
+	// Some clients send an attempt ID to every queue. Standard queues ignore it.
 	if fifo && r.AttemptID.Set && !validID(r.AttemptID.Value) {
 		return invalidID("ReceiveRequestAttemptId", r.AttemptID.Value)
 	}
@@ -51,8 +50,7 @@ const (
 	allSystem = 1<<iota - 1
 )
 
-// SelectSystem returns the union of what the lists name. Names that mean
-// nothing select nothing.
+// SelectSystem returns the union of the attributes that the lists name. Unknown names are ignored.
 func SelectSystem(lists ...[]string) SystemAttributes {
 	var s SystemAttributes
 	for _, names := range lists {
@@ -99,17 +97,17 @@ func SelectsAttribute(names []string, attribute string) bool {
 	return false
 }
 
-// InvalidHandle is the error of a receipt handle that is none.
+// InvalidHandle returns the error for a malformed receipt handle.
 func InvalidHandle(handle string) error {
 	return Errorf(ReceiptHandleIsInvalid, `The input receipt handle "%s" is not a valid receipt handle.`, clip(handle))
 }
 
-// OtherHandle is the error of a receipt handle that another queue gave out.
+// OtherHandle returns the error for a receipt handle that another queue issued.
 func OtherHandle(handle string) error {
 	return Errorf(ReceiptHandleIsInvalid, `The receipt handle "%s" is not valid for this queue.`, clip(handle))
 }
 
-// TotalVisibility is the error of a change that would hide a message for more
+// TotalVisibility returns the error for a change that would hide a message for more
 // than 12 hours after its receive.
 func TotalVisibility(seconds int64) error {
 	return InvalidValue("VisibilityTimeout", strconv.FormatInt(seconds, 10), "Total VisibilityTimeout for the message is beyond the limit [43200 seconds]")

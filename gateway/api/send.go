@@ -19,7 +19,7 @@ type SendRules struct {
 	MaxBytes     int  // MaximumMessageSize
 }
 
-// Size is what SQS counts of a message: the body, and the names, data types and
+// Size returns the size of a message as SQS counts it: the body, and the names, data types and
 // values of its attributes. System attributes do not count.
 func (e *SendEntry) Size() int {
 	n := len(e.Body)
@@ -30,8 +30,7 @@ func (e *SendEntry) Size() int {
 	return n
 }
 
-// CheckSend checks one message. batch tells that it is an entry of a batch,
-// whose size error reads differently.
+// CheckSend validates one message. batch marks a batch entry, whose size error has a different text.
 func CheckSend(e *SendEntry, r SendRules, batch bool) error {
 	if len(e.Body) == 0 {
 		return Missing("MessageBody")
@@ -72,7 +71,7 @@ func checkDelay(delay Int, fifo bool) error {
 }
 
 func checkFIFO(e *SendEntry, r SendRules) error {
-	// Standard queues take a group too: the tenant of a fair queue.
+	// Standard queues accept a group ID too: it names the tenant of a fair queue.
 	if e.GroupID.Set && !validID(e.GroupID.Value) {
 		return invalidID("MessageGroupId", e.GroupID.Value)
 	}
@@ -101,7 +100,7 @@ func invalidID(parameter, value string) error {
 	return InvalidValue(parameter, value, parameter+" can only include alphanumeric and punctuation characters. 1 to 128 in length.")
 }
 
-// validID: 1-128 ASCII letters, digits and punctuation characters, no spaces.
+// validID reports whether id consists of 1-128 ASCII letters, digits and punctuation characters.
 func validID(id string) bool {
 	if id == "" || len(id) > MaxGroupIDLength {
 		return false

@@ -31,8 +31,8 @@ type Attribute struct {
 	Value     []byte
 	HasString bool
 	HasBinary bool
-	// HasList: a StringListValues or BinaryListValues was given, which SQS
-	// reserves and refuses.
+	// HasList means that the request has StringListValues or BinaryListValues, which SQS
+	// reserves and rejects.
 	HasList bool
 }
 
@@ -96,7 +96,7 @@ type ReceiveMessageRequest struct {
 	AttemptID             Text
 }
 
-// Pair is a named value, in the order it is answered.
+// Pair is a name and its value. A slice of pairs keeps their order in the response.
 type Pair struct {
 	Name  string
 	Value string
@@ -139,7 +139,7 @@ type HandleBatchRequest struct {
 	Entries  []HandleEntry
 }
 
-// BatchResult is the result of the batches that answer ids alone.
+// BatchResult is the result of the batch actions whose successful entries have only an ID.
 type BatchResult struct {
 	Successful []string
 	Failed     []BatchError
@@ -238,7 +238,7 @@ type RemovePermissionRequest struct {
 type StartMoveTaskRequest struct {
 	SourceARN      string
 	DestinationARN string
-	Rate           Int // messages a second
+	Rate           Int // messages per second
 }
 
 // StartMoveTaskResult is the result of StartMessageMoveTask.
@@ -262,14 +262,14 @@ type ListMoveTasksRequest struct {
 	MaxResults Int
 }
 
-// MoveTask is one task of a ListMoveTasksResult. Empty and zero optional members
-// are left out; the two counts are not optional.
+// MoveTask is one task of a ListMoveTasksResult. Optional fields are omitted from the response if
+// they are empty or zero. The two counts are always included.
 type MoveTask struct {
 	TaskHandle     string
 	Status         string
 	SourceARN      string
 	DestinationARN string
-	Rate           int64 // messages a second, 0 = none was given
+	Rate           int64 // messages per second; 0 if none was set
 	Moved          int64
 	ToMove         int64
 	FailureReason  string
@@ -298,5 +298,5 @@ type TagsResult struct {
 	Tags []Pair
 }
 
-// Nothing is the result of the actions that answer nothing.
+// Nothing is the result of the actions that return no data.
 type Nothing struct{}

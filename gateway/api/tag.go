@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// CheckTags checks tags to set on a queue that has current ones.
+// CheckTags validates the tags in set for a queue that already has the tags in current.
 func CheckTags(set, current map[string]string) error {
 	n := len(current)
 	for _, key := range slices.Sorted(maps.Keys(set)) {

@@ -1,9 +1,9 @@
-// Package forward has the messages between a gateway and the home of a queue: an Operation goes
-// there, an Outcome comes back.
+// Package forward defines the messages with which a gateway forwards work to a queue owner.
+// Operation is the request, and Outcome is the response.
 //
-// Both are MessagePack maps, so that a later protocol can add members. Their code is generated:
-// reflection takes four times as long. Read them with packed.Unmarshal, which holds
-// announced lengths to what is there.
+// Both are MessagePack maps, so that later protocol versions can add fields. The encoding code is
+// generated, because reflection takes four times as long. Decode them with packed.Unmarshal, which
+// checks declared lengths against the size of the input.
 //
-// The package is plain data: it checks no ranges, and has no goroutines.
+// The package is plain data: it validates no ranges and starts no goroutines.
 package forward

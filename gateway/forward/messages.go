@@ -8,14 +8,14 @@ import (
 
 //go:generate go tool msgp -io=false -tests=false -unexported
 
-// Operation is a request to the shared consumer of a queue. Which members count is up to Kind.
+// Operation is a request to the shared consumer of a queue. Kind determines which fields apply.
 type Operation struct {
 	Kind        uint8     `msg:"k"`
 	Queue       string    `msg:"q"`
 	Incarnation uint64    `msg:"i"`
 	View        int64     `msg:"v"`           // version of the sender's view of the members
-	Relay       bool      `msg:"r,omitempty"` // the receiver passes it on to the home
-	Repeated    bool      `msg:"d,omitempty"` // an earlier try may have taken effect
+	Relay       bool      `msg:"r,omitempty"` // the receiver must relay it to the queue owner
+	Repeated    bool      `msg:"d,omitempty"` // an earlier attempt may have taken effect
 	Wrote       []Written `msg:"w,omitempty"`
 
 	Max        int             `msg:"m,omitempty"`
@@ -36,9 +36,9 @@ type Written struct {
 	Offset    int64 `msg:"o"`
 }
 
-// Outcome is what came of an Operation.
+// Outcome is the result of an Operation.
 type Outcome struct {
-	Elsewhere bool       `msg:"e,omitempty"` // the gateway is not the home
+	Elsewhere bool       `msg:"e,omitempty"` // the gateway does not own the queue
 	Err       *Error     `msg:"f,omitempty"`
 	Errs      []*Error   `msg:"l,omitempty"`
 	Received  []Received `msg:"m,omitempty"`
@@ -47,7 +47,7 @@ type Outcome struct {
 	Delayed   int64      `msg:"c,omitempty"`
 	Sent      []Sent     `msg:"s,omitempty"`
 	Moved     int        `msg:"n,omitempty"`
-	// Catalog is how far a home that found the queue gone has read the catalogue.
+	// Catalog is the owner's catalog position, if it found the queue gone.
 	Catalog int64 `msg:"v,omitempty"`
 }
 
@@ -58,7 +58,7 @@ type Sent struct {
 	Err            *Error `msg:"e,omitempty"`
 }
 
-// Received is consumer.Received.
+// Received is the wire form of consumer.Received.
 type Received struct {
 	Handle        string       `msg:"h"`
 	Partition     int64        `msg:"p"`
@@ -69,14 +69,14 @@ type Received struct {
 	Record        codec.Record `msg:"r"`
 }
 
-// Error is an error by the number of what it is, and its text.
+// Error is the wire form of an error. Of is the code of its sentinel error.
 type Error struct {
 	Of   int    `msg:"o"`
 	Text string `msg:"t"`
 }
 
-// The types below give those of codec their names on the wire. A change to one of those does not
-// compile until it is made here, too.
+// The types below define the wire names of the codec types' fields. A change to a codec type does
+// not compile until it is repeated here.
 
 //msgp:replace codec.Record with:record
 //msgp:replace codec.Item with:item

@@ -1,8 +1,10 @@
-// Package homes brings a request to the gateway that serves its queue, where several gateways stand
-// before one database (docs/adr/0016-a-queue-has-one-home.md): to this one, or over peers to another.
+// Package homes routes a request to the gateway that owns its queue, when several gateways share a
+// database. The API calls the queue owner its home. Homes.Do runs a request locally, or forwards it
+// through package peers.
 //
-// It holds a request while its queue has no home, moves, or cannot be reached, and repeats it until
-// its context ends. What may be repeated is for the caller to say.
+// While a queue has no owner, is changing owners or is unreachable, Do retries with backoff until
+// its context ends. The caller decides which errors are retryable.
 //
-// One goroutine follows the changes of members until Close. A mutex guards what is under way.
+// One goroutine watches membership changes until Close, and Tell uses one per peer while it waits.
+// A mutex guards the set of requests in flight.
 package homes

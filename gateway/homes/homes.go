@@ -14,28 +14,28 @@ import (
 	"sqsgate/peers"
 )
 
-// Cluster is this process's part in the gateways: package cluster's.
+// Cluster is this gateway's view of the gateway cluster. Package cluster implements it.
 type Cluster interface {
-	// Home is the gateway that serves a queue, and whether that is this one. False: there is
-	// none that is known.
+	// Home returns the owner of a queue, and whether it is this gateway. ok is false if no
+	// owner is known.
 	Home(queue string) (home members.Member, here, ok bool)
 	// Mandate reports whether this gateway may fence the queue's journal now.
 	Mandate(queue string) bool
-	// Members lists the members by name, and this gateway's id.
+	// Members returns the members sorted by name, and this gateway's ID.
 	Members() (list []members.Member, self members.ID)
-	// Others are the other members and the gateways that are leaving.
+	// Others returns the other members and the gateways that are leaving.
 	Others() []members.Member
-	// Next is the version of this gateway's view of the members.
+	// Next returns the version of this gateway's membership view.
 	Next() int64
-	// Changed returns a channel that is closed with the next change of members.
+	// Changed returns a channel that is closed at the next membership change.
 	Changed() <-chan struct{}
 	// Suspect reports that a member could not be reached.
 	Suspect(id members.ID)
-	// Ready returns why this gateway is no member; nil when it is.
+	// Ready returns why this gateway is not a member, or nil if it is one.
 	Ready() error
 }
 
-// Conns are connections to other gateways: package peers'.
+// Conns holds the connections to other gateways. Package peers implements it.
 type Conns interface {
 	Do(ctx context.Context, address string, request []byte, late func([]byte)) ([]byte, error)
 	Trouble(address string) error
@@ -43,37 +43,38 @@ type Conns interface {
 }
 
 const (
-	// retryFirst and retryLast bound the pauses between two attempts at a request.
+	// retryFirst and retryLast bound the backoff between attempts.
 	retryFirst, retryLast = 5 * time.Millisecond, 100 * time.Millisecond
-	// relayAfter is how many attempts in a row to reach a home fail before another member is
-	// asked to pass the request on.
+	// relayAfter is the number of consecutive failures to reach an owner after which another
+	// member is asked to relay the request.
 	relayAfter = 2
-	// viewWait bounds how long a gateway waits until it has read what the sender of a request had.
+	// viewWait bounds how long a gateway waits for its membership view to catch up with a sender's.
 	viewWait = 200 * time.Millisecond
 )
 
 // errEvicted cancels the requests in flight to a gateway that is no longer a member.
 var errEvicted = errors.New("the gateway is no longer a member")
 
-// Homes finds the homes of queues. It is safe for concurrent use.
+// Homes routes requests to queue owners. It is safe for concurrent use.
 type Homes struct {
 	cluster Cluster
 	conns   Conns
 	log     *slog.Logger
 	metrics *metrics
-	// release makes the request that asks a gateway to end a queue; nil = it cannot be asked.
+	// release encodes a request to close a queue. It returns nil if no request can be sent.
 	release func(queue string) []byte
 	closing chan struct{}
 	done    chan struct{}
 
 	mu      sync.Mutex
-	flights map[members.ID]map[*flight]struct{} // requests under way, by the gateway they went to
+	flights map[members.ID]map[*flight]struct{} // requests in flight, by destination
 }
 
-// flight is a request under way.
+// flight is a request in flight.
 type flight struct{ cancel context.CancelCauseFunc }
 
-// New makes Homes. release makes the request that asks another gateway to end a queue. Close it.
+// New creates a Homes, which the caller must close. release encodes the request that asks another
+// gateway to close a queue.
 func New(cluster Cluster, conns Conns, release func(queue string) []byte, log *slog.Logger, r prometheus.Registerer) *Homes {
 	h := &Homes{
 		cluster: cluster, conns: conns, log: log, release: release, metrics: newMetrics(r),
@@ -88,34 +89,34 @@ func New(cluster Cluster, conns Conns, release func(queue string) []byte, log *s
 // New accepts nil for conns.
 func (h *Homes) Standalone() bool { return h.conns == nil }
 
-// Close ends the goroutine of Homes. Requests under way go on.
+// Close stops the background goroutine. Requests in flight continue.
 func (h *Homes) Close() {
 	close(h.closing)
 	<-h.done
 }
 
-// Here is consumer.Home's.
+// Here reports whether this gateway owns a queue. It implements consumer.Home.
 func (h *Homes) Here(queue string) bool {
 	_, here, _ := h.cluster.Home(queue)
 	return here
 }
 
-// Mandate is consumer.Home's.
+// Mandate reports whether this gateway may fence the queue's journal now. It implements consumer.Home.
 func (h *Homes) Mandate(queue string) bool { return h.cluster.Mandate(queue) }
 
-// Changed is consumer.Home's.
+// Changed returns a channel that is closed at the next membership change. It implements consumer.Home.
 func (h *Homes) Changed() <-chan struct{} { return h.cluster.Changed() }
 
-// Home is the name of the gateway that serves a queue, "" = none that is known.
+// Home returns the name of the queue owner, or "" if none is known.
 func (h *Homes) Home(queue string) string {
 	home, _, _ := h.cluster.Home(queue)
 	return home.Name
 }
 
-// releaseWait bounds how long other gateways are waited for that may serve a queue still.
+// releaseWait bounds the wait for other gateways that may still serve a queue.
 const releaseWait = time.Second
 
-// Release is consumer.Home's.
+// Release asks the other gateways to close a queue. It implements consumer.Home.
 func (h *Homes) Release(ctx context.Context, queue string) {
 	if h.Standalone() {
 		return
@@ -125,18 +126,18 @@ func (h *Homes) Release(ctx context.Context, queue string) {
 	}
 }
 
-// Tell sends a request to all other gateways, including those that are leaving, and waits for their
-// answers, at most for the time that is given.
+// Tell sends a request to all other gateways, including those that are leaving, and waits up to
+// most for their responses.
 func (h *Homes) Tell(ctx context.Context, request []byte, most time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	var asked sync.WaitGroup
 	for _, m := range h.cluster.Others() {
 		asked.Go(func() {
-			flying, end := h.begin(ctx, m.ID)
+			requestCtx, end := h.begin(ctx, m.ID)
 			defer end()
-			if _, err := h.conns.Do(flying, m.Peer, request, nil); err != nil {
-				h.log.LogAttrs(ctx, slog.LevelDebug, "another gateway was not told",
+			if _, err := h.conns.Do(requestCtx, m.Peer, request, nil); err != nil {
+				h.log.LogAttrs(ctx, slog.LevelDebug, "cannot notify another gateway",
 					slog.String("name", m.Name), slog.Any("error", err))
 			}
 		})
@@ -144,7 +145,7 @@ func (h *Homes) Tell(ctx context.Context, request []byte, most time.Duration) {
 	asked.Wait()
 }
 
-// View is the version of this gateway's view of the members.
+// View returns the version of this gateway's membership view.
 func (h *Homes) View() int64 { return h.cluster.Next() }
 
 // Await waits briefly until this gateway's view is as recent as that of a request's sender.
@@ -155,7 +156,7 @@ func (h *Homes) Await(ctx context.Context, view int64) {
 	}
 }
 
-// follow ends what is under way to gateways that have gone, and connections to them.
+// follow cancels the requests and closes the connections to gateways that have left.
 func (h *Homes) follow() {
 	defer close(h.done)
 	for {
@@ -186,9 +187,9 @@ func (h *Homes) follow() {
 	}
 }
 
-// begin notes a request that goes to a gateway. end must be called.
-func (h *Homes) begin(ctx context.Context, to members.ID) (flying context.Context, end func()) {
-	flying, cancel := context.WithCancelCause(ctx)
+// begin registers a request to a gateway. The caller must call end.
+func (h *Homes) begin(ctx context.Context, to members.ID) (requestCtx context.Context, end func()) {
+	requestCtx, cancel := context.WithCancelCause(ctx)
 	f := &flight{cancel}
 	h.mu.Lock()
 	if h.flights[to] == nil {
@@ -196,10 +197,10 @@ func (h *Homes) begin(ctx context.Context, to members.ID) (flying context.Contex
 	}
 	h.flights[to][f] = struct{}{}
 	h.mu.Unlock()
-	if !h.known(to) { // it went before the note
+	if !h.known(to) { // it left before the request was registered
 		cancel(errEvicted)
 	}
-	return flying, func() {
+	return requestCtx, func() {
 		h.mu.Lock()
 		delete(h.flights[to], f)
 		if len(h.flights[to]) == 0 {
@@ -235,10 +236,10 @@ func (h *Homes) Members() []Member {
 	return list
 }
 
-// Ready returns why this gateway is none of them; nil when it is.
+// Ready returns why this gateway is not a member, or nil if it is one.
 func (h *Homes) Ready() error { return h.cluster.Ready() }
 
-// Troubles are the members that cannot be reached, as last tried, by name.
+// Troubles returns the errors of the members that were unreachable at the last attempt, by name.
 func (h *Homes) Troubles() map[string]error {
 	list := make(map[string]error)
 	all, self := h.cluster.Members()
@@ -253,5 +254,5 @@ func (h *Homes) Troubles() map[string]error {
 	return list
 }
 
-// unreached reports whether the other gateway knows nothing of a request.
+// unreached reports whether err guarantees that the request did not reach the other gateway.
 func unreached(err error) bool { return errors.Is(err, peers.ErrNotSent) }

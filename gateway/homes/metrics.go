@@ -17,14 +17,14 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	auto := promauto.With(r)
 	return &metrics{
 		forwarded: auto.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_gateways_forwarded_total", Help: "Operations sent to the gateway that serves their queue, by operation and outcome: answered, unanswered, unreached.",
+			Name: "sqsgate_gateways_forwarded_total", Help: "Operations forwarded to the queue owner, by operation and outcome: answered, unanswered (no response), unreached (not sent).",
 		}, []string{"operation", "outcome"}),
 		seconds: auto.NewHistogram(prometheus.HistogramOpts{
-			Name: "sqsgate_gateways_forward_seconds", Help: "Time of operations at the gateway that serves their queue, waits of receives included.",
+			Name: "sqsgate_gateways_forward_seconds", Help: "Duration of operations forwarded to the queue owner, including the wait of long polls.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 4, 8),
 		}),
 		repeated: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_gateways_repeated_total", Help: "Times an operation was tried again because its queue was moving or its gateway could not be reached.",
+			Name: "sqsgate_gateways_repeated_total", Help: "Retries of operations because the queue owner was changing, unavailable or unreachable.",
 		}),
 	}
 }

@@ -13,28 +13,28 @@ import (
 	"sqsgate/peers"
 )
 
-// Request is one request to the shared consumer of a queue, wherever it is served. An error of Here
-// or Answer that is an ErrAgain or ErrElsewhere makes Do repeat it.
+// Request is a request to the shared consumer of a queue, on whichever gateway owns it. Do retries
+// it if Here or Answer returns ErrAgain or ErrElsewhere.
 type Request struct {
 	Queue string // consumer.Spec.Key
 	Name  string // of the operation, for metrics
-	// Here carries it out in this process.
+	// Here runs the request in this process.
 	Here func(ctx context.Context) error
-	// Encode makes the bytes for another gateway, which passes them on to the home if relayed.
+	// Encode encodes the request for another gateway. If relayed, that gateway relays it to the owner.
 	Encode func(relayed bool) ([]byte, error)
-	// Answer takes the answer of another gateway.
-	Answer func(answer []byte) error
-	// Lost is told when another gateway may have carried it out, and has not answered; may be nil.
+	// Answer handles the response of another gateway.
+	Answer func(response []byte) error
+	// Lost is called if another gateway may have run the request but did not respond. It may be nil.
 	Lost func()
-	// Late takes an answer that comes when no caller waits for it any more; nil = it is of no
-	// importance.
-	Late func(answer []byte)
+	// Late handles a response that arrives after the caller has stopped waiting. If it is nil, such
+	// responses are dropped.
+	Late func(response []byte)
 }
 
-// Do carries a request out at the home of its queue. While there is none, or it moves, or cannot
-// be reached, it waits and tries again until ctx ends; the error is then consumer.ErrUnavailable.
+// Do runs a request at the queue owner. While the owner is unknown, changing or unreachable, it
+// retries with backoff until ctx ends, and then returns consumer.ErrUnavailable.
 func (h *Homes) Do(ctx context.Context, r *Request) error {
-	failed := 0 // attempts in a row to reach the present home
+	failed := 0 // consecutive failures to reach the current owner
 	var lastHome members.ID
 	for attempt := 0; ; attempt++ {
 		changed := h.cluster.Changed()
@@ -74,16 +74,16 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 }
 
 var (
-	// errNoHome: no member is known.
-	errNoHome = errors.New("no gateway is known that serves the queue")
-	// ErrAgain means that the queue was moving, or could not be served just now; repeating the
-	// request does no harm.
-	ErrAgain = errors.New("the queue is not served at present")
-	// ErrElsewhere is the answer of a gateway that is not the home of the queue.
-	ErrElsewhere = errors.New("the gateway is not the home of the queue")
+	// errNoHome means that no owner is known.
+	errNoHome = errors.New("the queue has no known owner")
+	// ErrAgain means that the queue was changing owners or was temporarily unavailable. The
+	// request is safe to retry.
+	ErrAgain = errors.New("the queue is temporarily unavailable")
+	// ErrElsewhere is the response of a gateway that does not own the queue.
+	ErrElsewhere = errors.New("the gateway does not own the queue")
 )
 
-// send sends a request to its home, or to another member that passes it on.
+// send sends a request to the queue owner, or to another member that relays it.
 func (h *Homes) send(ctx context.Context, r *Request, home members.Member, relayed bool) error {
 	to := home
 	if relayed {
@@ -93,10 +93,10 @@ func (h *Homes) send(ctx context.Context, r *Request, home members.Member, relay
 	if err != nil {
 		return err
 	}
-	flying, end := h.begin(ctx, to.ID)
+	requestCtx, end := h.begin(ctx, to.ID)
 	defer end()
 	began := time.Now()
-	answer, err := h.conns.Do(flying, to.Peer, data, r.Late)
+	response, err := h.conns.Do(requestCtx, to.Peer, data, r.Late)
 	h.metrics.note(r.Name, err, time.Since(began))
 	if err != nil {
 		if !unreached(err) && r.Lost != nil {
@@ -104,17 +104,17 @@ func (h *Homes) send(ctx context.Context, r *Request, home members.Member, relay
 		}
 		return err
 	}
-	return r.Answer(answer)
+	return r.Answer(response)
 }
 
-// cutOff reports whether a member was out of reach when it was tried last, though there may be a process
-// at its address.
+// cutOff reports whether a member was unreachable at the last attempt although its process may be
+// running: the connection failed, but was not refused.
 func (h *Homes) cutOff(m members.Member) bool {
 	err := h.conns.Trouble(m.Peer)
 	return err != nil && !errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// relay is a member beside the home that may reach it; false = there is none.
+// relay returns a reachable third member that can relay a request. Without one, it returns home and false.
 func (h *Homes) relay(home members.Member) (members.Member, bool) {
 	all, self := h.cluster.Members()
 	for _, m := range all {

@@ -1,12 +1,11 @@
-// Package movetask moves the messages of dead-letter queues, as asked for by
-// StartMessageMoveTask.
+// Package movetask runs the tasks of StartMessageMoveTask, which move messages out of dead-letter
+// queues. Create a Runner with New, keep its Run method running, and manage tasks with Start and Cancel.
 //
-// The tasks are records of the catalogue, so they survive a restart. A task has
-// one owner, the Runner that moves its messages and reports at least every second;
-// one whose reports stop coming loses it to the next Runner that notices. decide
-// (round.go) is the pure rule of what follows a round of moving; Runner is the
-// shell around it.
+// Tasks are catalog records, so they survive a restart. Each task has one owner, the Runner that
+// moves its messages and reports progress every second. If the reports stop, the first Runner
+// that notices takes the task over. The pure function decide (round.go) determines what follows
+// each round of moves, and Runner does the I/O.
 //
-// Run is one goroutine that looks for tasks, and one per task at work, of which
-// the catalogue allows 100. mu guards the set of those and is not held over I/O.
+// Run polls for tasks and starts one goroutine for each task that it runs. The catalog allows 100
+// active tasks. Runner.mu guards the set of running tasks and is not held during I/O.
 package movetask

@@ -14,7 +14,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	auto := promauto.With(r)
 	return &metrics{
 		active: auto.NewGauge(prometheus.GaugeOpts{
-			Name: "sqsgate_movetask_active_tasks", Help: "Move tasks that are running or being cancelled, of all gateways.",
+			Name: "sqsgate_movetask_active_tasks", Help: "Move tasks that are running or being cancelled, across all gateways.",
 		}),
 		moved: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_movetask_moved_messages_total", Help: "Messages that this gateway's move tasks have moved.",

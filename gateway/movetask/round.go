@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// unlimited is how many messages a round of a task without a rate moves.
+	// unlimited is the batch size of a task without a rate limit.
 	unlimited = 100
-	// roundsPerSecond is how often a task with a rate moves some, where that is
-	// one message or more.
+	// roundsPerSecond is the frequency of a rate-limited task's rounds. It is lower if a round
+	// would move less than one message.
 	roundsPerSecond = 10
-	// maxAge is how long a task may take at AWS.
+	// maxAge is AWS's limit on the duration of a task.
 	maxAge = 36 * time.Hour
 
 	reasonGone = "AWS.SimpleQueueService.NonExistentQueue"
 	reasonAge  = "The task did not end within 36 hours."
 )
 
-// batch is how many messages a round moves at most.
+// batch returns the maximum number of messages that a round moves.
 func batch(rate int) int {
 	if rate <= 0 {
 		return unlimited
@@ -30,13 +30,13 @@ func batch(rate int) int {
 	return max(1, rate/roundsPerSecond)
 }
 
-// round is what one round came to.
+// round is the result of one round.
 type round struct {
-	cancelled bool // asked for before the round, in which nothing was moved
+	cancelled bool // cancellation was requested before the round, so nothing was moved
 	moved     int
 	err       error
-	failures  int           // rounds in a row that failed, this one included
-	took      time.Duration // the round
+	failures  int           // consecutive failed rounds, including this one
+	took      time.Duration // duration of the round
 	age       time.Duration // of the task
 }
 
@@ -44,10 +44,10 @@ type round struct {
 type decision struct {
 	status catalog.TaskStatus
 	reason string
-	pause  time.Duration // before the next round, if the task goes on
+	pause  time.Duration // delay before the next round, if the task continues
 }
 
-// decide says how a task of rate messages a second goes on after a round.
+// decide determines how a task continues after a round. rate is in messages per second.
 func decide(rate int, r round) decision {
 	var unmovable *consumer.UnmovableError
 	switch {
@@ -56,7 +56,7 @@ func decide(rate int, r round) decision {
 	case errors.Is(r.err, consumer.ErrQueueGone), errors.Is(r.err, catalog.ErrNotFound):
 		return decision{status: catalog.TaskFailed, reason: reasonGone}
 	case errors.As(r.err, &unmovable):
-		return decision{status: catalog.TaskFailed, reason: clip("The destination does not take a message: " + unmovable.Reason.Error())}
+		return decision{status: catalog.TaskFailed, reason: clip("The destination rejected a message: " + unmovable.Reason.Error())}
 	case r.err == nil && r.moved == 0:
 		return decision{status: catalog.TaskCompleted}
 	case r.age > maxAge:

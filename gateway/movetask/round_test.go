@@ -19,7 +19,7 @@ func TestDecide(t *testing.T) {
 		want decision
 	}{
 		{"some moved, no rate", 0, round{moved: 100, took: time.Second}, decision{status: catalog.TaskRunning}},
-		{"one is refused", 0, round{moved: 3, err: fmt.Errorf("moving: %w", &consumer.UnmovableError{Reason: errors.New("codec")})}, decision{status: catalog.TaskFailed, reason: "The destination does not take a message: codec"}},
+		{"one is refused", 0, round{moved: 3, err: fmt.Errorf("moving: %w", &consumer.UnmovableError{Reason: errors.New("codec")})}, decision{status: catalog.TaskFailed, reason: "The destination rejected a message: codec"}},
 		{"nothing is left", 0, round{}, decision{status: catalog.TaskCompleted}},
 		{"nothing is left, with a rate", 5, round{}, decision{status: catalog.TaskCompleted}},
 		{"one a second", 1, round{moved: 1}, decision{status: catalog.TaskRunning, pause: time.Second}},

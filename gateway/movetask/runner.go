@@ -15,34 +15,34 @@ import (
 )
 
 const (
-	// reportEvery is how often the owner of a task reports, at least.
+	// reportEvery is the interval of an owner's progress reports.
 	reportEvery = time.Second
-	// lookEvery is how often tasks are looked for that another gateway started.
-	lookEvery = time.Second
-	// silence is how long an owner may not report before its task is taken over.
-	silence = 10 * time.Second
+	// pollEvery is the interval at which the catalog is polled for other gateways' tasks.
+	pollEvery = time.Second
+	// takeoverAfter is how long a task may go without a report before it is taken over.
+	takeoverAfter = 10 * time.Second
 )
 
 // Mover moves messages.
 type Mover interface {
-	// MoveMessages moves up to most visible messages of source to destination, or each
-	// to the queue it came from when destination is "". When it returns, those
-	// moved are in their new place and gone from source, also after a crash; 0
-	// without an error says that none is visible. It may have moved some when it
-	// fails. catalog.ErrNotFound: the source does not exist; consumer.ErrQueueGone: nor does a
-	// destination. *consumer.UnmovableError: the destination does not take a message.
+	// MoveMessages moves up to most visible messages from source to destination, or back to their
+	// source queues if destination is "". When it returns, the moves are durable. It returns 0 and
+	// no error if no message is visible. It may move some messages before it fails.
+	//
+	// Errors: catalog.ErrNotFound if the source does not exist, consumer.ErrQueueGone if a
+	// destination does not exist, and *consumer.UnmovableError if the destination rejects a message.
 	MoveMessages(ctx context.Context, source, destination string, most int) (moved int, err error)
 }
 
-// Options of a Runner. Catalog is required.
+// Options configures a Runner. Catalog is required.
 type Options struct {
 	Catalog *catalog.Catalog
 
-	Logger     *slog.Logger          // nil = discard
-	Registerer prometheus.Registerer // nil = no metrics are exported
+	Logger     *slog.Logger          // nil discards the log
+	Registerer prometheus.Registerer // nil leaves the metrics unregistered
 }
 
-// Runner moves the messages of the tasks in the catalogue. It is safe for
+// Runner runs the move tasks in the catalog. It is safe for
 // concurrent use.
 type Runner struct {
 	catalog *catalog.Catalog
@@ -51,24 +51,24 @@ type Runner struct {
 	owner   string
 	wake    chan struct{}
 
-	mu     sync.Mutex
-	atWork map[string]chan struct{} // by task id; a send ends the pause
+	mu      sync.Mutex
+	running map[string]chan struct{} // by task ID; a send interrupts the delay between rounds
 }
 
-// New makes a Runner.
+// New creates a Runner.
 func New(o Options) (*Runner, error) {
 	if o.Catalog == nil {
-		return nil, errors.New("movetask: the catalogue is required")
+		return nil, errors.New("movetask: the catalog is required")
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return &Runner{
 		catalog: o.Catalog, logger: o.Logger, metrics: newMetrics(o.Registerer),
-		owner: rand.Text(), wake: make(chan struct{}, 1), atWork: map[string]chan struct{}{},
+		owner: rand.Text(), wake: make(chan struct{}, 1), running: map[string]chan struct{}{},
 	}, nil
 }
 
-// Start records a task that this Runner works on. Owner and Started are set here;
-// see catalog.StartTask for the other members of t that count, and for the errors.
+// Start records a task that this Runner will run. It sets Owner and Started.
+// See catalog.StartTask for the other fields of t and for the errors.
 func (r *Runner) Start(ctx context.Context, t catalog.Task) (catalog.Task, error) {
 	t.Owner, t.Started = r.owner, time.Now().UnixMilli()
 	t, err := r.catalog.StartTask(ctx, t)
@@ -78,20 +78,20 @@ func (r *Runner) Start(ctx context.Context, t catalog.Task) (catalog.Task, error
 	return t, err
 }
 
-// Cancel ends a task after the round it is at. Errors are those of
+// Cancel stops a task after its current round. Errors are those of
 // catalog.CancelTask.
 func (r *Runner) Cancel(ctx context.Context, source, id string) (catalog.Task, error) {
 	t, err := r.catalog.CancelTask(ctx, source, id)
 	if err == nil {
 		r.mu.Lock()
-		pausing := r.atWork[id]
+		interrupt := r.running[id]
 		r.mu.Unlock()
-		poke(pausing)
+		poke(interrupt)
 	}
 	return t, err
 }
 
-// poke never blocks; one poke is as good as many. A nil channel hears nothing.
+// poke signals c without blocking. Signals coalesce, and a nil channel is ignored.
 func poke(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -99,33 +99,33 @@ func poke(c chan struct{}) {
 	}
 }
 
-// Run works on tasks with mover until ctx ends; other gateways then take them over.
+// Run runs tasks with mover until ctx ends. Other gateways then take them over.
 func (r *Runner) Run(ctx context.Context, mover Mover) error {
 	if r.catalog.Await(ctx) != nil {
-		return nil // it ended
+		return nil // shutting down
 	}
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	ticker := time.NewTicker(lookEvery)
+	ticker := time.NewTicker(pollEvery)
 	defer ticker.Stop()
-	strangers := map[string]sighting{}
+	sightings := map[string]sighting{}
 	for {
 		active := r.catalog.ActiveTasks()
 		r.metrics.active.Set(float64(len(active)))
 		for _, t := range active {
-			if t.Owner != r.owner && !silent(strangers, t, time.Now()) {
+			if t.Owner != r.owner && !silent(sightings, t, time.Now()) {
 				continue
 			}
-			pausing := r.take(t.ID)
-			if pausing == nil {
+			interrupt := r.take(t.ID)
+			if interrupt == nil {
 				continue
 			}
 			workers.Go(func() {
 				defer r.leave(t.ID)
-				r.work(ctx, mover, t, pausing)
+				r.work(ctx, mover, t, interrupt)
 			})
 		}
-		forget(strangers, active)
+		forget(sightings, active)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -135,7 +135,7 @@ func (r *Runner) Run(ctx context.Context, mover Mover) error {
 	}
 }
 
-// sighting is a version of a task of another gateway, and when it was first seen.
+// sighting records when a version of another gateway's task was first seen.
 type sighting struct {
 	version int64
 	at      time.Time
@@ -148,10 +148,10 @@ func silent(seen map[string]sighting, t catalog.Task, now time.Time) bool {
 		seen[t.ID] = sighting{t.Version, now}
 		return false
 	}
-	return now.Sub(before.at) >= silence
+	return now.Sub(before.at) >= takeoverAfter
 }
 
-// forget drops the sightings of tasks that are over.
+// forget drops the sightings of finished tasks.
 func forget(seen map[string]sighting, active []catalog.Task) {
 	for id := range seen {
 		found := false
@@ -164,20 +164,20 @@ func forget(seen map[string]sighting, active []catalog.Task) {
 	}
 }
 
-// take notes that a task is worked on; nil = it is already.
+// take marks a task as running and returns its wake-up channel, or nil if it is already running.
 func (r *Runner) take(id string) chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.atWork[id] != nil {
+	if r.running[id] != nil {
 		return nil
 	}
-	pausing := make(chan struct{}, 1)
-	r.atWork[id] = pausing
-	return pausing
+	interrupt := make(chan struct{}, 1)
+	r.running[id] = interrupt
+	return interrupt
 }
 
 func (r *Runner) leave(id string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.atWork, id)
+	delete(r.running, id)
 }

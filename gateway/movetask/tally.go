@@ -17,7 +17,7 @@ type Counter interface {
 // tally counts the messages that a task has moved.
 type tally struct {
 	confirmed int64
-	// unconfirmed is the most that may have moved besides: in rounds that failed, and after the
+	// unconfirmed bounds the further messages that may have moved: in failed rounds, and after the
 	// last report of an earlier owner.
 	unconfirmed int64
 }

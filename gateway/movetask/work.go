@@ -10,12 +10,12 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// reportTimeout bounds one report, which is tried again.
+// reportTimeout bounds one attempt to report progress.
 const reportTimeout = 10 * time.Second
 
-// work moves the messages of a task until it is over, ctx ends, or the task turns
-// out to belong to another gateway.
-func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, pausing <-chan struct{}) {
+// work moves the messages of a task until the task finishes, ctx ends, or another gateway
+// takes the task over.
+func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrupt <-chan struct{}) {
 	log := r.logger.With(slog.String("task", t.ID), slog.String("source", t.Source), slog.String("destination", t.Destination))
 	var moved tally
 	if t.Owner != r.owner {
@@ -24,7 +24,7 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, pausing 
 		if t, ok = r.report(ctx, log, t, catalog.Progress{Status: catalog.TaskRunning, Moved: t.Moved, Was: t.Owner}); !ok {
 			return
 		}
-		log.LogAttrs(ctx, slog.LevelInfo, "move task is taken over")
+		log.LogAttrs(ctx, slog.LevelInfo, "took over move task")
 	}
 	moved.confirmed = t.Moved
 	reported, failures := time.Now(), 0
@@ -61,21 +61,21 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, pausing 
 				}
 				reported = time.Now()
 			}
-			if !retry.Wait(ctx, next.pause, pausing) {
+			if !retry.Wait(ctx, next.pause, interrupt) {
 				return
 			}
 			continue
 		}
 		total := moved.final(ctx, log, mover, &t)
 		if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: total, Reason: next.reason}); ok {
-			log.LogAttrs(ctx, slog.LevelInfo, "move task is over", slog.String("status", string(next.status)),
+			log.LogAttrs(ctx, slog.LevelInfo, "move task finished", slog.String("status", string(next.status)),
 				slog.Int64("moved", total), slog.String("reason", next.reason))
 		}
 		return
 	}
 }
 
-// find returns the task as the catalogue has it, if it is active and still ours.
+// find returns the catalog's record of a task, and whether it is active and owned by this Runner.
 func (r *Runner) find(t catalog.Task) (catalog.Task, bool) {
 	for _, now := range r.catalog.Tasks(t.Source) {
 		if now.ID == t.ID {
@@ -85,8 +85,8 @@ func (r *Runner) find(t catalog.Task) (catalog.Task, bool) {
 	return catalog.Task{}, false
 }
 
-// report repeats a report until it is recorded. false = ctx has ended, or the
-// task is over or another's.
+// report retries a progress report until it is recorded. It returns false if ctx has ended, or
+// the task has finished or has another owner.
 func (r *Runner) report(ctx context.Context, log *slog.Logger, t catalog.Task, p catalog.Progress) (catalog.Task, bool) {
 	p.Owner = r.owner
 	for failures := 0; ; failures++ {

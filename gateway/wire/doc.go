@@ -1,11 +1,10 @@
-// Package wire reads requests and writes answers in the two protocols of SQS:
-// AWS JSON 1.0, and Query with its answers in XML or, if asked, in JSON.
+// Package wire decodes requests and encodes responses in the two SQS protocols: AWS JSON 1.0, and
+// Query, whose responses are XML or, on request, JSON.
 //
-// Input decodes a request into the shapes of package api; Encoder writes a
-// result or a Fault. Both work by hand on byte slices, without reflection. An
-// Input owns the body it was given and decodes escapes in place: message bodies
-// and attribute values of the decoded requests share that memory, which must
-// therefore not be used again.
+// Input decodes a request into the types of package api. Encoder writes a result or a Fault. Both
+// work directly on byte slices, without reflection. An Input takes ownership of the request body
+// and unescapes it in place. Decoded message bodies and attribute values refer to that buffer,
+// so it must not be reused.
 //
-// The package knows no error codes: a Fault carries them.
+// The package defines no error codes; the caller supplies them in a Fault.
 package wire

@@ -12,12 +12,12 @@ const (
 	stsNamespace = "https://sts.amazonaws.com/doc/2011-06-15/"
 )
 
-// Encoder writes one answer into a buffer. The zero Encoder, after Reset, is
-// ready; it is meant to be pooled.
+// Encoder writes one response into a buffer. The zero value is ready for use after Reset, and
+// Encoders are meant to be pooled.
 //
-// Its methods come in the vocabulary of the three formats at once: a list or a
-// map has a JSON name and the name of its repeated XML element. Where Query's
-// JSON differs from both, the method knows.
+// Its methods serve all three formats, so a list or a map takes both its JSON name and the
+// name of its repeated XML element. The methods handle the cases where Query's JSON differs
+// from both.
 type Encoder struct {
 	buf       []byte
 	format    Format
@@ -25,21 +25,20 @@ type Encoder struct {
 	requestID string
 }
 
-// Reset starts a new answer and forgets the old one, whose Bytes end here.
+// Reset starts a new response. It invalidates the result of Bytes.
 func (e *Encoder) Reset(f Format, action, requestID string) {
 	*e = Encoder{buf: e.buf[:0], format: f, action: action, requestID: requestID}
 }
 
-// Bytes is the answer. It is valid until the next Reset.
+// Bytes returns the response. It is valid until the next Reset.
 func (e *Encoder) Bytes() []byte { return e.buf }
 
-// Cap is the size of the buffer, for the pool to let go of large ones.
+// Cap returns the capacity of the buffer, so that a pool can drop large ones.
 func (e *Encoder) Cap() int { return cap(e.buf) }
 
 func (e *Encoder) raw(s string) { e.buf = append(e.buf, s...) }
 
-// comma separates members and items of JSON: everything but the first of its
-// collection follows a value.
+// comma writes a JSON separator, except at the start of an object or array.
 func (e *Encoder) comma() {
 	if n := len(e.buf); n > 0 && e.buf[n-1] != '{' && e.buf[n-1] != '[' {
 		e.buf = append(e.buf, ',')
@@ -110,8 +109,8 @@ func (e *Encoder) xmlTail() {
 	e.endTag(e.action + "Response")
 }
 
-// Nothing writes the answer of an action that has no result. In JSON it is
-// empty, as recorded at AWS, not an object without members.
+// Nothing writes the response of an action that has no result. As recorded at AWS, the JSON
+// body is empty rather than {}.
 func (e *Encoder) Nothing(*api.Nothing) {
 	switch e.format {
 	case JSON:
@@ -143,7 +142,7 @@ func (e *Encoder) str(name, value string) {
 	e.quote(value)
 }
 
-// optional is str, or nothing for "".
+// optional is like str, but omits an empty value.
 func (e *Encoder) optional(name, value string) {
 	if value != "" {
 		e.str(name, value)
@@ -243,8 +242,8 @@ func (e *Encoder) strings(json, xml string, values []string) {
 	e.endList()
 }
 
-// pairs writes a map of strings, or nothing when it is empty. name is Name or
-// Key, the element of its names.
+// pairs writes a map of strings, or nothing if it is empty. name is the element that holds
+// each key: Name or Key.
 func (e *Encoder) pairs(json, xml, name string, pairs []api.Pair) {
 	if len(pairs) == 0 {
 		return

@@ -48,9 +48,9 @@ func appendJSONString(dst []byte, s string) []byte {
 	return append(dst, s...)
 }
 
-// appendXML appends s as character data. A quote is written as AWS does; a
-// carriage return must be escaped, or readers make a line feed of it.
-// Characters that XML cannot hold become the replacement character.
+// appendXML appends s as character data. Quotes are escaped as at AWS. A carriage return must be
+// escaped, because parsers would normalize it to a line feed.
+// Characters that are invalid in XML become the replacement character.
 func appendXML(dst, s []byte) []byte {
 	if !utf8.Valid(s) {
 		s = []byte(string([]rune(string(s))))
@@ -77,7 +77,7 @@ func appendXML(dst, s []byte) []byte {
 		case '\t', '\n':
 			with = string(s[:1])
 		case nonCharacterLead:
-			// U+FFFE and U+FFFF, or another character of the same first byte.
+			// U+FFFE, U+FFFF, or another character with the same first byte.
 			if size = 3; s[1] != 0xbf || s[2] < 0xbe {
 				with = string(s[:3])
 			}
@@ -87,7 +87,7 @@ func appendXML(dst, s []byte) []byte {
 	}
 }
 
-// nonCharacterLead is the first byte of U+FFFE and U+FFFF, in three.
+// nonCharacterLead is the first of the three UTF-8 bytes of U+FFFE and U+FFFF.
 const nonCharacterLead = 0xef
 
 // appendXMLString is appendXML for short strings.
@@ -104,8 +104,8 @@ func xmlSpecial(c byte) bool {
 	return c < 0x20 || c == '"' || c == '&' || c == '<' || c == '>' || c == nonCharacterLead
 }
 
-// plainXML returns how many bytes from the front of b need no look, looking at
-// eight at a time.
+// plainXML returns the length of the prefix of b that has no xmlSpecial byte. It scans
+// eight bytes at a time.
 func plainXML(b []byte) int {
 	n := 0
 	for ; len(b)-n >= 8; n += 8 {
@@ -127,6 +127,6 @@ const (
 	highs = 0x8080808080808080
 )
 
-// zeroBytes has the high bit of every byte of w that is zero. Bytes above a zero
-// one may be marked too.
+// zeroBytes sets the high bit of every byte of w that is zero. Bytes above a zero
+// byte may be false positives.
 func zeroBytes(w uint64) uint64 { return (w - ones) &^ w & highs }

@@ -2,17 +2,17 @@ package wire
 
 // Fault is an error as a client sees it.
 type Fault struct {
-	// Namespace and Shape make the type of the JSON protocol.
+	// Namespace and Shape form the __type of the JSON protocol.
 	Namespace string
 	Shape     string
-	// Code is the code of the Query protocol, which JSON names in a header.
+	// Code is the error code of the Query protocol. The JSON protocol sends it in a header.
 	Code    string
 	Status  int
 	Sender  bool
 	Message string
 }
 
-// Type is the fault's side: Sender or Receiver.
+// Type returns which party is at fault: Sender or Receiver.
 func (f *Fault) Type() string {
 	if f.Sender {
 		return "Sender"
@@ -33,7 +33,7 @@ func (e *Encoder) Fault(f *Fault) {
 		e.raw("}")
 	case XML:
 		if e.action == "" && f.Status == 404 {
-			// What AWS answers to a request that names no action.
+			// This is AWS's response to a request without an action.
 			e.raw("<" + f.Shape + "/>")
 			return
 		}

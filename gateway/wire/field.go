@@ -6,21 +6,21 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// field is a member of a request, for both protocols: where its value goes, and its names.
+// field describes a request field for both protocols: its destination and its names.
 type field struct {
 	to   any      // *string, *api.Int, *[]string or *map[string]string
-	json []string // names of the member; the first is documented
-	form []string // names of the parameter; those of json where there are none
+	json []string // JSON member names; the first is the documented one
+	form []string // Query parameter names; nil means the same as json
 }
 
 func one(name string, to any) field { return field{to: to, json: []string{name}} }
 
-// many is a list or a map, whose parameters have names of their own.
+// many describes a list or a map, whose Query parameters have their own names.
 func many(name string, to any, form ...string) field {
 	return field{to: to, json: []string{name}, form: append(form, name)}
 }
 
-// fields decodes a request that has just these members; others are passed over.
+// fields decodes the listed fields of a request and skips all others.
 func (in *Input) fields(list ...field) error {
 	if !in.json {
 		for _, f := range list {

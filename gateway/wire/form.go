@@ -106,7 +106,7 @@ type list[T any] struct {
 	members []T
 }
 
-// at returns the member of a number, new when it was not met before.
+// at returns the member with the given number, and creates it if necessary.
 func (l *list[T]) at(number int) (*T, error) {
 	if n := len(l.numbers); n > 0 && l.numbers[n-1] == number {
 		return &l.members[n-1], nil
@@ -139,9 +139,9 @@ func (l *list[T]) sorted() []T {
 	return out
 }
 
-// member splits the key of a list's member, "Name.1.rest", when the list is one
-// of names: documented, or the member's name that some clients use. A member
-// without a number counts as the first. An empty list, "Name=", is no member.
+// member parses a key of the form "Name.1.rest" if Name is one of names, which hold the documented
+// name and the variants that some clients use. A member without a number counts as the first.
+// An empty list, "Name=", has no member.
 func member(key string, value []byte, names ...string) (number int, rest string, ok bool) {
 	name, rest, dotted := strings.Cut(key, ".")
 	if !slices.Contains(names, name) {

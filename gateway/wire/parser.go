@@ -13,9 +13,9 @@ import (
 // maxDepth bounds the nesting of a request, unknown members included.
 const maxDepth = 1000
 
-// parser reads one JSON document from front to back. Strings are unescaped in
-// place, so a part that was read cannot be read again. Member names are case
-// sensitive; of a repeated member the last counts; null is the same as absent.
+// parser reads one JSON document in a single pass. Strings are unescaped in place, so
+// nothing can be read twice. Member names are case-sensitive, the last of duplicate
+// members wins, and null is the same as absent.
 type parser struct {
 	buf   []byte
 	pos   int
@@ -42,7 +42,7 @@ func (p *parser) document(member func(name []byte) error) error {
 	return nil
 }
 
-// object reads an object, or null: false.
+// object reads an object. It returns false for null.
 func (p *parser) object(member func(name []byte) error) (bool, error) {
 	if ok, err := p.open('{', "a structure or map"); !ok {
 		return false, err
@@ -101,13 +101,13 @@ func (p *parser) array(item func() error) error {
 	}
 }
 
-// tooMany bounds what lists and maps take beside the request itself: each member of
-// "a","a" costs five times its bytes.
+// tooMany returns the error for a list or map above maxMembers. The limit bounds the memory of the
+// decoded request, in which each member of "a","a" takes five times its encoded size.
 func tooMany() error {
 	return serialization("A list or structure of the request has more than %d members.", maxMembers)
 }
 
-// open consumes the start of a collection, or a null: false without an error.
+// open consumes the start of an object or array. For null it returns false and no error.
 func (p *parser) open(start byte, want string) (bool, error) {
 	p.space()
 	if p.null() {
@@ -122,7 +122,7 @@ func (p *parser) open(start byte, want string) (bool, error) {
 	return true, nil
 }
 
-// bytes reads a string, or null: nil. The result is part of the request.
+// bytes reads a string, or nil for null. The result refers to the request buffer.
 func (p *parser) bytes(to *[]byte) error {
 	p.space()
 	if p.null() {
@@ -309,8 +309,8 @@ func (p *parser) number() error {
 	return nil
 }
 
-// plain returns how many bytes from the front of b are neither a quote, a
-// backslash nor a control character, looking at eight at a time.
+// plain returns the length of the prefix of b that has no quote, backslash or control
+// character. It scans eight bytes at a time.
 func plain(b []byte) int {
 	n := 0
 	for ; len(b)-n >= 8; n += 8 {
@@ -325,7 +325,7 @@ func plain(b []byte) int {
 	return n
 }
 
-// quoted reads a string whose quote is next, and unescapes it in place.
+// quoted reads the string that starts at pos, and unescapes it in place.
 func (p *parser) quoted() ([]byte, error) {
 	p.pos++
 	start := p.pos
@@ -333,7 +333,7 @@ func (p *parser) quoted() ([]byte, error) {
 	if p.next('"') {
 		return p.buf[start : p.pos-1 : p.pos-1], nil
 	}
-	end := p.pos // of what is decoded
+	end := p.pos // end of the decoded bytes
 	for {
 		if p.pos >= len(p.buf) || p.buf[p.pos] < 0x20 {
 			return nil, p.malformed()
@@ -355,8 +355,8 @@ func (p *parser) quoted() ([]byte, error) {
 	}
 }
 
-// escape decodes the escape at pos to the place end and returns its length. It
-// is never longer than what it replaces.
+// escape decodes the escape sequence at pos, writes the result at end and returns its length.
+// The result is never longer than the sequence.
 func (p *parser) escape(end int) (int, error) {
 	if p.pos+1 >= len(p.buf) {
 		return 0, p.malformed()
@@ -401,8 +401,8 @@ func (p *parser) unicode(end int) (int, error) {
 			}
 		}
 	}
-	// Half a pair is no character. Its three bytes are not UTF-8, so that the
-	// checks of bodies and values refuse it instead of storing a replacement.
+	// A lone surrogate is not a character. Encode it as three bytes of invalid UTF-8, so that
+	// validation rejects it instead of storing a replacement character.
 	p.buf[end] = 0xe0 | byte(r>>12)
 	p.buf[end+1] = 0x80 | byte(r>>6)&0x3f
 	p.buf[end+2] = 0x80 | byte(r)&0x3f
@@ -434,7 +434,7 @@ func (p *parser) malformed() error {
 	return serialization("The request is not valid JSON, at byte %d.", p.pos)
 }
 
-// mismatch is the error of a value of another type.
+// mismatch returns the error for a value of the wrong type.
 func (p *parser) mismatch(want string) error {
 	if p.pos >= len(p.buf) {
 		return p.malformed()

@@ -2,7 +2,7 @@ package wire
 
 import "sqsgate/gateway/api"
 
-// formSend collects a message while its parameters come.
+// formSend accumulates the parameters of one message.
 type formSend struct {
 	entry      api.SendEntry
 	attributes list[api.Attribute]

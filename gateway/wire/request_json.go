@@ -86,7 +86,7 @@ func (p *parser) attributes(to *[]api.Attribute) error {
 		if err != nil {
 			return err
 		}
-		// The last of a name counts. Many are refused later anyway: not searched.
+		// The last duplicate wins. The search is bounded, because longer lists are rejected later.
 		for i := range min(len(*to), 2*api.MaxMessageAttributes) {
 			if (*to)[i].Name == a.Name {
 				*to = append((*to)[:i], (*to)[i+1:]...)

@@ -2,14 +2,14 @@ package wire
 
 import "sqsgate/gateway/api"
 
-// The requests of actions that are rare: one list of fields serves both protocols.
+// Decoders of the infrequent actions. One list of fields serves both protocols.
 
 // CreateQueue decodes the request of that action.
 func (in *Input) CreateQueue(r *api.CreateQueueRequest) error {
 	return in.fields(
 		one("QueueName", &r.QueueName),
 		many("Attributes", &r.Attributes, "Attribute"),
-		// The model of the API says tags; both are met.
+		// The API model says tags, but clients use both spellings.
 		field{to: &r.Tags, json: []string{"tags", "Tags"}, form: []string{"Tag", "Tags", "tags"}},
 	)
 }

@@ -22,8 +22,8 @@ func (e *Encoder) ListQueues(r *api.ListQueuesResult) {
 	e.end()
 }
 
-// ListSources writes the result of ListDeadLetterSourceQueues, whose list has a
-// small first letter, and in XML the element of ListQueues.
+// ListSources writes the result of ListDeadLetterSourceQueues. The JSON name of its list starts
+// with a lowercase letter, and its XML element is the same as in ListQueues.
 func (e *Encoder) ListSources(r *api.ListSourcesResult) {
 	e.begin()
 	e.strings("queueUrls", "QueueUrl", r.QueueURLs)
@@ -196,8 +196,8 @@ func (e *Encoder) ReceiveMessage(r *api.ReceiveMessageResult) {
 	e.end()
 }
 
-// expectedSize is about what messages take in an answer if little is escaped, bytes. A buffer that
-// grows to 10 MiB as it is filled leaves several times that to the collector.
+// expectedSize estimates the encoded size of messages in bytes, assuming little escaping. Growing
+// a buffer to 10 MiB by appending would produce several times as much garbage.
 func expectedSize(messages []api.ReceivedMessage) (n int) {
 	const besideBody = 1 << 10
 	for i := range messages {

@@ -8,17 +8,17 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// Format is how a request's answer is written; it implies the protocol.
+// Format is the encoding of a response. It implies the protocol.
 type Format uint8
 
 // The formats.
 const (
 	JSON      Format = iota // the JSON protocol
 	XML                     // the Query protocol
-	QueryJSON               // the Query protocol, asked for JSON by Accept
+	QueryJSON               // the Query protocol with Accept: application/json
 )
 
-// ContentType is the value of the header of that name.
+// ContentType returns the Content-Type header of the format.
 func (f Format) ContentType() string {
 	switch f {
 	case JSON:
@@ -32,9 +32,9 @@ func (f Format) ContentType() string {
 
 const targetPrefix = "AmazonSQS."
 
-// FormatOf chooses the protocol of a request by its content type: JSON or Query, and
-// where it is neither, JSON when there is an X-Amz-Target header. Clients of the Query
-// protocol exist that send that header, too.
+// FormatOf detects the protocol of a request from its content type. If that is inconclusive, an
+// X-Amz-Target header means JSON. The content type takes precedence because some Query clients
+// send that header too.
 func FormatOf(h http.Header) Format {
 	kind := h.Get("Content-Type")
 	form := strings.HasPrefix(kind, "application/x-www-form-urlencoded")
@@ -57,7 +57,7 @@ type Input struct {
 	form form
 }
 
-// NewJSON makes the Input of a JSON request. It takes the body over.
+// NewJSON returns the Input of a JSON request. It takes ownership of body.
 func NewJSON(h http.Header, body []byte) (*Input, error) {
 	if !utf8.Valid(body) {
 		return nil, serialization("The request is not valid UTF-8.")
@@ -66,8 +66,8 @@ func NewJSON(h http.Header, body []byte) (*Input, error) {
 	return &Input{Action: action, json: true, body: body}, nil
 }
 
-// NewQuery makes the Input of a Query request from its query string and, for a
-// POST, its body. It takes the body over.
+// NewQuery returns the Input of a Query request from its query string and, for a
+// POST, its body. It takes ownership of body.
 func NewQuery(rawQuery string, body []byte) (*Input, error) {
 	var f form
 	if err := f.parse([]byte(rawQuery)); err != nil {
@@ -79,7 +79,7 @@ func NewQuery(rawQuery string, body []byte) (*Input, error) {
 	return &Input{Action: f.get("Action"), form: f}, nil
 }
 
-// Forget lets go of the request's bytes, once it is decoded. Action stays.
+// Forget drops the references to the request body after decoding. Action stays valid.
 func (in *Input) Forget() {
 	in.Action = strings.Clone(in.Action)
 	in.body, in.form = nil, form{}

@@ -8,9 +8,8 @@ import (
 	"sqsgate/consumer"
 )
 
-// Whatever is asked of the shared consumer of a queue is an operation. It is carried out in this
-// process, or, where there are several gateways, at the home of the queue: then shared_wire.go has
-// what goes over to it and comes back.
+// Every request to a queue's shared consumer is an operation. It runs in this process or, in cluster
+// mode, at the queue owner. dispatch_retry.go retries operations, and forward_encoding.go encodes them.
 
 // kind is what an operation does.
 type kind uint8
@@ -24,27 +23,27 @@ const (
 	opCounts
 	opSend // FIFO queues only
 	opMove
-	opCatalog // the catalogue has changed: it is read
-	opRelease // another gateway is the home of the queue: it is ended here
+	opCatalog // read the catalog up to a position
+	opRelease // close the queue, because another gateway now owns it
 )
 
 func (k kind) String() string {
 	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release"}[k]
 }
 
-// operation is one request to the shared consumer of a queue. Which members count is up to kind.
+// operation is one request to the shared consumer of a queue. kind determines which fields apply.
 type operation struct {
 	kind    kind
 	receive consumer.ReceiveRequest
 	handles []string
 	changes []consumer.VisibilityChange
-	seen    bool // see giveBack
+	seen    bool // see releaseMessages
 	out     []outgoing
 	target  uint64 // of a move
 	most    int
-	// relayed: another gateway has sent it on.
+	// relayed means that a third gateway has relayed the operation.
 	relayed bool
-	// repeated: an earlier try may have taken effect.
+	// repeated means that an earlier attempt may have taken effect.
 	repeated bool
 }
 
@@ -58,7 +57,7 @@ func (op *operation) unsent() (n int) {
 	return n
 }
 
-// outcome is what came of an operation. Errors of single entries are in errs, or in out.
+// outcome is the result of an operation. Errors of single entries are in errs or in operation.out.
 type outcome struct {
 	received []consumer.Received
 	errs     []error
@@ -73,7 +72,7 @@ func (o *outcome) gone(op *operation) bool {
 	return isGone(o.err) || slices.ContainsFunc(o.errs, isGone) || slices.ContainsFunc(op.out, func(m outgoing) bool { return isGone(m.err) })
 }
 
-// perform carries an operation out in this process.
+// perform runs an operation in this process.
 func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcome) {
 	c, wait := s.opts.Consumer, s.startWait(ctx)
 	switch op.kind {
@@ -88,7 +87,7 @@ func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcom
 		o.errs = c.Queue(q.spec).ChangeVisibility(ctx, op.changes)
 	case opReturn:
 		if op.repeated && !op.seen {
-			return outcome{err: consumer.ErrInDoubt} // a receive that is undone leaves its handle to the next one
+			return outcome{err: consumer.ErrInDoubt} // after an undone receive, the next receive reuses the handle
 		}
 		o.errs = c.Queue(q.spec).Return(ctx, op.handles, op.seen)
 	case opPurge:
@@ -100,7 +99,7 @@ func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcom
 		return o // sendFIFO traces its own waits.
 	case opMove:
 		if op.repeated {
-			return outcome{err: consumer.ErrInDoubt} // the task must learn that its count may be short
+			return outcome{err: consumer.ErrInDoubt} // the task must learn that its count may be too low
 		}
 		o.moved, o.err = c.Queue(q.spec).MoveOut(ctx, op.target, op.most)
 	case opCatalog, opRelease: // see PeerHandler
@@ -109,10 +108,11 @@ func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcom
 	return o
 }
 
-// errPurged: the queue was purged a moment ago.
+// errPurged rejects a purge within the PurgeCooldown.
 var errPurged = errors.New("the queue was purged within the last minute")
 
-// purge purges a queue, unless that was done a moment ago. One that is repeated may have done that itself.
+// purge purges a queue unless it is in its cooldown. A retry ignores the cooldown, which its first
+// attempt may have started.
 func (s *Server) purge(ctx context.Context, q *queue, repeated bool) error {
 	if !s.purged.mark(q.Name) && !repeated {
 		return errPurged
@@ -124,45 +124,45 @@ func (s *Server) purge(ctx context.Context, q *queue, repeated bool) error {
 	return err
 }
 
-// do carries an operation out where the queue is served.
-func (s *Server) do(ctx context.Context, q *queue, op *operation) outcome {
+// dispatch runs an operation at the gateway that owns the queue.
+func (s *Server) dispatch(ctx context.Context, q *queue, op *operation) outcome {
 	if s.opts.Homes == nil {
 		return s.perform(ctx, q, op)
 	}
-	return s.doAtHome(ctx, q, op)
+	return s.dispatchToOwner(ctx, q, op)
 }
 
-func (s *Server) shareReceive(ctx context.Context, q *queue, ask consumer.ReceiveRequest) ([]consumer.Received, error) {
-	o := s.do(ctx, q, &operation{kind: opReceive, receive: ask})
+func (s *Server) dispatchReceive(ctx context.Context, q *queue, ask consumer.ReceiveRequest) ([]consumer.Received, error) {
+	o := s.dispatch(ctx, q, &operation{kind: opReceive, receive: ask})
 	return o.received, o.err
 }
 
-func (s *Server) shareDelete(ctx context.Context, q *queue, handles []string) []error {
-	return s.do(ctx, q, &operation{kind: opDelete, handles: handles}).errs
+func (s *Server) dispatchDelete(ctx context.Context, q *queue, handles []string) []error {
+	return s.dispatch(ctx, q, &operation{kind: opDelete, handles: handles}).errs
 }
 
-func (s *Server) shareVisibility(ctx context.Context, q *queue, changes []consumer.VisibilityChange) []error {
-	return s.do(ctx, q, &operation{kind: opVisibility, changes: changes}).errs
+func (s *Server) dispatchVisibility(ctx context.Context, q *queue, changes []consumer.VisibilityChange) []error {
+	return s.dispatch(ctx, q, &operation{kind: opVisibility, changes: changes}).errs
 }
 
-func (s *Server) shareReturn(ctx context.Context, q *queue, handles []string, seen bool) error {
-	return errors.Join(s.do(ctx, q, &operation{kind: opReturn, handles: handles, seen: seen}).errs...)
+func (s *Server) dispatchReturn(ctx context.Context, q *queue, handles []string, seen bool) error {
+	return errors.Join(s.dispatch(ctx, q, &operation{kind: opReturn, handles: handles, seen: seen}).errs...)
 }
 
-func (s *Server) sharePurge(ctx context.Context, q *queue) error {
-	return s.do(ctx, q, &operation{kind: opPurge}).err
+func (s *Server) dispatchPurge(ctx context.Context, q *queue) error {
+	return s.dispatch(ctx, q, &operation{kind: opPurge}).err
 }
 
-func (s *Server) shareCounts(ctx context.Context, q *queue) (consumer.Counts, error) {
-	o := s.do(ctx, q, &operation{kind: opCounts})
+func (s *Server) dispatchCounts(ctx context.Context, q *queue) (consumer.Counts, error) {
+	o := s.dispatch(ctx, q, &operation{kind: opCounts})
 	return o.counts, o.err
 }
 
-func (s *Server) shareMove(ctx context.Context, q *queue, target uint64, most int) (int, error) {
-	o := s.do(ctx, q, &operation{kind: opMove, target: target, most: most})
+func (s *Server) dispatchMove(ctx context.Context, q *queue, target uint64, most int) (int, error) {
+	o := s.dispatch(ctx, q, &operation{kind: opMove, target: target, most: most})
 	return o.moved, o.err
 }
 
-// EndWaits answers the receives that wait at other gateways, and makes later ones answer at
-// once: the process is about to stop. consumer.EndWaits is for those that wait here.
+// EndWaits prepares for shutdown: it ends the long polls forwarded to other gateways, and makes later
+// ones return immediately. consumer.EndWaits does the same for local long polls.
 func (s *Server) EndWaits() { s.endWaits() }

@@ -78,8 +78,8 @@ func serveLarge(t *testing.T, size int, limit int64, test func(t *testing.T, s *
 			t.Error(err)
 		}
 		synctest.Wait()
-		if used := s.answers.used.Load(); used != 0 || len(s.answers.addresses) != 0 {
-			t.Errorf("%d bytes of %d addresses are still taken", used, len(s.answers.addresses))
+		if used := s.responses.used.Load(); used != 0 || len(s.responses.addresses) != 0 {
+			t.Errorf("%d bytes of %d addresses are still taken", used, len(s.responses.addresses))
 		}
 	})
 }
@@ -94,7 +94,7 @@ func TestSlowReaders(t *testing.T) {
 		want bool
 		ends time.Duration
 	}{
-		"not reading": {0, false, answerGrace},
+		"not reading": {0, false, responseGrace},
 		"too slow":    {16 << 10, false, 20 * time.Second},
 		"steady":      {128 << 10, true, 40 * time.Second},
 	} {
@@ -112,7 +112,7 @@ func TestSlowReaders(t *testing.T) {
 					timer := time.NewTimer(time.Second)
 					<-timer.C
 				}
-				for s.answers.used.Load() != 0 && time.Since(begin) < time.Hour {
+				for s.responses.used.Load() != 0 && time.Since(begin) < time.Hour {
 					timer := time.NewTimer(time.Second)
 					<-timer.C
 				}
@@ -136,7 +136,7 @@ func TestAnswersAreBounded(t *testing.T) {
 		refused := 0
 		for range 50 {
 			conn := dial()
-			if used := s.answers.used.Load(); used > limit {
+			if used := s.responses.used.Load(); used > limit {
 				t.Fatalf("%d bytes are held", used)
 			}
 			status := make([]byte, len("HTTP/1.1 200"))
@@ -158,7 +158,7 @@ func TestAnswersAreBounded(t *testing.T) {
 
 func TestAnswersAreFull(t *testing.T) {
 	t.Parallel()
-	a := answers{newBudget(100 << 20)}
+	a := responses{newBudget(100 << 20)}
 	r := jsonRequest(t.Context(), "FooBar", "")
 	var ends []func()
 	for i := range 4 {

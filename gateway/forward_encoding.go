@@ -16,19 +16,19 @@ import (
 	"sqsgate/partition"
 )
 
-// Protocols of operations that this version speaks, both ends included. A protocol also stands for
-// what its gateways write to journals: those of protocol 1 cannot read the ids of a backlog, and
-// those of protocol 2 ignore the journal layout, the ID salt and the settings in the catalog.
+// The range of peer protocol versions that this build supports, inclusive. The version also covers
+// what gateways write to journals. Version 1 cannot read the deduplication IDs of a backlog, and
+// version 2 ignores the journal layout, the ID salt and the settings in the catalog.
 const (
 	PeerProtocolMin = 3
 	PeerProtocolMax = 3
 )
 
-// sentinels are the errors that a client's answer depends on. Their places are part of the
-// protocol.
+// sentinels lists the errors that determine a client's response. Their indexes are part of the
+// peer protocol.
 func sentinels() []error {
 	return []error{
-		consumer.ErrUnavailable, // for every other error, too
+		consumer.ErrUnavailable, // also stands for every unlisted error
 		consumer.ErrHandle, consumer.ErrExpired, consumer.ErrGone, consumer.ErrTooLong, consumer.ErrOverLimit,
 		consumer.ErrThrottled, consumer.ErrBusy, consumer.ErrQueueGone, consumer.ErrMoved,
 		partition.ErrUnavailable, partition.ErrThrottled, partition.ErrOverloaded, partition.ErrDenied, partition.ErrTopicGone, partition.ErrRefused,
@@ -36,10 +36,10 @@ func sentinels() []error {
 	}
 }
 
-// unmovable is the number of *consumer.UnmovableError.
+// unmovable is the error code of *consumer.UnmovableError.
 const unmovable = 1000
 
-func wired(err error) *forward.Error {
+func encodeError(err error) *forward.Error {
 	if err == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func wired(err error) *forward.Error {
 	return e
 }
 
-func unwired(e *forward.Error) error {
+func decodeError(e *forward.Error) error {
 	if e == nil {
 		return nil
 	}
@@ -70,10 +70,10 @@ func unwired(e *forward.Error) error {
 	case e.Text == list[e.Of].Error():
 		return list[e.Of]
 	}
-	return fmt.Errorf("%w: at its home: %s", list[e.Of], e.Text)
+	return fmt.Errorf("%w: at the queue owner: %s", list[e.Of], e.Text)
 }
 
-// encodeOperation makes the bytes of an operation for another gateway.
+// encodeOperation encodes an operation for another gateway.
 func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte, error) {
 	w := forward.Operation{
 		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: s.opts.Homes.View(), Relay: relayed, Wrote: s.recent.of(q.Topic),
@@ -97,7 +97,7 @@ func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte,
 	return data, nil
 }
 
-// operationOf is what w asks for.
+// operationOf converts a forwarded operation to a local one.
 func operationOf(w *forward.Operation) *operation {
 	op := &operation{kind: kind(w.Kind), handles: w.Handles, seen: w.Seen, target: w.Target, most: w.Most, relayed: w.Relay, repeated: w.Repeated}
 	op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
@@ -113,28 +113,28 @@ func operationOf(w *forward.Operation) *operation {
 	return op
 }
 
-// checkOperation refuses what no gateway asks for.
+// checkOperation rejects operations that a correct gateway never sends.
 func checkOperation(w *forward.Operation) error {
 	switch k := kind(w.Kind); {
 	case k < opReceive || k > opRelease:
-		return fmt.Errorf("operation %d is not known", w.Kind)
+		return fmt.Errorf("unknown operation %d", w.Kind)
 	case k == opVisibility && len(w.Handles) != len(w.Timeouts):
 		return errors.New("a visibility change is incomplete")
 	case len(w.Handles) > api.MaxBatchEntries || len(w.Messages) > api.MaxBatchEntries:
-		return errors.New("there are more entries than a batch has")
+		return errors.New("too many batch entries")
 	case k == opReceive && (w.Max < 1 || w.Max > api.MaxBatchEntries || w.Wait < 0 || w.Wait > api.MaxWaitSeconds*time.Second):
 		return errors.New("a receive is out of range")
 	case w.Visibility < 0 || w.Visibility > maxVisibility || slices.ContainsFunc(w.Timeouts, func(d time.Duration) bool { return d < 0 || d > maxVisibility }):
 		return errors.New("a visibility timeout is out of range")
 	case w.Most < 0:
-		return errors.New("a number of messages is below 0")
+		return errors.New("the message count is negative")
 	}
 	return nil
 }
 
 const maxVisibility = api.MaxVisibilitySeconds * time.Second
 
-// decodeOperation reads an operation of another gateway.
+// decodeOperation decodes and validates an operation from another gateway.
 func decodeOperation(data []byte) (*forward.Operation, error) {
 	w := new(forward.Operation)
 	err := packed.Unmarshal(data, w)
@@ -142,15 +142,15 @@ func decodeOperation(data []byte) (*forward.Operation, error) {
 		err = checkOperation(w)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the operation of another gateway cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot decode an operation from another gateway: %w", err)
 	}
 	return w, nil
 }
 
 func (o *outcome) wire(op *operation) *forward.Outcome {
-	w := &forward.Outcome{Err: wired(o.err), Visible: o.counts.Visible, InFlight: o.counts.InFlight, Delayed: o.counts.Delayed, Moved: o.moved}
+	w := &forward.Outcome{Err: encodeError(o.err), Visible: o.counts.Visible, InFlight: o.counts.InFlight, Delayed: o.counts.Delayed, Moved: o.moved}
 	for _, err := range o.errs {
-		w.Errs = append(w.Errs, wired(err))
+		w.Errs = append(w.Errs, encodeError(err))
 	}
 	for i := range o.received {
 		m := &o.received[i]
@@ -161,27 +161,27 @@ func (o *outcome) wire(op *operation) *forward.Outcome {
 	}
 	for i := range op.out {
 		r := &op.out[i]
-		w.Sent = append(w.Sent, forward.Sent{MessageID: r.result.MessageID, SequenceNumber: r.result.SequenceNumber, Err: wired(r.err)})
+		w.Sent = append(w.Sent, forward.Sent{MessageID: r.result.MessageID, SequenceNumber: r.result.SequenceNumber, Err: encodeError(r.err)})
 	}
 	return w
 }
 
-// decode reads an answer of another gateway, and notes what it says of messages that were sent.
+// decode decodes another gateway's response, and records the results of sent messages.
 func (a *attempt) decode(data []byte) (o outcome, err error) {
 	var w forward.Outcome
 	if err := packed.Unmarshal(data, &w); err != nil {
-		return o, fmt.Errorf("%w: the answer of another gateway cannot be read: %w", consumer.ErrUnavailable, err)
+		return o, fmt.Errorf("%w: cannot decode the response of another gateway: %w", consumer.ErrUnavailable, err)
 	}
 	if w.Elsewhere {
 		return o, homes.ErrElsewhere
 	}
 	if w.Err == nil && !fits(&w, &a.op) {
-		return o, fmt.Errorf("%w: the answer of another gateway does not fit: %d results, %d messages, %d sent", consumer.ErrUnavailable, len(w.Errs), len(w.Received), len(w.Sent))
+		return o, fmt.Errorf("%w: the response of another gateway does not match the request: %d results, %d messages, %d sent", consumer.ErrUnavailable, len(w.Errs), len(w.Received), len(w.Sent))
 	}
-	o.err, o.moved, o.catalog = unwired(w.Err), w.Moved, w.Catalog
+	o.err, o.moved, o.catalog = decodeError(w.Err), w.Moved, w.Catalog
 	o.counts = consumer.Counts{Visible: w.Visible, InFlight: w.InFlight, Delayed: w.Delayed}
 	for _, e := range w.Errs {
-		o.errs = append(o.errs, unwired(e))
+		o.errs = append(o.errs, decodeError(e))
 	}
 	for i := range w.Received {
 		m := &w.Received[i]
@@ -190,11 +190,11 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 			FirstReceived: time.UnixMilli(m.FirstReceived), ReceiveCount: m.ReceiveCount, Record: m.Record,
 		})
 	}
-	a.answered(w.Sent)
+	a.recordSent(w.Sent)
 	return o, nil
 }
 
-// fits reports whether w has a result for all that op asks for, and for nothing else.
+// fits reports whether w has exactly the results that op requires.
 func fits(w *forward.Outcome, op *operation) bool {
 	most, unsent := 0, 0
 	if op.kind == opReceive {
@@ -207,7 +207,7 @@ func fits(w *forward.Outcome, op *operation) bool {
 		!slices.ContainsFunc(w.Sent, func(s forward.Sent) bool { return s.Err == nil && s.MessageID == "" })
 }
 
-// PeerHandler answers an operation that another gateway has sent: the handler of the peers port.
+// PeerHandler serves an operation that another gateway forwarded. It is the handler of the peer port.
 func (s *Server) PeerHandler(ctx context.Context, _ string, request []byte) ([]byte, error) {
 	w, err := decodeOperation(request)
 	if err != nil {
@@ -234,10 +234,10 @@ func (s *Server) PeerHandler(ctx context.Context, _ string, request []byte) ([]b
 			out.Catalog = s.opts.Catalog.Position()
 		}
 	}
-	answer, err := out.MarshalMsg(nil)
+	response, err := out.MarshalMsg(nil)
 	s.opts.Consumer.Release(o.received)
 	if err != nil {
 		return nil, fmt.Errorf("encoding an outcome for another gateway: %w", err)
 	}
-	return answer, nil
+	return response, nil
 }

@@ -14,19 +14,18 @@ import (
 	"sqsgate/partition"
 )
 
-// attempt is an operation under doAtHome: what of it is to be carried out still, and what has come
-// of it so far.
+// attempt tracks an operation across retries: op is the remaining work, and all is the outcome so far.
 type attempt struct {
 	s     *Server
 	q     *queue
 	op    operation
 	all   outcome
-	ends  time.Time // of the wait of a receive
-	which []int     // the entries that op is about, by their place in the whole
+	ends  time.Time // when the wait of a long poll ends
+	which []int     // the original indexes of the entries that remain in op
 }
 
-// doAtHome carries an operation out at the home of its queue.
-func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome {
+// dispatchToOwner runs an operation at the queue owner, and retries it if necessary.
+func (s *Server) dispatchToOwner(ctx context.Context, q *queue, op *operation) outcome {
 	a := attempt{s: s, q: q, op: *op}
 	if op.kind == opReceive && op.receive.Wait > 0 {
 		a.ends = time.Now().Add(op.receive.Wait)
@@ -43,11 +42,11 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 	}
 	if !a.ends.IsZero() {
 		var leave context.CancelFunc
-		ctx, leave = a.untilLeft(ctx)
+		ctx, leave = a.untilDisconnect(ctx)
 		defer leave()
 	}
 	if op.kind == opReceive && q.FIFO && op.receive.AttemptID == "" && !s.opts.Homes.Here(q.key) {
-		// An answer that is lost on the way is asked for again.
+		// With an attempt ID, a retry returns the same messages if the response is lost.
 		a.op.receive.AttemptID = internalAttempt + newRequestID()
 	}
 	request := &homes.Request{
@@ -55,7 +54,7 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 		Lost: func() { a.op.repeated = true },
 		Here: func(ctx context.Context) error { return a.take(s.perform(ctx, q, a.remaining())) },
 		Encode: func(relayed bool) ([]byte, error) {
-			if err := a.stillThere(ctx); err != nil {
+			if err := a.checkQueueExists(ctx); err != nil {
 				return nil, err
 			}
 			return s.encodeOperation(q, a.remaining(), relayed && !op.relayed)
@@ -72,7 +71,7 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 		},
 	}
 	if op.kind == opReceive {
-		first := attempt{s: s, q: q, op: a.op} // a is in use while a late answer is read
+		first := attempt{s: s, q: q, op: a.op} // a copy, because a may be in use when a late response arrives
 		request.Late = first.late
 	}
 	wait := s.startWait(ctx)
@@ -81,7 +80,7 @@ func (s *Server) doAtHome(ctx context.Context, q *queue, op *operation) outcome 
 	return o
 }
 
-// result is the outcome of the whole operation; err is why it could not be carried out.
+// result returns the outcome of the whole operation. err is the reason why it failed, if any.
 func (a *attempt) result(err error) outcome {
 	if err == nil {
 		err = a.all.err
@@ -95,9 +94,9 @@ func (a *attempt) result(err error) outcome {
 	return a.all
 }
 
-// stillThere fails when the queue was deleted or made again since the operation began: its home
-// would wait for it in vain.
-func (a *attempt) stillThere(ctx context.Context) error {
+// checkQueueExists fails if the queue was deleted or re-created since the operation began. The owner
+// would otherwise wait for the queue to appear in its catalog.
+func (a *attempt) checkQueueExists(ctx context.Context) error {
 	switch now, err := a.s.queues.get(ctx, a.q.Name); {
 	case err == nil && now.Incarnation != a.q.Incarnation, errors.Is(err, catalog.ErrNotFound):
 		return consumer.ErrQueueGone
@@ -107,11 +106,11 @@ func (a *attempt) stillThere(ctx context.Context) error {
 	return nil
 }
 
-// internalAttempt begins the attempt ids that a gateway makes itself: no client's can have it.
+// internalAttempt is the prefix of attempt IDs that a gateway generates. It is invalid in a client's ID.
 const internalAttempt = "\x00gateway "
 
-// untilLeft ends the context of a receive that waits when its client has gone, or the process stops.
-func (a *attempt) untilLeft(ctx context.Context) (context.Context, context.CancelFunc) {
+// untilDisconnect returns a context that is canceled when a long poll's client disconnects or shutdown begins.
+func (a *attempt) untilDisconnect(ctx context.Context) (context.Context, context.CancelFunc) {
 	var gone <-chan struct{}
 	if a.op.receive.Gone != nil {
 		gone = a.op.receive.Gone()
@@ -129,7 +128,7 @@ func (a *attempt) untilLeft(ctx context.Context) (context.Context, context.Cance
 	return ctx, cancel
 }
 
-// begin makes room for the errors of entries; none has an answer yet.
+// begin allocates the errors of the entries, and marks every entry as pending.
 func (a *attempt) begin(entries int) {
 	a.all.errs = make([]error, entries)
 	a.which = make([]int, entries)
@@ -139,7 +138,7 @@ func (a *attempt) begin(entries int) {
 	}
 }
 
-// remaining is the operation as it is to be carried out now.
+// remaining returns the operation for the next attempt, with the remaining wait time.
 func (a *attempt) remaining() *operation {
 	if !a.ends.IsZero() {
 		a.op.receive.Wait = max(0, time.Until(a.ends))
@@ -147,14 +146,14 @@ func (a *attempt) remaining() *operation {
 	return &a.op
 }
 
-// take keeps an outcome. The error says whether it is to be repeated, for the entries that have
-// no other answer.
+// take records the outcome of an attempt. It returns an error if some entries must be retried, and
+// leaves only those in the operation.
 func (a *attempt) take(o outcome) error {
 	a.all.moved += o.moved // a move may fail after some messages
 	if o.err != nil {
 		a.all.err = nil
-		if repeatable(o.err) {
-			return a.again(o.err)
+		if retryable(o.err) {
+			return a.requestRetry(o.err)
 		}
 		a.all.err = o.err
 		return nil
@@ -169,10 +168,10 @@ func (a *attempt) take(o outcome) error {
 	a.op.handles, a.op.changes = nil, nil
 	for n, err := range o.errs {
 		a.all.errs[a.which[n]] = err
-		if !repeatable(err) {
+		if !retryable(err) {
 			continue
 		}
-		last = a.again(err)
+		last = a.requestRetry(err)
 		which = append(which, a.which[n])
 		if handles != nil {
 			a.op.handles = append(a.op.handles, handles[n])
@@ -184,18 +183,18 @@ func (a *attempt) take(o outcome) error {
 	return last
 }
 
-// takeSent says that messages are to be sent again: their deduplication ids tell whether they
-// were stored.
+// takeSent marks the messages with retryable errors to be sent again. Their deduplication IDs
+// prevent duplicates.
 func (a *attempt) takeSent() (last error) {
 	for i := range a.op.out {
-		if repeatable(a.op.out[i].err) {
-			last, a.op.out[i].err = a.again(a.op.out[i].err), nil
+		if retryable(a.op.out[i].err) {
+			last, a.op.out[i].err = a.requestRetry(a.op.out[i].err), nil
 		}
 	}
 	return last
 }
 
-// fail ends the operation with an error for all that has no answer.
+// fail ends the operation, and assigns err to every entry that has no result.
 func (a *attempt) fail(err error) {
 	if !a.ends.IsZero() && a.s.waits.Err() != nil {
 		a.all.err = nil // a long poll that is ended because the process stops returns no messages
@@ -214,34 +213,34 @@ func (a *attempt) fail(err error) {
 	}
 }
 
-// repeatable reports whether an error says that the queue is served elsewhere, or could not be served
-// just now. Whatever came of it, an operation may be repeated: deletes and counts have the same effect
-// again, sends have their deduplication ids, and FIFO receives their attempts; the answer of another
-// receive is as good as lost. Changes, returns and purges are told that they are repeated.
-func repeatable(err error) bool {
+// retryable reports whether err means that the queue has another owner or is temporarily unavailable.
+// Any operation may be retried, whatever its effect was. Deletes and counts are idempotent, sends have
+// deduplication IDs, FIFO receives have attempt IDs, and a standard receive is treated as a lost
+// response. The other operations check operation.repeated.
+func retryable(err error) bool {
 	return errors.Is(err, consumer.ErrMoved) || errors.Is(err, consumer.ErrUnavailable) || errors.Is(err, partition.ErrUnavailable)
 }
 
-// again asks homes to repeat an operation.
-func (a *attempt) again(err error) error {
+// requestRetry returns the error that makes package homes retry the operation.
+func (a *attempt) requestRetry(err error) error {
 	a.op.repeated = a.op.repeated || !errors.Is(err, consumer.ErrMoved)
 	return fmt.Errorf("%w: %w", homes.ErrAgain, err)
 }
 
-// answered are the results of messages that were sent at the home.
-func (a *attempt) answered(list []forward.Sent) {
+// recordSent records the owner's results for the messages of a send.
+func (a *attempt) recordSent(list []forward.Sent) {
 	for i := range a.op.out {
 		o := &a.op.out[i]
-		if o.err != nil || len(list) == 0 { // it was not sent there
+		if o.err != nil || len(list) == 0 { // the message was not forwarded
 			continue
 		}
-		o.err = unwired(list[0].Err)
+		o.err = decodeError(list[0].Err)
 		o.result.MessageID, o.result.SequenceNumber = list[0].MessageID, list[0].SequenceNumber
 		list = list[1:]
 	}
 }
 
-// late gives back the messages of an answer that came after its request had ended.
+// late releases the messages of a response that arrived after its request had ended.
 func (a *attempt) late(data []byte) {
 	o, err := a.decode(data)
 	if err != nil || len(o.received) == 0 {
@@ -250,5 +249,5 @@ func (a *attempt) late(data []byte) {
 	for i := range o.received {
 		o.received[i].Record = codec.Record{}
 	}
-	a.s.giveBack(context.Background(), a.q, o.received, a.op.receive.AttemptID != "")
+	a.s.releaseMessages(context.Background(), a.q, o.received, a.op.receive.AttemptID != "")
 }

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// catalogWait bounds how long an operation of another gateway waits for this one's catalogue
-	// to know of the queue what the sender's does, and catalogRetry is how often that is looked at.
+	// catalogWait bounds how long a forwarded operation waits for the local catalog to catch up
+	// with the sender's. catalogRetry is the polling interval.
 	catalogWait  = time.Second
 	catalogRetry = 5 * time.Millisecond
 )
 
-// performFor carries out an operation of another gateway. homes.ErrElsewhere: the queue has its home
-// elsewhere, and the operation is not to be passed on.
+// performFor runs an operation that another gateway forwarded. It returns homes.ErrElsewhere if this
+// gateway does not own the queue and the sender did not ask for a relay.
 func (s *Server) performFor(ctx context.Context, w *forward.Operation, op *operation) (outcome, error) {
 	q, err := s.queueOf(ctx, w)
 	if err != nil {
@@ -39,18 +39,18 @@ func (s *Server) performFor(ctx context.Context, w *forward.Operation, op *opera
 	case here:
 		o := s.perform(ctx, q, op)
 		if ctx.Err() != nil && len(o.received) > 0 {
-			s.giveBack(ctx, q, o.received, op.receive.AttemptID != "")
+			s.releaseMessages(ctx, q, o.received, op.receive.AttemptID != "")
 			s.opts.Consumer.Release(o.received)
 			o.received = nil
 		}
 		return o, nil
 	case w.Relay:
-		return s.do(ctx, q, op), nil
+		return s.dispatch(ctx, q, op), nil
 	}
 	return outcome{}, homes.ErrElsewhere
 }
 
-// queueOf waits until the catalogue has the queue of an operation, as its sender's has.
+// queueOf waits until the catalog has the incarnation of the queue that an operation names.
 func (s *Server) queueOf(ctx context.Context, w *forward.Operation) (*queue, error) {
 	for began := time.Now(); ; {
 		q, err := s.queues.get(ctx, w.Queue)
@@ -61,32 +61,32 @@ func (s *Server) queueOf(ctx context.Context, w *forward.Operation) (*queue, err
 			return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
 		}
 		if time.Since(began) >= catalogWait || !retry.Wait(ctx, catalogRetry, nil) {
-			return nil, fmt.Errorf("%w: the catalogue does not have the queue as another gateway's has", consumer.ErrMoved)
+			return nil, fmt.Errorf("%w: the catalog does not have the queue incarnation that another gateway requested", consumer.ErrMoved)
 		}
 	}
 }
 
-// awaitCatalog waits until the catalogue has been read as far as by a home that found a queue gone.
-// Until then a queue that is being deleted looks like one that is there again: its topic goes last.
+// awaitCatalog waits until the catalog reaches the position at which the owner found a queue gone.
+// Until then, a queue that is being deleted looks re-created, because its topic is deleted last.
 func (s *Server) awaitCatalog(ctx context.Context, position int64) {
 	ctx, cancel := context.WithTimeout(ctx, catalogWait)
 	defer cancel()
 	s.opts.Catalog.AwaitPosition(ctx, position)
 }
 
-// ReleaseRequest is the request that asks another gateway to end a queue, whose home is here now.
+// ReleaseRequest encodes a request to another gateway to close a queue that this gateway now owns.
 func ReleaseRequest(queue string, view int64) []byte {
 	return encoded(&forward.Operation{Kind: uint8(opRelease), Queue: queue, View: view})
 }
 
-// tellWait bounds how long a change of the catalogue waits until the other gateways know of it.
-const tellWait = 200 * time.Millisecond
+// notifyTimeout bounds how long a catalog change waits for the other gateways to read it.
+const notifyTimeout = 200 * time.Millisecond
 
-// TellChange has the other gateways read the catalogue as far as this one has.
+// TellChange asks the other gateways to read the catalog up to this gateway's position.
 func (s *Server) TellChange(ctx context.Context) {
 	if s.opts.Homes != nil {
 		wait := s.startWait(ctx)
-		s.opts.Homes.Tell(ctx, catalogRequest(s.opts.Catalog.Position()), tellWait)
+		s.opts.Homes.Tell(ctx, catalogRequest(s.opts.Catalog.Position()), notifyTimeout)
 		wait.end("peer", "catalog", nil)
 	}
 }
@@ -96,20 +96,20 @@ func catalogRequest(position int64) []byte {
 	return encoded(&forward.Operation{Kind: uint8(opCatalog), View: position})
 }
 
-// encoded is an operation that is about no messages.
+// encoded encodes an operation that carries no messages.
 func encoded(w *forward.Operation) []byte {
 	data, err := w.MarshalMsg(nil)
 	if err != nil {
-		panic("gateway: an operation cannot be encoded: " + err.Error()) // a text and numbers
+		panic("gateway: an operation cannot be encoded: " + err.Error()) // strings and numbers always encode
 	}
 	return data
 }
 
-// released ends a queue that has its home elsewhere. Its name is that of consumer.Spec.Key.
+// released closes a queue that another gateway now owns. w.Queue is a consumer.Spec.Key.
 func (s *Server) released(ctx context.Context, w *forward.Operation) error {
 	topic, name, ok := consumer.SplitKey(w.Queue)
 	if !ok {
-		return fmt.Errorf("%q is no queue", w.Queue)
+		return fmt.Errorf("invalid queue key %q", w.Queue)
 	}
 	s.opts.Homes.Await(ctx, w.View)
 	s.opts.Consumer.Move(topic, name)

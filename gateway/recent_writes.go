@@ -8,22 +8,22 @@ import (
 )
 
 const (
-	// recentFor is how long a send counts as recent: what was stored before, its queue's home
-	// has loaded, or will without being told.
+	// recentFor is how long a write counts as recent. The queue owner has loaded older messages, or
+	// will load them without a notification.
 	recentFor = 5 * time.Second
-	// recentTopics and recentPartitions bound what is remembered.
+	// recentTopics and recentPartitions bound what is tracked.
 	recentTopics, recentPartitions = 10_000, 64
 )
 
-// recentWrites remembers what was stored through this gateway, for the homes of the queues: a
-// receive that comes here after a send finds its message there.
+// recentWrites tracks the latest offsets written through this gateway. They are passed to the queue
+// owner, so that a receive through this gateway finds a message that was just sent through it.
 type recentWrites struct {
 	mu sync.Mutex
 	by map[string]*recentTopic
 }
 
 type recentTopic struct {
-	at   time.Time // of the last one
+	at   time.Time // of the last write
 	ends map[int64]int64
 }
 
@@ -37,7 +37,7 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 	t := r.by[topic]
 	if t == nil || now.Sub(t.at) > recentFor {
 		if t == nil && len(r.by) >= recentTopics {
-			r.forgetSome(now)
+			r.evict(now)
 		}
 		t = &recentTopic{ends: make(map[int64]int64)}
 		r.by[topic] = t
@@ -48,8 +48,8 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 	}
 }
 
-// forgetSome makes room: those that are not recent any more go, and one in any case.
-func (r *recentWrites) forgetSome(now time.Time) {
+// evict evicts all expired topics, and at least one topic.
+func (r *recentWrites) evict(now time.Time) {
 	gone := false
 	for topic, t := range r.by {
 		if now.Sub(t.at) > recentFor || !gone {
@@ -59,7 +59,7 @@ func (r *recentWrites) forgetSome(now time.Time) {
 	}
 }
 
-// of returns what was stored in a topic lately.
+// of returns the recently written offsets of a topic.
 func (r *recentWrites) of(topic string) []forward.Written {
 	r.mu.Lock()
 	defer r.mu.Unlock()

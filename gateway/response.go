@@ -1,0 +1,77 @@
+package gateway
+
+import (
+	"net/http"
+	"time"
+)
+
+const (
+	// Responses of up to smallResponse bytes are not counted against the budget. Most are
+	// written immediately, and the connection limit bounds their number.
+	smallResponse = 64 << 10
+	// Larger responses are written in chunks of that size. After responseGrace, the client must
+	// read them at an average of at least responseRate bytes per second. Otherwise its connection
+	// is closed and the messages are released.
+	responseRate  = 64 << 10
+	responseGrace = 10 * time.Second
+)
+
+// responses bounds the memory of the responses being written. Each holds up to 10 MiB of
+// messages, so slow readers could otherwise exhaust the memory.
+type responses struct{ *budget }
+
+// full reports whether there is no room for another large response. Receives are then rejected.
+func (a responses) full() bool { return a.used.Load() > a.limit.Load()*3/4 }
+
+// hold reserves memory for a response until done is called. ok is false if the budget is exhausted.
+func (a responses) hold(r *http.Request, size int) (done func(), ok bool) {
+	n := int64(size)
+	if n <= smallResponse {
+		return func() {}, true
+	}
+	if a.takeFreely(n) {
+		return func() { a.used.Add(-n) }, true
+	}
+	address := addressOf(r)
+	if !a.take(address, n) {
+		return nil, false
+	}
+	return func() { a.give(address, n) }, true
+}
+
+// writePaced writes a response and returns how many bytes the connection accepted. It fails if the
+// client reads a large response too slowly.
+func writePaced(w http.ResponseWriter, body []byte) (int, error) {
+	if len(body) <= smallResponse {
+		return w.Write(body)
+	}
+	control, begin := http.NewResponseController(w), time.Now()
+	for written := 0; written < len(body); {
+		piece := body[written:min(len(body), written+smallResponse)]
+		// Only writers that are not network connections lack deadlines.
+		_ = control.SetWriteDeadline(begin.Add(responseGrace + time.Duration(written)*time.Second/responseRate))
+		n, err := w.Write(piece)
+		written += n
+		if err != nil {
+			return written, err
+		}
+	}
+	return len(body), nil
+}
+
+// buffered is how many bytes of a response net/http may buffer until it is flushed.
+const buffered = 8 << 10
+
+// deliver writes and flushes a ReceiveMessage response. If that fails, it calls undelivered with
+// the part that was written, because the client cannot have seen the messages after it.
+func (s *Server) deliver(x *exchange, body []byte, undelivered func(written []byte)) {
+	s.write(x, http.StatusOK, body)
+	written := x.event.written
+	if x.event.unsent == nil {
+		if x.event.unsent = http.NewResponseController(x).Flush(); x.event.unsent == nil {
+			return
+		}
+		written = max(0, len(body)-buffered)
+	}
+	undelivered(body[:written])
+}
