@@ -85,8 +85,8 @@ func TestLifeOfAMessageInQuery(t *testing.T) {
 	}
 }
 
-// A duplicate answers the first id and sequence number, and the digest of its
-// own body; within one batch as well.
+// A duplicate returns the original ID and sequence number with the digest of its
+// own body, also within one batch.
 func TestFIFODuplicates(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
@@ -131,7 +131,7 @@ func TestFIFODuplicates(t *testing.T) {
 	}
 }
 
-// A send that failed leaves no deduplication id behind: its repetition is stored.
+// A failed send leaves no deduplication ID behind, so its retry is stored.
 func TestFailedSendIsNoDuplicate(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, func(o *gateway.Options) { o.RequestTimeout = 500 * time.Millisecond })
@@ -159,7 +159,7 @@ func TestFailedSendIsNoDuplicate(t *testing.T) {
 }
 
 // The delay of a standard queue is fixed when a message is sent: raising it later
-// does not hide what is there.
+// does not hide messages already sent.
 func TestDelayIsNotRetroactive(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
@@ -183,7 +183,7 @@ func TestDelayIsNotRetroactive(t *testing.T) {
 	}
 }
 
-// What a Topic API writer compressed is handed out as it is stored.
+// A message that a Topic API writer compressed is delivered as it is stored.
 func TestBodyEncodingIsAlwaysReturned(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
@@ -200,7 +200,7 @@ func TestBodyEncodingIsAlwaysReturned(t *testing.T) {
 	}
 }
 
-// A client that leaves during its long poll must not take a message with it.
+// A client that disconnects during its long poll must not consume a message.
 func TestMessageOfALostClientIsNotLost(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
@@ -217,7 +217,7 @@ func TestMessageOfALostClientIsNotLost(t *testing.T) {
 	}
 }
 
-// brokenWriter is a connection that breaks after some bytes of the answer, when they are
+// brokenWriter is a connection that breaks after some bytes of the response, when they are
 // written or when they are flushed.
 type brokenWriter struct {
 	header http.Header
@@ -244,8 +244,8 @@ func (w *brokenWriter) Write(p []byte) (int, error) {
 
 func (w *brokenWriter) FlushError() error { return io.ErrClosedPipe }
 
-// An answer that cannot be written must not hide its messages, nor count as a receive of
-// those that no client can have seen.
+// A response that cannot be written must not hide its messages, and must not count as a receive
+// of those that the client cannot have seen.
 func TestMessagesOfAnUnwrittenAnswer(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestAllocs guards what the six actions of the hot path allocate, in the whole process
-// without TCP: gateway, producers, topic server and store, and what they do beside. The
-// bounds have about a sixth of room.
+// TestAllocs bounds the allocations of the six hot-path actions in the whole process without
+// TCP: gateway, producers, topic server and store, including their background work. The
+// bounds have about a sixth of headroom.
 func TestAllocs(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the race detector allocates, too")

@@ -79,7 +79,7 @@ func (s *stack) form(path string, params url.Values) *http.Request {
 	return r
 }
 
-// How each refusal is named in the two protocols.
+// Each rejection has the right error code in both protocols.
 func TestSignatureErrors(t *testing.T) {
 	t.Parallel()
 	s := authStack(t, nil)
@@ -149,8 +149,8 @@ func TestSignatureErrors(t *testing.T) {
 	}
 }
 
-// The principal of the sender's key is the message's SenderId, and stands in the
-// request's line.
+// The principal of the sender's key is the message's SenderId, and appears in the
+// request's log line.
 func TestPrincipal(t *testing.T) {
 	t.Parallel()
 	var log lines
@@ -185,8 +185,8 @@ func TestPrincipal(t *testing.T) {
 	}
 }
 
-// A key for some queues is refused with every action on others, whether they are
-// there or not; lists leave them out.
+// A key that is limited to some queues is denied every action on other queues, whether or not
+// they exist. Lists omit them.
 func TestQueuesOfAKey(t *testing.T) {
 	t.Parallel()
 	var actions []string
@@ -265,7 +265,7 @@ func TestEmptyListsAllowNothing(t *testing.T) {
 	}
 }
 
-// What a request makes the server do needs the rights of doing it: to send to the
+// Work done on a caller's behalf needs the caller's permission: to send to the
 // target of a RedrivePolicy, to receive, delete and send for a move task, and to
 // create a queue by using it.
 func TestRightsOfWhatIsDone(t *testing.T) {

@@ -39,7 +39,7 @@ func BenchmarkSendMessage(b *testing.B) {
 	}
 }
 
-// BenchmarkGetQueueURL is the cost of the edge alone.
+// BenchmarkGetQueueURL measures the HTTP front end alone.
 func BenchmarkGetQueueURL(b *testing.B) {
 	s := newStack(b, nil)
 	s.create("orders", nil)
@@ -49,9 +49,9 @@ func BenchmarkGetQueueURL(b *testing.B) {
 	}
 }
 
-// BenchmarkForward has 64 callers receive and delete messages of 1 KiB, in turns at the home of the
-// queue and at another gateway, which reaches it over TCP. The difference in processor time is what
-// forwarding takes of both. They share a process, so switches between processes are not in it.
+// BenchmarkForward has 64 callers receive and delete 1 KiB messages, alternately at the queue owner
+// and at another gateway that reaches it over TCP. The difference in CPU time is the cost of
+// forwarding for both gateways. They share a process, so it excludes switches between processes.
 func BenchmarkForward(b *testing.B) {
 	const callers, each = 64, 20
 	f := newFleet(b, "a", "b")

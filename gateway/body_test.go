@@ -16,7 +16,7 @@ import (
 	"sqsgate/gateway/wire"
 )
 
-// listening serves the edge on a real connection and returns its address.
+// listening serves the front end on a real listener and returns its address.
 func listening(t *testing.T, s *Server) string {
 	t.Helper()
 	web := httptest.NewServer(s.Handler())
@@ -42,8 +42,8 @@ func announce(t *testing.T, address string, n, size int, header string) []net.Co
 	return conns
 }
 
-// An announced body that does not come keeps nobody else from being served, and costs
-// little: many more are announced here than there is memory for.
+// A body that is announced but never sent blocks no other client and uses little memory.
+// The announced sizes here far exceed the budget.
 func TestAnnouncedBodiesCostNothing(t *testing.T) {
 	t.Parallel()
 	const limit = 32 << 20
@@ -67,7 +67,7 @@ func TestAnnouncedBodiesCostNothing(t *testing.T) {
 	http.DefaultClient.CloseIdleConnections()
 }
 
-// Who names no key of ours is not waited for at all.
+// A request with an unknown access key is rejected without waiting for its body.
 func TestStrangersBodiesAreNotRead(t *testing.T) {
 	t.Parallel()
 	auth, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "AKID", Secret: "secret"}}})
@@ -88,8 +88,7 @@ func TestStrangersBodiesAreNotRead(t *testing.T) {
 	}
 }
 
-// A request that waits holds what its body has, not what it might have had: bodies
-// without a length are small as well.
+// A waiting request holds only the actual size of its body, even without a Content-Length.
 func TestChunkedBodiesCountAsTheyAre(t *testing.T) {
 	t.Parallel()
 	const limit, waiting = 32 << 20, 200
@@ -125,8 +124,8 @@ func TestChunkedBodiesCountAsTheyAre(t *testing.T) {
 	}
 }
 
-// Where memory is short a body is read as it comes, whole, and one address does not get
-// all there is.
+// When memory is short, a body is buffered as it arrives, and one address cannot take the
+// whole budget.
 func TestBodiesInPieces(t *testing.T) {
 	t.Parallel()
 	body := bytes.Repeat([]byte("0123456789"), 70_000)
@@ -159,7 +158,7 @@ func TestLargestEscapedBody(t *testing.T) {
 	}
 }
 
-// Refusals for overload are logged once a second, with their number.
+// Overload rejections are logged once per second, with their count.
 func TestOverloadIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	var o overload

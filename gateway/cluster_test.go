@@ -28,13 +28,13 @@ import (
 	"sqsgate/topicd"
 )
 
-// fleet is several gateways before one topic server.
+// fleet is several gateways that share one topic server.
 type fleet struct {
 	t       testing.TB
 	server  *topicd.Server
 	control *topicd.Control // of server; may be nil
 	all     []*fellow
-	// net is what they reach each other through in virtual time; nil = TCP.
+	// net connects the gateways in virtual time; nil means TCP.
 	net *network
 	// before is called ahead of each call to the topic server, in virtual time.
 	before func()
@@ -42,7 +42,7 @@ type fleet struct {
 	tracer *tracing.Tracer
 }
 
-// fellow is one of them.
+// fellow is one gateway of a fleet.
 type fellow struct {
 	*stack
 	name    string
@@ -125,7 +125,7 @@ func (f *fleet) begin(name string) *fellow {
 	})
 	conns, err := peers.NewConns(o)
 	must(t, err)
-	// What is stopped last is registered first.
+	// Cleanups run in reverse order of registration.
 	t.Cleanup(conns.Close)
 	p := parts{on: f.server, log: f.log, join: func(conn *ydb.Conn) *homes.Homes {
 		m.cluster, err = cluster.Start(cluster.Options{
@@ -187,7 +187,7 @@ func (f *fleet) agree() {
 	}
 }
 
-// home is the gateway that serves a queue, and those that do not.
+// home returns the owner of a queue, and the other gateways.
 func (f *fleet) home(name string) (home *fellow, others []*fellow) {
 	f.t.Helper()
 	at, _, _ := f.all[0].cluster.Home("/local/" + name + "@ydb-sqs-consumer")
@@ -289,7 +289,7 @@ func TestAnyGatewayServes(t *testing.T) {
 	}
 }
 
-// A poll that waits at one gateway gets what is sent at another, from whichever has the queue.
+// A long poll at one gateway receives a message sent at another, whichever gateway owns the queue.
 func TestPollsWaitAtTheHome(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a", "b")
@@ -313,7 +313,7 @@ func TestPollsWaitAtTheHome(t *testing.T) {
 			at.call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": got[0]["ReceiptHandle"]})
 		}
 	}
-	// A poll that is given up holds nothing back.
+	// An abandoned long poll hides no messages.
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	_, err := others[0].send(ctx, others[0].request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20}))
@@ -326,8 +326,8 @@ func TestPollsWaitAtTheHome(t *testing.T) {
 	}
 }
 
-// Queues move when a gateway leaves, and when one is lost, with what is in flight; clients of the
-// others see no error.
+// Queues and their in-flight messages fail over when a gateway leaves or crashes. Clients of the
+// other gateways see no error.
 func TestQueuesOutliveGateways(t *testing.T) {
 	t.Parallel()
 	for how, lose := range map[string]func(*fleet, *fellow){
@@ -374,7 +374,7 @@ func TestQueuesOutliveGateways(t *testing.T) {
 	}
 }
 
-// What no gateway sends is refused.
+// Invalid peer operations are rejected.
 func TestStrangeOperations(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a")
@@ -388,7 +388,7 @@ func TestStrangeOperations(t *testing.T) {
 	}
 }
 
-// The admin API names the gateways, and the home of each queue, alike at all of them.
+// The admin API of every gateway reports the same members and queue owners.
 func TestOverviewOfGateways(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a", "b")
@@ -416,7 +416,7 @@ func TestOverviewOfGateways(t *testing.T) {
 	}
 }
 
-// A queue that is deleted through another gateway than its home has nobody look for its topic, or log an error.
+// Deleting a queue through a gateway other than its owner causes no lookup of its topic and no error log.
 func TestDeletionElsewhereIsQuiet(t *testing.T) {
 	t.Parallel()
 	var log logLines
@@ -436,7 +436,7 @@ func TestDeletionElsewhereIsQuiet(t *testing.T) {
 	}
 }
 
-// A poll learns that its queue is deleted also where the catalogue is behind that of the home.
+// A long poll reports that its queue was deleted even if its gateway's catalog lags behind the owner's.
 func TestDeletionIsHeardOfFromTheHome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")
@@ -456,8 +456,8 @@ func TestDeletionIsHeardOfFromTheHome(t *testing.T) {
 	})
 }
 
-// A gateway whose catalogue is behind does not take a deleted queue for the one that it is to make,
-// nor for the one that it is to delete.
+// A gateway whose catalog lags does not mistake a deleted queue for the one that it is asked to
+// create or to delete.
 func TestCreateAndDeleteCatchUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")

@@ -11,8 +11,7 @@ import (
 	"sqsgate/gateway/sigv4"
 )
 
-// Pages that nobody has let in do nothing where everybody may do everything; programs are
-// not concerned.
+// Without authentication, web pages of unlisted origins are rejected. Other clients are unaffected.
 func TestPages(t *testing.T) {
 	t.Parallel()
 	verifier, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "id", Secret: "secret"}}})
@@ -77,7 +76,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// A browser asks before it sends what the AWS SDK for JavaScript wants to send.
+// The preflight allows the headers that the AWS SDK for JavaScript sends.
 func TestPreflight(t *testing.T) {
 	t.Parallel()
 	const asked = "amz-sdk-invocation-id,amz-sdk-request,authorization,content-type,x-amz-content-sha256,x-amz-date,x-amz-target,x-amz-user-agent"

@@ -15,8 +15,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// A token that ends while the gateway serves, or one of somebody without rights: clients are
-// told to try again, nothing is lost, and serving goes on by itself with a token that holds.
+// If the token expires or lacks permissions, clients get a retryable error and nothing is lost.
+// The gateway recovers by itself once the token is valid.
 func TestCredentialsThatEnd(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]topicd.Fault{

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// SDKs correct their clocks by the Date of an answer: it is that of the present second, in GMT.
+// SDKs correct their clocks from the Date header, so it must be the current second in GMT.
 func TestDates(t *testing.T) {
 	t.Parallel()
 	var d dates

@@ -25,7 +25,7 @@ import (
 	"sqsgate/partition"
 )
 
-// edge is a Server without anything behind it.
+// edge returns a Server without a back end.
 func edge(change func(*Options)) *Server {
 	o := Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)}
 	if change != nil {
@@ -82,7 +82,7 @@ func TestNameOf(t *testing.T) {
 		{path: "/v1/6//local/6/orders/1/c", want: "orders@c"},
 		{path: "/v1/6//local/11/orders.fifo/16/ydb-sqs-consumer.fifo", want: "orders.fifo"},
 		{path: "/v1/6//local/8/q/orders/16/ydb-sqs-consumer", root: "q", want: "orders"},
-		// What is no native URL is a name that no queue has.
+		// A malformed native URL is treated as the name of a queue that does not exist.
 		{path: "/v1/6//local/6/orders/16/ydb-sqs-consumer", root: "q", want: "v1/6//local/6/orders/16/ydb-sqs-consumer"},
 		{path: "/v1/5//Root/6/orders/16/ydb-sqs-consumer", want: "v1/5//Root/6/orders/16/ydb-sqs-consumer"},
 		{path: "/v1/6//local/99/orders/1/c", want: "v1/6//local/99/orders/1/c"},
@@ -143,7 +143,7 @@ func TestQueueURL(t *testing.T) {
 			t.Errorf("%+v: %s", tt, got)
 		}
 	}
-	// HTTP/1.0 names no host: the address that was called will do.
+	// HTTP/1.0 has no Host header, so the local address is used.
 	r := httptest.NewRequestWithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 9324}),
 		http.MethodGet, "/", nil)
 	r.Host = ""
@@ -165,8 +165,8 @@ func TestHosts(t *testing.T) {
 	}
 }
 
-// What a chunked request leaves behind is not taken for another request, unless a trusted
-// proxy sent it.
+// Bytes after a chunked request are not parsed as another request, unless a trusted
+// proxy sent them.
 func TestConnectionsOfChunkedRequests(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -202,8 +202,8 @@ func TestConnectionsOfChunkedRequests(t *testing.T) {
 	}
 }
 
-// Every kind but InternalFailure must stand in the table, with a sender's fault
-// below 500 and no other.
+// Every kind but InternalFailure must be in the table, and must be the sender's fault
+// exactly if its status is below 500.
 func TestFaultTable(t *testing.T) {
 	t.Parallel()
 	for kind := range api.Kind(api.Kinds) {
@@ -378,7 +378,7 @@ func TestInFlightLimits(t *testing.T) {
 	}
 }
 
-// The edge is not ready while it refuses requests for lack of room.
+// The server is not ready while it rejects requests because of a limit.
 func TestReady(t *testing.T) {
 	t.Parallel()
 	s := edge(func(o *Options) { o.MaxInFlight = 3 })
@@ -396,7 +396,7 @@ func TestReady(t *testing.T) {
 	}
 }
 
-// Other limits hold for the requests that come.
+// Changed limits apply to subsequent requests.
 func TestSetLimits(t *testing.T) {
 	t.Parallel()
 	s := edge(func(o *Options) { o.MaxInFlight, o.MaxInFlightBytes, o.MaxAnswerBytes = 1, 64<<20, 128<<20 })
@@ -426,7 +426,7 @@ func TestSetLimits(t *testing.T) {
 	}
 }
 
-// Before a stop requests are served, and clients told to go elsewhere.
+// While draining, requests are served and clients are told to close their connections.
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	s := edge(nil)

@@ -26,8 +26,7 @@ func (l *lines) Write(p []byte) (int, error) {
 	return l.buf.Write(p)
 }
 
-// Each request is one line that names what happened but nothing of the messages,
-// and one metric.
+// Each request produces one log line, without message contents, and one metric sample.
 func TestOneLineARequest(t *testing.T) {
 	t.Parallel()
 	var log lines

@@ -18,7 +18,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// used makes a queue with an attribute, a message that is deleted and one that was received.
+// used creates a queue with an attribute, one deleted message and one received message.
 func (s *stack) used(name string) (url string) {
 	s.t.Helper()
 	u := s.create(name, object{"VisibilityTimeout": "0"})
@@ -29,7 +29,7 @@ func (s *stack) used(name string) (url string) {
 	return u
 }
 
-// asUsed tells whether the queue has what used left, and fails the test when it has something else.
+// asUsed reports whether the queue has the state that used left. Any other state fails the test.
 func (s *stack) asUsed(u string) {
 	s.t.Helper()
 	list := s.messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
@@ -42,7 +42,7 @@ func (s *stack) asUsed(u string) {
 	}
 }
 
-// unseen answers as if a topic were not there at all: neither described nor listed.
+// unseen makes the server respond as if a topic did not exist, in descriptions and in listings.
 func unseen(topic string) func(topicd.Passing) topicd.Fault {
 	missing := hide(topic)
 	return func(p topicd.Passing) topicd.Fault {
@@ -59,8 +59,8 @@ func unseen(topic string) func(topicd.Passing) topicd.Fault {
 	}
 }
 
-// A topic that cannot be seen for a moment leaves its queue as it is; one that cannot be seen
-// for long takes it away, and gives it back with attributes and leases when it is there again.
+// A topic that is briefly missing does not affect its queue. If it stays missing, the queue is
+// removed, and is restored with its attributes and leases when the topic reappears.
 func TestTopicOutOfSight(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -94,7 +94,7 @@ func TestTopicOutOfSight(t *testing.T) {
 	}
 }
 
-// A queue whose consumer was dropped is recalled with everything it had, whoever adds the consumer.
+// A queue whose consumer was dropped is restored in full, no matter who adds the consumer again.
 func TestConsumerReturns(t *testing.T) {
 	t.Parallel()
 	add := func(consumer string) func(*stack) {
@@ -163,8 +163,8 @@ func TestDirectoryInPlaceOfATopic(t *testing.T) {
 	})
 }
 
-// The journal of a queue whose topic was taken away goes an hour later, also when the gateway
-// that noticed has ended: any other removes it.
+// The journal of a queue whose topic was dropped is removed an hour later. If the gateway
+// that noticed has stopped, another one removes it.
 func TestJournalGoesAfterARestart(t *testing.T) {
 	t.Parallel()
 	for name, after := range map[string]int{"from records": 1000, "from a snapshot": 1} {

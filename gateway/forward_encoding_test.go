@@ -14,7 +14,7 @@ import (
 	"sqsgate/gateway/forward"
 )
 
-// Whatever another gateway sends is an operation in range, or refused.
+// Any input from another gateway decodes to a valid operation or is rejected.
 func FuzzOperation(f *testing.F) {
 	for _, w := range []forward.Operation{
 		{Kind: uint8(opReceive), Queue: "q", Max: 10, Visibility: time.Minute, Wait: time.Second, AttemptID: "a"},
@@ -36,7 +36,7 @@ func FuzzOperation(f *testing.F) {
 	})
 }
 
-// A list that is announced and not there costs no memory.
+// A list whose declared length exceeds the input allocates no memory.
 func TestAnnouncedLists(t *testing.T) {
 	t.Parallel()
 	data := encoded(&forward.Operation{Kind: uint8(opSend), Queue: "q.fifo"})
@@ -55,7 +55,7 @@ func TestAnnouncedLists(t *testing.T) {
 	}
 }
 
-// An answer that lies about how much it answers is none.
+// A response with the wrong number of results is rejected.
 func TestAnswersThatDoNotFit(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -81,7 +81,7 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 	}
 }
 
-// All that a client gives a FIFO message reaches its home.
+// Every field that a client sets on a FIFO message reaches the queue owner.
 func TestMessageIsForwardedWhole(t *testing.T) {
 	t.Parallel()
 	sent := newOutgoing(&queue{Queue: catalog.Queue{FIFO: true}}, &api.SendEntry{

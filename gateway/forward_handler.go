@@ -91,7 +91,7 @@ func (s *Server) TellChange(ctx context.Context) {
 	}
 }
 
-// catalogRequest asks another gateway to read the catalogue up to a position.
+// catalogRequest asks another gateway to read the catalog up to a position.
 func catalogRequest(position int64) []byte {
 	return encoded(&forward.Operation{Kind: uint8(opCatalog), View: position})
 }

@@ -43,7 +43,7 @@ var everyAction = map[string]string{
 	"UntagQueue":                   `{"QueueUrl":"q","TagKeys":["a"]}`,
 }
 
-// No request makes a whole gateway panic, fail, or answer outside the protocol.
+// No request makes a gateway panic, fail, or respond outside the protocol.
 func FuzzServeHTTP(f *testing.F) {
 	ctx := context.Background()
 	s := assemble(f, func(o *gateway.Options) {
@@ -106,8 +106,8 @@ func FuzzServeHTTP(f *testing.F) {
 	})
 }
 
-// tree is a value of a request as addForm takes it: lists are objects with
-// numbers for names, and numbers are texts.
+// tree converts a request value to the form that addForm takes: lists become objects with
+// numeric keys, and numbers become strings.
 func tree(v any) any {
 	switch v := v.(type) {
 	case object:

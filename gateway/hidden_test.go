@@ -13,8 +13,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// Rights on a topic that are taken away and given back: the queue is not served meanwhile,
-// says why, and has its attributes, receive counts and deletes afterwards.
+// While the permissions on its topic are revoked, a queue is unavailable and reports why. Once
+// they are restored, it still has its attributes, receive counts and deletes.
 func TestRightsTakenAwayAndGivenBack(t *testing.T) {
 	t.Parallel()
 	s := parts{catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}.serve(t)
@@ -49,7 +49,7 @@ func TestRightsTakenAwayAndGivenBack(t *testing.T) {
 	if hidden.Topic != topic {
 		t.Errorf("hidden: %v", hidden)
 	}
-	<-time.After(100 * time.Millisecond) // walks go on meanwhile
+	<-time.After(100 * time.Millisecond) // scans go on meanwhile
 	if !s.catalog.Has("orders") {
 		t.Fatal("the queue was forgotten")
 	}

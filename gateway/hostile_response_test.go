@@ -14,8 +14,7 @@ import (
 
 var requestID = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$`)
 
-// wellFormed tells what of an answer is not of the protocol it is given in,
-// whatever was asked.
+// wellFormed returns an error if a response violates its protocol, whatever the request was.
 func wellFormed(r reply) error {
 	id := r.header.Get("X-Amzn-Requestid")
 	if !requestID.MatchString(id) {

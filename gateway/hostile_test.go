@@ -20,9 +20,9 @@ import (
 
 const secret = "the body of a message in another queue"
 
-// raw sends bytes over a connection of their own and returns what came back until
-// the server closed it. cut: it ends its half of the connection, which a server
-// takes for a client that has gone.
+// raw sends bytes over a new connection and returns what it reads until the server closes
+// the connection. With cut it half-closes the connection, which the server treats as a
+// disconnect.
 func (s *stack) raw(t *testing.T, data string, cut bool) []byte {
 	t.Helper()
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(s.url, "http://"))
@@ -32,7 +32,7 @@ func (s *stack) raw(t *testing.T, data string, cut bool) []byte {
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
-		// A server that has heard enough does not read on.
+		// The server may stop reading before the end of the request.
 		_, _ = io.WriteString(conn, data)
 		if tcp, ok := conn.(*net.TCPConn); ok && cut {
 			_ = tcp.CloseWrite()
@@ -47,7 +47,7 @@ func (s *stack) raw(t *testing.T, data string, cut bool) []byte {
 	return got
 }
 
-// replies reads the answers in raw bytes.
+// replies parses the responses in raw bytes.
 func replies(t *testing.T, raw []byte, method string) (all []reply) {
 	t.Helper()
 	in := bufio.NewReader(bytes.NewReader(raw))
@@ -106,13 +106,13 @@ func line(first string, headers ...string) string {
 type hostile struct {
 	name string
 	data string
-	// want: the statuses, in order. 0 = net/http refuses: 400, 413, 431, 501 or 505.
+	// want holds the statuses in order. 0 means that net/http rejects the request with 400, 413, 431, 501 or 505.
 	want []int
 	cut  bool
 }
 
-// hostileRequests are what no client sends. There are the queues q, with nothing
-// in it, and other, with the secret.
+// hostileRequests returns malformed and abusive requests. They assume an empty queue q, and a
+// queue other that holds the secret.
 func hostileRequests() []hostile {
 	const list = "Action=ListQueues"
 	huge := strings.Repeat("x", 10<<20)
@@ -212,9 +212,8 @@ func hostileRequests() []hostile {
 	return tests
 }
 
-// TestHostileRequests sends what no client sends. What is HTTP is answered within
-// the protocol, with no fault of the server's; what is none is refused as HTTP has
-// it. Nobody else notices.
+// TestHostileRequests sends malformed requests. Valid HTTP gets an SQS response and never a
+// server error. Invalid HTTP is rejected at the HTTP level. Other clients are unaffected.
 func TestHostileRequests(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
@@ -231,7 +230,7 @@ func TestHostileRequests(t *testing.T) {
 		}
 		return wellFormed(r)
 	})
-	// Nothing of it had an effect on others.
+	// The requests had no effect on other clients.
 	if got := s.messages(other, nil); len(got) != 1 || text(got[0]["Body"]) != secret {
 		t.Errorf("the other queue has %v", got)
 	}
@@ -242,8 +241,7 @@ func TestHostileRequests(t *testing.T) {
 	}
 }
 
-// play sends the hostile requests, each over a connection of its own, and has
-// every answer judged.
+// play sends each hostile request over its own connection, and checks every response.
 func (s *stack) play(t *testing.T, judge func(tt *hostile, i int, r reply) error) {
 	t.Helper()
 	t.Run("requests", func(t *testing.T) {
@@ -269,7 +267,7 @@ func (s *stack) play(t *testing.T, judge func(tt *hostile, i int, r reply) error
 	})
 }
 
-// Where signatures are asked for, none of it gets further than that.
+// With authentication, no hostile request gets past the signature check.
 func TestHostileRequestsUnsigned(t *testing.T) {
 	t.Parallel()
 	verifier, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "id", Secret: "secret"}}})
@@ -296,8 +294,8 @@ func many(n int, format string) string {
 	return b.String()
 }
 
-// A name that a client gives is no way to another's answer, nor out of the
-// answer's form.
+// A name that a client supplies can neither reach another client's response nor break the
+// response's syntax.
 func TestEchoesAreEscaped(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The journal of a deleted queue is removed though the process that deleted the queue
-// ended before it could do so: the catalogue alone tells of it.
+// The journal of a deleted queue is removed even if the deleting process stopped before it
+// could do so. The catalog record is enough.
 func TestJournalOfADeletedQueueIsRemoved(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		u := s.create("q", nil)

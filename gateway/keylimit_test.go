@@ -12,7 +12,7 @@ import (
 	"sqsgate/gateway"
 )
 
-// A key takes no more than it may; others are not concerned.
+// An access key cannot exceed its limits, and other keys are unaffected.
 func TestKeyLimits(t *testing.T) {
 	t.Parallel()
 	var now atomic.Int64
@@ -35,8 +35,8 @@ func TestKeyLimits(t *testing.T) {
 		code, _, _ := strings.Cut(got.header.Get("X-Amzn-Query-Error"), ";")
 		return fmt.Sprint(got.status, " ", code)
 	}
-	// Queues: however many are asked for at once, three are made; those that are there
-	// are answered, and others make more.
+	// Queue limit: concurrent requests create at most three queues. Requests for existing queues
+	// succeed, and other keys can create more.
 	var made atomic.Int32
 	var wg sync.WaitGroup
 	for i := range 8 {
@@ -77,7 +77,7 @@ func TestKeyLimits(t *testing.T) {
 	if got := code("ORDERS", "CreateQueue", object{"QueueName": "orders-again"}); got != "" {
 		t.Errorf("CreateQueue with room again: %s", got)
 	}
-	// Requests a second.
+	// Request rate limit.
 	send := object{"QueueUrl": text(urls[1]), "MessageBody": "x"}
 	for i, want := range []string{"", "", "403 RequestThrottled"} {
 		if got := code("SENDER", "SendMessage", send); got != want {

@@ -15,7 +15,7 @@ func throttled(err error) bool {
 	return errors.As(err, &known) && known.Kind == api.RequestThrottled
 }
 
-// Bodies count while their requests are at work.
+// Bodies count against the limit while their requests are in flight.
 func TestKeyBytes(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)
@@ -40,7 +40,7 @@ func TestKeyBytes(t *testing.T) {
 	}
 }
 
-// A reload keeps what keys have taken whose limits it does not change.
+// A reload keeps the usage of keys whose limits are unchanged.
 func TestKeyLimitsReloaded(t *testing.T) {
 	t.Parallel()
 	v, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "a", Secret: "s"}, {AccessKeyID: "b", Secret: "s"}}})
@@ -57,7 +57,7 @@ func TestKeyLimitsReloaded(t *testing.T) {
 	}
 }
 
-// Polls that wait when keys are reloaded end with the process as the others do.
+// Long polls that were waiting during a key reload end at shutdown like any others.
 func TestReloadKeepsWaits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestReloadKeepsWaits(t *testing.T) {
 	})
 }
 
-// A body that is given back while a poll waits is not counted either.
+// The released body of a waiting long poll does not count against the key either.
 func TestKeyBytesOfLongPolls(t *testing.T) {
 	t.Parallel()
 	s := edge(nil)

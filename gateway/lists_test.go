@@ -15,7 +15,7 @@ import (
 	"sqsgate/partition"
 )
 
-// catalogLog is the topic of the catalogue's records.
+// catalogLog is the topic of the catalog's records.
 const catalogLog = "/local/sqsgate/catalog"
 
 // fill puts the records of many queues into the log, as another gateway would:
@@ -75,7 +75,7 @@ func TestTenThousandQueues(t *testing.T) {
 	const queues = 10000
 	var known *catalog.Catalog
 	s := newStack(t, func(o *gateway.Options) { known = o.Catalog })
-	s.call("ListQueues", object{}) // the catalogue has been read
+	s.call("ListQueues", object{}) // the catalog has been read
 	s.fill(queues)
 	eventually(t, "all queues are known", func() bool { return len(known.List("", "", queues+1)) == queues })
 
@@ -95,7 +95,7 @@ func TestTenThousandQueues(t *testing.T) {
 		t.Errorf("%d sources in %d pages", len(sources), calls)
 	}
 
-	// What has been read once is listed while the log is out of reach.
+	// A loaded catalog is still listed while its topic is unreachable.
 	s.control.Fail("StreamRead", 1000, Ydb.StatusIds_UNAVAILABLE)
 	s.control.KillSessions(catalogLog)
 	eventually(t, "the log is lost", func() bool { return known.Ready() != nil })

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// logLines keeps what is logged, but for the lines of requests.
+// logLines collects the log, except for request lines.
 type logLines struct {
 	mu    sync.Mutex
 	lines []string

@@ -17,7 +17,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// attempt says how an action is answered; a status beside 200 and the allowed one fails the test.
+// attempt calls an action and returns the outcome. A status other than 200 or the allowed one fails the test.
 func (s *stack) attempt(action string, params object, allowed ...int) bool {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.request(action, params))
@@ -34,9 +34,9 @@ func (s *stack) attempt(action string, params object, allowed ...int) bool {
 	return false
 }
 
-// Limits of topics that others lower while the gateway serves, those of its own among them:
-// what does not fit waits or is refused, the log says where, and when the limits are back
-// everything is.
+// Another application lowers the limits of topics, including the gateway's own, while it serves.
+// Requests that exceed them wait or are rejected, the log names the topic, and everything
+// recovers when the limits are restored.
 func TestLoweredLimits(t *testing.T) {
 	t.Parallel()
 	lowered := map[string]struct{ down, up *Ydb_Topic.AlterTopicRequest }{

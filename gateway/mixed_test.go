@@ -71,9 +71,8 @@ func (s *stack) read(path string, partition int64) []ydb.Message {
 
 func item(key, value string) codec.Item { return codec.Item{Key: key, Value: []byte(value)} }
 
-// Whatever a Topic API writer writes is received: text as it is, everything else as
-// base64 of what is stored, damaged or not, and without the metadata that make no
-// sense.
+// Every record of a Topic API writer is received: text as it is, and everything else, corrupt or
+// not, as base64 of the stored bytes. Invalid metadata is dropped.
 func TestWhatTopicAPIWritersWrite(t *testing.T) {
 	const plain, broken = "", "\x1f\x8b broken in the middle"
 	for name, test := range map[string]struct {
@@ -180,7 +179,7 @@ func TestWhatNativeYDBWrites(t *testing.T) {
 	})
 }
 
-// What SQS clients send lies in the topic as YDB's own SQS would have written it.
+// Messages from SQS clients are stored as YDB's own SQS would store them.
 func TestWhatNativeYDBReads(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		attributes := object{

@@ -170,7 +170,7 @@ func TestConsumerIsSupplied(t *testing.T) {
 	}
 }
 
-// showShared has the server say that the default consumer of a topic is a shared one.
+// showShared makes the server report the default consumer of a topic as a shared consumer.
 func (s *stack) showShared(topic string) {
 	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		resp, ok := p.Message.(*Ydb_Topic.DescribeTopicResponse)
@@ -204,8 +204,8 @@ func (s *stack) journalOf(name string) string {
 	return journal.FlatPath("/local/sqsgate", strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation)
 }
 
-// A queue whose consumer others have replaced by a shared one is forgotten, with
-// all it had.
+// If another application replaces a queue's consumer with a shared one, the queue and its state
+// are removed.
 func TestConsumerBecomesShared(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1, defaultConsumer)
@@ -231,10 +231,10 @@ func TestConsumerBecomesShared(t *testing.T) {
 	})
 }
 
-// A consumer that the server shows as a shared one is of no use.
+// A consumer that the server reports as shared cannot serve a queue.
 func TestSharedConsumerIsRefused(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.showShared("orders") // before any walk sees the topic
+		s.showShared("orders") // before any scan sees the topic
 		s.makeTopic("/local/orders", 1, defaultConsumer, "other")
 		for action, params := range map[string]object{
 			"GetQueueUrl":    {"QueueName": "orders"},
@@ -249,7 +249,7 @@ func TestSharedConsumerIsRefused(t *testing.T) {
 				t.Errorf("%s: %s %s", action, code, got.body)
 			}
 		}
-		elapse(t, 2*time.Minute) // walks for new topics
+		elapse(t, 2*time.Minute) // scans for new topics
 		if got := s.queueNames(); len(got) != 0 {
 			t.Errorf("queues %q", got)
 		}
@@ -294,8 +294,8 @@ func TestConsumersOfOneTopic(t *testing.T) {
 	})
 }
 
-// A topic that others drop takes its queue with it: who waits is told, nothing is
-// left, and a topic that is made again begins anew.
+// Dropping a topic externally deletes its queue: long polls fail, no state remains, and a
+// re-created topic starts a new queue.
 func TestDroppedTopic(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		u := s.create("orders.fifo", object{"FifoQueue": "true"})
@@ -333,7 +333,7 @@ func TestDroppedTopic(t *testing.T) {
 				t.Errorf("%s: %s", action, code)
 			}
 		}
-		elapse(t, 2*time.Minute) // several walks
+		elapse(t, 2*time.Minute) // several scans
 		if got := s.queueNames(); len(got) != 0 {
 			t.Errorf("queues %q", got)
 		}
@@ -353,8 +353,8 @@ func TestDroppedTopic(t *testing.T) {
 	})
 }
 
-// A topic that is dropped and made again at once is not taken for the old one, also
-// when nobody has looked in between.
+// A topic that is dropped and immediately re-created is not mistaken for the old one, even
+// if no scan ran in between.
 func TestTopicMadeAgain(t *testing.T) {
 	for _, fifo := range []string{"", ".fifo"} {
 		inBubble(t, parts{}, func(t *testing.T, s *stack) {
@@ -386,7 +386,7 @@ func TestTopicMadeAgain(t *testing.T) {
 	}
 }
 
-// again repeats a call while the queue is not available, as SDKs do.
+// again retries a call while the queue is unavailable, as SDKs do.
 func (s *stack) again(action string, params object) (out object) {
 	s.t.Helper()
 	for range 20 {
@@ -405,7 +405,7 @@ func (s *stack) again(action string, params object) (out object) {
 	return nil
 }
 
-// Without its consumer a queue is gone, unless that is supplied.
+// A queue without its consumer does not exist until the consumer is added again.
 func TestRemovedConsumer(t *testing.T) {
 	for _, supplied := range []bool{false, true} {
 		inBubble(t, parts{catalog: func(o *catalog.Options) { o.AutoCreateConsumer = supplied }}, func(t *testing.T, s *stack) {
@@ -421,17 +421,17 @@ func TestRemovedConsumer(t *testing.T) {
 				if code := s.refused("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 					t.Errorf("receive: %s", code)
 				}
-				elapse(t, 2*time.Minute) // several walks
+				elapse(t, 2*time.Minute) // several scans
 				if got := s.queueNames(); len(got) != 0 {
 					t.Errorf("queues %q", got)
 				}
 				return
 			}
-			// The queue is recalled with its journal: what was deleted stays deleted.
+			// The queue is restored with its journal, so deleted messages stay deleted.
 			if code := s.refused("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("receive: %s", code)
 			}
-			elapse(t, 2*time.Minute) // several walks
+			elapse(t, 2*time.Minute) // several scans
 			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "second"})
 			if got := s.drain(u); !slices.Equal(got, []string{"second"}) {
 				t.Errorf("received %q", got)
@@ -440,7 +440,7 @@ func TestRemovedConsumer(t *testing.T) {
 	}
 }
 
-// What others change on a topic does not disturb its queue.
+// External changes to a topic do not disturb its queue.
 func TestAlteredTopic(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1, defaultConsumer)
@@ -482,8 +482,8 @@ func TestAlteredTopic(t *testing.T) {
 	})
 }
 
-// The queue of another consumer comes and goes on the topic: who sends to the first one
-// does not notice.
+// Creating and deleting another consumer's queue on the same topic does not affect senders to the
+// first queue.
 func TestSendsBesideADeletedQueue(t *testing.T) {
 	s := newStack(t, nil)
 	first := s.create("shared", nil)
@@ -505,7 +505,7 @@ func TestSendsBesideADeletedQueue(t *testing.T) {
 	sends.Wait()
 }
 
-// limitCodecs lets the topic of a queue take only these.
+// limitCodecs restricts the topic of a queue to these codecs.
 func (s *stack) limitCodecs(topic string, codecs ...int32) {
 	s.t.Helper()
 	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), &Ydb_Topic.AlterTopicRequest{
@@ -514,8 +514,8 @@ func (s *stack) limitCodecs(topic string, codecs ...int32) {
 	must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
-// Where the owner of a topic lets it take only some codecs, who sends another message is
-// told that it is the message, and which codec.
+// If a topic accepts only some codecs, a message in another codec is rejected with a sender
+// error that names the codec.
 func TestTopicThatTakesSomeCodecs(t *testing.T) {
 	s := newStack(t, nil)
 	u := s.create("some", nil)

@@ -13,7 +13,7 @@ import (
 	"sqsgate/partition"
 )
 
-// put writes records as somebody with a Topic API, one after the other.
+// put writes records one after another, as a Topic API client.
 func (s *stack) put(topic string, records ...codec.Record) {
 	s.t.Helper()
 	for i := range records {
@@ -22,9 +22,8 @@ func (s *stack) put(topic string, records ...codec.Record) {
 	}
 }
 
-// A message is handed out whole up to the limit of an answer, and one that is
-// larger does not keep the others from being received: in the process and over gRPC,
-// up to what a cluster takes in one request.
+// A message is delivered whole up to the response size limit, and a larger one does not block
+// the others. This holds in process and over gRPC, up to the largest request that YDB accepts.
 func TestLargeMessages(t *testing.T) {
 	for name, remote := range map[string]bool{"in the process": false, "over gRPC": true} {
 		t.Run(name, func(t *testing.T) {
@@ -72,8 +71,7 @@ func TestLargeMessages(t *testing.T) {
 	}
 }
 
-// The limit counts what goes over the wire, in either protocol and whatever must be
-// escaped.
+// The limit applies to the encoded size, including escapes, in both protocols.
 func TestAnswersKeepToTheirLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 256 << 10

@@ -232,7 +232,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 	}
 }
 
-// Sends that a FIFO partition refuses for its rate are counted for it.
+// Sends that a FIFO partition throttles are counted for that partition.
 func TestAdminCountsThrottledSends(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
@@ -267,7 +267,7 @@ func TestAdminCountsThrottledSends(t *testing.T) {
 	})
 }
 
-// Looking at a queue that was closed opens nothing, and its counts stay right.
+// Describing a closed queue does not open it, and its counts stay correct.
 func TestAdminOpensNothing(t *testing.T) {
 	t.Parallel()
 	p := parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}
@@ -303,8 +303,7 @@ func TestAdminOpensNothing(t *testing.T) {
 	})
 }
 
-// A queue whose topic is hidden, and all queues while the server does not answer, are
-// described with what is wrong.
+// The description reports the problem if a queue's topic is inaccessible or the server does not respond.
 func TestAdminDescribesTrouble(t *testing.T) {
 	t.Parallel()
 	s := parts{catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}.serve(t)

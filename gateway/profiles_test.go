@@ -7,8 +7,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// Whatever a kind of cluster refuses, queues can be made, changed and used there, with all
-// that is made for them: the catalogue, journals, dead-letter queues.
+// On every cluster profile, queues can be created, changed and used, together with the
+// catalog, journals and dead-letter queues.
 func TestProfiles(t *testing.T) {
 	t.Parallel()
 	for _, profile := range topicd.Profiles() {

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// What the scripts of testdata/surface cannot say: the forms a request can take
-// beside the usual two, and the headers of its answer.
+// This covers what the scripts of testdata/surface cannot express: unusual request forms and
+// response headers.
 func TestFormsOfRequests(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)

@@ -9,7 +9,7 @@ import (
 	"sqsgate/gateway/forward"
 )
 
-// What was written lately is known, and only that, in bounded memory.
+// Only recent writes are tracked, in bounded memory.
 func TestRecentWrites(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"sqsgate/gateway/movetask"
 )
 
-// What AWS answered when it was recorded (October 2026), word for word.
+// The expected texts are AWS's verbatim responses, recorded in October 2026.
 func TestAnswersAsRecorded(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, func(o *gateway.Options) {

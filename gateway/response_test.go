@@ -40,9 +40,9 @@ func (p *piped) Close() error {
 
 func (p *piped) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 
-// serveLarge serves ListQueues with answers of a size over pipes, and runs a test in
+// serveLarge serves ListQueues with responses of a given size over pipes, and runs a test in
 // virtual time. dial opens a connection and sends the request; returned counts the
-// answers whose messages were given back.
+// responses whose messages were released.
 func serveLarge(t *testing.T, size int, limit int64, test func(t *testing.T, s *Server, dial func() net.Conn, returned *atomic.Int32)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -84,8 +84,8 @@ func serveLarge(t *testing.T, size int, limit int64, test func(t *testing.T, s *
 	})
 }
 
-// A client that does not read is cut after a while, and what it was to have is given
-// back; one that reads slowly but steadily gets its answer.
+// A client that does not read is disconnected after a while, and its messages are released.
+// A client that reads slowly but steadily gets its response.
 func TestSlowReaders(t *testing.T) {
 	t.Parallel()
 	const size = 4 << 20
@@ -127,8 +127,8 @@ func TestSlowReaders(t *testing.T) {
 	}
 }
 
-// However many clients do not read, their answers take no more than the limit; those
-// that there is no room for are given back and refused, and small answers are written.
+// Responses to clients that do not read never exceed the memory limit. Further large responses are
+// rejected and their messages released, while small responses are still written.
 func TestAnswersAreBounded(t *testing.T) {
 	t.Parallel()
 	const limit = 64 << 20

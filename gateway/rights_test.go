@@ -15,7 +15,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// deny answers calls of some methods as a cluster does where the caller has no right to.
+// deny makes some methods respond as YDB does when the caller lacks permission.
 func deny(methods ...string) func(topicd.Passing) topicd.Fault {
 	return func(p topicd.Passing) topicd.Fault {
 		if p.Direction == topicd.FromClient && slices.Contains(methods, p.Method) {
@@ -25,8 +25,8 @@ func deny(methods ...string) func(topicd.Passing) topicd.Fault {
 	}
 }
 
-// Below a database where the gateway may make nothing it waits for the right, and says what
-// it could not make.
+// If the gateway may not create anything in the database, it waits for the permission and reports
+// what it could not create.
 func TestNothingMayBeMade(t *testing.T) {
 	t.Parallel()
 	log, allow := new(logLines), func() {}
@@ -49,8 +49,7 @@ func TestNothingMayBeMade(t *testing.T) {
 	})
 }
 
-// The same of queues alone: one that could not be made is made by whoever asks again, or by
-// the gateway itself.
+// If only the creation of a queue is denied, a later request or the gateway itself completes it.
 func TestNoQueueMayBeMade(t *testing.T) {
 	t.Parallel()
 	log := new(logLines)
@@ -80,7 +79,7 @@ func TestNoQueueMayBeMade(t *testing.T) {
 	})
 }
 
-// hide answers what a cluster answers about a topic that the caller may not see any more.
+// hide makes the server respond as YDB does for a topic that the caller may no longer see.
 func hide(topic string) func(topicd.Passing) topicd.Fault {
 	return func(p topicd.Passing) topicd.Fault {
 		if p.Direction == topicd.FromClient && about(p.Message, topic) {
@@ -90,7 +89,7 @@ func hide(topic string) func(topicd.Passing) topicd.Fault {
 	}
 }
 
-// Rights on the gateway's own topics that are taken away and given back.
+// The gateway recovers after the permissions on its own topics are revoked and restored.
 func TestStateIsHidden(t *testing.T) {
 	t.Parallel()
 	for _, of := range []string{"journal", "catalogue"} {
@@ -127,7 +126,7 @@ func TestStateIsHidden(t *testing.T) {
 	}
 }
 
-// about tells whether a request of any kind names the topic.
+// about reports whether a request of any kind names the topic.
 func about(m proto.Message, topic string) bool {
 	switch m := m.(type) {
 	case *Ydb_Topic.StreamWriteMessage_FromClient:

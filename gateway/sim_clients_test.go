@@ -21,7 +21,7 @@ func (c *simClient) pause(ctx context.Context) bool {
 	return rest(ctx, time.Duration(c.rnd.IntN(600))*time.Millisecond)
 }
 
-// produce sends messages one after the other, those of a FIFO queue until they have an answer.
+// produce sends messages one after another. It retries FIFO messages until it gets a response.
 func (c *simClient) produce(ctx context.Context) {
 	for n := 0; c.pause(ctx); n++ {
 		m := &message{queue: c.q.name, fifo: c.q.fifo, body: fmt.Sprintf("%s-%d", c.name, n)}
@@ -117,8 +117,8 @@ func (c *simClient) change(ctx context.Context, d *delivery, hidden time.Duratio
 	c.w.call(ctx, c.rnd, &a.ask, "ChangeMessageVisibility", object{"QueueUrl": c.q.url, "ReceiptHandle": d.handle, "VisibilityTimeout": int(hidden.Seconds())})
 }
 
-// remake makes a queue, uses it, and deletes it, each at another gateway. What was answered holds for
-// the queue that it was said of, and for no other one of the name.
+// remake creates, uses and deletes a queue, each at a different gateway. Every response must hold
+// for its own incarnation of the queue and for no other.
 func (c *simClient) remake(ctx context.Context) {
 	deleted := make(map[any]bool) // by body; a gateway that is cut off may say of a queue that it is not there
 	for life := 0; c.pause(ctx); life++ {

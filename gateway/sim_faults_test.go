@@ -11,7 +11,7 @@ import (
 // simOverdue is how long a gateway may keep a call open that gets no response.
 const simOverdue = 15 * time.Second
 
-// disturb makes faults until ctx ends, and mends all of them.
+// disturb injects faults until ctx ends, and repairs all of them.
 func (w *simulation) disturb(ctx context.Context) {
 	w.control.OnOverdue(simOverdue, func(what string) { w.t.Error(what) })
 	var mends []func()
@@ -116,7 +116,7 @@ func (w *simulation) topic() string {
 	return paths[w.faults.IntN(len(paths))]
 }
 
-// comeAndGo lets a gateway come, or go, or be replaced by one of its name. Two are left at least.
+// comeAndGo adds a gateway, removes one, or replaces one under the same name. At least two remain.
 func (w *simulation) comeAndGo() {
 	n := len(w.all)
 	if n < 3 || n < 4 && w.faults.IntN(3) == 0 {

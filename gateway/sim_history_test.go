@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// history is what the clients of a simulation asked for and were told, and nothing else. What is
-// reported is wrong whatever became of requests that had no answer.
+// history records only the requests and responses that the simulated clients saw. A reported
+// violation holds regardless of the effect of requests that got no response.
 type history struct {
 	mu    sync.Mutex
 	began time.Time
@@ -20,7 +20,7 @@ type history struct {
 	notes []note
 }
 
-// instant is a point of the history; n tells what came first where the time is the same.
+// instant is a point in the history; n orders events with the same time.
 type instant struct {
 	n  int64
 	at time.Time
@@ -54,7 +54,7 @@ type message struct {
 	got                []*delivery
 }
 
-// delivery is a message in the answer of a receive.
+// delivery is a message in a receive response.
 type delivery struct {
 	*ask
 	place   int // in the answer
@@ -95,10 +95,10 @@ func (h *history) end(a *ask, v verdict) {
 	a.to, a.verdict = h.now(), v
 }
 
-// over tells whether a request was answered before another instant.
+// over reports whether a request completed before another instant.
 func (a *ask) over(i instant) bool { return a.to.n > 0 && a.to.n < i.n }
 
-// check holds the history to what a queue promises. left are the bodies that were there in the end.
+// check verifies the queue's guarantees against the history. left holds the bodies that remained at the end.
 func (h *history) check(t testing.TB) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -136,7 +136,7 @@ func (h *history) check(t testing.TB) {
 	}
 }
 
-// leased is until when the i-th delivery surely hid the message, as seen by a later one.
+// leased returns the time until which the i-th delivery certainly hid the message from a later one.
 func (m *message) leased(i int, later *delivery) time.Time {
 	d := m.got[i]
 	until := d.from.at.Add(d.hidden)
@@ -164,7 +164,7 @@ func (m *message) leased(i int, later *delivery) time.Time {
 	return until
 }
 
-// inOrder checks that nothing of its group that was sent before a message was left out.
+// inOrder checks that no earlier message of the same group was skipped.
 func (h *history) inOrder(m *message, wrong func(*message, string, ...any)) {
 	for _, o := range h.order {
 		if o.group != m.group || o.queue != m.queue || o.send.verdict != done || !o.send.over(m.send.from) {
@@ -181,7 +181,7 @@ func (h *history) inOrder(m *message, wrong func(*message, string, ...any)) {
 	}
 }
 
-// story tells what happened to a message, between the faults.
+// story returns the events of a message, interleaved with the faults.
 func (h *history) story(m *message) string {
 	lines := slices.Clone(h.notes)
 	add := func(a *ask, format string, args ...any) {

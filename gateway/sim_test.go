@@ -23,11 +23,11 @@ var (
 	simSeeds = flag.Int("sim.seeds", 2, "number of seeds of the simulation")
 )
 
-// TestSimulation runs two to four whole gateways before one topic server in virtual time: catalogue,
-// shared consumers, membership, and connections between them. Clients ask any of them by chance
-// while processes stand still, die, leave and come, networks break in one direction or both, and the
+// TestSimulation runs two to four complete gateways against one topic server in virtual time, with
+// catalog, shared consumers, membership and peer connections. Clients call random gateways
+// while processes stall, crash, leave and join, networks fail in one or both directions, and the
 // topic server leaves calls without a response.
-// Whatever a client was told must hold. Where gateways only leave and come no request may fail.
+// Every response must hold. If gateways only leave and join, no request may fail.
 func TestSimulation(t *testing.T) {
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -87,7 +87,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	return w
 }
 
-// hesitate holds a call to the topic server up now and then, as the end of a process's turn does.
+// hesitate occasionally delays a call to the topic server, as preemption would.
 func (w *simulation) hesitate() {
 	w.mu.Lock()
 	d := time.Duration(0)
@@ -114,7 +114,7 @@ func (w *simulation) start(name string) *fellow {
 	return m
 }
 
-// pick takes a gateway for a request; over must be called behind it.
+// pick selects a gateway for a request. The caller must call over afterwards.
 func (w *simulation) pick(rnd *rand.Rand) (m *fellow, over func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -137,14 +137,14 @@ func (w *simulation) out(m *fellow) {
 	}
 }
 
-// idle tells whether a gateway has answered all its clients.
+// idle reports whether a gateway has no client requests in flight.
 func (w *simulation) idle(m *fellow) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.busy[m] == 0
 }
 
-// kill ends a gateway as kill -9 does: nothing that it says is heard.
+// kill stops a gateway as kill -9 does: none of its further output is delivered.
 func (w *simulation) kill(m *fellow) {
 	w.h.note("%s dies", m.name)
 	w.out(m)
@@ -156,7 +156,7 @@ func (w *simulation) kill(m *fellow) {
 	m.stop()
 }
 
-// leave ends a gateway as SIGTERM does: behind a balancer that sends it no clients any more.
+// leave stops a gateway as SIGTERM does, after a load balancer has stopped sending it clients.
 func (w *simulation) leave(m *fellow) {
 	w.h.note("%s leaves", m.name)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
@@ -213,7 +213,7 @@ func (w *simulation) run() {
 	}
 }
 
-// served asks every gateway for everything: five seconds behind the last fault nobody waits.
+// served checks that every gateway serves every queue five seconds after the last fault.
 func (w *simulation) served() {
 	for _, q := range w.queues {
 		for _, m := range w.all {
@@ -254,7 +254,7 @@ func (w *simulation) drain() {
 	}
 }
 
-// agreed compares what the gateways think of each other: who has read as much has the same homes.
+// agreed checks that gateways with the same membership version agree on the queue owners.
 func (w *simulation) agreed() {
 	w.agree()
 	for _, q := range w.queues {
@@ -267,7 +267,7 @@ func (w *simulation) agreed() {
 	}
 }
 
-// call makes a request at some gateway. The answer is nil where there is none that counts.
+// call sends a request to a random gateway. It returns nil if there is no valid response.
 func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action string, params object) object {
 	m, over := w.pick(rnd)
 	defer over()

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 )
 
-// gate is a way that messages take. It can be shut, which holds them, and cut, which ends whatever
-// goes through it.
+// gate is a simulated network link. Shutting it delays messages, and cutting it aborts the calls
+// that use it.
 type gate struct {
 	lag atomic.Int64 // of what the topic server sends on streams, ns
 
@@ -172,7 +172,7 @@ func (s *gatedStream) RecvMsg(m any) error {
 	return s.g.pass(s.ctx, s.life)
 }
 
-// network is what gateways reach each other through. Each direction between two of them has a gate.
+// network connects the gateways. Each direction between two of them has a gate.
 type network struct {
 	mu    sync.Mutex
 	ports map[string]*bufconn.Listener
@@ -239,8 +239,8 @@ func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
 	return w, nil
 }
 
-// wiredConn is the client's end of a connection. A message that is held stays where it is, as TCP
-// sends it again and again.
+// wiredConn is the client's end of a connection. A delayed message is not lost, because TCP
+// would retransmit it.
 type wiredConn struct {
 	net.Conn
 	there, back *gate

@@ -42,7 +42,7 @@ type stack struct {
 	conn     *ydb.Conn
 	catalog  *catalog.Catalog
 	consumer *consumer.Consumer
-	// stopCatalog ends the catalogue, as the end of the gateway does.
+	// stopCatalog stops the catalog, as a gateway shutdown does.
 	stopCatalog context.CancelFunc
 	metrics     prometheus.Registerer // of the edge; nil unless an option set it
 }
@@ -52,7 +52,7 @@ func newStack(t testing.TB, change func(*gateway.Options)) *stack {
 	return parts{gateway: change}.serve(t)
 }
 
-// parts says in what a stack differs from the plain one.
+// parts configures how a stack differs from the default.
 type parts struct {
 	gateway  func(*gateway.Options)
 	consumer func(*consumer.Options)
@@ -63,11 +63,11 @@ type parts struct {
 	// remote puts gRPC between the gateway and the topic server.
 	remote bool
 	log    *logLines // nil for the test's own output
-	// between stands between the gateway and the services of the topic server; nil = nothing does.
+	// between intercepts the gateway's calls to the topic server; nil means no interception.
 	between func(grpc.ServiceRegistrar) grpc.ServiceRegistrar
 	// on is the topic server of several stacks, which outlives this one; nil = one of its own.
 	on *topicd.Server
-	// join makes the gateway one of several; nil = it is alone.
+	// join puts the gateway into cluster mode; nil means standalone.
 	join func(conn *ydb.Conn) *homes.Homes
 }
 
@@ -188,7 +188,7 @@ func (p parts) assemble(t testing.TB) *stack {
 	return s
 }
 
-// counted is the value of a counter of the edge.
+// counted returns the value of a counter of the front end.
 func (s *stack) counted(name string) int {
 	s.t.Helper()
 	reg, ok := s.metrics.(*prometheus.Registry)
@@ -218,7 +218,7 @@ type reply struct {
 	body   []byte
 }
 
-// object is a JSON object of an answer.
+// object is a JSON object of a request or response.
 type object = map[string]any
 
 func (s *stack) send(ctx context.Context, r *http.Request) (reply, error) {
@@ -241,7 +241,7 @@ func (s *stack) request(action string, params object) *http.Request {
 	return r
 }
 
-// call expects success and returns the answer.
+// call expects success and returns the response.
 func (s *stack) call(action string, params object) object {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.request(action, params))
@@ -279,7 +279,7 @@ func (s *stack) query(path string, params url.Values) reply {
 	return got
 }
 
-// create makes a queue and returns its URL.
+// create creates a queue and returns its URL.
 func (s *stack) create(name string, attributes object) string {
 	s.t.Helper()
 	u, ok := s.call("CreateQueue", object{"QueueName": name, "Attributes": attributes})["QueueUrl"].(string)

@@ -23,9 +23,9 @@ import (
 )
 
 // TestSurface plays the scripts of testdata/surface against a whole gateway over a
-// topic server in memory, in both protocols, in virtual time. Both must answer
-// the same. testdata/surface/README.md describes the scripts; -rewrite writes
-// down what JSON answers.
+// topic server in memory, in both protocols, in virtual time. Both must give the same
+// responses. testdata/surface/README.md describes the scripts; -rewrite records the
+// responses of the JSON protocol.
 func TestSurface(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob(filepath.Join("testdata", "surface", "*.txt"))
@@ -54,7 +54,7 @@ func TestSurface(t *testing.T) {
 	}
 }
 
-// protocol turns a call into a request, and its answer into a tree: the one of
+// protocol turns a call into a request, and its response into a tree in the shape of
 // the JSON protocol.
 type protocol interface {
 	name() string
@@ -68,7 +68,7 @@ type failure struct {
 	status        int
 }
 
-// answer is what a call came to.
+// answer is the result of a call.
 type answer struct {
 	text string
 	took time.Duration
@@ -85,7 +85,7 @@ type player struct {
 	counts        map[string]int
 }
 
-// open makes a new world for what follows.
+// open starts a fresh gateway for the directives that follow.
 func (p *player) open(t *testing.T, option string) {
 	t.Helper()
 	var moves *movetask.Runner
@@ -257,7 +257,7 @@ func (p *player) params(input string) (object, error) {
 	return root, nil
 }
 
-// changing are the values that differ from run to run, by what they are called.
+// changing names the fields whose values differ from run to run.
 var changing = []struct {
 	kind string
 	find *regexp.Regexp

@@ -46,7 +46,7 @@ func ordered(list object) (members []any, ok bool) {
 	return members, true
 }
 
-// isMap tells the members whose names are the caller's.
+// isMap reports whether a member is a map with caller-defined keys.
 func isMap(name string) bool {
 	switch name {
 	case "Attributes", "Tags", "tags", "MessageAttributes", "MessageSystemAttributes":
@@ -70,8 +70,8 @@ func (jsonProtocol) request(action string, params object) *http.Request {
 	return r
 }
 
-// jsonTree makes lists and numbers of what a script has as text. What is no
-// number stays text, as a careless client sends it.
+// jsonTree converts a script's text values to lists and numbers. A value that is not a
+// number stays a string, as a careless client would send it.
 func jsonTree(path []string, v any) any {
 	switch v := v.(type) {
 	case object:

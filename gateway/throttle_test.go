@@ -16,7 +16,7 @@ func newFaultyFleet(t *testing.T, names ...string) *fleet {
 	return (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl()}).open(names)
 }
 
-// A throttled FIFO send leaves no deduplication id behind, at the queue's home or through another gateway.
+// A throttled FIFO send leaves no deduplication ID behind, at the queue owner or through another gateway.
 func TestThrottledSendCanBeRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFaultyFleet(t, "a", "b")
@@ -52,7 +52,7 @@ func TestThrottledSendCanBeRetried(t *testing.T) {
 	})
 }
 
-// If the response of the queue's home is lost, the gateway cannot promise that nothing was stored.
+// If the queue owner's response is lost, the gateway cannot promise that nothing was stored.
 func TestRepeatedSendIsNotThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFaultyFleet(t, "a", "b", "c")
@@ -60,7 +60,7 @@ func TestRepeatedSendIsNotThrottled(t *testing.T) {
 		home, others := f.home("q.fifo")
 		others[0].call("SendMessage", object{"QueueUrl": q, "MessageBody": "first", "MessageGroupId": "g"})
 		defer f.control.ThrottleWrites("q.fifo", 0)()
-		l := &lostAnswer{fleet: f, home: home, other: others[0]}
+		l := &lostResponse{fleet: f, home: home, other: others[0]}
 		l.lose(func() {
 			if code := l.other.refused("SendMessage", object{"QueueUrl": q, "MessageBody": "x", "MessageGroupId": "g"}); code != "ServiceUnavailable" {
 				t.Errorf("got %s", code)

@@ -150,7 +150,7 @@ func FuzzAccessPolicy(f *testing.F) {
 		if checkAccessPolicy(policy) != nil {
 			return
 		}
-		// What is accepted can be changed, and stays valid or is over a limit.
+		// Changing an accepted policy either keeps it valid or exceeds a limit.
 		changed, err := AddStatement(policy, queueARN, permission("fuzzed-label", 1, "*"))
 		if err != nil {
 			var refused *Error

@@ -285,8 +285,8 @@ func TestSelections(t *testing.T) {
 	}
 }
 
-// No attribute takes more than AWS's largest, a policy of 8192 bytes, and an error
-// repeats no more of a refused one than is useful.
+// No attribute may exceed AWS's largest, a policy of 8192 bytes, and an error
+// quotes only the start of a rejected value.
 func TestPoliciesAreBounded(t *testing.T) {
 	long := strings.Repeat("9", 3<<20)
 	for name, value := range map[string]string{

@@ -16,7 +16,7 @@ import (
 	"sqsgate/peers"
 )
 
-// gateways is what this one knows of all; it is "here".
+// gateways is a fake membership view. The local gateway is named "here".
 type gateways struct {
 	mu        sync.Mutex
 	home      string
@@ -96,7 +96,7 @@ func (g *gateways) Suspect(of members.ID) {
 	}
 }
 
-// wires are the connections: what each gateway does with a request.
+// wires fakes the connections, and defines how each gateway handles a request.
 type wires struct {
 	mu       sync.Mutex
 	by       map[string]func(ctx context.Context, request string) (string, error)
@@ -124,7 +124,7 @@ func (w *wires) Trouble(address string) error {
 
 func (w *wires) Keep([]string) {}
 
-// ask does a request for ten seconds at most, and tells what came of it.
+// ask runs a request for at most ten seconds and returns the result.
 func ask(t *testing.T, g *gateways, w *wires, here func() error) (string, error) {
 	t.Helper()
 	h := New(g, w, func(string) []byte { return nil }, slog.New(slog.DiscardHandler), nil)
@@ -228,7 +228,7 @@ func TestRequestsFindTheHome(t *testing.T) {
 	}
 }
 
-// A home that leaves is waited for; one whose address refuses connections is suspected.
+// Do waits for an owner that is leaving, and suspects one whose address refuses connections.
 func TestLeavingAndRefusing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -253,7 +253,7 @@ func TestLeavingAndRefusing(t *testing.T) {
 	})
 }
 
-// What is told reaches all others, and waits for none for ever.
+// Tell reaches all other gateways, and its wait is bounded.
 func TestTell(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

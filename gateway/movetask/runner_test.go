@@ -20,7 +20,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// heap is a queue that is nothing but a number of messages.
+// heap is a fake queue that only counts its messages.
 type heap struct {
 	mu       sync.Mutex
 	left     int
@@ -51,7 +51,7 @@ func (h *heap) MoveMessages(_ context.Context, source, destination string, most 
 	return moved, nil
 }
 
-// remaining and made may be asked for while a runner is at work.
+// remaining and made are safe to call while a runner is running.
 func (h *heap) remaining() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -67,7 +67,7 @@ func (h *heap) made() []call {
 // epoch is when a bubble begins.
 func epoch() time.Time { return time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) }
 
-// world is a catalogue with a queue dlq, over a topic server in memory.
+// world is a catalog with a queue dlq, over an in-memory topic server.
 type world struct {
 	t       *testing.T
 	catalog *catalog.Catalog
@@ -135,8 +135,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// inBubble runs a test in virtual time. pass lets time pass, and what is under
-// way come to rest.
+// inBubble runs a test in virtual time. pass advances the time and waits for work in
+// progress to settle.
 func inBubble(t *testing.T, f func(t *testing.T, pass func(time.Duration))) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -248,8 +248,7 @@ func TestRunnerTriesAgain(t *testing.T) {
 	})
 }
 
-// A task whose gateway stopped goes on in the next one, and in no other while the
-// first one lives.
+// Another gateway takes a task over after its owner stops, and never while the owner is running.
 func TestRunnerTakesOver(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, pass func(time.Duration)) {

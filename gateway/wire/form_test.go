@@ -180,7 +180,7 @@ func FuzzForm(f *testing.F) {
 	})
 }
 
-// Whatever follows a percent sign is taken as net/url takes it.
+// Percent escapes are decoded exactly as net/url decodes them.
 func TestUnescape(t *testing.T) {
 	t.Parallel()
 	texts := []string{"", "a", "+", "%", "a%4", "a+b%41", "a%41+b"}

@@ -16,7 +16,7 @@ func TestFormatOf(t *testing.T) {
 		{"", "AmazonSQS.ListQueues", "", JSON},
 		{"application/json", "AmazonSQS.ListQueues", "", JSON},
 		{"application/x-www-form-urlencoded", "", "", XML},
-		// An old signing habit: the target stands beside a form.
+		// Some old clients send X-Amz-Target with a form body.
 		{"application/x-www-form-urlencoded; charset=utf-8", "AmazonSQSv20121105.ListQueues", "", XML},
 		{"application/x-www-form-urlencoded", "AmazonSQS.ListQueues", "application/json", QueryJSON},
 		{"", "", "application/json", QueryJSON},

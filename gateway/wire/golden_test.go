@@ -135,7 +135,7 @@ func wellFormed(t *testing.T, doc []byte) {
 	}
 }
 
-// A request without an action has an answer of its own shape.
+// A request without an action gets a response with a special shape.
 func TestUnknownOperation(t *testing.T) {
 	t.Parallel()
 	var e Encoder

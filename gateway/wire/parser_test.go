@@ -132,8 +132,8 @@ func TestJSONErrors(t *testing.T) {
 	}
 }
 
-// A body with half a surrogate pair must reach the check of characters as
-// something that is refused there, not as a replacement character.
+// A lone surrogate in a body must reach validation as invalid UTF-8, not as a replacement
+// character.
 func TestHalfSurrogateIsNoText(t *testing.T) {
 	t.Parallel()
 	var r api.SendMessageRequest

@@ -8,7 +8,7 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// The memory for answers counts the buffer, not those that it outgrew.
+// The response budget counts only the final buffer, so the encoder must not grow it repeatedly.
 func TestLargeAnswerIsAllocatedOnce(t *testing.T) {
 	message := api.ReceivedMessage{Body: bytes.Repeat([]byte("x"), 1<<20)}
 	result := &api.ReceiveMessageResult{Messages: slices.Repeat([]api.ReceivedMessage{message}, 10)}
