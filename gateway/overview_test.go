@@ -345,7 +345,7 @@ func TestAdminDescribesTrouble(t *testing.T) {
 	})
 }
 
-// docs/admin-api.md has the fields of the answers, each with its type, and no others.
+// docs/admin-api.md lists exactly the fields of the responses, each with its type.
 func TestAPIDocument(t *testing.T) {
 	t.Parallel()
 	raw, err := os.ReadFile(filepath.Join("..", "docs", "admin-api.md"))
