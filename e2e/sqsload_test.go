@@ -14,9 +14,8 @@ import (
 	"time"
 )
 
-// TestLoad runs every scenario of sqsload for a moment. It fails by itself when
-// a message is lost, doubled or out of order; here is asked that there was a
-// load and that it is checked.
+// TestLoad runs every scenario of sqsload briefly. sqsload itself fails if a message is
+// lost, duplicated or out of order. The test also verifies that messages were sent and checked.
 func TestLoad(t *testing.T) {
 	load := buildLoad(t)
 	scenarios := map[string][]string{
@@ -57,7 +56,7 @@ func buildLoad(t *testing.T) string {
 	return load
 }
 
-// shareLoad has two processes put one load on one queue, and their reports joined.
+// shareLoad runs one load from two processes on one queue and merges their reports.
 func shareLoad(t *testing.T, d *Deployment, load string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -76,7 +75,7 @@ func shareLoad(t *testing.T, d *Deployment, load string) {
 	all.Wait()
 	out, err := exec.CommandContext(t.Context(), load, "merge", "--html="+filepath.Join(dir, "page.html"), files[0], files[1]).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "check: nothing lost") {
-		t.Errorf("joining the reports: %v\n%s", err, out)
+		t.Errorf("merging the reports: %v\n%s", err, out)
 	}
 }
 
@@ -85,7 +84,7 @@ func compareLoads(t *testing.T, d *Deployment, load string) {
 	t.Helper()
 	at := strings.Split(d.Endpoints(), ",")[0]
 	for want, args := range map[string][]string{
-		"held: ":     {"ramp", "--endpoint=" + at, "--partitions=1,2", "--from=20", "--steps=2", "--p99=10s", "--errors=0.5"},
+		"sustained: ":     {"ramp", "--endpoint=" + at, "--partitions=1,2", "--from=20", "--steps=2", "--p99=10s", "--errors=0.5"},
 		"partitions": {"scale", "--endpoint=" + at, "--partitions=1,2", "--scenario=life-batch"},
 		"b / a":      {"compare", "--endpoint=a=" + at, "--endpoint=b=" + at, "--rounds=1"},
 	} {
@@ -97,7 +96,7 @@ func compareLoads(t *testing.T, d *Deployment, load string) {
 	}
 }
 
-// TestSoak holds a load over kills of the server, which is sqsload's own.
+// TestSoak holds a load while sqsload kills and restarts its own server.
 func TestSoak(t *testing.T) {
 	server := os.Getenv("SQSGATE_BIN")
 	if server == "" {
@@ -113,7 +112,7 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-// TestScaling has a partition split under a load that its write quota holds back.
+// TestScaling checks that a partition splits under a load that exceeds its write quota.
 func TestScaling(t *testing.T) {
 	t.Parallel()
 	server := os.Getenv("SQSGATE_BIN")

@@ -16,18 +16,18 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// benchCommand measures the figures that the project is judged by.
+// benchCommand runs the project's standard benchmarks.
 type benchCommand struct {
 	serverFlags
-	Duration time.Duration `default:"8s" help:"Time measured, of each run."`
-	Warmup   time.Duration `default:"2s" help:"Time before that, not measured."`
-	Repeat   int           `default:"3" help:"Runs of each figure; the best counts, since others may use the machine."`
-	Messages int           `default:"1000000" help:"Waiting messages for the memory figure; 0: leave it out."`
-	Only     []string      `help:"Only these figures: send, send-batch, life, life-batch."`
-	Profiles string        `type:"path" help:"Keep CPU and heap profiles of the server in this directory, of one more run that does not count."`
+	Duration time.Duration `group:"load" default:"8s" help:"Duration of the measurement in each run."`
+	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
+	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The best counts, because the machine may be shared."`
+	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark; 0 skips it."`
+	Only     []string      `group:"load" placeholder:"SCENARIO" help:"Run only these throughput benchmarks: send, send-batch, life, life-batch."`
+	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 }
 
-// aims are the first aims on two cores shared with the load; memory in bytes.
+// aims returns the throughput targets for two cores shared with the load generator.
 func aims() []report.Aim {
 	return []report.Aim{
 		{Name: "SendMessage", Scenario: string(load.Send), Want: 10_000},
@@ -37,7 +37,7 @@ func aims() []report.Aim {
 	}
 }
 
-// quotaOff has a server show what it can do, not what a partition of a cluster may.
+// quotaOff disables the per-partition write quota, so that the server itself is measured.
 const quotaOff = "--topicd-write-quota=off"
 
 const memoryAim = 1 << 30 // bytes
@@ -49,7 +49,7 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 	}
 	if c.Profiles != "" {
 		if err := os.MkdirAll(c.Profiles, 0o755); err != nil {
-			return fmt.Errorf("making the directory of profiles: %w", err)
+			return fmt.Errorf("creating the profile directory: %w", err)
 		}
 	}
 	b := &report.Bench{Body: int(c.Body), Connections: c.Connections, Repeat: c.Repeat, MemoryAim: memoryAim}
@@ -58,12 +58,12 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 			continue
 		}
 		if err := c.figure(ctx, s, aim, b); err != nil {
-			return fmt.Errorf("figure %s: %w", aim.Scenario, err)
+			return fmt.Errorf("benchmark %s: %w", aim.Scenario, err)
 		}
 	}
 	if c.Messages > 0 {
 		if err := c.memory(ctx, s, b); err != nil {
-			return fmt.Errorf("memory figure: %w", err)
+			return fmt.Errorf("memory benchmark: %w", err)
 		}
 	}
 	if err := b.Text(s.out); err != nil {
@@ -90,8 +90,8 @@ func (c *benchCommand) wants(scenario string) bool {
 	return false
 }
 
-// figure measures one scenario on a fresh server, each run on a new queue, after the
-// machine itself: what it can do changes from minute to minute.
+// figure measures one scenario on a fresh server, each run on a new queue. It measures the
+// machine first, because the machine's capacity varies from minute to minute.
 func (c *benchCommand) figure(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) error {
 	machine, err := limits.Measure(ctx, limits.Options{Dir: c.dataRoot(), Body: int(c.Body), Connections: c.Connections, Echo: echo()})
 	if err != nil {
@@ -143,7 +143,7 @@ func (c *benchCommand) profile(ctx context.Context, s *streams, server *process.
 	return server.Profile(ctx, "allocs", filepath.Join(c.Profiles, name+".allocs.pprof"))
 }
 
-// memory fills a queue and looks at the server.
+// memory fills a queue and reads the server's resident memory.
 func (c *benchCommand) memory(ctx context.Context, s *streams, b *report.Bench) error {
 	return c.withServer(ctx, func(server *process.Server) error {
 		o, err := c.options(server)

@@ -16,14 +16,14 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// compareCommand takes turns between two endpoints: on a machine that others
-// use as well, only what is measured side by side can be compared.
+// compareCommand alternates a load between two endpoints, so that noise on a shared
+// machine affects both.
 type compareCommand struct {
 	loadFlags
-	Endpoint []string `placeholder:"NAME=URL" help:"An endpoint with a name, like a=http://127.0.0.1:9324."`
-	Server   []string `placeholder:"NAME=BINARY" help:"An sqsgate binary with a name, which is started and stopped, with its data beside it. With --endpoint there must be two sides; servers come first."`
-	TLS      string   `name:"tls" placeholder:"NAME" help:"Start the --server of this name with TLS and a throwaway certificate, to measure the cost of TLS."`
-	Rounds   int      `default:"5" help:"Rounds; in each the load is put on both, for the given duration."`
+	Endpoint []string `group:"sides" placeholder:"NAME=URL" help:"Named endpoint, such as a=http://127.0.0.1:9324."`
+	Server   []string `group:"sides" placeholder:"NAME=BINARY" help:"Named sqsgate binary to start and stop. Its data is stored next to the binary."`
+	TLS      string   `group:"sides" name:"tls" placeholder:"NAME" help:"Start the --server of this name with TLS and a throwaway certificate, to measure the cost of TLS."`
+	Rounds   int      `group:"sides" default:"5" help:"Number of rounds. Each round loads both sides for --duration each."`
 }
 
 // Run measures and prints the ratios.
@@ -81,16 +81,16 @@ func (c *compareCommand) Run(ctx context.Context, s *streams) (err error) {
 	return errors.Join(err, out.Text(s.out), report.Write(c.Report, out))
 }
 
-// side is one of the two: the URL of an endpoint, or the path of a binary.
+// side is one of the two compared targets: the URL of an endpoint or the path of a binary.
 type side struct {
 	name, at string
 	binary   bool
 }
 
-// sides reads what is compared.
+// sides parses --server and --endpoint.
 func (c *compareCommand) sides() (out []side, err error) {
 	if n := len(c.Server) + len(c.Endpoint); n != 2 {
-		return nil, fmt.Errorf("--server and --endpoint: want two together, not %d", n)
+		return nil, fmt.Errorf("--server and --endpoint: want two in total, not %d", n)
 	}
 	if c.Rounds < 1 {
 		return nil, fmt.Errorf("--rounds: want at least 1, not %d", c.Rounds)
@@ -111,13 +111,13 @@ func (c *compareCommand) sides() (out []side, err error) {
 	return out, nil
 }
 
-// measure stops at the first round that is not whole, which does not count.
+// measure runs the rounds. It stops at the first aborted round and discards that round.
 func (c *compareCommand) measure(ctx context.Context, s *streams, options [2]load.Options, out *report.Comparison) error {
 	var broken error
 	for n := range c.Rounds {
 		var round [2]*report.Run
 		for i, o := range options {
-			_, _ = fmt.Fprintf(s.live, "round %d of %d, %s, %s\n", n+1, c.Rounds, out.Names[i], (o.Warmup + o.Duration).Round(time.Second)) // a picture only
+			_, _ = fmt.Fprintf(s.live, "round %d of %d, %s, %s\n", n+1, c.Rounds, out.Names[i], (o.Warmup + o.Duration).Round(time.Second)) // Progress output is best effort.
 			r, err := c.load(ctx, s, o)
 			if r == nil || r.Cut != "" {
 				out.Cut = true

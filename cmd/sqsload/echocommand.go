@@ -8,8 +8,8 @@ import (
 	"sqsgate/cmd/sqsload/limits"
 )
 
-// echoCommand is the bare server that the limits are measured with, as a process of its
-// own. It ends with its standard input.
+// echoCommand runs the bare HTTP server of the limits command in a separate process.
+// It exits when its standard input is closed.
 type echoCommand struct{}
 
 // Run serves.
@@ -17,13 +17,13 @@ func (*echoCommand) Run(ctx context.Context, s *streams) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin) // however it ends
+		_, _ = io.Copy(io.Discard, os.Stdin) // A read error also stops the server.
 		cancel()
 	}()
 	return limits.Serve(ctx, s.out)
 }
 
-// echo is the command line of the bare server; nil where this program cannot be found.
+// echo returns the command line of the bare server, or nil if this executable cannot be found.
 func echo() []string {
 	self, err := os.Executable()
 	if err != nil {

@@ -10,11 +10,11 @@ import (
 
 // limitsCommand measures the machine.
 type limitsCommand struct {
-	Dir         string        `type:"path" default:"." help:"Directory on the disk to measure."`
-	Connections int           `default:"64" help:"Connections, and writers who share their way to the disk."`
-	Body        size          `default:"1KiB" help:"Size of the bodies."`
-	Duration    time.Duration `default:"2s" help:"Time of each of the three measurements."`
-	Report      string        `type:"path" help:"Write the figures as JSON into this file."`
+	Dir         string        `group:"load" type:"path" default:"." help:"Directory on the disk to measure."`
+	Connections int           `group:"load" default:"64" help:"Number of HTTP connections, and of writers in the group commit."`
+	Body        size          `group:"load" default:"1KiB" help:"Message body size."`
+	Duration    time.Duration `group:"load" default:"2s" help:"Duration of each of the three measurements."`
+	Report      string        `group:"output" type:"path" placeholder:"FILE" help:"Write the JSON report to this file."`
 }
 
 // Run measures and prints.

@@ -21,9 +21,9 @@ func main() {
 	go func() {
 		<-interrupts
 		cancel()
-		<-interrupts // the second ends the program at once
+		<-interrupts // The second signal exits immediately.
 		if out := terminal(os.Stdout); out != nil {
-			_, _ = out.WriteString(ansi.ShowCursor + "\n") // the live view had hidden it
+			_, _ = out.WriteString(ansi.ShowCursor + "\n") // The live view hides the cursor.
 		}
 		os.Exit(exitInterrupted)
 	}()
@@ -35,44 +35,48 @@ const (
 	exitError = 1
 	exitUsage = 2
 
-	exitInterrupted = 130 // as of a shell's command that SIGINT has killed
+	exitInterrupted = 130 // what a shell reports for a command killed by SIGINT
 )
 
 type commandLine struct {
-	Run     runCommand     `cmd:"" help:"Put one load on one queue."`
-	Scale   scaleCommand   `cmd:"" help:"Put the same load on queues with different numbers of partitions, one after the other."`
-	Scaling scalingCommand `cmd:"" help:"Start a server with the write quota enforced, as a cluster does, and load a queue until its partitions have split as often as they may."`
-	Bench   benchCommand   `cmd:"" help:"Start a server, measure its figures, stop it."`
+	Version kong.VersionFlag `help:"Print the version and exit."`
 
-	Ramp    rampCommand    `cmd:"" help:"Raise the rate of a load in steps and tell the highest that was held."`
-	Compare compareCommand `cmd:"" help:"Put the same load on two endpoints in turns and print the ratios of their figures."`
-	Limits  limitsCommand  `cmd:"" help:"Measure what this machine can do: bare HTTP, fdatasync, shared fdatasync."`
-	Soak    soakCommand    `cmd:"" help:"Start a server, hold a rate for hours, and kill and restart the server meanwhile."`
-	Merge   mergeCommand   `cmd:"" help:"Join the reports of processes that shared a load into one, with one verdict."`
-	Echo    echoCommand    `cmd:"" hidden:"" help:"Be the bare HTTP server of limits."`
-	Report  reportCommand  `cmd:"" help:"Make a page with charts of one report, or of two to compare."`
+	Run     runCommand     `cmd:"" help:"Run one scenario against an endpoint and verify every message."`
+	Scale   scaleCommand   `cmd:"" help:"Run the same load on queues with different numbers of partitions."`
+	Scaling scalingCommand `cmd:"" help:"Start a server and load a queue until its partitions have split."`
+	Bench   benchCommand   `cmd:"" help:"Start a server and run the standard benchmarks."`
+
+	Ramp    rampCommand    `cmd:"" help:"Raise the rate in steps and report the highest sustained rate."`
+	Compare compareCommand `cmd:"" help:"Alternate a load between two endpoints and print the ratios of the results."`
+	Limits  limitsCommand  `cmd:"" help:"Measure this machine: bare HTTP, fdatasync and group commit."`
+	Soak    soakCommand    `cmd:"" help:"Start a server and hold a rate for hours, optionally killing the server."`
+	Merge   mergeCommand   `cmd:"" help:"Merge the reports of a distributed run and check them together."`
+	Echo    echoCommand    `cmd:"" hidden:"" help:"Run the bare HTTP server that the limits command measures."`
+	Report  reportCommand  `cmd:"" help:"Render one JSON report, or a comparison of two, as HTML with charts."`
 }
 
-// usageError is a command line that cannot work, found by a command.
+// usageError is an invalid command line that a command detects after parsing.
 type usageError struct{ error }
 
-// streams is what a command gets from its surroundings.
+// streams are the outputs of a command.
 type streams struct {
 	out  io.Writer // reports
-	live io.Writer // progress and complaints
+	live io.Writer // progress and errors
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	helped := false
 	parser, err := kong.New(&commandLine{},
 		kong.Name("sqsload"),
-		kong.Description("Load test of an SQS endpoint."),
+		kong.Description("Generate load on an SQS endpoint, measure throughput and latency, and verify delivery."),
+		kong.ExplicitGroups(flagGroups()),
+		kong.Vars{"version": version()},
 		kong.Writers(stdout, stderr),
 		kong.BindTo(ctx, (*context.Context)(nil)), // first argument of Run
-		kong.Exit(func(int) { helped = true }),    // only --help exits
+		kong.Exit(func(int) { helped = true }),    // only --help and --version exit
 	)
 	if err != nil {
-		panic("the command line's own definition is wrong: " + err.Error())
+		panic("invalid command-line definition: " + err.Error())
 	}
 	line, err := parser.Parse(args)
 	if helped {
@@ -87,7 +91,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		}
 	}
 	if err != nil {
-		_, _ = fmt.Fprintf(stderr, "sqsload: %s\n", strings.ReplaceAll(err.Error(), "\n", "; ")) // no other place to complain
+		_, _ = fmt.Fprintf(stderr, "sqsload: %s\n", strings.ReplaceAll(err.Error(), "\n", "; ")) // A write error cannot be reported.
 		return status
 	}
 	return exitOK

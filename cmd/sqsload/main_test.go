@@ -9,16 +9,16 @@ import (
 func TestUsage(t *testing.T) {
 	for args, want := range map[string]string{
 		"":    `expected one of "run", "scale", "scaling", "bench", "ramp", ...`,
-		"run": "missing flags: --endpoint=STRING",
+		"run": "missing flags: --endpoint=URL",
 		"run --endpoint=http://127.0.0.1:1 --scenario=hammer":                     "--scenario must be one of",
-		"run --endpoint=http://127.0.0.1:1 --body=x":                              `"x" is no size`,
-		"compare --endpoint=a=http://127.0.0.1:1":                                 "want two together, not 1",
+		"run --endpoint=http://127.0.0.1:1 --body=x":                              `"x" is not a size`,
+		"compare --endpoint=a=http://127.0.0.1:1":                                 "want two in total, not 1",
 		"compare --endpoint=a=http://127.0.0.1:1 --endpoint=http://127.0.0.1:2":   "want NAME=URL or NAME=BINARY",
 		"compare --endpoint=a=http://127.0.0.1:1 --endpoint=a=http://127.0.0.1:2": "both sides are called",
 		"compare --endpoint=a=http://127.0.0.1:1 --endpoint=b=ftp://x":            "want http://host:port",
-		"bench": "missing flags: --server=STRING",
+		"bench": "missing flags: --server=BINARY",
 		"run --endpoint=http://127.0.0.1:1 --instance=3/2":    "want I/N",
-		"run --endpoint=http://127.0.0.1:1 --body=2KiB..1KiB": "the smallest comes first",
+		"run --endpoint=http://127.0.0.1:1 --body=2KiB..1KiB": "the minimum must come first",
 		"soak --server=/bin/false --kill-every=1ms":           "want at least 2s",
 		"soak --server=/bin/false --rate=0":                   "want above 0",
 	} {
@@ -43,7 +43,7 @@ func TestRefusesOtherMachines(t *testing.T) {
 func TestBadLoads(t *testing.T) {
 	for args, want := range map[string]string{
 		"--body=10":                       "want 80 to",
-		"--body=1M --scenario=send-batch": "ten in a batch",
+		"--body=1M --scenario=send-batch": "a batch of ten",
 		"--connections=5000":              "want 1 to 4096",
 		"--groups=5":                      "only a FIFO queue",
 		"--visibility=1ms":                "whole seconds",
@@ -53,8 +53,8 @@ func TestBadLoads(t *testing.T) {
 		"--rate=-1":                       "negative",
 		"--instance=1/2":                  "need the same --seed",
 		"--scenario=mixed":                "--topic",
-		"--topic-writers=2":               "belong to scenario mixed",
-		"--queues=2 --queue=q":            "without a name of their own",
+		"--topic-writers=2":               "require scenario mixed",
+		"--queues=2 --queue=q":            "cannot be combined with --queue",
 		"--wait=1500ms":                   "whole seconds",
 		"--work=2h":                       "want 0 to 1h",
 		"--sign":                          "AWS_ACCESS_KEY_ID",

@@ -7,14 +7,14 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// mergeCommand joins the reports of processes that shared a load.
+// mergeCommand merges the reports of processes that shared a load.
 type mergeCommand struct {
-	Reports []string `arg:"" help:"Reports of all instances, in JSON."`
-	Report  string   `type:"path" placeholder:"FILE" help:"Write the joined report as JSON into this file."`
-	HTML    string   `name:"html" type:"path" placeholder:"FILE" help:"Write it as a page with charts into this file."`
+	Reports []string `arg:"" help:"JSON reports of all instances."`
+	Report  string   `group:"output" type:"path" placeholder:"FILE" help:"Write the merged JSON report to this file."`
+	HTML    string   `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 }
 
-// Run reads, joins and prints.
+// Run reads and merges the reports, and prints the result.
 func (c *mergeCommand) Run(_ context.Context, s *streams) error {
 	runs, err := report.ReadAll(c.Reports)
 	if err != nil {

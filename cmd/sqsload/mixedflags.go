@@ -2,15 +2,15 @@ package main
 
 import "sqsgate/cmd/sqsload/load"
 
-// mixedFlags are those of scenario mixed.
+// mixedFlags configure the mixed scenario.
 type mixedFlags struct {
-	Writers   int      `name:"topic-writers" default:"0" help:"mixed: clients that write to the topic with the Topic API. Default, with no readers either: 2 of each."`
-	Readers   int      `name:"topic-readers" default:"0" help:"mixed: clients that read the topic with the Topic API."`
-	Consumers int      `name:"topic-consumers" default:"0" help:"mixed: consumers that the readers share; each gets every message. Default 1."`
-	Codecs    []string `name:"topic-codecs" default:"raw" help:"mixed: codecs of the writers in turn: raw, gzip, zstd."`
+	Writers   int      `group:"mixed" name:"topic-writers" default:"0" help:"Number of Topic API writers. If writers and readers are both 0, two of each are used."`
+	Readers   int      `group:"mixed" name:"topic-readers" default:"0" help:"Number of Topic API readers."`
+	Consumers int      `group:"mixed" name:"topic-consumers" default:"0" help:"Number of topic consumers that the readers share; 0 means 1. Each consumer gets every message."`
+	Codecs    []string `group:"mixed" name:"topic-codecs" default:"raw" help:"Codecs to assign to the writers in turn: raw, gzip, zstd."`
 }
 
-// mix gives the load the other way to its queue, where the place of partitions is one.
+// mix copies the flags to o, and gives the load access to the topic if from is a Topic API connection.
 func (f *mixedFlags) mix(o *load.Options, from partitions) {
 	o.TopicWriters, o.TopicReaders, o.Consumers, o.Codecs = f.Writers, f.Readers, f.Consumers, f.Codecs
 	if topics, ok := from.(load.Topics); ok {

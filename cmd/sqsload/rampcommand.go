@@ -13,17 +13,17 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// rampCommand looks for the highest rate that a queue holds.
+// rampCommand searches for the highest rate that a queue sustains.
 type rampCommand struct {
 	endpointFlag
 	loadFlags
 	topicFlags
-	Partitions []int         `default:"0" help:"Numbers of partitions to ramp with, one after the other (sqsgate only); 0: the server's default."`
-	From       float64       `default:"100" help:"First rate, operations per second."`
-	Factor     float64       `default:"1.5" help:"Each rate as a multiple of the last."`
-	Steps      int           `default:"20" help:"Most steps."`
-	P99        time.Duration `name:"p99" default:"200ms" help:"Bound of the operations' 99 % latency, counted from when they were due."`
-	Errors     float64       `default:"0.001" help:"Bound of the errors, as a share of the calls."`
+	Partitions []int         `group:"ramp" default:"0" help:"Partition counts, each of which gets its own ramp (sqsgate only); 0 means the server's default."`
+	From       float64       `group:"ramp" default:"100" help:"Initial rate in operations per second."`
+	Factor     float64       `group:"ramp" default:"1.5" help:"Factor by which each step multiplies the rate."`
+	Steps      int           `group:"ramp" default:"20" help:"Maximum number of steps."`
+	P99        time.Duration `group:"ramp" name:"p99" default:"200ms" help:"Maximum p99 latency of an operation, measured from its scheduled time."`
+	Errors     float64       `group:"ramp" default:"0.001" help:"Maximum fraction of calls that may fail."`
 }
 
 // Run ramps and prints a table.
@@ -47,7 +47,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 		o.Source = partitions.Source
 	}
 	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(t, "partitions\tasked for/s\tdone/s\tp99 ms\terrors\t\t") // Flush tells
+	_, _ = fmt.Fprintln(t, "partitions\ttarget/s\tachieved/s\tp99 ms\terrors\tbound missed\t") // Flush reports write errors.
 	var runs []*report.Run
 	var broken error
 	for _, n := range c.Partitions {
@@ -61,7 +61,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 			}
 			runs = append(runs, r)
 			broken = errors.Join(broken, err, verdict(r))
-			why := c.left(r)
+			why := c.missedBound(r)
 			call := r.Operation()
 			_, _ = fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%.1f\t%d\t%s\t\n", active(r, n), rate, call.CallsPerSecond, call.P99MS, r.TotalErrors(), why)
 			if why != "" {
@@ -69,7 +69,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 			}
 			highest = rate
 		}
-		_, _ = fmt.Fprintf(t, "%s\theld: %.0f\t\t\t\t\t\n", asked(n), highest)
+		_, _ = fmt.Fprintf(t, "%s\tsustained: %.0f\t\t\t\t\t\n", asked(n), highest)
 	}
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("printing the table: %w", err)
@@ -80,9 +80,9 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 func (c *rampCommand) check() error {
 	switch {
 	case c.Rate != 0:
-		return errors.New("--rate: a ramp chooses the rates itself, from --from on")
+		return errors.New("--rate: ramp chooses the rates itself; set the first with --from")
 	case c.Scenario == load.Drain:
-		return errors.New("--scenario=drain: there is no rate to hold")
+		return errors.New("--scenario=drain: ramp needs a scenario that sends at a rate")
 	case !(c.From > 0) || !(c.Factor > 1) || c.Steps < 1 || c.P99 <= 0 || !(c.Errors >= 0):
 		return errors.New("want --from above 0, --factor above 1, --steps of at least 1, --p99 above 0 and --errors of at least 0")
 	}
@@ -94,8 +94,8 @@ func (c *rampCommand) check() error {
 	return nil
 }
 
-// left returns which bound a run has left; empty: none.
-func (c *rampCommand) left(r *report.Run) string {
+// missedBound returns the name of the bound that a run missed, or "" if it met all.
+func (c *rampCommand) missedBound(r *report.Run) string {
 	call := r.Operation()
 	switch {
 	case float64(r.TotalErrors()) > c.Errors*float64(r.TotalCalls):
@@ -108,8 +108,7 @@ func (c *rampCommand) left(r *report.Run) string {
 	return ""
 }
 
-// active returns how many partitions a run had, all numbers where they split meanwhile, as far as
-// that was seen.
+// active returns the observed partition count of a run, or all successive counts if partitions split.
 func active(r *report.Run, wanted int) string {
 	if r.Series == nil {
 		return asked(wanted)

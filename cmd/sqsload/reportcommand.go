@@ -8,10 +8,10 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// reportCommand makes a page from reports.
+// reportCommand renders JSON reports as HTML.
 type reportCommand struct {
-	Reports []string `arg:"" help:"One report in JSON, or two to compare."`
-	HTML    string   `name:"html" type:"path" default:"report.html" placeholder:"FILE" help:"File to write, default report.html."`
+	Reports []string `arg:"" help:"One JSON report, or two to compare."`
+	HTML    string   `group:"output" name:"html" type:"path" default:"report.html" placeholder:"FILE" help:"File to write. Default: report.html."`
 }
 
 // Run reads the reports and writes the page.

@@ -15,39 +15,43 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// errBroken means that the report holds broken promises of the queue.
-var errBroken = errors.New("the queue broke its promises; see the check above")
+// errBroken means that the report contains violations of the delivery guarantees.
+var errBroken = errors.New("delivery guarantees were violated; see the check above")
 
-// endpointFlag is what a load is put on.
+// endpointFlag is the target of a load.
 type endpointFlag struct {
-	Endpoint string `required:"" help:"URL of the SQS endpoint, like http://127.0.0.1:9324. Several, with commas between them, serve the same queues: every call goes to one of them by chance."`
+	Endpoint string `group:"connection" required:"" placeholder:"URL" help:"URL of the SQS endpoint, such as http://127.0.0.1:9324. Separate several gateways of the same queues with commas; each request goes to a random one."`
 }
 
-// loadFlags are the flags of a load, whatever it is put on.
+// loadFlags describe a load, independently of its target.
 type loadFlags struct {
 	viewFlags
+	AllowRemote bool          `group:"connection" help:"Allow addresses other than loopback."`
+	Sign        bool          `group:"connection" help:"Sign requests with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION."`
+	Timeout     time.Duration `group:"connection" default:"15s" help:"Timeout of each request."`
 	tlsFlags
-	AllowRemote bool          `help:"Allow an endpoint that is not a loopback address."`
-	Sign        bool          `help:"Sign requests with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION."`
-	Scenario    load.Scenario `enum:"send,send-batch,life,life-batch,drain,backlog,hotkey,mixed" default:"life" help:"What each connection repeats: send; send-batch (tens); life (send, receive, delete); life-batch (the same in tens); drain (fill the queue first, then receive and delete in tens until it is empty); backlog (fill the queue first, then send ten and receive and delete twenty); hotkey (life on a FIFO queue, one group of which is hot and timed apart); mixed (send ten and receive and delete twenty, while others write and read the topic, --topic)."`
-	Connections int           `default:"64" help:"Connections, each with one request at a time."`
-	Body        sizes         `default:"1KiB" help:"Size of the bodies, or the smallest and the largest, like 100B..64KiB, with as many in each order of magnitude."`
-	Queues      int           `default:"1" help:"New queues; each connection uses one after the other."`
-	Duration    time.Duration `default:"10s" help:"Time measured; of drain, at most."`
-	Warmup      time.Duration `default:"2s" help:"Time before that, not measured."`
-	Rate        float64       `default:"0" help:"Operations per second of all connections together, kept to even when answers are slow; 0: as fast as possible."`
-	Messages    int           `default:"0" help:"Send at most so many messages; 0: no bound but the time. drain, backlog: messages to fill, default 100000."`
-	FIFO        bool          `name:"fifo" help:"Use a FIFO queue."`
-	Groups      int           `default:"0" help:"Message groups of the FIFO queue, default 1000."`
-	Skew        float64       `default:"0" help:"Uneven groups: exponent of a Zipf distribution over them, above 1; 0: all have the same share."`
-	Fail        float64       `default:"0" help:"Share of the received messages that is left to its lease instead of deleted, as by a consumer that fails, like 0.01."`
-	Work        time.Duration `default:"0s" help:"How long a receiver works on its messages before it deletes them; it renews their visibility timeout whenever half of that has passed."`
-	Wait        time.Duration `default:"1s" help:"Wait of a receive for messages, whole seconds up to 20s; 0s: none."`
-	Visibility  time.Duration `default:"30s" help:"Visibility timeout of the queue."`
-	Seed        uint64        `default:"0" help:"Repeat the choices of groups and sizes of another run with the same number; 0: new ones."`
-	Timeout     time.Duration `default:"15s" help:"Limit of one request."`
-	PID         int           `name:"server-pid" default:"0" help:"Process of the server on this machine, to report what it uses."`
-	Report      string        `type:"path" help:"Write the report as JSON into this file."`
+
+	Scenario    load.Scenario `group:"load" enum:"send,send-batch,life,life-batch,drain,backlog,hotkey,mixed" default:"life" help:"Operation that each connection repeats; see the scenarios above."`
+	Connections int           `group:"load" default:"64" help:"Number of connections. Each has one request in flight."`
+	Body        sizes         `group:"load" default:"1KiB" help:"Message body size, or a range such as 100B..64KiB. Sizes in a range are distributed log-uniformly."`
+	Duration    time.Duration `group:"load" default:"10s" help:"Duration of the measurement. The drain scenario ends earlier if the queue is empty."`
+	Warmup      time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before the measurement."`
+	Rate        float64       `group:"load" default:"0" help:"Target operations per second over all connections. The schedule does not wait for slow responses. 0 means as fast as possible."`
+	Messages    int           `group:"load" default:"0" help:"Maximum number of messages to send; 0 means unlimited. For drain and backlog, the number to prefill; 0 means 100000."`
+	Seed        uint64        `group:"load" default:"0" help:"Seed for the choice of groups and body sizes; 0 means random."`
+
+	Queues     int           `group:"queue" default:"1" help:"Number of queues to create. Each connection rotates over them."`
+	FIFO       bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
+	Groups     int           `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
+	Skew       float64       `group:"queue" default:"0" help:"Zipf exponent, above 1, for the distribution of messages over groups; 0 means uniform."`
+	Visibility time.Duration `group:"queue" default:"30s" help:"Visibility timeout of the queue."`
+
+	Fail float64       `group:"receivers" default:"0" help:"Fraction of received messages to leave undeleted, such as 0.01. This simulates a failing consumer."`
+	Work time.Duration `group:"receivers" default:"0s" help:"Simulated processing time between receive and delete. The visibility timeout is extended whenever half of it has passed."`
+	Wait time.Duration `group:"receivers" default:"1s" help:"Long-poll wait time, in whole seconds up to 20s; 0s means short polling."`
+
+	PID    int    `group:"output" name:"server-pid" default:"0" help:"Process ID of a local server whose CPU time and memory to report."`
+	Report string `group:"output" type:"path" placeholder:"FILE" help:"Write the JSON report to this file."`
 }
 
 func (f *loadFlags) options(at string) (load.Options, error) {
@@ -80,19 +84,19 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 	return o, nil
 }
 
-// runCommand is one load on one queue.
+// runCommand runs one scenario.
 type runCommand struct {
 	endpointFlag
 	loadFlags
 	topicFlags
-	Queue       string `help:"Queue to use; it is made if it is not there, stays, and its messages of others are deleted like one's own. Default: a new one, deleted at the end."`
-	Keep        bool   `help:"Do not delete the new queue."`
-	Partitions  int    `default:"0" help:"Number of partitions of a new queue (sqsgate only)."`
-	Most        int    `name:"partitions-max" default:"0" help:"Most partitions into which the new queue may split; default: --partitions, and without that the server's default (sqsgate only)."`
-	Instance    string `placeholder:"I/N" help:"Share the load with other processes, on this machine or others: this is the I-th of N, all with the same --seed and flags. 'sqsload merge' joins their reports."`
-	MaxReceives int    `default:"0" help:"Create a dead-letter queue with this maxReceiveCount and drain it; use with --fail. A message that is neither deleted nor dead-lettered by the end counts as lost."`
+	Queue       string `group:"queue" placeholder:"NAME" help:"Queue to use. It is created if missing and kept afterwards. Other applications' messages in it are received and deleted too. Default: a temporary queue."`
+	Keep        bool   `group:"queue" help:"Do not delete the temporary queue."`
+	Partitions  int    `group:"queue" default:"0" help:"Initial number of partitions of a new queue (sqsgate only)."`
+	Most        int    `group:"queue" name:"partitions-max" default:"0" help:"Maximum number of partitions of a new queue (sqsgate only). Default: the value of --partitions, or else the server's default."`
+	Instance    string `group:"load" placeholder:"I/N" help:"Run as instance I of N processes that share the load. All need the same --seed and flags. Combine their reports with 'sqsload merge'."`
+	MaxReceives int    `group:"queue" default:"0" help:"Create a dead-letter queue with this maxReceiveCount and drain it; use with --fail. A message that is neither deleted nor dead-lettered by the end counts as lost."`
 	mixedFlags
-	HTML string `name:"html" type:"path" placeholder:"FILE" help:"Write the report as a page with charts into this file, which needs nothing else."`
+	HTML string `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 }
 
 // Run measures and reports.
@@ -129,7 +133,7 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 	return errors.Join(r.Text(s.out), verdict(r), err)
 }
 
-// keep writes a report as JSON and as a page, where files for that are named.
+// keep writes a report as JSON and as HTML. It skips a format whose path is empty.
 func keep(r *report.Run, json, html string) error {
 	err := report.Write(json, r)
 	if html != "" {
@@ -138,7 +142,7 @@ func keep(r *report.Run, json, html string) error {
 	return err
 }
 
-// verdict is why a run that came to its end has failed. Single errors are figures, no failure.
+// verdict returns why a completed run failed, or nil. Individual request errors do not fail a run.
 func verdict(r *report.Run) error {
 	if r.Checked && r.Broken() > 0 {
 		return errBroken
@@ -146,7 +150,7 @@ func verdict(r *report.Run) error {
 	codes := slices.Sorted(maps.Keys(r.Errors))
 	for _, code := range codes {
 		if strings.HasSuffix(code, sqs.WrongMD5) {
-			return fmt.Errorf("the server reports digests that are not those of the bodies: %s, %d times", code, r.Errors[code])
+			return fmt.Errorf("the server returned MD5 digests that do not match the bodies: %s, %d times", code, r.Errors[code])
 		}
 	}
 	if r.Calls["send"].Messages == 0 && slices.ContainsFunc(codes, func(code string) bool { return strings.HasPrefix(code, "send: ") }) {

@@ -10,11 +10,11 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// scaleCommand shows what partitions bring.
+// scaleCommand compares throughput across fixed partition counts.
 type scaleCommand struct {
 	endpointFlag
 	loadFlags
-	Partitions []int `default:"1,2,4,8" help:"Numbers of partitions to measure with."`
+	Partitions []int `group:"queue" default:"1,2,4,8" help:"Partition counts to measure, each on a new queue."`
 }
 
 // Run measures and reports a table.
@@ -42,7 +42,7 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 			broken = errors.Join(broken, verdict(r))
 		}
 		if r == nil || r.Cut != "" {
-			break // the rest cannot be measured either
+			break // The remaining counts would fail too.
 		}
 	}
 	if len(runs) == 0 {
@@ -59,8 +59,8 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 
 func scaleTable(s *streams, o load.Options, runs []*report.Run) error {
 	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintf(t, "%s, %d connections, %d byte bodies\n", o.Scenario, o.Connections, o.BodyBytes) // Flush tells
-	_, _ = fmt.Fprintln(t, "partitions\tmessages/s\tof the first\tclient us/call\terrors\tbroken promises\t\t")
+	_, _ = fmt.Fprintf(t, "%s, %d connections, %d byte bodies\n", o.Scenario, o.Connections, o.BodyBytes) // Flush reports write errors.
+	_, _ = fmt.Fprintln(t, "partitions\tmessages/s\tratio to first\tclient us/call\terrors\tviolations\t\t")
 	for _, r := range runs {
 		share := 0.0
 		if first := runs[0].Figure(); first > 0 {
@@ -68,7 +68,7 @@ func scaleTable(s *streams, o load.Options, runs []*report.Run) error {
 		}
 		cut := ""
 		if r.Cut != "" {
-			cut = "CUT SHORT: " + r.Cut
+			cut = "ABORTED: " + r.Cut
 		}
 		_, _ = fmt.Fprintf(t, "%d\t%.0f\t%.2f\t%.1f\t%d\t%d\t%s\t\n",
 			r.Partitions, r.Figure(), share, r.Client.CPUMicrosPerCall, r.TotalErrors(), r.Broken(), cut)

@@ -19,16 +19,15 @@ import (
 // scalingCommand shows how a queue's partitions split under load.
 type scalingCommand struct {
 	serverFlags
-	Partitions int           `name:"partitions-max" default:"8" help:"Most partitions; the queue begins with one."`
-	Hold       time.Duration `default:"20s" help:"How long the load goes on with the last partitions."`
-	Limit      time.Duration `default:"4m" help:"Most time for the load."`
-	FIFO       bool          `name:"fifo" help:"Use a FIFO queue."`
-	Groups     int           `default:"0" help:"Message groups of the FIFO queue, default 1000."`
-	HTML       string        `name:"html" type:"path" placeholder:"FILE" help:"Write the report as a page with charts into this file."`
+	Partitions int           `group:"queue" name:"partitions-max" default:"8" help:"Maximum number of partitions. The queue starts with one."`
+	Hold       time.Duration `group:"load" default:"20s" help:"How long the load continues after the maximum is reached."`
+	Limit      time.Duration `group:"load" default:"4m" help:"Maximum duration of the load."`
+	FIFO       bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
+	Groups     int           `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
+	HTML       string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 }
 
-// Run starts the server, puts the load on it and reports what each number of
-// partitions brought.
+// Run starts the server, loads it and reports the results for each partition count.
 func (c *scalingCommand) Run(ctx context.Context, s *streams) error {
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
@@ -47,7 +46,7 @@ func (c *scalingCommand) Run(ctx context.Context, s *streams) error {
 	}, "--topicd-write-quota=enforce")
 }
 
-// growing is the load on a queue whose partitions split.
+// growing returns the options of a load on a queue whose partitions split.
 func (c *scalingCommand) growing(server *process.Server) (load.Options, error) {
 	o, err := c.options(server)
 	o.Scenario, o.Duration, o.FIFO, o.Groups = load.LifeBatch, c.Limit, c.FIFO, c.Groups
@@ -82,7 +81,7 @@ func (c *scalingCommand) write(out io.Writer, r *report.Run) error {
 
 func stages(out io.Writer, all []series.Stage) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(t, "\npartitions\tfrom s\tlasted s\tmessages/s\tsend p50 ms\tp99\tleast loaded of most\t") // Flush tells
+	_, _ = fmt.Fprintln(t, "\npartitions\tstart s\tduration s\tmessages/s\tsend p50 ms\tp99\tbalance (min/max)\t") // Flush reports write errors.
 	for _, s := range all {
 		_, _ = fmt.Fprintf(t, "%d\t%.0f\t%.0f\t%.0f\t%.1f\t%.1f\t%.0f %%\t\n", s.Partitions, s.From, s.To-s.From, s.Rate, s.P50, s.P99, 100*s.Evenness)
 	}

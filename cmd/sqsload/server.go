@@ -12,14 +12,14 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// serverFlags are the flags of a load on servers that the command starts and stops.
+// serverFlags are shared by the commands that start and stop their own servers.
 type serverFlags struct {
+	Server      string `group:"server" required:"" type:"existingfile" placeholder:"BINARY" help:"Path of the sqsgate binary."`
+	DataRoot    string `group:"server" type:"path" placeholder:"DIR" help:"Directory for the server's data. Default: the binary's directory. An in-memory file system makes syncs free and the results meaningless."`
+	Connections int    `group:"load" default:"64" help:"Number of connections. Each has one request in flight."`
+	Body        size   `group:"load" default:"1KiB" help:"Message body size."`
+	Report      string `group:"output" type:"path" placeholder:"FILE" help:"Write the JSON report to this file."`
 	viewFlags
-	Server      string `required:"" type:"existingfile" help:"The sqsgate binary."`
-	Connections int    `default:"64" help:"Connections, each with one request at a time."`
-	Body        size   `default:"1KiB" help:"Size of the bodies."`
-	DataRoot    string `type:"path" help:"Directory for the data of the servers; default: beside the binary. On a file system in memory, durability costs nothing and the figures mean nothing."`
-	Report      string `type:"path" help:"Write the report as JSON into this file."`
 }
 
 func (f *serverFlags) dataRoot() string {
@@ -33,7 +33,7 @@ func (f *serverFlags) start(ctx context.Context, args ...string) (*process.Serve
 	return process.Start(ctx, f.Server, f.dataRoot(), args...)
 }
 
-// observe starts a server, connects to its topics, and ends both behind use.
+// observe starts a server, connects to its Topic API, calls use, and then closes both.
 func (f *serverFlags) observe(ctx context.Context, use func(*process.Server, *topic.Connection) error, args ...string) (err error) {
 	server, err := f.start(ctx, args...)
 	if err != nil {
@@ -48,7 +48,7 @@ func (f *serverFlags) observe(ctx context.Context, use func(*process.Server, *to
 	return use(server, topics)
 }
 
-// options are those of a load on a server.
+// options returns the options of a load on server.
 func (f *serverFlags) options(server *process.Server) (load.Options, error) {
 	endpoint, err := sqs.ParseEndpoint(server.Endpoint(), false)
 	return load.Options{

@@ -11,7 +11,7 @@ import (
 // size is a number of bytes on the command line: 1024, 1KiB, 256k, 1M.
 type size int
 
-// sizes are one size, or the smallest and the largest: 1KiB, 100B..64KiB.
+// sizes is one size or a range: 1KiB, 100B..64KiB.
 type sizes struct{ least, most int }
 
 // UnmarshalText reads sizes.
@@ -25,13 +25,13 @@ func (s *sizes) UnmarshalText(text []byte) error {
 		return err
 	}
 	if least > most {
-		return fmt.Errorf("%q: the smallest comes first", text)
+		return fmt.Errorf("%q: the minimum must come first", text)
 	}
 	*s = sizes{int(least), int(most)}
 	return nil
 }
 
-// instance reads I/N; without a text a process is alone.
+// instance parses I/N. It returns zeros for an empty text, which means a single process.
 func instance(text string) (i, n int, err error) {
 	if text == "" {
 		return 0, 0, nil
@@ -59,7 +59,7 @@ func (s *size) UnmarshalText(text []byte) error {
 	}
 	n, err := strconv.Atoi(number)
 	if err != nil || n < 0 || n > math.MaxInt32/unit {
-		return fmt.Errorf("%q is no size, like 1024, 1KiB or 256k", text)
+		return fmt.Errorf("%q is not a size such as 1024, 1KiB or 256k", text)
 	}
 	*s = size(n * unit)
 	return nil

@@ -12,28 +12,28 @@ import (
 	"sqsgate/cmd/sqsload/topic"
 )
 
-// soakCommand holds a load for a long time, over crashes of the server.
+// soakCommand holds a load for a long time, across crashes of the server.
 type soakCommand struct {
 	serverFlags
-	Duration time.Duration `default:"1h" help:"Time of the load."`
-	Rate     float64       `default:"100" help:"Messages a second; each is sent, received and deleted."`
-	Kill     time.Duration `name:"kill-every" default:"0s" help:"Kill the server and start it again this often; 0s: never."`
-	FIFO     bool          `name:"fifo" help:"Use a FIFO queue."`
-	Fail     float64       `default:"0.01" help:"Share of the received messages that is left to its lease."`
-	Visible  time.Duration `name:"visibility" default:"30s" help:"Visibility timeout of the queue."`
-	HTML     string        `name:"html" type:"path" placeholder:"FILE" help:"Write the report as a page with charts into this file."`
+	Duration time.Duration `group:"load" default:"1h" help:"Duration of the load."`
+	Rate     float64       `group:"load" default:"100" help:"Messages per second. Each is sent, received and deleted."`
+	Kill     time.Duration `group:"server" name:"kill-every" default:"0s" help:"Kill and restart the server at this interval; 0s means never."`
+	FIFO     bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
+	Fail     float64       `group:"load" default:"0.01" help:"Fraction of received messages to leave undeleted."`
+	Visible  time.Duration `group:"queue" name:"visibility" default:"30s" help:"Visibility timeout of the queue."`
+	HTML     string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 }
 
-// leastPause leaves the server time to start between two kills.
-const leastPause = 2 * time.Second
+// minKillInterval gives the server time to start between two kills.
+const minKillInterval = 2 * time.Second
 
 // Run starts the server and holds the load.
 func (c *soakCommand) Run(ctx context.Context, s *streams) error {
 	if !(c.Rate > 0) {
 		return usageError{fmt.Errorf("--rate: want above 0, not %g", c.Rate)}
 	}
-	if c.Kill != 0 && c.Kill < leastPause {
-		return usageError{fmt.Errorf("--kill-every: want at least %s, not %s", leastPause, c.Kill)}
+	if c.Kill != 0 && c.Kill < minKillInterval {
+		return usageError{fmt.Errorf("--kill-every: want at least %s, not %s", minKillInterval, c.Kill)}
 	}
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
@@ -56,8 +56,8 @@ func (c *soakCommand) Run(ctx context.Context, s *streams) error {
 	})
 }
 
-// kill restarts the server again and again until the load ends. A restart under way is finished:
-// the rest of the messages is in it.
+// kill restarts the server periodically until the load ends. A restart in progress is completed,
+// because the remaining messages must still be received.
 func (c *soakCommand) kill(ctx context.Context, restart func(context.Context) error, note func(string)) error {
 	tick := time.NewTicker(c.Kill)
 	defer tick.Stop()

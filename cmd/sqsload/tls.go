@@ -10,9 +10,9 @@ import (
 
 // tlsFlags apply to every https:// address of a command.
 type tlsFlags struct {
-	TrustFile string `name:"ca-file" type:"path" placeholder:"FILE" help:"PEM CA certificates to trust for https:// addresses. Default: those of the system."`
-	CertFile  string `name:"cert-file" type:"path" placeholder:"FILE" help:"PEM client certificate for https:// addresses."`
-	KeyFile   string `name:"key-file" type:"path" placeholder:"FILE" help:"PEM private key of --cert-file."`
+	TrustFile string `group:"connection" name:"ca-file" type:"path" placeholder:"FILE" help:"PEM CA certificates to trust for https:// addresses. Default: the system's."`
+	CertFile  string `group:"connection" name:"cert-file" type:"path" placeholder:"FILE" help:"PEM client certificate for https:// addresses."`
+	KeyFile   string `group:"connection" name:"key-file" type:"path" placeholder:"FILE" help:"PEM private key of --cert-file."`
 }
 
 func (f tlsFlags) clientTLS() (*tls.Config, error) {

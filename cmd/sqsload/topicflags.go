@@ -13,28 +13,28 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// topicFlags say where the partitions of the queue can be read.
+// topicFlags select the source of partition statistics.
 type topicFlags struct {
-	Topic        string `placeholder:"ADDRESS" help:"Topic API to read the queue's partitions from, grpc[s]://host:port/database. Default: as --admin says."`
-	Admin        string `name:"admin" placeholder:"URL" help:"Admin port of the gateway to read the partitions from where --topic is not given: http[s]://host:port. Default: partitions are not shown."`
-	AdminToken   string `name:"admin-token-file" type:"path" placeholder:"FILE" help:"File that holds the token of the admin port."`
-	Root         string `name:"topic-root" placeholder:"PATH" help:"Directory of the queues' topics, relative to the database, as in --queue-root of the gateway."`
-	Consumer     string `name:"topic-consumer" placeholder:"NAME" help:"Consumer that makes a topic a queue. Default: the one that gateways make."`
-	User         string `name:"ydb-user" help:"User for the Topic API. Default: anonymous."`
-	Password     string `name:"ydb-password" env:"SQSGATE_YDB_PASSWORD" placeholder:"PASSWORD" help:"Password of --ydb-user. Visible in the process list: better the variable or --ydb-password-file."`
-	PasswordFile string `name:"ydb-password-file" type:"path" placeholder:"FILE" help:"File that holds the password of --ydb-user."`
-	Token        string `name:"ydb-token" env:"SQSGATE_YDB_TOKEN" placeholder:"TOKEN" help:"Access token for the Topic API. Visible in the process list: better the variable or --ydb-token-file."`
-	TokenFile    string `name:"ydb-token-file" type:"path" placeholder:"FILE" help:"File that holds the access token; read again when it changes."`
-	CAFile       string `name:"ydb-ca-file" type:"path" placeholder:"FILE" help:"PEM certificates to trust for grpcs://."`
+	Topic        string `group:"topic" placeholder:"ADDRESS" help:"Topic API address, grpc[s]://host:port/database. Used for partition statistics and the mixed scenario."`
+	Admin        string `group:"topic" name:"admin" placeholder:"URL" help:"Admin URL of the gateway, http[s]://host:port. Used for partition statistics if --topic is not set. Without either, partitions are not shown."`
+	AdminToken   string `group:"topic" name:"admin-token-file" type:"path" placeholder:"FILE" help:"File that contains the bearer token for the admin port."`
+	Root         string `group:"topic" name:"topic-root" placeholder:"PATH" help:"Directory of the queues' topics, relative to the database. Must match the gateway's --queue-root."`
+	Consumer     string `group:"topic" name:"topic-consumer" placeholder:"NAME" help:"Topic consumer that backs the queue. Default: the one that gateways create."`
+	User         string `group:"topic" name:"ydb-user" placeholder:"NAME" help:"User for the Topic API. Default: anonymous."`
+	Password     string `group:"topic" name:"ydb-password" env:"SQSGATE_YDB_PASSWORD" placeholder:"PASSWORD" help:"Password of --ydb-user. Flags are visible in the process list, so prefer --ydb-password-file or the environment variable."`
+	PasswordFile string `group:"topic" name:"ydb-password-file" type:"path" placeholder:"FILE" help:"File that contains the password of --ydb-user."`
+	Token        string `group:"topic" name:"ydb-token" env:"SQSGATE_YDB_TOKEN" placeholder:"TOKEN" help:"Access token for the Topic API. Flags are visible in the process list, so prefer --ydb-token-file or the environment variable."`
+	TokenFile    string `group:"topic" name:"ydb-token-file" type:"path" placeholder:"FILE" help:"File that contains the access token. It is reloaded when it changes."`
+	CAFile       string `group:"topic" name:"ydb-ca-file" type:"path" placeholder:"FILE" help:"PEM CA certificates to trust for grpcs:// addresses."`
 }
 
-// partitions is a place to read the partitions of queues from.
+// partitions provides the partition statistics of queues.
 type partitions interface {
 	Source(queue string) series.Source
 	Close()
 }
 
-// connect returns nil where no place is named.
+// connect returns nil if neither --topic nor --admin is set.
 func (f *topicFlags) connect(ctx context.Context, remote bool, secure tlsFlags) (partitions, error) {
 	if f.Topic == "" {
 		if f.Admin == "" {

@@ -13,13 +13,13 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// viewFlags say how a load is shown while it lasts.
+// viewFlags select the progress output.
 type viewFlags struct {
-	Plain bool `help:"A line a second instead of the live view, as where the output is no terminal."`
-	Quiet bool `help:"Neither."`
+	Plain bool `group:"output" help:"Print one progress line per second instead of the live view. This is the default without a terminal."`
+	Quiet bool `group:"output" help:"Disable progress output."`
 }
 
-// load puts a load on its queues and shows it meanwhile.
+// load runs a load and shows its progress.
 func (f viewFlags) load(ctx context.Context, s *streams, o load.Options) (*report.Run, error) {
 	switch out := terminal(s.out); {
 	case f.Quiet:
@@ -34,7 +34,7 @@ func (f viewFlags) load(ctx context.Context, s *streams, o load.Options) (*repor
 	return load.Run(ctx, o)
 }
 
-// terminal is the output where pictures can be drawn, else nil.
+// terminal returns out if it is a terminal that can show the live view, and otherwise nil.
 func terminal(out io.Writer) *os.File {
 	f, ok := out.(*os.File)
 	if !ok || !term.IsTerminal(f.Fd()) || os.Getenv("TERM") == "dumb" {

@@ -117,7 +117,7 @@ func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
 		return nil, s.c.strange(q.Version)
 	}
 	if len(q.Partitions) == 0 {
-		return nil, s.c.failed("it knows no partitions of %s: %s", s.queue, strings.Join(q.Troubles, "; "))
+		return nil, s.c.failed("no partitions reported for %s: %s", s.queue, strings.Join(q.Troubles, "; "))
 	}
 	out := make([]series.Partition, 0, len(q.Partitions))
 	for _, p := range q.Partitions {
@@ -153,11 +153,11 @@ func (c *Connection) get(ctx context.Context, path string, into any) error {
 	case err != nil:
 		return c.failed("%s", reason(err))
 	case len(body) > maxAnswer:
-		return c.failed("the answer is larger than %d MiB", maxAnswer>>20)
+		return c.failed("the response is larger than %d MiB", maxAnswer>>20)
 	case res.StatusCode == http.StatusUnauthorized:
-		return c.failed("it asks for another token: --admin-token-file")
+		return c.failed("the token is missing or invalid; set --admin-token-file")
 	case kind != "application/json":
-		return c.failed("status %d with %q in place of JSON; is it the admin port of a gateway?", res.StatusCode, kind)
+		return c.failed("status %d with %q instead of JSON; is it the admin port of a gateway?", res.StatusCode, kind)
 	case res.StatusCode != http.StatusOK:
 		var failure struct {
 			Error string `json:"error"`
@@ -166,7 +166,7 @@ func (c *Connection) get(ctx context.Context, path string, into any) error {
 		return c.failed("status %d: %s", res.StatusCode, brief(failure.Error))
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return c.failed("the answer is not the JSON of this API: %s", brief(err.Error()))
+		return c.failed("the response is not valid admin API JSON: %s", brief(err.Error()))
 	}
 	return nil
 }
@@ -176,14 +176,14 @@ func (c *Connection) failed(format string, args ...any) error {
 }
 
 func (c *Connection) strange(got int) error {
-	return c.failed("it has version %d, and %d is wanted; is it the admin port of a gateway?", got, version)
+	return c.failed("API version is %d, want %d; is it the admin port of a gateway?", got, version)
 }
 
 // reason is an error of the connection without the address, which is named already.
 func reason(err error) string {
 	var timeout net.Error
 	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout() {
-		return "no answer in time"
+		return "request timed out"
 	}
 	var wrapped *url.Error
 	if errors.As(err, &wrapped) {

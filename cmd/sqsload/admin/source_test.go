@@ -75,17 +75,17 @@ func TestBadAnswers(t *testing.T) {
 		describe http.HandlerFunc
 		want     string
 	}{
-		"html":     {answer(200, "text/html; charset=utf-8", "<html>\n<b>hi</b>"), `status 200 with "text/html" in place of JSON`},
+		"html":     {answer(200, "text/html; charset=utf-8", "<html>\n<b>hi</b>"), `status 200 with "text/html" instead of JSON`},
 		"proxy":    {answer(502, "text/html", "bad\ngateway"), `status 502 with "text/html"`},
-		"no type":  {answer(200, "", described), `with "" in place of JSON`},
-		"garbage":  {answer(200, "application/json", "\x00\x01{{"), "is not the JSON of this API"},
-		"cut":      {answer(200, "application/json", described[:90]), "is not the JSON of this API"},
-		"foreign":  {answer(200, "application/json", `{"partitions":[{"id":1,"end_offset":1}]}`), "it has version 0, and 1 is wanted"},
-		"later":    {answer(200, "application/json", `{"version":2}`), "it has version 2"},
+		"no type":  {answer(200, "", described), `with "" instead of JSON`},
+		"garbage":  {answer(200, "application/json", "\x00\x01{{"), "is not valid admin API JSON"},
+		"cut":      {answer(200, "application/json", described[:90]), "is not valid admin API JSON"},
+		"foreign":  {answer(200, "application/json", `{"partitions":[{"id":1,"end_offset":1}]}`), "API version is 0, want 1"},
+		"later":    {answer(200, "application/json", `{"version":2}`), "API version is 2"},
 		"no end":   {answer(200, "application/json", `{"version":1,"partitions":[{"id":3}]}`), "partition 3 of q has no end_offset"},
-		"nothing":  {answer(200, "application/json", `{"version":1,"troubles":["a","b"],"partitions":[]}`), "it knows no partitions of q: a; b"},
+		"nothing":  {answer(200, "application/json", `{"version":1,"troubles":["a","b"],"partitions":[]}`), "no partitions reported for q: a; b"},
 		"missing":  {answer(404, "application/json", `{"version":1,"error":"queue \"q\" does not exist"}`), `status 404: queue "q" does not exist`},
-		"token":    {answer(401, "text/plain", "the admin token is missing"), "it asks for another token: --admin-token-file"},
+		"token":    {answer(401, "text/plain", "the admin token is missing"), "the token is missing or invalid; set --admin-token-file"},
 		"redirect": {answer(302, "application/json", `{}`), "status 302"},
 		"large":    {answer(200, "application/json", strings.Repeat(" ", maxAnswer+1)), "larger than 16 MiB"},
 		"long":     {answer(500, "application/json", `{"error":"`+strings.Repeat("x\\n", 1000)+`"}`), "x ..."},
@@ -121,7 +121,7 @@ func TestStalledServer(t *testing.T) {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := c.Source("q").Partitions(ctx); err == nil || err.Error() != "admin API at "+s.URL+": no answer in time" {
+	if _, err := c.Source("q").Partitions(ctx); err == nil || err.Error() != "admin API at "+s.URL+": request timed out" {
 		t.Errorf("got %v", err)
 	}
 	// The next question has a connection of its own.

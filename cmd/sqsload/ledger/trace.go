@@ -107,7 +107,7 @@ type joined struct {
 
 func (j *joined) add(t Trace) error {
 	if count(j.sent, t.Sent, true) > 0 || count(j.refused, t.Refused, true) > 0 {
-		return fmt.Errorf("%w: two have sent the same messages", errShare)
+		return fmt.Errorf("%w: two instances sent the same messages", errShare)
 	}
 	j.shared += count(j.received, t.Received, true)
 	j.twice += count(j.clean, t.Clean, true)

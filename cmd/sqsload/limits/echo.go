@@ -37,7 +37,7 @@ func echo(ctx context.Context, o Options) (out report.Limit, err error) {
 		return out, err
 	}
 	if n := r.TotalErrors(); n > 0 {
-		return out, errors.New("requests to the own server failed")
+		return out, errors.New("requests to the bare HTTP server failed")
 	}
 	c := r.Calls["send"]
 	out = report.Limit{PerSecond: c.CallsPerSecond, P50MS: c.P50MS, P99MS: c.P99MS}

@@ -41,7 +41,7 @@ func Measure(ctx context.Context, o Options) (out report.Limits, err error) {
 		return out, fmt.Errorf("measuring writes to %s: %w", o.Dir, err)
 	}
 	if out.Group, err = writes(ctx, o, o.Connections); err != nil {
-		return out, fmt.Errorf("measuring shared writes to %s: %w", o.Dir, err)
+		return out, fmt.Errorf("measuring group commits to %s: %w", o.Dir, err)
 	}
 	return out, nil
 }

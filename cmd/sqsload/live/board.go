@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	shownMoments = 5
-	shownErrors  = 4
-	barWidth     = 24
-	rateHistory  = 60 // intervals in the picture of the rate
+	shownEvents = 5
+	shownErrors = 4
+	barWidth    = 24
+	rateHistory = 60 // intervals in the sparkline
 )
 
-// board is what the screen shows. It has no clock, and is drawn from what it was told.
+// board is the content of the live view. It has no clock and depends only on the snapshots it gets.
 type board struct {
 	title  string
 	total  time.Duration
 	last   series.Snapshot
-	rates  []float64        // of the last intervals, messages a second
+	rates  []float64        // messages per second in recent intervals
 	errors map[string]int64 // so far
 
 	strong, faint, bad, good lipgloss.Style
@@ -42,7 +42,7 @@ func newBoard(title string, total time.Duration) *board {
 	}
 }
 
-// take remembers an interval. The rest of one that is cut short at the end says too little.
+// take records an interval. A short final interval is too noisy, so only its events and errors count.
 func (b *board) take(s series.Snapshot) {
 	for code, n := range s.Point.Errors {
 		series.Count(b.errors, code, n)
@@ -56,7 +56,7 @@ func (b *board) take(s series.Snapshot) {
 	b.rates = b.rates[max(0, len(b.rates)-rateHistory):]
 }
 
-// rate is what the queue carried, in messages a second.
+// rate returns the queue's throughput in messages per second.
 func rate(p series.Point) float64 {
 	n := p.Calls["delete"].Messages
 	if n == 0 {
@@ -65,14 +65,14 @@ func rate(p series.Point) float64 {
 	return float64(n) / (p.To - p.From)
 }
 
-// draw makes the picture for a terminal of this size; 0 where that is not known. Partitions get
-// the lines that the rest leaves.
+// draw renders the board for a terminal of the given size, where 0 means unknown. Partitions get
+// the remaining lines.
 func (b *board) draw(width, height int) string {
 	if b.last.Point.To == 0 {
 		return b.strong.Render(b.title) + "\n"
 	}
 	head := append(b.head(), b.calls()...)
-	tail := append(b.troubles(), b.moments()...)
+	tail := append(b.errorLines(), b.recentEvents()...)
 	room := 1 << 10
 	if height > 0 {
 		room = height - 1 - len(head) - len(tail)
@@ -110,11 +110,11 @@ func (b *board) calls() []string {
 		out = append(out, fmt.Sprintf("%-22s %11s %9.1f %9.1f %9.1f %9.1f",
 			kind, grouped(float64(c.Messages)/(p.To-p.From)), c.P50MS, c.P99MS, c.P999MS, c.MaxMS))
 	}
-	use := fmt.Sprintf("waiting %s  in flight %s", grouped(float64(p.Backlog)), grouped(float64(p.InFlight)))
+	use := fmt.Sprintf("backlog %s  in flight %s", grouped(float64(p.Backlog)), grouped(float64(p.InFlight)))
 	for _, u := range []struct {
 		name string
 		use  *series.Use
-	}{{"load test", p.Client}, {"server", p.Server}} {
+	}{{"sqsload", p.Client}, {"server", p.Server}} {
 		if u.use != nil {
 			use += fmt.Sprintf("  %s %.2f cores %d MiB", u.name, u.use.Cores, u.use.Resident>>20)
 		}
@@ -122,7 +122,7 @@ func (b *board) calls() []string {
 	return append(out, "", use+fmt.Sprintf("  load %.1f", process.LoadAverage()))
 }
 
-// inOrder puts the calls of a message's life first.
+// inOrder sorts send, receive and delete before the other calls.
 func inOrder(a, b string) int {
 	order := []string{"send", "receive", "delete"}
 	rank := func(s string) int {
@@ -134,7 +134,7 @@ func inOrder(a, b string) int {
 	return cmp.Or(rank(a)-rank(b), strings.Compare(a, b))
 }
 
-func (b *board) troubles() (out []string) {
+func (b *board) errorLines() (out []string) {
 	codes := slices.SortedFunc(maps.Keys(b.errors), func(x, y string) int {
 		return cmp.Or(cmp.Compare(b.errors[y], b.errors[x]), strings.Compare(x, y))
 	})
@@ -147,20 +147,20 @@ func (b *board) troubles() (out []string) {
 	return out
 }
 
-// moments are the last splits and other events.
-func (b *board) moments() (out []string) {
+// recentEvents lists the latest splits and other events.
+func (b *board) recentEvents() (out []string) {
 	all := slices.Clone(b.last.Events)
 	for _, s := range b.last.Splits {
 		all = append(all, series.Event{At: s.At, Label: splitText(s)})
 	}
 	slices.SortStableFunc(all, func(x, y series.Event) int { return cmp.Compare(x.At, y.At) })
-	for _, e := range all[max(0, len(all)-shownMoments):] {
+	for _, e := range all[max(0, len(all)-shownEvents):] {
 		out = append(out, fmt.Sprintf("%s  %s", b.faint.Render(clock(e.At)), e.Label))
 	}
 	return out
 }
 
-// partitions has a line for each that takes messages, with its share of them.
+// partitions returns one line per active partition, with its share of the writes.
 func (b *board) partitions(room int) []string {
 	p := b.last.Point
 	active := slices.DeleteFunc(slices.Clone(p.Partitions), func(s series.Share) bool { return !s.Active })
@@ -182,14 +182,14 @@ func (b *board) partitions(room int) []string {
 		}
 		line := fmt.Sprintf("%6d %s%s %5.1f %%  %9s/s", s.ID, b.good.Render(strings.Repeat("█", width)), b.faint.Render(strings.Repeat("·", barWidth-width)), share, grouped(float64(s.Written)/(p.To-p.From)))
 		if s.Backlog > 0 {
-			line += fmt.Sprintf("  not committed %s", grouped(float64(s.Backlog)))
+			line += fmt.Sprintf("  uncommitted %s", grouped(float64(s.Backlog)))
 		}
 		out = append(out, line)
 	}
 	return out
 }
 
-// sparks draws values as bars of one line, the largest the highest.
+// sparks draws values as a sparkline, scaled to the largest.
 func sparks(values []float64) string {
 	const bars = "▁▂▃▄▅▆▇█"
 	most := 0.0
@@ -218,7 +218,7 @@ func clock(seconds float64) string {
 	return (time.Duration(seconds+.5) * time.Second).String()
 }
 
-// grouped is a number with a comma at every thousand.
+// grouped formats a number with thousands separators.
 func grouped(v float64) string {
 	s := strconv.FormatFloat(v, 'f', 0, 64)
 	for i := len(s) - 3; i > 0; i -= 3 {

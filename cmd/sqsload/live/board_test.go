@@ -35,8 +35,8 @@ func TestBoard(t *testing.T) {
 	got := ansi.Strip(b.draw(0, 0))
 	for _, want := range []string{
 		"life on http://127.0.0.1:1  measured  3s of 2m0s", "▃▆█ 3,000 messages/s", "send                         1,500       0.0       7.5",
-		"waiting 12,345", "send: RequestThrottled  6, now 2", "2 partitions\n", "partition 0 has split into 1 2",
-		"     1 ████████················  25.0 %        300/s  not committed 5\n", "     2 ████████████████████████  75.0 %        900/s\n",
+		"backlog 12,345", "send: RequestThrottled  6, now 2", "2 partitions\n", "partition 0 has split into 1 2",
+		"     1 ████████················  25.0 %        300/s  uncommitted 5\n", "     2 ████████████████████████  75.0 %        900/s\n",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)

@@ -1,2 +1,3 @@
-// Package live shows a run while it lasts.
+// Package live shows the progress of a run, as a live terminal view ([Screen]) or as
+// one line per interval ([Plain]).
 package live

@@ -14,7 +14,7 @@ func Plain(out io.Writer) func(series.Snapshot) {
 	splits, events := 0, 0
 	return func(s series.Snapshot) {
 		for _, e := range s.Events[min(events, len(s.Events)):] {
-			_, _ = fmt.Fprintf(out, "%5.0fs  %s\n", e.At, e.Label) // a picture only
+			_, _ = fmt.Fprintf(out, "%5.0fs  %s\n", e.At, e.Label) // Progress output is best effort.
 		}
 		events = len(s.Events)
 		for _, split := range s.Splits[min(splits, len(s.Splits)):] {
@@ -52,7 +52,7 @@ func line(s series.Snapshot) string {
 	return b.String()
 }
 
-// Active counts the partitions that take messages.
+// Active counts the partitions that accept writes.
 func Active(p series.Point) (active int) {
 	for _, s := range p.Partitions {
 		if s.Active {

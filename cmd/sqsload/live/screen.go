@@ -12,17 +12,17 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// framesPerSecond bounds how often the terminal is written; there is news once a second.
+// framesPerSecond limits terminal updates. The data changes once per second.
 const framesPerSecond = 4
 
 // Screen draws a run in place on a terminal. What it showed last stays there.
 type Screen struct {
 	program *tea.Program
-	done    chan error // the end of the program
+	done    chan error // result of the program
 }
 
-// NewScreen begins to draw on out, a terminal. Nothing is read from the keyboard and no signal
-// is caught: an interrupt is for the run. total is how long the load takes, 0 if unknown.
+// NewScreen starts drawing on the terminal out. It reads no keys and catches no signals, because
+// the run handles interrupts. total is the duration of the load, or 0 if unknown.
 func NewScreen(ctx context.Context, out *os.File, title string, total time.Duration) *Screen {
 	s := &Screen{done: make(chan error, 1)}
 	s.program = tea.NewProgram(&model{board: newBoard(title, total)},
@@ -38,7 +38,7 @@ func NewScreen(ctx context.Context, out *os.File, title string, total time.Durat
 // Show draws an interval.
 func (s *Screen) Show(now series.Snapshot) { s.program.Send(now) }
 
-// Close leaves the terminal to others, with the last picture on it.
+// Close releases the terminal and leaves the last frame on it.
 func (s *Screen) Close() error {
 	s.program.Quit()
 	if err := <-s.done; err != nil && !errors.Is(err, tea.ErrProgramKilled) {
@@ -47,13 +47,13 @@ func (s *Screen) Close() error {
 	return nil
 }
 
-// model makes a program of a board.
+// model adapts a board to Bubble Tea.
 type model struct {
 	board         *board
 	width, height int
 }
 
-// Init begins with what there is.
+// Init has no initial command.
 func (*model) Init() tea.Cmd { return nil }
 
 // Update takes an interval or the size of the terminal.
@@ -67,5 +67,5 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	return m, nil
 }
 
-// View is the board cut to the terminal: what is longer than the screen cannot be drawn again.
+// View clips the board to the terminal, because lines that scroll off cannot be redrawn.
 func (m *model) View() tea.View { return tea.NewView(m.board.draw(m.width, m.height)) }

@@ -2,7 +2,7 @@ package load
 
 import "sqsgate/cmd/sqsload/report"
 
-// call is what is timed.
+// call is a kind of timed operation.
 type call int
 
 // In the order of report.CallNames.
@@ -11,8 +11,8 @@ const (
 	callReceive
 	callDelete
 	callRenew
-	callWrite // by the Topic API
-	callRead  // likewise; its times are as of callDelivery
+	callWrite // through the Topic API
+	callRead  // through the Topic API; timed like callDelivery
 	callDelivery
 	callLife
 	callHotSend // sends of the hot group
@@ -24,5 +24,5 @@ const (
 
 func (c call) String() string { return report.CallNames()[c] }
 
-// counted reports whether a kind stands for requests of its own.
+// counted reports whether this kind counts toward the total number of requests.
 func (c call) counted() bool { return c <= callWrite }

@@ -1,15 +1,14 @@
-// Package load puts a load on one queue and measures it.
+// Package load runs a load against SQS queues and measures it. Call [Run] with
+// [Options] to get a report.
 //
-// A run has as many workers as connections. A worker is a goroutine with a
-// connection of its own that does one operation after the other: as fast as it
-// can, or by a schedule that does not wait for slow answers (pacer), in which
-// case latency counts from the time an operation was due. What is sent and
-// received goes through a ledger, which finds what was lost, doubled or out of
-// order.
+// A run has one worker per connection. A worker is a goroutine that performs one
+// operation at a time, either as fast as it can or on a schedule that does not wait
+// for slow responses (pacer). On a schedule, latency is measured from the scheduled
+// time. Every message is recorded in a ledger, which detects loss, duplicates and
+// reordering.
 //
-// A run passes through three phases: warm-up and measurement, which differ only
-// in what is counted (window), and the settling of scenarios that receive,
-// where the rest of the messages is fetched for the ledger. Run joins every
-// goroutine before it returns. The only locks are those of the meters, one per
-// worker, which the live line reads.
+// Warm-up and measurement differ only in what is counted (window). Scenarios that
+// receive then settle: they receive the remaining messages to complete the ledger.
+// Run waits for all its goroutines before it returns. Each worker's meter has its
+// own lock.
 package load

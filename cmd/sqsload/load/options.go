@@ -10,10 +10,10 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// Scenario is what a worker does again and again.
+// Scenario is the operation that each worker repeats.
 type Scenario string
 
-// The scenarios. Those with batches do everything in tens.
+// The scenarios. Batches have ten messages.
 const (
 	Send      Scenario = "send"
 	SendBatch Scenario = "send-batch"
@@ -21,49 +21,49 @@ const (
 	LifeBatch Scenario = "life-batch"
 	Drain     Scenario = "drain"   // fill first, then receive and delete until nothing is left
 	Backlog   Scenario = "backlog" // fill first, then send ten and receive twenty
-	Soak      Scenario = "soak"    // life, for hours
-	HotKey    Scenario = "hotkey"  // life on a FIFO queue with one hot group, which is timed apart
+	Soak      Scenario = "soak"    // Life, for hours
+	HotKey    Scenario = "hotkey"  // Life on a FIFO queue with one hot group, which is timed separately
 	Mixed     Scenario = "mixed"   // send ten and receive twenty, while others write and read the topic
 )
 
 const (
 	maxConnections = 4096
-	maxBody        = 1 << 20 // bytes; the largest that SQS takes
+	maxBody        = 1 << 20 // bytes; the SQS limit
 	maxQueues      = 1000
 	maxInstances   = 1000
 	batchSize      = 10
-	hotSkew        = 1.5 // default of HotKey: the hot group of a thousand has two messages of five
+	hotSkew        = 1.5 // default for HotKey: the hottest of 1,000 groups gets 40 % of the messages
 )
 
 // Options describe a run. Zero values mean the defaults.
 type Options struct {
 	Endpoint    sqs.Endpoint
-	Others      []sqs.Endpoint // of the same queues: every call takes one of all by chance
+	Others      []sqs.Endpoint // more gateways of the same queues; each call picks a random endpoint
 	Signer      sqs.Signer     // nil: requests are not signed
 	Scenario    Scenario       // default send
 	Connections int            // default 64
 	BodyBytes   int            // default 1024, at least 80
-	// BodyLeast is the size of the smallest bodies where they differ: every order of
-	// magnitude from it to BodyBytes has as many. 0: all have BodyBytes.
+	// BodyLeast is the minimum body size. Sizes are log-uniform between it and BodyBytes.
+	// 0 means that all bodies have BodyBytes.
 	BodyLeast int
 	Warmup    time.Duration
 	Duration  time.Duration // of the measurement; drain: at most. Default 10 s
 	Rate      float64       // operations per second of all connections; 0 = as fast as possible
-	Messages  int           // sends end after so many; 0 = no bound but the time. drain, backlog: how many to fill, default 100,000
+	Messages  int           // maximum to send; 0 = unlimited. For Drain and Backlog, the prefill, default 100,000
 
 	Queue  string // default: one with a random name, deleted at the end
-	Queues int    // new queues, each connection uses one after the other; default 1
+	Queues int    // number of new queues, over which each connection rotates; default 1
 	Keep   bool   // keep queues with random names
 	FIFO   bool
 	Groups int // of each FIFO queue, default 1000
 	// Skew is the exponent of a Zipf distribution over the groups, above 1; 0: all
 	// groups have the same share.
 	Skew       float64
-	Partitions int // sqsgate only: active partitions, from the start and at most; 0 = the server's default
-	// MaxPartitions are the most active partitions where the queue may split; 0 = Partitions.
+	Partitions int // sqsgate only: initial number of active partitions; 0 = the server's default
+	// MaxPartitions is the number of active partitions up to which the queue may split; 0 = Partitions.
 	MaxPartitions int
 
-	Fail float64 // share of the received messages that is not deleted, as by a consumer that fails: below 1
+	Fail float64 // fraction of received messages left undeleted, below 1; simulates a failing consumer
 	// MaxReceives gives the queue a dead-letter queue with this maxReceiveCount, which the run drains. Every
 	// message must then be deleted or dead-lettered by the end of the run, or it counts as lost. 0 = none.
 	MaxReceives int
@@ -72,30 +72,29 @@ type Options struct {
 	Work time.Duration
 	Wait time.Duration // of a long poll, whole seconds to 20 s; default 1 s, below 0: none
 
-	Visibility time.Duration // of received messages, whole seconds, default 30 s
-	Timeout    time.Duration // of one request, default 15 s
-	ServerPID  func() int    // process to account for; nil, and 0: unknown
+	Visibility time.Duration // visibility timeout in whole seconds, default 30 s
+	Timeout    time.Duration // per request, default 15 s
+	ServerPID  func() int    // process whose usage is reported; nil or 0 means unknown
 
-	// Seed and Instance let several processes share one load: all have the same options but
-	// Instance, which counts from 1 to Instances. Their reports say nothing about loss until
-	// they are joined. Without a seed a run is one of its own.
+	// Seed and Instance let several processes share one load. All use the same options except
+	// Instance, which counts from 1 to Instances. Loss is checked only when their reports are
+	// merged. A Seed of 0 selects a random one.
 	Seed                uint64
 	Instance, Instances int
 
-	// Topics is the other way to the queue, for Mixed.
+	// Topics gives Mixed access to the queue's topic through the Topic API.
 	Topics       Topics
 	TopicWriters int      // default 2
 	TopicReaders int      // default 2
 	Consumers    int      // of the topic, which the readers share; each gets every message. Default 1
 	Codecs       []string // of the writers, in turn; default raw
 
-	// Source gives the source of the queue's partitions, once the queue is there.
-	// It is asked once before the load; of several queues for the first. nil: partitions are not shown.
+	// Source returns the source of a queue's partition statistics. It is called once, for the first
+	// queue, after the queue is created and before the load. If nil, partitions are not shown.
 	Source func(queue string) series.Source
-	// Beside runs as long as the load does, and may note moments in the series. Its error is the run's.
+	// Beside runs concurrently with the load and may add events to the series. Run returns its error.
 	Beside func(ctx context.Context, note func(label string)) error
-	// Enough is asked after each interval of the load whether it may end before
-	// its duration. nil: it may not.
+	// Enough is called after each interval, and ends the load early by returning true. May be nil.
 	Enough func(series.Snapshot) bool
 	// Watch is called after every interval, from one goroutine. May be nil.
 	Watch func(series.Snapshot)
@@ -173,22 +172,22 @@ func (o *Options) batch() int {
 // fills reports whether the scenario fills the queue before it is measured.
 func (o *Options) fills() bool { return o.Scenario == Drain || o.Scenario == Backlog }
 
-// receives reports whether the scenario takes messages out again.
+// receives reports whether the scenario receives messages.
 func (o *Options) receives() bool { return o.Scenario != Send && o.Scenario != SendBatch }
 
 // shared reports whether other processes take part.
 func (o *Options) shared() bool { return o.Instances > 1 }
 
-// producers are those of all processes: connections and writers of the topic.
+// producers counts the connections and topic writers of all processes.
 func (o *Options) producers() int { return o.Instances * (o.Connections + o.TopicWriters) }
 
-// firstProducer is the number of this process's first.
+// firstProducer returns the number of this process's first producer.
 func (o *Options) firstProducer() int { return (o.Instance - 1) * (o.Connections + o.TopicWriters) }
 
-// groups are those of all queues, and those of the topic's writers behind them.
+// groups counts the groups of all queues and of the topic writers, whose groups are numbered last.
 func (o *Options) groups() int { return o.Queues*o.Groups + o.Instances*o.TopicWriters*writerGroups }
 
-// endpoints names them all.
+// endpoints returns all endpoints, separated by commas.
 func (o *Options) endpoints() string {
 	names := []string{o.Endpoint.String()}
 	for _, other := range o.Others {

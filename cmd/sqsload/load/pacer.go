@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// pacer gives the times at which one of several workers is to begin its
-// operations. The workers' times interleave to an even rate of the whole.
+// pacer schedules the operations of one worker. The workers' schedules interleave to
+// give an even total rate.
 type pacer struct {
 	next time.Time
-	step time.Duration // 0: at once, always
+	step time.Duration // 0 means no pacing
 }
 
-// newPacer makes the pacer of a worker for rate operations a second of all
-// workers together; a rate of 0 is as fast as possible.
+// newPacer creates one worker's pacer. rate is the operations per second of all workers,
+// and 0 means as fast as possible.
 func newPacer(start time.Time, rate float64, worker, workers int) pacer {
 	if rate <= 0 {
 		return pacer{}
@@ -25,9 +25,9 @@ func newPacer(start time.Time, rate float64, worker, workers int) pacer {
 	}
 }
 
-// due returns when the next operation is to begin: not before now without a
-// rate, and in the past when the worker is behind. Lost time is caught up, so
-// that a slow server is not given less to do than was asked for.
+// due returns the scheduled time of the next operation: now if there is no rate, and a
+// past time if the worker is behind. The worker catches up, so that a slow server still
+// gets the requested load.
 func (p *pacer) due(now time.Time) time.Time {
 	if p.step == 0 {
 		return now
@@ -37,7 +37,7 @@ func (p *pacer) due(now time.Time) time.Time {
 	return due
 }
 
-// pause waits until then and tells whether the context still stands.
+// pause waits until the given time and reports whether ctx is still active.
 func pause(ctx context.Context, timer *time.Timer, until time.Time) bool {
 	if d := time.Until(until); d > 0 {
 		timer.Reset(d)

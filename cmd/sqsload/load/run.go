@@ -26,14 +26,13 @@ const fillTimeout = 30 * time.Minute
 // removeTimeout bounds the removal of the run's queue.
 const removeTimeout = 5 * time.Second
 
-// ErrCut means that a run ended before its time: the report says why, and tells
-// nothing about loss.
-var ErrCut = errors.New("the run was cut short")
+// ErrCut means that a run was aborted. The report gives the reason, and loss is not checked.
+var ErrCut = errors.New("the run was aborted")
 
 // run is what the workers of one run share.
 type run struct {
 	options Options
-	loading context.Context //nolint:containedctx // ends with the load, for what a worker does within an operation
+	loading context.Context //nolint:containedctx // ends with the load; workers use it within an operation
 	name    string          // random, in every body; the same in all processes that share the load
 	queues  []sqs.Queue
 	ledger  *ledger.Ledger
@@ -47,14 +46,13 @@ type run struct {
 	collector        *worker     // drains it; nil without MaxReceives
 
 	settling atomic.Bool                        // everything is deleted from now on
-	enough   atomic.Pointer[context.CancelFunc] // ends the load; nil: there is none
-	answered atomic.Int64                       // when a receive was answered last, Unix nanoseconds
+	enough   atomic.Pointer[context.CancelFunc] // ends the load; nil outside the load
+	answered atomic.Int64                       // time of the last response to a receive, in Unix nanoseconds
 }
 
-// Run puts the load on the endpoint and returns what it measured. Failed requests
-// and broken promises are in the report. With an error there may be a report all
-// the same: without one, the load never began; with one, the error says what is
-// wrong with it (ErrCut), or that the queue was left behind.
+// Run runs the load and returns its report, which includes failed requests and
+// violations. A nil report means that the load never started. A report may come with
+// an error, for example if the run was aborted (ErrCut) or a queue could not be deleted.
 func Run(ctx context.Context, options Options) (*report.Run, error) {
 	options = options.withDefaults()
 	if err := options.validate(); err != nil {
@@ -62,16 +60,16 @@ func Run(ctx context.Context, options Options) (*report.Run, error) {
 	}
 	r := &run{options: options, loading: ctx, name: strconv.FormatUint(rand.Uint64()|1<<63, 36)}
 	if options.shared() {
-		r.name = strconv.FormatUint(r.chance(-1).Uint64()|1<<63, 36)
+		r.name = strconv.FormatUint(r.newRand(-1).Uint64()|1<<63, 36)
 	}
-	r.bodies = newBodies(r.name, options.BodyLeast, options.BodyBytes, r.chance(-2))
+	r.bodies = newBodies(r.name, options.BodyLeast, options.BodyBytes, r.newRand(-2))
 	r.left.Store(1 << 62)
 	if options.Messages > 0 {
 		r.left.Store(int64(options.Messages))
 	}
 
 	setup := sqs.NewConn(options.Endpoint, options.Timeout, options.Signer)
-	defer func() { _ = setup.Close() }() // nothing is on its way
+	defer func() { _ = setup.Close() }() // no request is in flight
 	remove := options.Queue == "" && !options.Keep && !options.shared()
 	name, err := r.prepareQueues(ctx, setup)
 	if err != nil {
@@ -87,9 +85,9 @@ func Run(ctx context.Context, options Options) (*report.Run, error) {
 	return out, err
 }
 
-// chance makes a generator for one purpose: a producer's, or one of what all processes have in
-// common, which are below 0.
-func (r *run) chance(purpose int) *rand.Rand {
+// newRand creates a random generator for one purpose. A producer passes its number. Negative
+// values are for the generators that all processes have in common.
+func (r *run) newRand(purpose int) *rand.Rand {
 	seed := r.options.Seed
 	if seed == 0 {
 		seed = rand.Uint64()
@@ -97,10 +95,10 @@ func (r *run) chance(purpose int) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, uint64(purpose)))
 }
 
-// removeQueues notes in the report when queues stay behind.
+// removeQueues deletes the run's queues, and notes a failure in the report.
 func (r *run) removeQueues(out *report.Run) (err error) {
 	conn := sqs.NewConn(r.options.Endpoint, min(r.options.Timeout, removeTimeout), r.options.Signer)
-	defer func() { _ = conn.Close() }() // nothing is on its way
+	defer func() { _ = conn.Close() }() // no request is in flight
 	queues := slices.Concat(r.queues, r.deadLetterQueues)
 	for i, queue := range queues {
 		if err = conn.DeleteQueue(queue); err == nil {
@@ -117,7 +115,7 @@ func (r *run) removeQueues(out *report.Run) (err error) {
 	return nil
 }
 
-// prepareQueues returns the name of the first.
+// prepareQueues creates the queues and returns the name of the first.
 func (r *run) prepareQueues(ctx context.Context, conn *sqs.Conn) (first string, err error) {
 	for i := range r.options.Queues {
 		name := r.options.Queue
@@ -134,7 +132,7 @@ func (r *run) prepareQueues(ctx context.Context, conn *sqs.Conn) (first string, 
 			first = name
 		}
 		if ctx.Err() != nil {
-			return "", fmt.Errorf("making queues: %w", ctx.Err())
+			return "", fmt.Errorf("creating queues: %w", ctx.Err())
 		}
 	}
 	return first, nil
@@ -167,7 +165,7 @@ func (r *run) prepareQueue(conn *sqs.Conn, name string) (string, error) {
 	return name, err
 }
 
-// measure does the phases of the run.
+// measure runs all phases.
 func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	o := &r.options
 	begin := time.Now()
@@ -189,7 +187,7 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	})()
 	defer func() {
 		for _, w := range r.workers {
-			_ = w.conn.Close() // nothing is on its way
+			_ = w.conn.Close() // no request is in flight
 		}
 	}()
 
@@ -240,7 +238,7 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	return out, trouble
 }
 
-// load is the warm-up and the measured time.
+// load runs the warm-up and the measurement.
 func (r *run) load(ctx context.Context, queue string, out *report.Run) error {
 	o := &r.options
 	start := time.Now()
@@ -282,7 +280,7 @@ func (r *run) load(ctx context.Context, queue string, out *report.Run) error {
 	return err
 }
 
-// beside runs what goes on beside the load; end waits for it, when the load's context has ended.
+// beside starts Options.Beside. Call end after the load's context has ended, to wait for it.
 func (r *run) beside(ctx context.Context) (end func() error) {
 	if r.options.Beside == nil {
 		return func() error { return nil }
@@ -294,8 +292,8 @@ func (r *run) beside(ctx context.Context) (end func() error) {
 	return func() error { return <-done }
 }
 
-// wait is how long a receive of the current phase waits: where there are many queues, the rest is
-// looked for in all of them.
+// wait returns the long-poll time for the current phase. Settling several queues uses short polls,
+// because the remaining messages may be in any of them.
 func (r *run) wait() time.Duration {
 	if r.settling.Load() && len(r.queues) > 1 {
 		return 0
@@ -303,7 +301,7 @@ func (r *run) wait() time.Duration {
 	return r.options.Wait
 }
 
-// sent tells every ledger of an answered send.
+// sent records an acknowledged send in every ledger.
 func (r *run) sent(id ledger.ID) {
 	r.ledger.Sent(id)
 	for _, c := range r.topics.consumers() {
@@ -311,7 +309,7 @@ func (r *run) sent(id ledger.ID) {
 	}
 }
 
-// unsent tells every ledger of a send that failed, for certain or as far as is known.
+// unsent records a failed send in every ledger: as rejected if certain, and otherwise as unconfirmed.
 func (r *run) unsent(id ledger.ID, certain bool) {
 	note := (*ledger.Ledger).Unsure
 	if certain {
@@ -370,8 +368,8 @@ func (r *run) reserve(n int) int {
 	return max(n+int(left), 0)
 }
 
-// definite reports whether an error proves that a send did not happen. A fault of
-// the server's own (5xx) does not, nor does a broken connection. RequestThrottled always does.
+// definite reports whether an error proves that a send did not happen. A server error (5xx) or a
+// broken connection does not. RequestThrottled always does.
 func definite(err error) bool {
 	var f *sqs.Failure
 	return errors.As(err, &f) && (f.Status >= 400 && f.Status < 500 || f.Code == throttled)

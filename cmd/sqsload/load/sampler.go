@@ -27,7 +27,7 @@ func (r *run) startSampling(ctx context.Context, source series.Source) (*sampler
 	if source != nil {
 		partitions, err := source.Partitions(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("asking for the partitions: %w", err)
+			return nil, fmt.Errorf("reading partition statistics: %w", err)
 		}
 		r.series.Observe(time.Now(), partitions)
 	}

@@ -7,23 +7,24 @@ import (
 )
 
 const (
-	// settleExtra is how long after the visibility timeout a message may still be
-	// on its way before it counts as lost.
+	// settleExtra is how long after the visibility timeout a message may still
+	// arrive before it counts as lost.
 	settleExtra = 15 * time.Second
-	// silence is how long the settling goes on with a server that does not answer.
+	// silence is how long settling waits for an unresponsive server.
 	silence = 10 * time.Second
-	// settleLimit bounds the settling while messages still come. A longer load may
-	// have left more behind: it has as much time as it took.
+	// settleLimit bounds settling while messages still arrive. A longer load may leave
+	// a larger backlog, so its own duration is the bound.
 	settleLimit = 2 * time.Minute
 )
 
+// Reasons for aborting a run. They are values of the JSON field "cut".
 const (
 	silent = "the server no longer answered when the rest was to be fetched"
 	behind = "messages still came when the time to fetch the rest was over"
 )
 
-// finish fetches what is left, where the scenario receives, and tells why the
-// run is not whole.
+// finish receives the remaining messages if the scenario receives. It returns why the
+// run was aborted, or "".
 func (r *run) finish(ctx context.Context) (cut string) {
 	if ctx.Err() == nil && r.options.receives() {
 		cut = r.settle(ctx)
@@ -34,22 +35,22 @@ func (r *run) finish(ctx context.Context) (cut string) {
 	return cut
 }
 
-// rest is what has not come yet. It is over when nothing is, or when no more of
-// it comes although every lease has ended.
-type rest struct {
+// outstanding tracks the messages that have not arrived yet. The wait is over when none
+// is left, or when their number has not fallen for longer than any visibility timeout.
+type outstanding struct {
 	patience time.Duration
 	missing  func() int64
 
 	mu     sync.Mutex
 	fewest int64
-	since  time.Time // when there were fewer than ever before
+	since  time.Time // when fewest last decreased
 }
 
-func newRest(missing func() int64, patience time.Duration, now time.Time) *rest {
-	return &rest{patience: patience, missing: missing, fewest: missing(), since: now}
+func newOutstanding(missing func() int64, patience time.Duration, now time.Time) *outstanding {
+	return &outstanding{patience: patience, missing: missing, fewest: missing(), since: now}
 }
 
-func (l *rest) over(now time.Time) bool {
+func (l *outstanding) over(now time.Time) bool {
 	n := l.missing()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,12 +60,12 @@ func (l *rest) over(now time.Time) bool {
 	return n == 0 || now.Sub(l.since) >= l.patience
 }
 
-// settle receives until every answered send has come or cannot be on its way
-// any more. A server that does not answer leaves that open.
+// settle receives until every acknowledged message has arrived or can no longer arrive.
+// It aborts the run if the server stops responding.
 func (r *run) settle(ctx context.Context) (cut string) {
 	begin := time.Now()
 	o := &r.options
-	queue := newRest(r.remaining, o.Visibility+settleExtra, begin)
+	queue := newOutstanding(r.remaining, o.Visibility+settleExtra, begin)
 	// A rejected send that was stored anyway is not owed, so it shows only if the queue is read to its end.
 	sweep := 0
 	if r.ledger.Result(false).Rejected > 0 {
@@ -104,8 +105,8 @@ func (r *run) settle(ctx context.Context) (cut string) {
 	return r.settleReaders(ctx, end)
 }
 
-// remaining is what the queue still owes. Processes that share a load do not know what the others
-// have had: for them something is missing as long as anything comes.
+// remaining counts the messages that the queue must still deliver. A process in a distributed run does
+// not know what the others received, so it returns a number that falls as long as anything arrives.
 func (r *run) remaining() int64 {
 	if r.options.shared() {
 		return 1<<62 - r.ledger.Seen()
@@ -113,7 +114,7 @@ func (r *run) remaining() int64 {
 	return r.ledger.Owed()
 }
 
-// settleReaders waits for the readers of the topic, which go on by themselves.
+// settleReaders waits for the topic readers, which run independently.
 func (r *run) settleReaders(ctx context.Context, end time.Time) (cut string) {
 	if r.topics == nil {
 		return ""
@@ -121,7 +122,7 @@ func (r *run) settleReaders(ctx context.Context, end time.Time) (cut string) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for _, c := range r.topics.readers {
-		left := newRest(c.ledger.Missing, settleExtra, time.Now())
+		left := newOutstanding(c.ledger.Missing, settleExtra, time.Now())
 		for !left.over(time.Now()) {
 			if !pause(ctx, timer, time.Now().Add(emptyPause)) || time.Now().After(end) {
 				return behind
@@ -131,11 +132,10 @@ func (r *run) settleReaders(ctx context.Context, end time.Time) (cut string) {
 	return ""
 }
 
-// unanswered is how long no receive was answered.
+// unanswered returns the time since the last response to a receive.
 func (r *run) unanswered() time.Duration { return time.Since(time.Unix(0, r.answered.Load())) }
 
-// interruptSilence ends the workers' calls when no receive was answered for too
-// long.
+// interruptSilence interrupts the workers' calls if no receive gets a response for too long.
 func (r *run) interruptSilence() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})

@@ -40,8 +40,7 @@ func (u *usage) now() (t times) {
 	return t
 }
 
-// stop takes the last values, at most those of the window's time: the workers
-// have just come to its end.
+// stop takes the final values. Call it as soon as the workers reach the end of the window.
 func (u *usage) stop() {
 	u.after = u.now()
 	if u.timer.Stop() { // the window never opened
@@ -51,7 +50,7 @@ func (u *usage) stop() {
 	<-u.begun
 }
 
-// report says nothing of a server that did not live through the window.
+// report omits a server that did not run for the whole window.
 func (u *usage) report(out *report.Run) {
 	out.Client = use(u.after.own-u.before.own, out.TotalCalls)
 	if used := u.after.server - u.before.server; u.before.known && u.after.known && used >= 0 {

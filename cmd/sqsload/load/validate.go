@@ -23,9 +23,9 @@ func (o *Options) validateLoad() error {
 	case o.BodyBytes < minBody || o.BodyBytes > maxBody:
 		return fmt.Errorf("body: want %d to %d bytes, not %d", minBody, maxBody, o.BodyBytes)
 	case o.BodyLeast < minBody || o.BodyLeast > o.BodyBytes:
-		return fmt.Errorf("body: want the smallest from %d bytes to the largest, not %d", minBody, o.BodyLeast)
+		return fmt.Errorf("body: want a minimum between %d bytes and the maximum, not %d", minBody, o.BodyLeast)
 	case o.batch()*o.BodyBytes > maxBody:
-		return fmt.Errorf("body: ten in a batch may have %d bytes", maxBody)
+		return fmt.Errorf("body: a batch of ten must not exceed %d bytes", maxBody)
 	case o.Warmup < 0 || o.Duration < 0:
 		return errors.New("warm-up and duration cannot be negative")
 	case o.Rate < 0 || o.Messages < 0:
@@ -39,17 +39,17 @@ func (o *Options) validateQueues() error {
 	case o.Queues < 1 || o.Queues > maxQueues:
 		return fmt.Errorf("queues: want 1 to %d, not %d", maxQueues, o.Queues)
 	case o.Queues > 1 && o.Queue != "":
-		return errors.New("queues: several are always new ones, without a name of their own")
+		return errors.New("queues: more than one cannot be combined with --queue")
 	case o.Partitions < 0 || o.MaxPartitions < o.Partitions:
-		return fmt.Errorf("partitions: want at least 0, and at most no fewer than at the start, not %d and %d", o.Partitions, o.MaxPartitions)
+		return fmt.Errorf("partitions: want 0 <= --partitions <= --partitions-max, not %d and %d", o.Partitions, o.MaxPartitions)
 	case o.Skew != 0 && !(o.Skew > 1 && o.Skew <= 10):
-		return fmt.Errorf("skew: want above 1, to 10, not %g", o.Skew)
+		return fmt.Errorf("skew: want above 1 and at most 10, not %g", o.Skew)
 	case o.Skew != 0 && !o.FIFO:
 		return errors.New("skew: only a FIFO queue has groups (--fifo)")
 	case !o.FIFO && o.Groups != 0:
-		return errors.New("groups: only a FIFO queue has them (--fifo)")
+		return errors.New("groups: only a FIFO queue has groups (--fifo)")
 	case o.Groups < 0 || o.Groups > 1_000_000 || o.groups() > 10_000_000:
-		return fmt.Errorf("groups: want 1 to 1000000 in a queue, and 10000000 in all, not %d", o.Groups)
+		return fmt.Errorf("groups: want 1 to 1000000 per queue and at most 10000000 in total, not %d", o.Groups)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func (o *Options) validateQueues() error {
 func (o *Options) validateReceivers() error {
 	switch {
 	case !(o.Fail >= 0 && o.Fail < 1):
-		return fmt.Errorf("fail: want a share from 0 to below 1, not %g", o.Fail)
+		return fmt.Errorf("fail: want a fraction of at least 0 and below 1, not %g", o.Fail)
 	case o.MaxReceives < 0 || o.MaxReceives > maxMaxReceives:
 		return fmt.Errorf("max-receives: want 0 to %d, not %d", maxMaxReceives, o.MaxReceives)
 	case o.MaxReceives > 0 && (o.Queues > 1 || o.shared() || !o.receives()):
@@ -65,7 +65,7 @@ func (o *Options) validateReceivers() error {
 	case o.Work < 0 || o.Work > time.Hour:
 		return fmt.Errorf("work: want 0 to 1h, not %s", o.Work)
 	case o.Wait > 20*time.Second || o.Wait > 0 && o.Wait%time.Second != 0:
-		return fmt.Errorf("wait: want whole seconds to 20s, not %s", o.Wait)
+		return fmt.Errorf("wait: want whole seconds up to 20s, not %s", o.Wait)
 	case o.Visibility < time.Second || o.Visibility > 12*time.Hour || o.Visibility%time.Second != 0:
 		return fmt.Errorf("visibility: want whole seconds from 1s to 12h, not %s", o.Visibility)
 	}
@@ -81,9 +81,9 @@ func (o *Options) validateInstances() error {
 	case o.Seed == 0:
 		return errors.New("instance: processes that share a load need the same --seed")
 	case o.FIFO && o.Groups < o.Instances:
-		return fmt.Errorf("instance: %d instances share %d groups; each needs one", o.Instances, o.Groups)
+		return fmt.Errorf("instance: %d instances need at least one group each, but there are %d", o.Instances, o.Groups)
 	case o.Scenario == Mixed || o.fills():
-		return fmt.Errorf("instance: scenario %s is for one process", o.Scenario)
+		return fmt.Errorf("instance: scenario %s supports only one process", o.Scenario)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (o *Options) validateInstances() error {
 func (o *Options) validateTopics() error {
 	if o.Scenario != Mixed {
 		if o.TopicWriters != 0 || o.TopicReaders != 0 || o.Consumers != 0 {
-			return errors.New("writers and readers of the topic belong to scenario mixed")
+			return errors.New("topic writers, readers and consumers require scenario mixed")
 		}
 		return nil
 	}
@@ -104,11 +104,11 @@ func (o *Options) validateTopics() error {
 	case o.Topics == nil:
 		return errors.New("scenario mixed needs the address of the Topic API (--topic)")
 	case o.Queues > 1:
-		return errors.New("scenario mixed is for one queue")
+		return errors.New("scenario mixed supports only one queue")
 	case o.TopicWriters < 0 || o.TopicReaders < 0 || o.TopicWriters > maxTopicClients || o.TopicReaders > maxTopicClients:
-		return fmt.Errorf("writers and readers of the topic: want 0 to %d of each", maxTopicClients)
+		return fmt.Errorf("topic writers and readers: want 0 to %d of each", maxTopicClients)
 	case o.Consumers > o.TopicReaders || o.Consumers < 0:
-		return fmt.Errorf("consumers of the topic: %d readers cannot share %d; each needs one", o.TopicReaders, o.Consumers)
+		return fmt.Errorf("topic consumers: want at most one per reader (%d), not %d", o.TopicReaders, o.Consumers)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func newWorker(r *run, index int) *worker {
 		timer: time.NewTimer(time.Hour),
 	}
 	w.timer.Stop()
-	w.chance = r.chance(w.producer)
+	w.chance = r.newRand(w.producer)
 	if o.Skew > 0 {
 		w.skewed = rand.NewZipf(w.chance, o.Skew, 1, uint64(o.Groups-1))
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// chart is lines over a common axis, as the page's script takes it.
+// chart is a set of lines over a common axis, in the form that the page's script expects.
 type chart struct {
 	ID      string `json:"id"`
 	Title   string `json:"title"`
@@ -15,10 +15,10 @@ type chart struct {
 	X       []num  `json:"x"`
 	Lines   []line `json:"lines"`
 	Marks   []mark `json:"marks,omitempty"`
-	Log     bool   `json:"log,omitempty"`     // the vertical axis
+	Log     bool   `json:"log,omitempty"`     // the vertical axis is logarithmic
 	Shares  bool   `json:"shares,omitempty"`  // the horizontal axis is 1/(1-q) of a quantile q; otherwise seconds
-	Stacked bool   `json:"stacked,omitempty"` // values are sums with those of the lines below, Parts what is added
-	Steps   bool   `json:"steps,omitempty"`   // a gap in a line is a gap
+	Stacked bool   `json:"stacked,omitempty"` // Values are cumulative, and Parts holds each line's own values
+	Steps   bool   `json:"steps,omitempty"`   // gaps in a line are not bridged
 	Whole   bool   `json:"whole,omitempty"`   // the vertical axis is 0 to 100
 }
 
@@ -30,15 +30,14 @@ type line struct {
 	Parts  []num  `json:"parts,omitempty"`
 }
 
-// mark is a moment.
+// mark is an event, drawn as a vertical line.
 type mark struct {
 	At    num    `json:"at"`
 	Label string `json:"label"`
 	Split bool   `json:"split,omitempty"`
 }
 
-// num is a figure with as many digits as a chart can show. What is not finite is
-// a gap.
+// num is a chart value, encoded with six significant digits. A non-finite value is a gap.
 type num float64
 
 // gap is the value of a line where it has none.

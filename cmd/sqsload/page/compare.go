@@ -9,15 +9,15 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// comparison is two runs figure by figure.
+// comparison lists the differences between the results of two runs.
 type comparison struct {
 	Rows []difference
 	Same bool // scenario and settings that matter
 }
 
-// difference is one figure of two runs. Noise is twice the standard error of the
-// ratio, from how much the figure varies between the intervals of each run:
-// a difference that is smaller says nothing.
+// difference compares one result of two runs. Noise is twice the standard error of the
+// ratio, estimated from the variation between each run's intervals. A smaller change is
+// not significant.
 type difference struct {
 	Name, Unit    string
 	A, B          float64
@@ -50,8 +50,8 @@ func compare(a, b *report.Run) *comparison {
 		)
 	}
 	figures = append(figures,
-		figure{"processors of the load test", "cores", func(p series.Point) float64 { return cores(p.Client) }},
-		figure{"processors of the server", "cores", func(p series.Point) float64 { return cores(p.Server) }},
+		figure{"sqsload CPU usage", "cores", func(p series.Point) float64 { return cores(p.Client) }},
+		figure{"server CPU usage", "cores", func(p series.Point) float64 { return cores(p.Server) }},
 	)
 	pa, pb := measured(a), measured(b)
 	for _, f := range figures {
@@ -63,7 +63,7 @@ func compare(a, b *report.Run) *comparison {
 	return c
 }
 
-// timed is not a number where nothing was timed; such intervals do not count.
+// timed returns NaN for an interval without latencies, which excludes the interval.
 func timed(ms float64) float64 {
 	if ms == 0 {
 		return math.NaN()
@@ -101,8 +101,8 @@ func values(points []series.Point, of func(series.Point) float64) (out []float64
 	return out
 }
 
-// mean returns mean and standard error. Neighbours are alike, so that the error
-// is taken from the means of blocks.
+// mean returns the mean and its standard error. Adjacent values are correlated, so the
+// error is computed from block means.
 func mean(values []float64) (m, standard float64) {
 	if len(values) == 0 {
 		return 0, 0

@@ -1,7 +1,7 @@
-// Package page makes one self-contained HTML file of one run, or of two to
-// compare. The file loads nothing: the chart library, uPlot, is inside.
+// Package page renders one run, or a comparison of two, as a self-contained HTML
+// file. The file embeds the chart library, uPlot, and loads nothing.
 //
-// What is shown is decided here: a chart is a list of lines over a common axis,
-// worked out in Go. The script in the page hands the lists to uPlot and does
-// nothing else. Everything that comes from a run passes through html/template.
+// The Go code computes each chart as a list of lines over a common axis. The page's
+// script only passes those lists to uPlot. All data from a run is escaped by
+// html/template.
 package page

@@ -9,11 +9,11 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// maxLines bounds the lines of a chart; what is beyond is named, not drawn.
+// maxLines limits the lines of a chart. A note gives the number of omitted partitions.
 const maxLines = 64
 
-// tree shows each partition as a line at the middle of its key range, from its
-// first sight to its end. A child's line begins on its parent's.
+// tree shows each partition as a line at the middle of its key range, from when it was
+// first seen to its end. A child's line starts on its parent's.
 func (t *timeline) tree() *chart {
 	c := t.chart("tree", "Partitions", "share of the key range, %")
 	c.Steps, c.Whole, c.Note = true, true, t.leftOut(len(t.s.Tree))
@@ -68,8 +68,8 @@ func ended(n series.Node, end float64) float64 {
 	return *n.Ended
 }
 
-// middleOf is the middle of a key range in percent. Bounds that are no number
-// are not known: then the partitions stand in the order of their IDs.
+// middleOf returns the middle of a key range in percent. If a bound cannot be parsed,
+// the partitions are spaced evenly in ID order.
 func middleOf(n series.Node, i, count int) float64 {
 	from, fine := fraction(n.From, 0)
 	to, fineToo := fraction(n.To, 1)
@@ -79,7 +79,7 @@ func middleOf(n series.Node, i, count int) float64 {
 	return 100 * (from + to) / 2
 }
 
-// fraction reads hexadecimal digits as what follows a point.
+// fraction parses hexadecimal digits as the fractional part of a number.
 func fraction(hex string, open float64) (float64, bool) {
 	if hex == "" {
 		return open, true
@@ -94,7 +94,7 @@ func fraction(hex string, open float64) (float64, bool) {
 	return out, true
 }
 
-// shares shows what each partition took, one upon the other.
+// shares shows each partition's write rate as a stacked chart.
 func (t *timeline) shares() *chart {
 	c := t.chart("shares", "Written by partition", "messages/s")
 	c.Stacked, c.Note = true, t.leftOut(len(t.s.Tree))

@@ -27,7 +27,7 @@ type view struct {
 	PlotLicence           string
 }
 
-// New makes the page of one run, or of two to compare.
+// New renders the HTML report of one run, or a comparison of two.
 func New(runs ...*report.Run) ([]byte, error) {
 	if len(runs) < 1 || len(runs) > 2 {
 		return nil, fmt.Errorf("a page shows one run or two, not %d", len(runs))
@@ -52,7 +52,7 @@ func New(runs ...*report.Run) ([]byte, error) {
 	} {
 		data, err := files.ReadFile(name)
 		if err != nil {
-			return nil, fmt.Errorf("reading a part of the page: %w", err)
+			return nil, fmt.Errorf("reading an embedded file: %w", err)
 		}
 		*into = string(data)
 	}
@@ -66,7 +66,7 @@ func New(runs ...*report.Run) ([]byte, error) {
 	}
 	var out bytes.Buffer
 	if err := t.Execute(&out, v); err != nil {
-		return nil, fmt.Errorf("making the page: %w", err)
+		return nil, fmt.Errorf("rendering the HTML report: %w", err)
 	}
 	return out.Bytes(), nil
 }
@@ -85,8 +85,7 @@ func title(runs []*report.Run) string {
 	return "sqsload: " + runs[0].Scenario
 }
 
-// charts shows two runs in common charts where lines can be told apart, the
-// partitions apart.
+// charts builds all charts. Two runs share each chart, except for the partition charts.
 func charts(runs []*report.Run) (out []*chart) {
 	var all []*timeline
 	for i, r := range runs {
@@ -97,7 +96,7 @@ func charts(runs []*report.Run) (out []*chart) {
 		out = append(out, c)
 		return c
 	}
-	add("rate", "Rate", "messages/s", (*timeline).rates)
+	add("rate", "Throughput", "messages/s", (*timeline).rates)
 	for _, t := range all {
 		for _, c := range []*chart{t.tree(), t.shares()} {
 			c.ID, c.Title = c.ID+fmt.Sprint(len(out)), c.Title+t.suffix
@@ -117,8 +116,8 @@ func charts(runs []*report.Run) (out []*chart) {
 	suffixes := []string{suffix(runs, 0), " (b)"}
 	out = append(out, distribution(runs, suffixes))
 	add("errors", "Errors", "1/s", (*timeline).errors)
-	add("waiting", "Messages in the queue, by the ledger", "messages", (*timeline).waiting)
-	add("cpu", "Processors", "cores", func(t *timeline) []line { return t.uses(func(u *series.Use) float64 { return u.Cores }) })
+	add("waiting", "Messages in the queue, as counted by sqsload", "messages", (*timeline).waiting)
+	add("cpu", "CPU usage", "cores", func(t *timeline) []line { return t.uses(func(u *series.Use) float64 { return u.Cores }) })
 	add("memory", "Memory", "MiB", func(t *timeline) []line {
 		return t.uses(func(u *series.Use) float64 { return float64(u.Resident) / (1 << 20) })
 	})
@@ -145,7 +144,7 @@ func merged(id, title, unit string, all []*timeline, lines func(*timeline) []lin
 	return c
 }
 
-// spread puts lines over from onto the axis to, which holds all of from.
+// spread maps lines from the axis from onto the axis to, which must contain all of from.
 func spread(lines []line, from, to []num) []line {
 	out := slices.Clone(lines)
 	for i, l := range lines {

@@ -26,10 +26,10 @@ func TestVerdictOnTop(t *testing.T) {
 	cut.Cut = "interrupted"
 	unchecked.Checked = false
 	for want, r := range map[string]*report.Run{
-		"Nothing lost, doubled":                     sample(1),
-		"The ledger found 2 broken promises":        lost,
-		"This run was cut short: interrupted.":      cut,
-		"Nothing was received, so nothing is check": unchecked,
+		"Nothing lost, duplicated":                     sample(1),
+		"Check failed: 2 violations":                   lost,
+		"This run was aborted: interrupted.":           cut,
+		"does not receive, so delivery is not checked": unchecked,
 	} {
 		html := render(t, r)
 		at, body := strings.Index(html, want), strings.Index(html, "<main>")
@@ -37,7 +37,7 @@ func TestVerdictOnTop(t *testing.T) {
 			t.Errorf("%q is not on top", want)
 		}
 		if r != lost && r.Cut != "" && strings.Contains(html, "Nothing lost") {
-			t.Error("a cut run looks complete")
+			t.Error("an aborted run looks complete")
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestCompare(t *testing.T) {
 				t.Errorf("%+v", d)
 			}
 		}
-		if d.Name == "processors of the server" && (d.Change != 0 || d.Clear()) {
+		if d.Name == "server CPU usage" && (d.Change != 0 || d.Clear()) {
 			t.Errorf("%+v", d)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// timeline is a run over time, on its way into charts.
+// timeline is the time series of a run, prepared for charts.
 type timeline struct {
 	suffix string // of labels, where there are two runs
 	dashed bool
@@ -28,7 +28,7 @@ func newTimeline(r *report.Run, suffix string, dashed bool) *timeline {
 	}
 	last := 0.0
 	for i, p := range t.s.Points {
-		// A rate over a rest of an interval is mostly chance.
+		// The rate of a short final interval is mostly noise.
 		rest := i == len(t.s.Points)-1 && i > 0 && p.To-p.From < t.s.Step/2
 		if p.To > p.From && p.To > last && !rest {
 			last = p.To
@@ -58,7 +58,7 @@ func (t *timeline) chart(id, title, unit string, lines ...line) *chart {
 	return &chart{ID: id, Title: title, Unit: unit, X: t.x, Lines: lines, Marks: t.marks}
 }
 
-// line makes a line of what value finds in each point.
+// line builds a line by applying value to each point.
 func (t *timeline) line(label string, color int, value func(series.Point) num) line {
 	l := line{Label: label + t.suffix, Color: color, Dashed: t.dashed}
 	for _, p := range t.points {
@@ -67,7 +67,7 @@ func (t *timeline) line(label string, color int, value func(series.Point) num) l
 	return l
 }
 
-// kinds are the calls that a client makes, in the order of a message's life.
+// kinds returns the calls that a client makes, in display order.
 func kinds() []string {
 	return []string{"send", "receive", "delete", "renew", "topic write", "topic read"}
 }
@@ -87,7 +87,7 @@ func (t *timeline) rates() (lines []line) {
 	return lines
 }
 
-// latencies are gaps where nothing was timed.
+// latencies returns one line per percentile, with gaps where nothing was timed.
 func (t *timeline) latencies(kind string) (lines []line) {
 	for i, q := range []struct {
 		label string
@@ -121,7 +121,7 @@ func classes(call string) func(*timeline) []line {
 	}
 }
 
-// latency is one, or a gap where nothing was timed.
+// latency returns ms, or a gap if nothing was timed.
 func latency(ms float64) num {
 	if ms > 0 {
 		return num(ms)
@@ -139,7 +139,7 @@ func (t *timeline) waiting() []line {
 	}
 }
 
-// errors shows the codes that there were.
+// errors returns one line per error code.
 func (t *timeline) errors() (lines []line) {
 	codes := map[string]struct{}{}
 	for _, p := range t.points {
@@ -156,7 +156,7 @@ func (t *timeline) errors() (lines []line) {
 	return lines
 }
 
-// uses shows processors or memory of client and server.
+// uses returns the CPU or memory lines of the client and the server.
 func (t *timeline) uses(of func(*series.Use) float64) []line {
 	show := func(u *series.Use) num {
 		if u == nil {
@@ -165,7 +165,7 @@ func (t *timeline) uses(of func(*series.Use) float64) []line {
 		return num(of(u))
 	}
 	return []line{
-		t.line("load test", 0, func(p series.Point) num { return show(p.Client) }),
+		t.line("sqsload", 0, func(p series.Point) num { return show(p.Client) }),
 		t.line("server", 1, func(p series.Point) num { return show(p.Server) }),
 	}
 }

@@ -45,19 +45,19 @@ func newRunView(r *report.Run, suffix string) runView {
 	l := r.Ledger
 	v.Counts = []count{
 		{"sent", l.Sent, false},
-		{"without an answer", l.Unsure, false},
+		{"unconfirmed", l.Unsure, false},
 		{"received", l.Received, false},
 		{"deleted", l.Deleted, false},
-		{"received again after a lease", l.Again, false},
-		{"of others", l.Foreign, false},
-		{"not received when cut", l.Missing, false},
+		{"redelivered after timeout", l.Again, false},
+		{"from other senders", l.Foreign, false},
+		{"outstanding at abort", l.Missing, false},
 		{"lost", l.Lost, true},
-		{"doubled within a lease", l.Duplicates, true},
-		{"back after a delete", l.CameBack, true},
+		{"duplicate", l.Duplicates, true},
+		{"redelivered after delete", l.CameBack, true},
 		{"out of order", l.Disorder, true},
-		{"group with two receivers", l.GroupTwice, true},
-		{"damaged", l.Corrupt, true},
-		{"refused and yet there", l.Unsent, true},
+		{"concurrent group", l.GroupTwice, true},
+		{"corrupt", l.Corrupt, true},
+		{"rejected but delivered", l.Unsent, true},
 	}
 	if l.Rejected > 0 {
 		v.Counts = append(v.Counts, count{"rejected sends", l.Rejected, false})
@@ -67,7 +67,7 @@ func newRunView(r *report.Run, suffix string) runView {
 	}
 	for _, reader := range r.Readers {
 		l := reader.Ledger
-		v.Readers = append(v.Readers, fmt.Sprintf("Topic consumer %s: read %d, again %d, committed %d, broken promises %d.", reader.Consumer, l.Received, l.Again, l.Deleted, l.Broken()))
+		v.Readers = append(v.Readers, fmt.Sprintf("Topic consumer %s: read %d, redelivered %d, committed %d, violations %d.", reader.Consumer, l.Received, l.Again, l.Deleted, l.Broken()))
 	}
 	for _, name := range report.CallNames() {
 		if c, found := r.Calls[name]; found {
@@ -85,7 +85,7 @@ func newRunView(r *report.Run, suffix string) runView {
 			v.Splits = append(v.Splits, fmt.Sprintf("%.0f s: %s", s.At, splitLabel(s)))
 		}
 		if r.Series.PartitionsError != "" {
-			v.Notes = append(v.Notes, "The partitions could not always be read: "+r.Series.PartitionsError)
+			v.Notes = append(v.Notes, "Some partition statistics could not be read: "+r.Series.PartitionsError)
 		}
 	}
 	v.Settings = settings(r)
@@ -95,18 +95,18 @@ func newRunView(r *report.Run, suffix string) runView {
 func verdict(r *report.Run) (class, text string) {
 	switch {
 	case r.Broken() > 0:
-		return "bad", fmt.Sprintf("The ledger found %d broken promises", r.Broken())
+		return "bad", fmt.Sprintf("Check failed: %d violations of the delivery guarantees", r.Broken())
 	case r.Cut != "":
-		return "open", "Cut short: nothing is said about loss"
+		return "open", "Aborted: loss was not checked"
 	case !r.Checked:
-		return "open", "Nothing was received, so nothing is checked"
+		return "open", "This scenario does not receive, so delivery is not checked"
 	case r.Instance > 0:
-		return "open", fmt.Sprintf("One of %d instances: nothing is said about loss until their reports are joined", r.Instances)
+		return "open", fmt.Sprintf("One of %d instances: merge their reports to check for loss", r.Instances)
 	}
-	return "good", "Nothing lost, doubled, out of order or damaged"
+	return "good", "Nothing lost, duplicated, out of order or corrupt"
 }
 
-// settings are all plain fields of the report, so that a new one is shown as well.
+// settings lists all scalar fields of the report, so that new fields appear automatically.
 func settings(r *report.Run) (out []setting) {
 	plain := *r
 	plain.Measurement, plain.Series, plain.Notes, plain.Traces, plain.Readers = report.Measurement{}, nil, nil, nil, nil

@@ -41,7 +41,7 @@ type Server struct {
 func Start(ctx context.Context, binary, parent string, flags ...string) (*Server, error) {
 	dir, err := os.MkdirTemp(parent, "sqsload-")
 	if err != nil {
-		return nil, fmt.Errorf("making a data directory: %w", err)
+		return nil, fmt.Errorf("creating a data directory: %w", err)
 	}
 	s := &Server{dir: dir, binary: binary, flags: flags}
 	if err := s.start(ctx, "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"); err != nil {
@@ -112,9 +112,9 @@ func (s *Server) await(ctx context.Context, file string) error {
 		select {
 		case <-tick.C:
 		case <-s.exited:
-			return fmt.Errorf("it ended (%w): %s", s.exit, s.log())
+			return fmt.Errorf("the server exited (%w): %s", s.exit, s.log())
 		case <-ctx.Done():
-			return fmt.Errorf("it is not ready: %w", ctx.Err())
+			return fmt.Errorf("the server is not ready: %w", ctx.Err())
 		}
 	}
 }
@@ -145,23 +145,23 @@ func (s *Server) PID() int {
 func (s *Server) Profile(ctx context.Context, name, file string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.ready.Admin+"/debug/pprof/"+name, http.NoBody)
 	if err != nil {
-		return fmt.Errorf("asking for profile %s: %w", name, err)
+		return fmt.Errorf("fetching profile %s: %w", name, err)
 	}
 	answer, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return fmt.Errorf("asking for profile %s: %w", name, err)
+		return fmt.Errorf("fetching profile %s: %w", name, err)
 	}
 	defer func() { _ = answer.Body.Close() }() // read to the end or given up
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("asking for profile %s: status %s", name, answer.Status)
+		return fmt.Errorf("fetching profile %s: status %s", name, answer.Status)
 	}
 	out, err := os.Create(file)
 	if err != nil {
-		return fmt.Errorf("keeping profile %s: %w", name, err)
+		return fmt.Errorf("saving profile %s: %w", name, err)
 	}
 	_, err = io.Copy(out, answer.Body)
 	if err := errors.Join(err, out.Close()); err != nil {
-		return fmt.Errorf("keeping profile %s: %w", name, err)
+		return fmt.Errorf("saving profile %s: %w", name, err)
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (s *Server) Close() error {
 func (s *Server) terminate() error {
 	select {
 	case <-s.exited:
-		return fmt.Errorf("the server ended early (%w): %s", s.exit, s.log())
+		return fmt.Errorf("the server exited early (%w): %s", s.exit, s.log())
 	default:
 	}
 	_ = s.cmd.Process.Signal(syscall.SIGTERM) // it may just have ended
@@ -193,7 +193,7 @@ func (s *Server) terminate() error {
 		return fmt.Errorf("the server did not stop within %s and was killed", stopTimeout)
 	}
 	if s.exit != nil {
-		return fmt.Errorf("the server's stop: %w: %s", s.exit, s.log())
+		return fmt.Errorf("stopping the server: %w: %s", s.exit, s.log())
 	}
 	return nil
 }

@@ -8,18 +8,29 @@ import (
 	"text/tabwriter"
 )
 
-// Aim is a figure to reach, in messages per second.
+// Aim is a throughput target in messages per second.
 type Aim struct {
 	Name     string  `json:"name"`
 	Scenario string  `json:"scenario"`
 	Want     float64 `json:"want"`
 }
 
-// Figure is an aim and the runs that measured it.
+// Figure is one benchmark: its target and its runs.
 type Figure struct {
 	Aim
 	Limits *Limits `json:"limits,omitempty"` // of the machine, measured just before
 	Runs   []*Run  `json:"runs"`
+}
+
+// label returns the benchmark's name in tables. Name is a JSON value and cannot change.
+func (f Figure) label() string {
+	switch f.Scenario {
+	case "life":
+		return "send, receive, delete"
+	case "life-batch":
+		return "send, receive, delete (10)"
+	}
+	return f.Name
 }
 
 // Best is the run with the highest rate.
@@ -39,13 +50,13 @@ type Bench struct {
 	Body          int      `json:"body_bytes"`
 	Repeat        int      `json:"repeat"`
 	Figures       []Figure `json:"figures"`
-	Waiting       int64    `json:"waiting_messages,omitempty"` // of the memory figure
+	Waiting       int64    `json:"waiting_messages,omitempty"` // backlog of the memory benchmark
 	ResidentBytes int64    `json:"resident_bytes,omitempty"`
 	PeakBytes     int64    `json:"peak_resident_bytes,omitempty"`
 	MemoryAim     int64    `json:"resident_bytes_aim"`
 }
 
-// Broken counts the broken promises of all runs.
+// Broken counts the violations in all runs.
 func (b *Bench) Broken() int64 {
 	total, _ := b.broken()
 	return total
@@ -69,7 +80,7 @@ func (b *Bench) Text(w io.Writer) error {
 	fmt.Fprintf(&text, "%d connections, %d byte bodies, durable; client and server on the same %d cores; best of %d\n\n",
 		b.Connections, b.Body, runtime.NumCPU(), b.Repeat)
 	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintln(t, "figure\tmessages/s\taim\tall runs\tp50 ms\tp99 ms\tserver us/call\tclient us/call\terrors\tload average\t")
+	_, _ = fmt.Fprintln(t, "benchmark\tmessages/s\ttarget\tall runs\tp50 ms\tp99 ms\tserver us/call\tclient us/call\terrors\tload average\t")
 	for _, f := range b.Figures {
 		best := f.Best()
 		all := make([]string, 0, len(f.Runs))
@@ -82,34 +93,34 @@ func (b *Bench) Text(w io.Writer) error {
 		}
 		call := best.Operation()
 		_, _ = fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%s\t%.2f\t%.2f\t%.1f\t%.1f\t%d\t%.1f\t\n",
-			f.Name, best.Figure(), f.Want, strings.Join(all, " "), call.P50MS, call.P99MS,
+			f.label(), best.Figure(), f.Want, strings.Join(all, " "), call.P50MS, call.P99MS,
 			server, best.Client.CPUMicrosPerCall, best.TotalErrors(), best.Machine.LoadAfter)
 	}
 	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the figures: %w", err)
+		return fmt.Errorf("printing the results: %w", err)
 	}
 	if err := b.ratios(&text); err != nil {
 		return err
 	}
 	if b.Waiting > 0 {
-		fmt.Fprintf(&text, "\nresident memory with %d waiting messages: %d MiB (highest %d MiB), aim below %d MiB\n",
+		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
 			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)
 	}
 	if broken, checked := b.broken(); broken > 0 {
-		fmt.Fprintf(&text, "check FAILED: %d broken promises; see the JSON report\n", broken)
+		fmt.Fprintf(&text, "check FAILED: %d violations; see the JSON report\n", broken)
 	} else if checked {
-		text.WriteString("check: nothing lost, doubled, out of order or damaged in the lives\n")
+		text.WriteString("check: nothing lost, duplicated, out of order or corrupt in the runs that receive\n")
 	}
 	if _, err := io.WriteString(w, text.String()); err != nil {
-		return fmt.Errorf("printing the figures: %w", err)
+		return fmt.Errorf("printing the results: %w", err)
 	}
 	return nil
 }
 
-// ratios prints each figure as a multiple of what the machine could do in the same minute.
+// ratios prints each result relative to the machine's baseline from the same minute.
 func (b *Bench) ratios(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintln(t, "\nratio to this machine\tcalls / bare HTTP\tserver time / bare HTTP\tmessages / shared fdatasync\tbare HTTP/s\tits server us\tfdatasync/s\tshared/s\t")
+	_, _ = fmt.Fprintln(t, "\nratio to this machine\tcalls / bare HTTP\tserver CPU / bare HTTP\tmessages / group commit\tbare HTTP/s\tbare HTTP us\tfdatasync/s\tgroup commit/s\t")
 	for _, f := range b.Figures {
 		if f.Limits == nil {
 			continue
@@ -122,7 +133,7 @@ func (b *Bench) ratios(w io.Writer) error {
 		if best.Server != nil {
 			server = best.Server.CPUMicrosPerCall
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.0f\t%.1f\t%.0f\t%.0f\t\n", f.Name,
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.0f\t%.1f\t%.0f\t%.0f\t\n", f.label(),
 			multiple(calls, l.Echo.PerSecond), multiple(server, l.Echo.ServerMicros), multiple(best.Figure(), l.Group.PerSecond),
 			l.Echo.PerSecond, l.Echo.ServerMicros, l.Sync.PerSecond, l.Group.PerSecond)
 	}
@@ -139,7 +150,7 @@ func multiple(of, limit float64) string {
 	return fmt.Sprintf("%.2f", of/limit)
 }
 
-// Operation is the call that stands for the scenario.
+// Operation returns the call that represents the scenario.
 func (r *Run) Operation() Call {
 	if c, ok := r.Calls["life"]; ok {
 		return c

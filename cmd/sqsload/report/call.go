@@ -8,8 +8,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Call is one kind of call. Latencies are of answered calls, receives that
-// found nothing left out.
+// Call holds the results for one kind of call. Latencies cover calls that got a
+// response, except empty receives.
 type Call struct {
 	Calls             int64   `json:"calls"`
 	Messages          int64   `json:"messages"`
@@ -23,18 +23,18 @@ type Call struct {
 	MaxMS             float64 `json:"max_ms"`
 
 	Distribution []Quantile `json:"distribution,omitempty"`
-	// Histogram holds every latency in microseconds, in the compressed form V2 of HdrHistogram: reports
-	// are joined by it.
+	// Histogram holds all latencies in microseconds, in HdrHistogram's compressed V2
+	// encoding. Merge needs it.
 	Histogram string `json:"histogram,omitempty"`
 }
 
-// Quantile is the latency that a share of the calls did not exceed.
+// Quantile is the latency that a percentage of the calls did not exceed.
 type Quantile struct {
 	Percent float64 `json:"percent"`
 	MS      float64 `json:"ms"`
 }
 
-// NewCall makes the figures of calls in a time. Latencies are microseconds.
+// NewCall computes the results for calls over a duration. The histogram is in microseconds.
 func NewCall(calls, messages int64, in time.Duration, latency *hdrhistogram.Histogram) Call {
 	c := Call{
 		Calls:             calls,
@@ -52,18 +52,18 @@ func NewCall(calls, messages int64, in time.Duration, latency *hdrhistogram.Hist
 		c.Distribution = append(c.Distribution, Quantile{Percent: b.Quantile, MS: float64(b.ValueAt) / 1000})
 	}
 	if text, err := latency.Encode(hdrhistogram.V2CompressedEncodingCookieBase); err == nil {
-		c.Histogram = string(text) // without it the report can be read, not joined
+		c.Histogram = string(text) // Without it, the report can be read but not merged.
 	}
 	return c
 }
 
 const (
-	// Longest is the longest latency that is told apart; slower calls are counted as this.
+	// Longest is the highest latency that is recorded. Slower calls are clamped to it.
 	Longest     = time.Minute
 	significant = 2 // decimal digits of a latency
 )
 
-// NewHistogram makes a histogram for latencies in microseconds.
+// NewHistogram creates a histogram for latencies in microseconds.
 func NewHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(1, Longest.Microseconds(), significant)
 }
@@ -72,10 +72,10 @@ func quantile(h *hdrhistogram.Histogram, q float64) float64 {
 	return float64(h.ValueAtQuantile(q)) / 1000
 }
 
-// latencies reads the histogram back.
+// latencies decodes the histogram.
 func (c Call) latencies() (*hdrhistogram.Histogram, error) {
 	if c.Histogram == "" {
-		return nil, errors.New("the report has no histograms; it was made by an older sqsload")
+		return nil, errors.New("the report has no histograms; an older sqsload wrote it")
 	}
 	h, err := hdrhistogram.Decode([]byte(c.Histogram))
 	if err != nil {
@@ -84,9 +84,8 @@ func (c Call) latencies() (*hdrhistogram.Histogram, error) {
 	return h, nil
 }
 
-// CallNames are the kinds of calls there can be, in the order in which they are shown. The time of
-// a delivery is from when a message's send was due until a receiver had it; a life is a send, a
-// receive and a delete together.
+// CallNames returns all kinds of calls in display order. "delivery" is the time from a
+// message's scheduled send to its receive. "life" is a whole send-receive-delete cycle.
 func CallNames() []string {
 	return []string{
 		"send", "receive", "delete", "renew", "topic write", "topic read", "delivery", "life",

@@ -8,11 +8,11 @@ import (
 	"text/tabwriter"
 )
 
-// Comparison is the same load on two endpoints in turns.
+// Comparison is the report of a load that alternates between two endpoints.
 type Comparison struct {
 	Kind    string    `json:"kind"`
 	Version int       `json:"version"`
-	Cut     bool      `json:"cut,omitempty"` // there are fewer rounds than were asked for
+	Cut     bool      `json:"cut,omitempty"` // aborted before all rounds were complete
 	Names   [2]string `json:"names"`
 	Rounds  [][2]*Run `json:"rounds"`
 	Ratios  []Ratio   `json:"ratios"`
@@ -21,19 +21,18 @@ type Comparison struct {
 // ComparisonKind marks the JSON of a comparison.
 const ComparisonKind = "sqsload compare"
 
-// Ratio is one figure of the second endpoint as a multiple of the first's, over
-// the rounds.
+// Ratio is one result of the second endpoint divided by that of the first, over all rounds.
 type Ratio struct {
 	Name  string  `json:"name"`
 	Mean  float64 `json:"mean"` // geometric
 	Least float64 `json:"least"`
 	Most  float64 `json:"most"`
-	// Spread is the factor around the mean within which the true ratio is in 19
-	// of 20 cases, were the rounds independent; 0 with one round.
+	// Spread gives the 95 % confidence interval, Mean/Spread to Mean*Spread, assuming
+	// independent rounds. It is 0 after one round.
 	Spread float64 `json:"spread"`
 }
 
-// NewComparison begins a comparison.
+// NewComparison creates an empty comparison.
 func NewComparison(names [2]string) *Comparison {
 	return &Comparison{Kind: ComparisonKind, Version: 1, Names: names}
 }
@@ -104,14 +103,14 @@ func student(freedom int) float64 {
 	return 2.1
 }
 
-// Text prints the comparison for people.
+// Text prints the comparison in human-readable form.
 func (c *Comparison) Text(w io.Writer) error {
 	var b strings.Builder
 	if c.Cut {
-		fmt.Fprintf(&b, "CUT SHORT: only the first %d rounds count.\n", len(c.Rounds))
+		fmt.Fprintf(&b, "ABORTED: only the first %d rounds count.\n", len(c.Rounds))
 	}
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintf(t, "%s / %s, %d rounds\tratio\t95 %% between\t\tleast\tmost\t\n", c.Names[1], c.Names[0], len(c.Rounds))
+	_, _ = fmt.Fprintf(t, "%s / %s, %d rounds\tratio\t95 %% CI low\thigh\tmin\tmax\t\n", c.Names[1], c.Names[0], len(c.Rounds))
 	for _, r := range c.Ratios {
 		low, high := "?", "?"
 		if r.Spread > 0 {

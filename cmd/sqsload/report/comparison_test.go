@@ -26,7 +26,7 @@ func TestComparison(t *testing.T) {
 	if err := c.Text(&out); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.HasPrefix(out.String(), "CUT SHORT: only the first 3 rounds") || !strings.Contains(out.String(), "new / old, 3 rounds") {
+	if !strings.HasPrefix(out.String(), "ABORTED: only the first 3 rounds") || !strings.Contains(out.String(), "new / old, 3 rounds") {
 		t.Error(out.String())
 	}
 	one := NewComparison([2]string{"a", "b"})

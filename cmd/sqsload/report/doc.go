@@ -1,4 +1,4 @@
-// Package report is what a load test found, as data for JSON and as text for
-// people, together with the machine it ran on: a figure without its load and
-// machine says nothing.
+// Package report defines the results of a load test, and reads, writes, merges and
+// prints them. Each report includes the load's settings and the machine, because
+// results cannot be interpreted without them.
 package report

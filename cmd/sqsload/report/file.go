@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// Writable finds out whether a report can be written to path, before the time
-// that making it takes. Empty paths are.
+// Writable checks that a report can be written to path, so that a bad path fails
+// before the run. An empty path passes.
 func Writable(path string) error {
 	if path == "" || special(path) {
 		return nil
@@ -23,7 +23,7 @@ func Writable(path string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// WriteFile replaces the file as a whole, so that half a report is never read.
+// WriteFile replaces the file atomically, so that readers never see a partial report.
 func WriteFile(path string, data []byte) error {
 	if special(path) {
 		if err := os.WriteFile(path, data, 0o644); err != nil {
@@ -45,7 +45,7 @@ func WriteFile(path string, data []byte) error {
 	return nil
 }
 
-// special is for devices and pipes, which cannot be replaced.
+// special reports whether path is a device or a pipe, which cannot be replaced.
 func special(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && !info.Mode().IsRegular() && !info.IsDir()

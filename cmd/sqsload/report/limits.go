@@ -6,30 +6,30 @@ import (
 	"text/tabwriter"
 )
 
-// Limits are what the machine itself can do.
+// Limits is the baseline performance of the machine.
 type Limits struct {
 	Echo  Limit `json:"http_echo"`    // single sends to a bare net/http server
-	Sync  Limit `json:"fdatasync"`    // writes of a message, each on the disk before the next
-	Group Limit `json:"group_commit"` // the same of many writers that share one sync
+	Sync  Limit `json:"fdatasync"`    // one write and one sync per message
+	Group Limit `json:"group_commit"` // many writers that share each sync
 }
 
-// Limit is one of them.
+// Limit is one baseline measurement.
 type Limit struct {
 	PerSecond float64 `json:"per_second"`
 	P50MS     float64 `json:"p50_ms"`
 	P99MS     float64 `json:"p99_ms"`
-	// ServerMicros is the server's processor time per call; 0 = not known.
+	// ServerMicros is the server's CPU time per call, or 0 if unknown.
 	ServerMicros float64 `json:"server_us_per_call,omitempty"`
 }
 
-// Text prints the limits for people.
+// Text prints the limits in human-readable form.
 func (l Limits) Text(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(t, "this machine\t1/s\tp50 ms\tp99 ms\tserver us/call\t") // Flush tells
+	_, _ = fmt.Fprintln(t, "this machine\tper second\tp50 ms\tp99 ms\tserver us/call\t") // Flush reports write errors.
 	for _, line := range []struct {
 		name string
 		of   Limit
-	}{{"bare net/http, the same sends", l.Echo}, {"fdatasync, one by one", l.Sync}, {"fdatasync, shared by the writers", l.Group}} {
+	}{{"sends to bare net/http", l.Echo}, {"fdatasync per message", l.Sync}, {"fdatasync with group commit", l.Group}} {
 		server := "-"
 		if line.of.ServerMicros > 0 {
 			server = fmt.Sprintf("%.1f", line.of.ServerMicros)

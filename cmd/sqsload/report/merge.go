@@ -11,15 +11,15 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// Merge joins the reports of processes that ran side by side into one with one verdict: the instances
-// of one load, which have to be all there, or loads on queues of their own.
+// Merge combines the reports of concurrent processes into one report with one check. The runs
+// are either all instances of one distributed load, or loads on different queues.
 func Merge(runs []*Run) (*Run, error) {
 	if len(runs) < 2 {
-		return nil, fmt.Errorf("want at least two reports to join, not %d", len(runs))
+		return nil, fmt.Errorf("want at least two reports to merge, not %d", len(runs))
 	}
 	runs = slices.Clone(runs)
 	slices.SortStableFunc(runs, func(a, b *Run) int { return a.Instance - b.Instance })
-	if err := together(runs); err != nil {
+	if err := checkMergeable(runs); err != nil {
 		return nil, err
 	}
 	out := *runs[0]
@@ -53,26 +53,26 @@ func Merge(runs []*Run) (*Run, error) {
 	return &out, nil
 }
 
-// together checks that the runs, which are in the order of instances, can be joined.
-func together(runs []*Run) error {
+// checkMergeable checks that the runs, which are sorted by instance, can be merged.
+func checkMergeable(runs []*Run) error {
 	first := runs[0]
 	queues := map[string]bool{}
 	for i, r := range runs {
 		if r.Scenario != first.Scenario || r.Instances != first.Instances || r.Seed != first.Seed && first.Instances > 0 {
-			return errors.New("the reports are of different loads: scenario, --seed and the number of instances have to be the same")
+			return errors.New("the reports are from different loads: the scenario, --seed and the number of instances must match")
 		}
 		if first.Instances == 0 {
 			if queues[r.Queue] {
-				return fmt.Errorf("two reports are of queue %s, and were not made with --instance: neither knows what the other received", r.Queue)
+				return fmt.Errorf("two reports are for queue %s but were run without --instance, so they cannot be checked together", r.Queue)
 			}
 			queues[r.Queue] = true
 			continue
 		}
 		switch {
 		case r.Queue != first.Queue:
-			return fmt.Errorf("the reports are of different queues, %s and %s", first.Queue, r.Queue)
+			return fmt.Errorf("the reports are for different queues, %s and %s", first.Queue, r.Queue)
 		case i > 0 && r.Instance == runs[i-1].Instance:
-			return fmt.Errorf("instance %d is there twice", r.Instance)
+			return fmt.Errorf("instance %d appears twice", r.Instance)
 		case r.Instance != i+1:
 			return fmt.Errorf("the report of instance %d of %d is missing", i+1, first.Instances)
 		}
@@ -83,7 +83,7 @@ func together(runs []*Run) error {
 	return nil
 }
 
-// sum makes one ledger. What is missing when an instance was cut short may be anywhere.
+// sum combines the ledgers. If an instance was aborted, unreceived messages are missing, not lost.
 func sum(out *Run, results []ledger.Result, traces [][]ledger.Trace) (ledger.Result, error) {
 	if out.Instances == 0 {
 		return ledger.Sum(results), nil
@@ -141,7 +141,7 @@ func joinCalls(runs []*Run, name string, in time.Duration) (Call, error) {
 	return out, nil
 }
 
-// usages adds up the clients. The server is the same one, seen by some of them.
+// usages adds up the clients' CPU time. All runs share one server, so its highest reading counts.
 func usages(runs []*Run) (client Usage, server *Usage) {
 	var calls int64
 	for _, r := range runs {

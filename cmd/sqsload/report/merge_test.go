@@ -64,10 +64,10 @@ func TestMergeRefuses(t *testing.T) {
 	stranger.Seed = 6
 	for want, runs := range map[string][]*Run{
 		"at least two":                      {alone("a", 1, 0)},
-		"two reports are of queue a":        {alone("a", 1, 0), alone("a", 1, 0)},
-		"of different loads":                {alone("a", 1, 0), other},
+		"two reports are for queue a":       {alone("a", 1, 0), alone("a", 1, 0)},
+		"from different loads":              {alone("a", 1, 0), other},
 		"older sqsload":                     {alone("a", 1, 0), old},
-		"instance 2 is there twice":         {shared(1, 3), shared(2, 3), shared(2, 3)},
+		"instance 2 appears twice":          {shared(1, 3), shared(2, 3), shared(2, 3)},
 		"report of instance 1 of 3 is miss": {shared(2, 3), shared(3, 3)},
 		"report of instance 3 of 3 is miss": {shared(2, 3), shared(1, 3)},
 		"--seed":                            {shared(1, 2), stranger},

@@ -8,9 +8,9 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// joinSeries puts the runs on one axis, by the clocks of their machines. Rates are added up; the
-// latencies of an interval are those of the slowest run in it. Phases, partitions and splits are those
-// of the first run that has them.
+// joinSeries aligns the runs on one time axis, using their machines' clocks. Rates are summed, and
+// each interval gets the latencies of its slowest run. Phases, partitions and splits come from the
+// first run that has them.
 func joinSeries(runs []*Run) *series.Series {
 	begin := time.Time{}
 	out := &series.Series{}
@@ -53,7 +53,7 @@ func joinSeries(runs []*Run) *series.Series {
 	return out
 }
 
-// begun is when the series of a run began: Started is the begin of its first phase after the fill.
+// begun returns when a run's series began. Started is the start of the first phase after the fill.
 func begun(r *Run) time.Time {
 	for _, p := range r.Series.Phases {
 		if p.Name != "fill" {

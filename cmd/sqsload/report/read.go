@@ -9,7 +9,7 @@ import (
 	"os"
 )
 
-// maxReport bounds a report that is read; one of a long run has a few MiB.
+// maxReport is the size limit for reading a report. A long run's report has a few MiB.
 const maxReport = 256 << 20
 
 // Read reads the report of one run. The error names the file and what is wrong
@@ -45,7 +45,7 @@ func ReadAll(paths []string) (runs []*Run, err error) {
 	return runs, nil
 }
 
-var errForeign = errors.New("this is no report of `sqsload run`")
+var errForeign = errors.New("not a report of `sqsload run`")
 
 func parse(data []byte) (*Run, error) {
 	var mark struct {
@@ -55,7 +55,7 @@ func parse(data []byte) (*Run, error) {
 	var wrong *json.SyntaxError
 	switch err := json.Unmarshal(data, &mark); {
 	case errors.As(err, &wrong):
-		return nil, fmt.Errorf("this is no JSON, from byte %d on: %w", wrong.Offset, err)
+		return nil, fmt.Errorf("invalid JSON at byte %d: %w", wrong.Offset, err)
 	case err != nil, mark.Kind != Kind:
 		return nil, errForeign
 	case mark.Version < 1 || mark.Version > Version:
@@ -63,7 +63,7 @@ func parse(data []byte) (*Run, error) {
 	}
 	r := new(Run)
 	if err := json.NewDecoder(bytes.NewReader(data)).Decode(r); err != nil {
-		return nil, fmt.Errorf("a field of the report is wrong: %w", err)
+		return nil, fmt.Errorf("invalid field in the report: %w", err)
 	}
 	return r, nil
 }

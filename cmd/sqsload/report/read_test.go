@@ -21,17 +21,17 @@ func TestRead(t *testing.T) {
 		t.Errorf("%+v, %v", back, err)
 	}
 	for text, want := range map[string]string{
-		"":                                    "no JSON",
-		"<html>":                              "no JSON, from byte 1 on",
-		`{"kind":`:                            "no JSON",
-		`[]`:                                  "no report of `sqsload run`",
-		`null`:                                "no report of `sqsload run`",
-		`{"kind":5}`:                          "no report of `sqsload run`",
-		`{"scenario":"life"}`:                 "no report of `sqsload run`",
+		"":                                    "invalid JSON",
+		"<html>":                              "invalid JSON at byte 1",
+		`{"kind":`:                            "invalid JSON",
+		`[]`:                                  "not a report of `sqsload run`",
+		`null`:                                "not a report of `sqsload run`",
+		`{"kind":5}`:                          "not a report of `sqsload run`",
+		`{"scenario":"life"}`:                 "not a report of `sqsload run`",
 		`{"kind":"sqsload run"}`:              "version 0",
 		`{"kind":"sqsload run","version":99}`: "version 99, this program reads up to 1",
-		`{"kind":"sqsload run","version":1,"ledger":"x"}`:     "a field of the report is wrong",
-		`{"kind":"sqsload run","version":1,"scenario":1e999}`: "a field of the report is wrong",
+		`{"kind":"sqsload run","version":1,"ledger":"x"}`:     "invalid field in the report",
+		`{"kind":"sqsload run","version":1,"scenario":1e999}`: "invalid field in the report",
 	} {
 		file := filepath.Join(dir, "bad.json")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

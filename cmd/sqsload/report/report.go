@@ -9,46 +9,46 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// Kind and Version mark the JSON of a run. A change that older programs would
-// misread raises the version.
+// Kind and Version identify the JSON report of a run. Increase Version for any change
+// that older programs would misread.
 const (
 	Kind    = "sqsload run"
 	Version = 1
 )
 
-// Run is one load on one queue.
+// Run is the report of one load.
 type Run struct {
 	Kind        string    `json:"kind"`
 	Version     int       `json:"version"`
-	Cut         string    `json:"cut,omitempty"`   // why the run ended before its time; empty: it did not
-	Notes       []string  `json:"notes,omitempty"` // what went wrong beside the load
+	Cut         string    `json:"cut,omitempty"`   // why the run was aborted; empty if it completed
+	Notes       []string  `json:"notes,omitempty"` // problems outside the load itself
 	Scenario    string    `json:"scenario"`
 	Endpoint    string    `json:"endpoint"`
 	Queue       string    `json:"queue"`
 	FIFO        bool      `json:"fifo"`
 	Groups      int       `json:"groups,omitempty"`
 	Skew        float64   `json:"skew,omitempty"`         // exponent of a Zipf distribution over the groups
-	Fail        float64   `json:"fail,omitempty"`         // share of the received messages that was not deleted on purpose
+	Fail        float64   `json:"fail,omitempty"`         // fraction of received messages deliberately left undeleted
 	MaxReceives int       `json:"max_receives,omitempty"` // of the redrive policy; 0: no dead-letter queue
 	Partitions  int       `json:"partitions,omitempty"`
 	Most        int       `json:"partitions_max,omitempty"`
 	Connections int       `json:"connections"`
 	BodyBytes   int       `json:"body_bytes"`
-	BodyLeast   int       `json:"body_bytes_least,omitempty"` // where they differ; BodyBytes is the most
-	Queues      int       `json:"queues,omitempty"`           // more than one: Queue is the first
-	Work        float64   `json:"work_seconds,omitempty"`     // how long a receiver kept its messages
-	Wait        float64   `json:"wait_seconds,omitempty"`     // of a long poll
+	BodyLeast   int       `json:"body_bytes_least,omitempty"` // minimum if sizes vary; BodyBytes is then the maximum
+	Queues      int       `json:"queues,omitempty"`           // set if above 1; Queue is then the first
+	Work        float64   `json:"work_seconds,omitempty"`     // simulated processing time
+	Wait        float64   `json:"wait_seconds,omitempty"`     // long-poll wait time
 	Seed        uint64    `json:"seed,omitempty"`
-	Instance    int       `json:"instance,omitempty"` // of so many that shared the load
+	Instance    int       `json:"instance,omitempty"` // 1 to Instances in a distributed run
 	Instances   int       `json:"instances,omitempty"`
 	Topic       *Topic    `json:"topic,omitempty"`
-	Rate        float64   `json:"rate,omitempty"` // operations per second asked for; 0 = as fast as possible
+	Rate        float64   `json:"rate,omitempty"` // target operations per second; 0 = as fast as possible
 	Started     time.Time `json:"started"`
 	Measurement
 	Ledger  ledger.Result  `json:"ledger"`
-	Checked bool           `json:"checked"`           // the scenario receives, so that the ledger says something about loss
-	Readers []Reader       `json:"readers,omitempty"` // consumers of the topic beside the queue
-	Traces  []ledger.Trace `json:"traces,omitempty"`  // of a shared load: what Merge finds loss by
+	Checked bool           `json:"checked"`           // the scenario receives, so the ledger can detect loss
+	Readers []Reader       `json:"readers,omitempty"` // topic consumers other than the queue
+	Traces  []ledger.Trace `json:"traces,omitempty"`  // in a distributed run, Merge detects loss from these
 	Client  Usage          `json:"client"`
 	Server  *Usage         `json:"server,omitempty"` // when the process is known
 	Machine Machine        `json:"machine"`
@@ -56,20 +56,20 @@ type Run struct {
 	Series *series.Series `json:"series,omitempty"` // over the whole run, warm-up and settling included
 }
 
-// Topic is what used the Topic API at the same time.
+// Topic describes the Topic API clients of a mixed run.
 type Topic struct {
 	Writers int      `json:"writers"`
 	Readers int      `json:"readers"`
 	Codecs  []string `json:"codecs"`
 }
 
-// Reader is what a consumer of the topic has read. Deleted are committed messages.
+// Reader is what one topic consumer read. Ledger.Deleted counts committed messages.
 type Reader struct {
 	Consumer string        `json:"consumer"`
 	Ledger   ledger.Result `json:"ledger"`
 }
 
-// Broken counts the broken promises, to the queue's receivers and to readers of its topic.
+// Broken counts the violations seen by the queue's receivers and the topic's readers.
 func (r *Run) Broken() int64 {
 	broken := r.Ledger.Broken()
 	for _, reader := range r.Readers {
@@ -103,7 +103,7 @@ type Machine struct {
 	LoadAfter  float64 `json:"load1_after"`
 }
 
-// Figure is the rate a scenario is judged by, in messages per second.
+// Figure returns the scenario's headline throughput in messages per second.
 func (r *Run) Figure() float64 {
 	for _, kind := range []string{"life", "delete", "send"} {
 		if c, ok := r.Calls[kind]; ok {
@@ -121,7 +121,7 @@ func (r *Run) TotalErrors() (total int64) {
 	return total
 }
 
-// Rate is n per second, 0 without time.
+// Rate returns n per second, or 0 if the duration is not positive.
 func Rate(n int64, in time.Duration) float64 {
 	if in <= 0 {
 		return 0
@@ -129,7 +129,7 @@ func Rate(n int64, in time.Duration) float64 {
 	return float64(n) / in.Seconds()
 }
 
-// Write puts any report into a file as JSON.
+// Write writes any report to a file as JSON. It does nothing if path is empty.
 func Write(path string, report any) error {
 	if path == "" {
 		return nil

@@ -27,16 +27,16 @@ func TestRunText(t *testing.T) {
 	cut.Cut, cut.Notes = "interrupted", []string{"queue q is left behind"}
 	unchecked := &Run{Ledger: ledger.Result{Sent: 7, Lost: 7}}
 	for want, r := range map[string]*Run{
-		"check: nothing lost":      fine,
-		"RequestThrottled: 3":      fine,
-		"server 35.0 us":           fine,
-		"CUT SHORT: interrupted":   cut,
-		"note: queue q":            cut,
-		"check INCOMPLETE":         cut,
-		"3 messages not received":  cut,
-		"check FAILED: lost 2":     broken,
-		"nothing is checked":       unchecked,
-		"as fast as possible, 0.0": unchecked,
+		"check: nothing lost":         fine,
+		"RequestThrottled: 3":         fine,
+		"server 35.0 us":              fine,
+		"ABORTED: interrupted":        cut,
+		"note: queue q":               cut,
+		"check INCOMPLETE":            cut,
+		"3 messages not yet received": cut,
+		"check FAILED: lost 2":        broken,
+		"delivery is not checked":     unchecked,
+		"as fast as possible, 0.0":    unchecked,
 	} {
 		var b strings.Builder
 		if err := r.Text(&b); err != nil {
@@ -45,7 +45,7 @@ func TestRunText(t *testing.T) {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("no %q in\n%s", want, b.String())
 		}
-		if r == cut && (!strings.HasPrefix(b.String(), "CUT SHORT") || strings.Contains(b.String(), "nothing lost")) {
+		if r == cut && (!strings.HasPrefix(b.String(), "ABORTED") || strings.Contains(b.String(), "nothing lost")) {
 			t.Errorf("looks complete:\n%s", b.String())
 		}
 	}
@@ -70,14 +70,14 @@ func TestBench(t *testing.T) {
 	if err := b.Text(&out); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"lives               0.25                     3.50                         0.50        20000           20.0          777     10000", "3000 5000 4000", "1000 waiting messages: 5 MiB (highest 6 MiB), aim below 1024 MiB", "check: nothing lost"} {
+	for _, want := range []string{"send, receive, delete               0.25                    3.50                     0.50        20000          20.0          777           10000", "3000 5000 4000", "1000 queued messages: 5 MiB (peak 6 MiB), target below 1024 MiB", "check: nothing lost"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}
 	}
 	b.Figures[0].Runs[2].Ledger.CameBack = 1
 	if b.Broken() != 1 {
-		t.Errorf("%d broken promises", b.Broken())
+		t.Errorf("%d violations", b.Broken())
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 )
 
-// Text prints the run for people.
+// Text prints the run in human-readable form.
 func (r *Run) Text(w io.Writer) error {
 	kind := "standard"
 	if r.FIFO {
@@ -17,11 +17,11 @@ func (r *Run) Text(w io.Writer) error {
 	}
 	pace := "as fast as possible"
 	if r.Rate > 0 {
-		pace = fmt.Sprintf("%g operations/s asked for", r.Rate)
+		pace = fmt.Sprintf("target %g operations/s", r.Rate)
 	}
 	var b strings.Builder
 	if r.Cut != "" {
-		fmt.Fprintf(&b, "CUT SHORT: %s. What follows is of the time until then.\n", r.Cut)
+		fmt.Fprintf(&b, "ABORTED: %s. The results cover the time until then.\n", r.Cut)
 	}
 	for _, note := range r.Notes {
 		fmt.Fprintf(&b, "note: %s\n", note)
@@ -44,7 +44,7 @@ func (r *Run) Text(w io.Writer) error {
 		return fmt.Errorf("printing the report: %w", err)
 	}
 	if r.EmptyReceives > 0 {
-		fmt.Fprintf(&b, "receives that found nothing: %d\n", r.EmptyReceives)
+		fmt.Fprintf(&b, "empty receives: %d\n", r.EmptyReceives)
 	}
 	for _, code := range slices.Sorted(maps.Keys(r.Errors)) {
 		fmt.Fprintf(&b, "error %s: %d\n", code, r.Errors[code])
@@ -52,7 +52,7 @@ func (r *Run) Text(w io.Writer) error {
 	b.WriteString(r.verdict())
 	for _, reader := range r.Readers {
 		l := reader.Ledger
-		fmt.Fprintf(&b, "topic consumer %s: read %d, again %d, committed %d, missing %d; lost %d, back after a commit %d, out of order %d, damaged %d, refused and yet there %d\n",
+		fmt.Fprintf(&b, "topic consumer %s: read %d, redelivered %d, committed %d, missing %d; lost %d, redelivered after commit %d, out of order %d, corrupt %d, rejected but delivered %d\n",
 			reader.Consumer, l.Received, l.Again, l.Deleted, l.Missing, l.Lost, l.CameBack, l.Disorder, l.Corrupt, l.Unsent)
 	}
 	if _, err := io.WriteString(w, b.String()); err != nil {
@@ -68,7 +68,7 @@ func (r *Run) queues() string {
 	return r.Queue
 }
 
-// Bodies are the sizes of the bodies.
+// Bodies formats the body size or the range of sizes.
 func (r *Run) Bodies() string {
 	if r.BodyLeast > 0 {
 		return fmt.Sprintf("%d to %d", r.BodyLeast, r.BodyBytes)
@@ -77,7 +77,7 @@ func (r *Run) Bodies() string {
 }
 
 func (r *Run) usage() string {
-	text := fmt.Sprintf("client %.1f us CPU per call", r.Client.CPUMicrosPerCall)
+	text := fmt.Sprintf("CPU time per call: client %.1f us", r.Client.CPUMicrosPerCall)
 	if r.Server != nil {
 		text += fmt.Sprintf(", server %.1f us, %d MiB resident", r.Server.CPUMicrosPerCall, r.Server.ResidentBytes>>20)
 	}
@@ -87,9 +87,9 @@ func (r *Run) usage() string {
 func (r *Run) verdict() string {
 	l := r.Ledger
 	if !r.Checked {
-		return fmt.Sprintf("sent %d, without an answer %d; nothing was received, so nothing is checked\n", l.Sent, l.Unsure)
+		return fmt.Sprintf("sent %d, unconfirmed %d; this scenario does not receive, so delivery is not checked\n", l.Sent, l.Unsure)
 	}
-	text := fmt.Sprintf("sent %d, without an answer %d, received %d, again after a lease %d, deleted %d, of others %d\n",
+	text := fmt.Sprintf("sent %d, unconfirmed %d, received %d, redelivered after timeout %d, deleted %d, from other senders %d\n",
 		l.Sent, l.Unsure, l.Received, l.Again, l.Deleted, l.Foreign)
 	if l.Rejected > 0 {
 		text += fmt.Sprintf("rejected sends %d\n", l.Rejected)
@@ -98,19 +98,19 @@ func (r *Run) verdict() string {
 		text += fmt.Sprintf("dead-lettered %d (maxReceiveCount %d)\n", l.DeadLettered, r.MaxReceives)
 	}
 	if r.Instance > 0 && r.Cut == "" && r.Broken() == 0 {
-		return text + fmt.Sprintf("check so far: nothing doubled, out of order or damaged; whether something is lost is known when the reports of all %d instances are joined (sqsload merge)\n", r.Instances)
+		return text + fmt.Sprintf("check so far: nothing duplicated, out of order or corrupt; to check for loss, merge the reports of all %d instances (sqsload merge)\n", r.Instances)
 	}
 	if r.Broken() == 0 && r.Cut != "" {
-		return text + fmt.Sprintf("check INCOMPLETE: the run was cut short, with %d messages not received yet; nothing is said about loss\n", l.Missing)
+		return text + fmt.Sprintf("check INCOMPLETE: the run was aborted with %d messages not yet received; loss was not checked\n", l.Missing)
 	}
 	if r.Broken() == 0 {
-		return text + "check: nothing lost, doubled, out of order or damaged\n"
+		return text + "check: nothing lost, duplicated, out of order or corrupt\n"
 	}
-	return text + fmt.Sprintf("check FAILED: lost %d, doubled within a lease %d, back after a delete %d, out of order %d, group with two receivers %d, damaged %d, refused and yet there %d\n",
+	return text + fmt.Sprintf("check FAILED: lost %d, duplicate %d, redelivered after delete %d, out of order %d, concurrent group %d, corrupt %d, rejected but delivered %d\n",
 		l.Lost, l.Duplicates, l.CameBack, l.Disorder, l.GroupTwice, l.Corrupt, l.Unsent)
 }
 
-// String is the machine in a few words.
+// String describes the machine in one line.
 func (m Machine) String() string {
 	return fmt.Sprintf("%d cores, load average %.1f before and %.1f after, %s, %s", m.Cores, m.LoadBefore, m.LoadAfter, m.OS, m.Go)
 }

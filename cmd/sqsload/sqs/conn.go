@@ -161,7 +161,7 @@ func (c *Conn) call(action string, extra time.Duration) ([]byte, error) {
 	status, queryError, err := c.read()
 	if err != nil {
 		c.broken = true
-		return nil, fmt.Errorf("reading the answer to %s: %w", action, err)
+		return nil, fmt.Errorf("reading the response to %s: %w", action, err)
 	}
 	if status != 200 {
 		return nil, failure(status, queryError, c.answer)
@@ -232,7 +232,7 @@ func (c *Conn) read() (status int, queryError string, err error) {
 	case length >= 0:
 		err = c.readBytes(length)
 	default:
-		err = fmt.Errorf("%w: neither a length nor chunks", ErrAnswer)
+		err = fmt.Errorf("%w: neither Content-Length nor chunked encoding", ErrAnswer)
 	}
 	return status, queryError, err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrAnswer means that the server's answer could not be understood.
-var ErrAnswer = errors.New("malformed answer")
+var ErrAnswer = errors.New("malformed response")
 
 // Failure is a request that the server refused.
 type Failure struct {

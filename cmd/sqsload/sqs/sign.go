@@ -81,7 +81,7 @@ func (s *signer) sign(head []byte, host, target string, payload []byte, now time
 	day := s.today(now)
 	d, ok := day.desks.Get().(*desk)
 	if !ok {
-		panic("the pool of desks holds something else")
+		panic("unexpected type in the signer's buffer pool")
 	}
 	defer day.desks.Put(d)
 

@@ -48,7 +48,7 @@ func Connect(ctx context.Context, o Options) (*Connection, error) {
 	c := &Connection{options: o, conn: conn}
 	if err := c.wait(ctx); err != nil {
 		c.Close()
-		return nil, fmt.Errorf("the Topic API does not answer: %w", err)
+		return nil, fmt.Errorf("the Topic API is not responding: %w", err)
 	}
 	return c, nil
 }

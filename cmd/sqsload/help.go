@@ -1,0 +1,140 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+
+	"github.com/alecthomas/kong"
+)
+
+// flagGroups returns the headings of --help. The keys are the values of the group tags.
+func flagGroups() []kong.Group {
+	return []kong.Group{
+		{Key: "connection", Title: "Connection:"},
+		{Key: "server", Title: "Server:"},
+		{Key: "load", Title: "Load:"},
+		{Key: "queue", Title: "Queue:"},
+		{Key: "receivers", Title: "Receivers:"},
+		{Key: "output", Title: "Output:"},
+		{Key: "topic", Title: "Partition statistics and Topic API:"},
+		{Key: "mixed", Title: "Mixed scenario:"},
+		{Key: "ramp", Title: "Ramp:"},
+		{Key: "sides", Title: "Comparison:"},
+	}
+}
+
+// version returns the output of --version.
+func version() string {
+	var module, commit, modified string
+	if info, ok := debug.ReadBuildInfo(); ok {
+		module = info.Main.Version
+		for _, s := range info.Settings {
+			switch {
+			case s.Key == "vcs.revision":
+				commit = s.Value
+			case s.Key == "vcs.modified" && s.Value == "true":
+				modified = " with changes"
+			}
+		}
+	}
+	return fmt.Sprintf("sqsload %s, commit %s%s, %s %s/%s",
+		cmp.Or(module, "unknown"), cmp.Or(commit, "unknown"), modified, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
+const scenarioHelp = `Scenarios:
+
+	send         send one message
+	send-batch   send ten messages
+	life         send, receive and delete one message
+	life-batch   send, receive and delete ten messages
+	drain        prefill, then receive and delete until the queue is empty
+	backlog      prefill, then send ten, and receive and delete twenty
+	hotkey       life on a FIFO queue with a hot group, timed separately
+	mixed        send ten, and receive and delete twenty, while Topic API
+	             clients write and read the topic (requires --topic)
+
+`
+
+// Help returns the details and examples for --help.
+func (*runCommand) Help() string {
+	return scenarioHelp + `Examples:
+
+	sqsload run --endpoint http://127.0.0.1:9324 --html report.html
+	sqsload run --endpoint http://127.0.0.1:9324 --fifo --rate 500`
+}
+
+// Help returns the details and examples for --help.
+func (*scaleCommand) Help() string {
+	return scenarioHelp + `Example:
+
+	sqsload scale --endpoint http://127.0.0.1:9324 --partitions 1,4`
+}
+
+// Help returns the details and examples for --help.
+func (*scalingCommand) Help() string {
+	return `The server enforces the per-partition write quota, as a YDB cluster does.
+
+Example:
+
+	sqsload scaling --server bin/sqsgate --html scaling.html`
+}
+
+// Help returns the details and examples for --help.
+func (*benchCommand) Help() string {
+	return `Examples:
+
+	sqsload bench --server bin/sqsgate
+	sqsload bench --server bin/sqsgate --only send --messages 0`
+}
+
+// Help returns the details and examples for --help.
+func (*rampCommand) Help() string {
+	return `A ramp ends at the first step that exceeds --p99 or --errors, or achieves less than 95% of its target rate.
+
+` + scenarioHelp + `Example:
+
+	sqsload ramp --endpoint http://127.0.0.1:9324 --from 500 --p99 50ms`
+}
+
+// Help returns the details and examples for --help.
+func (*compareCommand) Help() string {
+	return `Name exactly two sides with --server or --endpoint. Servers are ordered before endpoints. Each ratio is the second side divided by the first.
+
+` + scenarioHelp + `Examples:
+
+	sqsload compare --server old=old/sqsgate --server new=bin/sqsgate
+	sqsload compare --server a=bin/sqsgate --endpoint b=http://127.0.0.1:9324`
+}
+
+// Help returns the details and examples for --help.
+func (*limitsCommand) Help() string {
+	return `Example:
+
+	sqsload limits --dir /var/tmp --duration 5s`
+}
+
+// Help returns the details and examples for --help.
+func (*soakCommand) Help() string {
+	return `Example:
+
+	sqsload soak --server bin/sqsgate --duration 8h --kill-every 10m`
+}
+
+// Help returns the details and examples for --help.
+func (*mergeCommand) Help() string {
+	return `The reports come from all instances of 'sqsload run --instance', or from loads on different queues.
+
+Example:
+
+	sqsload merge 1.json 2.json --html both.html`
+}
+
+// Help returns the details and examples for --help.
+func (*reportCommand) Help() string {
+	return `Examples:
+
+	sqsload report report.json
+	sqsload report before.json after.json --html compared.html`
+}
