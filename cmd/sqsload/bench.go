@@ -23,7 +23,7 @@ type benchCommand struct {
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The best counts, because the machine may be shared."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"SCENARIO" help:"Run only these throughput benchmarks: send, send-batch, life, life-batch."`
+	Only     []string      `group:"load" placeholder:"SCENARIO" help:"Run only these throughput benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch)."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 }
 
@@ -83,7 +83,7 @@ func (c *benchCommand) wants(scenario string) bool {
 		return true
 	}
 	for _, only := range c.Only {
-		if only == scenario {
+		if canonicalScenario(only) == load.Scenario(scenario) {
 			return true
 		}
 	}

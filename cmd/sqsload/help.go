@@ -47,13 +47,15 @@ const scenarioHelp = `Scenarios:
 
 	send         send one message
 	send-batch   send ten messages
-	life         send, receive and delete one message
-	life-batch   send, receive and delete ten messages
+	cycle        send, receive and delete one message
+	cycle-batch  send, receive and delete ten messages
 	drain        prefill, then receive and delete until the queue is empty
 	backlog      prefill, then send ten, and receive and delete twenty
-	hotkey       life on a FIFO queue with a hot group, timed separately
+	hotkey       cycle on a FIFO queue with a hot group, timed separately
 	mixed        send ten, and receive and delete twenty, while Topic API
 	             clients write and read the topic (requires --topic)
+
+The names life and life-batch are aliases of cycle and cycle-batch. Reports use the aliases.
 
 `
 
@@ -67,14 +69,16 @@ func (*runCommand) Help() string {
 
 // Help returns the details and examples for --help.
 func (*scaleCommand) Help() string {
-	return scenarioHelp + `Example:
+	return `The same load runs on one new queue per partition count, and partitions never split. To measure automatic splits, use 'sqsload scaling'.
+
+` + scenarioHelp + `Example:
 
 	sqsload scale --endpoint http://127.0.0.1:9324 --partitions 1,4`
 }
 
 // Help returns the details and examples for --help.
 func (*scalingCommand) Help() string {
-	return `The server enforces the per-partition write quota, as a YDB cluster does.
+	return `The server enforces the per-partition write quota, as a YDB cluster does. One queue starts with one partition and is loaded until it has split into --partitions-max. To compare fixed partition counts on a running server, use 'sqsload scale'.
 
 Example:
 

@@ -42,8 +42,8 @@ type commandLine struct {
 	Version kong.VersionFlag `help:"Print the version and exit."`
 
 	Run     runCommand     `cmd:"" help:"Run one scenario against an endpoint and verify every message."`
-	Scale   scaleCommand   `cmd:"" help:"Run the same load on queues with different numbers of partitions."`
-	Scaling scalingCommand `cmd:"" help:"Start a server and load a queue until its partitions have split."`
+	Scale   scaleCommand   `cmd:"" help:"Compare fixed partition counts on a running server."`
+	Scaling scalingCommand `cmd:"" help:"Start a server and watch automatic partition splits under load."`
 	Bench   benchCommand   `cmd:"" help:"Start a server and run the standard benchmarks."`
 
 	Ramp    rampCommand    `cmd:"" help:"Raise the rate in steps and report the highest sustained rate."`

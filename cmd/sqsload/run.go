@@ -31,7 +31,7 @@ type loadFlags struct {
 	Timeout     time.Duration `group:"connection" default:"15s" help:"Timeout of each request."`
 	tlsFlags
 
-	Scenario    load.Scenario `group:"load" enum:"send,send-batch,life,life-batch,drain,backlog,hotkey,mixed" default:"life" help:"Operation that each connection repeats; see the scenarios above."`
+	Scenario    load.Scenario `group:"load" enum:"send,send-batch,cycle,cycle-batch,life,life-batch,drain,backlog,hotkey,mixed" default:"cycle" help:"Operation that each connection repeats; see the scenarios above."`
 	Connections int           `group:"load" default:"64" help:"Number of connections. Each has one request in flight."`
 	Body        sizes         `group:"load" default:"1KiB" help:"Message body size, or a range such as 100B..64KiB. Sizes in a range are distributed log-uniformly."`
 	Duration    time.Duration `group:"load" default:"10s" help:"Duration of the measurement. The drain scenario ends earlier if the queue is empty."`
@@ -68,7 +68,8 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 		endpoints = append(endpoints, endpoint.WithTLS(clientTLS))
 	}
 	o := load.Options{
-		Endpoint: endpoints[0], Others: endpoints[1:], Scenario: f.Scenario, Connections: f.Connections, BodyBytes: f.Body.most, BodyLeast: f.Body.least,
+		Endpoint: endpoints[0], Others: endpoints[1:], Scenario: canonicalScenario(string(f.Scenario)),
+		Connections: f.Connections, BodyBytes: f.Body.most, BodyLeast: f.Body.least,
 		Warmup: f.Warmup, Duration: f.Duration, Rate: f.Rate, Messages: f.Messages,
 		FIFO: f.FIFO, Groups: f.Groups, Skew: f.Skew, Fail: f.Fail, Visibility: f.Visibility, Timeout: f.Timeout,
 		Queues: f.Queues, Work: f.Work, Wait: f.Wait, Seed: f.Seed, ServerPID: func() int { return f.PID },
