@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// secretOf reads the file of a setting that holds a secret, with or without a line end.
+// readSecret reads a secret from the file of a setting, ignoring a trailing newline.
 func secretOf(key, file string) (Secret, error) {
 	raw, err := os.ReadFile(file)
 	if err != nil {
@@ -20,7 +20,7 @@ func secretOf(key, file string) (Secret, error) {
 	return secret, nil
 }
 
-// adminToken checks the token once it is read.
+// validateAdminToken checks the token after its file has been read.
 func (g Gateway) adminToken() error {
 	switch {
 	case g.AdminToken == mask:
@@ -33,7 +33,7 @@ func (g Gateway) adminToken() error {
 	return nil
 }
 
-// loopback reports whether an address to listen on is of the loopback alone.
+// loopback reports whether a listen address is reachable only through the loopback interface.
 func loopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {

@@ -19,28 +19,28 @@ const (
 	AuthSigV4 = "sigv4"
 )
 
-// Key is an access key and what its holder may do.
+// Key is an access key and its permissions.
 type Key struct {
 	AccessKeyID string
 	Secret      Secret
-	SecretFile  string // holds the secret, with or without a line end
-	SecretEnv   string // the variable that holds the secret
+	SecretFile  string // file with the secret; a trailing newline is ignored
+	SecretEnv   string // environment variable with the secret
 	Principal   string
-	// Queues and Actions that the key is good for; nil = all.
+	// Queues and Actions restrict the key. Nil allows all.
 	Queues  []string
 	Actions []string
 	Limits  KeyLimits
 }
 
-// KeyLimits are what the requests of one key may take; 0 = no limit.
+// KeyLimits are the limits of one key. Zero is unlimited.
 type KeyLimits struct {
 	RequestsPerSecond int
 	RequestBytes      Bytes
 	Queues            int
 }
 
-// Keys are the access keys of the callers. They stand in the file alone: a
-// command line is no place for secrets, nor for lists of lists.
+// Keys are the access keys of SQS clients. They can be set only in the file, because a command
+// line suits neither secrets nor nested lists.
 type Keys []Key
 
 // Decode reads the node that Resolver passes.
@@ -114,10 +114,10 @@ func unknownField(name *yaml.Node) error {
 	return fmt.Errorf("line %d: unknown key", name.Line)
 }
 
-// text keeps a scalar as it is written: an id or a secret of digits is no number.
+// text returns a scalar as written, so that an ID or a secret of digits is not read as a number.
 func text(n *yaml.Node) (string, error) {
 	v, err := plain(n, false)
-	s, _ := v.(string) // "" beside an error
+	s, _ := v.(string) // empty on error
 	return s, err
 }
 
@@ -172,7 +172,7 @@ func (k *Key) yaml(secret string) *yaml.Node {
 	}
 	add("access_key_id", k.AccessKeyID)
 	item.Content[1].LineComment = k.reach()
-	if k.SecretFile == "" && k.SecretEnv == "" { // else it was read from there
+	if k.SecretFile == "" && k.SecretEnv == "" { // Otherwise the secret was read from there.
 		add("secret", secret)
 	}
 	add("secret_file", k.SecretFile)
@@ -200,7 +200,7 @@ func (l KeyLimits) yaml() *yaml.Node {
 	return n
 }
 
-// reach says in words what a key is not limited to.
+// scopeComment describes the restrictions that a key lacks.
 func (k *Key) reach() string {
 	switch {
 	case k.Queues == nil && k.Actions == nil:
@@ -219,8 +219,8 @@ func (a Auth) validate() error {
 	switch a.Mode {
 	case AuthNone:
 	case "":
-		// Keys in the configuration are meant to be used: without this a line that is missing, or
-		// misspelled, would open the server.
+		// Configured keys are meant to be used. Without this check, a missing or misspelled mode
+		// would disable authentication.
 		if len(a.Keys) > 0 {
 			return invalid("auth-mode", "", "there are keys in auth.keys: say sigv4 to ask for their signatures, or none")
 		}
@@ -304,8 +304,8 @@ func (l KeyLimits) validate() error {
 	return nil
 }
 
-// Actions are the names that a key may be limited to: those of the API but for the
-// batches, which the action of one message covers.
+// Actions returns the actions that a key can be restricted to. Batch actions are not listed,
+// because the single-message action includes them.
 func Actions() []string {
 	return []string{
 		"AddPermission", "CancelMessageMoveTask", "ChangeMessageVisibility", "CreateQueue", "DeleteMessage", "DeleteQueue",
@@ -315,8 +315,8 @@ func Actions() []string {
 	}
 }
 
-// resolved reads the secrets that stand elsewhere. Without signatures nothing
-// needs them, and their places may be empty.
+// resolved reads the secrets from their files and variables. Without authentication they are not
+// needed and may be missing.
 func (a Auth) resolved() (Auth, error) {
 	a.Mode = cmp.Or(a.Mode, AuthNone)
 	if a.Mode != AuthSigV4 {

@@ -2,7 +2,7 @@ package config
 
 import "reflect"
 
-// Changed names the settings that differ, as flags without their dashes.
+// Changed returns the flag names, without leading dashes, of the settings that differ.
 func Changed(a, b Config) []string {
 	var names []string
 	before, after := a.settings(), b.settings()
@@ -14,7 +14,7 @@ func Changed(a, b Config) []string {
 	return names
 }
 
-// Adopt takes the settings of another configuration that take names.
+// Adopt copies from another configuration the settings for which take returns true.
 func (c *Config) Adopt(from Config, take func(name string) bool) {
 	theirs := from.settings()
 	for i, s := range c.settings() {

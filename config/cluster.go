@@ -50,7 +50,7 @@ func withoutPassword(address string) string {
 	return address
 }
 
-// identities names the settings that say who connects to the cluster.
+// identities returns the credentials settings that are set.
 func (g Gateway) identities() (keys []string) {
 	for _, s := range []struct {
 		key string
@@ -71,7 +71,7 @@ func (g Gateway) identities() (keys []string) {
 	return keys
 }
 
-// credentials checks what belongs to --ydb.
+// credentials validates the settings of the YDB connection.
 func (g Gateway) credentials() error {
 	if g.Embedded() {
 		for _, name := range (Config{Gateway: g}).given("Gateway") {
@@ -120,8 +120,8 @@ func clusterPassword(file string) (Secret, error) {
 	return Secret(strings.TrimRight(string(raw), "\r\n")), nil
 }
 
-// notOfCluster refuses what would protect the embedded server's port: an operator who gives it with
-// --ydb may think that it protects another.
+// rejectEmbeddedSecurity rejects the TLS and login settings of the embedded server. An operator who
+// combines them with --ydb may assume that they protect another port.
 func (c Config) notOfCluster() error {
 	for _, s := range []struct{ key, value string }{
 		{"tls-cert", c.TLSCert}, {"tls-key", c.TLSKey}, {"topicd-user", c.Topics.User}, {"topicd-password", string(c.Topics.Password)},

@@ -4,8 +4,8 @@ import "time"
 
 //go:generate go test . -run ^TestReference$ -update
 
-// Config is everything that can be set. The parts are separate because
-// `sqsgate topicd` takes only the first two.
+// Config holds all settings. The parts are separate because `sqsgate topicd` takes only the
+// first two.
 type Config struct {
 	Process
 	Topicd
@@ -33,7 +33,7 @@ type Topicd struct {
 	Topics Topics `embed:"" prefix:"topicd-" yaml:"topicd" group:"topicd"`
 }
 
-// Topics says how the embedded topic server treats its clients.
+// Topics configures how the embedded topic server treats its clients.
 type Topics struct {
 	WriteQuota string      `name:"write-quota" form:"choice" placeholder:"off|enforce" help:"Throttling of writes above a partition's write speed, as on a YDB cluster. Default: off for serve without --topicd-profile, otherwise enforce."`
 	Profile    string      `name:"profile" form:"choice" placeholder:"PROFILE" help:"YDB deployment to emulate, with its limits and quotas: strict, cloud, serverless, 24.4, 25.1, 25.3 or 26.1. Default: the features of 26.1 without quotas, and every finished message is freed."`
@@ -54,8 +54,7 @@ const (
 	WriteQuotaEnforce = "enforce"
 )
 
-// Gateway holds the settings of `sqsgate serve` beside those of the embedded
-// server.
+// Gateway holds the settings of `sqsgate serve`, except those of the embedded server.
 type Gateway struct {
 	Listen         string `name:"listen" form:"address" default:"127.0.0.1:9324" placeholder:"HOST:PORT" group:"sqs" help:"Listen address of the SQS API (HTTP). Port 0 picks a free port."`
 	AdminListen    string `name:"admin-listen" form:"address" default:"127.0.0.1:9325" placeholder:"HOST:PORT" group:"admin" help:"Listen address for metrics, health checks and the admin API (HTTP). Do not expose it publicly. Port 0 picks a free port."`
@@ -123,12 +122,12 @@ type Gateway struct {
 	AuditLog string   `name:"audit-log" placeholder:"FILE" group:"security" help:"File that receives a JSON line for each administrative change and each denied request, or - for standard output. Reopened on SIGHUP. Default: no audit log."`
 }
 
-// CORS says which web pages may use the SQS port.
+// CORS configures which web pages may use the SQS port.
 type CORS struct {
 	Origins List `name:"origins" placeholder:"ORIGIN,..." help:"Web origins allowed to call the SQS API, such as https://app.example.com, or * for all. Default: none; without authentication, requests from web pages are rejected."`
 }
 
-// Receive says what is received of large messages.
+// Receive configures how large messages are received.
 type Receive struct {
 	MaxAnswerBytes Bytes  `name:"max-response-bytes" aliases:"receive-max-answer-bytes" default:"16MiB" help:"Maximum total size of the messages in a ReceiveMessage response, after base64 encoding and escaping (8MiB to 64MiB)."`
 	Oversize       string `name:"oversize" form:"choice" default:"dead_letter" help:"Handling of a Topic API message above that size: dead_letter moves it according to the RedrivePolicy, or skips it if there is none; skip deletes it from the queue. It stays in the topic."`
@@ -154,5 +153,5 @@ type Auth struct {
 	KeysFile     string `name:"keys-file" placeholder:"FILE" help:"File with access keys in addition to auth.keys, reloaded when it changes. Manage it with sqsgate keys."`
 }
 
-// Embedded says whether the topics live in this process.
+// Embedded reports whether this process stores the topics.
 func (g Gateway) Embedded() bool { return g.YDB == "" }

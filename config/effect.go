@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// Warning is a setting that works and may not do what the operator expects.
+// Warning describes a valid setting that may not do what the operator expects.
 type Warning struct {
-	Key  string // name of the flag, without dashes in front; of what only the file has, its path
-	Text string // what becomes of it
+	Key  string // flag name without leading dashes, or the YAML path of a file-only setting
+	Text string // the consequence
 }
 
-// Setting is the name in the form in which it was given.
+// Setting returns the setting's flag, or its YAML path if it has no flag.
 func (w Warning) Setting() string { return shownName(w.Key) }
 
-// Warnings names the settings of a resolved configuration that have no effect beside the
-// others, and secrets that others can read on their way.
+// Warnings returns the settings of a resolved configuration that have no effect in combination
+// with the others, or that expose secrets or data.
 func (c Config) Warnings() []Warning {
 	var all []Warning
 	warn := func(key, format string, args ...any) {
@@ -70,7 +70,7 @@ func (c Config) Warnings() []Warning {
 	return append(append(all, c.declaredBeyond()...), c.readableSecrets()...)
 }
 
-// given names the settings of a part that differ from their defaults.
+// given returns the settings of a part that differ from their defaults.
 func (c Config) given(part string) (names []string) {
 	for _, s := range c.settings() {
 		if value := fmt.Sprint(s.value.Interface()); s.part == part && !s.value.IsZero() && value != s.fallback {
@@ -80,7 +80,7 @@ func (c Config) given(part string) (names []string) {
 	return names
 }
 
-// sentSecret is the setting whose secret goes to the cluster; "" = there is none.
+// sentSecret returns the setting whose secret is sent to YDB, or "" if there is none.
 func (c Config) sentSecret() string {
 	for _, s := range []struct{ key, value string }{
 		{"ydb-password-file", c.YDBPasswordFile},
@@ -96,14 +96,14 @@ func (c Config) sentSecret() string {
 	return ""
 }
 
-// openAddress reports whether the way to a cluster has no TLS and leaves this machine.
+// plaintextRemote reports whether a YDB address is on another machine and does not use TLS.
 func openAddress(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Scheme == "grpc" && !loopback(u.Host)
 }
 
-// declaredBeyond names the declared queues that the limits do not let be made. Those that
-// are there already stay.
+// declaredOverLimits warns of declared queues that cannot be created within the limits. Existing
+// queues are not affected.
 func (c Config) declaredBeyond() (all []Warning) {
 	beyond := func(format string, args ...any) {
 		all = append(all, Warning{Key: queuesPath, Text: fmt.Sprintf(format, args...) + ": what is not there already cannot be made"})

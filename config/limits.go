@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// Limits are what clients may take of the process and of the cluster. 0 is no limit
-// where the help says so.
+// Limits bound the resources that clients can use in the process and in the database. Zero is
+// unlimited where the help says so.
 type Limits struct {
 	Queues             int `name:"queues" default:"20000" help:"Maximum number of queues; beyond it CreateQueue fails with OverLimit. 0 is unlimited."`
 	PartitionsPerQueue int `name:"partitions-per-queue" default:"100" help:"Maximum value of the attributes YdbMinActivePartitions and YdbMaxActivePartitions (at least 10). 0 is unlimited."`
@@ -23,8 +23,8 @@ type Limits struct {
 	AnswerBytes  Bytes `name:"response-bytes" aliases:"limits-answer-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, no messages are delivered and requests fail with ServiceUnavailable."`
 }
 
-// TopicLimits are what clients of the embedded server's Topic API may take. The gateway of the same process
-// is none of them.
+// TopicLimits bound the resources that clients of the embedded server's Topic API can use. They do
+// not apply to the in-process gateway.
 type TopicLimits struct {
 	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of Topic API connections; further ones are closed. Default: 1000, or an eighth of the open file limit if that is lower."`
 	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Maximum number of connections from one address (IPv6: one /64). Default: half of --topicd-limits-connections."`

@@ -9,8 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// errFileOnly refuses a setting that is a list of mappings anywhere but in the
-// file.
+// errFileOnly rejects a list of mappings that was given as a flag or a variable.
 var errFileOnly = errors.New("can stand in the file of --config alone")
 
 // decodeList reads the list of a setting that Resolver passes as a node.
@@ -56,7 +55,7 @@ func eachKey(node *yaml.Node, want string, set func(name, value *yaml.Node) erro
 	return nil
 }
 
-// unknownKey is the error of a key that a mapping cannot have.
+// unknownKey returns the error for a key that a mapping does not allow.
 func unknownKey(name *yaml.Node) error {
 	return fmt.Errorf("line %d: unknown key %q", name.Line, name.Value)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Peer says how a gateway and others of its database reach each other.
+// Peer configures the connections between the gateways of a database.
 type Peer struct {
 	Listen     string `name:"listen" form:"address" placeholder:"HOST:PORT" help:"Listen address for other gateways (gRPC), not for clients. Enables multi-gateway mode, in which each gateway owns some of the queues. Requires --ydb. Port 0 picks a free port. Default: standalone."`
 	Advertise  string `name:"advertise" placeholder:"HOST:PORT" help:"Address that other gateways connect to. Default: --peer-listen, with the host name in place of a wildcard address."`
@@ -30,10 +30,10 @@ const (
 	minSessionTimeout, maxSessionTimeout = 100 * time.Millisecond, 10 * time.Minute
 )
 
-// Several says whether this is one of several gateways.
+// Several reports whether the gateway runs in multi-gateway mode.
 func (g Gateway) Several() bool { return g.Peer.Listen != "" }
 
-// Secrets are those of a resolved configuration, the one in use first.
+// Secrets returns the secrets of a resolved configuration, the current one first.
 func (p Peer) Secrets() [][]byte {
 	var list [][]byte
 	for _, s := range strings.Split(string(p.Secret), "\n") {
@@ -44,7 +44,7 @@ func (p Peer) Secrets() [][]byte {
 	return list
 }
 
-// resolved checks the settings, and fills in what is left open.
+// resolved validates the settings and reads the secret file.
 func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 	if d := p.SessionTimeout; d != 0 && (d < minSessionTimeout || d > maxSessionTimeout) {
 		return p, invalid("peer-session-timeout", d.String(), "want %v to %v", minSessionTimeout, maxSessionTimeout)
@@ -111,7 +111,7 @@ func (p Peer) tls() error {
 	return nil
 }
 
-// alone tells which setting makes no sense without --peer-listen.
+// validateStandalone rejects the settings that require --peer-listen.
 func (p Peer) alone() error {
 	for _, s := range []struct{ key, value string }{
 		{"peer-advertise", p.Advertise},
@@ -129,14 +129,14 @@ func (p Peer) alone() error {
 	return nil
 }
 
-// callable reports whether an address can be called: a host and a port that is not 0.
+// dialable reports whether an address has a host and a port other than 0.
 func callable(address string) bool {
 	host, port, err := net.SplitHostPort(address)
 	return err == nil && host != "" && portNumber(port) && port != "0"
 }
 
-// AdvertisedAt is the address at which other gateways reach the one that listens at address,
-// which may be of every interface.
+// AdvertisedAt returns the address that other gateways use to reach a listener at address, which
+// may be a wildcard address.
 func (p Peer) AdvertisedAt(address string) string {
 	if p.Advertise != "" {
 		return p.Advertise

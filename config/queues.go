@@ -11,15 +11,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Queue is a queue that shall exist with at least these attributes and tags.
+// Queue declares a queue that must exist with at least these attributes and tags.
 type Queue struct {
 	Name       string
 	Attributes map[string]string
 	Tags       map[string]string
 }
 
-// Queues are made, or brought up to date, at the start. They stand in the file
-// alone.
+// Queues are created or updated at startup. They can be set only in the file.
 type Queues []Queue
 
 const queuesPath = "queues"
@@ -75,8 +74,8 @@ func textMap(n *yaml.Node, of func(*yaml.Node) (string, error)) (map[string]stri
 	return m, nil
 }
 
-// attributeText is the value of a queue attribute: as it is written, or, for a
-// policy, the JSON of a mapping.
+// attributeText returns a queue attribute as written, or as JSON if it is a policy that is written
+// as a mapping.
 func attributeText(n *yaml.Node) (string, error) {
 	if n.Kind != yaml.MappingNode {
 		return text(n)
@@ -89,7 +88,7 @@ func attributeText(n *yaml.Node) (string, error) {
 	return string(b), err
 }
 
-// yaml prints the queues as they stand in a file.
+// yaml prints the queues in the format of the file.
 func (q Queues) yaml() *yaml.Node {
 	list := &yaml.Node{Kind: yaml.SequenceNode}
 	if len(q) == 0 {

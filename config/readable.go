@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// readableSecrets names the files with secrets that every user of the machine can read.
+// readableSecrets warns of world-readable files that contain secrets.
 func (c Config) readableSecrets() (all []Warning) {
 	look := func(key, file string) {
 		if info, err := os.Stat(file); file != "" && err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o004 != 0 {

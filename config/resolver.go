@@ -13,12 +13,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Resolver gives the command line parser what flags have left open: the
-// SQSGATE_* variables, then the YAML file of --config or SQSGATE_CONFIG.
+// Resolver supplies the command line parser with values for the flags that were not given: first
+// from SQSGATE_* variables, then from the YAML file of --config or SQSGATE_CONFIG.
 //
-// An empty variable counts as none. Variables that name no setting are let be: orchestrators inject their own
-// under the name of a service, SQSGATE_PORT for one. Unknown keys of the file
-// are errors.
+// Empty variables are ignored. So are unknown ones, because orchestrators inject variables that
+// are named after a service, such as SQSGATE_PORT. Unknown keys in the file are errors.
 type Resolver struct {
 	env     map[string]string
 	file    string
@@ -62,7 +61,7 @@ func (r *Resolver) Resolve(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (an
 		return nil, nil
 	}
 	r.sources[flag.Name] = source
-	// Parsed once here only so that the error can say where the value stands.
+	// The value is parsed here only so that an error can name its source.
 	trial := reflect.New(flag.Target.Type()).Elem()
 	if err := flag.Parse(kong.Scan().PushTyped(value, kong.FlagValueToken), trial); err != nil {
 		return nil, fmt.Errorf("in %s: %w", source, errors.Unwrap(err))
@@ -82,9 +81,8 @@ func (r *Resolver) lookUp(name string) (value any, source string) {
 	return nil, ""
 }
 
-// Source says where a setting that cannot work was read: a variable, or a file and line. Of a
-// queue or an access key it is the line where that begins. "" means the command line or the
-// default.
+// Source returns where an invalid setting was read: a variable, or a file and line. For a queue or
+// an access key, the line is that of its name. It returns "" for a flag or a default.
 func (r *Resolver) Source(e *Error) string {
 	name := strings.ReplaceAll(e.Key, ".", "-")
 	if v, ok := r.values[name]; ok {
@@ -97,8 +95,7 @@ func (r *Resolver) Source(e *Error) string {
 
 func (r *Resolver) place(line int) string { return fmt.Sprintf("%s line %d", r.file, line) }
 
-// lineOf is the line of the last item of a list that is called name; otherwise when there is
-// none.
+// lineOf returns the line of the last list item with the given name, or otherwise if there is none.
 func lineOf(list *yaml.Node, name string, otherwise int) int {
 	line := otherwise
 	for _, item := range list.Content {
@@ -113,8 +110,8 @@ func lineOf(list *yaml.Node, name string, otherwise int) int {
 	return line
 }
 
-// Lookalikes names the variables that differ from one of a setting only by underscores,
-// such as SQSGATE_AUTHMODE, and so have no effect.
+// Lookalikes returns the unknown variables that differ from a known one only in underscores, such
+// as SQSGATE_AUTHMODE.
 func (r *Resolver) Lookalikes() []string {
 	squeezed := func(name string) string { return strings.ReplaceAll(name, "_", "") }
 	known := make(map[string]string)
@@ -266,8 +263,8 @@ func resolveAlias(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// plain keeps scalars as they are written, so that they mean the same as on
-// the command line: 10 is no duration there, and 010 no octal number.
+// plain returns scalars as written, so that they mean the same as on the command line, where 10 is
+// not a duration and 010 is not an octal number.
 func plain(n *yaml.Node, wantMap bool) (any, error) {
 	if !wantMap {
 		if n.Kind != yaml.ScalarNode {

@@ -8,13 +8,13 @@ import (
 
 // setting is one field of Config, as the structs' tags describe it.
 type setting struct {
-	part     string // struct of Config it belongs to: Process, Topicd, Gateway
-	name     string // of the flag, without dashes
-	path     string // in YAML, dots between levels; "" when it cannot stand there
-	fileOnly bool   // can stand in YAML alone
+	part     string // part of Config: Process, Topicd or Gateway
+	name     string // flag name without leading dashes
+	path     string // dotted YAML path; empty if the file cannot set it
+	fileOnly bool   // only the file can set it
 	group    string // key of its group in the help
 	help     string
-	fallback string // default; "" when it is empty or depends on others
+	fallback string // default; empty if there is none or it depends on other settings
 	value    reflect.Value
 }
 
@@ -38,7 +38,7 @@ func allNames(flag string) []string {
 	return []string{flag}
 }
 
-// envName is the variable that sets a flag.
+// envName returns the variable that sets a flag.
 func envName(flag string) string {
 	return "SQSGATE_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }

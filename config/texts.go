@@ -12,11 +12,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// List is a setting of several texts: on the command line and in variables with commas
-// between them, in the file also as a list.
+// List is a list of strings: comma-separated in a flag or a variable, and optionally a sequence in
+// the file.
 type List []string
 
-// Decode splits what stands on the command line.
+// Decode splits a comma-separated value.
 func (l *List) Decode(ctx *kong.DecodeContext) error {
 	var all string
 	if err := ctx.Scan.PopValueInto("list", &all); err != nil {
@@ -35,12 +35,12 @@ func (l *List) Decode(ctx *kong.DecodeContext) error {
 	return nil
 }
 
-// String is the form of the command line.
+// String returns the comma-separated form.
 func (l List) String() string { return strings.Join(l, ",") }
 
 func isList(v reflect.Value) bool { return v.Type() == reflect.TypeFor[List]() }
 
-// listText makes the form of the command line of a list in the file.
+// listText converts a list in the file to the comma-separated form.
 func listText(n *yaml.Node) (string, error) {
 	if n.Kind != yaml.SequenceNode {
 		v, err := text(n)
@@ -70,7 +70,7 @@ func (l List) yaml() *yaml.Node {
 	return n
 }
 
-// Prefixes are the networks that a list names, by prefix or by single address.
+// Prefixes parses the items as networks or single addresses.
 func (l List) Prefixes() ([]netip.Prefix, error) {
 	var all []netip.Prefix
 	for _, one := range l {

@@ -17,10 +17,10 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// Error is a setting that cannot work. The process ends with exit status 2.
+// Error describes an invalid setting. It makes the process exit with status 2.
 type Error struct {
-	Key   string // name of the flag, without dashes in front; of what only the file has, its path
-	Value string // "" for secrets and when there is none
+	Key   string // flag name without leading dashes, or the YAML path of a file-only setting
+	Value string // empty for secrets and unset values
 	Err   error
 }
 
@@ -32,7 +32,7 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s %q: %v", name, e.Value, e.Err)
 }
 
-// shownName is the flag of a setting, or the path of one that only the file has.
+// shownName returns the flag of a setting, or the YAML path of a file-only setting.
 func shownName(key string) string {
 	if strings.Contains(key, ".") || key == queuesPath {
 		return key
@@ -56,8 +56,8 @@ const (
 	defaultSeveralStopDelay  = 7 * time.Second
 )
 
-// Resolved returns the configuration of `serve` with every open default filled
-// in and the files and variables that hold secrets read, or an *Error.
+// Resolved returns the configuration of `serve` with all defaults applied and all secrets read
+// from their files and variables. The error is an *Error.
 func (c Config) Resolved() (_ Config, err error) {
 	c.Gateway = c.withClusterDefaults()
 	if err := c.Gateway.validate(); err != nil {
@@ -109,7 +109,7 @@ func (c Config) Resolved() (_ Config, err error) {
 	return c, c.Topicd.validate()
 }
 
-// ResolvedTopicd is Resolved for `topicd`: it looks at Process and Topicd alone.
+// ResolvedTopicd is Resolved for `topicd`, which uses only Process and Topicd.
 func (c Config) ResolvedTopicd() (Config, error) {
 	c.Database = cmp.Or(c.Database, defaultDatabase)
 	c.Topics.WriteQuota = cmp.Or(c.Topics.WriteQuota, WriteQuotaEnforce)
@@ -239,7 +239,7 @@ func (g Gateway) amounts() error {
 	if g.RequestTimeout > time.Hour {
 		return invalid("request-timeout", g.RequestTimeout.String(), "want at most 1h")
 	}
-	// A request that is at work must not find its queue closed.
+	// A queue must not be closed while a request for it is in flight.
 	if d := g.QueueIdle; d != 0 && d < max(time.Minute, 2*g.RequestTimeout) {
 		return invalid("queue-idle", d.String(), "want 0s, or at least 1m and twice request-timeout")
 	}
@@ -252,7 +252,7 @@ func (g Gateway) amounts() error {
 	if n := g.FIFO.MessagesPerSecondPerPartition; n < 1 {
 		return invalid("fifo-messages-per-second-per-partition", strconv.Itoa(n), "want at least 1")
 	}
-	// The least holds every message of SendMessage, whatever has to be escaped in it.
+	// The minimum fits any message of SendMessage, even if every character is escaped.
 	if n := g.Receive.MaxAnswerBytes; n < 8<<20 || n > 64<<20 {
 		return invalid("receive-max-response-bytes", n.String(), "want 8MiB to 64MiB")
 	}

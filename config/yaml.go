@@ -10,8 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// WriteYAML prints the configuration in the form of a file for --config, with
-// secrets masked.
+// WriteYAML prints the configuration in the format of the --config file, with secrets masked.
 func (c Config) WriteYAML(w io.Writer) error {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	groups := make(map[string]*yaml.Node)
@@ -71,7 +70,7 @@ func valueNode(v reflect.Value) *yaml.Node {
 			n.Content = append(n.Content, scalar(strconv.Itoa(int(k))), scalar(value[k]))
 		}
 		return n
-	case fmt.Stringer: // durations, sizes, and secrets, which hide themselves
+	case fmt.Stringer: // durations, sizes and secrets, which mask themselves
 		return scalar(value.String())
 	default:
 		panic(fmt.Sprintf("config: setting of type %s has no YAML form", v.Type()))

@@ -10,12 +10,12 @@ import (
 const (
 	// maxLogBytes bounds the lines that wait to be written to standard error.
 	maxLogBytes = 1 << 20
-	// flushTimeout bounds the wait for them at the end.
+	// flushTimeout bounds the wait for those lines at exit.
 	flushTimeout = time.Second
 )
 
-// asyncLog writes log lines from a goroutine of its own: a standard error that is
-// not read must not stop the service. Lines beyond maxLogBytes are dropped and counted.
+// asyncLog writes log lines from its own goroutine, so that a blocked standard error does not
+// stall the service. Lines beyond maxLogBytes are dropped and counted.
 type asyncLog struct {
 	w    io.Writer
 	done chan struct{} // closed when the goroutine has ended
@@ -54,12 +54,12 @@ func (l *asyncLog) run() {
 		if !ok {
 			return
 		}
-		// There is no other place to complain.
+		// There is nowhere to report a failed write.
 		_, _ = l.w.Write(lines)
 	}
 }
 
-// take waits for lines; false = there are no more.
+// take waits for lines. It returns false once the log is closed and empty.
 func (l *asyncLog) take() (lines []byte, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,7 +77,7 @@ func (l *asyncLog) take() (lines []byte, ok bool) {
 	return lines, true
 }
 
-// close waits for the lines to be written, for a while.
+// close waits at most flushTimeout for the lines to be written.
 func (l *asyncLog) close() {
 	l.mu.Lock()
 	l.closed = true

@@ -13,8 +13,8 @@ type checkCommand struct {
 	Offline bool `name:"offline" help:"Validate only the settings. By default, check also tests the listen addresses and directories and, with --ydb, the database, by creating and dropping topics under the state root."`
 }
 
-// Run prints the settings that serve would use, as YAML, and, in comments, what the
-// cluster of --ydb can do.
+// Run prints the settings that serve would use as YAML, and the features of the --ydb database as
+// comments.
 func (c *checkCommand) Run(ctx context.Context, p *process) error {
 	cfg, err := c.Resolved()
 	if err != nil {
@@ -29,7 +29,7 @@ func (c *checkCommand) Run(ctx context.Context, p *process) error {
 		}
 	}
 	for _, name := range p.lookalikes {
-		// Standard output is the settings alone.
+		// Standard output is reserved for the settings.
 		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: a variable names no setting: %s\n", name)
 	}
 	for _, w := range cfg.Warnings() {

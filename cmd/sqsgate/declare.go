@@ -10,11 +10,10 @@ import (
 	"sqsgate/gateway"
 )
 
-// declareAgain is the pause between attempts to declare the queues of the
-// configuration.
+// declareRetry is the interval between attempts to create the declared queues.
 const declareAgain = 2 * time.Second
 
-// declarations are the queues of the configuration, or a *config.Error.
+// declarations validates and converts the declared queues. The error is a *config.Error.
 func declarations(queues config.Queues) ([]gateway.Declaration, error) {
 	all := make([]gateway.Declaration, len(queues))
 	for i, q := range queues {
@@ -26,8 +25,8 @@ func declarations(queues config.Queues) ([]gateway.Declaration, error) {
 	return all, nil
 }
 
-// declarationError makes a setting that cannot work of a declaration that cannot
-// be met; nil when err is of another kind.
+// declarationError converts an invalid declaration to a *config.Error. It returns nil for other
+// errors.
 func declarationError(err error) error {
 	var bad *gateway.DeclarationError
 	if errors.As(err, &bad) {
@@ -36,8 +35,8 @@ func declarationError(err error) error {
 	return nil
 }
 
-// declare makes the queues of the configuration. While the topic server is out
-// of reach it goes on trying behind the start, like the catalogue.
+// declare creates or updates the declared queues. If the topic server is unreachable, it retries in
+// the background.
 func (p *gatewayProcess) declare(ctx context.Context) error {
 	if len(p.declared) == 0 {
 		p.declaredAll.Store(true)

@@ -1,8 +1,8 @@
 // Command sqsgate serves the Amazon SQS API on top of YDB topics.
 //
-// main only calls run. A command is a struct with its flags and a Run method, one file
-// each. serve and topicd are wired in gateway.go and topicserver.go, where all parts are
-// made and joined; what a part does, it does by itself.
+// main calls run. Each command is a struct with its flags and a Run method, in its own file.
+// gateway.go and topicserver.go create and connect the components of serve and topicd, and contain
+// none of their logic. help.go has the examples of each command.
 //
 //	           runServe                                runTopicd
 //
@@ -20,11 +20,11 @@
 //	(--ydb)                                |
 //	                                Topic API :2136
 //
-// A process stops in the order of the arrows: listeners first, then what answers calls,
-// then the connection, and the topic server last. Both functions block until their context
-// ends or a part fails, and have stopped everything when they return.
+// Shutdown follows the arrows: first the listeners, then the request handlers, then the database
+// connection, and the topic server last. Both functions block until their context ends or a
+// component fails, and have stopped everything when they return.
 //
-// Exit status: 0 after a graceful stop, 2 for a setting that cannot work (config.Error and
-// the command line itself: addresses in use, a data directory that is locked or cannot be
-// used), 1 for everything else.
+// The exit status is 0 after a graceful shutdown, 2 for an invalid command line or setting (a
+// config.Error, which includes an address in use and a locked or unusable data directory), and 1
+// for any other error.
 package main

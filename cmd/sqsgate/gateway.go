@@ -30,25 +30,25 @@ import (
 )
 
 const (
-	// startWait bounds how long "ready" waits for the catalogue; a cluster that is
-	// out of reach must not keep the process from telling so on /readyz.
+	// startWait bounds each wait at startup. If the database is unreachable, the process must still
+	// start, so that /readyz can report it.
 	startWait = 5 * time.Second
-	// stopWait bounds each of the steps of a graceful stop that wait for others.
+	// stopWait bounds each step of a graceful shutdown that waits for others.
 	stopWait = 3 * time.Second
 
 	headerTimeout = 10 * time.Second
 	idleTimeout   = 2 * time.Minute
-	// longPoll is the longest wait of a ReceiveMessage, and lastPoll how long a gateway whose queues
-	// are served by others goes on for those that wait.
+	// longPoll is the longest wait of a ReceiveMessage. lastPoll is how long a gateway keeps serving
+	// long polls after it has handed its queues over.
 	longPoll = 20 * time.Second
 	lastPoll = longPoll + time.Second
-	// lastRequest is how long its idle connections outlast its last answer: that closes a connection,
-	// which is just when a client turns to another one of its pool.
+	// lastRequest is how long idle connections stay open after the last response. That response
+	// closes its connection, which is just when a client switches to another one in its pool.
 	lastRequest = time.Second
 )
 
-// gatewayProcess is the parts of `sqsgate serve`, in the order they are made.
-// What is nil was not made.
+// gatewayProcess holds the components of `sqsgate serve` in order of creation. A nil component has
+// not been created.
 type gatewayProcess struct {
 	cfg config.Config
 	log *slog.Logger
@@ -61,9 +61,9 @@ type gatewayProcess struct {
 	consumer          *consumer.Consumer
 	pool              *partition.Pool
 	clients           *peer.Table // of the SQS port
-	storeFiles        int         // that the embedded store may open
+	storeFiles        int         // open file limit of the embedded store
 	forwarders        []netip.Prefix
-	files             int // that the process may have open
+	files             int // open file limit of the process
 	sqsServer         *http.Server
 	adminServer       *http.Server
 
@@ -78,16 +78,16 @@ type gatewayProcess struct {
 
 	security
 
-	stopDeclare context.CancelFunc // nil unless it goes on behind the start
+	stopDeclare context.CancelFunc // nil unless declaring continues in the background
 	declareDone chan struct{}
-	// The goroutines of the catalogue and of the move tasks.
+	// These control the goroutines of the catalog and the move tasks.
 	stopCatalog, stopMoves context.CancelFunc
 	catalogDone, movesDone chan struct{}
-	failed                 chan error // from the goroutines that serve
+	failed                 chan error // errors of the background goroutines
 }
 
-// runServe runs the gateway until ctx ends, then stops it gracefully and returns
-// nil; or until a part of it fails. Of reloads it takes what a running gateway can.
+// runServe runs the gateway until ctx ends or a component fails, and then shuts it down gracefully.
+// It applies the reloadable settings of each configuration from reloads.
 func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads <-chan config.Config) (err error) {
 	ready, err := newReadyFile(cfg.ReadyFile)
 	if err != nil {
@@ -137,7 +137,7 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 	}
 }
 
-// claim takes the ready file over, once this process has the addresses and the data directory.
+// claim takes over the ready file once this process holds the addresses and the data directory.
 func (p *gatewayProcess) claim(ready *readyFile) func(context.Context) error {
 	return func(context.Context) error {
 		if err := ready.claim(); err != nil {
@@ -147,10 +147,10 @@ func (p *gatewayProcess) claim(ready *readyFile) func(context.Context) error {
 	}
 }
 
-// drain goes on serving for a while, so that clients and load balancers learn that the
-// process is about to stop: /readyz fails, and answers ask for the connection to be closed.
-// Waiting polls are answered. Where other gateways serve the queues from now on, they wait there,
-// and the process goes on until the last of its clients has its answer.
+// drain keeps serving for the stop delay, so that clients and load balancers notice the shutdown:
+// /readyz fails, and responses close their connections. Pending long polls return early, unless
+// other gateways take over the queues. In that case the polls wait there, and the process keeps
+// running until its last client has a response.
 func (p *gatewayProcess) drain() {
 	p.edge.Drain()
 	left := p.several.leave(p.log)
@@ -161,7 +161,7 @@ func (p *gatewayProcess) drain() {
 	defer wait.Stop()
 	select {
 	case <-wait.C:
-	case err := <-p.failed: // nothing is served any more
+	case err := <-p.failed: // There is nothing left to drain.
 		p.log.Error("serving has failed before the stop", slog.Any("error", err))
 	}
 	if left {
@@ -169,8 +169,8 @@ func (p *gatewayProcess) drain() {
 	}
 }
 
-// awaitClients takes no further connection, and serves those that are open until they have had no
-// request for as long as quiet.
+// awaitClients stops accepting connections and serves the open ones until they have been idle for
+// quiet, or until most has passed.
 func (p *gatewayProcess) awaitClients(quiet, most time.Duration) {
 	_ = p.sqs.Close() // it may be closed already
 	ctx, cancel := context.WithTimeout(context.Background(), most)
@@ -178,8 +178,8 @@ func (p *gatewayProcess) awaitClients(quiet, most time.Duration) {
 	p.clients.AwaitQuiet(ctx, quiet)
 }
 
-// listen opens every address first, so that one in use stops the process before
-// it has touched anything.
+// listen opens all listeners first, so that an address in use stops the process before it has
+// changed anything.
 func (p *gatewayProcess) listen(ctx context.Context) (err error) {
 	if p.files, err = openFiles(p.log); err != nil {
 		return err
@@ -229,7 +229,7 @@ func (p *gatewayProcess) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// assemble makes the parts of the gateway.
+// assemble creates the components of the gateway.
 func (p *gatewayProcess) assemble(context.Context) (err error) {
 	encodings, err := codec.NewEncodings(p.cfg.Codecs)
 	if err != nil {
@@ -376,8 +376,8 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	return nil
 }
 
-// cooldown is AWS's wait between two purges, and between a queue's deletion and
-// the next of its name.
+// cooldown returns the minimum time between two purges, and between deleting a queue and reusing
+// its name.
 func cooldown(cfg config.Config) time.Duration {
 	if cfg.AWSCooldowns {
 		return time.Minute
@@ -397,7 +397,7 @@ func (p *gatewayProcess) httpServer(h http.Handler) *http.Server {
 	}
 }
 
-// serve starts what runs until stop.
+// serve starts the goroutines that run until stop.
 func (p *gatewayProcess) serve(context.Context) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stopCatalog, p.catalogDone = cancel, make(chan struct{})
@@ -429,8 +429,8 @@ func (p *gatewayProcess) serve(context.Context) error {
 	return nil
 }
 
-// run reports the end of a server that was not stopped. It never blocks: the
-// channel has room for all of them.
+// run runs a server and reports an unexpected exit. The report never blocks, because the channel
+// has room for every goroutine.
 func (p *gatewayProcess) run(name string, serve func() error) {
 	if err := serve(); err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 		p.failed <- fmt.Errorf("serving %s: %w", name, err)
@@ -456,7 +456,7 @@ func (p *gatewayProcess) awaitCatalog(ctx context.Context) error {
 	return nil
 }
 
-// address is that of this gateway under which the Topic API shows the reader of a partition.
+// address returns the address under which the Topic API shows this gateway as a partition's reader.
 func (p *gatewayProcess) address() string {
 	if p.cfg.Several() {
 		return p.several.address
@@ -464,7 +464,7 @@ func (p *gatewayProcess) address() string {
 	return reachable(p.sqs)
 }
 
-// writerName tells this gateway from others that write to the same topics, over restarts.
+// writerName distinguishes this gateway from other writers of the same topics, across restarts.
 func (p *gatewayProcess) writerName() string {
 	if p.cfg.Embedded() {
 		return "embedded" // no other gateway can share the data directory
@@ -474,13 +474,13 @@ func (p *gatewayProcess) writerName() string {
 	}
 	host, err := os.Hostname()
 	if err != nil {
-		return "" // ids that are new every time
+		return "" // The pool then uses new producer IDs after every restart.
 	}
 	return host + "/" + p.address()
 }
 
-// newProducerIDs is how many producer ids that a cluster may not know are used a second: each is a
-// transaction there. In the same process they cost nothing.
+// newProducerIDs returns how many new producer IDs may be used per second. Each costs a transaction
+// on a YDB cluster. The embedded server needs no limit.
 func (p *gatewayProcess) newProducerIDs() int {
 	if p.cfg.Embedded() {
 		return 0
@@ -499,7 +499,7 @@ func (p *gatewayProcess) addresses() addresses {
 	return a
 }
 
-// stop ends what was started, callers before callees.
+// stop shuts down the components that were started, callers before callees.
 func (p *gatewayProcess) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*stopWait)
 	defer cancel()
@@ -562,12 +562,12 @@ func (p *gatewayProcess) stop() error {
 	return errors.Join(errs...)
 }
 
-// shutdown lets the requests under way end, for a while.
+// shutdown waits at most stopWait for the requests in flight.
 func shutdown(ctx context.Context, s *http.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, stopWait)
 	defer cancel()
 	if err := s.Shutdown(ctx); err != nil {
-		_ = s.Close() // the requests that are left lose their connection
+		_ = s.Close() // The remaining requests lose their connections.
 		if !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}

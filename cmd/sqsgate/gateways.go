@@ -11,7 +11,7 @@ type gatewaysCommand struct {
 	adminPort
 }
 
-// Run prints them.
+// Run prints the table.
 func (c *gatewaysCommand) Run(ctx context.Context, p *process) error {
 	list, err := c.ask(ctx, "/api/gateways")
 	if err != nil {

@@ -5,13 +5,13 @@ import (
 	"runtime"
 )
 
-// heapReserve makes the collector run less often: it starts when the heap has doubled, and
-// that of a gateway in front of a cluster holds 6 MiB, which a thousand sends double.
+// heapReserve makes the collector run less often. A collection starts when the heap has doubled,
+// and with --ydb the live heap is about 6 MiB, which a thousand sends double.
 const heapReserve = 32 << 20
 
-// reserveHeap adds memory to the heap that is never touched, so that the system does not supply
-// it, and paces the collector, until the returned function is called. With GOGC or GOMEMLIMIT set
-// it does nothing: they are meant for the real heap.
+// reserveHeap allocates a ballast and paces the collector until the returned function is called.
+// The ballast is never touched, so it takes no physical memory. If GOGC or GOMEMLIMIT is set,
+// reserveHeap does nothing, because they are meant for the real heap.
 func reserveHeap() (free func()) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return func() {}

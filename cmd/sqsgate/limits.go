@@ -11,8 +11,8 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// catalogLimits says the limits in the catalogue's words: there 0 is the default, and
-// a negative number no limit.
+// catalogLimits converts the limits to the catalog's convention, in which 0 is the default and a
+// negative number is unlimited.
 func catalogLimits(l config.Limits) catalog.Limits {
 	limit := func(n int) int {
 		if n == 0 {
@@ -28,37 +28,37 @@ func catalogLimits(l config.Limits) catalog.Limits {
 	}
 }
 
-// receivedBytes is what messages may take until they are encoded: half as much again as
-// their encoded form.
+// receivedBytes returns the memory limit for received messages that are not yet encoded: half the
+// limit for responses.
 func receivedBytes(l config.Limits) int64 { return int64(l.AnswerBytes) / 2 }
 
 const (
 	// maxConnections and maxTopicConnections are the defaults of limits.connections and
 	// topicd.limits.connections, where open files allow it.
 	maxConnections, maxTopicConnections = 10_000, 1000
-	// reservedFiles are the open files that are kept from clients: for the store at its
-	// smallest, the admin port and the cluster.
+	// reservedFiles is the number of open files that clients cannot use. It covers the store's
+	// minimum, the admin port and the database connection.
 	reservedFiles = 160
-	// processFiles of them are neither the store's nor the admin port's.
+	// processFiles is the part of reservedFiles for everything but the store and the admin port.
 	processFiles = 32
-	// maxStoreFiles are what the store keeps open at most.
+	// maxStoreFiles bounds the open files of the store.
 	maxStoreFiles = 512
 	// adminConnections bounds the connections of the admin port.
 	adminConnections = 64
-	// fewFiles is worth a warning: a store of some size opens more.
+	// fewFiles is the open file limit below which a warning is logged: a sizable store needs more.
 	fewFiles = 1024
 )
 
-// fileShares divides the open files that the process may have among its parts.
+// fileShares divides the open file limit among the components of the process.
 type fileShares struct {
 	sqs, sqsPerAddress     int // connections
 	topic, topicPerAddress int
 	store                  int // files
 }
 
-// shareFiles sets the limits of the ports that are served, by default at most half of the
-// open files for SQS and an eighth for the Topic API, and never so many that none are left for
-// the store, which could then write nothing.
+// shareFiles computes the connection limits of the served ports. By default the SQS port gets at
+// most half of the open file limit, and the Topic API an eighth. Some files always remain for the
+// store, which could not write without them.
 func shareFiles(cfg config.Config, files int, sqs, topic bool) (fileShares, error) {
 	s := fileShares{
 		sqs: cfg.Limits.Connections, sqsPerAddress: cfg.Limits.ConnectionsPerAddress,
@@ -77,7 +77,7 @@ func shareFiles(cfg config.Config, files int, sqs, topic bool) (fileShares, erro
 	if !topic {
 		s.topic = 0
 	}
-	// What is set counts; the default of the other is what is left.
+	// An explicit limit takes precedence, and a default limit shrinks to fit.
 	switch over := s.sqs + s.topic + reservedFiles - files; {
 	case over <= 0:
 	case sqs && !sqsSet:
@@ -107,8 +107,7 @@ func tooManyConnections(cfg config.Config, files int, sqs bool) error {
 	}
 }
 
-// openFiles is how many files the process may have open. The Go runtime has raised the
-// soft limit to the hard one.
+// openFiles returns the open file limit. The Go runtime has raised the soft limit to the hard one.
 func openFiles(log *slog.Logger) (int, error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

@@ -7,8 +7,8 @@ import (
 	"sqsgate/config"
 )
 
-// listen opens the address of a flag. The error is a *config.Error that names
-// both, whatever the reason: in use, not ours, not allowed.
+// listen opens the address of a flag. Every error is a *config.Error that names the flag and the
+// address.
 func listen(ctx context.Context, flag, address string) (net.Listener, error) {
 	var lc net.ListenConfig
 	lis, err := lc.Listen(ctx, "tcp", address)

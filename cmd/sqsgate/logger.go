@@ -7,7 +7,7 @@ import (
 	"sqsgate/config"
 )
 
-// logLevel takes the level as the parser has checked it.
+// logLevel converts the level, which the parser has validated.
 func logLevel(settings config.Process) slog.Level {
 	switch settings.LogLevel {
 	case "debug":
@@ -20,7 +20,7 @@ func logLevel(settings config.Process) slog.Level {
 	return slog.LevelInfo
 }
 
-// newLogger takes the format as the parser has checked it.
+// newLogger creates a logger in the configured format.
 func newLogger(settings config.Process, level slog.Leveler, w io.Writer) *slog.Logger {
 	o := slog.HandlerOptions{Level: level}
 	if settings.LogFormat == "json" {

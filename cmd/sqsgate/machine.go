@@ -14,8 +14,8 @@ import (
 	"sqsgate/config"
 )
 
-// checkMachine looks for what serve would find wrong with settings on this machine, beside a
-// process that may run with them already. It changes nothing.
+// checkMachine reports the settings that serve would reject on this machine. It changes nothing,
+// and tolerates a process that is already running with these settings.
 func checkMachine(ctx context.Context, cfg config.Config) error {
 	files, err := openFiles(slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -44,8 +44,8 @@ func checkMachine(ctx context.Context, cfg config.Config) error {
 	return checkAuditLog(cfg.AuditLog)
 }
 
-// checkAddresses opens the addresses for a moment, all at once. One that is in use may be that
-// of the process whose settings these are, unless another of the settings has it.
+// checkAddresses briefly opens all listen addresses at once. An address in use is an error only if
+// another setting has its port, because the server may already be running.
 func checkAddresses(ctx context.Context, cfg config.Config) error {
 	addresses := []struct{ flag, address string }{
 		{"listen", cfg.Listen}, {"admin-listen", cfg.AdminListen}, {"topic-listen", cfg.TopicListen}, {"peer-listen", cfg.Peer.Listen},
@@ -70,7 +70,7 @@ func checkAddresses(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// canBeMade returns why a directory is of no use and cannot be made.
+// creatable returns an error unless a directory is writable or can be created.
 func canBeMade(dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -85,7 +85,7 @@ func canBeMade(dir string) error {
 	}
 }
 
-// writable returns why no file can be made in a directory.
+// writable returns an error unless files can be created in a directory.
 func writable(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {

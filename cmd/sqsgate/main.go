@@ -24,7 +24,7 @@ const (
 	exitUsage = 2
 )
 
-// commandLine is the whole of it, in the form the parser wants.
+// commandLine defines the commands for the parser.
 type commandLine struct {
 	Serve    serveCommand    `cmd:"" help:"Serve the SQS API. Queues are stored in the embedded topic server, or in YDB with --ydb."`
 	Topicd   topicdCommand   `cmd:"" help:"Run the embedded topic server without a gateway."`
@@ -40,13 +40,13 @@ type commandLine struct {
 	ShowVersion kong.VersionFlag `name:"version" help:"Print the version and exit."`
 }
 
-// process is what a command gets from its surroundings.
+// process is the environment that a command runs in.
 type process struct {
 	stdout io.Writer
 	stderr io.Writer
-	// lookalikes are variables that have no effect but look as if they had.
+	// lookalikes are unknown variables that resemble known ones.
 	lookalikes []string
-	// again reads the settings of the command anew.
+	// again rereads the command's settings.
 	again func() (*commandLine, error)
 }
 
@@ -73,7 +73,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	return exitOK
 }
 
-// newParser makes the parser of the command line into line.
+// newParser creates a parser that fills in line.
 func newParser(line *commandLine, settings *config.Resolver, options ...kong.Option) *kong.Kong {
 	parser, err := kong.New(line, append(append(config.Forms(), options...),
 		kong.Name("sqsgate"),
@@ -89,16 +89,15 @@ func newParser(line *commandLine, settings *config.Resolver, options ...kong.Opt
 	return parser
 }
 
-// parseAgain reads the command line that was parsed before, and with it the file of
-// --config and the variables' files, as they are now.
+// parseAgain parses the command line again, with the current contents of the --config file.
 func parseAgain(args, env []string) (*commandLine, error) {
 	line := new(commandLine)
 	_, err := newParser(line, config.NewResolver(env), kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {})).Parse(args)
 	return line, err
 }
 
-// fail prints one line. A setting that cannot work is a usage error wherever it
-// was found, and its place is named when it did not come from a flag.
+// fail prints an error on one line and returns the exit status. An invalid setting is always a
+// usage error, and its source is named unless it came from a flag.
 func fail(stderr io.Writer, settings *config.Resolver, err error, status int) int {
 	where := ""
 	var bad *config.Error
@@ -108,7 +107,7 @@ func fail(stderr io.Writer, settings *config.Resolver, err error, status int) in
 			where = " (from " + source + ")"
 		}
 	}
-	last := newAsyncLog(stderr) // which may be a full pipe
+	last := newAsyncLog(stderr) // stderr may be a full pipe.
 	// The parser names the first flag when the file of --config is at fault.
 	_, _ = fmt.Fprintf(last, "sqsgate: %s%s\n", strings.TrimPrefix(err.Error(), "--help: "), where)
 	last.close()

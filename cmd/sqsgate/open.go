@@ -8,8 +8,7 @@ import (
 	"sqsgate/config"
 )
 
-// warnOfOpenPorts logs the ports that other machines can reach and that ask for no
-// authentication.
+// warnOfOpenPorts logs the non-loopback listeners that require no authentication.
 func (p *gatewayProcess) warnOfOpenPorts() {
 	var open []string
 	if p.cfg.Auth.Mode != config.AuthSigV4 && p.cfg.SQSTLS.ClientCA == "" && !onLoopback(p.sqs) {
@@ -31,7 +30,7 @@ func onLoopback(lis net.Listener) bool {
 	return ok && tcp.IP.IsLoopback()
 }
 
-// loopbacks are the networks of the machine itself.
+// loopbacks returns the loopback networks.
 func loopbacks() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 }

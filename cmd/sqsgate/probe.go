@@ -26,9 +26,9 @@ import (
 // probeTimeout bounds the whole of checkCluster.
 const probeTimeout = time.Minute
 
-// checkCluster tries what the gateway needs of the cluster, with topics of its own below the
-// state root that it drops again, and prints what there is and what the gateway will use.
-// The error names what the gateway cannot do without.
+// checkCluster tests the YDB features that the gateway needs, with temporary topics under the state
+// root. It prints which features are supported and what the gateway uses them for. It returns an
+// error if a required feature is missing.
 func checkCluster(ctx context.Context, cfg config.Config, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -106,21 +106,21 @@ func connected(ctx context.Context, conn *ydb.Conn) error {
 	}
 }
 
-// probe tries a cluster.
+// probe tests a database.
 type probe struct {
 	conn  *ydb.Conn
-	dir   string // of its topics
+	dir   string // directory of the temporary topics
 	count int
 	// exceeded is the first response that reported a limit or a spent quota. The rows after it say
 	// nothing about the cluster's features.
 	exceeded error
 	usage    usage
-	rows     [][3]string // what, whether the cluster has it, what the gateway uses
+	rows     [][3]string // feature, whether it is supported, what it is used for
 }
 
 func (p *probe) row(what, has, uses string) { p.rows = append(p.rows, [3]string{what, has, uses}) }
 
-// has says in a few words whether something worked.
+// has formats the result of a test.
 func has(err error) string {
 	if err == nil {
 		return "yes"
@@ -128,7 +128,7 @@ func has(err error) string {
 	return "no: " + strings.Join(strings.Fields(err.Error()), " ")
 }
 
-// run tries one thing after the other; what the gateway cannot do without ends it.
+// run runs the tests in order, and stops at the first required feature that is missing.
 func (p *probe) run(ctx context.Context) (err error) {
 	if err := p.database(ctx); err != nil {
 		return err
@@ -144,8 +144,7 @@ func (p *probe) run(ctx context.Context) (err error) {
 	return err
 }
 
-// database looks whether the database is there and whether something may be made below the
-// state root.
+// database tests that the database exists and that the state root is writable.
 func (p *probe) database(ctx context.Context) error {
 	list, err := p.conn.Scheme().ListDirectory(ctx, &Ydb_Scheme.ListDirectoryRequest{Path: p.conn.Database()})
 	err = ydb.Operation(list.GetOperation(), err, nil)
@@ -160,7 +159,7 @@ func (p *probe) database(ctx context.Context) error {
 	return nil
 }
 
-// create makes a topic and describes it.
+// create creates a topic and describes it.
 func (p *probe) create(ctx context.Context, change func(*Ydb_Topic.CreateTopicRequest)) (*Ydb_Topic.DescribeTopicResult, error) {
 	req := &Ydb_Topic.CreateTopicRequest{
 		Path:                 path.Join(p.dir, "topic"+strconv.Itoa(p.count+1)),
@@ -191,7 +190,7 @@ func (p *probe) describe(ctx context.Context, topic string) (*Ydb_Topic.Describe
 	return result, nil
 }
 
-// speeds looks for the best write speed of journals.
+// speeds finds the highest write speed available for journals.
 func (p *probe) speeds(ctx context.Context) {
 	uses := "journals"
 	for _, mib := range []int64{10, 1} {
@@ -207,7 +206,7 @@ func (p *probe) speeds(ctx context.Context) {
 
 var errDropped = errors.New("it is dropped without a word")
 
-// keeps looks for the best way to keep messages that are not read yet.
+// retention finds the best available way to retain unread messages.
 func (p *probe) keeps(ctx context.Context) error {
 	consumer := func(c *Ydb_Topic.Consumer) func(*Ydb_Topic.CreateTopicRequest) {
 		return func(req *Ydb_Topic.CreateTopicRequest) { c.Name, req.Consumers = "c", []*Ydb_Topic.Consumer{c} }
@@ -253,10 +252,10 @@ func (p *probe) keeps(ctx context.Context) error {
 	return nil
 }
 
-// queue makes the topic of a queue, writes to it and reads from it, as the gateway does.
+// queue creates a queue's topic, and writes and reads it as the gateway does.
 func (p *probe) queue(ctx context.Context) error {
 	t, err := p.create(ctx, func(req *Ydb_Topic.CreateTopicRequest) {
-		// Of one partition alone the key range has no bounds.
+		// A single partition's key range has no bounds, so two are needed to detect key ranges.
 		req.PartitioningSettings.MinActivePartitions, req.PartitioningSettings.MaxActivePartitions = 2, 10
 		req.PartitioningSettings.AutoPartitioningSettings = &Ydb_Topic.AutoPartitioningSettings{
 			Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP,
@@ -326,7 +325,7 @@ func (p *probe) write(ctx context.Context, topic string, seqNo int64) (int64, er
 	return seqNo, err
 }
 
-// clean drops all that was made.
+// clean drops everything that the probe created.
 func (p *probe) clean(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -342,7 +341,7 @@ func (p *probe) clean(ctx context.Context) error {
 	return nil
 }
 
-// print writes the table, in lines that are comments of YAML.
+// print writes the table as YAML comments.
 func (p *probe) print(out io.Writer, database string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintf(w, "# %s\tfor\tis there\n", database) // Flush tells

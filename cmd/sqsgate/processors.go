@@ -6,9 +6,9 @@ import (
 )
 
 // addProcessor raises GOMAXPROCS to three on a machine with two cores, unless the variable is set.
-// A goroutine that waits for the store's sync keeps its place until the runtime notices, and half
-// of the machine is idle meanwhile. Under a CPU quota of a larger machine nothing changes: a third
-// thread would use the quota up early, and all would wait.
+// A goroutine that is blocked in the store's fsync holds its processor until the runtime notices,
+// which leaves half of the machine idle. Nothing changes under a CPU quota on a larger machine,
+// where a third thread would exhaust the quota early and get all threads throttled.
 func addProcessor(cores int) {
 	if cores == 2 && runtime.GOMAXPROCS(0) == cores && os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(cores + 1)

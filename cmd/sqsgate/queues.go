@@ -16,14 +16,14 @@ import (
 	"sqsgate/gateway/admin"
 )
 
-// adminPort is where a command asks.
+// adminPort holds the flags of the commands that call the admin API.
 type adminPort struct {
 	Admin     string `name:"admin" default:"http://127.0.0.1:9325" placeholder:"URL" help:"URL of the gateway's admin port."`
 	TokenFile string `name:"token-file" placeholder:"FILE" help:"File that contains the admin token."`
 	adminTLS
 }
 
-// queuesCommand prints what the admin API of a gateway tells, as a table.
+// queuesCommand prints the queues from a gateway's admin API as a table.
 type queuesCommand struct {
 	adminPort
 	Name string `arg:"" optional:"" help:"Queue whose partitions to list. Default: list all queues."`
@@ -34,7 +34,7 @@ const (
 	maxAdminAnswer = 16 << 20 // bytes
 )
 
-// adminAnswer is the part of docs/API.md that is printed.
+// adminResponse holds the fields of the admin API's responses that the commands print.
 type adminAnswer struct {
 	Version int
 	Error   string
@@ -134,10 +134,10 @@ func printQueue(out io.Writer, name string, q *adminAnswer) {
 	}
 }
 
-// quoted is a text of the server without what a terminal would obey.
+// quoted escapes the control characters in text from the server, so that it is safe for a terminal.
 func quoted(s string) string { return strings.Trim(strconv.Quote(s), `"`) }
 
-// orDash is a text, or a dash for none.
+// orDash returns the escaped text, or a dash if it is empty.
 func orDash(s string) string {
 	if s == "" {
 		return "-"
@@ -145,7 +145,7 @@ func orDash(s string) string {
 	return quoted(s)
 }
 
-// known64 is a number, or a dash where it is not known.
+// countOrDash formats a number, or returns a dash if it is unknown.
 func known64(n *int64) string {
 	if n == nil {
 		return "-"
@@ -153,7 +153,7 @@ func known64(n *int64) string {
 	return strconv.FormatInt(*n, 10)
 }
 
-// ask reads the answer at a path of the admin port.
+// get fetches a path of the admin API.
 func (c *adminPort) ask(ctx context.Context, path string) (*adminAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -173,7 +173,7 @@ func (c *adminPort) ask(ctx context.Context, path string) (*adminAnswer, error) 
 		return nil, err
 	}
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAdminAnswer))
-	_ = res.Body.Close() // it is read
+	_ = res.Body.Close() // The body has been read.
 	if err != nil {
 		return nil, fmt.Errorf("reading the answer of %s: %w", c.Admin, err)
 	}

@@ -16,8 +16,7 @@ import (
 	"sqsgate/config"
 )
 
-// addresses is where a process listens, as the ready file shows it. An empty
-// one is not served.
+// addresses is the content of the ready file. The address of a port that is not served is empty.
 type addresses struct {
 	PID   int    `json:"pid"`
 	SQS   string `json:"sqs,omitempty"`
@@ -26,20 +25,19 @@ type addresses struct {
 	Peer  string `json:"peer,omitempty"`
 }
 
-// readyFile tells others where the process listens, by the path of
-// --ready-file. It exists only while the process serves.
+// readyFile publishes the listen addresses at the path of --ready-file. The file exists only while
+// the process serves.
 type readyFile struct {
-	path    string // "" does nothing
+	path    string // empty if there is no ready file
 	written []byte
 }
 
-// errForeignFile keeps a file that was named by mistake.
+// errForeignFile protects a file that was named by mistake.
 var errForeignFile = errors.New("the file is there and is no ready file: it is not replaced")
 
-// newReadyFile removes what a killed process has left, so that its
-// addresses are not taken for those of this one. That of a process which is alive stays, until claim: this
-// one may not get what it needs to start. A path that cannot be written is a
-// *config.Error.
+// newReadyFile removes the file of a dead process, so that its addresses are not mistaken for those
+// of this one. The file of a live process stays until claim, because this process may still fail
+// to start. The error is a *config.Error.
 func newReadyFile(path string) (*readyFile, error) {
 	f := &readyFile{path: path}
 	if path == "" {
@@ -55,7 +53,7 @@ func newReadyFile(path string) (*readyFile, error) {
 	return f, nil
 }
 
-// left reads the file of another process; nil = there is none.
+// left reads the file that another process left. It returns nil if there is none.
 func (f *readyFile) left() (*addresses, error) {
 	raw, err := os.ReadFile(f.path)
 	switch {
@@ -73,8 +71,8 @@ func (f *readyFile) left() (*addresses, error) {
 	return a, nil
 }
 
-// claim removes the file of another process. Call it when this one has the addresses
-// and the data.
+// claim removes the file of another process. Call it once this process holds the addresses and the
+// data directory.
 func (f *readyFile) claim() error {
 	if f.path == "" {
 		return nil
@@ -85,7 +83,7 @@ func (f *readyFile) claim() error {
 	return nil
 }
 
-// alive reports whether a process runs, also where it is not ours to signal.
+// alive reports whether a process exists, even if it belongs to another user.
 func alive(pid int) bool {
 	if pid <= 0 {
 		return false
@@ -94,7 +92,7 @@ func alive(pid int) bool {
 	return err == nil || errors.Is(err, syscall.EPERM)
 }
 
-// announce logs the line "ready" and writes the file, complete or not at all.
+// announce writes the file atomically and logs "ready".
 // Call it when all listeners serve.
 func (f *readyFile) announce(log *slog.Logger, a addresses) error {
 	a.PID = os.Getpid()
@@ -135,7 +133,7 @@ func (f *readyFile) write(a addresses) (err error) {
 	f.written = append(raw, '\n')
 	_, err = tmp.Write(f.written)
 	if err == nil {
-		err = tmp.Chmod(0o644) // others are to read it
+		err = tmp.Chmod(0o644) // Other users may need to read it.
 	}
 	if closeErr := tmp.Close(); err == nil {
 		err = closeErr
@@ -161,8 +159,8 @@ func (f *readyFile) withdraw(log *slog.Logger) {
 	f.written = nil
 }
 
-// reachable is a listener's address for clients on this machine. A wildcard
-// socket takes IPv4 also when it is bound to [::], so the loopback reaches it.
+// reachable returns a listener's address for clients on this machine. A wildcard socket accepts
+// IPv4 even when it is bound to [::], so 127.0.0.1 reaches it.
 func reachable(lis net.Listener) string {
 	tcp, ok := lis.Addr().(*net.TCPAddr)
 	if !ok || !tcp.IP.IsUnspecified() {

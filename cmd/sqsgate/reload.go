@@ -10,16 +10,16 @@ import (
 	"sqsgate/internal/audit"
 )
 
-// reloadable reports whether a running process takes a setting; others need a restart.
+// reloadable reports whether a setting can change without a restart.
 func reloadable(name string) bool {
 	return slices.Contains([]string{"log-level", "auth-keys", "tls-cert", "tls-key"}, name) ||
-		strings.HasPrefix(name, "limits-") && name != "limits-header-bytes" // net/http reads it as it likes
+		strings.HasPrefix(name, "limits-") && name != "limits-header-bytes" // net/http reads it without synchronization.
 }
 
-// errStoreHasThem keeps open files with the store, which has got its share at the start.
+// errStoreFiles protects the store's share of open files, which is fixed at startup.
 var errStoreHasThem = errors.New("so many connections leave the embedded store fewer open files than it has: that needs a restart")
 
-// reload takes new settings as far as a running gateway can.
+// reload applies the reloadable settings of cfg.
 func (p *gatewayProcess) reload(cfg config.Config) {
 	before := p.cfg
 	p.cfg.Adopt(cfg, reloadable)
@@ -44,7 +44,7 @@ func (p *gatewayProcess) reload(cfg config.Config) {
 	tellReload(p.log, before, cfg)
 }
 
-// tellReload logs what was reloaded, and what was not.
+// logReload logs which changed settings were applied and which need a restart.
 func tellReload(log *slog.Logger, before, after config.Config) {
 	taken, left := []string{}, []string{}
 	for _, name := range config.Changed(before, after) {

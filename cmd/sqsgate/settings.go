@@ -6,9 +6,9 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// checkSettings looks for what runServe would find wrong with settings before it serves:
-// in declared queues, access keys, names of codecs, and files that are named. Addresses,
-// the data directory and the cluster are not touched. Errors that a setting causes are *config.Error.
+// checkSettings reports the errors that runServe would find at startup in the declared queues,
+// access keys, codec names and referenced files. It does not touch the listen addresses, the data
+// directory or the database. An invalid setting is a *config.Error.
 func checkSettings(cfg config.Config) error {
 	if _, err := declarations(cfg.Queues); err != nil {
 		return err

@@ -25,13 +25,13 @@ import (
 )
 
 const (
-	// peerConnections bounds the connections of other gateways; each has one.
+	// peerConnections bounds the connections from other gateways, which open one each.
 	peerConnections = 1000
-	// leaveWait bounds how long a gateway that stops waits to have left.
+	// leaveWait bounds how long a stopping gateway waits to leave the membership.
 	leaveWait = 2 * time.Second
 )
 
-// several is this process's membership among the gateways of a database. It is nil with the
+// membership is this process's membership among the gateways of a database. It is nil with the
 // embedded server, which no other gateway can share.
 type several struct {
 	// These are unset for a standalone gateway, which has no peer port.
@@ -115,7 +115,7 @@ func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
 	return nil
 }
 
-// answer is the handler of the port; it waits for the gateway that is being made.
+// handle serves a peer request, after waiting for the gateway to be created.
 func (s *several) answer(ctx context.Context, name string, request []byte) ([]byte, error) {
 	select {
 	case <-s.made:
@@ -125,7 +125,7 @@ func (s *several) answer(ctx context.Context, name string, request []byte) ([]by
 	}
 }
 
-// home is what the shared consumers go by.
+// home returns the source of queue ownership for the consumer.
 func (s *several) home() consumer.Home {
 	if s == nil {
 		return nil
@@ -133,7 +133,7 @@ func (s *several) home() consumer.Home {
 	return s.homes
 }
 
-// router is what finds the homes of queues.
+// router returns the router that finds queue owners.
 func (s *several) router() *homes.Homes {
 	if s == nil {
 		return nil
@@ -141,7 +141,7 @@ func (s *several) router() *homes.Homes {
 	return s.homes
 }
 
-// serve serves the port with the gateway that was made.
+// serve passes requests on the peer port to edge.
 func (s *several) serve(edge *gateway.Server) error {
 	s.edge = edge
 	close(s.made)
@@ -184,7 +184,7 @@ func (s *several) await(ctx context.Context, log *slog.Logger) error {
 	return nil
 }
 
-// leave hands the queues over to the other gateways. False: there are none.
+// leave hands the queues over to the other gateways. It returns false if there are none.
 func (s *several) leave(log *slog.Logger) bool {
 	if s == nil || s.cluster == nil || s.cluster.Standalone() {
 		return false
@@ -208,12 +208,12 @@ func (s *several) leave(log *slog.Logger) bool {
 // ready returns why queues of this gateway may not be served.
 func (s *several) ready() error {
 	if s.left.Load() {
-		return nil // it goes, and serves through the others
+		return nil // The gateway is shutting down and forwards requests to the others.
 	}
 	return s.cluster.Ready()
 }
 
-// troubles names the gateways that cannot be reached.
+// troubles returns an error for each unreachable gateway.
 func (s *several) troubles() error {
 	if s == nil {
 		return nil
@@ -226,7 +226,7 @@ func (s *several) troubles() error {
 	return errors.Join(errs...)
 }
 
-// endServing refuses what other gateways ask, after what they have asked is done.
+// endServing rejects new peer requests and waits for those in flight.
 func (s *several) endServing(ctx context.Context) {
 	if s == nil || s.server == nil {
 		return
@@ -236,7 +236,7 @@ func (s *several) endServing(ctx context.Context) {
 	s.server.Stop(ctx)
 }
 
-// close ends the rest, before the connection to the topics.
+// close releases everything else. Call it before closing the database connection.
 func (s *several) close() {
 	if s == nil {
 		return

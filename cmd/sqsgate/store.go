@@ -8,7 +8,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// storeCommand is what can be done with a data directory while no server has it open.
+// storeCommand groups the commands for the data directory of a stopped server.
 type storeCommand struct {
 	Verify verifyCommand `cmd:"" help:"Check a data directory for corruption and summarize its contents, without changing it. The server must be stopped."`
 }
@@ -18,7 +18,7 @@ type verifyCommand struct {
 	Dir string `arg:"" type:"existingdir" help:"Data directory of serve or topicd."`
 }
 
-// Run prints one line. Damage is an error that names the file.
+// Run prints a summary. If the directory is corrupt, the error names the file.
 func (c *verifyCommand) Run(ctx context.Context, p *process) error {
 	found, err := topicd.VerifyStore(ctx, c.Dir, slog.New(slog.NewTextHandler(p.stderr, &slog.HandlerOptions{Level: slog.LevelWarn})))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"sqsgate/config"
 )
 
-// stopTimeout is how long a graceful stop may take when no client is waited for any more.
+// stopTimeout bounds a graceful shutdown after the clients have been drained.
 const stopTimeout = 10 * time.Second
 
 // duplicateSignal is how long after the first signal another one is ignored: timeout(1), for
@@ -25,7 +25,7 @@ var (
 	errStopTimeout  = errors.New("the stop took too long and was cut short")
 )
 
-// drainTime is how long a process goes on for its clients behind a signal, at most.
+// drainTime returns the maximum time that a process keeps serving its clients after a signal.
 func drainTime(cfg config.Config) time.Duration {
 	if cfg.StopDelay == nil { // not a gateway
 		return 0
@@ -36,10 +36,10 @@ func drainTime(cfg config.Config) time.Duration {
 	return *cfg.StopDelay
 }
 
-// supervise runs work until it ends or a signal comes. The first SIGTERM or SIGINT
-// cancels work's context, a second one returns at once, as does the end of drainTime and
-// stopTimeout; the caller then exits and takes work's goroutine with it. SIGHUP reads the settings again and hands them to work. Standard
-// error that is not read, or closed, stops nothing.
+// supervise runs work until it returns or a signal arrives. The first SIGTERM or SIGINT cancels
+// work's context. A second signal, or the end of drainTime plus stopTimeout, makes supervise return
+// at once, and the caller then exits with work still running. SIGHUP rereads the settings and
+// passes them to work. A blocked or closed standard error does not affect the process.
 func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(*commandLine) (config.Config, error),
 	work func(context.Context, *slog.Logger, <-chan config.Config) error,
 ) error {
@@ -61,7 +61,7 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	defer signal.Stop(stops)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	// The reader of the log may exit: then writing fails, and nothing else does.
+	// If the reader of the log exits, log writes fail but the process continues.
 	signal.Notify(pipes, syscall.SIGPIPE)
 	defer signal.Stop(pipes)
 
@@ -85,7 +85,7 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 			level.Set(logLevel(again.Process))
 			logWarnings(log, again)
 			select {
-			case <-reloads: // work has not come to the last ones
+			case <-reloads: // Replace a reload that work has not picked up yet.
 			default:
 			}
 			reloads <- again
@@ -115,7 +115,7 @@ func awaitStop(done <-chan error, stops <-chan os.Signal, most time.Duration) er
 	}
 }
 
-// logWarnings names the settings that may not do what they are meant for.
+// logWarnings logs the warnings about the settings.
 func logWarnings(log *slog.Logger, cfg config.Config) {
 	for _, w := range cfg.Warnings() {
 		log.Warn("a setting may not do what it is meant for", slog.String("setting", w.Setting()), slog.String("reason", w.Text))

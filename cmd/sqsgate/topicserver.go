@@ -17,10 +17,9 @@ import (
 	"sqsgate/topicd"
 )
 
-// openTopicd opens the embedded server on its data directory. The gateway's own topics are
-// in state, which only this process may use where that is private. The store may have so many files
-// open. A directory that
-// is locked or cannot be used is a *config.Error.
+// openTopicd opens the embedded server on its data directory. state is the directory of the
+// gateway's internal topics; if private is set, only this process may use it. files is the store's
+// open file limit. A locked or unusable data directory is a *config.Error.
 func openTopicd(cfg config.Config, state string, private bool, files int, serverTLS *tls.Config, log *slog.Logger, reg prometheus.Registerer) (*topicd.Server, error) {
 	opts := topicd.Options{
 		DataDir:      cfg.DataDir,
@@ -42,7 +41,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 		MaxPartitions:        cfg.Topics.Limits.Partitions,
 		RequestBytes:         int64(cfg.Topics.Limits.RequestBytes),
 	}
-	if cfg.Topics.Profile == "" { // no cluster is imitated: free every finished message
+	if cfg.Topics.Profile == "" { // No cluster is emulated, so free every finished message.
 		opts.EmptyPartitions, opts.BlobBytes = true, 1
 	}
 	if private {
@@ -56,7 +55,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 	return srv, nil
 }
 
-// listenTopic opens the address of the Topic API, with its limits of connections.
+// listenTopic opens the Topic API listener with its connection limits.
 func listenTopic(ctx context.Context, cfg config.Config, shares fileShares, reg prometheus.Registerer) (net.Listener, error) {
 	lis, err := listen(ctx, "topic-listen", cfg.TopicListen)
 	if err != nil {
@@ -66,9 +65,8 @@ func listenTopic(ctx context.Context, cfg config.Config, shares fileShares, reg 
 	return clients.Listener(lis), nil
 }
 
-// runTopicd serves the Topic API on the embedded store until ctx ends, then
-// returns nil, or until the store or the listener fails. Of reloads it takes the
-// certificate.
+// runTopicd serves the Topic API on the embedded store until ctx ends, or until the store or the
+// listener fails. It applies the certificate of each configuration from reloads.
 func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads <-chan config.Config) (err error) {
 	ready, err := newReadyFile(cfg.ReadyFile)
 	if err != nil {
@@ -138,8 +136,8 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 	}
 }
 
-// storeFailed ends the process: after a failed sync it is unknown what the disk
-// holds until the store is opened again.
+// storeFailed returns the error that ends the process. After a failed fsync, the contents of the
+// disk are unknown until the store is reopened.
 func storeFailed(srv *topicd.Server) error {
 	return fmt.Errorf("the embedded store has failed: %w", srv.Err())
 }
