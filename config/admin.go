@@ -24,11 +24,11 @@ func secretOf(key, file string) (Secret, error) {
 func (g Gateway) adminToken() error {
 	switch {
 	case g.AdminToken == mask:
-		return invalid("admin-token", "", "the token is masked, as check prints it")
+		return invalid("admin-token", "", "this is the mask that sqsgate check prints, not a token")
 	case g.AdminToken != "" && !matches(`^[!-~]{16,1000}$`, string(g.AdminToken)):
-		return invalid("admin-token", "", "want 16 to 1000 visible characters")
+		return invalid("admin-token", "", "want 16 to 1000 printable characters")
 	case g.AdminToken == "" && g.AdminProfiles && !loopback(g.AdminListen):
-		return invalid("admin-profiles", "", "needs --admin-token-file, since --admin-listen %s is not of the loopback", g.AdminListen)
+		return invalid("admin-profiles", "", "needs --admin-token-file, because --admin-listen %s is not a loopback address", g.AdminListen)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (k *Keys) Decode(ctx *kong.DecodeContext) (err error) {
 }
 
 func decodeKey(node *yaml.Node) (key Key, err error) {
-	err = eachKey(node, "access_key_id, secret and so on", func(name, value *yaml.Node) (err error) {
+	err = eachKey(node, "a mapping with access_key_id and secret", func(name, value *yaml.Node) (err error) {
 		switch name.Value {
 		case "access_key_id":
 			key.AccessKeyID, err = text(value)
@@ -126,7 +126,7 @@ func texts(n *yaml.Node) (all []string, err error) {
 		return nil, errors.New("want a list")
 	}
 	if len(n.Content) == 0 {
-		return nil, errors.New("the list is empty, which allows nothing: leave it out to allow all")
+		return nil, errors.New("an empty list allows nothing: omit it to allow all")
 	}
 	for _, item := range n.Content {
 		s, err := text(resolveAlias(item))
@@ -204,7 +204,7 @@ func (l KeyLimits) yaml() *yaml.Node {
 func (k *Key) reach() string {
 	switch {
 	case k.Queues == nil && k.Actions == nil:
-		return "may do everything"
+		return "all queues and actions"
 	case k.Queues == nil:
 		return "all queues"
 	case k.Actions == nil:
@@ -222,7 +222,7 @@ func (a Auth) validate() error {
 		// Configured keys are meant to be used. Without this check, a missing or misspelled mode
 		// would disable authentication.
 		if len(a.Keys) > 0 {
-			return invalid("auth-mode", "", "there are keys in auth.keys: say sigv4 to ask for their signatures, or none")
+			return invalid("auth-mode", "", "must be set because auth.keys has keys: use sigv4 to require signatures, or none")
 		}
 		if a.KeysFile != "" {
 			return invalid("auth-keys-file", a.KeysFile, "needs --auth-mode sigv4, or none to ignore the keys")
@@ -232,7 +232,7 @@ func (a Auth) validate() error {
 		}
 	case AuthSigV4:
 		if len(a.Keys) == 0 && a.KeysFile == "" {
-			return invalid("auth-mode", a.Mode, "needs keys: auth.keys in the file of --config, or --auth-keys-file")
+			return invalid("auth-mode", a.Mode, "needs keys: auth.keys in the --config file, or --auth-keys-file")
 		}
 	default:
 		return invalid("auth-mode", a.Mode, "want %s or %s", AuthNone, AuthSigV4)
@@ -244,10 +244,10 @@ func (k Keys) validate() error {
 	seen := make(map[string]bool, len(k))
 	for i, key := range k {
 		if !matches(`^[!-~]{1,128}$`, key.AccessKeyID) || strings.ContainsAny(key.AccessKeyID, ",/=") {
-			return invalid(keysPath, key.AccessKeyID, "access_key_id of key %d: want 1 to 128 visible characters without , / =", i+1)
+			return invalid(keysPath, key.AccessKeyID, "access_key_id of key %d: want 1 to 128 printable characters without , / =", i+1)
 		}
 		if seen[key.AccessKeyID] {
-			return invalid(keysPath, key.AccessKeyID, "the key is there twice")
+			return invalid(keysPath, key.AccessKeyID, "duplicate access key ID")
 		}
 		seen[key.AccessKeyID] = true
 		if err := key.validate(); err != nil {
@@ -268,15 +268,15 @@ func (k *Key) validate() error {
 	case sources == 0:
 		return errors.New("needs a secret, secret_file or secret_env")
 	case sources > 1:
-		return errors.New("give one of secret, secret_file and secret_env")
+		return errors.New("set only one of secret, secret_file and secret_env")
 	case k.Secret == mask:
-		return errors.New("the secret is masked, as check prints it")
+		return errors.New("the secret is the mask that sqsgate check prints")
 	case k.Principal != "" && !matches(`^[!-~]{1,128}$`, k.Principal):
-		return fmt.Errorf("principal %q: want 1 to 128 visible characters", k.Principal)
+		return fmt.Errorf("principal %q: want 1 to 128 printable characters", k.Principal)
 	case k.Queues != nil && len(k.Queues) == 0, k.Actions != nil && len(k.Actions) == 0:
-		return errors.New("an empty list allows nothing: leave it out to allow all")
+		return errors.New("an empty list allows nothing: omit it to allow all")
 	case slices.Contains(k.Queues, ""):
-		return errors.New("queues has an empty name, which all names begin with: leave queues out instead")
+		return errors.New("queues has an empty prefix, which matches every queue: omit queues instead")
 	}
 	if err := k.Limits.validate(); err != nil {
 		return err
@@ -286,9 +286,9 @@ func (k *Key) validate() error {
 		single, batch := strings.CutSuffix(action, "Batch")
 		switch {
 		case batch && slices.Contains(known, single):
-			return fmt.Errorf("action %q: name %s, which covers the batch", action, single)
+			return fmt.Errorf("action %q: use %s, which includes the batch action", action, single)
 		case !slices.Contains(known, action):
-			return fmt.Errorf("action %q is not known: want one of %s", action, strings.Join(known, ", "))
+			return fmt.Errorf("action %q is unknown: want one of %s", action, strings.Join(known, ", "))
 		}
 	}
 	return nil
@@ -297,9 +297,9 @@ func (k *Key) validate() error {
 func (l KeyLimits) validate() error {
 	switch {
 	case l.RequestsPerSecond < 0 || l.Queues < 0:
-		return errors.New("limits: want numbers from 1, or 0 for no limit")
+		return errors.New("limits: want positive numbers, or 0 for no limit")
 	case l.RequestBytes != 0 && l.RequestBytes < 8<<20:
-		return errors.New("limits: want request_bytes of at least 8MiB, which holds every request, or 0 for no limit")
+		return errors.New("limits: want request_bytes of at least 8MiB, which fits any request, or 0 for no limit")
 	}
 	return nil
 }

@@ -88,8 +88,8 @@ func TestBadKeysAreNamed(t *testing.T) {
 		file      string   // below "keys:"
 		want      []string // all of it in the error
 	}{
-		"on the command line": {args: []string{"--auth-keys=[]"}, want: []string{"--auth-keys", "file of --config"}},
-		"in a variable":       {env: []string{"SQSGATE_AUTH_KEYS=[]"}, want: []string{"SQSGATE_AUTH_KEYS", "file of --config"}},
+		"on the command line": {args: []string{"--auth-keys=[]"}, want: []string{"--auth-keys", "only in the --config file"}},
+		"in a variable":       {env: []string{"SQSGATE_AUTH_KEYS=[]"}, want: []string{"SQSGATE_AUTH_KEYS", "only in the --config file"}},
 		"none":                {file: " []", want: []string{"--auth-mode", "needs keys"}},
 		"no list":             {file: " {access_key_id: A}", want: []string{"line 3", "want a list"}},
 		"no key":              {file: " [A]", want: []string{"line 3", "access_key_id"}},
@@ -104,10 +104,10 @@ func TestBadKeysAreNamed(t *testing.T) {
 		"list in queues":      {file: " [{access_key_id: A, secret: hush, queues: [[q]]}]", want: []string{"line 3", `"queues"`, "single value"}},
 		"no id":               {file: " [{access_key_id: A, secret: hush}, {secret: hush}]", want: []string{"auth.keys", "access_key_id of key 2"}},
 		"slash in id":         {file: " [{access_key_id: A/B, secret: hush}]", want: []string{"auth.keys", "A/B"}},
-		"twice":               {file: " [{access_key_id: A, secret: hush}, {access_key_id: A, secret: hush}]", want: []string{`auth.keys "A"`, "twice"}},
+		"twice":               {file: " [{access_key_id: A, secret: hush}, {access_key_id: A, secret: hush}]", want: []string{`auth.keys "A"`, "duplicate"}},
 		"no secret":           {file: " [{access_key_id: A}]", want: []string{`auth.keys "A"`, "secret_file"}},
 		"two secrets":         {file: " [{access_key_id: A, secret: hush, secret_env: E}]", want: []string{`auth.keys "A"`, "one of"}},
-		"masked":              {file: " [{access_key_id: A, secret: '" + mask + "'}]", want: []string{`auth.keys "A"`, "masked"}},
+		"masked":              {file: " [{access_key_id: A, secret: '" + mask + "'}]", want: []string{`auth.keys "A"`, "is the mask"}},
 		"no such file":        {file: " [{access_key_id: A, secret_file: " + empty + ".not}]", want: []string{`auth.keys "A"`, empty + ".not"}},
 		"empty secret file":   {file: " [{access_key_id: A, secret_file: " + empty + "}]", want: []string{`auth.keys "A"`, "is empty"}},
 		"variable not set":    {file: " [{access_key_id: A, secret_env: NOT_SET_ANYWHERE}]", want: []string{`auth.keys "A"`, "NOT_SET_ANYWHERE"}},
@@ -116,7 +116,7 @@ func TestBadKeysAreNamed(t *testing.T) {
 		"no queues":           {file: " [{access_key_id: A, secret: hush, queues: []}]", want: []string{"line 3", `"queues"`, "allows nothing"}},
 		"no actions":          {file: " [{access_key_id: A, secret: hush, actions: []}]", want: []string{"line 3", `"actions"`, "allows nothing"}},
 		"unknown action":      {file: " [{access_key_id: A, secret: hush, actions: [sqs:SendMessage]}]", want: []string{`auth.keys "A"`, "sqs:SendMessage", "PurgeQueue"}},
-		"batch":               {file: " [{access_key_id: A, secret: hush, actions: [SendMessageBatch]}]", want: []string{`auth.keys "A"`, "name SendMessage,"}},
+		"batch":               {file: " [{access_key_id: A, secret: hush, actions: [SendMessageBatch]}]", want: []string{`auth.keys "A"`, "use SendMessage,"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := append([]string{"--config={file}"}, test.args...)
@@ -169,7 +169,7 @@ func TestKeysWithoutMode(t *testing.T) {
 // What is printed says where a key is not limited.
 func TestReachOfKeys(t *testing.T) {
 	for want, key := range map[string]Key{
-		"AKIA # may do everything\n": {},
+		"AKIA # all queues and actions\n": {},
 		"AKIA # all queues\n":        {Actions: []string{"SendMessage"}},
 		"AKIA # all actions\n":       {Queues: []string{"q"}},
 		"AKIA\n":                     {Queues: []string{"q"}, Actions: []string{"SendMessage"}},

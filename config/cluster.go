@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	errPassword = errors.New("user and password belong into --ydb-user and --ydb-password-file, not into the address")
+	errPassword = errors.New("pass credentials with --ydb-user and --ydb-password-file, not in the address")
 	errAddress  = errors.New("want grpc[s]://host:port/database or grpc[s]://host:port/?database=/path")
 )
 
@@ -88,7 +88,7 @@ func (g Gateway) credentials() error {
 	case len(identities) > 1:
 		return invalid(identities[1], "", "cannot be combined with --%s", identities[0])
 	case g.YDBPassword != "" && g.YDBPasswordFile != "":
-		return invalid("ydb-password", "", "give either the password or --ydb-password-file")
+		return invalid("ydb-password", "", "cannot be combined with --ydb-password-file")
 	case (g.YDBPassword != "" || g.YDBPasswordFile != "") && g.YDBUser == "":
 		return invalid("ydb-password", "", "needs --ydb-user")
 	case g.YDBIAMEndpoint != "" && !serviceAccount:
@@ -127,7 +127,7 @@ func (c Config) notOfCluster() error {
 		{"tls-cert", c.TLSCert}, {"tls-key", c.TLSKey}, {"topicd-user", c.Topics.User}, {"topicd-password", string(c.Topics.Password)},
 	} {
 		if s.value != "" {
-			return invalid(s.key, "", "cannot go with --ydb: it is of the embedded server's Topic API. For the SQS port use --sqs-tls-cert")
+			return invalid(s.key, "", "cannot be combined with --ydb: it applies to the embedded server's Topic API. For the SQS port use --sqs-tls-cert")
 		}
 	}
 	return nil

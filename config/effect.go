@@ -27,28 +27,28 @@ func (c Config) Warnings() []Warning {
 	if !c.Embedded() {
 		for _, name := range c.given("Topicd") {
 			if name != "database" { // the same as that of --ydb
-				warn(name, "has no effect with --ydb: it is of the embedded server")
+				warn(name, "has no effect with --ydb: it applies to the embedded server")
 			}
 		}
 	}
 	if secret := c.sentSecret(); secret != "" && openAddress(c.YDB) {
-		warn(secret, "goes over the network in plain text: the address in --ydb is grpc://, not grpcs://")
+		warn(secret, "is sent over the network in plain text: the address in --ydb is grpc://, not grpcs://")
 	}
 	if c.Topics.User != "" && c.TLSCert == "" && !loopback(c.TopicListen) {
-		warn("topicd-password", "goes over the network in plain text: there is no --tls-cert")
+		warn("topicd-password", "is sent over the network in plain text: --tls-cert is not set")
 	}
 	if p := c.Peer; c.Several() && p.TLSCert == "" && !loopback(p.Listen) {
-		warn("peer-listen", "carries messages between gateways over the network in plain text: there is no --peer-tls-cert")
+		warn("peer-listen", "carries messages between gateways over the network in plain text: --peer-tls-cert is not set")
 	}
 	if p := c.Peer; c.Several() && c.Auth.Mode == AuthSigV4 && p.Secret == "" && p.TLSCA == "" {
 		warn("peer-listen", "lets every local process use the queues without a signature: set --peer-secret-file or --peer-tls-ca")
 	}
 	if slices.Contains(c.CORS.Origins, "*") && c.Auth.Mode == AuthNone {
-		warn("cors-origins", "lets every web page that somebody opens use the queues: name the origins, or ask for signatures")
+		warn("cors-origins", "lets any web page use the queues: list the origins, or set --auth-mode sigv4")
 	}
 	if c.Auth.Mode == AuthNone {
 		if len(c.Auth.Keys) > 0 {
-			warn(keysPath, "have no effect with auth.mode none: nobody is asked for a signature")
+			warn(keysPath, "has no effect with auth.mode none: signatures are not checked")
 		}
 		if c.Auth.KeysFile != "" {
 			warn("auth-keys-file", "has no effect with auth.mode none")
@@ -58,14 +58,14 @@ func (c Config) Warnings() []Warning {
 		}
 	}
 	if c.FIFO.ThrottleWait >= c.RequestTimeout && c.RequestTimeout > 0 {
-		warn("fifo-throttle-wait", "has no effect beyond --request-timeout, %s: ServiceUnavailable is answered then", c.RequestTimeout)
+		warn("fifo-throttle-wait", "has no effect beyond --request-timeout (%s), after which sends fail with ServiceUnavailable", c.RequestTimeout)
 	}
 	l := c.Limits
 	if l.Connections > 0 && l.ConnectionsPerAddress > l.Connections {
-		warn("limits-connections-per-address", "has no effect: it is more than --limits-connections, %d", l.Connections)
+		warn("limits-connections-per-address", "has no effect: it exceeds --limits-connections (%d)", l.Connections)
 	}
 	if l.Partitions > 0 && l.PartitionsPerQueue > l.Partitions {
-		warn("limits-partitions-per-queue", "has no effect: it is more than --limits-partitions, %d", l.Partitions)
+		warn("limits-partitions-per-queue", "has no effect: it exceeds --limits-partitions (%d)", l.Partitions)
 	}
 	return append(append(all, c.declaredBeyond()...), c.readableSecrets()...)
 }
@@ -106,19 +106,19 @@ func openAddress(address string) bool {
 // queues are not affected.
 func (c Config) declaredBeyond() (all []Warning) {
 	beyond := func(format string, args ...any) {
-		all = append(all, Warning{Key: queuesPath, Text: fmt.Sprintf(format, args...) + ": what is not there already cannot be made"})
+		all = append(all, Warning{Key: queuesPath, Text: fmt.Sprintf(format, args...) + ": missing queues over the limit cannot be created"})
 	}
 	if l := c.Limits.Queues; l > 0 && len(c.Queues) > l {
-		beyond("there are %d, more than limits.queues, %d", len(c.Queues), l)
+		beyond("has %d entries, more than limits.queues (%d)", len(c.Queues), l)
 	}
 	for _, q := range c.Queues {
 		if l, n := c.Limits.NameDepth, strings.Count(q.Name, "/")+1; l > 0 && n > l {
-			beyond("the name %q has %d parts, more than limits.name_depth, %d", q.Name, n, l)
+			beyond("has the name %q with %d segments, more than limits.name_depth (%d)", q.Name, n, l)
 		}
 		for _, attribute := range []string{"YdbMaxActivePartitions", "YdbMinActivePartitions"} {
 			n, err := strconv.Atoi(q.Attributes[attribute])
 			if l := c.Limits.PartitionsPerQueue; err == nil && l > 0 && n > l {
-				beyond("%s of %q is %d, more than limits.partitions_per_queue, %d", attribute, q.Name, n, l)
+				beyond("sets %s of %q to %d, more than limits.partitions_per_queue (%d)", attribute, q.Name, n, l)
 			}
 		}
 	}

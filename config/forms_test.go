@@ -69,7 +69,7 @@ func TestMistakesInTheFileAreExplained(t *testing.T) {
 		"fifo:\n\u00a0\u00a0throttle_wait: 1s\n":     "line 2 has a non-breaking or other special space (U+00A0)",
 		"# a:\u00a0b\nregion:\u00a0eu-west-1\n":      "line 2 has a non-breaking",
 		"queues:\n  -\u00a0name: q\n":                "line 2 has a non-breaking",
-		"public_url: http://a\npublic-url: http://b": "line 1 already",
+		"public_url: http://a\npublic-url: http://b": "already set on line 1",
 
 		"include classpath(\"application.conf\")\nqueues {\n  a {}\n}\n": "ElasticMQ configuration (HOCON), not sqsgate's YAML: convert its queues with `sqsgate import FILE",
 		"queues {\n\ta { delay = 5 seconds }\n}\n":                       "ElasticMQ",

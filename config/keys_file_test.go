@@ -45,7 +45,7 @@ func TestBadKeysFile(t *testing.T) {
 		"keys: [{access_key_id: A, secret:hush1}]\n...":                                     "line 1: unknown key",
 		"keys: [{access_key_id: A, secret: *hush1}]\n...":                                   "invalid YAML",
 		"keys: [{access_key_id: A}]\n...":                                                   `key "A": needs a secret`,
-		"keys: [{access_key_id: A, secret: hush1}, {access_key_id: A, secret: hush1}]\n...": "twice",
+		"keys: [{access_key_id: A, secret: hush1}, {access_key_id: A, secret: hush1}]\n...": "duplicate",
 	} {
 		if _, err := ParseKeysFile([]byte(file)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush1") {
 			t.Errorf("%q: %v, want %q and no secret", file, err, want)

@@ -76,7 +76,7 @@ func (l Limits) validate() error {
 	}
 	// A queue without these attributes may grow to 10.
 	if n := l.PartitionsPerQueue; n != 0 && n < 10 {
-		return invalid("limits-partitions-per-queue", strconv.Itoa(n), "want at least 10, which a queue may have that asks for nothing, or 0 for no limit")
+		return invalid("limits-partitions-per-queue", strconv.Itoa(n), "want at least 10, the default maximum of a queue, or 0 for no limit")
 	}
 	if l.RequestBytes < 64<<20 {
 		return invalid("limits-request-bytes", l.RequestBytes.String(), "want at least 64MiB")

@@ -10,7 +10,7 @@ import (
 )
 
 // errFileOnly rejects a list of mappings that was given as a flag or a variable.
-var errFileOnly = errors.New("can stand in the file of --config alone")
+var errFileOnly = errors.New("can be set only in the --config file")
 
 // decodeList reads the list of a setting that Resolver passes as a node.
 func decodeList[T any](ctx *kong.DecodeContext, what string, decode func(*yaml.Node) (T, error)) ([]T, error) {

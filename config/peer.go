@@ -56,7 +56,7 @@ func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 		return p, err
 	}
 	if embedded {
-		return p, invalid("peer-listen", p.Listen, "needs --ydb: several gateways need a topic server that all of them reach, such as sqsgate topicd")
+		return p, invalid("peer-listen", p.Listen, "needs --ydb: multiple gateways need a shared topic server, such as sqsgate topicd")
 	}
 	if p.Advertise != "" && !callable(p.Advertise) {
 		return p, invalid("peer-advertise", p.Advertise, "want host:port")
@@ -65,7 +65,7 @@ func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 		return p, invalid("peer-name", p.Name, "want 1 to %d characters without spaces", maxPeerName)
 	}
 	if p.Secret != "" && p.SecretFile != "" {
-		return p, invalid("peer-secret", "", "give either the secret or --peer-secret-file")
+		return p, invalid("peer-secret", "", "cannot be combined with --peer-secret-file")
 	}
 	if p.SecretFile != "" {
 		if p.Secret, err = secretOf("peer-secret-file", p.SecretFile); err != nil {
@@ -76,7 +76,7 @@ func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 		return p, err
 	}
 	if p.Secret == "" && p.TLSCA == "" && !loopback(p.Listen) {
-		return p, invalid("peer-listen", p.Listen, "needs --peer-secret-file or --peer-tls-ca, since it is not of the loopback")
+		return p, invalid("peer-listen", p.Listen, "needs --peer-secret-file or --peer-tls-ca, because it is not a loopback address")
 	}
 	return p, p.tls()
 }
@@ -84,12 +84,12 @@ func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 func (p Peer) secrets() error {
 	list := p.Secrets()
 	if len(list) > maxPeerSecrets {
-		return invalid("peer-secret-file", p.SecretFile, "has %d secrets, %d can be in use", len(list), maxPeerSecrets)
+		return invalid("peer-secret-file", p.SecretFile, "has %d secrets; at most %d are allowed", len(list), maxPeerSecrets)
 	}
 	for _, s := range list {
 		switch {
 		case string(s) == mask:
-			return invalid("peer-secret", "", "the secret is masked, as check prints it")
+			return invalid("peer-secret", "", "the secret is the mask that sqsgate check prints")
 		case len(s) < minPeerSecret || len(s) > peerSecretBytes:
 			return invalid("peer-secret", "", "want %d to %d bytes", minPeerSecret, peerSecretBytes)
 		}
@@ -123,7 +123,7 @@ func (p Peer) alone() error {
 		{"peer-tls-ca", p.TLSCA},
 	} {
 		if s.value != "" {
-			return invalid(s.key, "", "needs --peer-listen: this gateway is alone")
+			return invalid(s.key, "", "needs --peer-listen")
 		}
 	}
 	return nil

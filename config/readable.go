@@ -9,7 +9,7 @@ import (
 func (c Config) readableSecrets() (all []Warning) {
 	look := func(key, file string) {
 		if info, err := os.Stat(file); file != "" && err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o004 != 0 {
-			all = append(all, Warning{Key: key, Text: fmt.Sprintf("names %s, which has a secret and which every user of the machine can read (mode %04o)", file, info.Mode().Perm())})
+			all = append(all, Warning{Key: key, Text: fmt.Sprintf("refers to %s, which contains a secret and is world-readable (mode %04o)", file, info.Mode().Perm())})
 		}
 	}
 	look("admin-token-file", c.AdminTokenFile)

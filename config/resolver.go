@@ -219,7 +219,7 @@ func collect(node *yaml.Node, prefix string, byName map[string]setting, groups m
 		if prefix == "" && node.Tag == "!!null" {
 			return nil // a file of comments
 		}
-		return fmt.Errorf("line %d: want keys with values", node.Line)
+		return fmt.Errorf("line %d: want a mapping of keys to values", node.Line)
 	}
 	for i := 0; i < len(node.Content); i += 2 {
 		key, value := node.Content[i], resolveAlias(node.Content[i+1])
@@ -235,7 +235,7 @@ func collect(node *yaml.Node, prefix string, byName map[string]setting, groups m
 			continue
 		}
 		if earlier, twice := values[s.name]; twice {
-			return fmt.Errorf("line %d: key %q stands in line %d already", key.Line, path, earlier.line)
+			return fmt.Errorf("line %d: key %q is already set on line %d", key.Line, path, earlier.line)
 		}
 		if s.fileOnly {
 			values[s.name] = fileValue{value: value, line: key.Line}

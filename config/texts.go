@@ -28,7 +28,7 @@ func (l *List) Decode(ctx *kong.DecodeContext) error {
 	}
 	for one := range strings.SplitSeq(all, ",") {
 		if one = strings.TrimSpace(one); one == "" {
-			return errors.New("there is nothing between two commas")
+			return errors.New("the list has an empty item")
 		}
 		*l = append(*l, one)
 	}
@@ -53,7 +53,7 @@ func listText(n *yaml.Node) (string, error) {
 			return "", err
 		}
 		if strings.Contains(one, ",") || strings.TrimSpace(one) == "" {
-			return "", fmt.Errorf("%q: want one text without a comma for each item", one)
+			return "", fmt.Errorf("%q: want non-empty items without commas", one)
 		}
 		all = append(all, one)
 	}

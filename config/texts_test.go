@@ -20,9 +20,9 @@ func TestLists(t *testing.T) {
 		{nil, "trusted_proxies: 10.0.0.0/8,10.1.1.1", List{"10.0.0.0/8", "10.1.1.1"}, ""},
 		{nil, "trusted_proxies:", nil, ""},
 		{nil, "trusted_proxies: []", nil, ""},
-		{[]string{"--trusted-proxies", "a,,b"}, "", nil, "nothing between two commas"},
-		{nil, "trusted_proxies: ['a,b']", nil, "without a comma"},
-		{nil, "trusted_proxies: ['']", nil, "without a comma"},
+		{[]string{"--trusted-proxies", "a,,b"}, "", nil, "empty item"},
+		{nil, "trusted_proxies: ['a,b']", nil, "without commas"},
+		{nil, "trusted_proxies: ['']", nil, "without commas"},
 		{nil, "trusted_proxies: {a: b}", nil, "single value"},
 		{nil, "trusted_proxies: [[a]]", nil, "single value"},
 	} {

@@ -73,7 +73,7 @@ func (c Config) Resolved() (_ Config, err error) {
 			return c, &Error{Key: "ydb", Value: withoutPassword(c.YDB), Err: err}
 		}
 		if c.Database != "" && c.Database != database {
-			return c, invalid("database", c.Database, "is not the database of --ydb, %s", database)
+			return c, invalid("database", c.Database, "differs from the database in --ydb, %s", database)
 		}
 		c.Database = database
 		if err := c.notOfCluster(); err != nil {
@@ -174,7 +174,7 @@ func (g Gateway) validate() error {
 		return err
 	}
 	if g.AdminToken != "" && g.AdminTokenFile != "" {
-		return invalid("admin-token", "", "give either the token or --admin-token-file")
+		return invalid("admin-token", "", "cannot be combined with --admin-token-file")
 	}
 	if g.PublicURL != "" {
 		u, err := url.Parse(g.PublicURL)
@@ -187,7 +187,7 @@ func (g Gateway) validate() error {
 	}
 	for _, origin := range g.CORS.Origins {
 		if !matches(`^(\*|[a-z][a-z0-9+.-]*://[^A-Z/?#@\s]+)$`, origin) {
-			return invalid("cors-origins", origin, "want an origin such as https://app.example.com or http://localhost:3000, in small letters, or *")
+			return invalid("cors-origins", origin, "want an origin such as https://app.example.com or http://localhost:3000, in lowercase, or *")
 		}
 	}
 	if !matches(`^[a-z0-9-]{1,64}$`, g.Region) {
@@ -206,10 +206,10 @@ func (g Gateway) validate() error {
 		return invalid("state-root", g.StateRoot, "is the same as --queue-root")
 	}
 	if root := strings.Trim(g.QueueRoot, "/") + "/"; strings.HasPrefix(root, strings.Trim(g.StateRoot, "/")+"/") {
-		return invalid("queue-root", g.QueueRoot, "lies in --state-root %s: nothing there is a queue", g.StateRoot)
+		return invalid("queue-root", g.QueueRoot, "is inside --state-root %s, which cannot contain queues", g.StateRoot)
 	}
 	if _, port, err := net.SplitHostPort(g.Listen); err == nil && port != "0" && g.Listen == g.AdminListen {
-		return invalid("admin-listen", g.AdminListen, "is the address of --listen, too")
+		return invalid("admin-listen", g.AdminListen, "is the same as --listen")
 	}
 	if g.Consumer != "" && !matches(`^[A-Za-z0-9._-]{1,128}$`, g.Consumer) {
 		return invalid("consumer", g.Consumer, "want letters, digits and ._-")
@@ -272,16 +272,16 @@ func (g Gateway) codecNames() error {
 		shown := fmt.Sprintf("%d=%s", number, name)
 		switch {
 		case number < 10000:
-			return invalid("codecs", shown, "custom codecs have numbers from 10000")
+			return invalid("codecs", shown, "custom codec numbers start at 10000")
 		case number == codec.Envelope:
-			return invalid("codecs", shown, "the number is the gateway's own")
+			return invalid("codecs", shown, "the number is reserved for sqsgate")
 		case !matches(`^[a-z][a-z0-9._-]{0,31}$`, name):
 			return invalid("codecs", shown, "want a name of a-z, 0-9 and ._- that begins with a letter")
 		case slices.Contains([]string{"raw", "gzip", "lzop", "zstd", "base64"}, name):
-			return invalid("codecs", shown, "the name has a meaning of its own")
+			return invalid("codecs", shown, "the name is reserved")
 		}
 		if other, taken := numbers[name]; taken {
-			return invalid("codecs", shown, "codec %d has this name already", other)
+			return invalid("codecs", shown, "codec %d already has this name", other)
 		}
 		numbers[name] = number
 	}

@@ -30,7 +30,7 @@ func (c *checkCommand) Run(ctx context.Context, p *process) error {
 	}
 	for _, name := range p.lookalikes {
 		// Standard output is reserved for the settings.
-		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: a variable names no setting: %s\n", name)
+		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: unknown environment variable is ignored: %s\n", name)
 	}
 	for _, w := range cfg.Warnings() {
 		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: %s %s\n", w.Setting(), w.Text)

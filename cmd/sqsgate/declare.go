@@ -60,7 +60,7 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 
 func (p *gatewayProcess) declareLater(ctx context.Context, err error) {
 	for {
-		p.log.LogAttrs(ctx, slog.LevelWarn, "the queues of the configuration are not there yet", slog.Any("error", err))
+		p.log.LogAttrs(ctx, slog.LevelWarn, "cannot create the declared queues; retrying", slog.Any("error", err))
 		timer := time.NewTimer(declareAgain)
 		select {
 		case <-ctx.Done():

@@ -162,7 +162,7 @@ func (p *gatewayProcess) drain() {
 	select {
 	case <-wait.C:
 	case err := <-p.failed: // There is nothing left to drain.
-		p.log.Error("serving has failed before the stop", slog.Any("error", err))
+		p.log.Error("server failed while draining", slog.Any("error", err))
 	}
 	if left {
 		p.awaitClients(lastRequest, lastPoll)
@@ -264,7 +264,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		Registerer:         p.reg,
 	})
 	if err != nil {
-		return fmt.Errorf("catalogue: %w", err)
+		return fmt.Errorf("catalog: %w", err)
 	}
 	p.pool, err = partition.New(partition.Options{
 		Topics:       p.conn.Topics(),
@@ -419,7 +419,7 @@ func (p *gatewayProcess) serve(context.Context) error {
 		}
 	}()
 	if p.cfg.Several() {
-		go p.run("other gateways", func() error { return p.several.serve(p.edge) })
+		go p.run("the peer port", func() error { return p.several.serve(p.edge) })
 	}
 	if p.store != nil {
 		go p.run("Topic API", func() error { return p.store.Serve(p.topic) })
@@ -449,7 +449,7 @@ func (p *gatewayProcess) awaitCatalog(ctx context.Context) error {
 		case err := <-p.failed:
 			return err
 		case <-ctx.Done():
-			p.log.Warn("serving before the catalogue is there", slog.Any("error", p.catalog.Ready()))
+			p.log.Warn("serving requests before the catalog is loaded", slog.Any("error", p.catalog.Ready()))
 			return nil
 		}
 	}

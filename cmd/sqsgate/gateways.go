@@ -18,7 +18,7 @@ func (c *gatewaysCommand) Run(ctx context.Context, p *process) error {
 		return err
 	}
 	if !list.Several {
-		_, err := fmt.Fprintln(p.stdout, "The gateway is alone: it was started without --peer-listen.")
+		_, err := fmt.Fprintln(p.stdout, "The gateway is standalone: it was started without --peer-listen.")
 		return err
 	}
 	out := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
@@ -34,7 +34,7 @@ func (c *gatewaysCommand) Run(ctx context.Context, p *process) error {
 		return err
 	}
 	if list.Trouble != "" {
-		_, err = fmt.Fprintf(p.stdout, "this one is not among them at present: %s\n", quoted(list.Trouble))
+		_, err = fmt.Fprintf(p.stdout, "this gateway is not currently a member: %s\n", quoted(list.Trouble))
 	}
 	return err
 }

@@ -70,10 +70,10 @@ func TestRejectedKeyEditsChangeNothing(t *testing.T) {
 	t.Parallel()
 	const valid = "keys: [{access_key_id: A, secret: hush}]\n...\n"
 	for _, c := range []struct{ file, args, want string }{
-		{valid, "add --id=A", "twice"},
-		{valid, "add --queue=", "empty name"},
-		{valid, "add --action=", "not known"},
-		{valid, "add --action=Send", "not known"},
+		{valid, "add --id=A", "duplicate"},
+		{valid, "add --queue=", "empty prefix"},
+		{valid, "add --action=", "is unknown"},
+		{valid, "add --action=Send", "is unknown"},
 		{valid, "revoke B", `no key "B"`},
 		{"keys: [{access_key_id: A, secret: hush}]\n", "add", "incomplete"},
 	} {

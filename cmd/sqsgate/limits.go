@@ -103,7 +103,7 @@ func tooManyConnections(cfg config.Config, files int, sqs bool) error {
 	}
 	return &config.Error{
 		Key: key, Value: strconv.Itoa(n),
-		Err: fmt.Errorf("the process may have %d open files (ulimit -n), of which %d are kept for other things", files, reservedFiles),
+		Err: fmt.Errorf("too many connections for the open file limit of %d (ulimit -n), of which %d are reserved", files, reservedFiles),
 	}
 }
 
@@ -111,10 +111,10 @@ func tooManyConnections(cfg config.Config, files int, sqs bool) error {
 func openFiles(log *slog.Logger) (int, error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return 0, fmt.Errorf("asking for the limit of open files: %w", err)
+		return 0, fmt.Errorf("reading the open file limit: %w", err)
 	}
 	if limit.Cur < fewFiles {
-		log.Warn("the process may have few open files", slog.Uint64("limit", limit.Cur), slog.Int("advised", fewFiles))
+		log.Warn("open file limit is low", slog.Uint64("limit", limit.Cur), slog.Int("advised", fewFiles))
 	}
 	return int(min(limit.Cur, 1<<30)), nil
 }

@@ -64,7 +64,7 @@ func checkAddresses(ctx context.Context, cfg config.Config) error {
 		case !errors.Is(err, syscall.EADDRINUSE):
 			return err
 		case opened[port] != "":
-			return &config.Error{Key: one.flag, Value: one.address, Err: fmt.Errorf("--%s has the port", opened[port])}
+			return &config.Error{Key: one.flag, Value: one.address, Err: fmt.Errorf("--%s uses the same port", opened[port])}
 		}
 	}
 	return nil

@@ -84,7 +84,7 @@ func newParser(line *commandLine, settings *config.Resolver, options ...kong.Opt
 		kong.Resolvers(settings),
 	)...)
 	if err != nil {
-		panic("the command line's own definition is wrong: " + err.Error())
+		panic("invalid command line definition: " + err.Error())
 	}
 	return parser
 }

@@ -21,7 +21,7 @@ func (p *gatewayProcess) warnOfOpenPorts() {
 		open = append(open, "admin-listen")
 	}
 	if len(open) > 0 {
-		p.log.Warn("whoever reaches these ports may do all that they are for: nobody is asked for credentials", slog.Any("ports", open))
+		p.log.Warn("authentication is disabled on non-loopback listeners", slog.Any("ports", open))
 	}
 }
 

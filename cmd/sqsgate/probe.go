@@ -99,7 +99,7 @@ func connected(ctx context.Context, conn *ydb.Conn) error {
 		select {
 		case <-again.C:
 		case <-timeout.C:
-			return fmt.Errorf("not reached within %v: %w", connectTimeout, err)
+			return fmt.Errorf("cannot connect within %v: %w", connectTimeout, err)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -139,7 +139,7 @@ func (p *probe) run(ctx context.Context) (err error) {
 		err = p.queue(ctx)
 	}
 	if p.exceeded != nil {
-		return fmt.Errorf("the database has no room or quota for the topics of the check: %w", p.exceeded)
+		return fmt.Errorf("a database limit or quota does not allow the test topics: %w", p.exceeded)
 	}
 	return err
 }
@@ -148,13 +148,13 @@ func (p *probe) run(ctx context.Context) (err error) {
 func (p *probe) database(ctx context.Context) error {
 	list, err := p.conn.Scheme().ListDirectory(ctx, &Ydb_Scheme.ListDirectoryRequest{Path: p.conn.Database()})
 	err = ydb.Operation(list.GetOperation(), err, nil)
-	if p.row("the database can be listed", has(err), "finds topics of others"); err != nil {
-		return fmt.Errorf("the database %s cannot be listed: %w", p.conn.Database(), err)
+	if p.row("listing the database", has(err), "discovering existing topics"); err != nil {
+		return fmt.Errorf("cannot list the database %s: %w", p.conn.Database(), err)
 	}
 	p.usage = countPaths(ctx, p.conn)
 	err = withinQuota(ctx, p.conn.Scheme().MakeDirectory, &Ydb_Scheme.MakeDirectoryRequest{Path: p.dir})
-	if p.row("directories below the state root", has(err), "catalogue and journals"); err != nil {
-		return fmt.Errorf("nothing may be made below %s: %w", path.Dir(p.dir), err)
+	if p.row("directories under the state root", has(err), "catalog and journals"); err != nil {
+		return fmt.Errorf("cannot create a directory under %s: %w", path.Dir(p.dir), err)
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func (p *probe) speeds(ctx context.Context) {
 	}
 }
 
-var errDropped = errors.New("it is dropped without a word")
+var errDropped = errors.New("the setting is silently ignored")
 
 // retention finds the best available way to retain unread messages.
 func (p *probe) keeps(ctx context.Context) error {
@@ -221,7 +221,7 @@ func (p *probe) keeps(ctx context.Context) error {
 	if importantErr == nil && !of(t).GetImportant() {
 		importantErr = errDropped
 	}
-	p.row("important consumers", has(importantErr), "catalogue and journals")
+	p.row("important consumers", has(importantErr), "catalog and journals")
 	t, periodErr := p.create(ctx, consumer(&Ydb_Topic.Consumer{AvailabilityPeriod: durationpb.New(97 * time.Hour)}))
 	if periodErr == nil && of(t).GetAvailabilityPeriod() == nil {
 		periodErr = errDropped
@@ -229,7 +229,7 @@ func (p *probe) keeps(ctx context.Context) error {
 	p.row("availability period of consumers", has(periodErr), "queues")
 	uses := ""
 	if periodErr != nil {
-		uses = "queues, since there are no availability periods"
+		uses = "queues, in place of availability periods"
 	}
 	var errs []error
 	for _, r := range []struct {
@@ -247,7 +247,7 @@ func (p *probe) keeps(ctx context.Context) error {
 		errs = append(errs, err)
 	}
 	if periodErr != nil && errs[0] != nil && errs[1] != nil && errs[2] != nil {
-		return fmt.Errorf("there is no way to keep messages until they are received: %w", errors.Join(periodErr, errs[2]))
+		return fmt.Errorf("the database cannot retain messages until they are received: %w", errors.Join(periodErr, errs[2]))
 	}
 	return nil
 }
@@ -266,21 +266,21 @@ func (p *probe) queue(ctx context.Context) error {
 		req.Consumers = []*Ydb_Topic.Consumer{{Name: "c"}}
 	})
 	if p.row("autopartitioning", has(err), "queues"); err != nil {
-		return fmt.Errorf("topics that split cannot be made: %w", err)
+		return fmt.Errorf("cannot create autopartitioned topics: %w", err)
 	}
 	topic := path.Join(p.dir, "topic"+strconv.Itoa(p.count))
-	p.row("key ranges of partitions", plain(t.GetPartitions()[0].GetKeyRange() != nil), "FIFO queues; without them groups are spread by hash")
-	p.row("types of consumers", plain(len(t.GetConsumers()[0].ProtoReflect().GetUnknown()) > 0), "tells shared consumers of YDB's own SQS")
+	p.row("key ranges of partitions", plain(t.GetPartitions()[0].GetKeyRange() != nil), "FIFO queues; otherwise groups are hashed")
+	p.row("consumer types", plain(len(t.GetConsumers()[0].ProtoReflect().GetUnknown()) > 0), "detecting the consumers of YDB's own SQS API")
 	seqNo, err := p.write(ctx, topic, 7<<40)
-	if p.row("writing with numbers of one's own", has(err), "sends, journals, moves"); err != nil {
+	if p.row("writing with explicit sequence numbers", has(err), "sends, journals, moves"); err != nil {
 		return fmt.Errorf("writing: %w", err)
 	}
 	_, last, err := ydb.OpenWriter(ctx, p.conn.Topics(), topic, 0, "check")
 	if err == nil && last != seqNo {
-		err = fmt.Errorf("the last number is %d, not %d", last, seqNo)
+		err = fmt.Errorf("the last sequence number is %d, not %d", last, seqNo)
 	}
-	if p.row("the last number of a producer", has(err), "journals"); err != nil {
-		return fmt.Errorf("asking for a producer's last number: %w", err)
+	if p.row("last sequence number of a producer", has(err), "journals"); err != nil {
+		return fmt.Errorf("reading a producer's last sequence number: %w", err)
 	}
 	reader, err := ydb.OpenReader(ctx, p.conn.Topics(), ydb.ReadRequest{Path: topic, Credit: 1 << 20})
 	if err == nil {
@@ -292,7 +292,7 @@ func (p *probe) queue(ctx context.Context) error {
 	}
 	resp, err := p.conn.Topics().CommitOffset(ctx, &Ydb_Topic.CommitOffsetRequest{Path: topic, Consumer: "c", Offset: 1})
 	err = ydb.Operation(resp.GetOperation(), err, nil)
-	if p.row("commits", has(err), "journals, catalogue"); err != nil {
+	if p.row("commits", has(err), "journals, catalog"); err != nil {
 		return fmt.Errorf("committing: %w", err)
 	}
 	return nil
@@ -332,7 +332,7 @@ func (p *probe) clean(ctx context.Context) error {
 	for n := range p.count {
 		err := withinQuota(ctx, p.conn.Topics().DropTopic, &Ydb_Topic.DropTopicRequest{Path: path.Join(p.dir, "topic"+strconv.Itoa(n+1))})
 		if err != nil && !ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
-			return fmt.Errorf("dropping what was tried below %s: %w", p.dir, err)
+			return fmt.Errorf("dropping the test topics under %s: %w", p.dir, err)
 		}
 	}
 	if err := withinQuota(ctx, p.conn.Scheme().RemoveDirectory, &Ydb_Scheme.RemoveDirectoryRequest{Path: p.dir}); err != nil {
@@ -344,7 +344,7 @@ func (p *probe) clean(ctx context.Context) error {
 // print writes the table as YAML comments.
 func (p *probe) print(out io.Writer, database string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintf(w, "# %s\tfor\tis there\n", database) // Flush tells
+	_, _ = fmt.Fprintf(w, "# %s\tused for\tsupported\n", database) // Flush returns the error.
 	for _, r := range p.rows {
 		_, _ = fmt.Fprintf(w, "# %s\t%s\t%s\n", r[0], r[2], r[1])
 	}

@@ -114,13 +114,13 @@ func depthColumns(d *admin.QueueDepth) string {
 func formatAge(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
 
 func printQueue(out io.Writer, name string, q *adminAnswer) {
-	_, _ = fmt.Fprintf(out, "%s is %s: %d waiting, %d in flight, %d delayed; of all partitions: %t\n",
+	_, _ = fmt.Fprintf(out, "%s is %s: %d visible, %d in flight, %d delayed; all partitions counted: %t\n",
 		name, q.State, q.Counts.Waiting, q.Counts.InFlight, q.Counts.Delayed, q.Counts.Complete)
 	if q.OldestAge != nil && *q.OldestAge > 0 {
 		_, _ = fmt.Fprintf(out, "age of the oldest message: %s\n", formatAge(*q.OldestAge))
 	}
 	for _, trouble := range q.Troubles {
-		_, _ = fmt.Fprintf(out, "trouble: %q\n", trouble)
+		_, _ = fmt.Fprintf(out, "error: %q\n", trouble)
 	}
 	_, _ = fmt.Fprintln(out, "\nPARTITION\tPARENTS\tSTATE\tCOMMITTED\tEND\tWAITING\tIN FLIGHT\tDELAYED\tBYTES/S\tTHROTTLED\tOWNER\tTROUBLE")
 	for _, p := range q.Partitions {
@@ -175,14 +175,14 @@ func (c *adminPort) ask(ctx context.Context, path string) (*adminAnswer, error) 
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAdminAnswer))
 	_ = res.Body.Close() // The body has been read.
 	if err != nil {
-		return nil, fmt.Errorf("reading the answer of %s: %w", c.Admin, err)
+		return nil, fmt.Errorf("reading the response from %s: %w", c.Admin, err)
 	}
 	var out adminAnswer
 	if err := json.Unmarshal(body, &out); res.StatusCode == http.StatusOK && (err != nil || out.Version != 1) {
-		return nil, fmt.Errorf("%s answers something else than version 1 of the admin API", c.Admin)
+		return nil, fmt.Errorf("the response from %s is not version 1 of the admin API", c.Admin)
 	}
 	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s: %s", c.Admin, res.Status, out.Error)
+		return nil, fmt.Errorf("%s returned %s: %s", c.Admin, res.Status, out.Error)
 	}
 	return &out, nil
 }

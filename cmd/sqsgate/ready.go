@@ -33,7 +33,7 @@ type readyFile struct {
 }
 
 // errForeignFile protects a file that was named by mistake.
-var errForeignFile = errors.New("the file is there and is no ready file: it is not replaced")
+var errForeignFile = errors.New("the file exists and is not a ready file, so it is not replaced")
 
 // newReadyFile removes the file of a dead process, so that its addresses are not mistaken for those
 // of this one. The file of a live process stays until claim, because this process may still fail
@@ -154,7 +154,7 @@ func (f *readyFile) withdraw(log *slog.Logger) {
 		err = os.Remove(f.path)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("ready file stays behind", slog.String("path", f.path), slog.Any("error", err))
+		log.Warn("cannot remove the ready file", slog.String("path", f.path), slog.Any("error", err))
 	}
 	f.written = nil
 }

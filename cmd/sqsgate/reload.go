@@ -17,7 +17,7 @@ func reloadable(name string) bool {
 }
 
 // errStoreFiles protects the store's share of open files, which is fixed at startup.
-var errStoreHasThem = errors.New("so many connections leave the embedded store fewer open files than it has: that needs a restart")
+var errStoreHasThem = errors.New("this limit would reduce the embedded store's share of open files, which requires a restart")
 
 // reload applies the reloadable settings of cfg.
 func (p *gatewayProcess) reload(cfg config.Config) {
@@ -32,7 +32,7 @@ func (p *gatewayProcess) reload(cfg config.Config) {
 	}
 	if err != nil {
 		p.cfg = before
-		p.log.Error("the settings were not reloaded", slog.Any("error", err))
+		p.log.Error("cannot reload the settings", slog.Any("error", err))
 		p.audit.Record(audit.Event{Action: "ReloadSettings", Outcome: audit.Failure, Reason: err.Error()})
 		return
 	}

@@ -116,7 +116,7 @@ func TestReloadLimits(t *testing.T) {
 	worse := after
 	worse.Limits.Queues, worse.Limits.Connections = 3, 1<<30
 	reloads <- worse
-	eventually(t, "the log", func() bool { return log.has("not reloaded") })
+	eventually(t, "the log", func() bool { return log.has("cannot reload") })
 	if three := create("three"); three == 200 {
 		t.Error("a limit was taken beside one that cannot be")
 	}

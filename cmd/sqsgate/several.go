@@ -106,7 +106,7 @@ func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
 	}
 	o.TLS = p.certs.peerTLS()
 	if s.server, err = peers.NewServer(o, s.answer); err != nil {
-		return fmt.Errorf("port for other gateways: %w", err)
+		return fmt.Errorf("peer port: %w", err)
 	}
 	if s.conns, err = peers.NewConns(o); err != nil {
 		return fmt.Errorf("connections to other gateways: %w", err)
@@ -177,7 +177,7 @@ func (s *several) await(ctx context.Context, log *slog.Logger) error {
 		for _, m := range group {
 			names = append(names, quoted(m.Name))
 		}
-		return &config.Error{Key: "peer-listen", Err: fmt.Errorf("is needed: other gateways serve %s: %s", s.database, strings.Join(names, ", "))}
+		return &config.Error{Key: "peer-listen", Err: fmt.Errorf("is required because other gateways serve %s: %s", s.database, strings.Join(names, ", "))}
 	case err != nil:
 		log.Warn("serving requests before joining the gateways", slog.Any("error", err))
 	}
@@ -200,7 +200,7 @@ func (s *several) leave(log *slog.Logger) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
 	defer cancel()
 	if err := s.cluster.Leave(ctx); err != nil {
-		log.Warn("the other gateways may not know that this one goes", slog.Any("error", err))
+		log.Warn("cannot notify the other gateways of the shutdown", slog.Any("error", err))
 	}
 	return true
 }
@@ -221,7 +221,7 @@ func (s *several) troubles() error {
 	list := s.homes.Troubles()
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(list)) {
-		errs = append(errs, fmt.Errorf("gateway %s cannot be reached: %w", name, list[name]))
+		errs = append(errs, fmt.Errorf("gateway %s is unreachable: %w", name, list[name]))
 	}
 	return errors.Join(errs...)
 }

@@ -24,6 +24,6 @@ func (c *verifyCommand) Run(ctx context.Context, p *process) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(p.stdout, "%s is whole: %d topics, %d partitions, %d messages with %d bytes\n", c.Dir, found.Topics, found.Partitions, found.Messages, found.Bytes)
+	_, err = fmt.Fprintf(p.stdout, "%s is intact: %d topics, %d partitions, %d messages with %d bytes\n", c.Dir, found.Topics, found.Partitions, found.Messages, found.Bytes)
 	return err
 }

@@ -21,8 +21,8 @@ const stopTimeout = 10 * time.Second
 const duplicateSignal = 100 * time.Millisecond
 
 var (
-	errSecondSignal = errors.New("second signal: stopped at once")
-	errStopTimeout  = errors.New("the stop took too long and was cut short")
+	errSecondSignal = errors.New("second signal received: graceful shutdown aborted")
+	errStopTimeout  = errors.New("graceful shutdown timed out")
 )
 
 // drainTime returns the maximum time that a process keeps serving its clients after a signal.
@@ -50,7 +50,7 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	level.Set(logLevel(cfg.Process))
 	log := newLogger(cfg.Process, level, lines)
 	for _, name := range p.lookalikes {
-		log.Warn("a variable names no setting", slog.String("variable", name))
+		log.Warn("unknown environment variable is ignored", slog.String("variable", name))
 	}
 	logWarnings(log, cfg)
 	ctx, cancel := context.WithCancel(ctx)
@@ -79,7 +79,7 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 		case <-hangups:
 			again, err := p.settings(reread)
 			if err != nil {
-				log.Error("the settings were not reloaded", slog.Any("error", err))
+				log.Error("cannot reload the settings", slog.Any("error", err))
 				continue
 			}
 			level.Set(logLevel(again.Process))
@@ -118,7 +118,7 @@ func awaitStop(done <-chan error, stops <-chan os.Signal, most time.Duration) er
 // logWarnings logs the warnings about the settings.
 func logWarnings(log *slog.Logger, cfg config.Config) {
 	for _, w := range cfg.Warnings() {
-		log.Warn("a setting may not do what it is meant for", slog.String("setting", w.Setting()), slog.String("reason", w.Text))
+		log.Warn("configuration warning", slog.String("setting", w.Setting()), slog.String("reason", w.Text))
 	}
 }
 

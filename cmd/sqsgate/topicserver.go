@@ -122,7 +122,7 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 			return nil
 		case again := <-reloads:
 			if err := certs.reloadTopic(again); err != nil {
-				log.Error("the settings were not reloaded", slog.Any("error", err))
+				log.Error("cannot reload the settings", slog.Any("error", err))
 				continue
 			}
 			before := cfg
