@@ -8,7 +8,7 @@ import (
 )
 
 // readSecret reads a secret from the file of a setting, ignoring a trailing newline.
-func secretOf(key, file string) (Secret, error) {
+func readSecret(key, file string) (Secret, error) {
 	raw, err := os.ReadFile(file)
 	if err != nil {
 		return "", &Error{Key: key, Value: file, Err: err}
@@ -21,7 +21,7 @@ func secretOf(key, file string) (Secret, error) {
 }
 
 // validateAdminToken checks the token after its file has been read.
-func (g Gateway) adminToken() error {
+func (g Gateway) validateAdminToken() error {
 	switch {
 	case g.AdminToken == mask:
 		return invalid("admin-token", "", "this is the mask that sqsgate check prints, not a token")

@@ -171,7 +171,7 @@ func (k *Key) yaml(secret string) *yaml.Node {
 		item.Content = append(item.Content, scalar(name), n)
 	}
 	add("access_key_id", k.AccessKeyID)
-	item.Content[1].LineComment = k.reach()
+	item.Content[1].LineComment = k.scopeComment()
 	if k.SecretFile == "" && k.SecretEnv == "" { // Otherwise the secret was read from there.
 		add("secret", secret)
 	}
@@ -201,7 +201,7 @@ func (l KeyLimits) yaml() *yaml.Node {
 }
 
 // scopeComment describes the restrictions that a key lacks.
-func (k *Key) reach() string {
+func (k *Key) scopeComment() string {
 	switch {
 	case k.Queues == nil && k.Actions == nil:
 		return "all queues and actions"

@@ -86,7 +86,7 @@ func TestBadKeysAreNamed(t *testing.T) {
 	for name, test := range map[string]struct {
 		args, env []string
 		file      string   // below "keys:"
-		want      []string // all of it in the error
+		want      []string // substrings of the error
 	}{
 		"on the command line": {args: []string{"--auth-keys=[]"}, want: []string{"--auth-keys", "only in the --config file"}},
 		"in a variable":       {env: []string{"SQSGATE_AUTH_KEYS=[]"}, want: []string{"SQSGATE_AUTH_KEYS", "only in the --config file"}},
@@ -170,9 +170,9 @@ func TestKeysWithoutMode(t *testing.T) {
 func TestReachOfKeys(t *testing.T) {
 	for want, key := range map[string]Key{
 		"AKIA # all queues and actions\n": {},
-		"AKIA # all queues\n":        {Actions: []string{"SendMessage"}},
-		"AKIA # all actions\n":       {Queues: []string{"q"}},
-		"AKIA\n":                     {Queues: []string{"q"}, Actions: []string{"SendMessage"}},
+		"AKIA # all queues\n":             {Actions: []string{"SendMessage"}},
+		"AKIA # all actions\n":            {Queues: []string{"q"}},
+		"AKIA\n":                          {Queues: []string{"q"}, Actions: []string{"SendMessage"}},
 	} {
 		var out bytes.Buffer
 		key.AccessKeyID, key.Secret = "AKIA", "s"

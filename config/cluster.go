@@ -93,7 +93,7 @@ func (g Gateway) credentials() error {
 		return invalid("ydb-password", "", "needs --ydb-user")
 	case g.YDBIAMEndpoint != "" && !serviceAccount:
 		return invalid("ydb-iam-endpoint", g.YDBIAMEndpoint, "needs --ydb-sa-key-file")
-	case g.YDBIAMEndpoint != "" && !callable(g.YDBIAMEndpoint):
+	case g.YDBIAMEndpoint != "" && !dialable(g.YDBIAMEndpoint):
 		return invalid("ydb-iam-endpoint", g.YDBIAMEndpoint, "want host:port")
 	case g.YDBMetadataURL != "" && !g.YDBMetadataCredentials:
 		return invalid("ydb-metadata-url", "", "needs --ydb-metadata-credentials")
@@ -122,7 +122,7 @@ func clusterPassword(file string) (Secret, error) {
 
 // rejectEmbeddedSecurity rejects the TLS and login settings of the embedded server. An operator who
 // combines them with --ydb may assume that they protect another port.
-func (c Config) notOfCluster() error {
+func (c Config) rejectEmbeddedSecurity() error {
 	for _, s := range []struct{ key, value string }{
 		{"tls-cert", c.TLSCert}, {"tls-key", c.TLSKey}, {"topicd-user", c.Topics.User}, {"topicd-password", string(c.Topics.Password)},
 	} {

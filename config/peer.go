@@ -50,7 +50,7 @@ func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 		return p, invalid("peer-session-timeout", d.String(), "want %v to %v", minSessionTimeout, maxSessionTimeout)
 	}
 	if p.Listen == "" {
-		return p, p.alone()
+		return p, p.validateStandalone()
 	}
 	if err := listenAddress("peer-listen", p.Listen); err != nil {
 		return p, err
@@ -58,7 +58,7 @@ func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 	if embedded {
 		return p, invalid("peer-listen", p.Listen, "needs --ydb: multiple gateways need a shared topic server, such as sqsgate topicd")
 	}
-	if p.Advertise != "" && !callable(p.Advertise) {
+	if p.Advertise != "" && !dialable(p.Advertise) {
 		return p, invalid("peer-advertise", p.Advertise, "want host:port")
 	}
 	if len(p.Name) > maxPeerName || strings.ContainsFunc(p.Name, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
@@ -68,7 +68,7 @@ func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 		return p, invalid("peer-secret", "", "cannot be combined with --peer-secret-file")
 	}
 	if p.SecretFile != "" {
-		if p.Secret, err = secretOf("peer-secret-file", p.SecretFile); err != nil {
+		if p.Secret, err = readSecret("peer-secret-file", p.SecretFile); err != nil {
 			return p, err
 		}
 	}
@@ -112,7 +112,7 @@ func (p Peer) tls() error {
 }
 
 // validateStandalone rejects the settings that require --peer-listen.
-func (p Peer) alone() error {
+func (p Peer) validateStandalone() error {
 	for _, s := range []struct{ key, value string }{
 		{"peer-advertise", p.Advertise},
 		{"peer-name", p.Name},
@@ -130,7 +130,7 @@ func (p Peer) alone() error {
 }
 
 // dialable reports whether an address has a host and a port other than 0.
-func callable(address string) bool {
+func dialable(address string) bool {
 	host, port, err := net.SplitHostPort(address)
 	return err == nil && host != "" && portNumber(port) && port != "0"
 }

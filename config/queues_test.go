@@ -25,7 +25,7 @@ queues:
 		{
 			Name: "orders",
 			Attributes: map[string]string{
-				"VisibilityTimeout": "60", "MaximumMessageSize": "0x400", // which is for SQS to refuse
+				"VisibilityTimeout": "60", "MaximumMessageSize": "0x400", // left for the gateway to reject
 				"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":3}`,
 			},
 			Tags: map[string]string{"team": "a", "cost": "010"},
@@ -35,7 +35,7 @@ queues:
 	if diff := cmp.Diff(want, c.Queues); diff != "" {
 		t.Error(diff)
 	}
-	// What check prints is a file that means the same.
+	// The output of check is an equivalent configuration file.
 	var printed strings.Builder
 	if err := c.WriteYAML(&printed); err != nil {
 		t.Fatal(err)

@@ -138,7 +138,7 @@ func TestBadSettingsAreNamed(t *testing.T) {
 	for name, test := range map[string]struct {
 		args, env []string
 		file      string
-		want      []string // all of it in the error
+		want      []string // substrings of the error
 	}{
 		"flag":             {args: []string{"--request-timeout=soon"}, want: []string{"--request-timeout", "soon"}},
 		"unknown flag":     {args: []string{"--lissten=:1"}, want: []string{"--lissten"}},

@@ -53,7 +53,7 @@ const (
 	defaultEmbeddedRetention = time.Hour
 	defaultClusterConsumer   = "sqsgate"
 	defaultStopDelay         = time.Second
-	defaultSeveralStopDelay  = 7 * time.Second
+	defaultPeerStopDelay     = 7 * time.Second
 )
 
 // Resolved returns the configuration of `serve` with all defaults applied and all secrets read
@@ -76,7 +76,7 @@ func (c Config) Resolved() (_ Config, err error) {
 			return c, invalid("database", c.Database, "differs from the database in --ydb, %s", database)
 		}
 		c.Database = database
-		if err := c.notOfCluster(); err != nil {
+		if err := c.rejectEmbeddedSecurity(); err != nil {
 			return c, err
 		}
 		c.Consumer = cmp.Or(c.Consumer, defaultClusterConsumer)
@@ -88,11 +88,11 @@ func (c Config) Resolved() (_ Config, err error) {
 		}
 	}
 	if c.AdminTokenFile != "" {
-		if c.AdminToken, err = secretOf("admin-token-file", c.AdminTokenFile); err != nil {
+		if c.AdminToken, err = readSecret("admin-token-file", c.AdminTokenFile); err != nil {
 			return c, err
 		}
 	}
-	if err := c.adminToken(); err != nil {
+	if err := c.validateAdminToken(); err != nil {
 		return c, err
 	}
 	if c.Peer, err = c.Peer.resolved(c.Embedded()); err != nil {
@@ -102,7 +102,7 @@ func (c Config) Resolved() (_ Config, err error) {
 		return c, err
 	}
 	if c.StopDelay == nil && c.Several() {
-		c.StopDelay = new(defaultSeveralStopDelay)
+		c.StopDelay = new(defaultPeerStopDelay)
 	} else if c.StopDelay == nil {
 		c.StopDelay = new(defaultStopDelay)
 	}
@@ -121,7 +121,7 @@ func (t Topicd) validate() error {
 		return err
 	}
 	if t.TopicAdvertise != "" {
-		if !callable(t.TopicAdvertise) {
+		if !dialable(t.TopicAdvertise) {
 			return invalid("topic-advertise", t.TopicAdvertise, "want host:port")
 		}
 	}
@@ -214,7 +214,7 @@ func (g Gateway) validate() error {
 	if g.Consumer != "" && !matches(`^[A-Za-z0-9._-]{1,128}$`, g.Consumer) {
 		return invalid("consumer", g.Consumer, "want letters, digits and ._-")
 	}
-	for _, check := range []func() error{g.credentials, g.amounts, g.Limits.validate, g.Metrics.validate, g.OTLP.validate, g.codecNames, g.Auth.validate, g.validateTLS} {
+	for _, check := range []func() error{g.credentials, g.validateRanges, g.Limits.validate, g.Metrics.validate, g.OTLP.validate, g.codecNames, g.Auth.validate, g.validateTLS} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -222,7 +222,7 @@ func (g Gateway) validate() error {
 	return nil
 }
 
-func (g Gateway) amounts() error {
+func (g Gateway) validateRanges() error {
 	for _, d := range []struct {
 		key        string
 		value, min time.Duration

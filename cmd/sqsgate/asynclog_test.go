@@ -20,8 +20,8 @@ func (p *pipe) Write(b []byte) (int, error) {
 	return p.got.Write(b)
 }
 
-// A log that nobody reads blocks no one and holds a bounded number of lines; what it
-// lost is counted where it goes on.
+// An unread log blocks no writer and buffers a bounded number of lines. When reading resumes, it
+// reports how many lines were dropped.
 func TestLogThatNobodyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &pipe{read: make(chan struct{})}
@@ -51,7 +51,7 @@ func TestLogThatNobodyReads(t *testing.T) {
 	})
 }
 
-// Lines that are read come in their order, all of them before the end.
+// All lines are written, in order, before close returns.
 func TestLogIsFlushed(t *testing.T) {
 	p := &pipe{read: make(chan struct{})}
 	close(p.read)

@@ -11,7 +11,7 @@ import (
 )
 
 // declareRetry is the interval between attempts to create the declared queues.
-const declareAgain = 2 * time.Second
+const declareRetry = 2 * time.Second
 
 // declarations validates and converts the declared queues. The error is a *config.Error.
 func declarations(queues config.Queues) ([]gateway.Declaration, error) {
@@ -61,7 +61,7 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 func (p *gatewayProcess) declareLater(ctx context.Context, err error) {
 	for {
 		p.log.LogAttrs(ctx, slog.LevelWarn, "cannot create the declared queues; retrying", slog.Any("error", err))
-		timer := time.NewTimer(declareAgain)
+		timer := time.NewTimer(declareRetry)
 		select {
 		case <-ctx.Done():
 			timer.Stop()

@@ -67,12 +67,12 @@ type gatewayProcess struct {
 	sqsServer         *http.Server
 	adminServer       *http.Server
 
-	moves    *movetask.Runner
-	edge     *gateway.Server
-	depth    *gateway.DepthMetrics
-	tracer   *tracing.Tracer
-	several  *several // nil with the embedded server
-	declared []gateway.Declaration
+	moves      *movetask.Runner
+	edge       *gateway.Server
+	depth      *gateway.DepthMetrics
+	tracer     *tracing.Tracer
+	membership *membership // nil with the embedded server
+	declared   []gateway.Declaration
 	// declaredAll is set once the declared queues exist.
 	declaredAll atomic.Bool
 
@@ -108,7 +108,7 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 	if err := p.awaitCatalog(ctx); err != nil {
 		return err
 	}
-	if err := p.several.await(ctx, log); err != nil {
+	if err := p.membership.await(ctx, log); err != nil {
 		return err
 	}
 	if err := p.declare(ctx); err != nil {
@@ -153,7 +153,7 @@ func (p *gatewayProcess) claim(ready *readyFile) func(context.Context) error {
 // running until its last client has a response.
 func (p *gatewayProcess) drain() {
 	p.edge.Drain()
-	left := p.several.leave(p.log)
+	left := p.membership.leave(p.log)
 	if !left {
 		p.consumer.EndWaits()
 	}
@@ -287,7 +287,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		Database:         p.conn.Database(),
 		StateRoot:        p.cfg.StateRoot,
 		Address:          p.address(),
-		Home:             p.several.home(),
+		Home:             p.membership.home(),
 		BodyCacheBytes:   int64(p.cfg.BodyCacheBytes),
 		MaxAnswerBytes:   int64(p.cfg.Receive.MaxAnswerBytes),
 		IdleAfter:        p.cfg.QueueIdle,
@@ -318,7 +318,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		Catalog:          p.catalog,
 		Consumer:         p.consumer,
 		Pool:             p.pool,
-		Homes:            p.several.router(),
+		Homes:            p.membership.router(),
 		MoveTasks:        p.moves,
 		Auth:             p.keys.current.verifier,
 		KeyLimits:        p.keys.current.limits,
@@ -358,7 +358,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		Gatherer: p.reg,
 		Checks:   p.checks(),
 		Queues: func() error {
-			return errors.Join(edge.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.several.troubles())
+			return errors.Join(edge.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.membership.troubles())
 		},
 		API:      edge.Overview(),
 		Profiles: p.cfg.AdminProfiles,
@@ -403,7 +403,7 @@ func (p *gatewayProcess) serve(context.Context) error {
 	p.stopCatalog, p.catalogDone = cancel, make(chan struct{})
 	go func() {
 		defer close(p.catalogDone)
-		if !p.several.awaitUpgrade(ctx) {
+		if !p.membership.awaitUpgrade(ctx) {
 			return
 		}
 		if err := p.catalog.Run(ctx); err != nil && ctx.Err() == nil {
@@ -419,7 +419,7 @@ func (p *gatewayProcess) serve(context.Context) error {
 		}
 	}()
 	if p.cfg.Several() {
-		go p.run("the peer port", func() error { return p.several.serve(p.edge) })
+		go p.run("the peer port", func() error { return p.membership.serve(p.edge) })
 	}
 	if p.store != nil {
 		go p.run("Topic API", func() error { return p.store.Serve(p.topic) })
@@ -459,7 +459,7 @@ func (p *gatewayProcess) awaitCatalog(ctx context.Context) error {
 // address returns the address under which the Topic API shows this gateway as a partition's reader.
 func (p *gatewayProcess) address() string {
 	if p.cfg.Several() {
-		return p.several.address
+		return p.membership.address
 	}
 	return reachable(p.sqs)
 }
@@ -490,8 +490,8 @@ func (p *gatewayProcess) newProducerIDs() int {
 
 func (p *gatewayProcess) addresses() addresses {
 	a := addresses{SQS: reachable(p.sqs), Admin: reachable(p.admin)}
-	if p.several != nil {
-		a.Peer = p.several.address
+	if p.membership != nil {
+		a.Peer = p.membership.address
 	}
 	if p.topic != nil {
 		a.Topic = reachable(p.topic)
@@ -511,7 +511,7 @@ func (p *gatewayProcess) stop() error {
 		p.stopDeclare()
 		<-p.declareDone
 	}
-	p.several.leave(p.log)
+	p.membership.leave(p.log)
 	if p.consumer != nil {
 		p.consumer.EndWaits()
 	}
@@ -527,7 +527,7 @@ func (p *gatewayProcess) stop() error {
 		p.stopMoves()
 		<-p.movesDone
 	}
-	p.several.endServing(ctx)
+	p.membership.endServing(ctx)
 	if p.pool != nil {
 		errs = append(errs, p.pool.Close(ctx))
 	}
@@ -542,7 +542,7 @@ func (p *gatewayProcess) stop() error {
 		errs = append(errs, shutdown(ctx, p.adminServer))
 	}
 	p.stopSecurity()
-	p.several.close()
+	p.membership.close()
 	if p.conn != nil {
 		errs = append(errs, p.conn.Close(ctx))
 	}

@@ -13,7 +13,7 @@ type gatewaysCommand struct {
 
 // Run prints the table.
 func (c *gatewaysCommand) Run(ctx context.Context, p *process) error {
-	list, err := c.ask(ctx, "/api/gateways")
+	list, err := c.get(ctx, "/api/gateways")
 	if err != nil {
 		return err
 	}

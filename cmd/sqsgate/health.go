@@ -13,8 +13,8 @@ func (p *gatewayProcess) checks() map[string]admin.Check {
 		"catalog":    func(context.Context) error { return p.catalog.Ready() },
 		"edge":       func(context.Context) error { return p.edge.Ready() },
 	}
-	if p.several != nil {
-		checks["gateways"] = func(context.Context) error { return p.several.ready() }
+	if p.membership != nil {
+		checks["gateways"] = func(context.Context) error { return p.membership.ready() }
 	}
 	if p.store != nil {
 		checks["store"] = func(context.Context) error { return p.store.Writable() }

@@ -41,16 +41,16 @@ func (p *pipes) Close() error {
 
 func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 
-// A client that is slow holds its connection for a bounded time: 10 s for the
-// headers, a minute for a request, two minutes between two of them.
+// A slow client holds its connection for a bounded time: 10 s for the headers, a minute for a
+// request, and two minutes between requests.
 func TestSlowClients(t *testing.T) {
 	const head = "POST / HTTP/1.1\r\nHost: h\r\nX-Amz-Target: AmazonSQS.FooBar\r\nContent-Length: 1000\r\n\r\n"
 	tests := []struct {
 		name  string
 		first string        // sent at once
-		then  string        // a byte of it every second
+		then  string        // sent at one byte per second
 		ends  time.Duration // when the server closes the connection
-		want  string        // the start of what it said before
+		want  string        // prefix of the response
 	}{
 		{"nothing at all", "", "", headerTimeout, ""},
 		{"headers by the byte", "", head, headerTimeout, "HTTP/1.1 400 Bad Request\r\n"},
@@ -77,7 +77,7 @@ func TestSlowClients(t *testing.T) {
 				written := make(chan struct{})
 				go func() {
 					defer close(written)
-					// What the server does not want any more fails.
+					// Writes fail once the server has closed the connection.
 					_, err := io.WriteString(near, tt.first)
 					for i := 0; err == nil && i < len(tt.then); i++ {
 						timer := time.NewTimer(time.Second)

@@ -7,7 +7,7 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// No limit is 0 in the settings and -1 in the catalogue, where 0 is the default.
+// Unlimited is 0 in the settings and -1 in the catalog, where 0 is the default.
 func TestCatalogLimits(t *testing.T) {
 	got := catalogLimits(config.Limits{Queues: 7, PartitionsPerQueue: 8, Partitions: 0, NameDepth: 9})
 	if want := (catalog.Limits{Queues: 7, PartitionsPerQueue: 8, Partitions: -1, NameDepth: 9}); got != want {
@@ -18,10 +18,10 @@ func TestCatalogLimits(t *testing.T) {
 func TestShareFiles(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
-		sqs, topic config.Limits // of the Topic API only the connections
+		sqs, topic config.Limits // topic uses only the connection limits
 		without    string        // port that is not served
 		files      int
-		want       fileShares // none = refused
+		want       fileShares // zero if rejected
 	}{
 		{name: "many", files: 1 << 20, want: fileShares{10_000, 5000, 1000, 500, 512}},
 		{name: "enough", files: 20_000, want: fileShares{10_000, 5000, 1000, 500, 512}},

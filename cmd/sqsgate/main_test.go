@@ -53,7 +53,7 @@ func waitFile(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Fatalf("%s did not appear", path)
 }
 
-// terminate sends SIGTERM to what runs in the background; kill knows INT only.
+// terminate sends SIGTERM to the background commands; the built-in kill supports only SIGINT.
 func terminate(ts *testscript.TestScript, _ bool, _ []string) {
 	for _, cmd := range ts.BackgroundCmds() {
 		ts.Check(cmd.Process.Signal(syscall.SIGTERM))
@@ -103,7 +103,7 @@ func TestFirstSignalStopsGracefully(t *testing.T) {
 	}
 }
 
-// Settings that have no effect are named at the start.
+// Settings that have no effect are logged at startup.
 func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 	var log bytes.Buffer
 	cfg := config.Config{Gateway: config.Gateway{Auth: config.Auth{Mode: config.AuthNone, StrictRegion: true}}}
@@ -151,7 +151,7 @@ func TestHangupReloads(t *testing.T) {
 	}
 }
 
-// A reader of standard error that has gone does not end the process.
+// The process survives the exit of the reader of its standard error.
 func TestBrokenStandardError(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {

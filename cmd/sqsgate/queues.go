@@ -30,12 +30,12 @@ type queuesCommand struct {
 }
 
 const (
-	askTimeout     = 15 * time.Second
-	maxAdminAnswer = 16 << 20 // bytes
+	adminTimeout     = 15 * time.Second
+	maxAdminResponse = 16 << 20 // bytes
 )
 
 // adminResponse holds the fields of the admin API's responses that the commands print.
-type adminAnswer struct {
+type adminResponse struct {
 	Version int
 	Error   string
 	Queues  []struct {
@@ -81,7 +81,7 @@ type adminAnswer struct {
 func (c *queuesCommand) Run(ctx context.Context, p *process) error {
 	out := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
 	if c.Name != "" {
-		q, err := c.ask(ctx, "/api/queues/"+url.PathEscape(c.Name))
+		q, err := c.get(ctx, "/api/queues/"+url.PathEscape(c.Name))
 		if err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ func (c *queuesCommand) Run(ctx context.Context, p *process) error {
 	}
 	_, _ = fmt.Fprintln(out, "QUEUE\tTOPIC\tHOME\tOPEN\tWAITING\tIN FLIGHT\tDELAYED\tOLDEST\tTROUBLE")
 	for token := ""; ; {
-		page, err := c.ask(ctx, "/api/queues?depth=true&limit=100&page_token="+url.QueryEscape(token))
+		page, err := c.get(ctx, "/api/queues?depth=true&limit=100&page_token="+url.QueryEscape(token))
 		if err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func depthColumns(d *admin.QueueDepth) string {
 
 func formatAge(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
 
-func printQueue(out io.Writer, name string, q *adminAnswer) {
+func printQueue(out io.Writer, name string, q *adminResponse) {
 	_, _ = fmt.Fprintf(out, "%s is %s: %d visible, %d in flight, %d delayed; all partitions counted: %t\n",
 		name, q.State, q.Counts.Waiting, q.Counts.InFlight, q.Counts.Delayed, q.Counts.Complete)
 	if q.OldestAge != nil && *q.OldestAge > 0 {
@@ -130,7 +130,7 @@ func printQueue(out io.Writer, name string, q *adminAnswer) {
 		}
 		parents := strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Parents), " ", ","), "[]")
 		_, _ = fmt.Fprintf(out, "%d\t%s\t%s\t%d\t%d\t%s\t%s\t%s\t%.0f\t%d\t%s\t%s\n", p.ID, parents, state, p.Committed, p.End,
-			known64(p.Waiting), known64(p.InFlight), known64(p.Delayed), p.Write.Bytes, p.Write.Throttled, p.Owner, quoted(p.Trouble))
+			countOrDash(p.Waiting), countOrDash(p.InFlight), countOrDash(p.Delayed), p.Write.Bytes, p.Write.Throttled, p.Owner, quoted(p.Trouble))
 	}
 }
 
@@ -146,7 +146,7 @@ func orDash(s string) string {
 }
 
 // countOrDash formats a number, or returns a dash if it is unknown.
-func known64(n *int64) string {
+func countOrDash(n *int64) string {
 	if n == nil {
 		return "-"
 	}
@@ -154,8 +154,8 @@ func known64(n *int64) string {
 }
 
 // get fetches a path of the admin API.
-func (c *adminPort) ask(ctx context.Context, path string) (*adminAnswer, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (c *adminPort) get(ctx context.Context, path string) (*adminResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(c.Admin, "/")+path, nil)
 	if err != nil {
@@ -172,12 +172,12 @@ func (c *adminPort) ask(ctx context.Context, path string) (*adminAnswer, error) 
 	if err != nil {
 		return nil, err
 	}
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxAdminAnswer))
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxAdminResponse))
 	_ = res.Body.Close() // The body has been read.
 	if err != nil {
 		return nil, fmt.Errorf("reading the response from %s: %w", c.Admin, err)
 	}
-	var out adminAnswer
+	var out adminResponse
 	if err := json.Unmarshal(body, &out); res.StatusCode == http.StatusOK && (err != nil || out.Version != 1) {
 		return nil, fmt.Errorf("the response from %s is not version 1 of the admin API", c.Admin)
 	}

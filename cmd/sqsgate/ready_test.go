@@ -45,8 +45,8 @@ func TestReadyFile(t *testing.T) {
 	}
 }
 
-// A file of something else stays, and the start fails; that of a process which runs
-// stays until this one has what it needs.
+// An unrelated file is kept and the start fails. The file of a running process is kept until this
+// process holds its resources.
 func TestReadyFileOfOthers(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	path := filepath.Join(t.TempDir(), "ready.json")

@@ -17,7 +17,7 @@ func reloadable(name string) bool {
 }
 
 // errStoreFiles protects the store's share of open files, which is fixed at startup.
-var errStoreHasThem = errors.New("this limit would reduce the embedded store's share of open files, which requires a restart")
+var errStoreFiles = errors.New("this limit would reduce the embedded store's share of open files, which requires a restart")
 
 // reload applies the reloadable settings of cfg.
 func (p *gatewayProcess) reload(cfg config.Config) {
@@ -25,7 +25,7 @@ func (p *gatewayProcess) reload(cfg config.Config) {
 	p.cfg.Adopt(cfg, reloadable)
 	shares, err := shareFiles(p.cfg, p.files, true, p.cfg.Embedded())
 	if err == nil && p.cfg.Embedded() && shares.store < p.storeFiles {
-		err = &config.Error{Key: "limits-connections", Err: errStoreHasThem}
+		err = &config.Error{Key: "limits-connections", Err: errStoreFiles}
 	}
 	if err == nil {
 		err = p.keys.reloadSettings(p.cfg.Auth.Keys, func() error { return p.certs.reloadTopic(cfg) })
@@ -41,11 +41,11 @@ func (p *gatewayProcess) reload(cfg config.Config) {
 	p.consumer.SetLimits(receivedBytes(p.cfg.Limits), int64(p.cfg.Limits.DelayedMessages))
 	p.edge.SetLimits(p.cfg.Limits.Requests, int64(p.cfg.Limits.RequestBytes), int64(p.cfg.Limits.AnswerBytes))
 	p.audit.Record(audit.Event{Action: "ReloadSettings", Outcome: audit.Success, Detail: strings.Join(config.Changed(before, p.cfg), ",")})
-	tellReload(p.log, before, cfg)
+	logReload(p.log, before, cfg)
 }
 
 // logReload logs which changed settings were applied and which need a restart.
-func tellReload(log *slog.Logger, before, after config.Config) {
+func logReload(log *slog.Logger, before, after config.Config) {
 	taken, left := []string{}, []string{}
 	for _, name := range config.Changed(before, after) {
 		if reloadable(name) {

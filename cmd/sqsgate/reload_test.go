@@ -68,7 +68,7 @@ func served(t *testing.T, flags ...string) config.Config {
 	return cfg
 }
 
-// A running gateway takes other limits; what it does not take is named.
+// A running gateway applies new limits, and logs the settings that need a restart.
 func TestReloadLimits(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -112,7 +112,7 @@ func TestReloadLimits(t *testing.T) {
 	if two, three := create("two"), create("three"); two != 200 || three == 200 {
 		t.Errorf("statuses %d and %d with room for two queues", two, three)
 	}
-	// Limits that the process cannot keep change nothing.
+	// Limits that the process cannot meet change nothing.
 	worse := after
 	worse.Limits.Queues, worse.Limits.Connections = 3, 1<<30
 	reloads <- worse
@@ -120,7 +120,7 @@ func TestReloadLimits(t *testing.T) {
 	if three := create("three"); three == 200 {
 		t.Error("a limit was taken beside one that cannot be")
 	}
-	// No connection at all is let in any more.
+	// No further connection is accepted.
 	last := after
 	last.Limits.ConnectionsPerAddress, last.Limits.Connections, last.Limits.Requests = 1, 1, 1
 	reloads <- last

@@ -127,7 +127,7 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 			}
 			before := cfg
 			cfg.Adopt(again, reloadable)
-			tellReload(log, before, again)
+			logReload(log, before, again)
 		case <-srv.Failed():
 			return storeFailed(srv)
 		case <-served:

@@ -37,7 +37,7 @@ func checkMachine(ctx context.Context, cfg config.Config) error {
 		}
 	}
 	if cfg.Embedded() {
-		if err := canBeMade(cfg.DataDir); err != nil {
+		if err := creatable(cfg.DataDir); err != nil {
 			return &config.Error{Key: "data-dir", Value: cfg.DataDir, Err: err}
 		}
 	}
@@ -71,7 +71,7 @@ func checkAddresses(ctx context.Context, cfg config.Config) error {
 }
 
 // creatable returns an error unless a directory is writable or can be created.
-func canBeMade(dir string) error {
+func creatable(dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err

@@ -40,7 +40,7 @@ func TestLists(t *testing.T) {
 		if diff := cmp.Diff(tt.want, c.TrustedProxies); diff != "" {
 			t.Errorf("%+v (-want +got): %s", tt, diff)
 		}
-		// What is printed is read as the same.
+		// The printed form parses to the same value.
 		var printed bytes.Buffer
 		if err := c.WriteYAML(&printed); err != nil {
 			t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"sqsgate/config"
 )
 
-// at is a listener with an address alone.
+// at is a listener that only has an address.
 type at struct {
 	net.Listener
 	ip string

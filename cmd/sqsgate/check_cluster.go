@@ -135,7 +135,7 @@ func (p *probe) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, p.clean(context.WithoutCancel(ctx))) }()
 	p.speeds(ctx)
-	if err = p.keeps(ctx); err == nil {
+	if err = p.retention(ctx); err == nil {
 		err = p.queue(ctx)
 	}
 	if p.exceeded != nil {
@@ -207,7 +207,7 @@ func (p *probe) speeds(ctx context.Context) {
 var errDropped = errors.New("the setting is silently ignored")
 
 // retention finds the best available way to retain unread messages.
-func (p *probe) keeps(ctx context.Context) error {
+func (p *probe) retention(ctx context.Context) error {
 	consumer := func(c *Ydb_Topic.Consumer) func(*Ydb_Topic.CreateTopicRequest) {
 		return func(req *Ydb_Topic.CreateTopicRequest) { c.Name, req.Consumers = "c", []*Ydb_Topic.Consumer{c} }
 	}

@@ -31,7 +31,7 @@ func (c Config) Warnings() []Warning {
 			}
 		}
 	}
-	if secret := c.sentSecret(); secret != "" && openAddress(c.YDB) {
+	if secret := c.sentSecret(); secret != "" && plaintextRemote(c.YDB) {
 		warn(secret, "is sent over the network in plain text: the address in --ydb is grpc://, not grpcs://")
 	}
 	if c.Topics.User != "" && c.TLSCert == "" && !loopback(c.TopicListen) {
@@ -67,7 +67,7 @@ func (c Config) Warnings() []Warning {
 	if l.Partitions > 0 && l.PartitionsPerQueue > l.Partitions {
 		warn("limits-partitions-per-queue", "has no effect: it exceeds --limits-partitions (%d)", l.Partitions)
 	}
-	return append(append(all, c.declaredBeyond()...), c.readableSecrets()...)
+	return append(append(all, c.declaredOverLimits()...), c.readableSecrets()...)
 }
 
 // given returns the settings of a part that differ from their defaults.
@@ -97,14 +97,14 @@ func (c Config) sentSecret() string {
 }
 
 // plaintextRemote reports whether a YDB address is on another machine and does not use TLS.
-func openAddress(address string) bool {
+func plaintextRemote(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Scheme == "grpc" && !loopback(u.Host)
 }
 
 // declaredOverLimits warns of declared queues that cannot be created within the limits. Existing
 // queues are not affected.
-func (c Config) declaredBeyond() (all []Warning) {
+func (c Config) declaredOverLimits() (all []Warning) {
 	beyond := func(format string, args ...any) {
 		all = append(all, Warning{Key: queuesPath, Text: fmt.Sprintf(format, args...) + ": missing queues over the limit cannot be created"})
 	}

@@ -33,7 +33,7 @@ const (
 
 // membership is this process's membership among the gateways of a database. It is nil with the
 // embedded server, which no other gateway can share.
-type several struct {
+type membership struct {
 	// These are unset for a standalone gateway, which has no peer port.
 	lis     net.Listener
 	address string // advertised to other gateways
@@ -44,7 +44,7 @@ type several struct {
 	cluster  *cluster.Cluster
 	homes    *homes.Homes
 	edge     *gateway.Server
-	made     chan struct{} // closed when edge is set
+	created  chan struct{} // closed when edge is set
 	left     atomic.Bool
 }
 
@@ -53,7 +53,7 @@ func (p *gatewayProcess) listenPeers(ctx context.Context) error {
 	if p.cfg.Embedded() {
 		return nil
 	}
-	s := &several{made: make(chan struct{})}
+	s := &membership{created: make(chan struct{})}
 	if p.cfg.Several() {
 		lis, err := listen(ctx, "peer-listen", p.cfg.Peer.Listen)
 		if err != nil {
@@ -61,13 +61,13 @@ func (p *gatewayProcess) listenPeers(ctx context.Context) error {
 		}
 		s.lis, s.address = lis, p.cfg.Peer.AdvertisedAt(lis.Addr().String())
 	}
-	p.several = s
+	p.membership = s
 	return nil
 }
 
 // join starts to register the process on the coordination node.
 func (p *gatewayProcess) join() (err error) {
-	s := p.several
+	s := p.membership
 	if s == nil {
 		return nil
 	}
@@ -98,14 +98,14 @@ func (p *gatewayProcess) join() (err error) {
 
 // connectPeers creates the server and the client of the peer protocol, and sets the membership's probe.
 func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
-	s := p.several
+	s := p.membership
 	o := peers.Options{
 		Database: member.Database, StateRoot: member.StateRoot, Name: member.Name, Instance: member.ID[:],
 		Min: member.Protocols.Min, Max: member.Protocols.Max,
 		Secrets: p.cfg.Peer.Secrets(), Logger: p.log, Registerer: p.reg,
 	}
 	o.TLS = p.certs.peerTLS()
-	if s.server, err = peers.NewServer(o, s.answer); err != nil {
+	if s.server, err = peers.NewServer(o, s.handle); err != nil {
 		return fmt.Errorf("peer port: %w", err)
 	}
 	if s.conns, err = peers.NewConns(o); err != nil {
@@ -116,9 +116,9 @@ func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
 }
 
 // handle serves a peer request, after waiting for the gateway to be created.
-func (s *several) answer(ctx context.Context, name string, request []byte) ([]byte, error) {
+func (s *membership) handle(ctx context.Context, name string, request []byte) ([]byte, error) {
 	select {
-	case <-s.made:
+	case <-s.created:
 		return s.edge.PeerHandler(ctx, name, request)
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -126,7 +126,7 @@ func (s *several) answer(ctx context.Context, name string, request []byte) ([]by
 }
 
 // home returns the source of queue ownership for the consumer.
-func (s *several) home() consumer.Home {
+func (s *membership) home() consumer.Home {
 	if s == nil {
 		return nil
 	}
@@ -134,7 +134,7 @@ func (s *several) home() consumer.Home {
 }
 
 // router returns the router that finds queue owners.
-func (s *several) router() *homes.Homes {
+func (s *membership) router() *homes.Homes {
 	if s == nil {
 		return nil
 	}
@@ -142,15 +142,15 @@ func (s *several) router() *homes.Homes {
 }
 
 // serve passes requests on the peer port to edge.
-func (s *several) serve(edge *gateway.Server) error {
+func (s *membership) serve(edge *gateway.Server) error {
 	s.edge = edge
-	close(s.made)
+	close(s.created)
 	table := peer.New(peer.Options{Port: "peers", Connections: peerConnections, GiveWay: true})
 	return s.server.Serve(table.Listener(s.lis))
 }
 
 // awaitUpgrade waits until no gateway of an earlier version is running. It returns false if ctx ends first.
-func (s *several) awaitUpgrade(ctx context.Context) bool {
+func (s *membership) awaitUpgrade(ctx context.Context) bool {
 	if s == nil {
 		return true
 	}
@@ -164,7 +164,7 @@ func (s *several) awaitUpgrade(ctx context.Context) bool {
 
 // await waits at most startWait for the process to become a member; after that /readyz says why it
 // is not. It fails if a standalone gateway finds a group of gateways, which it can never join.
-func (s *several) await(ctx context.Context, log *slog.Logger) error {
+func (s *membership) await(ctx context.Context, log *slog.Logger) error {
 	if s == nil {
 		return nil
 	}
@@ -185,7 +185,7 @@ func (s *several) await(ctx context.Context, log *slog.Logger) error {
 }
 
 // leave hands the queues over to the other gateways. It returns false if there are none.
-func (s *several) leave(log *slog.Logger) bool {
+func (s *membership) leave(log *slog.Logger) bool {
 	if s == nil || s.cluster == nil || s.cluster.Standalone() {
 		return false
 	}
@@ -206,7 +206,7 @@ func (s *several) leave(log *slog.Logger) bool {
 }
 
 // ready returns why queues of this gateway may not be served.
-func (s *several) ready() error {
+func (s *membership) ready() error {
 	if s.left.Load() {
 		return nil // The gateway is shutting down and forwards requests to the others.
 	}
@@ -214,7 +214,7 @@ func (s *several) ready() error {
 }
 
 // troubles returns an error for each unreachable gateway.
-func (s *several) troubles() error {
+func (s *membership) troubles() error {
 	if s == nil {
 		return nil
 	}
@@ -227,7 +227,7 @@ func (s *several) troubles() error {
 }
 
 // endServing rejects new peer requests and waits for those in flight.
-func (s *several) endServing(ctx context.Context) {
+func (s *membership) endServing(ctx context.Context) {
 	if s == nil || s.server == nil {
 		return
 	}
@@ -237,7 +237,7 @@ func (s *several) endServing(ctx context.Context) {
 }
 
 // close releases everything else. Call it before closing the database connection.
-func (s *several) close() {
+func (s *membership) close() {
 	if s == nil {
 		return
 	}
