@@ -76,12 +76,12 @@ func (c *Catalog) admit(ctx context.Context) error {
 		if ctx.Err() == nil && line.News(err) {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the settings against the catalog; retrying", slog.Any("error", err))
 		}
-		if !sleep(ctx, failures) {
+		if !backoff(ctx, failures) {
 			return nil
 		}
 	}
 	close(c.caughtUp)
-	c.askSnapshot()
+	c.requestSnapshot()
 	for {
 		select {
 		case <-c.admission.changed:
@@ -177,7 +177,7 @@ func (c *Catalog) writeSettings(ctx context.Context, r record) error {
 			}
 			return nil
 		case <-ctx.Done():
-			c.appender.forget(seq)
+			c.appender.abandon(seq)
 			return unavailable(ctx.Err())
 		case <-check.C:
 		}
@@ -200,7 +200,7 @@ func (c *Catalog) mismatch(recorded Deployment) error {
 		c.names.state, recorded.QueueRoot, recorded.Consumer, recorded))
 }
 
-// disagreement blames the setting in which own differs from other.
+// disagreement returns a *SettingsError for the setting in which own differs from other.
 func disagreement(own, other Deployment, err error) error {
 	if own.QueueRoot != other.QueueRoot {
 		return &SettingsError{Setting: "queue-root", Value: own.QueueRoot, Err: err}

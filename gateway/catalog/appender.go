@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	maxPending      = 1024     // records that wait to be written or to come back
-	maxPendingBytes = 64 << 20 // of records that wait to be written
-	// maxRequestBytes is of one write request, one record apart. The next one waits until the server's write
-	// quota has made up for it: 8 s at the 128 KiB/s that a cluster may give.
+	maxPending      = 1024     // records waiting to be written or read back
+	maxPendingBytes = 64 << 20 // total size of the records waiting to be written
+	// maxRequestBytes bounds a write request with more than one record. The next request waits until the
+	// server's write quota has recovered, which takes 8 s at the 128 KiB/s that a YDB cluster may impose.
 	maxRequestBytes = 1 << 20
 	// slowestQuota is that write quota, in bytes per second.
 	slowestQuota = 128 << 10
@@ -30,11 +30,11 @@ const (
 	maxQuotaWait = 10 * time.Second
 )
 
-var errBacklog = errors.New("too many catalogue records are waiting")
+var errBacklog = errors.New("too many catalog records are pending")
 
-// appender owns the write session of the log. Its producer id is new in every
-// process and its sequence numbers grow by one, so that what a broken session
-// leaves unanswered can be sent again: the server skips what it has.
+// appender owns the write session of the log. Its producer ID is new in every process and its
+// sequence numbers are consecutive, so unacknowledged records can be resent after a session
+// fails: the server skips duplicates.
 type appender struct {
 	topics   Ydb_Topic_V1.TopicServiceClient
 	topic    string
@@ -45,7 +45,7 @@ type appender struct {
 
 	mu      sync.Mutex
 	next    int64
-	unsaid  []pendingRecord // not yet acknowledged, by seqno
+	unacked []pendingRecord // not yet acknowledged, by seqno
 	bytes   int
 	waiters map[int64]chan outcome
 	// waitingSince is when the wait for the next acknowledgement began, zero if none is due. It
@@ -67,12 +67,12 @@ func newAppender(topics Ydb_Topic_V1.TopicServiceClient, topic, producer string,
 	}
 }
 
-// add queues a record and returns its seqno and the channel on which answer
-// answers. The caller must call forget when it stops waiting.
+// add queues a record. It returns its sequence number and the channel that receives its outcome.
+// The caller must call abandon if it stops waiting.
 func (a *appender) add(data []byte) (int64, <-chan outcome, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.waiters) >= maxPending || len(a.unsaid) >= maxPending || a.bytes+len(data) > maxPendingBytes {
+	if len(a.waiters) >= maxPending || len(a.unacked) >= maxPending || a.bytes+len(data) > maxPendingBytes {
 		return 0, nil, unavailable(errBacklog)
 	}
 	if a.waitingSince.IsZero() {
@@ -80,40 +80,39 @@ func (a *appender) add(data []byte) (int64, <-chan outcome, error) {
 	}
 	seq := a.next
 	a.next++
-	a.unsaid = append(a.unsaid, pendingRecord{seq: seq, data: data, at: time.Now()})
+	a.unacked = append(a.unacked, pendingRecord{seq: seq, data: data, at: time.Now()})
 	a.bytes += len(data)
-	answer := make(chan outcome, 1)
-	a.waiters[seq] = answer
+	result := make(chan outcome, 1)
+	a.waiters[seq] = result
 	select {
 	case a.wake <- struct{}{}:
 	default:
 	}
-	return seq, answer, nil
+	return seq, result, nil
 }
 
-// answer answers the caller that wrote the record with this seqno.
-func (a *appender) answer(seq int64, o outcome) {
+// complete passes the outcome to the caller that wrote the record with this sequence number.
+func (a *appender) complete(seq int64, o outcome) {
 	a.mu.Lock()
-	answer := a.waiters[seq]
+	result := a.waiters[seq]
 	delete(a.waiters, seq)
 	a.mu.Unlock()
-	if answer != nil {
-		answer <- o
+	if result != nil {
+		result <- o
 	}
 }
 
-// forget ends the wait for a record. If it is not in the log yet it is not
-// written any more, unless it is under way just now: what no caller waits for must
-// not take effect minutes later.
-func (a *appender) forget(seq int64) {
+// abandon ends the wait for a record and removes it from the queue, so that it cannot take effect
+// minutes after its caller gave up. A record that is already in flight may still be written.
+func (a *appender) abandon(seq int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.waiters, seq)
-	for i := range a.unsaid {
-		if a.unsaid[i].seq == seq {
-			a.bytes -= len(a.unsaid[i].data)
-			// A new array: a batch under way shares the old one.
-			a.unsaid = slices.Concat(a.unsaid[:i], a.unsaid[i+1:])
+	for i := range a.unacked {
+		if a.unacked[i].seq == seq {
+			a.bytes -= len(a.unacked[i].data)
+			// Allocate a new array, because an in-flight batch shares the old one.
+			a.unacked = slices.Concat(a.unacked[:i], a.unacked[i+1:])
 			return
 		}
 	}
@@ -139,16 +138,16 @@ func (a *appender) run(ctx context.Context) {
 			line.Over()
 		}
 		if line.News(err) {
-			a.logger.LogAttrs(ctx, slog.LevelWarn, "catalogue write session ended, opening another",
+			a.logger.LogAttrs(ctx, slog.LevelWarn, "catalog write session failed; reconnecting",
 				slog.String("topic", a.topic), slog.Any("error", err))
 		}
-		if !sleep(ctx, failures) {
+		if !backoff(ctx, failures) {
 			return
 		}
 	}
 }
 
-// await waits for a record to write; false when ctx ended.
+// await waits for a record to write. It returns false if ctx ends first.
 func (a *appender) await(ctx context.Context) bool {
 	for {
 		if len(a.batch()) > 0 {
@@ -167,13 +166,13 @@ func (a *appender) batch() []pendingRecord {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	size := 0
-	for i := range a.unsaid {
-		size += len(a.unsaid[i].data)
+	for i := range a.unacked {
+		size += len(a.unacked[i].data)
 		if i > 0 && size > maxRequestBytes {
-			return a.unsaid[:i:i]
+			return a.unacked[:i:i]
 		}
 	}
-	return a.unsaid[:len(a.unsaid):len(a.unsaid)]
+	return a.unacked[:len(a.unacked):len(a.unacked)]
 }
 
 // acknowledged drops the records up to seq: they are in the log.
@@ -181,23 +180,23 @@ func (a *appender) acknowledged(seq int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	n := 0
-	for n < len(a.unsaid) && a.unsaid[n].seq <= seq {
-		a.bytes -= len(a.unsaid[n].data)
+	for n < len(a.unacked) && a.unacked[n].seq <= seq {
+		a.bytes -= len(a.unacked[n].data)
 		n++
 	}
-	if a.unsaid = a.unsaid[n:]; n > 0 {
+	if a.unacked = a.unacked[n:]; n > 0 {
 		a.waitingSince, a.failure = time.Time{}, nil
-		if len(a.unsaid) > 0 {
+		if len(a.unacked) > 0 {
 			a.waitingSince = time.Now()
 		}
 	}
-	if len(a.unsaid) == 0 {
-		a.unsaid = nil // An empty slice would keep the acknowledged records alive.
+	if len(a.unacked) == 0 {
+		a.unacked = nil // An empty slice would keep the acknowledged records alive.
 	}
 }
 
-// session writes through one stream until it breaks. One request is under way at
-// a time; records that queue up meanwhile make the next one.
+// session writes to one stream until it fails. One request is in flight at a time, and records
+// queued in the meantime form the next request.
 func (a *appender) session(ctx context.Context) (progress bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -37,7 +37,7 @@ func TestAppenderForget(t *testing.T) {
 		}
 	}
 	underway := a.batch()
-	a.forget(2)
+	a.abandon(2)
 	if got := seqs(a.batch()); len(got) != 3 || got[0] != 1 || got[1] != 3 || got[2] != 4 {
 		t.Errorf("left to write: %v", got)
 	}
@@ -66,8 +66,8 @@ func TestAppenderSettle(t *testing.T) {
 		t.Fatalf("answered %v before the record came back", o)
 	default:
 	}
-	a.answer(seq, outcome{verdict: exists})
-	a.answer(seq, outcome{verdict: applied}) // nobody waits any more
+	a.complete(seq, outcome{verdict: exists})
+	a.complete(seq, outcome{verdict: applied}) // nobody waits any more
 	if o := <-answer; o.verdict != exists {
 		t.Errorf("verdict %d", o.verdict)
 	}
@@ -99,7 +99,7 @@ func TestAppenderIsBounded(t *testing.T) {
 	}
 }
 
-// Where a cluster lets little be written a second, a write that waits is not given up and sent again.
+// A write that waits for a low write quota does not time out and is not resent.
 func TestAppenderWaitsForTheQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), EnforceQuota: true})

@@ -2,16 +2,16 @@ package catalog
 
 import "slices"
 
-// assembly finds the state to start from in a log whose beginning has been removed. It
-// keeps what it is shown, from the first retained record on, until a snapshot is
-// complete that was taken there or later: all records behind that are among those kept.
+// assembly finds the initial state in a log whose beginning has been removed. It buffers records,
+// starting with the first retained one, until it has a complete snapshot taken at or after that
+// offset. The buffer then holds every record that applies on top of the snapshot.
 type assembly struct {
-	from      int64 // offset of the first record shown
+	from      int64 // offset of the first record read
 	records   []logged
-	snapshots map[string]*record // incomplete ones, by their id: Part counts the parts
+	snapshots map[string]*record // incomplete snapshots by ID; Part counts the parts read
 }
 
-// logged is a record with its place and writer.
+// logged is a record with its offset and producer.
 type logged struct {
 	offset   int64
 	record   record
@@ -33,7 +33,7 @@ func (a *assembly) add(l logged) (snapshot *record, rest []logged) {
 		return nil, nil
 	}
 	if r.Upto < a.from {
-		return nil, nil // records that belong on top of it are gone
+		return nil, nil // records that apply on top of it have been removed
 	}
 	whole := a.snapshots[r.Snapshot]
 	if whole == nil || r.Part == 0 {
@@ -41,7 +41,7 @@ func (a *assembly) add(l logged) (snapshot *record, rest []logged) {
 		a.snapshots[r.Snapshot] = whole
 	}
 	if r.Part != whole.Part || r.Upto != whole.Upto {
-		return nil, nil // its beginning is gone
+		return nil, nil // its first parts have been removed
 	}
 	whole.Part++
 	whole.Queues = append(whole.Queues, r.Queues...)

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	logTopic    = "catalog" // below the state root
-	logConsumer = "catalog" // holds the offset of the snapshot to start from
+	logTopic    = "catalog" // in the state root
+	logConsumer = "catalog" // its committed offset is that of the snapshot to start from
 )
 
 // Catalog is one gateway's view of the queues. It is safe for concurrent use.
@@ -36,12 +36,12 @@ type Catalog struct {
 	metrics  *metrics
 	keys     keyLock
 	caughtUp chan struct{} // closed when the log has been read to its end once and the settings match
-	readOnly bool          // the log is another deployment's
+	readOnly bool          // the log belongs to another deployment
 	trySnap  chan struct{}
-	topics   ydb.TopicMaker // of queues
-	tailLine repeats.Line   // the tail alone
+	topics   ydb.TopicMaker // creates the topics of queues
+	tailLine repeats.Line   // used only by the tail goroutine
 	limits   atomic.Pointer[Limits]
-	logKept  atomic.Int64 // ns, how long the server keeps what is needed of the log; 0 = for ever
+	logKept  atomic.Int64 // how long the server retains uncommitted records, in ns; 0 means forever
 
 	mu        sync.RWMutex
 	state     *state
@@ -50,16 +50,16 @@ type Catalog struct {
 	down      error // why the log is not being followed, nil while it is
 	policy    snapshotPolicy
 	reserved  reserved
-	hidden    map[string]string   // topics of queues that may not be described, by the queue's name
-	missing   map[string]*missing // by the queue's name
-	// dropsRead is when the last announcement to drop the topic of a deleted queue was
-	// read, for each name in state.deleting.
+	hidden    map[string]string   // topics that the gateway has no permission to describe, by queue name
+	missing   map[string]*missing // by queue name
+	// dropsRead holds, for each name in state.deleting, when this gateway read the last
+	// announcement of a drop.
 	dropsRead map[string]time.Time
 }
 
-var errStarting = errors.New("catalogue is not read yet")
+var errStarting = errors.New("the catalog has not been read yet")
 
-// New returns a Catalog that knows nothing until Run has read the log.
+// New returns a Catalog. It is empty until Run has read the log.
 func New(o Options) (*Catalog, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -100,25 +100,25 @@ func (c *Catalog) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// Ready returns nil while the log is followed and has been read to its end, else
-// why not.
+// Ready returns nil if the tail is connected and has reached the end of the log, and the settings
+// match. Otherwise it returns the reason.
 func (c *Catalog) Ready() error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.down
 }
 
-// Get returns the queue. A name the catalogue does not know is looked up on the
-// server at once: a topic that has the consumer becomes a queue. Errors:
-// ErrNotFound, ErrInvalidName, *SharedConsumerError, ErrUnavailable when the catalogue has not been
-// read before ctx ended, or the server's own.
+// Get returns the queue. If the name is not in the catalog, Get checks the server immediately and
+// adopts a topic that has the consumer. It returns ErrNotFound, ErrInvalidName,
+// *SharedConsumerError, ErrUnavailable if ctx ends before the catalog has been read, or an error
+// from the server.
 func (c *Catalog) Get(ctx context.Context, name string) (Queue, error) {
 	e, err := c.get(ctx, name)
 	return e.Queue, err
 }
 
 func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
-	// Every request comes through here; most ask for a queue by its canonical name.
+	// Fast path: every request calls this, and most use the canonical name.
 	if c.readOnce() {
 		if e, ok := c.known(name); ok && e.bound {
 			return e, nil
@@ -148,7 +148,7 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 		if e, err = c.materialize(ctx, e); errors.Is(err, ErrDatabaseLimit) {
 			err = ErrNotFound // it was rolled back
 		}
-	} else if err = c.supply(ctx, name, topic, consumer); err == nil {
+	} else if err = c.autoCreateConsumer(ctx, name, topic, consumer); err == nil {
 		e, _, err = c.adopt(ctx, name, topic, consumer)
 	}
 	if err != nil {
@@ -157,30 +157,29 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 	return e, nil
 }
 
-// List returns up to most names that begin with prefix and come behind after, in
-// order.
+// List returns, in order, up to most names that have the prefix and sort after the given name.
 func (c *Catalog) List(prefix, after string, most int) []string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.state.list(prefix, after, most)
 }
 
-// Select returns, in order, the names behind after that keep accepts, at most
-// most of them. keep must be quick and must not call the Catalog.
+// Select returns, in order, up to most names that sort after the given name and whose queues
+// satisfy keep. keep must be fast and must not call the Catalog.
 func (c *Catalog) Select(after string, most int, keep func(Queue) bool) []string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.state.selected(after, most, keep)
 }
 
-// Has reports whether the catalogue holds a queue of this canonical name.
+// Has reports whether the catalog has a queue with this canonical name.
 func (c *Catalog) Has(name string) bool {
 	_, ok := c.known(name)
 	return ok
 }
 
-// ServesTopic reports whether some queue of the catalogue lies on the topic, an absolute
-// path: several do when it has several consumers.
+// ServesTopic reports whether any queue uses the topic, given as an absolute path. A topic with
+// several consumers can have several queues.
 func (c *Catalog) ServesTopic(topic string) bool {
 	name := c.names.name(topic)
 	c.mu.RLock()
@@ -191,7 +190,8 @@ func (c *Catalog) ServesTopic(topic string) bool {
 	return len(c.state.list(name+"@", "", 1)) > 0
 }
 
-// Codecs are the codecs that the topic of a queue takes; none is any. Errors as of Get.
+// Codecs returns the codecs that the queue's topic accepts; an empty list means all codecs.
+// It returns the same errors as Get.
 func (c *Catalog) Codecs(ctx context.Context, name string) ([]int32, error) {
 	e, err := c.get(ctx, name)
 	if err != nil {
@@ -201,18 +201,18 @@ func (c *Catalog) Codecs(ctx context.Context, name string) ([]int32, error) {
 	return t.GetSupportedCodecs().GetCodecs(), err
 }
 
-// Await waits until the log has been read to its end once: from then on List
-// and Select are complete as of some moment, though the server may have gone away
-// since. Error: ErrUnavailable when ctx ends first.
+// Await waits until the log has been read to its end once. After that, List and Select return a
+// complete view as of some point in time, even if the server has become unreachable since.
+// It returns ErrUnavailable if ctx ends first.
 func (c *Catalog) Await(ctx context.Context) error { return c.await(ctx) }
 
-// awaitRetry is the pause between two looks at how far the log has been read.
+// awaitRetry is the polling interval of AwaitPosition.
 const awaitRetry = time.Millisecond
 
-// Position is how far the log of the catalogue has been read.
+// Position returns the offset of the next record to be read from the log.
 func (c *Catalog) Position() int64 { return c.at() }
 
-// AwaitPosition waits until the log has been read as far, or ctx ends.
+// AwaitPosition waits until Position reaches offset or ctx ends.
 func (c *Catalog) AwaitPosition(ctx context.Context, offset int64) {
 	for c.at() < offset && retry.Wait(ctx, awaitRetry, nil) {
 	}
@@ -225,7 +225,7 @@ func (c *Catalog) known(name string) (entry, bool) {
 	return e, ok
 }
 
-func (c *Catalog) leaving(name string) (entry, bool) {
+func (c *Catalog) deleting(name string) (entry, bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	e, ok := c.state.deleting[name]
@@ -259,7 +259,7 @@ func (c *Catalog) await(ctx context.Context) error {
 	}
 }
 
-// write appends the record and waits until it has come back.
+// write appends the record and waits until the tail has applied it.
 func (c *Catalog) write(ctx context.Context, r record) (outcome, error) {
 	data, err := r.encode()
 	if err != nil {
@@ -269,15 +269,15 @@ func (c *Catalog) write(ctx context.Context, r record) (outcome, error) {
 }
 
 func (c *Catalog) writeEncoded(ctx context.Context, data []byte) (outcome, error) {
-	seq, answer, err := c.appender.add(data)
+	seq, result, err := c.appender.add(data)
 	if err != nil {
 		return outcome{}, err
 	}
 	select {
-	case o := <-answer:
+	case o := <-result:
 		return o, nil
 	case <-ctx.Done():
-		c.appender.forget(seq)
+		c.appender.abandon(seq)
 		return outcome{}, unavailable(ctx.Err())
 	}
 }

@@ -56,8 +56,7 @@ func newServer(t testing.TB) *server {
 	}
 }
 
-// gateway starts a catalogue and waits until it is ready. stop may be called once
-// more by the cleanup.
+// gateway starts a catalog and waits until it is ready. The cleanup may call stop a second time.
 func (s *server) gateway(change func(*catalog.Options)) (c *catalog.Catalog, stop func()) {
 	s.t.Helper()
 	o := catalog.Options{
@@ -81,7 +80,7 @@ func (s *server) gateway(change func(*catalog.Options)) (c *catalog.Catalog, sto
 		}
 	})
 	s.t.Cleanup(stop)
-	// A name that nobody has: the answer needs the log read to its end.
+	// Looking up an unknown name waits until the log has been read to its end.
 	if _, err := c.Get(s.ctx(), "no-such-queue"); !errors.Is(err, catalog.ErrNotFound) {
 		s.t.Fatalf("Get of an unknown queue: %v", err)
 	}
@@ -130,8 +129,7 @@ func (s *server) dropTopic(topic string) {
 	}
 }
 
-// eventually asks until the answer is yes; events of the catalogue come with no
-// signal a test could wait for from outside.
+// eventually polls until the condition holds. The catalog has no signal that a test could wait for.
 func (s *server) eventually(what string, yes func() bool) {
 	s.t.Helper()
 	ctx := s.ctx()
@@ -240,8 +238,8 @@ func TestCreateRefused(t *testing.T) {
 	}
 }
 
-// The creator dies between its record and the topic: whoever asks for the queue
-// next makes the topic, with the attributes of the record.
+// If the creator fails between writing its record and creating the topic, the next request for the
+// queue creates the topic, with the attributes of the record.
 func TestCreateIsFinished(t *testing.T) {
 	s := newServer(t)
 	a, stop := s.gateway(nil)
@@ -403,12 +401,12 @@ func TestDelete(t *testing.T) {
 }
 
 // A deletion whose topic could not be dropped is finished by the next Create,
-// and meanwhile nobody takes the topic for a queue.
+// and the topic is not adopted in the meantime.
 func TestDeleteIsFinished(t *testing.T) {
 	s := newServer(t)
 	s.createTopic("/local/seen", consumer)
 	c, _ := s.gateway(nil)
-	// The first walk is past its look at deletions, and the next is an hour away.
+	// The first scan has already handled deletions, and the next is an hour away.
 	s.eventually("the first walk", func() bool { return len(names(c)) == 1 })
 	if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q", Attributes: map[string]string{"YdbMinActivePartitions": "2"}}); err != nil {
 		t.Fatal(err)
@@ -472,7 +470,7 @@ func TestTopicsOfOthers(t *testing.T) {
 	s.eventually("a dropped topic is forgotten", func() bool { return !slices.Contains(names(c), "early") })
 }
 
-// Check tells at once that a topic is gone, and looks several times before it believes it.
+// Check reports a missing topic immediately, but forgets the queue only after several checks.
 func TestCheck(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.gateway(nil)

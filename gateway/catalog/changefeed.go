@@ -14,9 +14,9 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// tablesPerWalk bounds how many tables one walk describes. A listing does not show changefeeds,
+// tablesPerScan bounds how many tables one scan describes. A listing does not show changefeeds,
 // so each table costs a call.
-const tablesPerWalk = 100
+const tablesPerScan = 100
 
 // isChangefeed reports whether the topic belongs to a table. It is false if the gateway may not
 // describe the topic's parent.
@@ -26,7 +26,7 @@ func (s server) isChangefeed(ctx context.Context, topic string) (bool, error) {
 		return false, nil
 	}
 	var result Ydb_Scheme.DescribePathResult
-	err := persist(ctx, func() error {
+	err := withRetry(ctx, func() error {
 		resp, err := s.scheme.DescribePath(ctx, &Ydb_Scheme.DescribePathRequest{Path: parent})
 		return ydb.Operation(resp.GetOperation(), err, &result)
 	})
@@ -39,7 +39,7 @@ func (s server) isChangefeed(ctx context.Context, topic string) (bool, error) {
 // changefeeds returns the paths of a table's changefeeds. It requires Options.Tables.
 func (s server) changefeeds(ctx context.Context, table string) ([]string, error) {
 	var result Ydb_Table.DescribeTableResult
-	err := persist(ctx, func() error {
+	err := withRetry(ctx, func() error {
 		// YDB needs no session for this call (ydb/core/grpc_services/rpc_describe_table.cpp).
 		resp, err := s.tables.DescribeTable(ctx, &Ydb_Table.DescribeTableRequest{Path: table})
 		return ydb.Operation(resp.GetOperation(), err, &result)
@@ -54,7 +54,8 @@ func (s server) changefeeds(ctx context.Context, table string) ([]string, error)
 	return feeds, nil
 }
 
-// mayHaveChangefeed reports whether an existing table has the changefeed, or does not tell.
+// mayHaveChangefeed reports whether an existing table has the changefeed. It returns true if that
+// cannot be determined.
 func (s server) mayHaveChangefeed(ctx context.Context, feed string) (bool, error) {
 	if s.tables == nil {
 		return true, nil
@@ -66,34 +67,34 @@ func (s server) mayHaveChangefeed(ctx context.Context, feed string) (bool, error
 	return slices.Contains(feeds, feed), err
 }
 
-// table is what the walker knows about a table.
+// table is what the scanner knows about a table.
 type table struct {
 	feeds     []string
-	described int // the last walk that described it; 0 = none
-	listed    int // the last walk whose listing showed it
+	described int // the last scan that described it; 0 = none
+	listed    int // the last scan whose listing showed it
 }
 
 // noteTable registers a table that a listing shows, and reports whether it has changefeeds.
-func (w *walker) noteTable(p string) bool {
+func (w *scanner) noteTable(p string) bool {
 	if w.c.server.tables == nil {
 		return false
 	}
 	t := w.tables[p]
-	t.listed = w.walks
+	t.listed = w.scans
 	w.tables[p] = t
 	return len(t.feeds) > 0
 }
 
 // addChangefeeds describes the tables that have waited longest, and adds the changefeeds of all
 // known tables to topics.
-func (w *walker) addChangefeeds(ctx context.Context, topics map[string]string) (failed []error) {
+func (w *scanner) addChangefeeds(ctx context.Context, topics map[string]string) (failed []error) {
 	due := slices.SortedFunc(maps.Keys(w.tables), func(a, b string) int {
 		return cmp.Or(cmp.Compare(w.tables[a].described, w.tables[b].described), cmp.Compare(a, b))
 	})
-	// The rest of the walk must get its turn even if tables do not respond.
-	ctx, cancel := context.WithTimeout(ctx, walkTimeout/4)
+	// The rest of the scan must get its turn even if tables do not respond.
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout/4)
 	defer cancel()
-	for _, p := range due[:min(len(due), tablesPerWalk)] {
+	for _, p := range due[:min(len(due), tablesPerScan)] {
 		t := w.tables[p]
 		feeds, err := w.c.server.changefeeds(ctx, p)
 		if err == nil || ydb.Missing(err) || ydb.Denied(err) { // other applications' tables may be private
@@ -101,9 +102,9 @@ func (w *walker) addChangefeeds(ctx context.Context, topics map[string]string) (
 		} else {
 			failed = append(failed, err)
 		}
-		t.described = w.walks
+		t.described = w.scans
 		w.tables[p] = t
-		if ydb.Missing(err) && t.listed < w.walks {
+		if ydb.Missing(err) && t.listed < w.scans {
 			delete(w.tables, p)
 		}
 		if ctx.Err() != nil {
@@ -112,7 +113,7 @@ func (w *walker) addChangefeeds(ctx context.Context, topics map[string]string) (
 	}
 	for _, t := range w.tables {
 		for _, feed := range t.feeds {
-			topics[feed] = "" // a table does not tell the identity of its changefeeds
+			topics[feed] = "" // a table's description lacks the identity of its changefeeds
 		}
 	}
 	return failed

@@ -17,8 +17,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// CreateRequest asks for a queue. Attributes are canonical text and valid; those
-// with an empty value count as not given.
+// CreateRequest describes a queue to create. Attributes must be valid and in canonical form.
+// Attributes with an empty value are ignored.
 type CreateRequest struct {
 	Name       string
 	FIFO       bool
@@ -26,10 +26,10 @@ type CreateRequest struct {
 	Tags       map[string]string
 }
 
-// Create makes the queue, or returns the one that is there already (created
-// false), whose attributes the caller compares. Of several requests for one name,
-// anywhere, one creates and all get the same queue. Errors: ErrInvalidName,
-// ErrRefused, ErrDatabaseLimit, ErrUnavailable, or the server's own.
+// Create creates the queue. If it already exists, Create returns it with created set to false, and
+// the caller compares the attributes. Among concurrent requests for one name, on any gateways, one
+// creates the queue and all return it. Create returns ErrInvalidName, ErrRefused, ErrDatabaseLimit,
+// *LimitError, ErrUnavailable, or an error from the server.
 func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, created bool, err error) {
 	name, topic, consumer, err := c.names.parse(req.Name)
 	if err != nil {
@@ -63,10 +63,10 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 	}
 }
 
-// tryCreate takes one step towards the queue of the record r; done says that it
-// was the last one.
+// tryCreate takes one step toward creating the queue of the record r. done reports whether it was
+// the last step.
 func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic, consumer string) (e entry, created, done bool, err error) {
-	if e, ok := c.leaving(r.Name); ok {
+	if e, ok := c.deleting(r.Name); ok {
 		return entry{}, false, false, c.finishDelete(ctx, e, true)
 	}
 	if e, ok := c.known(r.Name); ok {
@@ -91,7 +91,7 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 		return entry{}, false, false, c.restoreConsumer(ctx, f.entry, t) // the next step recalls the queue
 	}
 	if consumerOf(t, consumer) != nil {
-		// Others made it: a queue with default attributes.
+		// Another application created the topic. It becomes a queue with default attributes.
 		e, done, err = c.adopt(ctx, r.Name, topic, consumer)
 		return e, false, done, err
 	}
@@ -119,11 +119,11 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	return entry{}, false, false, nil
 }
 
-// adopt makes a queue of a topic that others created, if it has the consumer.
-// Its existence is proof that no create record for it is still to come: topics
-// follow their record, so the log has it before this one.
+// adopt creates a queue for an externally created topic, if the topic has the consumer. It cannot
+// overtake a gateway that created the topic: a topic is created after its create record, so that
+// record precedes this one in the log.
 func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e entry, done bool, err error) {
-	if _, ok := c.leaving(name); ok {
+	if _, ok := c.deleting(name); ok {
 		return entry{}, false, ErrNotFound
 	}
 	t, err := c.server.describe(ctx, topic)
@@ -140,8 +140,8 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 		return entry{}, false, err
 	}
 	now := time.Now().Unix()
-	if made := t.GetSelf().GetCreatedAt().GetPlanStep(); made > 0 {
-		now = min(now, int64(made/1000))
+	if millis := t.GetSelf().GetCreatedAt().GetPlanStep(); millis > 0 {
+		now = min(now, int64(millis/1000))
 	}
 	release, err := c.reserve(1, defaultMinPartitions)
 	if err != nil {
@@ -159,8 +159,8 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	}
 	switch o.verdict {
 	case applied:
-		// A deletion may have dropped the topic since it was described; its records
-		// then lie before ours, so that looking again tells.
+		// A deletion may have dropped the topic since it was described. Its records then precede
+		// this one, so a second check detects it.
 		alive, err := c.verify(ctx, o.entry)
 		if err == nil && !alive {
 			err = ErrNotFound
@@ -177,7 +177,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	return entry{}, false, ErrNotFound
 }
 
-// addConsumer is no error when the consumer is there already.
+// addConsumer adds the consumer to the topic. It succeeds if the consumer already exists.
 func (c *Catalog) addConsumer(ctx context.Context, topic, consumer string, s settings) error {
 	err := c.alterConsumers(ctx, topic, s.consumer(consumer, true))
 	if ydb.SettingsRefused(err) { // the server may be too old for an availability period
@@ -194,10 +194,10 @@ func (c *Catalog) alterConsumers(ctx context.Context, topic string, add *Ydb_Top
 	return err
 }
 
-// supply makes the consumer of a topic that others created, where that is wished. It
-// is no error when there is no such topic.
-func (c *Catalog) supply(ctx context.Context, name, topic, consumer string) error {
-	if _, leaving := c.leaving(name); leaving || !c.opts.AutoCreateConsumer {
+// autoCreateConsumer adds the consumer to an externally created topic if
+// Options.AutoCreateConsumer is set. It succeeds if the topic does not exist.
+func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer string) error {
+	if _, deleting := c.deleting(name); deleting || !c.opts.AutoCreateConsumer {
 		return nil
 	}
 	t, err := c.server.describe(ctx, topic)
@@ -211,16 +211,17 @@ func (c *Catalog) supply(ctx context.Context, name, topic, consumer string) erro
 	err = c.addConsumer(ctx, topic, consumer, s)
 	switch {
 	case ydb.Missing(err):
-		return nil // the topic has gone
-	case refused(err):
+		return nil // the topic was dropped
+	case rejected(err):
 		return rejection(err)
 	case err == nil:
-		c.logger.LogAttrs(ctx, slog.LevelInfo, "consumer made", slog.String("topic", topic), slog.String("consumer", consumer))
+		c.logger.LogAttrs(ctx, slog.LevelInfo, "consumer created", slog.String("topic", topic), slog.String("consumer", consumer))
 	}
 	return err
 }
 
-// newIncarnation is never zero. It cannot be guessed: receipt handles are signed with it.
+// newIncarnation returns a random odd number. It must be unpredictable, because receipt handles
+// are signed with it.
 func newIncarnation() uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails

@@ -13,12 +13,12 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// A topic is dropped by its path, and the server takes no condition: a gateway that is
-// held up between looking at the topic and dropping it would drop the topic of the next
-// queue of the name. So a drop is announced in the log, by one gateway at a time, and
-// lasts dropTime at most, counted from before the announcement was written. If it fails
-// the name stays taken, and no gateway announces another before takeoverTime after reading
-// the first. Only the pace of clocks is relied on, not what they say. See
+// The server drops a topic by path, unconditionally. A gateway that stalls between describing a
+// topic and dropping it could therefore drop the topic of a later queue with the same name.
+// To prevent that, one gateway at a time announces the drop in the log. The attempt ends
+// dropTime after the gateway began to write the announcement. If it fails, the name stays
+// reserved, and no gateway announces another attempt until takeoverTime after it read the first.
+// This relies on the rate of clocks, not on their agreement. See
 // docs/adr/0017-drops-are-announced.md.
 const (
 	dropTime     = 2 * time.Second
@@ -28,13 +28,13 @@ const (
 // removeStateTime bounds one attempt to remove a journal.
 const removeStateTime = 5 * time.Second
 
-var errDropping = errors.New("another gateway is dropping the topic of the former queue")
+var errDropping = errors.New("another gateway is dropping the topic of the previous queue with this name")
 
-// Delete removes the queue and returns what it was. From the record on the queue
-// is gone everywhere; then its topic is dropped, or only its consumer when the
-// topic has others, and its state removed. If that fails the deletion stands, and a
-// refresh or the next Create of the name finishes it. While the database does not accept
-// writes, the data is dropped first and the record follows. Errors as of Get.
+// Delete removes the queue and returns its last state. The delete record removes the queue for
+// all gateways. Delete then drops the topic, or only the consumer if the topic has other consumers,
+// and removes the journal. If that fails, the queue stays deleted, and a scan or the next Create of
+// the name completes the cleanup. While the database does not accept writes, the data is dropped
+// first and the record follows. It returns the same errors as Get.
 func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
 	if err := c.catchUp(ctx); err != nil {
 		return Queue{}, err
@@ -63,16 +63,16 @@ func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
 		c.opts.Deleting(ctx)
 	}
 	if err := c.dropUntil(ctx, o.entry, announced.Add(dropTime)); err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "topic of a deleted queue is not dropped yet",
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot drop the topic of a deleted queue; will retry",
 			slog.String("queue", e.Name), slog.Any("error", err))
 	}
 	return o.entry.Queue, nil
 }
 
-// finishDelete takes away what is left of a queue whose delete record is in the log.
-// It may run anywhere and any number of times. When another gateway may be at it,
-// patient waits until that is over, and otherwise nothing is done.
-func (c *Catalog) finishDelete(ctx context.Context, e entry, patient bool) error {
+// finishDelete removes what remains of a queue whose delete record is in the log. It is idempotent
+// and may run on any gateway. If another gateway may be dropping the topic, it waits for that
+// attempt to end if block is set, and otherwise does nothing.
+func (c *Catalog) finishDelete(ctx context.Context, e entry, block bool) error {
 	for n := 0; ; n++ {
 		now, wait, there := c.droppable(e)
 		switch {
@@ -82,17 +82,17 @@ func (c *Catalog) finishDelete(ctx context.Context, e entry, patient bool) error
 			if err := c.announceDrop(ctx, now); !errors.Is(err, errDropping) {
 				return err
 			}
-		case !patient:
+		case !block:
 			return nil
 		}
-		if !sleep(ctx, n) {
+		if !backoff(ctx, n) {
 			return unavailable(errDropping)
 		}
 	}
 }
 
-// droppable returns how long this gateway has to keep its hands off the topic of the
-// deleted queue e, and whether it is there to be dropped still.
+// droppable returns the current entry of the deleted queue e, how long this gateway must wait
+// before it may drop the topic, and whether the deletion is still incomplete.
 func (c *Catalog) droppable(e entry) (now entry, wait time.Duration, there bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -117,8 +117,8 @@ func (c *Catalog) announceDrop(ctx context.Context, e entry) error {
 	return c.dropUntil(ctx, o.entry, announced.Add(dropTime))
 }
 
-// dropUntil takes away topic or consumer of the deleted queue and its state, and
-// records that this is done. A topic that was made later at the path is left alone.
+// dropUntil drops the topic or consumer of the deleted queue, removes its journal, and records
+// the completion. It does not touch a later topic at the same path.
 func (c *Catalog) dropUntil(ctx context.Context, e entry, deadline time.Time) error {
 	err := c.dropData(ctx, e, deadline)
 	if err == nil {
@@ -150,7 +150,7 @@ func (c *Catalog) removeState(ctx context.Context, e entry) error {
 func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) error {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	return persist(ctx, func() error { return c.dropOnce(ctx, e, e.Changefeed) })
+	return withRetry(ctx, func() error { return c.dropOnce(ctx, e, e.Changefeed) })
 }
 
 // dropOnce describes the topic before every attempt to drop it. With keepTopic it drops the consumer
@@ -164,7 +164,7 @@ func (c *Catalog) dropOnce(ctx context.Context, e entry, keepTopic bool) error {
 		return nil
 	}
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
-		return context.DeadlineExceeded // held up just now: the context may not know yet
+		return context.DeadlineExceeded // after a stall, the context's timer may not have fired yet
 	}
 	if keepTopic || len(t.GetConsumers()) > 1 {
 		err = c.server.alterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: e.Topic, DropConsumers: []string{e.Consumer}})
@@ -175,7 +175,7 @@ func (c *Catalog) dropOnce(ctx context.Context, e entry, keepTopic bool) error {
 	}
 	switch err = c.server.dropOnce(ctx, e.Topic); {
 	case err == nil:
-		c.tidy(ctx, e, t.GetSelf().GetOwner())
+		c.removeEmptyDirs(ctx, e, t.GetSelf().GetOwner())
 	case ydb.Missing(err):
 		// YDB responds the same way for a changefeed, which earlier versions did not record as one.
 		return c.dropOnce(ctx, e, true)
@@ -183,15 +183,14 @@ func (c *Catalog) dropOnce(ctx context.Context, e entry, keepTopic bool) error {
 	return err
 }
 
-// tidy removes the directories that the queue has left empty; that they stay is no harm.
-func (c *Catalog) tidy(ctx context.Context, e entry, owner string) {
+// removeEmptyDirs removes the directories that the queue has left empty. A failure is harmless.
+func (c *Catalog) removeEmptyDirs(ctx context.Context, e entry, owner string) {
 	if err := c.server.removeEmpty(ctx, path.Dir(e.Topic), owner); err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelDebug, "directory of a deleted queue stays", slog.String("queue", e.Name), slog.Any("error", err))
+		c.logger.LogAttrs(ctx, slog.LevelDebug, "cannot remove the directory of a deleted queue", slog.String("queue", e.Name), slog.Any("error", err))
 	}
 }
 
-// discard has the topic dropped that a create made for e, whose queue had been deleted
-// by then.
+// discard drops a topic that was created for e after e had been deleted.
 func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string) {
 	announced := time.Now()
 	o, err := c.write(ctx, record{
@@ -201,7 +200,7 @@ func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string) {
 		err = c.dropUntil(ctx, o.entry, announced.Add(dropTime))
 	}
 	if err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "topic made for a queue that was deleted meanwhile is not dropped yet",
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot drop the topic of a queue that was deleted while it was being created",
 			slog.String("queue", e.Name), slog.Any("error", err))
 	}
 }

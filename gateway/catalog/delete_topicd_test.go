@@ -11,9 +11,8 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// A deletion is over only when the state of the queue is removed, too: a gateway that
-// could not do it, or ended before, leaves it to the next one, and the name is taken
-// until then.
+// A deletion is complete only when the journal has been removed too. If a gateway fails or stops
+// before that, another one completes it, and the name stays reserved until then.
 func TestStateOfADeletedQueueIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t)

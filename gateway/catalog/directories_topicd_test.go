@@ -39,7 +39,7 @@ func (s *server) children(dir string) (names []string) {
 	return names
 }
 
-// The directories that queues are made in go with the last queue below them.
+// A directory is removed with the last queue in it.
 func TestEmptyDirectoriesGo(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.gateway(nil)
@@ -62,7 +62,7 @@ func TestEmptyDirectoriesGo(t *testing.T) {
 	if got := s.children("/local"); slices.Contains(got, "a") {
 		t.Errorf("the database has %q", got)
 	}
-	// Queues that come and go in one directory at the same time do not miss it.
+	// Concurrent creates and deletes in one directory do not fail because it was removed.
 	var wg sync.WaitGroup
 	for i := range 4 {
 		wg.Go(func() {
@@ -82,7 +82,7 @@ func TestEmptyDirectoriesGo(t *testing.T) {
 	wg.Wait()
 }
 
-// Directories without topics cost ever less, and a topic in one is found all the same.
+// Directories without topics are listed with backoff, and a new topic in one is still found.
 func TestBareDirectoriesRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t)
@@ -119,4 +119,4 @@ func TestBareDirectoriesRest(t *testing.T) {
 	})
 }
 
-const maxRest = 32 // walks
+const maxRest = 32 // scans

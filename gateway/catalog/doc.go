@@ -1,25 +1,27 @@
-// Package catalog knows which queues exist, with their attributes and tags.
+// Package catalog stores which queues exist, with their attributes, tags and move tasks, and
+// creates and drops their topics. Create a Catalog with New, keep Run running, and then call Get,
+// Create, Delete and the other methods from any goroutine. It is not a stable API.
 //
-// The catalogue is a log: the one-partition topic catalog below the state root.
-// Every gateway tails it and folds its records into the same state (state.go, a
-// pure fold; FORMAT.md describes the records). A gateway that wants a change appends a
-// record and waits until that record has come back: of several records that
-// exclude each other the first in log order wins, and everybody sees the same
-// winner. Topics follow the log: a queue's topic is made after its record has
-// won, with the attributes of the record, and dropped after its delete record.
-// Both can be finished by any gateway when the first one dies half way.
+// The catalog is a log: the single-partition topic "catalog" in the state root. Every gateway
+// tails it and applies its records to an identical state machine (state.go; FORMAT.md describes
+// the records). To make a change, a gateway appends a record and waits until it reads that record
+// back. Among conflicting records the first in log order wins, so all gateways see the same winner.
 //
-// Topics that others made become queues when they have the consumer: the refresh
-// walk and Get append a record for them. A changefeed of a table is such a topic.
+// Topics follow the log: a queue's topic is created after its create record has won, with the
+// attributes of that record, and is dropped after its delete record. Any gateway can complete
+// either operation if the first one fails halfway. There is one exception: while the database does
+// not accept writes, Delete drops the topic first (writable.go).
 //
-// There is one exception to "topics follow the log": while the database does not accept
-// writes, Delete drops the topic first (writable.go).
+// A topic created by another application, including a table's changefeed, is adopted as a queue if
+// it has the consumer: the periodic scan or Get appends a record for it. A queue whose topic or
+// consumer was dropped externally is "forgotten": it leaves the catalog, but its journal is kept
+// for an hour. If the topic has the consumer again by then, the queue is "recalled" with its state.
 //
 // The log also records the queue root and the default consumer. Nothing is served or changed
 // until they match the gateway's own (admission.go).
 //
-// Run has six goroutines: the settings check; the tail, which alone changes the state; the appender,
-// which owns the write session; the refresh walk; the writer of snapshots; the write probe. mu
-// guards the state, the appender has a mutex of its own, and neither is held over
-// I/O; the lock per name is, and only spares work.
+// Run starts six goroutines: the settings check; the tail, which is the only writer of the state;
+// the appender, which owns the write session; the periodic scan; the snapshot writer; and the write
+// probe. Catalog.mu guards the state, and the appender has its own mutex. Neither is held during
+// I/O. The per-name lock is held during I/O, and only avoids duplicate work.
 package catalog

@@ -14,27 +14,26 @@ import (
 )
 
 const (
-	// confirmations is how often a queue's topic, or its consumer, is looked for in vain
-	// before the queue is forgotten, Options.LookAgain apart: servers know for a while
-	// what was true before.
+	// confirmations is how many checks, Options.LookAgain apart, must fail to find a queue's topic
+	// or consumer before the queue is forgotten. A single response may come from a stale cache.
 	confirmations = 3
 	// keptState is how long the journal of a forgotten queue stays. A queue whose topic and
 	// consumer return by then is recalled with its attributes, tags and journal.
 	keptState = time.Hour
 )
 
-// missing is a queue whose topic, or consumer, was not there when it was looked for last.
+// missing tracks a queue whose topic or consumer was not found by the last check.
 type missing struct {
 	incarnation uint64
-	looks       int
+	checks      int
 	last        time.Time
 }
 
-// errMissing is ErrNotFound of a queue that is not forgotten yet.
-var errMissing = fmt.Errorf("%w: its topic or consumer is not there", ErrNotFound)
+// errMissing is the ErrNotFound of a queue that has not been forgotten yet.
+var errMissing = fmt.Errorf("%w: its topic or consumer was not found", ErrNotFound)
 
-// lookedInVain counts a look, and reports whether there were enough of them.
-func (c *Catalog) lookedInVain(ctx context.Context, e entry, why string) bool {
+// recordMiss counts a failed check, and reports whether the loss is now confirmed.
+func (c *Catalog) recordMiss(ctx context.Context, e entry, why string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -42,17 +41,17 @@ func (c *Catalog) lookedInVain(ctx context.Context, e entry, why string) bool {
 	if m == nil || m.incarnation != e.Incarnation {
 		m = &missing{incarnation: e.Incarnation}
 		c.missing[e.Name] = m
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "a queue has nothing to serve; it is forgotten if that stays so",
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "queue's topic or consumer not found; the queue will be removed if this persists",
 			slog.String("queue", e.Name), slog.String("topic", e.Topic), slog.String("reason", why))
 	}
-	if m.looks == 0 || now.Sub(m.last) >= c.opts.LookAgain {
-		m.looks, m.last = m.looks+1, now
+	if m.checks == 0 || now.Sub(m.last) >= c.opts.LookAgain {
+		m.checks, m.last = m.checks+1, now
 	}
-	return m.looks >= confirmations
+	return m.checks >= confirmations
 }
 
-// found notes that a queue's topic and consumer are there.
-func (c *Catalog) found(name string) {
+// clearMisses resets the count of failed checks for a queue.
+func (c *Catalog) clearMisses(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.missing, name)
@@ -67,8 +66,8 @@ func (c *Catalog) forget(ctx context.Context, e entry, why string) error {
 	if err != nil || o.verdict != applied {
 		return err
 	}
-	c.found(e.Name)
-	c.logger.LogAttrs(ctx, slog.LevelWarn, "a queue is gone that nobody has deleted here",
+	c.clearMisses(e.Name)
+	c.logger.LogAttrs(ctx, slog.LevelWarn, "queue removed because its topic or consumer was changed externally",
 		slog.String("queue", e.Name), slog.String("reason", why))
 	return nil
 }
@@ -100,13 +99,13 @@ func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTo
 	r.Set, r.Tags = f.Attributes, f.Tags
 	r.OwnJournal, r.FlatJournal, r.IDSalt = f.OwnJournal, f.FlatJournal, f.IDSalt
 	r.ExpiredBefore, r.RetentionRaised = epochMillis(f.ExpiredBefore), epochMillis(f.RetentionRaised)
-	c.logger.LogAttrs(ctx, slog.LevelWarn, "a queue is there again that was gone", slog.String("queue", r.Name))
+	c.logger.LogAttrs(ctx, slog.LevelWarn, "restoring a removed queue because its topic and consumer exist again", slog.String("queue", r.Name))
 	if f.IDSalt == 0 && f.Attributes[attrRetention] == "" {
 		return // the topic's owner may have chosen how long it keeps messages
 	}
 	// A consumer that was added again has lost its availability period.
 	if err := c.restoreConsumer(ctx, f.entry, t); err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a recalled queue may not keep messages for the whole retention period",
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a restored queue may not keep messages for the whole retention period",
 			slog.String("queue", r.Name), slog.Any("error", err))
 	}
 }
@@ -115,13 +114,13 @@ func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTo
 func (c *Catalog) restoreConsumer(ctx context.Context, e entry, t *Ydb_Topic.DescribeTopicResult) error {
 	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
 	if err == nil {
-		_, err = c.keepLongEnough(ctx, t, e, s)
+		_, err = c.ensureRetention(ctx, t, e, s)
 	}
 	return err
 }
 
-// removeForgotten removes the journals of queues that are forgotten for long enough. Any
-// gateway does, and any number of times.
+// removeForgotten removes the journals of queues that were forgotten at least keptState ago.
+// It is idempotent, and every gateway runs it.
 func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 	if c.opts.RemoveState == nil {
 		return nil
@@ -141,15 +140,15 @@ func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 		if err == nil {
 			continue
 		}
-		if failed = append(failed, fmt.Errorf("removing the journal of the forgotten queue %s: %w", f.Name, err)); ctx.Err() != nil {
+		if failed = append(failed, fmt.Errorf("removing the journal of the removed queue %s: %w", f.Name, err)); ctx.Err() != nil {
 			break
 		}
 	}
 	return failed
 }
 
-// recallIfBack recalls the queue if its topic and consumer have returned. A refresh finds only
-// queues of the default consumer, and not at once.
+// recallIfBack recalls the queue if its topic and consumer exist again. The scan alone is not
+// enough: it finds only queues of the default consumer, and with a delay.
 func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
 	unlock, err := c.keys.lock(ctx, f.Name)
 	if err != nil {
@@ -184,6 +183,6 @@ func (c *Catalog) removeJournal(ctx context.Context, f *forgotten) error {
 	if _, err := c.write(ctx, record{Op: opReleased, Name: f.Name, Incarnation: f.Incarnation}); err != nil {
 		return err
 	}
-	c.logger.LogAttrs(ctx, slog.LevelInfo, "removed the journal of a queue that is gone", slog.String("queue", f.Name))
+	c.logger.LogAttrs(ctx, slog.LevelInfo, "removed the journal of a queue that no longer exists", slog.String("queue", f.Name))
 	return nil
 }

@@ -15,19 +15,19 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// HiddenError means that a queue's topic is there, and this gateway may not describe it: its
-// rights were taken away. The queue stays as it is and is served again with them.
+// HiddenError means that a queue's topic exists, but this gateway has no permission to describe
+// it. The queue stays in the catalog and is served again when the permission is restored.
 type HiddenError struct {
 	Queue, Topic string
 }
 
 func (e *HiddenError) Error() string {
-	return fmt.Sprintf("queue %s: topic %s is there and may not be described: the gateway's user lacks rights on it", e.Queue, e.Topic)
+	return fmt.Sprintf("queue %s: topic %s exists but cannot be described: the gateway's user lacks permissions on it", e.Queue, e.Topic)
 }
 
-// listed reports whether there is a topic at this path, by the listings of directories, which
-// name what may not be described. A directory that cannot be listed is looked for the same
-// way. A changefeed is named by the description of its table.
+// listed reports whether a topic exists at this path. It uses directory listings, which include
+// entries that the gateway may not describe. A directory that cannot be listed is looked up in its
+// parent in the same way. A changefeed is looked up in the description of its table.
 func (s server) listed(ctx context.Context, p string) (bool, error) {
 	return s.listedAs(ctx, p, isTopic)
 }
@@ -42,10 +42,10 @@ func isTable(e *Ydb_Scheme.Entry) bool { return e.GetType() == Ydb_Scheme.Entry_
 
 func mayHoldTopics(e *Ydb_Scheme.Entry) bool { return isDirectory(e) || isTable(e) }
 
-// listedAs is listed for an entry of some kind.
+// listedAs is like listed, for an entry that satisfies kind.
 func (s server) listedAs(ctx context.Context, p string, kind func(*Ydb_Scheme.Entry) bool) (bool, error) {
 	dir := path.Dir(p)
-	result, err := s.look(ctx, dir)
+	result, err := s.listDirectory(ctx, dir)
 	if err != nil {
 		return false, err
 	}
@@ -63,7 +63,7 @@ func (s server) listedAs(ctx context.Context, p string, kind func(*Ydb_Scheme.En
 	return s.listedAs(ctx, dir, mayHoldTopics)
 }
 
-// noteHidden keeps which queues' topics are hidden, and logs each once.
+// noteHidden records whether the queue's topic is hidden, and logs each change.
 func (c *Catalog) noteHidden(ctx context.Context, e entry, hidden bool) {
 	c.mu.Lock()
 	before := c.hidden[e.Name]
@@ -75,14 +75,14 @@ func (c *Catalog) noteHidden(ctx context.Context, e entry, hidden bool) {
 	c.mu.Unlock()
 	switch {
 	case hidden && before == "":
-		c.logger.LogAttrs(ctx, slog.LevelError, "a queue is not served until its topic may be described again",
+		c.logger.LogAttrs(ctx, slog.LevelError, "no permission to describe the queue's topic; the queue is unavailable",
 			slog.String("queue", e.Name), slog.String("topic", e.Topic))
 	case !hidden && before != "":
-		c.logger.LogAttrs(ctx, slog.LevelInfo, "topic may be described again", slog.String("queue", e.Name))
+		c.logger.LogAttrs(ctx, slog.LevelInfo, "the queue's topic is no longer hidden by permissions", slog.String("queue", e.Name))
 	}
 }
 
-// Troubles returns which queues' topics are hidden, nil if none is.
+// Troubles returns a *HiddenError for each queue whose topic is hidden, joined, or nil if there is none.
 func (c *Catalog) Troubles() error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -96,12 +96,12 @@ func (c *Catalog) Troubles() error {
 	return errors.Join(errs...)
 }
 
-// formerConsumer is the consumer of queues without one in their name where nothing else is
-// said, for the embedded server still.
+// formerConsumer was the default consumer for every server in earlier versions. It is still the
+// default for the embedded server.
 const formerConsumer = api.DefaultConsumer
 
-// AnotherConsumerError means that a queue was made while the gateway had another consumer
-// for queues whose name has none. It is served by a gateway that has it again.
+// AnotherConsumerError means that a queue was created with a different default consumer.
+// Only a gateway with that default consumer can serve it.
 type AnotherConsumerError struct {
 	Queue, Wanted, There string
 }
@@ -110,9 +110,8 @@ func (e *AnotherConsumerError) Error() string {
 	return fmt.Sprintf("queue %s has the consumer %s, and not %s: start the gateway with --consumer %s", e.Queue, e.There, e.Wanted, e.There)
 }
 
-// madeWithAnother reports whether a queue without its consumer was made with the former
-// default one.
-func (c *Catalog) madeWithAnother(e entry, t *Ydb_Topic.DescribeTopicResult) bool {
+// usesFormerConsumer reports whether a queue that lacks its consumer was created with formerConsumer.
+func (c *Catalog) usesFormerConsumer(e entry, t *Ydb_Topic.DescribeTopicResult) bool {
 	there := consumerOf(t, formerConsumer)
 	return e.Consumer == c.opts.Consumer && e.Consumer != formerConsumer && there != nil && !shared(there)
 }

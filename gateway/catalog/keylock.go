@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// keyLock is a mutex per queue name. It only spares work: many callers that miss
-// the same name ask the server once. The log decides between gateways.
+// keyLock is a mutex per queue name. It only avoids duplicate work: concurrent lookups of an
+// unknown name call the server once. The log resolves conflicts between gateways.
 type keyLock struct {
 	mu   sync.Mutex
 	held map[string]*keyHolder

@@ -13,18 +13,18 @@ import (
 // The error also wraps the server's response.
 var ErrDatabaseLimit = errors.New("a limit of the database is reached")
 
-// Limits are what the operator allows clients to take. Zero is the default, a negative
-// number is no limit. What is there already stays, also above them.
+// Limits bounds what clients can create. Zero selects the default, and a negative value means
+// no limit. Existing queues are kept even if they exceed a limit.
 type Limits struct {
-	// Queues in the catalogue; default 20,000.
+	// Queues bounds the number of queues in the catalog; default 20,000.
 	Queues int
 	// PartitionsPerQueue bounds YdbMinActivePartitions and YdbMaxActivePartitions;
 	// default 100.
 	PartitionsPerQueue int
-	// Partitions bounds the sum of YdbMinActivePartitions over all queues: what is made
-	// without any load; default 40,000.
+	// Partitions bounds the sum of YdbMinActivePartitions over all queues, which is the number of
+	// partitions that exist without any load; default 40,000.
 	Partitions int
-	// NameDepth is how many parts a queue name may have between slashes; default 8.
+	// NameDepth bounds the number of slash-separated parts in a queue name; default 8.
 	NameDepth int
 }
 
@@ -36,9 +36,9 @@ func (l Limits) withDefaults() Limits {
 	return l
 }
 
-// LimitError says which limit of the operator a request would exceed.
+// LimitError names the configured limit that a request would exceed.
 type LimitError struct {
-	Limit string // as the setting is called, below "limits."
+	Limit string // name of the setting, without the prefix "limits."
 	Value int
 }
 
@@ -48,7 +48,7 @@ func (e *LimitError) Error() string {
 
 func exceeds(n, limit int64) bool { return limit >= 0 && n > limit }
 
-// checkSettings holds what one queue asks for to the limits.
+// checkSettings checks one queue's settings against the limits.
 func (l *Limits) checkSettings(s settings) error {
 	if exceeds(max(s.minPartitions, s.maxPartitions), int64(l.PartitionsPerQueue)) {
 		return &LimitError{Limit: "partitions_per_queue", Value: l.PartitionsPerQueue}
@@ -56,7 +56,7 @@ func (l *Limits) checkSettings(s settings) error {
 	return nil
 }
 
-// checkDepth holds the name of a new queue to the limits.
+// checkDepth checks the name of a new queue against the limits.
 func (l *Limits) checkDepth(name string) error {
 	if exceeds(int64(strings.Count(name, "/"))+1, int64(l.NameDepth)) {
 		return &LimitError{Limit: "name_depth", Value: l.NameDepth}
@@ -64,12 +64,12 @@ func (l *Limits) checkDepth(name string) error {
 	return nil
 }
 
-// reserved is what requests under way will add, so that many at once do not pass a limit
-// together.
+// reserved counts what in-flight requests will add, so that concurrent requests cannot
+// exceed a limit together.
 type reserved struct{ queues, partitions atomic.Int64 }
 
-// reserve makes room for queues and partitions that are to be recorded; release gives it
-// back, when the state has them or they have failed.
+// reserve reserves queues and partitions that are about to be recorded. Call release after the
+// record has been applied or has failed.
 func (c *Catalog) reserve(queues, partitions int64) (release func(), err error) {
 	allQueues, allPartitions := c.reserved.queues.Add(queues), c.reserved.partitions.Add(partitions)
 	release = func() {
@@ -93,7 +93,7 @@ func (c *Catalog) reserve(queues, partitions int64) (release func(), err error) 
 	return nil, err
 }
 
-// minPartitions is what a queue with these attributes adds to the partitions of all.
+// minPartitions returns how much a queue with these attributes counts toward Limits.Partitions.
 func minPartitions(attributes map[string]string) int64 {
 	if n, err := strconv.ParseInt(attributes[attrMinPartitions], 10, 32); err == nil && n > 0 {
 		return n
@@ -101,7 +101,7 @@ func minPartitions(attributes map[string]string) int64 {
 	return defaultMinPartitions
 }
 
-// SetLimits replaces Options.Limits for what is made from now on.
+// SetLimits replaces Options.Limits for subsequent requests.
 func (c *Catalog) SetLimits(l Limits) {
 	l = l.withDefaults()
 	c.limits.Store(&l)

@@ -34,7 +34,7 @@ func TestLimits(t *testing.T) {
 			t.Errorf("error %v, want the limit of %s", err, limit)
 		}
 	}
-	_, err := c.Get(s.ctx(), "theirs") // which the walk may find later
+	_, err := c.Get(s.ctx(), "theirs") // which the scan may find later
 	want(err, "")
 	const lowest, highest = "YdbMinActivePartitions", "YdbMaxActivePartitions"
 	want(create("a/b/c/d"), "name_depth")
@@ -53,7 +53,7 @@ func TestLimits(t *testing.T) {
 	want(create("more", highest, "6"), "partitions")
 	want(set(lowest, "1"), "")
 
-	// However many ask at once, only one more fits.
+	// Only one of many concurrent requests fits.
 	var made atomic.Int32
 	var wg sync.WaitGroup
 	for i := range 20 {
@@ -70,7 +70,7 @@ func TestLimits(t *testing.T) {
 	if made.Load() != 1 || len(c.List("", "", 100)) != 4 {
 		t.Errorf("%d more queues, all are %v", made.Load(), c.List("", "", 100))
 	}
-	// A topic of others is no queue beyond the limit, and one again below it.
+	// An external topic is adopted only while the number of queues is below the limit.
 	s.createTopic("/local/late", consumer)
 	_, err = c.Get(s.ctx(), "late")
 	want(err, "queues")
@@ -79,7 +79,7 @@ func TestLimits(t *testing.T) {
 	}
 	_, err = c.Get(s.ctx(), "late")
 	want(err, "")
-	// Other limits hold at once.
+	// New limits apply immediately.
 	want(create("five", highest, "6"), "queues")
 	c.SetLimits(catalog.Limits{Queues: 5, PartitionsPerQueue: 7, Partitions: -1, NameDepth: 1})
 	want(create("a/five"), "name_depth")

@@ -8,14 +8,13 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// logSpeed of the log's topic, bytes per second. Callers wait behind a snapshot, which has megabytes where
-// there are thousands of queues.
+// logSpeed is the write speed of the log's topic, in bytes per second. Records queue up while a
+// snapshot is written, and a snapshot of thousands of queues takes megabytes.
 const logSpeed = 10 << 20
 
-// ensureLog makes the log's topic and its consumer if they are missing. One
-// partition for ever: order over all records is what makes it a catalogue. Nothing
-// behind the consumer's offset is removed, or, where the server cannot do that, not
-// for long enough to write it again.
+// ensureLog creates the log's topic and its consumer if they are missing. The topic always has one
+// partition, because the catalog needs a total order of records. The server retains uncommitted
+// records forever or, if it cannot do that, long enough for a new snapshot to be written.
 func (c *Catalog) ensureLog(ctx context.Context) error {
 	wanted := &ydb.WantedTopic{
 		Request: &Ydb_Topic.CreateTopicRequest{

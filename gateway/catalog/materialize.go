@@ -13,9 +13,9 @@ import (
 )
 
 // materialize creates the journal, the topic and the consumer of a queue that is in the log, and
-// records that they exist. It may run anywhere and any number of times. If the server rejects the
-// settings or has no room, the queue is rolled back. After any other error it stays in the log, and
-// the next request or walk continues.
+// records that they exist. It is idempotent and may run on any gateway. If the server rejects the
+// settings or a database limit is reached, the queue is rolled back. After any other error it stays
+// in the log, and the next request or scan continues the work.
 func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
 	// The journal comes first, so that a rollback never has to drop a topic, which may be in use.
 	if err := c.createState(ctx, e); ydb.OverLimit(err) {
@@ -23,15 +23,15 @@ func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
 	} else if err != nil {
 		return entry{}, err
 	}
-	t, made, err := c.ensureTopic(ctx, e)
-	if refused(err) {
+	t, created, err := c.ensureTopic(ctx, e)
+	if rejected(err) {
 		return entry{}, c.rollBack(ctx, e, err, true)
 	}
 	if err != nil {
 		return entry{}, err
 	}
 	bind := record{Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: ydb.TopicID(t.GetSelf())}
-	if !made {
+	if !created {
 		if bind.Changefeed, err = c.server.isChangefeed(ctx, e.Topic); err != nil {
 			return entry{}, err
 		}
@@ -41,7 +41,7 @@ func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
 		return entry{}, err
 	}
 	if o.verdict != applied { // deleted in the meantime
-		if made {
+		if created {
 			c.discard(ctx, e, bind.TopicCreated)
 		}
 		c.discardState(ctx, e)
@@ -56,7 +56,7 @@ func (c *Catalog) createState(ctx context.Context, e entry) error {
 	if c.opts.CreateState == nil {
 		return nil
 	}
-	err := persist(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })
+	err := withRetry(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })
 	if ydb.OverLimit(err) {
 		return err
 	}
@@ -82,7 +82,7 @@ func (c *Catalog) discardState(ctx context.Context, e entry) {
 // rollBack removes a queue that cannot be completed, and returns the error for its creator.
 func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, hasJournal bool) error {
 	if now, ok := c.known(e.Name); ok && !now.bound && now.Incarnation == e.Incarnation {
-		// The record leaves the journal to the walks in case this gateway cannot remove it, and lets
+		// The record leaves the journal to the scans in case this gateway cannot remove it, and lets
 		// the queue return in case another gateway has just completed it.
 		left := c.opts.CreateState != nil && e.OwnJournal
 		o, err := c.write(ctx, record{
@@ -116,9 +116,9 @@ func (c *Catalog) release(ctx context.Context, e entry, hasJournal bool) {
 	}
 }
 
-// ensureTopic makes sure that the queue has its topic and consumer; made tells that
-// this call made the topic.
-func (c *Catalog) ensureTopic(ctx context.Context, e entry) (t *Ydb_Topic.DescribeTopicResult, made bool, err error) {
+// ensureTopic ensures that the queue has its topic and consumer. created reports whether this
+// call created the topic.
+func (c *Catalog) ensureTopic(ctx context.Context, e entry) (t *Ydb_Topic.DescribeTopicResult, created bool, err error) {
 	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
 	if err != nil {
 		return nil, false, err
@@ -127,29 +127,29 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry) (t *Ydb_Topic.Descri
 		return nil, false, err
 	}
 	if t == nil {
-		if t, made, err = c.makeTopic(ctx, e, s); err != nil {
-			return nil, made, err
+		if t, created, err = c.createTopic(ctx, e, s); err != nil {
+			return nil, created, err
 		}
 	}
 	t, err = c.ensureConsumer(ctx, t, e, s)
-	return t, made, err
+	return t, created, err
 }
 
-func (c *Catalog) makeTopic(ctx context.Context, e entry, s settings) (t *Ydb_Topic.DescribeTopicResult, made bool, err error) {
-	made, err = c.topics.Create(ctx, topicMaker{c.server}, s.wanted(e.Topic, e.Consumer), c.logger)
+func (c *Catalog) createTopic(ctx context.Context, e entry, s settings) (t *Ydb_Topic.DescribeTopicResult, created bool, err error) {
+	created, err = c.topics.Create(ctx, topicMaker{c.server}, s.wanted(e.Topic, e.Consumer), c.logger)
 	if err == nil {
 		t, err = c.server.describe(ctx, e.Topic)
 	}
-	return t, made, err
+	return t, created, err
 }
 
-// ensureConsumer makes sure that the topic t, nil if there is none, has the consumer.
+// ensureConsumer ensures that the topic t has the consumer. t is nil if the topic does not exist.
 func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
 	if shared(consumerOf(t, e.Consumer)) {
 		return nil, &SharedConsumerError{Topic: e.Topic, Consumer: e.Consumer}
 	}
 	if t != nil && consumerOf(t, e.Consumer) == nil {
-		// A topic of others: only what was asked for by name is changed on it.
+		// The topic belongs to another application, so change only what the attributes specify.
 		plain, _ := settingsOf(nil, c.opts.TopicRetention)
 		plain.availability = s.availability
 		if req := s.alter(plain, e.Topic, e.Consumer, false); req != nil {
@@ -159,13 +159,13 @@ func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopic
 		}
 	}
 	if t == nil {
-		return nil, unavailable(fmt.Errorf("topic %s is gone again", e.Topic))
+		return nil, unavailable(fmt.Errorf("topic %s was dropped while the queue was being created", e.Topic))
 	}
-	return c.keepLongEnough(ctx, t, e, s)
+	return c.ensureRetention(ctx, t, e, s)
 }
 
-// keepLongEnough makes sure that the topic t has the consumer and keeps its messages.
-func (c *Catalog) keepLongEnough(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
+// ensureRetention ensures that the topic t has the consumer and retains its messages long enough.
+func (c *Catalog) ensureRetention(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
 	wanted := s.wanted(e.Topic, e.Consumer)
 	if createdByGateway := e.IDSalt != 0; !createdByGateway && !s.retentionAsked {
 		// The retention of another application's topic changes only if a client asks for a period.

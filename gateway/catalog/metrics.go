@@ -19,25 +19,25 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	auto := promauto.With(r)
 	return &metrics{
 		queues: auto.NewGauge(prometheus.GaugeOpts{
-			Name: "sqsgate_catalog_queues", Help: "Queues in the catalogue.",
+			Name: "sqsgate_catalog_queues", Help: "Number of queues in the catalog.",
 		}),
 		ready: auto.NewGauge(prometheus.GaugeOpts{
-			Name: "sqsgate_catalog_ready", Help: "1 while the catalogue follows its log.",
+			Name: "sqsgate_catalog_ready", Help: "1 if the catalog is up to date with its log, otherwise 0.",
 		}),
 		records: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_catalog_records_total", Help: "Records read from the log.",
+			Name: "sqsgate_catalog_records_total", Help: "Records read from the catalog log.",
 		}),
 		skipped: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_catalog_skipped_records_total", Help: "Records of the log that did not decode.",
+			Name: "sqsgate_catalog_skipped_records_total", Help: "Catalog log records skipped because they could not be decoded.",
 		}),
 		reconnects: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_catalog_reconnects_total", Help: "Times the tail of the log broke off.",
+			Name: "sqsgate_catalog_reconnects_total", Help: "Reconnects after a failure to read the catalog log.",
 		}),
 		snapshots: auto.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_catalog_snapshots_total", Help: "Snapshots written, by result: kept or failed.",
+			Name: "sqsgate_catalog_snapshots_total", Help: "Catalog snapshot attempts, by result: kept or failed.",
 		}, []string{"result"}),
 		failures: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_catalog_refresh_failures_total", Help: "Refresh walks that failed.",
+			Name: "sqsgate_catalog_refresh_failures_total", Help: "Failed scans for externally created or dropped topics.",
 		}),
 	}
 }

@@ -17,7 +17,7 @@ type names struct {
 	database string // absolute path of the database
 	root     string // absolute path of the directory of the topics
 	state    string // absolute path of the state root, which holds no queues
-	consumer string // consumer of queues that name none
+	consumer string // default consumer, for names without "@"
 }
 
 // parse returns the canonical form of a queue name, its topic and its consumer.
@@ -37,7 +37,7 @@ func (n names) parse(name string) (canonical, topic, consumer string, err error)
 	}
 	topic = path.Join(n.root, canonical)
 	if within(topic, n.state) {
-		return "", "", "", fmt.Errorf("%w: %q lies in the state directory", ErrInvalidName, name)
+		return "", "", "", fmt.Errorf("%w: %q is inside the state directory", ErrInvalidName, name)
 	}
 	if consumer != n.consumer {
 		canonical += "@" + consumer
@@ -50,10 +50,10 @@ func (n names) name(topic string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(topic, n.root), "/")
 }
 
-// fifo reports whether a queue that was not declared is a FIFO queue.
+// fifo reports whether an adopted topic becomes a FIFO queue.
 func fifo(topic string) bool { return strings.HasSuffix(topic, fifoSuffix) }
 
-// within reports whether p is dir or lies below it.
+// within reports whether p is dir or a path under it.
 func within(p, dir string) bool {
 	rest, ok := strings.CutPrefix(p, dir)
 	return ok && (rest == "" || rest[0] == '/')

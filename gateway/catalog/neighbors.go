@@ -92,7 +92,7 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 		return nil
 	}
 	if _, queues := c.boundQueues(); len(queues) > 0 && other.recorded() == nil {
-		// Both are from an earlier version, and nothing tells which of them is in use.
+		// Both are from an earlier version, and there is no way to tell which one is in use.
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "another state root has the same queues; no gateway may use it",
 			slog.String("state_root", other.names.state))
 		return nil

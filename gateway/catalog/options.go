@@ -17,7 +17,7 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// Options of a Catalog. Topics and Scheme are required.
+// Options configures a Catalog. Topics and Scheme are required.
 type Options struct {
 	Topics Ydb_Topic_V1.TopicServiceClient
 	Scheme Ydb_Scheme_V1.SchemeServiceClient
@@ -30,9 +30,9 @@ type Options struct {
 	// database itself.
 	QueueRoot string
 	// StateRoot is the directory of the gateway's own topics, relative to
-	// Database; default "sqsgate". No queue lies in it.
+	// Database; default "sqsgate". It cannot contain queues.
 	StateRoot string
-	// Consumer of queues whose name has no "@"; default "ydb-sqs-consumer".
+	// Consumer is the consumer of queues whose name has no "@"; default "ydb-sqs-consumer".
 	Consumer string
 	// RecordSettings records QueueRoot and Consumer in a log that has no settings yet, after
 	// checking them against the stored queues and against other state roots. Settings that are
@@ -41,45 +41,42 @@ type Options struct {
 	// ChangeFrom, if it equals the recorded settings, replaces them with QueueRoot and Consumer.
 	// For a log without settings it says under which ones the queues were stored.
 	ChangeFrom *Deployment
-	// TopicRetention is how long the topics of new queues keep messages that the
-	// queue has finished; default 24 h. Whole seconds.
+	// TopicRetention is how long the topics of new queues retain committed messages, in whole
+	// seconds; default 24 h.
 	TopicRetention time.Duration
-	// RefreshInterval is how often topics made or dropped by others are looked
-	// for; default 30 s.
+	// RefreshInterval is the interval between scans for topics that were created or dropped
+	// externally; default 30 s.
 	RefreshInterval time.Duration
-	// LookAgain is how long after a look for a queue's topic that found none the next one
-	// counts; three make sure that it is gone. Default 2 s.
+	// LookAgain is the minimum interval between two checks that count toward confirming that a
+	// queue's topic is missing. Three such checks confirm it. The default is 2 s.
 	LookAgain time.Duration
-	// SnapshotAfter is how many records are read before a snapshot is tried;
-	// default 1000.
+	// SnapshotAfter is the minimum number of records between snapshots; default 1000.
 	SnapshotAfter int
 	// RequestsFailed, if set, reports whether a request has failed since the last call in a way that a
 	// full database would explain. The catalog then tests whether its log accepts writes; see Writable.
 	RequestsFailed func() bool
-	// OnChange, if set, is told of every queue that came, changed (deleted false)
-	// or went (deleted true), in log order. It is called by the tail goroutine: it
-	// must return soon and not call methods that change queues.
+	// OnChange, if set, is called in log order for every queue that was created or changed
+	// (deleted is false) or removed (deleted is true). It runs on the tail goroutine, so it must
+	// return quickly and must not call methods that change queues.
 	OnChange func(q Queue, deleted bool)
 
-	// Deleting, if set, tells the other gateways that the log has news: a queue is deleted, and
-	// the gateway that serves it is to end that before its topic is dropped.
+	// Deleting, if set, notifies the other gateways of a new delete record, so that the queue
+	// owner stops serving the queue before its topic is dropped.
 	Deleting func(ctx context.Context)
 
 	// CreateState, if set, creates the journal of a new queue before its topic. It is called on any
 	// gateway and any number of times, but not for adopted topics.
 	CreateState func(ctx context.Context, q Queue) error
 	// PathsFreed, if set, is called by the tail goroutine after any gateway has removed a queue's
-	// topic and journal. It must return soon.
+	// topic and journal. It must return quickly.
 	PathsFreed func()
-	// RemoveState, if set, removes what else a deleted queue has, its journal; also of one
-	// whose topic or consumer others took away, an hour later. It is
-	// called before the deletion counts as finished, on any gateway and any number of
-	// times; an error leaves the deletion unfinished.
+	// RemoveState, if set, removes the journal of a deleted queue. For a queue whose topic or
+	// consumer was dropped externally, it is called an hour later. It may be called on any gateway
+	// and any number of times. The deletion is not complete until it succeeds.
 	RemoveState func(ctx context.Context, q Queue) error
-	// Limits of what clients may make.
+	// Limits bounds what clients can create.
 	Limits Limits
-	// AutoCreateConsumer has Get make the consumer of a queue whose topic is there
-	// without it.
+	// AutoCreateConsumer makes Get add the queue's consumer to an existing topic that lacks it.
 	AutoCreateConsumer bool
 
 	Logger     *slog.Logger          // nil = discard
@@ -123,7 +120,7 @@ func (o Options) validate() error {
 		}
 	}
 	if n := o.names(); within(n.root, n.state) {
-		return errors.New("catalog: QueueRoot must not lie in StateRoot")
+		return errors.New("catalog: QueueRoot must not be inside StateRoot")
 	}
 	return nil
 }

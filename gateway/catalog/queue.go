@@ -8,32 +8,32 @@ import (
 var (
 	// ErrNotFound means that there is no queue of this name.
 	ErrNotFound = errors.New("queue does not exist")
-	// ErrUnavailable means that the topic server or the catalogue could not be reached in
-	// time. A change may have been made or not; the call may be repeated.
-	ErrUnavailable = errors.New("catalogue is not available")
-	// ErrInvalidName means that the name cannot be one of a topic and a consumer.
+	// ErrUnavailable means that the topic server or the catalog could not be reached in time.
+	// The change may or may not have been applied, and the call can be retried.
+	ErrUnavailable = errors.New("catalog is not available")
+	// ErrInvalidName means that the name does not map to a valid topic path and consumer name.
 	ErrInvalidName = errors.New("queue name is not valid")
-	// ErrRefused means that the topic server does not accept the settings that the
-	// attributes ask for, or the path is taken by something else than a topic.
-	ErrRefused = errors.New("topic settings are refused")
+	// ErrRefused means that the topic server rejects the settings that the attributes
+	// specify, or that the path exists and is not a topic.
+	ErrRefused = errors.New("topic settings are rejected")
 )
 
-// Queue is one queue as of one moment. Its maps are shared: never change them.
+// Queue is the state of a queue at one point in time. Its maps are shared and must not be modified.
 type Queue struct {
-	// Name as clients say it: "orders", "dir/orders@c", "a.fifo".
+	// Name is the name that clients use, such as "orders", "dir/orders@c" or "a.fifo".
 	Name string
 	// Topic is the absolute path of the queue's topic.
 	Topic string
 	// Consumer is the queue's consumer on the topic.
 	Consumer string
-	// TopicCreated distinguishes the topic from a later one at the same path; "" when the
-	// server does not say.
+	// TopicCreated distinguishes the topic from a later one at the same path. It is "" if the
+	// server does not report creation times.
 	TopicCreated string
 	FIFO         bool
-	// OwnJournal: the path of the queue's journal names its incarnation. Those made
-	// before it did have the path of the name's journal still.
+	// OwnJournal reports that the journal's path includes the incarnation. Queues created by
+	// older versions keep a journal whose path depends only on the name.
 	OwnJournal bool
-	// FlatJournal reports that the journal lies in a directory shared by all queues, not in a
+	// FlatJournal reports that the journal is in a directory shared by all queues, not in a
 	// directory of its own. It is fixed when the queue is created.
 	FlatJournal bool
 	// IDSalt makes the IDs of the topic's messages differ from those of any other topic at the
@@ -48,18 +48,17 @@ type Queue struct {
 	RetentionRaised time.Time
 	// Changefeed reports that the topic is a changefeed of a table.
 	Changefeed bool
-	// Incarnation is random and new when the queue, or its topic, was made again.
+	// Incarnation is a random number that changes when the queue or its topic is recreated.
 	Incarnation uint64
-	// DeduplicationScope of a FIFO queue is the one it was created with, "queue" or
-	// "messageGroup". Setting the attribute later changes what is shown, and no
-	// more: so AWS was seen to do it.
+	// DeduplicationScope is the scope that a FIFO queue was created with, "queue" or
+	// "messageGroup". Setting the attribute later changes only the reported value, which
+	// matches the observed behavior of AWS.
 	DeduplicationScope string
 	// Created and Modified are epoch seconds. Modified is the last change of
 	// attributes.
 	Created  int64
 	Modified int64
-	// Attributes as they were set, in canonical text; what was never set is not
-	// there.
+	// Attributes holds the attributes that were set, in canonical form. It has no defaults.
 	Attributes map[string]string
 	Tags       map[string]string
 }

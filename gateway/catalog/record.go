@@ -14,39 +14,39 @@ const formatVersion = 1
 type op string
 
 const (
-	opCreate    op = "create"    // a queue comes into being
+	opCreate    op = "create"    // a queue is created
 	opBind      op = "bind"      // its topic exists
 	opSet       op = "set"       // attributes change
 	opTag       op = "tag"       // tags change
-	opDelete    op = "delete"    // the queue is gone, its topic is to follow
-	opDiscard   op = "discard"   // a topic is to follow that was made for a queue deleted meanwhile
-	opDropping  op = "dropping"  // a gateway announces that it drops a deleted queue's topic
-	opDeleted   op = "deleted"   // the topic has followed
-	opForget    op = "forget"    // the topic was taken away by others
+	opDelete    op = "delete"    // a queue is deleted; its topic will be dropped
+	opDiscard   op = "discard"   // a topic that was created for a deleted queue will be dropped
+	opDropping  op = "dropping"  // a gateway announces that it will drop a deleted queue's topic
+	opDeleted   op = "deleted"   // the topic has been dropped
+	opForget    op = "forget"    // the topic or consumer was dropped externally
 	opReleasing op = "releasing" // a forgotten queue can no longer be recalled
-	opReleased  op = "released"  // the journal of a forgotten queue is removed
+	opReleased  op = "released"  // the journal of a forgotten queue has been removed
 	opTask      op = "task"      // a move task starts
-	opProgress  op = "progress"  // its owner reports
-	opCancel    op = "cancel"    // it is to end
+	opProgress  op = "progress"  // the task's owner reports progress
+	opCancel    op = "cancel"    // cancellation of the task is requested
 	opSettings  op = "settings"  // the settings of the deployment are recorded or changed
 	opSnapshot  op = "snapshot"  // the whole state as of an offset, or a part of it
 )
 
-// record is one entry of the log. Every record but snapshot and settings is about the queue
-// Name in the incarnation it names.
+// record is one entry of the log. Every record except snapshot and settings applies to the queue
+// that Name and Incarnation identify.
 type record struct {
 	Version     int    `json:"v"`
 	Op          op     `json:"op"`
 	Name        string `json:"name,omitempty"`
 	Incarnation uint64 `json:"incarnation,omitempty,string"`
-	// Time of the change, epoch seconds: create, set and forget.
+	// Time of create, set and forget is the time of the change, in epoch seconds.
 	Time int64 `json:"time,omitempty"`
 	FIFO bool  `json:"fifo,omitempty"`
-	// TopicCreated identifies the topic that the queue has, see ydb.TopicID: bind, and
-	// create for a topic that is there already.
+	// TopicCreated of bind, and of create for an existing topic, identifies the queue's topic;
+	// see ydb.TopicID.
 	TopicCreated string `json:"topic_created,omitempty"`
 	Bound        bool   `json:"bound,omitempty"`
-	// Set and Remove: attributes of create and set, tags of tag.
+	// Set and Remove hold attributes in create and set, and tags in tag.
 	Set    map[string]string `json:"set,omitempty"`
 	Remove []string          `json:"remove,omitempty"`
 	// OwnJournal, FlatJournal, IDSalt, ExpiredBefore and RetentionRaised of create: see Queue.
@@ -61,10 +61,10 @@ type record struct {
 	// FinalExpiry of set: if the record raises the retention period, expired messages stay
 	// expired. Earlier versions delivered them again, so their records do not have this effect.
 	FinalExpiry bool `json:"final_expiry,omitempty"`
-	// Announced of dropping is the offset of the announcement before, which no other gateway
-	// may have followed by now.
+	// Announced of dropping is the offset of the previous announcement. The record has no effect
+	// if another announcement has followed that one.
 	Announced int64 `json:"announced,omitempty"`
-	// Scope of create: as in a snapshot, of a queue that is recalled.
+	// Scope of create: the deduplication scope of a recalled queue, as in a snapshot.
 	// Left of forget: the queue's journal still exists.
 	// Recall of forget: the queue is recalled if its topic and consumer return. Recall of create:
 	// the record recalls a forgotten queue.
@@ -81,15 +81,15 @@ type record struct {
 	// Task of task, progress and cancel.
 	Task *taskRecord `json:"task,omitempty"`
 
-	// Upto, Queues, Deleting, Forgotten and Tasks make a snapshot, in Parts records that name the
-	// same Snapshot. One without parts is whole.
+	// Upto, Queues, Deleting, Forgotten and Tasks form a snapshot. It is split into Parts records
+	// with the same Snapshot ID. A record without Parts is a complete snapshot.
 	Upto     int64         `json:"upto,omitempty"`
 	Snapshot string        `json:"snapshot,omitempty"`
 	Part     int           `json:"part,omitempty"`
 	Parts    int           `json:"parts,omitempty"`
 	Queues   []storedQueue `json:"queues,omitempty"`
 	Deleting []storedQueue `json:"deleting,omitempty"`
-	// Forgotten queues have a journal still.
+	// Forgotten lists the forgotten queues whose journal still exists.
 	Forgotten []storedQueue `json:"forgotten,omitempty"`
 	Tasks     []Task        `json:"tasks,omitempty"`
 
@@ -115,13 +115,13 @@ type storedQueue struct {
 	RetentionRaised int64             `json:"retention_raised,omitempty"` // epoch milliseconds
 	Changefeed      bool              `json:"changefeed,omitempty"`
 	Announced       int64             `json:"announced,omitempty"`
-	Since           int64             `json:"since,omitempty"`  // of a forgotten one, epoch seconds
-	Recall          bool              `json:"recall,omitempty"` // of a forgotten one
+	Since           int64             `json:"since,omitempty"`  // forgotten queues only; epoch seconds
+	Recall          bool              `json:"recall,omitempty"` // forgotten queues only
 	Attributes      map[string]string `json:"attributes,omitempty"`
 	Tags            map[string]string `json:"tags,omitempty"`
 }
 
-var errUnknownRecord = errors.New("record is of an unknown kind or version")
+var errUnknownRecord = errors.New("unknown record kind or version")
 
 func (r *record) encode() ([]byte, error) {
 	r.Version = formatVersion
@@ -154,11 +154,11 @@ func decodeRecord(b []byte) (record, error) {
 		}
 	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opReleasing, opReleased:
 		if r.Name == "" || r.Incarnation == 0 {
-			return record{}, fmt.Errorf("%w: %s of no queue", errUnknownRecord, r.Op)
+			return record{}, fmt.Errorf("%w: %s without a queue", errUnknownRecord, r.Op)
 		}
 	case opTask, opProgress, opCancel:
 		if r.Name == "" || r.Incarnation == 0 || r.Task == nil || r.Task.ID == "" {
-			return record{}, fmt.Errorf("%w: %s of no task", errUnknownRecord, r.Op)
+			return record{}, fmt.Errorf("%w: %s without a task", errUnknownRecord, r.Op)
 		}
 		if r.Op == opProgress && !r.Task.Status.known() {
 			return record{}, fmt.Errorf("%w: task status %q", errUnknownRecord, r.Task.Status)

@@ -68,8 +68,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// Changes that never pause do not keep snapshots from counting, and snapshots do not
-// outweigh them.
+// Snapshots complete under continuous changes, and take no more bytes than the changes.
 func TestSnapshotsUnderLoad(t *testing.T) {
 	s := newServer(t)
 	registry := prometheus.NewRegistry()
@@ -122,8 +121,8 @@ func TestSnapshotsUnderLoad(t *testing.T) {
 	}
 }
 
-// The server's partitions restart under running changes: each is made once, none
-// is lost, and the catalogue comes back by itself.
+// When the server's partitions restart during changes, each change is applied exactly once and the
+// catalog recovers by itself.
 func TestReconnect(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.gateway(nil)
@@ -158,14 +157,14 @@ func TestReconnect(t *testing.T) {
 	if now, err := c.Get(s.ctx(), "q"); err != nil || len(now.Tags) != 50 || now.Incarnation != q.Incarnation {
 		t.Errorf("%d tags, %v", len(now.Tags), err)
 	}
-	// One record each for create and bind; sending again has added none.
+	// There is one create and one bind record each; retries have added none.
 	if end := s.describe("/local/sqsgate/catalog").GetPartitions()[0].GetPartitionStats().GetPartitionOffsets().GetEnd(); end != 52 {
 		t.Errorf("%d records in the log, want 52", end)
 	}
 }
 
-// While the server fails a caller waits no longer than its deadline, and what is
-// known is answered all the same.
+// During a server outage a caller waits no longer than its deadline, and known queues are still
+// returned.
 func TestDeadline(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.gateway(nil)
@@ -194,7 +193,7 @@ func TestNotReady(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := c.Get(ctx, "q"); !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "not read yet") {
+	if _, err := c.Get(ctx, "q"); !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "not been read yet") {
 		t.Errorf("Get: %v", err)
 	}
 }
@@ -217,7 +216,7 @@ func BenchmarkGet(b *testing.B) {
 	})
 }
 
-// BenchmarkSetTags is one change through the log and back.
+// BenchmarkSetTags measures the round trip of one change through the log.
 func BenchmarkSetTags(b *testing.B) {
 	s := newServer(b)
 	c, _ := s.gateway(nil)

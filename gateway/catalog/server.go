@@ -19,15 +19,15 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// server makes the unary calls. Each repeats itself while the failure is
-// retryable and the context lasts, and then fails with ErrUnavailable.
+// server wraps the unary calls to YDB. A call is retried while its error is retryable, and fails
+// with ErrUnavailable when the context ends.
 type server struct {
 	topics Ydb_Topic_V1.TopicServiceClient
 	scheme Ydb_Scheme_V1.SchemeServiceClient
 	tables Ydb_Table_V1.TableServiceClient // may be nil
 	// root is the directory of the queues' topics.
 	root string
-	// database is the path of the database, which is no directory to be made.
+	// database is the path of the database, which must not be created as a directory.
 	database string
 }
 
@@ -38,7 +38,7 @@ func (s server) describe(ctx context.Context, topic string) (*Ydb_Topic.Describe
 
 func (s server) describeAs(ctx context.Context, req *Ydb_Topic.DescribeTopicRequest) (*Ydb_Topic.DescribeTopicResult, error) {
 	var result Ydb_Topic.DescribeTopicResult
-	err := persist(ctx, func() error {
+	err := withRetry(ctx, func() error {
 		resp, err := s.topics.DescribeTopic(ctx, req)
 		return ydb.Operation(resp.GetOperation(), err, &result)
 	})
@@ -51,25 +51,25 @@ func (s server) describeAs(ctx context.Context, req *Ydb_Topic.DescribeTopicRequ
 	return &result, nil
 }
 
-// create makes the topic with its directories. It is no error when it is there: made
-// is then false.
-func (s server) create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (made bool, err error) {
-	err = persist(ctx, func() error {
-		made, err = ydb.CreateTopic(ctx, s.topics, s.scheme, s.database, req)
+// create creates the topic and its directories. If the topic already exists, it returns false
+// and no error.
+func (s server) create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (created bool, err error) {
+	err = withRetry(ctx, func() error {
+		created, err = ydb.CreateTopic(ctx, s.topics, s.scheme, s.database, req)
 		return err
 	})
 	if dir := path.Dir(req.GetPath()); ydb.OverLimit(err) && !errors.Is(err, ydb.ErrBackoff) && dir != s.root && within(dir, s.root) {
 		// The directories may have taken the last paths. An empty one that stays does no harm.
-		result, _ := s.look(ctx, dir)
+		result, _ := s.listDirectory(ctx, dir)
 		_ = s.removeEmpty(ctx, dir, result.GetSelf().GetOwner())
 	}
-	return made, err
+	return created, err
 }
 
-// topicMaker is the server as a ydb.TopicMaker uses it.
+// topicMaker adapts server for ydb.TopicMaker.
 type topicMaker struct{ server }
 
-func (m topicMaker) Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (made bool, err error) {
+func (m topicMaker) Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (created bool, err error) {
 	return m.create(ctx, req)
 }
 
@@ -77,7 +77,7 @@ func (m topicMaker) Describe(ctx context.Context, topic string) (*Ydb_Topic.Desc
 	return m.describe(ctx, topic)
 }
 
-// retryChanging makes a topic that others change just now a matter of trying again.
+// retryChanging turns the error for a concurrently altered topic into ErrUnavailable.
 func retryChanging(err error) error {
 	if errors.Is(err, ydb.ErrChanging) {
 		return unavailable(err)
@@ -90,7 +90,7 @@ func (m topicMaker) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest)
 }
 
 func (s server) alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	return persist(ctx, func() error { return s.alterOnce(ctx, req) })
+	return withRetry(ctx, func() error { return s.alterOnce(ctx, req) })
 }
 
 func (s server) alterOnce(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
@@ -111,14 +111,14 @@ func (s server) dropOnce(ctx context.Context, topic string) error {
 
 // committed returns the committed offset of partition 0 for the consumer.
 func (s server) committed(ctx context.Context, topic, consumer string) (offset int64, err error) {
-	err = persist(ctx, func() error {
+	err = withRetry(ctx, func() error {
 		offset, err = ydb.Committed(ctx, s.topics, topic, consumer, 0)
 		return err
 	})
 	return offset, err
 }
 
-// end returns the offset behind the last message of partition 0.
+// end returns the offset after the last message of partition 0.
 func (s server) end(ctx context.Context, topic string) (int64, error) {
 	result, err := s.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic, IncludeStats: true})
 	if err != nil {
@@ -129,11 +129,11 @@ func (s server) end(ctx context.Context, topic string) (int64, error) {
 			return p.GetPartitionStats().GetPartitionOffsets().GetEnd(), nil
 		}
 	}
-	return 0, unavailable(fmt.Errorf("%s is gone", topic))
+	return 0, unavailable(fmt.Errorf("%s no longer exists", topic))
 }
 
 func (s server) commit(ctx context.Context, topic, consumer string, offset int64) error {
-	err := persist(ctx, func() error {
+	err := withRetry(ctx, func() error {
 		resp, err := s.topics.CommitOffset(ctx, &Ydb_Topic.CommitOffsetRequest{
 			Path: topic, Consumer: consumer, Offset: offset,
 		})
@@ -145,16 +145,16 @@ func (s server) commit(ctx context.Context, topic, consumer string, offset int64
 	return nil
 }
 
-// list returns the children of the directory; none when it does not exist.
+// list returns the children of the directory, or none if it does not exist.
 func (s server) list(ctx context.Context, dir string) ([]*Ydb_Scheme.Entry, error) {
-	result, err := s.look(ctx, dir)
+	result, err := s.listDirectory(ctx, dir)
 	return result.GetChildren(), err
 }
 
-// look lists the directory; nil when it does not exist.
-func (s server) look(ctx context.Context, dir string) (*Ydb_Scheme.ListDirectoryResult, error) {
+// listDirectory returns the directory and its children, or nil if it does not exist.
+func (s server) listDirectory(ctx context.Context, dir string) (*Ydb_Scheme.ListDirectoryResult, error) {
 	var result Ydb_Scheme.ListDirectoryResult
-	err := persist(ctx, func() error {
+	err := withRetry(ctx, func() error {
 		resp, err := s.scheme.ListDirectory(ctx, &Ydb_Scheme.ListDirectoryRequest{Path: dir})
 		return ydb.Operation(resp.GetOperation(), err, &result)
 	})
@@ -167,12 +167,12 @@ func (s server) look(ctx context.Context, dir string) (*Ydb_Scheme.ListDirectory
 	return &result, nil
 }
 
-// removeEmpty removes the directory, and those above it up to the queue root, as long as they
-// are empty and look like ones that this gateway made: of the same owner as its topic,
-// without rights of their own.
+// removeEmpty removes the directory and its parents, up to but excluding the queue root, as long
+// as they are empty and appear to have been created by a gateway: they have the same owner as the
+// topic and no permissions of their own.
 func (s server) removeEmpty(ctx context.Context, dir, owner string) error {
 	for ; dir != s.root && within(dir, s.root); dir = path.Dir(dir) {
-		result, err := s.look(ctx, dir)
+		result, err := s.listDirectory(ctx, dir)
 		self := result.GetSelf()
 		if err != nil || !isDirectory(self) || len(result.GetChildren()) > 0 || self.GetOwner() != owner || len(self.GetPermissions()) > 0 {
 			return err
@@ -180,7 +180,7 @@ func (s server) removeEmpty(ctx context.Context, dir, owner string) error {
 		resp, err := s.scheme.RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir})
 		err = ydb.Operation(resp.GetOperation(), err, nil)
 		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) || ydb.Is(err, Ydb.StatusIds_PRECONDITION_FAILED) {
-			return nil // not empty any more, or gone
+			return nil // no longer empty, or already removed
 		}
 		if err != nil {
 			return fmt.Errorf("removing directory %s: %w", dir, err)
@@ -189,9 +189,8 @@ func (s server) removeEmpty(ctx context.Context, dir, owner string) error {
 	return nil
 }
 
-// refused reports that the server understood the request and will never fulfil
-// it.
-func refused(err error) bool {
+// rejected reports whether the server has rejected the request permanently.
+func rejected(err error) bool {
 	if errors.Is(err, ErrRefused) {
 		return true
 	}
@@ -206,7 +205,7 @@ func refused(err error) bool {
 	return false
 }
 
-// rejection turns an error for which refused is true into ErrDatabaseLimit or ErrRefused.
+// rejection turns an error for which rejected is true into ErrDatabaseLimit or ErrRefused.
 func rejection(err error) error {
 	if ydb.OverLimit(err) {
 		return fmt.Errorf("%w: %w", ErrDatabaseLimit, err)
@@ -214,9 +213,9 @@ func rejection(err error) error {
 	return fmt.Errorf("%w: %w", ErrRefused, err)
 }
 
-// persist calls f until it succeeds, fails for good, or ctx ends. What the gateway's user has
-// no right to is unavailable at once, and so is a schema operation whose quota will not return in time.
-func persist(ctx context.Context, f func() error) error {
+// withRetry calls f until it succeeds, fails permanently, or ctx ends. It returns ErrUnavailable
+// immediately if permission is denied, or if the quota for schema operations will not recover in time.
+func withRetry(ctx context.Context, f func() error) error {
 	for n := 0; ; n++ {
 		err := f()
 		if ydb.Denied(err) || errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err) {
@@ -225,14 +224,14 @@ func persist(ctx context.Context, f func() error) error {
 		if err == nil || !ydb.Retryable(err) {
 			return err
 		}
-		if !sleep(ctx, n) {
+		if !backoff(ctx, n) {
 			return unavailable(err)
 		}
 	}
 }
 
-// sleep waits before the n-th repetition; false when ctx ended.
-func sleep(ctx context.Context, n int) bool {
+// backoff waits before retry n, counted from 0. It returns false if ctx ends first.
+func backoff(ctx context.Context, n int) bool {
 	return retry.Pauses{First: 20 * time.Millisecond, Last: time.Second}.Wait(ctx, n)
 }
 

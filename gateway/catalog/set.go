@@ -11,17 +11,16 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// SetAttributes changes attributes of the queue; an empty value removes one. The
-// topic is altered first where it is concerned, so that settings the server does
-// not accept are not recorded. Errors as of Get, and ErrRefused.
+// SetAttributes changes attributes of the queue; an empty value removes an attribute. If the change
+// affects the topic, the topic is altered first, so that settings that the server rejects are not
+// recorded. It returns the errors of Get, or ErrRefused.
 func (c *Catalog) SetAttributes(ctx context.Context, name string, set map[string]string) (Queue, error) {
 	return c.Update(ctx, name, func(Queue) (map[string]string, error) { return set, nil })
 }
 
-// Update is SetAttributes with values that depend on the present ones: change is
-// given the queue and returns what to set, nothing if it is empty. No other change
-// of this gateway comes between; one of another gateway can. Errors as of
-// SetAttributes, or change's own.
+// Update is SetAttributes for values that depend on the current ones. change receives the queue
+// and returns the attributes to set; an empty map changes nothing. Updates are serialized within
+// this gateway, but not across gateways. It returns the errors of SetAttributes or of change.
 func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (map[string]string, error)) (Queue, error) {
 	e, err := c.get(ctx, name)
 	if err != nil {
@@ -63,7 +62,7 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		return entry{}, err
 	}
 	defer release()
-	if err := c.conform(ctx, e, e.Attributes, wanted); err != nil {
+	if err := c.syncTopic(ctx, e, e.Attributes, wanted); err != nil {
 		return entry{}, err
 	}
 	o, err := c.write(ctx, record{
@@ -73,18 +72,18 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		return entry{}, err
 	}
 	if o.verdict != applied {
-		// The topic may be that of the next queue of the name by now.
+		// The topic may now belong to a later queue with the same name, so undo the change.
 		if now, ok := c.known(e.Name); ok && now.bound {
-			return entry{}, errors.Join(ErrNotFound, c.conform(ctx, now, wanted, now.Attributes))
+			return entry{}, errors.Join(ErrNotFound, c.syncTopic(ctx, now, wanted, now.Attributes))
 		}
 		return entry{}, ErrNotFound
 	}
-	// Another gateway's change may lie between; the topic follows the log.
-	return o.entry, c.conform(ctx, o.entry, wanted, o.entry.Attributes)
+	// Another gateway may have changed the attributes concurrently. The topic follows the log.
+	return o.entry, c.syncTopic(ctx, o.entry, wanted, o.entry.Attributes)
 }
 
-// checkLimits holds what a change adds to the limits; what it leaves as it is may be
-// above them.
+// checkLimits checks what a change increases against the limits. Values that it does not increase
+// may already exceed them.
 func (c *Catalog) checkLimits(had, want map[string]string) (release func(), err error) {
 	before, err := settingsOf(had, c.opts.TopicRetention)
 	if err != nil {
@@ -102,9 +101,8 @@ func (c *Catalog) checkLimits(had, want map[string]string) (release func(), err 
 	return c.reserve(0, max(0, after.minPartitions-before.minPartitions))
 }
 
-// conform alters the queue's topic from what the attributes had ask of it to what
-// want asks.
-func (c *Catalog) conform(ctx context.Context, e entry, had, want map[string]string) error {
+// syncTopic alters the queue's topic from the settings for the attributes had to those for want.
+func (c *Catalog) syncTopic(ctx context.Context, e entry, had, want map[string]string) error {
 	if maps.Equal(had, want) {
 		return nil
 	}
@@ -133,7 +131,7 @@ func (c *Catalog) conform(ctx context.Context, e entry, had, want map[string]str
 	}
 	err = c.server.alter(ctx, req)
 	if ydb.SettingsRefused(err) && req.AlterConsumers != nil {
-		// Perhaps only the availability period is unknown here.
+		// The server may support everything except the availability period.
 		without := after
 		without.availability = before.availability
 		err = nil
@@ -141,7 +139,7 @@ func (c *Catalog) conform(ctx context.Context, e entry, had, want map[string]str
 			err = c.server.alter(ctx, req)
 		}
 	}
-	if refused(err) {
+	if rejected(err) {
 		return rejection(err)
 	}
 	if err != nil || after.availability == before.availability {
@@ -150,11 +148,11 @@ func (c *Catalog) conform(ctx context.Context, e entry, had, want map[string]str
 	if t, err = c.server.describe(ctx, e.Topic); err != nil || t == nil {
 		return err
 	}
-	_, err = c.keepLongEnough(ctx, t, e, after)
+	_, err = c.ensureRetention(ctx, t, e, after)
 	return err
 }
 
-// SetTags sets and removes tags of the queue. Errors as of Get.
+// SetTags sets and removes tags of the queue. It returns the same errors as Get.
 func (c *Catalog) SetTags(ctx context.Context, name string, set map[string]string, remove []string) (Queue, error) {
 	e, err := c.get(ctx, name)
 	if err != nil {

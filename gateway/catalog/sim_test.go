@@ -29,11 +29,10 @@ var (
 	simSeeds = flag.Int("sim.seeds", 40, "number of seeds of the simulation")
 )
 
-// TestSimulation has several gateways create and delete the same queues in virtual
-// time, while each of them is held up at random inside its calls, as by a pause of the
-// process, or ends and starts anew. What a client was told about a queue must hold: one
-// that was created keeps its topic and its state until somebody deletes it, and one
-// that was deleted is gone, with topic and state, and stays away.
+// TestSimulation has several gateways create and delete the same queues in virtual time. Each
+// gateway randomly stalls inside its calls, as in a process pause, or restarts. Every response must
+// stay true: a created queue keeps its topic and journal until it is deleted, and a deleted queue
+// loses both and does not reappear.
 func TestSimulation(t *testing.T) {
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -51,7 +50,7 @@ type simulation struct {
 	began    time.Time
 }
 
-// simGateway is one gateway; its catalogue is replaced when it starts anew.
+// simGateway is one gateway. Its catalog is replaced when it restarts.
 type simGateway struct {
 	w    *simulation
 	name string
@@ -128,8 +127,8 @@ func stateOf(q catalog.Queue) string {
 	return fmt.Sprintf("/local/sqsgate/state/%s__%x", path.Base(q.Topic), q.Incarnation)
 }
 
-// heldUp is the connection of one gateway. Calls stop before they are sent, and before
-// they are answered, while the gateway is held up.
+// heldUp is the connection of one gateway. While the gateway is stalled, calls block before the
+// request is sent and before the response is returned.
 type heldUp struct {
 	cc grpc.ClientConnInterface
 	g  *simGateway
@@ -181,7 +180,7 @@ func (g *simGateway) holdUp(d time.Duration) {
 	}
 }
 
-// elapse waits whatever happens.
+// elapse waits unconditionally.
 func elapse(d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -209,14 +208,14 @@ func (w *simulation) run() {
 		}
 	}
 	clients.Wait()
-	elapse(2 * time.Minute) // for what the walks do
+	elapse(2 * time.Minute) // for what the scans do
 	w.checkTopics()
 	for _, g := range w.gateways {
 		g.stop()
 	}
 }
 
-// checkTopics holds what is on the server to what the gateways say, which must be one.
+// checkTopics checks that the gateways agree with each other and with the topics on the server.
 func (w *simulation) checkTopics() {
 	first, _ := w.gateways[0].now()
 	want := map[string]bool{"/local/sqsgate/catalog": true}
@@ -251,8 +250,8 @@ func (w *simulation) checkTopics() {
 	}
 }
 
-// simClient creates and deletes one queue by turns, each time at some gateway, and
-// does not wait for a gateway that is held up.
+// simClient alternately creates and deletes one queue, each time on an arbitrary gateway. It does
+// not wait for a stalled gateway.
 type simClient struct {
 	w       *simulation
 	name    string
@@ -276,8 +275,7 @@ func (c *simClient) run() {
 	c.pending.Wait()
 }
 
-// create returns the queue, once some gateway has it: the one that creates it may be at
-// it still.
+// create returns the queue as soon as any gateway has it. The Create call may still be in flight.
 func (c *simClient) create() (catalog.Queue, bool) {
 	for range 1000 {
 		g := c.w.any()
@@ -305,7 +303,7 @@ func (c *simClient) create() (catalog.Queue, bool) {
 	return catalog.Queue{}, false
 }
 
-// await waits for the answer of a create, or until another gateway has the queue.
+// await waits for the result of a create, or until another gateway has the queue.
 func (c *simClient) await(done chan catalog.Queue) (catalog.Queue, bool) {
 	for {
 		select {
@@ -325,7 +323,7 @@ func (c *simClient) await(done chan catalog.Queue) (catalog.Queue, bool) {
 	}
 }
 
-// supplyState makes the topic that stands for the journal.
+// supplyState creates the topic that stands for the journal.
 func (w *simulation) supplyState(q catalog.Queue) {
 	w.t.Helper()
 	if w.describe(stateOf(q)) == nil {
@@ -333,7 +331,7 @@ func (w *simulation) supplyState(q catalog.Queue) {
 	}
 }
 
-// check looks whether the queue, which nobody has deleted, is there in full.
+// check verifies that a queue that has not been deleted is intact.
 func (c *simClient) check(q catalog.Queue) {
 	c.w.t.Helper()
 	if t := c.w.describe(q.Topic); t == nil || !ydb.SameTopic(ydb.TopicID(t.GetSelf()), q.TopicCreated) {
@@ -346,8 +344,8 @@ func (c *simClient) check(q catalog.Queue) {
 	}
 }
 
-// delete returns when the queue is gone for a gateway that had it: the one that
-// deletes it may be at it still.
+// delete returns as soon as a gateway that had the queue no longer has it. The Delete call may
+// still be in flight.
 func (c *simClient) delete(q catalog.Queue) {
 	witness, _ := c.w.any().now()
 	saw := c.has(witness, q)
@@ -381,7 +379,7 @@ func (c *simClient) delete(q catalog.Queue) {
 	c.w.t.Errorf("%s cannot be deleted", c.name)
 }
 
-// has tells whether the catalogue has this very queue, as far as it knows.
+// has reports whether the catalog has this incarnation of the queue.
 func (c *simClient) has(in *catalog.Catalog, q catalog.Queue) bool {
 	found := in.Select("", 1, func(other catalog.Queue) bool { return other.Incarnation == q.Incarnation })
 	return len(found) == 1

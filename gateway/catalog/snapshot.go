@@ -13,27 +13,27 @@ import (
 )
 
 const (
-	// partBytes is about the size of one record of a snapshot; a queue is not split.
+	// partBytes is the approximate size of one part of a snapshot. A queue never spans parts.
 	partBytes = 1 << 20
-	// maxParts bounds the records of one snapshot that a reader puts together.
+	// maxParts bounds the number of parts that a reader assembles into one snapshot.
 	maxParts = 1 << 16
-	// snapshotTimeout bounds the wait for one part to come back.
+	// snapshotTimeout bounds the wait for one part to be read back.
 	snapshotTimeout = 30 * time.Second
-	// snapshotJitter keeps several gateways, which all find a snapshot due at the same
-	// record, from writing one each.
+	// snapshotJitter makes it unlikely that every gateway writes a snapshot: it becomes due for
+	// all of them at the same record.
 	snapshotJitter = 200 * time.Millisecond
 )
 
-// snapshotPolicy says when a snapshot is due: after so many records, and as many bytes
-// of records as the last one had, so that half of what is written is snapshots at most.
-// All gateways begin to count at the first part of a snapshot, whichever of them writes it.
+// snapshotPolicy decides when a snapshot is due. That takes a minimum number of records, whose
+// total size is at least that of the last snapshot, so snapshots are at most half of the bytes written.
+// All gateways reset their counts at the first part of a snapshot, regardless of its writer.
 type snapshotPolicy struct {
 	after   int
 	records int
 	bytes   int64
-	stale   bool   // the last one must be written again before the server removes it
-	current string // the last snapshot that was begun
-	size    int64  // of its parts so far
+	stale   bool   // the last snapshot must be replaced, for example before the server removes it
+	current string // ID of the last snapshot that was started
+	size    int64  // bytes of its parts so far
 }
 
 // note counts a record of the log.
@@ -51,12 +51,13 @@ func (p *snapshotPolicy) note(r *record, size int) {
 
 func (p *snapshotPolicy) due() bool { return p.stale || p.records >= p.after && p.bytes >= p.size }
 
-// staleCheck is how often a log that is not kept for ever is looked at.
+// staleCheck is how often the age of the last snapshot is checked, for a log with finite retention.
 const staleCheck = time.Hour
 
-// grewStale makes a snapshot due when the last one, which this process saw begin at since,
-// must be written again; of one from before its start it does not know the age.
-func (c *Catalog) grewStale(last string, since time.Time) (string, time.Time) {
+// checkStale makes a snapshot due when the last one is close to expiring. last is its ID, and since
+// is when this process first saw it; checkStale returns their new values. The age of a snapshot
+// from before the process started is unknown.
+func (c *Catalog) checkStale(last string, since time.Time) (string, time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.policy.current != last {
@@ -80,19 +81,19 @@ func (c *Catalog) snapshots(ctx context.Context) {
 		case <-check.C:
 		case <-c.trySnap:
 		}
-		last, since = c.grewStale(last, since)
+		last, since = c.checkStale(last, since)
 		if !retry.Wait(ctx, rand.N(snapshotJitter), nil) {
 			return
 		}
 		if err := c.snapshot(ctx); err != nil && ctx.Err() == nil {
 			c.metrics.snapshots.WithLabelValues("failed").Inc()
-			c.logger.LogAttrs(ctx, slog.LevelWarn, "catalogue snapshot failed", slog.Any("error", err))
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "catalog snapshot failed", slog.Any("error", err))
 		}
 	}
 }
 
-// snapshot appends the state, in parts, and moves the start of the log to the offset it
-// was taken at. Records may come between and in between: a reader applies them to it.
+// snapshot appends the state in parts, and commits the offset at which it was taken. Other records
+// may be written before and between the parts; a reader applies them on top of the snapshot.
 func (c *Catalog) snapshot(ctx context.Context) error {
 	c.mu.RLock()
 	due := c.policy.due() && c.down == nil
@@ -123,7 +124,7 @@ func (c *Catalog) appendPart(ctx context.Context, r *record) error {
 	return err
 }
 
-// split makes the parts of a snapshot.
+// split divides a snapshot into parts.
 func split(whole *record, id string) []record {
 	empty := record{Op: opSnapshot, Upto: whole.Upto, Snapshot: id, Deployment: whole.Deployment}
 	parts, last, size := []record{empty}, 0, 0
@@ -156,9 +157,9 @@ func split(whole *record, id string) []record {
 	return parts
 }
 
-const storedOverhead = 300 // bytes of the names of fields and of numbers, about
+const storedOverhead = 300 // approximate bytes of field names and numbers
 
-// size is about the number of bytes that the queue takes in a record.
+// size estimates the encoded size of the queue in bytes.
 func (q *storedQueue) size() int {
 	n := storedOverhead + len(q.Name)
 	for _, m := range []map[string]string{q.Attributes, q.Tags} {

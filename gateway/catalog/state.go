@@ -9,12 +9,12 @@ import (
 	"sqsgate/consumer"
 )
 
-// state is the fold of the log. It is pure: the same records at the same offsets
-// give the same state in every gateway.
+// state is the result of applying the log. It is deterministic: the same records at the same
+// offsets produce the same state in every gateway.
 type state struct {
 	// deployment is nil until settings are recorded. Until then names is assumed, which starts as
 	// the gateway's own. misread reports that the first settings record contradicted the
-	// assumption, which it has corrected: the log must be folded again.
+	// assumption, which it has corrected: the log must be replayed.
 	deployment     *Deployment
 	names, assumed names
 	misread        bool
@@ -24,30 +24,30 @@ type state struct {
 
 	queues map[string]entry
 	sorted []string // keys of queues
-	// targets are the names of queues by their number as the target of a move.
+	// targets maps a move target number (consumer.TargetOf) to the queue name.
 	targets map[uint64]string
 	// partitions is the sum of minPartitions over queues.
 	partitions int64
-	// deleting holds queues whose delete record has been read and whose topic may
-	// still be there. Until that is over the name cannot be used again.
+	// deleting holds queues whose delete record has been read and whose topic may still exist.
+	// Their names cannot be reused until the deletion is complete.
 	deleting map[string]entry
-	// forgotten holds queues that others took the topic of, and whose journal is there
-	// still, by their incarnation.
+	// forgotten holds, by incarnation, queues whose topic or consumer was dropped externally and
+	// whose journal still exists.
 	forgotten map[uint64]forgotten
-	// tasks holds the move tasks of a queue by its name, newest first, never none.
+	// tasks holds the move tasks by queue name, newest first. No list is empty.
 	tasks map[string][]Task
 }
 
-// entry is a queue and what is known of its topic.
+// entry is a queue together with the state of its topic.
 type entry struct {
 	Queue
 	bound bool // the topic has been seen to exist
-	// announced is the offset of the last record by which a gateway announced that it
-	// drops the topic.
+	// announced is the offset of the last record in which a gateway announced that it would
+	// drop the topic.
 	announced int64
 }
 
-// forgotten is a queue that was forgotten.
+// forgotten is a queue that left the catalog without being deleted, and still has a journal.
 type forgotten struct {
 	entry
 	since  int64 // epoch seconds
@@ -57,25 +57,25 @@ type forgotten struct {
 // maxForgotten bounds state.forgotten.
 const maxForgotten = 20_000
 
-// verdict says what a record came to.
+// verdict is the result of applying a record.
 type verdict uint8
 
 const (
 	applied  verdict = iota + 1 // it took effect
-	exists                      // create: another record has made the queue before; task: one is active
-	absent                      // there is no such queue, or another incarnation; no such task
-	busy                        // create: the former queue of this name is being deleted; task: too many
-	outdated                    // progress, dropping: another gateway has come between
+	exists                      // create: an earlier record created the queue; task: a task is active
+	absent                      // the queue, the incarnation or the task does not exist
+	busy                        // create: the previous queue of this name is being deleted; task: too many are active
+	outdated                    // progress, dropping: another gateway's record came first
 )
 
-// outcome is the answer to the gateway that wrote the record.
+// outcome is returned to the caller that wrote the record.
 type outcome struct {
 	verdict verdict
-	entry   entry // the queue after the record; of a delete, before it
+	entry   entry // the queue after the record; for a delete, before it
 	task    Task  // after the record
 }
 
-// change is one queue that came, changed or went.
+// change describes a queue that was created, changed or deleted.
 type change struct {
 	queue   Queue
 	deleted bool
@@ -85,10 +85,10 @@ func newState(n names) *state {
 	return &state{names: n, assumed: n, queues: map[string]entry{}, targets: map[uint64]string{}, deleting: map[string]entry{}, forgotten: map[uint64]forgotten{}, tasks: map[string][]Task{}}
 }
 
-// apply folds the record at offset. Records are applied in log order, each once.
+// apply applies the record at offset. Records are applied once each, in log order.
 func (s *state) apply(offset int64, r *record) (outcome, []change) {
 	if r.Op == opSnapshot {
-		return outcome{verdict: applied}, nil // the state has what it says
+		return outcome{verdict: applied}, nil // the state already includes the snapshot
 	}
 	if r.Op == opSettings {
 		return s.deploy(r)
@@ -97,7 +97,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 	if err != nil {
 		return outcome{verdict: absent}, nil
 	}
-	if name != r.Name { // written where another consumer is the default
+	if name != r.Name { // the writer had a different default consumer
 		s.alias = r.Name
 		canonical := *r
 		canonical.Name, r = name, &canonical
@@ -108,7 +108,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 	case opDiscard:
 		return s.discard(offset, r), nil
 	case opDropping, opDeleted:
-		return s.leave(offset, r), nil
+		return s.advanceDeletion(offset, r), nil
 	case opReleasing, opReleased:
 		return s.release(r), nil
 	case opBind, opSet, opTag, opDelete, opForget, opTask, opProgress, opCancel, opSettings, opSnapshot:
@@ -141,7 +141,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue, deleted: true}}
 	case opTask, opProgress, opCancel:
 		return s.task(offset, r, e), nil
-	case opCreate, opDiscard, opDropping, opDeleted, opReleasing, opReleased, opSettings, opSnapshot: // answered above
+	case opCreate, opDiscard, opDropping, opDeleted, opReleasing, opReleased, opSettings, opSnapshot: // handled above
 	}
 	s.queues[r.Name] = e
 	return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue}}
@@ -187,8 +187,8 @@ func (s *state) create(r *record) (outcome, []change) {
 	return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue}}
 }
 
-// discard has a topic dropped that a create left behind, its queue having been deleted
-// before the topic was made. A queue of the name that came since keeps the topic.
+// discard schedules the drop of a topic that was created after its queue had been deleted.
+// If a new queue has taken the name since, that queue keeps the topic.
 func (s *state) discard(offset int64, r *record) outcome {
 	if e, ok := s.queues[r.Name]; ok {
 		return outcome{verdict: exists, entry: e}
@@ -206,8 +206,8 @@ func (s *state) discard(offset int64, r *record) outcome {
 	return outcome{verdict: applied, entry: e}
 }
 
-// leave is about a queue in deleting: which gateway drops its topic, or that this is done.
-func (s *state) leave(offset int64, r *record) outcome {
+// advanceDeletion applies a dropping or deleted record to a queue in deleting.
+func (s *state) advanceDeletion(offset int64, r *record) outcome {
 	e, ok := s.deleting[r.Name]
 	switch {
 	case !ok || e.Incarnation != r.Incarnation:
@@ -223,7 +223,7 @@ func (s *state) leave(offset int64, r *record) outcome {
 	return outcome{verdict: applied, entry: e}
 }
 
-// release is about a forgotten queue: its journal is about to be removed, or has been.
+// release applies a releasing or released record to a forgotten queue.
 func (s *state) release(r *record) outcome {
 	f, ok := s.forgotten[r.Incarnation]
 	switch {
@@ -248,7 +248,7 @@ func (s *state) remove(name string) {
 	}
 }
 
-// restore replaces the state by a snapshot.
+// restore replaces the state with a snapshot.
 func (s *state) restore(r *record) []change {
 	if s.deployment, s.names = r.Deployment, s.assumed; r.Deployment != nil {
 		s.names = s.names.with(*r.Deployment)
@@ -302,7 +302,7 @@ func (s *state) restore(r *record) []change {
 	return changes
 }
 
-// snapshot returns the record that makes this state again at offset upto.
+// snapshot returns a record that restores this state, which is the state at offset upto.
 func (s *state) snapshot(upto int64) record {
 	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Queues: make([]storedQueue, 0, len(s.sorted)), Tasks: s.storedTasks()}
 	for _, name := range s.sorted {
@@ -320,7 +320,7 @@ func (s *state) snapshot(upto int64) record {
 	return r
 }
 
-// list returns up to most names with the prefix behind after, in order.
+// list implements Catalog.List.
 func (s *state) list(prefix, after string, most int) []string {
 	from := max(prefix, after)
 	at, found := slices.BinarySearch(s.sorted, from)
@@ -337,7 +337,7 @@ func (s *state) list(prefix, after string, most int) []string {
 	return list
 }
 
-// selected returns up to most names behind after that keep accepts, in order.
+// selected implements Catalog.Select.
 func (s *state) selected(after string, most int, keep func(Queue) bool) []string {
 	at, found := slices.BinarySearch(s.sorted, after)
 	if found {
@@ -358,7 +358,7 @@ func (s *state) entry(q *storedQueue) (entry, error) {
 		return entry{}, err
 	}
 	scope := q.Scope
-	if q.FIFO && scope == "" { // a new queue, or a snapshot of before there was this field
+	if q.FIFO && scope == "" { // a new queue, or a snapshot that predates this field
 		if scope = q.Attributes[attrScope]; scope == "" {
 			scope = "queue"
 		}
@@ -384,7 +384,7 @@ func stored(e entry) storedQueue {
 	}
 }
 
-// merged returns a new map; maps that were handed out never change.
+// merged returns a new map, because maps that callers have received must never change.
 func merged(old, set map[string]string, remove []string) map[string]string {
 	m := make(map[string]string, len(old)+len(set))
 	maps.Copy(m, old)

@@ -107,10 +107,10 @@ func TestSnapshotOfAnEarlierVersionIsReplaced(t *testing.T) {
 	c := &Catalog{state: s, logger: Options{}.withDefaults().Logger, metrics: newMetrics(nil), producer: "own"}
 	c.policy.after = 1000
 	current := s.snapshot(1)
-	if c.fold(&logged{offset: 1, record: current}); c.policy.due() {
+	if c.applyRecord(&logged{offset: 1, record: current}); c.policy.due() {
 		t.Error("a snapshot is due after a current one")
 	}
-	if c.fold(&logged{offset: 2, record: record{Op: opSnapshot, Upto: 2}}); !c.policy.due() {
+	if c.applyRecord(&logged{offset: 2, record: record{Op: opSnapshot, Upto: 2}}); !c.policy.due() {
 		t.Error("no snapshot is due after one without settings")
 	}
 }

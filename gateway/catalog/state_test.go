@@ -119,8 +119,8 @@ func TestStateFields(t *testing.T) {
 	}
 }
 
-// A FIFO queue deduplicates for ever as it was created to, whatever is set later,
-// and also after a snapshot, one without the field included.
+// A FIFO queue keeps the deduplication scope that it was created with, after later changes and
+// after a snapshot, including one that lacks the field.
 func TestDeduplicationScopeIsFixed(t *testing.T) {
 	s := newState(testNames())
 	for i, r := range []record{
@@ -167,9 +167,9 @@ func TestStateSelected(t *testing.T) {
 	}
 }
 
-// Whatever the log, a gateway that starts where it has been cut, at the offset of any
-// complete snapshot, has the same state as one that read everything: snapshots of
-// several writers, in parts, with records in between, some never finished.
+// A gateway that starts at the offset of any complete snapshot reaches the same state as one that
+// read the whole log. The logs have multipart snapshots from several writers, some of them
+// incomplete, interleaved with other records.
 func TestSnapshotEqualsLog(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for round := range 300 {
@@ -279,7 +279,7 @@ func equalStates(t *testing.T, whole, cut *state) {
 	}
 }
 
-// A snapshot has parts of bounded size, and all of the state in them.
+// The parts of a snapshot have a bounded size and together hold the whole state.
 func TestSnapshotParts(t *testing.T) {
 	s := newState(testNames())
 	long := map[string]string{"Policy": strings.Repeat("x", 8192)}
@@ -310,7 +310,7 @@ func TestSnapshotParts(t *testing.T) {
 	}
 }
 
-// emptyMaps takes a missing map for an empty one, as JSON does.
+// emptyMaps treats a nil map as equal to an empty one, as JSON does.
 func emptyMaps() cmp.Option {
 	return cmp.FilterValues(func(a, b map[string]string) bool { return len(a) == 0 && len(b) == 0 }, cmp.Ignore())
 }
@@ -365,7 +365,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// FuzzRecord: no record, however made, breaks the fold or its snapshot.
+// FuzzRecord checks that no record breaks the state machine or its snapshot.
 func FuzzRecord(f *testing.F) {
 	f.Add([]byte(`{"v":1,"op":"create","name":"a","incarnation":"1","set":{"k":"v"}}`))
 	f.Add([]byte(`{"v":1,"op":"snapshot","upto":1,"queues":[{"name":"a","incarnation":"1"},{"name":"a@ydb-sqs-consumer","incarnation":"2"}]}`))
@@ -400,8 +400,8 @@ func FuzzRecord(f *testing.F) {
 	})
 }
 
-// A queue from before journals were named after incarnations keeps the journal it has,
-// also after a snapshot; one that is made again under the name has one of its own.
+// A queue that predates journals named after incarnations keeps its journal, also after a
+// snapshot. A queue that is recreated with the same name gets its own.
 func TestJournalOfAnOlderQueue(t *testing.T) {
 	s := newState(testNames())
 	for i, r := range []record{

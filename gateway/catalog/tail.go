@@ -22,9 +22,9 @@ var (
 	errMisread = errors.New("the log was read under other settings than it records")
 )
 
-// tail folds the log until ctx ends.
+// tail reads and applies the log until ctx ends.
 func (c *Catalog) tail(ctx context.Context) {
-	based := false // position lies where the retained log allows to begin
+	based := false // an initial state has been loaded
 	for failures := 0; ; failures++ {
 		caughtUp, err := c.follow(ctx, &based)
 		if ctx.Err() != nil {
@@ -39,18 +39,18 @@ func (c *Catalog) tail(ctx context.Context) {
 		}
 		c.metrics.reconnects.Inc()
 		if c.tailLine.News(err) {
-			c.logger.LogAttrs(ctx, slog.LevelWarn, "catalogue log is not being followed, trying again",
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot read the catalog log; retrying",
 				slog.String("topic", c.log), slog.Any("error", err))
 		}
-		if !sleep(ctx, failures) {
+		if !backoff(ctx, failures) {
 			c.setDown(ctx.Err())
 			return
 		}
 	}
 }
 
-// follow reads from the position on until something breaks. based tells that the state
-// is that of the position; without it the state is put together first.
+// follow reads from the current position until an error occurs. based reports whether the state
+// corresponds to that position. If it does not, follow assembles an initial state first.
 func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err error) {
 	var missing *assembly
 	if !*based {
@@ -82,7 +82,7 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 			missing = newAssembly(first)
 		}
 		began, position = began || len(messages) > 0, reader.Position()
-		if missing = c.take(ctx, messages, missing); missing != nil && position >= end {
+		if missing = c.applyMessages(ctx, messages, missing); missing != nil && position >= end {
 			c.baseWithoutSnapshot(ctx, missing, position)
 			missing = nil
 		}
@@ -102,18 +102,18 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 	}
 }
 
-// baseWithoutSnapshot folds what is left of a log that ends at end and has no complete snapshot.
+// baseWithoutSnapshot applies what is left of a log that ends at end and has no complete snapshot.
 func (c *Catalog) baseWithoutSnapshot(ctx context.Context, missing *assembly, end int64) {
 	if end > 0 {
-		c.logger.LogAttrs(ctx, slog.LevelError, "the beginning of the catalogue log is missing", slog.Int64("first", missing.from))
+		c.logger.LogAttrs(ctx, slog.LevelError, "the beginning of the catalog log is missing", slog.Int64("first", missing.from))
 	}
 	c.base(&record{}, missing.records)
 	c.setPosition(end)
 }
 
-// take folds the messages. While there is no state to fold them into it gives them to missing,
-// and returns that until it has found one.
-func (c *Catalog) take(ctx context.Context, messages []ydb.Message, missing *assembly) *assembly {
+// applyMessages applies the messages. While there is no initial state, it passes them to missing
+// instead. It returns missing, or nil once the state has been loaded.
+func (c *Catalog) applyMessages(ctx context.Context, messages []ydb.Message, missing *assembly) *assembly {
 	for i := range messages {
 		if missing != nil && messages[i].Offset == 0 {
 			c.base(&record{}, nil)
@@ -122,7 +122,7 @@ func (c *Catalog) take(ctx context.Context, messages []ydb.Message, missing *ass
 		l, ok := c.decode(ctx, &messages[i])
 		switch {
 		case missing == nil && ok:
-			c.fold(&l)
+			c.applyRecord(&l)
 		case missing == nil:
 			c.setPosition(messages[i].Offset + 1)
 		case ok:
@@ -136,7 +136,7 @@ func (c *Catalog) take(ctx context.Context, messages []ydb.Message, missing *ass
 	return missing
 }
 
-// takeMisread reports, once, that the state was folded under the wrong settings.
+// takeMisread reports, once, that the log was applied under the wrong settings.
 func (c *Catalog) takeMisread() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -145,7 +145,7 @@ func (c *Catalog) takeMisread() bool {
 	return misread
 }
 
-// base begins with the state of a snapshot and the records behind it.
+// base loads a snapshot and applies the records that follow it.
 func (c *Catalog) base(snapshot *record, rest []logged) {
 	c.mu.Lock()
 	changes := c.state.restore(snapshot)
@@ -157,15 +157,15 @@ func (c *Catalog) base(snapshot *record, rest []logged) {
 	c.policy = snapshotPolicy{after: c.opts.SnapshotAfter}
 	c.mu.Unlock()
 	c.admission.notify()
-	c.tell(changes)
+	c.publish(changes)
 	for i := range rest {
-		c.fold(&rest[i])
+		c.applyRecord(&rest[i])
 	}
 }
 
-// locate makes sure that the log exists and sets the position to its snapshot.
+// locate ensures that the log exists and sets the position to the offset of its last snapshot.
 func (c *Catalog) locate(ctx context.Context) error {
-	// A limit, so that Ready can say what is wrong while the server is away.
+	// The timeout lets Ready report the cause while the server is unreachable.
 	ctx, cancel := context.WithTimeout(ctx, locateTimeout)
 	defer cancel()
 	if !c.readOnly {
@@ -181,8 +181,8 @@ func (c *Catalog) locate(ctx context.Context) error {
 	return nil
 }
 
-// catchUp waits until all is folded that the log has now: another gateway may have answered for a
-// change that this one has not heard of.
+// catchUp waits until every record that is now in the log has been applied. Another gateway may
+// have acknowledged a change that this one has not read yet.
 func (c *Catalog) catchUp(ctx context.Context) error {
 	if err := c.await(ctx); err != nil {
 		return err
@@ -197,7 +197,7 @@ func (c *Catalog) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// decode reads one message of the log; what is no record is passed over.
+// decode decodes one message of the log. It logs an invalid record and returns false.
 func (c *Catalog) decode(ctx context.Context, m *ydb.Message) (logged, bool) {
 	c.metrics.records.Inc()
 	r, err := decodeRecord(m.Data)
@@ -206,7 +206,7 @@ func (c *Catalog) decode(ctx context.Context, m *ydb.Message) (logged, bool) {
 	}
 	if err != nil {
 		c.metrics.skipped.Inc()
-		c.logger.LogAttrs(ctx, slog.LevelError, "catalogue record is skipped",
+		c.logger.LogAttrs(ctx, slog.LevelError, "skipping an invalid catalog record",
 			slog.Int64("offset", m.Offset), slog.Any("error", err))
 		return logged{}, false
 	}
@@ -214,9 +214,9 @@ func (c *Catalog) decode(ctx context.Context, m *ydb.Message) (logged, bool) {
 	return logged{offset: m.Offset, record: r, size: len(m.Data), producer: m.ProducerID, seqNo: m.SeqNo}, true
 }
 
-// fold applies one record of the log, tells OnChange, and answers its writer if that is
-// this gateway.
-func (c *Catalog) fold(l *logged) {
+// applyRecord applies one record of the log and calls OnChange. If this gateway wrote the record,
+// it passes the outcome to the waiting caller.
+func (c *Catalog) applyRecord(l *logged) {
 	c.mu.Lock()
 	o, changes := c.state.apply(l.offset, &l.record)
 	c.position = l.offset + 1
@@ -235,18 +235,18 @@ func (c *Catalog) fold(l *logged) {
 	if l.record.Op == opSettings {
 		c.admission.notify()
 	}
-	c.tell(changes)
+	c.publish(changes)
 	c.noteFreed(&l.record, &o)
 	if l.producer == c.producer {
-		c.appender.answer(l.seqNo, o)
+		c.appender.complete(l.seqNo, o)
 	}
 	if due {
-		c.askSnapshot()
+		c.requestSnapshot()
 	}
 }
 
-// tell passes changes on.
-func (c *Catalog) tell(changes []change) {
+// publish updates the queue gauge and passes the changes to OnChange.
+func (c *Catalog) publish(changes []change) {
 	c.mu.RLock()
 	queues := len(c.state.queues)
 	c.mu.RUnlock()
@@ -265,12 +265,12 @@ func (c *Catalog) noteDrop(name string) {
 	switch {
 	case !deleting:
 		delete(c.dropsRead, name)
-	case e.announced+1 == c.position: // this record's
+	case e.announced+1 == c.position: // the record just applied is the announcement
 		c.dropsRead[name] = time.Now()
 	}
 }
 
-func (c *Catalog) askSnapshot() {
+func (c *Catalog) requestSnapshot() {
 	select {
 	case c.trySnap <- struct{}{}:
 	default:
@@ -292,7 +292,7 @@ func (c *Catalog) setPosition(offset int64) {
 // setUp notes that the tail has reached the end of the log.
 func (c *Catalog) setUp(ctx context.Context) {
 	if c.tailLine.Over() {
-		c.logger.LogAttrs(ctx, slog.LevelInfo, "catalogue log is followed", slog.String("topic", c.log))
+		c.logger.LogAttrs(ctx, slog.LevelInfo, "reading the catalog log again", slog.String("topic", c.log))
 	}
 	c.mu.Lock()
 	c.admission.following = true
@@ -303,13 +303,13 @@ func (c *Catalog) setUp(ctx context.Context) {
 	default:
 		close(c.admission.logRead)
 	}
-	c.askSnapshot()
+	c.requestSnapshot()
 }
 
 func (c *Catalog) setDown(err error) {
 	c.mu.Lock()
 	c.admission.following = false
-	c.down = fmt.Errorf("following the catalogue log: %w", err)
+	c.down = fmt.Errorf("reading the catalog log: %w", err)
 	c.mu.Unlock()
 	c.metrics.ready.Set(0)
 }

@@ -18,7 +18,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// Others may remove the consumer of the log.
+// The catalog recovers if the consumer of its log is dropped externally.
 func TestCreateAndDeleteWithoutTheLogsConsumer(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -67,7 +67,7 @@ func TestRecordsRemovedDuringAnOutage(t *testing.T) {
 		if err := s.control.Expire("/local/sqsgate/catalog"); err != nil {
 			t.Fatal(err)
 		}
-		// A record that outweighs the last snapshot causes the next one.
+		// A record that is larger than the last snapshot triggers the next one.
 		if _, err := writer.SetTags(s.ctx(), "new", map[string]string{"k": strings.Repeat("v", 4096)}, nil); err != nil {
 			t.Fatal(err)
 		}

@@ -8,12 +8,12 @@ import (
 	"sqsgate/consumer"
 )
 
-// targetTimeout bounds the look-up of a move's target.
+// targetTimeout bounds the lookup of a move's target.
 const targetTimeout = 5 * time.Second
 
-// Target finds the queue that a move goes to: the one named by sourceARN, for
-// consumer.TargetSources, or the one whose name has the number. It is the Resolve of
-// consumer.Options.
+// Target returns the destination of a move. If number is consumer.TargetSources, that is the queue
+// in sourceARN; otherwise it is the queue whose name maps to number (consumer.TargetOf).
+// It serves as consumer.Options.Resolve.
 func (c *Catalog) Target(number uint64, sourceARN string) (consumer.Destination, bool) {
 	name := ""
 	if number == consumer.TargetSources {

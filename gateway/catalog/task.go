@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// maxTasks is how many tasks of one queue are remembered, the active one
-	// included: as many as ListMessageMoveTasks can show.
+	// maxTasks is how many tasks are kept per queue, including the active one. It is the most
+	// that ListMessageMoveTasks can return.
 	maxTasks = 10
 	// maxActiveTasks bounds the active tasks of all queues.
 	maxActiveTasks = 100
@@ -19,11 +19,11 @@ const (
 var (
 	// ErrTaskActive means that the queue has an active move task already.
 	ErrTaskActive = errors.New("a move task is active")
-	// ErrTooManyTasks means that as many move tasks are active as there can be.
+	// ErrTooManyTasks means that the limit of active move tasks is reached.
 	ErrTooManyTasks = errors.New("too many move tasks are active")
 )
 
-// TaskStatus is the state of a move task, by the names SQS has for them.
+// TaskStatus is the state of a move task, as SQS names it.
 type TaskStatus string
 
 // The states of a task. The first two are active, the others final.
@@ -46,24 +46,24 @@ func (s TaskStatus) known() bool {
 	return false
 }
 
-// Task moves the messages of a dead-letter queue, its source, to another queue or
-// back to where they came from.
+// Task moves the messages of a dead-letter queue, its source, to another queue or back to their
+// original queues.
 type Task struct {
 	ID string `json:"id"`
-	// Source is the queue whose messages move, Incarnation which one of its name.
+	// Source and Incarnation identify the queue whose messages are moved.
 	Source      string `json:"source"`
 	Incarnation uint64 `json:"incarnation,string"`
-	// Destination is a queue; "" = each message's own source.
+	// Destination is a queue name; "" means each message's original queue.
 	Destination string `json:"destination,omitempty"`
-	// Rate is in messages a second; 0 = unlimited.
+	// Rate is in messages per second; 0 means unlimited.
 	Rate    int        `json:"rate,omitempty"`
 	Started int64      `json:"started"` // epoch milliseconds
 	Status  TaskStatus `json:"status"`
 	Moved   int64      `json:"moved,omitempty"`
-	ToMove  int64      `json:"to_move,omitempty"` // as of the start
-	Reason  string     `json:"reason,omitempty"`  // of a failure
-	// Owner is the gateway that moves the messages; Version, the offset of the task's last
-	// record, grows as long as the owner lives.
+	ToMove  int64      `json:"to_move,omitempty"` // counted at the start
+	Reason  string     `json:"reason,omitempty"`  // why the task failed
+	// Owner is the gateway that moves the messages. Version is the offset of the task's last
+	// record; it keeps growing while the owner is alive.
 	Owner   string `json:"owner,omitempty"`
 	Version int64  `json:"version"`
 }
@@ -74,11 +74,11 @@ type Progress struct {
 	Moved  int64
 	Reason string
 	Owner  string
-	// Was is the owner from whom Owner takes the task over; "" = Owner has it.
+	// Was is the previous owner if Owner is taking over the task, and "" otherwise.
 	Was string
 }
 
-// taskRecord is what a record says of a task.
+// taskRecord holds the task fields of a record.
 type taskRecord struct {
 	ID          string     `json:"id"`
 	Destination string     `json:"destination,omitempty"`
@@ -92,7 +92,7 @@ type taskRecord struct {
 	Was         string     `json:"was,omitempty"`
 }
 
-// task folds a record about a task of the queue e.
+// task applies a task, progress or cancel record to the queue e.
 func (s *state) task(offset int64, r *record, e entry) outcome {
 	tasks := s.tasks[r.Name]
 	if r.Op == opTask {
@@ -124,13 +124,13 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 			return outcome{verdict: outdated}
 		}
 		t.Owner, t.Moved, t.Reason = r.Task.Owner, max(t.Moved, r.Task.Moved), r.Task.Reason
-		// A report that crossed with a cancellation does not undo it.
+		// A progress report that races with a cancellation does not undo it.
 		if r.Task.Status != TaskRunning {
 			t.Status = r.Task.Status
 		}
 	}
 	t.Version = offset
-	tasks = slices.Clone(tasks) // the old list may have been handed out
+	tasks = slices.Clone(tasks) // callers may hold the old list
 	tasks[at] = t
 	s.tasks[r.Name] = tasks
 	return outcome{verdict: applied, task: t}
@@ -145,8 +145,7 @@ func (s *state) activeTasks() (n int) {
 	return n
 }
 
-// restoreTasks takes the tasks of a snapshot; those of queues that are not there
-// are left out.
+// restoreTasks loads the tasks of a snapshot, skipping those whose queue does not exist.
 func (s *state) restoreTasks(tasks []Task) {
 	s.tasks = map[string][]Task{}
 	for _, t := range tasks {
@@ -156,7 +155,7 @@ func (s *state) restoreTasks(tasks []Task) {
 	}
 }
 
-// storedTasks are the tasks in the order of a snapshot.
+// storedTasks returns all tasks in snapshot order.
 func (s *state) storedTasks() (all []Task) {
 	for _, name := range slices.Sorted(maps.Keys(s.tasks)) {
 		all = append(all, s.tasks[name]...)
@@ -164,9 +163,8 @@ func (s *state) storedTasks() (all []Task) {
 	return all
 }
 
-// StartTask makes a RUNNING task of the queue t.Source, with t's ID, Destination,
-// Rate, Started, ToMove and Owner. Errors: as of Get; ErrTaskActive and
-// ErrTooManyTasks.
+// StartTask creates a RUNNING task for the queue t.Source, with t's ID, Destination, Rate,
+// Started, ToMove and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
 func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 	e, err := c.get(ctx, t.Source)
 	if err != nil {
@@ -177,16 +175,16 @@ func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 	}})
 }
 
-// ReportTask records what the owner of an active task has done. ErrNotFound: the
-// task is over, or is not that owner's.
+// ReportTask records the progress of an active task. It returns ErrNotFound if the task has
+// finished or has another owner.
 func (c *Catalog) ReportTask(ctx context.Context, t Task, p Progress) (Task, error) {
 	return c.writeTask(ctx, record{Op: opProgress, Name: t.Source, Incarnation: t.Incarnation, Task: &taskRecord{
 		ID: t.ID, Status: p.Status, Moved: p.Moved, Reason: p.Reason, Owner: p.Owner, Was: p.Was,
 	}})
 }
 
-// CancelTask asks the owner of a RUNNING task to end it. ErrNotFound: there is no
-// such task, or it is not running.
+// CancelTask asks the owner of a RUNNING task to stop it. It returns ErrNotFound if the task does
+// not exist or is not running.
 func (c *Catalog) CancelTask(ctx context.Context, source, id string) (Task, error) {
 	e, err := c.get(ctx, source)
 	if err != nil {
@@ -212,15 +210,14 @@ func (c *Catalog) writeTask(ctx context.Context, r record) (Task, error) {
 	return Task{}, fmt.Errorf("writing a move task of queue %s: %w", r.Name, err)
 }
 
-// Tasks are the newest tasks of a queue, newest first. The list is shared: never
-// change it.
+// Tasks returns the most recent tasks of a queue, newest first. The caller must not modify the list.
 func (c *Catalog) Tasks(source string) []Task {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.state.tasks[source]
 }
 
-// ActiveTasks are the active tasks of all queues, by name.
+// ActiveTasks returns the active tasks of all queues, ordered by queue name.
 func (c *Catalog) ActiveTasks() (active []Task) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

@@ -16,7 +16,7 @@ func taskState() *state {
 	return s
 }
 
-// The records of one task, and what becomes of it.
+// Each sequence of task records leads to the expected verdict and task.
 func TestTaskRecords(t *testing.T) {
 	start := record{Op: opTask, Name: "dlq", Incarnation: 1, Task: &taskRecord{ID: "t", Destination: "q", Rate: 5, Started: 7, ToMove: 9, Owner: "a"}}
 	cancel := record{Op: opCancel, Name: "dlq", Incarnation: 1, Task: &taskRecord{ID: "t"}}
@@ -108,7 +108,7 @@ func TestTaskLimits(t *testing.T) {
 			t.Fatalf("active task %d: verdict %d", i, v)
 		}
 	}
-	// A queue takes its tasks along.
+	// Tasks are removed with their queue.
 	apply(record{Op: opDelete, Name: "q0", Incarnation: 1})
 	apply(record{Op: opForget, Name: "q1", Incarnation: 1})
 	if s.tasks["q0"] != nil || s.tasks["q1"] != nil || s.activeTasks() != maxActiveTasks-2 {

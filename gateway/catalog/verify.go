@@ -8,10 +8,10 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// Check returns the queue after asking the server whether its topic and consumer
-// are still there. A queue that has lost them is ErrNotFound, and forgotten when that was
-// seen often enough; when the topic was made again it is the queue in its new
-// incarnation. For callers that find the topic gone.
+// Check returns the queue after verifying on the server that its topic and consumer still exist.
+// Call it after an operation has failed to find the topic. If either is missing, Check returns
+// ErrNotFound, and the queue is forgotten once enough checks have confirmed that. If the topic was
+// recreated, Check returns the new incarnation of the queue.
 func (c *Catalog) Check(ctx context.Context, name string) (Queue, error) {
 	e, err := c.get(ctx, name)
 	if err != nil {
@@ -27,15 +27,15 @@ func (c *Catalog) Check(ctx context.Context, name string) (Queue, error) {
 	return c.Get(ctx, name)
 }
 
-// verify reports whether the topic and the consumer of the bound queue e exist. When they
-// do not it forgets the queue, or returns errMissing as long as that is too early.
+// verify reports whether the topic and the consumer of the bound queue e exist. If they do not,
+// it forgets the queue, or returns errMissing while the loss is unconfirmed.
 func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 	t, err := c.server.describe(ctx, e.Topic)
 	if err != nil {
 		return false, err
 	}
 	if t == nil {
-		// A server says the same of a topic that may not be described.
+		// The server also reports a topic as missing if the user may not describe it.
 		there, err := c.server.listed(ctx, e.Topic)
 		if err != nil {
 			return false, err
@@ -47,31 +47,31 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 	consumer := consumerOf(t, e.Consumer)
 	switch {
 	case t == nil:
-		return false, c.missed(ctx, e, "the topic is gone")
+		return false, c.missed(ctx, e, "topic not found")
 	case !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf())):
-		return false, c.forget(ctx, e, "the topic was made again")
-	case consumer == nil && c.madeWithAnother(e, t):
+		return false, c.forget(ctx, e, "topic was recreated")
+	case consumer == nil && c.usesFormerConsumer(e, t):
 		return false, unavailable(&AnotherConsumerError{Queue: e.Name, Wanted: e.Consumer, There: formerConsumer})
 	case consumer == nil:
-		return false, c.missed(ctx, e, "the consumer is gone")
+		return false, c.missed(ctx, e, "consumer not found")
 	case shared(consumer):
-		return false, c.forget(ctx, e, "the consumer is a shared one")
+		return false, c.forget(ctx, e, "consumer is a shared consumer")
 	}
 	c.noteHidden(ctx, e, false)
-	c.found(e.Name)
+	c.clearMisses(e.Name)
 	return true, nil
 }
 
-// missed forgets a queue that was looked for in vain often enough; before that it is
-// errMissing.
+// missed counts a failed check. It forgets the queue if the loss is confirmed, and otherwise
+// returns errMissing.
 func (c *Catalog) missed(ctx context.Context, e entry, why string) error {
-	if !c.lookedInVain(ctx, e, why) {
+	if !c.recordMiss(ctx, e, why) {
 		return errMissing
 	}
 	return c.forget(ctx, e, why)
 }
 
-// gone reports that err says there is no queue, which is an answer and no fault.
+// gone reports whether err means that there is no such queue, which is a result and not a failure.
 func gone(err error) bool {
 	var shared *SharedConsumerError
 	return errors.Is(err, ErrNotFound) || errors.As(err, &shared)

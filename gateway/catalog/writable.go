@@ -21,7 +21,7 @@ const (
 	// heldAfter is the same for records that get no response. It exceeds the time that a request
 	// of maxRequestBytes waits for the smallest write quota.
 	heldAfter = 12 * time.Second
-	// probeInterval is the least time between two probes.
+	// probeInterval is the minimum time between two probes.
 	probeInterval = 2 * time.Second
 	// blockedCheck is how often a deletion that waits for its record checks the log.
 	blockedCheck = 250 * time.Millisecond
@@ -54,7 +54,7 @@ func (a *appender) blocked() error {
 func (a *appender) needsProbe(suspected bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.unsaid) == 0 && (suspected || !a.waitingSince.IsZero())
+	return len(a.unacked) == 0 && (suspected || !a.waitingSince.IsZero())
 }
 
 // probeWrites queues a record without effect whenever there is a sign that writes fail. An idle,
@@ -70,7 +70,7 @@ func (c *Catalog) probeWrites(ctx context.Context) {
 			continue
 		}
 		if seq, _, err := c.appender.add(probe); err == nil {
-			c.appender.answer(seq, outcome{}) // nothing waits for it, but it stays queued
+			c.appender.complete(seq, outcome{}) // nothing waits for it, but it stays queued
 		}
 	}
 }
@@ -96,13 +96,13 @@ func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recor
 		case o := <-result:
 			return o, true, nil
 		case <-ctx.Done():
-			c.appender.forget(seq)
+			c.appender.abandon(seq)
 			return outcome{}, false, unavailable(ctx.Err())
 		case <-check.C:
 		}
 	}
 	if err := c.dropData(ctx, e, time.Now().Add(dropTime)); err != nil {
-		c.appender.forget(seq)
+		c.appender.abandon(seq)
 		return outcome{}, false, asUnavailable(err)
 	}
 	c.logger.LogAttrs(ctx, slog.LevelWarn, "dropped a queue while the database does not accept writes; it stays listed until writes succeed",

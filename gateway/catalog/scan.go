@@ -16,59 +16,57 @@ import (
 )
 
 const (
-	walkTimeout = time.Minute
-	// halfMade is how long a queue may be without a topic before another gateway
-	// than its creator makes it.
-	halfMade = time.Minute
-	// listRate bounds the directories that walks list a second.
+	scanTimeout = time.Minute
+	// creationGrace is how long a new queue may lack a topic before a scan completes its creation.
+	creationGrace = time.Minute
+	// listRate bounds the number of directories listed per second.
 	listRate = 500
-	// maxRest is how many walks a topic without the consumer is left alone, at
-	// most, before it is described again.
-	maxRest = 32
+	// maxSkippedScans bounds the backoff, in scans, for topics without the consumer and for
+	// directories without topics.
+	maxSkippedScans = 32
 )
 
-// walker looks for topics that others made or dropped.
-type walker struct {
+// scanner finds topics that were created or dropped externally.
+type scanner struct {
 	c     *Catalog
-	walks int
-	// plain remembers the topics that are no queues, so that a database full of
-	// other topics is not described again in every walk. It holds no topic that
-	// the last walk did not see.
-	plain map[string]resting
-	// bare remembers, the same way, directories below which the last walk saw no topics.
-	bare map[string]resting
+	scans int
+	// plain holds the backoff of topics that are not queues, so that a database with many unrelated
+	// topics is not described in every scan. It holds only topics that the last scan saw.
+	plain map[string]scanBackoff
+	// bare holds the backoff of directories under which the last scan saw no topics.
+	bare map[string]scanBackoff
 	// tables holds the tables below the queue root, by path, until a description finds them gone.
 	tables map[string]table
-	pace   *rate.Limiter // of listings
+	pace   *rate.Limiter // limits directory listings
 }
 
-type resting struct {
+// scanBackoff delays the next check of a topic or directory by a number of scans.
+type scanBackoff struct {
 	identity string
-	until    int // the walk that looks again
-	rest     int
+	until    int // the scan that checks it again
+	interval int
 }
 
-// longer is the next rest, from the walk now on.
-func (r resting) longer(now int) resting {
-	rest := min(max(1, 2*r.rest), maxRest)
-	return resting{identity: r.identity, until: now + rest, rest: rest}
+// longer doubles the interval, counting from the scan now.
+func (r scanBackoff) longer(now int) scanBackoff {
+	interval := min(max(1, 2*r.interval), maxSkippedScans)
+	return scanBackoff{identity: r.identity, until: now + interval, interval: interval}
 }
 
-// refresh walks the queue root until ctx ends, at once and then every
-// RefreshInterval.
+// refresh scans the queue root immediately and then every RefreshInterval, until ctx ends.
 func (c *Catalog) refresh(ctx context.Context) {
 	if c.await(ctx) != nil {
 		return
 	}
-	w := walker{
-		c: c, plain: map[string]resting{}, bare: map[string]resting{}, tables: map[string]table{},
+	w := scanner{
+		c: c, plain: map[string]scanBackoff{}, bare: map[string]scanBackoff{}, tables: map[string]table{},
 		pace: rate.NewLimiter(listRate, listRate),
 	}
 	ticker := time.NewTicker(c.opts.RefreshInterval)
 	defer ticker.Stop()
 	var line repeats.Line
 	for {
-		failed := w.walk(ctx)
+		failed := w.scan(ctx)
 		switch {
 		case len(failed) == 0:
 			line.Over()
@@ -76,7 +74,7 @@ func (c *Catalog) refresh(ctx context.Context) {
 			c.metrics.failures.Inc()
 			for _, err := range failed {
 				if line.News(err) {
-					c.logger.LogAttrs(ctx, slog.LevelWarn, "looking for new topics failed", slog.Any("error", err))
+					c.logger.LogAttrs(ctx, slog.LevelWarn, "topic scan failed", slog.Any("error", err))
 				}
 			}
 		}
@@ -88,11 +86,11 @@ func (c *Catalog) refresh(ctx context.Context) {
 	}
 }
 
-// walk returns what failed: one queue's trouble does not keep it from the others.
-func (w *walker) walk(ctx context.Context) (failed []error) {
-	ctx, cancel := context.WithTimeout(ctx, walkTimeout)
+// scan runs one scan and returns its errors. An error for one queue does not stop the scan.
+func (w *scanner) scan(ctx context.Context) (failed []error) {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	w.walks++
+	w.scans++
 	topics, err := w.topics(ctx)
 	if err != nil {
 		return []error{err}
@@ -101,23 +99,23 @@ func (w *walker) walk(ctx context.Context) (failed []error) {
 	return slices.Concat(failed, w.finishDeletes(ctx), w.checkKnown(ctx, topics), w.adoptNew(ctx, topics), w.c.removeForgotten(ctx))
 }
 
-// topics lists every topic below the queue root, with its identity where the
-// listing tells it. Directories without topics are looked into ever more seldom.
-func (w *walker) topics(ctx context.Context) (map[string]string, error) {
-	topics, seen := map[string]string{}, map[string]resting{}
+// topics returns every topic under the queue root, with its identity if the listing reports one.
+// Directories without topics are listed with exponential backoff.
+func (w *scanner) topics(ctx context.Context) (map[string]string, error) {
+	topics, seen := map[string]string{}, map[string]scanBackoff{}
 	if _, err := w.list(ctx, w.c.names.root, topics, seen); err != nil {
-		maps.Copy(w.bare, seen) // so that the next walk gets farther
+		maps.Copy(w.bare, seen) // so that the next scan gets further
 		return nil, err
 	}
 	w.bare = seen
 	return topics, nil
 }
 
-// list adds the topics below dir to topics, and to seen the directories below which
-// there are none. found tells whether there were any.
-func (w *walker) list(ctx context.Context, dir string, topics map[string]string, seen map[string]resting) (found bool, err error) {
+// list adds the topics under dir to topics, and the directories without topics to seen.
+// found reports whether dir has any topics.
+func (w *scanner) list(ctx context.Context, dir string, topics map[string]string, seen map[string]scanBackoff) (found bool, err error) {
 	before := w.bare[dir]
-	if w.walks < before.until {
+	if w.scans < before.until {
 		seen[dir] = before
 		return false, nil
 	}
@@ -147,12 +145,12 @@ func (w *walker) list(ctx context.Context, dir string, topics map[string]string,
 		}
 	}
 	if !found && dir != w.c.names.root {
-		seen[dir] = before.longer(w.walks)
+		seen[dir] = before.longer(w.scans)
 	}
 	return found, nil
 }
 
-func (w *walker) finishDeletes(ctx context.Context) (failed []error) {
+func (w *scanner) finishDeletes(ctx context.Context) (failed []error) {
 	w.c.mu.RLock()
 	var left []string
 	for name := range w.c.state.deleting {
@@ -161,7 +159,7 @@ func (w *walker) finishDeletes(ctx context.Context) (failed []error) {
 	w.c.mu.RUnlock()
 	for _, name := range left {
 		err := w.locked(ctx, name, func() error {
-			if e, ok := w.c.leaving(name); ok {
+			if e, ok := w.c.deleting(name); ok {
 				return w.c.finishDelete(ctx, e, false)
 			}
 			return nil
@@ -173,7 +171,7 @@ func (w *walker) finishDeletes(ctx context.Context) (failed []error) {
 	return failed
 }
 
-// add adds an error. That a queue is gone is none.
+// add appends err to failed, unless it is nil or only means that the queue does not exist.
 func add(failed []error, err error) []error {
 	if err == nil || gone(err) {
 		return failed
@@ -181,9 +179,9 @@ func add(failed []error, err error) []error {
 	return append(failed, err)
 }
 
-// checkKnown forgets queues whose topic is gone or another one, and finishes
-// those that were left half made.
-func (w *walker) checkKnown(ctx context.Context, topics map[string]string) (failed []error) {
+// checkKnown forgets queues whose topic was dropped or recreated, and completes the creation of
+// unbound queues.
+func (w *scanner) checkKnown(ctx context.Context, topics map[string]string) (failed []error) {
 	w.c.mu.RLock()
 	var doubtful []string
 	for name, e := range w.c.state.queues {
@@ -203,7 +201,7 @@ func (w *walker) checkKnown(ctx context.Context, topics map[string]string) (fail
 			case e.bound:
 				_, err := w.c.verify(ctx, e)
 				return err
-			case time.Since(time.Unix(e.Created, 0)) < halfMade:
+			case time.Since(time.Unix(e.Created, 0)) < creationGrace:
 				return nil
 			default:
 				_, err := w.c.materialize(ctx, e)
@@ -217,8 +215,8 @@ func (w *walker) checkKnown(ctx context.Context, topics map[string]string) (fail
 	return failed
 }
 
-// adoptNew makes queues of topics that have the default consumer.
-func (w *walker) adoptNew(ctx context.Context, topics map[string]string) (failed []error) {
+// adoptNew adopts the topics that have the default consumer.
+func (w *scanner) adoptNew(ctx context.Context, topics map[string]string) (failed []error) {
 	for topic := range w.plain {
 		if _, ok := topics[topic]; !ok {
 			delete(w.plain, topic)
@@ -226,12 +224,12 @@ func (w *walker) adoptNew(ctx context.Context, topics map[string]string) (failed
 	}
 	for topic, identity := range topics {
 		before, ok := w.plain[topic]
-		if ok && before.identity == identity && w.walks < before.until {
+		if ok && before.identity == identity && w.scans < before.until {
 			continue
 		}
 		name, parsed, consumer, err := w.c.names.parse(w.c.names.name(topic))
 		if err != nil || parsed != topic {
-			continue // its name cannot be a queue's
+			continue // its path is not a valid queue name
 		}
 		if _, ok := w.c.known(name); ok {
 			continue
@@ -246,7 +244,7 @@ func (w *walker) adoptNew(ctx context.Context, topics map[string]string) (failed
 		switch {
 		case gone(err):
 			before.identity = identity
-			w.plain[topic] = before.longer(w.walks)
+			w.plain[topic] = before.longer(w.scans)
 		case err == nil:
 			delete(w.plain, topic)
 		}
@@ -257,7 +255,7 @@ func (w *walker) adoptNew(ctx context.Context, topics map[string]string) (failed
 	return failed
 }
 
-func (w *walker) locked(ctx context.Context, name string, f func() error) error {
+func (w *scanner) locked(ctx context.Context, name string, f func() error) error {
 	unlock, err := w.c.keys.lock(ctx, name)
 	if err != nil {
 		return unavailable(err)

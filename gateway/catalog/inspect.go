@@ -2,11 +2,10 @@ package catalog
 
 import "errors"
 
-// errUnbound: the queue's record is there, and its topic was not seen yet.
-var errUnbound = errors.New("the topic of the queue has not been made yet")
+// errUnbound means that the queue's create record has been applied, but its bind record has not.
+var errUnbound = errors.New("the queue's topic has not been created yet")
 
-// Entries returns up to most queues whose names begin with prefix and come behind after,
-// in the order of their names.
+// Entries is like List, but returns the queues instead of their names.
 func (c *Catalog) Entries(prefix, after string, most int) []Queue {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -18,8 +17,8 @@ func (c *Catalog) Entries(prefix, after string, most int) []Queue {
 	return list
 }
 
-// Look returns a queue as the catalogue has it. Unlike Get it asks no server: a topic of
-// others that has not been used as a queue yet is not found. False: there is no such queue.
+// Look returns the queue and reports whether it is in the catalog. Unlike Get, it does not call
+// the server, so it does not find a topic that has not been adopted yet.
 func (c *Catalog) Look(name string) (Queue, bool) {
 	canonical, _, _, err := c.names.parse(name)
 	if err != nil {
@@ -29,8 +28,8 @@ func (c *Catalog) Look(name string) (Queue, bool) {
 	return e.Queue, known
 }
 
-// Trouble returns why the queue of a canonical name is not served by this gateway, as far as
-// the catalogue knows; nil when nothing is wrong. One error is a *HiddenError.
+// Trouble returns the reason why this gateway cannot serve the queue with this canonical name, or
+// nil if the catalog knows of none. The error may be a *HiddenError.
 func (c *Catalog) Trouble(name string) error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

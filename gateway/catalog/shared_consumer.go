@@ -7,28 +7,28 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// SharedConsumerError means that the consumer which would make the topic a queue is
-// a shared one: YDB hands out its messages itself, and no other client can read with it.
+// SharedConsumerError means that the queue's consumer is a shared consumer. YDB delivers the
+// messages of such a consumer itself, and no other client can read with it.
 type SharedConsumerError struct {
 	Topic    string // absolute path
 	Consumer string
 }
 
 func (e *SharedConsumerError) Error() string {
-	return fmt.Sprintf("consumer %s of topic %s is a shared one, which YDB serves itself: choose another with --consumer, or ask for the queue as TOPIC@CONSUMER", e.Consumer, e.Topic)
+	return fmt.Sprintf("consumer %s of topic %s is a shared consumer, which YDB serves itself: choose another with --consumer, or name the queue TOPIC@CONSUMER", e.Consumer, e.Topic)
 }
 
-// Is makes it an ErrRefused: a queue that was begun with it is given up.
+// Is matches ErrRefused, so that a partly created queue with this consumer is rolled back.
 func (e *SharedConsumerError) Is(target error) bool { return target == ErrRefused }
 
-// The fields of a newer Consumer that say of which type it is. The published
-// protocol does not have them yet, so that they come as unknown ones.
+// These are the field numbers of the consumer type in newer versions of Consumer. The published
+// protocol does not have them yet, so they arrive as unknown fields.
 const (
 	streamingConsumerType = 9
 	sharedConsumerType    = 10
 )
 
-// shared reports whether a description says that the consumer is a shared one.
+// shared reports whether c is a shared consumer.
 func shared(c *Ydb_Topic.Consumer) bool {
 	if c == nil {
 		return false

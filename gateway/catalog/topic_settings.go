@@ -11,8 +11,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// The attributes that decide about a queue's topic. The Ydb ones are an
-// extension of this project.
+// These attributes determine the settings of a queue's topic. Those that start with Ydb are
+// sqsgate extensions.
 const (
 	attrRetention      = "MessageRetentionPeriod"
 	attrMinPartitions  = "YdbMinActivePartitions"
@@ -20,11 +20,11 @@ const (
 	attrWriteSpeed     = "YdbPartitionWriteSpeedBytes"
 	attrTopicRetention = "YdbTopicRetentionSeconds"
 
-	attrScope = "DeduplicationScope" // decides about no topic, but for ever
+	attrScope = "DeduplicationScope" // does not affect the topic, but is fixed at creation
 )
 
 const (
-	defaultRetention     = 4 * 24 * time.Hour // of SQS
+	defaultRetention     = 4 * 24 * time.Hour // the default of SQS
 	defaultMinPartitions = 1
 	defaultMaxPartitions = 10
 	defaultWriteSpeed    = 1 << 20
@@ -33,7 +33,7 @@ const (
 	// stays in the topic, so that the gateway, not the topic, lets it expire.
 	availabilityMargin = time.Hour
 
-	// leastRetention is what every cluster allows.
+	// leastRetention is a retention period that every YDB cluster allows.
 	leastRetention = 24 * time.Hour
 
 	upUtilization       = 80
@@ -41,13 +41,13 @@ const (
 	stabilizationWindow = 30 * time.Second
 )
 
-// settings are what a queue's attributes ask of its topic.
+// settings are the topic settings that a queue's attributes specify.
 type settings struct {
 	minPartitions, maxPartitions int64
-	writeSpeed                   int64         // bytes/s of a partition, and its burst
-	speedAsked, retentionAsked   bool          // by an attribute
-	topicRetention               time.Duration // of messages the consumer has finished
-	availability                 time.Duration // of messages it has not
+	writeSpeed                   int64         // bytes/s per partition, and the burst size
+	speedAsked, retentionAsked   bool          // an attribute sets the value explicitly
+	topicRetention               time.Duration // retention of committed messages
+	availability                 time.Duration // retention of uncommitted messages
 }
 
 func settingsOf(attributes map[string]string, topicRetention time.Duration) (settings, error) {
@@ -81,11 +81,10 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 	return s, firstErr
 }
 
-// wanted is the topic of a queue. The list of codecs is left empty: that alone lets every
-// codec through, those of writers with a codec of their own and the attribute envelope
-// included; a list would have to name them all. A write speed that was asked for is
-// refused where the server does not have it; another may be what it likes. So is a
-// retention period: the default becomes a day where no more is allowed, and the log says so.
+// wanted describes the topic of a queue. The codec list stays empty, because only an empty list
+// allows every codec, including custom codecs and the attribute envelope. An explicit write speed
+// or retention period fails if the server does not support it. The default write speed falls back
+// to the server's own. The default retention falls back to one day, and that is logged.
 func (s settings) wanted(topic, consumer string) *ydb.WantedTopic {
 	speeds := []int64{s.writeSpeed}
 	if !s.speedAsked {
@@ -125,9 +124,8 @@ func (s settings) consumer(name string, availability bool) *Ydb_Topic.Consumer {
 	return c
 }
 
-// alter is the request that turns a topic with the settings old into one with s,
-// nil when nothing differs. important says that the consumer holds back deletion
-// for ever; such a one takes no period.
+// alter returns the request that changes a topic from the settings old to s, or nil if nothing
+// differs. An important consumer retains messages forever and takes no availability period.
 func (s settings) alter(old settings, topic, consumer string, important bool) *Ydb_Topic.AlterTopicRequest {
 	req := &Ydb_Topic.AlterTopicRequest{Path: topic}
 	differs := false
@@ -139,7 +137,7 @@ func (s settings) alter(old settings, topic, consumer string, important bool) *Y
 		}
 	}
 	if s.writeSpeed != old.writeSpeed {
-		// The burst does not follow the speed by itself.
+		// The server does not adjust the burst size when the speed changes.
 		differs = true
 		req.SetPartitionWriteSpeedBytesPerSecond = &s.writeSpeed
 		req.SetPartitionWriteBurstBytes = &s.writeSpeed

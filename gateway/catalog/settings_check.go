@@ -85,7 +85,7 @@ func (c *Catalog) boundQueues() (names, []entry) {
 	return c.state.names, queues
 }
 
-// describeWithin is describe with a deadline of its own.
+// describeWithin is describe with a timeout of checkTimeout.
 func (c *Catalog) describeWithin(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
