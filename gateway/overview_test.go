@@ -122,7 +122,7 @@ func TestAdminNamesWhatIsWrong(t *testing.T) {
 		"/api/queues?limit=":                                    {400, `limit is ""`},
 		"/api/queues?limit=ten":                                 {400, "from 1 to 1000"},
 		"/api/queues?limit=1&limit=2":                           {400, "limit is given 2 times"},
-		"/api/queues?limt=1":                                    {400, `parameter "limt" is not known: there are prefix, limit, page_token`},
+		"/api/queues?limt=1":                                    {400, `parameter "limt" is not known: the valid parameters are prefix, limit, page_token`},
 		"/api/queues?page_token=%2A":                            {400, `page_token is "*"`},
 		"/api/queues?page_token=LyAv":                           {400, `page_token is "LyAv"`},
 		"/api/queues?prefix=a;b":                                {400, "the query cannot be decoded"},
@@ -136,8 +136,8 @@ func TestAdminNamesWhatIsWrong(t *testing.T) {
 		"/api/queues/%00%0A%22%3Cb%3E":                          {404, `queue "\x00\n\"<b>" does not exist`},
 		"/api/queues/%E2%98%83":                                 {404, `queue "☃" does not exist`},
 		"/api/queues/" + strings.Repeat("x", 5000):              {404, `xxx"... does not exist`},
-		"/api/topics":                                           {404, `there is nothing at "/api/topics"`},
-		"/api/":                                                 {404, `there is nothing at "/api/"`},
+		"/api/topics":                                           {404, `unknown path "/api/topics"`},
+		"/api/":                                                 {404, `unknown path "/api/"`},
 	} {
 		var got admin.Failure
 		fetch(t, web.Client(), web.URL+path, want.status, &got)
@@ -328,14 +328,14 @@ func TestAdminDescribesTrouble(t *testing.T) {
 		_, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": q}))
 		must(t, err)
 		got = describeQueue(t, web, "orders")
-		return slices.ContainsFunc(got.Troubles, func(s string) bool { return strings.Contains(s, "lacks rights") })
+		return slices.ContainsFunc(got.Troubles, func(s string) bool { return strings.Contains(s, "lacks permissions") })
 	})
 	if got.Attributes["VisibilityTimeout"] != "300" || got.Counts.Complete || got.Partitions == nil {
 		t.Errorf("%+v", got)
 	}
 	var list admin.QueueList
 	fetch(t, web.Client(), web.URL+"/api/queues", http.StatusOK, &list)
-	if !strings.Contains(list.Queues[0].Trouble, "lacks rights") {
+	if !strings.Contains(list.Queues[0].Trouble, "lacks permissions") {
 		t.Errorf("%+v", list)
 	}
 	restore()

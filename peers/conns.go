@@ -16,18 +16,18 @@ import (
 
 // Errors of Conns.Do.
 var (
-	// ErrNotSent: the other gateway was not reached; it knows nothing of the request.
+	// ErrNotSent means that the peer has not executed the request, so it is safe to retry.
 	ErrNotSent = errors.New("the other gateway cannot be reached")
-	// ErrNobodyListens is an ErrNotSent: its address refuses connections, so that its process
-	// is not there.
-	ErrNobodyListens = fmt.Errorf("%w: nobody listens", ErrNotSent)
-	// ErrUnanswered: whether the request was carried out is not known.
-	ErrUnanswered = errors.New("the other gateway did not answer")
+	// ErrNobodyListens is an ErrNotSent for a refused TCP connection, which shows that the
+	// peer's process is not running.
+	ErrNobodyListens = fmt.Errorf("%w: connection refused", ErrNotSent)
+	// ErrUnanswered means that the peer may or may not have executed the request.
+	ErrUnanswered = errors.New("the other gateway did not respond")
 )
 
 const dialTimeout = time.Second
 
-// Conns are connections to other gateways, one for each address, opened when they are used.
+// Conns is a pool of connections to other gateways, one per address, opened on first use.
 type Conns struct {
 	opts Options
 
@@ -38,7 +38,7 @@ type Conns struct {
 	by     map[string]*link
 }
 
-// NewConns makes Conns. Close them.
+// NewConns returns an empty pool. The caller must close it.
 func NewConns(o Options) (*Conns, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -46,8 +46,8 @@ func NewConns(o Options) (*Conns, error) {
 	return &Conns{opts: o, by: make(map[string]*link)}, nil
 }
 
-// Do sends a request and waits for the answer. When ctx ends before, the other gateway is told,
-// and late, if it is not nil, gets the answer that comes all the same.
+// Do sends a request and waits for the response. If ctx ends first, Do sends a cancellation to the
+// peer. If a response still arrives, it is passed to late, unless late is nil.
 func (c *Conns) Do(ctx context.Context, address string, request []byte, late func([]byte)) ([]byte, error) {
 	to, err := c.to(address)
 	if err != nil {
@@ -56,7 +56,8 @@ func (c *Conns) Do(ctx context.Context, address string, request []byte, late fun
 	return to.do(ctx, request, late)
 }
 
-// Trouble tells why an address cannot be reached, as last tried; nil when it can, or was not.
+// Trouble returns the error of the last attempt to connect to an address. It returns nil if that
+// attempt succeeded or there was none.
 func (c *Conns) Trouble(address string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,8 +80,8 @@ func (c *Conns) Keep(addresses []string) {
 	for a, to := range c.by {
 		if !keep[a] {
 			delete(c.by, a)
-			// Closing takes seconds where nothing gets through. It is not waited for: requests to
-			// others need the lock.
+			// Closing can take seconds during a network partition. Do it in the background,
+			// because requests to other peers need the lock.
 			c.closing.Go(func() { _ = to.conn.Close() })
 		}
 	}
@@ -105,10 +106,10 @@ func (c *Conns) to(address string) (*link, error) {
 		return to, nil
 	}
 	to := &link{address: address}
-	greeter := newGreeter(&c.opts, func(_ net.Addr, err error) { to.note(err) })
-	greeter.met = to.raw.Store
+	handshaker := newHandshaker(&c.opts, func(_ net.Addr, err error) { to.note(err) })
+	handshaker.connected = to.raw.Store
 	client, err := grpc.NewClient("passthrough:///"+address,
-		grpc.WithTransportCredentials(greeter),
+		grpc.WithTransportCredentials(handshaker),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := c.opts.dial(ctx, address)
 			if err != nil {
@@ -118,9 +119,9 @@ func (c *Conns) to(address string) (*link, error) {
 		}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second},
-			MinConnectTimeout: greetingTimeout,
+			MinConnectTimeout: handshakeTimeout,
 		}),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingEvery, Timeout: pingTimeout, PermitWithoutStream: true}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout, PermitWithoutStream: true}),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(raw{}), grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(window),
 		grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(), grpc.WithIdleTimeout(0),
@@ -130,6 +131,6 @@ func (c *Conns) to(address string) (*link, error) {
 	}
 	to.conn = client
 	c.by[address] = to
-	c.opts.logger().Debug("another gateway is asked for the first time", slog.String("peer", address))
+	c.opts.logger().Debug("connecting to a new peer", slog.String("peer", address))
 	return to, nil
 }

@@ -1,10 +1,12 @@
-// Package peers carries requests between the gateways before one database
-// (docs/adr/0016-a-queue-has-one-home.md): bytes in, bytes out, over gRPC. What they mean is the
-// caller's business.
+// Package peers is the transport between the gateways of a cluster
+// (docs/adr/0016-a-queue-has-one-home.md). It multiplexes opaque requests and responses over one
+// gRPC stream per peer. A gateway runs a Server with a Handler, and sends requests with Conns.Do.
+// It is not a stable API.
 //
-// A connection begins with a greeting in both directions, below HTTP/2 and within TLS where there
-// is some: each side says for which database it speaks and which protocols, and proves with fresh
-// random numbers of both that it knows a secret of theirs. A connection without it carries nothing.
+// Every connection starts with a mutual handshake, after TLS (if configured) and before HTTP/2.
+// Each side states its database, state root and protocol versions, and proves knowledge of a shared
+// secret with an HMAC over both sides' fresh nonces. No request is accepted without the handshake.
 //
-// Goroutines: one for each request at work, up to 64 of a stream that wait for the next, and some for each connection.
+// The package runs one goroutine per in-flight request, up to 64 idle workers per stream, and a few
+// goroutines per connection.
 package peers

@@ -6,24 +6,24 @@ import (
 	"errors"
 )
 
-// entryKind is what an entry of a frame is.
+// entryKind is the type of an entry in a frame.
 type entryKind byte
 
 const (
 	entryRequest entryKind = iota + 1
-	entryAnswer
-	entryFailure // the handler failed; the text says why
-	entryRefusal // the request was not begun; the text says why
-	entryCancel  // the answer is not needed any more
-	entryPing    // the server sends it back
+	entryResponse
+	entryFailure   // the handler failed; the data is the error text
+	entryRejection // the request was not started; the data is the reason
+	entryCancel    // the response is no longer needed
+	entryPing      // the server echoes it
 )
 
-// entry is one request, answer or cancellation. The client numbers its requests.
+// entry is one request, response, cancellation or ping. The client assigns the request IDs.
 type entry struct {
 	kind entryKind
 	id   uint64
 	data []byte
-	sent func() // of an outbox; may be nil
+	sent func() // called when the outbox has sent or discarded the entry; may be nil
 }
 
 func (e *entry) over() {
@@ -36,11 +36,11 @@ func (e *entry) over() {
 const maxFrame = 64 << 10
 
 // errFrame ends a stream.
-var errFrame = errors.New("the frame of a peer cannot be read")
+var errFrame = errors.New("malformed peer frame")
 
 func (e *entry) size() int { return 1 + 2*binary.MaxVarintLen64 + len(e.data) }
 
-// smallFrame is the size up to which an entry may keep its whole frame alive, bytes.
+// smallFrame is the frame size, in bytes, up to which an entry may keep its whole frame alive.
 const smallFrame = 4 << 10
 
 // detached returns e with a copy of its data if that is a small part of a large frame. A request
@@ -53,7 +53,7 @@ func (e *entry) detached(frameBytes int) entry {
 	return own
 }
 
-// appendEntry writes: kind, id, length of the data, data.
+// appendEntry encodes an entry as its kind, ID, data length and data.
 func appendEntry(b []byte, e *entry) []byte {
 	b = append(b, byte(e.kind))
 	b = binary.AppendUvarint(b, e.id)
@@ -61,7 +61,7 @@ func appendEntry(b []byte, e *entry) []byte {
 	return append(b, e.data...)
 }
 
-// eachEntry reads a frame. The data of entries are parts of it.
+// eachEntry calls f for each entry of a frame. The entries' data aliases the frame.
 func eachEntry(frame []byte, f func(entry)) error {
 	for len(frame) > 0 {
 		e := entry{kind: entryKind(frame[0])}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// fed is a connection that says what it is given.
+// fed is a connection whose reads return the given bytes.
 type fed struct {
 	bytes.Reader
 	net.Conn
@@ -20,14 +20,14 @@ func (f *fed) SetDeadline(time.Time) error      { return nil }
 func (f *fed) SetReadDeadline(time.Time) error  { return nil }
 func (f *fed) SetWriteDeadline(time.Time) error { return nil }
 
-// Nothing that a stranger says ends the process or makes it believe him.
+// No input from an unauthenticated client causes a panic or passes the handshake.
 func FuzzGreeting(f *testing.F) {
 	o := Options{Database: "/local", StateRoot: "sqsgate", Name: "a", Min: 1, Max: 1, Secrets: [][]byte{[]byte("a secret of gateways")}}
 	var said bytes.Buffer
-	if _, err := say(&said, newHello(&o)); err != nil {
+	if _, err := writeMessage(&said, newHello(&o)); err != nil {
 		f.Fatal(err)
 	}
-	if _, err := say(&said, &proof{MACs: [][]byte{make([]byte, 32)}}); err != nil {
+	if _, err := writeMessage(&said, &proof{MACs: [][]byte{make([]byte, 32)}}); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(said.Bytes())
@@ -36,14 +36,14 @@ func FuzzGreeting(f *testing.F) {
 		for _, client := range []bool{false, true} {
 			conn := &fed{}
 			conn.Reset(data)
-			if _, err := greet(conn, &o, client); err == nil {
+			if _, err := handshake(conn, &o, client); err == nil {
 				t.Error("a stranger is believed")
 			}
 		}
 	})
 }
 
-// Frames of garbage neither end the process nor answer a request that was not made, at either side.
+// Malformed frames cause no panic on either side, and no response to a request that was not sent.
 func FuzzFrames(f *testing.F) {
 	var frame []byte
 	for kind := entryRequest; kind <= entryPing+1; kind++ {
@@ -77,13 +77,13 @@ func FuzzFrames(f *testing.F) {
 		if answers != asked {
 			t.Errorf("%d answers to %d requests, %v", answers, asked, failed)
 		}
-		if s.bytes.Load() != 0 || s.atWork.count != 0 || len(in.cancels) != 0 {
-			t.Errorf("%d bytes and %d requests are counted still", s.bytes.Load(), s.atWork.count)
+		if s.bytes.Load() != 0 || s.inFlight.count != 0 || len(in.cancels) != 0 {
+			t.Errorf("%d bytes and %d requests are counted still", s.bytes.Load(), s.inFlight.count)
 		}
-		answered := make(chan entry, 1)
-		client := &stream{waiting: map[uint64]waiter{1 << 40: {answered: answered}}}
-		_ = eachEntry(data, client.answer) // what is wrong with it was found above
-		if len(answered) == 1 && (<-answered).id != 1<<40 {
+		response := make(chan entry, 1)
+		client := &stream{waiting: map[uint64]waiter{1 << 40: {response: response}}}
+		_ = eachEntry(data, client.deliver) // what is wrong with it was found above
+		if len(response) == 1 && (<-response).id != 1<<40 {
 			t.Error("a request got the answer to another one")
 		}
 	})

@@ -2,7 +2,7 @@ package peers
 
 //go:generate go tool msgp -io=false -tests=false -unexported
 
-// hello is what each side says first.
+// hello is the first handshake message of each side.
 type hello struct {
 	Magic     string `msg:"m"`
 	Min       uint32 `msg:"l"`
@@ -14,7 +14,7 @@ type hello struct {
 	Instance  []byte `msg:"i"`
 }
 
-// proof is what each side says then: a proof for each of its secrets, or why it ends here.
+// proof is the second handshake message: one MAC per secret, or the reason for a rejection.
 type proof struct {
 	MACs    [][]byte `msg:"p"`
 	Reason  string   `msg:"e"`

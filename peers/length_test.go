@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-// A stranger who announces more than he sends gets no memory for it.
+// A client that declares a length larger than its data causes no allocation of that size.
 func TestAnnouncedLengths(t *testing.T) {
 	o := Options{Database: "/local", StateRoot: "sqsgate", Name: "a", Min: 1, Max: 1, Secrets: [][]byte{[]byte("a secret of gateways")}}
 	var hello bytes.Buffer
-	if _, err := say(&hello, newHello(&o)); err != nil {
+	if _, err := writeMessage(&hello, newHello(&o)); err != nil {
 		t.Fatal(err)
 	}
 	for name, value := range map[string]string{
@@ -23,7 +23,7 @@ func TestAnnouncedLengths(t *testing.T) {
 		conn.Reset(append(append(bytes.Clone(hello.Bytes()), 0, 0, 0, byte(len(message))), message...))
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		if _, err := greet(conn, &o, false); err == nil {
+		if _, err := handshake(conn, &o, false); err == nil {
 			t.Errorf("%s: a stranger is believed", name)
 		}
 		runtime.ReadMemStats(&after)

@@ -13,22 +13,22 @@ import (
 	"google.golang.org/grpc/connectivity"
 )
 
-// maxUnsent bounds the requests to a gateway that are not sent yet, bytes.
+// maxUnsent bounds the bytes of requests queued for one peer.
 const maxUnsent = 64 << 20
 
-// errSilent ends a connection.
-var errSilent = errors.New("nothing comes through the connection")
+// errSilent is the reason for closing a connection whose pings time out.
+var errSilent = errors.New("peer connection timed out")
 
 // link is the connection to one gateway, with one stream at a time.
 type link struct {
 	address string
 	conn    *grpc.ClientConn
-	failed  atomic.Pointer[error] // how the last attempt to connect ended
-	raw     atomic.Pointer[heardConn]
+	failed  atomic.Pointer[error] // error of the last connection attempt
+	raw     atomic.Pointer[countingConn]
 
 	mu      sync.Mutex
 	stream  *stream  // nil while there is none
-	opening *attempt // that is under way
+	opening *attempt // nil unless a stream is being opened
 }
 
 func (l *link) note(err error) {
@@ -47,14 +47,14 @@ func (l *link) do(ctx context.Context, request []byte, late func([]byte)) ([]byt
 	return s.do(ctx, request, late)
 }
 
-// attempt is one to open a stream.
+// attempt is an attempt to open a stream.
 type attempt struct {
 	done chan struct{}
 	s    *stream
 	err  error
 }
 
-// open returns the stream. All callers wait for one attempt, each as long as it may.
+// open returns the stream. Concurrent callers share one attempt, and each waits until its ctx ends.
 func (l *link) open(ctx context.Context) (*stream, error) {
 	l.mu.Lock()
 	s, a := l.stream, l.opening
@@ -75,8 +75,8 @@ func (l *link) open(ctx context.Context) (*stream, error) {
 	}
 }
 
-// connect opens a stream. It lasts no longer than the greeting may, and ends when the
-// connection is closed.
+// connect opens a stream. It is bounded by the handshake timeout, and ends if the connection is
+// closed.
 func (l *link) connect(a *attempt) {
 	defer close(a.done)
 	s, err := newStream(l)
@@ -96,14 +96,14 @@ func (l *link) connect(a *attempt) {
 	}
 }
 
-// silent ends a connection through which nothing comes, and begins to open another one.
-func (l *link) silent(conn *heardConn) {
+// silent closes a connection that has timed out, and starts to reconnect.
+func (l *link) silent(conn *countingConn) {
 	l.note(errSilent)
-	_ = conn.Close() // nothing is expected of it any more
+	_ = conn.Close() // the connection is already considered dead
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if l.conn.WaitForStateChange(ctx, connectivity.Ready) {
-		l.conn.Connect() // requests may go another way until this one is open again
+		l.conn.Connect() // reconnect now: requests may be routed elsewhere until this succeeds
 	}
 }
 
@@ -116,7 +116,7 @@ func (l *link) drop(s *stream) {
 	}
 }
 
-// stream carries requests to a gateway and their answers back.
+// stream carries requests to a peer and their responses back.
 type stream struct {
 	l   *link
 	out *outbox
@@ -124,18 +124,18 @@ type stream struct {
 	mu      sync.Mutex
 	next    uint64
 	waiting map[uint64]waiter
-	bytes   int   // of the requests of those
-	err     error // why it has ended
+	bytes   int   // total size of the requests in waiting
+	err     error // why the stream ended
 }
 
-// waiter is whom an answer is for.
+// waiter is the recipient of a response.
 type waiter struct {
-	answered chan entry
-	late     func([]byte) // set when the caller has left
-	bytes    int          // of the request
+	response chan entry
+	late     func([]byte) // set after the caller has stopped waiting
+	bytes    int          // size of the request
 }
 
-// remove takes a waiter out. s.mu is held.
+// remove removes and returns a waiter. s.mu is held.
 func (s *stream) remove(id uint64) (w waiter, waits bool) {
 	w, waits = s.waiting[id]
 	delete(s.waiting, id)
@@ -166,9 +166,9 @@ func newStream(l *link) (*stream, error) {
 	return s, nil
 }
 
-// watch ends the connection when requests wait and nothing comes.
-func (s *stream) watch(ctx context.Context, conn *heardConn) {
-	tick := time.NewTicker(pingPause)
+// watch sends pings while requests are in flight, and closes the connection if it stays silent.
+func (s *stream) watch(ctx context.Context, conn *countingConn) {
+	tick := time.NewTicker(pingInterval)
 	defer tick.Stop()
 	for silence := (silence{conn: conn}); ; {
 		select {
@@ -177,9 +177,9 @@ func (s *stream) watch(ctx context.Context, conn *heardConn) {
 			return
 		}
 		s.mu.Lock()
-		waits, large := len(s.waiting) > 0, s.bytes/patientBytes
+		waits, large := len(s.waiting) > 0, s.bytes/bytesPerExtraInterval
 		s.mu.Unlock()
-		if silence.pause(waits) >= clientPatience+large {
+		if silence.tick(waits) >= clientSilenceLimit+large {
 			s.l.silent(conn)
 			return
 		}
@@ -195,25 +195,25 @@ func (s *stream) receive(client grpc.ClientStream) error {
 		if err := client.RecvMsg(&frame); err != nil {
 			return err
 		}
-		if err := eachEntry(frame, s.answer); err != nil {
+		if err := eachEntry(frame, s.deliver); err != nil {
 			return err
 		}
 	}
 }
 
-func (s *stream) answer(e entry) {
+func (s *stream) deliver(e entry) {
 	s.mu.Lock()
 	waiting, _ := s.remove(e.id)
 	s.mu.Unlock()
 	switch {
-	case waiting.late != nil && e.kind == entryAnswer:
+	case waiting.late != nil && e.kind == entryResponse:
 		go waiting.late(e.data)
-	case waiting.answered != nil:
-		waiting.answered <- e
+	case waiting.response != nil:
+		waiting.response <- e
 	}
 }
 
-// end answers all that wait.
+// end fails all in-flight requests.
 func (s *stream) end(err error) {
 	s.l.drop(s)
 	s.mu.Lock()
@@ -222,14 +222,14 @@ func (s *stream) end(err error) {
 	s.waiting = nil
 	s.mu.Unlock()
 	for _, w := range waiting {
-		if w.answered != nil {
-			close(w.answered)
+		if w.response != nil {
+			close(w.response)
 		}
 	}
 }
 
 func (s *stream) do(ctx context.Context, request []byte, late func([]byte)) ([]byte, error) {
-	answered := make(chan entry, 1)
+	response := make(chan entry, 1)
 	s.mu.Lock()
 	if s.err != nil {
 		defer s.mu.Unlock()
@@ -237,30 +237,30 @@ func (s *stream) do(ctx context.Context, request []byte, late func([]byte)) ([]b
 	}
 	if len(s.waiting) >= maxRequests {
 		s.mu.Unlock()
-		return nil, fmt.Errorf("%w: %d requests have no answer", ErrNotSent, maxRequests)
+		return nil, fmt.Errorf("%w: the limit of %d in-flight requests is reached", ErrNotSent, maxRequests)
 	}
 	s.next++
 	id := s.next
-	s.waiting[id] = waiter{answered: answered, bytes: len(request)}
+	s.waiting[id] = waiter{response: response, bytes: len(request)}
 	s.bytes += len(request)
 	s.mu.Unlock()
 	if !s.out.put(entry{kind: entryRequest, id: id, data: request}, maxUnsent) {
 		s.forget(id)
-		return nil, fmt.Errorf("%w: too many requests wait to be sent", ErrNotSent)
+		return nil, fmt.Errorf("%w: the send queue is full", ErrNotSent)
 	}
 	select {
-	case e, ok := <-answered:
+	case e, ok := <-response:
 		switch {
 		case !ok:
 			return nil, fmt.Errorf("%w: %w", ErrUnanswered, s.err)
-		case e.kind == entryRefusal:
+		case e.kind == entryRejection:
 			return nil, fmt.Errorf("%w: %s", ErrNotSent, e.data)
-		case e.kind != entryAnswer:
+		case e.kind != entryResponse:
 			return nil, fmt.Errorf("%w: %s", ErrUnanswered, e.data)
 		}
 		return e.data, nil
 	case <-ctx.Done():
-		if e, ok := s.giveUp(id, answered, late); ok {
+		if e, ok := s.giveUp(id, response, late); ok {
 			return e.data, nil
 		}
 		s.out.put(entry{kind: entryCancel, id: id}, maxUnsent)
@@ -268,8 +268,9 @@ func (s *stream) do(ctx context.Context, request []byte, late func([]byte)) ([]b
 	}
 }
 
-// giveUp leaves the answer to late. True: it has come.
-func (s *stream) giveUp(id uint64, answered chan entry, late func([]byte)) (e entry, ok bool) {
+// giveUp stops waiting and directs the response to late. If the response has already arrived, it
+// returns it with ok set.
+func (s *stream) giveUp(id uint64, response chan entry, late func([]byte)) (e entry, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, waits := s.remove(id); waits {
@@ -278,8 +279,8 @@ func (s *stream) giveUp(id uint64, answered chan entry, late func([]byte)) (e en
 		}
 		return entry{}, false
 	}
-	e, ok = <-answered // it has come, or is about to
-	return e, ok && e.kind == entryAnswer
+	e, ok = <-response // the response has been sent on the channel, or is about to be
+	return e, ok && e.kind == entryResponse
 }
 
 func (s *stream) forget(id uint64) {

@@ -12,28 +12,28 @@ import (
 )
 
 const (
-	// minSecret is how many bytes a secret has at least.
+	// minSecret is the minimum length of a secret, in bytes.
 	minSecret = 16
-	// maxSecrets is how many are in use at a time: two while they are changed.
+	// maxSecrets is the maximum number of secrets; two are in use during rotation.
 	maxSecrets = 2
 	// maxInstance bounds Options.Instance, in bytes.
 	maxInstance = 64
 )
 
-// Options of a Server and of Conns.
+// Options configures a Server or Conns.
 type Options struct {
-	// Database and StateRoot tell the gateways of one database from those of others.
+	// Database and StateRoot identify the deployment. Peers with other values are rejected.
 	Database, StateRoot string
-	// Name of this gateway, for the logs of others.
+	// Name identifies this gateway in the logs of its peers.
 	Name string
 	// Instance identifies this process to [Probe]. It has at most 64 bytes.
 	Instance []byte
-	// Min and Max are the protocols that this gateway speaks, both ends included.
+	// Min and Max are the inclusive range of protocol versions that this gateway supports.
 	Min, Max uint32
 	// Secrets that the gateways share: the first one is in use, a second one is being
 	// introduced or withdrawn. Without any, every connection is accepted.
 	Secrets [][]byte
-	// TLS is nil for plain connections. A server asks for client certificates where it says so.
+	// TLS is nil for plaintext connections. Its ClientAuth decides whether a server requires client certificates.
 	TLS *tls.Config
 	// Dial opens the connections to other gateways; nil = over TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
@@ -50,17 +50,17 @@ func (o *Options) validate() error {
 	case len(o.Instance) > maxInstance:
 		return fmt.Errorf("peers: the instance has %d bytes, at most %d are allowed", len(o.Instance), maxInstance)
 	case o.Min == 0 || o.Min > o.Max:
-		return errors.New("peers: no protocol given")
-	case len(o.Database)+len(o.StateRoot)+len(o.Name) > maxGreeting/2:
+		return errors.New("peers: invalid protocol range")
+	case len(o.Database)+len(o.StateRoot)+len(o.Name) > maxHandshakeMessage/2:
 		return errors.New("peers: database, state root and name are too long")
 	}
 	return checkSecrets(o.Secrets)
 }
 
-// checkSecrets reports whether secrets can be used.
+// checkSecrets checks the number and the lengths of the secrets.
 func checkSecrets(secrets [][]byte) error {
 	if len(secrets) > maxSecrets {
-		return fmt.Errorf("%d secrets are given, %d can be in use", len(secrets), maxSecrets)
+		return fmt.Errorf("%d secrets are given, at most %d are allowed", len(secrets), maxSecrets)
 	}
 	for i, s := range secrets {
 		if len(s) < minSecret {

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// outbox holds what is to be sent on a stream. Whatever has gathered while a frame was sent
-// shares the next one.
+// outbox is the send queue of a stream. Entries that accumulate while a frame is being sent are
+// batched into the next frame.
 type outbox struct {
 	mu      sync.Mutex
 	entries []entry
@@ -18,8 +18,8 @@ type outbox struct {
 
 func newOutbox() *outbox { return &outbox{some: make(chan struct{}, 1)} }
 
-// put adds an entry; false = there are more bytes than limit. Its sent is called when it has
-// been sent or never will be.
+// put queues an entry. It returns false if more than limit bytes are already queued. Otherwise
+// e.sent is called when the entry has been sent or discarded.
 func (o *outbox) put(e entry, limit int) bool {
 	o.mu.Lock()
 	if o.bytes > limit {
@@ -49,7 +49,7 @@ func (o *outbox) run(ctx context.Context, send func(frame []byte) error) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		// A goroutine that is woken runs next, ahead of those that are about to put their entries.
+		// A woken goroutine runs next. Yield, so that others can add their entries to this batch.
 		runtime.Gosched()
 		entries := o.take()
 		for len(entries) > 0 {
@@ -84,7 +84,7 @@ func (o *outbox) take() []entry {
 	return entries
 }
 
-// close gives up what is not sent, and what comes.
+// close discards the queued entries and all later ones.
 func (o *outbox) close() {
 	o.mu.Lock()
 	o.closed = true

@@ -81,7 +81,7 @@ func TestRequestsAndAnswers(t *testing.T) {
 	}
 }
 
-// Who does not belong to the gateways is refused, and both sides know why.
+// An incompatible gateway is rejected, and both sides learn the reason.
 func TestStrangersAreRefused(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -136,7 +136,7 @@ func counted(t *testing.T, reg *prometheus.Registry, reason string) float64 {
 	return 0
 }
 
-// Secrets are changed one gateway after the other.
+// Secrets can be rotated one gateway at a time.
 func TestSecretsAreChanged(t *testing.T) {
 	t.Parallel()
 	before, both, after := options(), options(), options()
@@ -203,7 +203,7 @@ func (r *recorder) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// What a gateway has sent is of no use to who has heard it, nor is anything else without the secret.
+// A recorded handshake cannot be replayed, and nothing else is accepted without the secret.
 func TestReplaysAndGarbage(t *testing.T) {
 	t.Parallel()
 	var served int
@@ -247,7 +247,7 @@ func TestReplaysAndGarbage(t *testing.T) {
 	}
 }
 
-// door counts the connections that are known.
+// door counts the connections that are marked Known.
 type door struct {
 	net.Listener
 	known atomic.Int32
@@ -263,10 +263,10 @@ func (d *door) Accept() (net.Conn, error) {
 	return &guest{c, d}, err
 }
 
-// Known is told of a gateway.
+// Known is called after a successful handshake.
 func (g *guest) Known() { g.door.known.Add(1) }
 
-// The listener learns which connections are of gateways, and may close others.
+// The listener learns which connections are authenticated, so that it can evict the others.
 func TestGatewaysAreKnown(t *testing.T) {
 	t.Parallel()
 	s, err := peers.NewServer(options(), func(context.Context, string, []byte) ([]byte, error) { return nil, nil })
@@ -308,7 +308,7 @@ func TestNobodyListens(t *testing.T) {
 	}
 }
 
-// A request that was under way when its gateway went has no answer; the caller may give up.
+// A request that is in flight when its peer stops gets no response. The caller may also cancel.
 func TestUnanswered(t *testing.T) {
 	t.Parallel()
 	entered, leave := make(chan struct{}, 2), make(chan struct{})

@@ -18,9 +18,9 @@ func Probe(ctx context.Context, o Options, address string, instance []byte) erro
 		return err
 	}
 	defer raw.Close() //nolint:errcheck // nothing was written that matters
-	ctx, cancel := context.WithTimeout(ctx, greetingTimeout)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	_, info, err := newGreeter(&o, func(net.Addr, error) {}).ClientHandshake(ctx, address, raw)
+	_, info, err := newHandshaker(&o, func(net.Addr, error) {}).ClientHandshake(ctx, address, raw)
 	if err != nil {
 		return err
 	}

@@ -6,20 +6,20 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// method is the only one of the service: a stream of frames in each direction.
+// method is the service's only method: a bidirectional stream of frames.
 const method = "/sqsgate.Peers/Do"
 
-// raw is the codec of requests and answers: they are bytes already.
+// raw is a pass-through gRPC codec, because frames are already encoded.
 type raw struct{}
 
-// Name is that of gRPC's content type.
+// Name returns the gRPC content subtype.
 func (raw) Name() string { return "sqsgate-raw" }
 
 // Marshal takes a *[]byte.
 func (raw) Marshal(v any) (mem.BufferSlice, error) {
 	b, ok := v.(*[]byte)
 	if !ok {
-		return nil, fmt.Errorf("peers: %T is not sent as bytes", v)
+		return nil, fmt.Errorf("peers: cannot marshal %T, want *[]byte", v)
 	}
 	return mem.BufferSlice{mem.SliceBuffer(*b)}, nil
 }
@@ -28,7 +28,7 @@ func (raw) Marshal(v any) (mem.BufferSlice, error) {
 func (raw) Unmarshal(data mem.BufferSlice, v any) error {
 	b, ok := v.(*[]byte)
 	if !ok {
-		return fmt.Errorf("peers: %T does not take bytes", v)
+		return fmt.Errorf("peers: cannot unmarshal into %T, want *[]byte", v)
 	}
 	*b = data.Materialize()
 	return nil

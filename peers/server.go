@@ -21,76 +21,76 @@ import (
 )
 
 const (
-	// maxMessage bounds a frame, and so a request and an answer, bytes: ten messages of a MiB
-	// with all that belongs to them, and room.
+	// maxMessage bounds the bytes of a frame, and therefore of a request or response. It fits ten
+	// 1 MiB messages with their metadata, with room to spare.
 	maxMessage = 32 << 20
-	// maxRequests bounds the requests at work of one stream, maxRequestBytes their bytes over
-	// all connections, and maxAnswerBytes the answers of a stream that are not sent yet.
-	maxRequests     = 16384
-	maxRequestBytes = 256 << 20
-	maxAnswerBytes  = 64 << 20
-	// maxStreams bounds those of a connection; a client opens one.
+	// maxRequests bounds the in-flight requests per stream, maxRequestBytes their total size over
+	// all connections, and maxResponseBytes the size of the unsent responses per stream.
+	maxRequests      = 16384
+	maxRequestBytes  = 256 << 20
+	maxResponseBytes = 64 << 20
+	// maxStreams bounds the streams per connection; a client opens one.
 	maxStreams = 4
-	// window is what may be under way of a stream, bytes.
+	// window is the HTTP/2 flow control window, in bytes.
 	window = 4 << 20
 
-	pingEvery   = 10 * time.Second
-	pingTimeout = 5 * time.Second
-	// flushTimeout bounds how long a Stop waits for the last answers to go out.
+	keepaliveInterval = 10 * time.Second
+	keepaliveTimeout  = 5 * time.Second
+	// flushTimeout bounds how long Stop waits for the last responses to be sent.
 	flushTimeout = 500 * time.Millisecond
 )
 
-// Handler answers a request of another gateway, which is called name. The error is for the
-// caller's log only.
+// Handler serves a request from the gateway with the given name. The text of an error is sent to
+// that gateway, for logging only.
 type Handler func(ctx context.Context, name string, request []byte) ([]byte, error)
 
-// Server answers other gateways.
+// Server serves requests from other gateways.
 type Server struct {
-	grpc    *grpc.Server
-	handler Handler
-	bytes   atomic.Int64
-	atWork  atWork
-	stopped chan struct{}
-	metrics *serverMetrics
+	grpc     *grpc.Server
+	handler  Handler
+	bytes    atomic.Int64
+	inFlight inFlight
+	stopped  chan struct{}
+	metrics  *serverMetrics
 }
 
 type serverMetrics struct {
-	refused *prometheus.CounterVec
+	rejected *prometheus.CounterVec
 }
 
-// NewServer makes a Server.
+// NewServer returns a Server that passes requests to h.
 func NewServer(o Options, h Handler) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
 	s := &Server{handler: h, stopped: make(chan struct{}), metrics: &serverMetrics{
-		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_peers_refused_total", Help: "What was refused on the port for other gateways, by reason: connections for database, protocol, secret, greeting, tls; frames and operations that cannot be read.",
+		rejected: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "sqsgate_peers_refused_total", Help: "Rejections on the peer port, by reason: database, protocol, secret, greeting (malformed handshake) or tls for connections; frame or operation for malformed input.",
 		}, []string{"reason"}),
 	}}
 	if o.Registerer != nil {
-		o.Registerer.MustRegister(s.metrics.refused)
+		o.Registerer.MustRegister(s.metrics.rejected)
 	}
 	var line repeats.Line
 	log := o.logger()
-	greeted := func(from net.Addr, err error) {
-		var refused *RefusedError
-		if !errors.As(err, &refused) {
+	onHandshake := func(from net.Addr, err error) {
+		var rejected *RefusedError
+		if !errors.As(err, &rejected) {
 			return
 		}
-		s.metrics.refused.WithLabelValues(refused.Reason).Inc()
+		s.metrics.rejected.WithLabelValues(rejected.Reason).Inc()
 		if line.News(err) {
-			log.Warn("another gateway is refused", slog.String("from", from.String()), slog.Any("error", err))
+			log.Warn("rejected a peer connection", slog.String("from", from.String()), slog.Any("error", err))
 		}
 	}
 	s.grpc = grpc.NewServer(
-		grpc.Creds(newGreeter(&o, greeted)),
+		grpc.Creds(newHandshaker(&o, onHandshake)),
 		grpc.ForceServerCodecV2(raw{}),
 		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(maxMessage),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(window),
-		grpc.ConnectionTimeout(greetingTimeout),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingEvery, Timeout: pingTimeout}),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingEvery / 2, PermitWithoutStream: true}),
+		grpc.ConnectionTimeout(handshakeTimeout),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveInterval / 2, PermitWithoutStream: true}),
 	)
 	s.grpc.RegisterService(&grpc.ServiceDesc{
 		ServiceName: "sqsgate.Peers", HandlerType: (*any)(nil),
@@ -99,15 +99,15 @@ func NewServer(o Options, h Handler) (*Server, error) {
 	return s, nil
 }
 
-// Serve serves a listener until Stop. Connections that have a method Known are told when they
-// have proved that they are gateways.
+// Serve accepts connections until Stop. If a connection has a method Known, Serve calls it after
+// a successful handshake.
 func (s *Server) Serve(lis net.Listener) error { return s.grpc.Serve(lis) }
 
-// Stop refuses further requests, lets those at work end until ctx does, and closes all.
-// Call it once.
+// Stop rejects new requests, waits for in-flight requests until ctx ends, and closes all
+// connections. Call it once.
 func (s *Server) Stop(ctx context.Context) {
 	select {
-	case <-s.atWork.drain():
+	case <-s.inFlight.drain():
 	case <-ctx.Done():
 	}
 	close(s.stopped)
@@ -131,7 +131,7 @@ func (s *Server) serveStream(_ any, stream grpc.ServerStream) error {
 	p, _ := peer.FromContext(stream.Context())
 	from, ok := p.AuthInfo.(caller)
 	if !ok {
-		return status.Error(codes.Unauthenticated, "there was no greeting") // not reached: the port begins with one
+		return status.Error(codes.Unauthenticated, "no peer handshake") // unreachable: every connection starts with one
 	}
 	ctx, cancel := context.WithCancel(stream.Context())
 	in := &incoming{s: s, name: from.name, ctx: ctx, out: newOutbox(), idle: make(chan func()), cancels: make(map[uint64]context.CancelFunc)}
@@ -143,30 +143,30 @@ func (s *Server) serveStream(_ any, stream grpc.ServerStream) error {
 	})
 	received := make(chan error, 1)
 	go func() { received <- in.receive(stream) }() // it ends with the stream
-	tick := time.NewTicker(pingPause)
+	tick := time.NewTicker(pingInterval)
 	defer tick.Stop()
 	for silence := (silence{conn: from.conn}); ; {
 		select {
 		case err := <-received:
 			return err
-		case <-s.stopped: // what was sent goes out before the end of the stream does
-			return status.Error(codes.Unavailable, "this gateway stops")
-		case <-tick.C: // messages must not be handed to a gateway that has gone
-			if silence.pause(in.works()) >= serverPatience {
+		case <-s.stopped: // gRPC flushes the sent frames before it ends the stream
+			return status.Error(codes.Unavailable, "the gateway is shutting down")
+		case <-tick.C: // messages must not be delivered to a dead gateway
+			if silence.tick(in.busy()) >= serverSilenceLimit {
 				return status.Error(codes.Unavailable, errSilent.Error())
 			}
 		}
 	}
 }
 
-// works tells whether requests are at work.
-func (in *incoming) works() bool {
+// busy reports whether any request is in flight.
+func (in *incoming) busy() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return len(in.cancels) > 0
 }
 
-// incoming is the requests of one stream.
+// incoming holds the server's state for one stream.
 type incoming struct {
 	s       *Server
 	name    string
@@ -177,7 +177,7 @@ type incoming struct {
 	workers atomic.Int32 // goroutines that stay for further requests
 
 	mu      sync.Mutex
-	cancels map[uint64]context.CancelFunc // of the requests at work
+	cancels map[uint64]context.CancelFunc // in-flight requests by ID
 }
 
 func (in *incoming) receive(stream grpc.ServerStream) error {
@@ -190,7 +190,7 @@ func (in *incoming) receive(stream grpc.ServerStream) error {
 			return err
 		}
 		if err := eachEntry(frame, func(e entry) { in.take(e.detached(len(frame))) }); err != nil {
-			in.s.metrics.refused.WithLabelValues("frame").Inc()
+			in.s.metrics.rejected.WithLabelValues("frame").Inc()
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
@@ -208,16 +208,16 @@ func (in *incoming) take(e entry) {
 			cancel()
 		}
 	case entryPing:
-		in.out.put(entry{kind: entryPing}, maxAnswerBytes)
-	case entryAnswer, entryFailure, entryRefusal: // no client sends these
+		in.out.put(entry{kind: entryPing}, maxResponseBytes)
+	case entryResponse, entryFailure, entryRejection: // no client sends these
 	}
 }
 
-// keptWorkers is how many goroutines of a stream wait for further requests. A new goroutine
-// would grow its stack several times for each, which adds a seventh to what forwarding takes.
+// keptWorkers bounds the goroutines per stream that are kept for reuse. A new goroutine per request
+// would grow its stack several times, which adds about one seventh to the cost of forwarding.
 const keptWorkers = 64
 
-// work runs a request in a goroutine that has no other.
+// work runs a request on an idle worker, or on a new goroutine if there is none.
 func (in *incoming) work(request func()) {
 	select {
 	case in.idle <- request:
@@ -241,11 +241,11 @@ func (in *incoming) work(request func()) {
 func (in *incoming) begin(e entry) {
 	n := int64(len(e.data))
 	in.mu.Lock()
-	refused := len(in.cancels) >= maxRequests || in.cancels[e.id] != nil
-	if in.s.bytes.Add(n) > maxRequestBytes || refused || !in.s.atWork.begin() {
+	rejected := len(in.cancels) >= maxRequests || in.cancels[e.id] != nil
+	if in.s.bytes.Add(n) > maxRequestBytes || rejected || !in.s.inFlight.begin() {
 		in.mu.Unlock()
 		in.s.bytes.Add(-n)
-		in.out.put(entry{kind: entryRefusal, id: e.id, data: []byte("too many requests are at work, or this gateway stops")}, maxAnswerBytes)
+		in.out.put(entry{kind: entryRejection, id: e.id, data: []byte("too many requests are in flight, or the gateway is shutting down")}, maxResponseBytes)
 		return
 	}
 	ctx, cancel := context.WithCancel(in.ctx)
@@ -253,21 +253,21 @@ func (in *incoming) begin(e entry) {
 	in.mu.Unlock()
 	in.work(func() {
 		defer in.s.bytes.Add(-n)
-		answer, err := in.s.handler(ctx, in.name, e.data)
+		response, err := in.s.handler(ctx, in.name, e.data)
 		in.mu.Lock()
 		delete(in.cancels, e.id)
 		in.mu.Unlock()
 		if err != nil && ctx.Err() == nil {
-			in.s.metrics.refused.WithLabelValues("operation").Inc()
+			in.s.metrics.rejected.WithLabelValues("operation").Inc()
 		}
 		cancel()
-		out := entry{kind: entryAnswer, id: e.id, data: answer, sent: in.s.atWork.end}
+		out := entry{kind: entryResponse, id: e.id, data: response, sent: in.s.inFlight.end}
 		if err != nil {
 			out.kind, out.data = entryFailure, []byte(err.Error())
 		}
-		if !in.out.put(out, maxAnswerBytes) { // it reads nothing
-			out.kind, out.data = entryFailure, []byte("too many answers are not read")
-			if !in.out.put(out, 2*maxAnswerBytes) {
+		if !in.out.put(out, maxResponseBytes) { // the client is not reading
+			out.kind, out.data = entryFailure, []byte("too many responses are unread")
+			if !in.out.put(out, 2*maxResponseBytes) {
 				out.over()
 			}
 		}

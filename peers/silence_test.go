@@ -12,7 +12,7 @@ import (
 	"sqsgate/peers"
 )
 
-// hole is a connection in the middle that can swallow what passes, as a broken network does.
+// hole is a proxy connection that can discard its traffic, like a network partition.
 type hole struct {
 	net.Conn
 	open *atomic.Bool
@@ -26,7 +26,8 @@ func (h *hole) Write(b []byte) (int, error) {
 	return h.Conn.Write(b)
 }
 
-// behindHole passes connections on to a server until swallows is set. New ones are accepted and led nowhere then.
+// behindHole proxies connections to a server until swallows is set. After that it still accepts
+// connections, but forwards nothing.
 func behindHole(t *testing.T, to string) (address string, swallows *atomic.Bool) {
 	t.Helper()
 	swallows = new(atomic.Bool)
@@ -38,8 +39,8 @@ func behindHole(t *testing.T, to string) (address string, swallows *atomic.Bool)
 	}), swallows
 }
 
-// A connection through which nothing comes any more is given up by both sides, long before gRPC does,
-// and opened again without a request.
+// Both sides abandon a silent connection long before gRPC would, and the client reconnects without
+// waiting for a request.
 func TestSilentConnection(t *testing.T) {
 	t.Parallel()
 	entered, left := make(chan struct{}, 1), make(chan time.Time, 1)
@@ -85,7 +86,7 @@ func TestSilentConnection(t *testing.T) {
 	}
 }
 
-// Who accepts a connection and does not greet holds nobody up for longer than he can wait.
+// A server that accepts a connection and never starts the handshake blocks no caller past its deadline.
 func TestGreetingThatStalls(t *testing.T) {
 	t.Parallel()
 	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -105,7 +106,7 @@ func TestGreetingThatStalls(t *testing.T) {
 	}
 }
 
-// To drop the connection to a gateway that reads nothing holds up no request to another one.
+// Closing the connection to a peer that does not read delays no request to another peer.
 func TestDroppingOneThatReadsNothing(t *testing.T) {
 	t.Parallel()
 	to := listening(t, options(), nil)
@@ -135,7 +136,7 @@ func TestDroppingOneThatReadsNothing(t *testing.T) {
 	}
 }
 
-// full is a connection whose writes block once it is.
+// full is a connection whose writes can be made to block.
 type full struct {
 	net.Conn
 	full *atomic.Bool
@@ -158,7 +159,7 @@ func (f *full) Close() error {
 	return f.Conn.Close()
 }
 
-// slow is a connection that takes 400 KiB a second.
+// slow is a connection that transfers 400 KiB per second.
 type slow struct{ net.Conn }
 
 // Write is io.Writer.
@@ -167,7 +168,7 @@ func (s slow) Write(b []byte) (int, error) {
 	return s.Conn.Write(b)
 }
 
-// A request that takes long to be sent does not look like a connection through which nothing comes.
+// A request that takes long to send is not mistaken for a dead connection.
 func TestSlowConnection(t *testing.T) {
 	t.Parallel()
 	to := listening(t, options(), func(context.Context, string, []byte) ([]byte, error) { return []byte("taken"), nil })

@@ -10,11 +10,11 @@ import (
 	"sqsgate/internal/audit"
 )
 
-// access decides which requests may see what the port shows.
+// access authenticates requests to the admin port.
 type access struct {
 	token       [sha256.Size]byte
-	asked       bool // for the token
-	local       bool // a request has to name this machine
+	needsToken  bool // a token is required
+	local       bool // the Host header must be a local name
 	certificate bool // a client certificate is required
 	audit       *audit.Log
 	next        http.Handler
@@ -22,16 +22,16 @@ type access struct {
 
 func newAccess(o Options, next http.Handler) *access {
 	return &access{
-		token: sha256.Sum256([]byte(o.Token)), asked: o.Token != "", local: o.Local && o.Token == "" && !o.ClientCertificate,
+		token: sha256.Sum256([]byte(o.Token)), needsToken: o.Token != "", local: o.Local && o.Token == "" && !o.ClientCertificate,
 		certificate: o.ClientCertificate, audit: o.Audit, next: next,
 	}
 }
 
 func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// No page of another site has business here, and none gets it by a name of its own.
+	// Reject cross-site requests, and non-local host names, which may indicate DNS rebinding.
 	if browser.CrossSite(r) || a.local && !browser.LocalHost(r.Host) {
 		a.audit.Record(auditEvent(r, audit.Denied, "cross-site request or foreign host name"))
-		http.Error(w, "requests of web pages of other sites, and under names of other machines, are refused", http.StatusForbidden)
+		http.Error(w, "cross-site requests and requests with a non-local Host header are rejected", http.StatusForbidden)
 		return
 	}
 	probe := r.URL.Path == healthPath || r.URL.Path == readyPath
@@ -53,22 +53,22 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.next.ServeHTTP(w, r)
 }
 
-// known reports whether a request has all the credentials that the port requires.
-func (a *access) known(r *http.Request) bool { return a.hasCertificate(r) && a.hasToken(r) }
+// authenticated reports whether a request has all the credentials that the port requires.
+func (a *access) authenticated(r *http.Request) bool { return a.hasCertificate(r) && a.hasToken(r) }
 
 func (a *access) hasCertificate(r *http.Request) bool {
 	return !a.certificate || r.TLS != nil && len(r.TLS.VerifiedChains) > 0
 }
 
 func (a *access) hasToken(r *http.Request) bool {
-	if !a.asked {
+	if !a.needsToken {
 		return true
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
 		return false
 	}
-	// Of sums, so that the time does not tell how much of it is right.
+	// Compare digests, so that timing reveals nothing about the token.
 	sum := sha256.Sum256([]byte(token))
 	return subtle.ConstantTimeCompare(sum[:], a.token[:]) == 1
 }

@@ -15,33 +15,32 @@ import (
 	"sqsgate/internal/audit"
 )
 
-// Options is what the admin port shows. The zero value has no metrics, no
-// profiles, and is always ready.
+// Options configures the admin handler. The zero value serves no metrics and no profiles, and is
+// always ready.
 type Options struct {
-	// Gatherer is what /metrics shows; nil shows nothing.
+	// Gatherer provides /metrics; nil serves no metrics.
 	Gatherer prometheus.Gatherer
-	// Checks by name; all must pass for /readyz.
+	// Checks holds the readiness checks by name. All must pass for /readyz to succeed.
 	Checks map[string]Check
-	// Queues lists which queues, or parts of them, are not served and why, one a line;
-	// nil when all are. It is what /queuez shows.
+	// Queues provides /queuez. Its error has one line for each queue or partition that is not
+	// served, with the reason. It returns nil if all are served.
 	Queues func() error
-	// API is what /api/queues shows; nil leaves it out.
+	// API provides /api/queues and /api/gateways; nil disables them.
 	API Queues
 	// CheckTimeout bounds all checks of one request together. Default 2 s.
 	CheckTimeout time.Duration
-	// Profiles serves /debug/pprof/. It takes processor time from the service, so
-	// it is off by default.
+	// Profiles enables /debug/pprof/. It is off by default, because profiling costs CPU time.
 	Profiles bool
-	// Token is asked for by all but /healthz and /readyz, and the reasons that /readyz
-	// gives; "" = not at all.
+	// Token is the bearer token required on every route except /healthz and /readyz. /readyz
+	// includes failure details only for authenticated requests. "" requires no token.
 	Token string
 	// ClientCertificate requires a verified TLS client certificate wherever Token is required. If
 	// both are set, a request needs both.
 	ClientCertificate bool
 	// Audit receives denials and requests that can change something; nil discards them.
 	Audit *audit.Log
-	// Local reports whether the port is of the loopback alone: then a request without a token
-	// has to name this machine as its host.
+	// Local indicates that the port listens only on loopback. If no credentials are required,
+	// requests must then have a local Host header.
 	Local  bool
 	Logger *slog.Logger // nil discards
 }
@@ -72,7 +71,7 @@ func New(o Options) (http.Handler, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	// Names of queues have slashes, which clients may escape.
+	// Queue names can contain slashes, which clients may escape.
 	r := mux.NewRouter().SkipClean(true).UseEncodedPath()
 	r.Handle("/metrics", promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn),
@@ -82,7 +81,7 @@ func New(o Options) (http.Handler, error) {
 	r.HandleFunc(healthPath, healthz).Methods(http.MethodGet, http.MethodHead)
 	ready := &readiness{checks: o.Checks, timeout: o.CheckTimeout, log: o.Logger}
 	guarded := newAccess(o, r)
-	ready.known = guarded.known
+	ready.authenticated = guarded.authenticated
 	r.Handle(readyPath, ready).
 		Methods(http.MethodGet, http.MethodHead)
 
@@ -90,12 +89,12 @@ func New(o Options) (http.Handler, error) {
 		r.Handle("/queuez", queues(o.Queues)).Methods(http.MethodGet, http.MethodHead)
 	}
 	if o.API != nil {
-		(&queueAPI{queues: o.API, places: make(chan struct{}, maxAtWork), log: o.Logger}).register(r)
+		(&queueAPI{queues: o.API, slots: make(chan struct{}, maxInFlight), log: o.Logger}).register(r)
 	}
 	if !o.Profiles {
 		return guarded, nil
 	}
-	// No /cmdline: secrets may stand in flags.
+	// /cmdline is omitted because flags may contain secrets.
 	profiles := r.PathPrefix("/debug/pprof").Subrouter()
 	profiles.HandleFunc("/profile", pprof.Profile)
 	profiles.HandleFunc("/symbol", pprof.Symbol)
@@ -106,5 +105,5 @@ func New(o Options) (http.Handler, error) {
 
 func healthz(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, _ = w.Write([]byte("ok\n")) // the client has gone
+	_, _ = w.Write([]byte("ok\n")) // fails only if the client has disconnected
 }

@@ -51,7 +51,7 @@ func TestPaths(t *testing.T) {
 			t.Errorf("%s: status %d, body without %q", path, w.Code, want)
 		}
 	}
-	// Secrets in flags do not show, and without being asked for no profile does.
+	// The command line is never served, and profiles are served only if enabled.
 	if w := get(t, Options{Profiles: true}, "/debug/pprof/cmdline"); w.Code != http.StatusNotFound {
 		t.Errorf("cmdline: status %d", w.Code)
 	}
@@ -83,7 +83,7 @@ func TestReadyzNamesWhatIsNotReady(t *testing.T) {
 	}
 }
 
-// A queue that is not served is named, and readiness has nothing to do with it.
+// A queue that is not served is listed, and does not affect readiness.
 func TestQueuez(t *testing.T) {
 	var trouble error
 	o := Options{Queues: func() error { return trouble }}
@@ -104,7 +104,7 @@ func TestQueuez(t *testing.T) {
 	}
 }
 
-// Checks run side by side: two that hang cost one timeout.
+// Checks run concurrently: two that hang cost one timeout.
 func TestReadyzBoundsItsChecks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
@@ -119,7 +119,7 @@ func TestReadyzBoundsItsChecks(t *testing.T) {
 	})
 }
 
-// With a token all but health asks for it, and /readyz tells strangers no reasons.
+// Every route except the probes requires the token, and /readyz shows details only with it.
 func TestToken(t *testing.T) {
 	h, err := New(Options{
 		Token: "0123456789abcdef", Local: true, Profiles: true, Queues: func() error { return nil },
@@ -162,7 +162,7 @@ func TestToken(t *testing.T) {
 	}
 }
 
-// Pages of other sites get nothing, nor does a page whose own name leads here.
+// Cross-site requests and DNS rebinding are rejected.
 func TestPagesOfOtherSites(t *testing.T) {
 	for _, tt := range []struct {
 		local      bool

@@ -22,25 +22,24 @@ import (
 var (
 	// ErrNoQueue is returned by Describe.
 	ErrNoQueue = errors.New("queue does not exist")
-	// ErrNotReady means that it is not known yet which queues there are.
-	ErrNotReady = errors.New("the catalogue is not read yet")
+	// ErrNotReady means that the list of queues is not known yet.
+	ErrNotReady = errors.New("the catalog has not been read yet")
 )
 
-// Queues answers for the queues. It must return when ctx ends and may be called by
-// many at once.
+// Queues provides the data for the admin API. Its methods must be safe for concurrent use and
+// must return when ctx ends.
 type Queues interface {
-	// List returns up to most queues whose names begin with prefix and come behind after,
-	// by name, and why they may be out of date. Error: ErrNotReady.
+	// List returns, ordered by name, up to most queues that have the prefix and sort after the
+	// given name. trouble explains why the list may be stale. It may return ErrNotReady.
 	List(ctx context.Context, prefix, after string, most int) (list []QueueEntry, trouble string, err error)
-	// Describe returns one queue, also while it is in trouble. Errors: ErrNoQueue,
-	// ErrNotReady.
+	// Describe returns one queue, even if it has errors. It may return ErrNoQueue or ErrNotReady.
 	Describe(ctx context.Context, name string) (*Queue, error)
-	// Gateways lists the gateways of the database, with the queues that each has. Error:
+	// Gateways lists the gateways of the database and how many queues each owns. It may return
 	// ErrNotReady.
 	Gateways(ctx context.Context) (*GatewayList, error)
 }
 
-// DepthCounter is an optional interface of Queues, which serves the parameter depth of a list.
+// DepthCounter is an optional interface of Queues that implements the list parameter "depth".
 type DepthCounter interface {
 	// AddDepths sets the Depth of each entry, or else its Trouble. It must return when ctx ends.
 	AddDepths(ctx context.Context, list []QueueEntry)
@@ -49,16 +48,16 @@ type DepthCounter interface {
 const (
 	defaultLimit = 100
 	maxLimit     = 1000
-	// maxAtWork bounds the requests that are answered at once: each asks the topic
-	// server and the owners of the partitions.
-	maxAtWork  = 4
-	apiTimeout = 10 * time.Second // with the wait for a place
+	// maxInFlight bounds concurrent requests, because each one queries the topic server and the
+	// partition owners.
+	maxInFlight = 4
+	apiTimeout  = 10 * time.Second // includes the wait for a slot
 )
 
-// queueAPI answers /api/queues and /api/gateways.
+// queueAPI serves /api/queues and /api/gateways.
 type queueAPI struct {
 	queues Queues
-	places chan struct{}
+	slots  chan struct{}
 	log    *slog.Logger
 }
 
@@ -68,27 +67,27 @@ func (a *queueAPI) register(r *mux.Router) {
 	r.HandleFunc("/api/queues/{name:.*}", a.serve(a.describe))
 	r.HandleFunc("/api/gateways", a.serve(a.gateways))
 	r.PathPrefix("/api/").HandlerFunc(a.serve(func(_ context.Context, r *http.Request) (any, error) {
-		return nil, &refusal{http.StatusNotFound, fmt.Sprintf("there is nothing at %s", quoted(r.URL.Path))}
+		return nil, &statusError{http.StatusNotFound, fmt.Sprintf("unknown path %s", quoted(r.URL.Path))}
 	}))
 }
 
-// refusal is a request that is not served, with its status.
-type refusal struct {
+// statusError is an error with an HTTP status code.
+type statusError struct {
 	status int
 	text   string
 }
 
-func (e *refusal) Error() string { return e.text }
+func (e *statusError) Error() string { return e.text }
 
 func badRequest(format string, args ...any) error {
-	return &refusal{http.StatusBadRequest, fmt.Sprintf(format, args...)}
+	return &statusError{http.StatusBadRequest, fmt.Sprintf(format, args...)}
 }
 
-func (a *queueAPI) serve(answer func(context.Context, *http.Request) (any, error)) http.HandlerFunc {
+func (a *queueAPI) serve(handle func(context.Context, *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), apiTimeout)
 		defer cancel()
-		out, err := a.answer(ctx, r, answer)
+		out, err := a.call(ctx, r, handle)
 		status := http.StatusOK
 		if err != nil {
 			status, out = a.failure(err)
@@ -98,35 +97,35 @@ func (a *queueAPI) serve(answer func(context.Context, *http.Request) (any, error
 		}
 		body, err := json.MarshalIndent(out, "", "  ")
 		if err != nil {
-			panic("admin: an answer cannot be encoded: " + err.Error())
+			panic("admin: cannot encode a response: " + err.Error())
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
 		w.WriteHeader(status)
-		_, _ = w.Write(append(body, '\n')) // the client has gone
+		_, _ = w.Write(append(body, '\n')) // fails only if the client has disconnected
 	}
 }
 
-func (a *queueAPI) answer(ctx context.Context, r *http.Request, answer func(context.Context, *http.Request) (any, error)) (any, error) {
+func (a *queueAPI) call(ctx context.Context, r *http.Request, handle func(context.Context, *http.Request) (any, error)) (any, error) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		return nil, &refusal{http.StatusMethodNotAllowed, "only GET and HEAD are served here"}
+		return nil, &statusError{http.StatusMethodNotAllowed, "only GET and HEAD are allowed"}
 	}
 	select {
-	case a.places <- struct{}{}:
-		defer func() { <-a.places }()
+	case a.slots <- struct{}{}:
+		defer func() { <-a.slots }()
 	case <-ctx.Done():
-		return nil, &refusal{http.StatusServiceUnavailable, "too many requests are at work"}
+		return nil, &statusError{http.StatusServiceUnavailable, "too many requests are in flight"}
 	}
-	return answer(ctx, r)
+	return handle(ctx, r)
 }
 
 func (a *queueAPI) failure(err error) (int, Failure) {
-	var refused *refusal
+	var rejected *statusError
 	status := http.StatusInternalServerError
 	text := "internal error"
 	switch {
-	case errors.As(err, &refused):
-		status, text = refused.status, refused.text
+	case errors.As(err, &rejected):
+		status, text = rejected.status, rejected.text
 	case errors.Is(err, ErrNotReady):
 		status, text = http.StatusServiceUnavailable, err.Error()
 	default:
@@ -147,21 +146,21 @@ func (a *queueAPI) gateways(ctx context.Context, r *http.Request) (any, error) {
 }
 
 func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
-	asked, err := parameters(r, "prefix", "limit", "page_token", "depth")
+	query, err := parameters(r, "prefix", "limit", "page_token", "depth")
 	if err != nil {
 		return nil, err
 	}
-	prefix, limit := asked.Get("prefix"), defaultLimit
-	if text := asked.Get("limit"); asked.Has("limit") {
+	prefix, limit := query.Get("prefix"), defaultLimit
+	if text := query.Get("limit"); query.Has("limit") {
 		if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > maxLimit {
 			return nil, badRequest("limit is %s and must be an integer from 1 to %d", quoted(text), maxLimit)
 		}
 	}
-	depth := asked.Get("depth")
-	if asked.Has("depth") && depth != "true" && depth != "false" {
+	depth := query.Get("depth")
+	if query.Has("depth") && depth != "true" && depth != "false" {
 		return nil, badRequest("depth is %s and must be true or false", quoted(depth))
 	}
-	after, err := pageAfter(asked.Get("page_token"), prefix)
+	after, err := pageAfter(query.Get("page_token"), prefix)
 	if err != nil {
 		return nil, err
 	}
@@ -181,17 +180,17 @@ func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
 	return out, nil
 }
 
-// pageAfter is the last queue of the page before, which a page token holds.
+// pageAfter decodes a page token, which holds the name of the last queue of the previous page.
 func pageAfter(token, prefix string) (string, error) {
 	if token == "" {
 		return "", nil
 	}
 	raw, err := base64.RawURLEncoding.DecodeString(token)
 	if err != nil || !api.ValidName(string(raw)) {
-		return "", badRequest("page_token is %s, which is none that this API gave", quoted(token))
+		return "", badRequest("page_token is %s, which is not a valid page token", quoted(token))
 	}
 	if !strings.HasPrefix(string(raw), prefix) {
-		return "", badRequest("page_token is of a list with another prefix than %s", quoted(prefix))
+		return "", badRequest("page_token belongs to a list with another prefix than %s", quoted(prefix))
 	}
 	return string(raw), nil
 }
@@ -202,36 +201,36 @@ func (a *queueAPI) describe(ctx context.Context, r *http.Request) (any, error) {
 	}
 	name, err := url.PathUnescape(mux.Vars(r)["name"])
 	if err != nil {
-		return nil, badRequest("the name of the queue in the path cannot be decoded: %v", err)
+		return nil, badRequest("the queue name in the path cannot be decoded: %v", err)
 	}
 	q, err := a.queues.Describe(ctx, name)
 	if errors.Is(err, ErrNoQueue) {
-		return nil, &refusal{http.StatusNotFound, fmt.Sprintf("queue %s does not exist", quoted(name))}
+		return nil, &statusError{http.StatusNotFound, fmt.Sprintf("queue %s does not exist", quoted(name))}
 	}
 	return q, err
 }
 
-// parameters reads the query of a request, which may have these, once each.
+// parameters parses the query string. It allows only the known parameters, at most once each.
 func parameters(r *http.Request, known ...string) (url.Values, error) {
-	asked, err := url.ParseQuery(r.URL.RawQuery)
+	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return nil, badRequest("the query cannot be decoded: %v", err)
 	}
-	for name, values := range asked {
+	for name, values := range query {
 		if !slices.Contains(known, name) {
 			if len(known) == 0 {
-				return nil, badRequest("parameter %s is not known: there are none here", quoted(name))
+				return nil, badRequest("parameter %s is not known: this path takes no parameters", quoted(name))
 			}
-			return nil, badRequest("parameter %s is not known: there are %s", quoted(name), strings.Join(known, ", "))
+			return nil, badRequest("parameter %s is not known: the valid parameters are %s", quoted(name), strings.Join(known, ", "))
 		}
 		if len(values) > 1 {
 			return nil, badRequest("parameter %s is given %d times", name, len(values))
 		}
 	}
-	return asked, nil
+	return query, nil
 }
 
-// quoted is a text of the request for an answer: no longer than it helps.
+// quoted quotes and truncates text from a request for use in an error message.
 func quoted(s string) string {
 	const most = 200
 	if len(s) > most {

@@ -25,7 +25,7 @@ func (a *access) serveAudited(w http.ResponseWriter, r *http.Request) {
 	if recorder.status == http.StatusUnauthorized || recorder.status == http.StatusForbidden {
 		e.Outcome = audit.Denied
 	}
-	if a.asked && a.hasToken(r) {
+	if a.needsToken && a.hasToken(r) {
 		e.Principal = "admin-token"
 	}
 	a.audit.Record(e)

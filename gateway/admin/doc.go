@@ -1,13 +1,14 @@
-// Package admin is the handler of the admin port: metrics, health, and
-// profiles. It is not meant for the public: it asks for a token at most. Requests of web
-// pages of other sites are refused.
+// Package admin implements the admin port: metrics, health checks, the queue API and profiles.
+// New returns its http.Handler. The port is for operators and should not be public. It can require
+// a bearer token and a client certificate, and it rejects cross-site browser requests.
 //
-//	/metrics       Prometheus, of the registry it is given
+//	/metrics       Prometheus metrics of the given registry
 //	/healthz       200 while the process runs
-//	/readyz        200 when every check passes, else 503; JSON says what and why
+//	/readyz        200 if every check passes, otherwise 503; the JSON body lists the failures
 //	/queuez        the queues that are not served, and why
-//	/api/queues    the queues and their partitions, for programs: docs/API.md
-//	/debug/pprof/  profiles of the Go runtime, if asked for
+//	/api/queues    queues and their partitions, as JSON
+//	/api/gateways  the members of the gateway cluster, as JSON
+//	/debug/pprof/  Go runtime profiles, if enabled
 //
 // The package has no goroutine that outlives a request and keeps no state.
 package admin

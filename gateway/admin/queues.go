@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// queues answers /queuez: what is not served. It does not count for readiness: the
-// trouble of one queue does not concern the others, and any client can make a queue.
+// queues serves /queuez, the list of queues that are not served. They do not affect readiness,
+// because one queue's failure does not affect the others, and any client can create a queue.
 func queues(unserved func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		var rep struct {
@@ -23,6 +23,6 @@ func queues(unserved func() error) http.HandlerFunc {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
-		_, _ = w.Write(append(body, '\n')) // the client has gone
+		_, _ = w.Write(append(body, '\n')) // fails only if the client has disconnected
 	}
 }

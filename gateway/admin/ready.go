@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// Check returns nil when its part can serve, otherwise why not. It must return
+// Check returns nil if its component is ready, and otherwise the reason. It must return
 // when ctx ends.
 type Check func(ctx context.Context) error
 
-// readiness answers /readyz.
+// readiness serves /readyz.
 type readiness struct {
-	checks  map[string]Check
-	timeout time.Duration
-	log     *slog.Logger
-	known   func(*http.Request) bool // may the caller read the reasons
+	checks        map[string]Check
+	timeout       time.Duration
+	log           *slog.Logger
+	authenticated func(*http.Request) bool // reports whether the caller may see failure details
 }
 
-// report is the body of the answer. NotReady maps the name of a failed check to
+// report is the response body. NotReady maps the name of a failed check to
 // its reason.
 type report struct {
 	Ready    bool              `json:"ready"`
@@ -30,9 +30,9 @@ type report struct {
 
 func (h *readiness) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rep := h.run(r.Context())
-	if !h.known(r) {
+	if !h.authenticated(r) {
 		for name := range rep.NotReady {
-			rep.NotReady[name] = "ask with the admin token"
+			rep.NotReady[name] = "authenticate to see the details"
 		}
 	}
 	body, err := json.MarshalIndent(rep, "", "  ")
@@ -44,10 +44,10 @@ func (h *readiness) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !rep.Ready {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
-	_, _ = w.Write(append(body, '\n')) // the client has gone
+	_, _ = w.Write(append(body, '\n')) // fails only if the client has disconnected
 }
 
-// run asks all checks at once, so that one that hangs does not use up the time
+// run runs all checks concurrently, so that one that hangs does not use up the time
 // of the others.
 func (h *readiness) run(ctx context.Context) report {
 	ctx, cancel := context.WithTimeout(ctx, h.timeout)

@@ -1,9 +1,10 @@
-// Package browser tells the requests that web pages make from those of programs.
+// Package browser protects HTTP ports from requests that web pages send. Use CrossSite and
+// LocalHost to detect such requests, and Origins to implement a CORS allowlist.
 //
-// A page in a browser can send requests to every port that the machine
-// reaches, those of the loopback included; and a name that its owner points at
-// 127.0.0.1 makes such a port a part of the page's own site (DNS rebinding). Programs
-// that mean the port send no Origin and call it by an address or a local name.
+// A web page can send requests to every port that the browser's machine can reach, including
+// loopback ports. If the page's owner points its domain at 127.0.0.1, the browser even treats such
+// a port as part of the page's own site (DNS rebinding). Legitimate programs send no Origin header
+// and use an IP address or a local name.
 //
 // The functions are pure.
 package browser

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// LocalHost reports whether a Host header is one that no page of the internet can have: an
-// IP address, a name without dots, or one of a domain that cannot be registered (RFC 6761
-// and ICANN's .internal). Any other may be a name that a page's owner has pointed here. An
-// empty one is no browser's.
+// LocalHost reports whether a Host header cannot belong to a public web page: it is an IP address,
+// a name without dots, or a name in a domain that cannot be registered (RFC 6761 and ICANN's
+// .internal). Any other name may have been used for DNS rebinding. An empty header counts as
+// local, because browsers never send one.
 func LocalHost(host string) bool {
 	name := host
 	if h, _, err := net.SplitHostPort(host); err == nil {
@@ -28,11 +28,11 @@ func LocalHost(host string) bool {
 	return slices.Contains([]string{".localhost", ".test", ".internal"}, name[dot:])
 }
 
-// CrossSite reports whether a page of another site sent a request, as far as the browser
-// says so: requests of programs have neither header, navigations by hand say "none".
+// CrossSite reports whether the Sec-Fetch-Site header says that a page of another origin sent the
+// request. Programs do not send the header, and a navigation by the user sends "none".
 func CrossSite(r *http.Request) bool {
 	switch r.Header.Get("Sec-Fetch-Site") {
-	case "cross-site", "same-site": // the same site is another port or another name
+	case "cross-site", "same-site": // same-site means a different port or subdomain
 		return true
 	}
 	return false

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// Origins are those whose pages may send requests and read the answers. The zero value
-// has none.
+// Origins is the set of origins whose pages may send requests and read the responses. The zero
+// value allows none.
 type Origins struct {
 	all bool
 	set map[string]bool
 }
 
-// NewOrigins takes origins such as https://app.example.com, or * for all.
+// NewOrigins parses origins such as https://app.example.com, or * for all origins.
 func NewOrigins(names []string) (Origins, error) {
 	o := Origins{set: make(map[string]bool, len(names))}
 	for _, name := range names {
@@ -23,15 +23,15 @@ func NewOrigins(names []string) (Origins, error) {
 		}
 		u, err := url.Parse(name)
 		if err != nil || u.Scheme == "" || u.Host == "" || name != u.Scheme+"://"+u.Host || name != strings.ToLower(name) {
-			return Origins{}, fmt.Errorf("%q: want an origin such as https://app.example.com or http://localhost:3000, in small letters, or *", name)
+			return Origins{}, fmt.Errorf("%q: want an origin such as https://app.example.com or http://localhost:3000, in lowercase, or *", name)
 		}
 		o.set[name] = true
 	}
 	return o, nil
 }
 
-// Allow is what Access-Control-Allow-Origin says to an origin; "" to one that has no
-// business here.
+// Allow returns the value of Access-Control-Allow-Origin for an origin, or "" if the origin is
+// not allowed.
 func (o Origins) Allow(origin string) string {
 	switch {
 	case o.all:

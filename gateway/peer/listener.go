@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// Listener accepts what the Table's limits allow.
+// Listener wraps lis so that it enforces the Table's limits.
 func (t *Table) Listener(lis net.Listener) net.Listener { return &listener{Listener: lis, table: t} }
 
 type listener struct {
@@ -14,8 +14,8 @@ type listener struct {
 	table *Table
 }
 
-// Accept closes what is too much and goes on: a client that is refused learns so at
-// once, and does not wait in the listener's backlog behind idle ones.
+// Accept closes connections over the limits and continues. A rejected client thus fails
+// immediately instead of waiting in the listen backlog.
 func (l *listener) Accept() (net.Conn, error) {
 	c, err := l.accept()
 	if err != nil {
@@ -33,7 +33,7 @@ func (l *listener) accept() (*conn, error) {
 		if own := (&conn{Conn: c, socket: c, table: l.table}); l.table.add(own) {
 			return own, nil
 		}
-		_ = c.Close() // nothing was said
+		_ = c.Close() // nothing was written
 	}
 }
 
@@ -44,29 +44,29 @@ type conn struct {
 	table     *Table
 	peer      *Peer
 	known     atomic.Bool
-	active    atomic.Bool   // a request has come and is not answered yet
+	active    atomic.Bool   // a request is in flight
 	unwatched atomic.Bool   // see Unwatched
 	place     *list.Element // in Table.unknown, or nil; guarded by Table.mu
 	gone      bool          // guarded by Table.mu
 }
 
-// Known marks the connection as one of a client that is served.
+// Known marks the connection as belonging to an accepted client, which protects it from eviction.
 func (c *conn) Known() {
 	if c.known.Load() || c.known.Swap(true) {
 		return
 	}
 	c.table.mu.Lock()
 	defer c.table.mu.Unlock()
-	c.table.know(c)
+	c.table.protect(c)
 }
 
-// Close gives the connection's place back.
+// Close frees the connection's slot and closes it.
 func (c *conn) Close() error {
 	c.table.remove(c)
 	return c.Conn.Close()
 }
 
-// CloseWrite ends the server's half, which net/http does before it closes a connection
+// CloseWrite half-closes the connection, which net/http does before it closes a connection
 // whose client is still sending.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// addresses is a listener whose connections come from these, one after another.
+// addresses is a listener that returns one connection from each of these addresses, in order.
 type addresses struct {
 	net.Listener
 	left   []string
@@ -68,7 +68,7 @@ func TestConnections(t *testing.T) {
 	if _, err := table.Listener(lis).Accept(); !errors.Is(err, net.ErrClosed) || len(lis.closed) != 3 {
 		t.Errorf("beyond all: %v, closed %v", err, lis.closed)
 	}
-	// A place is given back once.
+	// A slot is freed only once.
 	if err := errors.Join(first.Close(), first.Close()); err != nil {
 		t.Error(err)
 	}
@@ -82,7 +82,7 @@ func TestConnections(t *testing.T) {
 	}
 }
 
-// Who says nothing gives way to those that come, the oldest first; who is known stays.
+// New connections evict those that are not marked Known, oldest first.
 func TestStrangersGiveWay(t *testing.T) {
 	table := New(Options{Connections: 3, ConnectionsPerAddress: 2, GiveWay: true})
 	lis := &addresses{left: []string{"10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.4", "10.0.0.4", "10.0.0.5"}}
@@ -102,7 +102,7 @@ func TestStrangersGiveWay(t *testing.T) {
 	if want := []string{"10.0.0.2", "10.0.0.3"}; !slices.Equal(lis.closed, want) {
 		t.Fatalf("closed were %v, want %v", lis.closed, want)
 	}
-	// One that is above the limit of its address moves nobody.
+	// A connection over its per-address limit evicts no other.
 	Known(ConnContext(t.Context(), next()))
 	if want := []string{"10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.4"}; !slices.Equal(lis.closed, want) {
 		t.Fatalf("closed were %v, want %v", lis.closed, want)

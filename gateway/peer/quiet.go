@@ -9,33 +9,33 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// quietPoll is the pause between two looks of AwaitQuiet.
+// quietPoll is the polling interval of AwaitQuiet.
 const quietPoll = 5 * time.Millisecond
 
-// ConnState is that of an http.Server on a Listener of a Table. AwaitQuiet and Unwatched need it.
+// ConnState is the http.Server.ConnState hook for a Table's listener. AwaitQuiet and Unwatched need it.
 func ConnState(c net.Conn, state http.ConnState) {
 	own, ok := unwrap(c)
 	if !ok {
 		return
 	}
-	own.unwatched.Store(false) // it held for one request
+	own.unwatched.Store(false) // it applies to one request only
 	active := state == http.StateActive
 	switch {
 	case own.active.Swap(active) == active:
 	case active:
 		own.table.begun.Add(1)
 	default:
-		own.table.answered.Add(1)
+		own.table.completed.Add(1)
 	}
 }
 
-// AwaitQuiet returns when no connection is open, none has had a request for as long as quiet, or
-// ctx ends. Connections are served meanwhile. http.Server.Shutdown instead keeps one that has had no
-// request yet open for five seconds, and drops the request that comes on it.
+// AwaitQuiet returns when no connection is open, no request has been in flight for the duration
+// quiet, or ctx ends. Connections are served in the meantime. In contrast, http.Server.Shutdown keeps
+// a new connection open for five seconds and drops a request that arrives on it.
 func (t *Table) AwaitQuiet(ctx context.Context, quiet time.Duration) {
-	for answered, since := t.answered.Load(), time.Now(); !t.empty(); {
-		if t.begun.Load() != answered {
-			answered, since = t.answered.Load(), time.Now()
+	for completed, since := t.completed.Load(), time.Now(); !t.empty(); {
+		if t.begun.Load() != completed {
+			completed, since = t.completed.Load(), time.Now()
 		} else if time.Since(since) >= quiet {
 			return
 		}

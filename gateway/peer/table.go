@@ -13,40 +13,40 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Options of a Table. The zero value has no limits.
+// Options configures a Table. The zero value has no limits.
 type Options struct {
-	// Port is the word for the listener in the names of its metrics.
+	// Port names the listener in its metric names.
 	Port string
-	// Connections at a time; 0 = no limit.
+	// Connections bounds the open connections; 0 = no limit.
 	Connections int
-	// ConnectionsPerAddress is the part of them that one remote address may hold;
+	// ConnectionsPerAddress bounds the open connections of one remote address;
 	// 0 = no limit.
 	ConnectionsPerAddress int
-	// Proxies are the addresses whose connections carry the requests of many
-	// clients: no limit per address holds for them.
+	// Proxies are addresses that forward the requests of many clients. They are exempt from
+	// ConnectionsPerAddress.
 	Proxies []netip.Prefix
-	// GiveWay: when there are as many connections as may be, the oldest of those that are
-	// not Known gives its place to a new one. So connections that are only held open keep
-	// no client out, from however many addresses they come.
+	// GiveWay makes a new connection evict the oldest one that is not marked Known when the total
+	// limit is reached. Connections that are merely held open then cannot lock clients out,
+	// regardless of how many addresses they come from.
 	GiveWay bool
 	// Registerer of the metrics; nil keeps them unregistered.
 	Registerer prometheus.Registerer
 }
 
-// Table knows the remote addresses that have connections. It is safe for concurrent
+// Table tracks the open connections of each remote address. It is safe for concurrent
 // use.
 type Table struct {
-	opts    Options
-	open    prometheus.Gauge
-	refused prometheus.Counter
-	// begun and answered count the requests of all connections.
-	begun, answered atomic.Int64
+	opts     Options
+	open     prometheus.Gauge
+	rejected prometheus.Counter
+	// begun and completed count the requests of all connections.
+	begun, completed atomic.Int64
 
 	mu          sync.Mutex
-	all, own    int // limits of connections, in all and of an address; 0 = none
+	all, own    int // connection limits, in total and per address; 0 = none
 	connections int
 	peers       map[netip.Addr]*Peer
-	unknown     list.List // of *conn, the oldest first; where they give way
+	unknown     list.List // evictable *conn values, oldest first; used only with GiveWay
 }
 
 // Peer is one remote address.
@@ -56,7 +56,7 @@ type Peer struct {
 	connections int // guarded by Table.mu
 }
 
-// New makes a Table.
+// New returns a Table.
 func New(o Options) *Table {
 	f := promauto.With(o.Registerer) // a nil Registerer leaves them unregistered
 	return &Table{
@@ -64,34 +64,34 @@ func New(o Options) *Table {
 		open: f.NewGauge(prometheus.GaugeOpts{
 			Name: "sqsgate_" + o.Port + "_connections", Help: "Open connections.",
 		}),
-		refused: f.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_" + o.Port + "_refused_connections_total", Help: "Connections closed at once because of a limit in all or per address.",
+		rejected: f.NewCounter(prometheus.CounterOpts{
+			Name: "sqsgate_" + o.Port + "_refused_connections_total", Help: "Connections rejected or evicted because of the total or per-address connection limit.",
 		}),
 		peers: make(map[netip.Addr]*Peer),
 		all:   o.Connections, own: o.ConnectionsPerAddress,
 	}
 }
 
-// SetLimits replaces Options.Connections and ConnectionsPerAddress. Connections above a
-// limit that is lowered stay.
+// SetLimits replaces Options.Connections and ConnectionsPerAddress. Lowering a limit does not
+// close existing connections.
 func (t *Table) SetLimits(connections, perAddress int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.all, t.own = connections, perAddress
 }
 
-// IsProxy reports whether an address is one of Options.Proxies.
+// isProxy reports whether an address is in Options.Proxies.
 func (o *Options) isProxy(a netip.Addr) bool {
 	return slices.ContainsFunc(o.Proxies, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// add counts a connection; false = there may be no more.
+// add registers a connection. It returns false if a limit is reached.
 func (t *Table) add(c *conn) bool {
 	exact := addressOf(c.RemoteAddr())
 	key := subscriber(exact)
 	proxy := t.opts.isProxy(exact)
 	if proxy {
-		key = exact // its neighbours are no proxies
+		key = exact // other addresses in its /64 need not be proxies
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -99,8 +99,8 @@ func (t *Table) add(c *conn) bool {
 	if p == nil {
 		p = &Peer{address: key, proxy: proxy}
 	}
-	if t.own > 0 && !p.proxy && p.connections >= t.own || t.all > 0 && t.connections >= t.all && !t.makeRoom() {
-		t.refused.Inc()
+	if t.own > 0 && !p.proxy && p.connections >= t.own || t.all > 0 && t.connections >= t.all && !t.evictOldest() {
+		t.rejected.Inc()
 		return false
 	}
 	t.connections++
@@ -114,33 +114,33 @@ func (t *Table) add(c *conn) bool {
 	return true
 }
 
-// makeRoom closes the oldest connection that is not known. False: there is none.
-func (t *Table) makeRoom() bool {
+// evictOldest closes the oldest connection that is not marked Known. It returns false if there is none.
+func (t *Table) evictOldest() bool {
 	oldest := t.unknown.Front()
 	if oldest == nil {
 		return false
 	}
-	c, _ := oldest.Value.(*conn) // the list has no others
-	t.refused.Inc()
-	t.forget(c)
-	_ = c.socket.Close() // its server sees that
+	c, _ := oldest.Value.(*conn) // the list holds no other type
+	t.rejected.Inc()
+	t.removeLocked(c)
+	_ = c.socket.Close() // the server notices on its next read or write
 	return true
 }
 
-// remove takes a connection back.
+// remove unregisters a connection.
 func (t *Table) remove(c *conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.forget(c)
+	t.removeLocked(c)
 }
 
-// forget counts a connection no longer. t.mu is held.
-func (t *Table) forget(c *conn) {
+// removeLocked is remove with t.mu held.
+func (t *Table) removeLocked(c *conn) {
 	if c.gone {
 		return
 	}
 	c.gone = true
-	t.know(c)
+	t.protect(c)
 	t.connections--
 	t.open.Dec()
 	if c.peer.connections--; c.peer.connections == 0 {
@@ -148,15 +148,15 @@ func (t *Table) forget(c *conn) {
 	}
 }
 
-// know lets a connection stay. t.mu is held.
-func (t *Table) know(c *conn) {
+// protect exempts a connection from eviction. t.mu is held.
+func (t *Table) protect(c *conn) {
 	if c.place != nil {
 		t.unknown.Remove(c.place)
 		c.place = nil
 	}
 }
 
-// addressOf is the zero Addr for what is no IP: all of these count as one.
+// addressOf returns the IP address of a. All non-TCP addresses map to the zero Addr and share one limit.
 func addressOf(a net.Addr) netip.Addr {
 	tcp, ok := a.(*net.TCPAddr)
 	if !ok {
@@ -165,7 +165,7 @@ func addressOf(a net.Addr) netip.Addr {
 	return tcp.AddrPort().Addr().Unmap().WithZone("")
 }
 
-// subscriber is the address, or for IPv6 the start of its /64.
+// subscriber returns the address, or for IPv6 the start of its /64.
 func subscriber(a netip.Addr) netip.Addr {
 	if !a.Is6() {
 		return a
@@ -177,7 +177,7 @@ func subscriber(a netip.Addr) netip.Addr {
 	return p.Addr()
 }
 
-// String is the address, for IPv6 the start of its /64.
+// String returns the address, or for IPv6 the start of its /64.
 func (p *Peer) String() string { return p.address.String() }
 
 // Proxy reports whether the peer is one of Options.Proxies.
@@ -185,7 +185,7 @@ func (p *Peer) Proxy() bool { return p != nil && p.proxy }
 
 type contextKey struct{}
 
-// ConnContext is that of an http.Server on a Listener of a Table.
+// ConnContext is the http.Server.ConnContext hook for a Table's listener.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	if own, ok := unwrap(c); ok {
 		return context.WithValue(ctx, contextKey{}, own)
@@ -193,7 +193,7 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// Of is the peer of a request's context; nil when there is none.
+// Of returns the Peer of a request's context, or nil if it has none.
 func Of(ctx context.Context) *Peer {
 	if c, ok := ctx.Value(contextKey{}).(*conn); ok {
 		return c.peer
@@ -201,7 +201,7 @@ func Of(ctx context.Context) *Peer {
 	return nil
 }
 
-// Known marks the connection of a request's context as one of a client that is served.
+// Known marks the request's connection as belonging to an accepted client; see Options.GiveWay.
 func Known(ctx context.Context) {
 	if c, ok := ctx.Value(contextKey{}).(*conn); ok {
 		c.Known()

@@ -84,7 +84,7 @@ func (c *tlsConn) linger() {
 	_ = c.socket.Close() // net/http sees that on its first read
 }
 
-// Close frees the connection's place and closes it.
+// Close frees the connection's slot and closes it.
 func (c *tlsConn) Close() error {
 	abort := time.AfterFunc(closeNotifyTimeout, func() { _ = c.socket.Close() })
 	defer abort.Stop()

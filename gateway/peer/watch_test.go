@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// spoken is a connection on which a text has come.
+// spoken is a connection with text waiting to be read.
 type spoken struct {
 	net.Conn
 	text io.Reader

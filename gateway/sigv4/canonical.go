@@ -10,26 +10,25 @@ import (
 	"strings"
 )
 
-// scratch is the memory of one verification.
+// scratch holds the reusable buffers of one verification.
 type scratch struct {
 	request []byte // the canonical request
 	text    []byte // the string to sign
-	name    []byte // of a header
-	want    []byte // the signature
+	name    []byte // a header name
+	want    []byte // the expected signature
 	mac     hash.Hash
-	id      derivedID // of mac's key
+	id      derivedID // identifies the key of mac
 }
 
-// use sets the key that signs. Most of the cost of a MAC of so short a text is in
-// its key, and the next request is often signed with the same.
+// use sets the signing key. It reuses the MAC if the key is unchanged, because key setup is most
+// of the cost for such short input, and consecutive requests often use the same key.
 func (s *scratch) use(id derivedID, key *digest) {
 	if s.mac == nil || s.id != id {
 		s.mac, s.id = hmac.New(sha256.New, key[:]), id.clone()
 	}
 }
 
-// build makes the canonical request of r for a path in canonical form, and the
-// string to sign.
+// build builds the canonical request and the string to sign. path is in canonical form.
 func (s *scratch) build(r *http.Request, c *claim, path string, digest *[sha256.Size]byte) error {
 	b := append(s.request[:0], r.Method...)
 	b = append(b, '\n')
@@ -44,7 +43,7 @@ func (s *scratch) build(r *http.Request, c *claim, path string, digest *[sha256.
 		b = append(b, ':')
 		var found bool
 		if b, found = s.appendHeader(b, r, name); !found {
-			return refuse(Mismatch, "The signed header '%s' is not in the request.", clip(name, maxEcho))
+			return reject(Mismatch, "The signed header '%s' is not in the request.", clip(name, maxEcho))
 		}
 		b = append(b, '\n')
 	}
@@ -65,8 +64,8 @@ func (s *scratch) build(r *http.Request, c *claim, path string, digest *[sha256.
 	return nil
 }
 
-// appendHeader appends the values of a header given by its name in lower case.
-// net/http keeps two of them outside the map.
+// appendHeader appends the values of the header with the given lowercase name. Host and
+// Content-Length come from the fields of r, where net/http keeps them.
 func (s *scratch) appendHeader(b []byte, r *http.Request, name string) ([]byte, bool) {
 	switch name {
 	case "host":
@@ -88,8 +87,8 @@ func (s *scratch) appendHeader(b []byte, r *http.Request, name string) ([]byte, 
 	return b, found
 }
 
-// appendCanonicalName spells a name as net/http does. It saves the allocation
-// that http.CanonicalHeaderKey makes for names it does not know.
+// appendCanonicalName appends a header name in the canonical form of net/http. It avoids the
+// allocation of http.CanonicalHeaderKey for uncommon names.
 func appendCanonicalName(b []byte, name string) []byte {
 	upper := true
 	for i := range len(name) {
@@ -103,8 +102,8 @@ func appendCanonicalName(b []byte, name string) []byte {
 	return b
 }
 
-// appendTrimmed appends a header's value with the spaces around it removed, and
-// runs of spaces inside it made one.
+// appendTrimmed appends a header value without leading and trailing spaces, and with each run of
+// spaces collapsed to one.
 func appendTrimmed(b []byte, value string) []byte {
 	value = strings.Trim(value, " ")
 	for i := range len(value) {
@@ -116,11 +115,11 @@ func appendTrimmed(b []byte, value string) []byte {
 	return b
 }
 
-// rawPath is the path as it stands in the request line. The decoded one will not
-// do: signers encode the path that they send once more.
+// rawPath returns the path as it appears in the request line. The decoded path cannot be used,
+// because signers encode the path that they send a second time.
 func rawPath(r *http.Request) string {
 	path := r.RequestURI
-	if path == "" || path[0] != '/' { // not from a server, or with a scheme and a host
+	if path == "" || path[0] != '/' { // a client-side request, or an absolute URI
 		path = r.URL.EscapedPath()
 	}
 	path, _, _ = strings.Cut(path, "?")

@@ -18,29 +18,29 @@ const (
 	headerDate    = "X-Amz-Date"
 	headerDigest  = "X-Amz-Content-Sha256"
 	headerTarget  = "X-Amz-Target"
-	maxEcho       = 256 // bytes of a refused value that an error repeats
+	maxEcho       = 256 // bytes of a rejected value that an error quotes
 	maxSigned     = 256 // signed headers
 	maxRegion     = 64  // bytes
 	signatureSize = 64  // hex digits
 )
 
-// claim is what a request says of its signature. Nothing of it is proved.
+// claim holds the parsed, unverified signature fields of a request.
 type claim struct {
 	accessKeyID string
-	date        string // yyyymmdd, of the scope
+	date        string // yyyymmdd, from the scope
 	region      string
 	service     string
 	scope       string // date/region/service/aws4_request
-	signed      string // names of the signed headers: sorted, semicolons between
+	signed      string // names of the signed headers, sorted and separated by semicolons
 	signature   string // 64 characters
 	timestamp   string // in timeFormat
 	time        time.Time
 	presigned   bool
 	expires     time.Duration // presigned only
-	query       []pair        // its order is of no meaning
+	query       []pair        // in no particular order
 }
 
-// readClaim reads the signature of a request, wherever it is.
+// readClaim parses the signature from the Authorization header or the query string.
 func readClaim(r *http.Request) (*claim, error) {
 	query, err := splitQuery(r.URL.RawQuery)
 	if err != nil {
@@ -53,19 +53,19 @@ func readClaim(r *http.Request) (*claim, error) {
 	authorization := r.Header["Authorization"]
 	switch {
 	case len(authorization) > 1, len(authorization) == 1 && c.presigned:
-		return nil, refuse(Incomplete, "The request carries more than one signature.")
+		return nil, reject(Incomplete, "The request carries more than one signature.")
 	case len(authorization) == 1:
 		err = c.readHeader(authorization[0], r.Header)
 	case c.presigned:
 		err = c.readQuery()
 	default:
-		return nil, refuse(MissingToken, "Request is missing Authentication Token")
+		return nil, reject(MissingToken, "Request is missing Authentication Token")
 	}
 	if err != nil {
 		return nil, err
 	}
 	if len(r.Header[headerTarget]) > 0 && !c.signs("x-amz-target") {
-		return nil, refuse(Incomplete, "'X-Amz-Target' must be a 'SignedHeader' in the AWS Authorization.")
+		return nil, reject(Incomplete, "'X-Amz-Target' must be a 'SignedHeader' in the AWS Authorization.")
 	}
 	return c, nil
 }
@@ -77,22 +77,22 @@ func (c *claim) setCredential(credential string) error {
 	region, rest, _ := strings.Cut(rest, "/")
 	service, end, complete := strings.Cut(rest, "/")
 	if !complete || strings.Contains(end, "/") {
-		return refuse(Incomplete, "Credential must have exactly 5 slash-delimited elements, e.g. keyid/date/region/service/term, got '%s'", clip(credential, maxEcho))
+		return reject(Incomplete, "Credential must have exactly 5 slash-delimited elements, e.g. keyid/date/region/service/term, got '%s'", clip(credential, maxEcho))
 	}
 	if end != terminator {
-		return refuse(BadScope, "Credential should be scoped with a valid terminator: '%s', not '%s'.", terminator, clip(end, maxEcho))
+		return reject(BadScope, "Credential should be scoped with a valid terminator: '%s', not '%s'.", terminator, clip(end, maxEcho))
 	}
 	c.accessKeyID, c.scope, c.date, c.region, c.service = id, scope, date, region, service
 	return nil
 }
 
-// setSigned reads the names of the signed headers. The order is made the
-// canonical one; a client that sorts elsewhere signs the same.
+// setSigned parses the names of the signed headers. It sorts them, because a client may send the
+// list unsorted and still sign the canonical order.
 func (c *claim) setSigned(list string) error {
 	last, sorted, count, host := "", true, 0, false
 	for name := range strings.SplitSeq(list, ";") {
 		if !headerName(name) || count == maxSigned {
-			return refuse(Incomplete, "SignedHeaders must be names of headers in lower case with semicolons between, got '%s'", clip(list, maxEcho))
+			return reject(Incomplete, "SignedHeaders must be lowercase header names separated by semicolons, got '%s'", clip(list, maxEcho))
 		}
 		sorted = sorted && name > last
 		host = host || name == "host"
@@ -100,13 +100,13 @@ func (c *claim) setSigned(list string) error {
 		count++
 	}
 	if !host {
-		return refuse(Incomplete, "'Host' or ':authority' must be a 'SignedHeader' in the AWS Authorization.")
+		return reject(Incomplete, "'Host' or ':authority' must be a 'SignedHeader' in the AWS Authorization.")
 	}
 	if !sorted {
 		names := strings.Split(list, ";")
 		slices.Sort(names)
 		if len(slices.Compact(names)) != count {
-			return refuse(Incomplete, "SignedHeaders names a header twice: '%s'", clip(list, maxEcho))
+			return reject(Incomplete, "SignedHeaders names a header twice: '%s'", clip(list, maxEcho))
 		}
 		list = strings.Join(names, ";")
 	}
@@ -136,7 +136,7 @@ func (c *claim) signs(name string) bool {
 
 func (c *claim) setSignature(signature string) error {
 	if len(signature) != signatureSize {
-		return refuse(Incomplete, "Signature must be %d hexadecimal digits.", signatureSize)
+		return reject(Incomplete, "Signature must be %d hexadecimal digits.", signatureSize)
 	}
 	c.signature = signature
 	return nil
@@ -144,9 +144,9 @@ func (c *claim) setSignature(signature string) error {
 
 // setTime reads a time in the basic form of ISO 8601.
 func (c *claim) setTime(text string) (err error) {
-	// Parse would take fractions of a second too.
+	// The length check rejects fractional seconds, which Parse accepts.
 	if c.time, err = time.Parse(timeFormat, text); err != nil || len(text) != len(timeFormat) {
-		return refuse(Incomplete, "Date must be in ISO-8601 'basic format'. Got '%s'. See http://en.wikipedia.org/wiki/ISO_8601", clip(text, maxEcho))
+		return reject(Incomplete, "Date must be in ISO-8601 'basic format'. Got '%s'. See http://en.wikipedia.org/wiki/ISO_8601", clip(text, maxEcho))
 	}
 	c.timestamp = text
 	return nil

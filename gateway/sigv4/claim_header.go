@@ -9,11 +9,11 @@ import (
 //
 //	AWS4-HMAC-SHA256 Credential=..., SignedHeaders=..., Signature=...
 //
-// The order of the three is free, and so is the space after a comma.
+// The three parameters may be in any order, and the space after a comma is optional.
 func (c *claim) readHeader(authorization string, h http.Header) error {
 	name, rest, _ := strings.Cut(authorization, " ")
 	if name != algorithm {
-		return refuse(Incomplete, "Unsupported AWS 'algorithm': '%s'", clip(name, maxEcho))
+		return reject(Incomplete, "Unsupported AWS 'algorithm': '%s'", clip(name, maxEcho))
 	}
 	var credential, signed, signature string
 	for part := range strings.SplitSeq(rest, ",") {
@@ -27,10 +27,10 @@ func (c *claim) readHeader(authorization string, h http.Header) error {
 		case "Signature":
 			to = &signature
 		default:
-			return refuse(Incomplete, "The Authorization header has an unknown parameter '%s'.", clip(name, maxEcho))
+			return reject(Incomplete, "The Authorization header has an unknown parameter '%s'.", clip(name, maxEcho))
 		}
 		if *to != "" {
-			return refuse(Incomplete, "The Authorization header has the parameter '%s' twice.", name)
+			return reject(Incomplete, "The Authorization header has the parameter '%s' twice.", name)
 		}
 		*to = value
 	}
@@ -41,7 +41,7 @@ func (c *claim) readHeader(authorization string, h http.Header) error {
 		}
 	}
 	if missing != "" {
-		return refuse(Incomplete, "%s", strings.TrimSuffix(missing, " "))
+		return reject(Incomplete, "%s", strings.TrimSuffix(missing, " "))
 	}
 	if err := c.setCredential(credential); err != nil {
 		return err
@@ -63,11 +63,11 @@ func (c *claim) readDate(h http.Header) error {
 	}
 	switch values := h[name]; {
 	case len(values) == 0:
-		return refuse(Incomplete, "Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header.")
+		return reject(Incomplete, "Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header.")
 	case len(values) > 1:
-		return refuse(Incomplete, "The request has more than one '%s' header.", name)
+		return reject(Incomplete, "The request has more than one '%s' header.", name)
 	case !c.signs(signed):
-		return refuse(Incomplete, "'%s' must be a 'SignedHeader' in the AWS Authorization.", name)
+		return reject(Incomplete, "'%s' must be a 'SignedHeader' in the AWS Authorization.", name)
 	case name == "Date":
 		if t, err := http.ParseTime(values[0]); err == nil {
 			return c.setTime(t.UTC().Format(timeFormat))

@@ -15,11 +15,11 @@ const (
 	paramSignature  = "X-Amz-Signature"
 )
 
-// maxExpires is the longest life of a presigned request, in seconds: a week.
+// maxExpires is the longest lifetime of a presigned request, in seconds: one week.
 const maxExpires = 604800
 
-// readQuery reads the presigned form. A security token needs no care: it is a
-// parameter like others, signed and without a meaning here.
+// readQuery parses the presigned form. A security token needs no special handling: it is signed
+// like any other parameter and is otherwise ignored.
 func (c *claim) readQuery() error {
 	var values [6]string
 	for i, name := range [len(values)]string{paramAlgorithm, paramCredential, paramDate, paramExpires, paramSigned, paramSignature} {
@@ -31,20 +31,20 @@ func (c *claim) readQuery() error {
 			}
 		}
 		if count > 1 {
-			return refuse(Incomplete, "The query-string parameter '%s' is given more than once.", name)
+			return reject(Incomplete, "The query-string parameter '%s' is given more than once.", name)
 		}
 		if values[i] == "" {
-			return refuse(Incomplete, "AWS query-string parameters must include '%s'. Re-examine the query-string parameters.", name)
+			return reject(Incomplete, "AWS query-string parameters must include '%s'. Re-examine the query-string parameters.", name)
 		}
 		values[i] = decoded(values[i])
 	}
 	name, credential, date, expires, signed, signature := values[0], values[1], values[2], values[3], values[4], values[5]
 	if name != algorithm {
-		return refuse(Incomplete, "Unsupported AWS 'algorithm': '%s'", clip(name, maxEcho))
+		return reject(Incomplete, "Unsupported AWS 'algorithm': '%s'", clip(name, maxEcho))
 	}
 	seconds, err := strconv.ParseUint(expires, 10, 32)
 	if err != nil || seconds < 1 || seconds > maxExpires {
-		return refuse(Incomplete, "X-Amz-Expires must be a number of seconds from 1 to %d, got '%s'", maxExpires, clip(expires, maxEcho))
+		return reject(Incomplete, "X-Amz-Expires must be a number of seconds from 1 to %d, got '%s'", maxExpires, clip(expires, maxEcho))
 	}
 	c.expires = time.Duration(seconds) * time.Second
 	if err := c.setCredential(credential); err != nil {

@@ -1,17 +1,16 @@
-// Package sigv4 authenticates a request: it verifies AWS Signature Version 4,
-// in the Authorization header or in the query string (presigned), against a
-// ring of static keys, and says what the key's holder may do.
+// Package sigv4 authenticates requests by verifying AWS Signature Version 4, in the Authorization
+// header or in the query string (presigned), against a set of static keys. Create a Verifier with
+// New and call Verify, or call Check before reading the body and Prove afterwards. The resulting
+// Identity reports what the key is authorized to do.
 //
-// It verifies only. It does not sign, read bodies, or know of SQS actions beyond
-// their names, and it has no chunked, unsigned or asymmetric (SigV4A) payloads:
-// SQS has none of these.
+// The package does not sign requests or read bodies, and knows SQS actions only by name. It does
+// not support chunked or unsigned payloads or asymmetric signatures (SigV4A), which SQS does not use.
 //
-// A Verifier is immutable but for its cache of derived keys, which a mutex
-// guards and which takes a key only after a signature made with it has proved
-// right, so that strangers can neither fill nor empty it. The package has no
-// goroutines. Time is an argument.
+// A signature covers the method, the path, the whole query string, the body, and the headers that
+// it lists. The list must include Host, the date header and, if present, X-Amz-Target, which names
+// the action.
 //
-// What a signature covers: the method, the path, the whole query string, the
-// body, and the headers it names. Host, the date and, where there is one, the
-// target (it names the action) have to be among these.
+// A Verifier is immutable except for its cache of derived keys, which a mutex guards. A key is
+// cached only after it has verified a signature, so unauthenticated clients can neither fill the
+// cache nor evict entries. The package starts no goroutines, and callers pass in the current time.
 package sigv4

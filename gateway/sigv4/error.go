@@ -5,11 +5,11 @@ import "fmt"
 // Reason classifies what is wrong with a request's signature.
 type Reason uint8
 
-// The reasons a request is refused for.
+// The reasons for rejecting a request.
 const (
 	// MissingToken: the request is not signed.
 	MissingToken Reason = iota + 1
-	// Incomplete: a part of the signature is absent or cannot be read.
+	// Incomplete: a part of the signature is missing or malformed.
 	Incomplete
 	// UnknownKey: no such access key.
 	UnknownKey
@@ -21,16 +21,16 @@ const (
 	NotYetValid
 	// BadPayload: x-amz-content-sha256 is not the digest of the body.
 	BadPayload
-	// Mismatch: the signature is not that of this request and this key's secret.
+	// Mismatch: the signature does not match the request and the key's secret.
 	Mismatch
 )
 
-// Error is a refused request. It holds nothing that the caller does not know.
+// Error describes a rejected request. It contains no secrets and can be returned to the client.
 type Error struct {
 	Reason  Reason
 	Message string
-	// CanonicalRequest and StringToSign are what the signature should have been
-	// made of; set for a Mismatch.
+	// CanonicalRequest and StringToSign are the inputs of the expected signature. They are set
+	// for a Mismatch.
 	CanonicalRequest string
 	StringToSign     string
 }
@@ -38,11 +38,11 @@ type Error struct {
 // Error returns the message.
 func (e *Error) Error() string { return e.Message }
 
-func refuse(reason Reason, format string, args ...any) *Error {
+func reject(reason Reason, format string, args ...any) *Error {
 	return &Error{Reason: reason, Message: fmt.Sprintf(format, args...)}
 }
 
-// clip bounds what an error repeats of a request, in bytes.
+// clip truncates text from a request to most bytes, for use in an error.
 func clip(s string, most int) string {
 	if len(s) > most {
 		return s[:most] + "..."

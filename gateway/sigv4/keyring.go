@@ -7,31 +7,31 @@ import (
 	"strings"
 )
 
-// Key is an access key and what its holder may do.
+// Key is an access key with its permissions.
 type Key struct {
 	AccessKeyID string
 	Secret      string
 	// Principal is the holder's name, as SenderId shows it; default AccessKeyID.
 	Principal string
-	// Queues are the beginnings of the queue names the key is good for; nil =
-	// all, an empty list = none.
+	// Queues lists the queue name prefixes that the key is authorized for. nil allows all queues,
+	// and an empty list allows none.
 	Queues []string
-	// Actions are the actions the key is good for; nil = all, an empty list = none. As in AWS policies
-	// the action of one message covers its batch.
+	// Actions lists the actions that the key is authorized for. nil allows all actions, and an empty
+	// list allows none. As in AWS policies, an action also covers its batch variant.
 	Actions []string
 }
 
-// maxName bounds access key ids, as AWS does, and principals, in bytes.
+// maxName bounds the length in bytes of access key IDs, as AWS does, and of principals.
 const maxName = 128
 
 func (k *Key) validate() error {
 	switch {
 	case !visible(k.AccessKeyID) || strings.ContainsAny(k.AccessKeyID, ",/="):
-		return fmt.Errorf("sigv4: access key id %q is not 1 to %d visible characters without , / =", k.AccessKeyID, maxName)
+		return fmt.Errorf("sigv4: access key ID %q must be 1 to %d visible characters without , / =", k.AccessKeyID, maxName)
 	case k.Secret == "":
 		return fmt.Errorf("sigv4: access key %s has no secret", k.AccessKeyID)
 	case !visible(k.Principal):
-		return fmt.Errorf("sigv4: principal %q of access key %s is not 1 to %d visible characters", k.Principal, k.AccessKeyID, maxName)
+		return fmt.Errorf("sigv4: principal %q of access key %s must be 1 to %d visible characters", k.Principal, k.AccessKeyID, maxName)
 	case slices.Contains(k.Queues, ""):
 		return fmt.Errorf("sigv4: access key %s has an empty queue prefix; leave the list out to allow all queues", k.AccessKeyID)
 	case slices.Contains(k.Actions, ""):
@@ -49,7 +49,7 @@ func visible(s string) bool {
 	return s != "" && len(s) <= maxName
 }
 
-// keyring finds keys by their ids. It is immutable.
+// keyring maps access key IDs to keys. It is immutable.
 type keyring map[string]*Key
 
 func newKeyring(keys []Key) (keyring, error) {
@@ -60,9 +60,9 @@ func newKeyring(keys []Key) (keyring, error) {
 			return nil, err
 		}
 		if ring[k.AccessKeyID] != nil {
-			return nil, fmt.Errorf("sigv4: access key %s is there twice", k.AccessKeyID)
+			return nil, fmt.Errorf("sigv4: access key %s is listed twice", k.AccessKeyID)
 		}
-		k.Queues = slices.Clone(k.Queues) // keeps nil apart from empty
+		k.Queues = slices.Clone(k.Queues) // preserves the difference between nil and empty
 		k.Actions = slices.Clone(k.Actions)
 		for i, action := range k.Actions {
 			k.Actions[i] = single(action)
@@ -72,18 +72,18 @@ func newKeyring(keys []Key) (keyring, error) {
 	return ring, nil
 }
 
-// single is the action of one message that a batch action repeats.
+// single returns the single-message variant of a batch action. Other actions are unchanged.
 func single(action string) string { return strings.TrimSuffix(action, "Batch") }
 
-// Identity is the holder of the key that signed a request. The zero Identity is
-// of no key, and may do nothing.
+// Identity is the holder of the key that signed a request. The zero Identity has no key and no
+// permissions.
 type Identity struct {
 	AccessKeyID string
 	Principal   string
 	key         *Key
 }
 
-// AllowsAction reports whether the holder may call an action, if only on some queues.
+// AllowsAction reports whether the holder may call an action, regardless of queue restrictions.
 func (i Identity) AllowsAction(action string) bool {
 	return i.key != nil && (i.key.Actions == nil || slices.Contains(i.key.Actions, single(action)))
 }

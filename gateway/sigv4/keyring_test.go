@@ -65,7 +65,7 @@ func TestPrincipal(t *testing.T) {
 	}
 }
 
-// What the caller does with its slices later does not change what a key may do.
+// Modifying the caller's slices later does not change a key's permissions.
 func TestKeysAreCopied(t *testing.T) {
 	queues := []string{"orders-"}
 	who := identity(t, Key{Queues: queues})
@@ -82,14 +82,14 @@ func TestNewRefuses(t *testing.T) {
 		want string
 	}{
 		"no keys":        {Options{}, "no keys"},
-		"no id":          {Options{Keys: []Key{{Secret: "hush"}}}, "access key id"},
+		"no id":          {Options{Keys: []Key{{Secret: "hush"}}}, "access key ID"},
 		"slash in id":    {Options{Keys: []Key{{AccessKeyID: "a/b", Secret: "hush"}}}, `"a/b"`},
 		"long id":        {Options{Keys: []Key{{AccessKeyID: strings.Repeat("a", 129), Secret: "hush"}}}, "128"},
 		"no secret":      {Options{Keys: []Key{{AccessKeyID: "AKIA1"}}}, "no secret"},
 		"bad principal":  {Options{Keys: []Key{{AccessKeyID: "AKIA1", Secret: "hush", Principal: "a b"}}}, `"a b"`},
 		"empty prefix":   {Options{Keys: []Key{{AccessKeyID: "AKIA1", Secret: "hush", Queues: []string{""}}}}, "prefix"},
 		"empty action":   {Options{Keys: []Key{{AccessKeyID: "AKIA1", Secret: "hush", Actions: []string{""}}}}, "action"},
-		"same key twice": {Options{Keys: []Key{good, good}}, "AKIA1 is there twice"},
+		"same key twice": {Options{Keys: []Key{good, good}}, "AKIA1 is listed twice"},
 		"negative skew":  {Options{Keys: []Key{good}, MaxSkew: -time.Second}, "skew"},
 	} {
 		_, err := New(test.opts)

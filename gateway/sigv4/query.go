@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// maxPairs bounds the parameters of a query string. The largest form, a batch
-// with every attribute, has some 500.
+// maxPairs bounds the parameters of a query string. The largest valid request, a batch
+// with every attribute, has about 500.
 const maxPairs = 4096
 
-// pair is a parameter of the query string, in its canonical encoding: percent
-// signs for all but the unreserved characters, in upper case. Every text has one
-// such encoding, so pairs can be compared without decoding them.
+// pair is a query parameter in canonical encoding: every character except the unreserved ones is
+// percent-encoded with uppercase digits. That encoding is unique, so pairs can be compared without
+// decoding them.
 type pair struct{ name, value string }
 
 func splitQuery(raw string) ([]pair, error) {
@@ -25,7 +25,7 @@ func splitQuery(raw string) ([]pair, error) {
 			continue
 		}
 		if len(pairs) == maxPairs {
-			return nil, refuse(Incomplete, "The query string has more than %d parameters.", maxPairs)
+			return nil, reject(Incomplete, "The query string has more than %d parameters.", maxPairs)
 		}
 		name, value, _ := strings.Cut(part, "=")
 		var p pair
@@ -34,15 +34,15 @@ func splitQuery(raw string) ([]pair, error) {
 			p.value, err = encoded(value)
 		}
 		if err != nil {
-			return nil, refuse(Incomplete, "The query string is malformed at '%s'.", clip(part, maxEcho))
+			return nil, reject(Incomplete, "The query string is malformed at '%s'.", clip(part, maxEcho))
 		}
 		pairs = append(pairs, p)
 	}
 	return pairs, nil
 }
 
-// encoded makes one of the several ways to write a text in a query string: s
-// itself when it is the canonical one, as clients that sign write it.
+// encoded converts a query string component to canonical encoding. It returns s itself if s is
+// already canonical, which is how signing clients send it.
 func encoded(s string) (string, error) {
 	if canonical(s) {
 		return s, nil
@@ -72,7 +72,7 @@ func canonical(s string) bool {
 	return true
 }
 
-// upperHex is the value of a hexadecimal digit in upper case, -1 of others.
+// upperHex returns the value of an uppercase hexadecimal digit, or -1 for any other byte.
 func upperHex(c byte) int {
 	switch {
 	case c >= '0' && c <= '9':
@@ -83,14 +83,14 @@ func upperHex(c byte) int {
 	return -1
 }
 
-// decoded is the text of a canonical encoding.
+// decoded decodes a canonically encoded string.
 func decoded(s string) string {
 	if !strings.Contains(s, "%") {
 		return s
 	}
 	text, err := url.QueryUnescape(s)
 	if err != nil {
-		return s // which splitQuery lets nothing be
+		return s // unreachable: splitQuery has validated the encoding
 	}
 	return text
 }

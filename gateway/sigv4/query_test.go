@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// The pairs of a query string are what decoding each part and encoding it anew
-// makes of it, also where they are taken over as they stand.
+// splitQuery gives the same pairs as decoding and re-encoding each part, including on the fast
+// path for canonical input.
 func FuzzSplitQuery(f *testing.F) {
 	for _, raw := range []string{
 		"", "a=b&c", "a=%2F&b=%2f", "X%2DAmz-Date=1", "a+b=%20", "%zz", "%4", "%", "é=%C3%A9", "a=b=c&&=", "%7E~=%7e", "a=%00%FF",
@@ -42,7 +42,7 @@ func FuzzSplitQuery(f *testing.F) {
 	})
 }
 
-// A verifier's memory goes from request to request, also between keys.
+// A verifier reuses its buffers across requests and keys.
 func TestKeysTakeTurns(t *testing.T) {
 	v, err := New(Options{Keys: []Key{{AccessKeyID: testID, Secret: testSecret}}})
 	if err != nil {

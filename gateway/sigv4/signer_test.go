@@ -57,7 +57,7 @@ func arrived(t interface{ Fatal(args ...any) }, r *http.Request) *http.Request {
 	return got
 }
 
-// signed makes a request and signs it in the header.
+// signed builds a request and signs it in the header.
 func signed(t interface{ Fatal(args ...any) }, method, target string, h http.Header, body []byte, at time.Time) *http.Request {
 	r := httptest.NewRequest(method, target, bytes.NewReader(body))
 	maps.Copy(r.Header, h)
@@ -69,7 +69,7 @@ func signed(t interface{ Fatal(args ...any) }, method, target string, h http.Hea
 	return arrived(t, r)
 }
 
-// presigned makes a request and signs it in the query string.
+// presigned builds a request and signs it in the query string.
 func presigned(t interface{ Fatal(args ...any) }, method, target string, h http.Header, body []byte, at time.Time) *http.Request {
 	r := httptest.NewRequest(method, target, bytes.NewReader(body))
 	maps.Copy(r.Header, h)
@@ -108,7 +108,7 @@ func draw(t *rapid.T) drawn {
 	// Segments that stay as they are, and one that needs its encoding.
 	segment := rapid.StringMatching(`[a-zA-Z0-9@:_~!$-]{1,12}(%2F|%20|%C3%A9)?`)
 	d.target = "http://sqs.example.com:9324/" + strings.Join(rapid.SliceOfN(segment, 0, 3).Draw(t, "path"), "/")
-	// The signer sorts by what is not encoded: names are of characters that keep.
+	// The signer sorts before encoding, so names use only characters that need no encoding.
 	query := rapid.MapOfN(rapid.StringMatching(`[A-Za-z0-9._-]{1,10}`), rapid.String(), 0, 5).Draw(t, "query")
 	values := url.Values{}
 	for name, value := range query {
@@ -129,8 +129,7 @@ func draw(t *rapid.T) drawn {
 	return d
 }
 
-// Whatever the SDK's signer signs is accepted, and nothing that differs in any
-// signed part.
+// Every request that the SDK signs is accepted, and is rejected if any signed part changes.
 func TestSignedBySDK(t *testing.T) {
 	v := testVerifier(t)
 	rapid.Check(t, func(t *rapid.T) {
@@ -260,7 +259,7 @@ func TestTargetHasToBeSigned(t *testing.T) {
 	wantReason(t, testVerifier(t), r, []byte("{}"), testTime, Incomplete)
 }
 
-// A verifier of one region refuses the others, for which any is good by default.
+// A verifier with a region rejects other regions. By default any region is accepted.
 func TestRegion(t *testing.T) {
 	r := signed(t, "GET", "http://sqs.example.com/", nil, nil, testTime)
 	v := testVerifier(t)

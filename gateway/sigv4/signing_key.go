@@ -16,7 +16,7 @@ func mac(key []byte, text string) []byte {
 	return h.Sum(nil)
 }
 
-// derive makes the key that signs the requests of one day, region and service.
+// derive derives the signing key for one day, region and service.
 func derive(secret, date, region, service string) digest {
 	key := mac([]byte("AWS4"+secret), date)
 	key = mac(key, region)
@@ -24,7 +24,7 @@ func derive(secret, date, region, service string) digest {
 	return digest(mac(key, terminator))
 }
 
-// derived remembers derived keys.
+// derived is a bounded cache of derived keys.
 type derived struct {
 	most int
 
@@ -32,10 +32,10 @@ type derived struct {
 	keys map[derivedID]digest
 }
 
-// derivedID names a derived key.
+// derivedID identifies a derived key.
 type derivedID struct{ accessKeyID, date, region, service string }
 
-// clone is an id to keep: the strings are parts of a request's headers.
+// clone returns a copy that does not keep the request's headers in memory.
 func (id derivedID) clone() derivedID {
 	return derivedID{strings.Clone(id.accessKeyID), strings.Clone(id.date), strings.Clone(id.region), strings.Clone(id.service)}
 }
@@ -51,8 +51,8 @@ func (d *derived) get(id derivedID) (digest, bool) {
 	return key, found
 }
 
-// put remembers a key with which a signature was right. In a full cache it takes
-// the place of any other: a day's keys are used all day, and soon back.
+// put caches a key that has verified a signature. A full cache evicts an arbitrary entry; a key
+// that is still in use is cached again by its next request.
 func (d *derived) put(id derivedID, key digest) {
 	id = id.clone()
 	d.mu.Lock()

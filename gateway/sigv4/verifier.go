@@ -13,19 +13,19 @@ import (
 	"time"
 )
 
-// Options of a Verifier. Keys are required.
+// Options configures a Verifier. Keys is required unless AllowNoKeys is set.
 type Options struct {
 	Keys []Key
 	// AllowNoKeys accepts an empty list of keys. Such a Verifier rejects every request.
 	AllowNoKeys bool
-	// Region that requests have to be signed for. Default any: clients of a server
-	// of one's own sign for whatever region they are set to.
+	// Region is the region that requests must be signed for. By default any region is accepted,
+	// because clients of a self-hosted server sign for whichever region they are configured with.
 	Region string
 	// OtherServices are the services besides sqs that a request may be signed for. The caller must
 	// check Claimed.Service against the action.
 	OtherServices []string
-	// MaxSkew is how far the clock of a caller may be off either way, and so for
-	// how long a request that was overheard can be repeated; default 15 min.
+	// MaxSkew is the allowed clock skew in either direction, and therefore also the window in
+	// which a captured request can be replayed; default 15 min.
 	MaxSkew time.Duration
 	// CachedKeys bounds the derived keys that are kept, one for each access key,
 	// day and region in use; default 4096.
@@ -40,7 +40,7 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	if len(o.Keys) == 0 && !o.AllowNoKeys {
-		return errors.New("sigv4: there are no keys")
+		return errors.New("sigv4: no keys are configured")
 	}
 	if o.MaxSkew < 0 || o.CachedKeys < 0 {
 		return fmt.Errorf("sigv4: skew %s or cache of %d keys is out of range", o.MaxSkew, o.CachedKeys)
@@ -57,7 +57,7 @@ type Verifier struct {
 	memory  sync.Pool // of *scratch
 }
 
-// New makes a Verifier for the service sqs.
+// New returns a Verifier for the service "sqs".
 func New(opts Options) (*Verifier, error) {
 	opts = opts.withDefaults()
 	if err := opts.validate(); err != nil {
@@ -73,8 +73,8 @@ func New(opts Options) (*Verifier, error) {
 	return v, nil
 }
 
-// Verify returns the identity that signed a request. body is all of r's body, which is not read.
-// r must be as the server got it: method, RequestURI, URL, Host, headers and
+// Verify returns the identity that signed a request. body is the complete body; r.Body is not read.
+// r must be unmodified, because its method, RequestURI, URL, Host, headers and
 // ContentLength are what was signed. The error is always an *Error.
 func (v *Verifier) Verify(r *http.Request, body []byte, now time.Time) (Identity, error) {
 	claimed, err := v.Check(r, now)
@@ -84,8 +84,8 @@ func (v *Verifier) Verify(r *http.Request, body []byte, now time.Time) (Identity
 	return v.Prove(r, body, claimed)
 }
 
-// Claimed is what a request says of itself, checked as far as it can be without its
-// body. Whether it is true is for Prove to find out.
+// Claimed is a signature that has passed the checks that need no body. It is not authentic until
+// Prove has verified it.
 type Claimed struct {
 	claim *claim
 	key   *Key
@@ -109,8 +109,8 @@ func Region(r *http.Request) string {
 	return c.region
 }
 
-// Check does what Verify does before it needs the body: without a known key, a day and a
-// service in the request the body is not read.
+// Check performs the steps of Verify that need no body: it checks the format, scope, access key ID
+// and time. A caller can thus reject a request without reading its body.
 func (v *Verifier) Check(r *http.Request, now time.Time) (Claimed, error) {
 	c, err := readClaim(r)
 	if err != nil {
@@ -121,7 +121,7 @@ func (v *Verifier) Check(r *http.Request, now time.Time) (Claimed, error) {
 	}
 	key := v.keys[c.accessKeyID]
 	if key == nil {
-		return Claimed{}, refuse(UnknownKey, "The security token included in the request is invalid.")
+		return Claimed{}, reject(UnknownKey, "The security token included in the request is invalid.")
 	}
 	if err := c.checkTime(now.UTC(), v.opts.MaxSkew); err != nil {
 		return Claimed{}, err
@@ -129,7 +129,7 @@ func (v *Verifier) Check(r *http.Request, now time.Time) (Claimed, error) {
 	return Claimed{c, key}, nil
 }
 
-// Prove is the rest of Verify.
+// Prove completes the verification that Check started.
 func (v *Verifier) Prove(r *http.Request, body []byte, claimed Claimed) (Identity, error) {
 	c, key := claimed.claim, claimed.key
 	sum := sha256.Sum256(body)
@@ -145,31 +145,31 @@ func (v *Verifier) Prove(r *http.Request, body []byte, claimed Claimed) (Identit
 func (v *Verifier) checkScope(c *claim) error {
 	switch {
 	case c.service != v.service && !slices.Contains(v.opts.OtherServices, c.service):
-		return refuse(BadScope, "Credential should be scoped to correct service: '%s'.", v.service)
+		return reject(BadScope, "Credential should be scoped to correct service: '%s'.", v.service)
 	case v.opts.Region != "" && c.region != v.opts.Region:
-		return refuse(BadScope, "Credential should be scoped to a valid region, not '%s'.", clip(c.region, maxEcho))
+		return reject(BadScope, "Credential should be scoped to a valid region, not '%s'.", clip(c.region, maxEcho))
 	case c.region == "" || len(c.region) > maxRegion:
-		return refuse(BadScope, "Credential should be scoped to a valid region.")
+		return reject(BadScope, "Credential should be scoped to a valid region.")
 	case c.date != c.timestamp[:len(dateFormat)]:
-		return refuse(BadScope, "Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from HTTP: '%s' != '%s', from '%s'.",
+		return reject(BadScope, "Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from HTTP: '%s' != '%s', from '%s'.",
 			clip(c.date, maxEcho), c.timestamp[:len(dateFormat)], c.timestamp)
 	}
 	return nil
 }
 
-// checkTime holds a request to the skew, a presigned one to its own life. A
-// presigned request may come early by the skew, but never late.
+// checkTime checks the request's age against the skew, or against its expiry if it is presigned.
+// A presigned request may arrive early by up to the skew, but never after its expiry.
 func (c *claim) checkTime(now time.Time, skew time.Duration) error {
-	life := skew
+	lifetime := skew
 	if c.presigned {
-		life = c.expires
+		lifetime = c.expires
 	}
 	switch age := now.Sub(c.time); {
-	case age > life:
-		return refuse(Expired, "Signature expired: %s is now earlier than %s (%s - %s.)",
-			c.timestamp, now.Add(-life).Format(timeFormat), now.Format(timeFormat), span(life))
+	case age > lifetime:
+		return reject(Expired, "Signature expired: %s is now earlier than %s (%s - %s.)",
+			c.timestamp, now.Add(-lifetime).Format(timeFormat), now.Format(timeFormat), span(lifetime))
 	case age < -skew:
-		return refuse(NotYetValid, "Signature not yet current: %s is still later than %s (%s + %s.)",
+		return reject(NotYetValid, "Signature not yet current: %s is still later than %s (%s + %s.)",
 			c.timestamp, now.Add(skew).Format(timeFormat), now.Format(timeFormat), span(skew))
 	}
 	return nil
@@ -182,23 +182,22 @@ func span(d time.Duration) string {
 	return fmt.Sprintf("%d s", d/time.Second)
 }
 
-// checkDigest compares the digest that the client says its body has. It need not
-// say one. What is no digest stands for a payload that is not signed.
-func checkDigest(said []string, sum *digest) error {
-	if len(said) == 0 {
+// checkDigest compares the optional x-amz-content-sha256 header with the digest of the body.
+// Values that are not digests, such as UNSIGNED-PAYLOAD, are rejected.
+func checkDigest(header []string, sum *digest) error {
+	if len(header) == 0 {
 		return nil
 	}
 	var text [2 * sha256.Size]byte
 	hex.Encode(text[:], sum[:])
-	if len(said) > 1 || said[0] != string(text[:]) {
-		return refuse(BadPayload, "The provided 'x-amz-content-sha256' header does not match what was computed. Payloads that are unsigned or signed in parts are not supported.")
+	if len(header) > 1 || header[0] != string(text[:]) {
+		return reject(BadPayload, "The provided 'x-amz-content-sha256' header does not match what was computed. Payloads that are unsigned or signed in parts are not supported.")
 	}
 	return nil
 }
 
-// checkSignature compares the signature. Clients disagree on whether empty and dot
-// segments of a path are removed before it is signed; either way stands for the
-// path that was sent.
+// checkSignature verifies the signature. Clients differ in whether they remove empty and dot
+// segments from the path before signing, so both forms are accepted.
 func (v *Verifier) checkSignature(r *http.Request, c *claim, key *Key, sum *digest) error {
 	id := derivedID{c.accessKeyID, c.date, c.region, c.service}
 	secret, cached := v.derived.get(id)
@@ -210,9 +209,9 @@ func (v *Verifier) checkSignature(r *http.Request, c *claim, key *Key, sum *dige
 	path := rawPath(r)
 	normal := normalPath(path)
 	s.use(id, &secret)
-	right, err := s.proves(r, c, normal, sum)
+	right, err := s.matches(r, c, normal, sum)
 	if err == nil && !right && path != normal {
-		right, err = s.proves(r, c, path, sum)
+		right, err = s.matches(r, c, path, sum)
 	}
 	if err != nil {
 		return err
@@ -235,9 +234,8 @@ func (v *Verifier) checkSignature(r *http.Request, c *claim, key *Key, sum *dige
 // maxCanonical bounds each of the strings of a Mismatch, in bytes.
 const maxCanonical = 16 << 10
 
-// proves makes the canonical strings for a path and compares the signature in
-// constant time.
-func (s *scratch) proves(r *http.Request, c *claim, path string, sum *digest) (bool, error) {
+// matches builds the canonical strings for a path and compares the signature in constant time.
+func (s *scratch) matches(r *http.Request, c *claim, path string, sum *digest) (bool, error) {
 	if err := s.build(r, c, path, sum); err != nil {
 		return false, err
 	}

@@ -13,7 +13,7 @@ const (
 	longTarget  = "http://sqs.example.com/?Action=ListQueues&X-Amz-Expires=3600"
 )
 
-// Each way to be refused, with the text the client sees.
+// Every reason for a rejection, with the text that the client sees.
 func TestRefusals(t *testing.T) {
 	authorization := func(old, with string) func(*http.Request) {
 		return func(r *http.Request) {
@@ -68,7 +68,7 @@ func TestRefusals(t *testing.T) {
 		"host not signed":     {change: authorization("SignedHeaders=host;", "SignedHeaders="), want: Incomplete, text: "'Host' or ':authority' must be a 'SignedHeader'"},
 		"date not signed":     {change: authorization(";x-amz-date", ""), want: Incomplete, text: "'X-Amz-Date' must be a 'SignedHeader'"},
 		"signed header twice": {change: authorization("host;x-amz-date", "host;host;x-amz-date"), want: Incomplete, text: "twice"},
-		"name in capitals":    {change: authorization("host;", "Host;"), want: Incomplete, text: "lower case"},
+		"name in capitals":    {change: authorization("host;", "Host;"), want: Incomplete, text: "lowercase"},
 		"empty name":          {change: authorization("host;", "host;;"), want: Incomplete, text: "SignedHeaders"},
 		"too many names":      {change: authorization("host;", "host;"+strings.Repeat("a;", 256)), want: Incomplete, text: "SignedHeaders"},
 		"absent header":       {change: authorization("host;", "host;x-absent;"), want: Mismatch, text: "'x-absent' is not in the request"},
@@ -122,7 +122,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// What is at the edge of being refused, and what other clients than the SDKs do.
+// Boundary cases, and requests of clients other than the SDKs, are accepted.
 func TestAccepted(t *testing.T) {
 	v := testVerifier(t)
 	accept := func(t *testing.T, r *http.Request, body string, later time.Duration) {
@@ -131,7 +131,7 @@ func TestAccepted(t *testing.T) {
 			t.Errorf("%v%s", err, detail(err))
 		}
 	}
-	// own signs as this package verifies, for what the SDK's signer cannot make.
+	// own signs with this package's code, for requests that the SDK's signer cannot produce.
 	own := func(t *testing.T, r *http.Request, names, timestamp, path, body string) {
 		t.Helper()
 		c := &claim{signed: names, timestamp: timestamp, date: "20260304", region: "eu-north-1", service: "sqs", scope: "20260304/eu-north-1/sqs/aws4_request"}

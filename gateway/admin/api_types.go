@@ -1,38 +1,38 @@
 package admin
 
-// APIVersion is the version of the JSON below /api/. Fields may be added without a new
-// one; what is there keeps name, type and meaning.
+// APIVersion is the version of the JSON under /api/. Fields may be added within a version.
+// Existing fields keep their name, type and meaning.
 const APIVersion = 1
 
-// QueueList is the answer of GET /api/queues.
+// QueueList is the response to GET /api/queues.
 type QueueList struct {
 	Version int `json:"version"`
-	// Queues in the order of their names.
+	// Queues is ordered by name.
 	Queues []QueueEntry `json:"queues"`
-	// NextPageToken asks for the next page; "" on the last one.
+	// NextPageToken requests the next page. It is "" on the last page.
 	NextPageToken string `json:"next_page_token"`
-	// Trouble says why the list may be old; "" when it is not.
+	// Trouble explains why the list may be stale, or is "".
 	Trouble string `json:"trouble"`
 }
 
-// GatewayList is the answer of GET /api/gateways.
+// GatewayList is the response to GET /api/gateways.
 type GatewayList struct {
 	Version int `json:"version"`
-	// Several: this gateway knows of others. Otherwise it is alone, and the list is empty.
+	// Several is true in cluster mode. A standalone gateway returns an empty list.
 	Several bool `json:"several"`
-	// Gateways in the order of their names; never null.
+	// Gateways is ordered by name, and is never null.
 	Gateways []Gateway `json:"gateways"`
-	// Trouble says why this gateway is none of them at present; "" when it is.
+	// Trouble explains why this gateway is currently not a member, or is "".
 	Trouble string `json:"trouble"`
 }
 
-// Gateway is one of several gateways before a database.
+// Gateway is a member of a gateway cluster.
 type Gateway struct {
 	Name    string `json:"name"`
-	Address string `json:"address"` // for other gateways
-	Self    bool   `json:"self"`    // it is the one that answers
-	Queues  int    `json:"queues"`  // it is the home of so many
-	// Trouble is why the one that answers cannot reach it; "" is none.
+	Address string `json:"address"` // peer address
+	Self    bool   `json:"self"`    // true for the responding gateway
+	Queues  int    `json:"queues"`  // number of queues that it owns
+	// Trouble explains why the responding gateway cannot reach it, or is "".
 	Trouble string `json:"trouble"`
 }
 
@@ -43,11 +43,11 @@ type QueueEntry struct {
 	Topic    string `json:"topic"` // absolute path
 	Consumer string `json:"consumer"`
 	Created  int64  `json:"created"` // seconds since 1970
-	// Open: in use by this gateway.
+	// Open reports whether the queue is in use on this gateway.
 	Open bool `json:"open"`
-	// Home is the name of the gateway that serves it; "" where this one is alone, or none is known.
+	// Home is the name of the queue owner. It is "" on a standalone gateway or if the owner is unknown.
 	Home string `json:"home"`
-	// Trouble that the gateway knows without a request; "" is none.
+	// Trouble is an error that the gateway knows without querying the server, or "".
 	Trouble string `json:"trouble"`
 	// Depth is null unless it was requested and the queue could be counted.
 	Depth *QueueDepth `json:"depth"`
@@ -62,10 +62,10 @@ type QueueDepth struct {
 	OldestAgeSeconds float64 `json:"oldest_message_age_seconds"`
 }
 
-// Queue is the answer of GET /api/queues/<name>.
+// Queue is the response to GET /api/queues/<name>.
 type Queue struct {
 	Version int `json:"version"`
-	// Time of the answer, milliseconds since 1970.
+	// Time is the time of the response, in milliseconds since 1970.
 	Time     int64  `json:"time_ms"`
 	Name     string `json:"name"`
 	ARN      string `json:"arn"`
@@ -73,20 +73,20 @@ type Queue struct {
 	Topic    string `json:"topic"` // absolute path
 	Consumer string `json:"consumer"`
 	Created  int64  `json:"created"`  // seconds since 1970
-	Modified int64  `json:"modified"` // its attributes; seconds since 1970
-	// Home is that of QueueEntry.
+	Modified int64  `json:"modified"` // last change of attributes; seconds since 1970
+	// Home is the name of the queue owner, as in QueueEntry.
 	Home string `json:"home"`
 	// State is StateOpen, StateOpening or StateClosed.
 	State string `json:"state"`
-	// Troubles of the queue, those of its partitions aside; never null.
+	// Troubles lists the queue's errors, excluding those of its partitions. It is never null.
 	Troubles   []string          `json:"troubles"`
 	Attributes map[string]string `json:"attributes"`
 	Tags       map[string]string `json:"tags"`
 	Counts     QueueCounts       `json:"counts"`
 	DeadLetter DeadLetter        `json:"dead_letter"`
-	// Partitions by id.
+	// Partitions is ordered by ID.
 	Partitions []Partition `json:"partitions"`
-	// PartitionsOmitted is how many there are beyond the bound.
+	// PartitionsOmitted is the number of partitions left out because the list is truncated.
 	PartitionsOmitted int `json:"partitions_omitted"`
 	// OldestAgeSeconds is the age of the oldest message: 0 for an empty queue, null if unknown.
 	OldestAgeSeconds *float64 `json:"oldest_message_age_seconds"`
@@ -104,19 +104,19 @@ type QueueCounts struct {
 	Waiting  int64 `json:"waiting"`
 	InFlight int64 `json:"in_flight"`
 	Delayed  int64 `json:"delayed"`
-	// Complete: no partition is missing. Otherwise what is not committed counts as
-	// waiting where nothing better is known.
+	// Complete reports that the counts cover every partition. For a partition that is not
+	// covered, uncommitted messages count as waiting unless better data is available.
 	Complete bool `json:"complete"`
 }
 
-// DeadLetter is how a queue stands to others by their redrive policies.
+// DeadLetter describes the redrive policies that link a queue to other queues.
 type DeadLetter struct {
 	Target          string `json:"target"` // name of the queue, "" = none
 	TargetExists    bool   `json:"target_exists"`
 	MaxReceiveCount int    `json:"max_receive_count"` // 0 = no policy
-	// Sources are the queues that this one is the target of.
+	// Sources are the queues that use this queue as their dead-letter queue.
 	Sources        []string `json:"sources"`
-	SourcesOmitted bool     `json:"sources_omitted"` // there are more
+	SourcesOmitted bool     `json:"sources_omitted"` // the list is truncated
 }
 
 // Partition is one partition of a queue's topic.
@@ -125,10 +125,10 @@ type Partition struct {
 	KeyRange KeyRange `json:"key_range"`
 	Parents  []int64  `json:"parents"`
 	Children []int64  `json:"children"`
-	// Active: it takes messages. One that was split does not.
+	// Active reports whether the partition accepts writes. A split partition does not.
 	Active          bool  `json:"active"`
-	StartOffset     int64 `json:"start_offset"`     // of the first message that is stored
-	EndOffset       int64 `json:"end_offset"`       // behind the last message
+	StartOffset     int64 `json:"start_offset"`     // offset of the first stored message
+	EndOffset       int64 `json:"end_offset"`       // offset after the last message
 	CommittedOffset int64 `json:"committed_offset"` // all messages before it are finished
 	// Waiting, InFlight and Delayed are null where this gateway does not serve the
 	// partition.
@@ -142,25 +142,25 @@ type Partition struct {
 	Trouble    string `json:"trouble"` // "" = none
 }
 
-// KeyRange is the part of the key space, of MD5 sums of message groups, in lower-case
-// hexadecimal digits.
+// KeyRange is a partition's range of keys, which are MD5 sums of message group IDs, in lowercase
+// hexadecimal.
 type KeyRange struct {
 	From string `json:"from"` // inclusive, "" = from the beginning
 	To   string `json:"to"`   // exclusive, "" = to the end
 }
 
-// Write is what is written to a partition.
+// Write holds the write statistics of a partition.
 type Write struct {
-	// BytesPerSecond over the last minute, of all writers.
+	// BytesPerSecond is the rate of all writers over the last minute.
 	BytesPerSecond float64 `json:"bytes_per_second"`
-	// What follows is of this gateway alone, since it began to write to the topic.
+	// The remaining fields cover only this gateway, since it started writing to the topic.
 	SentMessages   int64 `json:"sent_messages"`
 	SentBytes      int64 `json:"sent_bytes"`
 	ThrottledSends int64 `json:"throttled_sends"`
 	QueuedBytes    int64 `json:"queued_bytes"` // waiting for the server now
 }
 
-// Failure is the answer to a request that was not served.
+// Failure is the body of an error response.
 type Failure struct {
 	Version int    `json:"version"`
 	Error   string `json:"error"`
