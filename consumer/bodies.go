@@ -74,5 +74,19 @@ func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 		return ErrBusy
 	}
 	c.received = slices.DeleteFunc(c.received, func(r Received) bool { return r.Handle == "" })
+	if len(c.received) < len(c.leased) {
+		ep.dropRemoved(ctx)
+	}
 	return nil
+}
+
+// dropRemoved removes the loaded messages that the topic no longer holds. They would otherwise be
+// leased again and again until they expire, and block their FIFO groups.
+func (ep *epoch) dropRemoved(ctx context.Context) {
+	partitions, _ := ep.remote.offsets(ctx) // after a failure, the next delivery of such a message retries
+	if p := partitions[ep.owner.partition]; p != nil {
+		ep.owner.inspect(func(serving *epoch) {
+			serving.input(serving.now(), lease.Input{Kind: lease.Sweep, Upto: min(p.Start, p.End)})
+		})
+	}
 }

@@ -195,9 +195,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := ep.skipUnread(ctx); err != nil {
 		return err
 	}
-	if err := ep.skipRemoved(ctx); err != nil {
-		return err
-	}
+	ep.skipRemoved()
 	ep.begin = replay.SnapshotOffset
 	if err := ep.beginInheriting(ctx); err != nil {
 		return fmt.Errorf("inheriting deduplication IDs: %w", err)
@@ -248,16 +246,10 @@ func (ep *epoch) startReadahead() {
 
 // skipRemoved skips the messages that the topic's retention has removed, so that the machine
 // does not load them from the journal.
-func (ep *epoch) skipRemoved(ctx context.Context) error {
-	if !ep.machine.HasRecorded() {
-		return nil
+func (ep *epoch) skipRemoved() {
+	if ep.machine.HasRecorded() {
+		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: ep.assignment.start(ep.owner.partition)})
 	}
-	start, _, err := ep.source.Bounds(ctx)
-	if err != nil {
-		return fmt.Errorf("finding the first retained message: %w", err)
-	}
-	ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: start})
-	return nil
 }
 
 // restore builds the machine from what the journal holds.

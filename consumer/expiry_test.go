@@ -173,3 +173,17 @@ func TestExpiredBacklogIsSkipped(t *testing.T) {
 		})
 	}
 }
+
+// A request that looked up the queue before a raise does not restore the shorter period.
+func TestSlowRequestKeepsRaisedRetention(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		before := retaining(false, time.Minute)
+		s.write(0, plain("m")...)
+		s.wantCounts(s.c.Queue(before), 1, 0, 0)
+		now := raised(before)
+		s.c.Configure(now)
+		s.c.Queue(before)
+		after(t, 2*time.Minute)
+		s.want(s.c.Queue(now), "m")
+	})
+}

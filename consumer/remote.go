@@ -71,6 +71,7 @@ func (r *remote) describe(ctx context.Context) (topology, error) {
 		partitions[p.GetPartitionId()] = placement{
 			active:    p.GetActive(),
 			parents:   p.GetParentPartitionIds(),
+			start:     p.GetPartitionStats().GetPartitionOffsets().GetStart(),
 			end:       p.GetPartitionStats().GetPartitionOffsets().GetEnd(),
 			committed: p.GetPartitionConsumerStats().GetCommittedOffset(),
 			reader:    p.GetPartitionConsumerStats().GetReaderName(),

@@ -24,14 +24,20 @@ func newRules(spec *Spec, opts *Options) *rules {
 	return r
 }
 
-// configure applies new settings and reports whether they changed.
+// configure applies new settings and reports whether they changed. It ignores settings from before
+// the last raise of the retention period: a slow request would otherwise restore the shorter
+// period, and messages would expire by it.
 func (r *rules) configure(s Settings) bool {
-	if *r.settings.Load() == s {
-		return false
+	for {
+		current := r.settings.Load()
+		if *current == s || s.RetentionRaised.Before(current.RetentionRaised) {
+			return false
+		}
+		changed := s // the copy keeps s off the heap when nothing has changed
+		if r.settings.CompareAndSwap(current, &changed) {
+			return true
+		}
 	}
-	changed := s // the copy keeps s off the heap when nothing has changed
-	r.settings.Store(&changed)
-	return true
 }
 
 // config returns the configuration of the queue's lease machines.

@@ -10,6 +10,7 @@ import (
 type placement struct {
 	active    bool
 	parents   []int64
+	start     int64 // offset of the first retained message
 	end       int64 // offset after the last message
 	committed int64
 	reader    string // of its read session, as last described
@@ -87,6 +88,14 @@ func (p *parts) learn(ctx context.Context) error {
 	a.partitions, a.children = partitions, partitions.children()
 	a.notify()
 	return nil
+}
+
+// start returns the first retained offset of a partition, as last described. A read session cannot
+// tell: without a consumer it reports 0.
+func (a *assignment) start(partition int64) int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.partitions[partition].start
 }
 
 // end returns the offset after the last message of a partition, as last described.
