@@ -22,21 +22,21 @@ func TestUsage(t *testing.T) {
 		"soak --server=/bin/false --kill-every=1ms":           "want at least 2s",
 		"soak --server=/bin/false --rate=0":                   "want above 0",
 	} {
-		var out, complaint bytes.Buffer
-		if status := run(t.Context(), strings.Fields(args), &out, &complaint); status != exitUsage {
+		var out, stderr bytes.Buffer
+		if status := run(t.Context(), strings.Fields(args), &out, &stderr); status != exitUsage {
 			t.Errorf("%q: status %d", args, status)
 		}
-		if !strings.Contains(complaint.String(), want) || out.Len() > 0 {
-			t.Errorf("%q: %q, want %q", args, complaint.String(), want)
+		if !strings.Contains(stderr.String(), want) || out.Len() > 0 {
+			t.Errorf("%q: %q, want %q", args, stderr.String(), want)
 		}
 	}
 }
 
 func TestRefusesOtherMachines(t *testing.T) {
-	var out, complaint bytes.Buffer
-	status := run(t.Context(), []string{"run", "--endpoint=http://192.0.2.1:9324"}, &out, &complaint)
-	if status != exitError || !strings.Contains(complaint.String(), "--allow-remote") {
-		t.Errorf("status %d, %q", status, complaint.String())
+	var out, stderr bytes.Buffer
+	status := run(t.Context(), []string{"run", "--endpoint=http://192.0.2.1:9324"}, &out, &stderr)
+	if status != exitError || !strings.Contains(stderr.String(), "--allow-remote") {
+		t.Errorf("status %d, %q", status, stderr.String())
 	}
 }
 
@@ -60,10 +60,10 @@ func TestBadLoads(t *testing.T) {
 		"--sign":                          "AWS_ACCESS_KEY_ID",
 	} {
 		t.Setenv("AWS_ACCESS_KEY_ID", "")
-		var out, complaint bytes.Buffer
-		status := run(t.Context(), append([]string{"run", "--endpoint=http://127.0.0.1:1"}, strings.Fields(args)...), &out, &complaint)
-		if status == exitOK || !strings.Contains(complaint.String(), want) {
-			t.Errorf("%q: status %d, %q", args, status, complaint.String())
+		var out, stderr bytes.Buffer
+		status := run(t.Context(), append([]string{"run", "--endpoint=http://127.0.0.1:1"}, strings.Fields(args)...), &out, &stderr)
+		if status == exitOK || !strings.Contains(stderr.String(), want) {
+			t.Errorf("%q: status %d, %q", args, status, stderr.String())
 		}
 	}
 }

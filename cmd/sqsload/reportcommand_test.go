@@ -31,10 +31,10 @@ func TestReportCommand(t *testing.T) {
 		{[]string{a, foreign}, exitError, foreign},
 		{[]string{filepath.Join(dir, "none")}, exitError, "none"},
 	} {
-		var out, complaint bytes.Buffer
-		status := run(t.Context(), append([]string{"report", "--html", html}, tc.args...), &out, &complaint)
-		if status != tc.status || !strings.Contains(complaint.String(), tc.want) || strings.Count(complaint.String(), "\n") > 1 {
-			t.Errorf("%v: status %d, %q", tc.args, status, complaint.String())
+		var out, stderr bytes.Buffer
+		status := run(t.Context(), append([]string{"report", "--html", html}, tc.args...), &out, &stderr)
+		if status != tc.status || !strings.Contains(stderr.String(), tc.want) || strings.Count(stderr.String(), "\n") > 1 {
+			t.Errorf("%v: status %d, %q", tc.args, status, stderr.String())
 		}
 	}
 	if data, err := os.ReadFile(html); err != nil || !bytes.HasPrefix(data, []byte("<!doctype html>")) {

@@ -1,4 +1,4 @@
-// Package admin reads the partitions of a queue from the admin API of a gateway
-// (docs/API.md). A Source is a series.Source; it has no goroutines of its own
-// between two questions but those of its one HTTP connection, which Close ends.
+// Package admin reads the partitions of a queue from a gateway's admin API. Call [Connect], then
+// [Connection.Source] to get a series.Source. Between polls, the only goroutines are those of the HTTP
+// connection, which Close stops.
 package admin

@@ -20,14 +20,14 @@ import (
 )
 
 const (
-	// version of the API that is understood.
+	// version is the supported API version.
 	version        = 1
 	connectTimeout = 5 * time.Second
-	maxAnswer      = 16 << 20 // bytes
-	maxShown       = 200      // bytes of an answer in an error
+	maxResponse    = 16 << 20 // bytes
+	maxShown       = 200      // bytes of a response quoted in an error
 )
 
-// Options say where the admin port is.
+// Options describe how to reach the admin port.
 type Options struct {
 	URL         string      // http[s]://host:port
 	AllowRemote bool        // false: it must be a loopback address
@@ -35,15 +35,15 @@ type Options struct {
 	TLS         *tls.Config // for https; nil = the defaults
 }
 
-// Connection asks one gateway.
+// Connection is a client of one gateway's admin API.
 type Connection struct {
 	base   string
 	token  string
 	client *http.Client
 }
 
-// Connect asks for the list of queues once, so that a wrong address is an error before any
-// load begins. It takes 5 s at most.
+// Connect lists the queues once, so that a wrong address fails before the load starts. It takes at
+// most 5 s.
 func Connect(ctx context.Context, o Options) (*Connection, error) {
 	endpoint, err := sqs.ParseEndpoint(o.URL, o.AllowRemote)
 	if err != nil {
@@ -56,7 +56,7 @@ func Connect(ctx context.Context, o Options) (*Connection, error) {
 			DialTLSContext:  func(ctx context.Context, _, _ string) (net.Conn, error) { return endpoint.Dial(ctx) },
 			MaxConnsPerHost: 1,
 		},
-		// The token is for this address alone.
+		// The token must not be sent to any other address.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	if o.TokenFile != "" {
@@ -82,7 +82,7 @@ func Connect(ctx context.Context, o Options) (*Connection, error) {
 	return c, nil
 }
 
-// Close hangs up.
+// Close closes the connection.
 func (c *Connection) Close() { c.client.CloseIdleConnections() }
 
 // Source returns the partitions of a queue.
@@ -93,7 +93,7 @@ type source struct {
 	queue string
 }
 
-// Partitions asks the gateway once. Errors name the address and what is wrong in one line.
+// Partitions queries the gateway once. An error is one line with the address and the cause.
 func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
 	var q struct {
 		Version    int      `json:"version"`
@@ -147,13 +147,13 @@ func (c *Connection) get(ctx context.Context, path string, into any) error {
 	case err != nil:
 		return c.failed("%s", reason(err))
 	}
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer+1))
-	_ = res.Body.Close() // it is read, or given up
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponse+1))
+	_ = res.Body.Close() // The body has been read or abandoned.
 	switch kind, _, _ := mime.ParseMediaType(res.Header.Get("Content-Type")); {
 	case err != nil:
 		return c.failed("%s", reason(err))
-	case len(body) > maxAnswer:
-		return c.failed("the response is larger than %d MiB", maxAnswer>>20)
+	case len(body) > maxResponse:
+		return c.failed("the response is larger than %d MiB", maxResponse>>20)
 	case res.StatusCode == http.StatusUnauthorized:
 		return c.failed("the token is missing or invalid; set --admin-token-file")
 	case kind != "application/json":
@@ -162,7 +162,7 @@ func (c *Connection) get(ctx context.Context, path string, into any) error {
 		var failure struct {
 			Error string `json:"error"`
 		}
-		_ = json.Unmarshal(body, &failure) // then the status has to do
+		_ = json.Unmarshal(body, &failure) // On failure, the error shows only the status.
 		return c.failed("status %d: %s", res.StatusCode, brief(failure.Error))
 	}
 	if err := json.Unmarshal(body, into); err != nil {
@@ -179,7 +179,7 @@ func (c *Connection) strange(got int) error {
 	return c.failed("API version is %d, want %d; is it the admin port of a gateway?", got, version)
 }
 
-// reason is an error of the connection without the address, which is named already.
+// reason formats a connection error without the address, which the caller adds.
 func reason(err error) string {
 	var timeout net.Error
 	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout() {
@@ -192,7 +192,7 @@ func reason(err error) string {
 	return brief(err.Error())
 }
 
-// brief is a text of others as part of one line.
+// brief shortens untrusted text to fit on one line.
 func brief(s string) string {
 	s = strings.Join(strings.Fields(s), " ")
 	if len(s) > maxShown {

@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// gateway answers the list, and describes queues as it is told to.
+// gateway serves the queue list, and describes queues with the given handler.
 func gateway(t *testing.T, describe http.HandlerFunc) *httptest.Server {
 	t.Helper()
 	m := http.NewServeMux()
@@ -68,7 +68,7 @@ func TestPartitions(t *testing.T) {
 	}
 }
 
-// Whatever answers, the error is one line that names the address and what is wrong.
+// For any response, the error is one line with the address and the cause.
 func TestBadAnswers(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
@@ -87,7 +87,7 @@ func TestBadAnswers(t *testing.T) {
 		"missing":  {answer(404, "application/json", `{"version":1,"error":"queue \"q\" does not exist"}`), `status 404: queue "q" does not exist`},
 		"token":    {answer(401, "text/plain", "the admin token is missing"), "the token is missing or invalid; set --admin-token-file"},
 		"redirect": {answer(302, "application/json", `{}`), "status 302"},
-		"large":    {answer(200, "application/json", strings.Repeat(" ", maxAnswer+1)), "larger than 16 MiB"},
+		"large":    {answer(200, "application/json", strings.Repeat(" ", maxResponse+1)), "larger than 16 MiB"},
 		"long":     {answer(500, "application/json", `{"error":"`+strings.Repeat("x\\n", 1000)+`"}`), "x ..."},
 		"hung up": {func(http.ResponseWriter, *http.Request) {
 			panic(http.ErrAbortHandler)
@@ -110,7 +110,7 @@ func TestBadAnswers(t *testing.T) {
 	}
 }
 
-// A server that does not answer holds nobody up beyond the caller's time.
+// An unresponsive server does not block the caller beyond its deadline.
 func TestStalledServer(t *testing.T) {
 	t.Parallel()
 	s := gateway(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
@@ -124,7 +124,7 @@ func TestStalledServer(t *testing.T) {
 	if _, err := c.Source("q").Partitions(ctx); err == nil || err.Error() != "admin API at "+s.URL+": request timed out" {
 		t.Errorf("got %v", err)
 	}
-	// The next question has a connection of its own.
+	// The next poll uses a new connection.
 	if _, err := c.Source("q").Partitions(ctx); err == nil {
 		t.Error("no error")
 	}

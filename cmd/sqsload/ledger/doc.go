@@ -1,17 +1,16 @@
-// Package ledger checks what a queue promises, from what its clients see: no
-// answered message is lost, none is with two receivers at once, none comes back
-// after an answered delete, and a group's messages come in the order they were
-// sent, one receiver at a time.
+// Package ledger checks a queue's delivery guarantees from what its clients observe. No acknowledged
+// message may be lost, be with two receivers at once, or be redelivered after an acknowledged delete.
+// A group's messages must arrive in order, at one receiver at a time. Create a [Ledger], record each
+// send, receive and delete, and call [Ledger.Result].
 //
-// A client sees answers, not the moments the server decided. Every rule
-// therefore counts only what no timing can excuse: a lease is held from the
-// arrival of the answer that gave it until the visibility timeout after its
-// request was sent, and not beyond the start of a delete.
+// A client sees responses, not the moments at which the server acted. Each rule therefore counts only
+// violations that no timing can explain. A lease is certainly held from the arrival of the receive's
+// response until one visibility timeout after its request was sent, or until a delete starts.
 //
-// A Ledger is safe for many goroutines: one lock per producer for its messages
-// and one per group for its lease, never both. Memory is 16 bytes per
-// message that is not deleted yet, plus 24 per 1024 that are.
+// A Ledger is safe for concurrent use. It has one lock per producer for the messages and one per group
+// for the lease, and never holds both. It uses 16 bytes per undeleted message, plus 24 bytes per 1,024
+// deleted messages.
 //
-// Several processes may share a load. Each has a ledger of what it saw, and Join
-// finds from their traces what none of them can know alone.
+// Several processes may share a load. Each keeps its own ledger, and [Join] combines their traces to
+// find violations that no single process can detect.
 package ledger

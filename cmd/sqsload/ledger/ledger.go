@@ -6,46 +6,46 @@ import (
 	"time"
 )
 
-// ID names a message: the Seq-th of a producer, counted from 0 in the order of
-// sending. Group is -1 without one.
+// ID identifies a message by its producer and its sequence number, counted from 0 in send order. Group
+// is -1 if the message has no group.
 type ID struct {
 	Producer int
 	Seq      int
 	Group    int
 }
 
-// Result is what was seen. Everything from Lost on should be 0.
+// Result holds the ledger's counts. Lost and the fields after it are violations and should be 0.
 type Result struct {
-	Sent     int64 `json:"sent"`     // answered
-	Unsure   int64 `json:"unsure"`   // no answer: may or may not be there
-	Received int64 `json:"received"` // different messages
-	Again    int64 `json:"again"`    // received again after the lease ran out
-	Deleted  int64 `json:"deleted"`  // answered
-	Foreign  int64 `json:"foreign"`  // received, of no message of this run
+	Sent     int64 `json:"sent"`     // acknowledged sends
+	Unsure   int64 `json:"unsure"`   // unconfirmed sends, which may or may not be stored
+	Received int64 `json:"received"` // distinct messages
+	Again    int64 `json:"again"`    // redelivered after the visibility timeout
+	Deleted  int64 `json:"deleted"`  // acknowledged deletes
+	Foreign  int64 `json:"foreign"`  // received, but not sent by this run
 
 	Rejected     int64 `json:"rejected,omitempty"`      // sends with an error that rules out storing, such as RequestThrottled
 	DeadLettered int64 `json:"dead_lettered,omitempty"` // received from the dead-letter queue, and not deleted before
 
-	Missing int64 `json:"missing"` // answered sends, not received when the run was cut; may be anywhere
+	Missing int64 `json:"missing"` // acknowledged but not yet received when the run was aborted
 
-	Lost       int64 `json:"lost"`        // answered sends that were never received; see also RequireFinish
-	Duplicates int64 `json:"duplicates"`  // received while another lease held
-	CameBack   int64 `json:"came_back"`   // received after an answered delete
-	Disorder   int64 `json:"disorder"`    // received after a later one of its producer and group
+	Lost       int64 `json:"lost"`        // acknowledged but never received; see also RequireFinish
+	Duplicates int64 `json:"duplicates"`  // received while another lease was held
+	CameBack   int64 `json:"came_back"`   // redelivered after an acknowledged delete
+	Disorder   int64 `json:"disorder"`    // out of order within its producer and group
 	GroupTwice int64 `json:"group_twice"` // received while another receiver held the group
-	Corrupt    int64 `json:"corrupt"`     // received with another body
-	Unsent     int64 `json:"unsent"`      // received, though its send was refused
+	Corrupt    int64 `json:"corrupt"`     // received with a different body
+	Unsent     int64 `json:"unsent"`      // received although its send was rejected
 }
 
-// Broken counts the broken promises.
+// Broken counts the violations.
 func (r Result) Broken() int64 {
 	return r.Lost + r.Duplicates + r.CameBack + r.Disorder + r.GroupTwice + r.Corrupt + r.Unsent
 }
 
-// maxSeq keeps a damaged message from growing the ledger without bound.
+// maxSeq keeps a corrupt message from growing the ledger without bound.
 const maxSeq = 1 << 32
 
-// Ledger follows the messages of one run.
+// Ledger tracks the messages of one run.
 type Ledger struct {
 	start      time.Time
 	visibility time.Duration
@@ -54,8 +54,8 @@ type Ledger struct {
 	mustFinish bool // see RequireFinish
 }
 
-// New makes a ledger for a queue with the given visibility timeout. groups is
-// how many there are, 0 on a standard queue.
+// New creates a ledger for a queue with the given visibility timeout. groups is the number of message
+// groups, or 0 for a standard queue.
 func New(start time.Time, visibility time.Duration, producers, groups int) *Ledger {
 	l := &Ledger{start: start, visibility: visibility, producers: make([]producer, producers), groups: make([]group, groups)}
 	for i := range l.producers {
@@ -68,19 +68,19 @@ func New(start time.Time, visibility time.Duration, producers, groups int) *Ledg
 // dead-lettered. It must be called before any message is recorded.
 func (l *Ledger) RequireFinish() { l.mustFinish = true }
 
-// Sent notes an answered send.
+// Sent records an acknowledged send.
 func (l *Ledger) Sent(id ID) { l.producers[id.Producer].note(id.Seq, sent) }
 
-// Unsure notes a send without an answer.
-func (l *Ledger) Unsure(id ID) { l.producers[id.Producer].note(id.Seq, unsure) }
+// Unsure records an unconfirmed send.
+func (l *Ledger) Unsure(id ID) { l.producers[id.Producer].note(id.Seq, unconfirmed) }
 
-// Refused notes a send that the server refused.
+// Refused records a send that the server rejected.
 func (l *Ledger) Refused(id ID) { l.producers[id.Producer].note(id.Seq, refused) }
 
-// Foreign notes a received message that the run did not send.
+// Foreign records a received message that the run did not send.
 func (l *Ledger) Foreign() { l.producers[0].count(func(r *Result) { r.Foreign++ }) }
 
-// Corrupt notes a received message with another body than it was sent with.
+// Corrupt records a received message whose body differs from what was sent.
 func (l *Ledger) Corrupt(id ID) { l.producers[id.Producer].count(func(r *Result) { r.Corrupt++ }) }
 
 // Knows reports whether an ID read from a message can be one of this run.
@@ -90,8 +90,8 @@ func (l *Ledger) Knows(id ID) bool {
 		id.Group >= -1 && id.Group < len(l.groups)
 }
 
-// Received notes the messages of one answer, in its order: the request was sent
-// at asked and answered at answered.
+// Received records the messages of one response, in order. The request was sent at asked, and the
+// response arrived at answered.
 func (l *Ledger) Received(ids []ID, asked, answered time.Time) {
 	until := asked.Add(l.visibility)
 	for _, id := range ids {
@@ -102,8 +102,8 @@ func (l *Ledger) Received(ids []ID, asked, answered time.Time) {
 	}
 }
 
-// Renewed notes that the server has answered a change of the messages' visibility timeout, asked
-// for at asked: their leases last as long from then on.
+// Renewed records an acknowledged visibility change that was requested at asked. The leases now last
+// one visibility timeout from that time.
 func (l *Ledger) Renewed(ids []ID, asked time.Time) {
 	until := asked.Add(l.visibility)
 	for _, id := range ids {
@@ -114,8 +114,8 @@ func (l *Ledger) Renewed(ids []ID, asked time.Time) {
 	}
 }
 
-// Deleting notes that a delete is being asked for: from here on the server may
-// let others have what the message kept back.
+// Deleting records that a delete is about to be sent. From now on, the server may deliver the next
+// messages of the group.
 func (l *Ledger) Deleting(id ID) {
 	l.producers[id.Producer].deleting(id.Seq)
 	if id.Group >= 0 {
@@ -123,7 +123,7 @@ func (l *Ledger) Deleting(id ID) {
 	}
 }
 
-// Deleted notes an answered delete.
+// Deleted records an acknowledged delete.
 func (l *Ledger) Deleted(id ID, answered time.Time) {
 	l.producers[id.Producer].deleted(id.Seq, l.since(answered))
 }
@@ -136,7 +136,7 @@ func (l *Ledger) DeadLettered(id ID, at time.Time) {
 // Owed counts the messages that would be lost if the run ended now.
 func (l *Ledger) Owed() int64 { return l.Result(true).Lost }
 
-// Missing counts the answered sends that were not received yet.
+// Missing counts the acknowledged messages that have not been received yet.
 func (l *Ledger) Missing() (missing int64) {
 	for i := range l.producers {
 		p := &l.producers[i]
@@ -147,7 +147,7 @@ func (l *Ledger) Missing() (missing int64) {
 	return missing
 }
 
-// Seen counts the messages received, each as often as it came.
+// Seen counts the deliveries, including redeliveries.
 func (l *Ledger) Seen() (seen int64) {
 	for i := range l.producers {
 		p := &l.producers[i]
@@ -169,8 +169,8 @@ func (l *Ledger) Held() (held int64) {
 	return held
 }
 
-// Result sums up. Messages that are missing count as lost when the run went on
-// until they should have come.
+// Result returns the totals. Outstanding messages count as lost if settled is true, which means that
+// the run waited long enough for them, and otherwise as missing.
 func (l *Ledger) Result(settled bool) (sum Result) {
 	for i := range l.producers {
 		p := &l.producers[i]
@@ -195,7 +195,7 @@ func (l *Ledger) since(t time.Time) time.Duration { return t.Sub(l.start) }
 // group is the lease on the messages of a group.
 type group struct {
 	mu   sync.Mutex
-	held []holding // a few: one receiver's
+	held []holding // few entries, normally from one receiver
 }
 
 type holding struct {
@@ -203,14 +203,14 @@ type holding struct {
 	until time.Time
 }
 
-// received notes one message of an answer with all of ids, and reports whether
-// the lease of another receive on the group still held.
+// received records id, one of the ids in a response. It reports whether another receive still held a
+// lease on the group.
 func (g *group) received(id ID, ids []ID, answered, until time.Time) (twice bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.held = slices.DeleteFunc(g.held, func(h holding) bool { return h.id == id || !h.until.After(answered) })
 	for _, h := range g.held {
-		twice = twice || !slices.Contains(ids, h.id) // of another answer
+		twice = twice || !slices.Contains(ids, h.id) // from another response
 	}
 	g.held = append(g.held, holding{id, until})
 	return twice

@@ -200,7 +200,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// A renewed lease lasts as long from the renewal on.
+// A renewed lease lasts one visibility timeout from the renewal.
 func TestRenewed(t *testing.T) {
 	for again, want := range map[int]Result{
 		55: {Sent: 1, Received: 1, Duplicates: 1},
@@ -217,7 +217,7 @@ func TestRenewed(t *testing.T) {
 	}
 }
 
-// Memory goes when messages are deleted, what is known of them does not.
+// Deleting messages frees their memory, but the ledger still knows that they were deleted.
 func TestForgetsDeletedMessages(t *testing.T) {
 	s := newStory(1, 0)
 	const n = 3 * chunkSize
@@ -261,7 +261,7 @@ func TestKnows(t *testing.T) {
 	}
 }
 
-// A run that was cut cannot tell what would have come.
+// An aborted run cannot tell whether outstanding messages would have arrived.
 func TestCutIsNoLoss(t *testing.T) {
 	l := New(time.Unix(0, 0), time.Second, 1, 0)
 	l.Sent(ID{Group: -1})

@@ -8,38 +8,38 @@ import (
 type state uint8
 
 const (
-	sent     state = 1 << iota // answered
-	unsure                     // no answer
-	refused                    // answered with an error
-	received                   // at least once
-	deleting                   // a delete was sent
-	deleted                    // and answered, or the message was dead-lettered
-	again                      // received more than once
-	clean                      // received once and deleted before its lease ended
+	sent        state = 1 << iota // the send was acknowledged
+	unconfirmed                   // the send is unconfirmed
+	refused                       // the send was rejected
+	received                      // at least once
+	deleting                      // a delete was sent
+	deleted                       // the delete was acknowledged, or the message was dead-lettered
+	again                         // received more than once
+	clean                         // received once and deleted before its lease ended
 )
 
-// message is what is known of one. times are since the ledger's start.
+// message is the state of one message. Times are relative to the ledger's start.
 type message struct {
-	until time.Duration // end of the lease; after the delete, when it was answered
+	until time.Duration // end of the lease; after a delete, the time of its response
 	state state
 }
 
 const chunkSize = 1024
 
-// chunk is a run of messages, which are given up when all of them are deleted.
+// chunk is a range of consecutive messages. It is freed when all of them are deleted.
 type chunk struct {
-	messages *[chunkSize]message // nil: not begun, or gone
+	messages *[chunkSize]message // nil if not started or already freed
 	deleted  int
-	gone     time.Duration // when the last was deleted; 0: not all are
+	gone     time.Duration // when the last message was deleted; 0 while any remains
 }
 
-// producer holds the messages of one producer by their number. A send may be
-// noted after the message was received: the answers travel on two connections.
+// producer holds the messages of one producer by sequence number. A send may be recorded after its
+// receive, because the two responses use different connections.
 type producer struct {
 	mu      sync.Mutex
 	chunks  []chunk
-	keep    bool        // chunks never go: the trace is wanted
-	last    map[int]int // group: number of its last first receive
+	keep    bool        // chunks are never freed, because Traces needs them
+	last    map[int]int // per group, the highest sequence number received
 	missing int64
 	result  Result
 
@@ -52,7 +52,7 @@ func (p *producer) count(add func(*Result)) {
 	add(&p.result)
 }
 
-// at returns a message, nil when its chunk is gone.
+// at returns a message, or nil if its chunk was freed.
 func (p *producer) at(seq int) *message {
 	n := seq / chunkSize
 	if n >= len(p.chunks) {
@@ -74,7 +74,7 @@ func (p *producer) note(seq int, what state) {
 	switch what {
 	case sent:
 		p.result.Sent++
-	case unsure:
+	case unconfirmed:
 		p.result.Unsure++
 	case refused:
 		p.result.Rejected++
@@ -82,7 +82,7 @@ func (p *producer) note(seq int, what state) {
 	}
 	m := p.at(seq)
 	if m == nil {
-		return // received and deleted before its send was noted
+		return // It was received and deleted before its send was recorded.
 	}
 	m.state |= what
 	if m.state&received == 0 && what == sent {
@@ -115,7 +115,7 @@ func (p *producer) received(id ID, asked, answered, until time.Duration) {
 		if asked > m.until {
 			p.result.CameBack++
 		} else {
-			p.result.Again++ // the answer was under way while the delete was
+			p.result.Again++ // The receive overlapped with the delete.
 		}
 		return
 	case m.state&deleting == 0 && answered < m.until:
@@ -210,7 +210,7 @@ func (p *producer) remove(seq int, m *message, answered time.Duration) {
 	}
 }
 
-// renewed notes that a lease was prolonged.
+// renewed records that a lease was extended.
 func (p *producer) renewed(seq int, until time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

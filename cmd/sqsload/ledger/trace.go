@@ -6,16 +6,17 @@ import (
 	"math/bits"
 )
 
-// Trace is what one process saw of the messages of one producer, a bit for each, from the first on.
+// Trace is what one process observed of one producer's messages, as bitmaps indexed by sequence
+// number.
 type Trace struct {
 	Producer int    `json:"producer"`
-	Sent     []byte `json:"sent,omitempty"` // answered
+	Sent     []byte `json:"sent,omitempty"` // acknowledged
 	Refused  []byte `json:"refused,omitempty"`
 	Received []byte `json:"received,omitempty"`
 	Clean    []byte `json:"clean,omitempty"` // received once by this process, and deleted while its lease lasted
 }
 
-// Keep makes the ledger remember every message, for Traces. It comes before all others.
+// Keep makes the ledger retain every message for Traces. Call it before any other method.
 func (l *Ledger) Keep() {
 	for i := range l.producers {
 		l.producers[i].keep = true
@@ -64,10 +65,9 @@ func set(bitmap *[]byte, at int) {
 
 var errShare = errors.New("the reports do not belong to one load")
 
-// Join sums up what several processes saw of one load. A message that was sent by one and received
-// by none is lost. One that two have received and deleted, each within its lease, was doubled: after
-// the first delete it should have been gone. What depends on the order of time, each process has
-// checked for itself.
+// Join combines what several processes observed of one load. A message that one sent and none received
+// is lost. A message that two received and deleted, each within its lease, is a duplicate, because the
+// first delete should have removed it. Each process has already run the checks that depend on timing.
 func Join(results []Result, traces [][]Trace) (Result, error) {
 	if len(results) != len(traces) {
 		return Result{}, errShare
@@ -88,7 +88,7 @@ func Join(results []Result, traces [][]Trace) (Result, error) {
 	for _, p := range producers {
 		sum.Lost += count(p.sent, p.received, false)
 		sum.Duplicates += p.twice
-		// What a process knew to be refused and received itself is counted already.
+		// A process has already counted the rejected messages that it received itself.
 		sum.Unsent += count(p.refused, p.received, true) - p.unsent
 		sum.Received -= p.shared
 		sum.Again += p.shared - p.twice
@@ -102,7 +102,7 @@ type joined struct {
 
 	shared int64 // received by more than one process
 	twice  int64 // of these, deleted by both
-	unsent int64 // refused and received in the same process
+	unsent int64 // rejected and received in the same process
 }
 
 func (j *joined) add(t Trace) error {
@@ -126,7 +126,7 @@ func (j *joined) add(t Trace) error {
 	return nil
 }
 
-// count counts the bits of a that are in b as well, or are not.
+// count counts the bits of a that are set in b if both is true, and otherwise those that are not.
 func count(a, b []byte, both bool) (n int64) {
 	for i, x := range a {
 		var y byte
@@ -141,7 +141,7 @@ func count(a, b []byte, both bool) (n int64) {
 	return n
 }
 
-// Sum adds up ledgers that have nothing in common.
+// Sum adds up the results of independent ledgers.
 func Sum(results []Result) (sum Result) {
 	for _, r := range results {
 		sum = sum.plus(r)

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Each process tells a ledger what it sees; both know both producers.
+// Each process records what it sees in its own ledger. Both ledgers know both producers.
 func TestJoin(t *testing.T) {
 	for name, tc := range map[string]struct {
 		first, second func(story)

@@ -12,11 +12,11 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// maxFile is where the file is begun again, so that a fast disk is not filled.
+// maxFile is the size at which writing restarts at offset 0, so that a fast disk does not fill up.
 const maxFile = 256 << 20
 
-// writes lets writers write messages one after the other. What waits is written
-// together and is on the disk before any of its writers goes on.
+// writes runs writers that each write one message at a time. Pending messages are written together and
+// synced before any of their writers continues.
 func writes(ctx context.Context, o Options, writers int) (out report.Limit, err error) {
 	f, err := os.CreateTemp(o.Dir, ".sqsload-limits-")
 	if err != nil {
@@ -35,7 +35,7 @@ func writes(ctx context.Context, o Options, writers int) (out report.Limit, err 
 			done := make(chan struct{}, 1)
 			for ctx.Err() == nil {
 				begin := time.Now()
-				waiting <- done // there is room for every writer
+				waiting <- done // The channel has room for every writer.
 				select {
 				case <-done:
 				case <-ctx.Done():
@@ -58,7 +58,7 @@ func writes(ctx context.Context, o Options, writers int) (out report.Limit, err 
 	}, err
 }
 
-// commit writes once for all writers that wait, until ctx ends.
+// commit performs group commits for the waiting writers until ctx ends.
 func commit(ctx context.Context, f *os.File, body []byte, waiting <-chan chan struct{}) error {
 	var batch []byte
 	var served []chan struct{}

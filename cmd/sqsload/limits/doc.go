@@ -1,5 +1,4 @@
-// Package limits measures what the machine itself can do, so that a figure of a
-// server can be read as a share of it: answers of a bare net/http server to the
-// requests of the load test, writes that are on the disk one by one, and writes
-// that share their way to the disk.
+// Package limits measures the baseline performance of the machine, so that a server's results can be
+// stated relative to it. [Measure] times a bare net/http server under the send scenario, writes with
+// one fdatasync each, and writes with group commit.
 package limits

@@ -17,8 +17,7 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// echo puts the load of single sends on a server that reads the request and
-// answers at once.
+// echo runs the send scenario against a server that reads each request and responds immediately.
 func echo(ctx context.Context, o Options) (out report.Limit, err error) {
 	url, pid, stop, err := startEcho(ctx, o.Echo)
 	if err != nil {
@@ -47,7 +46,7 @@ func echo(ctx context.Context, o Options) (out report.Limit, err error) {
 	return out, nil
 }
 
-// startEcho starts Serve, as a process where there is a command for it. pid is 0 without.
+// startEcho starts Serve, in a separate process if a command is given. Otherwise pid is 0.
 func startEcho(ctx context.Context, command []string) (url string, pid int, stop func() error, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
@@ -55,7 +54,7 @@ func startEcho(ctx context.Context, command []string) (url string, pid int, stop
 	if len(command) == 0 {
 		go func() { ended <- Serve(ctx, writer) }()
 	} else {
-		// It ends with its standard input, whatever becomes of this process.
+		// The child exits when its standard input closes, even if this process is killed.
 		process := exec.CommandContext(ctx, command[0], command[1:]...)
 		process.Stdout = writer
 		if _, err := process.StdinPipe(); err != nil {
@@ -86,15 +85,15 @@ func startEcho(ctx context.Context, command []string) (url string, pid int, stop
 	return strings.TrimSpace(url), pid, stop, nil
 }
 
-// Serve answers every request at once, on a free port of the loopback, until ctx ends. It
-// writes its URL as a line.
+// Serve responds to every request immediately, on a free loopback port, until ctx ends. It first
+// prints its URL on one line.
 func Serve(ctx context.Context, out io.Writer) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
 	server := &http.Server{Handler: http.HandlerFunc(answer), ReadHeaderTimeout: 10 * time.Second}
-	defer context.AfterFunc(ctx, func() { _ = server.Close() })() // Serve tells of the end
+	defer context.AfterFunc(ctx, func() { _ = server.Close() })() // server.Serve reports the shutdown.
 	if _, err := fmt.Fprintf(out, "http://%s\n", listener.Addr()); err != nil {
 		return errors.Join(err, listener.Close())
 	}
@@ -106,8 +105,8 @@ func Serve(ctx context.Context, out io.Writer) error {
 
 func answer(w http.ResponseWriter, r *http.Request) {
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
-		return // the client has gone
+		return // The client has disconnected.
 	}
 	w.Header().Set("Content-Type", "application/x-amz-json-1.0")
-	_, _ = io.WriteString(w, `{"QueueUrl":"http://127.0.0.1/000000000000/echo","MessageId":"00000000-0000-0000-0000-000000000000"}`) // likewise
+	_, _ = io.WriteString(w, `{"QueueUrl":"http://127.0.0.1/000000000000/echo","MessageId":"00000000-0000-0000-0000-000000000000"}`) // The client may have disconnected.
 }

@@ -13,10 +13,10 @@ import (
 type Options struct {
 	Dir         string        // of the file that is written; default: the current one
 	Body        int           // bytes of a message, default 1024
-	Connections int           // of the load and writers of a group commit, default 64
-	Duration    time.Duration // of each of the three, default 2 s
-	// Echo is the command that runs Serve in a process of its own, so that its processor
-	// time can be told from the load's; default: none, it runs in this process.
+	Connections int           // HTTP connections and group commit writers, default 64
+	Duration    time.Duration // of each of the three measurements, default 2 s
+	// Echo is the command that runs Serve in a separate process, so that its CPU time can be measured
+	// separately. If empty, Serve runs in this process.
 	Echo []string
 }
 
@@ -28,7 +28,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Measure takes three times the duration.
+// Measure runs the three measurements in sequence, each for the given duration.
 func Measure(ctx context.Context, o Options) (out report.Limits, err error) {
 	o = o.withDefaults()
 	if o.Body < 1 || o.Connections < 1 || o.Duration <= 0 {

@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin) // however it ends
+		_, _ = io.Copy(io.Discard, os.Stdin) // A read error also stops the server.
 		cancel()
 	}()
 	if err := Serve(ctx, os.Stdout); err != nil {
@@ -25,11 +25,11 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// In a process of its own the bare server's processor time is known.
+// The bare server's CPU time is known when it runs in a separate process.
 func TestEchoProcess(t *testing.T) {
 	t.Setenv("SQSLOAD_TEST_ECHO", "1")
 	var got report.Limit
-	// The system counts in ticks of 10 ms, which a busy machine may not give it at once.
+	// CPU time is counted in ticks of 10 ms, and on a busy machine the server may not get one at once.
 	for tries := 0; got.ServerMicros <= 0 && tries < 50; tries++ {
 		var err error
 		got, err = echo(t.Context(), Options{Connections: 4, Duration: 300 * time.Millisecond, Echo: []string{os.Args[0]}}.withDefaults())

@@ -31,7 +31,7 @@ func told() *board {
 
 func TestBoard(t *testing.T) {
 	b := told()
-	b.take(series.Snapshot{Point: series.Point{From: 3, To: 3.01}, Splits: b.last.Splits}) // the rest of an interval is no rate
+	b.take(series.Snapshot{Point: series.Point{From: 3, To: 3.01}, Splits: b.last.Splits}) // A short final interval does not affect the rate.
 	got := ansi.Strip(b.draw(0, 0))
 	for _, want := range []string{
 		"life on http://127.0.0.1:1  measured  3s of 2m0s", "▃▆█ 3,000 messages/s", "send                         1,500       0.0       7.5",
@@ -44,7 +44,7 @@ func TestBoard(t *testing.T) {
 	}
 }
 
-// What does not fit would stay behind on the terminal at the next picture.
+// The board must fit the terminal, or old lines would remain after a redraw.
 func TestBoardFitsTheTerminal(t *testing.T) {
 	b := told()
 	for i := range int64(100) {

@@ -14,7 +14,7 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// openTerminal makes a terminal at whose other end somebody reads and never answers.
+// openTerminal creates a pseudo-terminal whose other end reads and never responds.
 func openTerminal(t *testing.T) (terminal *os.File, shown func() string) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
@@ -54,7 +54,7 @@ func openTerminal(t *testing.T) (terminal *os.File, shown func() string) {
 	}
 }
 
-// A terminal that answers no question keeps nobody waiting, and has its cursor again at the end.
+// A terminal that ignores queries does not block the run, and its cursor is restored at the end.
 func TestScreen(t *testing.T) {
 	terminal, shown := openTerminal(t)
 	begin := time.Now()

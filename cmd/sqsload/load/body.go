@@ -10,22 +10,22 @@ import (
 	"sqsgate/cmd/sqsload/ledger"
 )
 
-// minBody has room for the name of a message in its body.
+// minBody is large enough for a message's header.
 const minBody = 80
 
 const bodyPrefix = "sqsload/"
 
-// bodies makes message bodies and knows its own again:
+// bodies generates and verifies message bodies:
 //
 //	sqsload/<run>/<producer>/<number>/<group>/<when it was due, Unix microseconds>/<filler up to the size>
 //
-// The filler is random letters, so that storage cannot compress it much, cut
-// from one block at a place that follows from the message's name, and so does
-// the size: a damaged body is seen.
+// The filler is random letters, so that storage cannot compress it much. It is copied from a shared
+// block. Its offset and the body's size derive from the message's ID, so a receiver can detect
+// corruption.
 type bodies struct {
-	prefix []byte // with the run
+	prefix []byte // includes the run's name
 	filler []byte
-	sizes  []int // chosen by the message's name
+	sizes  []int // selected by the message's ID
 }
 
 const (
@@ -34,8 +34,8 @@ const (
 	sizeSpots   = 1 << 10
 )
 
-// newBodies makes bodies of least to most bytes, as many in each order of magnitude.
-// Processes with the same generator know each other's.
+// newBodies creates a generator of bodies with log-uniform sizes from least to most bytes. Processes
+// with the same random source can verify each other's bodies.
 func newBodies(run string, least, most int, r *rand.Rand) *bodies {
 	b := &bodies{prefix: []byte(bodyPrefix + run + "/"), sizes: make([]int, sizeSpots), filler: make([]byte, fillerSpots+most)}
 	for i := range b.filler {
@@ -47,10 +47,10 @@ func newBodies(run string, least, most int, r *rand.Rand) *bodies {
 	return b
 }
 
-// spot is where the filler of a message begins.
-func spot(id ledger.ID) int { return (id.Producer*7919 + id.Seq*104729) % fillerSpots }
+// fillerOffset returns where a message's filler starts in the block.
+func fillerOffset(id ledger.ID) int { return (id.Producer*7919 + id.Seq*104729) % fillerSpots }
 
-// size goes through all sizes in an order without a pattern that batches could follow.
+// size cycles through all sizes, in an order that does not align with batches.
 func (b *bodies) size(id ledger.ID) int { return b.sizes[(id.Producer*389+id.Seq*619)%sizeSpots] }
 
 func (b *bodies) append(to []byte, id ledger.ID, due time.Time) []byte {
@@ -59,20 +59,19 @@ func (b *bodies) append(to []byte, id ledger.ID, due time.Time) []byte {
 	for _, n := range [...]int64{int64(id.Producer), int64(id.Seq), int64(id.Group), due.UnixMicro()} {
 		to = append(strconv.AppendInt(to, n, 10), '/')
 	}
-	from := b.filler[spot(id):]
+	from := b.filler[fillerOffset(id):]
 	return append(to, from[:b.size(id)-(len(to)-start)]...)
 }
 
-// named is what the body of a message says.
-type named struct {
+// parsedBody is the information in a message's body.
+type parsedBody struct {
 	id    ledger.ID
 	due   time.Time
-	whole bool // the body is the one it was sent with
+	whole bool // the body is not corrupt
 }
 
-// parse reads a message's name. ours is false for a message of another run or
-// program.
-func (b *bodies) parse(body []byte) (m named, ours bool) {
+// parse reads a message's header. ours is false for a message from another run or program.
+func (b *bodies) parse(body []byte) (m parsedBody, ours bool) {
 	rest, ok := bytes.CutPrefix(body, b.prefix)
 	if !ok {
 		return m, false
@@ -94,6 +93,6 @@ func (b *bodies) parse(body []byte) (m named, ours bool) {
 		return m, false
 	}
 	m.due = time.UnixMicro(fields[3])
-	m.whole = len(body) == b.size(m.id) && bytes.Equal(rest, b.filler[spot(m.id):][:len(rest)])
+	m.whole = len(body) == b.size(m.id) && bytes.Equal(rest, b.filler[fillerOffset(m.id):][:len(rest)])
 	return m, true
 }

@@ -40,7 +40,7 @@ func TestBodies(t *testing.T) {
 	}
 }
 
-// The longest name fits into the smallest body, and needs no escape in JSON.
+// The longest header fits into the smallest body and needs no JSON escaping.
 func TestSmallestBody(t *testing.T) {
 	b := someBodies("zzzzzzzzzzzzz", minBody, minBody)
 	body := b.append(nil, ledger.ID{Producer: maxInstances * maxConnections, Seq: 1<<32 - 1, Group: 9_999_999}, time.UnixMicro(9_999_999_999_999_999))

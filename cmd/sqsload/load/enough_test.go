@@ -10,7 +10,7 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// splitting is a source whose partition splits after some questions.
+// splitting is a source whose partition splits after a few polls.
 type splitting struct{ asked atomic.Int64 }
 
 func (s *splitting) Partitions(context.Context) ([]series.Partition, error) {
@@ -25,7 +25,7 @@ func (s *splitting) Partitions(context.Context) ([]series.Partition, error) {
 	}, nil
 }
 
-// A load ends when there is enough of it, and is whole.
+// A load that Enough ends early is complete, not aborted.
 func TestEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		endpoint, stop := (&fake{}).start(t)
@@ -42,7 +42,7 @@ func TestEnough(t *testing.T) {
 		if len(stages) != 2 || stages[0].Partitions != 1 || stages[1].Partitions != 2 || stages[1].Evenness != 1 || len(r.Series.Splits) != 1 {
 			t.Errorf("%+v, splits %+v", stages, r.Series.Splits)
 		}
-		// A question a second, in step with the intervals: none is empty, none has two.
+		// There is exactly one poll per interval.
 		for _, p := range r.Series.Points[1:4] {
 			if p.Partitions[0].Written != 100 {
 				t.Errorf("%+v", p)

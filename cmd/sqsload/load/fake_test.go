@@ -15,18 +15,18 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// fake is a queue in memory that answers each request after five milliseconds
-// of virtual time. Hooks make it fail, or lie.
+// fake is an in-memory queue that responds to each request after five milliseconds of virtual time.
+// Hooks inject failures and misbehavior.
 type fake struct {
 	fifo       bool
 	visibility time.Duration // default 30 s
-	// before may answer a request itself; it tells whether it did.
+	// before may handle a request itself, and reports whether it did.
 	before func(w http.ResponseWriter, r *http.Request, action string) bool
 	// lie changes what a receive returns; it is called with the lock held.
 	lie func(f *fake, out []*stored) []*stored
-	// drop makes a send that is answered and not kept.
+	// drop selects sends that are acknowledged but not stored.
 	drop func(n int) bool
-	// refuse makes a send that is kept and answered with an error.
+	// refuse selects sends that are stored but get an error response.
 	refuse func(n int) bool
 	// throttleStatus, if set, makes that error RequestThrottled with this HTTP status.
 	throttleStatus int
@@ -34,10 +34,10 @@ type fake struct {
 	mu       sync.Mutex
 	messages []*stored
 	deleted  []*stored
-	log      []string // bodies of all that was ever there
+	log      []string // bodies of all messages ever stored
 	sent     int
 	renewed  int
-	queues   int // made; all of them are one
+	queues   int // number created; all share one store
 }
 
 type stored struct {

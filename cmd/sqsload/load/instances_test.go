@@ -33,7 +33,7 @@ func share(t *testing.T, server *fake) (runs []*report.Run) {
 	return runs
 }
 
-// What no process can know alone, all of them know together.
+// Merged reports reveal violations that no single process can detect.
 func TestInstances(t *testing.T) {
 	for name, tc := range map[string]struct {
 		server func() *fake

@@ -11,7 +11,7 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// window is the time in which what ends is counted.
+// window is the measurement period. A call counts if it ends within it.
 type window struct{ from, to time.Time }
 
 func (w window) has(t time.Time) bool { return !t.Before(w.from) && t.Before(w.to) }
@@ -19,7 +19,7 @@ func (w window) has(t time.Time) bool { return !t.Before(w.from) && t.Before(w.t
 // meter counts what one worker does.
 type meter struct {
 	worker int
-	series *series.Recorder // counts everything, over time
+	series *series.Recorder // counts all calls, also outside the window
 	window window
 
 	mu       sync.Mutex
@@ -32,7 +32,7 @@ type meter struct {
 type tally struct {
 	calls    int64
 	messages int64
-	latency  *hdrhistogram.Histogram // microseconds; nil until there is one
+	latency  *hdrhistogram.Histogram // microseconds; nil until the first value
 }
 
 func (t *tally) record(latency time.Duration) {
@@ -40,7 +40,7 @@ func (t *tally) record(latency time.Duration) {
 		t.latency = report.NewHistogram()
 	}
 	if err := t.latency.RecordValue(min(max(latency.Microseconds(), 1), report.Longest.Microseconds())); err != nil {
-		panic("a latency outside the bounds it was cut to: " + err.Error())
+		panic("clamped latency is out of range: " + err.Error())
 	}
 }
 
@@ -48,14 +48,14 @@ func newMeter(worker int, over *series.Recorder) *meter {
 	return &meter{worker: worker, series: over, kinds: make([]tally, len(report.CallNames())), errors: map[string]int64{}}
 }
 
-// begin sets the window of the next phase. What was counted in the last stays.
+// begin sets the window for the next phase and keeps the existing counts.
 func (m *meter) begin(w window) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.window = w
 }
 
-// done counts a call that carried so many messages.
+// done counts a completed call and its messages.
 func (m *meter) done(c call, start, end time.Time, messages int) {
 	m.series.Done(m.worker, int(c), end.Sub(start), messages, c != callReceive || messages > 0)
 	m.mu.Lock()
@@ -67,7 +67,7 @@ func (m *meter) done(c call, start, end time.Time, messages int) {
 	t.calls++
 	t.messages += int64(messages)
 	if c == callReceive && messages == 0 {
-		m.empty++ // a long poll's wait is no latency
+		m.empty++ // An empty long poll's wait is not latency.
 		return
 	}
 	if messages > 0 {
@@ -76,7 +76,7 @@ func (m *meter) done(c call, start, end time.Time, messages int) {
 	t.record(end.Sub(start))
 }
 
-// delivered counts messages that came together, each with a time of its own.
+// delivered counts messages that arrived together, each with its own start time.
 func (m *meter) delivered(c call, due []time.Time, end time.Time) {
 	if len(due) == 0 {
 		return
@@ -107,13 +107,13 @@ func (m *meter) failed(c call, code string, end time.Time) {
 
 func (m *meter) failedCall(c call, err error, end time.Time) { m.failed(c, sqs.Code(err), end) }
 
-// summarize sums up over workers. The time measured is that of the window, cut
-// at the last message if stopAtLast.
+// summarize adds up the meters. The measured time is the window, which ends at the last message if
+// stopAtLast is set.
 func summarize(meters []*meter, w window, stopAtLast bool) report.Measurement {
 	out := report.Measurement{Calls: map[string]report.Call{}, Errors: map[string]int64{}}
 	last := w.from
 	for _, m := range meters {
-		m.mu.Lock() // readers of the topic go on
+		m.mu.Lock() // Topic readers are still running.
 		defer m.mu.Unlock()
 		if m.finished.After(last) {
 			last = m.finished

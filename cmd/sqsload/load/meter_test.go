@@ -13,7 +13,7 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// Only what ends within the window counts; empty receives are no latency.
+// Only calls that end within the window count. Empty receives have no latency.
 func TestMeterWindow(t *testing.T) {
 	start := time.Unix(100, 0)
 	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }

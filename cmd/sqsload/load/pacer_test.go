@@ -57,8 +57,8 @@ func newTestWorker() *worker {
 	return w
 }
 
-// A slow answer delays no later one than it has to, and its wait is counted
-// from when the late ones were due.
+// A slow response delays later operations no more than necessary, and their latency counts from their
+// scheduled time.
 func TestWorkKeepsTheSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
@@ -105,7 +105,7 @@ func TestWorkEnds(t *testing.T) {
 	})
 }
 
-// A server that refuses connections is not asked in a tight loop.
+// A worker backs off when the server refuses connections.
 func TestWorkBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start, n := time.Now(), 0

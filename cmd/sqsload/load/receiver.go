@@ -12,16 +12,16 @@ import (
 func (w *worker) take(due time.Time, n int) (deleted int) {
 	wait := max(w.run.wait(), 0)
 	deleted = w.receive(due, n, wait)
-	if w.vain > 0 && wait == 0 {
-		w.lull = emptyPause
+	if w.emptyReceives > 0 && wait == 0 {
+		w.idlePause = emptyPause
 	}
 	return deleted
 }
 
-// receive is take with a long poll of its own.
+// receive is take with an explicit long-poll time.
 func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int) {
 	asked := time.Now()
-	w.got, w.lull = 0, 0
+	w.got, w.idlePause = 0, 0
 	var err error
 	w.incoming, err = w.conn.Receive(w.queue(), n, wait, w.incoming[:0])
 	answered := time.Now()
@@ -33,13 +33,13 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 	w.run.answered.Store(answered.UnixNano())
 	w.meter.done(callReceive, due, answered, len(w.incoming))
 	if len(w.incoming) == 0 {
-		w.vain++
-		w.owed = 0 // another has them
+		w.emptyReceives++
+		w.owed = 0 // Other workers received them.
 		return 0
 	}
-	w.got, w.vain = len(w.incoming), 0
+	w.got, w.emptyReceives = len(w.incoming), 0
 	w.owed -= w.got
-	w.book(asked, answered)
+	w.record(asked, answered)
 	if !w.process() {
 		return 0
 	}
@@ -50,8 +50,8 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 	return w.delete(n == 1)
 }
 
-// book names the messages received and tells the ledger.
-func (w *worker) book(asked, answered time.Time) {
+// record identifies the received messages and records them in the ledger.
+func (w *worker) record(asked, answered time.Time) {
 	o := &w.run.options
 	w.names, w.ids, w.due[0], w.due[1] = w.names[:0], w.ids[:0], w.due[0][:0], w.due[1][:0]
 	for _, m := range w.incoming {
@@ -75,13 +75,12 @@ func (w *worker) book(asked, answered time.Time) {
 	w.meter.delivered(callDelivery, append(w.due[0], w.due[1]...), answered)
 }
 
-// read finds out which message of the run this is, and tells the ledger of one that is none, or
-// damaged.
-func (r *run) read(m sqs.Incoming) (named, bool) {
+// read identifies a message. It reports foreign and corrupt messages to the ledger.
+func (r *run) read(m sqs.Incoming) (parsedBody, bool) {
 	body, err := original(m)
 	n, ours := r.bodies.parse(body)
 	if r.options.Scenario == Mixed && !r.options.FIFO {
-		n.id.Group = -1 // of the topic's writers; the queue knows none
+		n.id.Group = -1 // A standard queue ignores the topic writers' groups.
 	}
 	switch {
 	case err != nil || !ours || !r.ledger.Knows(n.id):
@@ -93,23 +92,23 @@ func (r *run) read(m sqs.Incoming) (named, bool) {
 	return n, true
 }
 
-// process keeps the messages as long as a consumer works on them, and renews their visibility
-// timeout meanwhile. It tells whether they are still the worker's.
+// process holds the messages for the simulated processing time and extends their visibility timeout.
+// It reports whether the worker still holds them.
 func (w *worker) process() bool {
 	o := &w.run.options
 	end := time.Now().Add(o.Work)
 	if end.After(w.until) {
-		end = w.until // the load is over, and so is the work
+		end = w.until // Processing ends with the load.
 	}
 	if o.Work == 0 || w.run.settling.Load() {
 		return true
 	}
 	for i := range w.incoming {
-		w.incoming[i].Receipt = bytes.Clone(w.incoming[i].Receipt) // a renewal's answer takes the place of this one
+		w.incoming[i].Receipt = bytes.Clone(w.incoming[i].Receipt) // The renewal's response overwrites the buffer.
 	}
 	for left := time.Until(end); left > 0; left = time.Until(end) {
 		if !pause(w.run.loading, w.timer, time.Now().Add(min(left, o.Visibility/2))) {
-			return true // there is enough of it
+			return true // The load has ended.
 		}
 		if left > o.Visibility/2 && !w.renew() {
 			return false
@@ -131,14 +130,13 @@ func (w *worker) renew() bool {
 		w.meter.failed(callRenew, r.Code, now)
 	}
 	if len(refused) > 0 {
-		return false // the rest comes again as well
+		return false // The other messages will be redelivered too.
 	}
 	w.run.ledger.Renewed(w.ids, asked)
 	return true
 }
 
-// fail leaves a share of what was received to its lease, as a consumer that fails
-// does.
+// fail leaves a fraction of the received messages undeleted, like a failing consumer.
 func (w *worker) fail() {
 	share := w.run.options.Fail
 	if share == 0 || w.run.settling.Load() {
@@ -147,7 +145,7 @@ func (w *worker) fail() {
 	kept := 0
 	w.ids = w.ids[:0]
 	for i, id := range w.names {
-		if w.chance.Float64() < share {
+		if w.random.Float64() < share {
 			continue
 		}
 		w.names[kept], w.incoming[kept] = id, w.incoming[i]
@@ -159,7 +157,7 @@ func (w *worker) fail() {
 	w.names, w.incoming = w.names[:kept], w.incoming[:kept]
 }
 
-// delete deletes what book has named.
+// delete deletes the messages that record identified.
 func (w *worker) delete(single bool) (deleted int) {
 	for _, id := range w.ids {
 		w.run.ledger.Deleting(id)

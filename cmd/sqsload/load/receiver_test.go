@@ -41,7 +41,7 @@ func TestWorkEndsWithTheLoad(t *testing.T) {
 	})
 }
 
-// What the hot group suffers is told apart from what it does to the others.
+// The hot group's latency is reported separately from that of the other groups.
 func TestHotKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		endpoint, stop := (&fake{fifo: true}).start(t)

@@ -10,10 +10,10 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// patience is how long the end of an interval waits for the partitions.
+// patience is how long the end of an interval waits for partition statistics.
 const patience = 500 * time.Millisecond
 
-// sampler ends an interval of the series each second, and follows the partitions.
+// sampler ends an interval of the series every second and polls the partitions.
 type sampler struct {
 	run     *run
 	watcher *series.Watcher // nil: partitions are not known
@@ -21,8 +21,8 @@ type sampler struct {
 	all     sync.WaitGroup
 }
 
-// startSampling asks for the partitions once before it returns: an address that
-// does not work is to be known before the load.
+// startSampling polls the partitions once before it returns, so that a bad address fails before the
+// load starts.
 func (r *run) startSampling(ctx context.Context, source series.Source) (*sampler, error) {
 	if source != nil {
 		partitions, err := source.Partitions(ctx)
@@ -57,7 +57,7 @@ func (s *sampler) sample(ctx context.Context) {
 	}
 }
 
-// stop ends the last interval. It may be called again.
+// stop ends the last interval. It is idempotent.
 func (s *sampler) stop() {
 	if s.cancel == nil {
 		return
@@ -66,7 +66,7 @@ func (s *sampler) stop() {
 	s.cancel = nil
 	s.all.Wait()
 	if s.watcher != nil {
-		s.watcher.Ask(patience) // else the last interval would have no messages
+		s.watcher.Ask(patience) // Otherwise the last interval would show no writes.
 		s.watcher.Close()
 	}
 	s.run.cut(time.Now())

@@ -8,8 +8,8 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// group chooses the group of the next message: each of the worker's in turn, or
-// by chance with a skew. Every process has groups of its own.
+// group chooses the group of the next message: round-robin, or randomly if there is a skew. Each
+// process has its own groups.
 func (w *worker) group() int {
 	o := &w.run.options
 	g := 0
@@ -27,11 +27,11 @@ func (w *worker) group() int {
 	return w.at*o.Groups + g
 }
 
-// hot reports whether a message is of the hot group of its queue, the first that its process has.
+// hot reports whether a message is in a hot group, which is each process's first group in the queue.
 func (o *Options) hot(id ledger.ID) bool { return id.Group%o.Groups < o.Instances }
 
-// send sends n messages in one call, fewer at the end of the run's bound, and
-// returns how many it tried.
+// send sends n messages in one call, or fewer if the run's message limit is reached. It returns how
+// many it attempted.
 func (w *worker) send(due time.Time, n int) (tried int) {
 	n = w.run.reserve(n)
 	if n == 0 {
@@ -48,13 +48,13 @@ func (w *worker) send(due time.Time, n int) (tried int) {
 	return n
 }
 
-// prepare makes the next n messages. A batch of a FIFO queue is of several
-// groups, and a group's messages come from every worker that it belongs to.
+// prepare builds the next n messages. In a FIFO queue, a batch spans several groups, and several
+// workers may send to one group.
 func (w *worker) prepare(due time.Time, n int) {
 	o := &w.run.options
 	w.ids, w.outgoing = w.ids[:0], w.outgoing[:0]
 	if need := n * (o.BodyBytes + 64); cap(w.text) < need {
-		w.text = make([]byte, 0, need) // outgoing keeps slices of it: it must not move
+		w.text = make([]byte, 0, need) // outgoing holds slices of it, so it must not be reallocated.
 	}
 	w.text = w.text[:0]
 	for range n {
@@ -85,7 +85,7 @@ func (w *worker) cut(make func([]byte) []byte) []byte {
 	return w.text[start:]
 }
 
-// sent books the answer to a send of w.ids.
+// sent records the result of sending w.ids.
 func (w *worker) sent(due time.Time, err error, refused []sqs.Refusal) {
 	now := time.Now()
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A hot group has most of the messages, and their order is checked as ever.
+// A hot group gets most of the messages, and their order is still checked.
 func TestSkew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &fake{fifo: true}

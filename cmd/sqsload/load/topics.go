@@ -17,9 +17,9 @@ import (
 
 const (
 	maxTopicClients = 256
-	writerGroups    = 10 // groups of each writer, which has them alone
-	// maxAhead is how many messages may wait for a receiver or a reader before the topic's
-	// writers stand still. Connections hold themselves back: they take twice what they send.
+	writerGroups    = 10 // groups that each writer uses exclusively
+	// maxAhead is the backlog of the queue or of a consumer at which the topic writers pause. SQS workers
+	// need no limit, because they receive twice what they send.
 	maxAhead = 5000
 	aheadLap = 5 * time.Millisecond
 )
@@ -29,16 +29,16 @@ func Codecs() []string { return []string{"raw", "gzip", "zstd"} }
 
 // Topics opens the topic of a queue to writers and readers of the Topic API.
 type Topics interface {
-	// Writer writes under a producer id, which is no other's.
+	// Writer starts a writer with a unique producer ID.
 	Writer(ctx context.Context, queue, producer, codec string) (TopicWriter, error)
-	// AddConsumer lets readers have every message from now on.
+	// AddConsumer adds a consumer that gets every message written from now on.
 	AddConsumer(ctx context.Context, queue, consumer string) error
 	Reader(ctx context.Context, queue, consumer string) (TopicReader, error)
 }
 
-// TopicWriter is for one goroutine.
+// TopicWriter is not safe for concurrent use.
 type TopicWriter interface {
-	// Write returns when the messages are durable. After an error they may or may not be.
+	// Write returns when the messages are durable. After an error, they may or may not be stored.
 	Write(ctx context.Context, messages []TopicMessage) error
 	Close(ctx context.Context) error
 }
@@ -49,17 +49,17 @@ type TopicMessage struct {
 	Group string // "" is none
 }
 
-// TopicReader is for one goroutine.
+// TopicReader is not safe for concurrent use.
 type TopicReader interface {
 	// Read waits for messages. Their bodies are as they were written, before compression.
 	Read(ctx context.Context) (bodies [][]byte, err error)
-	// Commit is done when the last messages read will not come again. committed is false where
-	// another reader has their partition by now, and reads them again.
+	// Commit commits the messages of the last Read. committed is false if their partition has moved to
+	// another reader, which will read them again.
 	Commit(ctx context.Context) (committed bool, err error)
 	Close(ctx context.Context) error
 }
 
-// original decodes the body of a message that a writer of the topic has compressed.
+// original decodes a message body that a topic writer compressed.
 func original(m sqs.Incoming) ([]byte, error) {
 	if len(m.Encoding) == 0 {
 		return m.Body, nil
@@ -67,7 +67,7 @@ func original(m sqs.Incoming) ([]byte, error) {
 	return codec.Decode(string(m.Body), string(m.Encoding))
 }
 
-// topicSide is what uses the topic while the workers use the queue.
+// topicSide runs the Topic API writers and readers of the mixed scenario.
 type topicSide struct {
 	run     *run
 	meters  []*meter
@@ -85,13 +85,13 @@ type consumer struct {
 	ledger *ledger.Ledger
 }
 
-// openTopics adds the consumers and begins to read.
+// openTopics adds the consumers and starts the readers.
 func (r *run) openTopics(ctx context.Context, queue string, begin time.Time) (*topicSide, error) {
 	o := &r.options
 	t := &topicSide{run: r}
 	for i := range o.Consumers {
 		c := &consumer{name: fmt.Sprintf("%s-%d", r.name, i+1)}
-		// A reader has no lease: what it has not committed may come again at any time.
+		// A reader has no visibility timeout: uncommitted messages may be redelivered at any time.
 		c.ledger = ledger.New(begin, 0, o.producers(), o.groups())
 		if err := o.Topics.AddConsumer(ctx, queue, c.name); err != nil {
 			return nil, err
@@ -114,7 +114,7 @@ func (r *run) openTopics(ctx context.Context, queue string, begin time.Time) (*t
 	return t, nil
 }
 
-// close ends the readers. It may be called again.
+// close stops the readers. It is idempotent.
 func (t *topicSide) close() {
 	if t == nil {
 		return
@@ -123,7 +123,7 @@ func (t *topicSide) close() {
 	t.reading.Wait()
 }
 
-// consumers are none without a topic side.
+// consumers returns the topic consumers, or nil if t is nil.
 func (t *topicSide) consumers() []*consumer {
 	if t == nil {
 		return nil
@@ -157,7 +157,7 @@ func (t *topicSide) read(ctx context.Context, reader TopicReader, c *consumer, m
 		bodies, err := reader.Read(ctx)
 		now := time.Now()
 		if err != nil {
-			t.troubled(ctx, m, callRead, err, now)
+			t.backOff(ctx, m, callRead, err, now)
 			continue
 		}
 		ids, due = ids[:0], due[:0]
@@ -176,7 +176,7 @@ func (t *topicSide) read(ctx context.Context, reader TopicReader, c *consumer, m
 		m.delivered(callRead, due, now)
 		committed, err := reader.Commit(ctx)
 		if err != nil {
-			t.troubled(ctx, m, callRead, err, time.Now())
+			t.backOff(ctx, m, callRead, err, time.Now())
 			continue
 		}
 		if committed {
@@ -189,17 +189,17 @@ func (t *topicSide) read(ctx context.Context, reader TopicReader, c *consumer, m
 	}
 }
 
-// leave closes a client of the topic after the run's context may have ended.
+// leave closes a Topic API client, even if the run's context has ended.
 func (t *topicSide) leave(ctx context.Context, closing func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout)
 	defer cancel()
-	_ = closing(ctx) // what was written is durable, and what was read is booked
+	_ = closing(ctx) // All writes are durable and all reads are recorded.
 }
 
-// troubled counts a failure and keeps a client from trying in a tight loop.
-func (t *topicSide) troubled(ctx context.Context, m *meter, c call, err error, at time.Time) {
+// backOff counts a failure and waits before the client retries.
+func (t *topicSide) backOff(ctx context.Context, m *meter, c call, err error, at time.Time) {
 	if ctx.Err() != nil {
-		return // its end is the run's
+		return // The run has ended.
 	}
 	t.fail(err)
 	code := "failed"
@@ -212,13 +212,13 @@ func (t *topicSide) troubled(ctx context.Context, m *meter, c call, err error, a
 	pause(ctx, timer, time.Now().Add(lastBackoff))
 }
 
-// write lets the writers write until the end. The caller waits for t.writing.
+// write starts the writers, which run until the end. The caller waits for t.writing.
 func (t *topicSide) write(ctx context.Context, queue string, measured window, start, end time.Time) error {
 	if t == nil {
 		return nil
 	}
 	o := &t.run.options
-	for _, m := range t.meters { // of the readers, which read already
+	for _, m := range t.meters { // of the readers, which are already running
 		m.begin(measured)
 	}
 	for i := range o.TopicWriters {
@@ -277,7 +277,7 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, m
 			for _, id := range ids {
 				t.run.unsent(id, false)
 			}
-			t.troubled(ctx, m, callWrite, err, now)
+			t.backOff(ctx, m, callWrite, err, now)
 			continue
 		}
 		for _, id := range ids {
@@ -287,7 +287,7 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, m
 	}
 }
 
-// ahead is how many messages wait at the side that has most.
+// ahead returns the largest backlog of the queue and the topic consumers.
 func (t *topicSide) ahead() int64 {
 	most := t.run.ledger.Missing()
 	for _, c := range t.readers {

@@ -95,7 +95,7 @@ func (r *fakeReader) Commit(context.Context) (bool, error) {
 
 func (*fakeReader) Close(context.Context) error { return nil }
 
-// Both sides get what either has written, and what goes wrong at one is told.
+// SQS and Topic API clients get each other's messages, and a violation on either side is reported.
 func TestMixed(t *testing.T) {
 	for name, tc := range map[string]struct {
 		lie  func(consumer string, n int, body []byte) [][]byte

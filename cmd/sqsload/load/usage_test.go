@@ -7,7 +7,7 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// Nothing is said about a server that did not live through the measured time.
+// Usage is omitted for a server that did not run for the whole measurement.
 func TestUsageOfADeadServer(t *testing.T) {
 	for name, tc := range map[string]struct {
 		before, after times

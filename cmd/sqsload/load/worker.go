@@ -12,38 +12,38 @@ import (
 const (
 	firstBackoff = 20 * time.Millisecond
 	lastBackoff  = time.Second
-	emptyPause   = 10 * time.Millisecond // after a short poll that found nothing
+	emptyPause   = 10 * time.Millisecond // after an empty short poll
 )
 
-// untracked stands for a message that the ledger has nothing to do with.
-var untracked = ledger.ID{Producer: -1} //nolint:gochecknoglobals // a constant, if structs could be
+// untracked stands for a message that the ledger does not track.
+var untracked = ledger.ID{Producer: -1} //nolint:gochecknoglobals // a struct cannot be a constant
 
 // worker is one connection and the goroutine that uses it.
 type worker struct {
 	index    int // among the workers of this process
-	producer int // among those of all
+	producer int // among the producers of all processes
 	run      *run
 	queues   []sqs.Queue
 	conn     *sqs.Conn
 	meter    *meter
 	timer    *time.Timer
-	chance   *rand.Rand
+	random   *rand.Rand
 
-	until    time.Time // end of the phase
-	at       int       // the queue of this operation
-	seq      int       // of the next message
-	got      int       // messages of the last receive
-	vain     int       // queues one after the other that had nothing
-	owed     int       // messages sent and not received, by its own count
-	skewed   *rand.Zipf
-	backoff  time.Duration // after failures
-	lull     time.Duration // after a short poll that found nothing
-	ids      []ledger.ID   // of the messages sent or received last, that are the run's own
-	names    []ledger.ID   // of all received last
-	due      [2][]time.Time
-	outgoing []sqs.Outgoing
-	incoming []sqs.Incoming
-	text     []byte // holds what outgoing points to
+	until         time.Time // end of the phase
+	at            int       // index of the current queue
+	seq           int       // of the next message
+	got           int       // messages in the last receive
+	emptyReceives int       // consecutive empty receives
+	owed          int       // messages this worker sent minus those it received
+	skewed        *rand.Zipf
+	backoff       time.Duration // after failures
+	idlePause     time.Duration // after an empty short poll
+	ids           []ledger.ID   // this run's messages in the last send or receive
+	names         []ledger.ID   // one per message in the last receive; untracked for other senders' messages
+	due           [2][]time.Time
+	outgoing      []sqs.Outgoing
+	incoming      []sqs.Incoming
+	text          []byte // backing store of outgoing
 }
 
 func newWorker(r *run, index int) *worker {
@@ -55,14 +55,14 @@ func newWorker(r *run, index int) *worker {
 		timer: time.NewTimer(time.Hour),
 	}
 	w.timer.Stop()
-	w.chance = r.newRand(w.producer)
+	w.random = r.newRand(w.producer)
 	if o.Skew > 0 {
-		w.skewed = rand.NewZipf(w.chance, o.Skew, 1, uint64(o.Groups-1))
+		w.skewed = rand.NewZipf(w.random, o.Skew, 1, uint64(o.Groups-1))
 	}
 	return w
 }
 
-// work repeats step until the time is over or step has no more to do.
+// work repeats step until the time is up or step returns false.
 func (w *worker) work(ctx context.Context, pace pacer, until time.Time, step func(due time.Time) (more bool)) {
 	w.until = until
 	for {
@@ -71,24 +71,24 @@ func (w *worker) work(ctx context.Context, pace pacer, until time.Time, step fun
 		if !due.Before(until) || !now.Before(until) || !pause(ctx, w.timer, due) || !step(due) {
 			return
 		}
-		if rest := max(w.backoff, w.lull); rest > 0 && !pause(ctx, w.timer, time.Now().Add(rest)) {
+		if rest := max(w.backoff, w.idlePause); rest > 0 && !pause(ctx, w.timer, time.Now().Add(rest)) {
 			return
 		}
 		w.at = (w.at + 1) % len(w.run.queues)
 	}
 }
 
-// failed slows the worker down while the server does not serve: a refused
-// connection costs so little that a tight loop would eat the cores.
+// failed counts an error and increases the backoff. A refused connection fails so quickly that a tight
+// loop would use all cores.
 func (w *worker) failed(c call, err error, at time.Time) {
 	if w.conn != nil && w.conn.Interrupted() {
-		return // its end is the run's, not the server's
+		return // The run interrupted the call; the server did not fail.
 	}
 	w.meter.failedCall(c, err, at)
 	w.backoff = min(max(2*w.backoff, firstBackoff), lastBackoff)
 }
 
-// answered ends the slowing down, and counts the wrong MD5s of the answer.
+// answered resets the backoff and counts the wrong MD5 digests in the response.
 func (w *worker) answered(c call, at time.Time) {
 	w.backoff = 0
 	for range w.conn.WrongDigests() {
@@ -105,17 +105,17 @@ func (w *worker) step(due time.Time) (more bool) {
 	case Send, SendBatch:
 		return w.send(due, o.batch()) > 0
 	case Life, LifeBatch, Soak, HotKey:
-		return w.life(due)
+		return w.cycle(due)
 	case Drain:
-		return w.take(due, batchSize) > 0 || w.backoff > 0 || w.vain < len(w.run.queues)
+		return w.take(due, batchSize) > 0 || w.backoff > 0 || w.emptyReceives < len(w.run.queues)
 	case Backlog, Mixed:
 		return w.backlog(due)
 	}
 	return false
 }
 
-// backlog takes twice what it sends, where there is so much: to wait for the second ten would delay
-// the next operation.
+// backlog sends one batch and receives up to two. The second receive is a short poll, because waiting
+// would delay the next operation.
 func (w *worker) backlog(due time.Time) (more bool) {
 	w.send(due, batchSize)
 	w.take(time.Now(), batchSize)
@@ -125,10 +125,9 @@ func (w *worker) backlog(due time.Time) (more bool) {
 	return true
 }
 
-// life sends, receives as many, deletes them. What comes may be another's; what
-// a receive leaves behind makes the worker skip a send, so that the queue stays
-// short.
-func (w *worker) life(due time.Time) (more bool) {
+// cycle sends, receives and deletes one message or batch. It may receive other workers' messages. A
+// worker whose receives fall behind skips the send, so that the queue stays short.
+func (w *worker) cycle(due time.Time) (more bool) {
 	n, start := w.run.options.batch(), due
 	if w.owed < 2*n {
 		tried := w.send(due, n)

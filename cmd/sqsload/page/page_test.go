@@ -42,7 +42,7 @@ func TestVerdictOnTop(t *testing.T) {
 	}
 }
 
-// A report may come from anywhere: nothing in it is markup or script.
+// A report is untrusted input, so none of it may become markup or script.
 func TestEscapes(t *testing.T) {
 	const evil = `</script><script>alert(1)</script><img src=x onerror=alert(1)>`
 	r := sample(1)
@@ -103,7 +103,7 @@ func marksOf(c *chart) string {
 	return strings.Join(out, "; ")
 }
 
-// Foreign numbers make no page that does not open.
+// Unexpected numbers in a report must not break the page.
 func TestStrangeRuns(t *testing.T) {
 	empty := &report.Run{}
 	bare := &report.Run{Series: &series.Series{Points: []series.Point{{}, {From: 5, To: 1}}, Tree: []series.Node{{ID: -1, From: "zz", Parents: []int64{9}, Born: 1}}}}
@@ -164,7 +164,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// The lines of a family: where a child's begins, its parent's was.
+// A child partition's line starts on its parent's line.
 func TestTree(t *testing.T) {
 	c := newTimeline(sample(1), "", false).tree()
 	at := func(l line, x float64) float64 {

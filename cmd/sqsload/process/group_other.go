@@ -4,6 +4,6 @@ package process
 
 import "syscall"
 
-// group puts the server into a process group of its own: an interrupt at the terminal is for the
-// load test, which then stops the server.
+// group puts the server in its own process group, so that a terminal interrupt reaches only sqsload,
+// which then stops the server.
 func group() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

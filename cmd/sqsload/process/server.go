@@ -32,12 +32,12 @@ type Server struct {
 
 	mu     sync.Mutex // guards cmd and exited, which a restart replaces
 	cmd    *exec.Cmd
-	exited chan struct{} // closed when the process is gone
-	exit   error         // why, after exited
+	exited chan struct{} // closed when the process has exited
+	exit   error         // exit status, valid after exited is closed
 }
 
-// Start runs binary and waits until it serves. The data directory is made below
-// parent and removed by Close. flags are added to those of `serve`.
+// Start runs binary and waits until it is ready. It creates a data directory in parent, which Close
+// removes. flags are appended to the serve command.
 func Start(ctx context.Context, binary, parent string, flags ...string) (*Server, error) {
 	dir, err := os.MkdirTemp(parent, "sqsload-")
 	if err != nil {
@@ -50,10 +50,10 @@ func Start(ctx context.Context, binary, parent string, flags ...string) (*Server
 	return s, nil
 }
 
-// Restart kills the server, as the system does when it runs out of memory, and starts it again on the
-// same data and addresses. It is for one goroutine.
+// Restart kills the server, as the OOM killer would, and starts it again with the same data and
+// addresses. It must not be called concurrently.
 func (s *Server) Restart(ctx context.Context) error {
-	_ = s.cmd.Process.Kill() // it may just have ended, which the next line sees as well
+	_ = s.cmd.Process.Kill() // If it has already exited, the next line returns at once.
 	<-s.exited
 	if err := os.Remove(filepath.Join(s.dir, "ready.json")); err != nil {
 		return fmt.Errorf("restarting the server: %w", err)
@@ -76,8 +76,8 @@ func (s *Server) start(ctx context.Context, sqs, topic, admin string) error {
 		"serve", "--listen=" + sqs, "--topic-listen=" + topic, "--admin-listen=" + admin,
 		"--data-dir=" + filepath.Join(s.dir, "data"), "--ready-file=" + ready,
 	}, s.flags...)
-	cmd := exec.Command(s.binary, flags...) //nolint:noctx // Close ends it in order; a context would kill it
-	// A variable, which versions ignore that know no such setting.
+	cmd := exec.Command(s.binary, flags...) //nolint:noctx // Close stops it gracefully; a context would kill it
+	// Use an environment variable, because versions without this setting ignore it.
 	cmd.Env = append(os.Environ(), "SQSGATE_ADMIN_PROFILES=true")
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = group()
@@ -95,7 +95,7 @@ func (s *Server) start(ctx context.Context, sqs, topic, admin string) error {
 	return s.await(ctx, ready)
 }
 
-// await waits for the ready file, which appears in one piece.
+// await waits for the ready file, which is written atomically.
 func (s *Server) await(ctx context.Context, file string) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -133,7 +133,7 @@ func (s *Server) Endpoint() string { return "http://" + s.ready.SQS }
 // TopicDSN is the address of the Topic API, with the database.
 func (s *Server) TopicDSN() string { return "grpc://" + s.ready.Topic + "/local" }
 
-// PID is the process's number, of the latest after a restart.
+// PID returns the ID of the current server process.
 func (s *Server) PID() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,27 +147,27 @@ func (s *Server) Profile(ctx context.Context, name, file string) error {
 	if err != nil {
 		return fmt.Errorf("fetching profile %s: %w", name, err)
 	}
-	answer, err := http.DefaultClient.Do(request)
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return fmt.Errorf("fetching profile %s: %w", name, err)
 	}
-	defer func() { _ = answer.Body.Close() }() // read to the end or given up
-	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("fetching profile %s: status %s", name, answer.Status)
+	defer func() { _ = response.Body.Close() }() // The body has been read or abandoned.
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("fetching profile %s: status %s", name, response.Status)
 	}
 	out, err := os.Create(file)
 	if err != nil {
 		return fmt.Errorf("saving profile %s: %w", name, err)
 	}
-	_, err = io.Copy(out, answer.Body)
+	_, err = io.Copy(out, response.Body)
 	if err := errors.Join(err, out.Close()); err != nil {
 		return fmt.Errorf("saving profile %s: %w", name, err)
 	}
 	return nil
 }
 
-// Close stops the server, in order if it can, and removes its data. The error
-// tells of an exit that was not clean.
+// Close stops the server, gracefully if possible, and removes its data. It returns an error if the
+// server did not exit cleanly.
 func (s *Server) Close() error {
 	var err error
 	if s.cmd != nil {
@@ -182,13 +182,13 @@ func (s *Server) terminate() error {
 		return fmt.Errorf("the server exited early (%w): %s", s.exit, s.log())
 	default:
 	}
-	_ = s.cmd.Process.Signal(syscall.SIGTERM) // it may just have ended
+	_ = s.cmd.Process.Signal(syscall.SIGTERM) // It may already have exited.
 	timeout := time.NewTimer(stopTimeout)
 	defer timeout.Stop()
 	select {
 	case <-s.exited:
 	case <-timeout.C:
-		_ = s.cmd.Process.Kill() // likewise
+		_ = s.cmd.Process.Kill() // It may already have exited.
 		<-s.exited
 		return fmt.Errorf("the server did not stop within %s and was killed", stopTimeout)
 	}

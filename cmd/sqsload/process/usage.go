@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// clockTick is the unit of /proc/PID/stat; Linux has had no other for long.
+// clockTick is the time unit of /proc/PID/stat, which is fixed on Linux.
 const clockTick = 10 * time.Millisecond
 
 // OwnCPU is the CPU time this process has used.
@@ -23,8 +23,7 @@ func OwnCPU() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// CPU is the CPU time another process has used. known is false where there is no
-// such process or nothing to read it from.
+// CPU returns the CPU time of another process. known is false if the process or /proc does not exist.
 func CPU(pid int) (used time.Duration, known bool) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -32,15 +31,15 @@ func CPU(pid int) (used time.Duration, known bool) {
 	}
 	// The second field, the command, may hold spaces; it ends with the last ')'.
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	if len(fields) < 13 || fields[0][0] == 'Z' || fields[0][0] == 'X' { // ended, not yet waited for
+	if len(fields) < 13 || fields[0][0] == 'Z' || fields[0][0] == 'X' { // exited but not yet reaped
 		return 0, false
 	}
-	user, _ := strconv.ParseInt(string(fields[11]), 10, 64)   // 0 where it is no number
+	user, _ := strconv.ParseInt(string(fields[11]), 10, 64)   // 0 if malformed
 	system, _ := strconv.ParseInt(string(fields[12]), 10, 64) // likewise
 	return time.Duration(user+system) * clockTick, true
 }
 
-// Resident is the memory of a process: now, and at its highest so far.
+// Resident returns the current and peak resident memory of a process.
 func Resident(pid int) (now, peak int64) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -70,7 +69,7 @@ func LoadAverage() float64 {
 		return 0 // unknown
 	}
 	first, _, _ := strings.Cut(string(data), " ")
-	load, _ := strconv.ParseFloat(first, 64) // 0 where it is no number
+	load, _ := strconv.ParseFloat(first, 64) // 0 if malformed
 	return load
 }
 
@@ -83,5 +82,5 @@ func OS() string {
 	return name
 }
 
-// Own is the number of this process.
+// Own returns the ID of this process.
 func Own() int { return os.Getpid() }

@@ -9,7 +9,7 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// alone is a run on a queue of its own, in which every send took so long. It began late.
+// alone returns a run on its own queue, with the given send latency and start delay.
 func alone(queue string, latency, late time.Duration) *Run {
 	h := NewHistogram()
 	for range 100 {
@@ -78,7 +78,7 @@ func TestMergeRefuses(t *testing.T) {
 	}
 }
 
-// What an instance that was cut short did not see may be anywhere.
+// Messages that an aborted instance did not receive are missing, not lost.
 func TestMergeOfACutRun(t *testing.T) {
 	a, b := alone("q", time.Millisecond, 0), alone("q", time.Millisecond, 0)
 	for i, r := range []*Run{a, b} {

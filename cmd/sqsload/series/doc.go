@@ -1,15 +1,11 @@
-// Package series keeps the figures of a run over time.
+// Package series records the results of a run over time. Workers report their calls to a [Recorder],
+// and a [Watcher] polls a [Source] for the queue's partitions.
 //
-// A Recorder counts calls and failures as they happen, in stripes, so that
-// workers seldom wait for each other. Cut ends an interval: it takes what was
-// counted since the last Cut, with the gauges given to it and the partitions
-// last observed, and makes a point of it. Latencies are HDR histograms; a point
-// keeps only the buckets that hold something.
+// The Recorder's counters are striped, so that workers seldom contend. Cut ends an interval: it
+// creates a point from the counts since the last Cut, the given gauges and the last observed
+// partitions. Latencies are HDR histograms, of which a point keeps only the non-empty buckets.
 //
-// Memory is bounded: when there are Limit points, neighbours are joined and the
-// step doubles, so that a long run has coarser points, not more. Joining adds
-// histograms and counts, nothing is estimated. Codes of failures and partitions
-// are bounded as well.
-//
-// A Source tells the partitions of the queue. A Watcher asks it.
+// Memory is bounded. At Limit points, adjacent points are merged and the step doubles, so a long run
+// has coarser points instead of more. Merging adds histograms and counts, and estimates nothing. The
+// numbers of error codes and partitions are also limited.
 package series

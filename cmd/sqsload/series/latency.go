@@ -6,13 +6,13 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// bucket is a bucket of a histogram that holds something.
+// bucket is a non-empty histogram bucket.
 type bucket struct {
 	highest int64 // microseconds
 	count   int64
 }
 
-// latencies are the buckets of a histogram, in rising order.
+// latencies are the buckets of a histogram, in ascending order.
 type latencies []bucket
 
 func sparse(h *hdrhistogram.Histogram) latencies {
@@ -48,8 +48,7 @@ func (l latencies) plus(other latencies) latencies {
 	return append(append(out, l...), other...)
 }
 
-// quantile returns milliseconds: the end of the bucket that the share q of all
-// values reaches.
+// quantile returns the upper bound, in milliseconds, of the bucket that contains quantile q.
 func (l latencies) quantile(q float64) float64 {
 	var total int64
 	for _, b := range l {

@@ -2,7 +2,7 @@ package series
 
 import "time"
 
-// point is an interval as it is kept while it may still be joined with the next.
+// point is the internal form of an interval, which can still be merged with the next.
 type point struct {
 	from, to          time.Duration
 	calls             []callPoint
@@ -17,15 +17,15 @@ type callPoint struct {
 	latency         latencies
 }
 
-// use is what a process used in the time for which that is known.
+// use is a process's resource usage over the time for which it is known.
 type use struct {
 	cpu      time.Duration
 	resident int64
 	known    bool
 }
 
-// usedSince compares two looks at a process. One that has ended, or has begun
-// again, has used an unknown time: never a negative one.
+// usedSince returns the usage between two samples of a process. If the process exited or restarted,
+// its CPU time is unknown rather than negative.
 func usedSince(before, now Process) use {
 	if !before.Known || !now.Known || now.CPU < before.CPU {
 		return use{}
@@ -33,7 +33,7 @@ func usedSince(before, now Process) use {
 	return use{cpu: now.CPU - before.CPU, resident: now.Resident, known: true}
 }
 
-// plus joins a point with the one that follows it.
+// plus merges a point with the one that follows it.
 func (p point) plus(next point) point {
 	p.to = next.to
 	calls := make([]callPoint, len(p.calls))
@@ -57,8 +57,8 @@ func (p point) plus(next point) point {
 	return p
 }
 
-// joinShares joins two lists in the order of IDs. A partition that the later one
-// lacks had ended and written nothing.
+// joinShares merges two lists that are sorted by ID. A partition missing from the later list was
+// inactive and had no writes.
 func joinShares(a, b []Share) []Share {
 	out := make([]Share, 0, max(len(a), len(b)))
 	for len(a) > 0 || len(b) > 0 {

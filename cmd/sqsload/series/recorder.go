@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	longest     = time.Minute // slower calls are counted as this
+	longest     = time.Minute // slower calls are clamped to this
 	significant = 2           // decimal digits of a latency
 	stripes     = 16
-	maxCodes    = 64 // different codes of failures in one interval
+	maxCodes    = 64 // distinct error codes per interval
 	maxCode     = 80 // bytes
 	maxEvents   = 1000
 
@@ -28,8 +28,8 @@ type Options struct {
 	Limit int           // most points; default 900
 }
 
-// Recorder collects the figures of a run. Cut and Series are for
-// one goroutine; the other methods may be called from any.
+// Recorder collects the time series of a run. Cut and Series must be called from one goroutine. The
+// other methods are safe for concurrent use.
 type Recorder struct {
 	start   time.Time
 	calls   []string
@@ -46,23 +46,23 @@ type Recorder struct {
 	phases  []Phase
 	events  []Event
 
-	family family
+	tree partitionTree
 }
 
-// stripe counts for some of the workers.
+// stripe holds the counters of a subset of the workers.
 type stripe struct {
 	mu     sync.Mutex
 	calls  []tally
 	errors map[string]int64
-	_      [64]byte // the next stripe is another core's
+	_      [64]byte // padding against false sharing
 }
 
 type tally struct {
 	calls, messages int64
-	latency         *hdrhistogram.Histogram // microseconds; nil until there is one
+	latency         *hdrhistogram.Histogram // microseconds; nil until the first value
 }
 
-// New makes a recorder.
+// New creates a recorder.
 func New(o Options) *Recorder {
 	o.Step = cmp.Or(o.Step, time.Second)
 	o.Limit = cmp.Or(o.Limit, 900)
@@ -71,7 +71,7 @@ func New(o Options) *Recorder {
 		r.stripes[i].calls = make([]tally, len(o.Calls))
 		r.stripes[i].errors = map[string]int64{}
 	}
-	r.family.start = o.Start
+	r.tree.start = o.Start
 	return r
 }
 
@@ -79,8 +79,8 @@ func newHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(1, longest.Microseconds(), significant)
 }
 
-// Done counts an answered call that carried so many messages. timed is false for
-// a call whose time says nothing, like a long poll that found nothing.
+// Done counts a completed call and its messages. timed is false if the latency is meaningless, as for
+// an empty long poll.
 func (r *Recorder) Done(worker, call int, latency time.Duration, messages int, timed bool) {
 	s := &r.stripes[worker%stripes]
 	s.mu.Lock()
@@ -93,7 +93,7 @@ func (r *Recorder) Done(worker, call int, latency time.Duration, messages int, t
 	}
 }
 
-// Each counts messages that came at the same time, each as a call that began at its own.
+// Each counts messages that arrived together, each as a call with its own start time.
 func (r *Recorder) Each(worker, call int, begun []time.Time, end time.Time) {
 	s := &r.stripes[worker%stripes]
 	s.mu.Lock()
@@ -110,13 +110,12 @@ func (t *tally) record(latency time.Duration) {
 	if t.latency == nil {
 		t.latency = newHistogram()
 	}
-	// Within the bounds of the histogram there is no error.
+	// A value within the histogram's range cannot cause an error.
 	_ = t.latency.RecordValue(min(max(latency.Microseconds(), 1), longest.Microseconds()))
 }
 
-// Failed counts a failure of a call or of an entry of a batch. What a server
-// calls it may be anything: codes are cut, and counted as other when there are
-// too many.
+// Failed counts a failed call or batch entry. The server chooses the codes, so long codes are
+// truncated and excess codes are counted as "other".
 func (r *Recorder) Failed(worker, call int, code string) {
 	s := &r.stripes[worker%stripes]
 	s.mu.Lock()
@@ -124,7 +123,7 @@ func (r *Recorder) Failed(worker, call int, code string) {
 	Count(s.errors, r.calls[call]+": "+code, 1)
 }
 
-// Count adds n to a code's count, within the bounds of codes.
+// Count adds n to a code's count, subject to the limits on codes.
 func Count(errors map[string]int64, code string, n int64) {
 	if len(code) > maxCode {
 		code = code[:maxCode]
@@ -142,13 +141,13 @@ type Process struct {
 	Known    bool
 }
 
-// Gauges are the figures of a moment.
+// Gauges are instantaneous values.
 type Gauges struct {
 	InFlight, Backlog int64
 	Client, Server    Process
 }
 
-// Begin says what the processes had used before the run.
+// Begin records the processes' usage before the run.
 func (r *Recorder) Begin(client, server Process) { r.used = [2]Process{client, server} }
 
 // Cut ends an interval and returns it.
@@ -161,7 +160,7 @@ func (r *Recorder) Cut(now time.Time, g Gauges) Snapshot {
 		p.used[i] = usedSince(r.used[i], process)
 		r.used[i] = process
 	}
-	p.shares = r.family.cut()
+	p.shares = r.tree.cut()
 	shown := p.show(r.calls)
 	r.keep(p)
 	return Snapshot{Phase: r.phase(p.from), Point: shown, Splits: r.Splits(), Events: r.noted()}
@@ -173,7 +172,7 @@ func (r *Recorder) noted() []Event {
 	return slices.Clone(r.events)
 }
 
-// phase names the phase of a time.
+// phase returns the name of the phase at the given time.
 func (r *Recorder) phase(at time.Duration) (name string) {
 	r.phasing.Lock()
 	defer r.phasing.Unlock()
@@ -220,7 +219,7 @@ func (r *Recorder) take() point {
 	return p
 }
 
-// keep adds a point, and makes room when there are too many.
+// keep appends a point, and merges points if there are too many.
 func (r *Recorder) keep(p point) {
 	if n := len(r.points); n > 0 && r.points[n-1].to-r.points[n-1].from+r.step/2 < r.step {
 		r.points[n-1] = r.points[n-1].plus(p)
@@ -242,8 +241,7 @@ func (r *Recorder) keep(p point) {
 	r.points, r.step = joined, 2*r.step
 }
 
-// Phase begins a phase, which lasts until the next. It may be announced before
-// its time.
+// Phase starts a phase, which lasts until the next one. The start may be in the future.
 func (r *Recorder) Phase(name string, at time.Time) {
 	r.phasing.Lock()
 	defer r.phasing.Unlock()
@@ -254,8 +252,8 @@ func (r *Recorder) Phase(name string, at time.Time) {
 	r.phases = append(r.phases, Phase{Name: name, From: now, To: now})
 }
 
-// Note keeps a moment that explains figures, like the restart of a server. Beyond maxEvents
-// the last one counts on.
+// Note records an event that explains the results, such as a server restart. Beyond maxEvents, each
+// new event replaces the last.
 func (r *Recorder) Note(label string, at time.Time) {
 	r.phasing.Lock()
 	defer r.phasing.Unlock()
@@ -277,11 +275,11 @@ func (r *Recorder) Series() *Series {
 			last.To = r.at.Seconds()
 			break
 		}
-		s.Phases = s.Phases[:n-1] // the run ended before it
+		s.Phases = s.Phases[:n-1] // The run ended before this phase started.
 	}
 	for _, p := range r.points {
 		s.Points = append(s.Points, p.show(r.calls))
 	}
-	r.family.show(s)
+	r.tree.show(s)
 	return s
 }

@@ -52,7 +52,7 @@ func TestPoints(t *testing.T) {
 	}
 }
 
-// A long run has coarser points, not more, and nothing is lost from them.
+// A long run has coarser points instead of more, and loses no counts.
 func TestThinning(t *testing.T) {
 	r, at := newTest(Options{Limit: 10})
 	for i := range 1000 {
@@ -92,7 +92,7 @@ func TestLatenciesJoin(t *testing.T) {
 	}
 }
 
-// A server may call its failures anything.
+// A server may return arbitrary error codes.
 func TestCodesAreBounded(t *testing.T) {
 	r, at := newTest(Options{})
 	for i := range 1000 {
@@ -114,7 +114,7 @@ func TestCodesAreBounded(t *testing.T) {
 	}
 }
 
-// A server that dies, or is started again, has used no negative time.
+// A server that exits or restarts never has negative CPU time.
 func TestProcessEnds(t *testing.T) {
 	r, at := newTest(Options{})
 	alive := func(cpu time.Duration) Gauges { return Gauges{Server: Process{CPU: cpu, Known: true}} }
@@ -130,7 +130,7 @@ func TestProcessEnds(t *testing.T) {
 	}
 }
 
-// BenchmarkDone is what the figures over time cost a call.
+// BenchmarkDone measures the cost of recording one call.
 func BenchmarkDone(b *testing.B) {
 	r := New(Options{Start: time.Unix(0, 0), Calls: []string{"send"}})
 	for b.Loop() {

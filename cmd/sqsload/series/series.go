@@ -1,7 +1,7 @@
 package series
 
-// Series are the figures of a run over time, as a report keeps them. Times are
-// seconds since the begin of the run.
+// Series is the time series of a run, as stored in a report. Times are seconds since the start of the
+// run.
 type Series struct {
 	Step    float64 `json:"step_seconds"` // length of a point; the last may be shorter
 	Phases  []Phase `json:"phases"`
@@ -10,7 +10,7 @@ type Series struct {
 	Splits  []Split `json:"splits,omitempty"`
 	Tree    []Node  `json:"partitions,omitempty"` // in the order of IDs
 	Omitted int     `json:"partitions_omitted,omitempty"`
-	// PartitionsError is the last failure to ask for the partitions.
+	// PartitionsError is the last error from reading the partitions.
 	PartitionsError string `json:"partitions_error,omitempty"`
 }
 
@@ -21,7 +21,7 @@ type Phase struct {
 	To   float64 `json:"to"`
 }
 
-// Event is a moment that explains figures.
+// Event is an occurrence that explains the results, such as a server restart.
 type Event struct {
 	At    float64 `json:"at"`
 	Label string  `json:"label"`
@@ -31,7 +31,7 @@ type Event struct {
 type Point struct {
 	From   float64          `json:"from"`
 	To     float64          `json:"to"`
-	Calls  map[string]Call  `json:"calls,omitempty"`  // kinds with none are left out
+	Calls  map[string]Call  `json:"calls,omitempty"`  // omits kinds without calls
 	Errors map[string]int64 `json:"errors,omitempty"` // by "send: Code"
 
 	InFlight int64 `json:"in_flight"` // at the end: received and not deleted
@@ -54,7 +54,7 @@ type Call struct {
 
 // Use is what a process used in one interval.
 type Use struct {
-	Cores    float64 `json:"cores"` // processor seconds per second
+	Cores    float64 `json:"cores"` // CPU seconds per second
 	Resident int64   `json:"resident_bytes"`
 }
 
@@ -67,7 +67,7 @@ type Share struct {
 	Backlog int64 `json:"backlog"` // written and not committed, at the end; Unknown: -1
 }
 
-// Node is a partition in the family tree.
+// Node is a partition in the tree of splits.
 type Node struct {
 	ID      int64    `json:"id"`
 	From    string   `json:"from"` // key range, [from, to), in hexadecimal digits; empty: no bound

@@ -7,8 +7,8 @@ const Unknown = -1
 
 // Source returns the partitions of the queue under load.
 type Source interface {
-	// Partitions returns all partitions that there are now, those that have
-	// split included, in any order. The caller may keep the result.
+	// Partitions returns all current partitions, including those that have split, in any order. The caller
+	// may keep the result.
 	Partitions(ctx context.Context) ([]Partition, error)
 }
 

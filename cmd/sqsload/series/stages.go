@@ -2,13 +2,13 @@ package series
 
 import "slices"
 
-// Stage is the time with one number of active partitions.
+// Stage is a period with a constant number of active partitions.
 type Stage struct {
 	Partitions int
-	From, To   float64 // seconds since the begin of the run
-	Rate       float64 // messages deleted per second; of a run that deletes nothing, sent
-	P50, P99   float64 // of sends: the median of the intervals' figures, milliseconds
-	Evenness   float64 // what the least loaded partition took, as a share of the most loaded
+	From, To   float64 // seconds since the start of the run
+	Rate       float64 // messages deleted per second, or sent if the run deletes none
+	P50, P99   float64 // send latency in milliseconds, as the median over the intervals
+	Evenness   float64 // writes of the least loaded partition divided by those of the most loaded
 }
 
 // Stages returns the throughput at each number of partitions under load.
@@ -64,7 +64,7 @@ func stage(points []Point) Stage {
 	last := points[len(points)-1]
 	out := Stage{Partitions: active(last), From: points[0].From, To: last.To}
 	if len(points) > 2 {
-		points = points[1:] // the first is partly of the stage before
+		points = points[1:] // The first interval overlaps the previous stage.
 	}
 	seconds := 0.0
 	var sent, deleted int64

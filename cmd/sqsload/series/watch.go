@@ -6,30 +6,29 @@ import (
 	"time"
 )
 
-// askTimeout bounds one question to a source.
+// askTimeout bounds one poll of a source.
 const askTimeout = 5 * time.Second
 
-// Watcher asks a source for the partitions, one question at a time. It is for one
-// goroutine.
+// Watcher polls a source for the partitions, one poll at a time. It is not safe for concurrent use.
 type Watcher struct {
 	recorder *Recorder
 	source   Source
-	ctx      context.Context //nolint:containedctx // of the questions under way; Close ends it
+	ctx      context.Context //nolint:containedctx // for the polls in progress; Close cancels it
 	cancel   context.CancelFunc
 	all      sync.WaitGroup
-	asking   chan struct{} // closed when the last question is answered; nil: there was none
+	asking   chan struct{} // closed when the last poll ends; nil before the first
 }
 
-// NewWatcher makes a watcher that tells the recorder. Close ends it.
+// NewWatcher creates a watcher that reports to the recorder. Close stops it.
 func NewWatcher(ctx context.Context, r *Recorder, source Source) *Watcher {
 	w := &Watcher{recorder: r, source: source}
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	return w
 }
 
-// Ask puts the question, unless the last has no answer yet, and waits so long for
-// the answer: what comes before the interval is cut belongs to it. A source that
-// fails is asked again; its last failure is in the series.
+// Ask starts a poll unless one is in progress, and waits up to patience for the result. A result that
+// arrives before Cut belongs to the current interval. After an error, the next Ask polls again, and
+// the series keeps the last error.
 func (w *Watcher) Ask(patience time.Duration) {
 	if w.asking == nil || ended(w.asking) {
 		done := make(chan struct{})
@@ -62,7 +61,7 @@ func (w *Watcher) look() {
 	defer cancel()
 	partitions, err := w.source.Partitions(asking)
 	switch {
-	case w.ctx.Err() != nil: // the run is over: the answer may have been cut off
+	case w.ctx.Err() != nil: // The run is over, so the poll may have been canceled.
 	case err != nil:
 		w.recorder.Unseen(err)
 	default:
@@ -70,7 +69,7 @@ func (w *Watcher) look() {
 	}
 }
 
-// Close ends the question under way.
+// Close cancels the poll in progress.
 func (w *Watcher) Close() {
 	w.cancel()
 	w.all.Wait()

@@ -16,27 +16,27 @@ import (
 
 const (
 	contentType  = "application/x-amz-json-1.0"
-	maxAnswer    = 16 << 20 // bytes; ten messages of 1 MiB fit
+	maxResponse  = 16 << 20 // bytes; ten messages of 1 MiB fit
 	readBuffer   = 32 << 10
 	maxExtraTime = 20 * time.Second // of a long poll, on top of the timeout
 )
 
 var errInterrupted = errors.New("connection interrupted")
 
-// Conn is one keep-alive connection to an endpoint, or to each of several of which every
-// call takes one by chance. It is dialled when first used and again after a failure.
+// Conn is one keep-alive connection per endpoint. Each call picks a random endpoint. A connection is
+// dialed on first use and again after a failure.
 type Conn struct {
 	links   []link
-	*link   // of the call under way, or the last one
+	*link   // of the current or last call
 	timeout time.Duration
 	sign    Signer
 	digests digests
 
-	payload []byte // body of the request
-	request []byte // head and body
-	answer  []byte // body of the answer, valid until the next call
+	payload  []byte // body of the request
+	request  []byte // head and body
+	response []byte // body of the response, valid until the next call
 
-	mu          sync.Mutex // guards interrupted and the conns of links; Interrupt comes from elsewhere
+	mu          sync.Mutex // guards interrupted and the links' conns, because another goroutine calls Interrupt
 	interrupted bool
 }
 
@@ -44,17 +44,15 @@ type Conn struct {
 type link struct {
 	endpoint Endpoint
 	in       *bufio.Reader
-	broken   bool // nothing more can follow on the connection
+	broken   bool // the connection cannot be reused
 	conn     net.Conn
 }
 
-// Signer adds to the head of a request what the server wants for proof of the
-// sender: whole lines that end with CR LF.
+// Signer appends authentication headers to the head of a request, as whole lines that end with CR LF.
 type Signer func(head []byte, host, target string, payload []byte) ([]byte, error)
 
-// NewConn makes a connection without dialling. timeout bounds dialling and each
-// call (a long poll's wait comes on top). sign may be nil. others are further endpoints of
-// the same queues.
+// NewConn creates a connection without dialing. timeout bounds dialing and each call, and a long
+// poll's wait is added to it. sign may be nil. others are more endpoints of the same queues.
 func NewConn(endpoint Endpoint, timeout time.Duration, sign Signer, others ...Endpoint) *Conn {
 	c := &Conn{timeout: timeout, sign: sign, links: make([]link, 1+len(others))}
 	c.links[0].endpoint, c.link = endpoint, &c.links[0]
@@ -64,15 +62,15 @@ func NewConn(endpoint Endpoint, timeout time.Duration, sign Signer, others ...En
 	return c
 }
 
-// Interrupt fails the call under way and all later ones. It may be called at
-// any time, from any goroutine.
+// Interrupt fails the call in progress and all later ones. It may be called at any time, from any
+// goroutine.
 func (c *Conn) Interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.interrupted = true
 	for i := range c.links {
 		if conn := c.links[i].conn; conn != nil {
-			_ = conn.SetDeadline(time.Unix(1, 0)) // of a closed connection: nothing to interrupt
+			_ = conn.SetDeadline(time.Unix(1, 0)) // An error means that the connection is already closed.
 		}
 	}
 }
@@ -84,16 +82,16 @@ func (c *Conn) Interrupted() bool {
 	return c.interrupted
 }
 
-// Close hangs up.
+// Close closes all connections.
 func (c *Conn) Close() error {
 	var errs []error
 	for i := range c.links {
-		errs = append(errs, c.hangUp(&c.links[i]))
+		errs = append(errs, c.disconnect(&c.links[i]))
 	}
 	return errors.Join(errs...)
 }
 
-func (c *Conn) hangUp(l *link) error {
+func (c *Conn) disconnect(l *link) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if l.conn == nil {
@@ -112,7 +110,7 @@ func (c *Conn) arm(extra time.Duration) (net.Conn, error) {
 	}
 	if c.broken {
 		c.broken = false
-		_ = c.hangUp(c.link) // it has failed already
+		_ = c.disconnect(c.link) // it has failed already
 	}
 	c.mu.Lock()
 	conn, stopped := c.conn, c.interrupted
@@ -143,8 +141,7 @@ func (c *Conn) arm(extra time.Duration) (net.Conn, error) {
 	return conn, conn.SetDeadline(time.Now().Add(c.timeout + min(extra, maxExtraTime)))
 }
 
-// call sends c.payload and returns the answer's body. extra is what the server
-// may take longer.
+// call sends c.payload and returns the response body. extra is added to the timeout.
 func (c *Conn) call(action string, extra time.Duration) ([]byte, error) {
 	conn, err := c.arm(extra)
 	if err != nil {
@@ -164,9 +161,9 @@ func (c *Conn) call(action string, extra time.Duration) ([]byte, error) {
 		return nil, fmt.Errorf("reading the response to %s: %w", action, err)
 	}
 	if status != 200 {
-		return nil, failure(status, queryError, c.answer)
+		return nil, failure(status, queryError, c.response)
 	}
-	return c.answer, nil
+	return c.response, nil
 }
 
 func (c *Conn) head(action string) error {
@@ -188,7 +185,7 @@ func (c *Conn) head(action string) error {
 	return nil
 }
 
-// read takes one answer into c.answer.
+// read reads one response into c.response.
 func (c *Conn) read() (status int, queryError string, err error) {
 	line, err := c.line()
 	if err != nil {
@@ -225,7 +222,7 @@ func (c *Conn) read() (status int, queryError string, err error) {
 			queryError = string(value)
 		}
 	}
-	c.answer = c.answer[:0]
+	c.response = c.response[:0]
 	switch {
 	case chunked:
 		err = c.readChunks()
@@ -266,15 +263,15 @@ func (c *Conn) readChunks() error {
 }
 
 func (c *Conn) readBytes(n int) error {
-	have := len(c.answer)
-	if n > maxAnswer-have {
-		return fmt.Errorf("%w: more than %d bytes", ErrAnswer, maxAnswer)
+	have := len(c.response)
+	if n > maxResponse-have {
+		return fmt.Errorf("%w: more than %d bytes", ErrAnswer, maxResponse)
 	}
-	if cap(c.answer) < have+n {
-		c.answer = append(make([]byte, 0, 2*(have+n)), c.answer...)
+	if cap(c.response) < have+n {
+		c.response = append(make([]byte, 0, 2*(have+n)), c.response...)
 	}
-	c.answer = c.answer[:have+n]
-	_, err := io.ReadFull(c.in, c.answer[have:])
+	c.response = c.response[:have+n]
+	_, err := io.ReadFull(c.in, c.response[have:])
 	return err
 }
 

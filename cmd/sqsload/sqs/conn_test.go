@@ -13,12 +13,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// exchange is what a server gets and answers.
+// exchange is a request and the server's response.
 type exchange struct {
-	status int
-	header map[string]string
-	answer string
-	stream bool // answer in chunks
+	status   int
+	header   map[string]string
+	response string
+	stream   bool // use chunked encoding
 
 	action, body string
 }
@@ -38,15 +38,15 @@ func serve(t *testing.T, x *exchange) *Conn {
 			w.WriteHeader(x.status)
 		}
 		if x.stream {
-			half := len(x.answer) / 2
-			_, _ = io.WriteString(w, x.answer[:half]) // the client's end notices
+			half := len(x.response) / 2
+			_, _ = io.WriteString(w, x.response[:half]) // the client's end notices
 			if f, ok := w.(http.Flusher); ok {
 				f.Flush()
 			}
-			_, _ = io.WriteString(w, x.answer[half:])
+			_, _ = io.WriteString(w, x.response[half:])
 			return
 		}
-		_, _ = io.WriteString(w, x.answer)
+		_, _ = io.WriteString(w, x.response)
 	}))
 	t.Cleanup(server.Close)
 	endpoint, err := ParseEndpoint(server.URL, false)
@@ -65,13 +65,13 @@ func serve(t *testing.T, x *exchange) *Conn {
 var queue = NewQueue("http://host/0/q")
 
 func TestRequests(t *testing.T) {
-	x := &exchange{answer: `{}`}
+	x := &exchange{response: `{}`}
 	c := serve(t, x)
 	body := []byte("hello")
 	handles := []Incoming{{Receipt: []byte("h0")}, {Receipt: []byte("h1")}}
 	for name, tc := range map[string]struct {
-		answer, want string
-		do           func() error
+		response, want string
+		do             func() error
 	}{
 		"SendMessage": {
 			`{}`, `{"QueueUrl":"http://host/0/q","MessageBody":"hello"}`,
@@ -109,7 +109,7 @@ func TestRequests(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x.answer = tc.answer
+			x.response = tc.response
 			if err := tc.do(); err != nil {
 				t.Fatal(err)
 			}
@@ -124,13 +124,13 @@ func TestRequests(t *testing.T) {
 }
 
 func TestReceive(t *testing.T) {
-	const answer = ` { "Other" : [1,{"a":[true,null,-1.5e3]}], "Messages": [
+	const response = ` { "Other" : [1,{"a":[true,null,-1.5e3]}], "Messages": [
 		{"MessageId":"m","MD5OfBody":"x","Attributes":{"a":"}"},"Body":"one","ReceiptHandle":"r1"},
 		{"ReceiptHandle":"r\u002f2","Body":"a\"\\\n\u00e9"} ] }`
 	want := []Incoming{{Receipt: []byte("r1"), Body: []byte("one")}, {Receipt: []byte("r/2"), Body: []byte("a\"\\\né")}}
 	for _, stream := range []bool{false, true} {
-		c := serve(t, &exchange{answer: answer, stream: stream})
-		for range 2 { // the connection serves again
+		c := serve(t, &exchange{response: response, stream: stream})
+		for range 2 { // The connection is reused.
 			got, err := c.Receive(queue, 10, 0, nil)
 			if err != nil {
 				t.Fatal(err)
@@ -143,7 +143,7 @@ func TestReceive(t *testing.T) {
 }
 
 func TestBatchAnswers(t *testing.T) {
-	for answer, want := range map[string]string{
+	for response, want := range map[string]string{
 		`{"Successful":[{"Id":"0"}],"Failed":[{"Id":"1","Code":"RequestThrottled","SenderFault":true}]}`: "[{1 RequestThrottled true}]",
 		`{"Successful":[{"Id":"0"},{"Id":"1"}]}`:                                                         "[]",
 		`{"Successful":[{"Id":"0"}]}`:                                                                    "malformed answer",
@@ -152,13 +152,13 @@ func TestBatchAnswers(t *testing.T) {
 		`{"Successful":[{"Id":"0"},{"Id":"1"}]`:                                                          "malformed answer",
 		`nonsense`:                                                                                       "malformed answer",
 	} {
-		refused, err := batch([]byte(answer), 2, (*scanner).skip)
-		got := fmt.Sprint(refused)
+		rejected, err := batch([]byte(response), 2, (*scanner).skip)
+		got := fmt.Sprint(rejected)
 		if err != nil {
 			got = Code(err)
 		}
 		if got != want {
-			t.Errorf("%s: got %s, want %s", answer, got, want)
+			t.Errorf("%s: got %s, want %s", response, got, want)
 		}
 	}
 }
@@ -168,10 +168,10 @@ func TestFailures(t *testing.T) {
 		x    exchange
 		code string
 	}{
-		{exchange{status: 400, answer: `{"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"gone"}`}, "QueueDoesNotExist"},
-		{exchange{status: 400, answer: `{}`, header: map[string]string{"x-amzn-query-error": "RequestThrottled;Sender"}}, "RequestThrottled"},
-		{exchange{status: 502, answer: `<html>`}, "HTTP 502"},
-		{exchange{answer: `[]`}, "malformed answer"},
+		{exchange{status: 400, response: `{"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"gone"}`}, "QueueDoesNotExist"},
+		{exchange{status: 400, response: `{}`, header: map[string]string{"x-amzn-query-error": "RequestThrottled;Sender"}}, "RequestThrottled"},
+		{exchange{status: 502, response: `<html>`}, "HTTP 502"},
+		{exchange{response: `[]`}, "malformed answer"},
 	} {
 		c := serve(t, &tc.x)
 		_, err := c.Receive(queue, 1, 0, nil)
@@ -182,7 +182,7 @@ func TestFailures(t *testing.T) {
 }
 
 func TestConnectionIsMadeAgain(t *testing.T) {
-	x := &exchange{answer: `{}`, header: map[string]string{"Connection": "close"}}
+	x := &exchange{response: `{}`, header: map[string]string{"Connection": "close"}}
 	c := serve(t, x)
 	for range 3 {
 		if err := c.Send(queue, Outgoing{Body: []byte("b")}); err != nil {
@@ -268,7 +268,7 @@ func TestSigned(t *testing.T) {
 
 func TestDigestOfAReceivedMessage(t *testing.T) {
 	for digest, want := range map[string]int{"5d41402abc4b2a76b9719d911017c592": 0, "5d41402abc4b2a76b9719d911017c593": 1} {
-		c := serve(t, &exchange{answer: `{"Messages":[{"MD5OfBody":"` + digest + `","Body":"hello"}]}`})
+		c := serve(t, &exchange{response: `{"Messages":[{"MD5OfBody":"` + digest + `","Body":"hello"}]}`})
 		got, err := c.Receive(queue, 1, 0, nil)
 		if wrong := c.WrongDigests(); err != nil || len(got) != 1 || wrong != want {
 			t.Errorf("%s: %d messages, %d wrong, %v", digest, len(got), wrong, err)

@@ -10,11 +10,12 @@ import (
 // WrongMD5 is the code under which wrong digests of bodies are counted.
 const WrongMD5 = "wrong MD5"
 
-// digestEvery says which messages have their MD5 checked: it takes half of all that the load
-// spends on a message in a batch. A prime, so that every kind of call and every place in a batch has its turn.
+// digestEvery is the sampling interval of MD5 checks. Checking every message would take half of the
+// client's CPU time per batched message. It is prime, so that every kind of call and every batch
+// position is sampled.
 const digestEvery = 17
 
-// digests checks the MD5s that a server reports of bodies, beginning with the first.
+// digests checks a sample of the MD5 digests that a server returns, starting with the first.
 type digests struct{ seen, wrong int }
 
 func (d *digests) check(body, reported []byte) {
@@ -26,7 +27,7 @@ func (d *digests) check(body, reported []byte) {
 	}
 }
 
-// sent takes the result of one of the messages; without an Id it is that of the first.
+// sent parses the send result of one message. A result without an Id belongs to the first message.
 func (d *digests) sent(in *scanner, messages ...Outgoing) {
 	var reported []byte
 	index := 0
@@ -48,8 +49,8 @@ func (d *digests) sent(in *scanner, messages ...Outgoing) {
 	}
 }
 
-// WrongDigests returns how many wrong MD5s were met since it was called last. Their messages
-// count as sent or received all the same.
+// WrongDigests returns the number of wrong MD5 digests since its last call. Their messages still count
+// as sent or received.
 func (c *Conn) WrongDigests() (n int) {
 	n, c.digests.wrong = c.digests.wrong, 0
 	return n

@@ -1,10 +1,8 @@
-// Package sqs is a lean client of the JSON protocol of Amazon SQS, for loads
-// that share their cores with the server: one blocking HTTP/1.1 connection,
-// requests and answers in buffers that are used again, no reflection on the
-// calls a load is made of.
+// Package sqs is a minimal client of the Amazon SQS JSON protocol, for loads that share their cores
+// with the server. A [Conn] uses blocking HTTP/1.1, reuses its buffers, and avoids reflection in
+// sends, receives and deletes.
 //
-// It is not a general client: nothing is retried, because a load test has to
-// see every failure, and a retry would hide a duplicate. Conn is for one
-// goroutine, except Interrupt. There are no goroutines and no locks held over
-// I/O.
+// It is not a general-purpose client. It never retries, because a load test must see every failure and
+// a retry would hide a duplicate. A Conn is not safe for concurrent use, except for Interrupt. It
+// starts no goroutines and holds no lock during I/O.
 package sqs

@@ -12,13 +12,12 @@ import (
 	"syscall"
 )
 
-// ErrRemote means that the endpoint is not on this machine and was not allowed
-// to be elsewhere.
+// ErrRemote means that the endpoint is not a loopback address and remote endpoints are not allowed.
 var ErrRemote = errors.New("not a loopback address; a load against another machine needs --allow-remote")
 
 // Endpoint is where requests go, whatever host a queue's URL names.
 type Endpoint struct {
-	host    string // as the Host header has it
+	host    string // value of the Host header
 	address string // host:port
 	tls     bool
 	remote  bool        // other machines are allowed
@@ -27,7 +26,7 @@ type Endpoint struct {
 	through func(context.Context) (net.Conn, error) // nil: the network
 }
 
-// Through returns the endpoint reached by connections that dial makes.
+// Through returns a copy of the endpoint that connects with dial.
 func (e Endpoint) Through(dial func(context.Context) (net.Conn, error)) Endpoint {
 	e.through = dial
 	return e
@@ -39,8 +38,8 @@ func (e Endpoint) WithTLS(config *tls.Config) Endpoint {
 	return e
 }
 
-// ParseEndpoint reads http[s]://host[:port]. With allowRemote false every
-// connection is refused unless it leads to a loopback address.
+// ParseEndpoint parses http[s]://host[:port]. Unless allowRemote is set, the endpoint connects only to
+// loopback addresses.
 func ParseEndpoint(raw string, allowRemote bool) (Endpoint, error) {
 	u, err := url.Parse(raw)
 	if err != nil {
@@ -72,8 +71,8 @@ func (e Endpoint) String() string {
 	return "http://" + e.host
 }
 
-// OnlyLoopback is the Control of a net.Dialer that connects to this machine alone. It is asked after
-// names are resolved: a name says nothing about the place.
+// OnlyLoopback is a net.Dialer Control function that rejects non-loopback addresses. It runs after
+// name resolution, because a name may resolve to any address.
 func OnlyLoopback(_, address string, _ syscall.RawConn) error {
 	at, err := netip.ParseAddrPort(address)
 	if err != nil || !at.Addr().Unmap().IsLoopback() {

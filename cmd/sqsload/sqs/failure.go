@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// ErrAnswer means that the server's answer could not be understood.
+// ErrAnswer means that the server's response could not be parsed.
 var ErrAnswer = errors.New("malformed response")
 
-// Failure is a request that the server refused.
+// Failure is an error response from the server.
 type Failure struct {
 	Status  int    // HTTP status; 0 for an entry of a batch
 	Code    string // without namespace, "QueueDoesNotExist"
@@ -23,14 +23,14 @@ func (f *Failure) Error() string {
 	return fmt.Sprintf("%s (status %d): %s", f.Code, f.Status, f.Message)
 }
 
-// Code is a short name of a failure for counting: the server's code, or
-// "timeout", "malformed answer", "connection".
+// Code returns the name under which reports count an error: the server's code, "timeout", "malformed
+// answer" or "connection". These are keys in JSON reports and must not change.
 func Code(err error) string {
-	var refused *Failure
+	var rejected *Failure
 	var network net.Error
 	switch {
-	case errors.As(err, &refused):
-		return refused.Code
+	case errors.As(err, &rejected):
+		return rejected.Code
 	case errors.Is(err, ErrAnswer):
 		return "malformed answer"
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &network) && network.Timeout():
@@ -40,10 +40,10 @@ func Code(err error) string {
 	}
 }
 
-// failure reads an error's answer. Anything may stand there: proxies answer too.
-func failure(status int, queryError string, answer []byte) *Failure {
+// failure parses an error response. The body may have any format, because it may come from a proxy.
+func failure(status int, queryError string, response []byte) *Failure {
 	f := &Failure{Status: status}
-	in := scanner{data: answer}
+	in := scanner{data: response}
 	in.object(func(key []byte) {
 		switch string(key) {
 		case "__type":
@@ -55,7 +55,7 @@ func failure(status int, queryError string, answer []byte) *Failure {
 		}
 	})
 	if in.failed {
-		f.Code, f.Message = "", string(bytes.ToValidUTF8(answer[:min(len(answer), 200)], nil))
+		f.Code, f.Message = "", string(bytes.ToValidUTF8(response[:min(len(response), 200)], nil))
 	}
 	if at := strings.LastIndexByte(f.Code, '#'); at >= 0 {
 		f.Code = f.Code[at+1:]

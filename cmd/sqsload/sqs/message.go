@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Outgoing is a message to send. Body, Group and Deduplication must need no
-// escape in JSON: the load makes them itself. Empty ones are left out.
+// Outgoing is a message to send. Body, Group and Deduplication must not need JSON escaping; the load
+// generates them. Empty fields are omitted.
 type Outgoing struct {
 	Body          []byte
 	Group         []byte
@@ -25,10 +25,10 @@ type Incoming struct {
 type Refusal struct {
 	Index       int
 	Code        string
-	SenderFault bool // the server knows that it did nothing
+	SenderFault bool // the server certainly did not apply the entry
 }
 
-// Queue is an address in the form that goes into every request.
+// Queue is a queue URL, pre-encoded for requests.
 type Queue struct {
 	URL    string
 	prefix []byte // {"QueueUrl":"..."
@@ -39,23 +39,23 @@ func NewQueue(url string) Queue {
 	return Queue{URL: url, prefix: strconv.AppendQuote([]byte(`{"QueueUrl":`), url)}
 }
 
-// Send sends one message. A nil error means that the server has answered for it.
+// Send sends one message. A nil error means that the server acknowledged it.
 func (c *Conn) Send(q Queue, m Outgoing) error {
 	c.payload = append(append(c.payload[:0], q.prefix...), ',')
 	c.payload = append(appendMessage(c.payload, m), '}')
-	answer, err := c.call("SendMessage", 0)
+	response, err := c.call("SendMessage", 0)
 	if err != nil {
 		return err
 	}
-	in := scanner{data: answer}
+	in := scanner{data: response}
 	if c.digests.sent(&in, m); in.failed {
 		return fmt.Errorf("%w to SendMessage", ErrAnswer)
 	}
 	return nil
 }
 
-// SendBatch sends up to ten messages and returns those that were refused; the
-// rest was answered for. With an error nothing is known of any.
+// SendBatch sends up to ten messages and returns the rejected entries. The others were acknowledged.
+// After an error, the outcome of all entries is unknown.
 func (c *Conn) SendBatch(q Queue, messages []Outgoing) ([]Refusal, error) {
 	b := append(append(c.payload[:0], q.prefix...), `,"Entries":[`...)
 	for i, m := range messages {
@@ -66,11 +66,11 @@ func (c *Conn) SendBatch(q Queue, messages []Outgoing) ([]Refusal, error) {
 	}
 	b[len(b)-1] = ']' // in place of the last comma
 	c.payload = append(b, '}')
-	answer, err := c.call("SendMessageBatch", 0)
+	response, err := c.call("SendMessageBatch", 0)
 	if err != nil {
 		return nil, err
 	}
-	return batch(answer, len(messages), func(in *scanner) { c.digests.sent(in, messages...) })
+	return batch(response, len(messages), func(in *scanner) { c.digests.sent(in, messages...) })
 }
 
 func appendMessage(b []byte, m Outgoing) []byte {
@@ -91,11 +91,11 @@ func (c *Conn) Receive(q Queue, limit int, wait time.Duration, into []Incoming) 
 	b = append(b, `,"WaitTimeSeconds":`...)
 	b = strconv.AppendInt(b, int64(wait/time.Second), 10)
 	c.payload = append(b, '}')
-	answer, err := c.call("ReceiveMessage", wait)
+	response, err := c.call("ReceiveMessage", wait)
 	if err != nil {
 		return into, err
 	}
-	in := scanner{data: answer}
+	in := scanner{data: response}
 	in.object(func(key []byte) {
 		if string(key) != "Messages" || in.next() != '[' {
 			in.skip()
@@ -139,8 +139,8 @@ func message(in *scanner, d *digests) (m Incoming) {
 	return m
 }
 
-// ChangeVisibilityBatch gives up to ten messages a visibility timeout of whole seconds from now on,
-// and returns those that were refused. With an error nothing is known of any.
+// ChangeVisibilityBatch sets the visibility timeout of up to ten messages, in whole seconds, and
+// returns the rejected entries. After an error, the outcome of all entries is unknown.
 func (c *Conn) ChangeVisibilityBatch(q Queue, messages []Incoming, timeout time.Duration) ([]Refusal, error) {
 	b := append(append(c.payload[:0], q.prefix...), `,"Entries":[`...)
 	for i, m := range messages {
@@ -153,26 +153,26 @@ func (c *Conn) ChangeVisibilityBatch(q Queue, messages []Incoming, timeout time.
 	}
 	b[len(b)-1] = ']' // in place of the last comma
 	c.payload = append(b, '}')
-	answer, err := c.call("ChangeMessageVisibilityBatch", 0)
+	response, err := c.call("ChangeMessageVisibilityBatch", 0)
 	if err != nil {
 		return nil, err
 	}
-	return batch(answer, len(messages), (*scanner).skip)
+	return batch(response, len(messages), (*scanner).skip)
 }
 
 // Delete deletes one message.
 func (c *Conn) Delete(q Queue, receipt []byte) error {
 	b := append(append(c.payload[:0], q.prefix...), `,"ReceiptHandle":"`...)
 	c.payload = append(append(b, receipt...), `"}`...)
-	answer, err := c.call("DeleteMessage", 0)
-	if in := (scanner{data: answer}); in.next() != 0 && in.next() != '{' {
+	response, err := c.call("DeleteMessage", 0)
+	if in := (scanner{data: response}); in.next() != 0 && in.next() != '{' {
 		return fmt.Errorf("%w to DeleteMessage", ErrAnswer)
 	}
 	return err
 }
 
-// DeleteBatch deletes up to ten messages and returns those that were refused.
-// With an error nothing is known of any.
+// DeleteBatch deletes up to ten messages and returns the rejected entries. After an error, the outcome
+// of all entries is unknown.
 func (c *Conn) DeleteBatch(q Queue, messages []Incoming) ([]Refusal, error) {
 	b := append(append(c.payload[:0], q.prefix...), `,"Entries":[`...)
 	for i, m := range messages {
@@ -183,17 +183,17 @@ func (c *Conn) DeleteBatch(q Queue, messages []Incoming) ([]Refusal, error) {
 	}
 	b[len(b)-1] = ']' // in place of the last comma
 	c.payload = append(b, '}')
-	answer, err := c.call("DeleteMessageBatch", 0)
+	response, err := c.call("DeleteMessageBatch", 0)
 	if err != nil {
 		return nil, err
 	}
-	return batch(answer, len(messages), (*scanner).skip)
+	return batch(response, len(messages), (*scanner).skip)
 }
 
-// batch reads the answer to a batch of n entries. An entry that is in neither
-// list makes the whole answer malformed. successful takes or skips an entry of that list.
-func batch(answer []byte, n int, successful func(*scanner)) (refused []Refusal, err error) {
-	in := scanner{data: answer}
+// batch parses the response to a batch of n entries. The response is malformed if an entry is in
+// neither list. successful must consume or skip one entry of the Successful list.
+func batch(response []byte, n int, successful func(*scanner)) (rejected []Refusal, err error) {
+	in := scanner{data: response}
 	done := 0
 	in.object(func(key []byte) {
 		switch {
@@ -205,20 +205,20 @@ func batch(answer []byte, n int, successful func(*scanner)) (refused []Refusal, 
 				successful(&in)
 			})
 		case string(key) == "Failed":
-			in.array(func() { refused = append(refused, refusal(&in)) })
+			in.array(func() { rejected = append(rejected, refusal(&in)) })
 		default:
 			in.skip()
 		}
 	})
-	if in.failed || done+len(refused) != n {
-		return nil, fmt.Errorf("%w: a batch of %d has %d successful and %d failed entries", ErrAnswer, n, done, len(refused))
+	if in.failed || done+len(rejected) != n {
+		return nil, fmt.Errorf("%w: a batch of %d has %d successful and %d failed entries", ErrAnswer, n, done, len(rejected))
 	}
-	for _, r := range refused {
+	for _, r := range rejected {
 		if r.Index < 0 || r.Index >= n {
 			return nil, fmt.Errorf("%w: a failed entry that was not sent", ErrAnswer)
 		}
 	}
-	return refused, nil
+	return rejected, nil
 }
 
 func refusal(in *scanner) Refusal {

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 )
 
-// maxDepth bounds the recursion over what is skipped.
+// maxDepth bounds the recursion into skipped values.
 const maxDepth = 64
 
-// scanner walks over one JSON value without building it. After an error failed
-// is set, every further call is harmless, and loops end.
+// scanner parses one JSON value without building it. After an error, failed is set, further calls do
+// nothing, and loops end.
 type scanner struct {
 	data   []byte
 	at     int
@@ -17,7 +17,7 @@ type scanner struct {
 	failed bool
 }
 
-// fail also moves to the end, so that no loop goes on.
+// fail sets failed and moves to the end of the data, which ends all loops.
 func (s *scanner) fail() {
 	s.failed = true
 	s.at = len(s.data)
@@ -44,7 +44,7 @@ func (s *scanner) take(want byte) bool {
 	return true
 }
 
-// object calls each for every key; each has to take or skip the value.
+// object calls each for every key. each must consume or skip the value.
 func (s *scanner) object(each func(key []byte)) {
 	s.list('{', '}', func() {
 		key := s.text()
@@ -56,7 +56,7 @@ func (s *scanner) object(each func(key []byte)) {
 	})
 }
 
-// array calls each for every element; each has to take or skip it.
+// array calls each for every element. each must consume or skip it.
 func (s *scanner) array(each func()) { s.list('[', ']', each) }
 
 func (s *scanner) list(opening, closing byte, each func()) {
@@ -80,7 +80,7 @@ func (s *scanner) list(opening, closing byte, each func()) {
 	}
 }
 
-// text takes a string. The result is a part of the data unless it was escaped.
+// text consumes a string. The result aliases the data unless the string has escapes.
 func (s *scanner) text() []byte {
 	if !s.take('"') {
 		s.fail()
@@ -88,7 +88,7 @@ func (s *scanner) text() []byte {
 	}
 	start, escaped := s.at, false
 	if n := bytes.IndexByte(s.data[start:], '"'); n > 0 && bytes.IndexByte(s.data[start:start+n], '\\') < 0 {
-		s.at += n // nearly every text has no escape
+		s.at += n // Almost all strings have no escapes.
 	}
 	for s.at < len(s.data) {
 		switch s.data[s.at] {
@@ -114,7 +114,7 @@ func (s *scanner) text() []byte {
 	return nil
 }
 
-// skip passes over one value. What is skipped need not be valid in every byte.
+// skip skips one value without fully validating it.
 func (s *scanner) skip() {
 	switch c := s.next(); c {
 	case '"':

@@ -7,8 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// The scanner agrees with encoding/json about every answer that is JSON, and
-// survives everything that is not.
+// The scanner agrees with encoding/json on valid JSON, and neither panics nor hangs on other input.
 func FuzzScanner(f *testing.F) {
 	f.Add([]byte(`{"Messages":[{"ReceiptHandle":"r","Body":"b\n\u00e9"},{"Body":"x","n":[1,2,{}]}],"a":null}`))
 	f.Add([]byte(`{"Messages":[]}`))

@@ -20,9 +20,9 @@ const (
 	algorithm  = "AWS4-HMAC-SHA256"
 )
 
-// NewSigner signs with Signature Version 4 and the keys of the environment. The SDK's signer takes more
-// time than all else that a load test does for a request; this one knows that only time, target and
-// body change.
+// NewSigner returns a Signature Version 4 signer that uses the credentials in the environment. The
+// SDK's signer costs more than all other work for a request. This one is faster because only the time,
+// target and body vary.
 func NewSigner(getenv func(string) string) (Signer, error) { return newSigner(getenv, time.Now) }
 
 func newSigner(getenv func(string) string, now func() time.Time) (Signer, error) {
@@ -38,7 +38,7 @@ func newSigner(getenv func(string) string, now func() time.Time) (Signer, error)
 	}, nil
 }
 
-// signer is safe for many goroutines.
+// signer is safe for concurrent use.
 type signer struct {
 	access, secret, token, region string
 
@@ -49,11 +49,11 @@ type signer struct {
 type signingDay struct {
 	date  string
 	scope string
-	desks sync.Pool // of *desk
+	pool  sync.Pool // of *scratch
 }
 
-// desk is what one signature needs at a time.
-type desk struct {
+// scratch holds the reusable state for computing one signature.
+type scratch struct {
 	body hash.Hash
 	mac  hash.Hash // with the key of the day
 	text []byte
@@ -72,18 +72,18 @@ func (s *signer) today(now time.Time) *signingDay {
 		key = mac.Sum(nil)
 	}
 	day := &signingDay{date: date, scope: date + "/" + s.region + "/sqs/aws4_request"}
-	day.desks.New = func() any { return &desk{body: sha256.New(), mac: hmac.New(sha256.New, key)} }
+	day.pool.New = func() any { return &scratch{body: sha256.New(), mac: hmac.New(sha256.New, key)} }
 	s.day.Store(day)
 	return day
 }
 
 func (s *signer) sign(head []byte, host, target string, payload []byte, now time.Time) []byte {
 	day := s.today(now)
-	d, ok := day.desks.Get().(*desk)
+	d, ok := day.pool.Get().(*scratch)
 	if !ok {
 		panic("unexpected type in the signer's buffer pool")
 	}
-	defer day.desks.Put(d)
+	defer day.pool.Put(d)
 
 	stamp := now.AppendFormat(make([]byte, 0, len(timeFormat)), timeFormat)
 	names := "content-type;host;x-amz-date;x-amz-target"
@@ -98,7 +98,7 @@ func (s *signer) sign(head []byte, host, target string, payload []byte, now time
 	t = append(append(append(t, "\n\n"...), names...), '\n')
 	t = d.digest(t, payload)
 
-	request := len(t) // what is signed follows its canonical request
+	request := len(t) // The string to sign follows the canonical request.
 	t = append(t, algorithm+"\n"...)
 	t = append(append(t, stamp...), '\n')
 	t = append(append(t, day.scope...), '\n')
@@ -119,7 +119,7 @@ func (s *signer) sign(head []byte, host, target string, payload []byte, now time
 }
 
 // digest appends the hash of data.
-func (d *desk) digest(to, data []byte) []byte {
+func (d *scratch) digest(to, data []byte) []byte {
 	d.body.Reset()
 	d.body.Write(data)
 	d.sum = d.body.Sum(d.sum[:0])

@@ -14,7 +14,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 )
 
-// Signatures are those of the SDK, over midnight too.
+// Signatures match the SDK's, including across midnight.
 func TestSigner(t *testing.T) {
 	for _, token := range []string{"", "session/token+="} {
 		env := map[string]string{"AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": "secret/+", "AWS_SESSION_TOKEN": token, "AWS_REGION": "eu-west-3"}

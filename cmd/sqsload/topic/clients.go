@@ -60,7 +60,7 @@ func encoder(to io.Writer) (io.WriteCloser, error) {
 
 type writer struct{ *topicwriter.Writer }
 
-// Write hands the messages over as one.
+// Write passes all messages to the SDK in one call.
 func (w *writer) Write(ctx context.Context, messages []load.TopicMessage) error {
 	out := make([]topicwriter.Message, 0, len(messages))
 	for _, m := range messages {
@@ -107,7 +107,7 @@ func (r *reader) Read(ctx context.Context) (bodies [][]byte, err error) {
 	return bodies, nil
 }
 
-// Commit waits for the server's answer.
+// Commit waits for the server's response.
 func (r *reader) Commit(ctx context.Context) (committed bool, err error) {
 	err = r.Reader.Commit(ctx, r.last)
 	if errors.Is(err, topicreader.ErrCommitToExpiredSession) {

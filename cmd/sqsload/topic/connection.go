@@ -19,12 +19,12 @@ const (
 	closeTimeout   = 5 * time.Second
 )
 
-// Options say where the Topic API is.
+// Options describe how to reach the Topic API.
 type Options struct {
 	Connection  ydb.Options
 	AllowRemote bool   // false: the address must be a loopback address
 	Root        string // directory of the queues' topics, relative to the database
-	Consumer    string // whose commits count; empty: the one that makes a topic a queue
+	Consumer    string // consumer whose offsets are reported; empty: the one that backs the queue
 }
 
 // Connection is a connection to the Topic API.
@@ -79,7 +79,7 @@ func (c *Connection) Source(queue string) series.Source {
 	}
 }
 
-// Close hangs up.
+// Close closes the connection.
 func (c *Connection) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
@@ -91,14 +91,14 @@ func dialLocal(ctx context.Context, address string) (net.Conn, error) {
 	return dialer.DialContext(ctx, "tcp", address)
 }
 
-// allowed says of the address itself what is wrong, where dialling would try for long.
+// allowed checks the address itself, because dialing a rejected address would retry for a long time.
 func allowed(ctx context.Context, o Options) error {
 	if _, err := ydb.ParseDSN(o.Connection.DSN); err != nil || o.AllowRemote {
 		return err
 	}
 	u, err := url.Parse(o.Connection.DSN)
 	if err != nil || u.Hostname() == "" {
-		return nil // Dial says what is wrong with it
+		return nil // Dial reports the malformed address.
 	}
 	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", u.Hostname())
 	if err != nil {

@@ -19,7 +19,7 @@ type source struct {
 	consumer string // empty: not found yet
 }
 
-// Partitions describes the topic and, where it has the queue's consumer, that.
+// Partitions describes the topic, and the queue's consumer if the topic has one.
 func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
 	response, err := s.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: s.path, IncludeStats: true})
 	result := &Ydb_Topic.DescribeTopicResult{}
@@ -52,8 +52,7 @@ func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
 	return out, nil
 }
 
-// queueConsumer finds the consumer that makes a topic a queue, by the names that
-// gateways give it by default.
+// queueConsumer finds the consumer that backs the queue, by the gateway's default names.
 func queueConsumer(t *Ydb_Topic.DescribeTopicResult) string {
 	for _, name := range []string{"sqsgate", "ydb-sqs-consumer"} {
 		for _, c := range t.GetConsumers() {

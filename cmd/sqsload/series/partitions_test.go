@@ -81,7 +81,7 @@ func TestWatcher(t *testing.T) {
 			w.Ask(500 * time.Millisecond)
 			r.Cut(time.Now(), Gauges{})
 		}
-		// The fifth question takes two seconds, and the sixth waits for it.
+		// The fifth poll takes two seconds, and the sixth waits for it.
 		if n := asked.Load(); n != 5 || time.Since(begin) != time.Second {
 			t.Errorf("asked %d times in %s", n, time.Since(begin))
 		}

@@ -10,7 +10,7 @@ import (
 	"sqsgate/cmd/sqsload/ledger"
 )
 
-// Each lie of a server is found, and taken for nothing else.
+// Each kind of server misbehavior is detected and classified correctly.
 func TestLies(t *testing.T) {
 	for name, tc := range map[string]struct {
 		server  func() *fake
@@ -98,8 +98,7 @@ func TestLies(t *testing.T) {
 	}
 }
 
-// now makes a lie of the receives after so many, once something was deleted and
-// there is something to lie about.
+// now corrupts receives after the given number of them, once a message has been deleted.
 func now(after int, lie func(*fake, []*stored) []*stored) func(*fake, []*stored) []*stored {
 	n := 0
 	return func(f *fake, out []*stored) []*stored {
@@ -120,8 +119,8 @@ func (f *fake) leased(out []*stored) []*stored {
 	return out
 }
 
-// A server that stands still for a second delays what was due in that second, not
-// one call of each connection.
+// A one-second stall delays every operation scheduled in that second, not just one call per
+// connection.
 func TestStallCountsForAllThatWasDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
@@ -140,7 +139,8 @@ func TestStallCountsForAllThatWasDue(t *testing.T) {
 		if send.Calls < 990 || send.Calls > 1000 {
 			t.Errorf("%d calls of 1000", send.Calls)
 		}
-		// A tenth of all was due in that second: half of these waited half of it.
+		// A tenth of the operations were scheduled in that second, and half of those waited at least half of
+		// it.
 		if send.P90MS > 200 || send.P99MS < 850 || send.P99MS > 1000 || send.MaxMS < 990 {
 			t.Errorf("p90 %.0f, p99 %.0f, max %.0f ms", send.P90MS, send.P99MS, send.MaxMS)
 		}

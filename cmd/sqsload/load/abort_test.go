@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// An interrupted run leaves a report that says so, and nothing about loss.
+// An interrupted run is reported as aborted, without claiming any loss.
 func TestInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		endpoint, stop := (&fake{}).start(t)
@@ -33,8 +33,8 @@ func TestInterrupted(t *testing.T) {
 	})
 }
 
-// A run ends in bounded time when the server stops answering, and does not call
-// lost what it could not fetch.
+// A run ends in bounded time when the server stops responding, and does not count the unreceived
+// messages as lost.
 func TestServerFallsSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
@@ -59,7 +59,7 @@ func TestServerFallsSilent(t *testing.T) {
 	})
 }
 
-// The queue that stays behind is worth a word, not the measurement.
+// A failure to delete the queue adds a note and does not discard the results.
 func TestQueueStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		endpoint, stop := (&fake{before: func(w http.ResponseWriter, _ *http.Request, action string) bool {
@@ -80,7 +80,7 @@ func TestQueueStays(t *testing.T) {
 	})
 }
 
-// A run that was not cut is whole.
+// A run that was not aborted is complete.
 func TestWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		endpoint, stop := (&fake{fifo: true}).start(t)

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// maxPartitions bounds what is kept; partitions beyond it are only counted.
+// maxPartitions limits the tracked partitions. Further partitions are only counted.
 const maxPartitions = 512
 
-// family follows the partitions of a queue.
-type family struct {
+// partitionTree tracks the partitions of a queue.
+type partitionTree struct {
 	start time.Time
 
 	mu      sync.Mutex
@@ -22,17 +22,17 @@ type family struct {
 	failure string
 }
 
-// member is a partition with what it was at the last look.
+// member is a partition and its state at the last poll.
 type member struct {
 	node  Node
 	share Share
 	cut   int64 // end offset at the last Cut
 }
 
-// Observe takes what a Source has told. A partition that is new counts from the
-// offset at which it is seen first, unless a parent of it was seen: then from 0.
+// Observe records a Source's result. A new partition's writes count from the offset at which it is
+// first seen, or from 0 if one of its parents was seen.
 func (r *Recorder) Observe(now time.Time, partitions []Partition) {
-	f := &r.family
+	f := &r.tree
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	first := f.nodes == nil
@@ -59,7 +59,7 @@ func (r *Recorder) Observe(now time.Time, partitions []Partition) {
 	}
 }
 
-func (f *family) add(p Partition, at float64, first bool) *member {
+func (f *partitionTree) add(p Partition, at float64, first bool) *member {
 	if len(f.nodes) >= maxPartitions {
 		if len(f.omitted) < 1<<20 {
 			f.omitted[p.ID] = struct{}{}
@@ -81,8 +81,8 @@ func (f *family) add(p Partition, at float64, first bool) *member {
 	return m
 }
 
-// split notes a child, beside its siblings where they were seen at once.
-func (f *family) split(parent, child int64, at float64) {
+// split records a child. Siblings first seen in the same poll share one Split.
+func (f *partitionTree) split(parent, child int64, at float64) {
 	for i := range f.splits {
 		if s := &f.splits[i]; s.Parent == parent {
 			s.Children = append(s.Children, child)
@@ -92,27 +92,27 @@ func (f *family) split(parent, child int64, at float64) {
 	f.splits = append(f.splits, Split{At: at, Parent: parent, Children: []int64{child}})
 }
 
-// Unseen notes that the partitions could not be asked for.
+// Unseen records that the partitions could not be read.
 func (r *Recorder) Unseen(err error) {
-	r.family.mu.Lock()
-	defer r.family.mu.Unlock()
-	r.family.failure = err.Error()
+	r.tree.mu.Lock()
+	defer r.tree.mu.Unlock()
+	r.tree.failure = err.Error()
 }
 
 // Splits returns the splits seen so far.
 func (r *Recorder) Splits() []Split {
-	r.family.mu.Lock()
-	defer r.family.mu.Unlock()
-	out := slices.Clone(r.family.splits)
+	r.tree.mu.Lock()
+	defer r.tree.mu.Unlock()
+	out := slices.Clone(r.tree.splits)
 	for i := range out {
 		out[i].Children = slices.Clone(out[i].Children)
 	}
 	return out
 }
 
-// cut returns what was written since the last cut. Partitions that have ended,
-// wrote nothing and have no backlog are left out.
-func (f *family) cut() []Share {
+// cut returns the writes since the last cut. It omits inactive partitions that have no writes and no
+// backlog.
+func (f *partitionTree) cut() []Share {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var out []Share
@@ -128,7 +128,7 @@ func (f *family) cut() []Share {
 	return out
 }
 
-func (f *family) show(s *Series) {
+func (f *partitionTree) show(s *Series) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(f.nodes)) {

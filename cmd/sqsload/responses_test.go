@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// An endpoint that makes the queue and then answers nonsense ends the run with a line that names it.
+// If an endpoint creates the queue and then returns invalid responses, the run fails with a message
+// that names the problem.
 func TestBadAnswers(t *testing.T) {
 	const wrong = `"MD5OfMessageBody":"00000000000000000000000000000000"`
 	for name, tc := range map[string]struct {
@@ -32,10 +33,10 @@ func TestBadAnswers(t *testing.T) {
 				_, _ = io.WriteString(w, answer) // the client's end notices
 			}))
 			defer server.Close()
-			var complaint bytes.Buffer
+			var stderr bytes.Buffer
 			args := strings.Fields("run --quiet --connections=1 --warmup=0s --messages=2 --scenario=" + tc.scenario + " --endpoint=" + server.URL)
-			if status := run(t.Context(), args, io.Discard, &complaint); status != exitError || !strings.Contains(complaint.String(), tc.want) {
-				t.Errorf("status %d, %q; want %q", status, complaint.String(), tc.want)
+			if status := run(t.Context(), args, io.Discard, &stderr); status != exitError || !strings.Contains(stderr.String(), tc.want) {
+				t.Errorf("status %d, %q; want %q", status, stderr.String(), tc.want)
 			}
 		})
 	}
