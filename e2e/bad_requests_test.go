@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// answer is what a raw request got.
+// answer is the response to a raw request.
 type answer struct {
 	status int
 	code   string // of the JSON __type, without its namespace, or of the XML error
@@ -81,8 +81,7 @@ func (d *Deployment) rawForm(t *testing.T, body string) answer {
 	return d.raw(t, map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, body)
 }
 
-// TestMalformedRequests: what is no request of the API is refused as such, and
-// the gateway goes on.
+// TestMalformedRequests checks that malformed requests are rejected and the gateway keeps serving.
 func TestMalformedRequests(t *testing.T) {
 	large := strings.Repeat("x", 7<<20)
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
@@ -146,7 +145,7 @@ func TestMalformedRequests(t *testing.T) {
 	})
 }
 
-// TestBadParameters: requests of the right form with wrong values.
+// TestBadParameters sends well-formed requests with invalid values.
 func TestBadParameters(t *testing.T) {
 	const invalid = "InvalidParameterValue"
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
@@ -222,8 +221,7 @@ func TestBadParameters(t *testing.T) {
 	})
 }
 
-// TestBadHandles: handles that the gateway did not make, of another queue, and
-// of a message that is gone.
+// TestBadHandles uses forged receipt handles, handles of another queue and handles of a deleted message.
 func TestBadHandles(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
@@ -242,7 +240,7 @@ func TestBadHandles(t *testing.T) {
 			}
 			_, err := a.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: other.URL, ReceiptHandle: m.ReceiptHandle})
 			wantCode(t, "a handle of another queue", err, "ReceiptHandleIsInvalid")
-			q.WantNone(0) // nothing of this gave the message back
+			q.WantNone(0) // none of these requests released the message
 			q.Delete(m)
 			q.Delete(m) // repeating a delete is no error
 			_, err = a.ChangeMessageVisibility(t.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: q.URL, ReceiptHandle: m.ReceiptHandle, VisibilityTimeout: 5})
@@ -251,8 +249,7 @@ func TestBadHandles(t *testing.T) {
 	})
 }
 
-// TestBadBatches: what makes a whole batch wrong, for all three actions; nothing
-// of it happens.
+// TestBadBatches checks, for all three batch actions, that an invalid batch is rejected and has no effect.
 func TestBadBatches(t *testing.T) {
 	const prefix = "AWS.SimpleQueueService."
 	ids := func(n int, id func(i int) string) []string {

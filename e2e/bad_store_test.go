@@ -17,9 +17,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-const exitUsage = 2 // status for a setting that cannot work
+const exitUsage = 2 // exit status for an invalid setting
 
-// refused runs sqsgate, which must end with the status and name something.
+// refused runs sqsgate, which must exit with the status and mention names in its output.
 func refused(t *testing.T, status int, names string, args ...string) {
 	t.Helper()
 	log := &tail{}
@@ -29,16 +29,15 @@ func refused(t *testing.T, status int, names string, args ...string) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	timer := time.AfterFunc(readyTimeout, func() { _ = cmd.Process.Kill() }) // Wait tells
+	timer := time.AfterFunc(readyTimeout, func() { _ = cmd.Process.Kill() }) // Wait reports the kill
 	defer timer.Stop()
-	_ = cmd.Wait() // the status is looked at
+	_ = cmd.Wait() // the exit status is checked below
 	if got := cmd.ProcessState.ExitCode(); got != status || !strings.Contains(log.String(), names) {
 		t.Errorf("%v: %v after %v, want status %d and a message with %q; it said\n%s", args, cmd.ProcessState, time.Since(began), status, names, log)
 	}
 }
 
-// command are the arguments that start the embedded topic server of a
-// deployment, other than its own processes.
+// command returns the arguments that start another embedded topic server on the deployment's data.
 func (d *Deployment) command() []string {
 	if d.split {
 		return []string{"topicd", "--data-dir", d.dataDir, "--topic-listen", "127.0.0.1:0"}
@@ -48,7 +47,7 @@ func (d *Deployment) command() []string {
 	}
 }
 
-// TestSecondProcess: the data directory belongs to one process.
+// TestSecondProcess checks that only one process can use a data directory.
 func TestSecondProcess(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		q := d.Actions(t, jsonProtocol).Create(t, "owned")
@@ -60,7 +59,7 @@ func TestSecondProcess(t *testing.T) {
 	})
 }
 
-// TestPortInUse: each address is named by its flag.
+// TestPortInUse checks that the error names the flag of the address that is in use.
 func TestPortInUse(t *testing.T) {
 	t.Parallel()
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
@@ -83,15 +82,14 @@ func TestPortInUse(t *testing.T) {
 	refused(t, exitUsage, "--topic-listen", "topicd", "--data-dir", filepath.Join(dir, "data"), "--topic-listen", taken)
 }
 
-// TestDamagedStore: a store with a broken file is not opened, and the file is
-// named.
+// TestDamagedStore checks that a store with a corrupt file fails to open and that the error names the file.
 func TestDamagedStore(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		q := d.Actions(t, jsonProtocol).Create(t, "damaged")
 		for range 200 {
 			q.Send(strings.Repeat("x", 10_000))
 		}
-		d.Kill() // so that the log holds what no table has yet
+		d.Kill() // so that the WAL holds data that is not flushed yet
 		for _, pattern := range []string{"MANIFEST-*", "*.sst", "*.log"} {
 			files, err := filepath.Glob(filepath.Join(d.dataDir, pattern))
 			if err != nil {
@@ -105,7 +103,7 @@ func TestDamagedStore(t *testing.T) {
 				refused(t, exitUsage, filepath.Base(files[len(files)-1]), d.command()...)
 			})
 		}
-		d.Start() // whole again
+		d.Start() // the file is restored
 		if got := q.Counts(); got != [3]string{"200", "0", "0"} {
 			t.Errorf("counts %v after the repair", got)
 		}
@@ -120,7 +118,7 @@ func damage(t *testing.T, file string, f func()) {
 		t.Fatal(err)
 	}
 	broken := append([]byte(nil), whole...)
-	at := len(bytes.TrimRight(whole, "\x00")) / 3 // a log has zeros ahead of its end
+	at := len(bytes.TrimRight(whole, "\x00")) / 3 // a WAL file ends in zeros
 	for i := at; i < at+64 && i < len(broken); i++ {
 		broken[i] ^= 0x5a
 	}
@@ -133,9 +131,8 @@ func damage(t *testing.T, file string, f func()) {
 	}
 }
 
-// TestFileLimit is a disk that takes no more, as the operating system tells it:
-// with a limit on the size of files a write of the store fails. What was
-// answered before is there afterwards.
+// TestFileLimit imitates a full disk with a file size limit, which fails a write of the store. Every
+// acknowledged send must survive.
 func TestFileLimit(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Tries a YDB cluster: what sqsgate check says of it, the behaviours of the Topic API that
-# the gateway relies on, the end-to-end tests that fit any cluster, and a load with splits.
-# It removes what it has made, also when it is interrupted, and leaves one report.
+# Tests a YDB cluster: runs sqsgate check, the tests of the Topic API behaviors that the gateway relies on,
+# the end-to-end tests that suit any cluster, and a load with splits. It removes what it created, even when
+# interrupted, and writes one report.
 #
 # YDB: address, grpc://host:port/database. DURATION of the load, default 10m. REPORT:
 # file, default bin/cluster-report.txt. BIN, LOAD: the binaries, default bin/sqsgate and
@@ -13,7 +13,7 @@ bin=$(realpath "${BIN:-bin/sqsgate}")
 load=$(realpath "${LOAD:-bin/sqsload}")
 report=${REPORT:-bin/cluster-report.txt}
 duration=${DURATION:-10m}
-root=sqsgate-test-$$ # whatever is made begins with it
+root=sqsgate-test-$$ # prefix of everything that is created
 work=$(mktemp -d)
 gateway=
 failed=0
@@ -33,7 +33,7 @@ sweep() {
 finish() {
 	stop_gateway
 	if [ -z "$swept" ]; then
-		echo "cluster-test: removing what is left" >&2
+		echo "cluster-test: cleaning up" >&2
 		sweep >"$work/out" 2>&1 || { cat "$work/out" >&2; echo "cluster-test: $root* is left in the database" >&2; }
 	fi
 	rm -rf "$work"
@@ -61,8 +61,8 @@ part() {
 	} >>"$work/parts"
 }
 
-# loaded starts a gateway and puts a load on a standard and on a FIFO queue. One that lasts long enough
-# must have split each.
+# loaded starts a gateway and runs a load on a standard and a FIFO queue. A load that lasts long enough must
+# split the partitions of both.
 loaded() {
 	local ready=$work/ready.json sqs admin status=0 splits=0
 	"$bin" serve --ydb "$YDB" --queue-root "$root-load/queues" --state-root "$root-load/state" --listen 127.0.0.1:0 \
@@ -80,13 +80,13 @@ loaded() {
 		"$load" run --endpoint "http://$sqs" --admin "http://$admin" --scenario life-batch --connections 32 --duration "$duration" \
 			$([ $kind = fifo ] && echo --fifo) --quiet --report "$work/load.json" || status=1
 		if grep -q '"splits"' "$work/load.json"; then
-			echo "its partitions split under the load"
+			echo "partitions split under the load"
 			splits=$((splits + 1))
 		elif [ "$(seconds "$duration")" -ge 90 ]; then
 			echo "NO PARTITION HAS SPLIT in $duration"
 			status=1
 		else
-			echo "no partition has split; that takes a load of 90s"
+			echo "no partition has split; a split needs a load of at least 90s"
 		fi
 	done
 	stop_gateway
@@ -94,12 +94,12 @@ loaded() {
 	return $status
 }
 
-# seconds of a duration such as 10m, 1m30s or 45s.
+# seconds converts a duration such as 10m, 1m30s or 45s to seconds.
 seconds() {
 	echo $(($(sed -E 's/([0-9]+)h/\1*3600+/; s/([0-9]+)m/\1*60+/; s/([0-9]+)(\.[0-9]+)?s/\1+/; s/$/0/' <<<"$1")))
 }
 
-# verdicts holds the results against what the gateway relies on.
+# verdicts prints a verdict for each assumption in verdicts.txt.
 verdicts() {
 	echo
 	echo "== what the gateway relies on"
@@ -119,12 +119,12 @@ verdicts() {
 	done <e2e/verdicts.txt
 }
 
-part check "what the cluster has" "$bin" check --ydb "$YDB" --state-root "$root-check"
-part suite "behaviours of the Topic API" env SQSGATE_TEST_YDB="$YDB" SQSGATE_TEST_PREFIX="$root-" go test -count=1 -v -timeout 20m -run '^TestCluster$' ./topicd/topictest
+part check "cluster capabilities" "$bin" check --ydb "$YDB" --state-root "$root-check"
+part suite "Topic API behaviors" env SQSGATE_TEST_YDB="$YDB" SQSGATE_TEST_PREFIX="$root-" go test -count=1 -v -timeout 20m -run '^TestCluster$' ./topicd/topictest
 part e2e "end to end" env SQSGATE_E2E_YDB="$YDB" SQSGATE_E2E_ROOT="$root-" SQSGATE_BIN="$bin" go test -tags e2e -count=1 -v -timeout 20m -run \
 	'^Test(FIFO|Messages|Queues|QueuesSurviveRestart|Purge|Tags|Waiting|ParallelReceivers|ParallelGroups|MoveTasks|DeadLetterSources|BadParameters|BadHandles|BadBatches|StateSurvives|StopEndsPolls|ListQueues|TypedErrors)$' ./e2e
 part load "load with splits" loaded
-part sweep "nothing is left" sweep
+part sweep "cleanup" sweep
 mkdir -p "$(dirname "$report")"
 {
 	echo "sqsgate on a cluster"

@@ -44,8 +44,7 @@ func fill(t *testing.T, q *Queue, count, groups int) {
 
 func (q *Queue) isFIFO() bool { return strings.HasSuffix(*q.URL, ".fifo") }
 
-// TestParallelReceivers: 32 receivers share 1000 messages; each message goes to
-// one of them, once.
+// TestParallelReceivers checks that 32 receivers get each of 1000 messages exactly once.
 func TestParallelReceivers(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		const count, receivers = 1000, 32
@@ -88,8 +87,8 @@ func TestParallelReceivers(t *testing.T) {
 	})
 }
 
-// TestParallelGroups: several consumers of a FIFO queue see every group in its
-// order, and no two of them a part of one group at a time.
+// TestParallelGroups checks that the receivers of a FIFO queue get every group in order, and that no two of
+// them hold messages of one group at the same time.
 func TestParallelGroups(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		const count, groups, consumers = 600, 12, 6
@@ -123,7 +122,7 @@ func TestParallelGroups(t *testing.T) {
 					mu.Unlock()
 					for i, m := range out.Messages {
 						group, _ := parseBody(aws.ToString(m.Body))
-						// The group is free from the moment its last message here is asked to go.
+						// The group may unlock as soon as the delete of its last message in this response is sent.
 						if !slices.ContainsFunc(out.Messages[i+1:], func(later types.Message) bool {
 							laterGroup, _ := parseBody(aws.ToString(later.Body))
 							return laterGroup == group

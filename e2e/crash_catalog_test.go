@@ -17,16 +17,16 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// TestKillWhileQueuesChange kills the processes while queues are made, changed
-// and deleted: what was answered is so afterwards.
+// TestKillWhileQueuesChange kills the processes while queues are created, changed and deleted. Every
+// acknowledged change must survive.
 func TestKillWhileQueuesChange(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		a := d.Actions(t, jsonProtocol)
-		// What must be, by name: the DelaySeconds, or that the queue is gone. Names
-		// whose last request has no answer are in neither.
+		// The expected state by queue name: its DelaySeconds, or that it is deleted. A queue whose last request got
+		// no response is in neither map.
 		var mu sync.Mutex
 		delays, gone := map[string]string{}, map[string]bool{}
-		var answered atomic.Int64 // or asked; it shows that things go on
+		var answered atomic.Int64 // counts requests, to show progress
 		for round := range 5 {
 			ctx, cancel := context.WithCancel(t.Context())
 			var running sync.WaitGroup
@@ -86,15 +86,15 @@ func TestKillWhileQueuesChange(t *testing.T) {
 		if len(delays) == 0 || deletions == 0 || len(listed) >= 1000 {
 			t.Fatal("this was no test")
 		}
-		// They work.
+		// The surviving queues work.
 		names := slices.Sorted(maps.Keys(delays))
 		last := &Queue{Actions: a, t: t, URL: &names[len(names)-1]}
 		last.Send("m", delayed(0))
 	})
 }
 
-// changeQueue makes a queue, changes every second one and deletes every third.
-// known is called before each request with nothing, and after it with what holds.
+// changeQueue creates a queue, changes every second one and deletes every third. It calls known before each
+// request with no state, and after it with the acknowledged state.
 func changeQueue(t *testing.T, a *Actions, name string, i int, known func(delay string, deleted bool)) error {
 	call, cancel := context.WithTimeout(t.Context(), requestTimeout)
 	defer cancel()

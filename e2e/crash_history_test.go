@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// history is what the clients of one queue did and were told. Times are the
-// clients': began is before the request leaves, ended after its answer is here.
+// history records the requests and responses of one queue's clients. Times are measured by the clients: began
+// before the request is sent, ended after its response arrives.
 type history struct {
 	fifo  bool
 	start time.Time
@@ -32,15 +32,15 @@ const (
 	deleted  eventKind = "deleted"
 )
 
-// event is one request about one message, with its answer.
+// event is one request about one message, with its response.
 type event struct {
 	kind         eventKind
 	began, ended time.Time
 	err          error
 	client       string
 	id           string        // message id
-	count        int           // of receives
-	visible      time.Duration // the visibility asked for
+	count        int           // receive count
+	visible      time.Duration // requested visibility timeout
 }
 
 // slack is how much earlier than promised a lease may seem to end: the gateway
@@ -64,8 +64,8 @@ func (h *history) note(body string, e event) {
 	}
 }
 
-// begin adds a delete or a visibility change whose answer is not there yet, so
-// that a receive beside it knows of it. The returned function completes it.
+// begin adds a delete or a visibility change that is still in flight, so that the check of a concurrent
+// receive sees it. The returned function completes it.
 func (h *history) begin(body string, e event) (end func(error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -78,12 +78,12 @@ func (h *history) begin(body string, e event) (end func(error)) {
 	}
 }
 
-// checkReceive holds one receive against the earlier ones of the message.
+// checkReceive checks one receive against the earlier receives of the message.
 func (h *history) checkReceive(body string, now event) {
 	if h.late(body, now) {
 		return
 	}
-	var lease time.Time // the message may be handed out again from here on
+	var lease time.Time // earliest time at which the message may be redelivered
 	before := 0
 	known := false
 	for _, e := range h.events[body] {
@@ -117,8 +117,8 @@ func (h *history) checkReceive(body string, now event) {
 	}
 }
 
-// late tells whether a process stood still with this answer while a later receive,
-// which has the higher count, was answered. That one had to wait for this lease.
+// late reports whether a stalled process delayed this response until after that of a later receive, which has
+// the higher count. The later receive had to wait for this lease.
 func (h *history) late(body string, now event) bool {
 	late := false
 	for _, e := range h.events[body] {
@@ -133,9 +133,9 @@ func (h *history) late(body string, now event) bool {
 	return late
 }
 
-// mayEnd is when the lease of a receive may end at the earliest, as far as changes of the
-// visibility go that began before it: on a standard queue the handle of an earlier receive
-// acts on the lease that is there when the change comes through.
+// mayEnd returns the earliest end of a receive's lease, given the visibility changes that began before the
+// receive. On a standard queue, the handle of an earlier receive acts on whichever lease is current when the
+// change is applied.
 func (h *history) mayEnd(body string, receive event) time.Time {
 	lease := receive.began.Add(receive.visible)
 	for _, e := range h.events[body] {
@@ -146,13 +146,12 @@ func (h *history) mayEnd(body string, receive event) time.Time {
 	return lease
 }
 
-// mayActAfter tells whether a request may have taken effect behind a moment: it was answered
-// later, or not at all.
+// mayActAfter reports whether a request may have taken effect after at: its response came later, or never.
 func (e *event) mayActAfter(at time.Time) bool {
 	return e.ended.IsZero() || e.err != nil || e.ended.After(at)
 }
 
-// givenBack tells whether somebody changed the visibility between two receives.
+// givenBack reports whether a client changed the visibility between two receives.
 func (h *history) givenBack(body string, first, second event) bool {
 	return slices.ContainsFunc(h.events[body], func(e event) bool {
 		if e.kind != hidden || !e.began.Before(second.ended) {
@@ -162,8 +161,8 @@ func (h *history) givenBack(body string, first, second event) bool {
 	})
 }
 
-// checkOrder: on a FIFO queue all earlier messages of the group are deleted, or
-// at least somebody has asked for it, or they come with the same answer.
+// checkOrder checks that on a FIFO queue every earlier message of the group is deleted, has a delete request,
+// or is in the same response.
 func (h *history) checkOrder(body string, now event) {
 	if !h.fifo {
 		return
@@ -181,8 +180,8 @@ func (h *history) checkOrder(body string, now event) {
 	}
 }
 
-// finish checks that every message whose send was answered was received, and
-// that what is left was deleted; call it when the queue is empty.
+// finish checks that every acknowledged message was received, and that the remaining ones were deleted. Call
+// it when the queue is empty.
 func (h *history) finish() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -198,8 +197,8 @@ func (h *history) finish() {
 	}
 }
 
-// outstanding are the messages that must still be in the queue: their send was
-// answered, and nobody has asked for their deletion.
+// outstanding returns the messages that must still be in the queue: their send was acknowledged, and no
+// delete was requested.
 func (h *history) outstanding() (bodies []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -207,7 +206,7 @@ func (h *history) outstanding() (bodies []string) {
 		there, gone := false, false
 		for _, e := range events {
 			there = there || e.kind == sent && e.err == nil
-			gone = gone || e.kind == deleted // without an answer it may have happened
+			gone = gone || e.kind == deleted // a delete without a response may have been applied
 		}
 		if there && !gone {
 			bodies = append(bodies, body)

@@ -17,8 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// load is a mixed load on one queue: senders, and receivers that delete, give
-// back, extend or forget what they get. It goes on over failures.
+// load is a mixed load on one queue: senders, and receivers that delete, release, extend or abandon their
+// messages. It continues after failures.
 type load struct {
 	queue   *Queue
 	history *history
@@ -49,15 +49,14 @@ func startLoad(t *testing.T, q *Queue, fifo bool) *load {
 	return l
 }
 
-// end stops the load and lets the requests under way finish.
+// end stops the load and waits for the requests in flight.
 func (l *load) end() {
 	l.stop()
 	l.running.Wait()
 }
 
-// send sends one message after the other. On a FIFO queue a send that failed is
-// repeated until it is answered: the group must be without gaps, and the
-// deduplication window must keep it without repeats.
+// send sends messages sequentially. On a FIFO queue it retries a failed send until it succeeds: the group
+// must have no gaps, and the deduplication window must prevent duplicates.
 func (l *load) send(ctx context.Context, group string) {
 	for n := 0; ctx.Err() == nil; n++ {
 		if !l.history.fifo && n%5 == 0 {
@@ -118,7 +117,7 @@ func (l *load) sendBatch(ctx context.Context, group string, n int) {
 	}
 }
 
-// beginSend notes a send before it is answered.
+// beginSend records a send before its response arrives.
 func (h *history) beginSend(body, client string) (end func(*sqs.SendMessageOutput, error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -149,7 +148,7 @@ func (l *load) receive(ctx context.Context, t *testing.T, client string) {
 	}
 }
 
-// receiveOnce is one noted receive. An error gives no messages.
+// receiveOnce performs and records one receive. After an error it returns no messages.
 func (l *load) receiveOnce(ctx context.Context, t *testing.T, client string) ([]types.Message, time.Time) {
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
@@ -174,7 +173,7 @@ func (l *load) receiveOnce(ctx context.Context, t *testing.T, client string) ([]
 	return out.Messages, began
 }
 
-// settle does something with a message received by a call that began then.
+// settle deletes, releases, extends or abandons a received message.
 func (l *load) settle(ctx context.Context, client string, m types.Message, began time.Time) {
 	switch choice := rand.IntN(20); {
 	case choice < 2:
@@ -183,13 +182,12 @@ func (l *load) settle(ctx context.Context, client string, m types.Message, began
 	case choice < 4:
 		l.hide(ctx, client, m, began, leaseTime+time.Second)
 	case choice < 5:
-		return // forgotten: its lease ends by itself
+		return // abandoned: its lease expires
 	}
 	l.delete(ctx, client, m, began)
 }
 
-// delete repeats the request until it is answered, as long as the lease holds
-// for sure.
+// delete retries the request until it succeeds, as long as the lease is certain to be valid.
 func (l *load) delete(ctx context.Context, client string, m types.Message, began time.Time) {
 	for time.Since(began) < leaseTime-500*time.Millisecond {
 		call, cancel := context.WithDeadline(context.WithoutCancel(ctx), began.Add(leaseTime-100*time.Millisecond))
@@ -204,7 +202,7 @@ func (l *load) delete(ctx context.Context, client string, m types.Message, began
 	}
 }
 
-// deleteBatch deletes the messages in one request, without trying again.
+// deleteBatch deletes the messages in one request, without retries.
 func (l *load) deleteBatch(ctx context.Context, client string, messages []types.Message, began time.Time) {
 	in := &sqs.DeleteMessageBatchInput{QueueUrl: l.queue.URL}
 	ends := map[string]func(error){}

@@ -12,10 +12,9 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 )
 
-// TestKill kills the gateway, or the topic server behind it, again and again in
-// the middle of a mixed load on a standard and a FIFO queue, or makes it stand
-// still, while partitions split. The clients' history must hold: what was
-// answered is true for ever.
+// TestKill repeatedly kills or stalls the gateway or its topic server during a mixed load on a standard and a
+// FIFO queue, while partitions split. The clients' history must be consistent: nothing acknowledged is ever
+// undone.
 func TestKill(t *testing.T) {
 	tests := []struct {
 		name, deployment string
@@ -47,7 +46,7 @@ func TestKill(t *testing.T) {
 				test.crash(t, d)
 			}
 			pass(t, time.Second)
-			// Between the crashes there may not have been two seconds of load on end.
+			// The crashes may have left no two seconds of uninterrupted load.
 			eventually(t, 30*time.Second, "a partition is split", func() bool {
 				return partitionsOf(t, d, "standard")+partitionsOf(t, d, "ordered.fifo") > 4
 			})
@@ -91,7 +90,7 @@ func partitionsOf(t *testing.T, d *Deployment, topic string) int {
 	return len(description.Partitions)
 }
 
-// stall lets a process stand still for a while.
+// stall suspends a process for a while.
 func (d *Deployment) stall(t *testing.T, which **proc, long time.Duration) {
 	t.Helper()
 	p := d.proc(which)

@@ -1,16 +1,13 @@
 // Package e2e tests the built binary with real clients, over TCP.
 //
-// Everything in it stands behind the build tag e2e: `make e2e`, or
-// `go test -tags e2e ./e2e/...`. The binary is built once, or taken from
-// SQSGATE_BIN. eachDeployment runs a test against `sqsgate serve` with the
-// embedded topic server and against `sqsgate serve --ydb` with a `sqsgate
-// topicd` of its own, so that both stay first-class.
+// The tests need the build tag e2e: run `make e2e` or `go test -tags e2e ./e2e/...`. The binary is built
+// once, or taken from SQSGATE_BIN. eachDeployment runs a test twice: against `sqsgate serve` with the
+// embedded topic server, and against `sqsgate serve --ydb` with a separate `sqsgate topicd`.
 //
-// A Deployment can be killed, stopped and started again on its data. Ports are
-// always picked by the system; the clients it hands out follow it to the new
-// ones. The logs of its processes are printed when a test fails.
+// A Deployment can be killed, stopped and restarted on its data. The operating system picks all ports, and
+// the deployment's clients reconnect to the new ones. The logs of its processes are printed when a test
+// fails.
 //
-// A mixedLoad writes one topic through both APIs and holds what each side reads
-// against a ledger. The test binary is a worker process, too, when the variable
-// SQSGATE_E2E_WORKER has the URL of a queue.
+// A mixedLoad writes to one topic through both APIs and checks what each side reads against a ledger. The
+// test binary runs as a worker process when SQSGATE_E2E_WORKER is set to a queue URL.
 package e2e

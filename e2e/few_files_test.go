@@ -12,9 +12,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// TestFewFiles: connections that do nothing come on the SQS port and on the Topic API's, more than the
-// process may have files. They are turned away, and the store has what it needs:
-// all sends are taken, and the log stays short.
+// TestFewFiles opens more idle connections to the SQS and Topic API ports than the process has file
+// descriptors. The excess is rejected and the store keeps enough descriptors: all sends succeed, and the log
+// stays short.
 func TestFewFiles(t *testing.T) {
 	t.Parallel()
 	log := &tail{}

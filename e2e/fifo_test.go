@@ -113,8 +113,7 @@ func fifoOrderAfterExpiry(t *testing.T, a *Actions) {
 			t.Errorf("%s: receive count %d, want 2", aws.ToString(m.Body), n)
 		}
 	}
-	// Given back one by one, the group becomes available up to the first that is
-	// still out.
+	// As messages are released one by one, the group becomes available up to the first message still in flight.
 	q.Hide(got[0], 0)
 	q.Hide(got[2], 0)
 	if again := q.Receive(10, 5); !slices.Equal(bodies(again), []string{"1"}) {
@@ -159,7 +158,7 @@ func fifoDuplicateByBody(t *testing.T, a *Actions) {
 	q := fresh(t, a, ".fifo", attributes{"ContentBasedDeduplication": "true"})
 	first := q.Send("same", inGroup("g", ""))
 	again := q.Send("same", inGroup("g", ""))
-	explicit := q.Send("same", inGroup("g", "own-id")) // an id given counts instead of the body
+	explicit := q.Send("same", inGroup("g", "own-id")) // an explicit ID overrides the body's hash
 	if *again.MessageId != *first.MessageId || *explicit.MessageId == *first.MessageId {
 		t.Errorf("ids %s, %s, with an explicit id %s", *first.MessageId, *again.MessageId, *explicit.MessageId)
 	}
@@ -217,7 +216,7 @@ func fifoQueueDelay(t *testing.T, a *Actions) {
 	}
 	q.Hide(first, 0)
 	q.Send("2", inGroup("g", "2"))
-	// A delayed message behind does not hold the visible one before it.
+	// A delayed message does not block the visible one before it.
 	if got := q.Receive(10, 0); !slices.Equal(bodies(got), []string{"1"}) {
 		t.Errorf("received %v, want 1", bodies(got))
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// TestFormerConsumer: queues that a gateway made in front of a cluster when its consumers had
-// another name there are neither lost nor made again: a gateway with the new default exits and
-// names both consumers, and the queues are unchanged.
+// TestFormerConsumer checks that queues created on a cluster under the former default consumer name are
+// neither lost nor recreated. A gateway with the new default exits and names both consumers, and the queues
+// are unchanged.
 func TestFormerConsumer(t *testing.T) {
 	t.Parallel()
 	const former = "--consumer=ydb-sqs-consumer"

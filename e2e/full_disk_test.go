@@ -16,23 +16,22 @@ import (
 	"sqsgate/topicd"
 )
 
-// fillable is the real file system with as much room as the test says.
+// fillable is the real file system with an amount of free space that the test sets.
 type fillable struct {
 	vfs.FS
 	room atomic.Uint64 // bytes
 }
 
-// GetDiskUsage is what the store looks at before it takes data.
+// GetDiskUsage is called by the store before it accepts data.
 func (f *fillable) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	usage, err := f.FS.GetDiskUsage(path)
 	usage.AvailBytes = f.room.Load()
 	return usage, err
 }
 
-// TestFullDisk: when the topic server's disk fills up, sends fail with
-// ServiceUnavailable, while what is there is received and deleted, also of queues that were not
-// in use. Below the reserve these fail too. Nothing that was answered is lost, and when there is
-// room again everything goes on by itself.
+// TestFullDisk fills the topic server's disk. Sends fail with ServiceUnavailable, while stored messages can
+// be received and deleted, even from idle queues. Below the reserve these calls fail too. Nothing
+// acknowledged is lost, and the service recovers when space is freed.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	const plenty, some, none = 1 << 40, 100 << 20, 10 << 20
@@ -109,7 +108,7 @@ func TestFullDisk(t *testing.T) {
 	if got := ordered.Receive(10, 10); len(got) != 2 || *got[0].MessageId != *first.MessageId || *got[1].MessageId != *second.MessageId {
 		t.Errorf("the FIFO queue has %v, want each send once", bodies(got))
 	}
-	eventually(t, 20*time.Second, "deletes are taken again", func() bool { // its partition tries again after a pause
+	eventually(t, 20*time.Second, "deletes are taken again", func() bool { // its partition retries after a backoff
 		_, err := a.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: q.URL, ReceiptHandle: held.ReceiptHandle})
 		return err == nil
 	})

@@ -14,8 +14,8 @@ import (
 // binary is the sqsgate under test; TestMain sets it before any test runs.
 var binary string
 
-// parallelTests is how many tests run beside each other: they wait more than
-// they compute, so more than the processors that the testing package counts.
+// parallelTests is the number of tests that run in parallel. They mostly wait, so it exceeds the default, the
+// number of CPUs.
 const parallelTests = "8"
 
 func TestMain(m *testing.M) {
@@ -44,7 +44,7 @@ func withBinary(run func() int) int {
 		fmt.Fprintln(os.Stderr, "making a directory for the binary:", err)
 		return 1
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // a temporary file more does no harm
+	defer func() { _ = os.RemoveAll(dir) }() // a leftover temporary file is harmless
 	binary = filepath.Join(dir, "sqsgate")
 	build := exec.Command("go", "build", "-o", binary, "sqsgate/cmd/sqsgate")
 	build.Stdout, build.Stderr = os.Stderr, os.Stderr

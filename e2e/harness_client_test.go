@@ -15,8 +15,8 @@ import (
 	ydb "github.com/ydb-platform/ydb-go-sdk/v3"
 )
 
-// SQS returns an AWS client, with the SDK's own retries unless options change
-// them. It follows the gateway over restarts.
+// SQS returns an AWS client, with the SDK's retries unless options change them. It keeps working across
+// restarts of the gateway.
 func (d *Deployment) SQS(t testing.TB, options ...func(*sqs.Options)) *sqs.Client {
 	t.Helper()
 	return sqs.New(sqs.Options{
@@ -27,11 +27,10 @@ func (d *Deployment) SQS(t testing.TB, options ...func(*sqs.Options)) *sqs.Clien
 	}, options...)
 }
 
-// NoRetries is an option for SQS: every answer reaches the test.
+// NoRetries is an option for SQS that lets the test see every response.
 func NoRetries(o *sqs.Options) { o.Retryer = aws.NopRetryer{} }
 
-// HTTPClient connects to the gateway wherever it listens now, whatever host a
-// request names.
+// HTTPClient connects to the gateway's current address, regardless of the request's host.
 func (d *Deployment) HTTPClient(t testing.TB) *http.Client {
 	t.Helper()
 	var dialer net.Dialer
@@ -46,9 +45,9 @@ func (d *Deployment) HTTPClient(t testing.TB) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// plainBodies hides the WriteTo of request bodies. The AWS SDK closes a body as soon as the header of
-// the answer has come, and its WriteTo then returns io.EOF as an error. Where the answer is faster than
-// net/http's look for bytes behind the body, the client so closes the connection that it reads from.
+// plainBodies hides the WriteTo of request bodies. The AWS SDK closes a body as soon as the response header
+// arrives, and its WriteTo then returns io.EOF as an error. If the response arrives before net/http checks
+// for bytes after the body, the client closes the connection that it is reading from.
 type plainBodies struct{ *http.Client }
 
 func (p plainBodies) Do(r *http.Request) (*http.Response, error) {

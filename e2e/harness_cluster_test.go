@@ -16,11 +16,11 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 )
 
-// cluster is the address of a cluster that stands in for topicd, "" for none. Tests that
-// stop or look into the topic server do not fit then; see cluster.sh.
+// cluster returns the address of a YDB cluster to use instead of topicd, or "". Tests that stop or inspect
+// the topic server cannot run on a cluster; see cluster.sh.
 func cluster() string { return os.Getenv("SQSGATE_E2E_YDB") }
 
-// roots are the flags that keep what a deployment makes on a cluster together.
+// roots returns the flags that put everything a deployment creates on a cluster under one directory.
 func (d *Deployment) roots() []string {
 	if cluster() == "" {
 		return nil
@@ -31,7 +31,7 @@ func (d *Deployment) roots() []string {
 	return []string{"--queue-root", path.Join(d.root, "queues"), "--state-root", path.Join(d.root, "state")}
 }
 
-// TestSweep removes whatever of the database has a name that begins as cluster.sh says.
+// TestSweep removes every entry of the database whose name has the prefix that cluster.sh passes.
 func TestSweep(t *testing.T) {
 	prefix := os.Getenv("SQSGATE_E2E_SWEEP")
 	if prefix == "" || cluster() == "" {
@@ -53,7 +53,7 @@ func TestSweep(t *testing.T) {
 	}
 }
 
-// sweep removes what a deployment has made on a cluster.
+// sweep removes what a deployment created on a cluster.
 func (d *Deployment) sweep() {
 	if d.root == "" {
 		return

@@ -24,11 +24,11 @@ type Deployment struct {
 	flags   []string // more flags of serve
 	topics  []string // more flags of topicd
 	split   bool     // topicd is a process of its own
-	root    string   // directory of all that is made on a cluster; "" where there is none
+	root    string   // directory for everything created on a cluster; "" without a cluster
 
 	mu      sync.Mutex // guards what follows
 	gateway *proc      // nil while it does not run
-	others  []*proc    // further gateways that run, beside a separate topicd
+	others  []*proc    // additional running gateways, with a separate topicd
 	topicd  *proc      // nil while it does not run, and always unless split
 	last    addresses  // of the latest start
 
@@ -40,8 +40,8 @@ const (
 	separate = "separate" // sqsgate serve --ydb and sqsgate topicd
 )
 
-// eachDeployment runs a test over both deployments, started and ready, beside
-// other tests. flags go to serve.
+// eachDeployment runs a test on both deployments, started and ready, in parallel with other tests. flags are
+// passed to serve.
 func eachDeployment(t *testing.T, test func(t *testing.T, d *Deployment), flags ...string) {
 	t.Helper()
 	t.Parallel()
@@ -66,7 +66,7 @@ func newDeployment(t testing.TB, name string, flags ...string) *Deployment {
 	return startDeployment(t, &Deployment{flags: flags, split: name == separate})
 }
 
-// newCluster starts a gateway and a topic server that is as a kind of cluster.
+// newCluster starts a gateway and a topic server with the given cluster profile.
 func newCluster(t testing.TB, profile topicd.Profile) *Deployment {
 	t.Helper()
 	return startDeployment(t, &Deployment{split: true, topics: []string{"--topicd-profile", string(profile)}})
@@ -89,9 +89,8 @@ func startDeployment(t testing.TB, d *Deployment) *Deployment {
 	return d
 }
 
-// Start starts what does not run, on the same data. A topicd that was killed
-// under a running gateway comes back on its old port; everything else gets new
-// ones.
+// Start starts the stopped processes on the same data. A topicd that was killed under a running gateway
+// reuses its old port; everything else gets new ports.
 func (d *Deployment) Start() {
 	d.t.Helper()
 	if d.split {
@@ -118,7 +117,7 @@ func (d *Deployment) StartTopicd() {
 // ownLoopback is an address at which a port stays free while its server is restarted. At 127.0.0.1
 // other tests' listeners and the local ends of their connections take ports all the time.
 func ownLoopback() string {
-	if runtime.GOOS != "linux" { // others have no further ones unless they are set up
+	if runtime.GOOS != "linux" { // other systems have only 127.0.0.1 by default
 		return "127.0.0.1"
 	}
 	return fmt.Sprintf("127.1.%d.%d", rand.IntN(256), 1+rand.IntN(254))
@@ -154,7 +153,7 @@ func (d *Deployment) StartGateway() {
 	d.set(&d.gateway, p)
 }
 
-// takeOthers are the further gateways, which are the caller's to end.
+// takeOthers removes and returns the additional gateways, which the caller must stop.
 func (d *Deployment) takeOthers() []*proc {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -163,14 +162,13 @@ func (d *Deployment) takeOthers() []*proc {
 	return others
 }
 
-// Kill is SIGKILL for all processes.
+// Kill sends SIGKILL to all processes.
 func (d *Deployment) Kill() {
 	d.KillGateway()
 	d.KillTopicd()
 }
 
-// KillGateway is SIGKILL for the gateway, and so for an embedded topic server; for all of
-// several gateways.
+// KillGateway sends SIGKILL to every gateway, which also kills an embedded topic server.
 func (d *Deployment) KillGateway() {
 	for _, p := range d.takeOthers() {
 		p.kill()
@@ -181,7 +179,7 @@ func (d *Deployment) KillGateway() {
 	}
 }
 
-// KillTopicd is SIGKILL for a separate topic server.
+// KillTopicd sends SIGKILL to a separate topic server.
 func (d *Deployment) KillTopicd() {
 	if p := d.proc(&d.topicd); p != nil {
 		p.kill()
@@ -189,8 +187,7 @@ func (d *Deployment) KillTopicd() {
 	}
 }
 
-// Stop is SIGTERM for all processes, the gateway first. Each must end with
-// status 0 in time.
+// Stop sends SIGTERM to all processes, the gateway first. Each must exit with status 0 in time.
 func (d *Deployment) Stop() {
 	d.t.Helper()
 	for _, p := range d.takeOthers() {
@@ -239,11 +236,10 @@ func (d *Deployment) GatewayPID() int {
 	return 0
 }
 
-// GatewayLog is the end of the gateway's log, over all its starts.
+// GatewayLog returns the end of the gateway's log, across restarts.
 func (d *Deployment) GatewayLog() string { return d.gatewayLog.String() }
 
-// gateways is how many stand before each separate topic server: every request goes to one of
-// them by chance.
+// gateways returns the number of gateways per separate topic server. Each request goes to a random one.
 func gateways() int {
 	n, err := strconv.Atoi(os.Getenv("SQSGATE_E2E_GATEWAYS"))
 	if err != nil {

@@ -54,15 +54,14 @@ func tryLaunch(t testing.TB, name string, log *tail, args ...string) (*proc, err
 	return launchCommand(t, name, log, append([]string{binary}, args...)...)
 }
 
-// launchCommand is tryLaunch for a command that ends up as sqsgate and passes
-// the last arguments on to it.
+// launchCommand is like tryLaunch, for a wrapper command that executes sqsgate with its last arguments.
 func launchCommand(t testing.TB, name string, log *tail, command ...string) (*proc, error) {
 	t.Helper()
 	ready := filepath.Join(t.TempDir(), "ready.json")
 	cmd := exec.Command(command[0], append(command[1:len(command):len(command)], "--ready-file", ready)...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = append(os.Environ(), "SQSGATE_STOP_DELAY=200ms") // there is no load balancer
-	_, _ = fmt.Fprintf(log, "--- %s %v\n", name, cmd.Args[1:]) // a tail takes everything
+	_, _ = fmt.Fprintf(log, "--- %s %v\n", name, cmd.Args[1:]) // writing to a tail never fails
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -96,13 +95,13 @@ func launchCommand(t testing.TB, name string, log *tail, command ...string) (*pr
 	}
 }
 
-// kill is SIGKILL; it returns when the process is gone.
+// kill sends SIGKILL and waits for the process to exit.
 func (p *proc) kill() {
 	_ = p.cmd.Process.Kill() // fails only when it has gone already
 	<-p.exited
 }
 
-// stop is SIGTERM; the process must end with status 0 in time.
+// stop sends SIGTERM. The process must exit with status 0 in time.
 func (p *proc) stop() error {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("%s: %w", p.name, err)

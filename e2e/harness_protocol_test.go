@@ -25,9 +25,8 @@ const (
 	queryProtocol = "query"
 )
 
-// Actions calls the SQS actions in one protocol. Requests and answers have the
-// types of aws-sdk-go-v2, errors are smithy.APIError, whichever SDK is behind it.
-// Neither SDK tries again.
+// Actions calls the SQS actions in one protocol. With either SDK, requests and responses have the types of
+// aws-sdk-go-v2, and errors are smithy.APIError. Neither SDK retries.
 type Actions struct {
 	json  *sqs.Client
 	query *v1sqs.SQS // nil unless it is to be used
@@ -44,8 +43,7 @@ func eachProtocol(t *testing.T, d *Deployment, test func(t *testing.T, a *Action
 	}
 }
 
-// Actions returns a client for one protocol. It follows the gateway over
-// restarts.
+// Actions returns a client for one protocol. It keeps working across restarts of the gateway.
 func (d *Deployment) Actions(t testing.TB, protocol string) *Actions {
 	t.Helper()
 	if protocol == jsonProtocol {
@@ -103,8 +101,8 @@ func viaQuery[In, Out, In1, Out1 any](ctx context.Context, in *In, do func(conte
 	return &out, nil
 }
 
-// dropZeros removes the numbers that the newer SDK does not send: those that are
-// zero, but for a visibility timeout that is the point of the request.
+// dropZeros removes the zeros that the newer SDK does not send. It keeps a visibility timeout of zero if
+// keepVisibility is set.
 func dropZeros(v any, keepVisibility bool) {
 	switch v := v.(type) {
 	case map[string]any:
@@ -122,7 +120,7 @@ func dropZeros(v any, keepVisibility bool) {
 	}
 }
 
-// CreateQueue is the action of that name, and so are the others.
+// CreateQueue creates a queue.
 func (a *Actions) CreateQueue(ctx context.Context, in *sqs.CreateQueueInput) (*sqs.CreateQueueOutput, error) {
 	if a.query != nil {
 		return viaQuery[sqs.CreateQueueInput, sqs.CreateQueueOutput](ctx, in, a.query.CreateQueueWithContext)
@@ -218,7 +216,7 @@ func (a *Actions) DeleteMessageBatch(ctx context.Context, in *sqs.DeleteMessageB
 	return a.json.DeleteMessageBatch(ctx, in)
 }
 
-// ChangeMessageVisibility changes when one message comes back.
+// ChangeMessageVisibility changes the visibility timeout of one message.
 func (a *Actions) ChangeMessageVisibility(ctx context.Context, in *sqs.ChangeMessageVisibilityInput) (*sqs.ChangeMessageVisibilityOutput, error) {
 	if a.query != nil {
 		return viaQuery[sqs.ChangeMessageVisibilityInput, sqs.ChangeMessageVisibilityOutput](ctx, in, a.query.ChangeMessageVisibilityWithContext)

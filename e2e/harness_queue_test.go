@@ -18,8 +18,8 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// Queue is one queue seen through one client. Its methods fail the test when the
-// gateway refuses; who wants the error calls the client.
+// Queue is one queue accessed through one client. Its methods fail the test on an error; to get the error,
+// call the client directly.
 type Queue struct {
 	*Actions
 	t   testing.TB
@@ -28,8 +28,7 @@ type Queue struct {
 
 type attributes map[string]string
 
-// Create makes a queue; a name that ends in .fifo makes it a FIFO queue. The
-// extra attributes are merged.
+// Create creates a queue, which is FIFO if its name ends in .fifo. The extra attributes are merged.
 func (a *Actions) Create(t testing.TB, name string, extra ...attributes) *Queue {
 	t.Helper()
 	in := &sqs.CreateQueueInput{QueueName: &name, Attributes: map[string]string{}}
@@ -76,8 +75,7 @@ func delayed(seconds int32) func(*sqs.SendMessageInput) {
 	return func(in *sqs.SendMessageInput) { in.DelaySeconds = seconds }
 }
 
-// receiving is a request for up to count messages with everything there is to
-// know about them.
+// receiving returns a request for up to count messages with all their attributes.
 func (q *Queue) receiving(count, wait int32) *sqs.ReceiveMessageInput {
 	return &sqs.ReceiveMessageInput{
 		QueueUrl: q.URL, MaxNumberOfMessages: count, WaitTimeSeconds: wait,
@@ -144,7 +142,7 @@ func (q *Queue) Delete(messages ...types.Message) {
 	}
 }
 
-// Hide changes the visibility of a message, in seconds; 0 gives it back.
+// Hide sets the visibility timeout of a message, in seconds; 0 releases it.
 func (q *Queue) Hide(m types.Message, seconds int32) {
 	q.t.Helper()
 	_, err := q.ChangeMessageVisibility(q.t.Context(), &sqs.ChangeMessageVisibilityInput{
@@ -201,7 +199,7 @@ func receiveCount(t testing.TB, m types.Message) int {
 	return n
 }
 
-// errorCode is the code of an error of the API, or says what else it is.
+// errorCode returns the code of an API error, or a description of any other error.
 func errorCode(err error) string {
 	var api smithy.APIError
 	switch {

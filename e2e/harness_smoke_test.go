@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// TestSmoke sends one message through a queue and over a restart.
+// TestSmoke sends one message through a queue and across a restart.
 func TestSmoke(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		client := d.SQS(t)
@@ -50,7 +50,7 @@ func TestSmoke(t *testing.T) {
 	})
 }
 
-// TestAdmin looks at the admin port of a running gateway.
+// TestAdmin checks the admin port of a running gateway.
 func TestAdmin(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		for _, path := range []string{"/healthz", "/readyz", "/metrics"} {

@@ -80,9 +80,8 @@ func newBareWriter(t testing.TB, db *ydb.Driver, topic, producer string) *bareWr
 	return w
 }
 
-// write stores messages by one request and waits until they are durable. When
-// their partition was split meanwhile none of them is stored, and they go to
-// another one.
+// write stores messages with one request and waits until they are durable. If their partition was split
+// meanwhile, none is stored, and write retries on another partition.
 func (w *bareWriter) write(ctx context.Context, number topictypes.Codec, messages ...bareMessage) error {
 	request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: int32(number)}
 	for _, m := range messages {
@@ -185,7 +184,7 @@ func openReader(t testing.TB, db *ydb.Driver, topic, consumer string, more ...to
 	return r
 }
 
-// rawOnly lets a reader fail at every message that is not stored under CodecRaw.
+// rawOnly makes a reader fail on any message that is not stored with CodecRaw.
 func rawOnly() topicoptions.ReaderOption {
 	return topicoptions.WithAddDecoder(topictypes.CodecGzip, func(io.Reader) (io.Reader, error) {
 		return nil, errors.New("stored under gzip, want raw")

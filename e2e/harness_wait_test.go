@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// eventually waits until done, asking every few milliseconds. It fails the test
-// after timeout.
+// eventually polls done every few milliseconds until it returns true. It fails the test after timeout.
 func eventually(t testing.TB, timeout time.Duration, what string, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -23,8 +22,8 @@ func eventually(t testing.TB, timeout time.Duration, what string, done func() bo
 	}
 }
 
-// pass lets time go by: a visibility timeout or a delay, whose end is what is
-// tested. Whoever waits for an event uses eventually.
+// pass sleeps, for tests of the expiry of a visibility timeout or a delay. To wait for an event, use
+// eventually.
 func pass(t testing.TB, d time.Duration) {
 	t.Helper()
 	timer := time.NewTimer(d)

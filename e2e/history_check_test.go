@@ -9,15 +9,14 @@ import (
 	"time"
 )
 
-// TestHistoryFindsViolations holds the checker of the crash tests against
-// histories that are wrong, and against some that are not.
+// TestHistoryFindsViolations runs the checker of the crash tests on valid and invalid histories.
 func TestHistoryFindsViolations(t *testing.T) {
 	t.Parallel()
 	failed := errors.New("connection lost")
 	type step struct {
 		body         string
 		kind         eventKind
-		began, ended int // ms; ended 0 = no answer
+		began, ended int // ms; ended is 0 without a response
 		count        int
 		visible      int // ms
 		err          error

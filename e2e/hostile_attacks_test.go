@@ -11,18 +11,18 @@ import (
 	"time"
 )
 
-// attack is what a stranger does on each of some connections.
+// attack is what an abusive client does on each of its connections.
 type attack struct {
 	name    string
 	address string
 	count   int           // connections
-	from    int           // addresses that they come from; 0 is one
-	over    time.Duration // in which they are opened; 0 = at once
+	from    int           // number of source addresses; 0 means 1
+	over    time.Duration // time over which they are opened; 0 means at once
 	do      func(context.Context, net.Conn)
 }
 
-// attacks are those on the ports of a gateway with the queues own, which is empty, and large, which
-// has ten messages of a MiB.
+// attacks returns the attacks on a gateway's ports. The queue own is empty, and large holds ten messages of 1
+// MiB.
 func attacks(at addresses, own, large string) []attack {
 	receive := fmt.Sprintf(`{"QueueUrl":%q,"MaxNumberOfMessages":10,"VisibilityTimeout":0}`, large)
 	list := `{"QueueUrl":"` + own + `","MessageAttributeNames":[` + strings.Repeat(`"a",`, 900_000) + `"a"]}`

@@ -22,26 +22,26 @@ import (
 )
 
 const (
-	// hostileMemory is what the process may have while strangers do what they like.
+	// hostileMemory is the most memory that the process may use under attack.
 	hostileMemory = 512 << 20
-	// hostileData is what the system gives it at most, KiB: a process that wants more ends.
-	// The Go runtime keeps addresses that it has given back, which count.
+	// hostileData is the operating system's limit in KiB; a process that exceeds it dies. Address space counts
+	// even after the Go runtime has released its memory.
 	hostileData = 1 << 20
-	// hostileAnswer is how soon a client that behaves is answered meanwhile.
+	// hostileAnswer is the latency limit for a well-behaved client during an attack.
 	hostileAnswer = time.Second
 	hostileLasts  = 2500 * time.Millisecond
 )
 
-// stranger opens connections to the service from addresses of its own and sends on each.
+// stranger is an abusive client that connects from its own addresses.
 type stranger struct {
 	address string
-	from    int           // addresses; 0 is one
-	over    time.Duration // in which the connections are opened; 0 = at once
+	from    int           // number of source addresses; 0 means 1
+	over    time.Duration // time over which the connections are opened; 0 means at once
 	wg      sync.WaitGroup
 }
 
-// each runs do on count connections, side by side, and closes them when ctx ends. What a
-// stranger is told, or that it is cut off, is not looked at.
+// each runs do concurrently on count connections and closes them when ctx ends. Responses and disconnects are
+// ignored.
 func (s *stranger) each(ctx context.Context, count int, do func(ctx context.Context, c net.Conn)) {
 	for i := range count {
 		s.wg.Go(func() {
@@ -128,8 +128,8 @@ func startLimited(t *testing.T, flags ...string) *Deployment {
 	return d
 }
 
-// Whatever strangers send, or do not send, a client that behaves is answered in time on
-// connections of its own, the process counts as healthy, and its memory stays bounded.
+// Whatever abusive clients send or withhold, a well-behaved client gets timely responses on its own
+// connections, the process stays healthy, and its memory stays bounded.
 func TestHostile(t *testing.T) {
 	d := startLimited(t, "--topicd-write-quota=off", "--limits-partitions-per-queue=100", "--limits-connections=2000")
 	afresh := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
@@ -189,8 +189,8 @@ func TestHostile(t *testing.T) {
 	}
 }
 
-// Connections that say nothing at the port for other gateways, and what is no greeting, keep no
-// gateway from the others: one that starts meanwhile joins them, and serves queues of theirs.
+// Idle connections and invalid handshakes on the peer port do not isolate a gateway: one that starts
+// meanwhile joins its peers and serves their queues.
 func TestHostilePeers(t *testing.T) {
 	f := newFleet(t)
 	made, err := f.at("a").CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("own")})
@@ -219,8 +219,8 @@ func TestHostilePeers(t *testing.T) {
 	}
 }
 
-// answerWithin is how soon a client is to be answered: hostileAnswer, unless the machine is so busy
-// with other things that it is no measure of what strangers do.
+// answerWithin returns the latency limit: hostileAnswer, unless the machine is too busy for that limit to
+// measure the effect of an attack.
 func answerWithin(t *testing.T, client *sqs.Client, queue *string) time.Duration {
 	t.Helper()
 	within := hostileAnswer
@@ -234,7 +234,7 @@ func answerWithin(t *testing.T, client *sqs.Client, queue *string) time.Duration
 	return within
 }
 
-// live sends, receives and deletes one message, each within a time.
+// live sends, receives and deletes one message, each within a time limit.
 func live(ctx context.Context, client *sqs.Client, queue *string, within time.Duration) error {
 	timed := func(what string, do func(ctx context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, within)

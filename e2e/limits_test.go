@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// The operator's limits reach the gateway, and refusals name them.
+// The configured limits reach the gateway, and its errors name them.
 func TestLimits(t *testing.T) {
 	d := newDeployment(t, embedded, "--limits-queues=2", "--limits-partitions-per-queue=10", "--limits-name-depth=2")
 	client := d.SQS(t, NoRetries)

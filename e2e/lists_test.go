@@ -13,8 +13,7 @@ import (
 	v1sqs "github.com/aws/aws-sdk-go/service/sqs"
 )
 
-// TestListQueues lists by prefix and in pages; both SDKs' own paginators come to
-// the same.
+// TestListQueues lists by prefix and in pages. The paginators of both SDKs return the same result.
 func TestListQueues(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// TestLongOutage: however long the topic server was away, the gateway is back
-// soon after it.
+// TestLongOutage checks that the gateway recovers soon after the topic server, however long the outage was.
 func TestLongOutage(t *testing.T) {
 	t.Parallel()
 	d := newDeployment(t, separate)

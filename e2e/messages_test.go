@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// fresh makes a queue of the test's own.
+// fresh creates a queue for this test only.
 func fresh(t *testing.T, a *Actions, suffix string, extra ...attributes) *Queue {
 	t.Helper()
 	name := strings.NewReplacer("/", "-", "#", "").Replace(t.Name())
@@ -119,7 +119,7 @@ func batches(t *testing.T, a *Actions) {
 			Id: aws.String(fmt.Sprintf("entry-%d", i)), MessageBody: aws.String(fmt.Sprintf("body %d", i)),
 		})
 	}
-	in.Entries[3].MessageBody = aws.String("\x00") // not a legal text: this entry alone fails
+	in.Entries[3].MessageBody = aws.String("\x00") // invalid character: only this entry fails
 	out, err := a.SendMessageBatch(t.Context(), in)
 	if err != nil {
 		t.Fatal(err)
@@ -210,8 +210,8 @@ func visibilityBatch(t *testing.T, a *Actions) {
 	q.WantNone(0)
 }
 
-// oldHandle deletes with the handle of a lease that has ended: allowed as long
-// as nobody else received the message, and no error later either.
+// oldHandle deletes with the handle of an expired lease. That works until the message is received again, and
+// is not an error afterwards either.
 func oldHandle(t *testing.T, a *Actions) {
 	q := fresh(t, a, "")
 	q.Send("m")

@@ -21,7 +21,7 @@ import (
 	"sqsgate/codec"
 )
 
-// codecLZ4 is the custom codec that lz4Flags give a name.
+// codecLZ4 is the custom codec that lz4Flags name.
 const codecLZ4 = topictypes.CodecCustomerFirst + 1
 
 func lz4Flags() []string { return []string{"--codecs", "10001=lz4"} }
@@ -34,14 +34,14 @@ type coding struct {
 	bodies   []storedBody
 }
 
-// storedBody is data as a topic stores it, and what it was made of.
+// storedBody is data as a topic stores it, with its original.
 type storedBody struct {
 	name             string
 	stored, original []byte
 }
 
-// codings are all codings with bodies: for the compressed ones what the real
-// programs have made, and make now where they are installed.
+// codings returns all codings with sample bodies. Compressed bodies come from the real programs: golden
+// files, and fresh output if the program is installed.
 func codings(t *testing.T) []coding {
 	t.Helper()
 	plain := func(bodies ...string) (list []storedBody) {
@@ -70,8 +70,8 @@ func testFile(t testing.TB, name string) []byte {
 	return b
 }
 
-// golden are the files that the real program of an encoding has made; their
-// names begin with what they were made of.
+// golden returns the files that the real program of an encoding produced. Each name begins with that of the
+// original.
 func golden(t testing.TB, encoding string) (bodies []storedBody) {
 	t.Helper()
 	text, noise := testFile(t, "plain/text"), testFile(t, "plain/noise")
@@ -95,7 +95,7 @@ func golden(t testing.TB, encoding string) (bodies []storedBody) {
 	return bodies
 }
 
-// packed is made by the real program now; nothing where it is not installed.
+// packed runs the real program. It returns nothing if the program is not installed.
 func packed(t testing.TB, program string, args ...string) (bodies []storedBody) {
 	t.Helper()
 	path, err := exec.LookPath(program)

@@ -9,8 +9,8 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 )
 
-// TestEveryConsumerSeesAll: two queues on one topic and a Topic API reader, each
-// with a consumer of its own, see every message once, whoever wrote it.
+// TestEveryConsumerSeesAll checks that two queues on one topic and a Topic API reader, each with its own
+// consumer, get every message once, from writers of either API.
 func TestEveryConsumerSeesAll(t *testing.T) {
 	for _, kind := range []struct {
 		name, topic string

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// ledger holds what one side has got of a mixedLoad, by group and number.
+// ledger records what one reading side of a mixedLoad has received, by group and number.
 type ledger struct {
 	name  string
 	order bool // within groups
@@ -22,29 +22,28 @@ type ledger struct {
 
 type ledgerGroup struct {
 	states []ledgerState // by number
-	gone   int           // finished without a gap from the first on
-	out    int           // taken and not finished
-	answer string        // that has what is out
+	gone   int           // length of the finished prefix
+	out    int           // messages in flight
+	answer string        // response that delivered the messages in flight
 }
 
 type ledgerState byte
 
 const (
-	notSeen   ledgerState = iota // or given back
+	notSeen   ledgerState = iota // or released
 	taken                        // and not settled
-	isDeleted                    // or asked to be
+	isDeleted                    // or its delete was requested
 )
 
 func newLedger(name string, order bool) *ledger {
 	return &ledger{name: name, order: order, groups: map[string]*ledgerGroup{}}
 }
 
-// free tells whether the messages of a group come in no order.
+// free reports whether the messages of a group are unordered.
 func (l *ledger) free(group string) bool { return !l.order || strings.HasPrefix(group, nobody) }
 
-// take notes messages that one answer brought, in its order. None of them may be
-// out or finished, and in a group with an order each is the next one, with
-// nothing of the group in other hands.
+// take records the messages of one response, in order. None may be in flight or finished. In an ordered group
+// each must be the next one, and no other response may hold messages of the group.
 func (l *ledger) take(answer string, bodies []string) {
 	l.each(bodies, func(body, name string, g *ledgerGroup, n int) {
 		switch g.states[n] {
@@ -68,7 +67,7 @@ func (l *ledger) take(answer string, bodies []string) {
 	})
 }
 
-// finish notes messages whose deletion is about to be asked for.
+// finish records messages that are about to be deleted.
 func (l *ledger) finish(bodies []string) {
 	l.each(bodies, func(_, _ string, g *ledgerGroup, n int) {
 		g.states[n] = isDeleted
@@ -80,7 +79,7 @@ func (l *ledger) finish(bodies []string) {
 	})
 }
 
-// giveBack notes messages that are about to be given back.
+// giveBack records messages that are about to be released.
 func (l *ledger) giveBack(bodies []string) {
 	l.each(bodies, func(_, _ string, g *ledgerGroup, n int) {
 		g.states[n] = notSeen
@@ -116,14 +115,14 @@ func (l *ledger) done() int64 {
 	return l.finished
 }
 
-// broken tells whether something was wrong.
+// broken reports whether a violation was found.
 func (l *ledger) broken() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.wrong) > 0
 }
 
-// report fails the test with what was wrong, and with what is missing of all.
+// report fails the test with the violations and the missing messages.
 func (l *ledger) report(t *testing.T, all int64) {
 	t.Helper()
 	l.mu.Lock()
@@ -148,7 +147,7 @@ func (l *ledger) report(t *testing.T, all int64) {
 	}
 }
 
-// TestLedger: a ledger finds what would be wrong with an answer.
+// TestLedger checks that a ledger detects invalid responses.
 func TestLedger(t *testing.T) {
 	tests := []struct {
 		name  string

@@ -24,9 +24,8 @@ import (
 	"sqsgate/codec"
 )
 
-// mixedLoad writes one topic with SQS senders and Topic API writers at once, and
-// meanwhile has it received through queues and read with the SDK. A message
-// belongs to a group that one writer owns, and has a ledger on each reading side.
+// mixedLoad writes to one topic with SQS senders and Topic API writers, while it receives through queues and
+// reads with the SDK. Each message belongs to a group that one writer owns. Each reading side has a ledger.
 type mixedLoad struct {
 	t     *testing.T
 	db    *ydb.Driver
@@ -36,20 +35,20 @@ type mixedLoad struct {
 	writing  sync.WaitGroup
 	reading  sync.WaitGroup
 	written  atomic.Int64
-	finished atomic.Bool // written is all there will be
-	goOn     atomic.Bool // writers go on beyond their share
+	finished atomic.Bool // the count in written is final
+	goOn     atomic.Bool // writers continue beyond their share
 	ledgers  []*ledger
 }
 
 const (
-	// loadFailure is how long nothing may happen before a load has failed.
+	// loadFailure is the time without progress after which a load fails.
 	loadFailure = 90 * time.Second
 	// sendGroups and sendBatchSize: a batch has one message of each of a sender's groups.
 	sendGroups = 10
 	// topicBatch is how many messages a Topic API writer hands over at a time.
 	topicBatch = 20
-	// nobody begins the groups of writers without a producer: their messages go
-	// to any partition, in no order.
+	// nobody is the prefix of the groups of writers without a producer ID. Their messages go to any partition,
+	// unordered.
 	nobody = "nobody"
 )
 
@@ -156,8 +155,7 @@ func (l *mixedLoad) writeBare(ctx context.Context, name string, share int) {
 	}, noEnd)
 }
 
-// receive has clients receive all messages of a queue, check and delete them, and
-// now and then give some back.
+// receive runs clients that receive, check and delete all messages of a queue, and occasionally release some.
 func (l *mixedLoad) receive(ctx context.Context, q *Queue, clients int) {
 	led := newLedger("queue "+queueName(q), l.fifo)
 	l.ledgers = append(l.ledgers, led)
@@ -234,7 +232,7 @@ func (l *mixedLoad) read(ctx context.Context, consumer string) {
 	r := openReader(l.t, l.db, l.topic, consumer)
 	l.reading.Go(func() {
 		for n := 0; !l.through(led); n++ {
-			call, cancel := context.WithTimeout(ctx, time.Second) // to see that it is through
+			call, cancel := context.WithTimeout(ctx, time.Second) // to check periodically whether it is done
 			batch, err := r.ReadMessagesBatch(call)
 			cancel()
 			if err != nil {
@@ -266,12 +264,12 @@ func (l *mixedLoad) read(ctx context.Context, consumer string) {
 	})
 }
 
-// through tells whether a side has had everything.
+// through reports whether a side has received everything.
 func (l *mixedLoad) through(led *ledger) bool {
 	return l.finished.Load() && led.done() >= l.written.Load() || led.broken()
 }
 
-// wait returns when all is written and all sides are through, or nothing goes on.
+// wait returns when everything is written and all sides are done, or when progress stops.
 func (l *mixedLoad) wait(cancel context.CancelFunc) {
 	l.t.Helper()
 	all := make(chan struct{})

@@ -37,7 +37,7 @@ func TestMixedMatrix(t *testing.T) {
 				suffix := strings.TrimPrefix("."+kind, ".standard")
 				for _, protocol := range []string{jsonProtocol, queryProtocol} {
 					if protocol == queryProtocol && c.name != "text" && c.name != "lzop" {
-						continue // the protocol knows no codings: a sample will do
+						continue // codings do not depend on the protocol, so a sample is enough
 					}
 					t.Run(c.name+" "+kind+" "+protocol, func(t *testing.T) {
 						t.Parallel()
@@ -51,14 +51,14 @@ func TestMixedMatrix(t *testing.T) {
 	}, lz4Flags()...)
 }
 
-// The writers of topicToSQS, beside those that have none.
+// The producer IDs of topicToSQS, which also uses writers without one.
 const (
 	keyedProducer = "writes with keys"
 	plainProducer = "writes without"
 	bareProducer  = "writes through the bare stream"
 )
 
-// topicToSQS has a topic written in all ways and receives all of it.
+// topicToSQS writes to a topic in every supported way and receives all messages.
 func topicToSQS(t *testing.T, db *ydb.Driver, q *Queue, c coding) {
 	topic := queueName(q)
 	writeStored(t, db, topic, keyedProducer, c, func(i int) map[string][]byte {
@@ -108,9 +108,9 @@ func writeStored(t *testing.T, db *ydb.Driver, topic, producer string, c coding,
 	}
 }
 
-// drainGroups receives a FIFO queue in rounds of one message per group: while
-// they are out, nothing else comes, and then the next of every group does. What
-// has neither key nor producer is a group too.
+// drainGroups receives from a FIFO queue in rounds of one message per group. While they are in flight nothing
+// else is delivered; then the next message of every group is. Messages with neither key nor producer ID also
+// form a group.
 func drainGroups(t *testing.T, q *Queue, c coding) {
 	t.Helper()
 	groups := []string{"g", "h", plainProducer, ""}
@@ -164,7 +164,7 @@ func drainStandard(t *testing.T, q *Queue, c coding) {
 	q.Delete(all...)
 }
 
-// checkSet wants each body once.
+// checkSet checks that each body occurs once.
 func checkSet(t *testing.T, messages []types.Message, c coding) {
 	t.Helper()
 	left := slices.Clone(c.bodies)
@@ -190,8 +190,7 @@ func bodyOf(b storedBody, encoding string) string {
 	return base64.StdEncoding.EncodeToString(b.stored)
 }
 
-// checkBody holds a message against what was stored, and its decoded body
-// against what that was made of.
+// checkBody compares a message with the stored data, and its decoded body with the original.
 func checkBody(t *testing.T, m types.Message, want storedBody, encoding string) {
 	t.Helper()
 	body := aws.ToString(m.Body)
@@ -210,8 +209,8 @@ func checkBody(t *testing.T, m types.Message, want storedBody, encoding string) 
 	}
 }
 
-// sqsToTopic sends the bodies in two groups and reads them with the SDK. SQS
-// bodies are text: what is not is sent as base64, and its coding in an attribute.
+// sqsToTopic sends the bodies in two groups and reads them with the SDK. SQS bodies are text, so binary data
+// is sent as base64, with its coding in an attribute.
 func sqsToTopic(t *testing.T, db *ydb.Driver, q *Queue, c coding) {
 	r := openReader(t, db, queueName(q), "reader", rawOnly())
 	for i, b := range c.bodies {
@@ -228,7 +227,7 @@ func sqsToTopic(t *testing.T, db *ydb.Driver, q *Queue, c coding) {
 				if q.isFIFO() {
 					in.MessageDeduplicationId = aws.String(fmt.Sprint(group, "-", i))
 				} else {
-					in.DelaySeconds = int32(i) // for readers of the queue alone
+					in.DelaySeconds = int32(i) // affects only receivers of the queue
 				}
 			})
 		}
@@ -252,8 +251,7 @@ func sqsToTopic(t *testing.T, db *ydb.Driver, q *Queue, c coding) {
 	}
 }
 
-// checkRead holds what a Topic API reader got against the message at this place
-// of its group.
+// checkRead compares what a Topic API reader got with the message at this position of its group.
 func checkRead(t *testing.T, q *Queue, m *topicreader.Message, c coding, id string, at int) {
 	t.Helper()
 	data, err := io.ReadAll(m)
@@ -296,8 +294,8 @@ func checkRead(t *testing.T, q *Queue, m *topicreader.Message, c coding, id stri
 	}
 }
 
-// TestEnvelopeToTopic: attributes that a topic message has no room for make it
-// one of a codec that Topic API readers know by its number.
+// TestEnvelopeToTopic checks that a message whose attributes do not fit into topic metadata is stored with a
+// codec that Topic API readers recognize by its number.
 func TestEnvelopeToTopic(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		q := d.Actions(t, jsonProtocol).Create(t, "laden")

@@ -23,10 +23,9 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 )
 
-// TestOversize: a message of a Topic API writer that no answer can hold keeps
-// nobody waiting, over a kill too. With a redrive policy it is in the dead-letter
-// queue's topic once, where Topic API readers find it; SQS clients do not get it
-// from there either.
+// TestOversize checks that a Topic API message too large for any response blocks nothing, even across a kill.
+// With a redrive policy it is written once to the dead-letter queue's topic, where Topic API readers find it.
+// SQS clients cannot receive it there either.
 func TestOversize(t *testing.T) {
 	const size = 7 << 20 // with base64 more than the limit
 	oversized := make([]byte, size)
@@ -83,7 +82,7 @@ func TestOversize(t *testing.T) {
 	}, "--receive-max-answer-bytes", "8MiB")
 }
 
-// storedText is what is behind the body of a message.
+// storedText returns the data that a message's body encodes.
 func storedText(t *testing.T, m types.Message) string {
 	t.Helper()
 	b, err := base64.StdEncoding.DecodeString(aws.ToString(m.Body))
@@ -93,7 +92,7 @@ func storedText(t *testing.T, m types.Message) string {
 	return string(b)
 }
 
-// wantOnly reads a topic, which has one message of the data.
+// wantOnly checks that a topic holds exactly one message, with the given data.
 func wantOnly(t *testing.T, db *ydb.Driver, topic string, want []byte) {
 	t.Helper()
 	r := openReader(t, db, topic, "rescue", topicoptions.WithReaderBufferSizeBytes(64<<20),
@@ -115,7 +114,7 @@ func wantOnly(t *testing.T, db *ydb.Driver, topic string, want []byte) {
 	}
 }
 
-// metrics is what the gateway counts.
+// metrics returns the gateway's metrics.
 func (d *Deployment) metrics(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder

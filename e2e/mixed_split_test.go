@@ -13,11 +13,11 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 )
 
-// TestMixedLoad: a standard and a FIFO queue whose topics split all the while are
-// written and read through both APIs. Nothing is lost, nothing comes after it was
-// deleted, and every group keeps its order on every side that promises one.
+// TestMixedLoad writes and reads a standard and a FIFO queue through both APIs while their topics split.
+// Nothing is lost or redelivered after its delete, and every group stays in order on every side that
+// guarantees order.
 //
-// It has the processors to itself: many tests look at leases of a few seconds.
+// It does not run in parallel, because its CPU load would disturb tests with leases of a few seconds.
 func TestMixedLoad(t *testing.T) {
 	for _, deployment := range []struct {
 		name     string
@@ -96,7 +96,7 @@ func splitEarly(t *testing.T, db *ydb.Driver, topic string) {
 	}
 }
 
-// partitions is how many a topic has, split ones too.
+// partitions returns the number of a topic's partitions, including split ones.
 func partitions(ctx context.Context, t *testing.T, db *ydb.Driver, topic string) int {
 	d, err := db.Topic().Describe(ctx, topic)
 	if err != nil {

@@ -61,11 +61,11 @@ func workerProcess(url string) int {
 	return 1
 }
 
-// handled is what worker processes have handled of a FIFO queue.
+// handled records the messages of a FIFO queue that worker processes have handled.
 type handled struct {
 	mu    sync.Mutex
 	next  map[string]int  // by group
-	again map[string]bool // the last one may come again: a process was killed meanwhile
+	again map[string]bool // the last one may be redelivered, because a process was killed
 	count int
 	wrong []string
 }
@@ -94,15 +94,15 @@ func (h *handled) killed() {
 	}
 }
 
-// atLeast tells whether so many were handled, or something is wrong.
+// atLeast reports whether count messages were handled or a violation was found.
 func (h *handled) atLeast(count int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.count >= count || len(h.wrong) > 0
 }
 
-// startWorker starts a worker process. kill is SIGKILL; it returns when all that
-// the process has written is noted.
+// startWorker starts a worker process. kill sends SIGKILL and returns when all output of the process is
+// recorded.
 func startWorker(t *testing.T, url string, h *handled) (kill func()) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])

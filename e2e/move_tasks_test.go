@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// redriven makes a queue whose messages go to dead after one receive.
+// redriven creates a queue whose messages move to dead after one receive.
 func redriven(t *testing.T, a *Actions, suffix string, dead *Queue) *Queue {
 	t.Helper()
 	return fresh(t, a, suffix, attributes{
@@ -24,7 +24,7 @@ func redriven(t *testing.T, a *Actions, suffix string, dead *Queue) *Queue {
 
 func (q *Queue) arn() *string { return aws.String(q.Attributes()["QueueArn"]) }
 
-// die lets the messages that wait in the queue become dead letters.
+// die turns the queue's visible messages into dead letters.
 func (q *Queue) die(dead *Queue, want string) {
 	q.t.Helper()
 	eventually(q.t, 20*time.Second, "the messages are dead letters", func() bool {
@@ -97,8 +97,7 @@ func TestDeadLetterSources(t *testing.T) {
 	})
 }
 
-// TestMoveTasks moves dead letters back to their sources and to another queue,
-// and stops a task that is under way.
+// TestMoveTasks moves dead letters back to their sources and to another queue, and cancels a running task.
 func TestMoveTasks(t *testing.T) {
 	tests := map[string]func(t *testing.T, a *Actions){
 		"to_sources":     moveToSources,

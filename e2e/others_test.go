@@ -15,9 +15,8 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 )
 
-// TestTopicWithoutConsumer: the first who asks for the queue gets the consumer made.
-// A message too large for an answer does not keep the others back, and a topic that
-// is dropped takes its queue along.
+// TestTopicWithoutConsumer checks that the first request for the queue creates the consumer. A message too
+// large for a response does not block the others, and dropping the topic removes its queue.
 func TestTopicWithoutConsumer(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		a, db := d.Actions(t, jsonProtocol), d.YDB(t)

@@ -14,20 +14,20 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// readiness asks /readyz.
+// readiness gets /readyz.
 func (d *Deployment) readiness(t testing.TB) (status int, why string) {
 	t.Helper()
 	return d.admin(t, "/readyz")
 }
 
-// unserved asks /queuez.
+// unserved gets /queuez.
 func (d *Deployment) unserved(t testing.TB) string {
 	t.Helper()
 	_, list := d.admin(t, "/queuez")
 	return list
 }
 
-// admin asks the admin port.
+// admin gets a path from the admin port.
 func (d *Deployment) admin(t testing.TB, path string) (status int, body string) {
 	t.Helper()
 	resp, err := http.Get(d.AdminURL() + path)
@@ -44,8 +44,7 @@ func (d *Deployment) admin(t testing.TB, path string) (status int, body string) 
 	return resp.StatusCode, string(raw)
 }
 
-// awaitReady waits until a gateway that lost its topic server says that it is
-// well again.
+// awaitReady waits until a gateway that lost its topic server is ready again.
 func (d *Deployment) awaitReady(t testing.TB) {
 	t.Helper()
 	eventually(t, 30*time.Second, "the gateway is ready", func() bool {
@@ -54,9 +53,8 @@ func (d *Deployment) awaitReady(t testing.TB) {
 	})
 }
 
-// TestOutage takes the topic server away from a running gateway: it says so,
-// refuses requests in time with a retryable error, loses nothing and goes on by
-// itself.
+// TestOutage removes the topic server from under a running gateway. The gateway reports the outage, rejects
+// requests in time with a retryable error, loses nothing and recovers by itself.
 func TestOutage(t *testing.T) {
 	t.Parallel()
 	const timeout = 2 * time.Second

@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// statement is one of a queue's policy. What AWS writes as a text or as a list
-// is compared as it is printed.
+// statement is a statement of a queue's policy. Fields that AWS writes as either a string or a list are
+// compared in printed form.
 type statement struct {
 	Sid, Effect, Resource string
 	Principal             struct{ AWS any }
@@ -24,8 +24,7 @@ func (s statement) String() string {
 	return fmt.Sprint(s.Sid, " ", s.Effect, " ", s.Principal.AWS, " ", s.Action, " ", s.Resource)
 }
 
-// TestPermissions adds statements to a queue's policy and takes them away again;
-// the last one takes the policy with it.
+// TestPermissions adds and removes statements of a queue's policy. Removing the last one removes the policy.
 func TestPermissions(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {

@@ -17,9 +17,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// TestProfiles: whatever a kind of cluster refuses and leaves out, queues are served in front
-// of it while their topics and those of their dead letters split, and over the death of
-// the gateway.
+// TestProfiles checks that queues are served on every cluster profile, whatever it rejects or lacks, while
+// their topics and dead-letter topics split and across a kill of the gateway.
 func TestProfiles(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("SQSGATE_E2E_YDB names a cluster, which has one profile")
@@ -48,7 +47,7 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
-// profileJob is a queue whose consumer fails for some of the messages, for ever.
+// profileJob is a queue whose consumer always fails on some of the messages.
 type profileJob struct {
 	t            *testing.T
 	suffix       string
@@ -62,7 +61,7 @@ const (
 	profileRounds = 10 // messages of each group
 )
 
-// newProfileJob makes the queues, splits the topics of both, and fills the one.
+// newProfileJob creates the queue and its dead-letter queue, splits both topics, and fills the queue.
 func newProfileJob(t *testing.T, d *Deployment, db *ydb.Driver, suffix string) *profileJob {
 	t.Helper()
 	j := &profileJob{t: t, suffix: suffix, good: make(map[string]bool)}
@@ -107,7 +106,7 @@ func newProfileJob(t *testing.T, d *Deployment, db *ydb.Driver, suffix string) *
 	return j
 }
 
-// sendAll sends a message "group text" to each of the groups, which are none on a standard queue.
+// sendAll sends a message "group text" for each group. On a standard queue the groups are only labels.
 func (q *Queue) sendAll(text, deduplication string, groups ...string) {
 	q.t.Helper()
 	in := &sqs.SendMessageBatchInput{QueueUrl: q.URL}
@@ -130,8 +129,7 @@ func (j *profileJob) connect(d *Deployment) {
 	j.orders, j.dead = j.orders.With(j.t, a), j.dead.With(j.t, a)
 }
 
-// work receives until so many of the good messages are left. What it fails for comes back at
-// once.
+// work receives until only left good messages remain. It releases failed messages at once.
 func (j *profileJob) work(left int) {
 	j.t.Helper()
 	for deadline := time.Now().Add(time.Minute); len(j.good) > left; {

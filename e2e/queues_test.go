@@ -13,7 +13,7 @@ import (
 
 const noQueue = "AWS.SimpleQueueService.NonExistentQueue"
 
-// TestQueues makes, finds, changes, lists and deletes queues.
+// TestQueues creates, finds, changes, lists and deletes queues.
 func TestQueues(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
@@ -79,8 +79,8 @@ func queueLife(t *testing.T, a *Actions, name string) {
 	wantCode(t, "sending to the deleted queue", err, noQueue)
 }
 
-// TestQueuesSurviveRestart keeps attributes over a stop and over a kill, also of
-// a queue that somebody waits at.
+// TestQueuesSurviveRestart checks that attributes survive a stop and a kill, including those of a queue with
+// a waiting long poll.
 func TestQueuesSurviveRestart(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		a := d.Actions(t, jsonProtocol)
@@ -108,8 +108,7 @@ func TestQueuesSurviveRestart(t *testing.T) {
 	})
 }
 
-// TestPurge removes what waits, what is in flight and what is delayed, and
-// nothing that is sent later.
+// TestPurge checks that a purge removes visible, in-flight and delayed messages, and none sent later.
 func TestPurge(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
@@ -133,7 +132,7 @@ func TestPurge(t *testing.T) {
 			if bodies(got)[0] != "later" {
 				t.Errorf("after the purge: %v", bodies(got))
 			}
-			q.Delete(held, got[0]) // a handle of a purged message is still one
+			q.Delete(held, got[0]) // the handle of a purged message is still valid
 			q.WantNone(2)
 		})
 		d.Kill()

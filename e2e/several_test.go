@@ -24,7 +24,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// fleet is three gateways before one topicd.
+// fleet is three gateways that share one topicd.
 type fleet struct {
 	t    *testing.T
 	dsn  string
@@ -77,7 +77,7 @@ func (f *fleet) proc(name string) *proc {
 	return f.procs[name]
 }
 
-// take ends the gateway for those that look for one.
+// take removes the gateway from the running ones and returns its process.
 func (f *fleet) take(name string) *proc {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -103,7 +103,7 @@ func (f *fleet) api(name, path string, into any) error {
 	return json.Unmarshal(raw, into)
 }
 
-// agree waits until all that run know of n members.
+// agree waits until all running gateways see n members.
 func (f *fleet) agree(n int) {
 	f.t.Helper()
 	eventually(f.t, 20*time.Second, "the gateways agree", func() bool {
@@ -120,7 +120,7 @@ func (f *fleet) agree(n int) {
 	})
 }
 
-// home is the gateway that serves a queue, and the names of the others.
+// home returns the names of the queue's owner and of the other gateways.
 func (f *fleet) home(queue string) (home string, others []string) {
 	f.t.Helper()
 	var of struct{ Home string }
@@ -138,7 +138,7 @@ func (f *fleet) home(queue string) (home string, others []string) {
 	return of.Home, others
 }
 
-// client is one that does not try again, at one gateway or through a transport.
+// client returns a client without retries, for one gateway or through a transport.
 func (f *fleet) client(endpoint string, transport *http.Transport) *sqs.Client {
 	return sqs.New(sqs.Options{
 		Region: "us-east-1", BaseEndpoint: aws.String("http://" + endpoint),
@@ -151,8 +151,8 @@ func (f *fleet) at(name string) *sqs.Client {
 	return f.client(f.proc(name).addr.SQS, &http.Transport{})
 }
 
-// A gateway that is killed, or stands still, is replaced: the first request of every kind at each of
-// the others is served, without an error and soon.
+// A killed or stalled gateway fails over: the first request of every kind at each other gateway succeeds
+// promptly.
 func TestGatewayIsLost(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
@@ -246,8 +246,8 @@ func TestGatewayIsLost(t *testing.T) {
 	}
 }
 
-// A rolling restart is not noticed by clients behind a load balancer that asks /readyz: not by those
-// either whose polls wait longer than the delay.
+// A rolling restart is invisible to clients behind a load balancer that checks /readyz, even if their long
+// polls outlast the stop delay.
 func TestRollingRestart(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "--stop-delay", "1s")
@@ -256,7 +256,7 @@ func TestRollingRestart(t *testing.T) {
 	defer cancel()
 	go b.watch(ctx)
 	eventually(t, 10*time.Second, "the balancer has all gateways", func() bool { return len(b.ready()) == 3 })
-	// In the end a gateway has to close connections that stay idle, whatever their client does just then.
+	// A stopping gateway eventually closes idle connections, even if the client is about to use one.
 	transport := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second, DialContext: b.dial}
 	defer transport.CloseIdleConnections()
 	client := f.client("balancer", transport)
@@ -351,7 +351,7 @@ func TestUnusedConnectionAtAStop(t *testing.T) {
 		conns[i] = c
 	}
 	unused, busy := conns[0], conns[1]
-	// The process goes on while this request lacks its body.
+	// The process keeps running while this request waits for its body.
 	if _, err := io.WriteString(busy, "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
@@ -368,7 +368,7 @@ func TestUnusedConnectionAtAStop(t *testing.T) {
 	}
 }
 
-// balancer connects clients to gateways that say that they are ready.
+// balancer connects clients to gateways that are ready.
 type balancer struct {
 	f    *fleet
 	next atomic.Uint32

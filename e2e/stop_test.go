@@ -10,9 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// TestStopUnderLoad stops the gateway gracefully in the middle of a load: the
-// same history must hold as after a kill, and the process ends well in time
-// (Stop checks the status).
+// TestStopUnderLoad stops the gateway gracefully under load. The history must pass the same checks as after a
+// kill, and the process must exit in time (Stop checks the status).
 func TestStopUnderLoad(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		a := d.Actions(t, jsonProtocol)
@@ -43,8 +42,8 @@ func TestStopUnderLoad(t *testing.T) {
 	})
 }
 
-// pollOverStop is the wait of a poll that meets a stop, in seconds. A gateway that is alone answers it at once;
-// one of several lets it wait to its end, which must then come within the time for the stop.
+// pollOverStop returns the wait time in seconds for a poll that overlaps a stop. A standalone gateway
+// responds at once. In cluster mode the poll runs to its end, which must be within the stop timeout.
 func (d *Deployment) pollOverStop() int32 {
 	if d.split && gateways() > 1 {
 		return 5
@@ -52,7 +51,7 @@ func (d *Deployment) pollOverStop() int32 {
 	return 20
 }
 
-// TestStopEndsPolls: long polls are answered, empty and without an error.
+// TestStopEndsPolls checks that a stop ends long polls with an empty response and no error.
 func TestStopEndsPolls(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		a := d.Actions(t, jsonProtocol)
@@ -133,7 +132,7 @@ func stateSurvives(t *testing.T, d *Deployment, name string, restart func(d *Dep
 	if got := bodies(byBody.Receive(10, 10)); !slices.Equal(got, []string{"a"}) {
 		t.Errorf("after the %s: %v of the queue with deduplication by body", name, got)
 	}
-	// What comes, how often it was received then, and not before when.
+	// The expected messages, with their receive counts and earliest delivery times.
 	counts := map[string]int{"given back": 2, "delayed": 1, "held": 2}
 	ends := map[string]time.Time{"given back": began, "delayed": delaySet.Add(4 * time.Second), "held": began.Add(5 * time.Second)}
 	for len(ends) > 0 {

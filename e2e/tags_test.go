@@ -10,8 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// TestTags sets, overwrites and removes tags; they are kept over a kill and go
-// with the queue.
+// TestTags sets, overwrites and removes tags. They survive a kill and are deleted with the queue.
 func TestTags(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
@@ -51,7 +50,7 @@ func TestTags(t *testing.T) {
 			_, err = a.ListQueueTags(t.Context(), &sqs.ListQueueTagsInput{QueueUrl: aws.String(*q.URL + "x")})
 			wantCode(t, "the tags of no queue", err, noQueue)
 
-			// The queue that comes after has none of them.
+			// A recreated queue has none of the tags.
 			gone := a.Create(t, name+"-gone")
 			if _, err := a.TagQueue(t.Context(), &sqs.TagQueueInput{QueueUrl: gone.URL, Tags: map[string]string{"a": "b"}}); err != nil {
 				t.Fatal(err)

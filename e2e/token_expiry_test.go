@@ -84,8 +84,8 @@ func TestTokenExpiresUnderLoad(t *testing.T) {
 	}
 }
 
-// serveTokenExchange serves an OAuth 2.0 token exchange that hands out topicd's tokens, and returns
-// a key file for it.
+// serveTokenExchange serves an OAuth 2.0 token exchange that issues topicd's tokens, and returns a key file
+// for it.
 func serveTokenExchange(t *testing.T, topicdAddress string, lifetime time.Duration) string {
 	t.Helper()
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

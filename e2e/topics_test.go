@@ -88,7 +88,7 @@ func eachProtocolInOrder(t *testing.T, d *Deployment, test func(t *testing.T, a 
 	}
 }
 
-// TestBodyEncodingUnasked: the attribute comes without being asked for.
+// TestBodyEncodingUnasked checks that the attribute is returned even if it was not requested.
 func TestBodyEncodingUnasked(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		a := d.Actions(t, jsonProtocol)
@@ -115,7 +115,7 @@ func TestTopicToFIFO(t *testing.T) {
 		write(t, db, "mixed.fifo", topictypes.CodecRaw, topicwriter.Message{Data: bytes.NewReader([]byte("of the producer"))})
 		q.Send("of sqs", inGroup("k", "d"))
 		groups := map[string][]string{}
-		for range 5 { // one at a time: who holds a part of a group locks the rest
+		for range 5 { // one at a time: a message in flight locks its group
 			m := q.ReceiveOne()
 			group := m.Attributes["MessageGroupId"]
 			groups[group] = append(groups[group], aws.ToString(m.Body))
@@ -169,7 +169,7 @@ func TestWriterWithoutProducer(t *testing.T) {
 	})
 }
 
-// TestExistingTopic: a topic that somebody else has made becomes a queue.
+// TestExistingTopic checks that a topic created outside the gateway becomes a queue.
 func TestExistingTopic(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		a, db := d.Actions(t, jsonProtocol), d.YDB(t)
@@ -223,7 +223,7 @@ func TestSQSToTopic(t *testing.T) {
 		if err := r.Close(ctx); err != nil {
 			t.Error(err)
 		}
-		// The reader's consumer is its own: the queue has everything still.
+		// The reader has its own consumer, so the queue still has every message.
 		if got := q.Receive(10, 10); len(got) != len(want) {
 			t.Errorf("the queue has %d messages, want %d", len(got), len(want))
 		}

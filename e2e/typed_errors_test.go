@@ -17,7 +17,7 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// as tells whether an error is one of the newer SDK's types.
+// as reports whether an error has one of the newer SDK's types.
 func as[E error](err error) bool {
 	var e E
 	return errors.As(err, &e)
@@ -107,7 +107,7 @@ func TestTypedErrors(t *testing.T) {
 				t.Errorf("%T %v, want %s and a type of its own", err, err, test.code)
 			}
 		}
-		// The older SDK knows codes and statuses alone.
+		// The older SDK has only codes and statuses.
 		_, err := v1.GetQueueUrlWithContext(t.Context(), &v1sqs.GetQueueUrlInput{QueueName: aws.String("absent")})
 		var failed awserr.RequestFailure
 		if !errors.As(err, &failed) || failed.Code() != v1sqs.ErrCodeQueueDoesNotExist || failed.StatusCode() != 400 || failed.RequestID() == "" {

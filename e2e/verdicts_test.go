@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestVerdicts: cluster.sh reports on tests that there are.
+// TestVerdicts checks that every test in the report of cluster.sh exists.
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	verdicts, err := os.ReadFile("verdicts.txt")
@@ -21,7 +21,7 @@ func TestVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	suite := strings.ReplaceAll(sources(t, "../topicd/topictest/tests_*.go"), " ", "_") // as names of tests are
+	suite := strings.ReplaceAll(sources(t, "../topicd/topictest/tests_*.go"), " ", "_") // as in subtest names
 	for line := range strings.Lines(string(verdicts)) {
 		if strings.HasPrefix(line, "#") {
 			continue

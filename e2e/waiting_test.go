@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// poll is a long poll under way.
+// poll is a long poll in progress.
 type poll struct {
 	began    time.Time
 	done     chan struct{}
@@ -52,7 +52,7 @@ func (p *poll) want(t *testing.T, body string, after, before time.Duration) {
 
 const parked = 300 * time.Millisecond // until a poll surely waits
 
-// TestWaiting: what wakes a long poll, and what ends it.
+// TestWaiting checks what wakes a long poll and what ends it.
 func TestWaiting(t *testing.T) {
 	tests := map[string]func(t *testing.T, d *Deployment){
 		"send":                      wokenBySend,
@@ -123,7 +123,7 @@ func wokenByDelete(t *testing.T, d *Deployment) {
 	p.want(t, "2", parked, parked+5*time.Second)
 }
 
-// wokenInOrder: who has waited longest is served first.
+// wokenInOrder checks that the poll that has waited longest is served first.
 func wokenInOrder(t *testing.T, d *Deployment) {
 	q := d.Actions(t, jsonProtocol).Create(t, "woken-in-order")
 	var polls []*poll
@@ -142,7 +142,7 @@ func wokenInOrder(t *testing.T, d *Deployment) {
 	}
 }
 
-// clientLeft: a poll whose client is gone takes nothing.
+// clientLeft checks that a poll takes no message after its client has disconnected.
 func clientLeft(t *testing.T, d *Deployment) {
 	q := d.Actions(t, jsonProtocol).Create(t, "client-left", attributes{"VisibilityTimeout": "600"})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -158,9 +158,9 @@ func clientLeft(t *testing.T, d *Deployment) {
 	}
 }
 
-// clientLeftInTheAnswer: a client may go away at any moment, also when the answer
-// is on its way, where nobody can give its messages back. They come again after
-// the visibility timeout at the latest, and none is lost.
+// clientLeftInTheAnswer disconnects clients at any moment, including while the response is in transit and its
+// messages can no longer be released. They are redelivered after the visibility timeout at the latest, and
+// none is lost.
 func clientLeftInTheAnswer(t *testing.T, d *Deployment) {
 	q := d.Actions(t, jsonProtocol).Create(t, "client-left-in-the-answer", attributes{"VisibilityTimeout": "2"})
 	for i := range 20 {
@@ -201,8 +201,7 @@ func endedByDeleteQueue(t *testing.T, d *Deployment) {
 	}
 }
 
-// queueMadeAnew: a poll of the old queue takes nothing from the new one, and
-// handles of the old one mean nothing to it.
+// queueMadeAnew recreates a queue. Polls and receipt handles of the old queue do not affect the new one.
 func queueMadeAnew(t *testing.T, d *Deployment) {
 	q := d.Actions(t, jsonProtocol).Create(t, "anew")
 	q.Send("old")

@@ -13,9 +13,8 @@ import (
 	"sqsgate/worker"
 )
 
-// TestWorker has Workers empty a FIFO queue while the gateway is killed and comes
-// back: nothing is lost, a group stays in order, and the message that nobody can
-// handle is in the dead-letter queue, once.
+// TestWorker drains a FIFO queue with Workers while the gateway is killed and restarted. Nothing is lost,
+// each group stays in order, and the poison message reaches the dead-letter queue once.
 func TestWorker(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		const groups, each = 5, 12
@@ -45,7 +44,7 @@ func TestWorker(t *testing.T) {
 			switch n, err := strconv.Atoi(m.Body); {
 			case err != nil || n > next[m.GroupID]:
 				t.Errorf("message %q of %s before %d", m.Body, m.GroupID, next[m.GroupID])
-			case n == next[m.GroupID]: // else it comes again, after a delete whose answer was lost
+			case n == next[m.GroupID]: // otherwise a redelivery, after a delete whose response was lost
 				next[m.GroupID]++
 			}
 			return worker.Ack()
