@@ -47,7 +47,7 @@ func authStack(t *testing.T, change func(*gateway.Options)) *stack {
 func digestOf(r *http.Request) string {
 	body := []byte(nil)
 	if r.GetBody != nil {
-		copied, _ := r.GetBody() // of a bytes.Reader: cannot fail
+		copied, _ := r.GetBody() // cannot fail for a bytes.Reader
 		body, _ = io.ReadAll(copied)
 	}
 	sum := sha256.Sum256(body)

@@ -142,7 +142,7 @@ func TestBodiesInPieces(t *testing.T) {
 		if b.used.Load() != 3<<20 || len(b.addresses) != 0 {
 			t.Errorf("length %d: %d bytes taken, %v", length, b.used.Load(), b.addresses)
 		}
-		b.addresses["192.0.2.1"] = 2<<20 - 100 // the address of the request
+		b.addresses["192.0.2.1"] = 2<<20 - 100 // the request's source address
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		if _, err := b.read(httptest.NewRecorder(), r); err != errOverload { //nolint:errorlint // it is this one
 			t.Errorf("length %d, of an address that has its share: %v", length, err)

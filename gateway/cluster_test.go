@@ -38,7 +38,7 @@ type fleet struct {
 	net *network
 	// before is called ahead of each call to the topic server, in virtual time.
 	before func()
-	log    *logLines // of the gateways; nil = the test's
+	log    *logLines // the gateways' log; nil means the test's output
 	tracer *tracing.Tracer
 }
 
@@ -48,7 +48,7 @@ type fellow struct {
 	name    string
 	cluster *cluster.Cluster
 	peers   *peers.Server
-	stop    func() // the peers port
+	stop    func() // closes the peer port
 	topics  *gate  // to the topic server, in virtual time
 	dead    atomic.Bool
 }
@@ -158,7 +158,7 @@ func (f *fleet) begin(name string) *fellow {
 	return m
 }
 
-// listen opens the port of a gateway for the others.
+// listen opens a gateway's peer port.
 func (f *fleet) listen(name string) (lis net.Listener, address string) {
 	f.t.Helper()
 	if f.net != nil {
@@ -470,7 +470,7 @@ func TestCreateAndDeleteCatchUp(t *testing.T) {
 			a.call("DeleteQueue", object{"QueueUrl": q})
 		}()
 		<-time.After(100 * time.Millisecond)
-		a.refused("GetQueueUrl", object{"QueueName": "again"}) // its topic is there still
+		a.refused("GetQueueUrl", object{"QueueName": "again"}) // its topic still exists
 		behind.create("again", nil)
 		<-deleted
 

@@ -30,7 +30,7 @@ func TestPages(t *testing.T) {
 		name         string
 		method, host string
 		header       http.Header
-		signed       bool // signatures are asked for
+		signed       bool // signatures are required
 		status       int
 		allowed      string // Access-Control-Allow-Origin
 	}{

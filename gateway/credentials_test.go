@@ -80,7 +80,7 @@ func TestCredentialsThatEnd(t *testing.T) {
 					t.Errorf("%s is answered %d %s", r.action, got.status, got.body)
 				}
 			}
-			<-time.After(500 * time.Millisecond) // all is tried again meanwhile
+			<-time.After(500 * time.Millisecond) // every operation is retried meanwhile
 			restore()
 			for _, topic := range []string{"/local/orders", "/local/orders.fifo", "/local/sqsgate/catalog"} {
 				if lines := log.having("topic="+topic+" ", denial); len(lines) == 0 || len(lines) > 4 {

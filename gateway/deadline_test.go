@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Whenever a request comes, its context ends within the timeout and not much
-// before, and many requests need few timers.
+// A request's context expires no later than the timeout and not much earlier, and many requests share few
+// timers.
 func TestDeadlinesAreSharedAndKept(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

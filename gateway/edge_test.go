@@ -62,7 +62,7 @@ func TestNameOf(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		root, public, path, queueURL string
-		want                         string // "" = an error
+		want                         string // "" means an error
 	}{
 		{path: "/", queueURL: "http://localhost:9324/000000000000/orders", want: "orders"},
 		{path: "/", queueURL: "https://sqs.eu-west-1.amazonaws.com/123456789012/orders.fifo", want: "orders.fifo"},
@@ -335,7 +335,7 @@ func TestRequestsWithoutAnAction(t *testing.T) {
 	}
 }
 
-// A panic of an action is a 500 without its cause, and the next request works.
+// A panic in an action returns a 500 that hides its cause, and the next request succeeds.
 func TestPanicIsGuarded(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder

@@ -50,7 +50,7 @@ func TestAnnouncedLists(t *testing.T) {
 		}
 	}
 	runtime.ReadMemStats(&after)
-	if took := after.TotalAlloc - before.TotalAlloc; took > 64<<20 { // tests beside this one take some
+	if took := after.TotalAlloc - before.TotalAlloc; took > 64<<20 { // parallel tests allocate too
 		t.Errorf("%d bytes were allocated", took)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"sqsgate/gateway/movetask"
 )
 
-// requests of every action, most of which succeed.
+// everyAction holds a request for every action. Most of them succeed.
 var everyAction = map[string]string{
 	"AddPermission":                `{"QueueUrl":"q","Label":"l","AWSAccountIds":["111111111111"],"Actions":["SendMessage"]}`,
 	"CancelMessageMoveTask":        `{"TaskHandle":"eyJ0YXNrSWQiOiJ4In0="}`,
@@ -77,11 +77,11 @@ func FuzzServeHTTP(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method, target, contentType, action, accept, body string) {
 		u, err := url.ParseRequestURI(target)
 		if err != nil || u.Path == "" || method == "" {
-			return // net/http refuses these
+			return // net/http rejects these
 		}
 		r := httptest.NewRequest(http.MethodPost, "http://sqs.test/", strings.NewReader(body))
 		r.Method, r.URL, r.RequestURI = method, u, target
-		// A client that leaves after a moment ends its long poll.
+		// The client disconnects after a moment, which ends its long poll.
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
 		r = r.WithContext(ctx)

@@ -49,7 +49,7 @@ func TestRightsTakenAwayAndGivenBack(t *testing.T) {
 	if hidden.Topic != topic {
 		t.Errorf("hidden: %v", hidden)
 	}
-	<-time.After(100 * time.Millisecond) // scans go on meanwhile
+	<-time.After(100 * time.Millisecond) // scans continue meanwhile
 	if !s.catalog.Has("orders") {
 		t.Fatal("the queue was forgotten")
 	}

@@ -27,7 +27,7 @@ func (s *stack) raw(t *testing.T, data string, cut bool) []byte {
 	t.Helper()
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(s.url, "http://"))
 	must(t, err)
-	defer func() { _ = conn.Close() }() // there is nothing left to lose
+	defer func() { _ = conn.Close() }() // the test is done with the connection
 	must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
 	sent := make(chan struct{})
 	go func() {
@@ -63,7 +63,7 @@ func replies(t *testing.T, raw []byte, method string) (all []reply) {
 		if err != nil {
 			t.Fatalf("%q ends too early: %v", abridged(raw), err)
 		}
-		_ = res.Body.Close() // of memory
+		_ = res.Body.Close() // an in-memory body
 		all = append(all, reply{res.StatusCode, res.Header, body})
 	}
 }
@@ -80,7 +80,7 @@ func squeezed(s string) string {
 	w := gzip.NewWriter(&b)
 	_, err := io.WriteString(w, s)
 	if err = errors.Join(err, w.Close()); err != nil {
-		panic(err) // of memory
+		panic(err) // in-memory writes cannot fail
 	}
 	return b.String()
 }

@@ -51,7 +51,7 @@ func TestKeyLimits(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	for i := range 3 { // which they may have kept from each other
+	for i := range 3 { // the concurrent requests may have blocked each other
 		if code("ORDERS", "CreateQueue", object{"QueueName": fmt.Sprint("orders-x", i)}) == "" {
 			made.Add(1)
 		}

@@ -18,9 +18,8 @@ import (
 // catalogLog is the topic of the catalog's records.
 const catalogLog = "/local/sqsgate/catalog"
 
-// fill puts the records of many queues into the log, as another gateway would:
-// their topics do not matter for what is listed. Every tenth has the dead-letter
-// queue q00000.
+// fill appends the records of many queues to the catalog log, as another gateway would. Listing does not need
+// their topics. Every tenth queue has the dead-letter queue q00000.
 func (s *stack) fill(queues int) {
 	s.t.Helper()
 	for from := 0; from < queues; from += 1000 {

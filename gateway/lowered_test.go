@@ -97,7 +97,7 @@ func TestLoweredLimits(t *testing.T) {
 						t.Errorf("%d lines:\n%s", len(log.having()), strings.Join(log.having(), "\n"))
 					}
 					s.alter(up)
-					elapse(t, 20*time.Minute) // what waits for the write speed passes
+					elapse(t, 20*time.Minute) // writes delayed by the write speed complete
 					var got []string
 					for _, m := range s.messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}}) {
 						got = append(got, text(m["Body"]))

@@ -79,7 +79,7 @@ func (s *stack) alter(req *Ydb_Topic.AlterTopicRequest) {
 	must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
-// describe is nil when there is no topic.
+// describe returns nil if the topic does not exist.
 func (s *stack) describe(path string) *Ydb_Topic.DescribeTopicResult {
 	s.t.Helper()
 	var result Ydb_Topic.DescribeTopicResult

@@ -239,7 +239,7 @@ func TestAdminCountsThrottledSends(t *testing.T) {
 		h, err := admin.New(admin.Options{API: s.edge.Overview()})
 		must(t, err)
 		q := s.create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
-		const batches = 130 // more than the rate of a second, and what may wait for 200 ms
+		const batches = 130 // more than one second's quota plus what may wait for 200 ms
 		results := make(chan []byte)
 		for i := range batches {
 			var entries []object

@@ -23,7 +23,7 @@ func TestProfiles(t *testing.T) {
 					return more
 				}
 				long, longer := "1209600", "600000"
-				if profile == topicd.ProfileStrict { // it keeps messages of topics that split for a day
+				if profile == topicd.ProfileStrict { // it retains messages of auto-partitioned topics for a day
 					long, longer = "82800", "80000"
 				}
 				s.create("dead"+suffix, attributes(object{"MessageRetentionPeriod": long}))

@@ -79,7 +79,7 @@ func TestFormsOfRequests(t *testing.T) {
 	}
 }
 
-// Statements that are added at the same time are all there in the end.
+// Concurrently added statements are all kept.
 func TestConcurrentPermissions(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)

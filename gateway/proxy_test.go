@@ -8,8 +8,8 @@ import (
 	"sqsgate/gateway"
 )
 
-// Behind a proxy that keeps the path of the public URL, queues are found by the URLs that were
-// handed out, at the path of the queue, and at the path of the proxy, in both protocols.
+// Behind a proxy that keeps the path of the public URL, queues are found by the URLs that the gateway
+// returned, at the queue's path and at the proxy's path, in both protocols.
 func TestPathOfTheProxy(t *testing.T) {
 	t.Parallel()
 	for _, prefix := range []string{"/sqs", "/a/b", ""} {

@@ -14,7 +14,7 @@ import (
 func TestAnswersAsRecorded(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, func(o *gateway.Options) {
-		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog}) // nobody works on them
+		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog}) // no runner executes the tasks
 		must(t, err)
 		o.MoveTasks = tasks
 	})

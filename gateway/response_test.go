@@ -69,7 +69,7 @@ func serveLarge(t *testing.T, size int, limit int64, test func(t *testing.T, s *
 			return near
 		}, &returned)
 		for _, c := range clients {
-			_ = c.Close() // to end what is left
+			_ = c.Close() // ends any remaining write
 		}
 		if err := server.Close(); err != nil {
 			t.Error(err)
@@ -90,7 +90,7 @@ func TestSlowReaders(t *testing.T) {
 	t.Parallel()
 	const size = 4 << 20
 	for name, tt := range map[string]struct {
-		rate int // bytes a second
+		rate int // bytes per second
 		want bool
 		ends time.Duration
 	}{

@@ -136,7 +136,7 @@ func about(m proto.Message, topic string) bool {
 			return t.GetPath() == topic
 		})
 	case *Ydb_Topic.CreateTopicRequest:
-		return false // that one is there is told to everybody who may make topics
+		return false // any caller that may create topics learns that a topic exists
 	case interface{ GetPath() string }:
 		return m.GetPath() == topic
 	}

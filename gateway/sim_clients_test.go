@@ -56,7 +56,7 @@ func (c *simClient) consume(ctx context.Context) {
 			wait = time.Duration(1+c.rnd.IntN(10)) * time.Second
 		}
 		patience := time.Minute
-		if c.rnd.IntN(4) == 0 { // it may go away, and what it was to get is given back
+		if c.rnd.IntN(4) == 0 { // the client may disconnect, which releases its messages
 			patience = time.Duration(c.rnd.IntN(1500)) * time.Millisecond
 		}
 		staying, leave := context.WithTimeout(ctx, patience)
@@ -120,7 +120,7 @@ func (c *simClient) change(ctx context.Context, d *delivery, hidden time.Duratio
 // remake creates, uses and deletes a queue, each at a different gateway. Every response must hold
 // for its own incarnation of the queue and for no other.
 func (c *simClient) remake(ctx context.Context) {
-	deleted := make(map[any]bool) // by body; a gateway that is cut off may say of a queue that it is not there
+	deleted := make(map[any]bool) // by body; an isolated gateway may report that a queue does not exist
 	for life := 0; c.pause(ctx); life++ {
 		var a ask
 		made := c.w.call(context.Background(), c.rnd, &a, "CreateQueue", object{"QueueName": "again"})

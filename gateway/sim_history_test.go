@@ -57,7 +57,7 @@ type message struct {
 // delivery is a message in a receive response.
 type delivery struct {
 	*ask
-	place   int // in the answer
+	place   int // position in the response
 	hidden  time.Duration
 	count   int
 	handle  string
@@ -108,7 +108,7 @@ func (h *history) check(t testing.TB) {
 	for _, m := range h.order {
 		deleted := slices.ContainsFunc(m.got, func(d *delivery) bool { return len(d.deletes) > 0 })
 		if m.send.verdict == done && !deleted {
-			wrong(m, "it was sent, and is lost") // all that is left is deleted in the end
+			wrong(m, "it was sent, and is lost") // the final drain deletes all remaining messages
 		}
 		slices.SortStableFunc(m.got, func(a, b *delivery) int { return a.count - b.count })
 		for i, d := range m.got {

@@ -40,14 +40,14 @@ type simulation struct {
 	*fleet
 	h        *history
 	control  *topicd.Control
-	graceful bool // gateways leave and come, and nothing else happens
+	graceful bool // gateways leave and join, without other faults
 	until    time.Time
-	faults   *rand.Rand // of the goroutine that makes them
+	faults   *rand.Rand // used by the goroutine that injects faults
 	names    int
 	queues   []simulated
 
 	mu     sync.Mutex
-	rnd    *rand.Rand // of calls to the topic server
+	rnd    *rand.Rand // used for calls to the topic server
 	busy   map[*fellow]int
 	lost   []*fellow
 	failed int
@@ -161,7 +161,7 @@ func (w *simulation) leave(m *fellow) {
 	w.h.note("%s leaves", m.name)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	_ = m.cluster.Leave(ctx) // or the others find out
+	_ = m.cluster.Leave(ctx) // if this fails, the others detect the loss
 	w.out(m)
 	m.edge.EndWaits()
 	for !w.idle(m) {
@@ -236,7 +236,7 @@ func (w *simulation) served() {
 	}
 }
 
-// drain receives and deletes what is left, at all gateways by turns.
+// drain receives and deletes the remaining messages, at each gateway in turn.
 func (w *simulation) drain() {
 	for _, q := range w.queues {
 		c := &simClient{w: w, q: q, rnd: w.faults}

@@ -18,7 +18,7 @@ import (
 // gate is a simulated network link. Shutting it delays messages, and cutting it aborts the calls
 // that use it.
 type gate struct {
-	lag atomic.Int64 // of what the topic server sends on streams, ns
+	lag atomic.Int64 // delay of the topic server's stream messages, in ns
 
 	mu   sync.Mutex
 	shut chan struct{} // closed when it opens; nil while it is open
@@ -38,7 +38,7 @@ func (g *gate) hold() (open func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.shut != nil {
-		return func() {} // by another fault
+		return func() {} // already held by another fault
 	}
 	g.shut = shut
 	return sync.OnceFunc(func() {
@@ -71,7 +71,7 @@ func (g *gate) now() context.Context {
 
 var errGateCut = status.Error(codes.Unavailable, "the wire is cut")
 
-// pass waits until a message may pass that belongs to a life of the gate.
+// pass waits until the gate lets through a message that was sent in the given life of the gate.
 func (g *gate) pass(ctx, life context.Context) error {
 	for {
 		g.mu.Lock()
@@ -99,7 +99,7 @@ type behindGate struct {
 	before func()
 }
 
-// RegisterService is grpc.ServiceRegistrar.
+// RegisterService implements grpc.ServiceRegistrar.
 func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 	desc := *of
 	desc.Methods, desc.Streams = slices.Clone(of.Methods), slices.Clone(of.Streams)
@@ -153,7 +153,7 @@ type gatedStream struct {
 // Context ends with the life of the gate.
 func (s *gatedStream) Context() context.Context { return s.ctx }
 
-// SendMsg is grpc.ServerStream.
+// SendMsg implements grpc.ServerStream.
 func (s *gatedStream) SendMsg(m any) error {
 	if lag := s.g.lag.Load(); lag > 0 {
 		rest(s.ctx, time.Duration(lag))
@@ -164,7 +164,7 @@ func (s *gatedStream) SendMsg(m any) error {
 	return s.ServerStream.SendMsg(m)
 }
 
-// RecvMsg is grpc.ServerStream.
+// RecvMsg implements grpc.ServerStream.
 func (s *gatedStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
@@ -248,7 +248,7 @@ type wiredConn struct {
 	end         context.CancelFunc
 }
 
-// Write is io.Writer.
+// Write implements io.Writer.
 func (w *wiredConn) Write(b []byte) (int, error) {
 	if err := w.there.pass(w.open, w.open); err != nil {
 		return 0, err
@@ -256,7 +256,7 @@ func (w *wiredConn) Write(b []byte) (int, error) {
 	return w.Conn.Write(b)
 }
 
-// Read is io.Reader.
+// Read implements io.Reader.
 func (w *wiredConn) Read(b []byte) (int, error) {
 	n, err := w.Conn.Read(b)
 	if held := w.back.pass(w.open, w.open); held != nil {
@@ -265,13 +265,13 @@ func (w *wiredConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Close is io.Closer.
+// Close implements io.Closer.
 func (w *wiredConn) Close() error {
 	w.end()
 	return w.Conn.Close()
 }
 
-// rest waits in virtual time; false = ctx ended first.
+// rest sleeps in virtual time. It returns false if ctx ended first.
 func rest(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

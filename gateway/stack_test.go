@@ -44,7 +44,7 @@ type stack struct {
 	consumer *consumer.Consumer
 	// stopCatalog stops the catalog, as a gateway shutdown does.
 	stopCatalog context.CancelFunc
-	metrics     prometheus.Registerer // of the edge; nil unless an option set it
+	metrics     prometheus.Registerer // of the front end; nil unless an option set it
 }
 
 func newStack(t testing.TB, change func(*gateway.Options)) *stack {
@@ -58,14 +58,14 @@ type parts struct {
 	consumer func(*consumer.Options)
 	catalog  func(*catalog.Options)
 	server   func(*topicd.Options)
-	control  func(*topicd.Control) // before anything is asked
+	control  func(*topicd.Control) // called before the first request
 	profile  topicd.Profile
 	// remote puts gRPC between the gateway and the topic server.
 	remote bool
 	log    *logLines // nil for the test's own output
 	// between intercepts the gateway's calls to the topic server; nil means no interception.
 	between func(grpc.ServiceRegistrar) grpc.ServiceRegistrar
-	// on is the topic server of several stacks, which outlives this one; nil = one of its own.
+	// on is a shared topic server that outlives this stack; nil means that the stack has its own.
 	on *topicd.Server
 	// join puts the gateway into cluster mode; nil means standalone.
 	join func(conn *ydb.Conn) *homes.Homes

@@ -79,8 +79,8 @@ type player struct {
 	protocol protocol
 	handler  http.Handler
 	waiting  map[string]chan answer
-	// names are the placeholders of values that differ from run to run, values the
-	// other way round, and counts the last number of each kind.
+	// names maps values that differ from run to run to their placeholders, and values is its inverse. counts
+	// holds the last number of each kind of placeholder.
 	names, values map[string]string
 	counts        map[string]int
 }
@@ -175,7 +175,7 @@ func (p *player) call(action string, params object) answer {
 	return answer{strings.Join(lines, "\n") + "\n", took}
 }
 
-// flatten makes a line of every leaf of a tree.
+// flatten returns one line for every leaf of a tree.
 func flatten(path string, v any, lines *[]string) {
 	join := func(part string) string {
 		if path == "" {
@@ -199,8 +199,7 @@ func flatten(path string, v any, lines *[]string) {
 
 var run = regexp.MustCompile(`^\$\((.+)\*(\d+)\)(.*)$`)
 
-// expand reads a value of a script: "quoted", $(text*times) with or without more
-// behind it, or plain text.
+// expand parses a value of a script: "quoted", $(text*times) with an optional suffix, or plain text.
 func (p *player) expand(text string) (string, error) {
 	if strings.HasPrefix(text, `"`) {
 		return strconv.Unquote(text)
@@ -272,9 +271,8 @@ var changing = []struct {
 // instants are milliseconds or seconds; a bubble begins in the year 2000.
 var instants = regexp.MustCompile(`\b946\d{6}(\d{3})?\b`)
 
-// named puts placeholders for values that differ from run to run, each value the
-// same one throughout a script. Times of the bubble become seconds since its
-// beginning.
+// named replaces values that differ from run to run with placeholders that are stable throughout a script.
+// Times become seconds since the start of the bubble.
 func (p *player) named(text string) string {
 	for _, c := range changing {
 		text = c.find.ReplaceAllStringFunc(text, func(found string) string {

@@ -16,8 +16,7 @@ import (
 	"strings"
 )
 
-// numbers are the members that are numbers in JSON, unless they are an attribute
-// of a queue.
+// isNumber reports whether a member is a number in JSON. Queue attributes never are.
 func isNumber(path []string) bool {
 	switch path[len(path)-1] {
 	case "DelaySeconds", "MaxNumberOfMessages", "VisibilityTimeout", "WaitTimeSeconds", "MaxResults", "MaxNumberOfMessagesPerSecond":
@@ -209,7 +208,7 @@ func queryName(action, name string) (element, key string, list bool) {
 	return strings.TrimSuffix(name, "s"), "", true
 }
 
-// node is an element of an XML answer.
+// node is an element of an XML response.
 type node struct {
 	XMLName  xml.Name
 	Text     string `xml:",chardata"`

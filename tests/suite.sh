@@ -1,8 +1,8 @@
-# What the suites of other projects have in common; their run.sh source it. They copy a module from
-# Go's module cache to a temporary folder, build its tests there, and run them against the binary.
+# Shared code for the test suites of other projects, sourced by each run.sh. A suite copies a module from
+# Go's module cache to a temporary directory, builds its tests there, and runs them against the binary.
 #
-# BIN: the binary, default bin/sqsgate. KEEP: a folder to build in and keep, which saves the next
-# run the build. LOG: a file for the log of the tests.
+# BIN: the binary, default bin/sqsgate. KEEP: a build directory to keep, so that the next run need not
+# rebuild. LOG: a file for the test log.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[1]}")" && pwd)
 cd "$here/../.."
@@ -42,7 +42,7 @@ start() {
 	address=$(sed 's/.*"'"$port"'": *"\([^"]*\)".*/\1/' "$work/ready")
 }
 
-# try TEST ARGUMENTS...: runs a built test and sets status; what failed or was skipped is shown.
+# try TEST ARGUMENTS...: runs a test binary, sets status, and prints failed and skipped tests.
 try() {
 	status=0
 	(cd "$work" && "$@" -test.v) >"$work/log" 2>&1 || status=$?

@@ -22,7 +22,7 @@ func TestCheckPermission(t *testing.T) {
 	tests := []struct {
 		name string
 		r    *AddPermissionRequest
-		want string // part of the message; "" = fine
+		want string // part of the message; "" if valid
 	}{
 		{"one of each", permission("a-Z_9", 1, "SendMessage"), ""},
 		{"everything", permission("l", 1, "*"), ""},

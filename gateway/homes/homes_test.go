@@ -211,7 +211,7 @@ func TestRequestsFindTheHome(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				test.g.changed = make(chan struct{}) // of this bubble
+				test.g.changed = make(chan struct{}) // must be created inside this bubble
 				if test.w == nil {
 					test.w = &wires{}
 				}

@@ -24,8 +24,8 @@ import (
 type heap struct {
 	mu       sync.Mutex
 	left     int
-	failures int   // calls that fail before the next that does not
-	err      error // of every call
+	failures int   // number of calls that fail before one succeeds
+	err      error // returned by every call
 	calls    []call
 }
 
@@ -64,7 +64,7 @@ func (h *heap) made() []call {
 	return slices.Clone(h.calls)
 }
 
-// epoch is when a bubble begins.
+// epoch is the start time of a synctest bubble.
 func epoch() time.Time { return time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) }
 
 // world is a catalog with a queue dlq, over an in-memory topic server.
@@ -190,7 +190,7 @@ func TestRunnerKeepsTheRate(t *testing.T) {
 		if task := w.newest(); task.Status != catalog.TaskCompleted || task.Moved != 60 {
 			t.Errorf("ended %+v", task)
 		}
-		w.start(r, "u", 0) // the next one may
+		w.start(r, "u", 0) // another task may start now
 	})
 }
 
@@ -206,7 +206,7 @@ func TestRunnerCancels(t *testing.T) {
 		if err != nil || cancelled.Status != catalog.TaskCancelling || cancelled.Moved < 2 {
 			t.Errorf("cancelling: %+v, %v", cancelled, err)
 		}
-		pass(10 * time.Millisecond) // does not wait for the pause to end
+		pass(10 * time.Millisecond) // does not wait for the backoff to end
 		if task := w.newest(); task.Status != catalog.TaskCancelled || task.Moved != 3 || messages.remaining() != 97 {
 			t.Errorf("cancelled %+v with %d left", task, messages.remaining())
 		}

@@ -148,14 +148,14 @@ func FuzzForm(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		want, err := url.ParseQuery(string(data))
-		in, ours := NewQuery("", data) // decodes data in place: from here on it is changed
+		in, ours := NewQuery("", data) // decodes in place, which modifies data
 		if ours != nil {
 			if err == nil && len(want) < maxParameters/2 {
 				t.Fatalf("%q is refused: %v", data, ours)
 			}
 			return
 		}
-		// A semicolon is no separator for us, and an error for net/url.
+		// The parser treats a semicolon as data, while net/url rejects it.
 		if err == nil {
 			for key, values := range want {
 				if got := in.form.get(key); got != values[len(values)-1] {

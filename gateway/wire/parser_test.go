@@ -16,8 +16,8 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// sameShape compares decoded requests: half surrogates as encoding/json has
-// them, and no difference between nil and empty lists.
+// sameShape compares decoded requests. It treats lone surrogates as encoding/json does, and nil and empty
+// lists as equal.
 func sameShape() cmp.Options {
 	return cmp.Options{
 		cmp.Comparer(func(a, b string) bool { return replaced(a) == replaced(b) }),

@@ -11,7 +11,7 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// The reference decoder: the same rules by way of encoding/json, slow and short.
+// The reference decoder implements the same rules with encoding/json. It is short and slow.
 
 var errReference = errors.New("refused")
 
@@ -313,8 +313,7 @@ func refHandles(raw []byte) (out []api.HandleEntry, err error) {
 	return out, err
 }
 
-// replaced turns the three bytes that stand for half a surrogate pair into the
-// replacement character, which encoding/json makes of it.
+// replaced turns the three bytes of a lone surrogate into the replacement character, as encoding/json does.
 func replaced(s string) string {
 	var b strings.Builder
 	for i := 0; i < len(s); {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the pubsub conformance tests of gocloud.dev, through its SQS driver, against `sqsgate serve`.
-# conformance_test.go.txt takes the place of the driver's own tests there, which want AWS.
+# conformance_test.go.txt replaces the driver's own tests, which need AWS.
 . "$(dirname "${BASH_SOURCE[0]}")/../suite.sh"
 module=gocloud.dev@v0.49.0
 

@@ -1,4 +1,4 @@
-// Starts the gateway of SQSGATE_BIN on free ports, with a store of its own.
+// Starts the gateway in SQSGATE_BIN on free ports, with its own store.
 import { spawn } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,6 +1,5 @@
-// The topic client of ydb-sdk, which shares no code with the Go SDK, against
-// `sqsgate topicd`. The file has no name that `node --test` finds by itself: it
-// has its own dependencies.
+// Tests the topic client of ydb-sdk, which shares no code with the Go SDK, against `sqsgate topicd`. The file
+// has its own dependencies, so it is named to escape discovery by `node --test`.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
@@ -55,8 +54,8 @@ const create = (path, partitions = 1) => topics.createTopic({
   path, partitioningSettings: { minActivePartitions: partitions }, consumers: [{ name: consumer }],
 });
 
-// write lets the client number the messages: it goes on after the last number of
-// the producer that the server tells.
+// write lets the client number the messages. It continues after the producer's last sequence number, which
+// the server reports.
 async function write(path, producerId, texts) {
   const writer = await topics.createWriter({ path, producerId, messageGroupId: producerId, getLastSeqNo: true });
   for (const [i, text] of texts.entries()) {
@@ -79,8 +78,7 @@ async function committed(path) {
 
 const offset = (m) => Number(m.offset ?? 0); // 0 is not on the wire
 
-// read returns n messages, committed. The client's commit() does not wait for
-// the server's answer.
+// read returns n messages and commits them. The client's commit() does not wait for the server's response.
 async function read(path, n) {
   const reader = await topics.createReader({ consumer, receiveBufferSizeInBytes: 1 << 20, topicsReadSettings: [{ path }] });
   const out = [];
