@@ -37,7 +37,7 @@ func refused(t *testing.T, status int, names string, args ...string) {
 	}
 }
 
-// command returns the arguments that start another embedded topic server on the deployment's data.
+// command returns the arguments that start a second topic server on the deployment's data.
 func (d *Deployment) command() []string {
 	if d.split {
 		return []string{"topicd", "--data-dir", d.dataDir, "--topic-listen", "127.0.0.1:0"}

@@ -65,7 +65,7 @@ func TestKillWhileQueuesChange(t *testing.T) {
 			listed[url[strings.LastIndexByte(url, '/')+1:]] = true
 		}
 		for name, delay := range delays {
-			got := (&Queue{Actions: a, t: t, URL: &name}).Attributes() // a bare name will do
+			got := (&Queue{Actions: a, t: t, URL: &name}).Attributes() // a bare name is accepted as a URL
 			if !listed[name] || got["DelaySeconds"] != delay {
 				t.Errorf("%s: listed %v, DelaySeconds %s, want %s", name, listed[name], got["DelaySeconds"], delay)
 			}

@@ -266,7 +266,7 @@ func (l *load) drain(t *testing.T) {
 	}
 }
 
-// rest waits a little, or until ctx ends.
+// rest waits for d, or until ctx ends.
 func rest(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -145,8 +145,8 @@ func fifoExplicitDuplicate(t *testing.T, a *Actions) {
 		t.Fatalf("received %v, want a alone", bodies(got))
 	}
 	q.Delete(got...)
-	q.Send("c", inGroup("g", "d")) // deleted or not, the window counts from the send
-	q.Send("d", inGroup("h", "d")) // nor does the group matter
+	q.Send("c", inGroup("g", "d")) // the window starts at the send, even after a delete
+	q.Send("d", inGroup("h", "d")) // the group does not matter either
 	q.WantNone(1)
 }
 

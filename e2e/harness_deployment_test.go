@@ -21,15 +21,15 @@ import (
 type Deployment struct {
 	t       testing.TB
 	dataDir string
-	flags   []string // more flags of serve
-	topics  []string // more flags of topicd
-	split   bool     // topicd is a process of its own
+	flags   []string // additional flags for serve
+	topics  []string // additional flags for topicd
+	split   bool     // topicd is a separate process
 	root    string   // directory for everything created on a cluster; "" without a cluster
 
 	mu      sync.Mutex // guards what follows
-	gateway *proc      // nil while it does not run
+	gateway *proc      // nil while stopped
 	others  []*proc    // additional running gateways, with a separate topicd
-	topicd  *proc      // nil while it does not run, and always unless split
+	topicd  *proc      // nil while stopped, and always nil unless split
 	last    addresses  // of the latest start
 
 	gatewayLog, topicdLog tail
@@ -228,7 +228,7 @@ func (d *Deployment) TopicDSN() string {
 	return "grpc://" + d.addresses().Topic + "/local"
 }
 
-// GatewayPID is the process id of the gateway, 0 while it does not run.
+// GatewayPID returns the process ID of the gateway, or 0 if it is stopped.
 func (d *Deployment) GatewayPID() int {
 	if p := d.proc(&d.gateway); p != nil {
 		return p.cmd.Process.Pid
@@ -269,7 +269,7 @@ func (d *Deployment) admins() []string {
 	return list
 }
 
-// Endpoints are the URLs of all gateways, with commas between them.
+// Endpoints returns the comma-separated URLs of all gateways.
 func (d *Deployment) Endpoints() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

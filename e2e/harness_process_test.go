@@ -97,7 +97,7 @@ func launchCommand(t testing.TB, name string, log *tail, command ...string) (*pr
 
 // kill sends SIGKILL and waits for the process to exit.
 func (p *proc) kill() {
-	_ = p.cmd.Process.Kill() // fails only when it has gone already
+	_ = p.cmd.Process.Kill() // fails only if the process has already exited
 	<-p.exited
 }
 

@@ -60,7 +60,7 @@ func startWriter(t testing.TB, db *ydb.Driver, topic string, options ...topicopt
 type bareWriter struct {
 	topics   Ydb_Topic_V1.TopicServiceClient
 	topic    string
-	producer string // "" is none
+	producer string // "" means no producer ID
 
 	stream Ydb_Topic_V1.TopicService_StreamWriteClient // nil while there is no session
 	cancel context.CancelFunc
@@ -136,7 +136,7 @@ func (w *bareWriter) open(ctx context.Context) (Ydb.StatusIds_StatusCode, error)
 }
 
 func (w *bareWriter) exchange(m *Ydb_Topic.StreamWriteMessage_FromClient) (Ydb.StatusIds_StatusCode, error) {
-	if err := w.stream.Send(m); err != nil && !errors.Is(err, io.EOF) { // after io.EOF Recv says why
+	if err := w.stream.Send(m); err != nil && !errors.Is(err, io.EOF) { // after io.EOF, Recv returns the cause
 		return 0, err
 	}
 	answer, err := w.stream.Recv()

@@ -60,7 +60,7 @@ func attacks(at addresses, own, large string) []attack {
 			dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, 1)}}
 			for ctx.Err() == nil {
 				if again, err := dialer.DialContext(ctx, "tcp", c.RemoteAddr().String()); err == nil {
-					_, _ = io.WriteString(again, queues) // it may be cut off
+					_, _ = io.WriteString(again, queues) // the server may close the connection
 					_ = again.Close()
 				}
 				<-time.After(5 * time.Millisecond)

@@ -80,10 +80,10 @@ func post(action string, length int) string {
 }
 
 func say(text string) func(context.Context, net.Conn) {
-	return func(_ context.Context, c net.Conn) { _, _ = io.WriteString(c, text) } // it may be cut off
+	return func(_ context.Context, c net.Conn) { _, _ = io.WriteString(c, text) } // the server may close the connection
 }
 
-// resident is the memory of a process, bytes.
+// resident returns the resident memory of a process in bytes.
 func resident(t *testing.T, pid int) int64 {
 	t.Helper()
 	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))

@@ -264,7 +264,7 @@ func longPoll(t *testing.T, a *Actions) {
 		}
 		got <- out.Messages
 	}()
-	pass(t, 100*time.Millisecond) // so that the poll waits
+	pass(t, 100*time.Millisecond) // until the poll is waiting
 	began = time.Now()
 	q.Send("wake up")
 	if m := <-got; len(m) != 1 || time.Since(began) > 5*time.Second {

@@ -129,7 +129,7 @@ func (l *mixedLoad) writeTopic(ctx context.Context, producer string, number topi
 			}
 			body := []byte(mixedBody(group, next[group]))
 			next[group]++
-			if number != topictypes.CodecGzip { // the SDK's own
+			if number != topictypes.CodecGzip { // the SDK implements gzip itself
 				body = p.pack(number, body)
 			}
 			m.Data = bytes.NewReader(body)

@@ -122,9 +122,9 @@ func startWorker(t *testing.T, url string, h *handled) (kill func()) {
 		}
 	}()
 	kill = sync.OnceFunc(func() {
-		_ = cmd.Process.Kill() // fails only when it has gone already
+		_ = cmd.Process.Kill() // fails only if the process has already exited
 		<-read
-		_ = cmd.Wait() // says that it was killed
+		_ = cmd.Wait() // only reports the kill
 		h.killed()
 	})
 	t.Cleanup(kill)

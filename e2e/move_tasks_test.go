@@ -43,7 +43,7 @@ func (q *Queue) tasks() []types.ListMessageMoveTasksResultEntry {
 	return out.Results
 }
 
-// ended waits for the latest task to have a state.
+// ended waits until the latest task has the given state.
 func (q *Queue) ended(state string) types.ListMessageMoveTasksResultEntry {
 	q.t.Helper()
 	var last types.ListMessageMoveTasksResultEntry
