@@ -36,7 +36,7 @@ func TestAdoptable(t *testing.T) {
 		name   string
 		m      mandate
 		owners []int64
-		want   []int64 // of those without an owner
+		want   []int64 // among the partitions without an owner
 	}{
 		{"children go with the parent", mandate{}, []int64{0}, []int64{1, 2}},
 		{"and theirs with them", mandate{}, []int64{0, 1, 2}, []int64{3}},
@@ -58,8 +58,8 @@ func TestAdoptable(t *testing.T) {
 }
 
 func TestOrphans(t *testing.T) {
-	a := owned(mandate{}, split(), []int64{1, 2, 3}, nil) // 0 has gone
-	a.owners[2].partitionSession.Store(7)                 // the server gave this one out itself
+	a := owned(mandate{}, split(), []int64{1, 2, 3}, nil) // partition 0 has been removed
+	a.owners[2].partitionSession.Store(7)                 // assigned by the server
 	var got []int64
 	for _, o := range a.orphans() {
 		got = append(got, o.partition)

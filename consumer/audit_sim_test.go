@@ -56,7 +56,7 @@ func (w *world) audit(q *simQueue, rnd *rand.Rand) {
 
 func (a *audit) gateway() *gateway { return a.w.gateways[0] }
 
-// insist repeats a call that can meet a fault left by the simulation.
+// insist retries a call that can hit a fault left over from the simulation.
 func (a *audit) insist(what string, call func(context.Context) error) {
 	var err error
 	for range 30 {
@@ -207,7 +207,7 @@ func (a *audit) slowTarget() {
 	a.retain(time.Hour) // a moving message does not expire
 	a.w.h.note("audit: slow target")
 	remove := a.w.control.Intercept(slowWriters(a.q.dead))
-	for range a.q.spec.Settings.MaxReceiveCount + 1 { // the last receive makes dead letters
+	for range a.q.spec.Settings.MaxReceiveCount + 1 { // the last receive starts the moves
 		a.insist("receive", func(ctx context.Context) error {
 			_, err := a.gateway().queue(a.q).Receive(ctx, consumer.ReceiveRequest{Max: 3})
 			return err

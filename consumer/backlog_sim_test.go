@@ -12,7 +12,7 @@ import (
 	"sqsgate/partition"
 )
 
-// backlogGroups is how many groups the messages of a backlog have, on a FIFO queue.
+// backlogGroups is the number of groups in the backlog of a FIFO queue.
 const backlogGroups = 40
 
 // backlog stores a plan's initial messages before the clients start. They are large enough that only a
@@ -21,7 +21,7 @@ func (w *world) backlog(q *simQueue) {
 	g := w.gateways[0]
 	pad := strings.Repeat(".", 400)
 	for from := 0; from < w.plan.backlog; from += 1000 {
-		rest(context.Background(), 2*time.Second) // a partition takes so much
+		rest(context.Background(), 2*time.Second) // stays within the partition's write quota
 		var messages []*simMessage
 		var list []partition.Message
 		for i := from; i < min(from+1000, w.plan.backlog); i++ {
@@ -32,7 +32,7 @@ func (w *world) backlog(q *simQueue) {
 			w.h.sending(m, g.name)
 			record, err := codec.Encode(&codec.Message{Body: []byte(m.body), GroupID: m.group, DeduplicationID: m.deduplication, DelaySeconds: -1})
 			if err != nil {
-				panic(err) // the simulation sends only what can be sent
+				panic(err) // the simulation sends only valid messages
 			}
 			messages, list = append(messages, m), append(list, partition.Message{Group: m.group, Record: record})
 		}
@@ -50,7 +50,7 @@ func (w *world) backlog(q *simQueue) {
 // counted checks the counts of an unused queue against the history.
 func (w *world) counted(q *simQueue) {
 	counts, err := consumer.Counts{}, errors.New("not asked")
-	for try := 0; err != nil && try < 5; try++ { // a fault may be left that no call has met yet
+	for try := 0; err != nil && try < 5; try++ { // an injected fault may still be pending
 		counts, err = w.gateways[0].queue(q).Counts(context.Background())
 	}
 	c := &check{w: w, h: w.h}
@@ -66,7 +66,7 @@ func (w *world) counted(q *simQueue) {
 		if m.queue.name != q.name || m.duplicate || m.send.verdict == refused {
 			continue
 		}
-		if m.queue != q { // sent while the queue was made again, it may lie in the topic that came after
+		if m.queue != q { // sent while the queue was being recreated, so it may be in the new topic
 			if m.send.verdict == unknown || !m.send.over(q.born) {
 				most++
 			}
@@ -113,6 +113,6 @@ func (w *world) purgeAll(q *simQueue) {
 			w.t.Errorf("seed %d: %s cannot be purged: %v%s", w.seed, q.name, err, w.h.story(&simMessage{queue: q}))
 		}
 		p = &simPurge{queue: q}
-		rest(context.Background(), time.Second) // the purge may have been the first to meet a fault
+		rest(context.Background(), time.Second) // the purge may have been the first call to hit a fault
 	}
 }

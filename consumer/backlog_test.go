@@ -24,7 +24,7 @@ const (
 	long  = 10_000
 )
 
-// backlogged writes messages of a kilobyte and of a hundred groups into partition 0.
+// backlogged writes 1 KB messages in a hundred groups to partition 0.
 func (s *stack) backlogged(count int) {
 	s.t.Helper()
 	for from := 0; from < count; from += 1000 {
@@ -36,7 +36,7 @@ func (s *stack) backlogged(count int) {
 	}
 }
 
-// grabs receives until it has count messages, for an hour.
+// grabs receives count messages with a visibility timeout of an hour.
 func (s *stack) grabs(q *consumer.Queue, count int) (list []consumer.Received) {
 	s.t.Helper()
 	for len(list) < count {
@@ -50,7 +50,7 @@ func (s *stack) grabs(q *consumer.Queue, count int) (list []consumer.Received) {
 	return list
 }
 
-// giveBack makes messages visible again.
+// giveBack releases messages, which makes them visible again.
 func (s *stack) giveBack(q *consumer.Queue, list []consumer.Received) {
 	s.t.Helper()
 	changes := make([]consumer.VisibilityChange, len(list))
@@ -268,7 +268,7 @@ func TestChildIsServedWhileItsEldersAreRead(t *testing.T) {
 func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 	counts := []int{short, long}
 	if slowness > 1 {
-		counts = counts[:1] // the long one takes two minutes then, and writes too little to tell
+		counts = counts[:1] // the long backlog would take two minutes and write too little to show trimming
 	}
 	for _, count := range counts {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {

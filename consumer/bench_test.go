@@ -15,8 +15,7 @@ import (
 	"sqsgate/partition"
 )
 
-// backlog is a stack in real time, with messages of 100 bytes that
-// wait in its one partition.
+// backlog is a stack in real time whose only partition holds visible messages of 100 bytes.
 type backlog struct {
 	*stack
 	pool *partition.Pool
@@ -43,7 +42,7 @@ func newBacklog(b *testing.B, fifo bool, waiting int) *backlog {
 	return l
 }
 
-// add writes messages, on a FIFO queue to a thousand groups.
+// add writes messages. On a FIFO queue they belong to a thousand groups.
 func (l *backlog) add(count int) {
 	l.t.Helper()
 	body := make([]byte, 100)

@@ -58,7 +58,8 @@ func TestBodyCacheCopiesWhatStays(t *testing.T) {
 	}
 }
 
-// However fast responses are read and thinned out, little more than their remaining messages stays.
+// However fast responses are read and partly discarded, the cache retains little more than their
+// remaining messages.
 func TestBodyCacheBoundsWaste(t *testing.T) {
 	b := newBodies(newBudget(1 << 30))
 	const responses, count = 40, 100

@@ -75,7 +75,7 @@ func (c *check) sortDeliveries(m *simMessage) {
 			case r == d.call || r.attempt != d.call.attempt || r.queue != m.queue:
 			case r.got != nil:
 				if !slices.ContainsFunc(r.got, func(o *simDelivery) bool { return o.message == m && o.count == d.count }) {
-					continue // a receive of its own, after the attempt was over
+					continue // a separate receive, after the attempt had expired
 				}
 				d.changes = append(d.changes, &simChange{request: r.request, visibility: r.visibility})
 			default:
@@ -101,8 +101,8 @@ func (d *simDelivery) leased(seen moment) time.Time {
 			continue
 		}
 		to := change.from.at.Add(change.visibility)
-		// A handle whose lease has ended changes nothing, though a standard queue
-		// does not say so; an older one may have come before this lease began.
+		// A handle whose lease has expired changes nothing, although a standard queue reports no error. A
+		// change with an older handle may have arrived before this lease began.
 		if change.verdict != done || !change.over(seen) || !change.to.at.Before(until.Add(-clockStep)) || !d.call.over(change.from) {
 			to = minTime(to, until)
 		}
@@ -184,7 +184,7 @@ func (c *check) mayBeGone(m *simMessage, r *request) bool {
 		})
 }
 
-// redelivery checks two deliveries of a message that follow each other.
+// redelivery checks two consecutive deliveries of a message.
 func (c *check) redelivery(first, second *simDelivery) {
 	self := []*simMessage{first.message}
 	if second.count <= first.count {
@@ -251,8 +251,8 @@ func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
 	})
 }
 
-// surelyExpired reports whether a message had expired when it was delivered, by a
-// retention that was in force for a while before or had been raised since.
+// surelyExpired reports whether a message had expired when it was delivered, under a retention period
+// that had been in force for a while or had been raised since.
 func (c *check) surelyExpired(msg *simMessage, d *simDelivery) bool {
 	if r := msg.queue.raise.Load(); r != nil && d.call.from.at.Sub(r.at) > time.Second && r.expiredBefore.Sub(msg.written) > clockStep {
 		return true
@@ -286,7 +286,7 @@ func (c *check) commits(ids map[string][]*simMessage) {
 				continue
 			}
 			if !seen.at.After(m.send.from.at) {
-				continue // sent while its queue was made again: it lies in the topic that came after
+				continue // sent while its queue was being recreated, so it is in the new topic
 			}
 			if m.mayBeDeleted(seen.moment) || c.mayBePurged(m, seen.moment) || c.mayBeExpired(m, seen.moment) ||
 				m.mayHaveMoved(c.h) || m.queue.fifo && m.mayBeRepeated(ids) {
@@ -305,8 +305,8 @@ func (m *simMessage) mayBeDeleted(at moment) bool {
 	})
 }
 
-// mayBeRepeated reports whether another message with its id may have come before
-// it within the window, so that it is never delivered.
+// mayBeRepeated reports whether the message may be a duplicate of an earlier one within the
+// deduplication window, and so is never delivered.
 func (m *simMessage) mayBeRepeated(ids map[string][]*simMessage) bool {
 	return slices.ContainsFunc(ids[m.id()], func(o *simMessage) bool {
 		return o != m && !o.duplicate && o.send.verdict != refused && o.send.from.before(m.send.to) &&
@@ -338,7 +338,7 @@ func (c *check) durable(m *simMessage, ids map[string][]*simMessage) {
 	c.violation("I1 durability", []*simMessage{m}, "not delivered any more, though nobody deleted it")
 }
 
-// deduplication checks I7 for the messages of one id.
+// deduplication checks I7 for the messages with one deduplication ID.
 func (c *check) deduplication(list []*simMessage) {
 	var delivered []*simMessage
 	for _, m := range list {
@@ -356,7 +356,7 @@ func (c *check) deduplication(list []*simMessage) {
 	}
 }
 
-// earlier compares two messages of a group by their places in the log.
+// earlier compares two messages of a group by their positions in the log.
 func (c *check) earlier(a, b *simMessage) int {
 	depth := a.queue.depth
 	if d := depth[a.at.partition] - depth[b.at.partition]; d != 0 {
@@ -391,8 +391,8 @@ func (c *check) group(list []*simMessage, ids map[string][]*simMessage) {
 	}
 }
 
-// inFront reports whether m was surely in front of a later message of its group
-// when that was delivered as d.
+// inFront reports whether m was certainly still ahead of a later message of its group when that message
+// was delivered as d.
 func (c *check) inFront(m *simMessage, d *simDelivery) bool {
 	if m.mayBeDeleted(d.call.to) || c.mayBePurged(m, d.call.to) || c.mayBeExpired(m, d.call.to) || m.mayHaveMoved(c.h) {
 		return false
@@ -401,8 +401,8 @@ func (c *check) inFront(m *simMessage, d *simDelivery) bool {
 	return at < 0 || at > slices.Index(d.call.got, d)
 }
 
-// mayHaveMoved reports whether the message may have left its group for a
-// dead-letter queue, from which it comes back only when that is gone.
+// mayHaveMoved reports whether the message may have left its group for a dead-letter queue. It returns
+// to the group only if that queue is deleted.
 func (m *simMessage) mayHaveMoved(h *history) bool {
 	most := m.queue.spec.Settings.MaxReceiveCount
 	return h.mayBeMovedOut(m) || most > 0 && (len(m.dead) > 0 || m.mayHaveCount(h, most))

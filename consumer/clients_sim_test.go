@@ -12,7 +12,7 @@ import (
 	"sqsgate/partition"
 )
 
-// producer is a client that sends. It is the only one to send to its groups.
+// producer is a client that sends messages. No other client sends to its groups.
 type producer struct {
 	w      *world
 	q      *simQueue
@@ -27,7 +27,7 @@ func (p *producer) run(ctx context.Context) {
 	for rest(ctx, time.Duration(p.rnd.Int64N(int64(p.w.plan.pace)))) {
 		p.q = p.w.life(p.q)
 		for again := p.send(ctx, nil); again != nil && p.rnd.IntN(4) > 0 && ctx.Err() == nil; {
-			again = p.send(ctx, again) // the outcome is not known: once more
+			again = p.send(ctx, again) // the outcome is unknown, so retry
 		}
 		if p.q.fifo && len(p.recent) > 0 && p.rnd.IntN(12) == 0 {
 			p.send(ctx, p.recent[p.rnd.IntN(len(p.recent))])
@@ -35,8 +35,7 @@ func (p *producer) run(ctx context.Context) {
 	}
 }
 
-// send sends a new message, or an old one again. It returns the message when it
-// cannot tell whether it is stored.
+// send sends a new message or retries an old one. It returns the message if the outcome is unknown.
 func (p *producer) send(ctx context.Context, again *simMessage) *simMessage {
 	p.count++
 	m := &simMessage{queue: p.q, body: fmt.Sprintf("%s-%d", p.name, p.count), delay: p.q.spec.Settings.Delay}
@@ -92,7 +91,7 @@ func (g *gateway) send(ctx context.Context, h *history, q *simQueue, m *simMessa
 	}
 	record, err := codec.Encode(out)
 	if err != nil {
-		panic(err) // the simulation sends only what can be sent
+		panic(err) // the simulation sends only valid messages
 	}
 	r := g.pool.Write(ctx, partition.Topic{Path: q.topic, FIFO: q.fifo}, []partition.Message{{Group: m.group, Record: record}})[0]
 	written[0] = consumer.Written{Partition: r.Partition, Offset: r.Offset, Err: r.Err}
@@ -149,7 +148,7 @@ func (r *receiver) receive(ctx context.Context) []*simDelivery {
 	}
 	patience := 10 * time.Second
 	if r.rnd.IntN(6) == 0 {
-		patience = time.Duration(r.rnd.IntN(1000)) * time.Millisecond // it may leave early
+		patience = time.Duration(r.rnd.IntN(1000)) * time.Millisecond // the caller may cancel early
 	}
 	g, alone := r.w.pick(r.rnd)
 	g = r.w.route(g, r.q)
@@ -169,9 +168,9 @@ func (r *receiver) receive(ctx context.Context) []*simDelivery {
 	return r.w.h.received(call, got)
 }
 
-// settle does one thing with a message.
+// settle applies one random action to a received message.
 func (r *receiver) settle(ctx context.Context, d *simDelivery) {
-	// Mostly with the gateway it came from, which owns the partition.
+	// Mostly use the gateway that delivered the message, which owns the partition.
 	r.w.mu.Lock()
 	var g *gateway
 	for _, one := range r.w.gateways {
@@ -187,9 +186,9 @@ func (r *receiver) settle(ctx context.Context, d *simDelivery) {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(50+r.rnd.IntN(6000))*time.Millisecond)
 	defer cancel()
 	switch r.rnd.IntN(8) {
-	case 0: // its lease may end
+	case 0: // let the lease expire
 	case 1:
-		visibility := time.Duration(r.rnd.IntN(3)*r.rnd.IntN(20)) * time.Second // 0 gives it back
+		visibility := time.Duration(r.rnd.IntN(3)*r.rnd.IntN(20)) * time.Second // 0 releases it
 		r.w.change(ctx, g, d, visibility)
 	default:
 		if r.w.delete(ctx, g, d) == unknown && r.rnd.IntN(2) == 0 && ctx.Err() == nil {
@@ -229,12 +228,12 @@ func (w *world) verdict(q *simQueue, d *simDelivery, err error) verdict {
 	return refused
 }
 
-// moveOut moves some messages to the dead-letter queue, as a task does.
+// moveOut moves some messages to the dead-letter queue, as a move task does.
 func (w *world) moveOut(ctx context.Context, rnd *rand.Rand) {
 	for rest(ctx, time.Duration(rnd.Int64N(int64(4*w.plan.pace)))) {
 		g, alone := w.pick(rnd)
 		if !alone && rnd.IntN(4) > 0 {
-			continue // it would wait for partitions of others
+			continue // it would wait for partitions that other gateways own
 		}
 		all := w.all()
 		p := &simPurge{queue: all[rnd.IntN(len(all))]}

@@ -19,7 +19,7 @@ import (
 	"sqsgate/consumer"
 )
 
-// skewedServer reports write times by a clock that is behind the gateway's, and does so slowly.
+// skewedServer is a slow server whose write times come from a clock that is behind the gateway's.
 type skewedServer struct {
 	Ydb_Topic_V1.TopicServiceClient
 	behind atomic.Int64
@@ -55,7 +55,7 @@ func TestClockSkewIsMeasured(t *testing.T) {
 			{30 * time.Second, 30, 1},
 			{31 * time.Second, 31, 1},
 			{0, 0, 1},
-			{-30 * time.Second, -28, 2}, // the two seconds of the response are not proven
+			{-30 * time.Second, -28, 2}, // two seconds of it could be response latency
 		} {
 			server.behind.Store(int64(step.ahead))
 			s.write(0, plain("m")...)

@@ -34,7 +34,7 @@ func TestIdleQueueIsClosed(t *testing.T) {
 			if n := s.c.OpenQueues(); n != 0 {
 				t.Fatalf("fifo %v: %d queues are open after two and a half minutes", fifo, n)
 			}
-			// Counts do not open it.
+			// Reading the counts does not open the queue.
 			counts := func(want int64) {
 				t.Helper()
 				got, err := s.c.Counts(t.Context(), spec(fifo))

@@ -18,8 +18,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// forge appends a record to the journal under the producer of partition 0, with
-// a sequence number above all that were used.
+// forge appends a record to the journal as the producer of partition 0, with a sequence number higher
+// than any used so far.
 func (s *stack) forge(data []byte) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())

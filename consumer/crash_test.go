@@ -22,15 +22,15 @@ type ledger struct {
 	fifo bool
 
 	mu      sync.Mutex
-	failed  bool // the power has failed: what is answered now is worth nothing
+	failed  bool // the power has failed, so later responses do not count
 	entries map[string]*entry
 }
 
 type entry struct {
 	until    time.Time // the lease holds until then
 	count    int
-	asked    bool // somebody wanted it deleted
-	deleted  bool // and was answered
+	asked    bool // a delete was requested
+	deleted  bool // the delete was acknowledged
 	received bool
 	story    []string
 }
@@ -88,8 +88,7 @@ func splitBody(body string) (group string, n int) {
 	return group, n
 }
 
-// ask notes a request about a message before it is made; the returned function
-// takes its outcome.
+// ask records a request about a message before it is sent. The returned function records its outcome.
 func (l *ledger) ask(body, what string, change func(e *entry, answered bool)) func(error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,7 +107,7 @@ func (l *ledger) ask(body, what string, change func(e *entry, answered bool)) fu
 	}
 }
 
-// work is one client: it receives and settles until the server is gone.
+// work runs one client, which receives and settles messages until the server stops.
 func (l *ledger) work(q *consumer.Queue, rnd *rand.Rand) {
 	for range 3 {
 		visibility := time.Duration(5+rnd.IntN(20)) * time.Second
@@ -122,7 +121,7 @@ func (l *ledger) work(q *consumer.Queue, rnd *rand.Rand) {
 			case 0:
 				continue
 			case 1:
-				extended := time.Duration(rnd.IntN(3)) * 15 * time.Second // 0 gives it back
+				extended := time.Duration(rnd.IntN(3)) * 15 * time.Second // 0 releases it
 				until := time.Now().Add(extended)
 				done := l.ask(body, "visibility "+extended.String(), func(e *entry, answered bool) {
 					if answered || until.Before(e.until) {

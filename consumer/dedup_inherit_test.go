@@ -24,7 +24,7 @@ func (s *stack) perGroup() *consumer.Queue {
 	return s.c.Queue(of)
 }
 
-// goOnWith are ways in which a partition gets another reader, or none.
+// goOnWith lists the ways to continue a test, with or without a new partition owner.
 var goOnWith = map[string]func(s *stack){
 	"as it is": func(*stack) {},
 	"stop":     (*stack).restart,
@@ -62,7 +62,7 @@ func TestDuplicateAfterASplit(t *testing.T) {
 					q = s.perGroup()
 					s.wantNone(q, 10*time.Second)
 					after(t, time.Minute)
-					s.write(3, hidden("later", "g")) // the window is over
+					s.write(3, hidden("later", "g")) // the window has passed
 					s.delete(q, s.want(q, "later")["later"])
 					s.wantCounts(q, 0, 0, 0)
 				})
@@ -89,7 +89,7 @@ func TestChildrenReadNothingAgain(t *testing.T) {
 			n += len(got)
 		}
 		for _, parent := range []int64{0, 1} { // the children are 1 and 2, then 3 and 4
-			after(t, time.Minute) // what may be read in a burst is there again
+			after(t, time.Minute) // refills the read quota's burst
 			s.must(s.control.Split(topic, parent))
 			began := time.Now()
 			id := strconv.Itoa(int(megabytes + parent))

@@ -12,7 +12,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// Of five minutes at 1,000 messages a second it is 300,000, which takes a minute of real time.
+// Five minutes at 1,000 messages per second are 300,000 IDs, which takes a minute of real time.
 var takeoverIDs = flag.Int("takeover.ids", 20_000, "deduplication ids that TestTakeoverWithinTheReadQuota leaves to the next owner")
 
 // On a cluster that limits reads to twice the write speed, the gateway that takes over a FIFO
@@ -54,7 +54,7 @@ func TestTakeoverWithinTheReadQuota(t *testing.T) {
 	})
 }
 
-// send stores a message for each id of [from, to), as the gateway does.
+// send stores a message for each ID in [from, to), as the gateway does.
 func (s *stack) send(q *consumer.Queue, partition int64, body string, from, to int) {
 	s.t.Helper()
 	var ids []consumer.DeduplicationID
@@ -73,8 +73,8 @@ func (s *stack) send(q *consumer.Queue, partition int64, body string, from, to i
 	q.Complete(reservations, written)
 }
 
-// The same holds when none of the messages was received. Ids that the journal lacks, of a Topic API
-// writer and of the last moment, are known as well.
+// The same holds if no message was received. IDs that are not in the journal, from a Topic API writer
+// or from the last moment, are also known.
 func TestTakeoverOfABacklog(t *testing.T) {
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -93,7 +93,7 @@ func TestTakeoverOfABacklog(t *testing.T) {
 				restart(s)
 				began := time.Now()
 				q = s.fifo()
-				for i := max(0, *takeoverIDs-270*second); i < *takeoverIDs; i++ { // older ones may have run out
+				for i := max(0, *takeoverIDs-270*second); i < *takeoverIDs; i++ { // older IDs may have expired
 					if c := reservation(t, q, strconv.Itoa(i)); !c.Duplicate || c.Offset != int64(i) {
 						t.Fatalf("id %d: %+v", i, c)
 					}

@@ -31,7 +31,8 @@ func TestFullDeduplicationWindow(t *testing.T) {
 	}
 }
 
-// The window holds more IDs than one index does. Ids that crowd one shard are rejected, not forgotten.
+// The window holds more IDs than one index does. IDs that overflow one shard are rejected, not
+// forgotten.
 func TestWindowOfTenPartitions(t *testing.T) {
 	d := newDeduplicator(deduplicationCapacity)
 	id := func(n int, shard byte) (key lease.Hash) {

@@ -93,7 +93,7 @@ func TestIDsAreReadWhereTheJournalDoesNotTell(t *testing.T) {
 		s.delete(q, s.want(q, "first")["first"])
 		after(t, 2*time.Second) // committed
 		s.closeConsumer(s.c)
-		after(t, time.Second) // a trim that was in progress must not be of the next journal
+		after(t, time.Second) // a trim in progress must not hit the next journal
 		s.dropTopic(journalPath())
 		s.c = s.another("second")
 		q = s.fifo()
@@ -145,7 +145,7 @@ func (s *stack) sends(q *consumer.Queue, partition int64, body, group string) bo
 	return duplicate
 }
 
-// The window of sends holds what lies in children that wait for a parent with a backlog.
+// The deduplication window includes the IDs in children that wait for a parent with a backlog.
 func TestWindowHoldsChildrenThatWait(t *testing.T) {
 	for _, count := range []int{short, long} {
 		for name, goOn := range goOnWith {
@@ -174,7 +174,8 @@ func TestWindowHoldsChildrenThatWait(t *testing.T) {
 	}
 }
 
-// The window of sends holds a partition whose journal does not open, at first or for long.
+// The deduplication window includes a partition whose journal fails to open, briefly or for a long
+// time.
 func TestWindowHoldsPartitionsThatFail(t *testing.T) {
 	for _, times := range []int32{1, 10} {
 		t.Run(fmt.Sprint(times), func(t *testing.T) {
@@ -197,7 +198,7 @@ func TestWindowHoldsPartitionsThatFail(t *testing.T) {
 	}
 }
 
-// A reservation waits for the window as long as the request may take, and no longer.
+// A reservation waits for the window until the request's deadline, and no longer.
 func TestReservationWaitsForTheWindow(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, hidden("first", "x"))
@@ -227,7 +228,7 @@ func TestReservationWaitsForTheWindow(t *testing.T) {
 	})
 }
 
-// A send that is in progress during a purge, and whose message is purged, leaves no id.
+// A send that is in flight during a purge, and whose message is purged, leaves no ID.
 func TestPurgeForgetsASendUnderWay(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()

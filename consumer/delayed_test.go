@@ -9,7 +9,7 @@ import (
 	"sqsgate/consumer"
 )
 
-// delayedBacklog writes count messages with a delay of a quarter of an hour, and one without.
+// delayedBacklog writes count messages with a delay of 15 minutes, and one without a delay.
 func (s *stack) delayedBacklog(count int) {
 	s.t.Helper()
 	for from := 0; from < count; from += 1000 {

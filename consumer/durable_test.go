@@ -14,7 +14,7 @@ import (
 	"sqsgate/consumer"
 )
 
-// restarts are the ways a consumer can come back.
+// restarts lists the ways to restart a consumer.
 var restarts = map[string]func(s *stack){
 	"stop":  (*stack).restart,
 	"crash": (*stack).crash,
@@ -47,13 +47,13 @@ func TestRestartKeepsLeases(t *testing.T) {
 					}
 				}
 				s.wantCounts(q, 0, 4, 0)
-				s.delete(q, again["waiting"], got["given back"]) // any handle does, the first owner's as well
+				s.delete(q, again["waiting"], got["given back"]) // any handle works, including the first owner's
 				held := s.receive(q, time.Minute)
 				if took := time.Since(began); !slices.Equal(bodies(held), []string{"held"}) || held[0].ReceiveCount != 2 || took < time.Minute {
 					t.Errorf("received %v after %v, want held after a minute", bodies(held), took)
 				}
 				s.delete(q, held...)
-				s.delete(q, got["extended"]) // a lease that still holds, by the handle of the first owner
+				s.delete(q, got["extended"]) // an unexpired lease, with the first owner's handle
 				after(t, 2*time.Hour)
 				s.wantNone(q, 0)
 				s.wantCounts(q, 0, 0, 0)
@@ -62,8 +62,8 @@ func TestRestartKeepsLeases(t *testing.T) {
 	}
 }
 
-// A state of thousands of records is read back from snapshots, whatever the
-// moment, and the journal does not keep what they replace.
+// A state of thousands of records is restored from snapshots at any moment, and the records that they
+// replace are trimmed from the journal.
 func TestSnapshots(t *testing.T) {
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
@@ -177,7 +177,7 @@ func TestFencedOwnerAnswersNothing(t *testing.T) {
 		if err := <-result; !errors.Is(err, consumer.ErrUnavailable) && err != nil {
 			t.Errorf("the fenced owner answered %v", err)
 		}
-		// It fences in turn. Nothing is delivered twice within a minute.
+		// It fences the other owner in turn. Nothing is delivered twice within a minute.
 		seen := map[string]int{}
 		for deadline := time.Now().Add(50 * time.Second); time.Now().Before(deadline); {
 			got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 10, Visibility: time.Minute, Wait: time.Second})
@@ -195,8 +195,8 @@ func TestFencedOwnerAnswersNothing(t *testing.T) {
 	})
 }
 
-// Two consumers on one topic, as two gateways have: each partition has one
-// owner at a time, and no lease is broken when it changes.
+// Two consumers share one topic, as two gateways do. Each partition has one owner at a time, and every
+// lease survives a change of owner.
 func TestTakeover(t *testing.T) {
 	bubble(t, 4, func(t *testing.T, s *stack) {
 		for p := range int64(4) {
@@ -210,7 +210,7 @@ func TestTakeover(t *testing.T) {
 		second := s.another("second")
 		defer s.closeConsumer(second)
 		take := func(q *consumer.Queue) {
-			// While partitions are with another owner a receive waits for them.
+			// A receive waits for partitions that have another owner.
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
 			got, err := q.Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: 10 * time.Minute, Wait: time.Second})
@@ -278,7 +278,7 @@ func TestJournalLost(t *testing.T) {
 				repair()
 				after(t, 10*time.Second)
 				s.must(s.c.Ready())
-				s.wantNone(q, 0) // every lease of a minute holds still
+				s.wantNone(q, 0) // every one-minute lease is still valid
 				after(t, time.Minute)
 				back := map[string]bool{}
 				for range 5 {
@@ -349,7 +349,7 @@ func TestSnapshotDueWhileAppending(t *testing.T) {
 		release := s.control.HoldAcks(journalPath())
 		deleted := make(chan error, 1)
 		go func() { deleted <- q.Delete(t.Context(), []string{got["a"].Handle})[0] }()
-		after(t, 4*time.Second) // time stands still when something spins
+		after(t, 4*time.Second) // virtual time would not advance if a goroutine were spinning
 		release()
 		s.must(<-deleted)
 		after(t, time.Minute)

@@ -40,8 +40,8 @@ func (s *stack) deadLetter(body string, age time.Duration) {
 	s.c.Wrote(topic, r.Partition, r.Offset)
 }
 
-// Messages that expired while the queue was not open stay expired after a raise, whether
-// they were waiting, delayed or in flight.
+// Messages that expired while the queue was closed stay expired after the retention period is raised,
+// whether they were visible, delayed or in flight.
 func TestExpiryIsFinal(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -136,7 +136,7 @@ func TestExpiredDeadLetterIsNotCounted(t *testing.T) {
 	})
 }
 
-// slowReads lets every message take 10 ms to read.
+// slowReads makes every message take 10 ms to read.
 func slowReads(p topicd.Passing) (f topicd.Fault) {
 	if m, ok := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer); ok {
 		for _, d := range m.GetReadResponse().GetPartitionData() {

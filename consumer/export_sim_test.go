@@ -25,7 +25,7 @@ func (q *Queue) ReceiveOwn(ctx context.Context, r ReceiveRequest) ([]Received, e
 	return q.receiveNow(ctx, owners, r)
 }
 
-// IDs counts the deduplication IDs in memory: in the window of sends, and in machines.
+// IDs counts the deduplication IDs in memory: in the deduplication window and in the machines.
 func (q *Queue) IDs() int {
 	q.window.mu.Lock()
 	n := q.window.size()
@@ -48,7 +48,7 @@ type Still struct{ ep *epoch }
 // is stalled, which it is not if it ended or was replaced.
 func (s Still) Park(resume <-chan struct{}) (stands func() bool) {
 	var parked atomic.Bool
-	s.ep.owner.inspect(func(ep *epoch) { // false: it has ended
+	s.ep.owner.inspect(func(ep *epoch) { // false if the epoch has ended
 		if ep == s.ep {
 			parked.Store(true)
 			<-resume
@@ -78,10 +78,10 @@ func (q *Queue) Epochs(ctx context.Context) []Still {
 	return list
 }
 
-// Serves reports whether the epoch goes on.
+// Serves reports whether the epoch is still serving.
 func (s Still) Serves() bool { return !s.ep.over() && s.ep.owner.serving.Load() }
 
-// Partition is the one that is served.
+// Partition returns the epoch's partition.
 func (s Still) Partition() int64 { return s.ep.owner.partition }
 
 // Epoch returns the epoch's number.
@@ -129,7 +129,7 @@ func (f Frozen) Same(o Frozen) bool {
 	return f.counts == o.counts && f.cursor == o.cursor && string(f.digest) == string(o.digest)
 }
 
-// Freeze returns what the machine holds; false while some of it is not durable.
+// Freeze returns the machine's state, or false while some of it is not durable.
 func (s Still) Freeze() (Frozen, bool) {
 	if s.ep.appending {
 		return Frozen{}, false
@@ -208,7 +208,7 @@ func (f *Frozen) forget(cfg lease.Config, writeTime int64) error {
 	return nil
 }
 
-// loadUpto loads what the machine of f had loaded.
+// loadUpto loads the messages that the machine of f had loaded.
 func (ep *epoch) loadUpto(ctx context.Context, f Frozen) error {
 	if ep.machine.Cursor() >= f.cursor {
 		return nil
@@ -232,15 +232,15 @@ func (ep *epoch) loadUpto(ctx context.Context, f Frozen) error {
 	return nil
 }
 
-// OpenQueues is how many queues are open.
+// OpenQueues returns the number of open queues.
 func (c *Consumer) OpenQueues() int {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return len(c.queues)
 }
 
-// CloseIdle ends the queues that are not busy.
+// CloseIdle closes the queues that are not busy.
 func (c *Consumer) CloseIdle() { c.closeIdle(0) }
 
-// HeldBytes is the memory of what is received.
+// HeldBytes returns the memory held by received messages.
 func (c *Consumer) HeldBytes() int64 { return c.memory.used.Load() }

@@ -34,7 +34,7 @@ type undo struct {
 	at    time.Time
 	what  string
 	apply func()
-	// lost: a crash of the server undoes it.
+	// lost is set if a crash of the server undoes the fault.
 	lost bool
 }
 
@@ -83,10 +83,10 @@ func (f *faults) undoDue(now time.Time) {
 	})
 }
 
-// heal undoes everything.
+// heal undoes all faults.
 func (f *faults) heal() { f.undoDue(time.Now().Add(24 * time.Hour)) }
 
-// topics are those that faults may hit.
+// topics returns the topics that faults may hit.
 func (f *faults) topic() string {
 	q := f.w.queues[f.rnd.IntN(len(f.w.queues))]
 	switch f.rnd.IntN(5) {
@@ -171,10 +171,10 @@ func (f *faults) one(ctx context.Context) {
 		g := w.gateways[i]
 		most := 15 * time.Second
 		if w.plan.drops || w.plan.remakes {
-			most = 75 * time.Second // beyond every timeout
+			most = 75 * time.Second // longer than every timeout
 		}
 		f.later(most, "stall "+g.name, false, g.wire.stall())
-		if rnd.IntN(2) == 0 { // as the server does when it hears nothing
+		if rnd.IntN(2) == 0 { // as the server does with a silent client
 			for _, q := range w.queues {
 				w.control.KillSessions(q.topic)
 			}

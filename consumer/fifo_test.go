@@ -87,7 +87,7 @@ func TestReservations(t *testing.T) {
 				if c := reservation(t, q, "d"); !c.Duplicate || c.Offset != offset {
 					t.Errorf("the second reservation: %+v", c)
 				}
-				s.delete(q, s.want(q, "m")["m"]) // deleted or not
+				s.delete(q, s.want(q, "m")["m"]) // deleting the message does not free its ID
 				after(t, 4*time.Minute)
 				restart(s)
 				q = s.fifo()
@@ -109,7 +109,7 @@ func TestReservations(t *testing.T) {
 	}
 }
 
-// A send that failed leaves no trace; one that waits for it gets its turn.
+// A failed send leaves no trace, and a send that waits for it proceeds.
 func TestReservationWaitsForTheSendUnderWay(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
@@ -160,7 +160,7 @@ func TestUnknownSendIsFound(t *testing.T) {
 	}
 }
 
-// The scope decides whether IDs of two groups are the same.
+// The deduplication scope decides whether equal IDs in two groups are duplicates.
 func TestReservationScope(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		perGroup := spec(true)
@@ -244,7 +244,8 @@ func TestReservationsInDifferentOrders(t *testing.T) {
 	})
 }
 
-// A poll that a queue's delay wakes gets as many of the group as were sent close together.
+// A long poll that wakes when the queue's delay ends gets all messages of the group that were sent
+// close together.
 func TestDelayedRunComesTogether(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		delayed := spec(true)

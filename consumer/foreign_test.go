@@ -55,12 +55,12 @@ func TestOthersCommitForward(t *testing.T) {
 			}
 			s.commit(t, 0, 5)
 			s.delete(q, got[0])
-			s.commit(t, 0, 0) // changes nothing any more
+			s.commit(t, 0, 0) // no longer has any effect
 			rest := s.receive(q, time.Second)
 			if want := []int64{5, 6, 7}; !slices.Equal(offsets(rest), want) {
 				t.Errorf("fifo %v: received %v behind a commit of 5, want %v", fifo, offsets(rest), want)
 			}
-			after(t, time.Minute) // the first leases end, and come to nothing
+			after(t, time.Minute) // the first leases expire without a redelivery
 			again := s.receive(q, time.Second)
 			if want := []int64{5, 6, 7}; !slices.Equal(offsets(again), want) {
 				t.Errorf("fifo %v: received %v when leases had ended, want %v", fifo, offsets(again), want)
@@ -223,7 +223,7 @@ func TestTopicIsDropped(t *testing.T) {
 	})
 }
 
-// has reports whether there is a topic.
+// has reports whether a topic exists.
 func (s *stack) has(path string) bool {
 	s.t.Helper()
 	resp, err := s.conn.Topics().DescribeTopic(s.t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: path})

@@ -20,17 +20,16 @@ type history struct {
 	order    []*simMessage
 	receives []*simReceive
 	purges   []*simPurge
-	tasks    []*simPurge // that moved messages out
+	tasks    []*simPurge // move tasks
 	drops    []simDrop
 	retained []simRetention
 	commits  []simCommit
 	journals map[string]*journalOf // by journalName
 	notes    []simNote
-	foreign  []string // messages and handles of deleted queues that were of use
+	foreign  []string // messages and handles of deleted queues that were delivered or accepted
 }
 
-// moment is a point of the history. Much happens in one instant of virtual time;
-// n orders such events.
+// moment is a point in the history. Many events happen at the same virtual time; n orders them.
 type moment struct {
 	n  int64
 	at time.Time
@@ -38,31 +37,30 @@ type moment struct {
 
 func (m moment) before(o moment) bool { return m.n < o.n }
 
-// verdict is what a client knows of a request.
+// verdict is what a client knows about the outcome of a request.
 type verdict int
 
 const (
-	unknown verdict = iota // not answered, or with an error: it may have taken effect
+	unknown verdict = iota // no response, or an error: it may have taken effect
 	done
-	refused // answered: it had no effect
+	refused // rejected: it had no effect
 )
 
-// request is one request of a client. Until it is answered its verdict is unknown.
+// request is one request of a client. Its verdict is unknown until the response arrives.
 type request struct {
-	from, to moment // to is zero while it is in progress
+	from, to moment // to is zero while the request is in flight
 	gateway  string
 	verdict  verdict
 	err      error
 }
 
-// over reports whether the request was answered before m.
+// over reports whether the response arrived before m.
 func (r *request) over(m moment) bool { return r.to.n > 0 && r.to.before(m) }
 
-// place is where a message lies in its topic.
+// place is the position of a message in its topic.
 type place struct{ partition, offset int64 }
 
-// simMessage is one body. A client that sends again sends another body with the
-// same deduplication ID.
+// simMessage is one message body. A client's retry has a different body and the same deduplication ID.
 type simMessage struct {
 	queue         *simQueue
 	body          string
@@ -70,7 +68,7 @@ type simMessage struct {
 	deduplication string
 	delay         time.Duration // after which it may be received
 	send          request
-	duplicate     bool // it was answered as one
+	duplicate     bool // the response reported a duplicate
 	at            place
 	placed        bool
 	written       time.Time // known from a delivery
@@ -109,7 +107,7 @@ type simPurge struct {
 	queue *simQueue
 }
 
-// simDrop is the end of a dead-letter topic.
+// simDrop is the deletion of a dead-letter topic.
 type simDrop struct {
 	moment
 	dead string
@@ -125,11 +123,11 @@ type simRetention struct {
 // simRaise is a raise of a queue's retention period, as the catalog records it.
 type simRaise struct{ at, expiredBefore time.Time }
 
-// simCommit is a partition's committed offset as it was seen.
+// simCommit is an observation of a partition's committed offset.
 type simCommit struct {
 	moment
 	queue     *simQueue
-	server    int // how many crashes before
+	server    int // number of earlier server crashes
 	partition int64
 	offset    int64
 }
@@ -168,7 +166,7 @@ func (h *history) alien(what string) {
 	h.foreign = append(h.foreign, what)
 }
 
-// movingOut notes a task that is about to begin.
+// movingOut records a move task that is about to begin.
 func (h *history) movingOut(p *simPurge, gateway string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -189,7 +187,7 @@ func (m *simMessage) mayLieIn(q *simQueue) bool {
 	return q == m.queue || m.queue.deleted.Load() && q.name == m.queue.name && (m.send.verdict == unknown || !m.send.over(q.born))
 }
 
-// dropping notes that a dead-letter topic is about to be dropped.
+// dropping records that a dead-letter topic is about to be dropped.
 func (h *history) dropping(dead string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -203,7 +201,7 @@ func (h *history) droppedBetween(q *simQueue, from, to moment) bool {
 	})
 }
 
-// now is the next moment. h.mu is held.
+// now returns the next moment. h.mu is held.
 func (h *history) now() moment {
 	h.moments++
 	return moment{h.moments, time.Now()}
@@ -215,7 +213,7 @@ func (h *history) note(format string, args ...any) {
 	h.notes = append(h.notes, simNote{h.now(), fmt.Sprintf(format, args...)})
 }
 
-// retain notes the retention that a queue is about to get.
+// retain records the retention period that a queue is about to get.
 func (h *history) retain(q *simQueue, d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -233,14 +231,14 @@ func (h *history) committed(q *simQueue, server int, partition, offset int64) {
 	h.commits = append(h.commits, simCommit{h.now(), q, server, partition, offset})
 }
 
-// end notes its response.
+// end records the response to a request.
 func (h *history) end(r *request, v verdict, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r.to, r.verdict, r.err = h.now(), v, err
 }
 
-// sending notes a message that is about to be sent.
+// sending records a message that is about to be sent.
 func (h *history) sending(m *simMessage, gateway string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -249,14 +247,14 @@ func (h *history) sending(m *simMessage, gateway string) {
 	m.send.from, m.send.gateway = h.now(), gateway
 }
 
-// stored notes where a message lies; a duplicate lies where the first one does.
+// stored records the position of a message. A duplicate has the position of the original.
 func (h *history) stored(m *simMessage, at place, duplicate bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	m.at, m.placed, m.duplicate = at, !duplicate, duplicate
 }
 
-// receiving notes a receive that is about to be made.
+// receiving records a receive that is about to begin.
 func (h *history) receiving(r *simReceive, gateway string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -271,7 +269,7 @@ func (h *history) purging(p *simPurge, gateway string) {
 	p.from, p.gateway = h.now(), gateway
 }
 
-// received notes what a receive got.
+// received records the response to a receive.
 func (h *history) received(r *simReceive, got []consumer.Received) []*simDelivery {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -288,7 +286,7 @@ func (h *history) received(r *simReceive, got []consumer.Received) []*simDeliver
 			if m.send.verdict == done && m.send.over(r.queue.born) {
 				h.foreign = append(h.foreign, fmt.Sprintf("%s of incarnation %d was received from %d", m.body, m.queue.spec.Incarnation, r.queue.spec.Incarnation))
 			}
-			m.queue, m.at = r.queue, place{g.Partition, g.Offset} // sent while the queue was made again
+			m.queue, m.at = r.queue, place{g.Partition, g.Offset} // sent while the queue was being recreated
 		}
 		m.written = g.Written
 		d := &simDelivery{message: m, call: r, handle: g.Handle, count: g.ReceiveCount}
@@ -298,7 +296,7 @@ func (h *history) received(r *simReceive, got []consumer.Received) []*simDeliver
 	return r.got
 }
 
-// asking adds a delete or a change to a delivery.
+// asking adds a delete or a visibility change to a delivery.
 func (h *history) asking(add func(), r *request, gateway string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -29,7 +29,7 @@ type seat struct {
 	name string
 	// frozen is its stale view while it gets no updates; "" = the current view.
 	frozen string
-	// without: it has no mandate.
+	// without is set while it has no ownership lease.
 	without bool
 }
 
@@ -74,7 +74,7 @@ func (p *seat) Changed() <-chan struct{} {
 	return p.w.changed
 }
 
-// twoHomes runs test with two consumers, a and b; a is the home of every queue.
+// twoHomes runs test with two consumers, a and b; a owns every queue.
 func twoHomes(t *testing.T, partitions int64, test func(t *testing.T, s *stack, w *where, a, b *consumer.Consumer, at map[string]*seat)) {
 	t.Helper()
 	bubble(t, partitions, func(t *testing.T, s *stack) {
@@ -181,7 +181,7 @@ func TestReopenedQueueMoves(t *testing.T) {
 	})
 }
 
-// Without a mandate nothing is fenced; calls wait for one.
+// Without an ownership lease nothing is fenced, and calls wait for the lease.
 func TestNoMandateNoFence(t *testing.T) {
 	twoHomes(t, 1, func(t *testing.T, s *stack, w *where, a, _ *consumer.Consumer, at map[string]*seat) {
 		s.write(0, plain("one")...)
@@ -198,7 +198,8 @@ func TestNoMandateNoFence(t *testing.T) {
 	})
 }
 
-// The read session is for committing only: none is open before, and serving goes on without.
+// The read session is used only for commits. None is open before a commit, and serving does not need
+// one.
 func TestServedWithoutSession(t *testing.T) {
 	twoHomes(t, 1, func(t *testing.T, s *stack, _ *where, a, _ *consumer.Consumer, _ map[string]*seat) {
 		s.write(0, plain("one", "two")...)
@@ -237,7 +238,7 @@ func TestIdleSessionEnds(t *testing.T) {
 	})
 }
 
-// A commit that is lost is repeated in the next read session, whose partition sessions have the same numbers.
+// A lost commit is retried in the next read session, whose partition sessions have the same IDs.
 func TestLostCommitIsRepeated(t *testing.T) {
 	for _, fault := range []topicd.Fault{{Status: unavailable}, {Drop: true}} {
 		twoHomes(t, 1, func(t *testing.T, s *stack, _ *where, a, _ *consumer.Consumer, _ map[string]*seat) {
@@ -289,7 +290,7 @@ func TestSplitQueueMoves(t *testing.T) {
 	}
 }
 
-// missing are those of want that were not received.
+// missing returns the bodies in want that were not received.
 func missing(got []consumer.Received, want ...string) []string {
 	return slices.DeleteFunc(want, func(body string) bool { return slices.Contains(bodies(got), body) })
 }

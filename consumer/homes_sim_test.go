@@ -48,10 +48,10 @@ func (g *gateway) leave(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_ = g.cluster.Leave(ctx) // or they find out
+	_ = g.cluster.Leave(ctx) // on failure the peers detect the exit themselves
 }
 
-// route is the gateway that serves a request for q that came to g.
+// route returns the gateway that serves a request for q that arrived at g.
 func (w *world) route(g *gateway, q *simQueue) *gateway {
 	if g.cluster == nil {
 		return g

@@ -33,7 +33,7 @@ type seen struct {
 	journal string
 	sent    int64 // the last sequence number of its journal
 	frozen  consumer.Frozen
-	whole   bool // all it holds is durable
+	whole   bool // all of its state is durable
 	known   int64
 }
 
@@ -88,15 +88,15 @@ func (i *inspector) violation(s *seen, invariant, format string, args ...any) {
 	c.violation(invariant, []*simMessage{{queue: s.queue}}, "%s", where+fmt.Sprintf(format, args...))
 }
 
-// compare checks I11: what the journal and the log say is what the machine holds.
+// compare checks I11: the state rebuilt from the journal and the log equals the machine's.
 func (i *inspector) compare(ctx context.Context, s *seen) {
 	const epochShift = 40
 	if !s.whole || s.sent>>epochShift != s.Epoch() || i.w.h.raised(s.queue) {
-		return // fenced, or messages have expired that would not any more
+		return // fenced, or messages have expired that the raised period would keep
 	}
 	held, rebuilt, err := s.Rebuilt(ctx, s.frozen)
 	if last, _ := i.w.h.lastSent(s.journal); last != s.sent || errors.Is(err, consumer.ErrNotRebuilt) && !errors.Is(err, journal.ErrDamaged) {
-		return // somebody has changed something meanwhile
+		return // the state has changed in the meantime
 	}
 	if err != nil {
 		i.violation(s, "I11 replay", "%v", err)
@@ -152,7 +152,7 @@ func (i *inspector) trimmed(ctx context.Context) {
 	}
 }
 
-// raised reports whether the retention of a queue was ever made longer.
+// raised reports whether the retention period of a queue was ever raised.
 func (h *history) raised(q *simQueue) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

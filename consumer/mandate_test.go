@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// homeAt is a Home that owns the queue until it is moved, and has a mandate from a given time.
+// homeAt is a Home that owns the queue until it is moved, and has an ownership lease from a given time.
 type homeAt struct {
 	Home
 	moved bool

@@ -13,7 +13,7 @@ import (
 
 const dead = "/local/dead"
 
-// movingTo lets the stack's consumer move messages, and makes a dead-letter topic.
+// movingTo lets the stack's consumer move messages, and creates a dead-letter topic.
 func (s *stack) moving(t *testing.T) {
 	t.Helper()
 	s.createTopic(dead, 1)
@@ -25,8 +25,7 @@ func (s *stack) moving(t *testing.T) {
 	s.c = s.another("moving")
 }
 
-// oneReceive is the queue with a redrive policy that lets a message be received
-// once.
+// oneReceive returns the queue with a redrive policy that allows one receive.
 func oneReceive() consumer.Spec {
 	of := spec(false)
 	of.Settings.MaxReceiveCount = 1
@@ -103,7 +102,7 @@ func TestDroppedJournal(t *testing.T) {
 						if err != nil {
 							t.Logf("receive: %v", err)
 						}
-						_ = got // what was received once is moved when its lease is over
+						_ = got // a message that was received once is moved when its lease expires
 						after(t, time.Second)
 					}
 					want = append(want, bodies...)
@@ -149,7 +148,7 @@ func TestRedrivePolicyChangesUnderAMove(t *testing.T) {
 					s.write(0, plain("m")...)
 					s.hide(q, s.want(q, "m")["m"], 0)
 					release := s.control.HoldAcks(dead)
-					s.wantNone(q, time.Second) // the message is in its target, but nobody knows
+					s.wantNone(q, time.Second) // the target has the message, but the acknowledgement has not arrived
 					s.c.Queue(changed)
 					s.control.KillSessions(dead)
 					release()

@@ -14,7 +14,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// onlyRaw lets the dead-letter topic take messages of codec RAW alone.
+// onlyRaw makes the dead-letter topic accept only the RAW codec.
 func (s *stack) onlyRaw() {
 	s.t.Helper()
 	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), &Ydb_Topic.AlterTopicRequest{
@@ -38,12 +38,12 @@ func TestRefusedDeadLetter(t *testing.T) {
 				for _, m := range mapValues(s.want(q, "a", "zipped", "b", "c")) {
 					s.hide(q, m, 0)
 				}
-				s.wantNone(q, time.Second) // all are moved but the one
+				s.wantNone(q, time.Second) // all but the rejected message are moved
 				after(t, 5*time.Second)
 				if got := s.stored(t, dead); !slices.Equal(got, []string{"a", "b", "c"}) {
 					t.Errorf("dead letters %q", got)
 				}
-				s.wantCounts(q, 0, 1, 0) // hidden for a while
+				s.wantCounts(q, 0, 1, 0) // invisible for a while
 				if restart {
 					s.restart()
 					q = s.c.Queue(oneReceive())
@@ -51,7 +51,7 @@ func TestRefusedDeadLetter(t *testing.T) {
 				after(t, 30*time.Second)
 				again := s.want(q, "zipped")["zipped"]
 				s.hide(q, again, 0)
-				s.wantNone(q, time.Second) // rejected once more
+				s.wantNone(q, time.Second) // rejected again
 				after(t, 30*time.Second)
 				s.hide(q, s.want(q, "zipped")["zipped"], 0)
 

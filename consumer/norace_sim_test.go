@@ -3,7 +3,7 @@
 package consumer_test
 
 const (
-	simProcessors   = 0 // as they are
+	simProcessors   = 0 // leaves GOMAXPROCS unchanged
 	simSeedsDefault = 30
 	slowness        = 1
 )

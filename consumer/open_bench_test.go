@@ -10,8 +10,8 @@ import (
 	"sqsgate/consumer"
 )
 
-// BenchmarkOpenPartitions opens a queue of many partitions with a receive, for the first time
-// and after a restart. What each partition costs must not depend on how many there are.
+// BenchmarkOpenPartitions opens a queue of many partitions with a receive, for the first time and after
+// a restart. The cost per partition must not depend on the number of partitions.
 func BenchmarkOpenPartitions(b *testing.B) {
 	for _, fifo := range []bool{false, true} {
 		for _, count := range []int64{50, 200, 800} {

@@ -58,8 +58,8 @@ func TestOpeningManyPartitions(t *testing.T) {
 					if n := looks.Load(); n > 10 {
 						t.Errorf("the topic was looked at %d times for %d partitions", n, count)
 					}
-					// Each of the few waves reads it, and those that come late to a scan catch up: how
-					// many do depends on the scheduler. One by one they would read it 120 times.
+					// Each of the few waves reads the journal, and partitions that join a scan late catch up; their
+					// number depends on the scheduler. Without shared scans it would be read 120 times.
 					if n := int64(read.Load()); n > 10*records {
 						t.Errorf("%d records were read of a journal of %d", n, records)
 					}

@@ -57,7 +57,7 @@ func (s *stack) put(path string, partition int64, producer string, records ...co
 	}
 }
 
-// text is a message of a letter.
+// text returns a record that repeats one letter.
 func text(letter string, size int) codec.Record {
 	return codec.Record{Codec: codec.Raw, Data: []byte(strings.Repeat(letter, size))}
 }
@@ -66,7 +66,7 @@ func gzipped(size int) codec.Record {
 	return codec.Record{Codec: codec.Gzip, Data: bytes.Repeat([]byte{0x1f}, size)}
 }
 
-// letters are what was received, # for compressed messages.
+// letters returns the letter of each received message, or # if it is compressed.
 func letters(messages []consumer.Received) string {
 	var b strings.Builder
 	for _, m := range messages {
@@ -79,14 +79,14 @@ func letters(messages []consumer.Received) string {
 	return b.String()
 }
 
-// limited makes the responses of a stack small.
+// limited gives a stack a small response size limit.
 func limited(skip bool) func(*consumer.Options) {
 	return func(o *consumer.Options) {
 		o.MaxAnswerBytes, o.SkipOversized, o.Registerer = 64*kib, skip, prometheus.NewRegistry()
 	}
 }
 
-// oversized takes what the consumer has counted so far; the next one counts anew.
+// oversized returns the consumer's counts of oversized messages. The next consumer starts at zero.
 func (s *stack) oversized() (skipped, moved int) {
 	s.t.Helper()
 	reg, ok := s.options.Registerer.(*prometheus.Registry)
@@ -112,7 +112,7 @@ func (s *stack) oversized() (skipped, moved int) {
 	return skipped, moved
 }
 
-// read is all that a partition holds.
+// read returns all messages of a partition.
 func (s *stack) read(path string, partition int64) []ydb.Message {
 	s.t.Helper()
 	r, err := ydb.OpenReader(s.t.Context(), s.conn.Topics(), ydb.ReadRequest{Path: path, Partition: partition, Credit: 1 << 20})
@@ -208,7 +208,7 @@ func TestOversizedDeadLetters(t *testing.T) {
 		if skipped, moved := s.oversized(); skipped != 0 || moved != 1 {
 			t.Errorf("%d skipped and %d moved of the queue, want one moved", skipped, moved)
 		}
-		s.restart() // the write is there, and nobody was told
+		s.restart() // the write is stored but was not acknowledged
 		release()
 		s.c.Queue(source)
 		after(t, time.Second) // the move counts until the new owner has finished it

@@ -96,7 +96,7 @@ func TestOverviewOpensNothing(t *testing.T) {
 	}, idleAfter(time.Minute))
 }
 
-// What another gateway serves has its owner's address and no counts.
+// A partition that another gateway serves shows its owner's address and no counts.
 func TestOverviewOfOthersPartitions(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, s *stack) {
 		s.write(0, plain("a")...)
@@ -145,7 +145,7 @@ func TestOverviewInTrouble(t *testing.T) {
 		if got = s.c.Overview(t.Context(), spec(false)); len(got.Troubles) != 0 || !got.Complete {
 			t.Errorf("afterwards: %+v", got)
 		}
-		// The overview of an incarnation that is not open takes nothing from the one that is.
+		// The overview of a closed incarnation of a queue uses no data from the open one.
 		later := spec(false)
 		later.Incarnation++
 		if got = s.c.Overview(context.WithoutCancel(t.Context()), later); got.Open || got.Counts.InFlight != 0 {

@@ -12,8 +12,8 @@ func TestSnapshotPolicy(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		last    int64 // size of the last snapshot
-		records int   // since it
-		ops     int   // in each of them
+		records int   // since that snapshot
+		ops     int   // per record
 		now     int64
 		forced  bool
 		lag     int64
@@ -54,8 +54,8 @@ func TestSnapshotPolicy(t *testing.T) {
 	}
 }
 
-// Where the server does not keep a snapshot forever, it is written again in time though
-// nothing has changed.
+// If the server does not retain a snapshot forever, it is rewritten in time even though nothing has
+// changed.
 func TestSnapshotsGrowStale(t *testing.T) {
 	p := snapshotPolicy{kept: 8 * time.Hour}
 	p.taken(100, 1000)

@@ -16,7 +16,7 @@ func TestQueueMetrics(t *testing.T) {
 		s.closeConsumer(s.c)
 		s.options.Registerer = reg
 		s.c = s.another("measured")
-		// values are those of a metric, by the values of its labels.
+		// values returns a metric's values, keyed by label values.
 		values := func(name string) map[string]float64 {
 			t.Helper()
 			families, err := reg.Gather()

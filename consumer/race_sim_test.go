@@ -8,6 +8,6 @@ package consumer_test
 const (
 	simProcessors   = 1
 	simSeedsDefault = 6
-	// slowness divides what long tests repeat for their figures' sake.
+	// slowness divides the iteration counts of long tests.
 	slowness = 4
 )

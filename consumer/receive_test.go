@@ -25,7 +25,7 @@ func TestReceiveAndDelete(t *testing.T) {
 		s.wantCounts(q, 0, 3, 0)
 		s.delete(q, got["a"], got["c"])
 		s.wantCounts(q, 0, 1, 0)
-		s.delete(q, got["a"]) // once more is no error
+		s.delete(q, got["a"]) // a second delete succeeds
 		after(t, 2*time.Second)
 		if got := []int64{s.committed(topic, shared, 0), s.committed(topic, shared, 1), s.committed(topic, shared, 2)}; !slices.Equal(got, []int64{1, 0, 1}) {
 			t.Errorf("committed %v, want what is deleted from the front", got)
@@ -56,7 +56,7 @@ func TestLeaseEnds(t *testing.T) {
 				if second[0].ReceiveCount != 2 || !second[0].FirstReceived.Equal(first[0].FirstReceived) || second[0].Handle == first[0].Handle {
 					t.Errorf("first %+v, second %+v", first[0], second[0])
 				}
-				// The old handle does no harm to the new lease.
+				// The old handle does not affect the new lease.
 				s.must(q.Delete(t.Context(), []string{first[0].Handle})[0])
 				if err := q.ChangeVisibility(t.Context(), []consumer.VisibilityChange{{Handle: first[0].Handle}})[0]; !errors.Is(err, consumer.ErrGone) {
 					t.Errorf("giving back with the old handle: %v", err)
@@ -93,7 +93,7 @@ func TestRetention(t *testing.T) {
 		after(t, 31*time.Second)
 		s.want(q, "new")
 		s.wantCounts(q, 0, 1, 0)
-		s.delete(q, held...) // no error: it is gone
+		s.delete(q, held...) // deleting a removed message succeeds
 	})
 }
 
@@ -121,7 +121,7 @@ func TestForeignHandles(t *testing.T) {
 	})
 }
 
-// Polls that wait are served in the order in which they came.
+// Long polls are served in order of arrival.
 func TestPollsInOrder(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, s *stack) {
 		q := s.standard()
@@ -144,8 +144,8 @@ func TestPollsInOrder(t *testing.T) {
 	})
 }
 
-// A poll ends after its time, and at once when its caller leaves; neither takes
-// a message afterwards.
+// A long poll ends after its wait time, or immediately when its caller cancels. In neither case does it
+// lease a message afterwards.
 func TestPollEnds(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.standard()
@@ -208,13 +208,13 @@ func TestCallerLeavesMeanwhile(t *testing.T) {
 	})
 }
 
-// Attributes that change while a partition is being opened count there too.
+// An attribute change also applies to a partition that is being opened.
 func TestAttributesChangeDuringTheOpening(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("m")...)
 		q := s.standard()
 		s.hide(q, s.want(q, "m")["m"], 0)
-		// One before the journal is opened, one when the machine has been made.
+		// One call comes before the journal is opened, and one after the machine is created.
 		s.control.Delay("DescribeConsumer", 2, 20*time.Second)
 		s.control.KillSessions(journalPath())
 		after(t, 30*time.Second)
@@ -226,8 +226,8 @@ func TestAttributesChangeDuringTheOpening(t *testing.T) {
 	})
 }
 
-// A poll whose time ends while its lease is being made durable gets the message:
-// its receive is counted once.
+// A long poll that times out while its lease is being made durable still gets the message, and the
+// receive is counted once.
 func TestPollEndsMeanwhile(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.standard()
@@ -307,7 +307,7 @@ func TestNoTopic(t *testing.T) {
 	})
 }
 
-// Bodies that do not fit into memory are read again when they are delivered.
+// Bodies that do not fit in memory are reread when they are delivered.
 func TestBodiesBeyondTheBudget(t *testing.T) {
 	small := func(o *consumer.Options) { o.BodyCacheBytes = 2000 }
 	bubble(t, 1, func(t *testing.T, s *stack) {

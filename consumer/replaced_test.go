@@ -58,7 +58,7 @@ func TestReplacedOwnerTellsNoState(t *testing.T) {
 			if err := q.Delete(context.Background(), []string{deleted.Handle})[0]; err != nil {
 				return err
 			}
-			return consumer.ErrUnavailable // as it should be
+			return consumer.ErrUnavailable // the expected result
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -91,7 +91,7 @@ func TestReceivedMessagesAreBounded(t *testing.T) {
 		s.write(0, plain("small")...)
 		after(t, time.Second)
 		s.c.Release(first)
-		s.c.Release(first) // it is given once
+		s.c.Release(first) // a second release has no effect
 		second, err := q.Receive(t.Context(), one)
 		s.must(err)
 		if len(second) != 1 || second[0].ReceiveCount != 1 {

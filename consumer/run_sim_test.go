@@ -21,9 +21,8 @@ var (
 	simFirst = flag.Uint64("sim.first", 1, "first seed of the simulation")
 )
 
-// TestSimulation runs gateways, clients and faults in virtual time, one seed
-// after the other, and holds the clients' history to the invariants. Replay a
-// failure with -run TestSimulation -sim.seed=N.
+// TestSimulation runs gateways, clients and faults in virtual time, one seed at a time, and checks the
+// clients' history against the invariants. Replay a failure with -run TestSimulation -sim.seed=N.
 func TestSimulation(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(simProcessors))
 	first, count := *simFirst, *simSeeds
@@ -79,7 +78,7 @@ func simulate(t *testing.T, seed uint64) int {
 	for len(w.gateways) > 1 {
 		w.take(0).stop(true)
 	}
-	w.settle() // the last one takes the partitions, with what is left of the faults
+	w.settle() // the last gateway takes over the partitions despite any remaining faults
 	for _, q := range w.queues {
 		w.counted(q)
 		if w.plan.purged {
@@ -113,7 +112,7 @@ func (w *world) settle() {
 		calm++
 		for _, g := range w.gateways {
 			for _, q := range w.queues {
-				g.queue(q) // it may still have one that was deleted
+				g.queue(q) // it may still have a deleted incarnation open
 			}
 			if err := g.consumer.Ready(); err != nil {
 				trouble, calm = fmt.Errorf("%s: %w", g.name, err), 0
@@ -125,8 +124,8 @@ func (w *world) settle() {
 // drainBatch is how many messages drain receives at a time.
 const drainBatch = 50
 
-// drain receives and deletes until nothing has come for longer than any lease,
-// delay or retry lasts.
+// drain receives and deletes until no message has arrived for longer than any lease, delay or retry
+// lasts.
 func (w *world) drain(q *simQueue) {
 	g := w.gateways[0]
 	queue := g.queue(q)
@@ -153,7 +152,7 @@ func (w *world) drain(q *simQueue) {
 	}
 	counts, err := queue.Counts(context.Background())
 	for range 5 {
-		if err == nil { // a fault may be left that no call has met yet
+		if err == nil { // an injected fault may still be pending
 			break
 		}
 		counts, err = queue.Counts(context.Background())
@@ -175,7 +174,7 @@ func (w *world) deleteAll(g *gateway, q *simQueue, list []*simDelivery) {
 	}
 }
 
-// readDead reads a dead-letter topic from its beginning, until no fault is in the way.
+// readDead reads a dead-letter topic from its beginning, retrying after faults.
 func (w *world) readDead(q *simQueue) {
 	seen := w.h.moment()
 	for {

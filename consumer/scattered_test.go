@@ -50,8 +50,8 @@ func (s *stack) scatter(fifo bool, count, size int) (inFlight []consumer.Receive
 	return inFlight
 }
 
-// A restart does not read scattered unfinished messages, nor the log around them. The first short
-// poll finds the message that waits, and the unfinished ones come back whole and in order.
+// A restart does not read scattered unfinished messages, nor the log around them. The first short poll
+// finds the visible message, and the unfinished ones are redelivered intact and in order.
 func TestRestartWithScatteredMessages(t *testing.T) {
 	const count = 2000
 	for _, fifo := range []bool{false, true} {

@@ -12,13 +12,13 @@ import (
 	"sqsgate/topicd"
 )
 
-// A FIFO queue splits under load where its journal is slow, as in a public cloud. Children do
-// not read the journal of all others first, and their snapshots, each with the IDs of its
-// ancestors, do not take the quota from each other's appends.
+// A FIFO queue splits under load while its journal is slow, as in a public cloud. Children do not first
+// read the journal of all other partitions. Their snapshots, which hold their ancestors' IDs, do not
+// use up the quota that the other children's appends need.
 func TestSplitsWithASlowJournal(t *testing.T) {
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
 		s.wantNone(s.fifo(), 0)
-		speed := int64(128 << 10) // an eighth of the usual, for an eighth of the messages
+		speed := int64(128 << 10) // an eighth of the usual speed, for an eighth of the messages
 		resp, err := s.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 			Path:                                 journal.Path(stateRoot, "q", shared, 7),
 			SetPartitionWriteSpeedBytesPerSecond: &speed, SetPartitionWriteBurstBytes: &speed,
@@ -36,7 +36,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 				s.delete(q, got...)
 				n -= len(got)
 			}
-			// The receive and the delete may each wait for one snapshot, of 2.6 s.
+			// The receive and the delete may each wait for one snapshot, which takes 2.6 s.
 			if took := time.Since(began); took > 6*time.Second {
 				t.Fatalf("messages up to %d, of partition %d, took %v", sent, partition, took)
 			}
@@ -45,7 +45,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 		for range 30 {
 			lives(0, 1000)
 		}
-		for first := int64(0); first < 7; first = 2*first + 1 { // of a generation
+		for first := int64(0); first < 7; first = 2*first + 1 { // the first partition of each generation
 			for p := first; p <= 2*first; p++ {
 				s.must(s.control.Split(topic, p))
 			}
@@ -59,7 +59,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 		if c := reservation(t, s.fifo(), "0"); !c.Duplicate {
 			t.Errorf("the first id: %+v", c)
 		}
-		// The journal has some 5 MB, which takes 20 s to read once.
+		// The journal holds about 5 MB, which takes 20 s to read once.
 		if took := time.Since(began); took > time.Minute {
 			t.Errorf("sends are accepted after %v", took)
 		}

@@ -21,7 +21,7 @@ func splitting(t *testing.T, test func(t *testing.T, s *stack)) {
 	splittingAs(t, topicd.ProfileNewest, test)
 }
 
-// splittingAs is splitting on a kind of cluster.
+// splittingAs is splitting with a given cluster profile.
 func splittingAs(t *testing.T, profile topicd.Profile, test func(t *testing.T, s *stack)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

@@ -28,8 +28,8 @@ const (
 	stateRoot = "/local/sqsgate"
 )
 
-// stack is a topic server in the process with one shared consumer on it. All of
-// it lives in a synctest bubble: time passes when everything waits.
+// stack is an in-process topic server with one shared consumer. It runs in a synctest bubble, where
+// time passes when all goroutines are blocked.
 type stack struct {
 	t       testing.TB
 	fs      vfs.FS
@@ -59,7 +59,7 @@ func open(t testing.TB, fs vfs.FS, change ...func(*consumer.Options)) *stack {
 	return openAs(t, fs, topicd.ProfileNewest, change...)
 }
 
-// openAs starts a server as a kind of cluster, and a consumer.
+// openAs starts a server with a cluster profile, and a consumer.
 func openAs(t testing.TB, fs vfs.FS, profile topicd.Profile, change ...func(*consumer.Options)) *stack {
 	t.Helper()
 	s := &stack{t: t, fs: fs, profile: profile, control: topicd.NewControl()}
@@ -77,7 +77,7 @@ func openAs(t testing.TB, fs vfs.FS, profile topicd.Profile, change ...func(*con
 	return s
 }
 
-// another makes one more consumer on the same server, as another gateway would.
+// another creates a further consumer on the same server, as another gateway would.
 func (s *stack) another(address string) *consumer.Consumer {
 	s.t.Helper()
 	o := s.options
@@ -102,7 +102,7 @@ func (s *stack) closeConsumer(c *consumer.Consumer) {
 	}
 }
 
-// restart is a graceful stop of the consumer and a new one.
+// restart stops the consumer gracefully and starts a new one.
 func (s *stack) restart() {
 	s.closeConsumer(s.c)
 	s.c = s.another("restarted")
@@ -123,7 +123,7 @@ func (s *stack) powerFailure(cfg vfs.CrashCloneCfg) *vfs.MemFS {
 	return mem.CrashClone(cfg)
 }
 
-// goOn replaces the stack by one on another disk.
+// goOn replaces the stack with one on another disk.
 func (s *stack) goOn(after *vfs.MemFS) {
 	s.close()
 	next := openAs(s.t, after, s.profile)
@@ -136,7 +136,7 @@ func (s *stack) createTopic(path string, partitions int64) {
 	s.create(path, &Ydb_Topic.PartitioningSettings{MinActivePartitions: partitions})
 }
 
-// createSplitting makes a topic with one partition that can be split.
+// createSplitting creates a topic with one partition that can be split.
 func (s *stack) createSplitting(path string) {
 	s.t.Helper()
 	s.create(path, &Ydb_Topic.PartitioningSettings{
@@ -164,13 +164,13 @@ func (s *stack) dropTopic(path string) {
 // message is one message to write.
 type message struct {
 	body, group, deduplication string
-	delay                      int  // seconds, with a group or without
-	private                    bool // the server does not know the id
+	delay                      int  // seconds, with or without a group
+	private                    bool // the server does not see the deduplication ID
 	codec                      int32
 }
 
-// write stores messages in a partition and tells the consumer, as the gateway
-// does. It returns the offset of the first.
+// write stores messages in a partition and notifies the consumer, as the gateway does. It returns the
+// offset of the first message.
 func (s *stack) write(partition int64, messages ...message) int64 {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -236,7 +236,7 @@ func (s *stack) must(err error) {
 	}
 }
 
-// plain are messages without anything but their bodies.
+// plain returns messages that have only a body.
 func plain(bodies ...string) []message {
 	list := make([]message, len(bodies))
 	for i, b := range bodies {
@@ -245,7 +245,7 @@ func plain(bodies ...string) []message {
 	return list
 }
 
-// spec is the queue of the topic.
+// spec returns the Spec of the topic's queue.
 func spec(fifo bool) consumer.Spec {
 	return consumer.Spec{
 		Topic: topic, Consumer: shared, Incarnation: 7, OwnJournal: true, FIFO: fifo,
@@ -256,7 +256,7 @@ func spec(fifo bool) consumer.Spec {
 func (s *stack) standard() *consumer.Queue { return s.c.Queue(spec(false)) }
 func (s *stack) fifo() *consumer.Queue     { return s.c.Queue(spec(true)) }
 
-// receive asks for up to 10 messages for a minute, waiting as long as given.
+// receive requests up to 10 messages with a visibility timeout of a minute and the given wait time.
 func (s *stack) receive(q *consumer.Queue, wait time.Duration) []consumer.Received {
 	s.t.Helper()
 	return s.receiveFor(q, wait, time.Minute)
@@ -271,8 +271,7 @@ func (s *stack) receiveFor(q *consumer.Queue, wait, visibility time.Duration) []
 	return got
 }
 
-// want receives until the bodies are there, in any order, and returns the
-// messages by body.
+// want receives until all the bodies have arrived, in any order, and returns the messages by body.
 func (s *stack) want(q *consumer.Queue, want ...string) map[string]consumer.Received {
 	s.t.Helper()
 	got := make(map[string]consumer.Received)
@@ -321,7 +320,7 @@ func (s *stack) wantCounts(q *consumer.Queue, visible, inFlight, delayed int64) 
 	}
 }
 
-// committed is the offset below which the server thinks the partition done.
+// committed returns the partition's committed offset on the server.
 func (s *stack) committed(topic, name string, partition int64) int64 {
 	s.t.Helper()
 	resp, err := s.conn.Topics().DescribeConsumer(s.t.Context(), &Ydb_Topic.DescribeConsumerRequest{Path: topic, Consumer: name, IncludeStats: true})
@@ -350,7 +349,7 @@ func (s *stack) fence(partition int64) {
 	log.Close()
 }
 
-// after lets virtual time go by.
+// after advances virtual time.
 func after(t *testing.T, d time.Duration) {
 	t.Helper()
 	timer := time.NewTimer(d)
@@ -379,7 +378,7 @@ func mapValues(m map[string]consumer.Received) []consumer.Received {
 	return list
 }
 
-// numbered are the bodies name0, name1, ...
+// numbered returns the bodies name0, name1, ...
 func numbered(name string, count int) []string {
 	list := make([]string, count)
 	for i := range list {

@@ -83,7 +83,7 @@ func TestMovingMessagesAreCounted(t *testing.T) {
 				s.wantNone(s.c.Queue(of), 0)
 				want(consumer.Counts{InFlight: 3})
 				s.restart()
-				s.must(s.c.Queue(of).Purge(t.Context())) // a purge lets moves finish
+				s.must(s.c.Queue(of).Purge(t.Context())) // a purge does not cancel moves
 				want(consumer.Counts{InFlight: 3})
 				remove()
 				after(t, time.Minute)

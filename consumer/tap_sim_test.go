@@ -10,7 +10,7 @@ import (
 	"sqsgate/consumer/journal"
 )
 
-// tap listens to what one gateway appends to journals.
+// tap records one gateway's appends to journals.
 type tap struct {
 	h       *history
 	gateway string
@@ -26,7 +26,7 @@ type simAppend struct {
 // journalOf is what was appended to one partition's journal.
 type journalOf struct {
 	last    int64 // the highest sequence number that was sent
-	durable bool  // something beside epochs is durable
+	durable bool  // a record other than an Epoch record is durable
 	appends []*simAppend
 }
 
@@ -35,13 +35,13 @@ type tappedWrite struct {
 	Ydb_Topic_V1.TopicService_StreamWriteClient
 	tap     tap
 	journal string
-	fenced  bool // the epoch is written
+	fenced  bool // the Epoch record is written
 	sent    chan *simAppend
 }
 
 func (s *tappedWrite) Send(m *Ydb_Topic.StreamWriteMessage_FromClient) error {
 	if id := m.GetInitRequest().GetProducerId(); strings.HasPrefix(id, "sc/") {
-		s.journal, s.sent = m.GetInitRequest().GetPath()+" "+id, make(chan *simAppend, 2) // one is in progress, as a rule
+		s.journal, s.sent = m.GetInitRequest().GetPath()+" "+id, make(chan *simAppend, 2) // normally one append is in flight
 	}
 	if list := m.GetWriteRequest().GetMessages(); s.journal != "" && len(list) > 0 {
 		s.sent <- s.tap.h.appending(s.tap.gateway, s.journal, list[len(list)-1].GetSeqNo())
@@ -58,7 +58,7 @@ func (s *tappedWrite) Recv() (*Ydb_Topic.StreamWriteMessage_FromServer, error) {
 	return m, err
 }
 
-// journalName is what a partition's journal is called in the history.
+// journalName returns the name of a partition's journal in the history.
 func (q *simQueue) journalName(partition int64) string {
 	return journal.Path(stateRoot, q.name, shared, q.spec.Incarnation) + " " + journal.Key{Incarnation: q.spec.Incarnation, Partition: partition}.Producer()
 }
@@ -91,8 +91,8 @@ func (h *history) appended(name string, a *simAppend, written, state bool) {
 	of.durable = of.durable || state
 }
 
-// lastSent is the highest sequence number that went to a journal, and whether it
-// holds some state.
+// lastSent returns the highest sequence number that was sent to a journal, and whether the journal
+// holds any state.
 func (h *history) lastSent(name string) (seqNo int64, durable bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -19,14 +19,14 @@ import (
 // stalled, which holds traffic in both directions. To the server, a stalled connection looks like a
 // paused process.
 type wire struct {
-	conn func() *ydb.Conn // the server may be another one after a crash
+	conn func() *ydb.Conn // the server is replaced after a crash
 	tap  tap
 
 	mu      sync.Mutex
 	down    bool
-	life    context.Context // of what is open; ends with a cut
+	life    context.Context // context of the open calls; a cut cancels it
 	kill    context.CancelFunc
-	stalled chan struct{} // closed when the wire goes on; nil when it does
+	stalled chan struct{} // closed when a stall ends; nil if not stalled
 }
 
 func newWire(conn func() *ydb.Conn, tap tap) *wire {
@@ -35,7 +35,7 @@ func newWire(conn func() *ydb.Conn, tap tap) *wire {
 	return w
 }
 
-// cut ends what is open. Nothing the server sends passes after it.
+// cut ends all open calls. Nothing that the server sends on them arrives afterwards.
 func (w *wire) cut() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -52,7 +52,7 @@ func (w *wire) mend() {
 	}
 }
 
-// stall holds the wire until the returned function is called.
+// stall holds all traffic until the returned function is called.
 func (w *wire) stall() (goOn func()) {
 	gate := make(chan struct{})
 	w.mu.Lock()
@@ -93,7 +93,7 @@ func (w *wire) pass(ctx, life context.Context) error {
 	}
 }
 
-// open begins a call. cancel must be called in the end.
+// open begins a call. The caller must call cancel when it is done.
 func (w *wire) open(ctx context.Context) (callCtx, life context.Context, cancel func(), err error) {
 	w.mu.Lock()
 	life = w.life
@@ -184,8 +184,7 @@ type wiredStream[Q, R any] struct {
 	cancel    func()
 }
 
-// openWired opens a stream. Its context ends with the caller's, at the latest
-// with the wire.
+// openWired opens a stream. Its context ends with the caller's or when the wire is cut.
 func openWired[Q, R any, S stream[Q, R]](ctx context.Context, w *wire, open func(context.Context) (S, error)) (*wiredStream[Q, R], error) {
 	callCtx, life, cancel, err := w.open(ctx)
 	if err != nil {

@@ -46,7 +46,7 @@ type world struct {
 	crashes  atomic.Int32
 }
 
-// plan is what a seed decides on before anything happens.
+// plan holds the parameters that a seed determines at the start.
 type plan struct {
 	partitions int64
 	gateways   int
@@ -57,12 +57,12 @@ type plan struct {
 	crashes    bool
 	splits     bool
 	tasks      bool // messages are moved out
-	drops      bool // the dead-letter topics are dropped and made again
-	remakes    bool // the queues are, too
-	backlog    int  // messages of each queue that wait when the clients begin
-	homes      bool // the gateways agree on homes; otherwise sessions decide
+	drops      bool // the dead-letter topics are dropped and recreated
+	remakes    bool // the queues are deleted and recreated
+	backlog    int  // messages in each queue when the clients start
+	homes      bool // the gateways agree on queue owners; otherwise read sessions decide
 	purged     bool // in the end the queues are purged rather than drained
-	newIDs     int  // so many producer IDs that are new are used a second
+	newIDs     int  // new producer IDs allowed per second
 }
 
 func newPlan(rnd, more *rand.Rand) plan {
@@ -76,14 +76,14 @@ func newPlan(rnd, more *rand.Rand) plan {
 		crashes:    rnd.IntN(2) == 0,
 		splits:     rnd.IntN(3) > 0,
 	}
-	if rnd.IntN(6) == 0 { // long enough for IDs to be forgotten and old snapshots to be renewed
+	if rnd.IntN(6) == 0 { // long enough for IDs to expire and old snapshots to be rewritten
 		p.duration, p.pace, p.calm = 20*time.Minute, 20*time.Second, time.Minute
 	}
 	if rnd.IntN(3) == 0 {
-		p.bodyCache = 2 << 10 // most bodies are read again
+		p.bodyCache = 2 << 10 // most bodies are reread
 	}
 	p.tasks, p.drops, p.remakes = more.IntN(3) == 0, more.IntN(3) == 0, more.IntN(4) == 0
-	if more.IntN(10) == 0 { // more than is loaded ahead
+	if more.IntN(10) == 0 { // more than the readahead
 		p.backlog, p.splits = (10_000+more.IntN(30_000))/slowness, true
 	}
 	p.purged = more.IntN(5) == 0
@@ -101,14 +101,14 @@ type simQueue struct {
 	topic string
 	dead  string // topic of the dead-letter queue
 	fifo  bool
-	spec  consumer.Spec // Retention aside
-	// retention changes, ns.
+	spec  consumer.Spec // except for Retention
+	// retention is the current retention period in nanoseconds.
 	retention atomic.Int64
 	raise     atomic.Pointer[simRaise] // the one with the latest expiredBefore
 	born      moment
 	// deleted is set before the topic is dropped.
 	deleted atomic.Bool
-	depth   map[int64]int // of partitions, by splits; set in the end
+	depth   map[int64]int // splits that led to each partition; set at the end
 }
 
 func (w *world) newQueue(name string, fifo bool, rnd *rand.Rand) *simQueue {
@@ -162,7 +162,7 @@ func (w *world) remake(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 		switch {
 		case i == by && !late:
 			removeJournal()
-		case rnd.IntN(2) == 0: // the others hear of it some time
+		case rnd.IntN(2) == 0: // the other gateways learn of it later
 			g.consumer.Forget(q.topic, shared, q.spec.Incarnation)
 		}
 	}
@@ -204,7 +204,7 @@ func (w *world) depths(topic string) map[int64]int {
 	return depth
 }
 
-// resolve finds the dead-letter queues, where messages are moved out to.
+// resolve returns the dead-letter queue that is the target of a move.
 func (w *world) resolve(target uint64, _ string) (consumer.Destination, bool) {
 	for _, name := range []string{"std", "fifo"} {
 		if dead := "/local/dead-" + name; target == consumer.TargetOf(dead) {
@@ -220,14 +220,14 @@ type gateway struct {
 	wire     *wire
 	consumer *consumer.Consumer
 	pool     *partition.Pool
-	cluster  *cluster.Cluster // nil without homes
+	cluster  *cluster.Cluster // nil unless plan.homes is set
 }
 
 func (g *gateway) queue(q *simQueue) *consumer.Queue {
 	return g.consumer.Queue(q.current())
 }
 
-// current is the spec of the queue with its present retention settings.
+// current returns the queue's spec with its current retention settings.
 func (q *simQueue) current() consumer.Spec {
 	of := q.spec
 	of.Settings.Retention = time.Duration(q.retention.Load())
@@ -319,7 +319,7 @@ func (n noteWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// all are the queues there are now.
+// all returns the current queues.
 func (w *world) all() []*simQueue {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -352,7 +352,7 @@ func (g *gateway) stop(graceful bool) {
 		g.wire.cut()
 		cancel()
 	}
-	// Closing late is no failure: a stop that takes too long is cut short.
+	// A Close timeout is not a failure, because a stop that takes too long is aborted.
 	late, cancelLate := context.WithTimeout(ctx, 10*time.Second)
 	defer cancelLate()
 	_ = g.consumer.Close(late)
@@ -373,7 +373,7 @@ func (w *world) crash(rnd *rand.Rand, gateways bool) {
 		g.wire.cut()
 	}
 	disk := w.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rnd.IntN(101), RNG: rnd})
-	_ = w.shutDown() // its disk is thrown away
+	_ = w.shutDown() // its disk is discarded
 	w.fs = disk
 	w.crashes.Add(1)
 	w.boot()
@@ -408,7 +408,7 @@ func (w *world) createTopic(path string, partitions int64) {
 	}
 }
 
-// describe asks for the partitions of a topic until no fault is in the way.
+// describe returns the partitions of a topic, retrying after faults.
 func (w *world) describe(path string) []*Ydb_Topic.DescribeTopicResult_PartitionInfo {
 	for {
 		resp, err := w.conn.Load().Topics().DescribeTopic(context.Background(), &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: true})
@@ -422,7 +422,7 @@ func (w *world) describe(path string) []*Ydb_Topic.DescribeTopicResult_Partition
 	}
 }
 
-// watch looks at the committed offsets of the queues every now and then.
+// watch polls the committed offsets of the queues.
 func (w *world) watch(ctx context.Context) {
 	for rest(ctx, 3*time.Second) {
 		for _, q := range w.all() {

@@ -14,7 +14,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// splitting is a server that acknowledges one message at a time, each when pass says so.
+// splitting is a server that acknowledges one message for each value sent on pass.
 type splitting struct {
 	Ydb_Topic_V1.TopicServiceClient
 	pass chan struct{}
@@ -67,7 +67,7 @@ func TestSplitAcknowledgements(t *testing.T) {
 
 		split := &splitting{TopicServiceClient: conn.Topics(), pass: make(chan struct{}, 1)}
 		var acks []journal.Ack
-		split.pass <- struct{}{} // of the epoch
+		split.pass <- struct{}{} // acknowledges the Epoch record
 		log, _, err := journal.Open(t.Context(), journal.Options{
 			Topics: split, Path: path, Key: journal.Key{Incarnation: 1},
 			Acked: func(a journal.Ack) { acks = append(acks, a) },
@@ -79,7 +79,7 @@ func TestSplitAcknowledgements(t *testing.T) {
 		for i := range ops {
 			ops[i] = lease.Op{Kind: lease.OpDelete, Offset: int64(2 * i), Count: 1}
 		}
-		snapshot := make([]byte, 1<<20) // more than one
+		snapshot := make([]byte, 1<<20) // more than one record
 		offset := int64(1)
 		for range 2 {
 			before := len(acks)

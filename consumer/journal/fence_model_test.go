@@ -7,28 +7,28 @@ import (
 	"testing"
 )
 
-// The fence is checked by going through every order of events of a small world:
-// one journal partition, an owner with a few appends to make, and others that
-// take over from it. The model is of the rules, not of the code:
+// Fencing is checked by exploring every order of events in a small model: one journal partition, an
+// owner with a few appends, and other processes that take over from it. The model describes the rules,
+// not the code:
 //
-//   - the server appends a message whose sequence number is above the producer's
-//     last one, and answers "skipped" to others; what is in progress may arrive at
-//     any time later, also from a session that another one has replaced;
-//   - a process may stand still between any two of its steps, forever too;
-//   - a connection may break with an append in progress, which then arrives or not.
+//   - the server appends a message whose sequence number is above the producer's last one, and responds
+//     "skipped" to others; a message in flight may arrive at any later time, even from a session that
+//     has been replaced;
+//   - a process may stall between any two of its steps, possibly forever;
+//   - a connection may break with an append in flight, which may or may not arrive.
 //
 // A response to a client is wrong if the journal lacks the acknowledged op, or if the owner did not
 // know of an earlier acknowledged op in the journal. Then one owner deletes what another delivers.
 
-// fenceRules are what an owner does. The zero value is the rule in use.
+// fenceRules selects variants of an owner's behaviour. The zero value is the real protocol.
 type fenceRules struct {
-	plainNumbers   bool // sequence numbers go on by one instead of epoch<<40|n
+	plainNumbers   bool // sequence numbers increase by one instead of being epoch<<40|n
 	skippedIsDone  bool // "skipped" counts as written
 	replayFirst    bool // the journal is read before the Epoch record is appended
 	resendBlindly  bool // after a reconnect "skipped" counts as written
-	noEpochRecord  bool // a new owner reads the journal and goes on
-	replayBehindMe bool // it reads up to the record before its Epoch record, less one
-	fromMemory     bool // what changes nothing is answered without an append; else it is one more op
+	noEpochRecord  bool // a new owner reads the journal and serves without fencing
+	replayBehindMe bool // the replay omits the last record before the Epoch record
+	fromMemory     bool // a no-op gets a response without an append; otherwise it is one more op
 }
 
 const (
@@ -45,7 +45,7 @@ const (
 	stepReplay         // read the journal
 	stepServe          // send the next op, or be done
 	stepAwait          // wait for its response
-	stepBroken         // the connection broke with an op in progress
+	stepBroken         // the connection broke with an op in flight
 	stepStopped
 )
 
@@ -54,7 +54,7 @@ type modelRecord struct {
 	by        int
 }
 
-// modelMessage is on its way to the server, or its response on the way back.
+// modelMessage is a message in flight to the server, or its response.
 type modelMessage struct {
 	seq      int
 	record   modelRecord
@@ -71,7 +71,7 @@ type modelProcess struct {
 	ops    int // appended so far
 	resent bool
 	flight *modelMessage // at most one
-	lost   *modelMessage // sent over a connection that broke; its response goes nowhere
+	lost   *modelMessage // sent over a connection that broke, so its response is lost
 	view   uint          // ops it knows of
 }
 
@@ -80,7 +80,7 @@ type modelWorld struct {
 	log      []modelRecord
 	lastSeq  int
 	breaks   int          // connections that may still break
-	answered map[int]uint // by op: what its owner knew of, itself included
+	answered map[int]uint // by op: the ops that its owner knew of, including that op
 	procs    []modelProcess
 }
 
@@ -118,7 +118,7 @@ func (w *modelWorld) key() string {
 	return s
 }
 
-// fold is what a reader makes of the log below upto.
+// fold returns the ops that a replay of the log below upto accepts.
 func (w *modelWorld) fold(upto int) uint {
 	var view uint
 	epoch := 0
@@ -132,7 +132,7 @@ func (w *modelWorld) fold(upto int) uint {
 	return view &^ 1
 }
 
-// arrive lets the server take a message.
+// arrive delivers a message to the server.
 func (w *modelWorld) arrive(m *modelMessage) {
 	m.answered = true
 	if m.seq > w.lastSeq {
@@ -148,7 +148,7 @@ func (p *modelProcess) send(by, op int) {
 // opID numbers the ops of all processes from 1.
 func opID(process, n int) int { return 1 + process*modelOps + n }
 
-// number is the next sequence number of an owner.
+// number returns the next sequence number of an owner.
 func (w *modelWorld) number(p *modelProcess) int {
 	if w.rules.plainNumbers || p.step != stepFence {
 		return p.seq + 1
@@ -192,7 +192,7 @@ func (w *modelWorld) tell(p *modelProcess) (wrong string) {
 	return ""
 }
 
-// events are what may happen next.
+// events returns the possible next events.
 func (w *modelWorld) events() []func(*modelWorld) string {
 	var list []func(*modelWorld) string
 	for i := range w.procs {
@@ -261,7 +261,7 @@ func (w *modelWorld) step(i int) (wrong string) {
 		p.flight = nil
 		switch {
 		case !m.written:
-			p.step = stepOpen // somebody newer
+			p.step = stepOpen // a newer owner exists
 		case w.rules.replayFirst:
 			p.step = stepServe
 		default:
@@ -284,7 +284,7 @@ func (w *modelWorld) step(i int) (wrong string) {
 		}
 		p.step, p.flight = stepStopped, nil
 	case stepBroken:
-		// A new session tells the last sequence number of the producer.
+		// A new session reports the last sequence number of the producer.
 		op := opID(i, p.ops)
 		switch {
 		case w.rules.resendBlindly, w.lastSeq < p.seq:
@@ -307,8 +307,7 @@ func (w *modelWorld) lastEpoch() int {
 	return epoch
 }
 
-// explore goes through every state that can be reached, or up to the first
-// violation.
+// explore visits every reachable state, and stops at the first violation.
 func explore(start *modelWorld, all bool) (states, violations int, first string) {
 	seen := map[string]bool{start.key(): true}
 	next := []*modelWorld{start}
@@ -337,7 +336,7 @@ func explore(start *modelWorld, all bool) (states, violations int, first string)
 	return states, violations, first
 }
 
-// fenceWorld has an owner, which becomes the zombie, and others to come.
+// fenceWorld returns a model with an owner, which becomes the zombie, and its successors.
 func fenceWorld(rules fenceRules, takeovers, breaks int) *modelWorld {
 	w := &modelWorld{rules: rules, breaks: breaks, answered: make(map[int]uint), procs: make([]modelProcess, 1+takeovers)}
 	owner := &w.procs[0]

@@ -7,7 +7,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// opOf makes an op of 8 bytes: small numbers, so that ops meet each other.
+// opOf builds an op from 8 bytes. Its numbers are small, so that ops affect the same messages.
 func opOf(b []byte) lease.Op {
 	op := lease.Op{
 		Kind: lease.OpKind(b[0]), Offset: int64(b[1]), Count: int64(b[2] & 15), Time: int64(b[3]),
@@ -24,8 +24,8 @@ func bytesOf(op lease.Op) []byte {
 	}
 }
 
-// FuzzApply: whatever ops a journal holds, the machine stays sound, and its
-// snapshot is that of a machine restored from it.
+// FuzzApply checks that the machine stays consistent for any ops in a journal, and that a machine
+// restored from its snapshot has the same snapshot.
 func FuzzApply(f *testing.F) {
 	var seed []byte
 	for _, op := range []lease.Op{
@@ -53,7 +53,7 @@ func FuzzApply(f *testing.F) {
 		cfg := lease.Config{FIFO: fifo, MaxReceives: 2}
 		m := lease.New(cfg)
 		for ; len(b) >= 8; b = b[8:] {
-			_ = m.Apply(opOf(b)) // nonsense is rejected, and changes nothing
+			_ = m.Apply(opOf(b)) // an invalid op is rejected and changes nothing
 		}
 		snapshot := m.Snapshot(nil)
 		again := lease.New(cfg)

@@ -58,7 +58,7 @@ func benchConfig(fifo bool) lease.Config {
 func loadInput(offset int64, groups int) lease.Input {
 	in := lease.Input{Kind: lease.Load, Message: lease.Message{Offset: offset, WriteTime: benchNow, Delay: -1}}
 	if groups > 0 {
-		// Neighbours are of different groups, and groups come in a mixed order.
+		// Adjacent messages belong to different groups, and the groups are shuffled.
 		in.Message.Group = number(int(uint64(offset) * 2_654_435_761 % uint64(groups)))
 	}
 	return in
@@ -187,8 +187,7 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkAttempt receives ten messages with an attempt ID, repeats it, and
-// deletes them.
+// BenchmarkAttempt receives ten messages with an attempt ID, retries the receive, and deletes them.
 func BenchmarkAttempt(b *testing.B) {
 	m := loaded(true, 100_000)
 	var ops []lease.Op
@@ -271,7 +270,7 @@ func BenchmarkIndex(b *testing.B) {
 	}
 }
 
-// BenchmarkIdle is the memory of a machine without messages.
+// BenchmarkIdle reports the memory of a machine without messages.
 func BenchmarkIdle(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {

@@ -8,8 +8,8 @@ import (
 
 const quarter = 15 * 60 * 1000
 
-// feed loads messages of a standard queue as far as the machine wants them, all but one
-// of ready delayed.
+// feed loads as many messages of a standard queue as the machine wants. One in every ready messages is
+// visible, and the others are delayed.
 func feed(m *lease.Machine, now, upto, ready int64) {
 	for m.Cursor() < upto && m.Want(1<<30) > 0 {
 		msg := lease.Message{Offset: m.Cursor(), WriteTime: now, Delay: quarter}
@@ -64,7 +64,7 @@ func TestReadyBehindDelayed(t *testing.T) {
 	}
 }
 
-// Without memory for more delayed messages a partition loads as many as its window takes.
+// Without memory for more delayed messages, a partition loads only as many as fit in its window.
 func TestDelayedWithoutRoom(t *testing.T) {
 	m := lease.New(lease.Config{Window: 5000})
 	for m.Want(0) > 0 {
@@ -75,7 +75,7 @@ func TestDelayedWithoutRoom(t *testing.T) {
 	}
 }
 
-// What a message costs does not depend on how much around it was deleted.
+// The memory per message does not depend on how many messages around it were deleted.
 func TestSparseWindow(t *testing.T) {
 	const count, keep = 100_000, 64
 	m := lease.New(lease.Config{Window: count, MaxInFlight: count})

@@ -6,8 +6,8 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// A message that was deleted after it had expired stays deleted, though the
-// retention is longer after a restart.
+// A message that was deleted after it had expired stays deleted, even if the retention period is longer
+// after a restart.
 func TestDeleteOfAnExpiredMessage(t *testing.T) {
 	load := lease.Input{Kind: lease.Load, Message: lease.Message{WriteTime: 1}}
 	m := lease.New(lease.Config{Retention: 100})

@@ -1,15 +1,15 @@
 package lease
 
-// Nodes is how many nodes the pool has.
+// Nodes returns the number of nodes in the pool.
 func (m *Machine) Nodes() int { return len(m.nodes.nodes) }
 
-// Effort is the processing time at to of a queue with so many messages in flight
-// from a time on, after ms of it up to then.
+// Effort returns the processing time at the time to, given ms of it at the time from and flight
+// messages in flight since then.
 func Effort(ms, from, to int64, flight int) int64 {
 	return effort{ms: ms, at: from}.upto(to, flight)
 }
 
-// Records is for how many messages the window has room.
+// Records returns the number of messages that the window has room for.
 func (m *Machine) Records() int {
 	n := 0
 	for _, c := range m.window.chunks {

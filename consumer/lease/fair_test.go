@@ -11,9 +11,9 @@ import (
 // fairModel is a naive implementation of the fair queue rule.
 type fairModel struct {
 	msgs  []*fairMessage
-	noise bool // a tenant was noisy once; the order of sending is no more kept
-	// Processing time of each group and of all, ms. Half of it is forgotten at the
-	// end of each minute.
+	noise bool // a tenant has been noisy, so the send order no longer holds
+	// effort is the processing time of each group and of all groups, in ms. It is halved at the end of
+	// each minute.
 	effort map[string]int64
 	total  int64
 }
@@ -26,7 +26,7 @@ type fairMessage struct {
 	gone     bool
 }
 
-// pass lets one ms pass, which ends at now.
+// pass advances the model by the millisecond that ends at now.
 func (q *fairModel) pass(now int64) {
 	for _, m := range q.msgs {
 		if m.flight {
@@ -42,7 +42,7 @@ func (q *fairModel) pass(now int64) {
 	}
 }
 
-// forget ends the account of groups without messages.
+// forget drops the processing time of groups without messages.
 func (q *fairModel) forget() {
 	left := make(map[string]bool)
 	for _, m := range q.msgs {
@@ -80,7 +80,7 @@ func (q *fairModel) noisy() map[string]bool {
 	return noisy
 }
 
-// next checks one delivery; answered are those before it in the response.
+// next checks one delivery; answered holds the earlier deliveries of the same response.
 func (q *fairModel) next(t *rapid.T, offset int64, answered map[int64]bool) {
 	got := q.msgs[offset]
 	if got.gone || got.flight || answered[offset] {
@@ -198,8 +198,7 @@ func TestFair(t *testing.T) {
 	})
 }
 
-// TestSearchAhead: a queue reads past the messages of a noisy tenant in search of others, up to a
-// limit.
+// A queue reads past the messages of a noisy tenant in search of other tenants, up to a limit.
 func TestSearchAhead(t *testing.T) {
 	m := lease.New(lease.Config{})
 	load := func(n int) {
@@ -227,7 +226,7 @@ func TestSearchAhead(t *testing.T) {
 	}
 }
 
-// TestNoisyShare: a tenth of the messages in flight is not yet too much.
+// A tenant with exactly a tenth of the messages in flight is not noisy.
 func TestNoisyShare(t *testing.T) {
 	for others, noisy := range map[int]bool{269: true, 270: false} {
 		m := lease.New(lease.Config{})
@@ -251,7 +250,7 @@ func TestNoisyShare(t *testing.T) {
 	}
 }
 
-// TestEffort compares processing time with a count of every ms.
+// TestEffort compares the processing time with a sum over every millisecond.
 func TestEffort(t *testing.T) {
 	for _, c := range []struct {
 		ms, from, to int64

@@ -67,8 +67,8 @@ func TestCensusOfUnloadedDelays(t *testing.T) {
 	}
 }
 
-// A message that is loaded from the journal has its sent time for a write time. That must not
-// make the dead letters before it count as written before the raise.
+// A message that is loaded from the journal uses its sent time as its write time. That must not make
+// the dead letters before it count as written before the raise.
 func TestRecordedMessageDoesNotMoveTheRaise(t *testing.T) {
 	m := lease.New(lease.Config{Retention: 10_000, ExpiredBefore: 900, RetentionRaised: 1000})
 	if err := m.Apply(lease.Op{Kind: lease.OpDelay, Offset: 2, Count: 1, Time: 950}); err != nil {

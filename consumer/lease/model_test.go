@@ -7,9 +7,9 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// model is the queue's rules written down the slow way: one list of messages,
-// full scans, no timers. It does not predict which of several deliverable
-// messages a receive gets; it checks what the machine chose and follows it.
+// model is a naive implementation of the queue's rules: one list of messages, full scans, no timers. It
+// does not predict which of several deliverable messages a receive gets; it checks the machine's choice
+// and follows it.
 type model struct {
 	cfg       lease.Config
 	now       int64
@@ -24,8 +24,8 @@ type model struct {
 	crowded   bool                 // a group may have been noisy once; see TestFair
 	effort    map[lease.Hash]int64 // ms of processing, by group
 	attempts  map[lease.Hash]*try
-	ancestors map[int64][]*message // what is in the logs of the ancestor partitions
-	marks     map[int64]int64      // how far those were purged
+	ancestors map[int64][]*message // the messages in the logs of the ancestor partitions
+	marks     map[int64]int64      // the purge offsets of the ancestors
 }
 
 // try is a receive with an attempt ID.
@@ -39,20 +39,20 @@ type message struct {
 	gone        bool
 	repeat      bool  // a duplicate
 	until       int64 // invisible until then
-	leased      bool  // until ends a lease
-	hidden      bool  // was invisible when last looked at
+	leased      bool  // until is the end of a lease
+	hidden      bool  // was invisible at the last check
 	delayed     bool  // hidden by a delay
 	returned    bool  // standard: not fresh
 	forced      bool
-	inherited   bool   // last received before a restart
+	inherited   bool   // that receive was retried since the last restart
 	twice       bool   // that receive was repeated, since the last restart
 	move        uint64 // 0 = not moving
 	target      uint64 // of the move
-	letter      bool   // the move is because of the redrive policy
+	letter      bool   // moving because of the redrive policy
 	over        bool   // began to move because of its size
 	receives    uint32
 	first, last int64
-	by          *try // the receive it is leased by, if that had an attempt ID
+	by          *try // the receive that leased it, if that had an attempt ID
 }
 
 func (q *model) sent(m *message) int64 {
@@ -72,17 +72,17 @@ func (q *model) exhausted(m *message) bool {
 	return q.cfg.MaxReceives > 0 && m.receives >= q.cfg.MaxReceives && !m.forced
 }
 
-// size is what the message takes of a response.
+// size returns the bytes that the message counts for in a response.
 func (q *model) size(m *message) int64 { return max(m.Size, q.cfg.MaxBytes/64) }
 
-// large: the size of the message counts.
+// large reports whether the message counts with its own size rather than the minimum.
 func (q *model) large(m *message) bool { return q.cfg.MaxBytes > 0 && m.Size > q.cfg.MaxBytes/64 }
 
 func (q *model) oversized(m *message) bool {
 	return q.cfg.MaxBytes > 0 && q.size(m) > q.cfg.MaxBytes
 }
 
-// leaves: the message goes when it would be delivered.
+// leaves reports whether the message is moved or deleted instead of being delivered.
 func (q *model) leaves(m *message) bool { return q.exhausted(m) || q.oversized(m) }
 
 // oversize checks and follows one Oversize effect.
@@ -99,7 +99,7 @@ func (q *model) oversize(e lease.Effect) error {
 	return nil
 }
 
-// room is what a response leaves of its bytes.
+// room returns the bytes that are left in a response.
 func (q *model) room(in lease.Input, handed []*message) int64 {
 	room := q.cfg.MaxBytes
 	if in.Room > 0 {
@@ -111,8 +111,8 @@ func (q *model) room(in lease.Input, handed []*message) int64 {
 	return room
 }
 
-// deliverable is the one rule: visible, and on FIFO queues no earlier message of
-// the group is invisible. A moving message has left its group.
+// deliverable reports whether m is visible and, on a FIFO queue, no earlier message of its group is
+// invisible. A moving message has left its group.
 func (q *model) deliverable(m *message) bool {
 	if !q.visible(m) || q.expired(m) {
 		return false
@@ -131,7 +131,7 @@ func (q *model) deliverable(m *message) bool {
 	return true
 }
 
-// advance ends what is due at now.
+// advance applies the deadlines that are due at now.
 func (q *model) advance(now int64) {
 	for _, m := range q.msgs {
 		if !q.crowded && q.flies(m) && m.Group != (lease.Hash{}) {
@@ -189,8 +189,8 @@ func (q *model) load(msg lease.Message) {
 	q.delay(m)
 }
 
-// duplicate scans for a message with the id that counts: one that is no duplicate
-// itself and was not purged.
+// duplicate scans for an original with the same ID: a message that is not a duplicate itself and was
+// not purged.
 func (q *model) duplicate(msg lease.Message) bool {
 	if !q.cfg.FIFO || msg.Deduplication == (lease.Hash{}) {
 		return false
@@ -216,7 +216,7 @@ func (q *model) find(offset int64) *message {
 	return nil
 }
 
-// touch returns a message a client names; nil = gone or never there.
+// touch returns the message that a client refers to, or nil if it is gone or never existed.
 func (q *model) touch(offset int64) *message {
 	m := q.find(offset)
 	if m == nil || m.gone {
@@ -249,7 +249,7 @@ func (q *model) delete(offset int64, attempt uint32) lease.Outcome {
 }
 
 func (q *model) purge(upto int64) {
-	q.ancestors = nil // all of it was written before
+	q.ancestors = nil // all their messages were written earlier
 	q.purged = max(q.purged, upto)
 	q.cursor = max(q.cursor, upto)
 	for _, m := range q.msgs {
@@ -287,12 +287,12 @@ func (q *model) unmovable(offset, ms int64) {
 		m.gone = true
 		return
 	}
-	// Also without a time it surfaces with the next step.
+	// Even with a zero timeout, the message becomes visible only in the next step.
 	m.until, m.hidden, m.leased, m.forced = q.now+ms, true, false, true
 }
 
-// restart forgets what is not durable. The delays of messages below judged are. It tells
-// whether another message is delayed now.
+// restart drops the state that is not durable. The delays of messages below judged are durable. It
+// reports whether the set of delayed messages has changed.
 func (q *model) restart(judged int64) (changed bool) {
 	q.announced, q.holdAll, q.held, q.ended = 0, false, nil, false
 	for _, m := range q.msgs {
@@ -302,7 +302,7 @@ func (q *model) restart(judged int64) (changed bool) {
 		case q.expired(m):
 			m.gone = true
 		case !q.cfg.FIFO && m.receives == 0 && !m.forced && m.Offset < judged && !q.large(m):
-			m.returned = m.hidden // what it waits for is journaled
+			m.returned = m.hidden // its delay is journaled
 		case m.receives == 0 && !m.forced:
 			before := m.hidden
 			q.delay(m)
@@ -345,8 +345,8 @@ func (q *model) move(e lease.Effect) error {
 	return nil
 }
 
-// moveOut checks the response to a MoveOut whose moves have been followed: they are
-// as many as were asked for, or nothing more could be moved.
+// moveOut checks the response to a MoveOut whose moves have been followed. Either the requested number
+// of messages was moved, or no more could be.
 func (q *model) moveOut(in lease.Input, before uint64, answer lease.Effect) error {
 	began := int(q.sequence - before)
 	if answer.Moves != began || began > in.Max || (began > 0 && answer.Sequence != q.sequence) {
@@ -381,7 +381,7 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 	if q.cfg.MaxBytes > 0 && q.room(in, handed) < 0 {
 		return fmt.Errorf("the answer %v has %d bytes too many", got, -q.room(in, handed))
 	}
-	// One that does not fit may have been next, and have ended the response.
+	// The next message may have been one that does not fit, which ends the response.
 	full := q.cfg.MaxBytes > 0 && slices.ContainsFunc(q.msgs, func(m *message) bool {
 		return q.deliverable(m) && !slices.Contains(handed, m) && q.size(m) > q.room(in, handed)
 	})
@@ -416,8 +416,8 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 	return nil
 }
 
-// repeatable returns the messages that the attempt ID of a receive stands for:
-// within five minutes of the receive, and while all of them are leased by it.
+// repeatable returns the messages that a retry with the attempt ID gets: within five minutes of the
+// receive, and while all of them are still leased by it.
 func (q *model) repeatable(h lease.Hash) []*message {
 	a := q.attempts[h]
 	if a == nil || q.now >= a.at+5*60*1000 {
@@ -436,7 +436,7 @@ func (q *model) repeatable(h lease.Hash) []*message {
 	return a.msgs
 }
 
-// repeat checks and follows a response that repeats another.
+// repeat checks and follows the response to a retried receive.
 func (q *model) repeat(msgs []*message, visibility int64, got []lease.Delivery) error {
 	if len(got) != len(msgs) {
 		return fmt.Errorf("%d messages, %d when first received", len(got), len(msgs))
@@ -452,7 +452,7 @@ func (q *model) repeat(msgs []*message, visibility int64, got []lease.Delivery) 
 	return nil
 }
 
-// behind says that m waits for a message of its group that was delivered.
+// behind reports whether m waits for a delivered message of its group.
 func behind(m *message, handed []*message) bool {
 	return slices.ContainsFunc(handed, func(h *message) bool { return h.until > h.last && h.Group == m.Group })
 }
@@ -480,14 +480,14 @@ func (q *model) mayFollow(m *message, handed []*message) error {
 	return nil
 }
 
-// ready reports whether a receive would get or move something. While a message is
-// due that only the next step looks at, both answers are right.
+// ready reports whether a receive would deliver or move a message. While a message is due but not
+// processed until the next step, both results are valid.
 func (q *model) ready() (ready, sure bool) {
 	due := slices.ContainsFunc(q.msgs, func(m *message) bool { return m.hidden && q.visible(m) })
 	return q.inFlight() < q.cfg.MaxInFlight && slices.ContainsFunc(q.msgs, q.deliverable), !due
 }
 
-// next is the earliest time at which something happens by itself.
+// next returns the earliest time at which the state changes without an input.
 func (q *model) next() (int64, bool) {
 	at, ok := int64(0), false
 	put := func(t int64) {
@@ -541,12 +541,12 @@ func (q *model) groups(got []lease.Hash) error {
 	return nil
 }
 
-// stale messages are visible but past their retention. The machine removes them
-// when it meets them; until then it may count them.
+// stale reports whether a message is visible but past its retention. The machine removes such messages
+// lazily and may count them until then.
 func (q *model) stale(m *message) bool { return q.visible(m) && q.expired(m) }
 
-// commit is the first offset that is not gone; with stale messages at the front
-// it may be that of any of them.
+// commit returns the first offset that is not gone. With stale messages at the front, it may be the
+// offset of any of them.
 func (q *model) commit(offset int64) bool {
 	for _, m := range q.msgs {
 		if !m.gone && m.Offset == offset {

@@ -26,14 +26,14 @@ func (q *model) visibility(offset int64, attempt uint32, ms int64) lease.Outcome
 	return lease.Done
 }
 
-// giveBack is visibility 0 without the receive, but when the message was moved here
-// and never received before.
+// giveBack sets the visibility timeout to 0 and undoes the receive count. The count stays if the
+// message was moved to this FIFO queue and this is its first receive.
 func (q *model) giveBack(offset int64, attempt uint32) lease.Outcome {
 	m := q.touch(offset)
 	counts := m != nil && m.leased && m.move == 0 && attempt == m.receives && attempt > 0 &&
 		(!q.cfg.FIFO || m.receives > 1 || q.sent(m) == m.WriteTime)
 	if !q.cfg.FIFO && m != nil && m.leased && m.move == 0 && attempt > 0 && attempt < m.receives {
-		return lease.Done // another receive has it by now
+		return lease.Done // a later receive has leased it
 	}
 	if m != nil && m.leased && m.move == 0 && attempt == m.receives && m.twice {
 		return lease.Done

@@ -61,11 +61,11 @@ type driver struct {
 	m         *lease.Machine
 	q         *model
 	now       int64
-	write     int64 // of the last message
+	write     int64 // write time of the last message
 	commit    int64
 	ancestors []elderMessage
 	left      []lease.Hash  // groups that are not drained, after the end
-	eager     bool          // the present step follows a timer that is due at once
+	eager     bool          // the current step follows a timer that is due immediately
 	log       []lease.Input // loads and gaps
 	snap      []byte
 	journal   []lease.Op // since snap
@@ -85,14 +85,14 @@ func newDriver(t *rapid.T, cfg lease.Config) *driver {
 	return d
 }
 
-// ancestorMessage is a message of partition 1, or of 3, which came from 1.
+// ancestorMessage is a message of partition 1, or of its descendant 3.
 type elderMessage struct {
 	partition int64
 	lease.Message
 }
 
-// inherit lets the partition come from others, whose duplicates and purges the
-// model has judged with all of their logs.
+// inherit gives the partition ancestors. The model computes their duplicates and purges from their
+// complete logs.
 func (d *driver) inherit(t *rapid.T) {
 	d.q.ancestors, d.q.marks = make(map[int64][]*message), make(map[int64]int64)
 	write := rapid.Int64Range(700, 1000).Draw(t, "elder_from")
@@ -113,7 +113,7 @@ func (d *driver) inherit(t *rapid.T) {
 			e.Last = write
 		}
 	}
-	// A purge comes after what was judged, and forgets the first partition first.
+	// The purge follows the deduplication above, and clears the IDs of the first partition first.
 	inherited[0].Purged = rapid.Int64Range(0, 6).Draw(t, "ancestor_purged")
 	d.q.marks[1] = inherited[0].Purged
 	d.write = write
@@ -121,7 +121,7 @@ func (d *driver) inherit(t *rapid.T) {
 	d.seenElders(0)
 }
 
-// seenElders reads the logs of the ancestors from a time on.
+// seenElders reads the logs of the ancestors from a given time.
 func (d *driver) seenElders(since int64) {
 	for _, m := range d.ancestors {
 		if m.WriteTime >= since {
@@ -140,7 +140,7 @@ func (d *driver) forget(t *rapid.T) {
 	d.step(t, in)
 }
 
-// step does one input on both sides. Only requests have an outcome in the model.
+// step applies one input to the machine and the model. Only requests have an outcome in the model.
 func (d *driver) step(t *rapid.T, in lease.Input) {
 	d.q.advance(d.now)
 	var want lease.Outcome
@@ -186,8 +186,7 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 	d.journal = d.m.TakeOps(d.journal)
 	d.follow(t, effects, in, want, again)
 	if in.Kind == lease.Receive || in.Kind == lease.Tick {
-		// A move uncovers expired messages to the retention pointer; one Tick more
-		// takes them.
+		// A move exposes expired messages to the retention pointer, and one more Tick removes them.
 		if at, ok := d.m.NextTimer(); ok && at <= d.now {
 			if d.eager {
 				t.Fatalf("nothing is left to do, but the next timer is %d at %d", at, d.now)
@@ -199,8 +198,8 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 	}
 }
 
-// follow checks the effects of one step. Only requests have an outcome; again is
-// what a receive must repeat.
+// follow checks the effects of one step. Only requests have an outcome; again is what a retried receive
+// must return.
 func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want lease.Outcome, again []*message) {
 	answers, before := 0, d.q.sequence
 	var deliveries []lease.Delivery
@@ -229,8 +228,8 @@ func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want
 	if (answers == 1) != (want != 0) || answers > 1 {
 		t.Fatalf("%d answers to %+v", answers, in)
 	}
-	// The messages that were moved came before those delivered, or between them;
-	// a move may need the hand-out of what is before it in its group.
+	// The moved messages came before the delivered ones or between them, so a move may depend on the
+	// delivery of earlier messages of its group.
 	var moves []lease.Effect
 	for _, e := range effects {
 		if e.Kind == lease.Move {
@@ -245,7 +244,7 @@ func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want
 		}
 		return err
 	}
-	_ = follow() // some may need this response first
+	_ = follow() // some moves depend on this response
 	switch {
 	case in.Kind == lease.MoveOut:
 		if err := errors.Join(follow(), d.q.moveOut(in, before, answer)); err != nil {
@@ -270,7 +269,7 @@ func (d *driver) load(t *rapid.T) {
 		return
 	}
 	for range rapid.IntRange(1, 4).Draw(t, "count") {
-		// The log's clock is near ours and never goes back.
+		// The log's clock is close to the machine's and never goes back.
 		d.write = max(d.write, d.now-rapid.Int64Range(0, 20).Draw(t, "age"))
 		msg := lease.Message{
 			Offset:        d.m.Cursor(),
@@ -309,7 +308,7 @@ func (d *driver) receive(t *rapid.T) {
 	})
 }
 
-// handle draws an offset, mostly of a message that is there, and an attempt.
+// handle draws an offset, usually of an existing message, and an attempt.
 func (d *driver) handle(t *rapid.T) (offset int64, attempt uint32) {
 	var alive []int64
 	for _, m := range d.q.msgs {
@@ -430,11 +429,11 @@ func (d *driver) snapshot(*rapid.T) {
 	d.journal = nil
 }
 
-// restart makes a new machine from the snapshot, the journal and the log.
+// restart builds a new machine from the snapshot, the journal and the log.
 func (d *driver) restart(t *rapid.T) {
 	d.q.advance(d.now)
 	d.m.Step(d.now, lease.Input{Kind: lease.Tick})
-	d.m.Seen(lease.Hash{}, d.write, 0) // what a machine still keeps depends on what it loads
+	d.m.Seen(lease.Hash{}, d.write, 0) // the IDs that a machine keeps depend on what it loads
 	before, cursor := d.m.Snapshot(nil), d.m.Cursor()
 
 	m := lease.New(d.q.cfg)
@@ -455,8 +454,8 @@ func (d *driver) restart(t *rapid.T) {
 	m.StartLoading()
 	d.m = m
 	changed := d.q.restart(judged)
-	// The shell reads the log from the cursor on, and the deduplication IDs of a
-	// window before that or before now.
+	// The consumer reads the log from the cursor on, and the deduplication IDs of one window before the
+	// cursor or before now.
 	first, since := m.Cursor(), d.write
 	for _, in := range d.log {
 		if in.Kind == lease.Load && in.Message.Offset >= first {
@@ -468,8 +467,8 @@ func (d *driver) restart(t *rapid.T) {
 	if !m.KnowsAncestorIDs() {
 		d.seenElders(since)
 	}
-	// Requests may come before all is loaded; those that find their messages in
-	// the journal behave as if it were.
+	// Requests may arrive before everything is loaded. Those whose messages are in the journal behave as
+	// if it were.
 	early := rapid.IntRange(0, len(d.log)).Draw(t, "early")
 	for i, in := range d.log {
 		if i == early {
@@ -499,9 +498,9 @@ func (d *driver) restart(t *rapid.T) {
 	}
 }
 
-// handlesOnly does deletes and visibility changes in a half loaded machine. On
-// FIFO queues a message that is not loaded can be told expired from its journal
-// alone, and retention is not known; both sides agree while it is off.
+// handlesOnly runs deletes and visibility changes on a partly loaded machine. On a FIFO queue, the
+// journal alone shows whether the lease of an unloaded message has expired, but not whether its
+// retention has. The machine and the model therefore agree only while retention is off.
 func (d *driver) handlesOnly(t *rapid.T) {
 	if d.q.cfg.Retention != 0 {
 		return
@@ -522,7 +521,7 @@ func (d *driver) handlesOnly(t *rapid.T) {
 	}
 }
 
-// check compares what both sides show.
+// check compares the observable state of the machine and the model.
 func (d *driver) check(t *rapid.T) {
 	if err := d.m.Check(); err != nil {
 		t.Fatal(err)

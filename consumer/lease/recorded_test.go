@@ -8,7 +8,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// A restart reads only dense runs of waiting messages, and ends with the same state as before.
+// A restart reads only dense runs of unfinished messages, and ends with the same state as before.
 func TestRestartReadsOnlyDenseMessages(t *testing.T) {
 	const count, waiting, now = 6400, 64, 1_700_000_000_000
 	load := func(m *lease.Machine) {

@@ -11,7 +11,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// busy makes a machine with all kinds of state in it.
+// busy returns a machine with every kind of state.
 func busy(t testing.TB, fifo bool) *lease.Machine {
 	t.Helper()
 	m := lease.New(lease.Config{FIFO: fifo, MaxReceives: 2})
@@ -97,7 +97,7 @@ func TestRestoreDamage(t *testing.T) {
 	}
 }
 
-// TestSnapshotSize: runs make it small.
+// Encoding runs of messages keeps a snapshot small.
 func TestSnapshotSize(t *testing.T) {
 	m := lease.New(lease.Config{})
 	for o := range int64(100_000) {
@@ -142,7 +142,7 @@ func TestApplyNonsense(t *testing.T) {
 	}
 }
 
-// TestApplyRuns: a long run of deletes costs nothing and moves the cursor.
+// A long run of deletes is cheap to apply and advances the cursor.
 func TestApplyRuns(t *testing.T) {
 	m := lease.New(lease.Config{})
 	for _, op := range []lease.Op{
@@ -164,7 +164,7 @@ func TestApplyRuns(t *testing.T) {
 	}
 }
 
-// TestApplyMoveOfGone: a move of a message that is gone still takes its sequence.
+// A move of a message that is gone still uses up its sequence number.
 func TestApplyMoveOfGone(t *testing.T) {
 	m := lease.New(lease.Config{MaxReceives: 1})
 	for _, op := range []lease.Op{
@@ -184,9 +184,9 @@ func TestApplyMoveOfGone(t *testing.T) {
 	}
 }
 
-// TestJournalBeatsIndex: a message that was delivered is no duplicate, though
-// the IDs the shell could still read after a restart say so. Here x was accepted
-// at 0 and 110; the duplicate at 90 is all that is left of the first window.
+// A message that was delivered is not a duplicate, even if the IDs that the consumer can still read
+// after a restart suggest so. Here x was accepted at 0 and 110; the duplicate at 90 is all that is left
+// of the first window.
 func TestJournalBeatsIndex(t *testing.T) {
 	x := number(1)
 	m := lease.New(lease.Config{FIFO: true, DeduplicationWindow: 100})
@@ -203,8 +203,8 @@ func TestJournalBeatsIndex(t *testing.T) {
 	}
 }
 
-// TestApplyAttempts: an attempt is dropped if the ops show that not all of its messages are under its
-// lease. Other attempts are kept.
+// An attempt is dropped if the ops show that not all of its messages are under its lease. Other
+// attempts are kept.
 func TestApplyAttempts(t *testing.T) {
 	lent := lease.Op{Kind: lease.OpLease, Offset: 0, Count: 4, Time: 100, Deadline: 5000}
 	of := func(h byte, offset, count int64) lease.Op {
@@ -216,7 +216,7 @@ func TestApplyAttempts(t *testing.T) {
 	}
 	for name, tt := range map[string]struct {
 		ops []lease.Op
-		one []int64 // what attempt 1 repeats
+		one []int64 // what a retry of attempt 1 returns
 		two []int64
 	}{
 		"in two parts":          {ops: []lease.Op{lent, of(1, 2, 2), of(0, 0, 1)}, one: []int64{2, 3, 0}},
@@ -251,9 +251,8 @@ func TestApplyAttempts(t *testing.T) {
 	}
 }
 
-// TestDuplicateIsNotFirst: x was accepted at 0, its copy at 200 s is a duplicate.
-// After a restart at 310 s the shell can read the duplicate only; the message of
-// 305 s is the first of a new window all the same.
+// The ID x was accepted at 0, and its copy at 200 s is a duplicate. After a restart at 310 s the
+// consumer can read only the duplicate, but the message at 305 s still starts a new window.
 func TestDuplicateIsNotFirst(t *testing.T) {
 	x := number(1)
 	message := func(offset, at int64) lease.Input {
@@ -299,7 +298,7 @@ func restored(t *testing.T, from *lease.Machine) *lease.Machine {
 	return m
 }
 
-// TestRest: an empty machine that was busy is small, and still right.
+// A busy machine that becomes empty shrinks and still works.
 func TestRest(t *testing.T) {
 	m := busy(t, true)
 	const now = 1_800_000_000_000

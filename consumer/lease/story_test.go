@@ -99,7 +99,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		s.m.Step(s.now, lease.Input{Kind: lease.Receive, Max: int(s.pos(t, d, 0))})
 		s.ops = s.m.TakeOps(s.ops)
 		return ""
-	case "quiet-receive": // tells only the numbers
+	case "quiet-receive": // prints only the numbers
 		effects := s.m.Step(s.now, lease.Input{
 			Kind: lease.Receive, Max: int(s.int(t, d, "max", 1)), Visibility: 30_000,
 		})
@@ -163,8 +163,8 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	return s.end()
 }
 
-// restart replaces the machine by one that is made from the last snapshot, or
-// nothing, the ops after it, and the first n messages of the log.
+// restart replaces the machine with one built from the last snapshot, if any, the ops after it, and the
+// first n messages of the log.
 func (s *story) restart(t *testing.T, n int) string {
 	s.m = lease.New(s.cfg)
 	if s.snap != nil {
@@ -291,7 +291,7 @@ func (s *story) message(t *testing.T, d *datadriven.TestData, offset int64) leas
 	}
 }
 
-// offsets reads "3" or "3-7".
+// offsets parses "3" or "3-7".
 func (s *story) offsets(t *testing.T, arg string) (from, to int64) {
 	a, b, ok := strings.Cut(arg, "-")
 	if !ok {

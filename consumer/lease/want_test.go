@@ -47,7 +47,7 @@ func TestWant(t *testing.T) {
 	check("a group is ready again", 0)
 }
 
-// TestBacklogOfMoves: 600 pending moves after a restart are announced in order.
+// After a restart, 600 pending moves are announced in order.
 func TestBacklogOfMoves(t *testing.T) {
 	cfg := lease.Config{MaxReceives: 1}
 	m := lease.New(cfg)

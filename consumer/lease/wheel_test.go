@@ -65,7 +65,7 @@ func TestWheel(t *testing.T) {
 	})
 }
 
-// TestWheelCrowd: with many timers in a far slot the next one is not late.
+// The next timer is not late even if a distant slot holds many timers.
 func TestWheelCrowd(t *testing.T) {
 	p, w := newPool(), wheel{}
 	for i := range int64(1000) {
