@@ -53,13 +53,13 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// A gibibyte of zeros stops at the limit, and so does the memory.
+// Decoding a gibibyte of zeros stops at the limit, and its memory is bounded.
 func TestBombs(t *testing.T) {
 	const limit = 1 << 20
 	d := mustDecoder(t, DecoderOptions{MaxBytes: limit})
 	tests := []struct {
 		encoding string
-		most     uint64 // bytes allocated beside the stored ones
+		most     uint64 // bytes allocated in addition to the stored data
 	}{
 		{encodingGzip, 4 << 20},
 		{encodingZstd, 4 << 20},
@@ -83,7 +83,7 @@ func TestBombs(t *testing.T) {
 	}
 }
 
-// Data just within the limit decodes in a small multiple of it.
+// Data just within the limit decodes in a small multiple of the limit in memory.
 func TestMemoryOfLargeBodies(t *testing.T) {
 	const size = 32 << 20
 	d := mustDecoder(t, DecoderOptions{MaxBytes: size})

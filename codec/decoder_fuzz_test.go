@@ -9,7 +9,7 @@ import (
 
 const (
 	fuzzLimit  = 1 << 16
-	fuzzMemory = 24 << 20 // the base that DecoderOptions.MaxBytes speaks of, and what the test itself takes
+	fuzzMemory = 24 << 20 // the base cost documented at DecoderOptions.MaxBytes, plus the test's own
 )
 
 // fuzzDecode checks, for any encoding and input, that decoding does not panic, that output and
@@ -70,7 +70,7 @@ func FuzzDecodeLzopBlock(f *testing.F) {
 	f.Add([]byte("\x15\x00\x00\x00\x00\x20\x00\x00\x00\x05\x00\x00\x11\x00\x00"), 10000)
 	for _, g := range goldenFiles(f) {
 		if g.name == "text-9.lzop" || g.name == "text-1stdin.lzop" {
-			at := len(lzopHeader(0)) - len("name") // of standard input, which has no name
+			at := len(lzopHeader(0)) - len("name") // as for standard input, which has no name
 			f.Add(g.stored[at+3*4:len(g.stored)-len(lzopEnd)], len(g.want))
 		}
 	}
@@ -89,7 +89,7 @@ func FuzzDecodeLzopBlock(f *testing.F) {
 	})
 }
 
-// FuzzDecodeAny: any text under any name.
+// FuzzDecodeAny decodes any text with any encoding name.
 func FuzzDecodeAny(f *testing.F) {
 	for _, encoding := range []string{"", encodingBase64, encodingGzip, encodingZstd, encodingLzop, encodingLZ4, encodingEnvelope, "10010", "x"} {
 		f.Add("text", encoding)

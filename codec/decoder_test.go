@@ -38,7 +38,7 @@ func TestDecode(t *testing.T) {
 		name, body, encoding string
 		want                 string
 		err                  error
-		text                 string // the error has it
+		text                 string // substring of the error
 	}{
 		{"text", "hé\n", "", "hé\n", nil, ""},
 		{"no text", "", "", "", nil, ""},

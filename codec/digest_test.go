@@ -63,7 +63,7 @@ func TestSaltedMessageID(t *testing.T) {
 }
 
 func TestMessageID(t *testing.T) {
-	// The native server's id of the first message of this topic.
+	// The native server's ID for the first message of this topic.
 	if got := MessageID("/Root", "/Root/topic1", 0, 0); got != "67507D10-9D95-5D16-B4E8-D9FAD99F9125" {
 		t.Errorf("got %s", got)
 	}

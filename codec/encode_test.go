@@ -90,7 +90,8 @@ func TestEnvelopeThreshold(t *testing.T) {
 		}
 		return r
 	}
-	// Around the value: the key; tag and two bytes of length of the attribute; name, data type and value with theirs.
+	// The overhead is the key, the attribute's tag and two length bytes, and the name, data type and value
+	// with their tags and lengths.
 	fits := MaxMetadataBytes - len(keyAttributes) - 3 - (2 + 1 + 2 + 6 + 3)
 	if r := at(fits); r.Codec != Raw || len(r.Metadata[0].Key)+len(r.Metadata[0].Value) != MaxMetadataBytes {
 		t.Errorf("codec %d with %d bytes", r.Codec, len(r.Metadata[0].Key)+len(r.Metadata[0].Value))
@@ -121,7 +122,7 @@ func TestAttributesWire(t *testing.T) {
 	if n := attributesSize(list); n != len(want) {
 		t.Errorf("attributesSize = %d, want %d", n, len(want))
 	}
-	// Fields this version does not know, of two wire types, are skipped.
+	// Unknown fields of two wire types are skipped.
 	got, err := decodeAttributes([]byte("\x18\x05" + want + "\x7a\x01x"))
 	if err != nil {
 		t.Fatal(err)

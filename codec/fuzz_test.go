@@ -51,8 +51,8 @@ func FuzzEnvelope(f *testing.F) {
 	})
 }
 
-// FuzzDecode: whatever a topic holds, the message has a body a client can be
-// given, the stored bytes are in it, and Peek agrees with Decode.
+// FuzzDecode checks, for any record, that the body is valid for a client and contains the stored bytes,
+// and that Peek agrees with Decode.
 func FuzzDecode(f *testing.F) {
 	f.Add(Raw, []byte("text"), "__key", []byte("g"))
 	f.Add(Envelope, []byte("\x00text"), "__delay_seconds", []byte("5"))

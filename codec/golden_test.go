@@ -83,7 +83,7 @@ func TestGoldenFiles(t *testing.T) {
 	}
 }
 
-// The limit is exact for every coding.
+// The limit is exact for every encoding.
 func TestGoldenFilesAtTheLimit(t *testing.T) {
 	for _, g := range goldenFiles(t) {
 		if len(g.want) == 0 {
@@ -104,13 +104,13 @@ func TestGoldenFilesAtTheLimit(t *testing.T) {
 	}
 }
 
-// Data that ends early is an error, not a shorter body.
+// Truncated data is an error, not a shorter body.
 func TestGoldenFilesCutOff(t *testing.T) {
 	d := mustDecoder(t, DecoderOptions{})
 	for _, g := range goldenFiles(t) {
 		t.Run(g.name, func(t *testing.T) {
 			whole := map[string]bool{}
-			if strings.HasPrefix(g.name, "text+noise") { // whole after its first part
+			if strings.HasPrefix(g.name, "text+noise") { // valid if cut after its first part
 				whole[string(readFile(t, "testdata/plain/text"))] = true
 			}
 			step := 1 + len(g.stored)/150
@@ -132,7 +132,7 @@ func TestGoldenFilesWithGarbage(t *testing.T) {
 	d := mustDecoder(t, DecoderOptions{})
 	for _, g := range goldenFiles(t) {
 		if strings.Contains(g.name, "legacy") {
-			continue // this format has no end: what follows is one more block
+			continue // this format has no end marker, so trailing data is another block
 		}
 		t.Run(g.name, func(t *testing.T) {
 			for _, garbage := range []string{"x", "\x00\x00\x00\x00", "some garbage of a length"} {

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// lzopHeader is magic and header as lzop 1.04 writes them.
+// lzopHeader returns the magic number and header that lzop 1.04 writes.
 func lzopHeader(flags uint32) string {
 	return lzopMagic + lzopChecked(flags, "\x10\x40\x20\xa0\x09\x40\x01\x05"+lzopNumber(flags)+"\x00\x00\x81\xa4modtmod2\x04name")
 }
@@ -32,8 +32,8 @@ func lzopBlock(data string, length int) string {
 	return lzopNumber(uint32(length)) + lzopNumber(uint32(len(data))) + data
 }
 
-// lzopZeros is LZO1X of n zeros, n > 300: four literals, one match that copies
-// the byte before it, the end.
+// lzopZeros returns the LZO1X encoding of n zeros, n > 300: four literals, one match that repeats the
+// previous byte, and the end marker.
 func lzopZeros(n int) string {
 	rest := n - 4 - 33
 	whole := (rest - 1) / 255
@@ -50,7 +50,7 @@ func TestLzopFormat(t *testing.T) {
 	old := func(version string) string {
 		return lzopMagic + lzopChecked(0, version+"\x20\xa0\x01"+"\x00\x00\x00\x00"+"modetime\x00")
 	}
-	with := func(at int, b byte) string { // a header changed at a place, its checksum right
+	with := func(at int, b byte) string { // a header with one byte changed and a valid checksum
 		h := []byte(lzopHeader(0))
 		h[at] = b
 		return lzopMagic + lzopChecked(0, string(h[len(lzopMagic):len(h)-4]))
@@ -143,8 +143,8 @@ func TestLzopProgram(t *testing.T) {
 	}
 }
 
-// repetitive returns bytes below spread, mixed with copies of what came before
-// from near and far: every kind of match a compressor knows.
+// repetitive returns bytes below spread, mixed with near and distant copies of earlier data, so that a
+// compressor emits every kind of match.
 func repetitive(random *rand.Rand, size, spread int) []byte {
 	b := make([]byte, 0, size)
 	for len(b) < size {

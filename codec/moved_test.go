@@ -48,7 +48,7 @@ func TestMovedFIFO(t *testing.T) {
 	if m.GroupID != "g" || m.DeduplicationID != "id-1" || m.SentMillis != 1000 {
 		t.Errorf("got %+v", m)
 	}
-	// A Topic API writer's messages are ordered by its producer id, which the mover replaces.
+	// A Topic API writer's messages are ordered by its producer ID, which the mover replaces.
 	plain := Record{Codec: Raw, Data: []byte("x"), ProducerID: "writer"}
 	if m := decoded(t, Moved(plain, Past{MessageID: "id", FIFO: true})); m.GroupID != "writer" {
 		t.Errorf("group %q", m.GroupID)

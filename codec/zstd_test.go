@@ -57,8 +57,8 @@ func TestZstdFrameOf(t *testing.T) {
 	}
 }
 
-// A window beyond the limit does not keep a short body from being decoded, and a
-// match may reach over all of an output at the limit.
+// A short body is decoded even if its window exceeds the limit, and a match may span a whole output of
+// the maximum size.
 func TestZstdWindowBeyondTheLimit(t *testing.T) {
 	noise := readFile(t, "testdata/plain/noise")
 	plain := append(bytes.Clone(noise), make([]byte, 3<<20-2*len(noise))...)

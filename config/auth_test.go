@@ -143,7 +143,7 @@ func TestBadKeysAreNamed(t *testing.T) {
 	}
 }
 
-// Who writes down keys has to say whether they count.
+// A configuration with keys must set the authentication mode explicitly.
 func TestKeysWithoutMode(t *testing.T) {
 	file := strings.Replace(keysFile, "SECRETFILE", "/not/there", 1)
 	for _, left := range []string{"  mode: sigv4\n", "  mode: sigv4\n  strict_region: true\n"} {
@@ -166,7 +166,7 @@ func TestKeysWithoutMode(t *testing.T) {
 	}
 }
 
-// What is printed says where a key is not limited.
+// The printed configuration marks keys that are not limited to certain queues or actions.
 func TestReachOfKeys(t *testing.T) {
 	for want, key := range map[string]Key{
 		"AKIA # all queues and actions\n": {},
@@ -185,7 +185,7 @@ func TestReachOfKeys(t *testing.T) {
 	}
 }
 
-// Keys that nobody needs do no harm: one line turns signatures off.
+// Keys are ignored with --auth-mode=none, so one setting turns signatures off.
 func TestKeysWithoutSignatures(t *testing.T) {
 	c, _, err := parse(t, []string{"--config={file}", "--auth-mode=none"}, nil, strings.Replace(keysFile, "SECRETFILE", "/not/there", 1))
 	if err != nil {

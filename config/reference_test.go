@@ -13,8 +13,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite docs/configuration.md")
 
-// TestReference keeps docs/configuration.md true to the structs. `make gen` rewrites
-// the page.
+// TestReference checks that docs/configuration.md matches the structs. `make gen` regenerates the page.
 func TestReference(t *testing.T) {
 	path := filepath.Join("..", "docs", "configuration.md")
 	want := reference()

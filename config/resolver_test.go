@@ -196,7 +196,7 @@ func FuzzParseFile(f *testing.F) {
 	})
 }
 
-// A variable that is nearly one of a setting is named; those of orchestrators are not.
+// A variable whose name resembles a setting's is reported. Variables set by orchestrators are not.
 func TestLookalikes(t *testing.T) {
 	r := NewResolver([]string{"SQSGATE_AUTHMODE=sigv4", "SQSGATE_AUTH_MODE=none", "SQSGATE_PORT=tcp://10.0.0.1:9324", "SQSGATE_DATADIR=d", "HOME=/"})
 	want := []string{"SQSGATE_AUTHMODE (for SQSGATE_AUTH_MODE)", "SQSGATE_DATADIR (for SQSGATE_DATA_DIR)"}

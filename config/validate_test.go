@@ -116,7 +116,7 @@ func TestResolvedRefuses(t *testing.T) {
 			if bad.Key != test.key {
 				t.Errorf("the error names %s, want %s: %v", bad.Key, test.key, err)
 			}
-			said := err.Error() // the names of settings may be
+			said := err.Error() // the names of settings may contain "secret"
 			for _, name := range []string{"--peer-secret-file", "--peer-secret", "the secret", "secrets"} {
 				said = strings.ReplaceAll(said, name, "")
 			}

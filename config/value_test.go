@@ -63,7 +63,7 @@ func TestSecretsDoNotShow(t *testing.T) {
 	}
 }
 
-// What check prints can be used as a file again.
+// The output of check can be read back as a configuration file.
 func TestWriteYAMLReadsBack(t *testing.T) {
 	c := defaults(t)
 	c.Listen, c.Account, c.QueueRoot = "[::1]:0", "000000000012", "true"
@@ -83,7 +83,7 @@ func TestWriteYAMLReadsBack(t *testing.T) {
 	}
 }
 
-// The tags of a struct cannot name constants.
+// Struct tags cannot refer to constants, so the defaults are compared here.
 func TestDefaultsAreThoseOfTheGateway(t *testing.T) {
 	c := defaults(t)
 	got := [...]string{c.Region, c.Account, c.StateRoot, c.Topics.StateRoot}

@@ -30,7 +30,7 @@ const (
 	requestTimeout = 10 * time.Second
 )
 
-// rig is a topic with a write quota. It records what its senders were told.
+// rig is a topic with a write quota. It records the results of its sends.
 type rig struct {
 	t       *testing.T
 	topics  Ydb_Topic_V1.TopicServiceClient
@@ -69,7 +69,7 @@ func withRig(t *testing.T, enforce bool, partitions, most int64, test func(*rig,
 			t.Fatal(err)
 		}
 		test(r, r.pool(Options{}))
-		<-time.After(time.Minute) // anything that is still to be written is by now
+		<-time.After(time.Minute) // lets all pending writes finish
 		r.audit()
 	})
 }
@@ -199,7 +199,7 @@ func TestUnenforcedQuotaThrottlesNothing(t *testing.T) {
 	})
 }
 
-// Gateways that share a partition each get a part of its quota, which only measuring shows.
+// Gateways that share a partition each get a part of its quota, which they can only learn by measuring.
 func TestSharedQuota(t *testing.T) {
 	for _, size := range []int{large, 2000} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
@@ -253,7 +253,8 @@ func TestThrottledPartitionSplits(t *testing.T) {
 	}
 }
 
-// A split needs several producers, also if every message is a whole round over them.
+// A split needs several producers, so they are all used even if each message spans a full rotation over
+// them.
 func TestLargeMessagesUseSeveralProducers(t *testing.T) {
 	w := &writer{producers: []*producer{{}, {}}}
 	if first := w.spread(2 * spreadBytes); first == w.spread(2*spreadBytes) {
@@ -328,7 +329,7 @@ func reject(c *topicd.Control, method string, code Ydb.StatusIds_StatusCode) (en
 	})
 }
 
-// A partition that was split responds with OVERLOADED too, and the map may lag behind.
+// A partition that was split responds with OVERLOADED too, and the map may be stale.
 func TestInactivePartitionIsNoOverload(t *testing.T) {
 	withRig(t, true, 1, 2, func(r *rig, p *Pool) {
 		r.mustSend(p, 100, 0)

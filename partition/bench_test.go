@@ -9,8 +9,8 @@ import (
 	"sqsgate/codec"
 )
 
-// BenchmarkWrite measures the pool against a server that stores nothing but
-// slices in memory: 1 KiB messages, calls from many goroutines.
+// BenchmarkWrite measures the pool against an in-memory server, with 1 KiB messages from many
+// goroutines.
 func BenchmarkWrite(b *testing.B) {
 	body := bytes.Repeat([]byte("x"), 1024)
 	for _, groups := range []bool{false, true} {

@@ -14,9 +14,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// Whatever breaks, every message is stored at most once, an acknowledged one
-// exactly once where the result says, and those of a group in order from parent
-// to child.
+// Under any fault, every message is stored at most once, an acknowledged one exactly once at the
+// position in its result, and the messages of a group in order from parent to child.
 func TestFaultsKeepOrderAndLoseNothing(t *testing.T) {
 	for seed := range uint64(30) {
 		for _, patient := range []bool{true, false} {
@@ -54,8 +53,8 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 		}
 		return fate{}
 	}
-	// Of every third run the first sessions have no producer ids.
-	// In every other run the window holds two messages, so that calls wait for admission.
+	// In every third run the first sessions have no producer IDs. In every other run the window holds two
+	// messages, so that calls wait for admission.
 	s.speed = int64(seed%2) * 1200
 	p := newPool(t, s, Options{Producers: 3, NewIDs: int(seed%3) / 2 * 5})
 
@@ -113,7 +112,7 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 	work.Wait()
 	stop()
 	wg.Wait()
-	if patient { // what callers gave up may still be under way
+	if patient { // otherwise abandoned writes may still be in flight
 		known := p.topic(standard.Path)
 		known.mu.RLock()
 		for _, w := range known.writers {
@@ -127,7 +126,7 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 
 	seen := map[string]bool{}
 	newest := map[string]int{}
-	// Children have higher ids than their parents.
+	// Children have higher IDs than their parents.
 	for id := range int64(len(s.parts)) {
 		for offset, body := range s.bodies(id) {
 			if seen[body] {

@@ -28,7 +28,7 @@ func TestMapIsDescribedOnceAndRenewed(t *testing.T) {
 		if s.describes != 1 {
 			t.Errorf("%d describe calls", s.describes)
 		}
-		// A partition added by hand shows after MapAge, one use later.
+		// A manually added partition appears one use after MapAge has passed.
 		s.mu.Lock()
 		s.addPart(Info{ID: 1, Active: true})
 		s.mu.Unlock()

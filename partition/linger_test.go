@@ -28,7 +28,7 @@ func syncsWaited(t *testing.T, load func(write func(), callers *sync.WaitGroup))
 		var slow atomic.Bool
 		disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if slow.Load() && op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".log") {
-				<-time.After(syncTime) // errorfs does not tell of SyncData, which follows each write
+				<-time.After(syncTime) // errorfs does not report SyncData, which follows each write
 			}
 			return nil
 		}))

@@ -59,7 +59,7 @@ func TestFixedTopicSlices(t *testing.T) {
 		{1, "ffffffffffffffffffffffffffffffff", 0},
 		{2, "7ffffffffffffffffffffffffffffffe", 0},
 		{2, "7fffffffffffffffffffffffffffffff", 1},
-		{2, "ffffffffffffffffffffffffffffffff", 1}, // h/slice is 2 and is held to 1
+		{2, "ffffffffffffffffffffffffffffffff", 1}, // h/slice is 2 and is clamped to 1
 		{4, "3ffffffffffffffffffffffffffffffe", 0},
 		{4, "3fffffffffffffffffffffffffffffff", 1},
 		{4, "7ffffffffffffffffffffffffffffffd", 1},
@@ -78,7 +78,7 @@ func TestFixedTopicSlices(t *testing.T) {
 	}
 }
 
-// The division the server makes, with big integers.
+// The result matches the server's division, computed here with big integers.
 func TestFixedTopicAgreesWithDivision(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 300).Draw(t, "n")
@@ -129,7 +129,7 @@ func TestMapDepth(t *testing.T) {
 		{ID: 2, Parents: []int64{0}, Children: []int64{3, 4}},
 		{ID: 3, Active: true, From: []byte{0x80}, To: []byte{0xC0}, Parents: []int64{2}},
 		{ID: 4, Active: true, From: []byte{0xC0}, Parents: []int64{2}},
-		{ID: 9, Parents: []int64{8}}, // 8 is gone after its retention
+		{ID: 9, Parents: []int64{8}}, // 8 was removed by retention
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -66,7 +66,7 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 		}
 		write(first, queues, 0)
 		round := 1
-		for ; fresh < busy; round++ { // they have ids of their own soon
+		for ; fresh < busy; round++ { // each topic soon gets its own producer ID
 			write(first, busy, round)
 			if most := rate * (2 + int(time.Since(began).Seconds())); fresh > most || round > busy {
 				t.Fatalf("%d new producer ids in %v, want %d at most", fresh, time.Since(began), most)
@@ -80,7 +80,7 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 		}
 		write(second, busy, round)
 		closePool(t, second)
-		if fresh > busy+rate { // the first ids of the first round may be of others
+		if fresh > busy+rate { // the first IDs of the first round may have gone to other topics
 			t.Errorf("%d producer ids in all, for %d topics", fresh, busy)
 		}
 	})

@@ -122,7 +122,7 @@ func TestRefusedForAMoment(t *testing.T) {
 	})
 }
 
-// identified is a message with a deduplication id, its body.
+// identified returns a message whose deduplication ID is its body.
 func identified(group, body string) Message {
 	m := message(group, body)
 	m.Record.Metadata = append(m.Record.Metadata, codec.Item{Key: contentKey, Value: []byte(body)})

@@ -17,7 +17,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// splitting is a topic with autopartitioning in a topic server under control.
+// splitting is a topic with autopartitioning on a topic server with a Control.
 func splitting(t *testing.T) (Ydb_Topic_V1.TopicServiceClient, *topicd.Control) {
 	t.Helper()
 	control := topicd.NewControl()
@@ -37,7 +37,7 @@ func splitting(t *testing.T) (Ydb_Topic_V1.TopicServiceClient, *topicd.Control) 
 	return topics, control
 }
 
-// batchOf are messages with the numbers from first on, each of another group.
+// batchOf returns messages numbered from first, each in a different group.
 func batchOf(first, n int, tried bool) []Numbered {
 	var list []Numbered
 	for i := first; i < first+n; i++ {
@@ -79,7 +79,7 @@ func TestSequenceOverSplits(t *testing.T) {
 		if err := control.Split(standard.Path, partition); err != nil {
 			t.Fatal(err)
 		}
-		// A new process: nothing is known of what was written.
+		// A new process does not know what was written.
 		s := pool.Sequence(standard.Path, "moves/1")
 		if err := s.Write(t.Context(), batchOf(1, written+4, true)); err != nil {
 			t.Fatalf("generation %d: %v", generation, err)

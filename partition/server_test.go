@@ -24,8 +24,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// scripted is the server side of the topic service with the rules that matter
-// to a writer, and with faults that a test calls for. It keeps one topic.
+// scripted is a fake topic service with one topic. It implements the rules that matter to a writer, and
+// the faults that a test injects.
 type scripted struct {
 	Ydb_Topic_V1.UnimplementedTopicServiceServer
 
@@ -36,7 +36,7 @@ type scripted struct {
 	amnesia   bool  // counts messages but keeps none, for benchmarks
 	speed     int64 // the write speed that it describes and does not enforce
 	count     int64
-	opened    []string // producer ids, as sessions began
+	opened    []string // producer IDs, in the order of their sessions
 
 	// onWrite decides the fate of a request; nil writes and acknowledges.
 	onWrite func(producer string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate
@@ -49,9 +49,9 @@ type scripted struct {
 // fate is what happens to one write request.
 type fate struct {
 	before error         // the stream ends with it, nothing is written
-	after  error         // written, then the stream ends without an answer
-	hold   chan struct{} // written, answered when closed
-	later  time.Duration // written, answered so much later; others are answered meanwhile
+	after  error         // written, then the stream ends without a response
+	hold   chan struct{} // written, and acknowledged when this is closed
+	later  time.Duration // written, and acknowledged after this delay; other requests are not delayed
 }
 
 type scriptedPart struct {
@@ -112,7 +112,7 @@ func (s *scripted) client() Ydb_Topic_V1.TopicServiceClient {
 	}).Topics()
 }
 
-// split makes a partition inactive and adds two children; mid is their border.
+// split makes a partition inactive and adds two children; mid is their boundary.
 func (s *scripted) split(id int64, mid []byte, left, right int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -218,7 +218,7 @@ func (s *scripted) serveWrite(stream Ydb_Topic_V1.TopicService_StreamWriteServer
 			ServerMessage: &Ydb_Topic.StreamWriteMessage_FromServer_WriteResponse{WriteResponse: response},
 		}
 		if f.later > 0 {
-			time.AfterFunc(f.later, func() { _ = stream.Send(answer) }) // who is gone needs none
+			time.AfterFunc(f.later, func() { _ = stream.Send(answer) }) // the client may have gone
 			continue
 		}
 		if err := stream.Send(answer); err != nil {
@@ -345,7 +345,7 @@ func (s *scripted) StreamRead(stream Ydb_Topic_V1.TopicService_StreamReadServer)
 		}
 	}
 	go func() {
-		for { // grants are taken and not counted
+		for { // credit is accepted and ignored
 			if _, err := stream.Recv(); err != nil {
 				return
 			}
@@ -380,7 +380,7 @@ func (s *scripted) StreamRead(stream Ydb_Topic_V1.TopicService_StreamReadServer)
 
 type readBatch = Ydb_Topic.StreamReadMessage_ReadResponse_Batch
 
-// bodies returns what a partition holds, as text.
+// bodies returns the messages of a partition as text.
 func (s *scripted) bodies(id int64) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -391,7 +391,7 @@ func (s *scripted) bodies(id int64) []string {
 	return all
 }
 
-// check asserts that a result names the place where the body lies.
+// check asserts that a result has the position at which the body is stored.
 func (s *scripted) check(t *testing.T, r Result, body string) {
 	t.Helper()
 	if r.Err != nil {

@@ -96,7 +96,7 @@ func TestPacedSessionIsNotSilent(t *testing.T) {
 	})
 }
 
-// Nothing fences a session without a producer id, so what it was sent is not sent again.
+// A session without a producer ID cannot be fenced, so its messages are not resent.
 func TestSilentAnonymousSessionIsNotRepeated(t *testing.T) {
 	withRig(t, true, 1, 1, func(r *rig, _ *Pool) {
 		p := r.pool(Options{NewIDs: 1})
@@ -126,7 +126,7 @@ func TestLookupInEmptiedPartition(t *testing.T) {
 	})
 }
 
-// A move that may have been written is looked for in the partition and in its parent.
+// A move that may have been written is searched for in the partition and in its parent.
 func TestSearchInEmptiedPartition(t *testing.T) {
 	for _, split := range []bool{false, true} {
 		withRig(t, true, 1, 2, func(r *rig, p *Pool) {

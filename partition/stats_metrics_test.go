@@ -14,7 +14,7 @@ func TestFigureMetrics(t *testing.T) {
 		s := newScripted(Info{ID: 7, Active: true})
 		reg := prometheus.NewPedanticRegistry()
 		p := newPool(t, s, Options{FIFORate: 3, ThrottleWait: -1, Registerer: reg})
-		// values are those of a metric, by the values of its labels.
+		// values returns a metric's values, keyed by label values.
 		values := func(name string) map[string]float64 {
 			t.Helper()
 			families, err := reg.Gather()
@@ -54,7 +54,7 @@ func TestFigureMetrics(t *testing.T) {
 				}
 			}
 		}
-		// More than there is room for.
+		// Exceed the limit on exported partitions.
 		p.mu.RLock()
 		topic := p.byPath[fifo.Path]
 		p.mu.RUnlock()

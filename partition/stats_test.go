@@ -33,7 +33,7 @@ func TestFigures(t *testing.T) {
 		if f := got[0]; refused != 4 || f.Messages != 10 || f.Throttled != 4 || f.Bytes == 0 || f.Queued != 0 || len(got) != 1 {
 			t.Errorf("%d were refused, figures %+v", refused, got)
 		}
-		// The writer goes while the topic is in use: what was counted stays.
+		// The idle writer is closed while the topic is in use, and its counts stay.
 		for range 3 {
 			<-time.After(4 * time.Minute)
 			if _, err := p.Map(t.Context(), fifo.Path); err != nil {
@@ -44,7 +44,7 @@ func TestFigures(t *testing.T) {
 		if diff := cmp.Diff(got, p.Figures(fifo.Path)); diff != "" {
 			t.Errorf("after a while (-want +got):\n%s", diff)
 		}
-		// Figures keep nothing in memory.
+		// Reading the statistics does not keep the topic in memory.
 		for range 5 {
 			<-time.After(4 * time.Minute)
 			synctest.Wait()

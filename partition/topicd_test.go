@@ -75,8 +75,8 @@ func contents(t *testing.T, topics Ydb_Topic_V1.TopicServiceClient, id int64) []
 	return all
 }
 
-// Sessions die and fail to open again and again under load: each message ends
-// up in the log once, at the place its result says.
+// Sessions repeatedly break and fail to open under load. Each message is in the log once, at the
+// position in its result.
 func TestEmbeddedServerWithFaults(t *testing.T) {
 	control := topicd.NewControl()
 	topics := embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, standard.Path, 2)
@@ -145,8 +145,8 @@ func TestEmbeddedServerWithFaults(t *testing.T) {
 	}
 }
 
-// An acknowledgement that never comes: the message is stored, the session dies,
-// the offset is found by reading.
+// If the message is stored but the session breaks before the acknowledgement, the offset is found by
+// reading.
 func TestEmbeddedServerLosesAcknowledgement(t *testing.T) {
 	control := topicd.NewControl()
 	topics := embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, standard.Path, 1)

@@ -91,8 +91,7 @@ func TestWriteWithoutGroupSpreads(t *testing.T) {
 	}
 }
 
-// A stream that breaks after the server has stored the messages leaves them
-// without offsets: they are found by reading.
+// If a stream breaks after the server has stored the messages, their offsets are found by reading.
 func TestStreamLostAfterDurable(t *testing.T) {
 	for name, loss := range map[string]error{"grpc": errNetworkLoss, "restart": errRestart, "takeover": errKilled} {
 		t.Run(name, func(t *testing.T) {
@@ -120,8 +119,8 @@ func TestStreamLostAfterDurable(t *testing.T) {
 	}
 }
 
-// A stream that breaks before anything was stored has the messages sent again
-// under the same producer id and seqnos.
+// If a stream breaks before anything was stored, the messages are resent with the same producer ID and
+// sequence numbers.
 func TestStreamLostBeforeDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})
@@ -219,7 +218,7 @@ func TestSplitMovesMessagesInOrder(t *testing.T) {
 					send(i)
 				}
 				if stored {
-					close(write) // the parent splits before the producer is back
+					close(write) // the parent splits before the producer reconnects
 					synctest.Wait()
 					s.split(0, []byte{0x80}, 1, 2)
 				} else {
@@ -259,7 +258,7 @@ func TestSplitMovesMessagesInOrder(t *testing.T) {
 	}
 }
 
-// withID is a message with a deduplication id that the server knows.
+// withID returns a message with a deduplication ID that the server checks.
 func withID(body string) []Message {
 	m := message("g", body)
 	m.Record.Metadata = []codec.Item{{Key: contentKey, Value: []byte("id-1")}}
@@ -281,8 +280,8 @@ func TestRepeatedContentGetsFirstOffset(t *testing.T) {
 	})
 }
 
-// TestOldIDOnTheWireOfASplitPartition sends an id again after its five minutes, into a
-// partition that splits meanwhile: the older message is not taken for the new one.
+// An ID is sent again after its five minutes, to a partition that splits meanwhile. The older message
+// is not mistaken for the new one.
 func TestOldIDOnTheWireOfASplitPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})
@@ -501,7 +500,7 @@ func TestThrottle(t *testing.T) {
 		if d := time.Since(start); d != 200*time.Millisecond {
 			t.Errorf("waited %v", d)
 		}
-		// The rate belongs to FIFO topics alone.
+		// The rate limit applies only to FIFO topics.
 		for i, r := range p.Write(t.Context(), standard, batch) {
 			s.check(t, r, fmt.Sprint(i))
 		}

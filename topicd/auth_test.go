@@ -289,7 +289,7 @@ func selfSigned(t *testing.T) (tls.Certificate, *x509.CertPool) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, pool
 }
 
-// Over TLS everything works the same, and discovery says that it is TLS.
+// Calls work over TLS, and discovery reports TLS.
 func TestTLS(t *testing.T) {
 	cert, pool := selfSigned(t)
 	ts := start(t, Options{TLS: &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12}})

@@ -13,7 +13,7 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// writeID writes a message with a deduplication id; false when it was skipped.
+// writeID writes a message with a deduplication ID, and returns false if it was skipped.
 func (w *writer) writeID(seqNo int64, id string) bool {
 	w.tb.Helper()
 	w.request(1, withID(seqNo, id))
@@ -37,7 +37,7 @@ func TestDeduplicationByID(t *testing.T) {
 		if !w.writeID(1, "a") || w.writeID(2, "a") || other.writeID(1, "a") {
 			t.Error("the id is not written exactly once")
 		}
-		// write_session_actor.cpp ProcessWriteResponse expects no duplicate without a producer id.
+		// write_session_actor.cpp ProcessWriteResponse expects no duplicate without a producer ID.
 		none.request(1, withID(1, "a"))
 		none.wantEnd(Ydb.StatusIds_UNAVAILABLE, "Internal error")
 		if !ts.mustWriter(t, "t", "p2", 1).writeID(1, "a") {
@@ -56,7 +56,7 @@ func TestDeduplicationByID(t *testing.T) {
 			t.Error("after five minutes the id is not written exactly once")
 		}
 	})
-	// The bubble's clock begins in the past: only the memory of the ids is left.
+	// The bubble's clock is in the past, so the store is checked directly: only the unexpired ID is left.
 	s, err := store.Open(store.Options{Dir: "topicd", FS: fs.CrashClone(vfs.CrashCloneCfg{})})
 	if err != nil {
 		t.Fatal(err)

@@ -68,7 +68,7 @@ func (s *script[In, Out]) Send(m *Out) error {
 	return nil
 }
 
-// cut takes length-prefixed pieces off the input.
+// cut splits the input into length-prefixed pieces.
 func cut(data []byte) [][]byte {
 	var out [][]byte
 	for len(data) > 1 && len(out) < 32 {
@@ -203,7 +203,7 @@ func FuzzUnary(f *testing.F) {
 		switch kind % 7 {
 		case 0:
 			res, err = decoded(data, func(m *Ydb_Topic.CreateTopicRequest) (call, error) {
-				// A thousand partitions more each time would only fill memory.
+				// Adding a thousand partitions each time would only fill memory.
 				if set := m.GetPartitioningSettings(); set.GetMinActivePartitions() > 10 && set.GetMinActivePartitions() <= maxPartitions {
 					set.MinActivePartitions = 10
 				}
@@ -251,8 +251,8 @@ func decoded[M any, P interface {
 	return f(m)
 }
 
-// A client that gives huge credit and never reads costs the server no more
-// than what the transport holds.
+// A client that grants huge credit and never reads costs the server no more memory than the transport
+// buffers.
 func TestHostileReaderNeverReads(t *testing.T) {
 	ts := start(t, Options{DataDir: t.TempDir(), TailBytes: 1 << 20, CacheBytes: 1 << 20, MemTableBytes: 1 << 20})
 	ts.createTopic(t, "t", 1, "c")
@@ -265,7 +265,7 @@ func TestHostileReaderNeverReads(t *testing.T) {
 		w.request(1, msgs...)
 		w.acks()
 	}
-	// Fixed windows: what grows is the server, not this client.
+	// With fixed flow-control windows, any memory growth is the server's, not this client's.
 	conn, err := grpc.NewClient(ts.addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithInitialWindowSize(1<<16), grpc.WithInitialConnWindowSize(1<<16))
 	if err != nil {
@@ -370,7 +370,7 @@ func TestHostileManySessions(t *testing.T) {
 		}
 		stop()
 	}
-	// The partitions are free for a well-behaved one.
+	// A well-behaved reader can get the partitions.
 	r := ts.mustReader(t, "t", "c")
 	for range 4 {
 		r.recvStart()

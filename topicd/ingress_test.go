@@ -202,9 +202,9 @@ func TestIngressForgets(t *testing.T) {
 		must(bad.open(5, "nonsense"))
 		must(bad.begin(5, 1<<20, 100))
 		must(bad.open(7, writeMethod))
-		must(bad.begin(7, 3, 3)) // no protobuf: the call ends
+		must(bad.begin(7, 3, 3)) // invalid protobuf ends the call
 		for stream := uint32(9); stream < 9+2*6; stream += 2 {
-			must(bad.open(stream, writeMethod)) // two of them are too many
+			must(bad.open(stream, writeMethod)) // two of them exceed the limit
 			must(bad.begin(stream, 1<<20, 10))
 		}
 		if used := s.ingress.used.Load(); used != 4*15 {

@@ -80,7 +80,7 @@ func TestInterceptStream(t *testing.T) {
 	ts.createTopic(t, "t", 1)
 	w := ts.mustWriter(t, "t", "p", 0)
 
-	// A lost ack: the message is there. A lost request: it is not.
+	// After a lost ack the message is stored. After a lost request it is not.
 	control.Intercept(once("StreamWrite", FromServer, isAck, Fault{Drop: true}))
 	w.request(1, message(1, "a"))
 	control.Intercept(once("StreamWrite", FromClient, func(m proto.Message) bool {
@@ -97,7 +97,7 @@ func TestInterceptStream(t *testing.T) {
 	w.request(1, message(4, "d"))
 	w.wantEnd(Ydb.StatusIds_OVERLOADED, "injected")
 
-	// So does a status in the place of an ack, after the write.
+	// So does a status that replaces an ack, after the write.
 	w = ts.mustWriter(t, "t", "p", 0)
 	control.Intercept(once("StreamWrite", FromServer, isAck, Fault{Status: Ydb.StatusIds_UNAVAILABLE}))
 	w.request(1, message(5, "e"))

@@ -169,7 +169,8 @@ func (c *nodeClient) wantEnd(want Ydb.StatusIds_StatusCode) {
 	}
 }
 
-// What was acknowledged survives a power failure, and sessions get the node's grace period after any outage.
+// Acknowledged state survives a power failure, and sessions get the node's grace period after any
+// outage.
 func TestSessionsSurviveCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewCrashableMem()

@@ -24,8 +24,8 @@ func TestWriteQuota(t *testing.T) {
 				w.request(1, message(int64(i+1), strings.Repeat("x", 100_000)))
 				waited += w.recv().GetWriteResponse().GetWriteStatistics().GetPartitionQuotaWaitTime().AsDuration()
 			}
-			// 1.2 MB: 200 kB of burst, and the last request is sent when the ones
-			// before it are paid.
+			// Of the 1.2 MB, 200 kB are burst, and the last request is sent once the quota has covered the
+			// earlier ones.
 			took := time.Since(begin)
 			if !enforce {
 				if waited != 0 {
@@ -40,7 +40,7 @@ func TestWriteQuota(t *testing.T) {
 	}
 }
 
-// What a consumer has read is counted.
+// The bytes that a consumer has read are counted.
 func TestBytesRead(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 1, "c", "d")

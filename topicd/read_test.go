@@ -30,7 +30,7 @@ func (r *reader) wantEnd(code Ydb.StatusIds_StatusCode, text string) {
 // fill writes n messages "0", "1", ... to a partition.
 func (ts *testServer) fill(tb testing.TB, path string, partition int64, n int) {
 	tb.Helper()
-	w := ts.mustWriter(tb, path, fmt.Sprint("filler", partition), partition) // an id has one partition
+	w := ts.mustWriter(tb, path, fmt.Sprint("filler", partition), partition) // a producer ID is bound to one partition
 	for i := range n {
 		w.request(1, message(w.init.GetLastSeqNo()+int64(i)+1, fmt.Sprint(i)))
 	}
@@ -67,9 +67,8 @@ func TestReadInitChecks(t *testing.T) {
 	}
 }
 
-// No data before the client accepts the partition, none beyond its credit,
-// commits by ranges with gaps, and the next session starts where the last
-// committed.
+// No data is sent before the client accepts the partition or beyond its credit. Commits are ranges and
+// may have gaps, and the next session starts at the committed offset.
 func TestReadHandshakeCreditCommit(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 1, "c")
@@ -238,8 +237,8 @@ func TestLiveRead(t *testing.T) {
 	}
 }
 
-// Partitions are shared evenly; a newcomer gets its share by graceful stops;
-// a reader that dies frees its partitions at once.
+// Partitions are shared evenly. A new reader gets its share through graceful stops, and a reader that
+// dies frees its partitions immediately.
 func TestBalance(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 4, "c")
@@ -358,14 +357,14 @@ func TestCommitOffsetCall(t *testing.T) {
 	commit("t", 0, -1, "", Ydb.StatusIds_BAD_REQUEST)
 	commit("t", 0, 5, "dead", Ydb.StatusIds_SESSION_EXPIRED)
 	commit("t", 0, 5, r.id, Ydb.StatusIds_SUCCESS)
-	commit("t", 0, 3, r.id, Ydb.StatusIds_SUCCESS) // behind: nothing happens
+	commit("t", 0, 3, r.id, Ydb.StatusIds_SUCCESS) // below the committed offset: no effect
 	offset := func() int64 {
 		return ts.describeConsumer(t, "t", "c").GetPartitions()[0].GetPartitionConsumerStats().GetCommittedOffset()
 	}
 	if offset() != 5 {
 		t.Errorf("committed %d", offset())
 	}
-	commit("t", 0, 2, "", Ydb.StatusIds_SUCCESS) // back, without a session
+	commit("t", 0, 2, "", Ydb.StatusIds_SUCCESS) // rewinds, without a session
 	stop := r.recv().GetStopPartitionSessionRequest()
 	if stop.GetGraceful() || stop.GetPartitionSessionId() != first {
 		t.Errorf("the reader got %v", stop)

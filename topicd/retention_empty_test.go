@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// An emptied partition keeps its offsets, sequence numbers and deduplication ids, also across a crash.
+// An emptied partition keeps its offsets, sequence numbers and deduplication IDs, also across a crash.
 func TestEmptiedPartitionKeepsItsState(t *testing.T) {
 	fs, control := vfs.NewCrashableMem(), NewControl()
 	virtual(t, Options{FS: fs, Control: control}, func(t *testing.T, ts *testServer) {

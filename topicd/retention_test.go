@@ -31,7 +31,7 @@ func virtual(t *testing.T, o Options, f func(t *testing.T, ts *testServer)) {
 		ch := new(inprocgrpc.Channel).WithCloner(sharing{})
 		s.Register(ch)
 		ts := &testServer{Server: s, client: Ydb_Topic_V1.NewTopicServiceClient(ch)}
-		// The context of the streams is cancelled before.
+		// The context of the streams is cancelled before this cleanup runs.
 		t.Cleanup(func() { runtime.KeepAlive(ts) })
 		f(t, ts)
 		if err := s.Close(); err != nil {
@@ -41,7 +41,7 @@ func virtual(t *testing.T, o Options, f func(t *testing.T, ts *testServer)) {
 	})
 }
 
-// pass lets virtual time pass.
+// pass advances virtual time.
 func pass(d time.Duration) { <-time.After(d) }
 
 // createRetained creates a topic that keeps messages for an hour.
@@ -107,7 +107,7 @@ func TestRetentionByTime(t *testing.T) {
 	})
 }
 
-// The same after a restart: start and sizes are durable.
+// The start offset and the sizes survive a restart.
 func TestRetentionIsDurable(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	virtual(t, Options{FS: fs, BlobBytes: 1}, func(t *testing.T, ts *testServer) {
@@ -133,8 +133,8 @@ func TestRetentionHolds(t *testing.T) {
 		name      string
 		consumer  *Ydb_Topic.Consumer
 		committed int64
-		early     int64 // start two hours after the last write
-		late      int64 // start four hours later
+		early     int64 // start offset two hours after the last write
+		late      int64 // start offset four hours later
 	}{
 		{"plain", &Ydb_Topic.Consumer{Name: "c"}, 0, 4, 4},
 		{"important", &Ydb_Topic.Consumer{Name: "c", Important: true}, 0, 0, 0},
@@ -157,8 +157,8 @@ func TestRetentionHolds(t *testing.T) {
 	}
 }
 
-// A storage limit removes the oldest messages of a partition while at least
-// the limit stays, unless an important consumer wants them. The retention period is then ignored.
+// A storage limit removes the oldest messages of a partition as long as at least the limit remains,
+// unless an important consumer needs them. The retention period is then ignored.
 func TestRetentionBySize(t *testing.T) {
 	virtual(t, Options{BlobBytes: 1}, func(t *testing.T, ts *testServer) {
 		ts.createRetained(t, 4, &Ydb_Topic.Consumer{Name: "c", Important: true})
@@ -182,14 +182,14 @@ func TestRetentionBySize(t *testing.T) {
 	})
 }
 
-// Retention removes whole blobs of up to 8 MiB, the one that is written to never
-// (pqtablet/partition CleanUpBlobs), and holds the blob of an important consumer's offset
+// Retention removes whole blobs of up to 8 MiB, but never the one being written (pqtablet/partition
+// CleanUpBlobs). It keeps the blob with an important consumer's offset
 // (ImportantConsumersNeedToKeepCurrentKey).
 func TestRetentionByBlobs(t *testing.T) {
 	virtual(t, Options{}, func(t *testing.T, ts *testServer) {
 		ts.createRetained(t, 0, &Ydb_Topic.Consumer{Name: "c", Important: true})
 		w := ts.mustWriter(t, "t", "p", 0)
-		for i := range 30 { // of 1.5 MiB: five to a blob
+		for i := range 30 { // 1.5 MiB each, five per blob
 			w.write(int64(i+1), strings.Repeat("x", 3<<19))
 		}
 		pass(3 * time.Hour)
@@ -262,7 +262,7 @@ func TestReadFromSaturates(t *testing.T) {
 	}
 }
 
-// Amounts whose bytes do not fit an int64 keep everything, as the largest that fits does.
+// A storage limit that overflows an int64 in bytes keeps everything, like the largest limit that fits.
 func TestRetentionBySizeSaturates(t *testing.T) {
 	for _, mb := range []int64{1<<43 - 1, 1 << 43, 1 << 44, 1<<63 - 1} {
 		virtual(t, Options{BlobBytes: 1}, func(t *testing.T, ts *testServer) {

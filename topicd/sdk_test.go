@@ -51,8 +51,7 @@ func sdkRead(t *testing.T, r *topicreader.Reader, n int) []string {
 	return out
 }
 
-// The official client creates, writes, reads, commits, alters, describes and
-// drops, and sees what it expects.
+// The official client can create, write, read, commit, alter, describe and drop.
 func TestSDKLife(t *testing.T) {
 	ts := start(t, Options{})
 	db := openSDK(t, ts)
@@ -126,8 +125,7 @@ func TestSDKLife(t *testing.T) {
 	}
 }
 
-// A reader finds gzip, zstd and custom messages in one partition; the bytes
-// come through untouched.
+// A reader gets gzip, zstd and custom messages from one partition with their bytes unchanged.
 func TestSDKCodecs(t *testing.T) {
 	ts := start(t, Options{})
 	db := openSDK(t, ts)

@@ -31,7 +31,7 @@ type testServer struct {
 	stop   func() // closes client and server; also done at the end of the test
 
 	mu   sync.Mutex
-	keep []any // streams: in a bubble the finalizer of one must not run
+	keep []any // keeps streams alive, because their finalizers must not run in a bubble
 }
 
 func (ts *testServer) hold(stream any) {
@@ -358,7 +358,7 @@ func TestSilentConnectionIsClosed(t *testing.T) {
 	if err := c.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
-	// The server's settings come first, then the end.
+	// The server sends its HTTP/2 settings and then closes the connection.
 	if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error("the connection is still open after a minute")
 	}

@@ -186,8 +186,7 @@ func TestReadSplitUnaware(t *testing.T) {
 	}
 }
 
-// When the parent's reader dies, the children close again until the next one
-// has read the parent.
+// When the parent's reader dies, the children are withheld until the next reader has read the parent.
 func TestReadSplitReaderDies(t *testing.T) {
 	ts, _ := splitTopic(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -207,8 +206,8 @@ func TestReadSplitReaderDies(t *testing.T) {
 	second.accept(1)
 }
 
-// An offset set on a child commits the parent to its end; going back on the
-// parent makes the child unread.
+// Setting an offset on a child commits the parent to its end. Rewinding the parent makes the child
+// unread.
 func TestCommitOffsetOnSplit(t *testing.T) {
 	ts, _ := splitTopic(t)
 	set := func(partition, offset int64) {

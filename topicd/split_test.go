@@ -246,7 +246,7 @@ func TestSplitSurvivesCrash(t *testing.T) {
 	}
 }
 
-// A strategy chosen later gives key ranges to the partitions that are there.
+// Enabling a partitioning strategy later gives key ranges to the existing partitions.
 func TestAlterToAutoPartitioning(t *testing.T) {
 	ts, control := startControlled(t, Options{})
 	ts.createTopic(t, "t", 2)

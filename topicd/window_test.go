@@ -15,7 +15,7 @@ func TestWindow(t *testing.T) {
 	}{
 		{0, 100, 100},
 		{30 * time.Second, 20, 120},
-		{30 * time.Second, 0, 120}, // the turn: all of the last span counts
+		{30 * time.Second, 0, 120}, // at the rollover, all of the previous span counts
 		{30 * time.Second, 0, 60},  // half of it
 		{20 * time.Second, 5, 25},
 		{5 * time.Minute, 0, 0},

@@ -176,8 +176,8 @@ func TestWriteChecks(t *testing.T) {
 	})
 }
 
-// Offsets are dense; what a producer wrote before is skipped without an
-// offset, over sessions and over a restart; other producers are not affected.
+// Offsets are dense. A message that its producer has already written is skipped without an offset,
+// across sessions and restarts. Other producers are not affected.
 func TestDeduplication(t *testing.T) {
 	fs := vfs.NewMem()
 	ts := start(t, Options{FS: fs})
@@ -251,8 +251,8 @@ func TestTakeover(t *testing.T) {
 	}
 }
 
-// Many takeovers under load: each session's last_seq_no is what the log
-// holds, and the log has no seqno twice and none out of order.
+// With many takeovers under load, each session's last_seq_no matches the log, and no sequence number in
+// the log is duplicated or out of order.
 func TestTakeoverLinear(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 1)
@@ -266,7 +266,7 @@ func TestTakeoverLinear(t *testing.T) {
 		}
 		seq = w.init.GetLastSeqNo()
 		if last != nil {
-			// The old session may still try; nothing of it may get in.
+			// The old session may still send, but nothing that it sends may be written.
 			_ = last.stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 				ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{
 					WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: 1, Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{message(seq+1000, "zombie")}},
@@ -275,7 +275,7 @@ func TestTakeoverLinear(t *testing.T) {
 		}
 		w.write(seq+1, "x")
 		seq++
-		for i := range int64(5) { // in flight when the next session comes
+		for i := range int64(5) { // in flight when the next session opens
 			w.request(1, message(seq+1+i, "x"))
 		}
 		last = w
@@ -294,9 +294,9 @@ func TestTakeoverLinear(t *testing.T) {
 	}
 }
 
-// A missing partition of an auto partitioned topic is taken for one that was split
-// (partition_chooser_impl__sm_chooser_actor.h, GetOwnershipFast): WRITE_ERROR_PARTITION_INACTIVE,
-// which persqueue_utils.cpp turns into OVERLOADED.
+// A missing partition of an auto-partitioned topic is treated as one that was split
+// (partition_chooser_impl__sm_chooser_actor.h, GetOwnershipFast): WRITE_ERROR_PARTITION_INACTIVE, which
+// persqueue_utils.cpp turns into OVERLOADED.
 func TestWriteToMissingPartitionOfSplittingTopic(t *testing.T) {
 	ts := start(t, Options{})
 	ts.createAuto(t, "t", scaleUp, 1, 0)
@@ -333,7 +333,7 @@ func TestDropEndsSessions(t *testing.T) {
 	}
 }
 
-// Everything a message carries comes back to the reader.
+// The reader gets every field of a written message.
 func TestMessageFields(t *testing.T) {
 	fs := vfs.NewMem()
 	ts := start(t, Options{FS: fs})
@@ -447,7 +447,7 @@ func TestProducerIsBound(t *testing.T) {
 	if err := control.Split("t", 0); err != nil {
 		t.Fatal(err)
 	}
-	child := ts.mustWriter(t, "t", "p", 2) // of the two children one can be taken
+	child := ts.mustWriter(t, "t", "p", 2) // the producer may choose one of the two children
 	child.request(1, message(1, "x"))
 	child.acks()
 	open("p", 3, Ydb.StatusIds_BAD_REQUEST)

@@ -65,7 +65,7 @@ func (s *stack) fill(url string, fifo bool, messages, round int) {
 	}
 }
 
-// empty runs a Worker until it has handled so many messages.
+// empty runs a Worker until it has handled the given number of messages.
 func (s *stack) empty(url string, messages, concurrency int) {
 	s.t.Helper()
 	ctx, stop := context.WithCancel(s.t.Context())

@@ -169,7 +169,7 @@ func TestRenewalsThatHang(t *testing.T) {
 type faulty struct {
 	*sqs.Client
 	mu         sync.Mutex
-	onDelete   func(*sqs.DeleteMessageBatchInput) (*sqs.DeleteMessageBatchOutput, error) // nil, nil = go on
+	onDelete   func(*sqs.DeleteMessageBatchInput) (*sqs.DeleteMessageBatchOutput, error) // nil, nil lets the call through
 	onVisible  func(*sqs.ChangeMessageVisibilityBatchInput) (*sqs.ChangeMessageVisibilityBatchOutput, error)
 	deletes    int
 	receives   []int32
@@ -263,7 +263,7 @@ func TestBoundOfTheServersClock(t *testing.T) {
 	for name, test := range map[string]struct {
 		after  time.Duration
 		most   int32         // what the server accepts
-		takes  time.Duration // of each of its answers
+		takes  time.Duration // latency of each response
 		asked  string
 		failed int
 	}{

@@ -31,7 +31,7 @@ func newOrder(t testing.TB) *order {
 	return &order{t: t, busy: map[string]bool{}, next: map[string]int{}}
 }
 
-// enter notes the start of message n of its group.
+// enter records the start of message n of its group.
 func (o *order) enter(m worker.Message) (n int) {
 	if _, err := fmt.Sscanf(m.Body, "%d", &n); err != nil {
 		o.t.Error(err)
@@ -51,7 +51,7 @@ func (o *order) enter(m worker.Message) (n int) {
 	return n
 }
 
-// leave notes the end, and whether the message is done.
+// leave records the end of a handler, and whether the message is done.
 func (o *order) leave(m worker.Message, done bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -197,7 +197,7 @@ func TestFailedDeleteKeepsOrder(t *testing.T) {
 		if got := seen.bodies(); got != "1 x" && got != "x 1" {
 			t.Errorf("handled %s while nothing could be deleted", got)
 		}
-		s.pass(30 * time.Second) // the leases have ended
+		s.pass(30 * time.Second) // the leases have expired
 		if got := r.log.count("failed to settle"); got != 2 {
 			t.Errorf("%d failures", got)
 		}
@@ -232,7 +232,7 @@ func TestLostHeadKeepsOrder(t *testing.T) {
 				if err := pass(ctx, time.Hour); !errors.Is(err, worker.ErrLeaseLost) {
 					t.Errorf("cause %v", err)
 				}
-				must(t, pass(context.WithoutCancel(ctx), 20*time.Second)) // slow to see it
+				must(t, pass(context.WithoutCancel(ctx), 20*time.Second)) // slow to notice the cancellation
 			}
 			return worker.Ack()
 		}})

@@ -37,7 +37,7 @@ func TestOutcomes(t *testing.T) {
 			bubble(t, func(t *testing.T, s *stack) {
 				url := s.create("q", nil)
 				seen := newJournal()
-				// With a wait of 7 s no poll ends at the moment the message comes back.
+				// With a wait of 7 s, no poll ends at the moment when the message becomes visible.
 				o := worker.Options{QueueURL: url, Wait: 7 * time.Second}
 				o.Handler = func(_ context.Context, m worker.Message) worker.Outcome {
 					if seen.add(m) > 1 {
@@ -219,7 +219,7 @@ func (s *stack) dropAll(url, suffix string, want int, sendTo ...string) {
 	seen := newJournal()
 	r := s.run(worker.Options{QueueURL: url, Handler: func(_ context.Context, m worker.Message) worker.Outcome {
 		switch n := seen.add(m); {
-		case n > 20: // for ever
+		case n > 20: // an endless loop
 			return worker.Ack()
 		case m.ReceiveCount == 1:
 			return worker.Retry()

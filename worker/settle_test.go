@@ -103,7 +103,7 @@ func keep(in *sqs.DeleteMessageBatchInput, holds func(types.DeleteMessageBatchRe
 	return out
 }
 
-// receiver looks at what is received.
+// receiver is a client that passes every received message to see.
 type receiver struct {
 	worker.SQS
 	see func(types.Message)
@@ -264,7 +264,7 @@ func (c *switching) GetQueueAttributes(ctx context.Context, in *sqs.GetQueueAttr
 	return c.now().GetQueueAttributes(ctx, in, o...)
 }
 
-// Many handlers that are done at once do not wait for each other's deletes.
+// Many handlers that finish at once do not wait for each other's deletes.
 func TestDeletesOfManyHandlers(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", nil)
@@ -273,7 +273,7 @@ func TestDeletesOfManyHandlers(t *testing.T) {
 			s.send(url, fmt.Sprint(i))
 		}
 		f := &faulty{Client: s.client, onDelete: func(*sqs.DeleteMessageBatchInput) (*sqs.DeleteMessageBatchOutput, error) {
-			s.pass(time.Second) // on the way
+			s.pass(time.Second) // network latency
 			return nil, nil
 		}}
 		start := make(chan struct{})

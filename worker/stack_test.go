@@ -34,8 +34,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// stack is a gateway over an embedded topic server in memory, behind a real HTTP
-// server on pipes. It lives in a bubble: time passes when everything waits.
+// stack is a gateway over an in-memory topic server, served by a real HTTP server on pipes. It runs in
+// a synctest bubble, where time passes when all goroutines are blocked.
 type stack struct {
 	t      testing.TB
 	listen *pipes
@@ -156,13 +156,13 @@ func (s *stack) dial() (client *sqs.Client, idle, cut func()) {
 		defer mu.Unlock()
 		for _, c := range open {
 			if c != nil {
-				_ = c.Close() // that is the point
+				_ = c.Close() // breaks the connection on purpose
 			}
 		}
 	}
 }
 
-// create makes a queue and returns its URL.
+// create creates a queue and returns its URL.
 func (s *stack) create(name string, attributes map[string]string) string {
 	s.t.Helper()
 	if strings.HasSuffix(name, ".fifo") {
@@ -177,7 +177,7 @@ func (s *stack) create(name string, attributes map[string]string) string {
 	return *out.QueueUrl
 }
 
-// redrive is the attribute of a queue whose dead letters go to the named one.
+// redrive returns the attributes of a queue with the named dead-letter queue.
 func redrive(deadLetters string, most int) map[string]string {
 	return map[string]string{
 		"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + deadLetters + `","maxReceiveCount":` + strconv.Itoa(most) + `}`,
@@ -203,7 +203,7 @@ func (s *stack) sendGroup(url, group string, bodies ...string) {
 	}
 }
 
-// counts are the queue's visible messages and those in flight.
+// counts returns the numbers of visible and in-flight messages.
 func (s *stack) counts(url string) (visible, inFlight string) {
 	s.t.Helper()
 	out, err := s.client.GetQueueAttributes(s.t.Context(), &sqs.GetQueueAttributesInput{
@@ -221,7 +221,7 @@ func (s *stack) expect(url, visible, inFlight string) {
 	}
 }
 
-// drain receives and deletes until a wait of 20 s brings nothing.
+// drain receives and deletes until a long poll of 20 s returns nothing.
 func (s *stack) drain(url string) (bodies []string) {
 	s.t.Helper()
 	for {
@@ -247,8 +247,8 @@ type running struct {
 	log    *lines
 }
 
-// run starts a Worker; the client is the stack's unless given. It is stopped at
-// the end of the test, where Run has to return nil unless end was called.
+// run starts a Worker, by default with the stack's client. The Worker is stopped at the end of the
+// test, where Run must return nil unless end was called.
 func (s *stack) run(o worker.Options) *running {
 	s.t.Helper()
 	if o.Client == nil {
@@ -287,7 +287,7 @@ func (l *lines) Write(p []byte) (int, error) {
 	return l.all.Write(p)
 }
 
-// count is how many lines contain text.
+// count returns the number of lines that contain text.
 func (l *lines) count(text string) (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -314,7 +314,7 @@ type note struct {
 
 func newJournal() *journal { return &journal{start: time.Now()} }
 
-// add notes m and returns how often its body was seen.
+// add records m and returns how often its body was seen.
 func (j *journal) add(m worker.Message) (seen int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -107,7 +107,7 @@ func TestStopIsBounded(t *testing.T) {
 					t.Errorf("the stop took %s", took)
 				}
 				s.pass(20 * time.Second)
-				s.expect(url, "1", "0") // by Retry, or by the end of its lease
+				s.expect(url, "1", "0") // through Retry, or because its lease expired
 				close(left)
 			})
 		})

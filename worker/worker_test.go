@@ -110,11 +110,11 @@ func TestLastReceive(t *testing.T) {
 		{3, 3, 2, false},
 		{3, 3, 3, true},
 		{3, 3, 0, false},
-		{3, 3, 4, false}, // should have been moved: there is no way to the dead-letter queue
+		{3, 3, 4, false}, // should have been moved, so the dead-letter queue is unreachable
 		{0, 3, 7, true},
-		{10, 3, 7, true}, // the policy has come, or become stricter, since the receive
+		{10, 3, 7, true}, // the policy was added or tightened after the receive
 		{3, 10, 7, false},
-		{3, 0, 4, false}, // it has become milder, or has gone
+		{3, 0, 4, false}, // the policy was relaxed or removed
 	} {
 		if got := (queueState{maxReceives: test.limit}).lastReceive(test.count, queueState{maxReceives: test.before}); got != test.want {
 			t.Errorf("receive %d of %d, before of %d: %t", test.count, test.limit, test.before, got)

@@ -12,8 +12,8 @@ import (
 	"sqsgate/partition"
 )
 
-// What a key may be limited to is what the gateway serves: the configuration
-// imports nothing, so it has a list of its own.
+// The actions that a key may be limited to are those that the gateway serves. Package config cannot
+// import the gateway, so it has its own list.
 func TestKeysKnowTheActions(t *testing.T) {
 	t.Parallel()
 	edge, err := gateway.New(gateway.Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})

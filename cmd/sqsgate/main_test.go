@@ -114,7 +114,7 @@ func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 	}
 }
 
-// SIGHUP reads the settings again; bad ones change nothing.
+// SIGHUP reloads the settings. Invalid settings change nothing.
 func TestHangupReloads(t *testing.T) {
 	var log bytes.Buffer
 	bad := true
@@ -138,7 +138,7 @@ func TestHangupReloads(t *testing.T) {
 				}
 				return nil
 			case <-time.After(10 * time.Millisecond):
-				signalSelf(t, syscall.SIGHUP) // after the bad one
+				signalSelf(t, syscall.SIGHUP) // the first reload is invalid, so send it again
 			case <-ctx.Done():
 				return ctx.Err()
 			}
@@ -164,7 +164,7 @@ func TestBrokenStandardError(t *testing.T) {
 	err = p.supervise(t.Context(), config.Config{}, nil, func(_ context.Context, log *slog.Logger, _ <-chan config.Config) error {
 		for range 3 {
 			log.Warn("nobody reads this")
-			signalSelf(t, syscall.SIGPIPE) // what a write to standard error gives
+			signalSelf(t, syscall.SIGPIPE) // as a write to the broken standard error would
 		}
 		return nil
 	})

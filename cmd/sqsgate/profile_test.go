@@ -7,7 +7,7 @@ import (
 	"sqsgate/topicd"
 )
 
-// The setting takes the names of the server's profiles, every one.
+// The setting accepts the name of every server profile.
 func TestProfileNames(t *testing.T) {
 	for _, p := range topicd.Profiles() {
 		c := config.Config{Topicd: config.Topicd{

@@ -131,7 +131,7 @@ func startEmbedded(t *testing.T, dir string) *embeddedGateway {
 	p := &gatewayProcess{cfg: cfg, log: log, reg: prometheus.NewRegistry(), failed: make(chan error, 6)}
 	g := &embeddedGateway{t: t, process: p}
 	t.Cleanup(g.stop)
-	// Virtual time stands still while a goroutine waits on a real socket.
+	// Virtual time does not advance while a goroutine waits on a real socket.
 	inMemory := func(context.Context) (err error) {
 		for _, lis := range []*net.Listener{&p.sqs, &p.admin, &p.topic} {
 			err = errors.Join(err, (*lis).Close())
@@ -215,7 +215,8 @@ func (g *embeddedGateway) checkQueues(want releasedData) {
 	}
 }
 
-// checkDeduplication repeats the sends to a FIFO queue. That none is stored again shows in checkReceives.
+// checkDeduplication retries the sends to a FIFO queue. checkReceives verifies that none is stored
+// again.
 func (g *embeddedGateway) checkDeduplication(name string, q releasedQueue) {
 	g.t.Helper()
 	for _, m := range q.Messages {
@@ -230,7 +231,7 @@ func (g *embeddedGateway) checkDeduplication(name string, q releasedQueue) {
 	}
 }
 
-// delivery is what is compared of a received message.
+// delivery holds the fields of a received message that are compared.
 type delivery struct {
 	MessageID, Body, Group, Receives string
 	MessageAttributes                any

@@ -36,7 +36,7 @@ func (l *lines) has(part string) bool {
 	return strings.Contains(l.all.String(), part)
 }
 
-// eventually waits until something holds.
+// eventually waits until a condition holds.
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)

@@ -29,7 +29,7 @@ func TestEveryPackageHasDoc(t *testing.T) {
 	}
 }
 
-// A folder is a concept; these words are none.
+// A package is named for a concept, not with one of these generic words.
 func TestPackageNames(t *testing.T) {
 	empty := []string{"common", "helper", "helpers", "misc", "model", "models", "types", "util", "utils"}
 	for _, s := range tree(t) {

@@ -7,16 +7,15 @@ import (
 	"testing"
 )
 
-// layer says what the packages below a folder may import of this module. The
-// longest folder that fits a package counts.
+// layer lists what the packages below a folder may import from this module. The longest matching folder
+// applies.
 type layer struct {
 	folder string
-	may    []string // folders; packages below them count
-	is     string   // said when the rule is broken
+	may    []string // folders, including the packages below them
+	is     string   // reported when the rule is broken
 }
 
-// The order is that of the picture in docs/ARCHITECTURE.md: an arrow points down or
-// sideways to a leaf, never up.
+// The order follows docs/architecture.md. Imports point down, or sideways to a leaf, never up.
 var layers = []layer{
 	{"cmd/sqsgate", []string{"config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
 	{"cmd/sqsimport", []string{"gateway/api", "internal/migrate"}, "a client of two SQS endpoints"},
@@ -54,14 +53,14 @@ var layers = []layer{
 	{"docs", nil, "only tests"},
 }
 
-// Tests may look further: they start the embedded server and talk to it.
+// Tests are exempt, because they start the embedded server and call it.
 func TestLayers(t *testing.T) {
 	for _, breach := range breaches(tree(t)) {
 		t.Error(breach)
 	}
 }
 
-// The rules find what they are for.
+// The rules detect violations.
 func TestLayersBite(t *testing.T) {
 	for _, bad := range []source{
 		{path: "gateway/x.go", pkg: "gateway", imports: []string{module + "/topicd"}},
@@ -114,7 +113,7 @@ func layerOf(pkg string) (best layer, ok bool) {
 	return best, ok
 }
 
-// Libraries that one place alone may use.
+// Some libraries may be imported only by certain packages.
 func TestLibrariesInOnePlace(t *testing.T) {
 	rules := []struct {
 		library string
@@ -129,7 +128,7 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
 		{"testing", []string{"topicd/topictest", "e2e"}},
-		{"log", nil}, // slog it is
+		{"log", nil}, // use log/slog
 		{"C", nil},   // builds without a C compiler
 	}
 	for _, s := range tree(t) {
@@ -149,10 +148,9 @@ func TestLibrariesInOnePlace(t *testing.T) {
 	}
 }
 
-// The pure core has no I/O, clock, goroutine or randomness, so it may use only
-// what cannot have them. time is there for its types, hash/maphash for hash
-// tables: like the seeds of maps, its own decide where things are, not what is
-// found.
+// The pure core has no I/O, clock, goroutines or randomness, so it may import only packages without
+// them. time is allowed for its types, and hash/maphash for hash tables: as with maps, its random seeds
+// affect the layout but not the results.
 func TestPureCore(t *testing.T) {
 	allowed := []string{
 		"bytes", "cmp", "container/heap", "crypto/md5", "encoding/binary", "errors", "fmt", "hash", "hash/crc32", "hash/maphash", "iter",

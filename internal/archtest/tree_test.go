@@ -44,7 +44,7 @@ func tree(t *testing.T) []source {
 				return filepath.SkipDir
 			}
 			if _, err := os.Stat(filepath.Join(file, "go.mod")); err == nil && file != root {
-				return filepath.SkipDir // a module of its own
+				return filepath.SkipDir // a separate module
 			}
 			return nil
 		}
@@ -110,7 +110,7 @@ func moduleRoot(t *testing.T) string {
 	}
 }
 
-// within says whether an import path or folder is p or below it.
+// within reports whether an import path or folder is p or below it.
 func within(name, p string) bool {
 	return name == p || strings.HasPrefix(name, p+"/")
 }

@@ -62,7 +62,7 @@ func TestRefuses(t *testing.T) {
 	}
 }
 
-// The library never reads a whole message in which a length was found wrong.
+// The library also rejects every message in which check finds an invalid length.
 func FuzzCheck(f *testing.F) {
 	f.Add([]byte("\x81\xa1a\x92\x01\xc4\x01b"))
 	f.Add([]byte("\xd6\xff\x00\x00\x00\x01"))
@@ -70,7 +70,7 @@ func FuzzCheck(f *testing.F) {
 		if len(data) > 1000 || check(data) == nil {
 			return
 		}
-		if _, err := msgp.Skip(data); err == nil { // its lengths are followed, and no room is made
+		if _, err := msgp.Skip(data); err == nil { // Skip follows the lengths without allocating
 			t.Errorf("%x is a message", data)
 		}
 	})

@@ -11,8 +11,8 @@ import (
 
 const hosted = "example.org/team/sqsgate"
 
-// The whole module is renamed, twice, in a copy: every import is found under the new path, and
-// nothing has the old one.
+// A copy of the module is renamed twice. Every import resolves under the new path, and no file contains
+// the old one.
 func TestRename(t *testing.T) {
 	root := copied(t, filepath.Join("..", ".."))
 	for _, to := range []string{"example.com/first", hosted} {
@@ -84,7 +84,7 @@ func TestRefusesPathsThatCannotBeFetched(t *testing.T) {
 	}
 }
 
-// copied is a copy of the module in from, without what is built.
+// copied returns a copy of the module in from, without build output.
 func copied(t *testing.T, from string) string {
 	t.Helper()
 	root := t.TempDir()

@@ -45,7 +45,7 @@ func TestLine(t *testing.T) {
 	})
 }
 
-// However many failures there are, few are remembered.
+// Only a bounded number of failures is remembered.
 func TestLineIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l repeats.Line

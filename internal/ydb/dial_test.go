@@ -20,7 +20,7 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// eventually asks until ok, or fails after 10 s with the last reason.
+// eventually polls until ok, or fails after 10 s with the last reason.
 func eventually(t *testing.T, what string, ok func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -163,7 +163,7 @@ func TestDialRefusesWhatCannotWork(t *testing.T) {
 	}
 }
 
-// lockedBuffer is a log.
+// lockedBuffer captures a log and is safe for concurrent use.
 type lockedBuffer struct {
 	mu  sync.Mutex
 	buf strings.Builder
@@ -194,7 +194,7 @@ func TestDialSaysWhyOnce(t *testing.T) {
 			}
 			return nil
 		})
-		retry.Wait(t.Context(), 500*time.Millisecond, nil) // it is tried again
+		retry.Wait(t.Context(), 500*time.Millisecond, nil) // leaves time for retries
 		text := log.String()
 		if strings.Count(text, "\n") != 1 || !strings.Contains(text, "/nodb error=\"ydb: NOT_FOUND: database is not there\"") {
 			t.Errorf("log:\n%s", text)

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc"
 )
 
-// taker is a topic service whose write stream takes every other offer of a message, and
-// receives the rest.
+// taker is a topic service whose write stream accepts every other offered message, and receives the
+// rest on the stream.
 type taker struct {
 	Ydb_Topic_V1.UnimplementedTopicServiceServer
 	got chan int64

@@ -18,8 +18,8 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// stoppedConn is the connection of a process that is stopped just before it writes a word. Every write
-// takes a moment, so that what is ready meanwhile leaves together.
+// stoppedConn is the connection of a process that is paused just before it writes word. Every write
+// takes a moment, so that data queued meanwhile is sent together.
 type stoppedConn struct {
 	net.Conn
 	word string
@@ -34,7 +34,7 @@ func (c stoppedConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// A drop that a stopped process sends when it wakes up is not carried out.
+// A drop that a paused process sends when it resumes is not executed.
 func TestLateDropIsRefused(t *testing.T) {
 	for stop, want := range map[time.Duration]bool{time.Second: true, 5 * time.Second: false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -84,8 +84,8 @@ func TestHandOverSharesWithoutCopying(t *testing.T) {
 	}
 }
 
-// One message may go to many receivers while each looks at it through
-// reflection, which writes the message state. Meaningful under -race.
+// One message may go to many receivers that each inspect it through reflection, which writes the
+// message state. The test is meaningful under -race.
 func TestHandOverOneMessageToMany(t *testing.T) {
 	in := writeRequest([]byte("body"))
 	var wg sync.WaitGroup

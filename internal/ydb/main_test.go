@@ -37,7 +37,7 @@ type server struct {
 	port    uint32
 	request atomic.Pointer[Ydb_Topic.DropTopicRequest]
 	header  atomic.Pointer[metadata.MD]
-	refused atomic.Bool // the token
+	refused atomic.Bool // whether the token is rejected
 }
 
 func (s *server) register(r grpc.ServiceRegistrar) {

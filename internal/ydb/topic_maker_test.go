@@ -54,7 +54,7 @@ func TestCreate(t *testing.T) {
 	slow := func(req *Ydb_Topic.CreateTopicRequest) bool { return req.GetPartitionWriteSpeedBytesPerSecond() <= 1 }
 	for name, c := range map[string]struct {
 		allow func(*Ydb_Topic.CreateTopicRequest) bool
-		last  string // attempt
+		last  string // the last attempt
 		tries int
 		fails bool
 	}{

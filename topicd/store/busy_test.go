@@ -15,7 +15,7 @@ func TestBusyPartitionHasItsOwnTables(t *testing.T) {
 		}
 	}
 	s.busy.note(stateKey{topic: 2})
-	for part := range uint32(maxBusy) { // these take its place
+	for part := range uint32(maxBusy) { // these displace it from the busy set
 		s.busy.note(stateKey{topic: 1, part: part})
 	}
 	if err := s.db.Flush(); err != nil {

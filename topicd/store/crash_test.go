@@ -37,8 +37,8 @@ func (m *model) put(from int64, n int) *putOp {
 	return newPutOp(m.p, msgs...)
 }
 
-// verify checks that a store holds at least the first acked[i] messages of
-// each partition, nothing with holes, and producers that agree with them.
+// verify checks that a store holds at least the first acked[i] messages of each partition, without
+// gaps, and that the producers' state matches them.
 func verify(t *testing.T, s *Store, models []*model, acked []int64) {
 	t.Helper()
 	states, err := s.States(7)
@@ -214,9 +214,9 @@ func TestLocked(t *testing.T) {
 	}
 }
 
-// When the write-ahead log cannot be written (the disk filled faster than
-// the reserve) or synced, nothing more is acknowledged, Failed is closed, and
-// after reopening everything acknowledged is there.
+// If the write-ahead log cannot be written (the disk filled faster than the reserve) or synced, nothing
+// more is acknowledged and Failed is closed. After reopening, the store has everything that was
+// acknowledged.
 func TestLogFailureStopsTheStore(t *testing.T) {
 	for _, tc := range []struct {
 		name string

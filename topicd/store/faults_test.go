@@ -84,7 +84,8 @@ func TestErrorWhileCreating(t *testing.T) {
 	}
 }
 
-// A directory that cannot be synced when the next log begins fails the store, with its name.
+// If the directory cannot be synced when the next log is created, the store fails with an error that
+// names it.
 func TestErrorWhileSyncingTheDirectory(t *testing.T) {
 	if apart(t) {
 		return

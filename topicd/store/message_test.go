@@ -36,7 +36,7 @@ func TestMessageRecord(t *testing.T) {
 	}
 }
 
-// Whatever decodes encodes to a record that decodes to the same.
+// Any record that decodes also round-trips.
 func FuzzMessageRecord(f *testing.F) {
 	f.Add(sample().appendTo(nil))
 	f.Add([]byte{recordVersion})

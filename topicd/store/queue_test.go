@@ -14,8 +14,8 @@ func (sized) Room() Room   { return RoomData }
 func (sized) Apply(*Batch) {}
 func (sized) Done(error)   {}
 
-// The queue takes ops up to its bounds, lets an oversize op into an empty
-// queue, and wakes those who wait when ops are taken, on close and on failure.
+// The queue accepts ops up to its bounds, and an oversized op if it is empty. It wakes waiting callers
+// when ops are taken, on close and on failure.
 func TestQueueBounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue(3, 100)
@@ -54,7 +54,7 @@ func TestQueueBounds(t *testing.T) {
 		want(put(50), "in")
 		want(put(49), "in")
 		fourth := put(0)
-		want(fourth, "waits") // three ops are in
+		want(fourth, "waits") // three ops are queued
 		if ops, _ := q.take(nil, 60); len(ops) != 3 {
 			t.Errorf("a round of 60 bytes took %d ops", len(ops))
 		}

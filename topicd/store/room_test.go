@@ -49,7 +49,7 @@ func TestDiskFullRefusesAndRecovers(t *testing.T) {
 	}{
 		{mark, RoomData},
 		{mark - 1, RoomReserve},
-		{mark, RoomReserve}, // an eighth more is needed to go on
+		{mark, RoomReserve}, // resuming needs an eighth more
 		{reserve, RoomReserve},
 		{reserve - 1, RoomNone},
 		{reserve, RoomNone},
@@ -111,7 +111,7 @@ func TestFullDiskDropsOldLogs(t *testing.T) {
 	if err := try(t, s, RoomData); !errors.Is(err, ErrDiskFull) {
 		t.Fatal(err)
 	}
-	<-s.reclaimed // a round has begun it, and nothing runs that begins another
+	<-s.reclaimed // a group commit has started the reclaim, and nothing starts another
 	if got := logs(); len(got) != 1 {
 		t.Errorf("on a full disk there are the logs %v", got)
 	}

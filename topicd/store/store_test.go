@@ -9,7 +9,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// abandoning is set for a process whose tests leave many stores behind that pebble gave up on.
+// abandoning is set for a process whose tests abandon many stores after fatal pebble errors.
 const abandoning = "STORE_TEST_ABANDONING"
 
 func TestMain(m *testing.M) {
@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	goleak.VerifyTestMain(m,
-		// A store that pebble gave up on is abandoned with the goroutines inside.
+		// After a fatal pebble error, a store is abandoned with its goroutines.
 		goleak.IgnoreAnyFunction("sqsgate/topicd/store.pebbleLogger.Fatalf"))
 }
 
