@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"runtime"
 	"testing"
 	"time"
 
@@ -21,10 +22,13 @@ const heartbeatLog = "/local/state/gateways"
 func (s *site) earlierGateway() (write func(members.Kind)) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
-	s.t.Cleanup(cancel)
 	_, err := ydb.CreateTopic(ctx, s.conn.Topics(), s.conn.Scheme(), "/local", &Ydb_Topic.CreateTopicRequest{Path: heartbeatLog})
 	must(s.t, err)
 	stream, seq, err := ydb.OpenWriter(ctx, s.conn.Topics(), heartbeatLog, 0, "old")
+	s.t.Cleanup(func() {
+		cancel()
+		runtime.KeepAlive(stream) // its finalizer would cancel it from outside the bubble
+	})
 	must(s.t, err)
 	write = func(kind members.Kind) {
 		data, err := members.Record{Kind: kind, Member: members.ID{1}, Name: "old", Peer: "old:1", Protocols: members.Protocols{Min: 2, Max: 2}}.Append(nil)

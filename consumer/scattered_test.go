@@ -116,7 +116,7 @@ func TestCrashSkipsFinishedBytes(t *testing.T) {
 
 // Recorded messages that the topic's retention has removed do not come back with a restart.
 func TestRestartDropsRemovedMessages(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.scatter(false, 200, 100)
 		s.restart()
 		s.must(s.control.Expire(topic))
@@ -128,7 +128,7 @@ func TestRestartDropsRemovedMessages(t *testing.T) {
 
 // The recorded messages of a child partition still wait for their group in the parent.
 func TestRecordedMessagesWaitForTheParent(t *testing.T) {
-	splitting(t, func(t *testing.T, s *stack) {
+	splitting(t, func(_ *testing.T, s *stack) {
 		s.write(0, grouped("locked", "first")...)
 		q := s.fifo()
 		first := s.grabs(q, 1)

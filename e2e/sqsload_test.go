@@ -84,9 +84,9 @@ func compareLoads(t *testing.T, d *Deployment, load string) {
 	t.Helper()
 	at := strings.Split(d.Endpoints(), ",")[0]
 	for want, args := range map[string][]string{
-		"sustained: ":     {"ramp", "--endpoint=" + at, "--partitions=1,2", "--from=20", "--steps=2", "--p99=10s", "--errors=0.5"},
-		"partitions": {"scale", "--endpoint=" + at, "--partitions=1,2", "--scenario=life-batch"},
-		"b / a":      {"compare", "--endpoint=a=" + at, "--endpoint=b=" + at, "--rounds=1"},
+		"sustained: ": {"ramp", "--endpoint=" + at, "--partitions=1,2", "--from=20", "--steps=2", "--p99=10s", "--errors=0.5"},
+		"partitions":  {"scale", "--endpoint=" + at, "--partitions=1,2", "--scenario=life-batch"},
+		"b / a":       {"compare", "--endpoint=a=" + at, "--endpoint=b=" + at, "--rounds=1"},
 	} {
 		args = append(args, "--connections=8", "--warmup=100ms", "--duration=1s", "--quiet")
 		out, err := exec.CommandContext(t.Context(), load, args...).CombinedOutput()

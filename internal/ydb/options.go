@@ -99,9 +99,13 @@ func (o *Options) validate() error {
 		name string
 		set  bool
 	}{
-		{"a user", o.User != ""}, {"a token", o.Token != ""}, {"a token file", o.TokenFile != ""},
-		{"a service account key", o.ServiceAccountKey != ""}, {"a service account key file", o.ServiceAccountKeyFile != ""},
-		{"metadata credentials", o.Metadata}, {"an OAuth 2.0 key file", o.OAuth2KeyFile != ""},
+		{"a user", o.User != ""},
+		{"a token", o.Token != ""},
+		{"a token file", o.TokenFile != ""},
+		{"a service account key", o.ServiceAccountKey != ""},
+		{"a service account key file", o.ServiceAccountKeyFile != ""},
+		{"metadata credentials", o.Metadata},
+		{"an OAuth 2.0 key file", o.OAuth2KeyFile != ""},
 	} {
 		if c.set {
 			given = append(given, c.name)

@@ -91,9 +91,9 @@ func (s *subject) connect(change func(*sessionStart), further ...*sessionRequest
 }
 
 // join starts a session that owns the semaphore with a count of 1.
-func (s *subject) join(data string, change func(*sessionStart)) *session {
+func (s *subject) join(data string) *session {
 	s.Helper()
-	c := s.connect(change)
+	c := s.connect(nil)
 	if c.status != Ydb.StatusIds_SUCCESS {
 		s.Fatalf("a session is rejected with %v", c.status)
 	}

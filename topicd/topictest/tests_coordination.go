@@ -62,14 +62,14 @@ func coordinationTests() []behaviour {
 		}},
 		{"dropping a node ends its streams", func(s *subject) {
 			s.createNode(nil)
-			a := s.join("a", nil)
+			a := s.join("a")
 			res, err := s.nodes().DropNode(s.ctx, &Ydb_Coordination.DropNodeRequest{Path: s.path})
 			s.must(res, err, Ydb.StatusIds_SUCCESS, nil)
 			a.wantFailure(Ydb.StatusIds_UNAVAILABLE)
 		}},
 		{"an ephemeral semaphore is shared and exists only while it is held", func(s *subject) {
 			s.createNode(nil)
-			a, b := s.join("a", nil), s.join("b", nil)
+			a, b := s.join("a"), s.join("b")
 			if b.id <= a.id {
 				s.Errorf("session %d follows session %d", b.id, a.id)
 			}
@@ -82,7 +82,7 @@ func coordinationTests() []behaviour {
 		}},
 		{"an exclusive request fails at once or waits for the owners", func(s *subject) {
 			s.createNode(nil)
-			a, b := s.join("a", nil), s.connect(nil)
+			a, b := s.join("a"), s.connect(nil)
 			b.acquire(&acquireRequest{Count: exclusive})
 			b.wantAcquired(false)
 			b.acquire(&acquireRequest{Count: exclusive, TimeoutMillis: math.MaxUint64})
@@ -94,7 +94,7 @@ func coordinationTests() []behaviour {
 		}},
 		{"an owner that acquires again keeps its order and changes its data", func(s *subject) {
 			s.createNode(nil)
-			a, b := s.join("a", nil), s.join("b", nil)
+			a, b := s.join("a"), s.join("b")
 			b.wantOwners(true, "a", "b")
 			a.acquire(&acquireRequest{Count: 1, Data: []byte("leaving")})
 			a.wantAcquired(true)
@@ -112,17 +112,17 @@ func coordinationTests() []behaviour {
 		}},
 		{"a watch fires once and outlasts a plain describe", func(s *subject) {
 			s.createNode(nil)
-			a := s.join("a", nil)
+			a := s.join("a")
 			a.wantOwners(true, "a")
 			a.wantOwners(false, "a")
-			s.join("b", nil)
-			s.join("c", nil)
+			s.join("b")
+			s.join("c")
 			a.wantChange()
 			a.wantOwners(false, "a", "b", "c")
 		}},
 		{"stopping a session releases its semaphores at once", func(s *subject) {
 			s.createNode(nil)
-			a, b := s.join("a", nil), s.join("b", nil)
+			a, b := s.join("a"), s.join("b")
 			b.wantOwners(true, "a", "b")
 			a.send(&sessionRequest{Request: &Ydb_Coordination.SessionRequest_SessionStop_{SessionStop: &Ydb_Coordination.SessionRequest_SessionStop{}}})
 			if m := a.recv(); m.GetSessionStopped().GetSessionId() != a.id {
@@ -134,16 +134,16 @@ func coordinationTests() []behaviour {
 		}},
 		{"a session keeps its semaphores and loses its watches when it attaches again", func(s *subject) {
 			s.createNode(nil)
-			a := s.join("a", nil)
+			a := s.join("a")
 			a.wantOwners(true, "a")
 			a.cut()
 			again := a.reattach(2, "key").wantStatus(Ydb.StatusIds_SUCCESS)
-			s.join("b", nil)
+			s.join("b")
 			again.wantOwners(false, "a", "b")
 		}},
 		{"an attach needs the key and a current sequence number, and ends the old stream", func(s *subject) {
 			s.createNode(nil)
-			a := s.join("a", nil)
+			a := s.join("a")
 			second := a.reattach(3, "key").wantStatus(Ydb.StatusIds_SUCCESS)
 			a.wantFailure(Ydb.StatusIds_BAD_SESSION)
 			a.reattach(2, "key").wantStatus(Ydb.StatusIds_BAD_SESSION)
@@ -160,7 +160,7 @@ func coordinationTests() []behaviour {
 		}},
 		{"a missing pong ends the stream, and the session expires after the timeout of its last attach", func(s *subject) {
 			s.createNode(nil)
-			first, b := s.join("a", nil), s.join("b", nil)
+			first, b := s.join("a"), s.join("b")
 			a := s.connect(func(r *sessionStart) {
 				r.SessionId, r.SeqNo, r.TimeoutMillis = first.id, 2, uint64(shortTimeout.Milliseconds())
 			})
@@ -202,8 +202,8 @@ func restartTests(restarter Restarter) []behaviour {
 	return []behaviour{
 		{"sessions and owners survive a restart of the tablet", func(s *subject) {
 			s.createNode(nil)
-			a := s.join("a", nil)
-			s.join("b", nil)
+			a := s.join("a")
+			s.join("b")
 			if err := restarter.RestartCoordinationNode(s.path, 0); err != nil {
 				s.Fatal(err)
 			}

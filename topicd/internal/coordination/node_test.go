@@ -13,12 +13,12 @@ func durable(n *Node) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, n.lastSession, n.lastOrder)
 	for _, s := range sorted(n.sessions) {
-		fmt.Fprintln(&b, s.id, s.timeout, s.key, s.description, len(s.holds))
+		fmt.Fprintln(&b, s.id, s.timeout, string(s.key), s.description, len(s.holds))
 	}
 	for _, sem := range sorted(n.semaphores) {
-		fmt.Fprintln(&b, sem.name, sem.data, sem.limit, sem.ephemeral, sem.count, sem.owners)
+		fmt.Fprintln(&b, sem.name, string(sem.data), sem.limit, sem.ephemeral, sem.count, sem.owners)
 		for _, h := range sem.holds {
-			fmt.Fprintln(&b, h.order, h.session.id, h.count, h.timeoutMs, h.data, h.owner)
+			fmt.Fprintln(&b, h.order, h.session.id, h.count, h.timeoutMs, string(h.data), h.owner)
 		}
 	}
 	return b.String()
