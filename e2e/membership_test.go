@@ -72,7 +72,7 @@ func TestMisconfiguredGatewaysStayOut(t *testing.T) {
 			done <- err
 		}()
 	}
-	if _, err := f.serve("standalone"); err == nil || !strings.Contains(err.Error(), "exit status 2") || !strings.Contains(f.log.String(), "--peer-listen: is needed") {
+	if _, err := f.serve("standalone"); err == nil || !strings.Contains(err.Error(), "exit status 2") || !strings.Contains(f.log.String(), "--peer-listen: is required") {
 		t.Errorf("a standalone gateway beside a group: %v", err)
 	}
 	for range cases {

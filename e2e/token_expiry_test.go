@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"github.com/ydb-platform/ydb-go-sdk/v3/credentials"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -68,13 +69,20 @@ func TestTokenExpiresUnderLoad(t *testing.T) {
 				}
 				q.Delete(messages...)
 			}
-			round(0)
-			opened := control.Calls("StreamWrite") + control.Calls("StreamRead")
-			for n, end := 1, time.Now().Add(2*lifetime+time.Second); time.Now().Before(end); n++ {
+			// A gateway adds producers as it sends, so only a repeated init request is a reconnect.
+			var opened sync.Map
+			defer control.Intercept(func(p topicd.Passing) topicd.Fault {
+				read, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+				write, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+				if read.GetInitRequest() != nil || write.GetInitRequest() != nil {
+					if _, again := opened.LoadOrStore(fmt.Sprint(p.Message), true); again {
+						t.Errorf("a session was opened again: %v", p.Message)
+					}
+				}
+				return topicd.Fault{}
+			})()
+			for n, end := 0, time.Now().Add(2*lifetime+time.Second); time.Now().Before(end); n++ {
 				round(n)
-			}
-			if n := control.Calls("StreamWrite") + control.Calls("StreamRead") - opened; n != 0 {
-				t.Errorf("%d sessions were opened again", n)
 			}
 			_, log, _ := strings.Cut(d.GatewayLog(), "\n") // the first line is the command
 			if strings.Contains(log, "Access denied") || strings.Contains(log, "hush") {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,17 +36,43 @@ type socketListener struct{ net.Listener }
 
 func (l socketListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
-	return socket{c}, err
+	return &socket{Conn: c}, err
 }
 
-type socket struct{ net.Conn }
+type socket struct {
+	net.Conn
+	mu       sync.Mutex
+	deadline time.Time // for reads
+}
 
-func (s socket) Read(p []byte) (int, error) {
-	n, err := s.Conn.Read(p)
-	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
-		err = os.ErrDeadlineExceeded
+func (s *socket) SetDeadline(t time.Time) error {
+	return errors.Join(s.SetReadDeadline(t), s.SetWriteDeadline(t))
+}
+
+func (s *socket) SetReadDeadline(t time.Time) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.deadline = t
+	return s.Conn.SetReadDeadline(t)
+}
+
+// Read also ignores the timeout of a deadline that was cleared: bufconn's timer can fire after that.
+func (s *socket) Read(p []byte) (int, error) {
+	for {
+		n, err := s.Conn.Read(p)
+		if timeout, ok := errors.AsType[net.Error](err); !ok || !timeout.Timeout() {
+			return n, err
+		}
+		s.mu.Lock()
+		expired := !s.deadline.IsZero() && !time.Now().Before(s.deadline)
+		if !expired {
+			_ = s.Conn.SetReadDeadline(s.deadline) // it cannot fail
+		}
+		s.mu.Unlock()
+		if expired {
+			return n, os.ErrDeadlineExceeded
+		}
 	}
-	return n, err
 }
 
 func serveTLS(t *testing.T, o Options, handler http.HandlerFunc) *secured {
@@ -66,7 +93,7 @@ func (s *secured) dial() net.Conn {
 	}
 	s.t.Cleanup(func() { _ = c.Close() })
 	synctest.Wait()
-	return socket{c}
+	return &socket{Conn: c}
 }
 
 func (s *secured) send(c net.Conn, path string) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -140,7 +141,12 @@ func TestHealthyReaderOutlastsSilence(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
 		reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1})
 		<-time.After(time.Minute) // the caller is busy, and would not see the response to a probe
-		time.AfterFunc(10*time.Minute, f.write)
+		var writing sync.WaitGroup
+		defer writing.Wait()
+		writing.Go(func() {
+			<-time.After(10 * time.Minute)
+			f.write()
+		})
 		if messages, _, err := reader.Read(); err != nil || len(messages) != 1 {
 			t.Errorf("%d messages, %v, want the new one", len(messages), err)
 		}
