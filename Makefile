@@ -150,7 +150,7 @@ bench-compare: build ## compare this tree with BASE=revision side by side (SCENA
 		bin/sqsload compare --quiet --scenario $$scenario --server "base=bin/sqsgate-base" --server "new=bin/sqsgate" $(COMPAREFLAGS) || exit 1; done
 
 .PHONY: scaling
-scaling: build ## split a queue from 1 to 8 partitions under load, in about three minutes; charts in bin/scaling.html
+scaling: build ## split a queue from 1 to 8 partitions under load, in about two minutes; charts in bin/scaling.html
 	bin/sqsload scaling --server bin/sqsgate --report bin/scaling.json --html bin/scaling.html $(SCALINGFLAGS)
 
 .PHONY: bench-consumer
