@@ -10,7 +10,7 @@ import (
 
 // The Topic API cannot read metadata without bodies, and a cluster may limit reads to 2 MiB/s. The
 // deduplication IDs of unloaded messages are therefore journaled, so that the next owner of a FIFO
-// partition can accept sends without reading the backlog (ADR 32). Sends do not wait for this: IDs
+// partition can accept sends without reading the backlog (ADR 7). Sends do not wait for this: IDs
 // that are missing from the journal are read from the log.
 
 const (

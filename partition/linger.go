@@ -16,7 +16,7 @@ const (
 // A few closed-loop callers, which send again as soon as they get a response, split into two halves
 // that alternate, so every message waits for two syncs. If one half waits for the other, all share one
 // sync. Callers that send independently would only be delayed. So a wait counts as a success if all
-// expected messages arrived in time and no others followed, and failures back off. See ADR 33.
+// expected messages arrived in time and no others followed, and failures back off. See ADR 9.
 //
 // It has no clock and no lock. The zero value does not wait.
 type linger struct {

@@ -44,7 +44,7 @@ func (e *RefusedError) Unwrap() error { return e.Err }
 // returns no offsets. It is not safe for concurrent use.
 //
 // A topic binds a producer ID to one partition, so each partition gets its own ID. After a split, a
-// message that may already be written is searched for in the partition's ancestors. See ADR 13.
+// message that may already be written is searched for in the partition's ancestors. See ADR 5.
 type Sequence struct {
 	pool     *Pool
 	path     string
