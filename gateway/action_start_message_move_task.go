@@ -96,16 +96,17 @@ func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error)
 	if name == "" {
 		return nil, gone
 	}
-	if reason := s.opts.foreignARN(c, arn); reason != "" {
-		e := outward(gone)
-		return nil, api.Errorf(e.Kind, "%s %s", e.Message, reason)
-	}
 	if err := s.mayUse(c, name); err != nil {
 		return nil, err
 	}
 	q, err := s.queues.get(ctx, name)
 	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) {
 		return nil, gone
+	}
+	// The region or account is the reason only if a queue has the name. Otherwise the text is AWS's.
+	if reason := s.opts.foreignARN(c, arn); err == nil && reason != "" {
+		e := outward(gone)
+		return nil, api.Errorf(e.Kind, "%s %s", e.Message, reason)
 	}
 	return q, err
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/movetask"
 )
 
 func TestURLsOfOtherServers(t *testing.T) {
@@ -177,4 +178,23 @@ func TestHealthPaths(t *testing.T) {
 	want(http.MethodGet, "/health?Action=ReceiveMessage", http.StatusForbidden, "MissingAuthenticationToken")
 	s.edge.Drain()
 	want(http.MethodHead, "/health", http.StatusServiceUnavailable, "")
+}
+
+func TestMoveTaskARNOfAnotherAccount(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, func(o *gateway.Options) {
+		var err error
+		o.MoveTasks, err = movetask.New(movetask.Options{Catalog: o.Catalog})
+		must(t, err)
+	})
+	s.create("dead", nil)
+	const missing = "The resource that you specified for the SourceArn parameter doesn't exist."
+	for name, want := range map[string]string{
+		"dead":   missing + " The ARN has the account 123456789012, but this server's account is 000000000000.",
+		"absent": missing,
+	} {
+		if _, out := s.signedCall("ANY", "ListMessageMoveTasks", object{"SourceArn": "arn:aws:sqs:us-east-1:123456789012:" + name}); out["message"] != want {
+			t.Errorf("%s: got %q, want %q", name, out["message"], want)
+		}
+	}
 }
