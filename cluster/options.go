@@ -49,7 +49,7 @@ type Options struct {
 	// Probe connects to a gateway's peer address and verifies that the process there has its ID. Its
 	// context ends after 3/5 of SessionTimeout. If it is nil, addresses are not checked.
 	// Set it on all gateways or on none.
-	Probe func(ctx context.Context, gateway members.Member) error
+	Probe Prober
 	// After delays the join until it is closed; nil means no delay.
 	After <-chan struct{}
 	// Logger receives changes of membership; nil discards them.
@@ -57,6 +57,17 @@ type Options struct {
 	// Registerer registers the metrics; nil leaves them unregistered.
 	Registerer prometheus.Registerer
 }
+
+// Prober checks a gateway's peer address. It is an interface so that Options stays comparable.
+type Prober interface {
+	Probe(ctx context.Context, gateway members.Member) error
+}
+
+// ProbeFunc adapts a function to [Prober].
+type ProbeFunc func(ctx context.Context, gateway members.Member) error
+
+// Probe calls f.
+func (f ProbeFunc) Probe(ctx context.Context, gateway members.Member) error { return f(ctx, gateway) }
 
 // NewID returns a random process ID.
 func NewID() (id members.ID) {

@@ -129,7 +129,7 @@ func (f *fleet) begin(name string) *fellow {
 	t.Cleanup(conns.Close)
 	p := parts{on: f.server, log: f.log, join: func(conn *ydb.Conn) *homes.Homes {
 		m.cluster, err = cluster.Start(cluster.Options{
-			ID: id, Probe: func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, o, m.Peer, m.ID[:]) },
+			ID: id, Probe: cluster.ProbeFunc(func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, o, m.Peer, m.ID[:]) }),
 			Coordination: conn.Coordination(), Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate",
 			Name: name, Peer: address, Protocols: members.Protocols{Min: 1, Max: 1}, Logger: log,
 		})

@@ -111,7 +111,7 @@ func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
 	if s.conns, err = peers.NewConns(o); err != nil {
 		return fmt.Errorf("connections to other gateways: %w", err)
 	}
-	member.Probe = func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, o, m.Peer, m.ID[:]) }
+	member.Probe = cluster.ProbeFunc(func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, o, m.Peer, m.ID[:]) })
 	return nil
 }
 
