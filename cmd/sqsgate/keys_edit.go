@@ -80,21 +80,8 @@ func lockExclusive(ctx context.Context, f *os.File) error {
 }
 
 // replaceSecretFile renames a new file of mode 0600 over path.
-func replaceSecretFile(path string, content []byte) (err error) {
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(tmp.Name()) // the first error is the cause
-		}
-	}()
-	_, err = tmp.Write(content)
-	if err := errors.Join(err, copyAccess(tmp, path), tmp.Sync(), tmp.Close()); err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), path)
+func replaceSecretFile(path string, content []byte) error {
+	return replaceFile(path, content, func(tmp *os.File) error { return errors.Join(copyAccess(tmp, path), tmp.Sync()) })
 }
 
 // copyAccess keeps the owner of the previous file, and its group if the mode was 0640 or 0440.

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"strconv"
 	"syscall"
 
@@ -113,7 +112,7 @@ func (a addresses) attrs() []any {
 	return attrs
 }
 
-func (f *readyFile) write(a addresses) (err error) {
+func (f *readyFile) write(a addresses) error {
 	if f.path == "" {
 		return nil
 	}
@@ -121,27 +120,13 @@ func (f *readyFile) write(a addresses) (err error) {
 	if err != nil {
 		return fmt.Errorf("encoding the addresses: %w", err)
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(f.path), filepath.Base(f.path)+".*")
-	if err != nil {
+	raw = append(raw, '\n')
+	// Other users may need to read the file.
+	if err := replaceFile(f.path, raw, func(tmp *os.File) error { return tmp.Chmod(0o644) }); err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(tmp.Name()) // the first error says what is wrong
-		}
-	}()
-	f.written = append(raw, '\n')
-	_, err = tmp.Write(f.written)
-	if err == nil {
-		err = tmp.Chmod(0o644) // Other users may need to read it.
-	}
-	if closeErr := tmp.Close(); err == nil {
-		err = closeErr
-	}
-	if err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), f.path)
+	f.written = raw
+	return nil
 }
 
 // withdraw removes the file if it is still the one that was written.
