@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
 )
@@ -115,12 +116,7 @@ func (c *Cluster) Close() {
 	c.mu.Unlock()
 	if graceful {
 		c.holder.Release()
-		timer := time.NewTimer(releaseWait)
-		defer timer.Stop()
-		select {
-		case <-c.ended:
-		case <-timer.C:
-		}
+		retry.Wait(context.Background(), releaseWait, c.ended)
 	}
 	c.cancel()
 	c.tasks.Wait()
