@@ -1,0 +1,43 @@
+package admin
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+
+	"sqsgate/gateway/browser"
+	"sqsgate/internal/audit"
+)
+
+var errTokenNotSet = errors.New("an admin token is required unless the admin port listens on loopback and is " +
+	"called directly; start the gateway with --admin-token-file or SQSGATE_ADMIN_TOKEN")
+
+// requireTokenBeyondLoopback rejects a request for message bodies or the console, and records the
+// denial, if the port has no token and the request may come from another machine. A port that has
+// a token has checked it already.
+//
+// The listener's address decides, not the client's: a sidecar or a port mapping makes remote
+// clients look local.
+func (o *Options) requireTokenBeyondLoopback(r *http.Request) error {
+	if o.Token != "" || o.Local && browser.LocalHost(r.Host) && !proxied(r) {
+		return nil
+	}
+	o.Audit.Record(auditEvent(r, audit.Denied, "no admin token is configured"))
+	return errTokenNotSet
+}
+
+// proxied reports whether a request has a header that a reverse proxy adds.
+func proxied(r *http.Request) bool {
+	added := []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
+	return slices.ContainsFunc(added, func(name string) bool { return r.Header[name] != nil })
+}
+
+// auditRead records that a request has read messages of a queue.
+func (o *Options) auditRead(r *http.Request, queue string) {
+	e := auditEvent(r, audit.Success, "")
+	e.Action, e.Resource = "PeekMessages", queue
+	if o.Token != "" {
+		e.Principal = "admin-token"
+	}
+	o.Audit.Record(e)
+}

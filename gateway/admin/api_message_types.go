@@ -1,0 +1,146 @@
+package admin
+
+import (
+	"context"
+	"errors"
+)
+
+var (
+	// ErrInvalidQuery is wrapped by the errors of a MessageQuery that does not fit the queue. Their
+	// text is meant for the user.
+	ErrInvalidQuery = errors.New("invalid query")
+	// ErrUnavailable is wrapped by errors that say why messages cannot be read at the moment.
+	ErrUnavailable = errors.New("the messages cannot be read")
+)
+
+// Peeker is an optional interface of Queues that shows messages without receiving them. Its methods
+// change nothing and must return when ctx ends. They may return ErrNoQueue, ErrNotReady,
+// ErrInvalidQuery and ErrUnavailable.
+type Peeker interface {
+	// Messages returns a page of the unfinished messages of a queue.
+	Messages(ctx context.Context, queue string, query MessageQuery) (*MessageList, error)
+	// BlockedGroups returns a page of the groups of a FIFO queue that cannot deliver a message.
+	// query.State must be empty.
+	BlockedGroups(ctx context.Context, queue string, query MessageQuery) (*BlockedGroupList, error)
+}
+
+// The states of a message.
+const (
+	MessageVisible  = "visible"   // includes messages whose group is blocked
+	MessageInFlight = "in_flight" // includes messages that are being moved to another queue
+	MessageDelayed  = "delayed"
+)
+
+// The defaults and limits of a MessageQuery.
+const (
+	DefaultMessageLimit = 100
+	MaxMessageLimit     = 1000
+	DefaultBodyLimit    = 64 << 10
+	MaxBodyLimit        = 4 << 20
+)
+
+// MessageQuery selects messages. The zero value selects the first page of all messages.
+type MessageQuery struct {
+	State     string // MessageVisible, MessageInFlight or MessageDelayed; "" = any
+	Group     string // "" = any
+	Partition *int64 // nil = any
+	// Offset skips the earlier messages of Partition, which must be set.
+	Offset int64
+	// Limit bounds the entries of the page, and BodyLimit the bytes of each body. 0 means
+	// DefaultMessageLimit and DefaultBodyLimit.
+	Limit, BodyLimit int
+	PageToken        string // NextPageToken of the previous page
+}
+
+// MessageList is the response to GET /api/queues/<name>/messages.
+type MessageList struct {
+	Version int `json:"version"`
+	// Time is the time of the response, in milliseconds since 1970.
+	Time int64 `json:"time_ms"`
+	// Messages is ordered by partition and offset, and is never null.
+	Messages []Message `json:"messages"`
+	// NextPageToken requests the next page. It is "" on the last page. The size of a page and the
+	// search for it are bounded, so a page before the last may be short or empty.
+	NextPageToken string `json:"next_page_token"`
+}
+
+// Message is an unfinished message. Its texts come from clients, and may contain any character.
+type Message struct {
+	ID        string `json:"id"`
+	Partition int64  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	// State is MessageVisible, MessageInFlight or MessageDelayed.
+	State string `json:"state"`
+	// Moving reports that the message is in flight because it is being moved to another queue.
+	Moving bool `json:"moving"`
+	// Sent, FirstReceived and VisibleAt are milliseconds since 1970. FirstReceived is 0 before
+	// the first receive. VisibleAt is 0 for a message that is visible or moving.
+	Sent          int64 `json:"sent_ms"`
+	FirstReceived int64 `json:"first_received_ms"`
+	VisibleAt     int64 `json:"visible_at_ms"`
+	// ReceiveCount includes the receives in the source queue of a dead letter.
+	ReceiveCount    int    `json:"receive_count"`
+	Group           string `json:"group"`
+	DeduplicationID string `json:"deduplication_id"`
+	SenderID        string `json:"sender_id"`
+	TraceHeader     string `json:"trace_header"`
+	// DeadLetterSource is the name of the queue that a dead letter came from, or its ARN if that
+	// belongs to another account or region. It is "" for other messages.
+	DeadLetterSource string `json:"dead_letter_source"`
+	// Attributes is never null.
+	Attributes []MessageAttribute `json:"attributes"`
+	Body       Body               `json:"body"`
+}
+
+// MessageAttribute is an attribute that the sender gave a message.
+type MessageAttribute struct {
+	Name string `json:"name"`
+	Type string `json:"type"`
+	// Value is base64 if Type begins with "Binary".
+	Value string `json:"value"`
+}
+
+// Body is the body of a message, decompressed if possible.
+type Body struct {
+	// Text is the body if it is valid UTF-8. Otherwise it is "" and Binary holds the body.
+	Text   string `json:"text"`
+	Binary []byte `json:"base64,omitempty"`
+	// Size is the length of the whole body in bytes, and StoredSize its length in the topic.
+	Size       int `json:"size"`
+	StoredSize int `json:"stored_size"`
+	// Truncated reports that Text or Binary holds only the beginning.
+	Truncated bool `json:"truncated"`
+	// Encoding is the BodyEncoding that a receiver gets, or "".
+	Encoding string `json:"encoding"`
+	// Trouble explains why the body could not be decompressed, or is "". If it is set, the body
+	// is the stored bytes.
+	Trouble string `json:"trouble"`
+}
+
+// BlockedGroupList is the response to GET /api/queues/<name>/blocked-groups. Its order and paging
+// are those of a MessageList of the blocking messages.
+type BlockedGroupList struct {
+	Version       int            `json:"version"`
+	Time          int64          `json:"time_ms"`
+	Groups        []BlockedGroup `json:"groups"` // never null
+	NextPageToken string         `json:"next_page_token"`
+}
+
+// The reasons for which a group is blocked.
+const (
+	BlockedInFlight = "in_flight" // its first message is in flight
+	BlockedDelayed  = "delayed"   // its first message is delayed
+	// BlockedByParent means that the group waits for a partition that this one was split from.
+	BlockedByParent = "parent_partition"
+)
+
+// BlockedGroup is a FIFO message group of a partition that cannot deliver a message.
+type BlockedGroup struct {
+	Group string `json:"group"`
+	// Reason is BlockedInFlight, BlockedDelayed or BlockedByParent.
+	Reason string `json:"reason"`
+	// Waiting counts the group's later messages in the partition, as far as they have been read.
+	Waiting int `json:"waiting"`
+	// Message is the group's first message in the partition.
+	Message Message `json:"message"`
+}

@@ -1,0 +1,20 @@
+package human
+
+import "testing"
+
+func TestUnprintableTextIsEscaped(t *testing.T) {
+	for _, c := range []struct{ in, line, lines string }{
+		{`{"a": "é 世界 \d"}`, `{"a": "é 世界 \d"}`, `{"a": "é 世界 \d"}`},
+		{"a\n\tb\r", `a\n\tb\r`, "a\n\tb\\r"},
+		{"\x1b[2J\a\x7f\u009b", `\x1b[2J\a\x7f\u009b`, `\x1b[2J\a\x7f\u009b`},
+		{"\u202egpj\u2028", `\u202egpj\u2028`, `\u202egpj\u2028`},
+		{"\xff\xc3 \ufffd", "\\xff\\xc3 \ufffd", "\\xff\\xc3 \ufffd"},
+	} {
+		if got := Line(c.in); got != c.line {
+			t.Errorf("Line(%q) = %q, want %q", c.in, got, c.line)
+		}
+		if got := Lines(c.in); got != c.lines {
+			t.Errorf("Lines(%q) = %q, want %q", c.in, got, c.lines)
+		}
+	}
+}
