@@ -245,14 +245,8 @@ func (c *Control) check(ctx context.Context, method string) error {
 	if f == nil {
 		return nil
 	}
-	if f.delay > 0 {
-		timer := time.NewTimer(f.delay)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	if err := sleep(ctx, f.delay); err != nil {
+		return err
 	}
 	if f.code == Ydb.StatusIds_STATUS_CODE_UNSPECIFIED {
 		return nil

@@ -67,10 +67,10 @@ func (s *writeSession) passQuota(n int64) bool {
 	return s.part.quota.pass(time.Now(), n, cfg.WriteSpeed, cfg.WriteBurst)
 }
 
-// offer delivers a response directly to an in-process client, unless earlier responses are still queued. It runs
-// in the store's finisher.
+// offer delivers a response directly to an in-process client, unless earlier responses are still queued or
+// responses are delayed. It runs in the store's finisher.
 func (s *writeSession) offer(m *writeFromServer) bool {
-	if s.direct == nil || s.topic.srv.opts.Control.intercepts() {
+	if s.direct == nil || s.topic.srv.opts.Latency > 0 || s.topic.srv.opts.Control.intercepts() {
 		return false
 	}
 	s.mu.Lock()

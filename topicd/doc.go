@@ -43,6 +43,7 @@
 // Control injects what a cluster does under stress: calls without a response and silent streams
 // (control_stall.go), throttled writes (control_throttle.go), exhausted quotas (database_quota.go),
 // restarts of coordination nodes and expired sessions (control_node.go), and any change to a single message (intercept.go).
+// Options.Latency delays every response (latency.go), which takes one more goroutine for each stream.
 //
 // # Goroutines
 //

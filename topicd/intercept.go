@@ -90,14 +90,8 @@ func (c *Control) ask(ctx context.Context, p Passing, d Direction, m any) Fault 
 		if f == (Fault{}) {
 			continue
 		}
-		if f.Delay > 0 {
-			timer := time.NewTimer(f.Delay)
-			defer timer.Stop()
-			select {
-			case <-timer.C:
-			case <-ctx.Done():
-				f.Err = ctx.Err()
-			}
+		if err := sleep(ctx, f.Delay); err != nil {
+			f.Err = err
 		}
 		return f
 	}

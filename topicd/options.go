@@ -40,6 +40,9 @@ type Options struct {
 	Profile Profile
 	// EnforceQuota delays writes above the partition's write speed, as a cluster does.
 	EnforceQuota bool
+	// Latency is added to every round trip, in process and over the network, to imitate a distant server. It does
+	// not limit throughput. Default 0.
+	Latency time.Duration
 	// User and Password are the credentials of the only user. If they are set, every network call needs a token
 	// from Login; in-process calls do not. If they are empty, all callers are anonymous.
 	User, Password string
@@ -119,6 +122,9 @@ func (o Options) validate() error {
 	}
 	if o.User == "" && o.Password != "" {
 		return errors.New("topicd: a password requires a user")
+	}
+	if o.Latency < 0 {
+		return fmt.Errorf("topicd: latency %v is negative", o.Latency)
 	}
 	if o.RetentionEvery < 0 {
 		return fmt.Errorf("topicd: retention interval %v is negative", o.RetentionEvery)

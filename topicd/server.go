@@ -159,6 +159,9 @@ func (s *Server) Register(r grpc.ServiceRegistrar) {
 		if s.opts.Control != nil {
 			desc = s.opts.Control.faulty(desc)
 		}
+		if s.opts.Latency > 0 {
+			desc = withLatency(desc, s.opts.Latency)
+		}
 		r.RegisterService(desc, s)
 	}
 }
