@@ -41,6 +41,8 @@ type Topics struct {
 	Password   Secret      `name:"password" placeholder:"PASSWORD" help:"Password of --topicd-user."`
 	Limits     TopicLimits `embed:"" prefix:"limits-" yaml:"limits" group:"topicd-limits"`
 	StateRoot  string      `name:"state-root" default:"sqsgate" placeholder:"PATH" help:"The --state-root of remote gateways. When the disk is nearly full, its topics stay writable longer than others, so that messages can still be received and deleted. serve uses --state-root instead."`
+
+	Latency time.Duration `name:"latency" placeholder:"DURATION" help:"Time added to every round trip to the topic server, to emulate a distant cluster (at most 250ms). It does not limit throughput. Default: none."`
 }
 
 // EnforcesWriteQuota reports whether the server of a resolved configuration delays writes.

@@ -151,6 +151,9 @@ func (t Topics) validate() error {
 	default:
 		return invalid("topicd-profile", t.Profile, "want strict, cloud, serverless, 24.4, 25.1, 25.3 or 26.1")
 	}
+	if t.Latency < 0 || t.Latency > 250*time.Millisecond {
+		return invalid("topicd-latency", t.Latency.String(), "want 0 to 250ms")
+	}
 	if err := t.Limits.validate(); err != nil {
 		return err
 	}

@@ -101,6 +101,7 @@ func TestResolvedRefuses(t *testing.T) {
 		"password without user":        {func(c *Config) { cluster(c); c.YDBPassword = "secret" }, "ydb-password"},
 		"user and token":               {func(c *Config) { cluster(c); c.YDBUser, c.YDBPassword, c.YDBToken = "u", "secret", "secret" }, "ydb-token"},
 		"unknown profile":              {func(c *Config) { c.Topics.Profile = "23.4" }, "topicd-profile"},
+		"latency too high":             {func(c *Config) { c.Topics.Latency = time.Second }, "topicd-latency"},
 		"certificate beside a cluster": {func(c *Config) { cluster(c); c.TLSCert, c.TLSKey = empty, empty }, "tls-cert"},
 		"own user beside a cluster":    {func(c *Config) { cluster(c); c.Topics.User, c.Topics.Password = "u", "secret" }, "topicd-user"},
 		"CA without TLS":               {func(c *Config) { cluster(c); c.YDBCAFile = empty }, "ydb-ca-file"},

@@ -26,6 +26,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 		Database:     cfg.Database,
 		Advertise:    cfg.TopicAdvertise,
 		EnforceQuota: cfg.Topics.EnforcesWriteQuota(),
+		Latency:      cfg.Topics.Latency,
 		Profile:      topicd.Profile(cfg.Topics.Profile),
 		State:        path.Join(cfg.Database, state),
 		User:         cfg.Topics.User,
