@@ -16,8 +16,11 @@ type direct interface {
 	Take(f func(m any) bool)
 }
 
-// directOf returns nil if the client is in another process.
-func directOf(ctx context.Context) direct {
+// directOf returns nil if the client is in another process, or must behave as if it were.
+func (s *Server) directOf(ctx context.Context) direct {
+	if s.opts.Latency > 0 {
+		return nil
+	}
 	d, _ := grpc.ServerTransportStreamFromContext(ctx).(direct)
 	return d
 }
@@ -67,10 +70,10 @@ func (s *writeSession) passQuota(n int64) bool {
 	return s.part.quota.pass(time.Now(), n, cfg.WriteSpeed, cfg.WriteBurst)
 }
 
-// offer delivers a response directly to an in-process client, unless earlier responses are still queued or
-// responses are delayed. It runs in the store's finisher.
+// offer delivers a response directly to an in-process client, unless earlier responses are still queued. It runs
+// in the store's finisher.
 func (s *writeSession) offer(m *writeFromServer) bool {
-	if s.direct == nil || s.topic.srv.opts.Latency > 0 || s.topic.srv.opts.Control.intercepts() {
+	if s.direct == nil || s.topic.srv.opts.Control.intercepts() {
 		return false
 	}
 	s.mu.Lock()

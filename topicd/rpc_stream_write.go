@@ -65,7 +65,7 @@ func (s *Server) serveWrite(ctx context.Context, stream writeStream) error {
 			_ = s.store.Submit(context.WithoutCancel(ctx), &closeOp{s: session})
 		}()
 	}
-	if session.direct = directOf(stream.Context()); session.direct != nil {
+	if session.direct = s.directOf(stream.Context()); session.direct != nil {
 		session.direct.Take(session.take)
 		defer session.direct.Take(nil)
 	}
