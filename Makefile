@@ -126,14 +126,14 @@ npm-suite: build ## run @aws-sdk/client-sqs, sqs-consumer and ydb-sdk against th
 	fi
 
 .PHONY: bench
-bench: build ## measure throughput over HTTP (BENCHFLAGS="--repeat=1"), then run the Go benchmarks (BENCH=regexp BENCHTIME=1s)
+bench: build ## measure throughput and round trips over HTTP (BENCHFLAGS="--repeat=1"), then run the Go benchmarks (BENCH=regexp BENCHTIME=1s)
 	bin/sqsload bench --server bin/sqsgate $(BENCHFLAGS)
 	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(BENCHED)
 
 .PHONY: pgo
 pgo: build ## record a new profile for profile-guided optimization
 	rm -rf bin/profiles
-	bin/sqsload bench --server bin/sqsgate --repeat=1 --messages=0 --profiles bin/profiles
+	bin/sqsload bench --server bin/sqsgate --only=send,send-batch,cycle,cycle-batch --repeat=1 --messages=0 --profiles bin/profiles
 	go tool pprof -proto -output $(PROFILE) bin/sqsgate bin/profiles/*.cpu.pprof
 
 # The two versions take turns, so that noise on a shared machine affects both.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,11 +21,11 @@ import (
 // benchCommand runs the project's standard benchmarks.
 type benchCommand struct {
 	serverFlags
-	Duration time.Duration `group:"load" default:"8s" help:"Duration of the measurement in each run."`
+	Duration time.Duration `group:"load" default:"8s" help:"Duration of the measurement in each run. Runs with a distant topic server take a quarter of it."`
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The best counts, because the machine may be shared."`
-	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"SCENARIO" help:"Run only these throughput benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch)."`
+	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), round-trips, distance."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 }
 
@@ -37,6 +39,39 @@ func aims() []report.Aim {
 	}
 }
 
+// benchmark is a part of the command that --only can select. run adds its results to the report.
+type benchmark struct {
+	name string
+	run  func(context.Context, *streams, *report.Bench) error
+}
+
+// benchmarks returns all benchmarks, in the order in which they run.
+func (c *benchCommand) benchmarks() (all []benchmark) {
+	for _, aim := range aims() {
+		all = append(all, benchmark{aim.Scenario, func(ctx context.Context, s *streams, b *report.Bench) error {
+			return c.figure(ctx, s, aim, b)
+		}})
+	}
+	return append(all,
+		benchmark{"round-trips", c.roundTrips},
+		benchmark{"distance", c.distance},
+	)
+}
+
+// checkOnly rejects a name in --only that selects no benchmark.
+func (c *benchCommand) checkOnly() error {
+	var names []string
+	for _, b := range c.benchmarks() {
+		names = append(names, b.name)
+	}
+	for _, only := range c.Only {
+		if !slices.Contains(names, string(canonicalScenario(only))) {
+			return usageError{fmt.Errorf("--only: unknown benchmark %q; want cycle, cycle-batch, %s", only, strings.Join(names, ", "))}
+		}
+	}
+	return nil
+}
+
 // quotaOff disables the per-partition write quota, so that the server itself is measured.
 const quotaOff = "--topicd-write-quota=off"
 
@@ -47,21 +82,24 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 	if c.Repeat < 1 {
 		return fmt.Errorf("repeat: want at least 1, not %d", c.Repeat)
 	}
+	if err := errors.Join(c.checkOnly(), report.Writable(c.Report)); err != nil {
+		return err
+	}
 	if c.Profiles != "" {
 		if err := os.MkdirAll(c.Profiles, 0o755); err != nil {
 			return fmt.Errorf("creating the profile directory: %w", err)
 		}
 	}
 	b := &report.Bench{Body: int(c.Body), Connections: c.Connections, Repeat: c.Repeat, MemoryAim: memoryAim}
-	for _, aim := range aims() {
-		if !c.wants(aim.Scenario) {
+	for _, one := range c.benchmarks() {
+		if !c.wants(one.name) {
 			continue
 		}
-		if err := c.figure(ctx, s, aim, b); err != nil {
-			return fmt.Errorf("benchmark %s: %w", aim.Scenario, err)
+		if err := one.run(ctx, s, b); err != nil {
+			return fmt.Errorf("benchmark %s: %w", one.name, err)
 		}
 	}
-	if c.Messages > 0 {
+	if c.Messages > 0 && len(b.Figures) > 0 {
 		if err := c.memory(ctx, s, b); err != nil {
 			return fmt.Errorf("memory benchmark: %w", err)
 		}
@@ -112,15 +150,15 @@ func (c *benchCommand) figure(ctx context.Context, s *streams, aim report.Aim, b
 			f.Runs = append(f.Runs, r)
 		}
 		b.Figures = append(b.Figures, f)
-		if c.Profiles == "" {
-			return nil
-		}
 		return c.profile(ctx, s, server, o, aim.Scenario)
 	})
 }
 
-// profile takes the server's CPU profile over the measured time of one run.
+// profile takes the server's CPU profile over the measured time of one more run, if --profiles is set.
 func (c *benchCommand) profile(ctx context.Context, s *streams, server *process.Server, o load.Options, name string) error {
+	if c.Profiles == "" {
+		return nil
+	}
 	group, both := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		_, err := c.load(both, s, o)
@@ -164,8 +202,9 @@ func (c *benchCommand) memory(ctx context.Context, s *streams, b *report.Bench) 
 	})
 }
 
-func (c *benchCommand) withServer(ctx context.Context, use func(*process.Server) error) error {
-	server, err := c.start(ctx, quotaOff)
+// withServer calls use with a new server that has these additional flags.
+func (c *benchCommand) withServer(ctx context.Context, use func(*process.Server) error, flags ...string) error {
+	server, err := c.start(ctx, append(flags, quotaOff)...)
 	if err != nil {
 		return err
 	}

@@ -90,7 +90,8 @@ func (*benchCommand) Help() string {
 	return `Examples:
 
 	sqsload bench --server bin/sqsgate
-	sqsload bench --server bin/sqsgate --only send --messages 0`
+	sqsload bench --server bin/sqsgate --only send --messages 0
+	sqsload bench --server bin/sqsgate --only round-trips,distance`
 }
 
 // Help returns the details and examples for --help.

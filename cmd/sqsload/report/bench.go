@@ -1,6 +1,7 @@
 package report
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"runtime"
@@ -54,6 +55,9 @@ type Bench struct {
 	ResidentBytes int64    `json:"resident_bytes,omitempty"`
 	PeakBytes     int64    `json:"peak_resident_bytes,omitempty"`
 	MemoryAim     int64    `json:"resident_bytes_aim"`
+
+	RoundTrips []RoundTrips `json:"round_trips,omitempty"`
+	Distant    []Distant    `json:"distant,omitempty"`
 }
 
 // Broken counts the violations in all runs.
@@ -63,23 +67,51 @@ func (b *Bench) Broken() int64 {
 }
 
 func (b *Bench) broken() (total int64, checked bool) {
+	var runs []*Run
 	for _, f := range b.Figures {
-		for _, r := range f.Runs {
-			if r.Checked {
-				checked = true
-				total += r.Ledger.Broken()
-			}
+		runs = append(runs, f.Runs...)
+	}
+	for _, d := range b.Distant {
+		runs = append(runs, d.Run)
+	}
+	for _, r := range runs {
+		if r.Checked {
+			checked = true
+			total += r.Ledger.Broken()
 		}
 	}
 	return total, checked
 }
 
-// Text prints the table.
+// Text prints the tables.
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%d connections, %d byte bodies, durable; client and server on the same %d cores; best of %d\n\n",
+	if err := errors.Join(b.throughput(&text), b.roundTrips(&text), b.distant(&text)); err != nil {
+		return err
+	}
+	if b.Waiting > 0 {
+		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
+			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)
+	}
+	if broken, checked := b.broken(); broken > 0 {
+		fmt.Fprintf(&text, "check FAILED: %d violations; see the JSON report\n", broken)
+	} else if checked {
+		text.WriteString("check: nothing lost, duplicated, out of order or corrupt in the runs that receive\n")
+	}
+	if _, err := io.WriteString(w, text.String()); err != nil {
+		return fmt.Errorf("printing the results: %w", err)
+	}
+	return nil
+}
+
+// throughput prints the results with a local topic server, if there are any.
+func (b *Bench) throughput(w io.Writer) error {
+	if len(b.Figures) == 0 {
+		return nil
+	}
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
+	_, _ = fmt.Fprintf(t, "%d connections, %d byte bodies, durable; client and server on the same %d cores; best of %d\n\n",
 		b.Connections, b.Body, runtime.NumCPU(), b.Repeat)
-	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
 	_, _ = fmt.Fprintln(t, "benchmark\tmessages/s\ttarget\tall runs\tp50 ms\tp99 ms\tserver us/call\tclient us/call\terrors\tload average\t")
 	for _, f := range b.Figures {
 		best := f.Best()
@@ -99,22 +131,7 @@ func (b *Bench) Text(w io.Writer) error {
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("printing the results: %w", err)
 	}
-	if err := b.ratios(&text); err != nil {
-		return err
-	}
-	if b.Waiting > 0 {
-		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
-			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)
-	}
-	if broken, checked := b.broken(); broken > 0 {
-		fmt.Fprintf(&text, "check FAILED: %d violations; see the JSON report\n", broken)
-	} else if checked {
-		text.WriteString("check: nothing lost, duplicated, out of order or corrupt in the runs that receive\n")
-	}
-	if _, err := io.WriteString(w, text.String()); err != nil {
-		return fmt.Errorf("printing the results: %w", err)
-	}
-	return nil
+	return b.ratios(w)
 }
 
 // ratios prints each result relative to the machine's baseline from the same minute.

@@ -81,6 +81,29 @@ func TestBench(t *testing.T) {
 	}
 }
 
+func TestBenchWithLatency(t *testing.T) {
+	r := lives(400, ledger.Result{})
+	r.Scenario, r.Connections, r.Seconds, r.Machine.Cores = "life", 64, 2, 2
+	r.Client, r.Server = Usage{CPUSeconds: 0.25}, &Usage{CPUSeconds: 0.75}
+	b := &Bench{
+		RoundTrips: []RoundTrips{{Operation: "send", LatencyMS: 20, Measured: 1.1, Target: 1.25}},
+		Distant:    []Distant{{LatencyMS: 40, Ceiling: 500, Run: r}},
+	}
+	var out strings.Builder
+	if err := b.Text(&out); err != nil {
+		t.Fatal(err)
+	}
+	want := "topic server 20 ms away p50 ms round trips target send 22.0 1.10 1.25 " +
+		"one queue round trip ms connections messages/s ceiling ratio CPU used errors send, receive, delete 40 64 400 500 0.80 0.25 3 check: nothing lost"
+	if got := strings.Join(strings.Fields(out.String()), " "); !strings.HasPrefix(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	r.Ledger.CameBack = 1
+	if b.Broken() != 1 {
+		t.Errorf("%d violations", b.Broken())
+	}
+}
+
 func TestFigureOfSends(t *testing.T) {
 	r := &Run{Measurement: Measurement{Calls: map[string]Call{"send": {MessagesPerSecond: 9}}}}
 	if r.Figure() != 9 || (&Run{}).Figure() != 0 {

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsgate/cmd/sqsload/load"
+	"sqsgate/cmd/sqsload/process"
+	"sqsgate/cmd/sqsload/report"
+	"sqsgate/cmd/sqsload/sqs"
+)
+
+const (
+	// roundTripLatency is long enough that the work on both ends adds little to a round trip.
+	roundTripLatency     = 20 * time.Millisecond
+	roundTripConnections = 16
+	// coldQueues is how many queues of each kind the median of a first use is taken from.
+	coldQueues  = 5
+	coldTimeout = 15 * time.Second
+)
+
+func latencyFlag(latency time.Duration) string { return "--topicd-latency=" + latency.String() }
+
+func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+
+// shortOptions returns the options of a load whose rate is set by the latency. Such a rate varies
+// little, so the run is shorter than others and is not repeated.
+func (c *benchCommand) shortOptions(server *process.Server, scenario load.Scenario, connections int) (load.Options, error) {
+	o, err := c.options(server)
+	o.Scenario, o.Connections, o.Warmup, o.Duration = scenario, connections, c.Warmup/2, c.Duration/4
+	return o, err
+}
+
+// distance measures the throughput of one queue at several latencies.
+func (c *benchCommand) distance(ctx context.Context, s *streams, b *report.Bench) error {
+	for _, latency := range []time.Duration{2 * time.Millisecond, 10 * time.Millisecond, 40 * time.Millisecond} {
+		err := c.withServer(ctx, func(server *process.Server) error {
+			for _, connections := range []int{64, 512} {
+				for _, scenario := range []load.Scenario{load.Send, load.Life} {
+					if err := c.distantRun(ctx, s, server, latency, scenario, connections, b); err != nil {
+						return err
+					}
+				}
+			}
+			return nil
+		}, latencyFlag(latency))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *benchCommand) distantRun(ctx context.Context, s *streams, server *process.Server, latency time.Duration,
+	scenario load.Scenario, connections int, b *report.Bench,
+) error {
+	o, err := c.shortOptions(server, scenario, connections)
+	if err != nil {
+		return err
+	}
+	r, err := c.load(ctx, s, o)
+	if err != nil {
+		return err
+	}
+	ceiling := float64(connections) / latency.Seconds()
+	if scenario == load.Life {
+		ceiling /= 3 // calls per message
+	}
+	b.Distant = append(b.Distant, report.Distant{LatencyMS: milliseconds(latency), Ceiling: ceiling, Run: r})
+	return c.profile(ctx, s, server, o, fmt.Sprintf("%s-%s-%d", scenario, latency, connections))
+}
+
+// roundTrips measures how many round trips to the topic server each operation takes.
+func (c *benchCommand) roundTrips(ctx context.Context, s *streams, b *report.Bench) error {
+	add := func(operation string, ms, target float64) {
+		latency := milliseconds(roundTripLatency)
+		b.RoundTrips = append(b.RoundTrips, report.RoundTrips{Operation: operation, LatencyMS: latency, Measured: ms / latency, Target: target})
+	}
+	return c.withServer(ctx, func(server *process.Server) error {
+		o, err := c.shortOptions(server, load.Life, roundTripConnections)
+		if err != nil {
+			return err
+		}
+		r, err := c.load(ctx, s, o)
+		if err != nil {
+			return err
+		}
+		if err := verdict(r); err != nil {
+			return err
+		}
+		for _, call := range []string{"send", "receive", "delete"} {
+			add(fmt.Sprintf("%s, %d connections", call, roundTripConnections), r.Calls[call].P50MS, 1.25)
+		}
+		return firstUses(ctx, server, o.Endpoint, add)
+	}, latencyFlag(roundTripLatency))
+}
+
+// firstUses measures the first use of new queues, and of queues that are not open. A queue opens
+// in the same way after a restart, a takeover and an idle close, and a restart is the quickest to cause.
+func firstUses(ctx context.Context, server *process.Server, endpoint sqs.Endpoint, add func(operation string, ms, target float64)) error {
+	var standard, fifo [coldQueues]sqs.Queue
+	measure := func(operation string, target float64, use func(conn *sqs.Conn, i int) error) error {
+		ms, err := median(ctx, endpoint, use)
+		if err != nil {
+			return fmt.Errorf("%s: %w", operation, err)
+		}
+		add(operation, ms, target)
+		return nil
+	}
+	err := measure("CreateQueue + first send + first receive", 14, func(conn *sqs.Conn, i int) (err error) {
+		standard[i], err = createAndUse(conn, "cold-"+strconv.Itoa(i))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	_, err = median(ctx, endpoint, func(conn *sqs.Conn, i int) (err error) { // not reported
+		if fifo[i], err = createAndUse(conn, "cold-"+strconv.Itoa(i)+".fifo"); err != nil {
+			return err
+		}
+		return sendOne(conn, standard[i], "waiting")
+	})
+	if err != nil {
+		return err
+	}
+	if err := server.Restart(ctx); err != nil {
+		return err
+	}
+	return errors.Join(
+		measure("first FIFO send after a restart", 8, func(conn *sqs.Conn, i int) error { return sendOne(conn, fifo[i], "second") }),
+		measure("first receive after a restart", 8, func(conn *sqs.Conn, i int) error { return receiveOne(conn, standard[i]) }),
+	)
+}
+
+// median calls use once for each cold queue, and returns the median duration in milliseconds.
+func median(ctx context.Context, endpoint sqs.Endpoint, use func(conn *sqs.Conn, i int) error) (float64, error) {
+	conn := sqs.NewConn(endpoint, coldTimeout, nil)
+	defer func() { _ = conn.Close() }() // no request is in flight
+	defer context.AfterFunc(ctx, conn.Interrupt)()
+	var took [coldQueues]time.Duration
+	for i := range took {
+		began := time.Now()
+		if err := use(conn, i); err != nil {
+			return 0, err
+		}
+		took[i] = time.Since(began)
+	}
+	slices.Sort(took[:])
+	return milliseconds(took[coldQueues/2]), nil
+}
+
+// createAndUse creates a queue, sends a message and receives it. The message stays in flight.
+func createAndUse(conn *sqs.Conn, name string) (sqs.Queue, error) {
+	attributes := map[string]string{"VisibilityTimeout": "3600"}
+	if strings.HasSuffix(name, ".fifo") {
+		attributes["FifoQueue"] = "true"
+	}
+	q, err := conn.CreateQueue(name, attributes)
+	if err != nil {
+		return q, err
+	}
+	if err := sendOne(conn, q, "first"); err != nil {
+		return q, err
+	}
+	return q, receiveOne(conn, q)
+}
+
+func sendOne(conn *sqs.Conn, q sqs.Queue, body string) error {
+	m := sqs.Outgoing{Body: []byte(body)}
+	if strings.HasSuffix(q.URL, ".fifo") {
+		m.Group, m.Deduplication = m.Body, m.Body
+	}
+	return conn.Send(q, m)
+}
+
+func receiveOne(conn *sqs.Conn, q sqs.Queue) error {
+	got, err := conn.Receive(q, 1, 5*time.Second, nil)
+	if err == nil && len(got) == 0 {
+		return fmt.Errorf("the message in %s was not delivered", q.URL)
+	}
+	return err
+}
