@@ -1,0 +1,218 @@
+package filter
+
+import (
+	"encoding/json"
+	"net/netip"
+	"strconv"
+	"strings"
+)
+
+// The operators of a condition.
+const (
+	opAnythingBut = "anything-but"
+	opPrefix      = "prefix"
+	opSuffix      = "suffix"
+	opIgnoreCase  = "equals-ignore-case"
+	opWildcard    = "wildcard"
+	opNumeric     = "numeric"
+	opExists      = "exists"
+	opCIDR        = "cidr"
+)
+
+func isOperator(key string) bool {
+	switch key {
+	case opAnythingBut, opPrefix, opSuffix, opIgnoreCase, opWildcard, opNumeric, opExists, opCIDR:
+		return true
+	}
+	return false
+}
+
+type conditionKind int
+
+const (
+	kindEqual conditionKind = iota
+	kindSet
+	kindPattern
+	kindRange
+	kindNetwork
+	kindPresent
+	kindAbsent
+)
+
+// condition is one element of a key's array.
+type condition struct {
+	kind     conditionKind
+	negated  bool            // anything-but
+	value    scalar          // kindEqual
+	set      map[scalar]bool // kindSet
+	patterns []pattern       // kindPattern; one of them must match
+	interval interval        // kindRange
+	network  netip.Prefix    // kindNetwork
+
+	wildcard bool
+	points   int // toward maxWildcardPoints, if a condition of the same key has a wildcard
+}
+
+func (c *condition) match(v scalar) bool {
+	var ok bool
+	switch c.kind {
+	case kindEqual:
+		ok = v == c.value
+	case kindSet:
+		ok = c.set[v]
+	case kindPattern:
+		for i := 0; v.kind == scalarString && !ok && i < len(c.patterns); i++ {
+			ok = c.patterns[i].match(v.text)
+		}
+	case kindRange:
+		ok = v.kind == scalarNumber && c.interval.contains(v.number)
+	case kindNetwork:
+		ok = c.network.Contains(v.address)
+	case kindPresent: // AWS requires a value that is neither null nor empty
+		ok = v.kind != scalarNull && (v.kind != scalarString || v.text != "")
+	case kindAbsent:
+	}
+	return ok != c.negated
+}
+
+func parseCondition(element any) (condition, error) {
+	object, ok := element.(map[string]any)
+	if !ok {
+		v, err := parseScalar(element)
+		return condition{kind: kindEqual, value: v}, err
+	}
+	operator, operand, err := onlyMember(object)
+	if err != nil {
+		return condition{}, err
+	}
+	switch operator {
+	case opAnythingBut:
+		c, err := parseAnythingBut(operand)
+		c.negated = true
+		c.points++
+		return c, err
+	case opPrefix, opSuffix, opIgnoreCase, opWildcard:
+		return parsePatterns(operator, []any{operand})
+	case opNumeric:
+		i, err := parseInterval(operand)
+		return condition{kind: kindRange, interval: i}, err
+	case opCIDR:
+		network, err := parseNetwork(operand)
+		return condition{kind: kindNetwork, network: network}, err
+	case opExists:
+		switch operand {
+		case true:
+			return condition{kind: kindPresent}, nil
+		case false:
+			return condition{kind: kindAbsent}, nil
+		}
+		return condition{}, invalid("exists match pattern must be either true or false.")
+	}
+	return condition{}, invalid("Unrecognized match type %.100s", operator)
+}
+
+func onlyMember(object map[string]any) (key string, value any, err error) {
+	if len(object) > 1 {
+		return "", nil, invalid("Only one key allowed in match expression")
+	}
+	for key, value := range object {
+		return key, value, nil
+	}
+	return "", nil, invalid("Match expression name not found")
+}
+
+// parseAnythingBut returns the condition that a value must not meet.
+func parseAnythingBut(operand any) (condition, error) {
+	switch operand := operand.(type) {
+	case string, json.Number:
+		return parseSet([]any{operand})
+	case []any:
+		return parseSet(operand)
+	case map[string]any:
+		operator, inner, err := onlyMember(operand)
+		if err != nil {
+			return condition{}, err
+		}
+		if operator != opPrefix && operator != opSuffix && operator != opIgnoreCase && operator != opWildcard {
+			return condition{}, invalid("Unsupported anything-but pattern: %.100s", operator)
+		}
+		list, ok := inner.([]any)
+		if !ok {
+			list = []any{inner}
+		}
+		for _, element := range list {
+			if element == "" && (operator == opPrefix || operator == opSuffix) {
+				return condition{}, invalid("Null prefix/suffix not allowed")
+			}
+		}
+		return parsePatterns(operator, list)
+	}
+	return condition{}, invalid("Value of anything-but must be an array or single string/number value.")
+}
+
+func parseSet(list []any) (condition, error) {
+	c := condition{kind: kindSet, set: make(map[scalar]bool)}
+	kinds := make(map[scalarKind]bool)
+	for _, element := range list {
+		switch element.(type) {
+		case string, json.Number:
+		default:
+			return condition{}, invalid("Inside anything but list, start|null|boolean is not supported.")
+		}
+		v, err := parseScalar(element)
+		if err != nil {
+			return condition{}, err
+		}
+		c.set[v], kinds[v.kind] = true, true
+	}
+	if len(kinds) != 1 {
+		return condition{}, invalid("Inside anything but list, either all values are number or string, mixed type is not supported")
+	}
+	return c, nil
+}
+
+func parsePatterns(operator string, list []any) (condition, error) {
+	if len(list) == 0 {
+		return condition{}, invalid("Empty arrays are not allowed")
+	}
+	c := condition{kind: kindPattern, wildcard: operator == opWildcard}
+	for _, element := range list {
+		text, ok := element.(string)
+		if !ok {
+			return condition{}, invalid("%s match pattern must be a string", operator)
+		}
+		p, err := parsePattern(operator, text)
+		if err != nil {
+			return condition{}, err
+		}
+		if c.wildcard {
+			c.points += p.points()
+		}
+		c.patterns = append(c.patterns, p)
+	}
+	return c, nil
+}
+
+func parseNetwork(operand any) (netip.Prefix, error) {
+	text, ok := operand.(string)
+	if !ok {
+		return netip.Prefix{}, invalid("prefix match pattern must be a string") // AWS names the wrong operator
+	}
+	if strings.Count(text, "/") != 1 {
+		return netip.Prefix{}, invalid("Malformed CIDR, one '/' required")
+	}
+	host, mask, _ := strings.Cut(text, "/")
+	bits, err := strconv.Atoi(mask)
+	if err != nil {
+		return netip.Prefix{}, invalid("Malformed CIDR, mask bits must be an integer")
+	}
+	address, err := netip.ParseAddr(host)
+	if err != nil || address.Zone() != "" {
+		return netip.Prefix{}, invalid("Nonstandard IP address: %.100s", host)
+	}
+	network, err := address.Prefix(bits)
+	if err != nil {
+		return netip.Prefix{}, invalid("Malformed CIDR, mask bits must be from 0 to %d", address.BitLen())
+	}
+	return network, nil
+}

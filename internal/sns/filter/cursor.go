@@ -1,0 +1,76 @@
+package filter
+
+import (
+	"bytes"
+	"encoding/json"
+)
+
+// cursor reads the tokens of valid JSON. Unlike json.Decoder, it allocates nothing for the values
+// that a policy does not use.
+type cursor struct{ rest []byte }
+
+func isSeparator(c byte) bool { return c <= ' ' || c == ',' || c == ':' }
+
+// peek skips separators and returns the first byte of the next token.
+func (c *cursor) peek() byte {
+	for isSeparator(c.rest[0]) {
+		c.rest = c.rest[1:]
+	}
+	return c.rest[0]
+}
+
+// enter consumes the bracket that peek returned.
+func (c *cursor) enter() { c.rest = c.rest[1:] }
+
+// more reports whether the current object or array continues. If not, it consumes the closing bracket.
+func (c *cursor) more() bool {
+	if b := c.peek(); b != '}' && b != ']' {
+		return true
+	}
+	c.rest = c.rest[1:]
+	return false
+}
+
+// token consumes a string with its quotes, a number or a literal.
+func (c *cursor) token() []byte {
+	n := 1
+	if c.peek() == '"' {
+		for ; c.rest[n] != '"'; n++ {
+			if c.rest[n] == '\\' {
+				n++
+			}
+		}
+		n++
+	} else {
+		for n < len(c.rest) && !isSeparator(c.rest[n]) && c.rest[n] != '}' && c.rest[n] != ']' {
+			n++
+		}
+	}
+	token := c.rest[:n]
+	c.rest = c.rest[n:]
+	return token
+}
+
+func unquote(token []byte) string {
+	if bytes.IndexByte(token, '\\') < 0 {
+		return string(token[1 : len(token)-1])
+	}
+	var text string
+	_ = json.Unmarshal(token, &text) // the token is a valid string
+	return text
+}
+
+func tokenScalar(token []byte) scalar {
+	switch token[0] {
+	case '"':
+		return stringScalar(unquote(token))
+	case 'n':
+		return scalar{kind: scalarNull}
+	case 't':
+		return scalar{kind: scalarTrue}
+	case 'f':
+		return scalar{kind: scalarFalse}
+	}
+	v, _ := numberScalar(string(token)) // a number that overflows is infinite, and compares as such
+	return v
+}

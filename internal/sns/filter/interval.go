@@ -1,0 +1,80 @@
+package filter
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+)
+
+// interval is the operand of "numeric". Both bounds are included.
+type interval struct{ low, high float64 }
+
+func (i interval) contains(n float64) bool { return i.low <= n && n <= i.high }
+
+// parseInterval parses one comparison, or a lower bound followed by an upper bound.
+func parseInterval(operand any) (interval, error) {
+	list, ok := operand.([]any)
+	if !ok {
+		return interval{}, invalid("Value of numeric must be an array.")
+	}
+	if len(list) == 0 {
+		return interval{}, invalid("Invalid member in numeric match: ]")
+	}
+	first, ok := list[0].(string)
+	if !ok {
+		return interval{}, invalid("Invalid member in numeric match: %.100s", fmt.Sprint(list[0]))
+	}
+	i := interval{low: math.Inf(-1), high: math.Inf(1)}
+	bottom, err := i.narrow(first, list[1:])
+	if err != nil || len(list) == 2 {
+		return i, err
+	}
+	if first != ">" && first != ">=" {
+		return i, invalid("Too many elements in numeric expression")
+	}
+	second, ok := list[2].(string)
+	if !ok {
+		return i, invalid("Bad value in numeric range: %.100s", fmt.Sprint(list[2]))
+	}
+	if second != "<" && second != "<=" {
+		return i, invalid("Bad numeric range operator: %.100s", second)
+	}
+	top, err := i.narrow(second, list[3:])
+	switch {
+	case err != nil:
+		return i, err
+	case bottom >= top:
+		return i, invalid("Bottom must be less than top")
+	case len(list) > 4:
+		return i, invalid("Too many terms in numeric range expression")
+	}
+	return i, nil
+}
+
+// narrow applies a comparison with the first element of rest, and returns that number.
+func (i *interval) narrow(operator string, rest []any) (float64, error) {
+	var text json.Number
+	if len(rest) > 0 {
+		text, _ = rest[0].(json.Number) // stays empty for any other type
+	}
+	v, err := parseScalar(text)
+	name := operator
+	switch operator {
+	case "=":
+		i.low, i.high, name = v.number, v.number, "equals"
+	case ">=":
+		i.low = v.number
+	case ">":
+		i.low = math.Nextafter(v.number, math.Inf(1))
+	case "<=":
+		i.high = v.number
+	case "<":
+		i.high = math.Nextafter(v.number, math.Inf(-1))
+	default:
+		return 0, invalid("Unrecognized numeric range operator: %.100s", operator)
+	}
+	if text == "" {
+		return 0, invalid("Value of %s must be numeric", name)
+	}
+	return v.number, err
+}

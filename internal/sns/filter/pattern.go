@@ -1,0 +1,68 @@
+package filter
+
+import "strings"
+
+// pattern is the operand of a string operator: literal parts with any text between them. A prefix
+// is a pattern whose second part is empty, and a suffix is one whose first part is.
+type pattern struct {
+	parts      []string
+	ignoreCase bool // only with a single part
+}
+
+func parsePattern(operator, text string) (pattern, error) {
+	switch operator {
+	case opPrefix:
+		return pattern{parts: []string{text, ""}}, nil
+	case opSuffix:
+		return pattern{parts: []string{"", text}}, nil
+	case opIgnoreCase:
+		return pattern{parts: []string{text}, ignoreCase: true}, nil
+	}
+	return parseWildcard(text)
+}
+
+// parseWildcard splits text at each *. A backslash escapes * and itself. Positions in errors count from 1.
+func parseWildcard(text string) (pattern, error) {
+	var p pattern
+	var part []byte
+	for i := 0; i < len(text); i++ {
+		switch rest := text[i:]; {
+		case strings.HasPrefix(rest, "**"):
+			return pattern{}, invalid("Consecutive wildcard characters at pos %d", i+1)
+		case rest[0] == '*':
+			if p.parts, part = append(p.parts, string(part)), nil; len(p.parts) > maxWildcards {
+				return pattern{}, invalid("Filter policy is too complex: a pattern can not have more than %d wildcards", maxWildcards)
+			}
+		case strings.HasPrefix(rest, `\*`), strings.HasPrefix(rest, `\\`):
+			i++
+			part = append(part, text[i])
+		case rest[0] == '\\':
+			return pattern{}, invalid("Invalid escape character at pos %d", i+1)
+		default:
+			part = append(part, rest[0])
+		}
+	}
+	p.parts = append(p.parts, string(part))
+	return p, nil
+}
+
+// points returns the wildcard complexity that AWS assigns to the pattern.
+func (p *pattern) points() int {
+	if len(p.parts) > 2 {
+		return 3
+	}
+	return 1
+}
+
+// match takes the leftmost occurrence of each part, so it never backtracks.
+func (p *pattern) match(text string) bool {
+	last := len(p.parts) - 1
+	if last == 0 {
+		return text == p.parts[0] || p.ignoreCase && strings.EqualFold(text, p.parts[0])
+	}
+	text, ok := strings.CutPrefix(text, p.parts[0])
+	for i := 1; ok && i < last; i++ {
+		_, text, ok = strings.Cut(text, p.parts[i])
+	}
+	return ok && strings.HasSuffix(text, p.parts[last])
+}
