@@ -33,6 +33,8 @@ var layers = []layer{
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
 	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
 	{"internal/migrate", []string{"gateway/api", "internal/human"}, "translates the configuration of other servers"},
+	{"internal/sns/filter", []string{"codec"}, "the pure filter policies of subscriptions"},
+	{"internal/sns/notification", []string{"codec", "internal/sns/filter"}, "the pure conversion of publications into messages"},
 	{"internal/tracing", []string{"internal/repeats"}, "exports traces"},
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},

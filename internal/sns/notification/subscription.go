@@ -1,0 +1,140 @@
+package notification
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+
+	"sqsgate/codec"
+	"sqsgate/internal/sns/filter"
+)
+
+// ErrRejected means that SQS would reject the message. Every retry would fail in the same way.
+var ErrRejected = errors.New("the queue rejects the message")
+
+const (
+	// maxRawAttributes is the limit of SQS. An envelope can hold more.
+	maxRawAttributes = 10
+	// maxIDBytes limits the group ID, the deduplication ID and the trace header, so that together
+	// they always fit into a record's metadata. Only Topic API writers can use longer IDs.
+	maxIDBytes = 1024
+)
+
+// Subscription holds the settings that decide what a subscribed queue receives.
+type Subscription struct {
+	ARN      string
+	TopicARN string
+	FIFO     bool           // the topic is a FIFO topic
+	Raw      bool           // RawMessageDelivery
+	Filter   *filter.Policy // nil accepts every message
+	// Endpoint is the base of the URLs in an envelope. If it is empty, they name a host that does not exist.
+	Endpoint  string
+	Encodings codec.Encodings
+}
+
+// Queue holds the settings of the queue that a record is written to.
+type Queue struct {
+	FIFO            bool
+	MaxMessageBytes int // MaximumMessageSize; 0 means no limit
+	DelaySeconds    int // stored with the messages of a standard queue, as on a send
+}
+
+// Matches reports whether the filter policy accepts a publication.
+func (s *Subscription) Matches(r codec.Record) bool {
+	if s.Filter == nil {
+		return true
+	}
+	c := decode(s.Encodings, r)
+	body := c.Body
+	if s.Filter.Scope() == filter.Body {
+		body, _ = c.text()
+	}
+	return s.Filter.Match(body, c.Attributes)
+}
+
+// Record returns the record that delivers p to q. It may alias p. The error wraps [ErrRejected].
+func (s *Subscription) Record(p Publication, q Queue) (codec.Record, error) {
+	r, m := s.convert(&p, q)
+	if n := len(m.Attributes); n > maxRawAttributes {
+		return codec.Record{}, fmt.Errorf("%w: raw message delivery allows %d message attributes, and the message has %d", ErrRejected, maxRawAttributes, n)
+	}
+	size := len(m.Body)
+	for _, a := range m.Attributes {
+		size += len(a.Name) + len(a.DataType) + len(a.Value)
+	}
+	if q.MaxMessageBytes > 0 && size > q.MaxMessageBytes {
+		return codec.Record{}, fmt.Errorf("%w: it has %d bytes, and the queue's MaximumMessageSize is %d", ErrRejected, size, q.MaxMessageBytes)
+	}
+	return r, nil
+}
+
+// DeadLetter returns the record for q, the subscription's dead-letter queue. It is the message that
+// the subscribed queue would have received. No limit applies, because the message would be lost.
+func (s *Subscription) DeadLetter(p Publication, q Queue) codec.Record {
+	r, _ := s.convert(&p, q)
+	return r
+}
+
+// convert returns the record for q, and the message that it stores.
+func (s *Subscription) convert(p *Publication, q Queue) (codec.Record, codec.Message) {
+	c := decode(s.Encodings, p.Record)
+	m := s.header(p, &c, q)
+	if !s.Raw {
+		m.Body = s.envelope(p, &c)
+		return encode(&m), m
+	}
+	m.Body, m.Attributes = c.Body, c.Attributes
+	if c.BodyEncoding == "" {
+		return encode(&m), m
+	}
+	// The queue gets the stored bytes and their codec, as if the writer had written to the queue.
+	m.Body, _ = base64.StdEncoding.AppendDecode(nil, c.Body) // codec has just encoded them
+	r := encode(&m)
+	switch {
+	case c.BodyEncoding == s.Encodings.Name(codec.Raw):
+	case r.Codec == codec.Raw:
+		r.Codec = p.Record.Codec
+	default: // the attributes have moved into the data, which therefore cannot stay compressed
+		m.Body, m.Attributes = c.text()
+		r = encode(&m)
+	}
+	return r, m
+}
+
+// header returns the queue's message without its body and attributes.
+func (s *Subscription) header(p *Publication, c *content, q Queue) codec.Message {
+	m := codec.Message{DelaySeconds: q.DelaySeconds}
+	if len(c.TraceHeader) <= maxIDBytes {
+		m.TraceHeader = c.TraceHeader
+	}
+	switch {
+	case q.FIFO:
+		h := codec.Peek(p.Record)
+		m.GroupID = shorten(cmp.Or(h.Group(&p.Record, true), p.MessageID))
+		m.DeduplicationID = shorten(cmp.Or(h.DeduplicationID, p.MessageID))
+		m.PrivateDeduplication = true // the queue deduplicates; YDB's own check knows neither purges nor groups
+		m.DelaySeconds = -1           // the queue's current delay applies
+	case !s.FIFO: // AWS passes the group to a standard queue only from a standard topic
+		m.GroupID = shorten(c.GroupID)
+	}
+	return m
+}
+
+func shorten(id string) string {
+	if len(id) <= maxIDBytes {
+		return id
+	}
+	sum := sha256.Sum256([]byte(id))
+	return hex.EncodeToString(sum[:])
+}
+
+func encode(m *codec.Message) codec.Record {
+	r, err := codec.Encode(m)
+	if err != nil {
+		panic(fmt.Sprintf("maxIDBytes does not bound the metadata: %v", err))
+	}
+	return r
+}
