@@ -47,13 +47,13 @@ func (f *form) field(want field) (err error) {
 	}
 	switch to := want.to.(type) {
 	case *string:
-		*to = f.get(names[0])
+		*to = f.Get(names[0])
 	case *api.Int:
-		err = f.int(to, names[0])
+		err = f.Int(to, names[0])
 	case *[]string:
-		*to, err = f.strings(names...)
+		*to, err = f.Strings(names...)
 	case *map[string]string:
-		*to, err = f.maps(names...)
+		*to, err = f.Map(names...)
 	}
 	return err
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway/api"
+	"sqsgate/internal/query"
 )
 
-func query(t testing.TB, body string) *Input {
+func queryInput(t testing.TB, body string) *Input {
 	t.Helper()
 	in, err := NewQuery("", []byte(body))
 	if err != nil {
@@ -104,7 +105,7 @@ func same[R any](t *testing.T, decode func(*Input, *R) error, json, form string)
 	if err := decode(input(t, "", json), &fromJSON); err != nil {
 		t.Fatalf("JSON: %v", err)
 	}
-	if err := decode(query(t, form), &fromForm); err != nil {
+	if err := decode(queryInput(t, form), &fromForm); err != nil {
 		t.Fatalf("form: %v", err)
 	}
 	if diff := cmp.Diff(fromJSON, fromForm, sameShape()); diff != "" {
@@ -114,27 +115,27 @@ func same[R any](t *testing.T, decode func(*Input, *R) error, json, form string)
 
 func TestFormErrors(t *testing.T) {
 	t.Parallel()
-	for _, body := range []string{"a=%", "a=%zz", "%4=x", strings.Repeat("a=b&", maxParameters+1)} {
+	for _, body := range []string{"a=%", "a=%zz", "%4=x", strings.Repeat("a=b&", query.MaxParameters+1)} {
 		if _, err := NewQuery("", []byte(body)); err == nil {
 			t.Errorf("%.20q is accepted", body)
 		}
 	}
 	var r api.SendMessageRequest
 	var e *api.Error
-	if err := query(t, "DelaySeconds=abc").SendMessage(&r); !errors.As(err, &e) || e.Kind != api.InvalidParameterValue {
+	if err := queryInput(t, "DelaySeconds=abc").SendMessage(&r); !errors.As(err, &e) || e.Kind != api.InvalidParameterValue {
 		t.Errorf("a delay that is no number: %v", err)
 	}
-	if err := query(t, "MessageAttribute.1.Value.BinaryValue=%25").SendMessage(&r); !errors.As(err, &e) || e.Kind != api.InvalidParameterValue {
+	if err := queryInput(t, "MessageAttribute.1.Value.BinaryValue=%25").SendMessage(&r); !errors.As(err, &e) || e.Kind != api.InvalidParameterValue {
 		t.Errorf("bad base64: %v", err)
 	}
 	many := &strings.Builder{}
 	for i := range maxMembers + 1 {
 		fmt.Fprintf(many, "AttributeName.%d=x&", i)
 	}
-	if err := query(t, many.String()).ReceiveMessage(new(api.ReceiveMessageRequest)); err == nil {
+	if err := queryInput(t, many.String()).ReceiveMessage(new(api.ReceiveMessageRequest)); err == nil {
 		t.Error("a list without end is accepted")
 	}
-	if err := query(t, "MessageAttribute.99999999999999999999.Name=a").SendMessage(&r); err != nil {
+	if err := queryInput(t, "MessageAttribute.99999999999999999999.Name=a").SendMessage(&r); err != nil {
 		t.Errorf("a number beyond int64 counts as no number: %v", err)
 	}
 }
@@ -150,7 +151,7 @@ func FuzzForm(f *testing.F) {
 		want, err := url.ParseQuery(string(data))
 		in, ours := NewQuery("", data) // decodes in place, which modifies data
 		if ours != nil {
-			if err == nil && len(want) < maxParameters/2 {
+			if err == nil && len(want) < query.MaxParameters/2 {
 				t.Fatalf("%q is refused: %v", data, ours)
 			}
 			return
@@ -158,7 +159,7 @@ func FuzzForm(f *testing.F) {
 		// The parser treats a semicolon as data, while net/url rejects it.
 		if err == nil {
 			for key, values := range want {
-				if got := in.form.get(key); got != values[len(values)-1] {
+				if got := in.form.Get(key); got != values[len(values)-1] {
 					t.Fatalf("%s is %q, want %q", key, got, values[len(values)-1])
 				}
 			}
@@ -178,34 +179,4 @@ func FuzzForm(f *testing.F) {
 			}
 		}
 	})
-}
-
-// Percent escapes are decoded exactly as net/url decodes them.
-func TestUnescape(t *testing.T) {
-	t.Parallel()
-	texts := []string{"", "a", "+", "%", "a%4", "a+b%41", "a%41+b"}
-	for n := range 1 << 16 {
-		texts = append(texts, string([]byte{'a', '%', byte(n >> 8), byte(n)}))
-	}
-	for _, text := range texts {
-		want, err := url.QueryUnescape(text)
-		if got, ok := unescape([]byte(text)); ok != (err == nil) || string(got) != want {
-			t.Fatalf("%q: %q, %v; want %q, %v", text, got, ok, want, err)
-		}
-	}
-}
-
-func BenchmarkUnescape(b *testing.B) {
-	for name, body := range map[string]string{
-		"letters": strings.Repeat("a", 1024), "last": strings.Repeat("a", 1023) + "\n", "json": strings.Repeat(`{"id":"a1 b2c"},`, 64),
-	} {
-		b.Run(name, func(b *testing.B) {
-			text := url.QueryEscape(body)
-			buf := make([]byte, len(text))
-			for b.Loop() {
-				copy(buf, text)
-				unescape(buf)
-			}
-		})
-	}
 }

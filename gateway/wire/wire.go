@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"sqsgate/gateway/api"
+	"sqsgate/internal/query"
 )
 
 // Format is the encoding of a response. It implies the protocol.
@@ -30,7 +31,11 @@ func (f Format) ContentType() string {
 	return "application/json"
 }
 
-const targetPrefix = "AmazonSQS."
+const (
+	targetPrefix = "AmazonSQS."
+	// maxMembers bounds the members of one list or map in both protocols.
+	maxMembers = query.MaxMembers
+)
 
 // FormatOf detects the protocol of a request from its content type. If that is inconclusive, an
 // X-Amz-Target header means JSON. The content type takes precedence because some Query clients
@@ -70,14 +75,17 @@ func NewJSON(h http.Header, body []byte) (*Input, error) {
 // POST, its body. It takes ownership of body.
 func NewQuery(rawQuery string, body []byte) (*Input, error) {
 	var f form
-	if err := f.parse([]byte(rawQuery)); err != nil {
+	if err := f.Parse([]byte(rawQuery)); err != nil {
 		return nil, err
 	}
-	if err := f.parse(body); err != nil {
+	if err := f.Parse(body); err != nil {
 		return nil, err
 	}
-	return &Input{Action: f.get("Action"), form: f}, nil
+	return &Input{Action: f.Get("Action"), form: f}, nil
 }
+
+// Form returns the parameters of a Query request, for the other services on the SQS port.
+func (in *Input) Form() *query.Form { return &in.form.Form }
 
 // Forget drops the references to the request body after decoding. Action stays valid.
 func (in *Input) Forget() {
