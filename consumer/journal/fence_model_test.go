@@ -2,8 +2,6 @@ package journal
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"testing"
 )
 
@@ -12,13 +10,15 @@ import (
 // not the code:
 //
 //   - the server appends a message whose sequence number is above the producer's last one, and responds
-//     "skipped" to others; a message in flight may arrive at any later time, even from a session that
-//     has been replaced;
+//     "skipped" to others; the messages of a session arrive in order, but at any later time, even after
+//     the session has been replaced;
+//   - the server may reject a message and still store the ones that follow it;
+//   - an owner sends an append without waiting for the response to the previous one;
 //   - a process may stall between any two of its steps, possibly forever;
-//   - a connection may break with an append in flight, which may or may not arrive.
+//   - a connection may break with appends in flight, which may or may not arrive.
 //
-// A response to a client is wrong if the journal lacks the acknowledged op, or if the owner did not
-// know of an earlier acknowledged op in the journal. Then one owner deletes what another delivers.
+// A response to a client is wrong if a replay lacks the acknowledged op. A replay is wrong if it has an
+// op whose owner knew of other ops than those before it. Then one owner deletes what another delivers.
 
 // fenceRules selects variants of an owner's behaviour. The zero value is the real protocol.
 type fenceRules struct {
@@ -26,14 +26,19 @@ type fenceRules struct {
 	skippedIsDone  bool // "skipped" counts as written
 	replayFirst    bool // the journal is read before the Epoch record is appended
 	resendBlindly  bool // after a reconnect "skipped" counts as written
+	trustLast      bool // after a reconnect the appends up to the last sequence number count as written
 	noEpochRecord  bool // a new owner reads the journal and serves without fencing
 	replayBehindMe bool // the replay omits the last record before the Epoch record
 	fromMemory     bool // a no-op gets a response without an append; otherwise it is one more op
+	goOnAfterError bool // the appends that follow a rejected one get responses
+	replayOverGaps bool // the replay applies the records that follow a gap
+	gapEndsReplay  bool // the replay also ignores the epochs that follow a gap
 }
 
 const (
-	modelShift = 8 // of the epoch in a sequence number
-	modelOps   = 2 // appends of each process
+	modelShift = 4 // of the epoch in a sequence number
+	modelOps   = 2 // appends of each process, which may all be in flight
+	modelProcs = 3
 )
 
 // The steps of a process.
@@ -43,264 +48,226 @@ const (
 	stepFence          // send the Epoch record
 	stepFencing        // wait for its response
 	stepReplay         // read the journal
-	stepServe          // send the next op, or be done
-	stepAwait          // wait for its response
-	stepBroken         // the connection broke with an op in flight
+	stepServe          // send ops and take their responses
+	stepBroken         // the connection broke with ops in flight
 	stepStopped
 )
 
-type modelRecord struct {
-	epoch, op int // op 0 = Epoch
-	by        int
-}
+// The states of a message.
+const (
+	unsent = iota
+	travelling
+	written
+	skipped
+	rejected
+)
 
-// modelMessage is a message in flight to the server, or its response.
-type modelMessage struct {
-	seq      int
-	record   modelRecord
-	answered bool
-	written  bool
-	at       int // offset
-}
+// opSet has a bit for each op of each process.
+type opSet uint8
+
+// modelRecord is a record of a process. n counts its ops from 1, and is 0 in its Epoch record.
+type modelRecord struct{ epoch, by, n uint8 }
+
+func (r modelRecord) op() opSet { return 1 << (r.by*modelOps + r.n - 1) }
 
 type modelProcess struct {
-	step   int
-	epoch  int
-	seq    int // the last one used
-	fence  int // offset of its Epoch record
-	ops    int // appended so far
-	resent bool
-	flight *modelMessage // at most one
-	lost   *modelMessage // sent over a connection that broke, so its response is lost
-	view   uint          // ops it knows of
+	step     uint8
+	epoch    uint8
+	seq      uint8               // of its Epoch record
+	fence    uint8               // offset of its Epoch record
+	messages [1 + modelOps]uint8 // their states, by n
+	sent     uint8               // ops
+	heard    uint8               // ops whose responses it has taken
+	resent   bool
+	replayed opSet
 }
 
+// modelWorld is comparable, so that it is its own key among the visited states.
 type modelWorld struct {
 	rules    fenceRules
-	log      []modelRecord
-	lastSeq  int
-	breaks   int          // connections that may still break
-	answered map[int]uint // by op: the ops that its owner knew of, including that op
-	procs    []modelProcess
+	log      [modelProcs * (1 + modelOps)]modelRecord
+	end      uint8
+	lastSeq  uint8
+	breaks   uint8 // connections that may still break
+	rejects  uint8 // messages that may still be rejected
+	answered opSet
+	procs    [modelProcs]modelProcess
 }
 
-func (w *modelWorld) clone() *modelWorld {
-	c := *w
-	c.log = slices.Clone(w.log)
-	c.answered = maps.Clone(w.answered)
-	c.procs = slices.Clone(w.procs)
-	for i := range c.procs {
-		p := &c.procs[i]
-		if p.flight != nil {
-			m := *p.flight
-			p.flight = &m
-		}
-		if p.lost != nil {
-			m := *p.lost
-			p.lost = &m
-		}
+// knew returns the ops that the owner of a record had applied before it.
+func (w *modelWorld) knew(r modelRecord) opSet {
+	known := w.procs[r.by].replayed
+	for r.n--; r.n > 0; r.n-- {
+		known |= r.op()
 	}
-	return &c
+	return known
 }
 
-func (w *modelWorld) key() string {
-	s := fmt.Sprint(w.log, w.lastSeq, w.breaks, w.answered)
-	for i := range w.procs {
-		p := w.procs[i]
-		s += fmt.Sprint(p.step, p.epoch, p.seq, p.fence, p.ops, p.resent, p.view)
-		for _, m := range []*modelMessage{p.flight, p.lost} {
-			if m != nil {
-				s += fmt.Sprint(*m)
-			}
-			s += "|"
-		}
-	}
-	return s
-}
-
-// fold returns the ops that a replay of the log below upto accepts.
-func (w *modelWorld) fold(upto int) uint {
-	var view uint
-	epoch := 0
+// fold returns the ops that a replay of the log below upto accepts, and the violation if there is one.
+func (w *modelWorld) fold(upto uint8) (view opSet, wrong string) {
+	var last modelRecord
+	gap := false
 	for _, r := range w.log[:upto] {
-		if r.epoch < epoch {
+		if r.epoch < last.epoch {
 			continue
 		}
-		epoch = max(epoch, r.epoch)
-		view |= 1 << r.op
-	}
-	return view &^ 1
-}
-
-// arrive delivers a message to the server.
-func (w *modelWorld) arrive(m *modelMessage) {
-	m.answered = true
-	if m.seq > w.lastSeq {
-		w.lastSeq, m.written, m.at = m.seq, true, len(w.log)
-		w.log = append(w.log, m.record)
-	}
-}
-
-func (p *modelProcess) send(by, op int) {
-	p.flight = &modelMessage{seq: p.seq, record: modelRecord{epoch: p.epoch, op: op, by: by}}
-}
-
-// opID numbers the ops of all processes from 1.
-func opID(process, n int) int { return 1 + process*modelOps + n }
-
-// number returns the next sequence number of an owner.
-func (w *modelWorld) number(p *modelProcess) int {
-	if w.rules.plainNumbers || p.step != stepFence {
-		return p.seq + 1
-	}
-	return p.epoch << modelShift
-}
-
-// answer acknowledges an op to a client and returns the violation, if there is one.
-func (w *modelWorld) answer(p *modelProcess, op int) (wrong string) {
-	p.view |= 1 << op
-	p.ops++
-	p.step, p.flight = stepServe, nil
-	w.answered[op] = p.view
-	fold := w.fold(len(w.log))
-	var before []int
-	for _, r := range w.log {
-		view, answered := w.answered[r.op]
-		if !answered || fold&(1<<r.op) == 0 {
+		if r.by != last.by || r.n == 0 {
+			last.n, gap = 0, gap && w.rules.gapEndsReplay
+		}
+		gap = gap || r.n > last.n+1 && !w.rules.replayOverGaps
+		if last = r; r.n == 0 || gap {
 			continue
 		}
-		for _, b := range before {
-			if view&(1<<b) == 0 {
-				return fmt.Sprintf("op %d was answered by an owner that did not know of op %d", r.op, b)
-			}
+		if known := w.knew(r); known != view {
+			wrong = fmt.Sprintf("%v is applied to the ops %b, but its owner knew of %b", r, view, known)
 		}
-		before = append(before, r.op)
+		view |= r.op()
 	}
-	if len(before) < len(w.answered) {
-		return fmt.Sprintf("%d ops were answered, the journal holds %v of them", len(w.answered), before)
-	}
-	return ""
+	return view, wrong
 }
 
-// tell responds to a query from an owner's state.
-func (w *modelWorld) tell(p *modelProcess) (wrong string) {
-	for op := range w.answered {
-		if p.view&(1<<op) == 0 {
-			return fmt.Sprintf("a question was answered by an owner that did not know of op %d", op)
-		}
+// check returns what a replay would get wrong now.
+func (w *modelWorld) check() (wrong string) {
+	view, wrong := w.fold(w.end)
+	if lost := w.answered &^ view; lost != 0 {
+		return fmt.Sprintf("the acknowledged ops %b are not in the journal", lost)
 	}
-	return ""
+	return wrong
 }
 
-// events returns the possible next events.
-func (w *modelWorld) events() []func(*modelWorld) string {
-	var list []func(*modelWorld) string
-	for i := range w.procs {
-		p := &w.procs[i]
-		switch p.step {
-		case stepStopped:
-		case stepServe:
-			if p.ops < modelOps {
-				list = append(list, func(w *modelWorld) string { return w.step(i) })
-			}
-			if w.rules.fromMemory {
-				list = append(list, func(w *modelWorld) string { return w.tell(&w.procs[i]) })
-			}
-		case stepFencing, stepAwait:
-			if p.flight.answered {
-				list = append(list, func(w *modelWorld) string { return w.step(i) })
-			}
-		default:
-			list = append(list, func(w *modelWorld) string { return w.step(i) })
-		}
-		if p.flight != nil && !p.flight.answered {
-			list = append(list, func(w *modelWorld) string { w.arrive(w.procs[i].flight); return "" })
-		}
-		if p.lost != nil && !p.lost.answered {
-			list = append(list, func(w *modelWorld) string { w.arrive(w.procs[i].lost); return "" })
-		}
-		if p.step == stepAwait && w.breaks > 0 {
-			list = append(list, func(w *modelWorld) string {
-				p := &w.procs[i]
-				w.breaks--
-				p.lost, p.flight, p.step = p.flight, nil, stepBroken
-				return ""
-			})
-		}
+// arrive delivers message n of process i to the server.
+func (w *modelWorld) arrive(i, n uint8) {
+	p := &w.procs[i]
+	if p.seq+n <= w.lastSeq {
+		p.messages[n] = skipped
+		return
 	}
-	return list
+	if n == 0 {
+		p.fence = w.end
+	}
+	w.lastSeq, p.messages[n] = p.seq+n, written
+	w.log[w.end] = modelRecord{p.epoch, i, n}
+	w.end++
 }
 
-// step takes the next step of a process.
-func (w *modelWorld) step(i int) (wrong string) {
+// answer acknowledges the next op of process i to its client.
+func (w *modelWorld) answer(i uint8) {
+	p := &w.procs[i]
+	p.heard++
+	w.answered |= modelRecord{by: i, n: p.heard}.op()
+}
+
+// each visits the world after each possible event of process i, with the violation that the event
+// itself is.
+func (w modelWorld) each(i uint8, visit func(next modelWorld, wrong string)) {
+	event := func(change func(w *modelWorld, p *modelProcess)) {
+		next := w
+		change(&next, &next.procs[i])
+		visit(next, "")
+	}
+	p := w.procs[i]
+	for n := range uint8(len(p.messages)) {
+		if p.messages[n] != travelling {
+			continue
+		}
+		event(func(w *modelWorld, _ *modelProcess) { w.arrive(i, n) })
+		if w.rejects > 0 && n > 0 {
+			event(func(w *modelWorld, p *modelProcess) { w.rejects, p.messages[n] = w.rejects-1, rejected })
+		}
+		break // later ones wait for it
+	}
+	if p.step != stepServe {
+		event(func(w *modelWorld, _ *modelProcess) { w.step(i) })
+		return
+	}
+	if p.sent < modelOps {
+		event(func(_ *modelWorld, p *modelProcess) { p.sent, p.messages[p.sent+1] = p.sent+1, travelling })
+	}
+	if p.heard < p.sent {
+		event(func(w *modelWorld, _ *modelProcess) { w.hear(i) })
+	}
+	if p.heard < p.sent && w.breaks > 0 {
+		event(func(w *modelWorld, p *modelProcess) { w.breaks, p.step = w.breaks-1, stepBroken })
+	}
+	if unknown := w.answered &^ w.knew(modelRecord{by: i, n: p.sent + 1}); w.rules.fromMemory && unknown != 0 {
+		visit(w, fmt.Sprintf("a question was answered by an owner that did not know of the ops %b", unknown))
+	}
+}
+
+// hear takes the response to the oldest append of process i, if it has one.
+func (w *modelWorld) hear(i uint8) {
+	p := &w.procs[i]
+	switch state := p.messages[p.heard+1]; {
+	case state == travelling:
+	case state == written, state == skipped && (w.rules.skippedIsDone || p.resent):
+		w.answer(i)
+	case state == rejected && w.rules.goOnAfterError:
+		p.heard++
+	default:
+		p.step = stepStopped
+	}
+}
+
+// step takes the next step of a process that is not serving, if it can.
+func (w *modelWorld) step(i uint8) {
 	p := &w.procs[i]
 	switch p.step {
 	case stepOpen:
-		p.epoch, p.seq = w.lastSeq>>modelShift+1, w.lastSeq
-		if w.rules.plainNumbers {
-			p.epoch = w.lastEpoch() + 1
-		}
+		p.epoch = w.lastSeq>>modelShift + 1
+		p.seq, p.step = p.epoch<<modelShift, stepFence
 		switch {
+		case w.rules.plainNumbers:
+			p.epoch, p.seq = w.lastEpoch()+1, w.lastSeq+1
 		case w.rules.noEpochRecord:
-			p.seq = p.epoch << modelShift
-			p.fence, p.step = len(w.log), stepReplay
+			p.fence, p.step = w.end, stepReplay
 		case w.rules.replayFirst:
 			p.step = stepReplay0
-		default:
-			p.step = stepFence
 		}
 	case stepReplay0:
-		p.view = w.fold(len(w.log))
+		p.replayed, _ = w.fold(w.end)
 		p.step = stepFence
 	case stepFence:
-		p.seq = w.number(p)
-		p.send(i, 0)
-		p.step = stepFencing
+		p.messages[0], p.step = travelling, stepFencing
 	case stepFencing:
-		m := p.flight
-		p.flight = nil
 		switch {
-		case !m.written:
-			p.step = stepOpen // a newer owner exists
+		case p.messages[0] == travelling:
+		case p.messages[0] == skipped:
+			*p = modelProcess{} // a newer owner exists
 		case w.rules.replayFirst:
 			p.step = stepServe
 		default:
-			p.fence, p.step = m.at, stepReplay
+			p.step = stepReplay
 		}
 	case stepReplay:
-		upto := p.fence
 		if w.rules.replayBehindMe {
-			upto = max(0, upto-1)
+			p.fence--
 		}
-		p.view = w.fold(upto)
+		p.replayed, _ = w.fold(p.fence)
 		p.step = stepServe
-	case stepServe:
-		p.seq = w.number(p)
-		p.send(i, opID(i, p.ops))
-		p.step, p.resent = stepAwait, false
-	case stepAwait:
-		if p.flight.written || w.rules.skippedIsDone || p.resent && w.rules.resendBlindly {
-			return w.answer(p, p.flight.record.op)
-		}
-		p.step, p.flight = stepStopped, nil
 	case stepBroken:
-		// A new session reports the last sequence number of the producer.
-		op := opID(i, p.ops)
-		switch {
-		case w.rules.resendBlindly, w.lastSeq < p.seq:
-			p.send(i, op)
-			p.step, p.resent = stepAwait, true
-		case w.lastSeq == p.seq && !w.rules.plainNumbers:
-			return w.answer(p, op)
-		default:
-			p.step = stepStopped
-		}
+		w.reconnect(i)
 	}
-	return ""
 }
 
-func (w *modelWorld) lastEpoch() int {
-	epoch := 0
+// reconnect continues the epoch of process i in a new session. The real protocol does not: it starts
+// over, like another process.
+func (w *modelWorld) reconnect(i uint8) {
+	p := &w.procs[i]
+	p.step = stepStopped
+	switch {
+	case w.rules.resendBlindly:
+		for n := p.heard + 1; n <= p.sent; n++ {
+			p.messages[n] = travelling
+		}
+		p.step, p.resent = stepServe, true
+	case w.rules.trustLast && w.lastSeq == p.seq+p.sent:
+		for p.heard < p.sent {
+			w.answer(i)
+		}
+	}
+}
+
+func (w *modelWorld) lastEpoch() (epoch uint8) {
 	for _, r := range w.log {
 		epoch = max(epoch, r.epoch)
 	}
@@ -308,75 +275,71 @@ func (w *modelWorld) lastEpoch() int {
 }
 
 // explore visits every reachable state, and stops at the first violation.
-func explore(start *modelWorld, all bool) (states, violations int, first string) {
-	seen := map[string]bool{start.key(): true}
-	next := []*modelWorld{start}
-	for len(next) > 0 {
+func explore(start modelWorld) (states int, violation string) {
+	seen := map[modelWorld]bool{start: true}
+	for next := []modelWorld{start}; len(next) > 0 && violation == ""; {
 		w := next[len(next)-1]
 		next = next[:len(next)-1]
-		states++
-		for _, event := range w.events() {
-			c := w.clone()
-			if wrong := event(c); wrong != "" {
-				violations++
-				if first == "" {
-					first = fmt.Sprintf("%s; journal %v", wrong, c.log)
+		for i := range uint8(modelProcs) {
+			w.each(i, func(c modelWorld, wrong string) {
+				if wrong == "" && !seen[c] {
+					seen[c], next, wrong = true, append(next, c), c.check()
 				}
-				if !all {
-					return states, violations, first
+				if wrong != "" {
+					violation = fmt.Sprintf("%s; journal %v", wrong, c.log[:c.end])
 				}
-				continue
-			}
-			if key := c.key(); !seen[key] {
-				seen[key] = true
-				next = append(next, c)
-			}
+			})
 		}
 	}
-	return states, violations, first
+	return len(seen), violation
 }
 
 // fenceWorld returns a model with an owner, which becomes the zombie, and its successors.
-func fenceWorld(rules fenceRules, takeovers, breaks int) *modelWorld {
-	w := &modelWorld{rules: rules, breaks: breaks, answered: make(map[int]uint), procs: make([]modelProcess, 1+takeovers)}
-	owner := &w.procs[0]
-	owner.epoch, owner.step = 1, stepServe
-	owner.seq = 1
-	if !rules.plainNumbers {
-		owner.seq = 1 << modelShift
+func fenceWorld(rules fenceRules, takeovers int, faults modelFaults) modelWorld {
+	w := modelWorld{rules: rules, breaks: faults.breaks, rejects: faults.rejects}
+	w.step(0)
+	w.arrive(0, 0)
+	w.procs[0].step = stepServe
+	for i := 1 + takeovers; i < modelProcs; i++ {
+		w.procs[i].step = stepStopped
 	}
-	w.log, w.lastSeq = []modelRecord{{epoch: 1}}, owner.seq
 	return w
 }
 
+type modelFaults struct{ breaks, rejects uint8 }
+
 func TestFenceModel(t *testing.T) {
+	all := modelFaults{breaks: 1, rejects: 2}
 	tests := []struct {
-		name  string
-		rules fenceRules
-		safe  bool
+		name   string
+		rules  fenceRules
+		faults modelFaults // at most
+		safe   bool
 	}{
-		{"epoch numbers, skipped = fenced, fence then replay up to the own record", fenceRules{}, true},
-		{"plain numbers, otherwise the same", fenceRules{plainNumbers: true}, true},
-		{"skipped taken for written", fenceRules{skippedIsDone: true}, false},
-		{"skipped taken for written, plain numbers", fenceRules{skippedIsDone: true, plainNumbers: true}, false},
-		{"skipped taken for written after a reconnect", fenceRules{resendBlindly: true}, false},
-		{"replay before the fence", fenceRules{replayFirst: true}, false},
-		{"no Epoch record", fenceRules{noEpochRecord: true}, false},
-		{"replay up to one record less", fenceRules{replayBehindMe: true}, false},
-		{"answers from memory", fenceRules{fromMemory: true}, false},
+		{"epoch numbers, skipped = fenced, fence then replay up to the own record", fenceRules{}, all, true},
+		{"plain numbers, otherwise the same", fenceRules{plainNumbers: true}, modelFaults{breaks: 1}, true},
+		{"skipped taken for written", fenceRules{skippedIsDone: true}, modelFaults{}, false},
+		{"skipped taken for written, plain numbers", fenceRules{skippedIsDone: true, plainNumbers: true}, modelFaults{}, false},
+		{"skipped taken for written after a reconnect", fenceRules{resendBlindly: true}, modelFaults{breaks: 1}, false},
+		{"the last sequence number taken for all before it", fenceRules{trustLast: true}, modelFaults{breaks: 1, rejects: 1}, false},
+		{"replay before the fence", fenceRules{replayFirst: true}, modelFaults{}, false},
+		{"no Epoch record", fenceRules{noEpochRecord: true}, modelFaults{}, false},
+		{"replay up to one record less", fenceRules{replayBehindMe: true}, modelFaults{}, false},
+		{"answers from memory", fenceRules{fromMemory: true}, modelFaults{}, false},
+		{"responses after a rejected append", fenceRules{goOnAfterError: true}, modelFaults{rejects: 1}, false},
+		{"replay over a gap", fenceRules{replayOverGaps: true}, modelFaults{rejects: 1}, false},
+		{"no replay of the epochs after a gap", fenceRules{gapEndsReplay: true}, modelFaults{rejects: 1}, false},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			for takeovers := 1; takeovers <= 2; takeovers++ {
-				for breaks := range 2 {
-					states, violations, first := explore(fenceWorld(test.rules, takeovers, breaks), test.safe)
-					t.Logf("%d takeovers, %d broken connections: %d states, %d violations %s", takeovers, breaks, states, violations, first)
-					if test.safe && violations > 0 {
-						t.Errorf("%d takeovers, %d broken connections: %d violations, the first: %s", takeovers, breaks, violations, first)
-					}
-					if !test.safe && violations == 0 && (breaks > 0 || !test.rules.resendBlindly) {
-						t.Errorf("%d takeovers, %d broken connections: the model does not see what is wrong with this", takeovers, breaks)
-					}
+			for takeovers := 1; takeovers < modelProcs; takeovers++ {
+				states, violation := explore(fenceWorld(test.rules, takeovers, test.faults))
+				t.Logf("%d takeovers: %d states %s", takeovers, states, violation)
+				if test.safe && violation != "" {
+					t.Errorf("%d takeovers: %s", takeovers, violation)
+				}
+				if !test.safe && violation == "" {
+					t.Errorf("%d takeovers: the model does not see what is wrong with this", takeovers)
 				}
 			}
 		})
