@@ -41,8 +41,9 @@
 // A call (call.go) is one request to an owner: a receive (receive.go), deletes or visibility changes
 // (acknowledge.go), a purge (counts.go) or moves (move.go). The owner steps the machine and adds the
 // call to the pending batch. The next append seals that batch, and its calls complete when the
-// append is acknowledged. An empty receive completes immediately. A caller that gives up marks its
-// call abandoned, and the messages leased for it are released.
+// append is acknowledged. In front of a distant server, several appends are in flight (pipeline.go).
+// An empty receive completes immediately. A caller that gives up marks its call abandoned, and the
+// messages leased for it are released.
 //
 // Long polls wait in one list per queue, in arrival order. An owner that has messages takes them
 // from that list.
@@ -62,9 +63,9 @@
 //   - session: the sender and the topology refresher while they have work (package ondemand); one
 //     that waits for the stop; one that fills the window of a FIFO queue; one for each owner; and
 //     one for each partition that is being released or taken again.
-//   - epoch: the readahead; the journal's receiver; the mover while there are moves; one for each
-//     reread of bodies, of which 4 run at a time; one for a trim; and, in a child, one that waits
-//     for its inheritance.
+//   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
+//     for each reread of bodies, of which 4 run at a time; one for a trim; and, in a child, one that
+//     waits for its inheritance.
 //
 // An owner joins its epoch's goroutines, a session joins its owners, stop joins the session, and
 // Close joins everything.
@@ -80,7 +81,7 @@
 // # Invariants
 //
 //   - No response is sent before the journal append behind it is acknowledged, and responses follow
-//     journal order. Each owner has at most one append in flight.
+//     journal order. Nothing takes effect after an append that failed, even if later ones were stored.
 //   - A moving message is written to its target, under the move's sequence number, after the move
 //     is durable in the journal. It leaves the queue after that write, and returns to the queue
 //     only if it is not in the target (move_absent.go).

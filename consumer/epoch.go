@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -55,14 +54,12 @@ type epoch struct {
 	events  []event
 	opening *opening
 
-	// Work that waits for durability is in pending until the next append, and then in sealed
+	// Work that waits for durability is in pending until the next append, and then in the pipeline
 	// until that append is acknowledged.
-	pending, sealed batch
+	pending         batch
+	pipeline        pipeline
 	ops             []lease.Op
-	appending       bool
 	heard           time.Time // when the journal last responded
-	appendBy        int64     // deadline of the append, ms
-	skewSent        time.Time // when the append was sent, if the clock skew is measured with it
 	catchUps        []*catchUp
 	mover           mover
 	moving          []*call // MoveOut calls with unfinished moves
@@ -82,25 +79,6 @@ type epoch struct {
 	sent      sentIDs
 	gathers   int64 // when long polls began to be held back for a run of a FIFO group, ms
 	idleAt    int64 // when IDs may be freed, ms; 0 = there was nothing loaded
-}
-
-// batch is the work that takes effect with one journal append.
-type batch struct {
-	calls           []*call           // to complete
-	moves           []move            // to carry out
-	drained         []lease.Hash      // groups that the children no longer need to hold
-	moved           uint64            // moves up to this sequence number are finished
-	asked           []asked           // children that asked which groups they must hold
-	inheritRequests []*inheritRequest // children that asked what they inherit
-	inherited       bool              // the partition has inherited
-	// owned means that a response reports a message's state without changing it. That state is
-	// valid only if this process still owns the partition, which an append proves.
-	owned bool
-}
-
-func (b *batch) reset() {
-	clear(b.calls)
-	*b = batch{calls: b.calls[:0], moves: b.moves[:0], drained: b.drained[:0]}
 }
 
 // serveEpoch serves the partition until it is released, which returns nil, or until it fails.
@@ -352,15 +330,15 @@ func (ep *epoch) loop(ctx context.Context) error {
 		if err := ep.step(now); err != nil {
 			return err
 		}
-		if ep.appending && now > ep.appendBy {
+		if ep.pipeline.busy() && now > ep.pipeline.deadline {
 			ep.journal.Timeouts().Note(ep.heard)
 			return fmt.Errorf("journal %s: %w", ep.remote.journalTopic, ydb.ErrNoResponse)
 		}
-		if released && !ep.appending && len(ep.pending.calls) == 0 {
+		if released && !ep.pipeline.busy() && len(ep.pending.calls) == 0 {
 			ep.commit(now, true)
 			return nil
 		}
-		timer.Reset(ep.wait(now))
+		timer.Reset(ep.pipeline.wait(ep.wait(now)))
 	}
 }
 
@@ -448,8 +426,8 @@ func (ep *epoch) wait(now int64) time.Duration {
 	if at, ok := ep.machine.NextTimer(); ok {
 		next = min(next, at)
 	}
-	if ep.appending {
-		next = min(next, ep.appendBy+1)
+	if ep.pipeline.busy() {
+		next = min(next, ep.pipeline.deadline+1)
 	}
 	if at, ok := ep.commits.due(); ok {
 		next = min(next, at)
@@ -469,7 +447,7 @@ func (ep *epoch) wait(now int64) time.Duration {
 	if ep.idleAt > 0 {
 		next = min(next, ep.idleAt)
 	}
-	if at, ok := ep.snapshots.due(); ok && !ep.appending { // else it goes with the next append
+	if at, ok := ep.snapshots.due(); ok && !ep.pipeline.busy() { // else it goes with the next append
 		next = min(next, at)
 	}
 	return time.Duration(max(0, next-time.Now().UnixMilli())) * time.Millisecond
@@ -477,16 +455,20 @@ func (ep *epoch) wait(now int64) time.Duration {
 
 // failAll fails every outstanding request when the epoch ends.
 func (ep *epoch) failAll() {
-	for _, c := range slices.Concat(ep.sealed.calls, ep.pending.calls, ep.moving) {
+	calls, requests := ep.moving, ep.inheritRequests
+	for _, b := range append(ep.pipeline.sealed, ep.pending) {
+		calls, requests = append(calls, b.calls...), append(requests, b.inheritRequests...)
+	}
+	for _, c := range calls {
 		ep.releaseInNextEpoch(c)
 		c.respond(ErrUnavailable)
 	}
 	for _, b := range ep.catchUps {
 		close(b.passed)
 	}
-	for _, h := range slices.Concat(ep.sealed.inheritRequests, ep.pending.inheritRequests, ep.inheritRequests) {
+	for _, h := range requests {
 		close(h.done)
 	}
 	ep.inheritRequests = nil
-	ep.sealed, ep.pending, ep.moving, ep.catchUps = batch{}, batch{}, nil, nil
+	ep.pipeline, ep.pending, ep.moving, ep.catchUps = pipeline{}, batch{}, nil, nil
 }

@@ -224,13 +224,13 @@ func (ep *epoch) message(m *ydb.Message) lease.Message {
 	return msg
 }
 
-// flush appends the changes to the journal, one append at a time. If no append is needed, it
-// completes the pending calls immediately.
+// flush appends the changes to the journal when the pipeline allows it. If no append is needed and
+// none is in flight, it completes the pending calls immediately.
 func (ep *epoch) flush(now int64) error {
-	if ep.appending {
+	due := ep.machine.OpsDue()
+	if !ep.mayAppend(due) {
 		return nil
 	}
-	due := ep.machine.OpsDue()
 	ep.snapshots.lag(ep.owner.lag.Swap(0))
 	var snapshot []byte
 	if ep.snapshots.take(now, due, due > 0 || ep.pending.owned) {
@@ -241,26 +241,32 @@ func (ep *epoch) flush(now int64) error {
 		return nil
 	}
 	ep.ops = ep.machine.TakeOps(ep.ops[:0])
-	ep.skewSent = ep.skew.begin()
+	ep.commits.sealed = ep.machine.CommitOffset()
+	ep.pending.sent, ep.pending.skewSent, ep.pending.finished = time.Now(), ep.skew.begin(), ep.commits.sealed
 	if err := ep.journal.Append(now, ep.ops, snapshot); err != nil {
 		return err
 	}
 	ep.metrics.appends.Inc()
 	ep.metrics.ops.Add(float64(len(ep.ops)))
-	ep.appending, ep.appendBy = true, ep.pace.deadline(now, ep.journal.Timeouts().Limit(ep.heard))
-	ep.pending, ep.sealed = ep.sealed, ep.pending
-	ep.commits.sealed = ep.machine.CommitOffset()
+	if !ep.pipeline.busy() {
+		ep.awaitJournal(now)
+	}
+	ep.pipeline.seal(&ep.pending)
 	return nil
 }
 
-// acked completes the calls whose append is durable.
+// acked completes the calls of the oldest append in flight, which is durable.
 func (ep *epoch) acked(now int64, ack journal.Ack) error {
 	if ack.Err != nil {
 		return ack.Err
 	}
-	ep.appending, ep.heard = false, time.Now()
-	ep.commits.acked(now)
-	if sent := ep.skewSent; !sent.IsZero() {
+	ep.heard = time.Now()
+	b := ep.pipeline.acked(ep.heard, ack.Throttled)
+	if ep.pipeline.busy() {
+		ep.awaitJournal(now)
+	}
+	ep.commits.acked(now, b.finished)
+	if sent := b.skewSent; !sent.IsZero() {
 		ep.spawn(func(ctx context.Context) { ep.skew.measure(ctx, ep.remote, ep.owner.partition, sent) })
 	}
 	if ack.SnapshotOffset >= 0 {
@@ -268,7 +274,7 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 		ep.requestSnapshots(ack.SnapshotOffset)
 		ep.trim()
 	}
-	ep.publishBatch(&ep.sealed)
+	ep.publishBatch(b)
 	return nil
 }
 

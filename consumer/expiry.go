@@ -42,7 +42,7 @@ func (c *Consumer) Configure(spec Spec) {
 // owner, whose retention period decided the expiry, has not been fenced.
 func (ep *epoch) recordExpiry(now int64) {
 	e, finished := &ep.expiry, ep.machine.CommitOffset()
-	e.unrecorded = finished > ep.commits.sealed && !ep.appending && ep.machine.OpsDue() == 0
+	e.unrecorded = finished > ep.commits.sealed && !ep.pipeline.busy() && ep.machine.OpsDue() == 0
 	if !e.unrecorded || now < e.nextRecord && !ep.owner.released() {
 		return
 	}

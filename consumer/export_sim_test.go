@@ -96,14 +96,14 @@ func (s Still) Recount() error { return s.ep.machine.Check() }
 // Answers checks the pending calls: a call must be complete if and only if its state is durable.
 func (s Still) Answers() error {
 	ep := s.ep
-	for _, b := range []*batch{&ep.sealed, &ep.pending} {
+	for _, b := range append([]batch{ep.pending}, ep.pipeline.sealed...) {
 		for _, c := range b.calls {
 			if c.state.Load() == callCompleted {
 				return fmt.Errorf("a call with inputs %+v is answered, and not durable", c.inputs)
 			}
 		}
 	}
-	if n := len(ep.sealed.calls); n > 0 && !ep.appending {
+	if n := len(ep.pipeline.spare.calls); n > 0 {
 		return fmt.Errorf("%d calls of a durable append are not answered", n)
 	}
 	return nil
@@ -131,7 +131,7 @@ func (f Frozen) Same(o Frozen) bool {
 
 // Freeze returns the machine's state, or false while some of it is not durable.
 func (s Still) Freeze() (Frozen, bool) {
-	if s.ep.appending {
+	if s.ep.pipeline.busy() {
 		return Frozen{}, false
 	}
 	return freeze(s.ep.machine, s.ep.clock, s.ep.owner.committed.Load()), true

@@ -20,10 +20,11 @@ import (
 // faults injects one fault at a time, at the pace of the plan. Whatever it holds back is released
 // later.
 type faults struct {
-	w    *world
-	rnd  *rand.Rand
-	undo []undo
-	in   inspector
+	w      *world
+	rnd    *rand.Rand
+	undo   []undo
+	in     inspector
+	bursts int
 }
 
 // overdue is how long a gateway may keep a call open that gets no response. The longest limit is that
@@ -113,6 +114,10 @@ func (f *faults) one(ctx context.Context) {
 	}
 	if rnd.IntN(5) == 0 {
 		f.silence()
+		return
+	}
+	if w.plan.latency > 0 && rnd.IntN(4) == 0 {
+		f.burst(ctx)
 		return
 	}
 	methods := []string{"StreamRead", "StreamWrite", "DescribeConsumer", "DescribeTopic", "CommitOffset"}

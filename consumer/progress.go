@@ -92,7 +92,7 @@ func (p *snapshotPolicy) due() (int64, bool) {
 	return p.stale(), p.kept > 0
 }
 
-// commitProgress tracks the finished offset of a partition: in the append in flight (sealed), in
+// commitProgress tracks the finished offset of a partition: in the newest append (sealed), in
 // the journal (durable) and as committed to the server (sent).
 type commitProgress struct {
 	session, binding      int64 // the partition session that sent refers to; see owner.bindings
@@ -106,14 +106,15 @@ type commitProgress struct {
 // earlier owner had no time to commit.
 func (c *commitProgress) begin(session, sent, durable, now int64) {
 	c.session, c.sent, c.sealed = session, sent, durable
-	c.acked(now)
+	c.acked(now, durable)
 }
 
-func (c *commitProgress) acked(now int64) {
+// acked records the finished offset of an append that has become durable.
+func (c *commitProgress) acked(now, finished int64) {
 	if c.durable <= c.sent {
 		c.since = now
 	}
-	c.durable = max(c.durable, c.sealed)
+	c.durable = max(c.durable, finished)
 }
 
 func (c *commitProgress) due() (int64, bool) {

@@ -62,8 +62,15 @@ func open(t testing.TB, fs vfs.FS, change ...func(*consumer.Options)) *stack {
 // openAs starts a server with a cluster profile, and a consumer.
 func openAs(t testing.TB, fs vfs.FS, profile topicd.Profile, change ...func(*consumer.Options)) *stack {
 	t.Helper()
-	s := &stack{t: t, fs: fs, profile: profile, control: topicd.NewControl()}
-	server, err := topicd.New(topicd.Options{FS: fs, Control: s.control, Profile: profile, EnforceQuota: profile == topicd.ProfileCloud})
+	return openWith(t, topicd.Options{FS: fs, Profile: profile, EnforceQuota: profile == topicd.ProfileCloud}, change...)
+}
+
+// openWith starts a server with the given options and a Control, and a consumer.
+func openWith(t testing.TB, options topicd.Options, change ...func(*consumer.Options)) *stack {
+	t.Helper()
+	options.Control = topicd.NewControl()
+	s := &stack{t: t, fs: options.FS, profile: options.Profile, control: options.Control}
+	server, err := topicd.New(options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ type tappedWrite struct {
 
 func (s *tappedWrite) Send(m *Ydb_Topic.StreamWriteMessage_FromClient) error {
 	if id := m.GetInitRequest().GetProducerId(); strings.HasPrefix(id, "sc/") {
-		s.journal, s.sent = m.GetInitRequest().GetPath()+" "+id, make(chan *simAppend, 2) // normally one append is in flight
+		s.journal, s.sent = m.GetInitRequest().GetPath()+" "+id, make(chan *simAppend, 64) // more than are ever in flight
 	}
 	if list := m.GetWriteRequest().GetMessages(); s.journal != "" && len(list) > 0 {
 		s.sent <- s.tap.h.appending(s.tap.gateway, s.journal, list[len(list)-1].GetSeqNo())

@@ -56,13 +56,14 @@ type plan struct {
 	calm       time.Duration // the longest pause between two faults
 	crashes    bool
 	splits     bool
-	tasks      bool // messages are moved out
-	drops      bool // the dead-letter topics are dropped and recreated
-	remakes    bool // the queues are deleted and recreated
-	backlog    int  // messages in each queue when the clients start
-	homes      bool // the gateways agree on queue owners; otherwise read sessions decide
-	purged     bool // in the end the queues are purged rather than drained
-	newIDs     int  // new producer IDs allowed per second
+	tasks      bool          // messages are moved out
+	drops      bool          // the dead-letter topics are dropped and recreated
+	remakes    bool          // the queues are deleted and recreated
+	backlog    int           // messages in each queue when the clients start
+	homes      bool          // the gateways agree on queue owners; otherwise read sessions decide
+	purged     bool          // in the end the queues are purged rather than drained
+	newIDs     int           // new producer IDs allowed per second
+	latency    time.Duration // of the topic server; with it, appends overlap
 }
 
 func newPlan(rnd, more *rand.Rand) plan {
@@ -90,6 +91,9 @@ func newPlan(rnd, more *rand.Rand) plan {
 	p.homes = more.IntN(3) == 0
 	if more.IntN(3) == 0 {
 		p.newIDs = 1
+	}
+	if more.IntN(2) == 0 {
+		p.latency = time.Duration(2+more.IntN(60)) * time.Millisecond
 	}
 	return p
 }
@@ -260,7 +264,9 @@ func newWorld(t *testing.T, seed uint64) *world {
 // boot starts a topic server on the disk.
 func (w *world) boot() {
 	w.control = topicd.NewControl()
-	server, err := topicd.New(topicd.Options{FS: w.fs, Control: w.control, Profile: w.profile, MemTableBytes: 1 << 20, CacheBytes: 1 << 20})
+	server, err := topicd.New(topicd.Options{
+		FS: w.fs, Control: w.control, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
+	})
 	if err != nil {
 		w.t.Fatalf("starting the topic server: %v", err)
 	}

@@ -4,8 +4,10 @@
 // Each data partition writes with its own producer ID, and its sequence numbers include an epoch.
 // Open first appends an Epoch record, which fences every earlier owner, and then replays the
 // journal up to that record. Append adds records; a response that depends on them may be sent
-// once Options.Acked reports success. A Log does not recover from errors: the owner closes it,
+// once Options.Acked reports success. Several Appends may be in flight. They are acknowledged in
+// order, and none after one that failed. A Log does not recover from errors: the owner closes it,
 // opens it again and replays.
 //
-// FORMAT.md describes the records. A Log starts one goroutine, which Close joins.
+// FORMAT.md describes the records. A Log has a goroutine that receives acknowledgements, and one that
+// sends while Appends are queued. Close joins both.
 package journal

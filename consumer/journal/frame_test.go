@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/ydb"
 )
 
 var testKey = Key{Incarnation: 0xfeedbeef01020304, Partition: 3}
@@ -74,10 +75,10 @@ func TestDecodeOldVersions(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := fold{key: testKey}
-	if err := f.add(0, old); err != nil || r.version != withoutIDs || !f.replay.WithoutIDs || !f.replay.WithoutDelays {
+	if err := f.add(&ydb.Message{Offset: 0, Data: old}); err != nil || r.version != withoutIDs || !f.replay.WithoutIDs || !f.replay.WithoutDelays {
 		t.Errorf("%v; version %d; without ids: %v", err, r.version, f.replay.WithoutIDs)
 	}
-	if err := f.add(1, (&record{typ: typeSnapshot, key: testKey, epoch: 1, lsn: 2, snapshot: 2, chunks: 1, chunkBytes: []byte("s")}).encode()); err != nil || f.replay.WithoutIDs || f.replay.WithoutDelays {
+	if err := f.add(&ydb.Message{Offset: 1, Data: (&record{typ: typeSnapshot, key: testKey, epoch: 1, lsn: 2, snapshot: 2, chunks: 1, chunkBytes: []byte("s")}).encode()}); err != nil || f.replay.WithoutIDs || f.replay.WithoutDelays {
 		t.Errorf("%v; behind a snapshot without ids: %v", err, f.replay.WithoutIDs)
 	}
 }
@@ -192,7 +193,7 @@ func TestFold(t *testing.T) {
 			f := fold{key: testKey, replay: Replay{SnapshotOffset: -1}}
 			var err error
 			for i, r := range tt.records {
-				if err = f.add(int64(i), r.encode()); err != nil {
+				if err = f.add(&ydb.Message{Offset: int64(i), SeqNo: r.epoch<<epochShift + int64(i), Data: r.encode()}); err != nil {
 					break
 				}
 			}

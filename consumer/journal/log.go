@@ -9,9 +9,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
 
@@ -23,10 +21,6 @@ const (
 	// fenceAttempts bounds how often Open tries to get a higher epoch when several owners
 	// compete.
 	fenceAttempts = 10
-	// opsPerRecord bounds a record, which stays below 512 KiB as those of snapshots do.
-	opsPerRecord = 10_000
-	// requestBytes bounds the size of a write request, not counting its last record.
-	requestBytes = 4 << 20
 )
 
 // Options of a Log.
@@ -60,7 +54,9 @@ type Options struct {
 type Ack struct {
 	// SnapshotOffset is where the snapshot of the Append begins, -1 without one.
 	SnapshotOffset int64
-	Err            error
+	// Throttled is how long the server says that the Append waited for a write quota.
+	Throttled time.Duration
+	Err       error
 }
 
 // Log is the journal of one data partition, owned by this process until an
@@ -74,27 +70,21 @@ type Log struct {
 	n          int64 // of the last message in this epoch
 	lsn        uint64
 	reader     sync.WaitGroup
-	inFlight   chan pendingAppend
+	appends    appends
 	timeouts   *ydb.Timeouts
-}
-
-// pendingAppend is the Append that has not been acknowledged yet.
-type pendingAppend struct {
-	records  int
-	snapshot int // how many of the records come before the snapshot; -1 without one
 }
 
 // Open takes the partition over: it fences earlier owners, then returns what the
 // journal holds. ctx bounds the life of the Log.
 func Open(ctx context.Context, opts Options) (*Log, Replay, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	log := &Log{opts: opts, cancel: cancel, inFlight: make(chan pendingAppend, 1)}
+	log := &Log{opts: opts, cancel: cancel}
 	replay, err := log.open(ctx)
 	if err != nil {
 		cancel()
 		return nil, Replay{}, fmt.Errorf("opening the journal %s: %w", opts.Path, err)
 	}
-	log.reader.Go(log.acks)
+	log.startAppending()
 	return log, replay, nil
 }
 
@@ -210,125 +200,10 @@ func (l *Log) may(ctx context.Context) error {
 	return l.opts.May(ctx)
 }
 
-// Append sends ops and, if it is not nil, a snapshot of the state after them. With neither, the
-// acknowledgement proves that this owner still held the partition. If the process dies meanwhile,
-// a prefix of the ops may be durable. Only one Append may be in flight: wait for Acked before the next.
-func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
-	var records [][]byte
-	next := func(r record) {
-		l.lsn++
-		r.key, r.epoch, r.lsn, r.wall = l.opts.Key, l.epoch, l.lsn, wallclock
-		if r.typ == typeSnapshot {
-			r.snapshot = l.lsn - r.chunk
-		}
-		records = append(records, r.encode())
-	}
-	for len(ops) > 0 {
-		n := (len(ops)-1)%opsPerRecord + 1 // the last ops are in one record
-		next(record{typ: typeOps, ops: ops[:n]})
-		ops = ops[n:]
-	}
-	if len(records) == 0 && snapshot == nil {
-		next(record{typ: typeOps})
-	}
-	at := -1
-	if snapshot != nil {
-		at = len(records)
-		chunks := max(1, (len(snapshot)+maxChunk-1)/maxChunk)
-		for i := range chunks {
-			part := snapshot[i*maxChunk : min((i+1)*maxChunk, len(snapshot))]
-			next(record{typ: typeSnapshot, chunk: uint64(i), chunks: uint64(chunks), chunkBytes: part})
-		}
-	}
-	l.inFlight <- pendingAppend{records: len(records), snapshot: at}
-	// The previous Append was acknowledged, so flow control cannot block the first request.
-	rest, err := l.send(records)
-	if err == nil && len(rest) > 0 {
-		err = l.sendRest(rest)
-	}
-	if err != nil {
-		return l.appending(err)
-	}
-	return nil
-}
-
-// send sends one request and returns the records that did not fit in it.
-func (l *Log) send(records [][]byte) (rest [][]byte, err error) {
-	n, bytes := 0, 0
-	for n < len(records) && bytes < requestBytes {
-		bytes += len(records[n])
-		n++
-	}
-	return records[n:], l.stream.Send(l.request(records[:n]))
-}
-
-// sendRest sends the further requests of a large Append, which block while the server does not read.
-func (l *Log) sendRest(records [][]byte) error {
-	return l.await(func() (err error) {
-		for err == nil && len(records) > 0 {
-			records, err = l.send(records)
-		}
-		return err
-	})
-}
-
-func (l *Log) appending(err error) error {
-	return fmt.Errorf("appending to the journal %s: %w", l.opts.Path, err)
-}
-
-// Close ends the session and waits for its goroutine. An Append in flight may or may not become
+// Close ends the session and waits for its goroutines. Appends in flight may or may not become
 // durable.
 func (l *Log) Close() {
 	l.cancel()
+	l.appends.sender.Close()
 	l.reader.Wait()
-}
-
-func (l *Log) request(records [][]byte) *Ydb_Topic.StreamWriteMessage_FromClient {
-	messages := make([]*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData, len(records))
-	now := timestamppb.Now()
-	for i, data := range records {
-		messages[i] = &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{
-			SeqNo: l.epoch<<epochShift + l.n, CreatedAt: now, Data: data, UncompressedSize: int64(len(data)),
-		}
-		l.n++
-	}
-	return &Ydb_Topic.StreamWriteMessage_FromClient{
-		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{
-			WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
-				Codec: int32(Ydb_Topic.Codec_CODEC_RAW), Messages: messages,
-			},
-		},
-	}
-}
-
-// acks counts the acknowledgements of each Append: a server may send them together or one
-// by one.
-func (l *Log) acks() {
-	var of pendingAppend
-	acked := 0
-	ack := Ack{SnapshotOffset: -1}
-	for {
-		response, err := ydb.ReceiveWrite(l.stream)
-		if err != nil {
-			l.opts.Acked(Ack{SnapshotOffset: -1, Err: l.appending(err)})
-			return
-		}
-		// The response to a token update has no acknowledgements.
-		for _, a := range response.GetWriteResponse().GetAcks() {
-			if a.GetWritten() == nil {
-				l.opts.Acked(Ack{SnapshotOffset: -1, Err: ErrFenced})
-				return
-			}
-			if acked == 0 {
-				of = <-l.inFlight
-			}
-			if acked == of.snapshot {
-				ack.SnapshotOffset = a.GetWritten().GetOffset()
-			}
-			if acked++; acked == of.records {
-				l.opts.Acked(ack)
-				acked, ack = 0, Ack{SnapshotOffset: -1}
-			}
-		}
-	}
 }

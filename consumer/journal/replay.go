@@ -42,6 +42,13 @@ type fold struct {
 	started bool
 	seen    bool
 	replay  Replay
+	// root is the lsn of the snapshot that started the fold, or 0 if the first record did.
+	root uint64
+	// seqNo and offset are those of the previous record. seqNo is 0 if records may have been
+	// removed from the log since.
+	seqNo, offset int64
+	// gap means that the server rejected a record of the current owner. Its later ones are ignored.
+	gap bool
 
 	pending       []byte // chunks of a snapshot that is not complete
 	pendingID     uint64
@@ -51,7 +58,8 @@ type fold struct {
 
 // add processes one record. The server discards what an earlier owner writes after a fence, so
 // such a record is corruption: it may have been acknowledged while two owners were active.
-func (f *fold) add(offset int64, data []byte) (err error) {
+func (f *fold) add(m *ydb.Message) (err error) {
+	offset, data := m.Offset, m.Data
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("journal offset %d: %w", offset, err)
@@ -72,11 +80,15 @@ func (f *fold) add(offset int64, data []byte) (err error) {
 	default:
 		return fmt.Errorf("%w: a record of epoch %d follows one of epoch %d", ErrDamaged, r.epoch, f.epoch)
 	}
-	if r.epoch > f.epoch {
-		f.epoch, f.pendingNext = r.epoch, 0
+	if r.epoch > f.epoch || r.typ == typeEpoch { // the epoch repeats if the server forgot the producer
+		f.epoch, f.pendingNext, f.gap = r.epoch, 0, false
 	}
 	f.replay.Wallclock = max(f.replay.Wallclock, r.wall)
-	if r.typ == typeEpoch {
+	if r.typ != typeEpoch && !f.gap {
+		f.checkSequence(r, m.SeqNo)
+	}
+	f.seqNo, f.offset = m.SeqNo, offset
+	if r.typ == typeEpoch || f.gap {
 		return nil
 	}
 	f.seen = true
@@ -102,6 +114,29 @@ func (f *fold) add(offset int64, data []byte) (err error) {
 	return nil
 }
 
+// checkSequence finds the gaps that rejected write requests leave. The records after such a gap were
+// never acknowledged, and they may depend on the missing ones.
+func (f *fold) checkSequence(r *record, seqNo int64) {
+	if f.seqNo>>epochShift != r.epoch || seqNo>>epochShift != r.epoch {
+		return
+	}
+	step := uint64(seqNo - f.seqNo)
+	if f.seqNo == r.epoch<<epochShift && r.lsn < f.root+step {
+		// This owner continues from before the snapshot that started the fold. That snapshot followed
+		// a gap which has been trimmed, and a later one has replaced it.
+		f.started, f.root, f.lsn = false, 0, r.lsn-step
+		f.replay = Replay{Wallclock: f.replay.Wallclock, SnapshotOffset: -1}
+	}
+	if f.gap = step > 1 && r.lsn == f.lsn+step; f.gap && f.replay.SnapshotOffset < 0 {
+		// The state is empty. Without the Epoch record, it would seem to have lost its beginning.
+		f.replay.SnapshotOffset = f.offset
+	}
+}
+
+// removed notes that retention has removed records during the read. A gap may then hide
+// acknowledged records.
+func (f *fold) removed() { f.seqNo = 0 }
+
 func (f *fold) addChunk(r *record) error {
 	if r.chunk != f.pendingNext || r.snapshot != f.pendingID {
 		if !f.started {
@@ -114,7 +149,9 @@ func (f *fold) addChunk(r *record) error {
 	if f.pendingNext < r.chunks {
 		return nil
 	}
-	f.started = true
+	if !f.started {
+		f.started, f.root = true, f.pendingID
+	}
 	f.replay = Replay{Snapshot: f.pending, Wallclock: f.replay.Wallclock, SnapshotOffset: f.pendingOffset}
 	f.pending, f.pendingNext = nil, 0
 	return nil
@@ -131,9 +168,9 @@ func (f *fold) finish() error {
 func (f *fold) read(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string, from, upto int64) error {
 	f.replay.SnapshotOffset = -1
 	var failed error
-	err := readRecords(ctx, topics, path, partition, from, upto, func(m *ydb.Message) bool {
+	err := readRecords(ctx, topics, path, partition, from, upto, f.removed, func(m *ydb.Message) bool {
 		if m.ProducerID == producer {
-			failed = f.add(m.Offset, m.Data)
+			failed = f.add(m)
 		}
 		return failed == nil
 	})
@@ -144,8 +181,8 @@ func (f *fold) read(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient,
 }
 
 // readRecords calls visit for the records in [from, upto] of a journal partition, in order, until
-// it returns false.
-func readRecords(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition, from, upto int64, visit func(*ydb.Message) bool) error {
+// it returns false. It calls removed in place of records that the log no longer holds.
+func readRecords(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition, from, upto int64, removed func(), visit func(*ydb.Message) bool) error {
 	reader, err := ydb.OpenReader(ctx, topics, ydb.ReadRequest{
 		Path: path, Partition: partition, Offset: from, Credit: replayCredit,
 	})
@@ -153,8 +190,19 @@ func readRecords(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, pa
 		return err
 	}
 	defer reader.Close()
-	if err := reader.Upto(upto+1, visit); err != nil {
+	next := from
+	err = reader.Upto(upto+1, func(m *ydb.Message) bool {
+		if m.Offset != next {
+			removed()
+		}
+		next = m.Offset + 1
+		return visit(m)
+	})
+	if err != nil {
 		return fmt.Errorf("reading the journal: %w", err)
+	}
+	if next <= upto {
+		removed()
 	}
 	return nil
 }

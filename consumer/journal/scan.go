@@ -149,7 +149,12 @@ func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanned) error {
 
 // read folds the records in [from, upto] and advances next.
 func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*scanned, next *int64) error {
-	return readRecords(ctx, s.topics, s.path, s.partition, from, upto, func(m *ydb.Message) bool {
+	removed := func() {
+		for _, found := range folds {
+			found.fold.removed()
+		}
+	}
+	return readRecords(ctx, s.topics, s.path, s.partition, from, upto, removed, func(m *ydb.Message) bool {
 		if found := folds[m.ProducerID]; found != nil {
 			found.add(m)
 		}
@@ -160,6 +165,6 @@ func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*sca
 
 func (s *scanned) add(m *ydb.Message) {
 	if s.last = m.Offset; s.err == nil {
-		s.err = s.fold.add(m.Offset, m.Data)
+		s.err = s.fold.add(m)
 	}
 }

@@ -1,0 +1,210 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/ondemand"
+	"sqsgate/internal/ydb"
+)
+
+const (
+	// opsPerRecord bounds a record, which stays below 512 KiB as those of snapshots do.
+	opsPerRecord = 10_000
+	// requestBytes bounds the size of a write request, not counting its last record.
+	requestBytes = 4 << 20
+	// maxInFlight bounds the Appends that are not acknowledged. Spread over a round trip, they
+	// delay a change by at most an eighth of it.
+	maxInFlight = 8
+)
+
+var errTooManyAppends = errors.New("too many appends in flight")
+
+// appends is the state of the Appends in flight.
+type appends struct {
+	depth    int
+	inFlight atomic.Int32
+	expected chan pendingAppend // those without any acknowledgement, in order
+	// An Append that follows others may block on flow control, so the sender sends it. Its caller
+	// stays free to handle their acknowledgements and timeouts.
+	unsent  chan [][]byte
+	sender  *ondemand.Task
+	sending sync.Mutex // guards Log.n and the sending side of the stream
+}
+
+// pendingAppend is an Append that has not been acknowledged yet.
+type pendingAppend struct {
+	records  int
+	snapshot int // how many of the records come before the snapshot; -1 without one
+}
+
+// startAppending prepares a Log whose Epoch record is acknowledged for Appends.
+func (l *Log) startAppending() {
+	a := &l.appends
+	if a.depth = maxInFlight; ydb.DirectOf(l.stream) != nil {
+		a.depth = 1
+	}
+	a.expected, a.unsent = make(chan pendingAppend, a.depth), make(chan [][]byte, a.depth)
+	a.sender = ondemand.New(l.sendQueued)
+	next := l.epoch<<epochShift + l.n
+	l.reader.Go(func() { l.opts.Acked(Ack{SnapshotOffset: -1, Err: l.acks(next)}) })
+}
+
+// MaxInFlight returns how many Appends may wait for Acked at a time. It is 1 for a server in this
+// process, where more requests would cost CPU time and share the same disk syncs.
+func (l *Log) MaxInFlight() int { return l.appends.depth }
+
+// Append sends ops and, if it is not nil, a snapshot of the state after them. With neither, the
+// acknowledgement proves that this owner still held the partition. If the Log fails or the process
+// dies meanwhile, a replay finds a prefix of the ops in flight. Append must not be called
+// concurrently, and retains neither ops nor snapshot.
+func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
+	a := &l.appends
+	earlier := int(a.inFlight.Load())
+	if earlier == a.depth {
+		return l.appending(errTooManyAppends)
+	}
+	records, at := l.encode(wallclock, ops, snapshot)
+	a.inFlight.Add(1)
+	a.expected <- pendingAppend{records: len(records), snapshot: at}
+	if earlier > 0 {
+		a.unsent <- records
+		a.sender.Wake()
+		return nil
+	}
+	// All earlier Appends were acknowledged, so flow control cannot block the first request.
+	rest, err := l.send(records)
+	if err == nil && len(rest) > 0 {
+		err = l.await(func() error { return l.sendAll(rest) })
+	}
+	if err != nil {
+		return l.appending(err)
+	}
+	return nil
+}
+
+// encode returns the records of an Append, and the index at which its snapshot begins, or -1.
+func (l *Log) encode(wallclock int64, ops []lease.Op, snapshot []byte) (records [][]byte, at int) {
+	next := func(r record) {
+		l.lsn++
+		r.key, r.epoch, r.lsn, r.wall = l.opts.Key, l.epoch, l.lsn, wallclock
+		if r.typ == typeSnapshot {
+			r.snapshot = l.lsn - r.chunk
+		}
+		records = append(records, r.encode())
+	}
+	for len(ops) > 0 {
+		n := (len(ops)-1)%opsPerRecord + 1 // the last ops are in one record
+		next(record{typ: typeOps, ops: ops[:n]})
+		ops = ops[n:]
+	}
+	if len(records) == 0 && snapshot == nil {
+		next(record{typ: typeOps})
+	}
+	at = -1
+	if snapshot != nil {
+		at = len(records)
+		chunks := max(1, (len(snapshot)+maxChunk-1)/maxChunk)
+		for i := range chunks {
+			part := snapshot[i*maxChunk : min((i+1)*maxChunk, len(snapshot))]
+			next(record{typ: typeSnapshot, chunk: uint64(i), chunks: uint64(chunks), chunkBytes: part})
+		}
+	}
+	return records, at
+}
+
+// sendQueued sends the Appends that wait for the sender. A failed send ends the stream, and acks
+// reports the cause.
+func (l *Log) sendQueued() {
+	for len(l.appends.unsent) > 0 {
+		if err := l.sendAll(<-l.appends.unsent); err != nil && !errors.Is(err, io.EOF) {
+			l.endSession()
+		}
+	}
+}
+
+// sendAll sends records in as many requests as they need. It blocks while the server does not read.
+func (l *Log) sendAll(records [][]byte) (err error) {
+	for err == nil && len(records) > 0 {
+		records, err = l.send(records)
+	}
+	return err
+}
+
+// send sends one request and returns the records that did not fit in it.
+func (l *Log) send(records [][]byte) (rest [][]byte, err error) {
+	n, bytes := 0, 0
+	for n < len(records) && bytes < requestBytes {
+		bytes += len(records[n])
+		n++
+	}
+	l.appends.sending.Lock()
+	defer l.appends.sending.Unlock()
+	return records[n:], l.stream.Send(l.request(records[:n]))
+}
+
+func (l *Log) appending(err error) error {
+	return fmt.Errorf("appending to the journal %s: %w", l.opts.Path, err)
+}
+
+func (l *Log) request(records [][]byte) *Ydb_Topic.StreamWriteMessage_FromClient {
+	messages := make([]*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData, len(records))
+	now := timestamppb.Now()
+	for i, data := range records {
+		messages[i] = &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{
+			SeqNo: l.epoch<<epochShift + l.n, CreatedAt: now, Data: data, UncompressedSize: int64(len(data)),
+		}
+		l.n++
+	}
+	return &Ydb_Topic.StreamWriteMessage_FromClient{
+		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{
+			WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
+				Codec: int32(Ydb_Topic.Codec_CODEC_RAW), Messages: messages,
+			},
+		},
+	}
+}
+
+// acks reports each Append whose records are all acknowledged, until the session fails. A server may
+// acknowledge the records together or one by one. next is the sequence number of the first one.
+func (l *Log) acks(next int64) error {
+	var of pendingAppend
+	acked := 0
+	ack := Ack{SnapshotOffset: -1}
+	for {
+		response, err := ydb.ReceiveWrite(l.stream)
+		if err != nil {
+			return l.appending(err)
+		}
+		written := response.GetWriteResponse() // nil in the response to a token update
+		stats := written.GetWriteStatistics()
+		ack.Throttled += stats.GetPartitionQuotaWaitTime().AsDuration() + stats.GetTopicQuotaWaitTime().AsDuration()
+		for _, a := range written.GetAcks() {
+			if a.GetWritten() == nil {
+				return ErrFenced
+			}
+			if a.GetSeqNo() != next || l.appends.inFlight.Load() == 0 {
+				return l.appending(fmt.Errorf("the server acknowledged sequence number %d, expected %d", a.GetSeqNo(), next))
+			}
+			next++
+			if acked == 0 {
+				of = <-l.appends.expected
+			}
+			if acked == of.snapshot {
+				ack.SnapshotOffset = a.GetWritten().GetOffset()
+			}
+			if acked++; acked == of.records {
+				l.appends.inFlight.Add(-1)
+				l.opts.Acked(ack)
+				acked, ack = 0, Ack{SnapshotOffset: -1}
+			}
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package consumer
+
+import (
+	"slices"
+	"time"
+
+	"sqsgate/consumer/lease"
+)
+
+const (
+	// minAppendGap is the shortest average time between overlapping appends. A server that responds
+	// within twice this time gets one append at a time.
+	minAppendGap = 500 * time.Microsecond
+	// throttledPause is how long appends do not overlap after one has waited for the write quota.
+	// Fewer and larger appends need less of it.
+	throttledPause = time.Second
+)
+
+// batch is the work that takes effect with one journal append.
+type batch struct {
+	calls           []*call           // to complete
+	moves           []move            // to carry out
+	drained         []lease.Hash      // groups that the children no longer need to hold
+	moved           uint64            // moves up to this sequence number are finished
+	asked           []asked           // children that asked which groups they must hold
+	inheritRequests []*inheritRequest // children that asked what they inherit
+	inherited       bool              // the partition has inherited
+	// owned means that a response reports a message's state without changing it. That state is
+	// valid only if this process still owns the partition, which an append proves.
+	owned bool
+
+	// These are set when the batch is appended.
+	sent     time.Time
+	skewSent time.Time // zero unless the clock skew is measured with this append
+	finished int64     // the offset that may be committed
+}
+
+func (b *batch) reset() {
+	clear(b.calls)
+	*b = batch{calls: b.calls[:0], moves: b.moves[:0], drained: b.drained[:0]}
+}
+
+// pipeline holds the batches whose appends are in flight, and decides when the next one may follow.
+// It spreads the appends evenly over the round trip, so that a change waits for a fraction of it
+// instead of a whole one. See ADR 42. The zero value allows one append until it has seen a response.
+type pipeline struct {
+	sealed []batch // in journal order
+	spare  batch   // the buffers of the last acknowledged batch
+	// deadline is when the oldest append times out, ms.
+	deadline int64
+
+	// fastest is the shortest round trip. Unlike the last one, it reflects distance and not load.
+	fastest, last time.Duration
+	serialUntil   time.Time
+	// next is when a batch that was held back may be appended; zero if none waits for a time.
+	next time.Time
+}
+
+func (p *pipeline) busy() bool { return len(p.sealed) > 0 }
+
+// admits reports whether an append may follow those in flight at now, if the journal accepts limit
+// of them. A refusal lasts until an acknowledgement or until p.next.
+func (p *pipeline) admits(now time.Time, limit int) bool {
+	n, depth := len(p.sealed), min(limit, int(p.fastest/minAppendGap))
+	if n >= depth || now.Before(p.serialUntil) {
+		return false
+	}
+	if at := p.sealed[n-1].sent.Add(p.last / time.Duration(depth)); now.Before(at) {
+		p.next = at
+		return false
+	}
+	return true
+}
+
+// wait shortens d to the time until a batch that was held back may be appended.
+func (p *pipeline) wait(d time.Duration) time.Duration {
+	if p.next.IsZero() {
+		return d
+	}
+	return min(d, time.Until(p.next))
+}
+
+// seal moves b into the pipeline and leaves it empty.
+func (p *pipeline) seal(b *batch) {
+	p.sealed = append(p.sealed, *b)
+	*b, p.spare = p.spare, batch{}
+}
+
+// acked removes the oldest batch, whose append was acknowledged at now and waited for the write quota
+// for the time throttled. The caller must reset the batch before the next seal.
+func (p *pipeline) acked(now time.Time, throttled time.Duration) *batch {
+	p.spare = p.sealed[0]
+	p.sealed = slices.Delete(p.sealed, 0, 1)
+	p.last = now.Sub(p.spare.sent)
+	if p.fastest == 0 || p.last < p.fastest {
+		p.fastest = p.last
+	}
+	if throttled > p.last/2 { // a cluster reports short waits even within the quota
+		p.serialUntil = now.Add(throttledPause)
+	}
+	return &p.spare
+}
+
+// mayAppend reports whether the pending batch may be appended now. Only changes and proofs of
+// ownership overlap with earlier appends. Other pending work follows with them, or when the pipeline
+// is empty, because it may depend on any append in flight.
+func (ep *epoch) mayAppend(due int) bool {
+	p := &ep.pipeline
+	p.next = time.Time{}
+	if !p.busy() {
+		return true
+	}
+	// A released owner stops when the pipeline is empty.
+	return (due > 0 || ep.pending.owned) && !ep.owner.released() && p.admits(time.Now(), ep.journal.MaxInFlight())
+}
+
+// awaitJournal starts the timeout of the oldest append in flight.
+func (ep *epoch) awaitJournal(now int64) {
+	ep.pipeline.deadline = ep.pace.deadline(now, ep.journal.Timeouts().Limit(ep.heard))
+}

@@ -1,0 +1,226 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/consumer"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+// roundTrip is the latency of a distant server.
+const roundTrip = 20 * time.Millisecond
+
+// distant runs test in virtual time with a server that responds after latency. The queue has loaded
+// count messages, and its owner has measured the round trip.
+func distant(t *testing.T, latency time.Duration, count int, test func(t *testing.T, s *stack, q *consumer.Queue)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		s := openWith(t, topicd.Options{FS: vfs.NewCrashableMem(), Latency: latency})
+		defer s.close()
+		s.createTopic(topic, 1)
+		q := s.standard()
+		s.write(0, plain("first")...)
+		s.delete(q, s.want(q, "first")["first"])
+		s.write(0, plain(numbered("m", count)...)...)
+		after(t, 2*time.Second)
+		test(t, s, q)
+	})
+}
+
+// onJournal intercepts the write requests and write responses of the journal.
+func (s *stack) onJournal(f func(request bool, m proto.Message) topicd.Fault) (remove func()) {
+	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Method != "StreamWrite" || p.Path != journalPath() {
+			return topicd.Fault{}
+		}
+		return f(p.Direction == topicd.FromClient, p.Message)
+	})
+}
+
+// countAppends counts the journal's write requests from now on.
+func (s *stack) countAppends() *atomic.Int64 {
+	var n atomic.Int64
+	s.onJournal(func(request bool, _ proto.Message) topicd.Fault {
+		if request {
+			n.Add(1)
+		}
+		return topicd.Fault{}
+	})
+	return &n
+}
+
+// staggered starts n calls a quarter of a round trip apart. The returned function waits for their errors.
+func staggered(t *testing.T, n int, call func(i int) error) (wait func() []error) {
+	errs := make([]error, n)
+	var calls sync.WaitGroup
+	for i := range n {
+		calls.Go(func() { errs[i] = call(i) })
+		after(t, roundTrip/4)
+	}
+	return func() []error {
+		calls.Wait()
+		return errs
+	}
+}
+
+func receiveOne(ctx context.Context, q *consumer.Queue) ([]consumer.Received, error) {
+	return q.Receive(ctx, consumer.ReceiveRequest{Max: 1, Visibility: time.Hour})
+}
+
+func TestCallsTakeOneRoundTrip(t *testing.T) {
+	const clients, rounds = 16, 20
+	distant(t, roundTrip, clients*rounds, func(t *testing.T, s *stack, q *consumer.Queue) {
+		appends, began := s.countAppends(), time.Now()
+		var all sync.WaitGroup
+		for i := range clients {
+			all.Go(func() {
+				rnd := rand.New(rand.NewPCG(1, uint64(i))) //nolint:gosec // not for security
+				timed := func(what string, call func() error) bool {
+					rest(t.Context(), time.Duration(rnd.Int64N(int64(time.Millisecond))))
+					began := time.Now()
+					err := call()
+					if took := time.Since(began); err != nil || took < roundTrip || took > roundTrip*9/8 {
+						t.Errorf("%s took %v: %v", what, took, err)
+					}
+					return !t.Failed()
+				}
+				for range rounds {
+					var got []consumer.Received
+					if !timed("a receive", func() (err error) { got, err = receiveOne(t.Context(), q); return err }) ||
+						!timed("a delete", func() error { return q.Delete(t.Context(), []string{got[0].Handle})[0] }) {
+						return
+					}
+				}
+			})
+		}
+		all.Wait()
+		if most := int64(8 * time.Since(began) / roundTrip); appends.Load() > most {
+			t.Errorf("%d appends, want at most %d", appends.Load(), most)
+		}
+	})
+}
+
+// Appends overlap only as far as the distance to the server justifies.
+func TestAppendsInFlight(t *testing.T) {
+	for latency, want := range map[time.Duration]int64{0: 1, 900 * time.Microsecond: 1, 2 * time.Millisecond: 4, roundTrip: 8} {
+		distant(t, latency, 20, func(t *testing.T, s *stack, q *consumer.Queue) {
+			appends, release := s.countAppends(), s.control.HoldAcks(journalPath())
+			wait := staggered(t, 20, func(int) error { _, err := receiveOne(t.Context(), q); return err })
+			if got := appends.Load(); got != want {
+				t.Errorf("latency %v: %d appends in flight, want %d", latency, got, want)
+			}
+			release()
+			s.must(errors.Join(wait()...))
+		})
+	}
+}
+
+func TestThrottledAppendsDoNotOverlap(t *testing.T) {
+	distant(t, roundTrip, 20, func(t *testing.T, s *stack, q *consumer.Queue) {
+		remove := s.onJournal(func(request bool, m proto.Message) topicd.Fault {
+			response, ok := proto.Clone(m).(*Ydb_Topic.StreamWriteMessage_FromServer)
+			if request || !ok {
+				return topicd.Fault{}
+			}
+			response.GetWriteResponse().GetWriteStatistics().PartitionQuotaWaitTime = durationpb.New(roundTrip)
+			return topicd.Fault{Answer: response}
+		})
+		_, err := receiveOne(t.Context(), q)
+		s.must(err)
+		remove()
+		appends := s.countAppends()
+		for _, want := range []int64{1, 3} {
+			appends.Store(0)
+			wait := staggered(t, 3, func(int) error { _, err := receiveOne(t.Context(), q); return err })
+			if got := appends.Load(); got != want {
+				t.Errorf("%d appends in flight, want %d", got, want)
+			}
+			s.must(errors.Join(wait()...))
+			after(t, time.Second)
+		}
+	})
+}
+
+// The second of four overlapping deletes is lost, and the server stores the others. Only the first
+// one counts: in the responses, in the committed offset and in the replay.
+func TestNothingTakesEffectAfterALostAppend(t *testing.T) {
+	for name, lose := range map[string]func(s *stack) (release func()){
+		"rejected": func(s *stack) func() { return s.control.RejectWrite(journalPath()) },
+		"dropped without an error": func(s *stack) func() {
+			var dropped atomic.Bool
+			return s.onJournal(func(request bool, _ proto.Message) topicd.Fault {
+				return topicd.Fault{Drop: request && !dropped.Swap(true)}
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			distant(t, roundTrip, 4, func(t *testing.T, s *stack, q *consumer.Queue) {
+				got := s.receive(q, 0)
+				_, before, err := ydb.SourceOf(s.conn.Topics(), journalPath(), 0).Bounds(t.Context())
+				s.must(err)
+				errs := staggered(t, 5, func(i int) error {
+					if i == 1 {
+						defer lose(s)()
+					}
+					// The last call repeats a delete, so it has no append of its own.
+					return q.Delete(t.Context(), []string{got[min(i, 3)].Handle})[0]
+				})()
+				for i, err := range errs {
+					if i == 0 && err != nil || i > 0 && !errors.Is(err, consumer.ErrUnavailable) {
+						t.Errorf("delete %d: %v", i, err)
+					}
+				}
+				if _, end, err := ydb.SourceOf(s.conn.Topics(), journalPath(), 0).Bounds(t.Context()); err != nil || end < before+3 {
+					t.Fatalf("the server stored %d records, want 3: %v", end-before, err)
+				}
+				after(t, 10*time.Second)
+				s.wantCounts(q, 0, 3, 0)
+				if offset := s.committed(topic, shared, 0); offset != got[1].Offset {
+					t.Errorf("committed offset %d, want %d", offset, got[1].Offset)
+				}
+				s.delete(q, got[2])
+				s.crash()
+				after(t, time.Minute)
+				s.want(s.standard(), "m1", "m3")
+			})
+		})
+	}
+}
+
+// While later appends get no response, the offset is committed only as far as the acknowledged one
+// allows, and the calls fail after one timeout.
+func TestSilenceAfterOneOfSeveralAppends(t *testing.T) {
+	distant(t, roundTrip, 3, func(t *testing.T, s *stack, q *consumer.Queue) {
+		got, began := s.receive(q, 0), time.Now()
+		wait := staggered(t, 3, func(i int) error {
+			if i == 1 {
+				s.control.Silence("StreamWrite", journalPath())
+			}
+			return q.Delete(t.Context(), []string{got[i].Handle})[0]
+		})
+		after(t, 3*time.Second)
+		if offset := s.committed(topic, shared, 0); offset != got[1].Offset {
+			t.Errorf("committed offset %d, want %d", offset, got[1].Offset)
+		}
+		errs := wait()
+		if errs[0] != nil || !errors.Is(errs[1], consumer.ErrUnavailable) || !errors.Is(errs[2], consumer.ErrUnavailable) {
+			t.Errorf("the deletes return %v", errs)
+		}
+		if took := time.Since(began); took > ydb.ResponseTimeout+time.Second {
+			t.Errorf("the deletes failed after %v", took)
+		}
+	})
+}
