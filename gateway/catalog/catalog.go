@@ -16,6 +16,7 @@ import (
 
 	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -42,6 +43,8 @@ type Catalog struct {
 	tailLine repeats.Line   // used only by the tail goroutine
 	limits   atomic.Pointer[Limits]
 	logKept  atomic.Int64 // how long the server retains uncommitted records, in ns; 0 means forever
+
+	snsChanged atomic.Pointer[func(q Queue, deleted bool)] // see SNS.Watch
 
 	mu        sync.RWMutex
 	state     *state
@@ -113,6 +116,9 @@ func (c *Catalog) Ready() error {
 // *SharedConsumerError, ErrUnavailable if ctx ends before the catalog has been read, or an error
 // from the server.
 func (c *Catalog) Get(ctx context.Context, name string) (Queue, error) {
+	if snsentry.Is(name) {
+		return Queue{}, ErrNotFound
+	}
 	e, err := c.get(ctx, name)
 	return e.Queue, err
 }
@@ -123,6 +129,9 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 		if e, ok := c.known(name); ok && e.bound {
 			return e, nil
 		}
+	}
+	if snsentry.Is(name) {
+		return c.getSNS(ctx, name)
 	}
 	name, topic, consumer, err := c.names.parse(name)
 	if err != nil {
@@ -174,8 +183,8 @@ func (c *Catalog) Select(after string, most int, keep func(Queue) bool) []string
 
 // Has reports whether the catalog has a queue with this canonical name.
 func (c *Catalog) Has(name string) bool {
-	_, ok := c.known(name)
-	return ok
+	e, ok := c.known(name)
+	return ok && e.sns == nil
 }
 
 // ServesTopic reports whether any queue uses the topic, given as an absolute path. A topic with

@@ -166,7 +166,7 @@ func (c *Catalog) dropOnce(ctx context.Context, e entry, keepTopic bool) error {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 		return context.DeadlineExceeded // after a stall, the context's timer may not have fired yet
 	}
-	if keepTopic || len(t.GetConsumers()) > 1 {
+	if keepTopic || e.sharesTopic(t) {
 		err = c.server.alterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: e.Topic, DropConsumers: []string{e.Consumer}})
 		if ydb.Missing(err) {
 			return nil
@@ -194,7 +194,7 @@ func (c *Catalog) removeEmptyDirs(ctx context.Context, e entry, owner string) {
 func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string) {
 	announced := time.Now()
 	o, err := c.write(ctx, record{
-		Op: opDiscard, Name: e.Name, Incarnation: newIncarnation(), TopicCreated: topicCreated,
+		Op: opDiscard, Name: e.Name, Incarnation: newIncarnation(), TopicCreated: topicCreated, SNS: e.sns,
 	})
 	if err == nil && o.verdict == applied {
 		err = c.dropUntil(ctx, o.entry, announced.Add(dropTime))

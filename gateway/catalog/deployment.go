@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // Deployment holds the settings that map queue names to topics and consumers. The log stores
@@ -53,6 +55,9 @@ func (n names) with(d Deployment) names {
 
 // nameOf returns the name of a queue under n, or false if its topic is outside the queue root.
 func (n names) nameOf(q *Queue) (string, bool) {
+	if snsentry.Is(q.Name) {
+		return q.Name, true // it does not depend on the settings
+	}
 	name, topic, _, err := n.parse(n.name(q.Topic) + "@" + q.Consumer)
 	return name, err == nil && topic == q.Topic
 }
@@ -79,7 +84,7 @@ func (s *state) deploy(r *record) (outcome, []change) {
 			*list = append(*list, q)
 		}
 	}
-	for _, name := range s.sorted {
+	for _, name := range slices.Concat(s.sorted, s.sns) {
 		add(&renamed.Queues, forgotten{entry: s.queues[name]})
 	}
 	for _, e := range s.deleting {

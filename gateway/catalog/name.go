@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path"
 	"strings"
+
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 const (
@@ -27,7 +29,7 @@ func (n names) parse(name string) (canonical, topic, consumer string, err error)
 	if at := strings.LastIndexByte(name, '@'); at >= 0 {
 		canonical, consumer = name[:at], name[at+1:]
 	}
-	if !validPart(consumer) {
+	if !validPart(consumer) || snsentry.IsConsumer(consumer) {
 		return "", "", "", fmt.Errorf("%w: consumer of %q", ErrInvalidName, name)
 	}
 	for part := range strings.SplitSeq(canonical, "/") {

@@ -73,6 +73,8 @@ type record struct {
 	Recall bool   `json:"recall,omitempty"`
 	// Tags of create.
 	Tags map[string]string `json:"tags,omitempty"`
+	// SNS of create and discard is set for an SNS topic or subscription.
+	SNS *snsFacts `json:"sns,omitempty"`
 
 	// Deployment of settings and snapshot. Replaces of settings is set if the record changes them.
 	Deployment *Deployment `json:"deployment,omitempty"`
@@ -119,6 +121,7 @@ type storedQueue struct {
 	Recall          bool              `json:"recall,omitempty"` // forgotten queues only
 	Attributes      map[string]string `json:"attributes,omitempty"`
 	Tags            map[string]string `json:"tags,omitempty"`
+	SNS             *snsFacts         `json:"sns,omitempty"`
 }
 
 var errUnknownRecord = errors.New("unknown record kind or version")

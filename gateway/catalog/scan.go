@@ -95,7 +95,7 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 	if err != nil {
 		return []error{err}
 	}
-	failed = w.addChangefeeds(ctx, topics)
+	failed = add(w.addChangefeeds(ctx, topics), w.addSNSTopics(ctx, topics))
 	return slices.Concat(failed, w.finishDeletes(ctx), w.checkKnown(ctx, topics), w.adoptNew(ctx, topics), w.c.removeForgotten(ctx))
 }
 
@@ -148,6 +148,22 @@ func (w *scanner) list(ctx context.Context, dir string, topics map[string]string
 		seen[dir] = before.longer(w.scans)
 	}
 	return found, nil
+}
+
+// addSNSTopics adds the topics that SNS topics have created, which are not under the queue root.
+func (w *scanner) addSNSTopics(ctx context.Context, topics map[string]string) error {
+	w.c.mu.RLock()
+	none := len(w.c.state.sns) == 0
+	w.c.mu.RUnlock()
+	if none {
+		return nil
+	}
+	dir := path.Join(w.c.names.state, snsDirectory)
+	children, err := w.c.server.list(ctx, dir)
+	for _, child := range children {
+		topics[path.Join(dir, child.GetName())] = ydb.TopicID(child)
+	}
+	return err
 }
 
 func (w *scanner) finishDeletes(ctx context.Context) (failed []error) {

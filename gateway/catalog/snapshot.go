@@ -162,6 +162,9 @@ const storedOverhead = 300 // approximate bytes of field names and numbers
 // size estimates the encoded size of the queue in bytes.
 func (q *storedQueue) size() int {
 	n := storedOverhead + len(q.Name)
+	if q.SNS != nil {
+		n += storedOverhead + len(q.SNS.Topic) + 32*len(q.SNS.Start)
+	}
 	for _, m := range []map[string]string{q.Attributes, q.Tags} {
 		for key, value := range m {
 			n += len(key) + len(value) + 8

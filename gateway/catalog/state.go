@@ -3,10 +3,10 @@ package catalog
 import (
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	"sqsgate/consumer"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // state is the result of applying the log. It is deterministic: the same records at the same
@@ -22,8 +22,10 @@ type state struct {
 	// had another default.
 	alias string
 
-	queues map[string]entry
-	sorted []string // keys of queues
+	// queues holds the queues, and the SNS topics and subscriptions. sorted and sns are the keys of
+	// the former and of the latter.
+	queues      map[string]entry
+	sorted, sns []string
 	// targets maps a move target number (consumer.TargetOf) to the queue name.
 	targets map[uint64]string
 	// partitions is the sum of minPartitions over queues.
@@ -45,6 +47,7 @@ type entry struct {
 	// announced is the offset of the last record in which a gateway announced that it would
 	// drop the topic.
 	announced int64
+	sns       *snsFacts // nil for a queue
 }
 
 // forgotten is a queue that left the catalog without being deleted, and still has a journal.
@@ -94,7 +97,9 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return s.deploy(r)
 	}
 	name, _, _, err := s.names.parse(r.Name)
-	if err != nil {
+	if snsentry.Is(r.Name) {
+		name = r.Name
+	} else if err != nil {
 		return outcome{verdict: absent}, nil
 	}
 	if name != r.Name { // the writer had a different default consumer
@@ -132,13 +137,13 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		e.announced = offset
 		s.deleting[r.Name] = e
 		s.remove(r.Name)
-		return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue, deleted: true}}
+		return outcome{verdict: applied, entry: e}, append(s.deleteSubscriptions(offset, &e), change{queue: e.Queue, deleted: true})
 	case opForget:
 		if r.Left && len(s.forgotten) < maxForgotten {
-			s.forgotten[e.Incarnation] = forgotten{entry: e, since: r.Time, recall: r.Recall}
+			s.forgotten[e.Incarnation] = forgotten{entry: e, since: r.Time, recall: r.Recall && e.sns == nil}
 		}
 		s.remove(r.Name)
-		return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue, deleted: true}}
+		return outcome{verdict: applied, entry: e}, append(s.deleteSubscriptions(offset, &e), change{queue: e.Queue, deleted: true})
 	case opTask, opProgress, opCancel:
 		return s.task(offset, r, e), nil
 	case opCreate, opDiscard, opDropping, opDeleted, opReleasing, opReleased, opSettings, opSnapshot: // handled above
@@ -167,10 +172,14 @@ func (s *state) create(r *record) (outcome, []change) {
 	if r.Recall && !s.forgotten[r.Incarnation].recall {
 		return outcome{verdict: absent}, nil // its journal is being removed
 	}
+	if s.orphan(r) {
+		return outcome{verdict: absent}, nil
+	}
 	e, err := s.entry(&storedQueue{
 		Name: r.Name, Incarnation: r.Incarnation, FIFO: r.FIFO, Created: r.Time, Modified: r.Time,
 		TopicCreated: r.TopicCreated, Bound: r.Bound, OwnJournal: r.OwnJournal, Scope: r.Scope, Attributes: r.Set, Tags: r.Tags,
 		FlatJournal: r.FlatJournal, IDSalt: r.IDSalt, ExpiredBefore: r.ExpiredBefore, RetentionRaised: r.RetentionRaised, Changefeed: r.Changefeed,
+		SNS: r.SNS,
 	})
 	if err != nil {
 		return outcome{verdict: absent}, nil
@@ -181,9 +190,12 @@ func (s *state) create(r *record) (outcome, []change) {
 	delete(s.forgotten, r.Incarnation) // it is recalled
 	s.queues[r.Name] = e
 	s.partitions += minPartitions(e.Attributes)
-	at, _ := slices.BinarySearch(s.sorted, r.Name)
-	s.sorted = slices.Insert(s.sorted, at, r.Name)
-	s.targets[consumer.TargetOf(r.Name)] = r.Name
+	index := s.index(r.Name)
+	at, _ := slices.BinarySearch(*index, r.Name)
+	*index = slices.Insert(*index, at, r.Name)
+	if e.sns == nil {
+		s.targets[consumer.TargetOf(r.Name)] = r.Name
+	}
 	return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue}}
 }
 
@@ -197,7 +209,7 @@ func (s *state) discard(offset int64, r *record) outcome {
 		return outcome{verdict: busy, entry: e}
 	}
 	e, err := s.entry(&storedQueue{
-		Name: r.Name, Incarnation: r.Incarnation, TopicCreated: r.TopicCreated, Bound: true, OwnJournal: true, Announced: offset,
+		Name: r.Name, Incarnation: r.Incarnation, TopicCreated: r.TopicCreated, Bound: true, OwnJournal: true, Announced: offset, SNS: r.SNS,
 	})
 	if err != nil {
 		return outcome{verdict: absent}
@@ -243,8 +255,9 @@ func (s *state) remove(name string) {
 	delete(s.queues, name)
 	delete(s.tasks, name)
 	delete(s.targets, consumer.TargetOf(name))
-	if at, ok := slices.BinarySearch(s.sorted, name); ok {
-		s.sorted = slices.Delete(s.sorted, at, at+1)
+	index := s.index(name)
+	if at, ok := slices.BinarySearch(*index, name); ok {
+		*index = slices.Delete(*index, at, at+1)
 	}
 }
 
@@ -258,7 +271,6 @@ func (s *state) restore(r *record) []change {
 	s.queues = make(map[string]entry, len(r.Queues))
 	s.deleting = make(map[string]entry, len(r.Deleting))
 	s.forgotten = make(map[uint64]forgotten, len(r.Forgotten))
-	s.sorted = make([]string, 0, len(r.Queues))
 	var changes []change
 	for i := range r.Queues {
 		e, err := s.entry(&r.Queues[i])
@@ -269,19 +281,21 @@ func (s *state) restore(r *record) []change {
 			s.alias = r.Queues[i].Name
 		}
 		s.queues[e.Name] = e
-		s.sorted = append(s.sorted, e.Name)
 		before, ok := old[e.Name]
 		if !ok || before.Incarnation != e.Incarnation || !maps.Equal(before.Attributes, e.Attributes) || !maps.Equal(before.Tags, e.Tags) {
 			changes = append(changes, change{queue: e.Queue})
 		}
 	}
-	sort.Strings(s.sorted)
-	s.sorted = slices.Compact(s.sorted)
-	s.partitions = 0
+	s.sorted, s.sns, s.partitions = make([]string, 0, len(s.queues)), nil, 0
 	clear(s.targets)
-	for _, name := range s.sorted {
-		s.targets[consumer.TargetOf(name)] = name
+	for _, name := range slices.Sorted(maps.Keys(s.queues)) {
 		s.partitions += minPartitions(s.queues[name].Attributes)
+		if snsentry.Is(name) {
+			s.sns = append(s.sns, name)
+			continue
+		}
+		s.sorted = append(s.sorted, name)
+		s.targets[consumer.TargetOf(name)] = name
 	}
 	for i := range r.Deleting {
 		if e, err := s.entry(&r.Deleting[i]); err == nil {
@@ -304,8 +318,8 @@ func (s *state) restore(r *record) []change {
 
 // snapshot returns a record that restores this state, which is the state at offset upto.
 func (s *state) snapshot(upto int64) record {
-	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Queues: make([]storedQueue, 0, len(s.sorted)), Tasks: s.storedTasks()}
-	for _, name := range s.sorted {
+	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Queues: make([]storedQueue, 0, len(s.queues)), Tasks: s.storedTasks()}
+	for _, name := range slices.Concat(s.sorted, s.sns) {
 		r.Queues = append(r.Queues, stored(s.queues[name]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.deleting)) {
@@ -322,17 +336,22 @@ func (s *state) snapshot(upto int64) record {
 
 // list implements Catalog.List.
 func (s *state) list(prefix, after string, most int) []string {
+	return listSorted(s.sorted, prefix, after, most)
+}
+
+// listSorted returns up to most of the sorted names that have the prefix and sort after the given name.
+func listSorted(sorted []string, prefix, after string, most int) []string {
 	from := max(prefix, after)
-	at, found := slices.BinarySearch(s.sorted, from)
+	at, found := slices.BinarySearch(sorted, from)
 	if found && from == after {
 		at++
 	}
 	var list []string
-	for ; at < len(s.sorted) && len(list) < most; at++ {
-		if !strings.HasPrefix(s.sorted[at], prefix) {
+	for ; at < len(sorted) && len(list) < most; at++ {
+		if !strings.HasPrefix(sorted[at], prefix) {
 			break
 		}
-		list = append(list, s.sorted[at])
+		list = append(list, sorted[at])
 	}
 	return list
 }
@@ -353,7 +372,7 @@ func (s *state) selected(after string, most int, keep func(Queue) bool) []string
 }
 
 func (s *state) entry(q *storedQueue) (entry, error) {
-	name, topic, consumer, err := s.names.parse(q.Name)
+	name, topic, consumer, err := s.names.place(q)
 	if err != nil {
 		return entry{}, err
 	}
@@ -371,7 +390,7 @@ func (s *state) entry(q *storedQueue) (entry, error) {
 			TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal,
 			IDSalt: q.IDSalt, ExpiredBefore: fromEpochMillis(q.ExpiredBefore), RetentionRaised: fromEpochMillis(q.RetentionRaised), Changefeed: q.Changefeed,
 		},
-		bound: q.Bound, announced: q.Announced,
+		bound: q.Bound, announced: q.Announced, sns: q.SNS,
 	}, nil
 }
 
@@ -380,7 +399,7 @@ func stored(e entry) storedQueue {
 		Name: e.Name, Incarnation: e.Incarnation, FIFO: e.FIFO, Scope: e.DeduplicationScope, Created: e.Created, Modified: e.Modified,
 		TopicCreated: e.TopicCreated, Bound: e.bound, OwnJournal: e.OwnJournal, Announced: e.announced, Attributes: e.Attributes, Tags: e.Tags,
 		FlatJournal: e.FlatJournal, IDSalt: e.IDSalt, ExpiredBefore: epochMillis(e.ExpiredBefore), RetentionRaised: epochMillis(e.RetentionRaised),
-		Changefeed: e.Changefeed,
+		Changefeed: e.Changefeed, SNS: e.sns,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -245,17 +246,20 @@ func (c *Catalog) applyRecord(l *logged) {
 	}
 }
 
-// publish updates the queue gauge and passes the changes to OnChange.
+// publish updates the queue gauge and passes the changes to OnChange or to the function of SNS.Watch.
 func (c *Catalog) publish(changes []change) {
 	c.mu.RLock()
-	queues := len(c.state.queues)
+	queues := len(c.state.sorted)
 	c.mu.RUnlock()
 	c.metrics.queues.Set(float64(queues))
-	if c.opts.OnChange == nil {
-		return
-	}
 	for i := range changes {
-		c.opts.OnChange(changes[i].queue, changes[i].deleted)
+		changed := &c.opts.OnChange
+		if snsentry.Is(changes[i].queue.Name) {
+			changed = c.snsChanged.Load()
+		}
+		if changed != nil && *changed != nil {
+			(*changed)(changes[i].queue, changes[i].deleted)
+		}
 	}
 }
 

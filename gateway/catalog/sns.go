@@ -1,0 +1,128 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	snsentry "sqsgate/internal/sns/entry"
+)
+
+// deletesAtOnce is how many subscriptions of a deleted SNS topic are cleaned up concurrently.
+const deletesAtOnce = 8
+
+// SNS gives access to the entries of SNS topics and subscriptions, which the Catalog's own lookups
+// and lists omit. Their names are those of package internal/sns/entry. Catalog.Update and
+// Catalog.SetTags accept them too. It exists for the server's own use.
+type SNS struct{ c *Catalog }
+
+// SNS returns the entries of SNS topics and subscriptions.
+func (c *Catalog) SNS() SNS { return SNS{c} }
+
+// Watch sets the function that takes the place of Options.OnChange for these entries.
+func (s SNS) Watch(changed func(q Queue, deleted bool)) { s.c.snsChanged.Store(&changed) }
+
+// CatchUp waits until every change that any gateway has acknowledged is applied.
+func (s SNS) CatchUp(ctx context.Context) error { return s.c.catchUp(ctx) }
+
+// Get returns an entry. It asks the server only if the entry is unknown or incomplete.
+func (s SNS) Get(ctx context.Context, name string) (Queue, error) {
+	e, err := s.c.get(ctx, name)
+	return e.Queue, err
+}
+
+// getSNS is get for an SNS entry that is unknown or not bound.
+func (c *Catalog) getSNS(ctx context.Context, name string) (entry, error) {
+	if err := c.catchUp(ctx); err != nil {
+		return entry{}, err
+	}
+	switch e, ok := c.known(name); {
+	case !ok:
+		return entry{}, ErrNotFound
+	case e.bound:
+		return e, nil
+	default: // the gateway that created it has not finished
+		return c.materialize(ctx, e)
+	}
+}
+
+// Look returns a complete entry from memory. For a subscription, start holds its first offset in
+// each partition, and must not be modified.
+func (s SNS) Look(name string) (q Queue, start map[int64]int64, ok bool) {
+	e, ok := s.c.known(name)
+	if !ok || !e.bound || e.sns == nil {
+		return Queue{}, nil, false
+	}
+	return e.Queue, e.sns.Start, true
+}
+
+// List returns, in order, up to most complete entries whose names have the prefix and sort after
+// the given name.
+func (s SNS) List(prefix, after string, most int) []Queue {
+	s.c.mu.RLock()
+	defer s.c.mu.RUnlock()
+	var list []Queue
+	for len(list) < most {
+		names := listSorted(s.c.state.sns, prefix, after, most-len(list))
+		if len(names) == 0 {
+			break
+		}
+		for _, after = range names {
+			if e := s.c.state.queues[after]; e.bound {
+				list = append(list, e.Queue)
+			}
+		}
+	}
+	return list
+}
+
+// Check verifies on the server that the entry's topic and consumer still exist, like Catalog.Check.
+func (s SNS) Check(ctx context.Context, name string) error {
+	e, err := s.c.get(ctx, name)
+	if err != nil {
+		return err
+	}
+	alive, err := s.c.verify(ctx, e)
+	if err == nil && !alive {
+		err = ErrNotFound
+	}
+	return err
+}
+
+// Delete is Catalog.Delete. The record that deletes a topic deletes its subscriptions too. A scan
+// removes those of their consumers and journals that are left when ctx ends.
+func (s SNS) Delete(ctx context.Context, name string) error {
+	c := s.c
+	if _, err := c.Delete(ctx, name); err != nil {
+		return err
+	}
+	topic, queue := snsentry.Split(name)
+	if queue != "" {
+		return nil
+	}
+	c.mu.RLock()
+	deleting := slices.Collect(maps.Values(c.state.deleting))
+	c.mu.RUnlock()
+	var cleanup errgroup.Group
+	cleanup.SetLimit(deletesAtOnce)
+	for i := range deleting {
+		if strings.HasPrefix(deleting[i].Name, snsentry.SubscriptionsOf(topic)) {
+			cleanup.Go(func() error { return c.finishDelete(ctx, deleting[i], false) })
+		}
+	}
+	if err := cleanup.Wait(); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot remove the subscriptions of a deleted SNS topic; will retry",
+			slog.String("sns_topic", topic), slog.Any("error", err))
+	}
+	return nil
+}
+
+// errNoTopic is the error for an entry that needs an existing topic and does not find it.
+func errNoTopic(topic string) error {
+	return fmt.Errorf("%w: the YDB topic %s does not exist", ErrRefused, topic)
+}

@@ -1,0 +1,188 @@
+package catalog
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/retry"
+	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
+)
+
+const (
+	// snsDirectory holds the YDB topics of SNS topics. It is in the state root, where no queue can be.
+	snsDirectory = "sns"
+	// maxSubscriptions bounds the subscriptions of an SNS topic. YDB allows 3,000 consumers on a topic,
+	// and other applications may need some.
+	maxSubscriptions = 1000
+)
+
+// Create is Catalog.Create for an SNS topic or subscription. For a topic, source may name an existing
+// topic or changefeed below the queue root, which the entry then uses and never drops. A subscription
+// gets the type of its topic, and starts at the current end of each partition.
+func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Queue, created bool, err error) {
+	c := s.c
+	attributes := maps.Clone(req.Attributes)
+	maps.DeleteFunc(attributes, func(_, value string) bool { return value == "" })
+	if err := c.catchUp(ctx); err != nil {
+		return Queue{}, false, err
+	}
+	unlock, err := c.keys.lock(ctx, req.Name)
+	if err != nil {
+		return Queue{}, false, unavailable(err)
+	}
+	defer unlock()
+	for {
+		e, exists, err := c.settleName(ctx, req.Name)
+		if err != nil || exists {
+			return e.Queue, false, err
+		}
+		e, created, err := c.createSNS(ctx, source, record{
+			Op: opCreate, Name: req.Name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
+			FIFO: req.FIFO, OwnJournal: true, FlatJournal: true, Set: attributes, Tags: maps.Clone(req.Tags),
+		})
+		if err != nil || created {
+			return e.Queue, created, err
+		}
+	}
+}
+
+// settleName completes an earlier creation or deletion under the name, and returns the entry if
+// there is one.
+func (c *Catalog) settleName(ctx context.Context, name string) (e entry, exists bool, err error) {
+	for {
+		if e, ok := c.deleting(name); ok {
+			if err := c.finishDelete(ctx, e, true); err != nil {
+				return entry{}, false, err
+			}
+			continue
+		}
+		e, ok := c.known(name)
+		if !ok {
+			return entry{}, false, nil
+		}
+		if !e.bound {
+			e, err = c.materialize(ctx, e)
+			return e, true, err
+		}
+		switch alive, err := c.verify(ctx, e); {
+		case errors.Is(err, errMissing):
+			if !retry.Wait(ctx, c.opts.LookAgain, nil) {
+				return entry{}, false, unavailable(err)
+			}
+		case alive || err != nil:
+			return e, alive, err
+		}
+	}
+}
+
+// createSNS completes and writes the create record r. created is false if another record came first.
+func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e entry, created bool, err error) {
+	asked, err := settingsOf(r.Set, c.opts.TopicRetention)
+	if err == nil {
+		err = c.limits.Load().checkSettings(asked)
+	}
+	if err != nil {
+		return entry{}, false, err
+	}
+	r.SNS = &snsFacts{Consumer: snsentry.NewConsumer()}
+	switch topic, queue := snsentry.Split(r.Name); {
+	case queue != "":
+		err = c.placeSubscription(ctx, &r, topic, queue)
+	case source != "":
+		err = c.placeOnSource(ctx, &r, source)
+	case validPart(snsTopicPart(topic)):
+		r.SNS.Topic = c.names.relative(path.Join(c.names.state, snsDirectory, snsTopicPart(topic)))
+		r.SNS.Owner, r.IDSalt = true, newIncarnation()
+	default:
+		err = fmt.Errorf("%w: %q", ErrInvalidName, topic)
+	}
+	if err != nil {
+		return entry{}, false, err
+	}
+	release, err := c.reserve(1, asked.minPartitions)
+	if err != nil {
+		return entry{}, false, err
+	}
+	o, err := c.write(ctx, r)
+	release()
+	if err != nil || o.verdict != applied {
+		return entry{}, false, err
+	}
+	e, err = c.materialize(ctx, o.entry)
+	return e, err == nil, err
+}
+
+// snsTopicPart returns the last part of the path of an SNS topic's YDB topic. SNS allows one more
+// character than YDB, so the longest names end in a hash.
+func snsTopicPart(topic string) string {
+	if len(topic) <= maxPart {
+		return topic
+	}
+	sum := sha256.Sum256([]byte(topic))
+	return fmt.Sprintf("%s.%x", topic[:maxPart-33], sum[:16])
+}
+
+// placeOnSource puts the SNS topic of r on an existing topic.
+func (c *Catalog) placeOnSource(ctx context.Context, r *record, source string) error {
+	_, topic, _, err := c.names.parse(source)
+	if err != nil || strings.Contains(source, "@") {
+		return fmt.Errorf("%w: %q is not the path of a topic below the queue root", ErrRefused, source)
+	}
+	t, err := c.server.describe(ctx, topic)
+	if err != nil {
+		return err
+	}
+	if t == nil {
+		return errNoTopic(topic)
+	}
+	r.SNS.Topic, r.TopicCreated = c.names.relative(topic), ydb.TopicID(t.GetSelf())
+	return nil
+}
+
+// placeSubscription puts the subscription of r at the end of its SNS topic.
+func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue string) error {
+	_, target, _, err := c.names.parse(queue)
+	if err != nil {
+		return err
+	}
+	parent, err := c.get(ctx, snsentry.Topic(topic))
+	if err != nil {
+		return err
+	}
+	if target == parent.Topic {
+		return fmt.Errorf("%w: the queue %s reads the YDB topic of this SNS topic, so every delivery would be published again", ErrRefused, queue)
+	}
+	c.mu.RLock()
+	siblings := len(listSorted(c.state.sns, snsentry.SubscriptionsOf(topic), "", maxSubscriptions))
+	c.mu.RUnlock()
+	if siblings == maxSubscriptions {
+		return &LimitError{Limit: "subscriptions_per_topic", Value: maxSubscriptions}
+	}
+	t, err := c.server.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: parent.Topic, IncludeStats: true})
+	if err != nil {
+		return err
+	}
+	if t == nil || !ydb.SameTopic(parent.TopicCreated, ydb.TopicID(t.GetSelf())) {
+		if err := c.SNS().Check(ctx, parent.Name); err != nil {
+			return err
+		}
+		return unavailable(fmt.Errorf("topic %s was missing and exists again", parent.Topic))
+	}
+	r.FIFO, r.IDSalt, r.TopicCreated = parent.FIFO, parent.IDSalt, parent.TopicCreated
+	r.SNS.Topic, r.SNS.Parent, r.SNS.Start = parent.sns.Topic, parent.Incarnation, map[int64]int64{}
+	for _, p := range t.GetPartitions() {
+		if end := p.GetPartitionStats().GetPartitionOffsets().GetEnd(); end > 0 {
+			r.SNS.Start[p.GetPartitionId()] = end
+		}
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package entry
+
+import (
+	"crypto/rand"
+	"fmt"
+	"strings"
+)
+
+const (
+	prefix = "sns:"
+	// Topics is the prefix of the names of all topics.
+	Topics = prefix + "topic:"
+	// Subscriptions is the prefix of the names of all subscriptions.
+	Subscriptions = prefix + "subscription:"
+
+	consumerPrefix = "sqsgate-sns-"
+)
+
+// Is reports whether name is the name of an SNS topic or subscription.
+func Is(name string) bool { return strings.HasPrefix(name, prefix) }
+
+// Topic returns the name of a topic's entry.
+func Topic(topic string) string { return Topics + topic }
+
+// SubscriptionsOf returns the prefix of the names of a topic's subscriptions.
+func SubscriptionsOf(topic string) string { return Subscriptions + topic + ":" }
+
+// Subscription returns the name of a subscription's entry.
+func Subscription(topic, queue string) string { return SubscriptionsOf(topic) + queue }
+
+// Split returns the topic and the queue in the name of an entry. A topic's entry has no queue.
+// Both are empty for any other name.
+func Split(name string) (topic, queue string) {
+	if topic, ok := strings.CutPrefix(name, Topics); ok {
+		return topic, ""
+	}
+	if rest, ok := strings.CutPrefix(name, Subscriptions); ok {
+		topic, queue, _ = strings.Cut(rest, ":")
+	}
+	return topic, queue
+}
+
+// NewConsumer returns a consumer name that has never been used.
+func NewConsumer() string {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return fmt.Sprintf("%s%x-%x-%x-%x-%x", consumerPrefix, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+// IsConsumer reports whether a consumer belongs to an SNS topic or subscription.
+func IsConsumer(consumer string) bool { return strings.HasPrefix(consumer, consumerPrefix) }
+
+// ID returns the UUID in the name of an entry's consumer.
+func ID(consumer string) string { return strings.TrimPrefix(consumer, consumerPrefix) }
