@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/internal/sns/relay"
 )
 
 // The errors of a Queue's methods. Batch methods return one per entry.
@@ -56,6 +57,9 @@ type Spec struct {
 	// IDSalt is the salt of the topic's message IDs; see codec.SaltedMessageID.
 	IDSalt   uint64
 	Settings Settings
+	// Relay, if set, makes the queue an SNS subscription: while it is open, every message moves
+	// to where Relay says. It is for the server's own use.
+	Relay relay.Router
 }
 
 // journalIncarnation is the incarnation in the path of the journal, 0 = none.

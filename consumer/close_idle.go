@@ -115,7 +115,8 @@ func (q *Queue) busyAhead() bool {
 	return false
 }
 
-// busy reports whether the queue has waiting long polls, or messages in flight or moving.
+// busy reports whether the queue is an SNS subscription, or has waiting long polls, or messages in
+// flight or moving.
 func (q *Queue) busy() bool {
-	return q.waits.waiting() || q.assignment.anyOwner(func(o *owner) bool { return o.busy.Load() })
+	return q.spec.relayed() || q.waits.waiting() || q.assignment.anyOwner(func(o *owner) bool { return o.busy.Load() })
 }

@@ -96,6 +96,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	}
 	m := &ep.mover
 	m.parts, m.partition, m.source, m.spawn, m.post = o.parts, o.partition, ep.source, spawn, ep.post
+	m.cache = &ep.bodies
 	defer func() {
 		cancel()
 		if ep.journal != nil {
@@ -358,6 +359,7 @@ func (ep *epoch) step(now int64) error {
 	ep.idle(now)
 	ep.publish()
 	ep.serveWaits(now)
+	ep.relay(now)
 	ep.skipExpired(now)
 	ep.recordExpiry(now)
 	ep.recordDelays()

@@ -157,6 +157,9 @@ func (q *Queue) serveClustered(ctx context.Context) (opened bool, err error) {
 // queue has stopped or its topic is deleted.
 func (s *session) keepCommitting(ctx context.Context) error {
 	for {
+		if s.spec.relayed() {
+			s.needStream() // no request would reveal a new partition, but the session does
+		}
 		select {
 		case <-s.behind:
 		case <-ctx.Done():
@@ -213,9 +216,13 @@ func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 		cancel()
 		stream.close()
 	}()
-	idle := time.AfterFunc(commitIdle, cancel)
+	keep := commitIdle
+	if s.spec.relayed() {
+		keep = relayLinger
+	}
+	idle := time.AfterFunc(keep, cancel)
 	defer idle.Stop()
-	opened, err = s.serve(ctx, func(bool) { idle.Reset(commitIdle) })
+	opened, err = s.serve(ctx, func(bool) { idle.Reset(keep) })
 	if opened && ctx.Err() != nil {
 		err = nil
 	}

@@ -41,7 +41,8 @@ type Destination struct {
 }
 
 const (
-	moveBatch      = 64
+	moveBatch      = 1024
+	moveRereads    = 64       // messages of a batch that are not in memory, so that their size is unknown
 	moveBatchBytes = 16 << 20 // a single message may exceed it
 	moveTimeout    = 10 * time.Second
 	// moveSpeed is the assumed minimum write throughput of a topic in bytes/s: half of the
@@ -83,6 +84,7 @@ type move struct {
 	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
 	// if the target does not exist.
 	rejection error
+	body      *ydb.Message // nil = it must be read again
 }
 
 // destination returns the target queue of a message and the record to write. A dead letter keeps
@@ -134,7 +136,9 @@ func (r *remote) checkTarget(ctx context.Context, to Destination) error {
 
 // moveStarted queues a move that the machine began. It starts once its journal op is durable.
 func (ep *epoch) moveStarted(e *lease.Effect) {
-	ep.transit.begin(ep.spec.Topic, &ep.mover, e.Sequence)
+	if !ep.spec.relayed() {
+		ep.transit.begin(ep.spec.Topic, &ep.mover, e.Sequence)
+	}
 	if target := ep.rules.settings.Load().DeadLetterTopic; e.DeadLetter && target != "" {
 		ep.transit.begin(target, &ep.mover, e.Sequence)
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 // mover carries out the moves of one epoch in sequence order. Its goroutine runs only while there
-// are moves.
+// are moves, and for a while longer in an SNS subscription.
 //
 // A target treats its highest sequence number, and all lower ones, as written. So after a move
 // fails because its target is missing or rejects the message, no later move is written until the
@@ -29,6 +29,7 @@ type mover struct {
 	source    ydb.Source
 	spawn     func(func(context.Context))
 	post      func(event) // to the owner
+	cache     *bodies     // used only on the owner's goroutine
 
 	writers map[string]*partition.Sequence // by topic; used only by the goroutine
 	// begun is the highest sequence number that may already be in its target, because this epoch
@@ -38,6 +39,7 @@ type mover struct {
 	mu       sync.Mutex
 	queue    []move
 	running  bool
+	added    chan struct{} // signals that the queue has grown
 	recorded uint64        // the journal has recorded the end of the moves up to here
 	progress chan struct{} // closed and replaced when recorded grows
 }
@@ -45,18 +47,29 @@ type mover struct {
 // maxWriters bounds the target topics whose writer state is cached.
 const maxWriters = 64
 
-// add queues moves that are durable in the journal.
+// add queues moves that are durable in the journal, with the bodies that are cached.
 func (m *mover) add(moves []move) {
 	if len(moves) == 0 {
 		return
 	}
 	m.mu.Lock()
-	m.queue = append(m.queue, moves...)
+	for _, v := range moves {
+		if body, ok := m.cache.take(v.offset); ok {
+			v.body, v.size = &body, max(v.size, int64(len(body.Data)))
+		}
+		m.queue = append(m.queue, v)
+	}
 	start := !m.running
 	m.running = true
 	m.mu.Unlock()
 	if start {
+		m.added = make(chan struct{}, 1)
 		m.spawn(m.run)
+		return
+	}
+	select {
+	case m.added <- struct{}{}:
+	default:
 	}
 }
 
@@ -100,7 +113,7 @@ func (m *mover) run(ctx context.Context) {
 	for attempt := 0; ; {
 		batch, size := m.next()
 		if len(batch) == 0 {
-			if m.idle() {
+			if !m.linger(ctx) && m.idle() {
 				return
 			}
 			continue
@@ -115,6 +128,7 @@ func (m *mover) run(ctx context.Context) {
 				m.log.Warn("failed to move messages; retrying", slog.Any("error", err), slog.Int("attempt", attempt))
 			}
 			m.closeWriters()
+			m.dropBodies()
 			if !retry.Wait(ctx, backOff(attempt), nil) {
 				return
 			}
@@ -123,15 +137,18 @@ func (m *mover) run(ctx context.Context) {
 		}
 		attempt = 0
 		line.Over()
-		m.metrics.moved.Add(float64(done - len(rejected)))
+		last := batch[done-1].sequence
+		m.post(event{kind: eventMoved, moves: rejected, sequence: last})
+		if !m.spec.relayed() {
+			m.metrics.moved.Add(float64(done - len(rejected)))
+			m.transit.end(m, last)
+		}
 		m.metrics.unmovable.Add(float64(len(rejected)))
 		for _, v := range rejected {
 			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
 		}
-		last := batch[done-1].sequence
-		m.post(event{kind: eventMoved, moves: rejected, sequence: last})
-		m.transit.end(m, last)
 		m.mu.Lock()
+		clear(m.queue[:done])
 		m.queue = m.queue[done:]
 		m.mu.Unlock()
 		if len(rejected) > 0 && !m.awaitRecord(ctx, last) {
@@ -145,12 +162,24 @@ func (m *mover) run(ctx context.Context) {
 func (m *mover) next() (batch []move, size int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := 0
-	for n < min(len(m.queue), moveBatch) && (n == 0 || size+m.queue[n].size <= moveBatchBytes) {
-		size += m.queue[n].size
+	n, rereads := 0, 0
+	for n < min(len(m.queue), moveBatch) && rereads < moveRereads && (n == 0 || size+m.queue[n].size <= moveBatchBytes) {
+		if size += m.queue[n].size; m.queue[n].body == nil {
+			rereads++
+		}
 		n++
 	}
 	return m.queue[:n], size
+}
+
+// dropBodies frees the bodies of the waiting moves. No budget covers them, so they must not stay
+// while a target is down.
+func (m *mover) dropBodies() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range m.queue {
+		m.queue[i].body = nil
+	}
 }
 
 // idle reports whether the goroutine should exit because no moves are left. It closes the writers
@@ -169,6 +198,10 @@ func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, r
 	records, err := m.read(ctx, batch)
 	if err != nil {
 		return 0, nil, fmt.Errorf("reading messages to move: %w", err)
+	}
+	if m.spec.relayed() {
+		done, err = m.relay(ctx, batch, records)
+		return done, nil, err
 	}
 	plan, err := m.plan(ctx, batch, records)
 	if err != nil {
@@ -197,6 +230,9 @@ func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, r
 		if err != nil {
 			return 0, nil, fmt.Errorf("writing to %s: %w", topic, err)
 		}
+		if len(list) > 0 {
+			m.transit.wrote(topic)
+		}
 	}
 	rejected = slices.DeleteFunc(rejected, func(v move) bool { return v.sequence > batch[done-1].sequence })
 	return done, rejected, nil
@@ -208,11 +244,7 @@ func (m *mover) write(ctx context.Context, topic string, list []partition.Number
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout+time.Duration(size/moveSpeed)*time.Second)
 	defer cancel()
-	if err := m.writer(topic).Write(ctx, list); err != nil {
-		return err
-	}
-	m.transit.wrote(topic)
-	return nil
+	return m.writer(topic).Write(ctx, list)
 }
 
 // movePlan is where the messages of a batch go.
@@ -259,16 +291,23 @@ func (m *mover) plan(ctx context.Context, batch []move, records map[int64]ydb.Me
 
 // read returns the messages of the moves, by offset.
 func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, error) {
+	found := make(map[int64]ydb.Message, len(batch))
+	var offsets []int64
+	for _, v := range batch {
+		if v.body != nil {
+			found[v.offset] = *v.body
+		} else {
+			offsets = append(offsets, v.offset)
+		}
+	}
+	if len(offsets) == 0 {
+		return found, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
-	offsets := make([]int64, len(batch))
-	for i, v := range batch {
-		offsets[i] = v.offset
-	}
 	// Moves are numbered in the order of delivery, which need not be that of the
 	// offsets.
 	slices.Sort(offsets)
-	found := make(map[int64]ydb.Message, len(batch))
 	err := m.source.Each(ctx, offsets, func(msg *ydb.Message) { found[msg.Offset] = detach(msg) })
 	return found, err
 }

@@ -39,7 +39,7 @@ const unusedAfter = 30 * time.Second
 
 // unused reports whether no client has needed the queue lately.
 func (p *parts) unused() bool {
-	return time.Since(time.Unix(0, p.used.Load())) >= unusedAfter && !p.waits.waiting()
+	return time.Since(time.Unix(0, p.used.Load())) >= unusedAfter && !p.waits.waiting() && !p.spec.relayed()
 }
 
 // Queue is the shared consumer of one queue: its read session, the owners of its partitions and

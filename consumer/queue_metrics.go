@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsgate/internal/sns/entry"
 )
 
 // shownQueues bounds the queues with per-queue metrics. They are the first ones in order of topic
@@ -44,6 +46,7 @@ func (m *queueMetrics) Collect(out chan<- prometheus.Metric) {
 	keys := slices.SortedFunc(maps.Keys(m.c.queues), func(a, b queueKey) int {
 		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.consumer, b.consumer))
 	})
+	keys = slices.DeleteFunc(keys, func(key queueKey) bool { return entry.IsConsumer(key.consumer) })
 	queues := make([]*Queue, 0, min(len(keys), shownQueues))
 	for _, key := range keys[:min(len(keys), shownQueues)] {
 		queues = append(queues, m.c.queues[key])

@@ -53,7 +53,7 @@ func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
 // createState creates the journal. A failure is ErrUnavailable, because the client's request
 // cannot be its cause, unless the database has no room.
 func (c *Catalog) createState(ctx context.Context, e entry) error {
-	if c.opts.CreateState == nil {
+	if c.opts.CreateState == nil || e.isSNSTopic() && !e.FIFO { // nothing reads with a standard SNS topic's own consumer
 		return nil
 	}
 	err := withRetry(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })
@@ -125,6 +125,12 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry) (t *Ydb_Topic.Descri
 	}
 	if t, err = c.server.describe(ctx, e.Topic); err != nil {
 		return nil, false, err
+	}
+	if !e.ownsTopic() && (t == nil || !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))) {
+		return nil, false, errNoTopic(e.Topic)
+	}
+	if e.isSNSTopic() {
+		s.availability = snsTopicAvailability
 	}
 	if t == nil {
 		if t, created, err = c.createTopic(ctx, e, s); err != nil {
