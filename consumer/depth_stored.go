@@ -45,11 +45,9 @@ func (q *Queue) summarizeStored(ctx context.Context, partitions map[int64]*Parti
 	if len(unfinished) == 0 {
 		return s, nil
 	}
-	described, err := q.journals.Describe(ctx, q.remote.journalTopic)
-	if err != nil {
-		return summary{}, fmt.Errorf("describing journal %s: %w", q.remote.journalTopic, err)
+	if err := q.describeJournal(ctx); err != nil {
+		return summary{}, err
 	}
-	q.remote.journalPartitions = int64(len(described.GetPartitions()))
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(storedReaders)
@@ -65,12 +63,37 @@ func (q *Queue) summarizeStored(ctx context.Context, partitions map[int64]*Parti
 			return nil
 		})
 	}
-	err = g.Wait()
+	err := g.Wait()
 	return s, err
+}
+
+// describeJournal learns how many partitions the journal of a queue that was never started has.
+func (q *Queue) describeJournal(ctx context.Context) error {
+	described, err := q.journals.Describe(ctx, q.remote.journalTopic)
+	if err != nil {
+		return fmt.Errorf("describing journal %s: %w", q.remote.journalTopic, err)
+	}
+	q.remote.journalPartitions = int64(len(described.GetPartitions()))
+	return nil
 }
 
 // countStored counts the messages of one partition.
 func (q *Queue) countStored(ctx context.Context, p *PartitionOverview) (*tally, error) {
+	head, err := q.replayStored(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if err := head.loadHead(ctx); err != nil {
+		return nil, err
+	}
+	head.machine.Step(head.now(), lease.Input{Kind: lease.Sweep})
+	t := new(tally)
+	t.take(head.machine, head.end)
+	return t, nil
+}
+
+// replayStored builds the temporary machine of a partition from its journal.
+func (q *Queue) replayStored(ctx context.Context, p *PartitionOverview) (*headReader, error) {
 	cfg := q.rules.config()
 	m := lease.New(cfg)
 	if q.remote.journalPartitions > 0 { // Otherwise the queue has no journal yet.
@@ -84,33 +107,34 @@ func (q *Queue) countStored(ctx context.Context, p *PartitionOverview) (*tally, 
 	m.Replayed(now)
 	m.Step(now, lease.Input{Kind: lease.Gap, Upto: max(p.Start, p.Committed)})
 	m.StartLoading()
-	since := max(q.remote.readFrom.Load(), cfg.ExpiredBefore)
+	return &headReader{epoch: epoch{parts: q.parts, machine: m, source: q.remote.source(p.ID), clock: now}, end: end}, nil
+}
+
+// liveSince returns the time before which all written messages have expired or precede the
+// consumer's read_from. Times are ms since the epoch.
+func (p *parts) liveSince(now int64) int64 {
+	cfg := p.rules.config()
+	since := max(p.remote.readFrom.Load(), cfg.ExpiredBefore)
 	if cfg.Retention > 0 {
 		since = max(since, now-cfg.Retention)
 	}
-	head := headReader{epoch: epoch{parts: q.parts, machine: m, source: q.remote.source(p.ID), clock: now}}
-	if err := head.loadHead(ctx, time.UnixMilli(since), end); err != nil {
-		return nil, err
-	}
-	m.Step(head.now(), lease.Input{Kind: lease.Sweep})
-	t := new(tally)
-	t.take(m, end)
-	return t, nil
+	return since
 }
 
 // headReader loads the first unfinished messages of a partition into a temporary machine. Its
 // epoch has no owner and no journal.
 type headReader struct {
 	epoch
+	end                 int64 // offset after the partition's last message
 	bytes, delayedBytes int
 }
 
-// loadHead loads the messages below end that were written from since on, until it has enough.
-func (h *headReader) loadHead(ctx context.Context, since time.Time, end int64) error {
+// loadHead loads messages until it has enough.
+func (h *headReader) loadHead(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	began, enough := time.Now(), false
-	err := h.source.Since(ctx, h.machine.Cursor(), since, end, func(m *ydb.Message) {
+	err := h.source.Since(ctx, h.machine.Cursor(), millis(h.liveSince(h.now())), h.end, func(m *ydb.Message) {
 		if enough {
 			return
 		}
@@ -125,7 +149,7 @@ func (h *headReader) loadHead(ctx context.Context, since time.Time, end int64) e
 		return nil // The error is that of the cancellation.
 	}
 	if err == nil {
-		h.machine.Step(h.now(), lease.Input{Kind: lease.Gap, Upto: end})
+		h.machine.Step(h.now(), lease.Input{Kind: lease.Gap, Upto: h.end})
 	}
 	return err
 }

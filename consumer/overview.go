@@ -47,6 +47,7 @@ type PartitionOverview struct {
 	// Committed is the queue's offset: all earlier messages are finished.
 	Start, End, Committed int64
 	BytesLastMinute       int64  // written by all writers, as the server counts it
+	WriteLimit            int64  // bytes per second; 0 = unknown
 	Owner                 string // address of the gateway that serves it, "" = none
 	// Served means that this process serves the partition. Counts is nil if it does not, or if
 	// the owner did not respond in time.
@@ -197,7 +198,7 @@ func (r *remote) offsets(ctx context.Context) (map[int64]*PartitionOverview, err
 	return known, nil
 }
 
-// survey is offsets with key ranges. It leaves time for the owners to count.
+// survey is offsets with key ranges and write limits. It leaves time for the owners to count.
 func (r *remote) survey(ctx context.Context) (known map[int64]*PartitionOverview, err error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
@@ -220,6 +221,7 @@ func (r *remote) survey(ctx context.Context) (known map[int64]*PartitionOverview
 	for _, p := range described.GetPartitions() {
 		if k := known[p.GetPartitionId()]; k != nil { // otherwise a split created it between the two responses
 			k.From, k.To = p.GetKeyRange().GetFromBound(), p.GetKeyRange().GetToBound()
+			k.WriteLimit = described.GetPartitionWriteSpeedBytesPerSecond()
 		}
 	}
 	return known, nil

@@ -208,8 +208,8 @@ func shownPartition(p *consumer.PartitionOverview, written partition.Figures) ad
 		StartOffset: p.Start, EndOffset: p.End, CommittedOffset: p.Committed,
 		Owner: p.Owner, ServedHere: p.Served,
 		Write: admin.Write{
-			BytesPerSecond: float64(p.BytesLastMinute) / 60,
-			SentMessages:   written.Messages, SentBytes: written.Bytes,
+			BytesPerSecond: float64(p.BytesLastMinute) / 60, LimitBytesPerSecond: p.WriteLimit,
+			SentMessages: written.Messages, SentBytes: written.Bytes,
 			ThrottledSends: written.Throttled, QueuedBytes: written.Queued,
 		},
 		Trouble: text(p.Trouble),

@@ -153,6 +153,8 @@ type KeyRange struct {
 type Write struct {
 	// BytesPerSecond is the rate of all writers over the last minute.
 	BytesPerSecond float64 `json:"bytes_per_second"`
+	// LimitBytesPerSecond is the write speed that the topic allows a partition, or 0 if unknown.
+	LimitBytesPerSecond int64 `json:"limit_bytes_per_second"`
 	// The remaining fields cover only this gateway, since it started writing to the topic.
 	SentMessages   int64 `json:"sent_messages"`
 	SentBytes      int64 `json:"sent_bytes"`

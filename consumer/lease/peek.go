@@ -1,0 +1,225 @@
+package lease
+
+import (
+	"iter"
+	"math/bits"
+	"sort"
+)
+
+// A peek has two steps, and neither changes the machine. Candidates lists the offsets that are
+// worth reading. The shell reads those messages, and Peek then gives the state of each, whether or
+// not it is loaded.
+
+// State is the count of a Census to which a message belongs.
+type State uint8
+
+// The states of an unfinished message.
+const (
+	StateVisible State = iota + 1
+	StateInFlight
+	StateDelayed
+)
+
+// Filter selects messages. The zero value selects all unfinished ones.
+type Filter struct {
+	State State // 0 = any
+	Group Hash  // zero = any
+	// Blocking selects the first message of each FIFO group that cannot deliver one.
+	Blocking bool
+}
+
+// Status describes an unfinished message. Times are ms since the epoch.
+type Status struct {
+	State State
+	// Moving means that the message is in flight because it is being moved.
+	Moving        bool
+	Receives      uint32
+	FirstReceived int64 // 0 without receives
+	VisibleAt     int64 // 0 if the message is visible or moving
+	// Waiting counts the later loaded messages of the group, if the filter is Blocking.
+	Waiting int
+}
+
+// candidateSteps bounds the messages that one call of Candidates checks.
+const candidateSteps = 1 << 16
+
+// Candidates returns up to most offsets in [from, end) whose messages may pass the filter, and the
+// offset at which the search continues. It may stop early, even without a result.
+func (m *Machine) Candidates(now, from, end int64, most int, f Filter) (offsets []int64, next int64) {
+	steps := 0
+	for offset := range m.window.from(from) {
+		if steps++; offset >= end || len(offsets) == most || steps > candidateSteps {
+			return offsets, min(offset, end)
+		}
+		if _, ok := m.peekLoaded(now, m.window.find(offset), f); ok {
+			offsets = append(offsets, offset)
+		}
+	}
+	last := end
+	if f.Blocking || f.State == StateInFlight || f.State == StateDelayed && m.cfg.FIFO && m.cfg.Delay == 0 {
+		last = min(end, m.Known()) // Only the journal can give an unloaded message such a state.
+	}
+	for offset := m.ahead.dead.next(max(from, m.cursor)); offset < last; offset = m.ahead.dead.next(offset + 1) {
+		if steps++; len(offsets) == most || steps > candidateSteps {
+			return offsets, offset
+		}
+		if m.mayPass(now, offset, f) {
+			offsets = append(offsets, offset)
+		}
+	}
+	return offsets, end
+}
+
+// mayPass reports whether the journaled state of an unloaded message is consistent with a filter.
+func (m *Machine) mayPass(now, offset int64, f Filter) bool {
+	if n := m.ahead.states[offset]; n != 0 {
+		return f.passes(m.nodeStatus(now, n, m.nodes.nodes[n].status))
+	}
+	return !f.Blocking && f.State != StateInFlight
+}
+
+// passes checks the state of a message whose group is not held.
+func (f Filter) passes(s Status) bool {
+	return (f.State == 0 || f.State == s.State) && (!f.Blocking || s.VisibleAt != 0)
+}
+
+// Peek returns the status of a message of the log. It returns false if the message is gone or does
+// not pass the filter. Two cases are beyond its knowledge, because they involve an earlier message
+// that is not loaded either: it reports a duplicate of such a message as unfinished, and every
+// in-flight message of such a group as blocking.
+func (m *Machine) Peek(now int64, msg Message, f Filter) (Status, bool) {
+	if msg.Offset >= m.cursor {
+		return m.peekAhead(now, &msg, f)
+	}
+	ref := m.window.find(msg.Offset)
+	if ref == 0 {
+		return Status{}, false
+	}
+	s, ok := m.peekLoaded(now, ref, f)
+	if ok && f.Blocking {
+		for next := m.window.at(ref).next; next != 0; next = m.window.at(next).next {
+			s.Waiting++
+		}
+	}
+	return s, ok
+}
+
+func (m *Machine) peekLoaded(now int64, ref uint32, f Filter) (Status, bool) {
+	r := m.window.at(ref)
+	if f.Group != (Hash{}) && f.Group != m.groupHash(r) ||
+		r.status() != moving && m.pastRetention(now, m.window.offset(ref), r.sent()) {
+		return Status{}, false
+	}
+	s := m.nodeStatus(now, r.node, r.status())
+	if r.status() == delayed && !m.cfg.FIFO {
+		s = delayedUntil(now, r.due())
+	}
+	if f.Blocking {
+		if !m.cfg.FIFO || m.groups.all[r.group].messages.first() != ref {
+			return Status{}, false
+		}
+		f.Blocking = !m.groups.all[r.group].held // A held group is blocked in every state.
+	}
+	return s, f.passes(s)
+}
+
+func (m *Machine) peekAhead(now int64, msg *Message, f Filter) (Status, bool) {
+	if m.ahead.dead.has(msg.Offset) || f.Group != (Hash{}) && f.Group != msg.Group || m.knownDuplicate(msg) {
+		return Status{}, false
+	}
+	s := delayedUntil(now, m.dueAhead(msg))
+	if n := m.ahead.states[msg.Offset]; n != 0 {
+		s = m.nodeStatus(now, n, m.nodes.nodes[n].status)
+	}
+	sent := msg.SentTime
+	if sent == 0 {
+		sent = msg.WriteTime
+	}
+	expiredEarlier := sent < m.cfg.ExpiredBefore && msg.WriteTime <= m.cfg.RetentionRaised
+	if !s.Moving && (expiredEarlier || m.pastRetention(now, msg.Offset, sent)) {
+		return Status{}, false
+	}
+	if g := m.groups.byHash[msg.Group]; f.Blocking && (!m.cfg.FIFO || g != 0 && m.groups.all[g].messages.first() != 0) {
+		return Status{}, false
+	}
+	return s, f.passes(s)
+}
+
+// pastRetention reports whether a message has expired at now, which may be after the last Step.
+func (m *Machine) pastRetention(now, offset, sent int64) bool {
+	return m.cfg.Retention > 0 && sent+m.cfg.Retention <= now || m.expiredEarlier(offset, sent)
+}
+
+// nodeStatus describes a message by its node, which may be 0. Its timer may be overdue.
+func (m *Machine) nodeStatus(now int64, n uint32, of status) Status {
+	x, s := &m.nodes.nodes[n], Status{State: StateVisible}
+	switch of {
+	case moving:
+		s.State, s.Moving = StateInFlight, true
+	case delayed:
+		s = delayedUntil(now, x.at)
+	case leased, held:
+		if x.at > now {
+			s.State, s.VisibleAt = StateInFlight, x.at
+		}
+	case visible, parked, statuses:
+	}
+	if x.receives > 0 {
+		s.Receives, s.FirstReceived = uint32(x.receives), x.first
+	}
+	return s
+}
+
+// delayedUntil describes a message without receives that is due at the given time.
+func delayedUntil(now, due int64) Status {
+	if due <= now {
+		return Status{State: StateVisible}
+	}
+	return Status{State: StateDelayed, VisibleAt: due}
+}
+
+// dueAhead is dueAgain for any unloaded message, without its effects.
+func (m *Machine) dueAhead(msg *Message) int64 {
+	if m.cfg.FIFO {
+		return m.due(*msg)
+	}
+	runs := m.ahead.delays.runs
+	i := sort.Search(len(runs), func(i int) bool { return msg.Offset < runs[i].offset+int64(runs[i].count) })
+	if i < len(runs) && msg.Offset >= runs[i].offset {
+		return runs[i].due
+	}
+	if large := m.cfg.MaxBytes > 0 && msg.Size > Small(m.cfg.MaxBytes); msg.Offset < m.judged && !m.unknownDelays && !large {
+		return 0
+	}
+	return m.due(*msg)
+}
+
+// knownDuplicate reports whether a message that was not checked yet repeats an ID that counts.
+func (m *Machine) knownDuplicate(msg *Message) bool {
+	if !m.cfg.FIFO || msg.Offset < m.judged || msg.Deduplication == (Hash{}) {
+		return false
+	}
+	partition, first, ok := m.seen.Lookup(msg.Deduplication, msg.WriteTime)
+	return ok && (partition != 0 || first != msg.Offset) && m.idCounts(partition, first)
+}
+
+// from iterates over the offsets of the loaded messages from first on.
+func (w *window) from(first int64) iter.Seq[int64] {
+	return func(yield func(offset int64) bool) {
+		id := w.byNumber[first>>chunkBits]
+		if last := w.order.last(); id == 0 && last != 0 && w.chunks[last].number > first>>chunkBits {
+			id = w.order.first()
+		}
+		for ; id != 0; id = w.chunks[id].next {
+			c := w.chunks[id]
+			if c.number < first>>chunkBits {
+				continue
+			}
+			for mask := c.live; mask != 0; mask &= mask - 1 {
+				if offset := c.number<<chunkBits | int64(bits.TrailingZeros64(mask)); offset >= first && !yield(offset) {
+					return
+				}
+			}
+		}
+	}
+}
