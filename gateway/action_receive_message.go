@@ -171,17 +171,21 @@ func (s *Server) systemAttributes(q *queue, want api.SystemAttributes, got *cons
 	add(api.AWSTraceHeader, api.TraceHeader, m.TraceHeader)
 	add(api.DeadLetterQueueSourceArn, "DeadLetterQueueSourceArn", m.DeadLetterSource)
 	if q.FIFO {
-		deduplication := m.DeduplicationID
-		if m.DeadLetterSource != "" { // the stored ID is internal: it distinguishes re-created source queues
-			deduplication = cmp.Or(m.MessageID, deduplication)
-		}
-		add(api.MessageDeduplicationID, "MessageDeduplicationId", deduplication)
+		add(api.MessageDeduplicationID, "MessageDeduplicationId", shownDeduplicationID(m))
 		add(api.SequenceNumber, "SequenceNumber", codec.SequenceNumber(depth(got.Partition), got.Offset))
 	}
 	if m.BodyEncoding != "" {
 		pairs = append(pairs, api.Pair{Name: "BodyEncoding", Value: m.BodyEncoding})
 	}
 	return pairs
+}
+
+// shownDeduplicationID returns the deduplication ID that clients see.
+func shownDeduplicationID(m *codec.Message) string {
+	if m.DeadLetterSource != "" { // the stored ID is internal: it distinguishes re-created source queues
+		return cmp.Or(m.MessageID, m.DeduplicationID)
+	}
+	return m.DeduplicationID
 }
 
 // selectAttributes keeps the attributes that MessageAttributeNames selects. The digest covers

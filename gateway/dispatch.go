@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/forward"
 )
 
 // Every request to a queue's shared consumer is an operation. It runs in this process or, in cluster
@@ -25,10 +26,11 @@ const (
 	opMove
 	opCatalog // read the catalog up to a position
 	opRelease // close the queue, because another gateway now owns it
+	opPeek
 )
 
 func (k kind) String() string {
-	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release"}[k]
+	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek"}[k]
 }
 
 // operation is one request to the shared consumer of a queue. kind determines which fields apply.
@@ -41,6 +43,7 @@ type operation struct {
 	out     []outgoing
 	target  uint64 // of a move
 	most    int
+	peek    *forward.Peek
 	// relayed means that a third gateway has relayed the operation.
 	relayed bool
 	// repeated means that an earlier attempt may have taken effect.
@@ -63,6 +66,7 @@ type outcome struct {
 	errs     []error
 	counts   consumer.Counts
 	moved    int
+	peeked   *peekResult
 	err      error
 	catalog  int64 // see forward.Outcome
 }
@@ -102,6 +106,8 @@ func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcom
 			return outcome{err: consumer.ErrInDoubt} // the task must learn that its count may be too low
 		}
 		o.moved, o.err = c.Queue(q.spec).MoveOut(ctx, op.target, op.most)
+	case opPeek:
+		o.peeked, o.err = s.peek(ctx, q, op.peek)
 	case opCatalog, opRelease: // see PeerHandler
 	}
 	wait.endOperation("consumer", op, &o)

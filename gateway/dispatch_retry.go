@@ -35,7 +35,7 @@ func (s *Server) dispatchToOwner(ctx context.Context, q *queue, op *operation) o
 		a.begin(len(op.handles))
 	case opVisibility:
 		a.begin(len(op.changes))
-	case opSend, opReceive, opPurge, opCounts, opMove, opCatalog, opRelease:
+	case opSend, opReceive, opPurge, opCounts, opMove, opCatalog, opRelease, opPeek:
 	}
 	if s.opts.Homes.Here(q.key) && a.take(s.perform(ctx, q, &a.op)) == nil {
 		return a.result(nil)
@@ -158,7 +158,7 @@ func (a *attempt) take(o outcome) error {
 		a.all.err = o.err
 		return nil
 	}
-	a.all.received, a.all.counts = o.received, o.counts
+	a.all.received, a.all.counts, a.all.peeked = o.received, o.counts, o.peeked
 	if a.op.kind == opSend {
 		return a.takeSent()
 	}
@@ -214,7 +214,7 @@ func (a *attempt) fail(err error) {
 }
 
 // retryable reports whether err means that the queue has another owner or is temporarily unavailable.
-// Any operation may be retried, whatever its effect was. Deletes and counts are idempotent, sends have
+// Any operation may be retried, whatever its effect was. Deletes, counts and peeks are idempotent, sends have
 // deduplication IDs, FIFO receives have attempt IDs, and a standard receive is treated as a lost
 // response. The other operations check operation.repeated.
 func retryable(err error) bool {

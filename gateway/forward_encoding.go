@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,7 +33,7 @@ func sentinels() []error {
 		consumer.ErrHandle, consumer.ErrExpired, consumer.ErrGone, consumer.ErrTooLong, consumer.ErrOverLimit,
 		consumer.ErrThrottled, consumer.ErrBusy, consumer.ErrQueueGone, consumer.ErrMoved,
 		partition.ErrUnavailable, partition.ErrThrottled, partition.ErrOverloaded, partition.ErrDenied, partition.ErrTopicGone, partition.ErrRefused,
-		codec.ErrMetadataTooLarge, errPurged, consumer.ErrOtherQueue, consumer.ErrInDoubt,
+		codec.ErrMetadataTooLarge, errPurged, consumer.ErrOtherQueue, consumer.ErrInDoubt, consumer.ErrNoPartition,
 	}
 }
 
@@ -77,7 +78,7 @@ func decodeError(e *forward.Error) error {
 func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte, error) {
 	w := forward.Operation{
 		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: s.opts.Homes.View(), Relay: relayed, Wrote: s.recent.of(q.Topic),
-		Repeated: op.repeated, Handles: op.handles, Seen: op.seen, Target: op.target, Most: op.most,
+		Repeated: op.repeated, Handles: op.handles, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek,
 	}
 	if op.kind == opReceive {
 		w.Max, w.Visibility, w.Wait, w.AttemptID = op.receive.Max, op.receive.Visibility, op.receive.Wait, op.receive.AttemptID
@@ -99,7 +100,7 @@ func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte,
 
 // operationOf converts a forwarded operation to a local one.
 func operationOf(w *forward.Operation) *operation {
-	op := &operation{kind: kind(w.Kind), handles: w.Handles, seen: w.Seen, target: w.Target, most: w.Most, relayed: w.Relay, repeated: w.Repeated}
+	op := &operation{kind: kind(w.Kind), handles: w.Handles, seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, relayed: w.Relay, repeated: w.Repeated}
 	op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
 	if op.kind == opVisibility {
 		op.handles = nil
@@ -116,7 +117,7 @@ func operationOf(w *forward.Operation) *operation {
 // checkOperation rejects operations that a correct gateway never sends.
 func checkOperation(w *forward.Operation) error {
 	switch k := kind(w.Kind); {
-	case k < opReceive || k > opRelease:
+	case k < opReceive || k > opPeek:
 		return fmt.Errorf("unknown operation %d", w.Kind)
 	case k == opVisibility && len(w.Handles) != len(w.Timeouts):
 		return errors.New("a visibility change is incomplete")
@@ -126,6 +127,8 @@ func checkOperation(w *forward.Operation) error {
 		return errors.New("a receive is out of range")
 	case w.Visibility < 0 || w.Visibility > maxVisibility || slices.ContainsFunc(w.Timeouts, func(d time.Duration) bool { return d < 0 || d > maxVisibility }):
 		return errors.New("a visibility timeout is out of range")
+	case k == opPeek && !validPeek(w.Peek):
+		return errors.New("a peek is out of range")
 	case w.Most < 0:
 		return errors.New("the message count is negative")
 	}
@@ -149,6 +152,9 @@ func decodeOperation(data []byte) (*forward.Operation, error) {
 
 func (o *outcome) wire(op *operation) *forward.Outcome {
 	w := &forward.Outcome{Err: encodeError(o.err), Visible: o.counts.Visible, InFlight: o.counts.InFlight, Delayed: o.counts.Delayed, Moved: o.moved}
+	if o.peeked != nil {
+		w.Peeked = o.peeked.encode()
+	}
 	for _, err := range o.errs {
 		w.Errs = append(w.Errs, encodeError(err))
 	}
@@ -177,6 +183,11 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 	}
 	if w.Err == nil && !fits(&w, &a.op) {
 		return o, fmt.Errorf("%w: the response of another gateway does not match the request: %d results, %d messages, %d sent", consumer.ErrUnavailable, len(w.Errs), len(w.Received), len(w.Sent))
+	}
+	if w.Err == nil && a.op.kind == opPeek {
+		if err := json.Unmarshal(w.Peeked, &o.peeked); err != nil || o.peeked == nil {
+			return o, fmt.Errorf("%w: the response of another gateway to a peek is invalid", consumer.ErrUnavailable)
+		}
 	}
 	o.err, o.moved, o.catalog = decodeError(w.Err), w.Moved, w.Catalog
 	o.counts = consumer.Counts{Visible: w.Visible, InFlight: w.InFlight, Delayed: w.Delayed}

@@ -361,12 +361,15 @@ func TestAPIDocument(t *testing.T) {
 			continue
 		}
 		kind := strings.TrimSpace(cells[2])
-		if kind == "none" || kind == "100" { // a parameter
+		if kind == "none" || kind == "100" || kind == "65536" { // a parameter
 			continue
 		}
 		documented[section][strings.Trim(cells[1], " `")] = kind
 	}
-	for title, value := range map[string]any{"GET /api/queues": admin.QueueList{}, "GET /api/queues/NAME": admin.Queue{}, "GET /api/gateways": admin.GatewayList{}} {
+	for title, value := range map[string]any{
+		"GET /api/queues": admin.QueueList{}, "GET /api/queues/NAME": admin.Queue{}, "GET /api/gateways": admin.GatewayList{},
+		"GET /api/queues/NAME/messages": admin.MessageList{},
+	} {
 		fields := map[string]string{}
 		fieldsOf(reflect.TypeOf(value), "", fields)
 		if diff := cmp.Diff(fields, documented[title]); diff != "" {
@@ -380,10 +383,14 @@ func fieldsOf(of reflect.Type, path string, into map[string]string) {
 	switch of.Kind() { //nolint:exhaustive // the others are numbers, or not used
 	case reflect.Struct:
 		for i := range of.NumField() {
-			name := of.Field(i).Tag.Get("json")
+			name, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
 			fieldsOf(of.Field(i).Type, strings.TrimPrefix(path+"."+name, "."), into)
 		}
 	case reflect.Slice:
+		if of == reflect.TypeFor[[]byte]() {
+			into[path] = "string" // base64
+			return
+		}
 		fieldsOf(of.Elem(), path+"[]", into)
 	case reflect.Map:
 		fieldsOf(of.Elem(), path+".*", into)

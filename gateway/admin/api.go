@@ -17,6 +17,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"sqsgate/gateway/api"
+	"sqsgate/internal/human"
 )
 
 var (
@@ -59,11 +60,15 @@ type queueAPI struct {
 	queues Queues
 	slots  chan struct{}
 	log    *slog.Logger
+	opts   *Options
 }
 
 // register adds the routes.
 func (a *queueAPI) register(r *mux.Router) {
 	r.HandleFunc("/api/queues", a.serve(a.list))
+	if peeker, ok := a.queues.(Peeker); ok {
+		r.HandleFunc("/api/queues/{name:.+}/{list:messages|blocked-groups}", a.serve(a.peek(peeker)))
+	}
 	r.HandleFunc("/api/queues/{name:.*}", a.serve(a.describe))
 	r.HandleFunc("/api/gateways", a.serve(a.gateways))
 	r.PathPrefix("/api/").HandlerFunc(a.serve(func(_ context.Context, r *http.Request) (any, error) {
@@ -101,8 +106,9 @@ func (a *queueAPI) serve(handle func(context.Context, *http.Request) (any, error
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.WriteHeader(status)
-		_, _ = w.Write(append(body, '\n')) // fails only if the client has disconnected
+		_, _ = w.Write(append(human.JSON(body), '\n')) // fails only if the client has disconnected
 	}
 }
 
@@ -126,7 +132,9 @@ func (a *queueAPI) failure(err error) (int, Failure) {
 	switch {
 	case errors.As(err, &rejected):
 		status, text = rejected.status, rejected.text
-	case errors.Is(err, ErrNotReady):
+	case errors.Is(err, ErrInvalidQuery):
+		status, text = http.StatusBadRequest, err.Error()
+	case errors.Is(err, ErrNotReady), errors.Is(err, ErrUnavailable):
 		status, text = http.StatusServiceUnavailable, err.Error()
 	default:
 		a.log.Warn("a request to the admin API failed", slog.Any("error", err))
@@ -150,11 +158,10 @@ func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	prefix, limit := query.Get("prefix"), defaultLimit
-	if text := query.Get("limit"); query.Has("limit") {
-		if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > maxLimit {
-			return nil, badRequest("limit is %s and must be an integer from 1 to %d", quoted(text), maxLimit)
-		}
+	prefix := query.Get("prefix")
+	limit, err := integer(query, "limit", 1, maxLimit, defaultLimit)
+	if err != nil {
+		return nil, err
 	}
 	depth := query.Get("depth")
 	if query.Has("depth") && depth != "true" && depth != "false" {
@@ -199,15 +206,41 @@ func (a *queueAPI) describe(ctx context.Context, r *http.Request) (any, error) {
 	if _, err := parameters(r); err != nil {
 		return nil, err
 	}
-	name, err := url.PathUnescape(mux.Vars(r)["name"])
+	name, err := pathName(r)
 	if err != nil {
-		return nil, badRequest("the queue name in the path cannot be decoded: %v", err)
+		return nil, err
 	}
 	q, err := a.queues.Describe(ctx, name)
-	if errors.Is(err, ErrNoQueue) {
-		return nil, &statusError{http.StatusNotFound, fmt.Sprintf("queue %s does not exist", quoted(name))}
+	return q, withName(err, name)
+}
+
+// pathName returns the queue name in the path of a request.
+func pathName(r *http.Request) (string, error) {
+	name, err := url.PathUnescape(mux.Vars(r)["name"])
+	if err != nil {
+		return "", badRequest("the queue name in the path cannot be decoded: %v", err)
 	}
-	return q, err
+	return name, nil
+}
+
+// withName turns ErrNoQueue into a response that names the queue.
+func withName(err error, name string) error {
+	if errors.Is(err, ErrNoQueue) {
+		return &statusError{http.StatusNotFound, fmt.Sprintf("queue %s does not exist", quoted(name))}
+	}
+	return err
+}
+
+// integer returns a parameter that must be in [least, most], or fallback if it is absent.
+func integer[T int | int64](query url.Values, name string, least, most, fallback T) (T, error) {
+	if !query.Has(name) {
+		return fallback, nil
+	}
+	n, err := strconv.ParseInt(query.Get(name), 10, 64)
+	if err != nil || n < int64(least) || n > int64(most) {
+		return 0, badRequest("%s is %s and must be an integer from %d to %d", name, quoted(query.Get(name)), least, most)
+	}
+	return T(n), nil
 }
 
 // parameters parses the query string. It allows only the known parameters, at most once each.

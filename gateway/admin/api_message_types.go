@@ -36,7 +36,7 @@ const (
 	DefaultMessageLimit = 100
 	MaxMessageLimit     = 1000
 	DefaultBodyLimit    = 64 << 10
-	MaxBodyLimit        = 4 << 20
+	MaxBodyLimit        = 2 << 20
 )
 
 // MessageQuery selects messages. The zero value selects the first page of all messages.
@@ -84,8 +84,7 @@ type Message struct {
 	DeduplicationID string `json:"deduplication_id"`
 	SenderID        string `json:"sender_id"`
 	TraceHeader     string `json:"trace_header"`
-	// DeadLetterSource is the name of the queue that a dead letter came from, or its ARN if that
-	// belongs to another account or region. It is "" for other messages.
+	// DeadLetterSource is the name of the queue that a dead letter came from, or "".
 	DeadLetterSource string `json:"dead_letter_source"`
 	// Attributes is never null.
 	Attributes []MessageAttribute `json:"attributes"`
@@ -98,6 +97,8 @@ type MessageAttribute struct {
 	Type string `json:"type"`
 	// Value is base64 if Type begins with "Binary".
 	Value string `json:"value"`
+	// Truncated reports that Value is cut off, because the attributes exceed what SQS allows.
+	Truncated bool `json:"truncated"`
 }
 
 // Body is the body of a message, decompressed if possible.
@@ -105,7 +106,7 @@ type Body struct {
 	// Text is the body if it is valid UTF-8. Otherwise it is "" and Binary holds the body.
 	Text   string `json:"text"`
 	Binary []byte `json:"base64,omitempty"`
-	// Size is the length of the whole body in bytes, and StoredSize its length in the topic.
+	// Size is the length of the whole body in bytes, and StoredSize its length before decompression.
 	Size       int `json:"size"`
 	StoredSize int `json:"stored_size"`
 	// Truncated reports that Text or Binary holds only the beginning.

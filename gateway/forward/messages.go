@@ -28,6 +28,19 @@ type Operation struct {
 	Messages   []codec.Message `msg:"b,omitempty"`
 	Target     uint64          `msg:"g,omitempty"`
 	Most       int             `msg:"n,omitempty"`
+	Peek       *Peek           `msg:"p,omitempty"`
+}
+
+// Peek is the wire form of consumer.PeekRequest, with the number of bytes to show of each body.
+type Peek struct {
+	Partition    int64  `msg:"p"`
+	Offset       int64  `msg:"o"`
+	OnePartition bool   `msg:"n"`
+	State        uint8  `msg:"s"`
+	Group        string `msg:"g"`
+	Blocking     bool   `msg:"b"`
+	Max          int    `msg:"m"`
+	BodyLimit    int    `msg:"l"`
 }
 
 // Written is the last message of a partition that was acknowledged to the sender.
@@ -47,6 +60,8 @@ type Outcome struct {
 	Delayed   int64      `msg:"c,omitempty"`
 	Sent      []Sent     `msg:"s,omitempty"`
 	Moved     int        `msg:"n,omitempty"`
+	// Peeked is JSON, because its messages are those of the admin API.
+	Peeked []byte `msg:"p,omitempty,zerocopy"`
 	// Catalog is the owner's catalog position, if it found the queue gone.
 	Catalog int64 `msg:"v,omitempty"`
 }

@@ -74,8 +74,8 @@ func (z Error) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(17)
-	var zb0001Mask uint32 /* 17 bits */
+	zb0001Len := uint32(18)
+	var zb0001Mask uint32 /* 18 bits */
 	_ = zb0001Mask
 	if z.Relay == false {
 		zb0001Len--
@@ -128,6 +128,10 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	if z.Most == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x10000
+	}
+	if z.Peek == nil {
+		zb0001Len--
+		zb0001Mask |= 0x20000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -232,6 +236,19 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			// string "n"
 			o = append(o, 0xa1, 0x6e)
 			o = msgp.AppendInt(o, z.Most)
+		}
+		if (zb0001Mask & 0x20000) == 0 { // if not omitted
+			// string "p"
+			o = append(o, 0xa1, 0x70)
+			if z.Peek == nil {
+				o = msgp.AppendNil(o)
+			} else {
+				o, err = z.Peek.MarshalMsg(o)
+				if err != nil {
+					err = msgp.WrapError(err, "Peek")
+					return
+				}
+			}
 		}
 	}
 	return
@@ -438,6 +455,23 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Most")
 				return
 			}
+		case "p":
+			if msgp.IsNil(bts) {
+				bts, err = msgp.ReadNilBytes(bts)
+				if err != nil {
+					return
+				}
+				z.Peek = nil
+			} else {
+				if z.Peek == nil {
+					z.Peek = new(Peek)
+				}
+				bts, err = z.Peek.UnmarshalMsg(bts)
+				if err != nil {
+					err = msgp.WrapError(err, "Peek")
+					return
+				}
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -460,7 +494,12 @@ func (z *Operation) Msgsize() (s int) {
 	for za0004 := range z.Messages {
 		s += (*message)(&z.Messages[za0004]).Msgsize()
 	}
-	s += 2 + msgp.Uint64Size + 2 + msgp.IntSize
+	s += 2 + msgp.Uint64Size + 2 + msgp.IntSize + 2
+	if z.Peek == nil {
+		s += msgp.NilSize
+	} else {
+		s += z.Peek.Msgsize()
+	}
 	return
 }
 
@@ -468,8 +507,8 @@ func (z *Operation) Msgsize() (s int) {
 func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(10)
-	var zb0001Mask uint16 /* 10 bits */
+	zb0001Len := uint32(11)
+	var zb0001Mask uint16 /* 11 bits */
 	_ = zb0001Mask
 	if z.Elsewhere == false {
 		zb0001Len--
@@ -507,9 +546,13 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x100
 	}
-	if z.Catalog == 0 {
+	if z.Peeked == nil {
 		zb0001Len--
 		zb0001Mask |= 0x200
+	}
+	if z.Catalog == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x400
 	}
 	// variable map header, size zb0001Len
 	o = append(o, 0x80|uint8(zb0001Len))
@@ -599,6 +642,11 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 			o = msgp.AppendInt(o, z.Moved)
 		}
 		if (zb0001Mask & 0x200) == 0 { // if not omitted
+			// string "p"
+			o = append(o, 0xa1, 0x70)
+			o = msgp.AppendBytes(o, z.Peeked)
+		}
+		if (zb0001Mask & 0x400) == 0 { // if not omitted
 			// string "v"
 			o = append(o, 0xa1, 0x76)
 			o = msgp.AppendInt64(o, z.Catalog)
@@ -798,6 +846,12 @@ func (z *Outcome) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Moved")
 				return
 			}
+		case "p":
+			z.Peeked, bts, err = msgp.ReadBytesZC(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Peeked")
+				return
+			}
 		case "v":
 			z.Catalog, bts, err = msgp.ReadInt64Bytes(bts)
 			if err != nil {
@@ -840,7 +894,122 @@ func (z *Outcome) Msgsize() (s int) {
 	for za0003 := range z.Sent {
 		s += z.Sent[za0003].Msgsize()
 	}
-	s += 2 + msgp.IntSize + 2 + msgp.Int64Size
+	s += 2 + msgp.IntSize + 2 + msgp.BytesPrefixSize + len(z.Peeked) + 2 + msgp.Int64Size
+	return
+}
+
+// MarshalMsg implements msgp.Marshaler
+func (z *Peek) MarshalMsg(b []byte) (o []byte, err error) {
+	o = msgp.Require(b, z.Msgsize())
+	// map header, size 8
+	// string "p"
+	o = append(o, 0x88, 0xa1, 0x70)
+	o = msgp.AppendInt64(o, z.Partition)
+	// string "o"
+	o = append(o, 0xa1, 0x6f)
+	o = msgp.AppendInt64(o, z.Offset)
+	// string "n"
+	o = append(o, 0xa1, 0x6e)
+	o = msgp.AppendBool(o, z.OnePartition)
+	// string "s"
+	o = append(o, 0xa1, 0x73)
+	o = msgp.AppendUint8(o, z.State)
+	// string "g"
+	o = append(o, 0xa1, 0x67)
+	o = msgp.AppendString(o, z.Group)
+	// string "b"
+	o = append(o, 0xa1, 0x62)
+	o = msgp.AppendBool(o, z.Blocking)
+	// string "m"
+	o = append(o, 0xa1, 0x6d)
+	o = msgp.AppendInt(o, z.Max)
+	// string "l"
+	o = append(o, 0xa1, 0x6c)
+	o = msgp.AppendInt(o, z.BodyLimit)
+	return
+}
+
+// UnmarshalMsg implements msgp.Unmarshaler
+func (z *Peek) UnmarshalMsg(bts []byte) (o []byte, err error) {
+	var field []byte
+	_ = field
+	var zb0001 uint32
+	zb0001, bts, err = msgp.ReadMapHeaderBytes(bts)
+	if err != nil {
+		err = msgp.WrapError(err)
+		return
+	}
+	for zb0001 > 0 {
+		zb0001--
+		field, bts, err = msgp.ReadMapKeyZC(bts)
+		if err != nil {
+			err = msgp.WrapError(err)
+			return
+		}
+		switch msgp.UnsafeString(field) {
+		case "p":
+			z.Partition, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Partition")
+				return
+			}
+		case "o":
+			z.Offset, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Offset")
+				return
+			}
+		case "n":
+			z.OnePartition, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "OnePartition")
+				return
+			}
+		case "s":
+			z.State, bts, err = msgp.ReadUint8Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "State")
+				return
+			}
+		case "g":
+			z.Group, bts, err = msgp.ReadStringBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Group")
+				return
+			}
+		case "b":
+			z.Blocking, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Blocking")
+				return
+			}
+		case "m":
+			z.Max, bts, err = msgp.ReadIntBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Max")
+				return
+			}
+		case "l":
+			z.BodyLimit, bts, err = msgp.ReadIntBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "BodyLimit")
+				return
+			}
+		default:
+			bts, err = msgp.Skip(bts)
+			if err != nil {
+				err = msgp.WrapError(err)
+				return
+			}
+		}
+	}
+	o = bts
+	return
+}
+
+// Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
+func (z *Peek) Msgsize() (s int) {
+	s = 1 + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Group) + 2 + msgp.BoolSize + 2 + msgp.IntSize + 2 + msgp.IntSize
 	return
 }
 

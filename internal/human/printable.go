@@ -1,9 +1,12 @@
 package human
 
 import (
+	"bytes"
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -14,6 +17,24 @@ func Line(s string) string { return escape(s, "") }
 
 // Lines is like Line, but keeps line feeds and tabs.
 func Lines(s string) string { return escape(s, "\n\t") }
+
+// JSON replaces the characters in encoded JSON that Line would replace, with JSON's escape sequences.
+// The encoder has already replaced invalid UTF-8 and the control characters below U+0020.
+func JSON(encoded []byte) []byte {
+	out := make([]byte, 0, len(encoded)+1)
+	for {
+		i := bytes.IndexFunc(encoded, func(r rune) bool { return r > '~' && !unicode.IsGraphic(r) })
+		if i < 0 {
+			return append(out, encoded...)
+		}
+		r, n := utf8.DecodeRune(encoded[i:])
+		out = append(out, encoded[:i]...)
+		for _, unit := range utf16.AppendRune(nil, r) {
+			out = fmt.Appendf(out, `\u%04x`, unit)
+		}
+		encoded = encoded[i+n:]
+	}
+}
 
 func escape(s, kept string) string {
 	var b strings.Builder

@@ -18,3 +18,10 @@ func TestUnprintableTextIsEscaped(t *testing.T) {
 		}
 	}
 }
+
+func TestUnprintableCharactersInJSONAreEscaped(t *testing.T) {
+	got := string(JSON([]byte("{\n  \"a\": \"é\x7f\u009b\u202e\U000e0001\"\n}")))
+	if want := "{\n  \"a\": \"é" + `\u007f\u009b\u202e\udb40\udc01` + "\"\n}"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,152 @@
+package gateway
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"unicode/utf8"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/consumer/lease"
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/forward"
+)
+
+const (
+	// peekPageBytes bounds the clients' data in a page. JSON can make it six times as long, which
+	// still fits a response to another gateway. One message is always smaller: its body is limited
+	// by admin.MaxBodyLimit, and its attribute values together by peekAttributeBytes.
+	peekPageBytes      = 4 << 20
+	peekAttributeBytes = 1 << 20
+	// peekDecodedBytes bounds a decompressed body. peekPageDecodedBytes ends a page once its
+	// bodies have cost that much, so that compression bombs take little time.
+	peekDecodedBytes     = 8 << 20
+	peekPageDecodedBytes = 64 << 20
+)
+
+// peekResult is a page of a peek. The queue owner builds it, so that only the bytes that are shown
+// are forwarded.
+type peekResult struct {
+	Entries []peekEntry        `json:"entries"`
+	Next    *consumer.Position `json:"next"` // nil on the last page
+}
+
+type peekEntry struct {
+	Message admin.Message `json:"message"`
+	Waiting int           `json:"waiting"` // see lease.Status
+}
+
+func (r *peekResult) encode() []byte {
+	data, err := json.Marshal(r)
+	if err != nil {
+		panic("gateway: a peek cannot be encoded: " + err.Error()) // strings and numbers always encode
+	}
+	return data
+}
+
+// peek runs a peek in this process.
+func (s *Server) peek(ctx context.Context, q *queue, p *forward.Peek) (*peekResult, error) {
+	found, next, err := s.opts.Consumer.Peek(ctx, q.spec, consumer.PeekRequest{
+		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
+		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
+	})
+	if err != nil {
+		return nil, err
+	}
+	decoder, err := codec.NewDecoder(codec.DecoderOptions{MaxBytes: peekDecodedBytes})
+	if err != nil {
+		return nil, err
+	}
+	page, size, decoded := &peekResult{Next: next}, 0, 0
+	for i := range found {
+		got := &found[i]
+		m, _ := s.opts.Encodings.Decode(got.Record) // A receive skips invalid metadata too.
+		shown := s.shownMessage(q, got, &m)
+		var cost int
+		shown.Body, cost = shownBody(decoder, &m, p.BodyLimit)
+		if size += clientBytes(&shown); i > 0 && (size > peekPageBytes || decoded >= peekPageDecodedBytes) {
+			page.Next = &consumer.Position{Partition: got.Partition, Offset: got.Offset}
+			break
+		}
+		decoded += cost
+		page.Entries = append(page.Entries, peekEntry{Message: shown, Waiting: got.Waiting})
+	}
+	return page, nil
+}
+
+// shownMessage describes a message as a receive would, without its body.
+func (s *Server) shownMessage(q *queue, got *consumer.Peeked, m *codec.Message) admin.Message {
+	header := codec.Peek(got.Record)
+	out := admin.Message{
+		ID:        cmp.Or(m.MessageID, codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, got.Partition, got.Offset)),
+		Partition: got.Partition, Offset: got.Offset,
+		State: stateNames()[got.State], Moving: got.Moving,
+		Sent:          cmp.Or(m.SentMillis, got.Written.UnixMilli()),
+		FirstReceived: cmp.Or(m.FirstReceivedMillis, got.FirstReceived), VisibleAt: got.VisibleAt,
+		ReceiveCount: m.ReceiveCount + int(got.Receives),
+		Group:        header.Group(&got.Record, q.FIFO),
+		SenderID:     cmp.Or(m.SenderID, s.opts.Account), TraceHeader: m.TraceHeader,
+		DeadLetterSource: cmp.Or(s.opts.nameOfARN(m.DeadLetterSource), m.DeadLetterSource),
+		Attributes:       []admin.MessageAttribute{},
+	}
+	if q.FIFO {
+		out.DeduplicationID = shownDeduplicationID(m)
+	}
+	room := peekAttributeBytes
+	for _, a := range m.Attributes {
+		value := a.Value[:min(len(a.Value), room)]
+		room -= len(value)
+		shown := admin.MessageAttribute{Name: a.Name, Type: a.DataType, Value: string(value), Truncated: len(value) < len(a.Value)}
+		if a.Binary() {
+			shown.Value = base64.StdEncoding.EncodeToString(value)
+		}
+		out.Attributes = append(out.Attributes, shown)
+	}
+	return out
+}
+
+// shownBody decompresses a body if possible, and keeps at most limit bytes of it. cost is how many
+// bytes the decoder may have produced.
+func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (out admin.Body, cost int) {
+	data := m.Body
+	if m.BodyEncoding != "" {
+		data, _ = base64.StdEncoding.AppendDecode(nil, m.Body) // Encodings.Decode has encoded it.
+	}
+	out = admin.Body{Encoding: m.BodyEncoding, StoredSize: len(data)}
+	if m.BodyEncoding != "" && m.BodyEncoding != "base64" {
+		switch plain, err := decoder.Decode(string(m.Body), m.BodyEncoding); {
+		case err == nil:
+			data, cost = plain, len(plain)
+		case errors.Is(err, codec.ErrUnknownEncoding):
+			out.Trouble = fmt.Sprintf("the gateway cannot decompress the encoding %q", m.BodyEncoding)
+		default:
+			out.Trouble, cost = err.Error(), peekDecodedBytes
+		}
+	}
+	out.Size, out.Truncated = len(data), len(data) > limit
+	end := min(len(data), limit)
+	if !utf8.Valid(data) {
+		out.Binary = bytes.Clone(data[:end])
+		return out, cost
+	}
+	for end < len(data) && !utf8.RuneStart(data[end]) {
+		end--
+	}
+	out.Text = string(data[:end])
+	return out, cost
+}
+
+// clientBytes returns the length of those fields of a message that its sender chose.
+func clientBytes(m *admin.Message) int {
+	size := len(m.Body.Text) + len(m.Body.Binary) + len(m.ID) + len(m.Group) + len(m.DeduplicationID) +
+		len(m.SenderID) + len(m.TraceHeader) + len(m.DeadLetterSource)
+	for _, a := range m.Attributes {
+		size += len(a.Name) + len(a.Type) + len(a.Value)
+	}
+	return size
+}
