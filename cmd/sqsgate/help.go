@@ -15,9 +15,14 @@ func examples() map[string][]string {
 			"sqsgate serve --data-dir ./data --auto-create-queues",
 			"sqsgate serve --ydb grpcs://ydb.example.com:2135/prod --ydb-token-file token",
 		},
-		"topicd":   {"sqsgate topicd --data-dir ./data", "sqsgate topicd --topicd-profile serverless"},
-		"check":    {"sqsgate check --config sqsgate.yaml --offline", "sqsgate check --ydb grpc://localhost:2136/local"},
-		"queues":   {"sqsgate queues", "sqsgate queues orders --admin http://gw1:9325 --token-file token"},
+		"topicd": {"sqsgate topicd --data-dir ./data", "sqsgate topicd --topicd-profile serverless"},
+		"check":  {"sqsgate check --config sqsgate.yaml --offline", "sqsgate check --ydb grpc://localhost:2136/local"},
+		"queues": {"sqsgate queues", "sqsgate queues orders --admin http://gw1:9325 --token-file token"},
+		"peek": {
+			"sqsgate peek orders --state in_flight",
+			"sqsgate peek orders.fifo --blocked",
+			"sqsgate peek orders-dlq --limit 1000 --json",
+		},
 		"gateways": {"sqsgate gateways --admin http://gw1:9325 --token-file token"},
 		"health":   {"sqsgate health", "sqsgate health --config sqsgate.yaml"},
 		"keys add": {

@@ -30,6 +30,7 @@ type commandLine struct {
 	Topicd   topicdCommand   `cmd:"" help:"Run the embedded topic server without a gateway."`
 	Check    checkCommand    `cmd:"" help:"Validate the settings of serve and print them with secrets masked. With --ydb, also test the database."`
 	Queues   queuesCommand   `cmd:"" help:"List the queues of a running gateway, or the partitions of one queue."`
+	Peek     peekCommand     `cmd:"" help:"Print the messages of a queue without receiving them."`
 	Gateways gatewaysCommand `cmd:"" help:"List the gateways that serve a database, as seen by one of them."`
 	Health   healthCommand   `cmd:"" help:"Exit with status 0 if the server that runs with these settings is ready."`
 	Keys     keysCommand     `cmd:"" help:"Add, list and revoke the access keys of a keys file."`

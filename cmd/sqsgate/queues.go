@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/human"
 )
 
 // adminPort holds the flags of the commands that call the admin API.
@@ -31,14 +33,12 @@ type queuesCommand struct {
 
 const (
 	adminTimeout     = 15 * time.Second
-	maxAdminResponse = 16 << 20 // bytes
+	maxAdminResponse = 32 << 20 // bytes
 )
 
 // adminResponse holds the fields of the admin API's responses that the commands print.
 type adminResponse struct {
-	Version int
-	Error   string
-	Queues  []struct {
+	Queues []struct {
 		Name, Topic, Home, Trouble string
 		Open                       bool
 		Depth                      *admin.QueueDepth
@@ -153,36 +153,45 @@ func countOrDash(n *int64) string {
 	return strconv.FormatInt(*n, 10)
 }
 
-// get fetches a path of the admin API.
+// get fetches a path of the admin API that describes queues or gateways.
 func (c *adminPort) get(ctx context.Context, path string) (*adminResponse, error) {
+	out := new(adminResponse)
+	return out, c.fetch(ctx, path, out)
+}
+
+// fetch decodes the response to a path of the admin API.
+func (c *adminPort) fetch(ctx context.Context, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(c.Admin, "/")+path, nil)
 	if err != nil {
-		return nil, fmt.Errorf("--admin: %w", err)
+		return fmt.Errorf("--admin: %w", err)
 	}
 	if c.TokenFile != "" {
 		raw, err := os.ReadFile(c.TokenFile)
 		if err != nil {
-			return nil, fmt.Errorf("--token-file: %w", err)
+			return fmt.Errorf("--token-file: %w", err)
 		}
 		r.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(raw)))
 	}
 	res, err := c.do(r)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAdminResponse))
 	_ = res.Body.Close() // The body has been read.
 	if err != nil {
-		return nil, fmt.Errorf("reading the response from %s: %w", c.Admin, err)
+		return fmt.Errorf("reading the response from %s: %w", c.Admin, err)
 	}
-	var out adminResponse
-	if err := json.Unmarshal(body, &out); res.StatusCode == http.StatusOK && (err != nil || out.Version != 1) {
-		return nil, fmt.Errorf("the response from %s is not version 1 of the admin API", c.Admin)
+	var head admin.Failure // Every JSON response has its version.
+	if err := json.Unmarshal(body, &head); err != nil && strings.HasPrefix(res.Header.Get("Content-Type"), "text/plain") {
+		head.Error = fmt.Sprintf("%.300s", bytes.TrimSpace(body))
 	}
 	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s returned %s: %s", c.Admin, res.Status, out.Error)
+		return fmt.Errorf("%s returned %s: %s", c.Admin, human.Line(res.Status), human.Line(head.Error))
 	}
-	return &out, nil
+	if head.Version != admin.APIVersion || json.Unmarshal(body, into) != nil {
+		return fmt.Errorf("the response from %s is not version 1 of the admin API", c.Admin)
+	}
+	return nil
 }

@@ -89,7 +89,7 @@ func New(o Options) (http.Handler, error) {
 		r.Handle("/queuez", queues(o.Queues)).Methods(http.MethodGet, http.MethodHead)
 	}
 	if o.API != nil {
-		(&queueAPI{queues: o.API, slots: make(chan struct{}, maxInFlight), log: o.Logger}).register(r)
+		(&queueAPI{queues: o.API, slots: make(chan struct{}, maxInFlight), log: o.Logger, opts: &o}).register(r)
 	}
 	if !o.Profiles {
 		return guarded, nil

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+func TestPeekFollowsPagesAndEscapesText(t *testing.T) {
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.EscapedPath() != "/api/queues/dir%2Fq/messages" || r.FormValue("group") != "a&b" {
+			t.Errorf("request %s", r.URL)
+		}
+		_, _ = io.WriteString(w, map[string]string{
+			"": `{"version": 1, "messages": [], "next_page_token": "second"}`,
+			"second": `{"version": 1, "next_page_token": "third", "messages": [
+				{"id": "A", "state": "visible", "group": "g\n\u001b[2J", "body": {"text": "x\r\nMessage \u009b\u202e", "size": 99, "truncated": true}},
+				{"id": "B", "offset": 1, "state": "delayed", "body": {"base64": "/xs=", "size": 2}}]}`,
+		}[r.FormValue("page_token")])
+	}))
+	defer web.Close()
+	peek := func(flags ...string) string {
+		var stdout, stderr bytes.Buffer
+		args := append([]string{"peek", "dir/q", "--admin", web.URL, "--group", "a&b", "--limit", "2"}, flags...)
+		if status := run(t.Context(), args, nil, &stdout, &stderr); status != exitOK || !strings.Contains(stderr.String(), "--page-token third") {
+			t.Errorf("status %d: %s", status, &stderr)
+		}
+		return stdout.String()
+	}
+	const want = `Message A (partition 0, offset 0)
+  State:             visible
+  Receive count:     0
+  Group:             g\n\x1b[2J
+  Body:              99 bytes; the first 16 are shown
+  | x\r
+  | Message \u009b\u202e
+
+Message B (partition 0, offset 1)
+  State:             delayed
+  Receive count:     0
+  Body:              2 bytes
+  | 00000000  ff 1b                                             |..|
+
+`
+	if got := peek(); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	if got := peek("--json"); strings.Count(got, "\n") != 2 || !strings.Contains(got, `"text":"x\r\nMessage \u009b\u202e"`) {
+		t.Errorf("JSON: %q", got)
+	}
+}
