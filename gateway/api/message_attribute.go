@@ -93,7 +93,7 @@ func checkAttributeValue(a *Attribute) error {
 	if binary {
 		return nil
 	}
-	if transport == "Number" && !validNumber(string(a.Value)) {
+	if transport == "Number" && !ValidNumber(string(a.Value)) {
 		return Errorf(InvalidParameterValue, "Can't cast the value of message (user) attribute '%s' to a number.", a.Name)
 	}
 	// An invalid character is InvalidParameterValue here, but InvalidMessageContents in a body.
@@ -103,9 +103,9 @@ func checkAttributeValue(a *Attribute) error {
 	return nil
 }
 
-// validNumber reports whether text has at most 38 significant digits and is 0 or has a magnitude
+// ValidNumber reports whether text has at most 38 significant digits and is 0 or has a magnitude
 // from 10^-128 to 10^126.
-func validNumber(text string) bool {
+func ValidNumber(text string) bool {
 	digits, seen, significant := 0, false, false
 	mantissa, _, _ := strings.Cut(strings.ToLower(text), "e")
 	for _, c := range strings.TrimLeft(mantissa, "+-") {

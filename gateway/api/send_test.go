@@ -144,8 +144,8 @@ func TestValidNumber(t *testing.T) {
 		"123456789012345678901234567890123456789": false, "1e127": false, "1e-129": false, "1e-400": false, "": false, ".": false,
 		"Inf": false, "NaN": false, "0x10": false, "1_000": false, "1 ": false, "--1": false, "1e": false, "1.2.3": false,
 	} {
-		if got := validNumber(text); got != want {
-			t.Errorf("validNumber(%q) = %t", text, got)
+		if got := ValidNumber(text); got != want {
+			t.Errorf("ValidNumber(%q) = %t", text, got)
 		}
 	}
 }

@@ -1,0 +1,142 @@
+package sns
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/api"
+)
+
+// Names of the topic and subscription attributes that have an effect or a default.
+const (
+	AttrContentBased       = "ContentBasedDeduplication"
+	AttrDeliveryPolicy     = "DeliveryPolicy"
+	AttrDisplayName        = "DisplayName"
+	AttrFifoTopic          = "FifoTopic"
+	AttrFilterPolicy       = "FilterPolicy"
+	AttrFilterPolicyScope  = "FilterPolicyScope"
+	AttrMaximumMessageSize = "MaximumMessageSize"
+	AttrPolicy             = "Policy"
+	AttrRaw                = "RawMessageDelivery"
+	AttrRedrivePolicy      = "RedrivePolicy"
+	AttrThroughputScope    = "FifoThroughputScope"
+
+	// AttrYdbTopic is an extension: the existing YDB topic or changefeed that an SNS topic serves.
+	AttrYdbTopic = "YdbTopic"
+
+	// AttrEndpoint and AttrPrincipal are stored with a subscription, but clients cannot set them.
+	AttrEndpoint  = "Endpoint"
+	AttrPrincipal = "SubscriptionPrincipal"
+)
+
+// Bounds of attribute values, in bytes.
+const (
+	maxPolicyBytes = 30 << 10 // AWS's limit for a topic's Policy
+	maxTextBytes   = MaxARNBytes
+)
+
+// apply returns the attributes that result from setting those in set. check returns the value to
+// store, or "" to remove the attribute.
+func apply(set, current map[string]string, check func(name, value string) (string, error)) (map[string]string, error) {
+	all := merged(current, nil)
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		value, err := check(name, set[name])
+		if err != nil {
+			return nil, err
+		}
+		if all[name] = value; value == "" {
+			delete(all, name)
+		}
+	}
+	return all, nil
+}
+
+// sameValues reports whether two sets of attributes agree on the names in asked. JSON documents
+// are compared by content.
+func sameValues(asked, a, b map[string]string) bool {
+	for name := range asked {
+		if a[name] == b[name] {
+			continue
+		}
+		var x, y any
+		if !strings.HasSuffix(name, "Policy") || json.Unmarshal([]byte(a[name]), &x) != nil || json.Unmarshal([]byte(b[name]), &y) != nil || !reflect.DeepEqual(x, y) {
+			return false
+		}
+	}
+	return true
+}
+
+// The checks below accept an empty value, which removes the attribute.
+
+func checkBool(name, value string) (string, error) {
+	if lower := strings.ToLower(value); lower == "" || lower == "true" || lower == "false" {
+		return lower, nil
+	}
+	return "", Invalid("%s: Invalid value [%.256s]. Must be true or false.", name, value)
+}
+
+func checkOneOf(name, value string, allowed ...string) (string, error) {
+	if value != "" && !slices.Contains(allowed, value) {
+		return "", Invalid("%s: Invalid value [%.256s]. Please use either %s", name, value, strings.Join(allowed, " or "))
+	}
+	return value, nil
+}
+
+func checkRange(name, value string, low, high int) (string, error) {
+	if value == "" {
+		return "", nil
+	}
+	n, err := strconv.Atoi(value)
+	if err != nil || n < low || n > high {
+		return "", Invalid("%s: Invalid value [%.256s]. Must be an integer from %d to %d.", name, value, low, high)
+	}
+	return strconv.Itoa(n), nil
+}
+
+func checkText(name, value string, maxBytes int) (string, error) {
+	switch {
+	case len(value) > maxBytes:
+		return "", Invalid("%s: the value is longer than %d bytes.", name, maxBytes)
+	case !codec.ValidBody([]byte(value)):
+		return "", Invalid("%s: the value has invalid characters.", name)
+	}
+	return value, nil
+}
+
+// checkDocument checks a JSON object and removes its white space.
+func checkDocument(name, value string, maxBytes int) (string, error) {
+	if _, err := checkText(name, value, maxBytes); err != nil || value == "" {
+		return "", err
+	}
+	var compact bytes.Buffer
+	if json.Compact(&compact, []byte(value)) != nil || compact.Bytes()[0] != '{' {
+		return "", Invalid("%s: failed to parse JSON.", name)
+	}
+	return compact.String(), nil
+}
+
+// checkQueueAttribute checks an extension that follows the rules of the queue attribute of that name.
+func checkQueueAttribute(name, value string) (string, error) {
+	if value == "" {
+		return "", nil
+	}
+	stored, err := api.CheckQueueAttributes(map[string]string{name: value}, nil, false)
+	if err != nil {
+		return "", Invalid("%s: %s", name, err)
+	}
+	return stored[name], nil
+}
+
+// checkUnsupported accepts only the values that turn a feature off.
+func checkUnsupported(name, value, reason string) (string, error) {
+	if value != "" && value != "{}" {
+		return "", Invalid("%s: not supported, because %s.", name, reason)
+	}
+	return "", nil
+}

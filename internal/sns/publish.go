@@ -1,0 +1,136 @@
+package sns
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/api"
+)
+
+// maxSubject is in characters.
+const maxSubject = 100
+
+// Size returns the size of a message as SNS counts it: the text, and the names, data types and
+// values of its attributes.
+func (e *Entry) Size() int {
+	return (&api.SendEntry{Body: e.Message, Attributes: e.Attributes}).Size()
+}
+
+// CheckPublish validates a message for a topic, and returns the body that queues receive.
+func CheckPublish(e *Entry, rules api.SendRules) (body []byte, err error) {
+	switch {
+	case len(e.Message) == 0:
+		return nil, Invalid("Empty message")
+	case e.Subject.Set && !validSubject(e.Subject.Value):
+		return nil, Invalid("Subject")
+	case e.Size() > rules.MaxBytes:
+		return nil, Invalid("Message too long")
+	}
+	if err := checkMessageAttributes(e.Attributes); err != nil {
+		return nil, err
+	}
+	if err := checkMessageIDs(e, rules.FIFO, rules.ContentBased); err != nil {
+		return nil, err
+	}
+	if body = e.Message; e.Structure == "json" { // other values are ignored
+		if body, err = selectBody(e.Message); err != nil {
+			return nil, err
+		}
+	}
+	if !codec.ValidBody(body) {
+		return nil, Invalid("Message Reason: Invalid characters found. Valid unicode characters are #x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF")
+	}
+	return body, nil
+}
+
+func validSubject(s string) bool {
+	return s != "" && utf8.RuneCountInString(s) <= maxSubject && codec.ValidBody([]byte(s)) && !strings.ContainsFunc(s, unicode.IsControl)
+}
+
+func checkMessageIDs(e *Entry, fifo, contentBased bool) error {
+	switch {
+	case !fifo && e.DeduplicationID.Set:
+		return Invalid("MessageDeduplicationId Reason: The request includes MessageDeduplicationId parameter that is not valid for this topic type")
+	case fifo && !e.GroupID.Set:
+		return Invalid("The MessageGroupId parameter is required for FIFO topics")
+	case fifo && !e.DeduplicationID.Set && !contentBased:
+		return Invalid("The topic should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
+	}
+	if err := checkMessageID("MessageGroupId", e.GroupID); err != nil {
+		return err
+	}
+	return checkMessageID("MessageDeduplicationId", e.DeduplicationID)
+}
+
+func checkMessageID(parameter string, id api.Text) error {
+	if id.Set && (id.Value == "" || len(id.Value) > api.MaxGroupIDLength || strings.ContainsFunc(id.Value, func(r rune) bool { return r <= ' ' || r > '~' })) {
+		return Invalid("%[1]s Reason: %[1]s can only include alphanumeric and punctuation characters. 1 to 128 in length.", parameter)
+	}
+	return nil
+}
+
+// selectBody returns the "sqs" entry of a message with MessageStructure json, or else its "default"
+// entry. Entries that are not strings are ignored.
+func selectBody(message []byte) ([]byte, error) {
+	malformed := func() error { return Invalid("Message Structure - JSON message body failed to parse") }
+	d := json.NewDecoder(bytes.NewReader(message))
+	if open, err := d.Token(); err != nil || open != json.Delim('{') || !json.Valid(message) || !utf8.Valid(message) {
+		return nil, malformed()
+	}
+	entries := map[string]*string{} // nil for an entry that is ignored
+	for d.More() {
+		token, err := d.Token()
+		var value json.RawMessage
+		if err != nil || d.Decode(&value) != nil {
+			return nil, malformed()
+		}
+		key, _ := token.(string) // the keys of a valid object are strings
+		if _, twice := entries[key]; twice {
+			return nil, Invalid("Message Structure - Duplicate key %.256s in JSON message body", key)
+		}
+		var text *string
+		if (key == Protocol || key == "default") && json.Unmarshal(value, &text) != nil {
+			text = nil
+		}
+		entries[key] = text
+	}
+	if entries["default"] == nil {
+		return nil, Invalid("Message Structure - No default entry in JSON message body")
+	}
+	return []byte(*cmp.Or(entries[Protocol], entries["default"])), nil
+}
+
+// CheckBatch checks the number, the IDs and the total size of the entries of a PublishBatch.
+func CheckBatch(entries []Entry, maxBytes int) error {
+	switch {
+	case len(entries) == 0:
+		return Errorf(EmptyBatchRequest, "The batch request doesn't contain any entries.")
+	case len(entries) > api.MaxBatchEntries:
+		return Errorf(TooManyEntries, "The batch request contains more entries than permissible.")
+	}
+	total := 0
+	for i := range entries {
+		id := entries[i].ID
+		switch {
+		case len(id) > api.MaxBatchIDLength:
+			return Errorf(InvalidBatchEntryID, "The Id of a batch entry in the batch request is too long: %.256s", id)
+		case !isIdentifier(id):
+			return Errorf(InvalidBatchEntryID, "The Id of a batch entry in the batch request contains an impermissible character: %s", id)
+		}
+		for j := range i {
+			if entries[j].ID == id {
+				return Errorf(BatchEntryIDsNotDistinct, "Two or more batch entries in the request have the same Id.")
+			}
+		}
+		total += entries[i].Size()
+	}
+	if total > maxBytes {
+		return Errorf(BatchRequestTooLong, "The length of all the messages put together is more than the limit.")
+	}
+	return nil
+}

@@ -1,0 +1,26 @@
+package sns
+
+import (
+	"maps"
+
+	"sqsgate/gateway/api"
+)
+
+// CheckTags validates the tags in set for a topic that already has the tags in current.
+func CheckTags(set, current map[string]string) error {
+	if len(merged(current, set)) > api.MaxTags {
+		return Errorf(TagLimitExceeded, "Could not complete request: tag quota of per resource exceeded")
+	}
+	if err := api.CheckTags(set, nil); err != nil {
+		return Invalid("Tags Reason: %s", err)
+	}
+	return nil
+}
+
+// merged returns a new map with the entries of both maps. Those of set take precedence.
+func merged(current, set map[string]string) map[string]string {
+	all := make(map[string]string, len(current)+len(set))
+	maps.Copy(all, current)
+	maps.Copy(all, set)
+	return all
+}
