@@ -11,6 +11,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/sns"
 )
 
 // Modes of Auth.
@@ -26,8 +28,10 @@ type Key struct {
 	SecretFile  string // file with the secret; a trailing newline is ignored
 	SecretEnv   string // environment variable with the secret
 	Principal   string
-	// Queues and Actions restrict the key. Nil allows all.
+	// Queues, Topics and Actions restrict the key. Nil allows all, except that a key with only one of
+	// Queues and Topics has no access to the other kind.
 	Queues  []string
+	Topics  []string
 	Actions []string
 	Limits  KeyLimits
 }
@@ -66,6 +70,8 @@ func decodeKey(node *yaml.Node) (key Key, err error) {
 			key.Principal, err = text(value)
 		case "queues":
 			key.Queues, err = texts(value)
+		case "topics":
+			key.Topics, err = texts(value)
 		case "actions":
 			key.Actions, err = texts(value)
 		case "limits":
@@ -179,6 +185,7 @@ func (k *Key) yaml(secret string) *yaml.Node {
 	add("secret_env", k.SecretEnv)
 	add("principal", k.Principal)
 	addAll("queues", k.Queues)
+	addAll("topics", k.Topics)
 	addAll("actions", k.Actions)
 	if k.Limits != (KeyLimits{}) {
 		item.Content = append(item.Content, scalar("limits"), k.Limits.yaml())
@@ -202,10 +209,12 @@ func (l KeyLimits) yaml() *yaml.Node {
 
 // scopeComment describes the restrictions that a key lacks.
 func (k *Key) scopeComment() string {
-	switch {
-	case k.Queues == nil && k.Actions == nil:
+	switch all := k.Queues == nil && k.Topics == nil; {
+	case all && k.Actions == nil:
 		return "all queues and actions"
-	case k.Queues == nil:
+	case all && slices.ContainsFunc(k.Actions, isSNSAction):
+		return "all queues and topics"
+	case all:
 		return "all queues"
 	case k.Actions == nil:
 		return "all actions"
@@ -273,15 +282,17 @@ func (k *Key) validate() error {
 		return errors.New("the secret is the mask that sqsgate check prints")
 	case k.Principal != "" && !matches(`^[!-~]{1,128}$`, k.Principal):
 		return fmt.Errorf("principal %q: want 1 to 128 printable characters", k.Principal)
-	case k.Queues != nil && len(k.Queues) == 0, k.Actions != nil && len(k.Actions) == 0:
+	case k.Queues != nil && len(k.Queues) == 0, k.Topics != nil && len(k.Topics) == 0, k.Actions != nil && len(k.Actions) == 0:
 		return errors.New("an empty list allows nothing: omit it to allow all")
 	case slices.Contains(k.Queues, ""):
 		return errors.New("queues has an empty prefix, which matches every queue: omit queues instead")
+	case slices.Contains(k.Topics, ""):
+		return errors.New(`topics has an empty prefix, which matches every topic: use "*" instead`)
 	}
 	if err := k.Limits.validate(); err != nil {
 		return err
 	}
-	known := Actions()
+	known := slices.Concat(Actions(), sns.Actions())
 	for _, action := range k.Actions {
 		single, batch := strings.CutSuffix(action, "Batch")
 		switch {
@@ -289,10 +300,16 @@ func (k *Key) validate() error {
 			return fmt.Errorf("action %q: use %s, which includes the batch action", action, single)
 		case !slices.Contains(known, action):
 			return fmt.Errorf("action %q is unknown: want one of %s", action, strings.Join(known, ", "))
+		case isSNSAction(action) && k.Topics == nil && k.Queues != nil:
+			return fmt.Errorf("action %q needs topics, because a key with only queues has no access to topics", action)
+		case !isSNSAction(action) && k.Queues == nil && k.Topics != nil:
+			return fmt.Errorf("action %q needs queues, because a key with only topics has no access to queues", action)
 		}
 	}
 	return nil
 }
+
+func isSNSAction(action string) bool { return strings.HasPrefix(action, sns.ActionPrefix) }
 
 func (l KeyLimits) validate() error {
 	switch {
@@ -304,7 +321,7 @@ func (l KeyLimits) validate() error {
 	return nil
 }
 
-// Actions returns the actions that a key can be restricted to. Batch actions are not listed,
+// Actions returns the SQS actions that a key can be restricted to. Batch actions are not listed,
 // because the single-message action includes them.
 func Actions() []string {
 	return []string{

@@ -90,8 +90,9 @@ const referenceEnd = `
 | ´access_key_id´ | 1 to 128 printable characters, except , / = |
 | ´secret´, ´secret_file´, ´secret_env´ | The secret, or the file or variable that contains it. Set exactly one. |
 | ´principal´ | Name of the key's holder, reported as SenderId. Default: the ID. |
-| ´queues´ | Allowed queue name prefixes. Default: all queues. |
-| ´actions´ | Allowed actions. An action includes its batch form. Default: all actions. |
+| ´queues´ | Allowed queue name prefixes. Default: all queues, or none if ´topics´ is set. |
+| ´topics´ | Allowed SNS topic name prefixes. Default: all topics, or none if ´queues´ is set. With ´topics´, ´"*"´ in either list matches every name. |
+| ´actions´ | Allowed actions, such as ´SendMessage´ or ´sns:Publish´. An action includes its batch form. Default: all actions. |
 | ´limits.requests_per_second´ | Maximum request rate and burst size. A batch counts once. Default: unlimited. |
 | ´limits.request_bytes´ | Maximum total size of request bodies in flight (at least 8MiB). Default: unlimited. |
 | ´limits.queues´ | CreateQueue fails once this many queues match the key's prefixes. Default: unlimited. |

@@ -12,6 +12,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/sns"
 )
 
 // accessKeys combines the keys of the settings with those of the keys file, and keeps a gateway up
@@ -40,7 +41,7 @@ type keySet struct {
 
 // loadKeys reads the keys that cfg names.
 func loadKeys(cfg config.Config) (k *accessKeys, err error) {
-	k = &accessKeys{enabled: cfg.Auth.Mode == config.AuthSigV4, options: sigv4.Options{OtherServices: []string{"sts"}}}
+	k = &accessKeys{enabled: cfg.Auth.Mode == config.AuthSigV4, options: sigv4.Options{OtherServices: []string{"sts", sns.Service}}}
 	if k.enabled {
 		k.path = cfg.Auth.KeysFile
 	}
@@ -93,7 +94,7 @@ func (k *accessKeys) build(inline config.Keys, file []byte) (*keySet, error) {
 	o := k.options
 	for _, key := range set.all {
 		o.Keys = append(o.Keys, sigv4.Key{
-			AccessKeyID: key.AccessKeyID, Secret: string(key.Secret), Principal: key.Principal, Queues: key.Queues, Actions: key.Actions,
+			AccessKeyID: key.AccessKeyID, Secret: string(key.Secret), Principal: key.Principal, Queues: key.Queues, Topics: key.Topics, Actions: key.Actions,
 		})
 		if l := key.Limits; l != (config.KeyLimits{}) {
 			set.limits[key.AccessKeyID] = gateway.KeyLimits{RequestsPerSecond: l.RequestsPerSecond, RequestBytes: int64(l.RequestBytes), Queues: l.Queues}

@@ -29,8 +29,9 @@ type keysAddCommand struct {
 	keysFileFlag
 	ID                string       `name:"id" help:"Access key ID. Default: a random one."`
 	Principal         string       `name:"principal" help:"Name of the key's holder in logs and in SenderId. Default: the ID."`
-	Queues            []string     `name:"queue" sep:"none" placeholder:"PREFIX" help:"Allow queues whose names start with this prefix; repeatable. Default: all queues."`
-	Actions           []string     `name:"action" sep:"none" placeholder:"ACTION" help:"Allow this SQS action; repeatable. Default: all actions."`
+	Queues            []string     `name:"queue" sep:"none" placeholder:"PREFIX" help:"Allow queues whose names start with this prefix; repeatable. Default: all queues, or none with --topic."`
+	Topics            []string     `name:"topic" sep:"none" placeholder:"PREFIX" help:"Allow SNS topics whose names start with this prefix, or * for all; repeatable. Default: all topics, or none with --queue."`
+	Actions           []string     `name:"action" sep:"none" placeholder:"ACTION" help:"Allow this action, such as SendMessage or sns:Publish; repeatable. Default: all actions."`
 	RequestsPerSecond int          `name:"requests-per-second" placeholder:"N" help:"Request rate limit. Default: none."`
 	RequestBytes      config.Bytes `name:"request-bytes" placeholder:"SIZE" help:"Limit on the total size of request bodies in flight. Default: none."`
 	MaxQueues         int          `name:"max-queues" placeholder:"N" help:"Reject CreateQueue once this many allowed queues exist. Default: no limit."`
@@ -40,7 +41,7 @@ type keysAddCommand struct {
 func (c *keysAddCommand) Run(ctx context.Context, p *process) error {
 	key := config.Key{
 		AccessKeyID: cmp.Or(c.ID, "AKIA"+rand.Text()[:16]), Secret: config.Secret((rand.Text() + rand.Text())[:40]),
-		Principal: c.Principal, Queues: c.Queues, Actions: c.Actions,
+		Principal: c.Principal, Queues: c.Queues, Topics: c.Topics, Actions: c.Actions,
 		Limits: config.KeyLimits{RequestsPerSecond: c.RequestsPerSecond, RequestBytes: c.RequestBytes, Queues: c.MaxQueues},
 	}
 	if err := editKeysFile(ctx, c.File, true, func(f *config.KeysFile) error { return f.Add(key) }); err != nil {
@@ -62,9 +63,10 @@ func (c *keysListCommand) Run(p *process) error {
 		return fmt.Errorf("%s: %w", c.File, err)
 	}
 	out := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(out, "ACCESS KEY ID\tPRINCIPAL\tQUEUES\tACTIONS\tLIMITS") // Flush returns the error
+	_, _ = fmt.Fprintln(out, "ACCESS KEY ID\tPRINCIPAL\tQUEUES\tACTIONS\tLIMITS\tTOPICS") // Flush returns the error
 	for _, k := range file.Keys() {
-		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n", k.AccessKeyID, cmp.Or(k.Principal, k.AccessKeyID), listOrAll(k.Queues), listOrAll(k.Actions), describeLimits(k.Limits))
+		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\t%s\n", k.AccessKeyID, cmp.Or(k.Principal, k.AccessKeyID),
+			describePrefixes(k.Queues, k.Topics), listOrAll(k.Actions), describeLimits(k.Limits), describePrefixes(k.Topics, k.Queues))
 	}
 	return out.Flush()
 }
@@ -90,7 +92,19 @@ func (c *keysRevokeCommand) Run(ctx context.Context, p *process) error {
 
 // describeKey summarizes a key's holder and permissions.
 func describeKey(k config.Key) string {
-	return fmt.Sprintf("principal %s, queues %s, actions %s", cmp.Or(k.Principal, k.AccessKeyID), listOrAll(k.Queues), listOrAll(k.Actions))
+	summary := fmt.Sprintf("principal %s, queues %s, actions %s", cmp.Or(k.Principal, k.AccessKeyID), describePrefixes(k.Queues, k.Topics), listOrAll(k.Actions))
+	if k.Topics != nil {
+		summary += ", topics " + listOrAll(k.Topics)
+	}
+	return summary
+}
+
+// describePrefixes describes a key's queues or topics. other is its list of the other kind.
+func describePrefixes(list, other []string) string {
+	if list == nil && other != nil {
+		return "-"
+	}
+	return listOrAll(list)
 }
 
 func listOrAll(list []string) string {

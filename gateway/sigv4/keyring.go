@@ -13,11 +13,14 @@ type Key struct {
 	Secret      string
 	// Principal is the holder's name, as SenderId shows it; default AccessKeyID.
 	Principal string
-	// Queues lists the queue name prefixes that the key is authorized for. nil allows all queues,
-	// and an empty list allows none.
+	// Queues and Topics list the name prefixes of the queues and SNS topics that the key is authorized
+	// for. If both are nil, the key is authorized for all of them. Otherwise a nil or empty list allows
+	// none. In a key with Topics, the entry "*" of either list matches every name.
 	Queues []string
+	Topics []string
 	// Actions lists the actions that the key is authorized for. nil allows all actions, and an empty
-	// list allows none. As in AWS policies, an action also covers its batch variant.
+	// list allows none. As in AWS policies, an action also covers its batch variant. SNS actions
+	// have the prefix "sns:".
 	Actions []string
 }
 
@@ -34,6 +37,8 @@ func (k *Key) validate() error {
 		return fmt.Errorf("sigv4: principal %q of access key %s must be 1 to %d visible characters", k.Principal, k.AccessKeyID, maxName)
 	case slices.Contains(k.Queues, ""):
 		return fmt.Errorf("sigv4: access key %s has an empty queue prefix; leave the list out to allow all queues", k.AccessKeyID)
+	case slices.Contains(k.Topics, ""):
+		return fmt.Errorf("sigv4: access key %s has an empty topic prefix; use * to allow all topics", k.AccessKeyID)
 	case slices.Contains(k.Actions, ""):
 		return fmt.Errorf("sigv4: access key %s has an empty action; leave the list out to allow all actions", k.AccessKeyID)
 	}
@@ -49,7 +54,7 @@ func visible(s string) bool {
 	return s != "" && len(s) <= maxName
 }
 
-// keyring maps access key IDs to keys. It is immutable.
+// keyring maps access key IDs to keys. It is immutable. In its keys, each nil list allows everything.
 type keyring map[string]*Key
 
 func newKeyring(keys []Key) (keyring, error) {
@@ -62,14 +67,27 @@ func newKeyring(keys []Key) (keyring, error) {
 		if ring[k.AccessKeyID] != nil {
 			return nil, fmt.Errorf("sigv4: access key %s is listed twice", k.AccessKeyID)
 		}
-		k.Queues = slices.Clone(k.Queues) // preserves the difference between nil and empty
-		k.Actions = slices.Clone(k.Actions)
+		switch {
+		case k.Topics != nil:
+			k.Queues, k.Topics = prefixesOf(k.Queues), prefixesOf(k.Topics)
+		case k.Queues != nil:
+			k.Queues, k.Topics = slices.Clone(k.Queues), []string{}
+		}
+		k.Actions = slices.Clone(k.Actions) // preserves the difference between nil and empty
 		for i, action := range k.Actions {
 			k.Actions[i] = single(action)
 		}
 		ring[k.AccessKeyID] = &k
 	}
 	return ring, nil
+}
+
+// prefixesOf copies a list of a key that has Topics. It returns nil only if the list allows all names.
+func prefixesOf(list []string) []string {
+	if slices.Contains(list, "*") {
+		return nil
+	}
+	return append([]string{}, list...)
 }
 
 // single returns the single-message variant of a batch action. Other actions are unchanged.
@@ -84,8 +102,12 @@ type Identity struct {
 }
 
 // AllowsAction reports whether the holder may call an action, regardless of queue restrictions.
+// A holder who is authorized for no topic may call no SNS action.
 func (i Identity) AllowsAction(action string) bool {
-	return i.key != nil && (i.key.Actions == nil || slices.Contains(i.key.Actions, single(action)))
+	if i.key == nil || strings.HasPrefix(action, "sns:") && i.key.Topics != nil && len(i.key.Topics) == 0 {
+		return false
+	}
+	return i.key.Actions == nil || slices.Contains(i.key.Actions, single(action))
 }
 
 // Unlimited reports whether the holder may call all actions on all queues.
@@ -95,11 +117,14 @@ func (i Identity) Unlimited() bool {
 
 // Allows reports whether the holder may call an action on a queue.
 func (i Identity) Allows(action, queueName string) bool {
-	if !i.AllowsAction(action) {
-		return false
-	}
-	if i.key.Queues == nil {
-		return true
-	}
-	return slices.ContainsFunc(i.key.Queues, func(prefix string) bool { return strings.HasPrefix(queueName, prefix) })
+	return i.AllowsAction(action) && matchesPrefix(i.key.Queues, queueName)
+}
+
+// AllowsTopic reports whether the holder may call an SNS action, such as "sns:Publish", on a topic.
+func (i Identity) AllowsTopic(action, topicName string) bool {
+	return i.AllowsAction(action) && matchesPrefix(i.key.Topics, topicName)
+}
+
+func matchesPrefix(prefixes []string, name string) bool {
+	return prefixes == nil || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }

@@ -36,6 +36,9 @@ var layers = []layer{
 	{"internal/sns/entry", nil, "a leaf"},
 	{"internal/sns/relay", []string{"codec"}, "what the shared consumer knows of a subscription"},
 	{"internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},
+	{"internal/query", []string{"gateway/api"}, "the parameters of the Query protocol"},
+	{"internal/sns", []string{"codec", "gateway/api", "internal/sns/filter", "internal/sns/notification"}, "the pure rules of the SNS API"},
+	{"internal/sns/protocol", []string{"gateway/api", "internal/query", "internal/sns"}, "SNS requests and responses"},
 	{"internal/sns/filter", []string{"codec"}, "the pure filter policies of subscriptions"},
 	{"internal/sns/notification", []string{"codec", "internal/sns/filter"}, "the pure conversion of publications into messages"},
 	{"internal/tracing", []string{"internal/repeats"}, "exports traces"},
@@ -52,7 +55,7 @@ var layers = []layer{
 
 	{"topicd", []string{"topicd"}, "a server of its own, which shares no code with the gateway: they meet in the Topic API"},
 	{"topicd/internal/coordination", nil, "the pure state machine of a coordination node"},
-	{"config", []string{"codec", "gateway/api", "internal/human"}, "settings are plain data; names and numbers come from where they are used"},
+	{"config", []string{"codec", "gateway/api", "internal/human", "internal/sns"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
 	{"e2e", nil, "only tests"},
 	{"docs", nil, "only tests"},
