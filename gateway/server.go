@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway/browser"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
+	"sqsgate/internal/sns/topics"
 )
 
 // Server serves the SQS API. It is safe for concurrent use.
@@ -24,6 +25,7 @@ type Server struct {
 	routes  map[string]route
 	handler http.Handler
 	queues  *queues
+	topics  *topics.Service
 	purged  *cooldown
 	deleted *cooldown
 	// deadlines is indexed by the wait time of a request, in seconds.
@@ -81,6 +83,7 @@ func New(opts Options) (*Server, error) {
 	if s.origins, err = browser.NewOrigins(opts.Origins); err != nil {
 		return nil, fmt.Errorf("gateway: origins: %w", err)
 	}
+	s.topics = newTopics(&s.opts)
 	s.routes = s.table()
 	s.handler = s.router()
 	return s, nil

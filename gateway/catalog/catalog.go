@@ -45,6 +45,8 @@ type Catalog struct {
 	logKept  atomic.Int64 // how long the server retains uncommitted records, in ns; 0 means forever
 
 	snsChanged atomic.Pointer[func(q Queue, deleted bool)] // see SNS.Watch
+	running    context.Context                             // ends when Run returns
+	stopped    context.CancelFunc
 
 	mu        sync.RWMutex
 	state     *state
@@ -83,6 +85,7 @@ func New(o Options) (*Catalog, error) {
 		hidden: map[string]string{}, missing: map[string]*missing{},
 	}
 	c.admission = newAdmission()
+	c.running, c.stopped = context.WithCancel(context.Background())
 	if o.ChangeFrom != nil {
 		c.state.assumed = n.with(*o.ChangeFrom)
 	}
@@ -93,6 +96,7 @@ func New(o Options) (*Catalog, error) {
 // Run follows the log until ctx ends. It fails only with a *SettingsError. Other failures are
 // retried, and Ready reports them.
 func (c *Catalog) Run(ctx context.Context) error {
+	defer c.stopped()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.admit(ctx) })
 	g.Go(func() error { c.tail(ctx); return nil })

@@ -24,8 +24,12 @@ type SNS struct{ c *Catalog }
 // SNS returns the entries of SNS topics and subscriptions.
 func (c *Catalog) SNS() SNS { return SNS{c} }
 
-// Watch sets the function that takes the place of Options.OnChange for these entries.
-func (s SNS) Watch(changed func(q Queue, deleted bool)) { s.c.snsChanged.Store(&changed) }
+// Watch sets the function that takes the place of Options.OnChange for these entries. It returns a
+// context that ends when Catalog.Run returns.
+func (s SNS) Watch(changed func(q Queue, deleted bool)) context.Context {
+	s.c.snsChanged.Store(&changed)
+	return s.c.running
+}
 
 // CatchUp waits until every change that any gateway has acknowledged is applied.
 func (s SNS) CatchUp(ctx context.Context) error { return s.c.catchUp(ctx) }

@@ -1,0 +1,55 @@
+package catalog
+
+import (
+	"maps"
+	"slices"
+	"testing"
+)
+
+const (
+	testSNSTopic     = "sns:topic:t"
+	testSubscription = "sns:subscription:t:dir/q@c"
+)
+
+func snsTopicRecord(incarnation uint64) record {
+	return record{Op: opCreate, Name: testSNSTopic, Incarnation: incarnation, SNS: &snsFacts{Topic: "sqsgate/sns/t", Consumer: "sqsgate-sns-1", Owner: true}}
+}
+
+func subscriptionRecord(parent uint64) record {
+	return record{Op: opCreate, Name: testSubscription, Incarnation: 9, SNS: &snsFacts{
+		Topic: "sqsgate/sns/t", Consumer: "sqsgate-sns-2", Parent: parent, Start: map[int64]int64{3: 7},
+	}}
+}
+
+func TestSubscriptionNeverOutlivesItsTopic(t *testing.T) {
+	remove := func(kind op) record { return record{Op: kind, Name: testSNSTopic, Incarnation: 1} }
+	deleted := record{Op: opDeleted, Name: testSNSTopic, Incarnation: 1}
+	for name, c := range map[string]struct {
+		records           []record
+		entries, deleting []string
+	}{
+		"subscribed":           {[]record{snsTopicRecord(1), subscriptionRecord(1)}, []string{testSubscription, testSNSTopic}, nil},
+		"topic deleted":        {[]record{snsTopicRecord(1), subscriptionRecord(1), remove(opDelete)}, nil, []string{testSubscription, testSNSTopic}},
+		"topic dropped":        {[]record{snsTopicRecord(1), subscriptionRecord(1), remove(opForget)}, nil, []string{testSubscription}},
+		"subscribed too late":  {[]record{snsTopicRecord(1), remove(opDelete), subscriptionRecord(1)}, nil, []string{testSNSTopic}},
+		"topic made once more": {[]record{snsTopicRecord(1), remove(opDelete), deleted, snsTopicRecord(3), subscriptionRecord(1)}, []string{testSNSTopic}, nil},
+	} {
+		s := folded(t, c.records...)
+		if deleting := slices.Sorted(maps.Keys(s.deleting)); !slices.Equal(s.sns, c.entries) || !slices.Equal(deleting, c.deleting) {
+			t.Errorf("%s: entries %q, deleting %q", name, s.sns, deleting)
+		}
+		if len(s.sorted)+len(s.targets) > 0 {
+			t.Errorf("%s: queues %q, targets %v", name, s.sorted, s.targets)
+		}
+	}
+}
+
+func TestSNSEntriesSurviveChangedSettings(t *testing.T) {
+	before := testNames().deployment()
+	s := folded(t, record{Op: opSettings, Deployment: &before}, snsTopicRecord(1), subscriptionRecord(1),
+		record{Op: opSettings, Deployment: &Deployment{QueueRoot: "other", Consumer: "c2"}, Replaces: &before})
+	e := s.queues[testSubscription]
+	if s.deployment.Consumer != "c2" || e.Topic != "/local/sqsgate/sns/t" || e.Consumer != "sqsgate-sns-2" || e.sns.Start[3] != 7 {
+		t.Errorf("settings %v, subscription %+v", s.deployment, e)
+	}
+}

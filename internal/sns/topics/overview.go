@@ -1,0 +1,162 @@
+package topics
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns"
+	"sqsgate/internal/sns/entry"
+)
+
+// countsAtOnce is how many subscriptions have their backlog counted concurrently.
+const countsAtOnce = 16
+
+// Summary is a topic in the admin API's list.
+type Summary struct {
+	Name string `json:"name"`
+	ARN  string `json:"arn"`
+	FIFO bool   `json:"fifo"`
+	// Path is the absolute path of the YDB topic.
+	Path          string `json:"path"`
+	Created       int64  `json:"created"` // epoch seconds
+	Subscriptions int    `json:"subscription_count"`
+}
+
+// Overview is a topic in the admin API, with its subscriptions.
+type Overview struct {
+	Summary
+	Attributes map[string]string `json:"attributes"`
+	Tags       map[string]string `json:"tags"`
+	List       []Status          `json:"subscriptions"`
+}
+
+// Status is a subscription in the admin API.
+type Status struct {
+	ARN             string            `json:"arn"`
+	Queue           string            `json:"queue"`
+	QueueExists     bool              `json:"queue_exists"`
+	DeadLetterQueue string            `json:"dead_letter_queue,omitempty"`
+	Consumer        string            `json:"consumer"`
+	Attributes      map[string]string `json:"attributes"`
+	// Home is the gateway that owns the subscription, in cluster mode.
+	Home string `json:"home,omitempty"`
+	// Lag is nil if it could not be counted.
+	Lag *Lag `json:"lag,omitempty"`
+	// Outcomes counts the publications by outcome since the owner opened the subscription, and
+	// LastRejection is why the queue last did not get one. Only the owner knows them.
+	Outcomes      map[string]int64 `json:"outcomes,omitempty"`
+	LastRejection string           `json:"last_rejection,omitempty"`
+	// Trouble is why delivery is stalled or the lag is unknown.
+	Trouble string `json:"trouble,omitempty"`
+}
+
+// Lag is the backlog of a subscription: the publications that it has not delivered or filtered yet.
+type Lag struct {
+	Messages int64   `json:"messages"`
+	Seconds  float64 `json:"seconds"` // age of the oldest
+}
+
+// Summaries is Topics for the admin API.
+func (s *Service) Summaries(ctx context.Context, after string, most int) ([]Summary, error) {
+	topics, err := s.Topics(ctx, after, most)
+	list := make([]Summary, len(topics))
+	for i := range topics {
+		list[i] = s.summary(&topics[i], len(s.subscriptionEntries(topics[i].Name)))
+	}
+	return list, err
+}
+
+func (s *Service) subscriptionEntries(topic string) []catalog.Queue {
+	return s.entries.List(entry.SubscriptionsOf(topic), "", math.MaxInt)
+}
+
+func (s *Service) summary(t *Topic, subscriptions int) Summary {
+	return Summary{
+		Name: t.Name, ARN: sns.TopicARN(s.opts.Region, s.opts.Account, t.Name), FIFO: t.FIFO,
+		Path: t.Entry.Topic, Created: t.Entry.Created, Subscriptions: subscriptions,
+	}
+}
+
+// Overview describes a topic and its subscriptions. The lags that are not counted when ctx ends are
+// left out.
+func (s *Service) Overview(ctx context.Context, name string) (*Overview, error) {
+	if err := s.opts.Catalog.Await(ctx); err != nil {
+		return nil, err
+	}
+	q, _, ok := s.entries.Look(entry.Topic(name))
+	if !ok {
+		return nil, catalog.ErrNotFound
+	}
+	t, subs := topicOf(q), s.subscriptionEntries(name)
+	return &Overview{Summary: s.summary(&t, len(subs)), Attributes: orEmpty(t.Attributes), Tags: orEmpty(t.Tags), List: s.statuses(ctx, subs)}, nil
+}
+
+func orEmpty(m map[string]string) map[string]string {
+	if m == nil {
+		return map[string]string{}
+	}
+	return m
+}
+
+func (s *Service) statuses(ctx context.Context, subs []catalog.Queue) []Status {
+	list := make([]Status, len(subs))
+	var counting errgroup.Group
+	counting.SetLimit(countsAtOnce)
+	for i := range subs {
+		counting.Go(func() error {
+			list[i] = s.status(ctx, &subs[i])
+			return nil
+		})
+	}
+	_ = counting.Wait() // there are no errors
+	return list
+}
+
+func (s *Service) status(ctx context.Context, q *catalog.Queue) Status {
+	sub, spec := subscriptionOf(*q), s.subscriptionSpec(q)
+	out := Status{
+		ARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic) + ":" + sub.ID, Consumer: q.Consumer,
+		Queue: sub.Queue, QueueExists: s.opts.Catalog.Has(sub.Queue), Attributes: orEmpty(q.Attributes),
+		DeadLetterQueue: s.opts.QueueName(sns.DeadLetterARN(q.Attributes)),
+	}
+	if s.opts.Homes != nil {
+		out.Home = s.opts.Homes.Home(spec.Key())
+	}
+	if lag, err := s.lag(ctx, spec); err != nil {
+		out.Trouble = "cannot count the backlog: " + err.Error()
+	} else {
+		out.Lag = &lag
+	}
+	r := s.routers()[q.Incarnation]
+	if r == nil {
+		return out
+	}
+	out.Outcomes = make(map[string]int64, outcomes)
+	for o := range outcomes {
+		out.Outcomes[o.String()] = r.tally.counts[o].Load()
+	}
+	if reason := r.tally.reason.Load(); reason != nil {
+		out.LastRejection = (*reason).Error()
+	}
+	if err := r.failure.Load(); err != nil {
+		out.Trouble = (*err).Error()
+	}
+	return out
+}
+
+// lag counts a subscription's backlog. It asks the server only if the backlog is not all in memory.
+func (s *Service) lag(ctx context.Context, spec consumer.Spec) (Lag, error) {
+	d, ok := s.opts.Consumer.LoadedDepth(ctx, spec)
+	if !ok {
+		var err error
+		if d, err = s.opts.Consumer.Depth(ctx, spec); err != nil {
+			return Lag{}, err
+		}
+	}
+	return Lag{Messages: d.Visible + d.InFlight + d.Delayed, Seconds: d.Age(time.Now()).Seconds()}, nil
+}

@@ -1,0 +1,180 @@
+package topics
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/homes"
+	"sqsgate/internal/ondemand"
+	"sqsgate/internal/sns/entry"
+	"sqsgate/partition"
+)
+
+const (
+	// reviewInterval is how often the open subscriptions are compared with the catalog, in memory.
+	// That reopens a shared consumer that has closed itself because its topic or consumer was missing.
+	reviewInterval = 30 * time.Second
+	// lookupTimeout bounds a question to the catalog that needs the server.
+	lookupTimeout = 10 * time.Second
+)
+
+// Options configures a Service. Homes and Registerer may be nil.
+type Options struct {
+	Catalog  *catalog.Catalog
+	Consumer *consumer.Consumer
+	Pool     *partition.Pool
+	// Homes tells which subscriptions this gateway owns. Without it, the gateway opens all.
+	Homes *homes.Homes
+
+	// Database, Region, Account, PublicURL and Encodings are the gateway's.
+	Database, Region, Account, PublicURL string
+	Encodings                            codec.Encodings
+	// QueueName returns the name in a queue's ARN, or "" if it is none.
+	QueueName func(arn string) string
+
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Service holds the SNS topics and subscriptions. It is safe for concurrent use.
+type Service struct {
+	opts    Options
+	entries catalog.SNS
+
+	life    context.Context // ends when the catalog stops
+	task    *ondemand.Task
+	changes chan struct{} // signals that an entry has changed
+
+	mu   sync.Mutex
+	open map[uint64]*router // the subscriptions that this gateway delivers, by incarnation
+}
+
+// New returns a Service that delivers the subscriptions in the catalog. Its goroutine ends with
+// Catalog.Run, and the deliveries end when the Consumer is closed.
+func New(o Options) *Service {
+	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1)}
+	s.task = ondemand.New(s.run)
+	if o.Registerer != nil {
+		o.Registerer.MustRegister(newMetrics(s))
+	}
+	s.life = s.entries.Watch(s.changed)
+	if len(s.entries.List(entry.Subscriptions, "", 1)) > 0 {
+		s.task.Wake()
+	}
+	return s
+}
+
+// changed runs on the catalog's tail for every change of an SNS topic or subscription.
+func (s *Service) changed(q catalog.Queue, deleted bool) {
+	name, isTopic := NameOf(q.Name)
+	if isTopic && q.FIFO && !deleted { // a new deduplication scope must apply to the next publication
+		for _, sub := range s.subscriptionEntries(name) {
+			s.opts.Consumer.Configure(s.subscriptionSpec(&sub))
+		}
+	}
+	if deleted {
+		s.opts.Consumer.Forget(q.Topic, q.Consumer, q.Incarnation)
+		if isTopic && !s.opts.Catalog.ServesTopic(q.Topic) {
+			s.opts.Pool.Forget(q.Topic)
+		}
+	}
+	select {
+	case s.changes <- struct{}{}:
+	default:
+	}
+	s.task.Wake()
+}
+
+// run keeps the subscriptions of this gateway open, for as long as the catalog has any.
+func (s *Service) run() {
+	if s.opts.Catalog.Await(s.life) != nil {
+		return
+	}
+	ticker := time.NewTicker(reviewInterval)
+	defer ticker.Stop()
+	for s.life.Err() == nil {
+		var owners <-chan struct{}
+		if s.opts.Homes != nil {
+			owners = s.opts.Homes.Changed()
+		}
+		if s.review() == 0 {
+			return
+		}
+		select {
+		case <-s.changes:
+		case <-owners:
+		case <-ticker.C:
+		case <-s.life.Done():
+		}
+	}
+}
+
+// review opens the subscriptions that this gateway owns, applies their settings, and returns how many
+// subscriptions there are in all. The Consumer itself closes those that another gateway comes to own.
+func (s *Service) review() int {
+	all := s.entries.List(entry.Subscriptions, "", math.MaxInt)
+	before, open := s.routers(), make(map[uint64]*router)
+	var lost []string
+	for i := range all {
+		q := &all[i]
+		spec := s.subscriptionSpec(q)
+		r := before[q.Incarnation]
+		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
+			if r != nil && s.opts.Consumer.Open(spec) {
+				open[q.Incarnation] = r // it stays open if its ownership returns in time
+			}
+			continue
+		}
+		if r == nil {
+			if r = s.newRouter(q); r == nil {
+				continue
+			}
+		} else if !s.opts.Consumer.Open(spec) {
+			lost = append(lost, q.Name)
+		}
+		open[q.Incarnation], spec.Relay = r, r
+		s.opts.Consumer.Queue(spec)
+	}
+	s.mu.Lock()
+	s.open = open
+	s.mu.Unlock()
+	for incarnation, r := range before {
+		if _, ok := r.entry(); !ok { // the last review may have opened it after its deletion
+			s.opts.Consumer.Forget(r.created.Topic, r.created.Consumer, incarnation)
+		}
+	}
+	ctx, cancel := context.WithTimeout(s.life, lookupTimeout)
+	defer cancel()
+	for _, name := range lost {
+		_ = s.entries.Check(ctx, name) // it logs a loss, and removes the subscription once that is confirmed
+	}
+	return len(all)
+}
+
+// routers returns the open subscriptions. The map must not be modified.
+func (s *Service) routers() map[uint64]*router {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.open
+}
+
+// subscriptionSpec returns the shared consumer of a subscription, without its router.
+func (s *Service) subscriptionSpec(q *catalog.Queue) consumer.Spec {
+	name, _ := entry.Split(q.Name)
+	parent, _, _ := s.entries.Look(entry.Topic(name))
+	topic := topicOf(parent)
+	return specOf(q, consumer.Settings{
+		Retention:     time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second,
+		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised,
+		DeduplicationPerGroup: topic.perGroup(),
+	})
+}

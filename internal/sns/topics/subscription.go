@@ -1,0 +1,93 @@
+package topics
+
+import (
+	"context"
+	"math"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns/entry"
+)
+
+// Subscription is a subscription at one point in time. Its map is shared and must not be modified.
+type Subscription struct {
+	// ID is the UUID in the subscription's ARN.
+	ID string
+	// Topic and Queue are names. The queue need not exist.
+	Topic, Queue string
+	Attributes   map[string]string
+}
+
+func subscriptionOf(q catalog.Queue) Subscription {
+	topic, queue := entry.Split(q.Name)
+	return Subscription{ID: entry.ID(q.Consumer), Topic: topic, Queue: queue, Attributes: q.Attributes}
+}
+
+// Cursor returns the position of the subscription in the lists of Subscriptions.
+func (s Subscription) Cursor() string { return s.Topic + ":" + s.Queue }
+
+func (s Subscription) entryName() string { return entry.Subscription(s.Topic, s.Queue) }
+
+// Subscribe subscribes a queue, given by its canonical name, to a topic. If it is subscribed already,
+// Subscribe returns that subscription with created set to false.
+func (s *Service) Subscribe(ctx context.Context, topic, queue string, attributes map[string]string) (sub Subscription, created bool, err error) {
+	q, created, err := s.entries.Create(ctx, catalog.CreateRequest{Name: entry.Subscription(topic, queue), Attributes: attributes}, "")
+	return subscriptionOf(q), created, err
+}
+
+// Subscription returns a subscription. It asks the server only if the ID is unknown.
+func (s *Service) Subscription(ctx context.Context, topic, id string) (Subscription, error) {
+	for _, wait := range []func(context.Context) error{s.opts.Catalog.Await, s.entries.CatchUp} {
+		if err := wait(ctx); err != nil {
+			return Subscription{}, err
+		}
+		for _, q := range s.entries.List(entry.SubscriptionsOf(topic), "", math.MaxInt) {
+			if entry.ID(q.Consumer) == id {
+				return subscriptionOf(q), nil
+			}
+		}
+	}
+	return Subscription{}, catalog.ErrNotFound
+}
+
+// Subscriptions returns, in order, up to most subscriptions whose Cursor sorts after the given one.
+// They are those of one topic, or of all topics if topic is "".
+func (s *Service) Subscriptions(ctx context.Context, topic, after string, most int) ([]Subscription, error) {
+	prefix, err := entry.Subscriptions, s.opts.Catalog.Await(ctx)
+	if topic != "" && err == nil {
+		prefix = entry.SubscriptionsOf(topic)
+		_, err = s.Topic(ctx, topic)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var list []Subscription
+	for _, q := range s.entries.List(prefix, entry.Subscriptions+after, most) {
+		list = append(list, subscriptionOf(q))
+	}
+	return list, nil
+}
+
+// UpdateSubscription sets the attributes that change returns. An empty value removes an attribute.
+// The change applies to every publication that is not delivered yet.
+func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, change func(Subscription) (map[string]string, error)) (Subscription, error) {
+	sub, err := s.Subscription(ctx, topic, id)
+	if err != nil {
+		return Subscription{}, err
+	}
+	q, err := s.opts.Catalog.Update(ctx, sub.entryName(), func(q catalog.Queue) (map[string]string, error) {
+		if now := subscriptionOf(q); now.ID == id {
+			return change(now)
+		}
+		return nil, catalog.ErrNotFound // the queue was subscribed again
+	})
+	return subscriptionOf(q), err
+}
+
+// Unsubscribe deletes a subscription. Publications that it has not delivered yet are lost.
+func (s *Service) Unsubscribe(ctx context.Context, topic, id string) error {
+	sub, err := s.Subscription(ctx, topic, id)
+	if err != nil {
+		return err
+	}
+	return s.entries.Delete(ctx, sub.entryName())
+}

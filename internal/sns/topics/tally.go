@@ -1,0 +1,45 @@
+package topics
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// outcome is what became of a publication in one subscription.
+type outcome uint8
+
+const (
+	delivered outcome = iota
+	filtered
+	deadLettered
+	dropped
+	outcomes // the number of outcomes
+)
+
+func (o outcome) String() string {
+	return [outcomes]string{"delivered", "filtered", "dead_lettered", "dropped"}[o]
+}
+
+// logInterval is the shortest time between two log lines about a subscription's messages with the
+// same outcome.
+const logInterval = time.Minute
+
+// tally counts the outcomes of a subscription since this gateway opened it. It is safe for concurrent use.
+type tally struct {
+	counts [outcomes]atomic.Int64
+	logged [outcomes]atomic.Int64 // time of the last log line, ns since the epoch
+	reason atomic.Pointer[error]  // why the queue last did not get a message
+}
+
+// add counts a message. reason is why it did not reach its queue, or nil; news reports that it is time
+// to log one.
+func (t *tally) add(o outcome, reason error) (count int64, news bool) {
+	count = t.counts[o].Add(1)
+	if reason == nil {
+		return count, false
+	}
+	latest := reason // the copy keeps the argument off the heap
+	t.reason.Store(&latest)
+	last, now := t.logged[o].Load(), time.Now().UnixNano()
+	return count, now-last >= int64(logInterval) && t.logged[o].CompareAndSwap(last, now)
+}

@@ -1,0 +1,98 @@
+package topics
+
+import (
+	"context"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns"
+	"sqsgate/internal/sns/entry"
+)
+
+// windowRetention is the retention period of a FIFO topic's own shared consumer. Nothing
+// receives from it; it exists for the deduplication window, which outlasts the messages.
+const windowRetention = time.Minute
+
+// Topic is an SNS topic at one point in time. Its maps are shared and must not be modified.
+type Topic struct {
+	Name       string
+	FIFO       bool
+	Attributes map[string]string
+	Tags       map[string]string
+	// Entry is the catalog's entry, which has the YDB topic that publications are written to.
+	Entry catalog.Queue
+}
+
+func topicOf(q catalog.Queue) Topic {
+	name, _ := entry.Split(q.Name)
+	return Topic{Name: name, FIFO: q.FIFO, Attributes: q.Attributes, Tags: q.Tags, Entry: q}
+}
+
+// NameOf returns the name of the SNS topic whose entry has the given name, if it is one.
+func NameOf(entryName string) (string, bool) {
+	topic, queue := entry.Split(entryName)
+	return topic, topic != "" && queue == ""
+}
+
+// Spec returns the shared consumer that deduplicates the publications of a FIFO topic.
+func (t *Topic) Spec() consumer.Spec {
+	return specOf(&t.Entry, consumer.Settings{Retention: windowRetention, DeduplicationPerGroup: t.perGroup()})
+}
+
+func (t *Topic) perGroup() bool { return sns.TopicSettingsOf(t.Attributes).DeduplicationPerGroup }
+
+func specOf(q *catalog.Queue, settings consumer.Settings) consumer.Spec {
+	return consumer.Spec{
+		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO, TopicCreated: q.TopicCreated,
+		OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt, Settings: settings,
+	}
+}
+
+// CreateTopic creates a topic, or returns the existing one with created set to false. The attribute
+// YdbTopic names an existing YDB topic or changefeed to use.
+func (s *Service) CreateTopic(ctx context.Context, name string, fifo bool, attributes, tags map[string]string) (t Topic, created bool, err error) {
+	q, created, err := s.entries.Create(ctx, catalog.CreateRequest{Name: entry.Topic(name), FIFO: fifo, Attributes: attributes, Tags: tags}, attributes[sns.AttrYdbTopic])
+	return topicOf(q), created, err
+}
+
+// Topic returns a topic. It asks the server only if the name is unknown.
+func (s *Service) Topic(ctx context.Context, name string) (Topic, error) {
+	q, err := s.entries.Get(ctx, entry.Topic(name))
+	return topicOf(q), err
+}
+
+// Topics returns, in order, up to most topics whose names sort after the given one.
+func (s *Service) Topics(ctx context.Context, after string, most int) ([]Topic, error) {
+	if err := s.opts.Catalog.Await(ctx); err != nil {
+		return nil, err
+	}
+	var list []Topic
+	for _, q := range s.entries.List(entry.Topics, entry.Topic(after), most) {
+		list = append(list, topicOf(q))
+	}
+	return list, nil
+}
+
+// UpdateTopic sets the attributes that change returns. An empty value removes an attribute.
+func (s *Service) UpdateTopic(ctx context.Context, name string, change func(Topic) (map[string]string, error)) (Topic, error) {
+	q, err := s.opts.Catalog.Update(ctx, entry.Topic(name), func(q catalog.Queue) (map[string]string, error) { return change(topicOf(q)) })
+	return topicOf(q), err
+}
+
+// TagTopic sets and removes tags.
+func (s *Service) TagTopic(ctx context.Context, name string, set map[string]string, remove []string) error {
+	_, err := s.opts.Catalog.SetTags(ctx, entry.Topic(name), set, remove)
+	return err
+}
+
+// DeleteTopic deletes a topic and its subscriptions. Publications that are not delivered yet are lost.
+func (s *Service) DeleteTopic(ctx context.Context, name string) error {
+	return s.entries.Delete(ctx, entry.Topic(name))
+}
+
+// Check verifies on the server that the YDB topic of an SNS topic still exists. Call it after a write
+// has not found it.
+func (s *Service) Check(ctx context.Context, name string) error {
+	return s.entries.Check(ctx, entry.Topic(name))
+}
