@@ -21,7 +21,7 @@ type topicSource interface{ SNS() *topics.Service }
 type topicList struct {
 	Version       int              `json:"version"`
 	Topics        []topics.Summary `json:"topics"`
-	NextPageToken string           `json:"next_page_token,omitempty"`
+	NextPageToken string           `json:"next_page_token"`
 }
 
 // topicDescription is the response of /api/topics/NAME.

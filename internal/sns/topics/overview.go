@@ -40,19 +40,19 @@ type Status struct {
 	ARN             string            `json:"arn"`
 	Queue           string            `json:"queue"`
 	QueueExists     bool              `json:"queue_exists"`
-	DeadLetterQueue string            `json:"dead_letter_queue,omitempty"`
+	DeadLetterQueue string            `json:"dead_letter_queue"`
 	Consumer        string            `json:"consumer"`
 	Attributes      map[string]string `json:"attributes"`
 	// Home is the gateway that owns the subscription, in cluster mode.
-	Home string `json:"home,omitempty"`
+	Home string `json:"home"`
 	// Lag is nil if it could not be counted.
-	Lag *Lag `json:"lag,omitempty"`
+	Lag *Lag `json:"lag"`
 	// Outcomes counts the publications by outcome since the owner opened the subscription, and
 	// LastRejection is why the queue last did not get one. Only the owner knows them.
-	Outcomes      map[string]int64 `json:"outcomes,omitempty"`
-	LastRejection string           `json:"last_rejection,omitempty"`
+	Outcomes      map[string]int64 `json:"outcomes"`
+	LastRejection string           `json:"last_rejection"`
 	// Trouble is why delivery is stalled or the lag is unknown.
-	Trouble string `json:"trouble,omitempty"`
+	Trouble string `json:"trouble"`
 }
 
 // Lag is the backlog of a subscription: the publications that it has not delivered or filtered yet.
