@@ -48,6 +48,11 @@
 // Long polls wait in one list per queue, in arrival order. An owner that has messages takes them
 // from that list.
 //
+// # SNS subscriptions
+//
+// A queue with a Spec.Relay has no calls. It moves every message to where the relay says
+// (move_relay.go), and is never closed for being idle.
+//
 // # FIFO queues
 //
 // Each queue has an in-memory deduplication window (dedup.go). A send can reserve its ID once the

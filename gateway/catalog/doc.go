@@ -17,6 +17,9 @@
 // consumer was dropped externally is "forgotten": it leaves the catalog, but its journal is kept
 // for an hour. If the topic has the consumer again by then, the queue is "recalled" with its state.
 //
+// SNS topics and subscriptions are entries of the same kind under reserved names. Only Catalog.SNS
+// finds them (sns.go).
+//
 // The log also records the queue root and the default consumer. Nothing is served or changed
 // until they match the gateway's own (admission.go).
 //

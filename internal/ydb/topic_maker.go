@@ -106,7 +106,7 @@ func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *Wante
 			rejection = cmp.Or(rejection, err)
 			continue
 		}
-		if err == nil {
+		if err == nil && k != t.Keeps[0] {
 			m.recordFallback(ctx, path, k, logger)
 		}
 		return true, err
