@@ -11,7 +11,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/ydb"
 )
 
 const (
@@ -126,7 +125,7 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 
 // partition searches a partition from an offset, and returns the offset at which it stopped.
 func (s *search) partition(ctx context.Context, p *PartitionOverview, from int64) (int64, error) {
-	with, err := s.machineOf(ctx, p)
+	with, err := s.machineOf(ctx, p, from)
 	if err != nil {
 		return 0, err
 	}
@@ -181,7 +180,7 @@ func (s *search) partition(ctx context.Context, p *PartitionOverview, from int64
 type withMachine func(ask func(m *lease.Machine, now int64)) error
 
 // machineOf gives access to the machine of the partition's owner, or else to a temporary one.
-func (s *search) machineOf(ctx context.Context, p *PartitionOverview) (withMachine, error) {
+func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64) (withMachine, error) {
 	if s.open != nil {
 		for _, o := range s.open.assignment.serving() {
 			if o.partition == p.ID {
@@ -196,8 +195,16 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview) (withMachi
 		}
 	}
 	head, err := s.stored.replayStored(ctx, p)
-	if err == nil && s.stored.spec.FIFO {
-		err = head.loadHead(ctx) // Only loading finds duplicates and links the groups.
+	if err != nil {
+		return nil, err
+	}
+	// Only loading finds the duplicates of a FIFO queue and links its groups. It starts at the
+	// cursor, so it is of no use to a page that is far from there.
+	if cursor := head.machine.Cursor(); s.stored.spec.FIFO && (s.Blocking || from < cursor+headMessages) {
+		if !s.Blocking {
+			head.end = min(head.end, max(from, cursor)+2*int64(s.Max))
+		}
+		err = head.loadHead(ctx)
 	}
 	return func(ask func(*lease.Machine, int64)) error {
 		ask(head.machine, head.now())
@@ -213,56 +220,4 @@ func (o *owner) ask(ctx context.Context, ask func(m *lease.Machine, now int64)) 
 		return errors.New("its owner has stopped or does not respond")
 	}
 	return nil
-}
-
-// candidate is a message that was read, without its status.
-type candidate struct {
-	Peeked
-	message lease.Message
-}
-
-// reading is the result of reading some offsets.
-type reading struct {
-	candidates  []candidate
-	next        int64 // offset at which the search continues
-	lastWritten int64 // write time of the last message that was read, ms; 0 = none
-}
-
-// read reads the messages at the offsets until the search is spent, and keeps those of the
-// requested group. next is where the search continues after the last offset.
-func (s *search) read(ctx context.Context, partition int64, offsets []int64, next int64) (reading, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	out, stopped := reading{next: next}, false
-	headers := epoch{parts: s.stored.parts}
-	err := s.stored.remote.source(partition).Each(ctx, offsets, func(m *ydb.Message) {
-		if stopped {
-			return
-		}
-		msg := headers.message(m)
-		if m.WriteTime >= s.stored.remote.readFrom.Load() && (s.Group == "" || msg.Group == s.filter.Group) {
-			own := detach(m) // The response that it came in may be much larger.
-			out.candidates = append(out.candidates, candidate{
-				Peeked{Position: Position{partition, m.Offset}, Written: millis(m.WriteTime), Record: record(&own)}, msg,
-			})
-		}
-		s.messages, s.bytes, out.lastWritten = s.messages+1, s.bytes+storedSize(m), m.WriteTime
-		if stopped = s.spent(); stopped {
-			out.next = m.Offset + 1
-			cancel()
-		}
-	})
-	if stopped {
-		err = nil // The error is that of the cancellation.
-	}
-	return out, err
-}
-
-// storedSize returns the bytes of a message's data and metadata.
-func storedSize(m *ydb.Message) int {
-	size := len(m.Data)
-	for _, item := range m.Metadata {
-		size += len(item.GetKey()) + len(item.GetValue())
-	}
-	return size
 }

@@ -50,6 +50,7 @@ func checkModel(t *testing.T, cfg lease.Config) {
 			"raise":      d.raise,
 			"sweep":      d.sweep,
 			"forget":     d.forget,
+			"peek":       d.peek,
 			"snapshot":   d.snapshot,
 			"restart":    d.restart,
 			"":           d.check,
