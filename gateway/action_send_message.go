@@ -10,6 +10,15 @@ import (
 // maxTrace bounds the X-Amzn-Trace-Id HTTP header, in bytes. Real ones have about 100.
 const maxTrace = 1024
 
+// traceHeader returns the X-Amzn-Trace-Id header of the request. An invalid one is ignored.
+func (c *call) traceHeader() string {
+	trace := c.request.Header.Get("X-Amzn-Trace-Id")
+	if len(trace) > maxTrace || !codec.ValidBody([]byte(trace)) {
+		return ""
+	}
+	return trace
+}
+
 // sendMessage serves SendMessage.
 //
 // Limits: 1 MiB or the queue's MaximumMessageSize, attributes included; 10
@@ -24,13 +33,8 @@ func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageReq
 	if err := api.CheckSend(&r.SendEntry, q.rules, false); err != nil {
 		return nil, err
 	}
-	// The trace header may also be an HTTP header. It is then excluded from
-	// MD5OfMessageSystemAttributes, and an invalid one is ignored.
-	trace := c.request.Header.Get("X-Amzn-Trace-Id")
-	if len(trace) > maxTrace || !codec.ValidBody([]byte(trace)) {
-		trace = ""
-	}
-	out := []outgoing{newOutgoing(q, &r.SendEntry, c.sender(), trace)}
+	// A trace header that is an HTTP header is excluded from MD5OfMessageSystemAttributes.
+	out := []outgoing{newOutgoing(q, &r.SendEntry, c.sender(), c.traceHeader())}
 	s.send(ctx, c, q, out)
 	if out[0].err != nil {
 		return nil, out[0].err

@@ -50,17 +50,23 @@ func (o *Options) nameOfARN(text string) string {
 // if both are accepted. The call is nil for a declared queue.
 func (o *Options) foreignARN(c *call, text string) string {
 	a, ok := parseARN(text)
-	switch {
-	case !ok, a.yandex && !o.StrictARNs:
-		return ""
-	case a.account != o.Account:
-		return fmt.Sprintf("The ARN has the account %.64s, but this server's account is %s.", a.account, o.Account)
-	case a.region == o.Region:
-		return ""
-	case o.StrictARNs:
-		return fmt.Sprintf("The ARN has the region %.64s, but this server accepts only %s.", a.region, o.Region)
-	case a.region == elasticMQRegion, c == nil, a.region == sigv4.Region(c.request):
+	if !ok || a.yandex && !o.StrictARNs {
 		return ""
 	}
-	return fmt.Sprintf("The ARN has the region %.64s, which is neither this server's region, %s, nor the region that the request is signed for.", a.region, o.Region)
+	return o.foreignScope(c, a.region, a.account)
+}
+
+// foreignScope is foreignARN for the region and the account of a queue's or a topic's ARN.
+func (o *Options) foreignScope(c *call, region, account string) string {
+	switch {
+	case account != o.Account:
+		return fmt.Sprintf("The ARN has the account %.64s, but this server's account is %s.", account, o.Account)
+	case region == o.Region:
+		return ""
+	case o.StrictARNs:
+		return fmt.Sprintf("The ARN has the region %.64s, but this server accepts only %s.", region, o.Region)
+	case region == elasticMQRegion, c == nil, region == sigv4.Region(c.request):
+		return ""
+	}
+	return fmt.Sprintf("The ARN has the region %.64s, which is neither this server's region, %s, nor the region that the request is signed for.", region, o.Region)
 }

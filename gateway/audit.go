@@ -12,13 +12,16 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/sns"
 )
 
 // isAdministrative reports whether every call of an action belongs in the audit log.
 func isAdministrative(action string) bool {
 	switch action {
 	case "CreateQueue", "DeleteQueue", "PurgeQueue", "SetQueueAttributes", "TagQueue", "UntagQueue",
-		"AddPermission", "RemovePermission", "StartMessageMoveTask", "CancelMessageMoveTask":
+		"AddPermission", "RemovePermission", "StartMessageMoveTask", "CancelMessageMoveTask",
+		"sns:CreateTopic", "sns:DeleteTopic", "sns:SetTopicAttributes", "sns:TagResource", "sns:UntagResource",
+		"sns:Subscribe", "sns:Unsubscribe", "sns:SetSubscriptionAttributes":
 		return true
 	}
 	return false
@@ -38,7 +41,7 @@ func (s *Server) auditRequest(r *http.Request, e *event) {
 		return
 	}
 	record := s.auditEvent(r, e)
-	record.Action, record.Resource, record.Detail = e.action, cmp.Or(e.queue, e.target), detailOf(e.change)
+	record.Action, record.Resource, record.Detail = e.action, cmp.Or(e.topic, e.queue, e.target), detailOf(e.change)
 	// Error messages can quote the request, so only the code is recorded.
 	record.Reason = e.code
 	switch {
@@ -112,6 +115,21 @@ func detailOf(request any) string {
 		return r.Label
 	case *api.StartMoveTaskRequest:
 		return r.DestinationARN
+	case *sns.CreateTopicRequest:
+		return names(r.Attributes)
+	case *sns.SubscribeRequest:
+		if _, ok := parseARN(r.Endpoint); !ok {
+			return "" // the endpoints of other protocols can hold passwords
+		}
+		return strings.TrimSpace(r.Endpoint + " " + names(r.Attributes))
+	case *sns.SetAttributeRequest:
+		return r.ARN + " " + r.Name
+	case *sns.ResourceRequest:
+		return r.ARN
+	case *sns.TagRequest:
+		return names(r.Tags)
+	case *sns.UntagRequest:
+		return strings.Join(r.Keys, ",")
 	}
 	return ""
 }

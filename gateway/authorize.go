@@ -22,6 +22,14 @@ func authenticate(callers *callers, r *http.Request, body []byte, claimed sigv4.
 	return &caller, nil
 }
 
+// checkService rejects a request that is signed for another service. signed is "" without authentication.
+func checkService(signed, want string) error {
+	if signed != "" && signed != want {
+		return api.Errorf(api.SignatureDoesNotMatch, "Credential should be scoped to correct service: '%s'.", want)
+	}
+	return nil
+}
+
 // mayCall rejects an action that the caller may not call on any queue.
 func (s *Server) mayCall(c *call) error {
 	if c.caller == nil || c.caller.AllowsAction(c.event.action) || c.event.action == getCallerIdentity {

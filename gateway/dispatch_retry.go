@@ -97,7 +97,7 @@ func (a *attempt) result(err error) outcome {
 // checkQueueExists fails if the queue was deleted or re-created since the operation began. The owner
 // would otherwise wait for the queue to appear in its catalog.
 func (a *attempt) checkQueueExists(ctx context.Context) error {
-	switch now, err := a.s.queues.get(ctx, a.q.Name); {
+	switch now, err := a.s.queueOrTopic(ctx, a.q.Name); {
 	case err == nil && now.Incarnation != a.q.Incarnation, errors.Is(err, catalog.ErrNotFound):
 		return consumer.ErrQueueGone
 	case err != nil:

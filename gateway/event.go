@@ -17,8 +17,10 @@ type event struct {
 	start     time.Time
 	requestID string
 	format    wire.Format
+	sns       bool   // whether the request is for SNS
 	action    string // "" if the action is unknown
 	queue     string
+	topic     string // the SNS topic that was asked for, which may not exist
 	principal string // the signer; "" without authentication, or until the signature is verified
 	target    string // for the audit log: the queue that was asked for, which may not exist
 	change    any    // for the audit log: the decoded request of an action that changes the catalog
@@ -67,6 +69,9 @@ func (s *Server) finish(r *http.Request, e *event) {
 		slog.Int("bytes_in", e.bytesIn),
 		slog.Int("bytes_out", e.bytesOut),
 		slog.Int("messages", e.messages),
+	}
+	if e.topic != "" {
+		attrs = append(attrs, slog.String("topic", clipName(e.topic)))
 	}
 	if rejected > 0 {
 		attrs = append(attrs, slog.Int64("refused", rejected))

@@ -53,7 +53,7 @@ func (s *Server) performFor(ctx context.Context, w *forward.Operation, op *opera
 // queueOf waits until the catalog has the incarnation of the queue that an operation names.
 func (s *Server) queueOf(ctx context.Context, w *forward.Operation) (*queue, error) {
 	for began := time.Now(); ; {
-		q, err := s.queues.get(ctx, w.Queue)
+		q, err := s.queueOrTopic(ctx, w.Queue)
 		switch {
 		case err == nil && q.Incarnation == w.Incarnation:
 			return q, nil

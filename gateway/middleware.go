@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway/peer"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
+	"sqsgate/internal/sns"
 	"sqsgate/internal/tracing"
 )
 
@@ -171,6 +172,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 			s.fail(x, nil, err)
 			return
 		}
+		x.event.sns = claimed.Service() == sns.Service && x.event.format != wire.JSON
 	}
 	body, err := s.bodies.read(x, r)
 	if err != nil {
@@ -214,9 +216,14 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.fail(x, nil, err)
 		return
 	}
+	c.request, c.event, c.caller, c.input = r, &x.event, caller, in
 	rt, err := s.route(r, x, in)
-	if service := claimed.Service(); err == nil && service != "" && service != "sqs" && in.Action != getCallerIdentity {
-		err = api.Errorf(api.SignatureDoesNotMatch, "Credential should be scoped to correct service: 'sqs'.")
+	if (err != nil || rt.alsoSNS) && s.isSNS(c) {
+		s.serveSNS(x, claimed.Service())
+		return
+	}
+	if err == nil && in.Action != getCallerIdentity {
+		err = checkService(claimed.Service(), "sqs")
 	}
 	if err != nil {
 		s.fail(x, in, err)
@@ -226,7 +233,6 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	out := s.encoder()
 	defer s.release(out)
 	out.Reset(x.event.format, in.Action, x.event.requestID)
-	c.request, c.event, c.caller, c.input = r, &x.event, caller, in
 	if err := s.mayCall(c); err != nil {
 		s.fail(x, in, err)
 		return
@@ -282,6 +288,10 @@ func invalidAction(name string) error {
 
 // fail writes an error response. in is nil if the request could not be decoded.
 func (s *Server) fail(x *exchange, in *wire.Input, err error) {
+	if x.event.sns {
+		s.failSNS(x, err)
+		return
+	}
 	action := "Unknown" // the undecoded request may still name one
 	if in != nil {
 		action = in.Action

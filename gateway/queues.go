@@ -64,13 +64,26 @@ func (s *queues) get(ctx context.Context, name string) (*queue, error) {
 	if err != nil {
 		return nil, err
 	}
+	q := s.cached(name, &found)
+	if q == nil {
+		q = s.parse(found)
+		s.remember(name, q)
+	}
+	return q.now(s.opts.Catalog), nil
+}
+
+// cached returns the queue that was parsed from found, or nil.
+func (s *queues) cached(name string, found *catalog.Queue) *queue {
 	s.mu.RLock()
 	q := s.parsed[name]
 	s.mu.RUnlock()
-	if q != nil && q.same(&found) {
-		return q.now(s.opts.Catalog), nil
+	if q == nil || !q.same(found) {
+		return nil
 	}
-	q = s.parse(found)
+	return q
+}
+
+func (s *queues) remember(name string, q *queue) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.parsed) >= maxParsed {
@@ -80,7 +93,6 @@ func (s *queues) get(ctx context.Context, name string) (*queue, error) {
 		}
 	}
 	s.parsed[strings.Clone(name)] = q // name is a slice of a URL, which may be long.
-	return q.now(s.opts.Catalog), nil
 }
 
 func (s *queues) forget(name string) {

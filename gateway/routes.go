@@ -19,6 +19,8 @@ type route struct {
 	run runner
 	// notAtQueue marks an action that AWS rejects when a Query request is sent to a queue URL.
 	notAtQueue bool
+	// alsoSNS marks an action whose name SNS has too.
+	alsoSNS bool
 }
 
 // table returns the routes by action name.
@@ -45,8 +47,8 @@ func (s *Server) table() map[string]route {
 		"ChangeMessageVisibility":      {run: on((*wire.Input).ChangeMessageVisibility, detached(s, s.changeMessageVisibility), (*wire.Encoder).Nothing)},
 		"ChangeMessageVisibilityBatch": {run: on((*wire.Input).ChangeMessageVisibilityBatch, detached(s, s.changeMessageVisibilityBatch), (*wire.Encoder).ChangeMessageVisibilityBatch)},
 
-		"AddPermission":              {run: on((*wire.Input).AddPermission, changing(s, s.addPermission), (*wire.Encoder).Nothing)},
-		"RemovePermission":           {run: on((*wire.Input).RemovePermission, changing(s, s.removePermission), (*wire.Encoder).Nothing)},
+		"AddPermission":              {run: on((*wire.Input).AddPermission, changing(s, s.addPermission), (*wire.Encoder).Nothing), alsoSNS: true},
+		"RemovePermission":           {run: on((*wire.Input).RemovePermission, changing(s, s.removePermission), (*wire.Encoder).Nothing), alsoSNS: true},
 		"ListDeadLetterSourceQueues": {run: on((*wire.Input).ListSources, timed(s, s.listDeadLetterSourceQueues), (*wire.Encoder).ListSources)},
 		"StartMessageMoveTask":       {run: s.tasks(on((*wire.Input).StartMoveTask, changing(s, s.startMessageMoveTask), (*wire.Encoder).StartMoveTask))},
 		"CancelMessageMoveTask":      {run: s.tasks(on((*wire.Input).CancelMoveTask, changing(s, s.cancelMessageMoveTask), (*wire.Encoder).CancelMoveTask))},

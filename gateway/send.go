@@ -39,10 +39,7 @@ func newOutgoing(q *queue, e *api.SendEntry, sender, trace string) outgoing {
 	switch {
 	case q.FIFO:
 		// No delay is stored: the queue's current delay applies, even to messages already sent.
-		if m.DeduplicationID = e.DeduplicationID.Value; !e.DeduplicationID.Set {
-			sum := sha256.Sum256(e.Body)
-			m.DeduplicationID = hex.EncodeToString(sum[:])
-		}
+		m.DeduplicationID = deduplicationID(e.DeduplicationID, e.Body)
 	default:
 		// The delay is fixed at send time, even if it is 0, so a later change of the queue's
 		// delay does not affect the message.
@@ -50,6 +47,15 @@ func newOutgoing(q *queue, e *api.SendEntry, sender, trace string) outgoing {
 	}
 	o.message = m
 	return o
+}
+
+// deduplicationID returns the ID that the client gave, or else the one derived from the body.
+func deduplicationID(given api.Text, body []byte) string {
+	if given.Set {
+		return given.Value
+	}
+	sum := sha256.Sum256(body)
+	return hex.EncodeToString(sum[:])
 }
 
 func codecAttributes(attributes []api.Attribute) []codec.Attribute {

@@ -20,14 +20,15 @@ import (
 
 // Server serves the SQS API. It is safe for concurrent use.
 type Server struct {
-	opts    Options
-	metrics *metrics
-	routes  map[string]route
-	handler http.Handler
-	queues  *queues
-	topics  *topics.Service
-	purged  *cooldown
-	deleted *cooldown
+	opts      Options
+	metrics   *metrics
+	routes    map[string]route
+	snsRoutes map[string]snsRoute
+	handler   http.Handler
+	queues    *queues
+	topics    *topics.Service
+	purged    *cooldown
+	deleted   *cooldown
 	// deadlines is indexed by the wait time of a request, in seconds.
 	deadlines [api.MaxWaitSeconds + 1]deadlines
 	// prefix is the path of PublicURL, which a proxy may pass on.
@@ -84,7 +85,7 @@ func New(opts Options) (*Server, error) {
 		return nil, fmt.Errorf("gateway: origins: %w", err)
 	}
 	s.topics = newTopics(&s.opts)
-	s.routes = s.table()
+	s.routes, s.snsRoutes = s.table(), s.snsTable()
 	s.handler = s.router()
 	return s, nil
 }

@@ -26,7 +26,7 @@ func (c *call) traced(ctx context.Context) context.Context {
 // finishTrace hands a finished request to the tracer.
 func (s *Server) finishTrace(e *event) {
 	s.opts.Tracer.Finish(e.trace, tracing.Result{
-		Action: e.action, Queue: e.queue, RequestID: e.requestID, Status: e.status, Error: e.code, Messages: e.messages,
+		Action: e.action, Queue: cmp.Or(e.topic, e.queue), RequestID: e.requestID, Status: e.status, Error: e.code, Messages: e.messages,
 	})
 }
 

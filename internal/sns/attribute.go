@@ -140,3 +140,7 @@ func checkUnsupported(name, value, reason string) (string, error) {
 	}
 	return "", nil
 }
+
+func unknownAttribute(name string) error {
+	return Invalid("AttributeName Reason: Unknown attribute %.256s", name)
+}

@@ -109,7 +109,7 @@ func checkSubscriptionAttribute(name, value string) (string, error) {
 	case "SubscriptionRoleArn":
 		return checkUnsupported(name, value, "it applies only to the protocol firehose")
 	}
-	return "", Invalid("AttributeName")
+	return "", unknownAttribute(name)
 }
 
 // InvalidDeadLetterARN is the error text for a RedrivePolicy whose target is not the ARN of a queue.

@@ -118,7 +118,7 @@ func checkTopicAttribute(name, value string, fifo bool) (string, error) {
 	case isFeedback(name, "SuccessFeedbackRoleArn"), isFeedback(name, "FailureFeedbackRoleArn"):
 		return checkText(name, value, maxTextBytes)
 	}
-	return "", Invalid("AttributeName Reason: Unknown attribute %.256s", name)
+	return "", unknownAttribute(name)
 }
 
 // isFeedback reports whether name is a delivery status attribute with the given suffix.

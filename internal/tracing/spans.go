@@ -35,7 +35,7 @@ func (t *Tracer) Finish(r *Request, res Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	parent := r.caller
-	if !parent.span.HasTraceID() && res.Action == "SendMessage" && len(r.messages) == 1 {
+	if !parent.span.HasTraceID() && (res.Action == "SendMessage" || res.Action == "sns:Publish") && len(r.messages) == 1 {
 		parent = r.messages[0].context // Many instrumentations put their context only into the message.
 	}
 	if !t.sampled(parent, r.messages) || !t.exporter.reserve(1+len(r.waits)) {
@@ -81,8 +81,11 @@ func (t *Tracer) child(ctx context.Context, w *Wait) {
 }
 
 func attributes(res *Result, messages []message) []attribute.KeyValue {
-	all := append(make([]attribute.KeyValue, 0, 9),
-		semconv.MessagingSystemAWSSQS, semconv.AWSRequestID(res.RequestID), semconv.HTTPResponseStatusCode(res.Status))
+	system := semconv.MessagingSystemAWSSQS
+	if strings.HasPrefix(res.Action, "sns:") {
+		system = semconv.MessagingSystemAWSSNS
+	}
+	all := append(make([]attribute.KeyValue, 0, 9), system, semconv.AWSRequestID(res.RequestID), semconv.HTTPResponseStatusCode(res.Status))
 	if res.Action != "" {
 		all = append(all, semconv.MessagingOperationName(res.Action))
 	}
@@ -94,7 +97,7 @@ func attributes(res *Result, messages []message) []attribute.KeyValue {
 	}
 	action, batch := strings.CutSuffix(res.Action, "Batch")
 	switch action {
-	case "SendMessage":
+	case "SendMessage", "sns:Publish":
 		all = append(all, semconv.MessagingOperationTypeSend)
 	case "ReceiveMessage":
 		all, batch = append(all, semconv.MessagingOperationTypeReceive), true

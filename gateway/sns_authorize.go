@@ -1,0 +1,125 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"sqsgate/gateway/api"
+	"sqsgate/internal/sns"
+	"sqsgate/internal/sns/topics"
+)
+
+// The bodies of the SNS actions also apply declarations of the configuration. Their call is then
+// nil, and is allowed everything.
+
+// topicARN returns the ARN that this server gives a topic.
+func (s *Server) topicARN(name string) string {
+	return sns.TopicARN(s.opts.Region, s.opts.Account, name)
+}
+
+// topicName returns the topic in the ARN of a request parameter, if the caller may use it.
+func (s *Server) topicName(c *call, parameter, text string) (string, error) {
+	arn, err := sns.ParseTopicARN(parameter, text)
+	if err != nil {
+		return "", err
+	}
+	return arn.Topic, s.mayUseARN(c, parameter, arn)
+}
+
+// subscriptionARN parses the ARN of a subscription whose topic the caller may use.
+func (s *Server) subscriptionARN(c *call, text string) (sns.ARN, error) {
+	arn, err := sns.ParseSubscriptionARN(text)
+	if err != nil {
+		return sns.ARN{}, err
+	}
+	return arn, s.mayUseARN(c, "SubscriptionArn", arn)
+}
+
+func (s *Server) mayUseARN(c *call, parameter string, arn sns.ARN) error {
+	if reason := s.opts.foreignScope(c, arn.Region, arn.Account); reason != "" {
+		return sns.Invalid("%s Reason: %s", parameter, reason)
+	}
+	return s.mayUseTopic(c, arn.Topic)
+}
+
+// mayUseTopic rejects a topic that the caller may not use with this action. It runs before the
+// lookup, so that the response does not reveal whether the topic exists.
+func (s *Server) mayUseTopic(c *call, name string) error {
+	if c == nil {
+		return nil
+	}
+	c.event.topic = name
+	return s.mayDoOnTopic(c, c.event.action, name)
+}
+
+// mayDoOnTopic rejects a caller who may not call an SNS action on a topic.
+func (s *Server) mayDoOnTopic(c *call, action, name string) error {
+	if c == nil || c.caller == nil || c.caller.AllowsTopic(action, name) {
+		return nil
+	}
+	return s.deniedSNS(c, action, s.topicARN(name))
+}
+
+// mayDoOnQueue rejects a caller who may not call an SQS action on a queue.
+func (s *Server) mayDoOnQueue(c *call, action, name string) error {
+	if c == nil || mayDo(c.caller, action, name) {
+		return nil
+	}
+	return s.deniedSNS(c, "sqs:"+action, s.opts.arn(name))
+}
+
+func (s *Server) deniedSNS(c *call, action, resource string) error {
+	return api.Errorf(api.AccessDenied, "User: %s is not authorized to perform: %s on resource: %s", s.callerARN(c), action, resource)
+}
+
+// visibleTopics returns, in order, the topics after a cursor that the caller may use with this
+// action. Without authentication it stops at listLimit.
+func (s *Server) visibleTopics(ctx context.Context, c *call, after string) ([]topics.Topic, error) {
+	list, err := s.topics.Topics(ctx, after, c.listLimit())
+	return slices.DeleteFunc(list, func(t topics.Topic) bool { return !c.mayTopic(t.Name) }), err
+}
+
+// visibleSubscriptions is visibleTopics for the subscriptions of a topic, or of all topics if topic is "".
+func (s *Server) visibleSubscriptions(ctx context.Context, c *call, topic, after string) ([]topics.Subscription, error) {
+	list, err := s.topics.Subscriptions(ctx, topic, after, c.listLimit())
+	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return !c.mayTopic(sub.Topic) }), err
+}
+
+// listLimit returns how many items a list must fetch to fill a page and detect the next one. With
+// authentication, any number of them may be hidden.
+func (c *call) listLimit() int {
+	if c.caller != nil {
+		return math.MaxInt
+	}
+	return sns.PageSize + 1
+}
+
+// mayTopic reports whether the caller may use a topic with this action.
+func (c *call) mayTopic(name string) bool {
+	return c.caller == nil || c.caller.AllowsTopic(c.event.action, name)
+}
+
+// reserveSNS is reserveQueue for a new topic or, if queue is not empty, a new subscription. The
+// key's queue limit separately bounds the sum of its topics and their subscriptions, because each
+// of them counts toward the server's queue limit.
+func (s *Server) reserveSNS(ctx context.Context, c *call, topic, queue string) (done func(), err error) {
+	if c == nil || c.use == nil || c.use.limits.Queues == 0 {
+		return func() {}, nil
+	}
+	limit, used := c.use.limits.Queues, int(c.use.creating.Add(1))
+	done = func() { c.use.creating.Add(-1) }
+	existing, topicsErr := s.visibleTopics(ctx, c, "")
+	subscriptions, err := s.visibleSubscriptions(ctx, c, "", "")
+	repeated := slices.ContainsFunc(existing, func(t topics.Topic) bool { return t.Name == topic && queue == "" }) ||
+		slices.ContainsFunc(subscriptions, func(sub topics.Subscription) bool { return sub.Topic == topic && sub.Queue == queue })
+	if err = cmp.Or(topicsErr, err); err == nil && !repeated && used+len(existing)+len(subscriptions) > limit {
+		err = api.Errorf(api.OverLimit, "Limit on topics and subscriptions (%d) reached for this access key.", limit)
+	}
+	if err != nil {
+		done()
+		return nil, err
+	}
+	return done, nil
+}

@@ -1,0 +1,164 @@
+package gateway
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/wire"
+	"sqsgate/internal/query"
+	"sqsgate/internal/sns"
+	"sqsgate/internal/sns/protocol"
+	"sqsgate/internal/ydb"
+)
+
+// snsRoute is one SNS action. run decodes the request, does the work and returns the response.
+type snsRoute struct {
+	name string // with sns.ActionPrefix
+	run  func(*call) ([]byte, error)
+}
+
+// snsTable returns the SNS routes by the value of the Action parameter.
+func (s *Server) snsTable() map[string]snsRoute {
+	type response = protocol.Response
+	const topic, subscription = "TopicArn", "SubscriptionArn"
+	table := map[string]snsRoute{
+		"CreateTopic":        onSNS(protocol.CreateTopic, changing(s, s.createTopic), (*response).TopicARN),
+		"DeleteTopic":        onSNS(protocol.Resource(topic), changing(s, s.deleteTopic), nil),
+		"GetTopicAttributes": onSNS(protocol.Resource(topic), timed(s, s.getTopicAttributes), (*response).Attributes),
+		"SetTopicAttributes": onSNS(protocol.SetAttribute(topic), changing(s, s.setTopicAttributes), nil),
+		"ListTopics":         onSNS(protocol.List, timed(s, s.listTopics), (*response).Topics),
+
+		"ListTagsForResource": onSNS(protocol.Resource("ResourceArn"), timed(s, s.listTagsForResource), (*response).Tags),
+		"TagResource":         onSNS(protocol.TagResource, changing(s, s.tagResource), (*response).Empty),
+		"UntagResource":       onSNS(protocol.UntagResource, changing(s, s.untagResource), (*response).Empty),
+
+		"Subscribe":                 onSNS(protocol.Subscribe, changing(s, s.subscribe), (*response).SubscriptionARN),
+		"Unsubscribe":               onSNS(protocol.Resource(subscription), changing(s, s.unsubscribe), nil),
+		"GetSubscriptionAttributes": onSNS(protocol.Resource(subscription), timed(s, s.getSubscriptionAttributes), (*response).Attributes),
+		"SetSubscriptionAttributes": onSNS(protocol.SetAttribute(subscription), changing(s, s.setSubscriptionAttributes), nil),
+		"ListSubscriptions":         onSNS(protocol.List, timed(s, s.listSubscriptions), (*response).Subscriptions),
+		"ListSubscriptionsByTopic":  onSNS(protocol.List, timed(s, s.listSubscriptionsByTopic), (*response).Subscriptions),
+
+		"Publish":      onSNS(protocol.Publish, detached(s, s.publish), (*response).Published),
+		"PublishBatch": onSNS(protocol.PublishBatch, detached(s, s.publishBatch), (*response).PublishedBatch),
+	}
+	for action, rt := range table {
+		rt.name = sns.ActionPrefix + action
+		table[action] = rt
+	}
+	return table
+}
+
+// onSNS combines an SNS action with its decoder and encoder. encode is nil for an action without a result.
+func onSNS[Req, Res any](decode func(*query.Form, *Req) error, run action[Req, Res], encode func(*protocol.Response, *Res)) snsRoute {
+	return snsRoute{run: func(c *call) ([]byte, error) {
+		var r Req
+		if err := decode(c.input.Form(), &r); err != nil {
+			return nil, err
+		}
+		res, err := run(c.traced(c.request.Context()), c, &r)
+		if err != nil {
+			return nil, err
+		}
+		return protocol.Success(c.input.Action, c.event.requestID, res, encode), nil
+	}}
+}
+
+// isSNS reports whether a request is for SNS. It is called only for actions that SQS lacks or that
+// both services have. The Version parameter decides; without one, the action or the signature does.
+func (s *Server) isSNS(c *call) bool {
+	if c.event.format == wire.JSON || c.input.Action == "" {
+		return false
+	}
+	if version := c.input.Form().Get("Version"); version != "" {
+		return version == sns.Version
+	}
+	return c.event.sns || s.snsRoutes[c.input.Action].run != nil
+}
+
+// serveSNS runs the SNS action of an authenticated request and writes the response. signed is the
+// service that the request is signed for.
+func (s *Server) serveSNS(x *exchange, signed string) {
+	x.event.sns, x.event.format = true, wire.XML
+	body, err := s.runSNS(&x.call, signed)
+	if err != nil {
+		s.failSNS(x, err)
+		return
+	}
+	done, ok := s.responses.hold(x.call.request, cap(body))
+	if !ok {
+		s.failSNS(x, errOverload)
+		return
+	}
+	defer done()
+	s.write(x, http.StatusOK, body)
+}
+
+func (s *Server) runSNS(c *call, signed string) ([]byte, error) {
+	rt, known := s.snsRoutes[c.input.Action]
+	if !known {
+		return nil, sns.UnknownAction(c.input.Action)
+	}
+	c.event.action = rt.name
+	if err := checkService(signed, sns.Service); err != nil {
+		return nil, err
+	}
+	if c.caller != nil && !c.caller.AllowsAction(rt.name) {
+		return nil, s.deniedSNS(c, rt.name, "*")
+	}
+	return rt.run(c)
+}
+
+// failSNS writes an error response of SNS.
+func (s *Server) failSNS(x *exchange, err error) {
+	f := snsFault(err, x.event.action)
+	x.event.format, x.event.code, x.event.cause = wire.XML, f.Code, err
+	s.write(x, f.Status, protocol.Failure(f.Type(), f.Code, f.Message+canonicalStrings(err, wire.XML), x.event.requestID))
+}
+
+// snsFault converts any error of an action to the error that an SNS client sees. Errors of the
+// layers that SNS shares with SQS are classified by outward, and renamed where SNS differs.
+func snsFault(err error, action string) wire.Fault {
+	sender := func(code sns.Code, message string) wire.Fault {
+		return wire.Fault{Code: string(code), Status: code.Status(), Sender: true, Message: message}
+	}
+	if e, ok := errors.AsType[*sns.Error](err); ok {
+		return sender(e.Code, e.Message)
+	}
+	if errors.Is(err, catalog.ErrRefused) && !errors.As(err, new(*ydb.Error)) { // the catalog's own text names the cause
+		return sender(sns.InvalidParameter, sns.Invalid("%s", strings.TrimPrefix(err.Error(), catalog.ErrRefused.Error()+": ")).Message)
+	}
+	e := outward(err)
+	message := e.Message
+	if rest, ok := strings.CutPrefix(message, "The queue"); ok {
+		message = strings.Replace("The topic"+rest, "topic's topic", "YDB topic", 1)
+	}
+	switch kind := e.Kind; {
+	case kind == api.QueueDoesNotExist:
+		return sender(sns.NotFound, "Topic does not exist")
+	case kind == api.AccessDenied:
+		return sender(sns.AuthorizationError, message)
+	case kind == api.RequestThrottled:
+		return sender(sns.Throttling, message)
+	case kind == api.OverLimit && action == "sns:Subscribe":
+		return sender(sns.SubscriptionLimitExceeded, message)
+	case kind == api.OverLimit:
+		return sender(sns.TopicLimitExceeded, message)
+	case kind == api.InvalidParameterValue, kind == api.UnsupportedOperation:
+		return sender(sns.InvalidParameter, sns.Invalid("%s", message).Message)
+	}
+	f := faultOf(e.Kind)
+	f.Message = message
+	return f
+}
+
+// ifMissing replaces catalog.ErrNotFound with another error, which may be nil.
+func ifMissing(err, replacement error) error {
+	if errors.Is(err, catalog.ErrNotFound) {
+		return replacement
+	}
+	return err
+}

@@ -1,0 +1,149 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"sqsgate/gateway/api"
+	"sqsgate/internal/sns"
+	"sqsgate/internal/sns/topics"
+)
+
+// createTopic serves CreateTopic and returns the ARN.
+//
+// It also succeeds for an existing topic if the attributes and tags in the request match the
+// topic's. Errors: InvalidParameter, TagLimitExceeded, TopicLimitExceeded.
+func (s *Server) createTopic(ctx context.Context, c *call, r *sns.CreateTopicRequest) (*string, error) {
+	stored, err := sns.CheckNewTopic(r.Name, r.Attributes)
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(s.mayCreateTopic(c, r), sns.CheckTags(r.Tags, nil)); err != nil {
+		return nil, err
+	}
+	if r.DataProtectionPolicy != "" {
+		return nil, sns.Invalid("DataProtectionPolicy Reason: This server has no message data protection.")
+	}
+	done, err := s.reserveSNS(ctx, c, r.Name, "")
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	t, created, err := s.topics.CreateTopic(ctx, r.Name, sns.IsFIFO(r.Name), stored, r.Tags)
+	if err != nil {
+		return nil, err
+	}
+	described := s.describeTopic(&t)
+	if !created {
+		err = described.CheckRepeat(r, stored)
+	}
+	return &described.ARN, err
+}
+
+// mayCreateTopic checks the permissions of CreateTopic. Tags need TagResource, as at AWS. A topic on
+// an existing YDB topic lets its users read and write that data, so its creator must be allowed to.
+func (s *Server) mayCreateTopic(c *call, r *sns.CreateTopicRequest) error {
+	err := s.mayUseTopic(c, r.Name)
+	if len(r.Tags) > 0 {
+		err = cmp.Or(err, s.mayDoOnTopic(c, "sns:TagResource", r.Name))
+	}
+	if path := r.Attributes[sns.AttrYdbTopic]; path != "" {
+		err = cmp.Or(err, s.mayDoOnQueue(c, "ReceiveMessage", path), s.mayDoOnQueue(c, "SendMessage", path))
+	}
+	return err
+}
+
+func (s *Server) describeTopic(t *topics.Topic) *sns.Topic {
+	return &sns.Topic{ARN: s.topicARN(t.Name), Owner: s.opts.Account, Attributes: t.Attributes, Tags: t.Tags}
+}
+
+// deleteTopic serves DeleteTopic, which also deletes the subscriptions. As at AWS, it succeeds if
+// the topic does not exist.
+func (s *Server) deleteTopic(ctx context.Context, c *call, r *sns.ResourceRequest) (*api.Nothing, error) {
+	name, err := s.topicName(c, "TopicArn", r.ARN)
+	if err != nil {
+		return nil, err
+	}
+	return &api.Nothing{}, ifMissing(s.topics.DeleteTopic(ctx, name), nil)
+}
+
+// getTopicAttributes serves GetTopicAttributes.
+func (s *Server) getTopicAttributes(ctx context.Context, c *call, r *sns.ResourceRequest) (*map[string]string, error) {
+	t, err := s.topic(ctx, c, "TopicArn", r.ARN)
+	if err != nil {
+		return nil, err
+	}
+	subscriptions, err := s.topics.Subscriptions(ctx, t.Name, "", math.MaxInt)
+	return new(s.describeTopic(&t).Describe(len(subscriptions))), err
+}
+
+// topic returns the topic in the ARN of a request parameter, if the caller may use it.
+func (s *Server) topic(ctx context.Context, c *call, parameter, arn string) (topics.Topic, error) {
+	name, err := s.topicName(c, parameter, arn)
+	if err != nil {
+		return topics.Topic{}, err
+	}
+	return s.topics.Topic(ctx, name)
+}
+
+// setTopicAttributes serves SetTopicAttributes, which sets one attribute.
+func (s *Server) setTopicAttributes(ctx context.Context, c *call, r *sns.SetAttributeRequest) (*api.Nothing, error) {
+	name, err := s.topicName(c, "TopicArn", r.ARN)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
+		stored, err := sns.CheckTopicAttributes(name, map[string]string{r.Name: r.Value}, t.Attributes)
+		return map[string]string{r.Name: stored[r.Name]}, err
+	})
+	return &api.Nothing{}, err
+}
+
+// listTopics serves ListTopics. With authentication, only the topics that the caller may use are listed.
+func (s *Server) listTopics(ctx context.Context, c *call, r *sns.ListRequest) (*sns.TopicList, error) {
+	after, err := sns.ParseToken(r.NextToken)
+	if err != nil {
+		return nil, err
+	}
+	list, err := s.visibleTopics(ctx, c, after)
+	if err != nil {
+		return nil, err
+	}
+	res := &sns.TopicList{}
+	list, res.NextToken = sns.Page(list, func(t topics.Topic) string { return t.Name })
+	for i := range list {
+		res.ARNs = append(res.ARNs, s.topicARN(list[i].Name))
+	}
+	return res, nil
+}
+
+// errNoResource replaces NotFound in the tag actions.
+var errNoResource = sns.Errorf(sns.ResourceNotFound, "Resource does not exist")
+
+// listTagsForResource serves ListTagsForResource.
+func (s *Server) listTagsForResource(ctx context.Context, c *call, r *sns.ResourceRequest) (*map[string]string, error) {
+	t, err := s.topic(ctx, c, "ResourceArn", r.ARN)
+	return &t.Tags, ifMissing(err, errNoResource)
+}
+
+// tagResource serves TagResource. Limit: 50 tags per topic.
+func (s *Server) tagResource(ctx context.Context, c *call, r *sns.TagRequest) (*api.Nothing, error) {
+	t, err := s.topic(ctx, c, "ResourceArn", r.ARN)
+	if err == nil {
+		err = sns.CheckTags(r.Tags, t.Tags)
+	}
+	if err == nil {
+		err = s.topics.TagTopic(ctx, t.Name, r.Tags, nil)
+	}
+	return &api.Nothing{}, ifMissing(err, errNoResource)
+}
+
+// untagResource serves UntagResource. Unknown keys are ignored.
+func (s *Server) untagResource(ctx context.Context, c *call, r *sns.UntagRequest) (*api.Nothing, error) {
+	t, err := s.topic(ctx, c, "ResourceArn", r.ARN)
+	if err == nil {
+		err = s.topics.TagTopic(ctx, t.Name, nil, r.Keys)
+	}
+	return &api.Nothing{}, ifMissing(err, errNoResource)
+}
