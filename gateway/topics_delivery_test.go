@@ -22,10 +22,6 @@ import (
 	"sqsgate/topicd"
 )
 
-func deadLettersTo(queue string) string {
-	return fmt.Sprintf(`{"deadLetterTargetArn":%q}`, arnPrefix+queue)
-}
-
 // subscriptionStatus returns what the admin API says about the subscription of a queue.
 func (s *stack) subscriptionStatus(topic, queue string) topics.Status {
 	s.t.Helper()
