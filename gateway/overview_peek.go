@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsgate/codec"
@@ -76,7 +77,7 @@ func (o *Overview) peek(ctx context.Context, name string, query *admin.MessageQu
 	case isGone(out.err):
 		return nil, "", admin.ErrNoQueue
 	case out.err != nil:
-		return nil, "", fmt.Errorf("%w: %w", admin.ErrUnavailable, out.err)
+		return nil, "", fmt.Errorf("%w: %s", admin.ErrUnavailable, strings.ReplaceAll(out.err.Error(), "\n", "; "))
 	case out.peeked.Next == nil:
 		return out.peeked.Entries, "", nil
 	}

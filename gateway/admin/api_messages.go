@@ -6,6 +6,8 @@ import (
 	"net/http"
 
 	"github.com/gorilla/mux"
+
+	"sqsgate/internal/audit"
 )
 
 // peek serves /api/queues/NAME/messages and /api/queues/NAME/blocked-groups.
@@ -25,6 +27,10 @@ func (a *queueAPI) peek(peeker Peeker) func(context.Context, *http.Request) (any
 		if err := a.opts.requireTokenBeyondLoopback(r); err != nil {
 			return nil, &statusError{http.StatusForbidden, err.Error()}
 		}
+		if foreignOrigin(r) {
+			a.opts.Audit.Record(auditEvent(r, audit.Denied, "foreign origin"))
+			return nil, &statusError{http.StatusForbidden, "requests with a foreign Origin header are rejected"}
+		}
 		query, err := messageQuery(r)
 		if err != nil {
 			return nil, err
@@ -41,6 +47,13 @@ func (a *queueAPI) peek(peeker Peeker) func(context.Context, *http.Request) (any
 		a.opts.auditRead(r, name)
 		return page, nil
 	}
+}
+
+// foreignOrigin reports whether a page of another origin sent the request. Browsers send no
+// Sec-Fetch-Site header to a plain HTTP address other than loopback.
+func foreignOrigin(r *http.Request) bool {
+	origin := r.Header.Get("Origin")
+	return origin != "" && origin != "http://"+r.Host && origin != "https://"+r.Host
 }
 
 // messageQuery parses the parameters of a peek.

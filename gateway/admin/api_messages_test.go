@@ -38,12 +38,13 @@ func TestMessagesNeedATokenBeyondLoopback(t *testing.T) {
 		status           int
 		response, record string
 	}{
-		"loopback":      {Options{Local: true}, "localhost", "", 200, "secret", read},
-		"rebinding":     {Options{Local: true}, "example.com", "", 403, "Host", denied},
-		"proxy":         {Options{Local: true}, "localhost", "X-Forwarded-For", 403, "--admin-token-file", denied},
-		"any address":   {Options{}, "127.0.0.1", "", 403, "--admin-token-file", denied},
-		"missing token": {Options{Token: token, Local: true}, "localhost", "", 401, "Bearer", denied},
-		"token":         {Options{Token: token}, "example.com", "Authorization", 200, "secret", read + `,"principal":"admin-token"`},
+		"loopback":       {Options{Local: true}, "localhost", "", 200, "secret", read},
+		"rebinding":      {Options{Local: true}, "example.com", "", 403, "Host", denied},
+		"proxy":          {Options{Local: true}, "localhost", "X-Forwarded-For", 403, "--admin-token-file", denied},
+		"foreign origin": {Options{Local: true}, "localhost", "Origin", 403, "Origin", denied},
+		"any address":    {Options{}, "127.0.0.1", "", 403, "--admin-token-file", denied},
+		"missing token":  {Options{Token: token, Local: true}, "localhost", "", 401, "Bearer", denied},
+		"token":          {Options{Token: token}, "example.com", "Authorization", 200, "secret", read + `,"principal":"admin-token"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "audit.log")
