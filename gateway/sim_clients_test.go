@@ -25,10 +25,7 @@ func (c *simClient) pause(ctx context.Context) bool {
 func (c *simClient) produce(ctx context.Context) {
 	for n := 0; c.pause(ctx); n++ {
 		m := &message{queue: c.q.name, fifo: c.q.fifo, body: fmt.Sprintf("%s-%d", c.name, n)}
-		c.w.h.mu.Lock()
-		c.w.h.by[m.body] = m
-		c.w.h.order = append(c.w.h.order, m)
-		c.w.h.mu.Unlock()
+		c.w.h.expect(m)
 		in := object{"QueueUrl": c.q.url, "MessageBody": m.body}
 		if c.q.fifo {
 			m.group = c.name
@@ -88,8 +85,8 @@ func (c *simClient) receive(ctx context.Context, hidden, wait time.Duration) []*
 	defer c.w.h.mu.Unlock()
 	for i, one := range all {
 		got, _ := one.(object)
-		m := c.w.h.by[text(got["Body"])]
-		if m == nil || m.queue != c.q.name {
+		m := c.w.h.by[c.q.name+" "+text(got["Body"])]
+		if m == nil {
 			c.w.t.Errorf("%v was received from %s", got["Body"], c.q.name)
 			continue
 		}

@@ -15,7 +15,7 @@ type history struct {
 	mu    sync.Mutex
 	began time.Time
 	n     int64
-	by    map[string]*message // by body
+	by    map[string]*message // by queue and body
 	order []*message
 	notes []note
 }
@@ -75,6 +75,14 @@ func newHistory() *history { return &history{began: time.Now(), by: make(map[str
 func (h *history) now() instant {
 	h.n++
 	return instant{h.n, time.Now()}
+}
+
+// expect registers a message that is about to be sent.
+func (h *history) expect(m *message) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.by[m.queue+" "+m.body] = m
+	h.order = append(h.order, m)
 }
 
 func (h *history) note(format string, args ...any) {

@@ -24,8 +24,8 @@ var (
 )
 
 // TestSimulation runs two to four complete gateways against one topic server in virtual time, with
-// catalog, shared consumers, membership and peer connections. Clients call random gateways
-// while processes stall, crash, leave and join, networks fail in one or both directions, and the
+// catalog, shared consumers, SNS topics, membership and peer connections. Clients call random gateways
+// while partitions split, processes stall, crash, leave and join, networks fail in one or both directions, and the
 // topic server leaves calls without a response.
 // Every response must hold. If gateways only leave and join, no request may fail.
 func TestSimulation(t *testing.T) {
@@ -45,6 +45,7 @@ type simulation struct {
 	faults   *rand.Rand // used by the goroutine that injects faults
 	names    int
 	queues   []simulated
+	topics   []simTopic
 
 	mu     sync.Mutex
 	rnd    *rand.Rand // used for calls to the topic server
@@ -83,6 +84,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		q.url = w.all[0].create(q.name, attributes)
 		w.queues = append(w.queues, q)
 	}
+	w.subscribeQueues()
 	w.until = time.Now().Add(time.Duration(30+w.faults.IntN(60)) * time.Second)
 	return w
 }
@@ -193,6 +195,12 @@ func (w *simulation) run() {
 		}
 	}
 	clients.Go(func() { (&simClient{w: w, rnd: source(9, uint64(w.names))}).remake(ctx) })
+	for i, topic := range w.topics {
+		c := &simClient{w: w, rnd: source(uint64(10+i), uint64(w.names))}
+		clients.Go(func() { c.publish(ctx, topic) })
+	}
+	splits := source(20, w.faults.Uint64())
+	clients.Go(func() { w.split(faulty, splits) })
 	w.disturb(faulty)
 	if !w.graceful {
 		w.silenceAll()
@@ -269,19 +277,29 @@ func (w *simulation) agreed() {
 
 // call sends a request to a random gateway. It returns nil if there is no valid response.
 func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action string, params object) object {
+	body := w.exchange(ctx, rnd, a, action, func(m *fellow) *http.Request { return m.request(action, params) })
+	if a.verdict != done {
+		return nil
+	}
+	answer := object{}
+	if len(body) > 0 {
+		must(w.t, json.Unmarshal(body, &answer))
+	}
+	return answer
+}
+
+// exchange sends a request to a random gateway, records its verdict in a, and returns the response's body.
+func (w *simulation) exchange(ctx context.Context, rnd *rand.Rand, a *ask, action string, request func(*fellow) *http.Request) []byte {
 	m, over := w.pick(rnd)
 	defer over()
 	w.h.begin(a, m.name)
 	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
 	defer cancel()
-	got, err := m.send(ctx, m.request(action, params))
-	v, answer := unknown, object(nil)
+	got, err := m.send(ctx, request(m))
+	v := unknown
 	switch {
 	case err == nil && got.status == http.StatusOK:
-		v, answer = done, object{}
-		if len(got.body) > 0 {
-			must(w.t, json.Unmarshal(got.body, &answer))
-		}
+		v = done
 	case err == nil && got.status < 500:
 		v = refused
 	case ctx.Err() == nil:
@@ -291,5 +309,5 @@ func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action st
 		w.h.note("%s at %s: %d %.300s, %v", action, m.name, got.status, got.body, err)
 	}
 	w.h.end(a, v)
-	return answer
+	return got.body
 }

@@ -1,0 +1,95 @@
+package gateway_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"regexp"
+	"time"
+
+	"sqsgate/internal/sns/topics"
+)
+
+// simTopic is an SNS topic and its subscribed queues.
+type simTopic struct {
+	topics.Topic
+	queues []simulated
+}
+
+// subscribeQueues subscribes the standard queues to a standard topic, and all but one queue to a FIFO
+// topic. A FIFO queue would hide a repeated delivery, but the standard one shows it.
+func (w *simulation) subscribeQueues() {
+	for _, topic := range []struct {
+		name   string
+		queues []simulated
+	}{{"fan", w.queues[:2]}, {"fan.fifo", w.queues[1:]}} {
+		made := simTopic{w.all[0].fanOut(topic.name, nil), topic.queues}
+		for _, q := range topic.queues {
+			w.all[0].subscribeRaw(made.Topic, q.name)
+		}
+		w.topics = append(w.topics, made)
+	}
+}
+
+// publish publishes messages one after another, and expects each in every subscribed queue. It retries
+// FIFO messages until it gets a response, and sometimes once more.
+func (c *simClient) publish(ctx context.Context, topic simTopic) {
+	for n := 0; c.pause(ctx) && c.pause(ctx); n++ {
+		body, group := fmt.Sprintf("%s-%d", topic.Name, n), fmt.Sprint(topic.Name, n%3)
+		in := []string{"TopicArn", topicPrefix + topic.Name, "Message", body}
+		if topic.FIFO {
+			in = append(in, "MessageGroupId", group, "MessageDeduplicationId", body)
+		}
+		copies := make([]*message, len(topic.queues))
+		for i, q := range topic.queues {
+			copies[i] = &message{queue: q.name, fifo: q.fifo, group: group, body: body}
+			c.w.h.expect(copies[i])
+		}
+		var sent ask
+		id := c.w.publish(c.rnd, &sent, in)
+		for tries := 0; topic.FIFO && (id == "" && tries < 20 || tries == 0 && c.rnd.IntN(4) == 0); tries++ {
+			var again ask
+			switch repeated := c.w.publish(c.rnd, &again, in); {
+			case id == "":
+				id, sent.to, sent.verdict = repeated, again.to, again.verdict
+			case repeated != "" && repeated != id:
+				c.w.t.Errorf("%s was published twice, as %s and %s%s", body, id, repeated, c.w.h.story(copies[0]))
+			}
+		}
+		c.w.h.mu.Lock()
+		for _, m := range copies {
+			m.send = sent
+		}
+		c.w.h.mu.Unlock()
+	}
+}
+
+var publishedID = regexp.MustCompile(`<MessageId>(.+?)</MessageId>`)
+
+// publish sends a Publish request to a random gateway, and returns the message ID, or "" if it fails.
+func (w *simulation) publish(rnd *rand.Rand, a *ask, in []string) (id string) {
+	got := w.exchange(context.Background(), rnd, a, "Publish", func(m *fellow) *http.Request {
+		r := m.snsRequest("Publish", in...)
+		r.RequestURI = "" // a client sends it
+		return r
+	})
+	if a.verdict == refused {
+		w.t.Errorf("Publish was rejected: %s", got)
+	}
+	if match := publishedID.FindSubmatch(got); match != nil {
+		return string(match[1])
+	}
+	return ""
+}
+
+// split splits the first partition of each SNS topic and of two subscribed queues, at random times.
+func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
+	paths := []string{w.topics[0].Entry.Topic, w.topics[1].Entry.Topic, "/local/" + w.queues[1].name, "/local/" + w.queues[2].name}
+	for _, i := range rnd.Perm(len(paths)) {
+		if !rest(ctx, time.Duration(rnd.IntN(20_000))*time.Millisecond) {
+			return
+		}
+		w.h.note("%s is split: %v", paths[i], w.control.Split(paths[i], 0))
+	}
+}
