@@ -136,7 +136,7 @@ func TestAdminNamesWhatIsWrong(t *testing.T) {
 		"/api/queues/%00%0A%22%3Cb%3E":                          {404, `queue "\x00\n\"<b>" does not exist`},
 		"/api/queues/%E2%98%83":                                 {404, `queue "☃" does not exist`},
 		"/api/queues/" + strings.Repeat("x", 5000):              {404, `xxx"... does not exist`},
-		"/api/topics":                                           {404, `unknown path "/api/topics"`},
+		"/api/things":                                           {404, `unknown path "/api/things"`},
 		"/api/":                                                 {404, `unknown path "/api/"`},
 	} {
 		var got admin.Failure
