@@ -141,13 +141,19 @@ func (c *Conn) arm(extra time.Duration) (net.Conn, error) {
 	return conn, conn.SetDeadline(time.Now().Add(c.timeout + min(extra, maxExtraTime)))
 }
 
-// call sends c.payload and returns the response body. extra is added to the timeout.
+// call is exchange in the JSON protocol.
 func (c *Conn) call(action string, extra time.Duration) ([]byte, error) {
+	return c.exchange(action, extra, c.head)
+}
+
+// exchange sends c.payload and returns the response body. head writes the request's head into
+// c.request. extra is added to the timeout.
+func (c *Conn) exchange(action string, extra time.Duration, head func(action string) error) ([]byte, error) {
 	conn, err := c.arm(extra)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.head(action); err != nil {
+	if err := head(action); err != nil {
 		return nil, err
 	}
 	c.request = append(c.request, c.payload...)
@@ -166,14 +172,19 @@ func (c *Conn) call(action string, extra time.Duration) ([]byte, error) {
 	return c.response, nil
 }
 
-func (c *Conn) head(action string) error {
+// commonHead starts a request with the lines that both protocols have.
+func (c *Conn) commonHead(contentType string) []byte {
 	h := append(c.request[:0], "POST / HTTP/1.1\r\nHost: "...)
 	h = append(h, c.endpoint.host...)
-	h = append(h, "\r\nContent-Type: "+contentType+"\r\nX-Amz-Target: AmazonSQS."...)
-	h = append(h, action...)
+	h = append(append(h, "\r\nContent-Type: "...), contentType...)
 	h = append(h, "\r\nContent-Length: "...)
 	h = strconv.AppendInt(h, int64(len(c.payload)), 10)
-	h = append(h, "\r\n"...)
+	return append(h, "\r\n"...)
+}
+
+func (c *Conn) head(action string) error {
+	h := append(c.commonHead(contentType), "X-Amz-Target: AmazonSQS."...)
+	h = append(append(h, action...), "\r\n"...)
 	if c.sign != nil {
 		signed, err := c.sign(h, c.endpoint.host, "AmazonSQS."+action, c.payload)
 		if err != nil {

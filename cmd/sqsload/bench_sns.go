@@ -1,0 +1,219 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/base32"
+	"fmt"
+	mathrand "math/rand/v2"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/cmd/sqsload/process"
+	"sqsgate/cmd/sqsload/report"
+	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/retry"
+)
+
+const (
+	// deliverySamples is how many messages the median time of a delivery is taken from.
+	deliverySamples = 11
+	// deliveryTimeout bounds the wait for the next delivery, not for all of them.
+	deliveryTimeout = 20 * time.Second
+	deliveryPoll    = 50 * time.Millisecond
+)
+
+// fanOut compares Publish with SendMessage. Each run has a new server, so that it does not pay for
+// the compactions of another, and the rows take turns.
+func (c *benchCommand) fanOut(ctx context.Context, _ *streams, b *report.Bench) error {
+	rows := []report.FanOut{{Action: "SendMessage", Queues: 1}, {Action: "Publish"}, {Action: "Publish", Queues: 1}, {Action: "Publish", Queues: 10}}
+	for range c.Repeat {
+		for i := range rows {
+			if err := c.withFanOut(ctx, &rows[i], c.fanOutCPU); err != nil {
+				return err
+			}
+		}
+	}
+	for i := range rows {
+		if rows[i].Queues == 0 {
+			continue
+		}
+		if err := c.withFanOut(ctx, &rows[i], deliveryRoundTrips, latencyFlag(roundTripLatency)); err != nil {
+			return err
+		}
+	}
+	b.FanOut = rows
+	return nil
+}
+
+// fanOutRun is a server with the topic and the queues of one row.
+type fanOutRun struct {
+	row      *report.FanOut
+	server   *process.Server
+	endpoint sqs.Endpoint
+	queues   []sqs.Queue
+	send     func(conn *sqs.Conn, body []byte) error
+	text     []byte // random letters and digits, which bodies are cut from
+	size     int    // of a body
+	sent     atomic.Int64
+}
+
+func (c *benchCommand) withFanOut(ctx context.Context, row *report.FanOut, measure func(context.Context, *fanOutRun) error, flags ...string) error {
+	err := c.withServer(ctx, func(server *process.Server) error {
+		o, err := c.options(server)
+		if err != nil {
+			return err
+		}
+		random := make([]byte, 1<<20+o.BodyBytes)
+		_, _ = rand.Read(random) // it never fails
+		text := base32.StdEncoding.WithPadding(base32.NoPadding).AppendEncode(nil, random)
+		r := &fanOutRun{row: row, server: server, endpoint: o.Endpoint, text: text, size: o.BodyBytes}
+		if err := r.each(ctx, 1, func(_ context.Context, conn *sqs.Conn, _ int) error { return r.create(conn) }); err != nil {
+			return err
+		}
+		return measure(ctx, r)
+	}, flags...)
+	if err != nil {
+		return fmt.Errorf("%s to %d queues: %w", row.Action, row.Queues, err)
+	}
+	return nil
+}
+
+func (r *fanOutRun) create(conn *sqs.Conn) error {
+	for i := range r.row.Queues {
+		q, err := conn.CreateQueue("fan-out-"+strconv.Itoa(i), nil)
+		if err != nil {
+			return err
+		}
+		r.queues = append(r.queues, q)
+	}
+	if r.row.Action == "SendMessage" {
+		r.send = func(conn *sqs.Conn, body []byte) error { return conn.Send(r.queues[0], sqs.Outgoing{Body: body}) }
+		return nil
+	}
+	topic, err := conn.CreateTopic("fan-out")
+	for i := 0; err == nil && i < len(r.queues); i++ {
+		err = conn.Subscribe(topic, r.queues[i])
+	}
+	r.send = func(conn *sqs.Conn, body []byte) error { return conn.Publish(topic, body) }
+	return err
+}
+
+// each calls use concurrently on n new connections. The first error interrupts the others.
+func (r *fanOutRun) each(ctx context.Context, n int, use func(ctx context.Context, conn *sqs.Conn, i int) error) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for i := range n {
+		group.Go(func() error {
+			conn := sqs.NewConn(r.endpoint, deliveryTimeout, nil)
+			defer func() { _ = conn.Close() }() // no request is in flight
+			defer context.AfterFunc(ctx, conn.Interrupt)()
+			return use(ctx, conn, i)
+		})
+	}
+	return group.Wait()
+}
+
+func (r *fanOutRun) body() []byte { return r.text[mathrand.IntN(len(r.text)-r.size):][:r.size] }
+
+// fanOutCPU measures the server's CPU time per call, including delivery, and keeps the row's best run.
+func (c *benchCommand) fanOutCPU(ctx context.Context, r *fanOutRun) error {
+	if err := r.load(ctx, c.Connections, c.Warmup/8); err != nil {
+		return err
+	}
+	began, sentBefore := time.Now(), r.sent.Load()
+	cpuBefore, _ := process.CPU(r.server.PID()) // 0 without /proc, which the table shows
+	if err := r.load(ctx, c.Connections, c.Duration/4); err != nil {
+		return err
+	}
+	cpu, _ := process.CPU(r.server.PID())
+	calls := float64(r.sent.Load() - sentBefore)
+	if micros := float64((cpu - cpuBefore).Microseconds()) / calls; r.row.PerSecond == 0 || micros < r.row.ServerMicros {
+		r.row.ServerMicros, r.row.PerSecond = micros, calls/time.Since(began).Seconds()
+	}
+	return nil
+}
+
+// load sends for a time, and then waits until every queue has every message.
+func (r *fanOutRun) load(ctx context.Context, connections int, duration time.Duration) error {
+	end := time.Now().Add(duration)
+	err := r.each(ctx, connections, func(_ context.Context, conn *sqs.Conn, _ int) error {
+		for more := true; more; more = time.Now().Before(end) {
+			if err := r.send(conn, r.body()); err != nil {
+				return err
+			}
+			r.sent.Add(1)
+		}
+		return nil
+	})
+	for i := 0; err == nil && i < len(r.queues); i++ {
+		err = r.each(ctx, 1, func(ctx context.Context, conn *sqs.Conn, _ int) error { return r.awaitAll(ctx, conn, r.queues[i]) })
+	}
+	return err
+}
+
+// awaitAll fails if a queue gets too many messages, or stops getting the missing ones.
+func (r *fanOutRun) awaitAll(ctx context.Context, conn *sqs.Conn, q sqs.Queue) error {
+	want := int(r.sent.Load())
+	for most, progress := 0, time.Now(); ; {
+		have, err := conn.Visible(q)
+		switch {
+		case err != nil || have == want:
+			return err
+		case have > want || have <= most && time.Since(progress) > deliveryTimeout:
+			return fmt.Errorf("%s has %d messages, but %d were acknowledged", q.URL, have, want)
+		case have > most:
+			most, progress = have, time.Now()
+		}
+		if !retry.Wait(ctx, deliveryPoll, nil) {
+			return ctx.Err()
+		}
+	}
+}
+
+// deliveryRoundTrips sends one message at a time while every queue has a long poll waiting. The
+// median ignores the first message, which opens the queues.
+func deliveryRoundTrips(ctx context.Context, r *fanOutRun) error {
+	var took [deliverySamples]time.Duration
+	for i := range took {
+		body := r.body()
+		var sent time.Time
+		received := make([]time.Time, len(r.queues))
+		err := r.each(ctx, len(r.queues)+1, func(ctx context.Context, conn *sqs.Conn, n int) (err error) {
+			if n < len(r.queues) {
+				received[n], err = awaitOne(conn, r.queues[n], body)
+				return err
+			}
+			if !retry.Wait(ctx, 3*roundTripLatency, nil) { // until the polls are waiting
+				return ctx.Err()
+			}
+			sent = time.Now()
+			return r.send(conn, body)
+		})
+		if err != nil {
+			return err
+		}
+		took[i] = slices.MaxFunc(received, time.Time.Compare).Sub(sent)
+	}
+	slices.Sort(took[:])
+	r.row.LatencyMS = milliseconds(roundTripLatency)
+	r.row.RoundTrips = milliseconds(took[deliverySamples/2]) / r.row.LatencyMS
+	return nil
+}
+
+// awaitOne receives and deletes the only message of a queue, and returns when it arrived.
+func awaitOne(conn *sqs.Conn, q sqs.Queue, body []byte) (time.Time, error) {
+	got, err := conn.Receive(q, 10, deliveryTimeout, nil)
+	arrived := time.Now()
+	if err != nil {
+		return arrived, err
+	}
+	if len(got) != 1 || !bytes.Contains(got[0].Body, body) {
+		return arrived, fmt.Errorf("%s returned %d messages instead of the one that was sent", q.URL, len(got))
+	}
+	return arrived, conn.Delete(q, got[0].Receipt)
+}

@@ -1,0 +1,54 @@
+package report
+
+import (
+	"fmt"
+	"io"
+	"text/tabwriter"
+)
+
+// The targets of the fan-out benchmark.
+const (
+	publishCPUTarget = 1.2 // Publish without subscriptions, relative to SendMessage
+	deliveryTarget   = 3   // round trips that delivery adds
+)
+
+// FanOut is one row of the fan-out benchmark. The first row is SendMessage, which the others are
+// compared with.
+type FanOut struct {
+	Action string `json:"action"`
+	Queues int    `json:"queues"` // that receive each message
+	// PerSecond and ServerMicros count calls, from the first request until every queue has every message.
+	PerSecond    float64 `json:"per_second"`
+	ServerMicros float64 `json:"server_cpu_us_per_call"`
+	// RoundTrips is the median time from the request until the long poll of the last queue has
+	// returned the message. It is 0 without queues.
+	RoundTrips float64 `json:"round_trips,omitempty"`
+	LatencyMS  float64 `json:"latency_ms,omitempty"` // of one round trip
+}
+
+// fanOut prints the fan-out benchmark, if it has run.
+func (b *Bench) fanOut(w io.Writer) error {
+	if len(b.FanOut) == 0 {
+		return nil
+	}
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
+	_, _ = fmt.Fprintln(t, "\nSNS fan-out\tqueues\tcalls/s\tserver us/call\tCPU / SendMessage\ttarget\tround trips until received\tadded by delivery\ttarget\t")
+	send := b.FanOut[0]
+	for i, f := range b.FanOut {
+		var cpuTarget, trips, added, addedTarget string
+		if f.Queues == 0 {
+			cpuTarget = fmt.Sprint(publishCPUTarget)
+		} else {
+			trips = fmt.Sprintf("%.2f", f.RoundTrips)
+		}
+		if i > 0 && f.Queues > 0 {
+			added, addedTarget = fmt.Sprintf("%.2f", f.RoundTrips-send.RoundTrips), fmt.Sprint(deliveryTarget)
+		}
+		_, _ = fmt.Fprintf(t, "%s\t%d\t%.0f\t%.1f\t%s\t%s\t%s\t%s\t%s\t\n", f.Action, f.Queues, f.PerSecond, f.ServerMicros,
+			multiple(f.ServerMicros, send.ServerMicros), cpuTarget, trips, added, addedTarget)
+	}
+	if err := t.Flush(); err != nil {
+		return fmt.Errorf("printing the fan-out results: %w", err)
+	}
+	return nil
+}
