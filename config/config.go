@@ -107,6 +107,8 @@ type Gateway struct {
 
 	Queues Queues `name:"queues" yaml:"only" hidden:"" group:"queues" help:"Queues to create or update at startup; see Declared queues."`
 
+	SNSTopics SNSTopics `name:"topics" yaml:"only" hidden:"" group:"queues" help:"SNS topics and subscriptions to create or update at startup; see Declared topics."`
+
 	Codecs map[int32]string `name:"codecs" placeholder:"NUMBER=NAME" group:"sqs" help:"Names of custom Topic API codecs in the BodyEncoding attribute, such as 10010=brotli."`
 
 	Peer    Peer    `embed:"" prefix:"peer-" yaml:"peer" group:"peer"`

@@ -15,9 +15,15 @@ var errFileOnly = errors.New("can be set only in the --config file")
 // decodeList reads the list of a setting that Resolver passes as a node.
 func decodeList[T any](ctx *kong.DecodeContext, what string, decode func(*yaml.Node) (T, error)) ([]T, error) {
 	node, ok := ctx.Scan.Pop().Value.(*yaml.Node)
-	switch {
-	case !ok:
+	if !ok {
 		return nil, errFileOnly
+	}
+	return decodeItems(node, what, decode)
+}
+
+// decodeItems reads a list, or nothing from an empty value.
+func decodeItems[T any](node *yaml.Node, what string, decode func(*yaml.Node) (T, error)) ([]T, error) {
+	switch {
 	case node.Tag == "!!null":
 		return nil, nil
 	case node.Kind != yaml.SequenceNode:

@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
@@ -74,18 +76,49 @@ func textMap(n *yaml.Node, of func(*yaml.Node) (string, error)) (map[string]stri
 	return m, nil
 }
 
-// attributeText returns a queue attribute as written, or as JSON if it is a policy that is written
-// as a mapping.
+// attributeText returns an attribute as written, or as JSON if it is a policy that is written as
+// a mapping.
 func attributeText(n *yaml.Node) (string, error) {
 	if n.Kind != yaml.MappingNode {
 		return text(n)
+	}
+	// JSON has no dates and only strings as keys, so both stay as written.
+	for node := range policyNodes(n) {
+		if node.Tag == "!!timestamp" {
+			node.Tag = "!!str"
+		}
+		for i := 0; node.Kind == yaml.MappingNode && i < len(node.Content); i += 2 {
+			if key := node.Content[i]; key.Kind == yaml.ScalarNode && key.Tag != "!!merge" {
+				key.Tag = "!!str"
+			}
+		}
 	}
 	var policy map[string]any
 	if err := n.Decode(&policy); err != nil {
 		return "", err
 	}
-	b, err := json.Marshal(policy)
-	return string(b), err
+	var out strings.Builder
+	enc := json.NewEncoder(&out)
+	enc.SetEscapeHTML(false)
+	err := enc.Encode(policy)
+	return strings.TrimSuffix(out.String(), "\n"), err
+}
+
+// policyNodes yields root and every node below it once, also if aliases repeat nodes or form a cycle.
+func policyNodes(root *yaml.Node) iter.Seq[*yaml.Node] {
+	return func(yield func(*yaml.Node) bool) {
+		seen := make(map[*yaml.Node]bool)
+		for todo := []*yaml.Node{root}; len(todo) > 0; todo = todo[1:] {
+			n := resolveAlias(todo[0])
+			if seen[n] {
+				continue
+			}
+			if seen[n] = true; !yield(n) {
+				return
+			}
+			todo = append(todo, n.Content...)
+		}
+	}
 }
 
 // yaml prints the queues in the format of the file.

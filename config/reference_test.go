@@ -103,6 +103,33 @@ const referenceEnd = `
 written as mappings, and FifoQueue may be omitted. A missing queue is created. An existing queue gets the listed attributes
 and tags, and keeps its other ones and its messages. If a queue cannot be created or updated, sqsgate exits with status 2.
 
+## Declared topics
+
+´topics´ can be set only in the file. Each [SNS topic](sns.md) has a ´name´, ´attributes´ as in CreateTopic, ´tags´ and
+´subscriptions´. FifoTopic may be omitted. Each subscription has a ´queue´, which is a name, and ´attributes´ as in Subscribe.
+Policies may be written as mappings or as JSON strings.
+
+´´´yaml
+queues: [{name: billing}, {name: audit}, {name: undelivered}]
+topics:
+  - name: orders
+    subscriptions:
+      - queue: audit
+      - queue: billing
+        attributes:
+          RawMessageDelivery: true
+          FilterPolicyScope: MessageBody
+          FilterPolicy:
+            status: [paid, refunded]
+            total: [{numeric: [">", 0]}]
+          RedrivePolicy:
+            deadLetterTargetArn: arn:aws:sqs:us-east-1:000000000000:undelivered
+´´´
+
+Topics are applied at startup, after the queues and by the same rules. Subscribed queues and dead-letter queues must be declared
+or exist already. Nothing that is left out is removed: set an attribute to ´""´ to reset it, and call Unsubscribe or DeleteTopic
+to remove the rest.
+
 ## Example
 
 ´´´yaml
@@ -138,16 +165,17 @@ auth:
 ´´´
 `
 
-// The example of the page is a valid file.
+// The examples of the page are valid files.
 func TestReferenceExample(t *testing.T) {
-	_, rest, _ := strings.Cut(string(reference()), "```yaml\n")
-	example, _, _ := strings.Cut(rest, "```")
-	c, _, err := parse(t, []string{"--config={file}"}, nil, example)
-	if err != nil {
-		t.Fatal(err)
-	}
 	t.Setenv("ORDERS_SECRET", "hush")
-	if _, err := c.Resolved(); err != nil {
-		t.Error(err)
+	for _, rest := range strings.Split(string(reference()), "```yaml\n")[1:] {
+		example, _, _ := strings.Cut(rest, "```")
+		c, _, err := parse(t, []string{"--config={file}"}, nil, example)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Resolved(); err != nil {
+			t.Error(err)
+		}
 	}
 }

@@ -34,7 +34,7 @@ func (e *Error) Error() string {
 
 // shownName returns the flag of a setting, or the YAML path of a file-only setting.
 func shownName(key string) string {
-	if strings.Contains(key, ".") || key == queuesPath {
+	if strings.Contains(key, ".") || key == queuesPath || key == topicsPath {
 		return key
 	}
 	return "--" + key
@@ -99,6 +99,9 @@ func (c Config) Resolved() (_ Config, err error) {
 		return c, err
 	}
 	if c.Auth, err = c.Auth.resolved(); err != nil {
+		return c, err
+	}
+	if err := c.SNSTopics.validate(); err != nil {
 		return c, err
 	}
 	if c.StopDelay == nil && c.Several() {

@@ -62,6 +62,8 @@ func valueNode(v reflect.Value) *yaml.Node {
 		return value.yaml()
 	case Queues:
 		return value.yaml()
+	case SNSTopics:
+		return value.yaml()
 	case Keys:
 		return value.yaml()
 	case map[int32]string:

@@ -81,10 +81,15 @@ func (s *Server) Declare(ctx context.Context, all []Declaration) error {
 
 // declarationError wraps err in a DeclarationError if the operator must fix it, but not if it is transient.
 func declarationError(name string, err error) error {
-	if outward(err).Kind == api.ServiceUnavailable || outward(err).Kind == api.InternalFailure {
+	if isTransient(err) {
 		return fmt.Errorf("declaring queue %s: %w", name, err)
 	}
 	return &DeclarationError{name, err}
+}
+
+func isTransient(err error) bool {
+	kind := outward(err).Kind
+	return kind == api.ServiceUnavailable || kind == api.InternalFailure
 }
 
 func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) error {

@@ -8,9 +8,10 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway"
+	"sqsgate/internal/sns/declared"
 )
 
-// declareRetry is the interval between attempts to create the declared queues.
+// declareRetry is the interval between attempts to create the declared queues and topics.
 const declareRetry = 2 * time.Second
 
 // declarations validates and converts the declared queues. The error is a *config.Error.
@@ -32,18 +33,21 @@ func declarationError(err error) error {
 	if errors.As(err, &bad) {
 		return &config.Error{Key: "queues", Value: bad.Queue, Err: bad.Err}
 	}
+	if bad, ok := errors.AsType[*declared.Error](err); ok {
+		return &config.Error{Key: "topics", Value: bad.Topic, Err: bad.Err}
+	}
 	return nil
 }
 
-// declare creates or updates the declared queues. If the topic server is unreachable, it retries in
-// the background.
+// declare creates or updates the declared queues and topics. If the topic server is unreachable, it
+// retries in the background.
 func (p *gatewayProcess) declare(ctx context.Context) error {
-	if len(p.declared) == 0 {
+	if len(p.declared)+len(p.cfg.SNSTopics) == 0 {
 		p.declaredAll.Store(true)
 		return nil
 	}
 	first, cancel := context.WithTimeout(ctx, startWait)
-	err := p.edge.Declare(first, p.declared)
+	err := p.declareOnce(first)
 	cancel()
 	p.declaredAll.Store(err == nil)
 	if wrong := declarationError(err); err == nil || wrong != nil {
@@ -58,9 +62,17 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 	return nil
 }
 
+// declareOnce applies the queues first, because subscriptions name them.
+func (p *gatewayProcess) declareOnce(ctx context.Context) error {
+	if err := p.edge.Declare(ctx, p.declared); err != nil {
+		return err
+	}
+	return p.edge.DeclareTopics(ctx, p.cfg.SNSTopics)
+}
+
 func (p *gatewayProcess) declareLater(ctx context.Context, err error) {
 	for {
-		p.log.LogAttrs(ctx, slog.LevelWarn, "cannot create the declared queues; retrying", slog.Any("error", err))
+		p.log.LogAttrs(ctx, slog.LevelWarn, "cannot create the declared queues or topics; retrying", slog.Any("error", err))
 		timer := time.NewTimer(declareRetry)
 		select {
 		case <-ctx.Done():
@@ -68,7 +80,7 @@ func (p *gatewayProcess) declareLater(ctx context.Context, err error) {
 			return
 		case <-timer.C:
 		}
-		if err = p.edge.Declare(ctx, p.declared); err == nil || ctx.Err() != nil {
+		if err = p.declareOnce(ctx); err == nil || ctx.Err() != nil {
 			p.declaredAll.Store(err == nil)
 			return
 		}

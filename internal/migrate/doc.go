@@ -1,4 +1,4 @@
-// Package migrate translates the queue definitions of other SQS servers into sqsgate's configuration.
+// Package migrate translates the queues and SNS topics of other SQS servers into sqsgate's configuration.
 //
 // [ReadFile] reads an ElasticMQ or GoAWS file into a [Plan], and [Plan.WriteYAML] prints the plan
 // for --config. Whatever has no equivalent is listed in the plan's notes. Running endpoints are

@@ -13,15 +13,18 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sqsgate/gateway/api"
+	"sqsgate/internal/sns/declared"
 )
 
-// Plan is a set of queues in sqsgate's terms.
+// Plan is a set of queues and SNS topics in sqsgate's terms.
 type Plan struct {
 	// Region and Account are the source's, so that the ARNs in applications stay valid. They are
 	// empty if the source has none that sqsgate accepts.
 	Region  string   `yaml:"region,omitempty"`
 	Account string   `yaml:"account,omitempty"`
 	Queues  []*Queue `yaml:"queues"`
+	// Topics are the SNS topics. Their subscriptions name only queues of the plan.
+	Topics []declared.Topic `yaml:"topics,omitempty"`
 	// Notes name what was not translated. Text from the source is quoted in them.
 	Notes []string `yaml:"-"`
 }

@@ -1,0 +1,87 @@
+package gateway_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/gateway"
+	"sqsgate/internal/sns/declared"
+)
+
+func TestDeclareTopics(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, nil)
+	const arn = topicPrefix + "orders"
+	billing := s.create("billing", nil)
+	s.create("kept", nil)
+	must(t, s.edge.DeclareTopics(t.Context(), []declared.Topic{{
+		Name: "orders", Attributes: map[string]string{"DisplayName": "old", "TracingConfig": "Active"}, Tags: map[string]string{"kept": "1", "team": "old"},
+		Subscriptions: []declared.Subscription{
+			{Queue: "billing", Attributes: map[string]string{"RawMessageDelivery": "true", "FilterPolicy": `{"kind":["old"]}`}},
+			{Queue: "kept"},
+		},
+	}}))
+	subscriptions := func() []string { return s.sns("ListSubscriptions").texts["SubscriptionArn"] }
+	before := subscriptions()
+
+	// The nested policy is valid only together with its scope.
+	all := []declared.Topic{{Name: "events.fifo"}, {
+		Name: "orders", Attributes: map[string]string{"DisplayName": "new"}, Tags: map[string]string{"team": "new"},
+		Subscriptions: []declared.Subscription{
+			{Queue: "billing", Attributes: map[string]string{"FilterPolicyScope": "MessageBody", "FilterPolicy": `{"order":{"paid":[true]}}`}},
+		},
+	}}
+	must(t, s.edge.DeclareTopics(t.Context(), all))
+	must(t, s.edge.DeclareTopics(t.Context(), all)) // as at the next start
+
+	if after := subscriptions(); len(after) != 2 || !slices.Equal(after, before) {
+		t.Errorf("the subscriptions changed from %q to %q", before, after)
+	}
+	attributes := s.sns("GetTopicAttributes", "TopicArn", arn).texts["value"]
+	if !slices.Contains(attributes, "new") || !slices.Contains(attributes, "Active") {
+		t.Errorf("the attributes have the values %q", attributes)
+	}
+	if tags := s.sns("ListTagsForResource", "ResourceArn", arn); tags.text("Key") != "kept,team" || tags.text("Value") != "1,new" {
+		t.Errorf("tags: %v", tags.texts)
+	}
+	s.sns("Publish", "TopicArn", topicPrefix+"events.fifo", "Message", "m", "MessageGroupId", "g", "MessageDeduplicationId", "d")
+	for _, body := range []string{`{"order":{"paid":false}}`, `{"order":{"paid":true}}`} {
+		s.sns("Publish", "TopicArn", arn, "Message", body)
+	}
+	var bodies []string
+	for _, m := range s.messages(billing, nil) {
+		bodies = append(bodies, text(m["Body"]))
+	}
+	if diff := cmp.Diff([]string{`{"order":{"paid":true}}`}, bodies); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestDeclareTopicsRejects(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, nil)
+	must(t, s.edge.Declare(t.Context(), []gateway.Declaration{{Name: "q"}}))
+	must(t, s.edge.DeclareTopics(t.Context(), []declared.Topic{{Name: "t.fifo", Attributes: map[string]string{"FifoThroughputScope": "MessageGroup"}}}))
+	deadLetter := func(arn string) declared.Topic {
+		policy := map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"` + arn + `"}`}
+		return declared.Topic{Name: "t", Subscriptions: []declared.Subscription{{Queue: "q", Attributes: policy}}}
+	}
+	for want, topic := range map[string]declared.Topic{
+		`subscription of queue "typo": the queue "typo" does not exist`: {Name: "t", Subscriptions: []declared.Subscription{{Queue: "typo"}}},
+		`the queue "dead" does not exist`:                               deadLetter("arn:aws:sqs:us-east-1:000000000000:dead"),
+		"this server's account is 000000000000":                         deadLetter("arn:aws:sqs:us-east-1:111111111111:dead"),
+		"deadLetterTargetArn is an invalid arn":                         deadLetter("dead"),
+		"cannot be reverted":                                            {Name: "t.fifo", Attributes: map[string]string{"FifoThroughputScope": "Topic"}},
+		"cannot be changed":                                             {Name: "t.fifo", Attributes: map[string]string{"YdbTopic": "q"}},
+		"absent":                                                        {Name: "feed", Attributes: map[string]string{"YdbTopic": "absent"}},
+	} {
+		err := s.edge.DeclareTopics(t.Context(), []declared.Topic{topic})
+		if bad, ok := errors.AsType[*declared.Error](err); !ok || bad.Topic != topic.Name || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v, want %q", topic, err, want)
+		}
+	}
+}
