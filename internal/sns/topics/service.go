@@ -67,7 +67,7 @@ func New(o Options) *Service {
 		o.Registerer.MustRegister(newMetrics(s))
 	}
 	s.life = s.entries.Watch(s.changed)
-	if len(s.entries.List(entry.Subscriptions, "", 1)) > 0 {
+	if o.Catalog.Position() > 0 { // it has applied records that changed did not see
 		s.task.Wake()
 	}
 	return s
