@@ -107,7 +107,7 @@ and tags, and keeps its other ones and its messages. If a queue cannot be create
 
 ´topics´ can be set only in the file. Each [SNS topic](sns.md) has a ´name´, ´attributes´ as in CreateTopic, ´tags´ and
 ´subscriptions´. FifoTopic may be omitted. Each subscription has a ´queue´, which is a name, and ´attributes´ as in Subscribe.
-Policies may be written as mappings or as JSON strings.
+Policies may be written as JSON strings or as mappings, in which operators such as ´">"´ need quotes.
 
 ´´´yaml
 queues: [{name: billing}, {name: audit}, {name: undelivered}]
@@ -127,8 +127,8 @@ topics:
 ´´´
 
 Topics are applied at startup, after the queues and by the same rules. Subscribed queues and dead-letter queues must be declared
-or exist already. Nothing that is left out is removed: set an attribute to ´""´ to reset it, and call Unsubscribe or DeleteTopic
-to remove the rest.
+or exist already. Each topic and subscription counts toward ´limits.queues´. Whatever you remove from the file is kept: set an
+attribute to ´""´ to reset it, and call Unsubscribe or DeleteTopic for the rest.
 
 ## Example
 

@@ -85,7 +85,7 @@ func (t *Topic) check() error {
 // Check validates a subscription to the topic of that name.
 func (s *Subscription) Check(topic string) error {
 	if !api.ValidName(s.Queue) {
-		return errors.New("want the name of a queue, not a URL or an ARN")
+		return errors.New("want the name of a queue, without its URL or ARN: letters, digits, hyphens and underscores")
 	}
 	stored, err := sns.CheckSubscriptionAttributes(s.Attributes, nil)
 	if err != nil {
