@@ -176,7 +176,7 @@ func (r *fanOutRun) awaitAll(ctx context.Context, conn *sqs.Conn, q sqs.Queue) e
 }
 
 // deliveryRoundTrips sends one message at a time while every queue has a long poll waiting. The
-// median ignores the first message, which opens the queues.
+// first message opens the queues and is slower, which does not affect the median.
 func deliveryRoundTrips(ctx context.Context, r *fanOutRun) error {
 	var took [deliverySamples]time.Duration
 	for i := range took {
