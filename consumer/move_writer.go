@@ -173,8 +173,11 @@ func (m *mover) next() (batch []move, size int64) {
 }
 
 // dropBodies frees the bodies of the waiting moves. No budget covers them, so they must not stay
-// while a target is down.
+// while a target is down. A stalled subscription also leaves its share of the cache to the others.
 func (m *mover) dropBodies() {
+	if m.spec.relayed() {
+		m.post(event{kind: eventInspect, inspection: &inspection{ask: func(ep *epoch) { ep.bodies.clear() }, done: make(chan struct{})}})
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i := range m.queue {

@@ -219,6 +219,50 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 	})
 }
 
+func TestStalledSubscriptionFreesTheBodyCache(t *testing.T) {
+	t.Parallel()
+	registry := prometheus.NewRegistry()
+	p := parts{log: new(logLines), consumer: func(o *consumer.Options) { o.BodyCacheBytes, o.Registerer = 64<<10, registry }}
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		s.metrics = registry
+		s.create("full", nil)
+		q, topic := s.create("q", nil), s.fanOut("t", nil)
+		s.subscribeRaw(topic, "full")
+		defer s.control.ThrottleWrites("/local/full", time.Minute)()
+		s.writeBodies(topic, numbers(0, 2048)...) // as many as a partition moves at once
+		elapse(t, time.Second)
+		s.writeBodies(topic, numbers(0, 500)...)
+		elapse(t, 30*time.Second)
+		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": strings.Repeat("x", 4096)})
+		if got, rereads := s.messages(q, nil), s.counted("sqsgate_consumer_rereads_total"); len(got) != 1 || rereads > 0 {
+			t.Errorf("received %d messages with %d cache misses", len(got), rereads)
+		}
+	})
+}
+
+func TestFIFOSubscriptionBeginsAfterASplit(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.create("q", nil)
+		topic := s.fanOut("t.fifo", nil)
+		publish := func(bodies ...string) {
+			for _, body := range bodies {
+				s.sns("Publish", "TopicArn", topicPrefix+topic.Name, "Message", body, "MessageGroupId", "g", "MessageDeduplicationId", body)
+			}
+		}
+		publish("1")
+		must(t, s.control.Split(topic.Entry.Topic, 0))
+		publish("2")
+		elapse(t, 2*time.Minute) // the topic's own consumer lets the messages expire, but not their IDs
+		s.subscribeRaw(topic, "q")
+		publish("1", "3", "2", "4")
+		s.wantBodies("q", "3", "4")
+		elapse(t, 4*time.Minute)
+		publish("1", "4")
+		s.wantBodies("q", "1")
+	})
+}
+
 func TestFIFODeliveryThroughSplits(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
