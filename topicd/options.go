@@ -36,6 +36,9 @@ type Options struct {
 	// State is the absolute path of a directory with the topics that a gateway needs to deliver and delete
 	// messages. They stay writable until only ReserveBytes are free. "" = none.
 	State string
+	// Ordinary is the absolute path of a directory that is exempt from Private and State, because it holds
+	// clients' messages. "" = none.
+	Ordinary string
 	// Profile is the kind of cluster to imitate, its Quotas included. The default is ProfileNewest without Quotas.
 	Profile Profile
 	// EnforceQuota delays writes above the partition's write speed, as a cluster does.

@@ -48,11 +48,13 @@ func (s *Server) resolve(ctx context.Context, path string) (string, error) {
 }
 
 // isPrivate reports whether a path lies in Options.Private.
-func (s *Server) isPrivate(path string) bool { return below(path, s.opts.Private) }
+func (s *Server) isPrivate(path string) bool {
+	return below(path, s.opts.Private) && !below(path, s.opts.Ordinary)
+}
 
 // roomBelow returns the free disk space that writes to a path need. Those in Options.State need less.
 func (s *Server) roomBelow(path string) store.Room {
-	if below(path, s.opts.State) {
+	if below(path, s.opts.State) && !below(path, s.opts.Ordinary) {
 		return store.RoomReserve
 	}
 	return store.RoomData

@@ -3,6 +3,7 @@ package topicd
 import (
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/fullstorydev/grpchan/inprocgrpc"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -45,4 +46,18 @@ func TestPrivateDirectory(t *testing.T) {
 	if m.GetStatus() != Ydb.StatusIds_UNAUTHORIZED {
 		t.Errorf("a writer: %v", m)
 	}
+}
+
+// The ordinary directory is open to network clients, and gets none of the disk's reserve.
+func TestOrdinaryDirectory(t *testing.T) {
+	fs := &usageFS{FS: vfs.NewMem()}
+	fs.avail.Store(1 << 40)
+	ts := start(t, Options{FS: fs, MinFreeBytes: 1 << 20, ReserveBytes: 1 << 10, Private: "/local/state", State: "/local/state", Ordinary: "/local/state/sns"})
+	ts.createTopic(t, "state/sns/t", 1)
+	wantStatus(t, Ydb.StatusIds_UNAUTHORIZED)(ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: "state/sns2"}))
+	w := ts.mustWriter(t, "state/sns/t", "p", 0)
+	w.write(1, "a")
+	fs.avail.Store(1<<20 - 1)
+	w.request(1, message(2, "b"))
+	w.wantEnd(Ydb.StatusIds_OVERLOADED, "Disk is full: messages are rejected until space is freed")
 }

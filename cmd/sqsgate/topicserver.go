@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway/peer"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/topicd"
 )
 
@@ -29,6 +30,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 		Latency:      cfg.Topics.Latency,
 		Profile:      topicd.Profile(cfg.Topics.Profile),
 		State:        path.Join(cfg.Database, state),
+		Ordinary:     path.Join(cfg.Database, state, entry.Directory),
 		User:         cfg.Topics.User,
 		Password:     string(cfg.Topics.Password),
 		Logger:       log,

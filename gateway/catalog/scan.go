@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"sqsgate/internal/repeats"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -158,7 +159,7 @@ func (w *scanner) addSNSTopics(ctx context.Context, topics map[string]string) er
 	if none {
 		return nil
 	}
-	dir := path.Join(w.c.names.state, snsDirectory)
+	dir := path.Join(w.c.names.state, snsentry.Directory)
 	children, err := w.c.server.list(ctx, dir)
 	for _, child := range children {
 		topics[path.Join(dir, child.GetName())] = ydb.TopicID(child)

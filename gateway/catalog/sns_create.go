@@ -17,13 +17,9 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-const (
-	// snsDirectory holds the YDB topics of SNS topics. It is in the state root, where no queue can be.
-	snsDirectory = "sns"
-	// maxSubscriptions bounds the subscriptions of an SNS topic. YDB allows 3,000 consumers on a topic,
-	// and other applications may need some.
-	maxSubscriptions = 1000
-)
+// maxSubscriptions bounds the subscriptions of an SNS topic. YDB allows 3,000 consumers on a topic,
+// and other applications may need some.
+const maxSubscriptions = 1000
 
 // Create is Catalog.Create for an SNS topic or subscription. For a topic, source may name an existing
 // topic or changefeed below the queue root, which the entry then uses and never drops. A subscription
@@ -100,7 +96,7 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 	case source != "":
 		err = c.placeOnSource(ctx, &r, source)
 	case validPart(snsTopicPart(topic)):
-		r.SNS.Topic = c.names.relative(path.Join(c.names.state, snsDirectory, snsTopicPart(topic)))
+		r.SNS.Topic = c.names.relative(path.Join(c.names.state, snsentry.Directory, snsTopicPart(topic)))
 		r.SNS.Owner, r.IDSalt = true, newIncarnation()
 	default:
 		err = fmt.Errorf("%w: %q", ErrInvalidName, topic)

@@ -13,6 +13,9 @@ const (
 	// Subscriptions is the prefix of the names of all subscriptions.
 	Subscriptions = prefix + "subscription:"
 
+	// Directory holds the YDB topics of SNS topics. It is in the state root, where no queue can be.
+	Directory = "sns"
+
 	consumerPrefix = "sqsgate-sns-"
 )
 
