@@ -1,8 +1,14 @@
 package gateway_test
 
 import (
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+	"sqsgate/topicd"
 )
 
 // The journal of a deleted queue is removed even if the deleting process stopped before it
@@ -23,4 +29,34 @@ func TestJournalOfADeletedQueueIsRemoved(t *testing.T) {
 			t.Error("the journal is there five minutes after the queue was deleted")
 		}
 	})
+}
+
+// The journal of a new queue is described only after its creation. CreateQueue reports a failure of
+// that call, and no retry spends the schema quota on another create.
+func TestNewJournalIsCreatedOnce(t *testing.T) {
+	for status, fails := range map[Ydb.StatusIds_StatusCode]bool{Ydb.StatusIds_UNAVAILABLE: false, Ydb.StatusIds_UNAUTHORIZED: true} {
+		inBubble(t, parts{}, func(t *testing.T, s *stack) {
+			var creates, describes atomic.Int32
+			s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+				switch {
+				case p.Direction != topicd.FromClient || !strings.Contains(p.Path, "/journal/"):
+				case p.Method == "CreateTopic":
+					creates.Add(1)
+				case p.Method == "DescribeTopic" && describes.Add(1) == 1:
+					return topicd.Fault{Status: status}
+				}
+				return topicd.Fault{}
+			})
+			if fails {
+				if code := s.refused("CreateQueue", object{"QueueName": "q"}); code != "ServiceUnavailable" {
+					t.Errorf("CreateQueue failed with %s", code)
+				}
+			}
+			u := s.create("q", nil)
+			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
+			if got := s.messages(u, nil); len(got) != 1 || creates.Load() != 1 {
+				t.Errorf("%v: received %v after %d creates of the journal", status, got, creates.Load())
+			}
+		})
+	}
 }

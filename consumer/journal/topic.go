@@ -158,7 +158,13 @@ func (t *Topics) Describe(ctx context.Context, topic string) (*Ydb_Topic.Describ
 // accepts. After the server has rejected it, Ensure only describes it for a growing period
 // and repeats that error, instead of spending the database's schema quota.
 func (t *Topics) Ensure(ctx context.Context, topic string) (Made, error) {
-	described, err := t.ensure(ctx, topic)
+	return t.EnsureDescribed(ctx, topic, nil)
+}
+
+// EnsureDescribed is Ensure for a caller that has just called Describe. If described is nil, the topic
+// is described again.
+func (t *Topics) EnsureDescribed(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult) (Made, error) {
+	described, err := t.ensure(ctx, topic, described)
 	if err != nil {
 		t.failed.record(topic, err)
 		return Made{}, fmt.Errorf("journal %s: %w", topic, err)
@@ -169,11 +175,17 @@ func (t *Topics) Ensure(ctx context.Context, topic string) (Made, error) {
 	}, nil
 }
 
-func (t *Topics) ensure(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
-	described, err := t.Describe(ctx, topic)
+func (t *Topics) ensure(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult) (_ *Ydb_Topic.DescribeTopicResult, err error) {
+	exists := ydb.TakeExpectNew(ctx)
+	if described == nil && exists == nil {
+		described, err = t.Describe(ctx, topic)
+	}
 	if err == nil && described == nil {
 		if _, err := t.maker.Create(ctx, t, wanted(topic), t.Logger); err != nil {
 			return nil, err
+		}
+		if exists != nil {
+			exists()
 		}
 		described, err = t.Describe(ctx, topic)
 	}

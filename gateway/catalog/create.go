@@ -12,6 +12,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"golang.org/x/sync/errgroup"
 
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
@@ -41,7 +42,8 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 	if err != nil {
 		return Queue{}, false, err
 	}
-	if err := c.catchUp(ctx); err != nil {
+	noTopic, err := c.catchUpAndDescribe(ctx, name, topic)
+	if err != nil {
 		return Queue{}, false, err
 	}
 	unlock, err := c.keys.lock(ctx, name)
@@ -49,11 +51,11 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 		return Queue{}, false, unavailable(err)
 	}
 	defer unlock()
-	for {
+	for ; ; noTopic = false {
 		e, created, done, err := c.tryCreate(ctx, asked, record{
 			Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
 			FIFO: req.FIFO, OwnJournal: true, FlatJournal: true, Set: attributes, Tags: maps.Clone(req.Tags),
-		}, topic, consumer)
+		}, topic, consumer, noTopic)
 		if err != nil {
 			return Queue{}, false, fmt.Errorf("creating queue %s: %w", name, err)
 		}
@@ -63,9 +65,27 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 	}
 }
 
+// catchUpAndDescribe is catchUp. Meanwhile it describes the topic of a queue that is not known, and
+// reports whether the topic is missing. Any other result is discarded: the topic may belong to a queue
+// whose deletion this gateway had not read yet.
+func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (noTopic bool, err error) {
+	if _, known := c.known(name); known || !c.readOnce() {
+		return false, c.catchUp(ctx)
+	}
+	both, ctx := errgroup.WithContext(ctx)
+	both.Go(func() error { return c.catchUp(ctx) })
+	both.Go(func() error {
+		t, err := c.server.describe(ctx, topic)
+		noTopic = t == nil && err == nil
+		return nil
+	})
+	err = both.Wait()
+	return noTopic, err
+}
+
 // tryCreate takes one step toward creating the queue of the record r. done reports whether it was
-// the last step.
-func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic, consumer string) (e entry, created, done bool, err error) {
+// the last step. noTopic means that the topic has just been found not to exist.
+func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic, consumer string, noTopic bool) (e entry, created, done bool, err error) {
 	if e, ok := c.deleting(r.Name); ok {
 		return entry{}, false, false, c.finishDelete(ctx, e, true)
 	}
@@ -83,9 +103,11 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 		}
 		return e, false, alive, err
 	}
-	t, err := c.server.describe(ctx, topic)
-	if err != nil {
-		return entry{}, false, false, err
+	var t *Ydb_Topic.DescribeTopicResult
+	if !noTopic {
+		if t, err = c.server.describe(ctx, topic); err != nil {
+			return entry{}, false, false, err
+		}
 	}
 	if f, ok := c.recallable(r.Name, t); ok && consumerOf(t, consumer) == nil {
 		return entry{}, false, false, c.restoreConsumer(ctx, f.entry, t) // the next step recalls the queue
@@ -112,7 +134,7 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	}
 	switch o.verdict {
 	case applied:
-		e, err = c.materialize(ctx, o.entry)
+		e, err = c.materializeFrom(ctx, o.entry, true)
 		return e, true, true, err
 	case exists, busy, absent, outdated:
 	}

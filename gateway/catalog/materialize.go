@@ -17,13 +17,21 @@ import (
 // settings or a database limit is reached, the queue is rolled back. After any other error it stays
 // in the log, and the next request or scan continues the work.
 func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
+	return c.materializeFrom(ctx, e, false)
+}
+
+// materializeFrom is materialize. isNew means that the caller has just written the queue's create
+// record, so that the describe calls that would find nothing can be skipped.
+func (c *Catalog) materializeFrom(ctx context.Context, e entry, isNew bool) (entry, error) {
 	// The journal comes first, so that a rollback never has to drop a topic, which may be in use.
-	if err := c.createState(ctx, e); ydb.OverLimit(err) {
+	awaitState, err := c.beginState(ctx, e, isNew)
+	if ydb.OverLimit(err) {
 		return entry{}, c.rollBack(ctx, e, err, false)
 	} else if err != nil {
 		return entry{}, err
 	}
-	t, created, err := c.ensureTopic(ctx, e)
+	t, created, err := c.ensureTopic(ctx, e, isNew && e.IDSalt != 0) // a salt means that there was no topic
+	stateErr := awaitState()
 	if rejected(err) {
 		return entry{}, c.rollBack(ctx, e, err, true)
 	}
@@ -47,7 +55,25 @@ func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
 		c.discardState(ctx, e)
 		return entry{}, ErrNotFound
 	}
-	return o.entry, nil
+	// The queue is bound despite stateErr, because only the bind record shows whether a deletion has
+	// removed the journal. The journal's settings are checked again before anything is written to it.
+	return o.entry, asUnavailable(stateErr)
+}
+
+// beginState runs createState until the journal exists. The settings of a new journal are checked
+// in the background. Unless there is an error, the caller must call await for the result.
+func (c *Catalog) beginState(ctx context.Context, e entry, isNew bool) (await func() error, err error) {
+	exists, result := make(chan struct{}), make(chan error, 1)
+	if isNew {
+		ctx = ydb.ExpectNew(ctx, func() { close(exists) })
+	}
+	go func() { result <- c.createState(ctx, e) }()
+	select {
+	case <-exists:
+		return func() error { return <-result }, nil
+	case err := <-result:
+		return func() error { return nil }, err
+	}
 }
 
 // createState creates the journal. A failure is ErrUnavailable, because the client's request
@@ -117,14 +143,16 @@ func (c *Catalog) release(ctx context.Context, e entry, hasJournal bool) {
 }
 
 // ensureTopic ensures that the queue has its topic and consumer. created reports whether this
-// call created the topic.
-func (c *Catalog) ensureTopic(ctx context.Context, e entry) (t *Ydb_Topic.DescribeTopicResult, created bool, err error) {
+// call created the topic. noTopic means that the topic has just been found not to exist.
+func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Ydb_Topic.DescribeTopicResult, created bool, err error) {
 	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
 	if err != nil {
 		return nil, false, err
 	}
-	if t, err = c.server.describe(ctx, e.Topic); err != nil {
-		return nil, false, err
+	if !noTopic {
+		if t, err = c.server.describe(ctx, e.Topic); err != nil {
+			return nil, false, err
+		}
 	}
 	if !e.ownsTopic() && (t == nil || !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))) {
 		return nil, false, errNoTopic(e.Topic)

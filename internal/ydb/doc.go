@@ -24,6 +24,7 @@
 //     allow only certain write speeds and retention periods and may forbid important consumers,
 //     and old versions silently drop a consumer's availability period. So a [WantedTopic] lists
 //     the acceptable settings in order of preference, and the TopicMaker tries them in turn.
+//     [ExpectNew] shortens the creation of a topic that cannot exist yet.
 //   - All schema operations of a Conn pass one rate limiter, which backs off after the server reports
 //     a limit ([OverLimit]) or an exhausted quota ([OverSchemaQuota]).
 //   - [TopicID] and [SameTopic] distinguish a topic from a later one at its path.
