@@ -149,6 +149,9 @@ func (d *deduplicator) purgedLately() bool {
 // duplicate must be passed to Complete. On error nothing is reserved. The errors are ErrQueueGone,
 // ErrUnavailable, and ErrThrottled if the window is full; an ID is never evicted early.
 func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservation, error) {
+	if !q.sent.Load() && !q.sent.Swap(true) {
+		defer q.prepareWrite(ctx)()
+	}
 	if _, err := q.assignment.ready(ctx); err != nil {
 		return nil, err
 	}
@@ -156,6 +159,20 @@ func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservati
 		return nil, err
 	}
 	return q.window.reserve(ctx, ids)
+}
+
+// prepareWrite lets the writers describe the topic while the first send waits for the queue to open.
+// stop does not wait for the result, which the write gets itself.
+func (q *Queue) prepareWrite(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var describing sync.WaitGroup
+	if q.opts.Writers != nil {
+		describing.Go(func() { _, _ = q.opts.Writers.Map(ctx, q.spec.Topic) })
+	}
+	return func() {
+		cancel()
+		describing.Wait()
+	}
 }
 
 // reserve is Reserve, once the window is complete.

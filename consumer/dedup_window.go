@@ -154,7 +154,7 @@ func (w *window) loadWindow(ctx context.Context, partition int64) error {
 	case err != nil:
 		return err
 	}
-	return w.readWindow(ctx, partition, w.noteWindow(partition, m), end, backlogRuns(m), m.Duplicate)
+	return w.readWindow(ctx, partition, w.noteWindow(partition, m), backlogRuns(m), m.Duplicate)
 }
 
 // noteWindow adds the IDs that a partition's machine knows to the window, and returns the offset from
@@ -173,21 +173,19 @@ func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
 	return m.Judged()
 }
 
-// readWindow adds the last five minutes of a partition's messages [from, end) to the window, in order.
-// It takes the journaled runs as they are and reads the gaps between them from the log, skipping
-// known duplicates.
-func (w *window) readWindow(ctx context.Context, partition, from, end int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
-	since := time.Now().Add(-deduplicationWindow)
+// readWindow adds the last five minutes of a partition's messages from an offset on to the window, in
+// order. It takes the journaled runs as they are and reads the rest from the log, skipping known
+// duplicates.
+func (w *window) readWindow(ctx context.Context, partition, from int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
+	source, since := w.remote.source(partition), time.Now().Add(-deduplicationWindow)
 	var p peeker
-	read := func(upto int64) error {
-		return w.remote.source(partition).Since(ctx, from, since, min(upto, end), func(msg *ydb.Message) {
-			if key := p.deduplicationKey(w.rules, msg); key != (lease.Hash{}) && !duplicate(msg.Offset) && msg.WriteTime > since.UnixMilli() {
-				w.add(key, msg.WriteTime, partition, msg.Offset)
-			}
-		})
+	add := func(msg *ydb.Message) {
+		if key := p.deduplicationKey(w.rules, msg); key != (lease.Hash{}) && !duplicate(msg.Offset) && msg.WriteTime > since.UnixMilli() {
+			w.add(key, msg.WriteTime, partition, msg.Offset)
+		}
 	}
 	for _, run := range runs {
-		if err := read(run[0].Offset); err != nil {
+		if err := source.Since(ctx, from, since, run[0].Offset, add); err != nil {
 			return err
 		}
 		for _, id := range run {
@@ -197,7 +195,7 @@ func (w *window) readWindow(ctx context.Context, partition, from, end int64, run
 		}
 		from = run[len(run)-1].Offset + 1
 	}
-	return read(end)
+	return source.Tail(ctx, from, since, add)
 }
 
 // unjudged is the duplicate test for messages that were never loaded: none is a known duplicate.
@@ -212,10 +210,7 @@ func (ep *epoch) loadWindow() {
 	ep.spawn(func(ctx context.Context) {
 		var line repeats.Line
 		for attempt := 0; ; attempt++ {
-			end, err := ep.source.End(ctx)
-			if err == nil {
-				err = o.window.readWindow(ctx, o.partition, from, end, runs, unjudged)
-			}
+			err := o.window.readWindow(ctx, o.partition, from, runs, unjudged)
 			if err == nil {
 				o.window.cover(o.partition)
 				return

@@ -263,3 +263,32 @@ func TestReadFrom(t *testing.T) {
 		})
 	}
 }
+
+// Owners replay their journals while the topic's identity is being checked. They apply nothing to a
+// later topic at the same path, however long the check takes.
+func TestStateIsNotAppliedBeforeTheTopicIsChecked(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.write(0, plain("a", "b")...)
+		q := s.standard()
+		s.delete(q, s.want(q, "a", "b")["a"])
+		s.restart()
+		s.dropTopic(topic)
+		s.createTopic(topic, 1)
+		s.write(0, plain("c", "d")...)
+		remove := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "DescribeTopic" && p.Path == topic && p.Direction == topicd.FromClient {
+				return topicd.Fault{Delay: 3 * time.Second}
+			}
+			return topicd.Fault{}
+		})
+		old := spec(false)
+		old.TopicCreated = "1/1"
+		if _, err := s.c.Queue(old).Receive(t.Context(), tenForAMinute); !errors.Is(err, consumer.ErrQueueGone) {
+			t.Errorf("the old queue on the new topic: %v", err)
+		}
+		remove()
+		next := spec(false)
+		next.Incarnation = 8
+		s.want(s.c.Queue(next), "c", "d")
+	})
+}

@@ -132,10 +132,10 @@ func (c *Consumer) here(spec *Spec) bool { return mandate{c.opts.Home, spec.Key(
 func (q *Queue) serveClustered(ctx context.Context) (opened bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := q.prepare(ctx); err != nil {
-		return false, err
-	}
-	if err := q.remote.checkTopic(ctx); err != nil {
+	both, preparing := errgroup.WithContext(ctx)
+	both.Go(func() error { return q.prepare(preparing) })
+	both.Go(func() error { return q.remote.checkTopic(preparing) })
+	if err := both.Wait(); err != nil {
 		return false, err
 	}
 	if reader := q.assignment.foreignReader(); reader != "" {
@@ -148,7 +148,7 @@ func (q *Queue) serveClustered(ctx context.Context) (opened bool, err error) {
 	s := q.newSession(ctx, cancel)
 	s.start(q.stopping)
 	defer s.finish()
-	q.assignment.opened(s)
+	s.accept()
 	s.adopt(ctx)
 	return true, s.keepCommitting(ctx)
 }
@@ -222,11 +222,17 @@ func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 	}
 	idle := time.AfterFunc(keep, cancel)
 	defer idle.Stop()
-	opened, err = s.serve(ctx, func(bool) { idle.Reset(keep) })
-	if opened && ctx.Err() != nil {
+	if err := s.awaitInit(); err != nil {
+		return false, err
+	}
+	if err := s.remote.checkTopic(ctx); err != nil {
+		return false, err
+	}
+	idle.Reset(keep)
+	if err = s.serve(ctx, func() { idle.Reset(keep) }); ctx.Err() != nil {
 		err = nil
 	}
-	return opened, err
+	return true, err
 }
 
 // needStream requests a read session because there is something to commit.

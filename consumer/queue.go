@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
@@ -55,6 +57,7 @@ type Queue struct {
 	stopOnce    sync.Once
 
 	rotate atomic.Uint32
+	sent   atomic.Bool // Reserve has been called
 }
 
 func newQueue(c *Consumer, spec Spec) *Queue {
@@ -131,7 +134,14 @@ func (q *Queue) run(ctx context.Context) {
 		serve = q.serveClustered
 	}
 	for attempt := 0; ; attempt++ {
-		opened, err := serve(ctx)
+		var opened bool
+		var err error
+		if missing > 0 { // serve makes several calls at once, and fences journals before it knows the topic
+			err = q.remote.checkExists(ctx)
+		}
+		if err == nil {
+			opened, err = serve(ctx)
+		}
 		if opened {
 			attempt = 0
 			line.Over()
@@ -189,17 +199,25 @@ func (q *Queue) pauseOrStop(ctx context.Context, attempt int) bool {
 	}
 }
 
-// prepare describes the partitions of the data topic and ensures that the journal topic exists.
+// prepare describes the partitions of the data topic and ensures that the journal topic exists. The
+// journal is created only once the data topic has been found, so that a deleted queue leaves none.
 func (q *Queue) prepare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
 	q.assignment.reset()
 	q.window.reset()
 	q.lineage.reset()
-	if err := q.learn(ctx); err != nil {
+	var described *Ydb_Topic.DescribeTopicResult
+	var describing sync.WaitGroup
+	describing.Go(func() { described, _ = q.journals.Describe(ctx, q.remote.journalTopic) }) // EnsureDescribed tries again
+	err := q.learn(ctx)
+	if err != nil {
+		cancel()
+	}
+	if describing.Wait(); err != nil {
 		return err
 	}
-	made, err := q.journals.Ensure(ctx, q.remote.journalTopic)
+	made, err := q.journals.EnsureDescribed(ctx, q.remote.journalTopic, described)
 	if err != nil {
 		return err
 	}

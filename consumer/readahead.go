@@ -31,6 +31,19 @@ type readahead struct {
 	credit int64 // granted and not used
 	limit  int64 // of credit; it is low after a skip, since the next one discards what is in flight
 	reset  bool  // next was moved, so the current reader is obsolete
+
+	started bool // belongs to the owner's goroutine
+}
+
+// start sets the limit of the credit and starts to read at offset. If the readahead is running already,
+// at a lower offset, the owner discards what it does not need and advance skips the rest.
+func (f *readahead) start(spawn func(func(context.Context)), offset, limit int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.limit = limit; !f.started {
+		f.started, f.next = true, offset
+		spawn(f.run)
+	}
 }
 
 // run reads until ctx ends or the topic is gone.

@@ -48,6 +48,14 @@ func (r *remote) checkTopic(ctx context.Context) error {
 	return nil
 }
 
+// checkExists verifies that the queue's topic and consumer exist.
+func (r *remote) checkExists(ctx context.Context) error {
+	if _, err := r.describeConsumer(ctx); err != nil {
+		return err
+	}
+	return r.checkTopic(ctx)
+}
+
 func (r *remote) describeConsumer(ctx context.Context) (*Ydb_Topic.DescribeConsumerResult, error) {
 	resp, err := r.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
 		Path: r.Topic, Consumer: r.Consumer, IncludeStats: true,

@@ -27,6 +27,7 @@ type session struct {
 	// granted maps partitions to their partition sessions. assignment.mu guards it.
 	granted map[int64]int64
 
+	accepted chan struct{} // closed by accept
 	// behind signals that there is something to commit.
 	behind chan struct{}
 
@@ -56,22 +57,54 @@ func spawner(ctx context.Context) (spawn func(func(context.Context)), wait func(
 func (q *Queue) session(ctx context.Context) (opened bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := q.prepare(ctx); err != nil {
-		return false, err
-	}
 	s := q.newSession(ctx, cancel)
 	stream, err := s.open(ctx)
 	if err != nil {
 		return false, err
 	}
 	defer stream.close()
+	if err := q.prepare(ctx); err != nil {
+		return false, err
+	}
 	s.start(q.stopping)
 	defer s.finish()
-	return s.serve(ctx, func(accepted bool) {
-		if accepted {
-			q.assignment.opened(s)
+	if err := s.awaitInit(); err != nil {
+		return false, err
+	}
+	// Owners take their journals over while the topic is checked, and then wait for the check.
+	rejected := make(chan error, 1)
+	s.spawn(func(ctx context.Context) {
+		if err := s.remote.checkTopic(ctx); err != nil {
+			rejected <- err
+			stream.cancel()
+			return
 		}
+		s.accept()
 	})
+	err = s.serve(ctx, func() {})
+	select {
+	case <-s.accepted:
+		return true, err
+	case err = <-rejected:
+	default:
+	}
+	return false, err
+}
+
+// accept lets the owners serve, once the topic is known to be the queue's.
+func (s *session) accept() {
+	s.assignment.opened(s)
+	close(s.accepted)
+}
+
+// awaitAccepted waits for accept.
+func (s *session) awaitAccepted(ctx context.Context) error {
+	select {
+	case <-s.accepted:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *session {
@@ -79,13 +112,13 @@ func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *sess
 	s := &session{
 		spawn: spawn, wait: wait,
 		parts: *p, cancel: cancel, granted: make(map[int64]int64), behind: make(chan struct{}, 1),
-		openings: make(chan struct{}, maxOpenings), scans: &scans{remote: p.remote},
+		openings: make(chan struct{}, maxOpenings), scans: &scans{remote: p.remote}, accepted: make(chan struct{}),
 	}
 	s.refreshes = ondemand.New(func() { s.updateTopology(ctx) })
 	return s
 }
 
-// open opens the read session.
+// open starts to open the read session. awaitInit waits for the response.
 func (s *session) open(ctx context.Context) (*readStream, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var r *readStream
@@ -99,6 +132,16 @@ func (s *session) open(ctx context.Context) (*readStream, error) {
 		return nil, fmt.Errorf("opening the read session: %w", err)
 	}
 	s.stream.Store(r)
+	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
+		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
+			InitRequest: &Ydb_Topic.StreamReadMessage_InitRequest{
+				TopicsReadSettings:      []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: s.spec.Topic}},
+				Consumer:                s.spec.Consumer,
+				ReaderName:              s.mandate.readerName(s.opts.Address),
+				AutoPartitioningSupport: true,
+			},
+		},
+	})
 	return r, nil
 }
 
@@ -129,21 +172,10 @@ func (s *session) finish() {
 	s.assignment.dropOwners()
 }
 
-// serve handles the server's messages until the read session ends. It calls heard after each message,
-// with accepted set for the one that accepts the session.
-func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened bool, err error) {
+// awaitInit waits until the server has accepted the read session.
+func (s *session) awaitInit() error {
 	stream := s.stream.Load()
-	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
-		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
-			InitRequest: &Ydb_Topic.StreamReadMessage_InitRequest{
-				TopicsReadSettings:      []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: s.spec.Topic}},
-				Consumer:                s.spec.Consumer,
-				ReaderName:              s.mandate.readerName(s.opts.Address),
-				AutoPartitioningSupport: true,
-			},
-		},
-	})
-	err = ydb.Await(stream.cancel, func() error {
+	err := ydb.Await(stream.cancel, func() error {
 		msg, err := stream.receive()
 		if err == nil && msg.GetInitResponse() == nil {
 			err = ydb.ErrNoInit
@@ -151,19 +183,21 @@ func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened 
 		return err
 	})
 	if err != nil {
-		return false, fmt.Errorf("read session: %w", err)
+		return fmt.Errorf("read session: %w", err)
 	}
-	if err := s.remote.checkTopic(ctx); err != nil {
-		return false, err
-	}
-	heard(true)
+	return nil
+}
+
+// serve handles the server's messages until the read session ends. It calls heard after each message.
+func (s *session) serve(ctx context.Context, heard func()) error {
+	stream := s.stream.Load()
 	watchdog := ydb.NewWatchdog(stream.stream, func() bool { return s.probe(stream) }, stream.cancel)
 	defer watchdog.Stop()
 	for {
 		watchdog.Waiting()
 		msg, err := stream.receive()
 		if err := watchdog.Heard(err); err != nil {
-			return true, fmt.Errorf("read session: %w", err)
+			return fmt.Errorf("read session: %w", err)
 		}
 		switch {
 		case msg.GetStartPartitionSessionRequest() != nil:
@@ -177,7 +211,7 @@ func (s *session) serve(ctx context.Context, heard func(accepted bool)) (opened 
 				}
 			}
 		}
-		heard(false)
+		heard()
 	}
 }
 

@@ -148,6 +148,14 @@ func (a *assignment) outdated(partition int64) bool {
 	return !known || len(a.livingAncestors(partition)) > 0
 }
 
+// placement returns a partition as last described.
+func (a *assignment) placement(partition int64) (p placement, known bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p, known = a.partitions[partition]
+	return p, known
+}
+
 // parents returns the known parents of a partition.
 func (a *assignment) parents(partition int64) (parents []int64) {
 	a.mu.Lock()

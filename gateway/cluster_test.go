@@ -33,6 +33,7 @@ type fleet struct {
 	t       testing.TB
 	server  *topicd.Server
 	control *topicd.Control // of server; may be nil
+	latency time.Duration   // of server
 	all     []*fellow
 	// net connects the gateways in virtual time; nil means TCP.
 	net *network
@@ -73,7 +74,7 @@ func newVirtualFleet(t testing.TB, names ...string) *fleet {
 func (f *fleet) open(names []string) *fleet {
 	t := f.t
 	t.Helper()
-	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: f.control})
+	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: f.control, Latency: f.latency})
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Close()) })
 	f.server = server

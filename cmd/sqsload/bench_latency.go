@@ -123,7 +123,12 @@ func firstUses(ctx context.Context, server *process.Server, endpoint sqs.Endpoin
 		if fifo[i], err = createAndUse(conn, "cold-"+strconv.Itoa(i)+".fifo"); err != nil {
 			return err
 		}
-		return sendOne(conn, standard[i], "waiting")
+		backlog := slices.Repeat([]sqs.Outgoing{{Body: []byte("waiting")}}, 10)
+		rejected, err := conn.SendBatch(standard[i], backlog)
+		if len(rejected) > 0 {
+			return fmt.Errorf("sending a backlog: %s", rejected[0].Code)
+		}
+		return err
 	})
 	if err != nil {
 		return err

@@ -12,7 +12,8 @@ import (
 
 // Scan reads a journal partition once for many keys that are opened at about the same time. Their
 // records are interleaved, so each would otherwise read the whole partition. It buffers the state
-// of keys that have joined and are not open yet. It is safe for concurrent use and starts no goroutine.
+// of keys that have joined and are not open yet. It is safe for concurrent use. Its goroutines
+// end when the last key leaves.
 type Scan struct {
 	topics    Ydb_Topic_V1.TopicServiceClient
 	path      string
@@ -20,6 +21,7 @@ type Scan struct {
 
 	mu     sync.Mutex
 	joined map[string]Key // by producer
+	ahead  *prefetch      // nil until a key begins its fence, and when the last one has left
 
 	// turn is held by the goroutine that reads, and guards what follows.
 	turn  chan struct{}
@@ -58,7 +60,14 @@ func (s *Scan) Join(key Key) {
 func (s *Scan) Leave(key Key) {
 	s.mu.Lock()
 	delete(s.joined, key.Producer())
+	var unneeded *prefetch
+	if len(s.joined) == 0 {
+		unneeded, s.ahead = s.ahead, nil
+	}
 	s.mu.Unlock()
+	if unneeded != nil {
+		unneeded.close()
+	}
 	select {
 	case s.turn <- struct{}{}:
 		s.mu.Lock()
@@ -89,19 +98,17 @@ func (s *Scan) take(ctx context.Context, key Key, upto int64) (f fold, ok bool, 
 		return fold{}, false, ctx.Err()
 	}
 	producer := key.Producer()
-	fresh := s.missingFolds()
+	fresh, ahead := s.missingFolds()
 	if s.folds[producer] == nil {
 		if fresh[producer] == nil {
 			return fold{}, false, nil
 		}
-		if err := s.catchUp(ctx, fresh); err != nil {
+		if err := s.catchUp(ctx, fresh, ahead); err != nil {
 			return fold{}, false, err
 		}
 	}
-	if upto >= s.next {
-		if err := s.read(ctx, s.next, upto, s.folds, &s.next); err != nil {
-			return fold{}, false, err
-		}
+	if err := s.advance(ctx, upto, ahead); err != nil {
+		return fold{}, false, err
 	}
 	found := s.folds[producer]
 	delete(s.folds, producer)
@@ -115,8 +122,8 @@ func (s *Scan) take(ctx context.Context, key Key, upto int64) (f fold, ok bool, 
 }
 
 // missingFolds creates folds for the joined keys that have none, and drops the folds of keys that
-// have left.
-func (s *Scan) missingFolds() map[string]*scanned {
+// have left. It also returns the prefetch, which may be nil.
+func (s *Scan) missingFolds() (map[string]*scanned, *prefetch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.drop()
@@ -126,12 +133,17 @@ func (s *Scan) missingFolds() map[string]*scanned {
 			fresh[producer] = newScanned(key)
 		}
 	}
-	return fresh
+	return fresh, s.ahead
 }
 
 // catchUp brings the fresh folds to the position of the existing ones, and adds them.
-func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanned) error {
-	from, err := committed(ctx, s.topics, s.path, s.partition)
+func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanned, ahead *prefetch) (err error) {
+	var from int64
+	if ahead != nil && !ahead.used {
+		from, err = ahead.start(ctx)
+	} else {
+		from, err = committed(ctx, s.topics, s.path, s.partition)
+	}
 	if err != nil {
 		return err
 	}
@@ -147,20 +159,34 @@ func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanned) error {
 	return nil
 }
 
+// advance folds the records up to the offset upto.
+func (s *Scan) advance(ctx context.Context, upto int64, ahead *prefetch) error {
+	switch {
+	case upto < s.next:
+		return nil
+	case ahead != nil && ahead.used && !ahead.failed && ahead.next == s.next:
+		defer func() { s.next = ahead.next }()
+		return ahead.read(ctx, upto, s.folds)
+	}
+	return s.read(ctx, s.next, upto, s.folds, &s.next)
+}
+
 // read folds the records in [from, upto] and advances next.
 func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*scanned, next *int64) error {
-	removed := func() {
-		for _, found := range folds {
-			found.fold.removed()
-		}
-	}
-	return readRecords(ctx, s.topics, s.path, s.partition, from, upto, removed, func(m *ydb.Message) bool {
+	return readRecords(ctx, s.topics, s.path, s.partition, from, upto, func() { removed(folds) }, func(m *ydb.Message) bool {
 		if found := folds[m.ProducerID]; found != nil {
 			found.add(m)
 		}
 		*next = m.Offset + 1
 		return true
 	})
+}
+
+// removed notes in all folds that retention has removed records.
+func removed(folds map[string]*scanned) {
+	for _, found := range folds {
+		found.fold.removed()
+	}
 }
 
 func (s *scanned) add(m *ydb.Message) {

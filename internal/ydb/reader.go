@@ -46,6 +46,9 @@ type ReadRequest struct {
 	// Offset of the first message wanted. Reading starts later when retention has
 	// removed it.
 	Offset int64
+	// AwaitOffset, if set, returns Offset. It is called once the server has offered the partition, so
+	// that the offset can be looked up while the session opens. It must limit its own wait.
+	AwaitOffset func() (int64, error)
 	// Since skips messages written before it; zero skips none.
 	Since time.Time
 	// Credit is how many bytes the server may send before the first Grant.
@@ -89,18 +92,19 @@ func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req
 	ctx, cancel := context.WithCancel(ctx)
 	r := &Reader{req: req, cancel: cancel, filtering: !req.Since.IsZero()}
 	began := time.Now()
-	if err := Await(cancel, func() error { return r.open(ctx, topics, req) }); err != nil {
+	if err := Await(cancel, func() error { return r.open(ctx, topics) }); err != nil {
 		cancel()
 		return nil, fmt.Errorf("reading %s partition %d from %d: %w", req.Path, req.Partition, req.Offset, err)
 	}
-	r.next.Store(max(req.Offset, r.start))
+	r.next.Store(max(r.req.Offset, r.start))
 	r.sender = ondemand.New(r.sendRequests)
 	r.watch(ctx, topics, time.Since(began))
 	r.Grant(req.Credit)
 	return r, nil
 }
 
-func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req ReadRequest) error {
+func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient) error {
+	req := &r.req
 	stream, err := topics.StreamRead(ctx)
 	if err != nil {
 		return err
@@ -135,6 +139,11 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 		r.session = start.GetPartitionSession().GetPartitionSessionId()
 		r.start = start.GetPartitionOffsets().GetStart()
 		r.end = start.GetPartitionOffsets().GetEnd()
+		if req.AwaitOffset != nil {
+			if req.Offset, err = req.AwaitOffset(); err != nil {
+				return err
+			}
+		}
 		offset := req.Offset
 		return stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{
 			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_StartPartitionSessionResponse{

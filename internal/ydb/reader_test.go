@@ -56,14 +56,24 @@ func (f *fixture) must(err error) {
 
 func (f *fixture) write() {
 	f.t.Helper()
+	f.writeMany(1, []byte("x"))
+}
+
+// writeMany writes n messages in one request.
+func (f *fixture) writeMany(n int, data []byte) {
+	f.t.Helper()
 	ctx, cancel := context.WithCancel(f.t.Context())
 	defer cancel()
 	stream, last, err := ydb.OpenWriter(ctx, f.conn.Topics(), topic, 0, "p")
 	f.must(err)
+	messages := make([]*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData, n)
+	for i := range messages {
+		messages[i] = &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{SeqNo: last + 1 + int64(i), Data: data}
+	}
 	f.must(ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
 			Codec:    int32(Ydb_Topic.Codec_CODEC_RAW),
-			Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{{SeqNo: last + 1, Data: []byte("x")}},
+			Messages: messages,
 		}},
 	}))
 	_, err = ydb.ReceiveWrite(stream)

@@ -14,6 +14,9 @@ const scanCredit = 4 << 20
 // scanOverhead is the estimated credit, in bytes, that a message uses in addition to its data.
 const scanOverhead = 256
 
+// shortTailBytes is how much Tail reads before it lets the server skip old messages.
+const shortTailBytes = 256 << 10
+
 // TransactionSlack is how much older a message can look than those before it: one that was written
 // in a transaction keeps the write time it had before the commit.
 const TransactionSlack = 10 * time.Minute
@@ -88,6 +91,34 @@ func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int6
 		}
 		return true
 	})
+}
+
+// Tail is Since up to the present end of the partition. A short tail takes one session instead of three.
+func (open Source) Tail(ctx context.Context, from int64, t time.Time, visit func(*Message)) error {
+	reader, err := open(ctx, ReadRequest{Offset: from})
+	if err != nil {
+		return err
+	}
+	_, end := reader.Bounds()
+	if n := end - from; n > 0 && n <= shortTailBytes/scanOverhead {
+		reader.Grant(shortTailBytes)
+		left := shortTailBytes
+		err = reader.Upto(end, func(m *Message) bool {
+			if m.WriteTime >= t.UnixMilli() {
+				visit(m)
+			}
+			from, left = m.Offset+1, left-len(m.Data)
+			return left > 0
+		})
+		if left > 0 {
+			from = end
+		}
+	}
+	reader.Close()
+	if err != nil {
+		return err
+	}
+	return open.Since(ctx, from, t, end, visit)
 }
 
 // Each calls visit for the message at each of the ascending offsets. It skips those that retention

@@ -1,0 +1,205 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+	"sqsgate/consumer/journal"
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/ydb"
+)
+
+const (
+	// shortBacklog is how many uncommitted messages a partition may have to be read before its journal.
+	shortBacklog = 10
+	// movesPerMilli is a shift: a journal's move sequence numbers start at its first owner's time
+	// in ms << movesPerMilli. That exceeds every number in an earlier journal of the partition,
+	// which had fewer than 65,536 moves per millisecond.
+	movesPerMilli = 16
+)
+
+// open takes the partition over: fence, replay, and the start of the readahead.
+func (ep *epoch) open(ctx context.Context) error {
+	o := ep.owner
+	ep.prepareReadahead()
+	log, replay, err := journal.Open(ctx, journal.Options{
+		Topics:    o.opts.Topics,
+		Path:      o.remote.journalTopic,
+		Partition: o.partition % o.remote.journalPartitions,
+		Key:       o.remote.journalKey(o.partition),
+		New:       o.assignment.takeNew(o.partition),
+		Scan:      ep.opening.scan,
+		Owner:     o.opts.Address,
+		May:       o.mandate.await,
+		Timeout:   o.pace.timeout,
+		Acked:     func(a journal.Ack) { o.post(event{kind: eventAck, epoch: ep.id, ack: a}) },
+	})
+	ep.opening.scan.Leave(o.remote.journalKey(o.partition))
+	if err != nil {
+		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
+			o.session.cancel() // the next session recreates the journal
+		}
+		return err
+	}
+	ep.journal, ep.heard = log, time.Now()
+	if err := o.session.awaitAccepted(ctx); err != nil {
+		return err
+	}
+	ep.clock = replay.Wallclock
+	if err := ep.restore(replay); err != nil {
+		return err
+	}
+	ep.mover.begun = ep.machine.LastMove()
+	if err := ep.checkAhead(ctx, replay); err != nil {
+		return err
+	}
+	o.lineage.notePurge(o.partition, ep.machine.PurgeMark())
+	if committed := o.committed.Load(); committed > ep.machine.Cursor() {
+		// Another reader finished these, or the journal is new to an old topic.
+		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
+	}
+	ep.releaseUndelivered()
+	if err := ep.skipUnread(ctx); err != nil {
+		return err
+	}
+	ep.skipRemoved()
+	ep.begin = replay.SnapshotOffset
+	if err := ep.beginInheriting(ctx); err != nil {
+		return fmt.Errorf("inheriting deduplication IDs: %w", err)
+	}
+	if ep.snapshots.kept = o.remote.journalKept; ep.snapshots.kept > 0 {
+		ep.snapshots.need() // the age of the last snapshot is unknown
+	}
+	ep.snapshots.begin(replay, ep.now())
+	ep.watermarks.setSize(o.partition, int64(len(replay.Snapshot)))
+	ep.commits.begin(o.partitionSession.Load(), o.committed.Load(), ep.machine.CommitOffset(), ep.now())
+	if o.spec.FIFO {
+		if err := ep.loadDeduplication(ctx); err != nil {
+			return err
+		}
+		ep.loadWindow()
+		ep.idleAt = ep.now() + idleAfter.Milliseconds()
+	}
+	ep.backlogEnd = ep.assignment.end(o.partition)
+	if !ep.waiting {
+		ep.startReadahead()
+	}
+	ep.publish()
+	return nil
+}
+
+// prepareReadahead creates the readahead. A short backlog is read while the journal is replayed, and
+// waits in the mailbox. A longer one is not, because the journal may show that most of it is finished.
+// A retry, which may fail again, and a FIFO child, which may have to wait for its ancestors, do not
+// read early either.
+func (ep *epoch) prepareReadahead() {
+	o := ep.owner
+	ep.readahead = &readahead{
+		open: func(ctx context.Context, offset int64) (*ydb.Reader, error) {
+			reader, err := ep.source(ctx, ydb.ReadRequest{Offset: offset, Since: ep.readFrom(), Idle: ep.unused})
+			if ctx.Err() == nil {
+				o.noteRead(err)
+			}
+			return reader, err
+		},
+		post: ep.post,
+		log:  o.log,
+	}
+	placed, known := ep.assignment.placement(o.partition)
+	committed, mayWait := o.committed.Load(), ep.spec.FIFO && len(placed.parents) > 0
+	if known && placed.end-committed <= shortBacklog && ep.id == 1 && !mayWait {
+		ep.readahead.start(ep.spawn, committed, skipBytes)
+		ep.readahead.request(skipBytes)
+	}
+}
+
+// startReadahead starts loading messages. A child delivers none until its ancestors have reported.
+func (ep *epoch) startReadahead() {
+	ep.holdForAncestors()
+	ep.machine.StartLoading()
+	limit := int64(readaheadCredit)
+	if ep.machine.Cursor() < ep.machine.Known() {
+		limit = skipBytes // Finished messages may follow the first ones.
+	}
+	ep.readahead.start(ep.spawn, ep.machine.Cursor(), limit)
+}
+
+// skipRemoved skips the messages that the topic's retention has removed, so that the machine
+// does not load them from the journal.
+func (ep *epoch) skipRemoved() {
+	if ep.machine.HasRecorded() {
+		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: ep.assignment.start(ep.owner.partition)})
+	}
+}
+
+// restore builds the machine from what the journal holds.
+func (ep *epoch) restore(replay journal.Replay) error {
+	ep.machine = lease.New(ep.rules.config())
+	if err := replayInto(ep.machine, replay); err != nil {
+		return err
+	}
+	ep.machine.Replayed(ep.now())
+	ep.machine.MovesFrom(uint64(ep.now()) << movesPerMilli)
+	return nil
+}
+
+func replayInto(m *lease.Machine, replay journal.Replay) error {
+	if replay.Snapshot != nil {
+		if err := m.Restore(replay.Snapshot); err != nil {
+			return fmt.Errorf("%w: snapshot: %w", journal.ErrDamaged, err)
+		}
+	}
+	for _, op := range replay.Ops {
+		if err := m.Apply(op); err != nil {
+			return fmt.Errorf("%w: %w", journal.ErrDamaged, err)
+		}
+	}
+	if replay.WithoutIDs {
+		m.IDsUnknown()
+	}
+	if replay.WithoutDelays {
+		m.DelaysUnknown()
+	}
+	return nil
+}
+
+// checkAhead rejects a journal that refers to messages beyond the end of the topic, which means
+// that the topic has lost data.
+func (ep *epoch) checkAhead(ctx context.Context, replay journal.Replay) error {
+	last := ep.known(replay)
+	if ep.assignment.outdated(ep.owner.partition) || last > ep.assignment.end(ep.owner.partition) {
+		if err := ep.owner.session.refresh(ctx); err != nil {
+			return err
+		}
+	}
+	end := ep.assignment.end(ep.owner.partition)
+	ep.owner.wrote(end - 1) // the first receive waits for the existing messages to load
+	if last > end {
+		return fmt.Errorf("%w: it refers to messages up to offset %d, but the topic ends at %d", journal.ErrDamaged, last, end)
+	}
+	return nil
+}
+
+// known returns the offset after the last message that the journal refers to.
+func (ep *epoch) known(replay journal.Replay) int64 {
+	last := ep.machine.Known()
+	for _, op := range replay.Ops {
+		switch op.Kind {
+		case lease.OpLease, lease.OpDelete, lease.OpAttempt, lease.OpDuplicate, lease.OpDelay:
+			last = max(last, op.Offset+op.Count)
+		case lease.OpVisible, lease.OpReturn, lease.OpMove, lease.OpDeadLetter, lease.OpUnmoved, lease.OpBacklogID:
+			last = max(last, op.Offset+1)
+		case lease.OpID:
+			if op.Hash != (lease.Hash{}) {
+				last = max(last, op.Offset+1)
+			}
+		case lease.OpPurge:
+			last = max(last, op.Offset)
+		case lease.OpMoved, lease.OpInherit, lease.OpAncestorDuplicate:
+		}
+	}
+	return last
+}

@@ -1,0 +1,103 @@
+package journal
+
+import (
+	"context"
+	"fmt"
+
+	"sqsgate/internal/ydb"
+)
+
+// prefetch is a read session that a Scan opens while the first of its keys is being fenced. It stays
+// open until no key is left, so that the later keys need no session of their own.
+//
+// Reading before the fence is safe, because a replay always continues to the fence's own record.
+type prefetch struct {
+	cancel context.CancelFunc
+	opened chan struct{} // closed when reader, next and err are set
+
+	// The Scan's turn guards these.
+	reader *ydb.Reader
+	err    error
+	next   int64 // the first offset that has not been read
+	used   bool  // a key has waited for opened
+	failed bool  // the session has ended
+	owed   int64 // credit that was used and not granted again
+}
+
+// prefetch starts to read the journal, unless that has been done for the keys that have joined.
+func (s *Scan) prefetch(ctx context.Context) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ahead != nil || len(s.joined) == 0 {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // other keys may outlast the caller
+	p := &prefetch{cancel: cancel, opened: make(chan struct{})}
+	s.ahead = p
+	var from int64
+	var fromErr error
+	located := make(chan struct{})
+	go func() {
+		defer close(located)
+		from, fromErr = committed(ctx, s.topics, s.path, s.partition)
+	}()
+	go func() {
+		defer close(p.opened)
+		p.reader, p.err = ydb.OpenReader(ctx, s.topics, ydb.ReadRequest{
+			Path: s.path, Partition: s.partition, Credit: replayCredit,
+			AwaitOffset: func() (int64, error) {
+				<-located
+				return from, fromErr
+			},
+		})
+		<-located
+		if p.next = from; fromErr != nil {
+			p.err = fromErr
+		}
+	}()
+}
+
+// start waits for the session and returns the offset at which it begins.
+func (p *prefetch) start(ctx context.Context) (int64, error) {
+	defer context.AfterFunc(ctx, p.cancel)()
+	<-p.opened
+	p.used, p.failed = true, p.err != nil
+	return p.next, p.err
+}
+
+// read folds the records up to the offset upto, and any others that arrive with them.
+func (p *prefetch) read(ctx context.Context, upto int64, folds map[string]*scanned) error {
+	defer context.AfterFunc(ctx, p.cancel)()
+	skipTo := func(offset int64) {
+		if offset != p.next {
+			removed(folds)
+		}
+		p.next = offset
+	}
+	for p.next <= upto {
+		p.reader.Grant(p.owed)
+		messages, cost, err := p.reader.Read()
+		if err != nil {
+			p.failed = true
+			return fmt.Errorf("reading the journal: %w", err)
+		}
+		for i := range messages {
+			skipTo(messages[i].Offset)
+			if found := folds[messages[i].ProducerID]; found != nil {
+				found.add(&messages[i])
+			}
+			p.next++
+		}
+		skipTo(p.reader.Position())
+		p.owed = cost
+	}
+	return nil
+}
+
+// close ends the session and waits for its goroutines.
+func (p *prefetch) close() {
+	p.cancel()
+	if <-p.opened; p.reader != nil {
+		p.reader.Close()
+	}
+}

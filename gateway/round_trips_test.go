@@ -1,0 +1,164 @@
+package gateway_test
+
+import (
+	"fmt"
+	"net/http"
+	"path"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsgate/consumer"
+	"sqsgate/topicd"
+)
+
+const roundTrip = 20 * time.Millisecond
+
+// roundTrips checks how many sequential round trips to the topic server an operation takes, and
+// prints the requests if that is not the wanted number.
+func roundTrips(t *testing.T, control *topicd.Control, what string, want int, operation func()) {
+	t.Helper()
+	var mu sync.Mutex
+	var trace strings.Builder
+	began := time.Now()
+	remove := control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Direction == topicd.FromClient && p.Method != "Session" {
+			m := p.Message.ProtoReflect()
+			kind := ""
+			if oneofs := m.Descriptor().Oneofs(); p.Stream != 0 {
+				kind = string(m.WhichOneof(oneofs.Get(0)).Name())
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			fmt.Fprintf(&trace, "\n%5.1f %s %s %s", float64(time.Since(began))/float64(roundTrip), p.Method, path.Base(p.Path), kind)
+		}
+		return topicd.Fault{}
+	})
+	operation()
+	remove()
+	mu.Lock()
+	defer mu.Unlock()
+	if got := int(time.Since(began).Round(roundTrip) / roundTrip); got != want {
+		t.Errorf("%s took %d round trips, want %d:%s", what, got, want, trace.String())
+	}
+}
+
+// coldQueue is a standard or a FIFO queue whose messages stay in flight for an hour.
+type coldQueue string
+
+func (q coldQueue) fifo() bool { return strings.HasSuffix(string(q), ".fifo") }
+
+func (q coldQueue) create(s *stack) {
+	attributes := object{"VisibilityTimeout": "3600"}
+	if q.fifo() {
+		attributes["FifoQueue"] = "true"
+	}
+	s.create(string(q), attributes)
+}
+
+func (q coldQueue) send(s *stack, body string) {
+	request := object{"QueueUrl": s.url4(string(q)), "MessageBody": body}
+	if q.fifo() {
+		request["MessageGroupId"], request["MessageDeduplicationId"] = body, body
+	}
+	s.call("SendMessage", request)
+}
+
+func (q coldQueue) receive(s *stack, body string) (receipt any) {
+	s.t.Helper()
+	got := s.messages(s.url4(string(q)), object{"MaxNumberOfMessages": 1})
+	if len(got) != 1 || got[0]["Body"] != body {
+		s.t.Fatalf("received %v, want %q", got, body)
+	}
+	return got[0]["ReceiptHandle"]
+}
+
+// use creates the queue, finishes one message and leaves a backlog that begins with "waiting".
+func (q coldQueue) use(s *stack) {
+	q.create(s)
+	q.send(s, "finished")
+	s.call("DeleteMessage", object{"QueueUrl": s.url4(string(q)), "ReceiptHandle": q.receive(s, "finished")})
+	q.send(s, "waiting")
+	for i := range 12 {
+		q.send(s, strconv.Itoa(i))
+	}
+}
+
+// checkFirstUses measures the first use of new queues, and then that of queues that were in use before
+// unload. unload returns the gateway to call. fifoSend is one more if the journal lacks deduplication IDs.
+func checkFirstUses(t *testing.T, control *topicd.Control, owner func(coldQueue) *stack, unload func() *stack, used [3]coldQueue, fifoSend int) {
+	t.Helper()
+	for _, q := range used {
+		q.use(owner(q))
+	}
+	for _, q := range []coldQueue{"new", "new.fifo"} {
+		s := owner(q)
+		s.call("TagQueue", object{"QueueUrl": s.url4(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
+		roundTrips(t, control, "CreateQueue, send and receive on "+string(q), 13, func() {
+			q.create(s)
+			q.send(s, "first")
+			q.receive(s, "first")
+		})
+	}
+	s := unload()
+	roundTrips(t, control, "the first receive", 6, func() { used[0].receive(s, "waiting") })
+	roundTrips(t, control, "the first FIFO receive", 6, func() { used[1].receive(s, "waiting") })
+	roundTrips(t, control, "the first FIFO send", fifoSend, func() { used[2].send(s, "next") })
+}
+
+func TestRoundTripsStandalone(t *testing.T) {
+	for name, pause := range map[string]time.Duration{"restart": 0, "idle close": 11 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				control := topicd.NewControl()
+				server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Latency: roundTrip})
+				must(t, err)
+				t.Cleanup(func() { must(t, server.Close()) })
+				start := func() *stack {
+					s := parts{on: server, consumer: func(o *consumer.Options) { o.IdleAfter = 10 * time.Minute }}.assemble(t)
+					s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
+					must(t, s.catalog.Await(t.Context()))
+					return s
+				}
+				s := start()
+				checkFirstUses(t, control, func(coldQueue) *stack { return s }, func() *stack {
+					if pause > 0 {
+						elapse(t, pause)
+						return s
+					}
+					must(t, s.consumer.Close(t.Context()))
+					return start()
+				}, [3]coldQueue{"a", "b.fifo", "c.fifo"}, 6)
+			})
+		})
+	}
+}
+
+func TestRoundTripsOfATakeover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl(), latency: roundTrip, log: new(logLines)}).open([]string{"a", "b"})
+		lost := f.all[0]
+		owner := func(q coldQueue) *stack {
+			home, _ := f.home(string(q))
+			return home.stack
+		}
+		used := [3]coldQueue{"a", "b.fifo", "c.fifo"}
+		for i := range used {
+			for n := 0; n < 60 && owner(used[i]) != lost.stack; n++ {
+				used[i] = "x" + used[i]
+			}
+		}
+		checkFirstUses(t, f.control, owner, func() *stack {
+			lost.topics.cut()
+			f.lose(lost)
+			f.agree()
+			elapse(t, time.Second)
+			return f.all[0].stack
+		}, used, 7)
+	})
+}
