@@ -66,8 +66,8 @@
 //
 //   - Queue: run, until stop. Forget and Close start one for each queue that they stop.
 //   - session: the sender and the topology refresher while they have work (package ondemand); one
-//     that waits for the stop; one that fills the window of a FIFO queue; one for each owner; and
-//     one for each partition that is being released or taken again.
+//     that waits for the stop; one that checks the topic's identity; one that fills the window of
+//     a FIFO queue; one for each owner; and one for each partition that is being released or taken again.
 //   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
 //     for each reread of bodies, of which 4 run at a time; one for a trim; and, in a child, one that
 //     waits for its inheritance.

@@ -9,5 +9,5 @@
 // opens it again and replays.
 //
 // FORMAT.md describes the records. A Log has a goroutine that receives acknowledgements, and one that
-// sends while Appends are queued. Close joins both.
+// sends while Appends are queued. Close joins both. A Scan has two while it opens its read session.
 package journal

@@ -100,6 +100,9 @@ func (k Key) Producer() string {
 }
 
 func (l *Log) open(ctx context.Context) (Replay, error) {
+	if l.opts.Scan != nil && !l.opts.New {
+		l.opts.Scan.prefetch(ctx)
+	}
 	least := int64(1)
 	for range fenceAttempts {
 		if l.endSession != nil {
@@ -114,7 +117,7 @@ func (l *Log) open(ctx context.Context) (Replay, error) {
 		if err != nil {
 			return Replay{}, err
 		}
-		if l.opts.New && l.epoch == 1 {
+		if offset == 0 || l.opts.New && l.epoch == 1 { // there is nothing to replay
 			return Replay{SnapshotOffset: offset}, nil
 		}
 		f, err := l.fold(ctx, offset)
