@@ -9,9 +9,10 @@ import (
 
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
+	"sqsgate/internal/uplot"
 )
 
-//go:embed page.html page.css page.js uplot
+//go:embed page.html page.css page.js
 var files embed.FS
 
 // view is what the template shows.
@@ -32,7 +33,7 @@ func New(runs ...*report.Run) ([]byte, error) {
 	if len(runs) < 1 || len(runs) > 2 {
 		return nil, fmt.Errorf("a page shows one run or two, not %d", len(runs))
 	}
-	v := view{Title: title(runs)}
+	v := view{Title: title(runs), PlotStyle: uplot.Style, PlotScript: uplot.Script, PlotLicence: uplot.License}
 	for i, r := range runs {
 		v.Runs = append(v.Runs, newRunView(r, suffix(runs, i)))
 	}
@@ -46,10 +47,7 @@ func New(runs ...*report.Run) ([]byte, error) {
 			v.Charts = append(v.Charts, c)
 		}
 	}
-	for name, into := range map[string]*string{
-		"page.css": &v.Style, "page.js": &v.Script,
-		"uplot/uPlot.min.css": &v.PlotStyle, "uplot/uPlot.iife.min.js": &v.PlotScript, "uplot/LICENSE": &v.PlotLicence,
-	} {
+	for name, into := range map[string]*string{"page.css": &v.Style, "page.js": &v.Script} {
 		data, err := files.ReadFile(name)
 		if err != nil {
 			return nil, fmt.Errorf("reading an embedded file: %w", err)

@@ -9,6 +9,7 @@ import (
 
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
+	"sqsgate/internal/uplot"
 )
 
 func render(t *testing.T, runs ...*report.Run) string {
@@ -115,22 +116,13 @@ func TestStrangeRuns(t *testing.T) {
 		html := render(t, r, sample(1))
 		_, data, _ := strings.Cut(html, `id="data">`)
 		data, _, _ = strings.Cut(data, "</script>")
-		if !json.Valid([]byte(data)) || strings.Contains(html, "NaN") && !strings.Contains(string(must(t, "uplot/uPlot.iife.min.js")), "NaN") {
+		if !json.Valid([]byte(data)) || strings.Contains(html, "NaN") && !strings.Contains(uplot.Script, "NaN") {
 			t.Error("the data of the page is no JSON")
 		}
 	}
 	if c := newTimeline(many, "", false).tree(); len(c.Lines) != maxLines || !strings.Contains(c.Note, "941 more") {
 		t.Errorf("%d lines; %q", len(c.Lines), c.Note)
 	}
-}
-
-func must(t *testing.T, name string) []byte {
-	t.Helper()
-	data, err := files.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
 }
 
 func TestNum(t *testing.T) {
