@@ -10,6 +10,9 @@ type Depth struct {
 	Counts
 	// Oldest is the earliest SentTimestamp of the counted messages, or zero if there are none.
 	Oldest time.Time
+	// Written is the sum of the partitions' end offsets, which grows with every message of any
+	// writer. It drops only when the server removes a partition.
+	Written int64
 }
 
 // Age returns how old the oldest message is at now, or 0 for an empty queue.
@@ -22,10 +25,15 @@ func (d Depth) Age(now time.Time) time.Duration {
 
 // depth returns false if there are messages but none of them has been read yet.
 func (s *summary) depth() (Depth, bool) {
-	if s.oldest == 0 {
-		return Depth{Counts: s.counts}, s.counts == Counts{}
+	d := Depth{Counts: s.counts}
+	for _, e := range s.extents {
+		d.Written += e.end
 	}
-	return Depth{Counts: s.counts, Oldest: time.UnixMilli(s.oldest)}, true
+	if s.oldest == 0 {
+		return d, s.counts == Counts{}
+	}
+	d.Oldest = time.UnixMilli(s.oldest)
+	return d, true
 }
 
 // Depth returns the depth of a queue, for monitoring. It never opens the queue or keeps it open.
@@ -103,7 +111,9 @@ func (a *assignment) knownEnds() ([]*owner, map[int64]*PartitionOverview) {
 		case o != nil && o.serving.Load() && o.readError() == nil:
 			owners = append(owners, o)
 			ends[id] = &PartitionOverview{End: max(p.end, o.written.Load())}
-		case !p.finished():
+		case p.finished():
+			ends[id] = &PartitionOverview{End: p.end, Committed: p.end}
+		default:
 			return nil, nil
 		}
 	}
