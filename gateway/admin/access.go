@@ -18,18 +18,20 @@ type access struct {
 	certificate bool // a client certificate is required
 	audit       *audit.Log
 	next        http.Handler
+	opts        *Options
 }
 
-func newAccess(o Options, next http.Handler) *access {
+func newAccess(o *Options, next http.Handler) *access {
 	return &access{
 		token: sha256.Sum256([]byte(o.Token)), needsToken: o.Token != "", local: o.Local && o.Token == "" && !o.ClientCertificate,
-		certificate: o.ClientCertificate, audit: o.Audit, next: next,
+		certificate: o.ClientCertificate, audit: o.Audit, next: next, opts: o,
 	}
 }
 
 func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	console := a.opts.Console != nil && isConsolePath(r.URL.Path)
 	// Reject cross-site requests, and non-local host names, which may indicate DNS rebinding.
-	if browser.CrossSite(r) || a.local && !browser.LocalHost(r.Host) {
+	if browser.CrossSite(r) && (!console || !followsLink(r)) || a.local && !browser.LocalHost(r.Host) {
 		a.audit.Record(auditEvent(r, audit.Denied, "cross-site request or foreign host name"))
 		http.Error(w, "cross-site requests and requests with a non-local Host header are rejected", http.StatusForbidden)
 		return
@@ -38,6 +40,10 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !probe && !a.hasCertificate(r) {
 		a.audit.Record(auditEvent(r, audit.Denied, "missing client certificate"))
 		http.Error(w, "a TLS client certificate is required", http.StatusForbidden)
+		return
+	}
+	if console {
+		a.serveConsole(w, r)
 		return
 	}
 	if !probe && !a.hasToken(r) {

@@ -27,6 +27,8 @@ type Options struct {
 	Queues func() error
 	// API provides /api/queues and /api/gateways; nil disables them.
 	API Queues
+	// Console serves /ui/; nil disables it.
+	Console Console
 	// CheckTimeout bounds all checks of one request together. Default 2 s.
 	CheckTimeout time.Duration
 	// Profiles enables /debug/pprof/. It is off by default, because profiling costs CPU time.
@@ -80,7 +82,7 @@ func New(o Options) (http.Handler, error) {
 	})).Methods(http.MethodGet)
 	r.HandleFunc(healthPath, healthz).Methods(http.MethodGet, http.MethodHead)
 	ready := &readiness{checks: o.Checks, timeout: o.CheckTimeout, log: o.Logger}
-	guarded := newAccess(o, r)
+	guarded := newAccess(&o, r)
 	ready.authenticated = guarded.authenticated
 	r.Handle(readyPath, ready).
 		Methods(http.MethodGet, http.MethodHead)

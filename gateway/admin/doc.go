@@ -8,6 +8,7 @@
 //	/queuez        the queues that are not served, and why
 //	/api/queues    queues and their partitions, as JSON
 //	/api/gateways  the members of the gateway cluster, as JSON
+//	/ui/           the web console, if there is one; / redirects to it
 //	/debug/pprof/  Go runtime profiles, if enabled
 //
 // The package has no goroutine that outlives a request and keeps no state.

@@ -1,0 +1,283 @@
+package gateway_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"html"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway"
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/audit"
+	"sqsgate/internal/console"
+)
+
+// visitor requests the pages of a stack's console from a loopback admin port.
+type visitor struct {
+	t       testing.TB
+	handler http.Handler
+	header  http.Header // of every request
+}
+
+func (s *stack) visit(opts console.Options) *visitor {
+	s.t.Helper()
+	opts.Gateway, opts.Catalog = s.edge.Console(), s.catalog
+	c, err := console.New(opts)
+	must(s.t, err)
+	s.t.Cleanup(c.Close)
+	h, err := admin.New(admin.Options{Console: c, Local: true, Token: opts.Token, Audit: opts.Audit})
+	must(s.t, err)
+	return &visitor{s.t, h, http.Header{}}
+}
+
+// request posts the form, or gets the page if there is none. header has pairs of name and value.
+func (v *visitor) request(status int, path string, form url.Values, header ...string) *httptest.ResponseRecorder {
+	v.t.Helper()
+	r := httptest.NewRequest(http.MethodGet, "http://localhost"+path, strings.NewReader(form.Encode()))
+	r.Header = v.header.Clone()
+	if form != nil {
+		r.Method = http.MethodPost
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	}
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+	w := httptest.NewRecorder()
+	v.handler.ServeHTTP(w, r)
+	if w.Code != status {
+		v.t.Fatalf("%s %s %q: status %d, want %d: %.600s", r.Method, path, header, w.Code, status, pageText(w.Body.String()))
+	}
+	return w
+}
+
+var markupAndSpace = regexp.MustCompile(`(<[^>]*>|\s)+`)
+
+func pageText(page string) string {
+	return html.UnescapeString(markupAndSpace.ReplaceAllString(page, " "))
+}
+
+// see gets a page whose text must contain all the given texts, and returns its HTML.
+func (v *visitor) see(status int, path string, texts ...string) string {
+	v.t.Helper()
+	page := v.request(status, path, nil).Body.String()
+	for _, want := range texts {
+		if got := pageText(page); !strings.Contains(got, want) {
+			v.t.Errorf("%s does not show %q: %.1500s", path, want, got)
+		}
+	}
+	return page
+}
+
+// attribute returns the value that follows a text in the HTML of a page.
+func (v *visitor) attribute(path, before string) string {
+	v.t.Helper()
+	_, value, _ := strings.Cut(v.see(http.StatusOK, path), before+`="`)
+	value, _, _ = strings.Cut(value, `"`)
+	return html.UnescapeString(value)
+}
+
+func (v *visitor) csrf() string { return v.attribute("/ui/", `name="csrf" value`) }
+
+// signIn adds a session's cookie to later requests.
+func (v *visitor) signIn(token, next string) *httptest.ResponseRecorder {
+	w := v.request(http.StatusSeeOther, "/ui/sign-in", url.Values{"token": {token}, "next": {next}})
+	cookie, _, _ := strings.Cut(w.Header().Get("Set-Cookie"), ";")
+	v.header.Set("Cookie", cookie)
+	return w
+}
+
+const consoleToken = "hush-0123456789abcdef"
+
+func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "audit.log")
+	log, err := audit.Open(audit.Options{Path: path})
+	must(t, err)
+	s := newStack(t, func(o *gateway.Options) { o.Audit = log })
+	v, readOnly := s.visit(console.Options{Token: consoleToken, Audit: log}), s.visit(console.Options{Token: consoleToken, Audit: log, ReadOnly: true})
+
+	v.request(http.StatusUnauthorized, "/ui/", url.Values{"do": {"create"}, "name": {"q"}})
+	v.signIn(consoleToken, "")
+	otherSession := v.csrf()
+	v.signIn(consoleToken, "")
+	create := url.Values{"do": {"create"}, "name": {"q"}, "csrf": {otherSession}}
+	v.request(http.StatusForbidden, "/ui/", create)
+	create.Set("csrf", v.csrf())
+	v.request(http.StatusForbidden, "/ui/", create, "Origin", "http://localhost:3000")
+	v.request(http.StatusForbidden, "/ui/", create, "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate", "Sec-Fetch-Dest", "document")
+	readOnly.header = v.header
+	readOnly.request(http.StatusForbidden, "/ui/", create)
+	if s.catalog.Has("q") {
+		t.Fatal("a rejected request has created the queue")
+	}
+	v.request(http.StatusSeeOther, "/ui/", create, "Origin", "http://localhost")
+	v.request(http.StatusSeeOther, "/ui/queues/q", url.Values{"do": {"send"}, "body": {"hush"}, "csrf": create["csrf"]})
+	v.request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"send"}, "body": {"\xff"}, "csrf": create["csrf"]})
+	v.request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"attributes"}, "DelaySeconds": {"hush"}, "csrf": create["csrf"]})
+	v.see(http.StatusOK, "/ui/queues/q/messages", "hush")
+
+	must(t, log.Close())
+	raw, err := os.ReadFile(path)
+	must(t, err)
+	var got []string
+	for line := range strings.Lines(string(raw)) {
+		var e audit.Event
+		must(t, json.Unmarshal([]byte(line), &e))
+		got = append(got, strings.Join(strings.Fields(fmt.Sprintln(e.Port, e.Principal, e.Action, e.Resource, e.Detail, e.Outcome, e.Reason)), " "))
+	}
+	if diff := cmp.Diff([]string{
+		"admin POST /ui/ denied missing or wrong token",
+		"admin admin-token SignIn success",
+		"admin admin-token SignIn success",
+		"admin POST /ui/ denied missing or wrong CSRF token",
+		"admin POST /ui/ denied foreign origin",
+		"admin POST /ui/ denied cross-site request or foreign host name",
+		"admin POST /ui/ denied the console is read-only",
+		"admin admin-token CreateQueue q success",
+		"admin admin-token SendMessage q success",
+		"admin admin-token SetQueueAttributes q DelaySeconds failure InvalidAttributeValue",
+		"admin admin-token PeekMessages q success",
+	}, got); diff != "" || strings.Contains(string(raw), "hush") {
+		t.Errorf("the audit log (-want +got):\n%s\n%s", diff, raw)
+	}
+}
+
+func TestConsoleSessions(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		open := s.visit(console.Options{})
+		if policy := open.request(http.StatusOK, "/ui/", nil).Header().Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none';") || strings.Contains(policy, "unsafe") {
+			t.Errorf("the policy is %q", policy)
+		}
+		open.request(http.StatusForbidden, "/ui/", nil, "X-Forwarded-For", "192.0.2.1")
+		open.request(http.StatusForbidden, "/ui/", nil, "Origin", "http://example.test")
+		open.request(http.StatusForbidden, "/ui/", nil, "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate", "Sec-Fetch-Dest", "iframe")
+		open.request(http.StatusOK, "/ui/", nil, "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate", "Sec-Fetch-Dest", "document")
+
+		v := s.visit(console.Options{Token: consoleToken})
+		v.request(http.StatusOK, "/ui/", nil, "Authorization", "Bearer "+consoleToken)
+		v.request(http.StatusUnauthorized, "/ui/sign-in", url.Values{"token": {"wrong"}})
+		for next, want := range map[string]string{"/ui/health?page=2": "/ui/health?page=2", "//example.test/ui/": "/ui/", `/ui/../\example.test`: "/ui/"} {
+			h := v.signIn(consoleToken, next).Header()
+			if cookie := h.Get("Set-Cookie"); h.Get("Location") != want || strings.Contains(cookie, "hush") || !strings.Contains(cookie, "HttpOnly") {
+				t.Errorf("signing in for %s responds with %v", next, h)
+			}
+		}
+		v.request(http.StatusUnauthorized, "/metrics", nil)
+		v.request(http.StatusUnauthorized, "/ui/", nil, "Cookie", strings.Replace(v.header.Get("Cookie"), ".", ".9", 1))
+		s.visit(console.Options{Token: consoleToken + "2"}).request(http.StatusUnauthorized, "/ui/", nil, "Cookie", v.header.Get("Cookie"))
+	})
+}
+
+func TestConsoleShowsHostileMessagesHarmlessly(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, nil)
+	s.create("dir/messages", nil)
+	s.write("/local/dir/messages", 0, "writer",
+		gzipRecord(t, []byte(`{"a":"<script>"}`)), gzipRecord(t, make([]byte, 9<<20)),
+		codec.Record{Codec: codec.Raw, Data: []byte("a\x1b[2J\u202e")},
+		codec.Record{Codec: codec.Raw, Data: []byte(strings.Repeat("\xff\x00", 300_000))},
+		codec.Record{Codec: 10001, Data: []byte("abc")},
+	)
+	v := s.visit(console.Options{})
+	const path = "/ui/queues/dir%2Fmessages"
+	for _, page := range []string{
+		v.see(http.StatusOK, path+"/messages", `{ "a": "<script>" }`, "decoded body is too large", `a\x1b[2J\u202e`, "00000000 ff 00 ff", `cannot decompress the encoding "10001"`),
+		v.see(http.StatusOK, path+"/messages/0/3", "Showing the first 64 KiB of 585.9 KiB"),
+		v.see(http.StatusNotFound, "/ui/queues/%3Cscript%3E%1B%FF", `no queue named <script>\x1b\xff`),
+	} {
+		if !utf8.ValidString(page) || strings.ContainsAny(page, "\x00\x1b\u202e") || strings.Contains(page, "<script>") || len(page) > 1<<20 {
+			t.Errorf("a page of %d bytes is not harmless", len(page))
+		}
+	}
+	v.see(http.StatusNotFound, path+"/messages/0/5", "The message is not in the queue")
+	v.see(http.StatusBadRequest, path+"/messages?partition=9", "no partition 9")
+	v.see(http.StatusBadRequest, path+"/messages?state=lost", "lost")
+	v.see(http.StatusBadRequest, path+"/messages?after=x", "token")
+	if got := v.request(http.StatusFound, "/ui/queues/dir/messages/partitions", nil).Header().Get("Location"); got != path+"/partitions" {
+		t.Errorf("a name with an unescaped slash leads to %s", got)
+	}
+}
+
+func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *stack) {
+		v := s.visit(console.Options{})
+		u := s.create("q", nil)
+		s.create("unused", nil)
+		elapse(t, 5*time.Second) // Act between two samples.
+		consume := func(n int) {
+			for _, m := range s.messages(u, object{"MaxNumberOfMessages": n}) {
+				s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": m["ReceiptHandle"]})
+			}
+		}
+		for round := range 4 {
+			if round == 2 {
+				must(t, s.control.Split("/local/q", 0))
+			}
+			for range 10 {
+				s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "m"})
+			}
+			consume(5)
+			elapse(t, 10*time.Second)
+		}
+		var series struct{ Visible, In, Out []float64 }
+		must(t, json.Unmarshal([]byte(v.attribute("/ui/queues/q", "data-series")), &series))
+		if got, want := fmt.Sprint(series), "{[5 10 15 20 20] [0 1 1 1 0] [0 0.5 0.5 0.5 0]}"; got != want {
+			t.Errorf("the series are %s, want %s", got, want)
+		}
+		v.see(http.StatusOK, "/ui/queues/q/partitions", "0 split", "1 active child of 0", "2 active child of 0")
+
+		for range 3 {
+			elapse(t, 30*time.Second)
+			v.see(http.StatusOK, "/ui/queues/q", "Visible 20")
+			v.see(http.StatusOK, "/ui/?sort=visible&order=asc", "unused 0 0 0", "q 20 0 0")
+		}
+		if isOpen(s, "q") || isOpen(s, "unused") {
+			t.Error("a queue is open although only the console looks at it")
+		}
+	})
+}
+
+// BenchmarkConsoleList renders the list of 10,000 queues. Each iteration of "first" is the first
+// page of a new console, which has counted nothing yet.
+func BenchmarkConsoleList(b *testing.B) {
+	s := parts{catalog: func(o *catalog.Options) { o.CreateState, o.RefreshInterval = nil, time.Hour }}.assemble(b)
+	var g errgroup.Group
+	g.SetLimit(64)
+	for i := range 10_000 {
+		g.Go(func() error {
+			_, _, err := s.catalog.Create(b.Context(), catalog.CreateRequest{Name: fmt.Sprintf("queue-%05d", i)})
+			return err
+		})
+	}
+	must(b, g.Wait())
+	b.Run("first", func(b *testing.B) {
+		for b.Loop() {
+			s.visit(console.Options{}).request(http.StatusOK, "/ui/", nil)
+		}
+	})
+	v := s.visit(console.Options{})
+	for _, query := range []string{"page=100", "q=-099", "sort=visible"} {
+		b.Run(query, func(b *testing.B) {
+			for b.Loop() {
+				v.request(http.StatusOK, "/ui/?"+query, nil)
+			}
+		})
+	}
+}

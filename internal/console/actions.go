@@ -1,0 +1,144 @@
+package console
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"sqsgate/gateway/api"
+)
+
+// queueActions returns the actions of a queue's pages.
+func (c *Console) queueActions() map[string]action {
+	return map[string]action{
+		"send": c.sendMessage, "attributes": c.setAttributes, "tag": c.tagQueue, "untag": c.untagQueue,
+		"purge": c.confirmed("PurgeQueue", ""), "delete": c.confirmed("DeleteQueue", root),
+		"redrive": c.startRedrive, "cancel": c.cancelRedrive,
+	}
+}
+
+// call runs an SQS action on the queue that the path names.
+func (c *Console) call(r *http.Request, action string, params map[string]any) error {
+	name := r.PathValue("name")
+	// Unlike a URL or a name with slashes, an ARN has only one reading.
+	params["QueueUrl"] = c.opts.Gateway.ARN(name)
+	return c.opts.Gateway.Call(r, c.event(r, action, name), params)
+}
+
+func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) {
+	name := strings.TrimSpace(form.Get("name"))
+	if topic, consumer := api.SplitName(name); form.Get("type") == "fifo" && name != "" && !api.IsFIFOName(name) {
+		name = strings.TrimSuffix(topic+".fifo@"+consumer, "@")
+	}
+	attributes := map[string]string{}
+	if api.IsFIFOName(name) {
+		attributes[api.AttrFifoQueue] = "true"
+	}
+	if timeout := strings.TrimSpace(form.Get(api.AttrVisibilityTimeout)); timeout != "" {
+		attributes[api.AttrVisibilityTimeout] = timeout
+	}
+	if policy := c.redrivePolicy(form); policy != "" {
+		attributes[api.AttrRedrivePolicy] = policy
+	}
+	if _, exists := c.opts.Catalog.Look(name); exists { // CreateQueue would succeed.
+		return "", invalid("A queue named %s exists already.", name)
+	}
+	return queuePath(name), c.opts.Gateway.Call(r, c.event(r, "CreateQueue", name), map[string]any{"QueueName": name, "Attributes": attributes})
+}
+
+// redrivePolicy returns the RedrivePolicy that a form describes, or "" for none.
+func (c *Console) redrivePolicy(form url.Values) string {
+	target := strings.TrimSpace(form.Get(fieldDeadLetterQueue))
+	if target == "" {
+		return ""
+	}
+	policy := map[string]any{"deadLetterTargetArn": c.opts.Gateway.ARN(target)}
+	_ = setNumber(policy, form, fieldMaxReceiveCount) // The gateway rejects a policy without it.
+	text, _ := json.Marshal(policy)                   // Strings and numbers can be encoded.
+	return string(text)
+}
+
+// setAttributes sets only what the user has edited, so that concurrent changes of the rest survive.
+func (c *Console) setAttributes(r *http.Request, form url.Values) (string, error) {
+	attributes := map[string]string{}
+	for _, group := range editableAttributes(true) {
+		for _, a := range group.Attributes {
+			switch value := strings.TrimSpace(form.Get(a.Name)); {
+			case value == strings.TrimSpace(form.Get("was."+a.Name)):
+			case a.Name == fieldDeadLetterQueue, a.Name == fieldMaxReceiveCount:
+				attributes[api.AttrRedrivePolicy] = c.redrivePolicy(form)
+			default:
+				attributes[a.Name] = value
+			}
+		}
+	}
+	if len(attributes) == 0 {
+		return "", invalid("No attribute was changed.")
+	}
+	return "", c.call(r, "SetQueueAttributes", map[string]any{"Attributes": attributes})
+}
+
+func (c *Console) tagQueue(r *http.Request, form url.Values) (string, error) {
+	return "", c.call(r, "TagQueue", map[string]any{"Tags": map[string]string{form.Get("key"): form.Get("value")}})
+}
+
+func (c *Console) untagQueue(r *http.Request, form url.Values) (string, error) {
+	key, err := url.QueryUnescape(form.Get("key")) // A field cannot hold every character unescaped.
+	if err != nil {
+		return "", invalid("The tag's key cannot be decoded.")
+	}
+	return "", c.call(r, "UntagQueue", map[string]any{"TagKeys": []string{key}})
+}
+
+func (c *Console) sendMessage(r *http.Request, form url.Values) (string, error) {
+	params := map[string]any{"MessageBody": form.Get("body")}
+	for _, name := range []string{"MessageGroupId", "MessageDeduplicationId"} {
+		if value := form.Get(name); value != "" {
+			params[name] = value
+		}
+	}
+	if err := setNumber(params, form, "DelaySeconds"); err != nil {
+		return "", err
+	}
+	attributes := map[string]any{}
+	for line := range strings.Lines(form.Get("attributes")) {
+		name, value, ok := strings.Cut(strings.TrimSpace(line), "=")
+		switch {
+		case ok:
+			attributes[name] = map[string]string{"DataType": "String", "StringValue": value}
+		case name != "":
+			return "", invalid("The attribute %.64q has no value. Write one name=value on each line.", name)
+		}
+	}
+	params["MessageAttributes"] = attributes
+	return "", c.call(r, "SendMessage", params)
+}
+
+// confirmed returns an action that runs only if the user has typed the queue's name.
+func (c *Console) confirmed(sqsAction, next string) action {
+	return func(r *http.Request, form url.Values) (string, error) {
+		if strings.TrimSpace(form.Get("confirm")) != r.PathValue("name") {
+			return "", invalid("This is not the queue's name, so nothing was changed.")
+		}
+		return next, c.call(r, sqsAction, map[string]any{})
+	}
+}
+
+func (c *Console) startRedrive(r *http.Request, form url.Values) (string, error) {
+	name := r.PathValue("name")
+	params := map[string]any{"SourceArn": c.opts.Gateway.ARN(name)}
+	if destination := strings.TrimSpace(form.Get("destination")); destination != "" {
+		params["DestinationArn"] = c.opts.Gateway.ARN(destination)
+	}
+	if err := setNumber(params, form, "MaxNumberOfMessagesPerSecond"); err != nil {
+		return "", err
+	}
+	return "", c.opts.Gateway.Call(r, c.event(r, "StartMessageMoveTask", name), params)
+}
+
+func (c *Console) cancelRedrive(r *http.Request, form url.Values) (string, error) {
+	name := r.PathValue("name")
+	handle := api.TaskHandle{TaskID: form.Get("task"), SourceARN: c.opts.Gateway.ARN(name)}
+	return "", c.opts.Gateway.Call(r, c.event(r, "CancelMessageMoveTask", name), map[string]any{"TaskHandle": handle.String()})
+}

@@ -1,0 +1,72 @@
+package console
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/internal/human"
+)
+
+const (
+	// maxHexBytes bounds the bytes of a hex dump, which is five times their size.
+	maxHexBytes = 64 << 10
+	// maxIndentGrowth bounds how much longer indentation may make a body. Without a bound, the size
+	// would grow with the square of the nesting depth.
+	maxIndentGrowth = 8
+	previewRunes    = 160
+)
+
+// shownBody holds the forms in which a body is shown. They have no control characters.
+type shownBody struct {
+	Preview string
+	Forms   []bodyForm // the most readable first
+}
+
+type bodyForm struct {
+	Name, Content string
+	Bytes         int64 // how much of the body it shows
+}
+
+func showBody(b *admin.Body) shownBody {
+	raw := b.Binary
+	if raw == nil {
+		raw = []byte(b.Text)
+	}
+	dumped := raw[:min(len(raw), maxHexBytes)]
+	asHex := bodyForm{"Hex", hex.Dump(dumped), int64(len(dumped))}
+	if b.Binary != nil {
+		return shownBody{fmt.Sprintf("% x", raw[:min(len(raw), previewRunes/3)]), []bodyForm{asHex, {"Text", human.Lines(string(dumped)), asHex.Bytes}}}
+	}
+	shown := shownBody{Preview: human.Line(compact(fmt.Sprintf("%.*s", previewRunes, b.Text)))}
+	var indented bytes.Buffer
+	if !b.Truncated && worthIndenting(raw) && json.Indent(&indented, raw, "", "  ") == nil {
+		shown.Forms = []bodyForm{{"JSON", human.Lines(indented.String()), int64(len(raw))}}
+	}
+	shown.Forms = append(shown.Forms, bodyForm{"Text", human.Lines(b.Text), int64(len(raw))}, asHex)
+	return shown
+}
+
+// worthIndenting reports whether text looks like a JSON object or array that stays small if indented.
+func worthIndenting(text []byte) bool {
+	depth, added, quoted := 0, 0, false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case quoted && c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '{', c == '[':
+			depth++
+			added += 4 * depth // for the next line, and the line of the closing bracket
+		case c == '}', c == ']':
+			depth--
+		case c == ',':
+			added += 2 * depth
+		}
+	}
+	return added > 0 && added <= maxIndentGrowth*len(text)
+}

@@ -1,0 +1,206 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"html/template"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"sqsgate/internal/audit"
+)
+
+const (
+	root = "/ui/"
+	// maxInFlight bounds concurrent pages, because each may query the topic server and hold message bodies.
+	maxInFlight = 4
+	// viewTimeout bounds a view, and the wait for a slot. Actions have the gateway's request timeout.
+	viewTimeout = 8 * time.Second
+	// catalogWait bounds the wait for the first reading of the catalog.
+	catalogWait = time.Second
+
+	contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+)
+
+// Console serves the web console. It implements admin.Console.
+type Console struct {
+	opts      Options
+	mux       *http.ServeMux
+	assets    *assets
+	templates map[string]*template.Template
+	sessions  sessions
+	sampler   *sampler
+	slots     chan struct{}
+}
+
+// New returns a Console, which samples the queues in use until it is closed.
+func New(opts Options) (*Console, error) {
+	if opts.Gateway == nil || opts.Catalog == nil {
+		return nil, errors.New("console: Gateway and Catalog are required")
+	}
+	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
+	c := &Console{opts: opts, mux: http.NewServeMux(), sessions: newSessions(opts.Token), slots: make(chan struct{}, maxInFlight)}
+	var err error
+	if c.assets, err = newAssets(); err != nil {
+		return nil, err
+	}
+	if c.templates, err = parseTemplates(c.assets); err != nil {
+		return nil, err
+	}
+	c.route()
+	c.sampler = newSampler(opts.Gateway)
+	return c, nil
+}
+
+// Close stops the sampling and waits for it.
+func (c *Console) Close() { c.sampler.close() }
+
+func (c *Console) route() {
+	for _, path := range []string{"/{$}", "/ui", "/ui/queues", "/ui/queues/{$}"} {
+		c.mux.Handle(path, http.RedirectHandler(root, http.StatusFound))
+	}
+	c.mux.Handle(assetPath, c.assets)
+	c.mux.HandleFunc("/ui/sign-in", c.signIn)
+	c.mux.Handle("/ui/{$}", c.page(c.queuesView, map[string]action{"create": c.createQueue}))
+	c.mux.Handle("/ui/health", c.page(c.healthView, nil))
+	c.mux.Handle("/ui/topics", c.page(c.topicsView, nil))
+	c.mux.Handle("/ui/topics/{name}", c.page(c.topicView, nil))
+	actions := c.queueActions()
+	tabs := map[string]view{"": c.queueView, "/messages": c.messagesView, "/partitions": c.partitionsView, "/dead-letters": c.deadLettersView}
+	for tab, show := range tabs {
+		c.mux.Handle("/ui/queues/{name}"+tab, c.page(c.ofQueue(show), actions))
+	}
+	c.mux.Handle("/ui/queues/{name}/messages/{partition}/{offset}", c.page(c.ofQueue(c.messageView), actions))
+	c.mux.Handle(root, c.page(func(_ context.Context, r *http.Request, _ *page) error {
+		// Links escape the slashes in a queue's name, but people do not.
+		if rest, ok := strings.CutPrefix(r.URL.Path, "/ui/queues/"); ok {
+			for tab := range tabs {
+				if name, ok := strings.CutSuffix(rest, tab); ok && c.opts.Catalog.Has(name) && (tab == "" || !c.opts.Catalog.Has(rest)) {
+					return moved(queuePath(name) + tab)
+				}
+			}
+		}
+		return &failure{http.StatusNotFound, "Page not found", "The console has no page at this address."}
+	}, nil))
+}
+
+// ServeHTTP serves a request that the admin port has admitted.
+func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	secure(w.Header())
+	c.mux.ServeHTTP(w, r)
+}
+
+// Reject implements admin.Console.
+func (c *Console) Reject(w http.ResponseWriter, r *http.Request, reason error) {
+	secure(w.Header())
+	if strings.HasPrefix(r.URL.Path, assetPath) { // The page below needs its style sheet.
+		c.assets.ServeHTTP(w, r)
+		return
+	}
+	c.fail(w, r, &page{}, &failure{http.StatusForbidden, "The console is locked", "The console shows message bodies, so " + reason.Error() + "."})
+}
+
+func secure(h http.Header) {
+	h.Set("Content-Security-Policy", contentSecurityPolicy)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Referrer-Policy", "same-origin") // With no-referrer, forms would send Origin: null.
+	h.Set("Cache-Control", "no-store")
+}
+
+// A view fills in a page.
+type view func(ctx context.Context, r *http.Request, p *page) error
+
+// page returns the handler of a view and of the actions that its forms post.
+func (c *Console) page(show view, actions map[string]action) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		session, ok := c.sessions.check(r)
+		if !ok {
+			c.askForToken(w, r, r.URL.RequestURI(), "")
+			return
+		}
+		p := &page{
+			Navigation: true, SignedIn: session != "", ReadOnly: c.opts.ReadOnly, CSRF: c.sessions.csrfToken(session),
+			Self: with(r.URL), Notice: notice(r.URL.Query().Get("done")), status: http.StatusOK,
+		}
+		select {
+		case c.slots <- struct{}{}:
+			defer func() { <-c.slots }()
+		case <-time.After(viewTimeout):
+			c.fail(w, r, p, &failure{http.StatusServiceUnavailable, "The console is busy", "Too many requests are in flight."})
+			return
+		}
+		switch r.Method {
+		case http.MethodGet, http.MethodHead:
+		case http.MethodPost:
+			if c.act(w, r, p, actions) {
+				return
+			}
+		default:
+			w.Header().Set("Allow", "GET, HEAD, POST")
+			c.fail(w, r, p, &failure{http.StatusMethodNotAllowed, "Method not allowed", "The method must be GET, HEAD or POST."})
+			return
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), viewTimeout)
+		defer cancel()
+		p.Checks = c.runChecks(ctx)
+		if err := show(ctx, r, p); err != nil {
+			c.fail(w, r, p, err)
+			return
+		}
+		c.render(w, p)
+	}
+}
+
+// awaitCatalog returns an error if the queues are not known yet.
+func (c *Console) awaitCatalog(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, catalogWait)
+	defer cancel()
+	if err := c.opts.Catalog.Await(ctx); err != nil {
+		return unavailable(cmp.Or(c.opts.Catalog.Ready(), err))
+	}
+	return nil
+}
+
+// event returns the audit record of a request that is signed in.
+func (c *Console) event(r *http.Request, action, resource string) audit.Event {
+	e := audit.FromRequest("admin", r)
+	e.Action, e.Resource, e.Outcome = action, resource, audit.Success
+	if c.opts.Token != "" {
+		e.Principal = "admin-token"
+	}
+	return e
+}
+
+func (c *Console) recordDenial(r *http.Request, reason string) {
+	e := c.event(r, r.Method, r.URL.Path)
+	e.Outcome, e.Reason, e.Principal = audit.Denied, reason, ""
+	c.opts.Audit.Record(e)
+}
+
+// deny rejects a request and records that.
+func (c *Console) deny(w http.ResponseWriter, r *http.Request, reason, text string) {
+	c.recordDenial(r, reason)
+	c.fail(w, r, &page{}, &failure{http.StatusForbidden, "The request was rejected", text})
+}
+
+// queuePath returns the path of a queue's page. The name is one segment, so that it cannot be
+// confused with the pages below it.
+func queuePath(name string) string { return "/ui/queues/" + url.PathEscape(name) }
+
+// with returns the path and query of u with the given pairs of parameter and value. An empty value
+// removes the parameter. The result never repeats the notice of an action.
+func with(u *url.URL, pairs ...string) string {
+	query := u.Query()
+	query.Del("done")
+	for i := 0; i < len(pairs); i += 2 {
+		if query.Del(pairs[i]); pairs[i+1] != "" {
+			query.Set(pairs[i], pairs[i+1])
+		}
+	}
+	return strings.TrimSuffix(u.EscapedPath()+"?"+query.Encode(), "?")
+}

@@ -1,0 +1,28 @@
+package console
+
+import (
+	"context"
+	"net/http"
+
+	"sqsgate/gateway/catalog"
+)
+
+// deadLetters is the data of a queue's page of dead letters.
+type deadLetters struct {
+	// IsTarget reports that the queue is or was a dead-letter queue. List is nil otherwise, and in a
+	// live update.
+	IsTarget bool
+	List     *messageList
+	Tasks    []catalog.Task // newest first
+}
+
+func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page) (err error) {
+	p.template, p.Tab = "dead-letters", "dead-letters"
+	d := deadLetters{Tasks: c.opts.Catalog.Tasks(p.Queue.Name)}
+	d.IsTarget = len(p.Queue.DeadLetter.Sources) > 0 || len(d.Tasks) > 0
+	if d.IsTarget && !polling(r) {
+		d.List, _, err = c.listMessages(ctx, r, p.Queue.Name)
+	}
+	p.Data = d
+	return err
+}

@@ -1,0 +1,14 @@
+// Package console implements the web console at /ui/ on the admin port. New returns its handler.
+//
+// Every page is a view, which fills a page from the Gateway, and a template. A form posts to the
+// page that shows it, and names an action, which becomes one SQS action. htmx polls the page and
+// replaces its live parts. The Content-Security-Policy allows no inline script or style, and
+// templates pass every text of a client through the functions line or lines.
+//
+// static/htmx.min.js is dist/htmx.min.js of the npm package htmx.org 2.0.11, unchanged.
+//
+// The only state is the history of queue depths. The sampler fills it from one goroutine that
+// follows the queues in use, and from a bounded number that count queues for a page. Close joins
+// them. Counting never opens a queue or keeps it open, and adds no work to SQS requests.
+// history.mu is never held during a call to the Gateway.
+package console

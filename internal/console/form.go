@@ -1,0 +1,108 @@
+package console
+
+import (
+	"crypto/hmac"
+	"errors"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"sqsgate/gateway/api"
+)
+
+// maxFormBytes fits the largest message, even if every byte is a line break, which takes six.
+const maxFormBytes = 6*api.MaxMessageBytes + 64<<10
+
+// An action makes the change that a form asks for. It returns the path to show next; "" means the
+// page of the form.
+type action func(r *http.Request, form url.Values) (next string, err error)
+
+// act runs the action that the form's field "do" names, and reports whether it has responded.
+// Otherwise the action has failed, and p shows the form again.
+func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions map[string]action) bool {
+	form, err := readForm(w, r)
+	if err != nil {
+		c.fail(w, r, p, err)
+		return true
+	}
+	name := form.Get("do")
+	switch {
+	case !hmac.Equal([]byte(form.Get("csrf")), []byte(p.CSRF)):
+		c.deny(w, r, "missing or wrong CSRF token", "The form's CSRF token is missing or out of date. Reload the page and try again.")
+		return true
+	case name == "sign-out":
+		setCookie(w, r, "")
+		http.Redirect(w, r, root, http.StatusSeeOther)
+		return true
+	case c.opts.ReadOnly:
+		c.deny(w, r, "the console is read-only", "The console is read-only, because the gateway runs with --console-read-only.")
+		return true
+	case actions[name] == nil:
+		c.fail(w, r, p, invalid("This page has no action %.64q.", name))
+		return true
+	}
+	next, err := actions[name](r, form)
+	if err == nil {
+		u := r.URL
+		if next != "" {
+			u = &url.URL{RawPath: next}
+			u.Path, _ = url.PathUnescape(next) // Actions return valid paths.
+		}
+		http.Redirect(w, r, with(u, "done", name), http.StatusSeeOther)
+		return true
+	}
+	p.status, p.Error, p.Failed, p.form, p.Notice = http.StatusBadRequest, err.Error(), name, form, ""
+	if e, ok := errors.AsType[*api.Error](err); ok && (e.Kind == api.ServiceUnavailable || e.Kind == api.InternalFailure) {
+		p.status = http.StatusServiceUnavailable
+	}
+	return false
+}
+
+// readForm returns the posted fields. It undoes the conversion of line breaks to CRLF by browsers.
+func readForm(w http.ResponseWriter, r *http.Request) (url.Values, error) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+	if err := r.ParseForm(); err != nil {
+		return nil, invalid("The form cannot be read: %.200s.", err)
+	}
+	for name, values := range r.PostForm {
+		for i, value := range values {
+			if !utf8.ValidString(value) {
+				return nil, invalid("The field %.64q is not valid UTF-8.", name)
+			}
+			values[i] = strings.ReplaceAll(value, "\r\n", "\n")
+		}
+	}
+	return r.PostForm, nil
+}
+
+// setNumber sets a parameter to the number in the field of the same name, unless that is empty.
+func setNumber(params map[string]any, form url.Values, name string) error {
+	text := strings.TrimSpace(form.Get(name))
+	if text == "" {
+		return nil
+	}
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil {
+		return invalid("%s must be a whole number.", name)
+	}
+	params[name] = n
+	return nil
+}
+
+// notice returns the text that follows a successful action. The URL only names the action, so that
+// a link cannot put words into the page.
+func notice(action string) string {
+	return map[string]string{
+		"create":     "The queue was created.",
+		"delete":     "The queue was deleted.",
+		"purge":      "The queue was purged.",
+		"send":       "The message was sent.",
+		"attributes": "The attributes were saved.",
+		"tag":        "The tag was saved.",
+		"untag":      "The tag was removed.",
+		"redrive":    "The redrive has started.",
+		"cancel":     "The redrive was asked to stop.",
+	}[action]
+}

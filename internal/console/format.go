@@ -1,0 +1,85 @@
+package console
+
+import (
+	"fmt"
+	"html/template"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsgate/internal/human"
+)
+
+// formats returns the functions of the templates.
+func formats() template.FuncMap {
+	return template.FuncMap{
+		"line": human.Line, "lines": human.Lines,
+		"count": formatCount, "rate": formatRate, "size": formatSize, "age": formatAge,
+		"int64":     func(n int) int64 { return int64(n) },
+		"millis":    func(seconds int64) int64 { return seconds * 1000 },
+		"utc":       func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
+		"relative":  func(ms int64) string { return formatRelative(time.Until(time.UnixMilli(ms))) },
+		"words":     func(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_", " ")) },
+		"compact":   compact,
+		"queuePath": queuePath,
+		"groupPath": func(queue, group string) string {
+			return queuePath(queue) + "/messages?group=" + url.QueryEscape(group)
+		},
+		"list": func(items ...any) []any { return items },
+	}
+}
+
+// compact replaces each run of white space with one space.
+func compact(s string) string { return strings.Join(strings.Fields(s), " ") }
+
+// formatCount separates the thousands of a number that is not negative.
+func formatCount(n int64) string {
+	text := strconv.FormatInt(n, 10)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+func formatRate(perSecond float64) string {
+	if perSecond > 0 && perSecond < 10 {
+		return strconv.FormatFloat(max(perSecond, 0.1), 'f', 1, 64)
+	}
+	return formatCount(int64(perSecond + 0.5))
+}
+
+func formatSize(bytes int64) string {
+	value, units := float64(bytes), []string{"B", "KiB", "MiB", "GiB", "TiB"}
+	for value >= 1024 && len(units) > 1 {
+		value, units = value/1024, units[1:]
+	}
+	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 1, 64), ".0") + " " + units[0]
+}
+
+// formatAge shows a number of seconds in its largest unit, and the next one unless that is zero.
+func formatAge(seconds float64) string {
+	n := int64(seconds)
+	two := func(large, small int64, largeUnit, smallUnit string) string {
+		if n%large < small {
+			return fmt.Sprintf("%d %s", n/large, largeUnit)
+		}
+		return fmt.Sprintf("%d %s %d %s", n/large, largeUnit, n%large/small, smallUnit)
+	}
+	switch {
+	case n >= 86400:
+		return two(86400, 3600, "d", "h")
+	case n >= 3600:
+		return two(3600, 60, "h", "min")
+	case n >= 60:
+		return two(60, 1, "min", "s")
+	}
+	return fmt.Sprintf("%d s", n)
+}
+
+func formatRelative(d time.Duration) string {
+	if d > 0 {
+		return "in " + formatAge(d.Seconds()+1)
+	}
+	return formatAge(-d.Seconds()) + " ago"
+}

@@ -1,0 +1,231 @@
+package console
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+)
+
+const (
+	// A chart covers chartSpan with at most one point per sampleInterval. With maxCharts, that
+	// bounds the points of all queues to about 8 MiB.
+	chartSpan      = time.Hour
+	sampleInterval = 10 * time.Second
+	maxCharts      = 500
+	// Rates are computed between samples that are at least minRateSpan and at most maxRateSpan apart.
+	minRateSpan = 2 * time.Second
+	maxRateSpan = 3 * time.Minute
+)
+
+// sample is the depth of a queue at one time.
+type sample struct {
+	at      int64 // ms since 1970
+	written int64 // consumer.Depth.Written
+	// The counts saturate, and oldest is the age in seconds.
+	visible, inFlight, delayed, oldest uint32
+}
+
+func sampleOf(d consumer.Depth, now time.Time) sample {
+	small := func(n int64) uint32 { return uint32(min(max(n, 0), 1<<32-1)) }
+	return sample{now.UnixMilli(), d.Written, small(d.Visible), small(d.InFlight), small(d.Delayed), small(int64(d.Age(now).Seconds()))}
+}
+
+func (s sample) total() int64 { return int64(s.visible) + int64(s.inFlight) + int64(s.delayed) }
+
+func (s sample) since(earlier sample) time.Duration {
+	return time.Duration(s.at-earlier.at) * time.Millisecond
+}
+
+// rates is how many messages per second entered and left a queue.
+type rates struct{ In, Out float64 }
+
+// ratesBetween returns false if the samples are too far apart to say when messages came and went.
+func ratesBetween(from, to sample) (rates, bool) {
+	span, in := to.since(from), to.written-from.written
+	out := in - (to.total() - from.total())
+	if from.at == 0 || span <= 0 || in < 0 || span > maxRateSpan && (in != 0 || out != 0) {
+		return rates{}, false
+	}
+	return rates{float64(in) / span.Seconds(), float64(max(out, 0)) / span.Seconds()}, true
+}
+
+// figures is what is known of a queue's depth. The zero value means that it has not been counted.
+type figures struct {
+	Counted, HasRates          bool
+	Visible, InFlight, Delayed int64
+	Oldest                     float64 // seconds
+	rates
+	Trouble string // why the latest count failed
+}
+
+// queueKey distinguishes a queue from an earlier one of the same name.
+type queueKey struct {
+	name        string
+	incarnation uint64
+}
+
+func keyOfQueue(q *catalog.Queue) queueKey { return queueKey{q.Name, q.Incarnation} }
+
+// record holds the latest figures of a queue.
+type record struct {
+	figures
+	latest, base sample    // base is where the next rates begin
+	tried        time.Time // when the latest count began
+}
+
+// chart holds the points of a queue.
+type chart struct {
+	points []sample
+	// used is when the queue was last in use, and viewed when its page was last shown.
+	used, viewed time.Time
+}
+
+// history keeps a record for each queue that has been counted, and charts for at most maxCharts.
+type history struct {
+	mu      sync.Mutex
+	records map[queueKey]*record
+	charts  map[queueKey]*chart
+}
+
+func newHistory() *history {
+	return &history{records: map[queueKey]*record{}, charts: map[queueKey]*chart{}}
+}
+
+// record requires h.mu.
+func (h *history) record(key queueKey) *record {
+	r := h.records[key]
+	if r == nil {
+		r = new(record)
+		h.records[key] = r
+	}
+	return r
+}
+
+// tried returns when the latest count of a queue began.
+func (h *history) tried(key queueKey) time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r := h.records[key]; r != nil {
+		return r.tried
+	}
+	return time.Time{}
+}
+
+// claim reports whether the caller should count the queue: no count has begun within maxAge.
+func (h *history) claim(key queueKey, maxAge time.Duration) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.record(key)
+	if time.Since(r.tried) < maxAge {
+		return false
+	}
+	r.tried = time.Now()
+	return true
+}
+
+// add records the result of a count.
+func (h *history) add(key queueKey, d consumer.Depth, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.record(key)
+	if err != nil {
+		r.figures = figures{Trouble: err.Error()}
+		return
+	}
+	s := sampleOf(d, time.Now())
+	r.latest, r.Counted, r.Trouble = s, true, ""
+	r.Visible, r.InFlight, r.Delayed, r.Oldest = d.Visible, d.InFlight, d.Delayed, float64(s.oldest)
+	if s.since(r.base) >= minRateSpan {
+		r.rates, r.HasRates = ratesBetween(r.base, s)
+		r.base = s
+	}
+	if c := h.charts[key]; c != nil {
+		c.add(s)
+	}
+}
+
+func (c *chart) add(s sample) {
+	// Counts vary in duration, so a point may come a little early.
+	if n := len(c.points); n > 0 && s.since(c.points[n-1]) < sampleInterval*9/10 {
+		return
+	}
+	c.points = append(slices.DeleteFunc(c.points, func(p sample) bool { return s.since(p) > chartSpan }), s)
+}
+
+func (h *history) figures(key queueKey) figures {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r := h.records[key]; r != nil {
+		return r.figures
+	}
+	return figures{}
+}
+
+// view notes that a queue's page is shown. If there are too many charts, it drops the one that was
+// viewed least recently.
+func (h *history) view(key queueKey) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.charts[key] == nil {
+		if len(h.charts) >= maxCharts {
+			victim, viewed := queueKey{}, time.Now()
+			for other, c := range h.charts {
+				if !c.viewed.After(viewed) {
+					victim, viewed = other, c.viewed
+				}
+			}
+			delete(h.charts, victim)
+		}
+		h.charts[key] = new(chart)
+	}
+	h.charts[key].viewed = time.Now()
+}
+
+// follows reports whether a queue should be sampled now. A queue in use gets a chart if there is room.
+func (h *history) follows(key queueKey, inUse bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := h.charts[key]
+	if c == nil {
+		if !inUse || len(h.charts) >= maxCharts {
+			return false
+		}
+		c = new(chart)
+		h.charts[key] = c
+	}
+	if inUse {
+		c.used = time.Now()
+	}
+	viewed := time.Since(c.viewed) < chartSpan
+	if !viewed && time.Since(c.used) >= chartSpan {
+		delete(h.charts, key)
+	}
+	return inUse || viewed
+}
+
+// keep drops what is known of all other queues.
+func (h *history) keep(exists map[queueKey]bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.records, func(key queueKey, _ *record) bool { return !exists[key] })
+	maps.DeleteFunc(h.charts, func(key queueKey, _ *chart) bool { return !exists[key] })
+}
+
+// points returns the samples of the last hour, ending with the latest.
+func (h *history) points(key queueKey) []sample {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c, r := h.charts[key], h.records[key]
+	if c == nil || r == nil || len(c.points) == 0 {
+		return nil
+	}
+	points := slices.Clone(c.points)
+	if r.latest.since(points[len(points)-1]) >= minRateSpan {
+		points = append(points, r.latest)
+	}
+	return points
+}

@@ -1,0 +1,58 @@
+package console
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/audit"
+	"sqsgate/internal/sns/topics"
+)
+
+// Options configures a Console. Gateway and Catalog are required.
+type Options struct {
+	Gateway Gateway
+	// Catalog is only read.
+	Catalog *catalog.Catalog
+	// Checks and Unserved are the admin port's Checks and Queues. They may be nil.
+	Checks   map[string]admin.Check
+	Unserved func() error
+	// Token is the admin token. "" requires no sign-in.
+	Token string
+	// ReadOnly rejects all changes.
+	ReadOnly bool
+	// Version is shown on the health page.
+	Version string
+	Audit   *audit.Log   // nil discards
+	Logger  *slog.Logger // nil discards
+}
+
+// Gateway is the SQS server that the console shows. Its methods are safe for concurrent use, and
+// return when their context ends.
+type Gateway interface {
+	admin.Queues
+	admin.Peeker
+	counter
+	// SNS is only read.
+	SNS() *topics.Service
+	// ARN returns the ARN of a queue, and NameOfARN the queue's name in an ARN, or "".
+	ARN(name string) string
+	NameOfARN(arn string) string
+	// Call runs the SQS action record.Action with the parameters of the JSON protocol. It completes
+	// the record and writes it to the audit log. A failed action returns an *api.Error.
+	Call(r *http.Request, record audit.Event, params map[string]any) error
+}
+
+// counter counts the messages of queues without opening them or keeping them open.
+type counter interface {
+	// All iterates over the queues in order of name.
+	All(yield func(*catalog.Queue) bool)
+	// InUse reports whether this gateway has recently served requests for the queue.
+	InUse(q *catalog.Queue) bool
+	// Depth calls the topic server. LoadedDepth uses only memory, and returns false if that is not enough.
+	Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error)
+	LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool)
+}

@@ -1,0 +1,153 @@
+package console
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"html/template"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"sqsgate/gateway/admin"
+)
+
+// page is the data of a template.
+type page struct {
+	template string
+	status   int
+
+	Title string
+	// Navigation is false for a request that is not admitted. Section and Tab name the current links.
+	Navigation   bool
+	Section, Tab string
+	SignedIn     bool
+	ReadOnly     bool
+	CSRF         string
+	Self         string // the URL that live updates poll
+	Checks       []check
+
+	// Notice reports a successful action. After a failed one, Error has the reason, Failed the
+	// action's name, and form what the user entered.
+	Notice, Error, Failed string
+	form                  url.Values
+
+	Queue *admin.Queue // nil unless the page belongs to a queue
+	Data  any          // belongs to the view
+}
+
+// Entered returns what the user entered in a field if the given action failed, and otherwise initial.
+func (p *page) Entered(action, field, initial string) string {
+	if p.Failed == action {
+		return p.form.Get(field)
+	}
+	return initial
+}
+
+// ErrorOf returns the error of the given action, or "".
+func (p *page) ErrorOf(action string) string {
+	if p.Failed == action {
+		return p.Error
+	}
+	return ""
+}
+
+// parseTemplates combines each page's template with those in templates/shared.
+func parseTemplates(a *assets) (map[string]*template.Template, error) {
+	shared, err := template.New("layout.html").Funcs(formats()).Funcs(template.FuncMap{"asset": a.url}).ParseFS(files, "templates/shared/*.html")
+	if err != nil {
+		return nil, fmt.Errorf("console: %w", err)
+	}
+	entries, err := files.ReadDir("templates")
+	if err != nil {
+		return nil, fmt.Errorf("console: %w", err)
+	}
+	pages := make(map[string]*template.Template)
+	for _, e := range entries {
+		name, ok := strings.CutSuffix(e.Name(), ".html")
+		if !ok {
+			continue
+		}
+		t, err := shared.Clone()
+		if err == nil {
+			pages[name], err = t.ParseFS(files, "templates/"+e.Name())
+		}
+		if err != nil {
+			return nil, fmt.Errorf("console: %w", err)
+		}
+	}
+	return pages, nil
+}
+
+func (c *Console) render(w http.ResponseWriter, p *page) {
+	var out bytes.Buffer
+	if err := c.templates[p.template].Execute(&out, p); err != nil {
+		c.opts.Logger.Error("cannot render a page of the console", slog.String("page", p.template), slog.Any("error", err))
+		http.Error(w, "internal error", http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(p.status)
+	_, _ = w.Write(out.Bytes()) // fails only if the client has disconnected
+}
+
+// polling reports whether a request is a live update.
+func polling(r *http.Request) bool { return r.Header.Get("HX-Request") != "" }
+
+// failure is an error that has a page of its own.
+type failure struct {
+	status      int
+	title, text string
+}
+
+func (f *failure) Error() string { return f.text }
+
+func invalid(format string, args ...any) error {
+	return &failure{http.StatusBadRequest, "The request is not valid", fmt.Sprintf(format, args...)}
+}
+
+func unavailable(cause error) error {
+	return &failure{http.StatusServiceUnavailable, "The database is unavailable", "This gateway cannot read from its database at the moment: " + cause.Error()}
+}
+
+// moved is returned by a view to redirect to another path.
+type moved string
+
+func (m moved) Error() string { return "moved to " + string(m) }
+
+// explain converts any error of a view to a failure.
+func explain(r *http.Request, err error) *failure {
+	switch {
+	case errors.Is(err, admin.ErrNoQueue):
+		return &failure{http.StatusNotFound, "The queue does not exist", fmt.Sprintf("There is no queue named %.512s. It may have been deleted.", r.PathValue("name"))}
+	case errors.Is(err, admin.ErrInvalidQuery):
+		err = invalid("%v", err)
+	case errors.Is(err, admin.ErrNotReady), errors.Is(err, admin.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
+		err = unavailable(err)
+	}
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f
+	}
+	return &failure{http.StatusInternalServerError, "The request failed", err.Error()}
+}
+
+// fail responds with the page of an error.
+func (c *Console) fail(w http.ResponseWriter, r *http.Request, p *page, err error) {
+	if path, ok := errors.AsType[moved](err); ok {
+		http.Redirect(w, r, string(path), http.StatusFound)
+		return
+	}
+	f := explain(r, err)
+	if polling(r) && f.status == http.StatusNotFound { // Replace the page of what was deleted.
+		w.Header().Set("HX-Redirect", p.Self)
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
+	p.template, p.status, p.Title, p.Data, p.Notice = "failure", f.status, f.title, f, ""
+	c.render(w, p)
+}
+
+// Temporary reports whether a retry can succeed.
+func (f *failure) Temporary() bool { return f.status >= http.StatusInternalServerError }

@@ -1,0 +1,103 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"sqsgate/gateway/admin"
+)
+
+// maxTreeDepth bounds the indentation of the tree of splits.
+const maxTreeDepth = 12
+
+type partitionList struct {
+	Rows   []partitionRow
+	Active int
+	Pager  pager
+}
+
+// partitionRow is a partition in the tree of splits.
+type partitionRow struct {
+	*admin.Partition
+	// Branches has a class for each level of indentation: "pass" and "none" for the ancestors that
+	// have or lack a later sibling, and "fork" or "last" for the partition itself.
+	Branches []string
+	// Left and Width place the key range, in percent of all keys.
+	Left, Width float64
+	// Backlog is the number of unfinished messages. Unless Exact, it is all uncommitted ones.
+	Backlog int64
+	Exact   bool
+}
+
+// Speed returns the bytes written per second.
+func (r partitionRow) Speed() int64 { return int64(r.Write.BytesPerSecond) }
+
+func (c *Console) partitionsView(_ context.Context, r *http.Request, p *page) error {
+	p.template, p.Tab = "partitions", "partitions"
+	var list partitionList
+	for i := range p.Queue.Partitions {
+		if p.Queue.Partitions[i].Active {
+			list.Active++
+		}
+	}
+	list.Rows, list.Pager = paginate(r, splitTree(p.Queue.Partitions))
+	p.Data = list
+	return nil
+}
+
+// splitTree lists each partition after its first known parent, and siblings in order of their keys.
+func splitTree(partitions []admin.Partition) []partitionRow {
+	const noParent = -1
+	known := make(map[int64]bool, len(partitions))
+	children := make(map[int64][]*admin.Partition)
+	for i := range partitions { // Parents have lower IDs, so they come first.
+		p, parent := &partitions[i], int64(noParent)
+		if at := slices.IndexFunc(p.Parents, func(id int64) bool { return known[id] }); at >= 0 {
+			parent = p.Parents[at]
+		}
+		known[p.ID], children[parent] = true, append(children[parent], p)
+	}
+	var rows []partitionRow
+	var walk func(parent int64, above []string)
+	walk = func(parent int64, above []string) {
+		siblings := children[parent]
+		slices.SortStableFunc(siblings, func(a, b *admin.Partition) int { return cmp.Compare(a.KeyRange.From, b.KeyRange.From) })
+		for i, p := range siblings {
+			row, below := rowOf(p), above
+			if parent != noParent {
+				own, passed := "fork", "pass"
+				if i == len(siblings)-1 {
+					own, passed = "last", "none"
+				}
+				kept := above[:min(len(above), maxTreeDepth-1)]
+				row.Branches, below = slices.Concat(kept, []string{own}), slices.Concat(kept, []string{passed})
+			}
+			rows = append(rows, row)
+			walk(p.ID, below)
+		}
+	}
+	walk(noParent, nil)
+	return rows
+}
+
+func rowOf(p *admin.Partition) partitionRow {
+	row := partitionRow{Partition: p, Left: keyPercent(p.KeyRange.From, 0), Backlog: max(0, p.EndOffset-max(p.CommittedOffset, p.StartOffset))}
+	row.Width = max(keyPercent(p.KeyRange.To, 100)-row.Left, 0.5) // A narrow range must stay visible.
+	row.Exact = row.Backlog == 0
+	if p.Waiting != nil && p.InFlight != nil && p.Delayed != nil {
+		row.Backlog, row.Exact = *p.Waiting+*p.InFlight+*p.Delayed, true
+	}
+	return row
+}
+
+// keyPercent returns the position of a hexadecimal key among all keys, or open if there is no key.
+func keyPercent(key string, open float64) float64 {
+	n, err := strconv.ParseUint((key + "0000")[:4], 16, 16)
+	if key == "" || err != nil {
+		return open
+	}
+	return float64(n) * 100 / (1 << 16)
+}

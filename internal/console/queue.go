@@ -1,0 +1,79 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/catalog"
+)
+
+// queueCountWait is how long the page of a queue waits for its count.
+const queueCountWait = 500 * time.Millisecond
+
+// ofQueue makes a view a page of the queue that the path names.
+func (c *Console) ofQueue(show view) view {
+	return func(ctx context.Context, r *http.Request, p *page) (err error) {
+		p.Section = "queues"
+		if err := c.awaitCatalog(ctx); err != nil {
+			return err
+		}
+		if p.Queue, err = c.opts.Gateway.Describe(ctx, r.PathValue("name")); err != nil {
+			return err
+		}
+		p.Title = p.Queue.Name
+		return show(ctx, r, p)
+	}
+}
+
+// queueOverview is the data of a queue's first page.
+type queueOverview struct {
+	figures
+	Series     string // JSON for the charts
+	Attributes []attributeGroup
+}
+
+func (c *Console) queueView(_ context.Context, _ *http.Request, p *page) error {
+	p.template, p.Tab = "queue", "overview"
+	q, found := c.opts.Catalog.Look(p.Queue.Name)
+	if !found {
+		return admin.ErrNoQueue
+	}
+	key := keyOfQueue(&q)
+	c.sampler.view(key)
+	c.sampler.refresh(c.sampler.batches, []*catalog.Queue{&q}, 0, queueCountWait)
+	series, err := json.Marshal(seriesOf(c.sampler.points(key)))
+	p.Data = queueOverview{c.sampler.figures(key), string(series), attributeGroups(p)}
+	return err
+}
+
+// seriesOf returns the lines of the charts by name. A nil value is a gap.
+func seriesOf(points []sample) map[string][]any {
+	series := make(map[string][]any)
+	add := func(at int64, values ...any) {
+		values = append([]any{at / 1000}, values...)
+		for i, name := range []string{"time", "visible", "inFlight", "delayed", "oldest", "in", "out"} {
+			var value any
+			if i < len(values) {
+				value = values[i]
+			}
+			series[name] = append(series[name], value)
+		}
+	}
+	var previous sample
+	for _, s := range points {
+		r, known := ratesBetween(previous, s)
+		if known {
+			add(s.at, s.visible, s.inFlight, s.delayed, s.oldest, float32(r.In), float32(r.Out))
+		} else {
+			if previous.at != 0 && s.since(previous) > maxRateSpan {
+				add(previous.at + sampleInterval.Milliseconds())
+			}
+			add(s.at, s.visible, s.inFlight, s.delayed, s.oldest)
+		}
+		previous = s
+	}
+	return series
+}

@@ -1,0 +1,148 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+)
+
+const (
+	// The rows of a page are counted again after rowMaxAge. The other queues are counted only for
+	// a list that is sorted by a figure, after sweepMaxAge.
+	rowMaxAge   = 2500 * time.Millisecond
+	sweepMaxAge = time.Minute
+	// countWait is how long the list waits for counts.
+	countWait = 100 * time.Millisecond
+)
+
+// queueList is the data of the list of queues.
+type queueList struct {
+	Search, Sort, Order string
+	Columns             []heading
+	Rows                []queueRow
+	Total               int64 // without the search
+	// Uncounted is how many queues are sorted last because their figures are not known yet.
+	Uncounted int64
+	Pager     pager
+}
+
+type queueRow struct {
+	*catalog.Queue
+	figures
+	DeadLetterQueue string
+	IsDeadLetter    bool
+}
+
+// heading is the heading of a column, which links to the list sorted by it.
+type heading struct {
+	Key, Title, Link string
+	Sorted           string // the value of aria-sort, or ""
+}
+
+// column is a column of figures.
+type column struct {
+	key, title string
+	value      func(*figures) float64
+}
+
+func figureColumns() []column {
+	return []column{
+		{"visible", "Visible", func(f *figures) float64 { return float64(f.Visible) }},
+		{"in_flight", "In flight", func(f *figures) float64 { return float64(f.InFlight) }},
+		{"delayed", "Delayed", func(f *figures) float64 { return float64(f.Delayed) }},
+		{"oldest", "Oldest", func(f *figures) float64 { return f.Oldest }},
+		{"in", "In/s", func(f *figures) float64 { return f.In }},
+		{"out", "Out/s", func(f *figures) float64 { return f.Out }},
+	}
+}
+
+func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) error {
+	p.template, p.Title, p.Section = "queues", "Queues", "queues"
+	if err := c.awaitCatalog(ctx); err != nil {
+		return err
+	}
+	query := r.URL.Query()
+	list := &queueList{Search: strings.TrimSpace(query.Get("q")), Sort: query.Get("sort"), Order: query.Get("order")}
+	var found []*catalog.Queue
+	targets := make(map[string]string) // by redrive policy
+	isTarget := make(map[string]bool)
+	for q := range c.opts.Gateway.All {
+		list.Total++
+		if matches(q.Name, list.Search) {
+			found = append(found, q)
+		}
+		if text := q.Attributes[api.AttrRedrivePolicy]; text != "" && targets[text] == "" {
+			policy, _ := api.ParseRedrive(text) // An invalid policy has no target.
+			targets[text] = c.opts.Gateway.NameOfARN(policy.TargetARN)
+			isTarget[targets[text]] = true
+		}
+	}
+	found = c.sortQueues(r, list, found)
+	found, list.Pager = paginate(r, found)
+	c.sampler.refresh(c.sampler.batches, found, rowMaxAge, countWait)
+	for _, q := range found {
+		row := queueRow{q, c.sampler.figures(keyOfQueue(q)), targets[q.Attributes[api.AttrRedrivePolicy]], isTarget[q.Name]}
+		if err := c.opts.Catalog.Trouble(q.Name); err != nil {
+			row.Trouble = err.Error()
+		}
+		list.Rows = append(list.Rows, row)
+	}
+	p.Data = list
+	return nil
+}
+
+// sortQueues sorts queues that are in order of name, and sets the list's headings. By default
+// names ascend and figures descend.
+func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog.Queue) []*catalog.Queue {
+	columns := append([]column{{key: "name", title: "Name"}}, figureColumns()...)
+	by := columns[max(0, slices.IndexFunc(columns, func(col column) bool { return col.key == list.Sort }))]
+	descending := list.Order == "desc" || by.value != nil && list.Order != "asc"
+	for _, col := range columns {
+		h, order := heading{Key: col.key, Title: col.title}, ""
+		switch {
+		case col.key != by.key:
+		case descending:
+			h.Sorted, order = "descending", "asc"
+		default:
+			h.Sorted, order = "ascending", "desc"
+		}
+		h.Link = with(r.URL, "sort", col.key, "order", order, "page", "")
+		list.Columns = append(list.Columns, h)
+	}
+	if by.value == nil {
+		if descending {
+			slices.Reverse(queues)
+		}
+		return queues
+	}
+	c.sampler.refresh(c.sampler.sweeps, queues, sweepMaxAge, countWait/2)
+	type ranked struct {
+		q    *catalog.Queue
+		rank float64
+	}
+	rows := make([]ranked, len(queues))
+	for i, q := range queues {
+		f := c.sampler.figures(keyOfQueue(q))
+		rows[i] = ranked{q, by.value(&f)}
+		switch {
+		case !f.Counted:
+			rows[i].rank = math.Inf(1)
+			list.Uncounted++
+		case descending:
+			rows[i].rank *= -1
+		}
+	}
+	slices.SortFunc(rows, func(a, b ranked) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.q.Name, b.q.Name)) })
+	sorted := make([]*catalog.Queue, len(rows)) // The sweep still reads queues.
+	for i, row := range rows {
+		sorted[i] = row.q
+	}
+	return sorted
+}

@@ -1,0 +1,149 @@
+package console
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/gateway/catalog"
+)
+
+const (
+	// Without a viewer, a queue that cannot be counted in memory is counted at most every
+	// storedInterval, and at most storedPerRound such queues in each sampleInterval.
+	storedInterval = 30 * time.Second
+	storedPerRound = 16
+	// loadedTimeout bounds the counting of one queue in memory.
+	loadedTimeout = 250 * time.Millisecond
+	// Pages run up to maxBatches batches at a time, and one sweep. Each counts batchWorkers queues
+	// at a time, and starts counts for batchBudget.
+	maxBatches   = 3
+	batchWorkers = 4
+	batchBudget  = 10 * time.Second
+)
+
+// sampler counts queues and records the results in its history.
+type sampler struct {
+	*history
+	counter counter
+
+	batches, sweeps chan struct{} // slots
+
+	// lifetime is canceled by close. starting orders that and the start of a batch.
+	lifetime context.Context
+	cancel   context.CancelFunc
+	starting sync.Mutex
+	running  sync.WaitGroup
+}
+
+func newSampler(c counter) *sampler {
+	s := &sampler{history: newHistory(), counter: c, batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1)}
+	s.lifetime, s.cancel = context.WithCancel(context.Background())
+	s.running.Go(func() {
+		tick := time.NewTicker(sampleInterval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+				s.round(s.lifetime)
+			case <-s.lifetime.Done():
+				return
+			}
+		}
+	})
+	return s
+}
+
+func (s *sampler) close() {
+	s.starting.Lock()
+	s.cancel()
+	s.starting.Unlock()
+	s.running.Wait()
+}
+
+// round samples the queues that have a chart, and forgets deleted queues.
+func (s *sampler) round(ctx context.Context) {
+	exists := make(map[queueKey]bool)
+	var stored []*catalog.Queue
+	for q := range s.counter.All {
+		key := keyOfQueue(q)
+		exists[key] = true
+		if ctx.Err() == nil && s.follows(key, s.counter.InUse(q)) && !s.countLoaded(ctx, q) {
+			stored = append(stored, q)
+		}
+	}
+	s.keep(exists)
+	stored = s.due(stored, storedInterval-time.Second)
+	s.count(ctx, stored[:min(len(stored), storedPerRound)], sampleInterval)
+}
+
+func (s *sampler) countLoaded(ctx context.Context, q *catalog.Queue) bool {
+	ctx, cancel := context.WithTimeout(ctx, loadedTimeout)
+	defer cancel()
+	d, ok := s.counter.LoadedDepth(ctx, q)
+	if ok {
+		s.add(keyOfQueue(q), d, nil)
+	}
+	return ok
+}
+
+// due returns the queues that the server has not counted within maxAge, the longest-waiting first.
+func (s *sampler) due(queues []*catalog.Queue, maxAge time.Duration) (due []*catalog.Queue) {
+	tried := make(map[*catalog.Queue]time.Time)
+	for _, q := range queues {
+		if at := s.tried(keyOfQueue(q)); time.Since(at) >= maxAge {
+			due, tried[q] = append(due, q), at
+		}
+	}
+	slices.SortStableFunc(due, func(a, b *catalog.Queue) int { return tried[a].Compare(tried[b]) })
+	return due
+}
+
+// count counts with the server's help, and skips queues that were counted within maxAge.
+func (s *sampler) count(ctx context.Context, queues []*catalog.Queue, maxAge time.Duration) {
+	began := time.Now()
+	var g errgroup.Group
+	g.SetLimit(batchWorkers)
+	for _, q := range queues {
+		if ctx.Err() != nil || time.Since(began) >= batchBudget {
+			break
+		}
+		g.Go(func() error {
+			if key := keyOfQueue(q); s.claim(key, maxAge) {
+				d, err := s.counter.Depth(ctx, q)
+				s.add(key, d, err)
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // Errors are recorded in the history.
+}
+
+// refresh counts the queues that were not counted within maxAge, if one of the slots is free. It
+// returns after wait at the latest, and the counting then goes on for the next live update.
+func (s *sampler) refresh(slots chan struct{}, queues []*catalog.Queue, maxAge, wait time.Duration) {
+	select {
+	case slots <- struct{}{}:
+	default:
+		return
+	}
+	done := make(chan struct{})
+	s.starting.Lock()
+	if s.lifetime.Err() != nil {
+		s.starting.Unlock()
+		return
+	}
+	s.running.Go(func() {
+		defer close(done)
+		defer func() { <-slots }()
+		s.count(s.lifetime, s.due(queues, maxAge), maxAge)
+	})
+	s.starting.Unlock()
+	select {
+	case <-done:
+	case <-time.After(wait):
+	}
+}

@@ -1,0 +1,52 @@
+// Draws a queue's charts from the attribute data-series of the element #live.
+"use strict";
+(() => {
+  const number = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 }).format;
+  const age = (s) => s >= 172800 ? number(s / 86400) + " d" : s >= 7200 ? number(s / 3600) + " h" : s >= 120 ? number(s / 60) + " min" : number(s) + " s";
+  const clock = (s) => new Date(s * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+  const whole = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].map((n) => n * 10 ** power));
+  const durations = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600, 43200, 86400, 172800, 432000];
+  // Each line is its series, its label and its color.
+  const kinds = {
+    depth: { format: number, steps: whole, lines: [["visible", "Visible", "--visible"], ["inFlight", "In flight", "--in_flight"], ["delayed", "Delayed", "--delayed"]] },
+    rates: { format: number, lines: [["in", "In", "--accent"], ["out", "Out", "--good"]] },
+    age: { format: age, steps: durations, lines: [["oldest", "Oldest", "--warn"]] },
+  };
+  const color = (name, alpha = "") => () => getComputedStyle(document.documentElement).getPropertyValue(name).trim() + alpha;
+  const size = (element) => ({ width: element.clientWidth, height: 170 });
+
+  function options({ format, steps, lines }) {
+    const axis = { stroke: color("--faint"), font: "11px " + getComputedStyle(document.body).fontFamily, ticks: { show: false } };
+    return {
+      padding: [8, 14, 0, 0],
+      scales: {
+        // A young history is stretched, but to no less than five minutes.
+        x: { range: (u, from, to) => to == null ? [null, null] : [Math.max(to - 3600, Math.min(from, to - 300)), to] },
+        y: { range: (u, low, high) => [0, Math.max(high * 1.1, 1)] },
+      },
+      axes: [
+        { ...axis, size: 28, space: 56, incrs: [60, 120, 300, 600, 900, 1800], grid: { show: false }, values: (u, times) => times.map(clock) },
+        { ...axis, size: 48, ...steps && { incrs: steps }, grid: { stroke: color("--line"), width: 1 }, values: (u, values) => values.map(format) },
+      ],
+      series: [{}, ...lines.map(([, label, name]) => ({
+        label, width: 1.75, stroke: color(name), fill: color(name, "14"), points: { show: (u) => u.data[0].length < 4, size: 5, fill: color(name) },
+        // Without a cursor, the legend shows the latest value.
+        value: (u, value, series, at) => (value = at == null ? u.data[series].at(-1) : value) == null ? "–" : format(value),
+      }))],
+      cursor: { y: false, drag: { x: false, y: false }, sync: { key: "time" } },
+    };
+  }
+
+  function data({ lines }) {
+    const series = JSON.parse(document.getElementById("live").dataset.series);
+    return ["time", ...lines.map(([name]) => name)].map((name) => series[name] ?? []);
+  }
+
+  for (const element of document.querySelectorAll("[data-chart]")) {
+    const kind = kinds[element.dataset.chart];
+    const chart = new uPlot({ ...size(element), ...options(kind) }, data(kind), element);
+    new ResizeObserver(() => element.clientWidth !== chart.width && chart.setSize(size(element))).observe(element);
+    document.addEventListener("htmx:afterSettle", () => chart.setData(data(kind)));
+    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => chart.redraw());
+  }
+})();

@@ -1,0 +1,49 @@
+// Dialogs, and the rules for live updates.
+"use strict";
+(() => {
+  document.addEventListener("click", ({ target }) => {
+    const opener = target.closest("[data-dialog]");
+    if (opener) document.getElementById(opener.dataset.dialog).showModal();
+    target.closest("[data-close]")?.closest("dialog").close();
+  });
+  document.querySelector("dialog[data-open]")?.showModal();
+  document.querySelector("[role=alert]")?.scrollIntoView({ block: "center" });
+
+  // A reload must repeat neither the notice of an action nor a form that failed.
+  const address = new URL(location);
+  address.searchParams.delete("done");
+  history.replaceState(null, "", address);
+
+  // A double click must not send two messages.
+  let submitted = false;
+  addEventListener("pageshow", () => { submitted = false; });
+  document.addEventListener("submit", (event) => {
+    if (submitted) event.preventDefault();
+    submitted = true;
+    setTimeout(() => { submitted = false; }, 2000);
+  });
+
+  const live = () => document.getElementById("live");
+  const button = document.getElementById("updates");
+  if (!live()) return;
+  let paused = false;
+  const show = (state) => { button.textContent = button.dataset.state = state; };
+  button.hidden = false;
+  button.addEventListener("click", () => show((paused = !paused) ? "Paused" : "Live"));
+
+  // An update would take away the user's focus, click or selection.
+  const inUse = () => live().querySelector(":focus-visible, :active") || !getSelection().isCollapsed && getSelection().containsNode(live(), true);
+  const isPoll = ({ detail }) => detail.requestConfig.elt.id === "live";
+  document.addEventListener("htmx:beforeRequest", (event) => {
+    if (!isPoll(event) || !(paused || document.hidden || inUse())) return;
+    event.preventDefault();
+    show("Paused");
+  });
+  document.addEventListener("htmx:beforeSwap", (event) => {
+    if (!isPoll(event)) history.replaceState(null, "", event.detail.xhr.responseURL); // a search
+    else if (inUse() || event.detail.requestConfig.elt !== live()) event.preventDefault();
+  });
+  document.addEventListener("htmx:afterRequest", ({ detail }) => {
+    if (!paused && isPoll({ detail })) show(detail.xhr.status >= 200 && detail.xhr.status < 300 ? "Live" : "Offline");
+  });
+})();
