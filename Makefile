@@ -88,6 +88,10 @@ GATEWAYS ?= 1
 e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the requests over three gateways
 	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 15m ./e2e/...
 
+.PHONY: ui-test
+ui-test: build ## test the web console in headless Chromium; SCREENSHOTS=dir saves every page
+	cd tests/ui && SCREENSHOTS="$(abspath $(SCREENSHOTS))" SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -count=1 -parallel 3 -timeout 5m .
+
 .PHONY: faults
 faults: build ## run a load through stalled, throttled and cut sessions for DURATION (2m), chosen by SEED (1)
 	SQSGATE_E2E_FAULTS=$(or $(DURATION),2m) SQSGATE_E2E_SEED=$(or $(SEED),1) SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 0 -run '^TestClusterFaults$$' -v ./e2e/

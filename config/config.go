@@ -117,6 +117,7 @@ type Gateway struct {
 
 	FIFO    FIFO    `embed:"" prefix:"fifo-" yaml:"fifo" group:"limits"`
 	Limits  Limits  `embed:"" prefix:"limits-" yaml:"limits" group:"limits"`
+	Console Console `embed:"" prefix:"console-" yaml:"console" group:"admin"`
 	Metrics Metrics `embed:"" prefix:"metrics-" yaml:"metrics" group:"admin"`
 	OTLP    OTLP    `embed:"" prefix:"otlp-" yaml:"otlp" group:"admin"`
 	Auth    Auth    `embed:"" prefix:"auth-" yaml:"auth" group:"security"`

@@ -23,6 +23,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/peer"
+	"sqsgate/internal/console"
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -70,6 +71,7 @@ type gatewayProcess struct {
 	moves      *movetask.Runner
 	edge       *gateway.Server
 	depth      *gateway.DepthMetrics
+	console    *console.Console
 	tracer     *tracing.Tracer
 	membership *membership // nil with the embedded server
 	declared   []gateway.Declaration
@@ -114,6 +116,7 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 	if err := p.declare(ctx); err != nil {
 		return err
 	}
+	p.announceConsole()
 	if err := ready.announce(log, p.addresses()); err != nil {
 		return err
 	}
@@ -354,7 +357,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	}
 	p.sqsServer = p.httpServer(edge.Handler())
 	p.sqsServer.ConnContext, p.sqsServer.ConnState = peer.ConnContext, peer.ConnState
-	adminHandler, err := admin.New(admin.Options{
+	adminHandler, err := p.adminHandler(admin.Options{
 		Gatherer: p.reg,
 		Checks:   p.checks(),
 		Queues: func() error {
@@ -506,6 +509,9 @@ func (p *gatewayProcess) stop() error {
 	var errs []error
 	if p.depth != nil {
 		p.depth.Close()
+	}
+	if p.console != nil {
+		p.console.Close()
 	}
 	if p.stopDeclare != nil {
 		p.stopDeclare()

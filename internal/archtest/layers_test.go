@@ -19,7 +19,7 @@ type layer struct {
 var layers = []layer{
 	{"cmd/sqsgate", []string{"config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
 	{"cmd/sqsimport", []string{"gateway/api", "internal/migrate"}, "a client of two SQS endpoints"},
-	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/testca", "internal/ydb"}, "a client of any SQS and Topic API server"},
+	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/testca", "internal/uplot", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
@@ -43,6 +43,8 @@ var layers = []layer{
 	{"internal/sns/filter", []string{"codec"}, "the pure filter policies of subscriptions"},
 	{"internal/sns/notification", []string{"codec", "internal/sns/filter"}, "the pure conversion of publications into messages"},
 	{"internal/tracing", []string{"internal/repeats"}, "exports traces"},
+	{"internal/console", []string{"gateway/admin", "gateway/api", "gateway/catalog", "consumer", "internal/audit", "internal/human", "internal/sns/topics", "internal/uplot"}, "the web console; it is given the gateway as an interface"},
+	{"internal/uplot", nil, "a leaf"},
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},
 	{"internal/testca", nil, "a leaf"},

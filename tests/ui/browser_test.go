@@ -1,0 +1,247 @@
+// Package ui tests the web console of the built binary in headless Chromium.
+package ui
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+)
+
+// patience bounds every wait.
+const patience = 30 * time.Second
+
+//go:embed inspect.js
+var inspection string
+
+// browser is a Chromium with one tab. The test fails on any error in the tab's console.
+type browser struct {
+	t    *testing.T
+	ctx  context.Context
+	base string
+
+	mu      sync.Mutex
+	allowed []string // parts of the console errors that the test causes
+}
+
+func newBrowser(t *testing.T, base string) *browser {
+	t.Helper()
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.DisableGPU,
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true), chromedp.Flag("hide-scrollbars", true),
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
+	if path := os.Getenv("CHROMIUM"); path != "" {
+		options = append(options, chromedp.ExecPath(path))
+	}
+	if os.Geteuid() == 0 { // Chromium's sandbox does not start as root.
+		options = append(options, chromedp.NoSandbox)
+	}
+	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, closeTab := chromedp.NewContext(allocator)
+	b := &browser{t: t, ctx: ctx, base: base}
+	var watching sync.WaitGroup
+	t.Cleanup(func() {
+		closeTab()
+		stop()
+		watching.Wait()
+	})
+	if err := chromedp.Do(ctx); err != nil {
+		t.Fatalf("cannot start Chromium; install it, or set CHROMIUM to its path: %v", err)
+	}
+	messages := chromedp.Console(ctx)
+	watching.Go(func() {
+		for m, err := range messages {
+			if err != nil {
+				return
+			}
+			if m.Type != "debug" && m.Type != "info" && !b.isAllowed(m.Text) {
+				t.Errorf("the browser's console has %s: %s (%s)", m.Type, m.Text, m.URL)
+			}
+		}
+	})
+	b.emulate(1280, "light")
+	return b
+}
+
+// allow accepts console errors that contain a text, from now on.
+func (b *browser) allow(text string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.allowed = append(b.allowed, text)
+}
+
+func (b *browser) isAllowed(message string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.ContainsFunc(b.allowed, func(text string) bool { return strings.Contains(message, text) })
+}
+
+func run[T any](b *browser, action chromedp.Action[T]) T {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	defer cancel()
+	out, err := chromedp.Run(ctx, action)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return out
+}
+
+// navigate runs a step that loads a page with the given HTTP status.
+func (b *browser) navigate(status int64, step chromedp.Action[chromedp.Void]) {
+	b.t.Helper()
+	if status >= 400 {
+		b.allow(fmt.Sprintf("the server responded with a status of %d", status))
+	}
+	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	defer cancel()
+	response, err := chromedp.RunResponse(ctx, step)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	if response.Status != status {
+		b.t.Fatalf("%s has status %d, want %d: %s", response.URL, response.Status, status, b.text("main"))
+	}
+}
+
+func (b *browser) open(status int64, path string) {
+	b.t.Helper()
+	b.navigate(status, chromedp.Navigate(b.base+path))
+}
+
+// follow clicks a link or a button that loads a page.
+func (b *browser) follow(status int64, selector string) {
+	b.t.Helper()
+	b.navigate(status, b.clicking(selector))
+}
+
+func (b *browser) click(selector string) {
+	b.t.Helper()
+	run(b, b.clicking(selector))
+}
+
+// clicking clicks by position, because a live update may replace the element meanwhile.
+func (b *browser) clicking(selector string) chromedp.Action[chromedp.Void] {
+	b.t.Helper()
+	at := run(b, chromedp.Evaluate[[2]float64](fmt.Sprintf(`(() => {
+		const e = document.querySelector(%s);
+		e.scrollIntoView({block: "center"});
+		const box = e.getClientRects()[0];
+		return [box.x + Math.min(box.width / 2, 20), box.y + box.height / 2];
+	})()`, quote(selector))))
+	return chromedp.MouseClickXY(at[0], at[1])
+}
+
+// fill sets the fields of a form, given as pairs of name and value.
+func (b *browser) fill(form string, pairs ...string) {
+	b.t.Helper()
+	for i := 0; i < len(pairs); i += 2 {
+		run(b, chromedp.Evaluate[string](fmt.Sprintf(`document.querySelector(%s).value = %s`, quote(form+" [name="+pairs[i]+"]"), quote(pairs[i+1]))))
+	}
+}
+
+// submit opens a dialog, fills it in and submits it.
+func (b *browser) submit(status int64, dialog string, pairs ...string) {
+	b.t.Helper()
+	if !run(b, chromedp.Evaluate[bool](`document.getElementById(`+quote(dialog)+`).open`)) {
+		b.click("[data-dialog=" + dialog + "]")
+	}
+	b.fill("#"+dialog, pairs...)
+	b.follow(status, "#"+dialog+" .buttons :last-child")
+}
+
+// text returns the visible text of all matching elements, with single spaces.
+func (b *browser) text(selector string) string {
+	b.t.Helper()
+	return run(b, chromedp.Evaluate[string](textOf(selector)))
+}
+
+func textOf(selector string) string {
+	return `[...document.querySelectorAll(` + quote(selector) + `)].filter((e) => e.checkVisibility()).map((e) => e.innerText).join(" ").replace(/\s+/g, " ").trim()`
+}
+
+// see waits until the matching elements show a text, also across page loads.
+func (b *browser) see(selector, want string) {
+	b.t.Helper()
+	if !b.eventually(textOf(selector) + `.includes(` + quote(want) + `)`) {
+		b.t.Fatalf("%s shows %q, want %q", selector, b.text(selector), want)
+	}
+}
+
+// await waits until a JavaScript condition holds.
+func (b *browser) await(condition string) {
+	b.t.Helper()
+	if !b.eventually(condition) {
+		b.t.Fatalf("%s does not hold: %s", condition, b.text("main"))
+	}
+}
+
+func (b *browser) eventually(condition string) bool {
+	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	defer cancel()
+	for tick := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-tick {
+		if holds, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("!!("+condition+")")); holds && err == nil {
+			return true
+		}
+	}
+	return false
+}
+
+func (b *browser) emulate(width int64, scheme string) {
+	b.t.Helper()
+	run(b, chromedp.EmulateViewport(width, 800))
+	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
+	})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	// Charts follow the width in the next frame.
+	run(b, chromedp.Evaluate[chromedp.Void](`new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))`, chromedp.EvalAwaitPromise))
+}
+
+// inspect checks the page at both widths. If SCREENSHOTS names a directory, it saves the page there
+// in both color schemes.
+func (b *browser) inspect(name string) {
+	b.t.Helper()
+	dir, schemes := os.Getenv("SCREENSHOTS"), []string{"light"}
+	if dir != "" {
+		schemes = []string{"dark", "light"}
+	}
+	for _, width := range []int64{390, 1280} {
+		for _, scheme := range schemes {
+			b.emulate(width, scheme)
+			if dir == "" {
+				continue
+			}
+			file := filepath.Join(dir, fmt.Sprintf("%s-%d-%s.png", name, width, scheme))
+			if err := cmp.Or(os.MkdirAll(dir, 0o755), os.WriteFile(file, run(b, chromedp.FullScreenshot(100)), 0o644)); err != nil {
+				b.t.Fatal(err)
+			}
+		}
+		for _, fault := range b.faults() {
+			b.t.Errorf("%s at %d px: %s", name, width, fault)
+		}
+	}
+}
+
+func (b *browser) faults() []string {
+	b.t.Helper()
+	return run(b, chromedp.Evaluate[[]string](inspection))
+}
+
+// quote returns a JavaScript string.
+func quote(s string) string {
+	text, _ := json.Marshal(s) // Every string can be encoded.
+	return string(text)
+}

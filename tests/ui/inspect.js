@@ -1,0 +1,30 @@
+// Returns the faults of the current page at the current width.
+(() => {
+  const faults = [];
+  const describe = (e) => e.outerHTML.slice(0, 120);
+  const width = document.documentElement.clientWidth;
+  const all = (selector) => [...document.querySelectorAll(selector)];
+
+  if (document.documentElement.scrollWidth > width) faults.push(`the page is ${document.documentElement.scrollWidth} px wide`);
+  for (const e of all("body *").filter((e) => e.checkVisibility() && !e.closest(".preview, .clipped, svg, .unseen"))) {
+    const box = e.getBoundingClientRect();
+    const limit = e.parentElement.closest(".card, dialog")?.getBoundingClientRect().right ?? width;
+    if (box.width > 0 && box.right > limit + 1) faults.push("overflow: " + describe(e));
+  }
+
+  const labeled = (e) => e.getAttribute("aria-label")?.trim() || document.getElementById(e.getAttribute("aria-labelledby"))?.textContent.trim();
+  for (const e of all("input:not([type=hidden]), select, textarea, progress, dialog, nav, [role=img]")) {
+    if (!labeled(e) && ![...e.labels ?? []].some((label) => label.textContent.trim())) faults.push("no label: " + describe(e));
+  }
+  for (const e of all("a, button, summary")) {
+    if (!labeled(e) && !e.textContent.trim()) faults.push("no name: " + describe(e));
+  }
+  for (const e of all("img:not([alt])")) faults.push("no alternative text: " + describe(e));
+  if (all("h1").length !== 1) faults.push("the page must have one h1");
+  const ids = all("[id]").map((e) => e.id);
+  if (new Set(ids).size !== ids.length) faults.push("IDs repeat: " + ids);
+
+  for (const e of all("script:not([src]), style, [onerror], [onload], .injected")) faults.push("injected: " + describe(e));
+  if (/[\0-\x08\x0b-\x1f\x7f-\x9f\u202e]/.test(document.body.textContent)) faults.push("the text has a control character");
+  return faults.slice(0, 5);
+})()

@@ -1,0 +1,98 @@
+package ui
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func redrivePolicy(target string) string {
+	return `{"maxReceiveCount":1,"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + target + `"}`
+}
+
+func TestMessages(t *testing.T) {
+	t.Parallel()
+	s := serve(t, storage(t)...)
+	s.create("plain", nil)
+	s.call("SendMessage", object{
+		"QueueUrl": "plain", "MessageBody": `{"order":17,"items":["tea"]}`,
+		"MessageAttributes": object{"note": object{"DataType": "String", "StringValue": markup}},
+	})
+	s.receive("plain", 600)
+	s.send("plain", markup+"\u202e\u009b</pre><script>alert(1)</script>", strings.Repeat("x", 100_000))
+	for i := range 23 {
+		s.send("plain", fmt.Sprint("filler ", i))
+	}
+	s.call("SendMessage", object{"QueueUrl": "plain", "MessageBody": "later", "DelaySeconds": 600})
+
+	b := s.browse()
+	b.open(200, "/ui/queues/plain/messages")
+	for i := 1; i <= 3; i++ {
+		b.click(fmt.Sprintf(".message:nth-of-type(%d) summary", i))
+	}
+	b.see(".message[open]", `{ "order": 17, "items": [ "tea" ] }`)
+	b.see(".message[open]", "note String "+markup)
+	b.see(".message[open]", markup+`\u202e\u009b</pre><script>`)
+	b.inspect("messages")
+	b.click("[value=Hex]")
+	b.see(".message[open] pre", "00000000 7b 22 6f 72")
+	b.follow(200, ".message:nth-of-type(3) .more")
+	b.await(textOf("pre") + `.length === 100000`)
+	b.inspect("message")
+
+	b.follow(200, ".tabs [aria-current]")
+	b.follow(200, "[rel=next]")
+	b.await(textOf(".preview") + ` === "filler 22 later"`)
+	b.fill(".filter", "state", "in_flight")
+	b.follow(200, ".filter button")
+	b.see("#messages summary", `in flight {"order":17,"items":["tea"]} received 1× visible in 9 min`)
+	b.await(`document.querySelectorAll(".message").length === 1`)
+	s.expect("ReceiveMessage", object{"QueueUrl": "plain", "AttributeNames": []string{"All"}}, `"ApproximateReceiveCount":"1"`)
+
+	b.open(200, "/ui/")
+	b.submit(200, "create", "name", "ordered", "type", "fifo")
+	b.submit(200, "send", "body", "first", "MessageGroupId", "<b>&1", "MessageDeduplicationId", "1")
+	s.receive("ordered.fifo", 600)
+	b.follow(200, ".tabs [href$=messages]")
+	b.submit(200, "send", "body", "second", "MessageGroupId", "<b>&1", "MessageDeduplicationId", "2")
+	b.submit(200, "send", "body", "other", "MessageGroupId", "2", "MessageDeduplicationId", "3")
+	b.see("#blocked tbody", "<b>&1 first in flight visible in")
+	b.inspect("blocked")
+	b.follow(200, "#blocked tbody a")
+	b.await(textOf(".preview") + ` === "first second"`)
+}
+
+func TestDeadLetters(t *testing.T) {
+	t.Parallel()
+	s := serve(t, storage(t)...)
+	s.create("failed", nil)
+	s.create("jobs", object{"RedrivePolicy": redrivePolicy("failed")})
+	const letters = 20
+	for i := range letters {
+		s.send("jobs", fmt.Sprint("job ", i))
+	}
+	for range letters + 1 { // Each message is received once, and moves at the next attempt.
+		s.call("ReceiveMessage", object{"QueueUrl": "jobs", "MaxNumberOfMessages": 10, "VisibilityTimeout": 0})
+	}
+	b := s.browse()
+	b.open(200, "/ui/queues/failed")
+	b.see("#live", "Visible 20")
+	b.open(200, "/ui/queues/jobs/dead-letters")
+	b.follow(200, ".card a")
+	b.see("#messages summary", "job 0 from jobs received 1×")
+
+	b.fill("#redrive", "destination", "missing")
+	b.follow(400, "#redrive button")
+	b.see("[role=alert]", "DestinationArn")
+	b.fill("#redrive", "destination", "", "MaxNumberOfMessagesPerSecond", "1")
+	b.follow(200, "#redrive button")
+	b.await(`document.querySelector("progress").value > 0 && document.querySelector("progress").max === 20`)
+	b.click("#updates")
+	b.see("#updates", "Paused")
+	b.inspect("dead-letters")
+	b.follow(200, ".task button")
+	b.see(".task .badge", "cancelled")
+	b.follow(200, "#redrive button")
+	b.see(".task .badge", "completed cancelled")
+	s.expect("GetQueueAttributes", object{"QueueUrl": "jobs", "AttributeNames": []string{"All"}}, `"ApproximateNumberOfMessages":"20"`)
+}

@@ -1,0 +1,114 @@
+package ui
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+const markup = `<img class=injected src=x onerror=alert(1)>`
+
+func TestQueues(t *testing.T) {
+	t.Parallel()
+	s := serve(t, storage(t)...)
+	b := s.browse()
+	b.open(200, "/")
+	b.see("main", "There are no queues yet")
+	b.inspect("empty")
+
+	// The dialog works with the keyboard alone, and keeps what was entered after an error.
+	run(b, chromedp.Focus(chromedp.CSS("[data-dialog=create]")))
+	run(b, chromedp.KeyEvent(kb.Enter))
+	b.navigate(400, chromedp.KeyEvent("bad name"+kb.Enter))
+	b.see("#create [role=alert]", "Can only include alphanumeric characters")
+	b.await(`document.querySelector("#create [name=name]").value === "bad name"`)
+	b.inspect("create")
+	b.submit(200, "create", "name", "failed")
+	b.see("[role=status]", "The queue was created")
+
+	b.follow(200, ".crumb")
+	b.submit(200, "create", "name", "shop/orders@billing", "VisibilityTimeout", "45", "deadLetterQueue", "failed")
+	b.see("h1", "shop/orders@billing")
+	queue := object{"QueueUrl": "shop/orders@billing", "AttributeNames": []string{"All"}}
+	s.expect("GetQueueAttributes", queue, `"VisibilityTimeout":"45"`)
+
+	b.fill("#attributes", "VisibilityTimeout", "99999")
+	b.follow(400, "#attributes button")
+	b.see("#attributes [role=alert]", "Invalid value for the parameter VisibilityTimeout")
+	s.call("SetQueueAttributes", object{"QueueUrl": queue["QueueUrl"], "Attributes": object{"ReceiveMessageWaitTimeSeconds": "7"}})
+	b.fill("#attributes", "VisibilityTimeout", "120", "maxReceiveCount", "3")
+	b.follow(200, "#attributes button")
+	for _, want := range []string{`"VisibilityTimeout":"120"`, `\"maxReceiveCount\":3`, `"ReceiveMessageWaitTimeSeconds":"7"`} {
+		s.expect("GetQueueAttributes", queue, want)
+	}
+
+	s.call("TagQueue", object{"QueueUrl": queue["QueueUrl"], "Tags": object{"a\n\v": "\u0085b"}})
+	b.fill("#tags .inline", "key", "team", "value", "payments")
+	b.follow(200, "#tags .inline button")
+	b.see("#tags", `a\n\v \u0085b`)
+	b.inspect("tags")
+	b.follow(200, ".tag button")
+	s.expect("ListQueueTags", queue, `{"team":"payments"}`)
+
+	b.click("[data-dialog=send]")
+	b.inspect("send")
+	b.submit(200, "send", "body", "line 1\nline 2", "attributes", "kind=test")
+	b.see("#live", "Visible 1 In flight 0")
+	s.expect("ReceiveMessage", object{"QueueUrl": queue["QueueUrl"], "MessageAttributeNames": []string{"All"}}, `"Body":"line 1\nline 2"`)
+	b.see("#live", "Visible 0 In flight 1") // without a reload
+	b.see("[data-chart=depth] .u-value", "0 1 0")
+	b.inspect("queue")
+
+	b.submit(400, "purge", "confirm", "orders")
+	b.see("#purge", "This is not the queue's name")
+	b.inspect("purge")
+	s.expect("GetQueueAttributes", queue, `"ApproximateNumberOfMessagesNotVisible":"1"`)
+	b.submit(200, "purge", "confirm", "shop/orders@billing")
+	s.expect("GetQueueAttributes", queue, `"ApproximateNumberOfMessagesNotVisible":"0"`)
+	b.submit(200, "delete", "confirm", "shop/orders@billing")
+	b.see("[role=status]", "The queue was deleted")
+	b.await(textOf("tbody th") + ` === "failed"`)
+
+	// A page notices that its queue was deleted.
+	b.follow(200, "tbody a")
+	b.allow("status of 404")
+	s.call("DeleteQueue", object{"QueueUrl": "failed"})
+	b.see("h1", "The queue does not exist")
+	b.inspect("deleted")
+}
+
+func TestList(t *testing.T) {
+	t.Parallel()
+	s := serve(t, storage(t)...)
+	for i := range 52 {
+		s.create(fmt.Sprintf("queue-%02d", i), nil)
+	}
+	s.create(strings.Repeat("w", 80), object{"YdbMinActivePartitions": "4", "RedrivePolicy": redrivePolicy("queue-00")})
+	s.send("queue-51", "a", "b", "c")
+	s.send("queue-07", "a")
+	b := s.browse()
+	b.open(200, "/ui/")
+	b.see(".pager", "1–50 of 53")
+	b.follow(200, "[rel=next]")
+	b.see("tbody", "queue-51 3 0 0")
+	b.inspect("queues")
+
+	b.follow(200, "thead .number a")
+	b.await(textOf("tbody th") + `.startsWith("queue-51 queue-07 queue-00")`)
+	run(b, chromedp.SendKeys(chromedp.CSS("[type=search]"), "WW"))
+	b.await(`document.querySelectorAll("tbody tr").length === 1 && location.search.includes("q=WW")`)
+	b.follow(200, "tbody th a")
+	b.follow(200, ".tabs [href$=partitions]")
+	b.see("tbody", "start – 3fffffff")
+	b.see("tbody", "0 B/s of 1 MiB/s")
+	b.inspect("partitions")
+
+	// The inspection finds what it is meant to find.
+	run(b, chromedp.Evaluate[chromedp.Void](`document.body.append(Object.assign(document.createElement("textarea"), {cols: 999})); document.body.lastChild.style.width = "2000px"`))
+	if got := strings.Join(b.faults(), "\n"); !strings.Contains(got, "overflow") || !strings.Contains(got, "no label") {
+		t.Errorf("a wide field without a label has the faults %q", got)
+	}
+}

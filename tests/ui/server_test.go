@@ -1,0 +1,115 @@
+package ui
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+type object = map[string]any
+
+// server is a process of the built binary.
+type server struct {
+	t                 *testing.T
+	SQS, Admin, Topic string // from the ready file
+	kill              func()
+}
+
+// serve starts a gateway on free ports.
+func serve(t *testing.T, flags ...string) *server {
+	t.Helper()
+	return start(t, append([]string{"serve", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0"}, flags...)...)
+}
+
+// storage returns the flags of a topic server with a new directory.
+func storage(t *testing.T) []string {
+	return []string{"--topic-listen=127.0.0.1:0", "--data-dir=" + t.TempDir()}
+}
+
+func start(t *testing.T, args ...string) *server {
+	t.Helper()
+	ready := filepath.Join(t.TempDir(), "ready")
+	cmd := exec.Command(cmp.Or(os.Getenv("SQSGATE_BIN"), "../../bin/sqsgate"), append(args, "--ready-file="+ready, "--log-level=error")...)
+	cmd.Stderr, cmd.Env = t.Output(), []string{}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	s := &server{t: t, kill: sync.OnceFunc(func() {
+		_ = cmd.Process.Kill() // It may have exited.
+		_ = cmd.Wait()         // It reports the signal.
+	})}
+	t.Cleanup(s.kill)
+	for began, tick := time.Now(), time.Tick(20*time.Millisecond); time.Since(began) < patience; <-tick {
+		if raw, err := os.ReadFile(ready); err == nil && json.Unmarshal(raw, s) == nil {
+			return s
+		}
+	}
+	t.Fatalf("sqsgate %v did not become ready", args)
+	return nil
+}
+
+func (s *server) browse() *browser { return newBrowser(s.t, "http://"+s.Admin) }
+
+// call calls an SQS action and returns the response.
+func (s *server) call(action string, params object) string {
+	s.t.Helper()
+	body, err := json.Marshal(params)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	r, err := http.NewRequest(http.MethodPost, "http://"+s.SQS, bytes.NewReader(body))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
+	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
+	return s.do(r)
+}
+
+func (s *server) do(r *http.Request) string {
+	s.t.Helper()
+	response, err := (&http.Client{Timeout: patience}).Do(r)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		s.t.Fatalf("status %d, %s, %v", response.StatusCode, body, err)
+	}
+	return string(body)
+}
+
+// expect calls an action whose response must contain a text.
+func (s *server) expect(action string, params object, want string) {
+	s.t.Helper()
+	if got := s.call(action, params); !strings.Contains(got, want) {
+		s.t.Fatalf("%s returns %s, want %s", action, got, want)
+	}
+}
+
+func (s *server) create(name string, attributes object) {
+	s.t.Helper()
+	s.call("CreateQueue", object{"QueueName": name, "Attributes": attributes})
+}
+
+func (s *server) send(queue string, bodies ...string) {
+	s.t.Helper()
+	for _, body := range bodies {
+		s.call("SendMessage", object{"QueueUrl": queue, "MessageBody": body})
+	}
+}
+
+func (s *server) receive(queue string, visibility int) string {
+	s.t.Helper()
+	return s.call("ReceiveMessage", object{"QueueUrl": queue, "VisibilityTimeout": visibility, "WaitTimeSeconds": 5, "AttributeNames": []string{"All"}})
+}
