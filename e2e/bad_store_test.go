@@ -90,13 +90,13 @@ func TestDamagedStore(t *testing.T) {
 			q.Send(strings.Repeat("x", 10_000))
 		}
 		d.Kill() // so that the WAL holds data that is not flushed yet
-		for _, pattern := range []string{"MANIFEST-*", "*.sst", "*.log"} {
+		for _, pattern := range []string{"MANIFEST-*", "*.sst", "*.blob", "*.log"} {
 			files, err := filepath.Glob(filepath.Join(d.dataDir, pattern))
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Logf("%s: %v", pattern, files)
-			if len(files) == 0 && pattern == "*.sst" {
+			if len(files) == 0 && (pattern == "*.sst" || pattern == "*.blob") {
 				continue // nothing was flushed yet
 			}
 			damage(t, files[len(files)-1], func() {

@@ -86,6 +86,11 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
+// holdsMessages reports whether a file of the store is a table or a blob file.
+func holdsMessages(name string) bool {
+	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
+}
+
 // The space of a dropped topic is reclaimed without further writes.
 func TestDropFreesDisk(t *testing.T) {
 	fs := vfs.NewMem()
@@ -97,7 +102,7 @@ func TestDropFreesDisk(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, name := range names {
-				if info, err := fs.Stat("data/" + name); err == nil && strings.HasSuffix(name, ".sst") {
+				if info, err := fs.Stat("data/" + name); err == nil && holdsMessages(name) {
 					bytes += info.Size()
 				}
 			}
@@ -111,7 +116,7 @@ func TestDropFreesDisk(t *testing.T) {
 		before := tables()
 		wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: "t"}))
 		if after := tables(); after >= before/10 {
-			t.Errorf("tables have %d of %d bytes still", after, before)
+			t.Errorf("%d of %d bytes are left", after, before)
 		}
 	})
 }

@@ -91,7 +91,7 @@ func TestSmallTopicsFreeTheDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range names {
-			if info, err := fs.Stat("topicd/" + name); err == nil && strings.HasSuffix(name, ".sst") {
+			if info, err := fs.Stat("topicd/" + name); err == nil && holdsMessages(name) {
 				total += info.Size()
 			}
 		}
@@ -109,7 +109,7 @@ func TestSmallTopicsFreeTheDisk(t *testing.T) {
 		}
 		synctest.Wait()
 		if before := tableBytes(); before < 1<<20 {
-			t.Fatalf("only %d bytes are in tables", before)
+			t.Fatalf("only %d bytes are in tables and blob files", before)
 		}
 		for i := range 40 {
 			if name := fmt.Sprint("t", i); i%4 == 0 {
@@ -120,7 +120,7 @@ func TestSmallTopicsFreeTheDisk(t *testing.T) {
 		}
 		pass(3 * time.Minute)
 		if after := tableBytes(); after > 100<<10 {
-			t.Errorf("%d bytes are left in tables", after)
+			t.Errorf("%d bytes are left in tables and blob files", after)
 		}
 		r := ts.mustReader(t, "t1", "c")
 		r.accept(0)

@@ -28,7 +28,7 @@ func BenchmarkAppend(b *testing.B) {
 			var next atomic.Int64
 			b.SetBytes(int64(1024 * per))
 			b.SetParallelism(32) // times two cores
-			cpu, written := processorTime(b), bytesWritten(b)
+			cpu, written := processorTime(b), ioCounter(b, "write_bytes")
 			b.ResetTimer()
 			b.RunParallel(func(pb *testing.PB) {
 				for pb.Next() {
@@ -46,7 +46,7 @@ func BenchmarkAppend(b *testing.B) {
 			messages := float64(b.N * per)
 			b.ReportMetric(messages/b.Elapsed().Seconds(), "msg/s")
 			b.ReportMetric(float64((processorTime(b)-cpu).Nanoseconds())/1e3/messages, "cpu-us/msg")
-			b.ReportMetric(float64(bytesWritten(b)-written)/1024/messages, "written/byte")
+			b.ReportMetric(float64(ioCounter(b, "write_bytes")-written)/1024/messages, "written/byte")
 		})
 	}
 }
@@ -60,14 +60,14 @@ func processorTime(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// bytesWritten returns the bytes that the process has written to disk, or 0 if the system does not report them.
-func bytesWritten(b *testing.B) (n int64) {
+// ioCounter returns a counter of /proc/self/io, or 0 if the system has no such file.
+func ioCounter(b *testing.B, name string) (n int64) {
 	b.Helper()
 	stat, err := os.ReadFile("/proc/self/io")
 	if err != nil {
 		return 0
 	}
-	_, rest, _ := strings.Cut(string(stat), "\nwrite_bytes: ")
+	_, rest, _ := strings.Cut(string(stat), "\n"+name+": ")
 	if _, err := fmt.Sscan(rest, &n); err != nil {
 		b.Fatal(err)
 	}

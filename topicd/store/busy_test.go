@@ -14,9 +14,11 @@ func TestBusyPartitionHasItsOwnTables(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.busy.note(stateKey{topic: 2})
-	for part := range uint32(maxBusy) { // these displace it from the busy set
-		s.busy.note(stateKey{topic: 1, part: part})
+	// The marks of topic 2 are too old, and those of topic 0 too few.
+	for _, marks := range []struct{ topic, n uint64 }{{2, busyMarks}, {1, recentMarks}, {0, busyMarks - 1}} {
+		for range marks.n {
+			s.busy.note(stateKey{topic: marks.topic})
+		}
 	}
 	if err := s.db.Flush(); err != nil {
 		t.Fatal(err)

@@ -43,6 +43,30 @@ func newest(t *testing.T, dir, pattern string) string {
 	return names[len(names)-1]
 }
 
+// rewrite returns a function that changes the contents of a file.
+func rewrite(change func([]byte) []byte) func(path string) error {
+	return func(path string) error {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(path, change(data), 0o600)
+	}
+}
+
+// flip flips a bit of the byte at a position, which counts from the end if it is negative. Pebble searches a
+// table's block for the bit, which takes long unless it is found early.
+func flip(at int) func(path string) error {
+	return rewrite(func(data []byte) []byte {
+		data[(at+len(data))%len(data)] ^= 1
+		return data
+	})
+}
+
+func truncate(size int) func(path string) error {
+	return rewrite(func(data []byte) []byte { return data[:size] })
+}
+
 // A torn last write is not corruption.
 func TestTornLogEndIsAccepted(t *testing.T) {
 	dir := t.TempDir()
@@ -74,26 +98,16 @@ func TestTornLogEndIsAccepted(t *testing.T) {
 
 // Corruption in a large message is found without pebble's search for the flipped bit.
 func TestDamageInALargeBlock(t *testing.T) {
-	dir := t.TempDir()
-	s, p := mustOpen(t, Options{Dir: dir}), &testPartition{topic: 7}
-	for i := range int64(3) {
-		if err := newPutOp(p, &Message{SeqNo: i + 1, Data: make([]byte, 1<<20)}).run(t.Context(), s); err != nil {
-			t.Fatal(err)
+	inline := Options{Dir: t.TempDir()}
+	writeInline(t, inline, 1, 1<<20)
+	separated := Options{Dir: t.TempDir()}
+	s := mustOpen(t, separated)
+	must(t, newPutOp(&testPartition{topic: 7}, &Message{Data: make([]byte, 1<<20)}).run(t.Context(), s))
+	must(t, errors.Join(s.db.Flush(), s.Close()))
+	for path, want := range map[string]error{newest(t, inline.Dir, "*.sst"): errLargeBlock, newest(t, separated.Dir, "*.blob"): errChecksum} {
+		must(t, flip(1<<19)(path))
+		if _, err := Open(Options{Dir: filepath.Dir(path)}); !errors.Is(err, want) || !strings.Contains(err.Error(), path) {
+			t.Errorf("opening with %s damaged: %v", path, err)
 		}
-	}
-	if err := errors.Join(s.db.Flush(), s.Close(), mustOpen(t, Options{Dir: dir}).Close()); err != nil {
-		t.Fatal(err)
-	}
-	path := newest(t, dir, "*.sst")
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	data[len(data)/2] ^= 1
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Open(Options{Dir: dir}); !errors.Is(err, errLargeBlock) || !strings.Contains(err.Error(), path) {
-		t.Errorf("opening with %s damaged: %v", path, err)
 	}
 }

@@ -117,6 +117,9 @@ func TestCrashAtEverySync(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("%d syncs", len(crashes))
+	if blobs, _ := blobFiles(t, s.opts); len(blobs) < 2 {
+		t.Errorf("only the blob files %v were written; the test needs more", blobs)
+	}
 	if len(crashes) < 100 {
 		t.Errorf("only %d syncs were seen; the test needs more", len(crashes))
 	}

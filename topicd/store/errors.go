@@ -18,6 +18,9 @@ var (
 	ErrFailed = errors.New("topic store has failed")
 	// ErrVersion is returned by Open when the directory has a newer format.
 	ErrVersion = errors.New("unknown format version of the topic store")
+
+	errMissing   = errors.New("the file is missing")
+	errTruncated = errors.New("the file is truncated")
 )
 
 // DamagedError reports a corrupt file of the store.

@@ -34,7 +34,7 @@ func (s *Store) inspect(then func() error) (err error) {
 	if err != nil {
 		return err
 	}
-	fsys := &inspectFS{FS: s.opts.FS}
+	fsys := &inspectFS{FS: s.checkedFS}
 	po := s.pebbleOptions()
 	po.FS, po.ReadOnly = fsys, true
 	err = s.openDB(po)
@@ -61,7 +61,7 @@ func (s *Store) check(acked uint64, replayed []string) error {
 	if version != nil && !bytes.Equal(version, []byte{FormatVersion}) {
 		return fmt.Errorf("%w: %s has version %v, but this program supports version %d", ErrVersion, s.opts.Dir, version, FormatVersion)
 	}
-	if err := s.verifyTables(); err != nil {
+	if err := s.verifyFiles(); err != nil {
 		return err
 	}
 	if err := s.checkGaps(replayed); err != nil {

@@ -96,24 +96,6 @@ func assertRejected(t *testing.T, o Options) error {
 // A corrupt store is rejected without a change, the error names the file, and the store opens with
 // all its messages once that file is restored.
 func TestRestoringTheDamagedFile(t *testing.T) {
-	rewrite := func(change func([]byte) []byte) func(string) error {
-		return func(path string) error {
-			data, err := os.ReadFile(path)
-			if err != nil {
-				return err
-			}
-			return os.WriteFile(path, change(data), 0o600)
-		}
-	}
-	flip := func(at int) func(string) error {
-		return rewrite(func(data []byte) []byte {
-			data[at] ^= 1 // pebble searches a table's block for the bit, which takes long unless it is found early
-			return data
-		})
-	}
-	truncate := func(size int) func(string) error {
-		return rewrite(func(data []byte) []byte { return data[:size] })
-	}
 	healthy := filled(t)
 	for _, tc := range []struct {
 		name, file string
@@ -123,6 +105,12 @@ func TestRestoringTheDamagedFile(t *testing.T) {
 		{name: "table corrupt", file: "*.sst", damage: flip(100)},
 		{name: "table truncated", file: "*.sst", damage: truncate(100)},
 		{name: "table missing", file: "*.sst", damage: os.Remove},
+		{name: "blob file corrupt", file: "*.blob", damage: flip(100)},
+		{name: "blob index corrupt", file: "*.blob", damage: flip(-blobFooterBytes - 8)},
+		{name: "blob footer corrupt", file: "*.blob", damage: flip(-1)},
+		{name: "blob file truncated", file: "*.blob", damage: truncate(100)},
+		{name: "blob file empty", file: "*.blob", damage: truncate(0)},
+		{name: "blob file missing", file: "*.blob", damage: os.Remove},
 		{name: "manifest corrupt", file: "MANIFEST-*", damage: flip(40)},
 		{name: "manifest truncated", file: "MANIFEST-*", damage: rewrite(func(data []byte) []byte { return data[:len(data)/2] })},
 		{name: "manifest missing", file: "MANIFEST-*", damage: os.Remove},

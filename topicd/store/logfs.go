@@ -19,13 +19,14 @@ import (
 // them, which saves time; on a full disk, logFS removes them.
 //
 // It also retries where pebble would panic: when the next log cannot be created for lack of file descriptors or
-// disk space. files.go has the writers of logs and tables.
+// disk space. files.go has the writers of logs and tables, and blob_writer.go that of blob files.
 type logFS struct {
 	vfs.FS
 	log        *slog.Logger
 	closing    <-chan struct{} // ends the retries
 	fail       func(error)     // reports a permanent error
 	shouldPace func() bool     // whether the next table is written with pauses; called only when running
+	room       func() Room     // the most demanding class that the free space allows
 	running    atomic.Bool     // set when the database is open
 
 	mu      sync.Mutex
@@ -61,16 +62,22 @@ func (l *logFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCat
 }
 
 // Create creates a file.
-func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (f vfs.File, err error) {
 	running := l.running.Load()
-	if !running || !strings.HasSuffix(path, ".log") {
-		f, err := l.FS.Create(path, category)
-		if err == nil && strings.HasSuffix(path, ".sst") {
-			f = newTableFile(f, running && l.shouldPace())
-		}
-		return f, err
+	switch {
+	case running && strings.HasSuffix(path, ".log"):
+		return l.nextLog(path, func() (vfs.File, error) { return l.FS.Create(path, category) })
+	case strings.HasSuffix(path, ".sst"):
+		f, err = l.FS.Create(path, category)
+	case strings.HasSuffix(path, blobSuffix):
+		f, err = l.createBlob(path, category)
+	default:
+		return l.FS.Create(path, category)
 	}
-	return l.nextLog(path, func() (vfs.File, error) { return l.FS.Create(path, category) })
+	if err != nil {
+		return nil, err
+	}
+	return newTableFile(f, running && l.shouldPace()), nil
 }
 
 // OpenDir opens a directory to sync it.
@@ -99,33 +106,43 @@ func (d *syncedDir) Sync() error {
 	return nil
 }
 
-// nextLog creates the next log, without which nothing can be written. It retries until it succeeds and never
-// returns an error, because pebble would panic. A permanent error fails the store, and so does Close during the
-// retries.
-func (l *logFS) nextLog(path string, create func() (vfs.File, error)) (vfs.File, error) {
+// nextLog creates the next log, without which nothing can be written. It never returns an error, because pebble
+// would panic.
+func (l *logFS) nextLog(path string, create func() (vfs.File, error)) (f vfs.File, _ error) {
+	l.retry("cannot create WAL file", path, func() (err error) {
+		f, err = create()
+		return err
+	})
+	return newLogFile(f), nil
+}
+
+// retry calls try until it succeeds, and logs the first error with the constant message. A permanent error fails
+// the store, and so does Close during the retries.
+func (l *logFS) retry(message, path string, try func() error) {
 	closing := l.closing
-	for try := 0; ; try++ {
-		f, err := create()
+	for first := true; ; first = false {
+		err := try()
 		if err == nil {
-			return newLogFile(f), nil
+			return
 		}
-		if try == 0 {
-			l.log.Error("cannot create WAL file; writes are blocked", slog.String("file", path), slog.Any("error", err))
+		if first {
+			l.log.Error(message+"; writes are blocked", slog.String("file", path), slog.Any("error", err)) //nolint:sloglint // callers pass constants
 		}
+		err = fmt.Errorf("%s: %w", message, err)
 		if !transient(err) {
-			l.fail(fmt.Errorf("creating a WAL file: %w", err))
+			l.fail(err)
 		}
 		select {
-		case <-time.After(createRetryDelay):
+		case <-time.After(retryDelay):
 		case <-closing:
-			l.fail(fmt.Errorf("creating a WAL file: %w", err))
+			l.fail(err)
 			closing = nil
 		}
 	}
 }
 
-// createRetryDelay is the time between two attempts to create a log.
-const createRetryDelay = 100 * time.Millisecond
+// retryDelay is the time between two attempts to write a file.
+const retryDelay = 100 * time.Millisecond
 
 // transient reports whether an error is a lack of file descriptors or disk space.
 func transient(err error) bool {

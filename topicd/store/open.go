@@ -54,7 +54,8 @@ func newStore(o Options) (*Store, error) {
 		rounds: make(chan round, maxRoundsInFlight),
 		failed: make(chan struct{}), stuck: make(chan struct{}), closing: make(chan struct{}), reclaimed: make(chan struct{}),
 	}
-	s.logFS = &logFS{FS: o.FS, log: o.Logger, closing: s.closing, fail: s.abort}
+	s.checkedFS = &checkedFS{FS: o.FS, fail: s.fail}
+	s.logFS = &logFS{FS: s.checkedFS, log: o.Logger, closing: s.closing, fail: s.abort, room: s.Room}
 	s.logFS.shouldPace = func() bool { return shouldPace(runtime.GOMAXPROCS(0), s.db.Metrics()) }
 	close(s.reclaimed) // nothing is in progress
 	return s, nil
@@ -94,7 +95,7 @@ func (s *Store) openForWriting() error {
 	return nil
 }
 
-// blockBytes is the block size of tables. A larger message gets a block of its own.
+// blockBytes is the block size of tables and blob files. A larger message gets a block of its own.
 const blockBytes = 64 << 10
 
 func (s *Store) pebbleOptions() *pebble.Options {
@@ -120,11 +121,19 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				s.fail(&DamagedError{File: info.Path, Err: info.Details})
 			},
+			BlobFileRewriteBegin: s.beginRewrite,
+			BlobFileRewriteEnd:   s.endRewrite,
 		},
 	}
 	// Writing a table costs one system call per block and two syncs. Deeper levels inherit the settings of level
 	// 0.
 	po.Levels[0].BlockSize, po.TargetFileSizes[0] = blockBytes, 8<<20
+	// A target includes the values in blob files, and a file can have twice its target. The default reserve has
+	// room for the largest blob file.
+	for level := 1; level < len(po.TargetFileSizes); level++ {
+		po.TargetFileSizes[level] = 32 << 20
+	}
+	po.Experimental.ValueSeparationPolicy = s.valueSeparation
 	po.Experimental.SpanPolicyFunc = s.busy.span
 	// Tables are not compressed: producers often compress bodies already, and the CPU time is better spent on
 	// requests.

@@ -29,8 +29,8 @@ type Options struct {
 	// defaults to half of it.
 	ReserveBytes int64
 
-	// VerifyBytes bounds how much table data has its checksums verified when
-	// opening. Tables beyond it are verified when they are read. Default 512 MiB,
+	// VerifyBytes bounds how much of the tables and blob files has its checksums verified when
+	// opening. Files beyond it are verified when they are read. Default 512 MiB,
 	// negative = none.
 	VerifyBytes int64
 

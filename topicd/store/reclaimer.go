@@ -26,6 +26,8 @@ const (
 
 // Reclaimer returns to the file system the space of deleted messages that share their tables with other data.
 // Pebble drops only tables that a deletion covers, and compacts the others only under the pressure of writes.
+// The values in a blob file count as part of the table that refers to them. Once no table does, pebble deletes or
+// rewrites the blob file (see valueSeparation).
 type Reclaimer struct {
 	s       *Store
 	running atomic.Bool
@@ -105,12 +107,12 @@ func (r *Reclaimer) step(recent []deletion) error {
 		freed += d.bytes
 		r.garbage += min(int64(left), d.bytes)
 	}
-	tables := db.Metrics().Total().TablesSize
-	if freed >= flushFreedBytes && freed*garbageShare >= tables {
+	stored := r.s.storedBytes()
+	if freed >= flushFreedBytes && freed*garbageShare >= stored {
 		r.s.inCommitter(r.s.reclaim) // recycled write-ahead logs hold copies of the data
 	}
-	room := uint64(r.s.opts.MinFreeBytes + min(tables, compactRoomBytes))
-	if r.garbage == 0 || r.garbage*garbageShare < tables || r.s.available() < room {
+	room := uint64(r.s.opts.MinFreeBytes + min(db.Metrics().Total().TablesSize, compactRoomBytes)) // blob files are rarely copied
+	if r.garbage == 0 || r.garbage*garbageShare < stored || r.s.available() < room {
 		return nil
 	}
 	r.garbage = 0
@@ -135,15 +137,19 @@ func (s *Store) compact() error {
 	}
 	tables := slices.Concat(levels...)
 	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int { return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey) })
-	from, size := []byte{spaceTopic}, uint64(0)
+	from := []byte{spaceTopic}
 	for _, t := range tables {
-		if to := t.Smallest.UserKey; size >= compactPieceBytes && bytes.Compare(from, to) < 0 {
-			if err := cmp.Or(s.db.Compact(ctx, from, to, false), ctx.Err()); err != nil {
-				return err
-			}
-			from, size = to, 0
+		to := t.Smallest.UserKey
+		if bytes.Compare(from, to) >= 0 {
+			continue
 		}
-		size += t.Size
+		size, err := s.db.EstimateDiskUsage(from, to) // with the values in blob files, which may be merged
+		if err == nil && size >= compactPieceBytes {
+			err, from = cmp.Or(s.db.Compact(ctx, from, to, false), ctx.Err()), to
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return s.db.Compact(ctx, from, []byte{spaceTopic + 1}, false)
 }

@@ -21,7 +21,7 @@ type Report struct {
 	Bytes      int64 // total size of the messages' data
 }
 
-// Verify checks the store in o.Dir as Open does, verifies every table and reads every message. It
+// Verify checks the store in o.Dir as Open does, verifies every file and reads every message. It
 // writes nothing, so the directory may be read-only. It fails with ErrLocked while the store is
 // open, and with fs.ErrNotExist if the directory holds no store.
 func Verify(ctx context.Context, o Options) (Report, error) {

@@ -82,8 +82,8 @@ func TestDeletionDuringACompaction(t *testing.T) {
 		if err := errors.Join(err, <-compacted); err != nil || len(kept) != 1 || kept[0].Offset != 2 {
 			t.Errorf("%d messages are kept, want the last: %v", len(kept), err)
 		}
-		if left := s.db.Metrics().Total().TablesSize; left >= 2*size {
-			t.Errorf("tables of %d bytes are left\n%s", left, s.db.DebugString())
+		if left := s.storedBytes(); left >= 2*size {
+			t.Errorf("files of %d bytes are left\n%s", left, s.db.DebugString())
 		}
 	})
 }

@@ -15,19 +15,20 @@ import (
 // Store is an open topic store. Its methods may be called concurrently, except that Close must not run
 // concurrently with another method.
 type Store struct {
-	opts     Options
-	db       *pebble.DB
-	lock     *dirLock
-	metrics  *metrics
-	errorLog *errorLog
-	queue    *queue
-	rounds   chan round
-	wg       sync.WaitGroup
-	room     atomic.Int32 // the Room that the committer last observed
-	round    uint64       // number of the last batch; committer only
-	logFS    *logFS
-	busy     busyPartitions
-	acked    vfs.File // finisher only
+	opts      Options
+	db        *pebble.DB
+	lock      *dirLock
+	metrics   *metrics
+	errorLog  *errorLog
+	queue     *queue
+	rounds    chan round
+	wg        sync.WaitGroup
+	room      atomic.Int32 // the Room that the committer last observed
+	round     uint64       // number of the last batch; committer only
+	checkedFS *checkedFS
+	logFS     *logFS
+	busy      busyPartitions
+	acked     vfs.File // finisher only
 	// ackedFailed records that a failed write to acked has been logged; finisher only.
 	ackedFailed bool
 	freed       int64         // bytes deleted since the last flush of deletions; committer only
@@ -35,6 +36,8 @@ type Store struct {
 	repeating   bool          // repeatDeletions is running; committer only
 	reclaimAt   time.Time     // start of the last reclaim; committer only
 	reclaimed   chan struct{} // closed when the last reclaim has finished; committer only
+
+	rewriteFailed atomic.Pointer[time.Time] // when the rewrite of a blob file last failed
 
 	failOnce sync.Once
 	failed   chan struct{}
@@ -83,19 +86,20 @@ func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		close(s.closing)
 		s.queue.close()
-		stopped := make(chan struct{})
-		go func() { s.wg.Wait(); close(stopped) }()
+		closed := make(chan error, 1)
+		go func() {
+			s.wg.Wait()
+			err := s.Err()
+			if err == nil { // the store can still fail while pebble waits for a flush or compaction
+				err = errors.Join(s.db.Close(), s.acked.Close(), s.lock.Close())
+			}
+			closed <- err
+		}()
 		select {
-		case <-stopped:
+		case s.closeErr = <-closed:
 		case <-s.failed:
 			s.closeErr = s.failErr
-			return
 		}
-		if err := s.Err(); err != nil {
-			s.closeErr = err
-			return
-		}
-		s.closeErr = errors.Join(s.db.Close(), s.acked.Close(), s.lock.Close())
 	})
 	return s.closeErr
 }

@@ -53,7 +53,7 @@ func checkManifest(fsys vfs.FS, dir string) (torn string, err error) {
 	path := fsys.PathJoin(dir, name)
 	data, err := readFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", &DamagedError{File: path, Err: errors.New("the file is missing")}
+		return "", &DamagedError{File: path, Err: errMissing}
 	}
 	if err != nil {
 		return "", fmt.Errorf("reading %s: %w", path, err)
@@ -113,7 +113,7 @@ func currentManifest(fsys vfs.FS, dir string) (string, error) {
 		}
 		// A crash while the database is created can leave a MANIFEST without
 		// marker; tables and logs come later.
-		if strings.HasSuffix(n, ".sst") || strings.HasSuffix(n, ".log") {
+		if strings.HasSuffix(n, ".sst") || strings.HasSuffix(n, blobSuffix) || strings.HasSuffix(n, ".log") {
 			orphan = n
 		}
 	}
@@ -135,8 +135,8 @@ func readFile(fsys vfs.FS, path string) (data []byte, err error) {
 	return io.ReadAll(f)
 }
 
-// verifyTables checks the checksums of the live tables, newest first.
-func (s *Store) verifyTables() error {
+// verifyFiles checks the checksums of the live tables and then of the blob files, each newest first.
+func (s *Store) verifyFiles() error {
 	levels, err := s.db.SSTables()
 	if err != nil {
 		return openError(s.opts.FS, s.opts.Dir, err)
@@ -159,7 +159,7 @@ func (s *Store) verifyTables() error {
 			}
 		}
 	}
-	return nil
+	return s.verifyBlobs(budget)
 }
 
 func (s *Store) verifyTable(path string) error {
