@@ -19,7 +19,7 @@ type layer struct {
 var layers = []layer{
 	{"cmd/sqsgate", []string{"config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
 	{"cmd/sqsimport", []string{"gateway/api", "internal/migrate"}, "a client of two SQS endpoints"},
-	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/testca", "internal/uplot", "internal/ydb"}, "a client of any SQS and Topic API server"},
+	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/retry", "internal/testca", "internal/uplot", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
