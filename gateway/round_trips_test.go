@@ -139,6 +139,22 @@ func TestRoundTripsStandalone(t *testing.T) {
 	}
 }
 
+// All partitions share one read of the journal, and short backlogs are read meanwhile.
+func TestRoundTripsOfTenPartitions(t *testing.T) {
+	p := parts{
+		server:   func(o *topicd.Options) { o.Latency = roundTrip },
+		consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute },
+	}
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		const q = coldQueue("wide")
+		u := s.create(string(q), object{"YdbMinActivePartitions": "10"})
+		s.messages(u, nil)
+		elapse(t, 2*time.Minute)
+		q.send(s, "waiting")
+		roundTrips(t, s.control, "the first receive", 4, func() { q.receive(s, "waiting") })
+	})
+}
+
 func TestRoundTripsOfATakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl(), latency: roundTrip, log: new(logLines)}).open([]string{"a", "b"})
