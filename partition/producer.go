@@ -18,14 +18,6 @@ import (
 const (
 	maxRequestMessages = 1000
 	maxRequestBytes    = 4 << 20
-	// maxRequests limits a producer's requests in flight to a remote server. While one is in
-	// flight, the next waits until it has largeRequestMessages or until an interval has passed: the last
-	// latency divided by maxRequests, but at least requestGap. So a server that responds within
-	// the gap gets a few large requests instead of many small ones. A more distant server gets
-	// evenly spaced requests, so no message waits for an earlier response.
-	maxRequests          = 4
-	largeRequestMessages = 256
-	requestGap           = time.Millisecond
 )
 
 // producer is one write session of a partition, with its own producer ID. The struct outlives
@@ -51,7 +43,7 @@ type producer struct {
 	inFlight deque[*pending] // in flight, by sequence number
 	skipped  []*pending      // already written, offset not known yet
 	requests deque[time.Time]
-	pace     time.Duration // interval between pipelined requests
+	pace     pace
 	silence  silence
 	linger   linger
 	lingered *time.Timer // ends the linger wait; nil before the first
@@ -74,7 +66,7 @@ type producer struct {
 }
 
 func newProducer(w *writer, prefix string, part span) *producer {
-	return &producer{w: w, prefix: prefix, part: part, wake: make(chan struct{}, 1), pace: requestGap}
+	return &producer{w: w, prefix: prefix, part: part, wake: make(chan struct{}, 1)}
 }
 
 // push queues messages whose bytes are already reserved, and starts the producer if it is not
@@ -273,9 +265,9 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 		if inProcess && pr.lingers(now) {
 			return nil
 		}
-	case inProcess, n >= maxRequests:
+	case inProcess, n >= pr.pace.requests():
 		return nil
-	case pr.queue.len() < largeRequestMessages && now.Sub(pr.requests.at(n-1)) < pr.pace:
+	case pr.queue.len() < largeRequestMessages && now.Sub(pr.requests.at(n-1)) < pr.pace.interval():
 		return nil
 	}
 	limit := min(pr.queue.len(), maxRequestMessages)
@@ -350,7 +342,7 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	took := now.Sub(pr.requests.pop())
 	pr.linger.onResponse(now, took, len(response.GetAcks()), pr.queue.len())
 	m.latency.Observe(took.Seconds())
-	pr.pace = max(requestGap, took/maxRequests)
+	pr.pace.onResponse(took)
 	pr.silence.ackedAt, pr.silence.suspected = now, false
 	size := int64(0)
 	for i := range min(len(response.GetAcks()), pr.inFlight.len()) {
@@ -412,9 +404,9 @@ func (pr *producer) gap(inProcess bool) time.Duration {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	o := &pr.w.topic.pool.opts
-	if n := pr.requests.len(); !inProcess && n > 0 && n < maxRequests && pr.queue.len() > 0 &&
+	if n := pr.requests.len(); !inProcess && n > 0 && n < pr.pace.requests() && pr.queue.len() > 0 &&
 		pr.bytes < o.MaxInFlightBytes && pr.solo == 0 && !pr.w.retiring.Load() && !pr.upgrading {
-		return max(pr.pace-time.Since(pr.requests.at(n-1)), requestGap/8)
+		return max(pr.pace.interval()-time.Since(pr.requests.at(n-1)), requestGap/8)
 	}
 	if !pr.emptyLocked() {
 		return o.IdleTimeout

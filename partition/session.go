@@ -185,9 +185,10 @@ func (pr *producer) dropAbandoned() bool {
 
 // resolveInFlight resolves the messages that were in flight when the last stream broke, using the
 // producer's last sequence number. The server orders a new session after the accepted writes of the
-// old one, so messages up to last are durable and later ones never will be. last proves nothing if
-// another process took the ID, the server forgot it, or the session was anonymous. In those cases
-// the partition is read instead.
+// old one, so later messages will never be durable. Those up to last are looked up in the partition, and
+// fail if the server has rejected their request and stored the next. last proves nothing if another
+// process took the ID, the server forgot it, or the session was anonymous. In those cases the
+// partition is read for all of them.
 func (pr *producer) resolveInFlight(ctx context.Context, last int64) error {
 	if pr.claimed || pr.anonymous || pr.deleted || last < pr.acked {
 		if err := pr.resolveByReading(ctx); err != nil {

@@ -1,0 +1,46 @@
+package partition
+
+import "time"
+
+const (
+	// largeRequestMessages is the size of a request that does not wait for the interval.
+	largeRequestMessages = 256
+	// requestGap is the shortest interval to a nearby server, which is one that can respond within it.
+	requestGap = time.Millisecond
+	// nearRequests and maxRequests limit a producer's requests in flight to a nearby and to a distant server.
+	nearRequests, maxRequests = 4, 8
+	// distantGap is the shortest interval to a distant server.
+	distantGap = requestGap / 4
+)
+
+// pace spaces the requests of a producer to a remote server. A nearby server gets a few large
+// requests instead of many small ones. A distant server gets evenly spaced requests, so a message
+// waits for a fraction of a round trip. See ADR 9.
+//
+// It has no clock and no lock. The zero value assumes a nearby server.
+type pace struct {
+	// fastest is the shortest response time. Unlike the last one, it reflects distance and not load.
+	fastest, last time.Duration
+}
+
+func (p *pace) onResponse(took time.Duration) {
+	if p.last = took; p.fastest == 0 || took < p.fastest {
+		p.fastest = took
+	}
+}
+
+// requests returns how many requests may be in flight.
+func (p *pace) requests() int {
+	if p.fastest < requestGap {
+		return nearRequests
+	}
+	return maxRequests
+}
+
+// interval returns how long a small request waits after one that is still in flight.
+func (p *pace) interval() time.Duration {
+	if p.fastest < requestGap {
+		return max(requestGap, p.last/nearRequests)
+	}
+	return max(distantGap, p.last/maxRequests)
+}
