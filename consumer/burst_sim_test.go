@@ -24,6 +24,9 @@ func (f *faults) burst(ctx context.Context) {
 	w.h.note("burst on %s", q.name)
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
+	if f.rnd.IntN(4) == 0 { // the requests of producers overlap too
+		f.later(5*time.Second, "reject a write to "+q.topic, true, w.control.RejectWrite(q.topic))
+	}
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	for i := range burstClients {

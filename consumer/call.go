@@ -27,6 +27,8 @@ type call struct {
 	leased []lease.Delivery
 	bytes  int64 // upper bound on the size of the response's messages
 	held   int64 // bytes of Consumer.memory
+	// chosen, if not nil, is closed once leased and bytes are set, which is before they are durable.
+	chosen chan struct{}
 	// moves is the number of moves that a MoveOut began, and lastMove is the sequence number of
 	// the last one. rejected counts those that their targets rejected.
 	moves, rejected int
@@ -85,6 +87,19 @@ func (c *call) wait(ctx context.Context) error {
 	}
 	<-c.done
 	return c.err
+}
+
+// awaitChoice waits until a receive has chosen its messages or is complete, and returns their number.
+// It returns false if the call has failed or ctx has ended. The caller must still call wait.
+func (c *call) awaitChoice(ctx context.Context) (messages int, ok bool) {
+	select {
+	case <-c.chosen:
+		return len(c.leased), true
+	case <-c.done:
+		return len(c.received), c.err == nil
+	case <-ctx.Done():
+		return 0, false
+	}
 }
 
 // reportsState reports whether the response may depend on a message's current state, which a newer

@@ -94,6 +94,9 @@ func (ep *epoch) call(now int64, c *call) {
 		ep.finish(c, nil) // nothing to make durable
 		return
 	}
+	if c.chosen != nil {
+		close(c.chosen)
+	}
 	ep.pending.owned = ep.pending.owned || c.reportsState()
 	ep.pending.calls = append(ep.pending.calls, c)
 }
@@ -251,6 +254,7 @@ func (ep *epoch) flush(now int64) error {
 	if !ep.pipeline.busy() {
 		ep.awaitJournal(now)
 	}
+	ep.reserveMessages()
 	ep.pipeline.seal(&ep.pending)
 	return nil
 }

@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// minAppendGap is the shortest average time between overlapping appends. A server that responds
-	// within twice this time gets one append at a time.
-	minAppendGap = 500 * time.Microsecond
+	// nearRoundTrip is the round trip below which a server gets one append at a time.
+	nearRoundTrip = time.Millisecond
+	// minAppendGap is the shortest time between overlapping appends.
+	minAppendGap = 250 * time.Microsecond
 	// throttledPause is how long appends do not overlap after one has waited for the write quota.
 	// Fewer and larger appends need less of it.
 	throttledPause = time.Second
@@ -32,6 +33,7 @@ type batch struct {
 	// These are set when the batch is appended.
 	sent     time.Time
 	skewSent time.Time // zero unless the clock skew is measured with this append
+	leased   int       // messages of its receives
 	finished int64     // the offset that may be committed
 }
 
@@ -62,7 +64,7 @@ func (p *pipeline) busy() bool { return len(p.sealed) > 0 }
 // of them. A refusal lasts until an acknowledgement or until p.next.
 func (p *pipeline) admits(now time.Time, limit int) bool {
 	n, depth := len(p.sealed), min(limit, int(p.fastest/minAppendGap))
-	if n >= depth || now.Before(p.serialUntil) {
+	if n >= depth || p.fastest < nearRoundTrip || now.Before(p.serialUntil) {
 		return false
 	}
 	if at := p.sealed[n-1].sent.Add(p.last / time.Duration(depth)); now.Before(at) {
@@ -112,6 +114,22 @@ func (ep *epoch) mayAppend(due int) bool {
 	}
 	// A released owner stops when the pipeline is empty.
 	return (due > 0 || ep.pending.owned) && !ep.owner.released() && p.admits(time.Now(), ep.journal.MaxInFlight())
+}
+
+// reserveMessages keeps enough messages loaded for the receives of two round trips, because more of
+// them take a round trip to arrive. It is called for the pending batch before it is sealed.
+func (ep *epoch) reserveMessages() {
+	if ep.journal.MaxInFlight() == 1 {
+		return
+	}
+	for _, c := range ep.pending.calls {
+		ep.pending.leased += len(c.leased)
+	}
+	leased := ep.pending.leased
+	for i := range ep.pipeline.sealed {
+		leased += ep.pipeline.sealed[i].leased
+	}
+	ep.machine.Reserve(2 * leased)
 }
 
 // awaitJournal starts the timeout of the oldest append in flight.

@@ -3,7 +3,10 @@ package consumer_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -23,18 +26,22 @@ import (
 // roundTrip is the latency of a distant server.
 const roundTrip = 20 * time.Millisecond
 
-// distant runs test in virtual time with a server that responds after latency. The queue has loaded
-// count messages, and its owner has measured the round trip.
-func distant(t *testing.T, latency time.Duration, count int, test func(t *testing.T, s *stack, q *consumer.Queue)) {
+// distant runs test in virtual time with a server that responds after latency. Each partition has count
+// messages, and the owner of the first one has measured the round trip.
+func distant(t *testing.T, latency time.Duration, partitions int64, count int, test func(t *testing.T, s *stack, q *consumer.Queue)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := openWith(t, topicd.Options{FS: vfs.NewCrashableMem(), Latency: latency})
 		defer s.close()
-		s.createTopic(topic, 1)
-		q := s.standard()
+		s.createTopic(topic, partitions)
+		of := spec(false)
+		of.Settings.Retention = 0 // so that a repeated delete is not journaled
+		q := s.c.Queue(of)
 		s.write(0, plain("first")...)
 		s.delete(q, s.want(q, "first")["first"])
-		s.write(0, plain(numbered("m", count)...)...)
+		for p := range partitions {
+			s.write(p, plain(numbered("m", count)...)...)
+		}
 		after(t, 2*time.Second)
 		test(t, s, q)
 	})
@@ -62,13 +69,13 @@ func (s *stack) countAppends() *atomic.Int64 {
 	return &n
 }
 
-// staggered starts n calls a quarter of a round trip apart. The returned function waits for their errors.
-func staggered(t *testing.T, n int, call func(i int) error) (wait func() []error) {
+// staggered starts n calls, gap apart. The returned function waits for their errors.
+func staggered(t *testing.T, gap time.Duration, n int, call func(i int) error) (wait func() []error) {
 	errs := make([]error, n)
 	var calls sync.WaitGroup
 	for i := range n {
 		calls.Go(func() { errs[i] = call(i) })
-		after(t, roundTrip/4)
+		after(t, gap)
 	}
 	return func() []error {
 		calls.Wait()
@@ -82,7 +89,7 @@ func receiveOne(ctx context.Context, q *consumer.Queue) ([]consumer.Received, er
 
 func TestCallsTakeOneRoundTrip(t *testing.T) {
 	const clients, rounds = 16, 20
-	distant(t, roundTrip, clients*rounds, func(t *testing.T, s *stack, q *consumer.Queue) {
+	distant(t, roundTrip, 1, clients*rounds, func(t *testing.T, s *stack, q *consumer.Queue) {
 		appends, began := s.countAppends(), time.Now()
 		var all sync.WaitGroup
 		for i := range clients {
@@ -115,10 +122,10 @@ func TestCallsTakeOneRoundTrip(t *testing.T) {
 
 // Appends overlap only as far as the distance to the server justifies.
 func TestAppendsInFlight(t *testing.T) {
-	for latency, want := range map[time.Duration]int64{0: 1, 900 * time.Microsecond: 1, 2 * time.Millisecond: 4, roundTrip: 8} {
-		distant(t, latency, 20, func(t *testing.T, s *stack, q *consumer.Queue) {
+	for latency, want := range map[time.Duration]int64{0: 1, 900 * time.Microsecond: 1, time.Millisecond: 4, roundTrip: 8} {
+		distant(t, latency, 1, 20, func(t *testing.T, s *stack, q *consumer.Queue) {
 			appends, release := s.countAppends(), s.control.HoldAcks(journalPath())
-			wait := staggered(t, 20, func(int) error { _, err := receiveOne(t.Context(), q); return err })
+			wait := staggered(t, roundTrip/4, 20, func(int) error { _, err := receiveOne(t.Context(), q); return err })
 			if got := appends.Load(); got != want {
 				t.Errorf("latency %v: %d appends in flight, want %d", latency, got, want)
 			}
@@ -129,7 +136,7 @@ func TestAppendsInFlight(t *testing.T) {
 }
 
 func TestThrottledAppendsDoNotOverlap(t *testing.T) {
-	distant(t, roundTrip, 20, func(t *testing.T, s *stack, q *consumer.Queue) {
+	distant(t, roundTrip, 1, 20, func(t *testing.T, s *stack, q *consumer.Queue) {
 		remove := s.onJournal(func(request bool, m proto.Message) topicd.Fault {
 			response, ok := proto.Clone(m).(*Ydb_Topic.StreamWriteMessage_FromServer)
 			if request || !ok {
@@ -144,7 +151,7 @@ func TestThrottledAppendsDoNotOverlap(t *testing.T) {
 		appends := s.countAppends()
 		for _, want := range []int64{1, 3} {
 			appends.Store(0)
-			wait := staggered(t, 3, func(int) error { _, err := receiveOne(t.Context(), q); return err })
+			wait := staggered(t, roundTrip/4, 3, func(int) error { _, err := receiveOne(t.Context(), q); return err })
 			if got := appends.Load(); got != want {
 				t.Errorf("%d appends in flight, want %d", got, want)
 			}
@@ -167,11 +174,11 @@ func TestNothingTakesEffectAfterALostAppend(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			distant(t, roundTrip, 4, func(t *testing.T, s *stack, q *consumer.Queue) {
+			distant(t, roundTrip, 1, 4, func(t *testing.T, s *stack, q *consumer.Queue) {
 				got := s.receive(q, 0)
 				_, before, err := ydb.SourceOf(s.conn.Topics(), journalPath(), 0).Bounds(t.Context())
 				s.must(err)
-				errs := staggered(t, 5, func(i int) error {
+				errs := staggered(t, roundTrip/4, 5, func(i int) error {
 					if i == 1 {
 						defer lose(s)()
 					}
@@ -203,9 +210,9 @@ func TestNothingTakesEffectAfterALostAppend(t *testing.T) {
 // While later appends get no response, the offset is committed only as far as the acknowledged one
 // allows, and the calls fail after one timeout.
 func TestSilenceAfterOneOfSeveralAppends(t *testing.T) {
-	distant(t, roundTrip, 3, func(t *testing.T, s *stack, q *consumer.Queue) {
+	distant(t, roundTrip, 1, 3, func(t *testing.T, s *stack, q *consumer.Queue) {
 		got, began := s.receive(q, 0), time.Now()
-		wait := staggered(t, 3, func(i int) error {
+		wait := staggered(t, roundTrip/4, 3, func(i int) error {
 			if i == 1 {
 				s.control.Silence("StreamWrite", journalPath())
 			}
@@ -221,6 +228,55 @@ func TestSilenceAfterOneOfSeveralAppends(t *testing.T) {
 		}
 		if took := time.Since(began); took > ydb.ResponseTimeout+time.Second {
 			t.Errorf("the deletes failed after %v", took)
+		}
+	})
+}
+
+func TestReceiveFromSeveralPartitionsTakesOneRoundTrip(t *testing.T) {
+	distant(t, roundTrip, 4, 3, func(t *testing.T, s *stack, q *consumer.Queue) {
+		for _, want := range []int{10, 2} {
+			began := time.Now()
+			if got := s.receive(q, 0); len(got) != want || time.Since(began) != roundTrip {
+				t.Errorf("received %d messages in %v, want %d in %v", len(got), time.Since(began), want, roundTrip)
+			}
+		}
+	})
+}
+
+// A partition whose append fails does not take the messages of the others out of the response.
+func TestReceiveFromSeveralPartitionsWithAFailure(t *testing.T) {
+	distant(t, roundTrip, 3, 3, func(t *testing.T, s *stack, q *consumer.Queue) {
+		defer s.control.RejectWrite(journalPath())()
+		if got := s.receive(q, 0); len(got) != 6 {
+			t.Errorf("received %d messages, want 6", len(got))
+		}
+		after(t, 10*time.Second)
+		s.wantCounts(q, 3, 6, 0)
+	})
+}
+
+// Receives that take more than the usual readahead in each round trip do not wait for messages to load.
+func TestReadaheadCoversARoundTrip(t *testing.T) {
+	const clients, each, rounds = 60, 50, 6
+	distant(t, roundTrip, 1, 1, func(t *testing.T, s *stack, q *consumer.Queue) {
+		s.write(0, slices.Repeat(plain(strings.Repeat("x", 700)), clients*each*rounds)...)
+		after(t, time.Second)
+		began := time.Now()
+		wait := staggered(t, 0, clients, func(int) error {
+			for left := each * rounds; left > 0; {
+				got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: min(each, left), Visibility: time.Hour, Wait: time.Second})
+				if err != nil || len(got) == 0 {
+					return fmt.Errorf("%d messages are missing: %w", left, err)
+				}
+				s.c.Release(got)
+				left -= len(got)
+			}
+			return nil
+		})
+		s.must(errors.Join(wait()...))
+		t.Log(time.Since(began))
+if took, most := time.Since(began), (rounds+3)*roundTrip; took > most {
+			t.Errorf("%d rounds of receives took %v, want at most %v", rounds, took, most)
 		}
 	})
 }

@@ -107,8 +107,8 @@ func (r *ReceiveRequest) input(kind lease.Kind, most int) lease.Input {
 	return in
 }
 
-// receiveNow asks the owners in turn until it has Max messages. Owners that are known to have
-// messages go first, and the starting owner rotates.
+// receiveNow collects up to Max messages from the owners. Owners that are known to have messages go
+// first, and the starting owner rotates.
 func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	order := owners
 	if len(owners) > 1 {
@@ -117,30 +117,21 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 			return boolToInt(b.hasReady.Load()) - boolToInt(a.hasReady.Load())
 		})
 	}
+	var few [2]*call
+	calls, err := q.ask(ctx, order, r, few[:0])
 	var got []Received
 	var overLimit bool
-	room := q.opts.MaxAnswerBytes
-	for _, o := range order {
-		if len(got) > 0 && !o.hasReady.Load() {
-			break
-		}
-		in := r.input(lease.Receive, r.Max-len(got))
-		in.Room = room
-		c := newCall(in)
-		if err := o.do(ctx, c); err != nil {
-			if len(got) > 0 {
-				break // respond with the messages that are already leased
-			}
-			return nil, err
+	for _, c := range calls {
+		if failed := c.wait(ctx); failed != nil {
+			err = failed
+			continue // respond with the messages that other owners have leased
 		}
 		got = append(got, c.received...)
 		overLimit = overLimit || c.outcomes[0] == lease.OverLimit
-		room -= c.bytes
-		if len(got) >= r.Max || room <= 0 {
-			break
-		}
 	}
 	switch {
+	case len(got) == 0 && err != nil:
+		return nil, err
 	case len(got) == 0:
 		if overLimit && r.Wait <= 0 {
 			return nil, ErrOverLimit
@@ -151,6 +142,36 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 		return nil, ErrUnavailable
 	}
 	return got, nil
+}
+
+// ask posts a receive to the owners in turn until they have chosen Max messages or one fails, and
+// appends the calls, which the caller must wait for. It does not wait for an owner's journal before it
+// asks the next owner that has messages, so that their appends overlap.
+func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls []*call) ([]*call, error) {
+	count, room := 0, q.opts.MaxAnswerBytes
+	for i, o := range order {
+		if count > 0 && !o.hasReady.Load() {
+			break
+		}
+		in := r.input(lease.Receive, r.Max-count)
+		in.Room = room
+		c := newCall(in)
+		if in.Max > 1 && i+1 < len(order) && order[i+1].hasReady.Load() {
+			c.chosen = make(chan struct{})
+		}
+		if !o.post(event{kind: eventCall, call: c}) {
+			return calls, o.assignment.rejection()
+		}
+		calls = append(calls, c)
+		n, ok := c.awaitChoice(ctx)
+		if !ok {
+			break
+		}
+		if count, room = count+n, room-c.bytes; count >= r.Max || room <= 0 {
+			break
+		}
+	}
+	return calls, nil
 }
 
 // receiveLater waits in the queue's list until an owner has messages.

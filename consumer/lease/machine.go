@@ -71,6 +71,8 @@ type Machine struct {
 
 	unchecked uint64
 
+	// reserve is set by Reserve.
+	reserve int
 	// ahead is what the journal says of messages that are not loaded.
 	ahead  ahead
 	ended  bool // no message comes after the cursor
@@ -342,14 +344,18 @@ func (m *Machine) Want(spare int) int {
 		ready -= m.tenants.waiting
 	}
 	want := 0
-	if ready < readAgain {
-		want = readAhead - ready
+	if ready < readAgain+m.reserve {
+		want = readAhead + 2*m.reserve - ready
 	}
 	if m.moves.unannounced() {
 		want = max(want, readAhead)
 	}
 	return min(room, want)
 }
+
+// Reserve makes Want ask for more while fewer than count additional messages are visible. A caller
+// whose loads are slow uses it to cover the receives that happen meanwhile. The window still applies.
+func (m *Machine) Reserve(count int) { m.reserve = count }
 
 // MoveWaits reports whether a move that began before a restart waits for its message
 // to be loaded.
