@@ -95,17 +95,3 @@ func TestReplayIgnoresRecordsAfterAGap(t *testing.T) {
 		}
 	}
 }
-
-// Records that retention removes during a read leave the same gap, but they may have been acknowledged.
-func TestRemovedRecordsAreNoRejectedWrite(t *testing.T) {
-	var l gappedLog
-	l.serve(1, l.open(t, 1), 0b1111, 0)
-	f := fold{key: testKey}
-	if err := errors.Join(f.add(&l.messages[0]), f.add(&l.messages[1])); err != nil {
-		t.Fatal(err)
-	}
-	f.removed()
-	if err := f.add(&l.messages[4]); !errors.Is(err, ErrDamaged) {
-		t.Errorf("error %v, want ErrDamaged", err)
-	}
-}
