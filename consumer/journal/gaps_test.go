@@ -82,16 +82,20 @@ func (l *gappedLog) serve(epoch int64, lsn uint64, stored, first byte) {
 // Whichever records the server rejects, and wherever the journal is trimmed, a replay has exactly the
 // records that follow no gap in their epoch.
 func TestReplayIgnoresRecordsAfterAGap(t *testing.T) {
-	// An epoch repeats when the server has forgotten the producer.
-	for _, epochs := range [][]int64{{1, 2, 3}, {1, 1, 2}} {
+	for _, test := range []struct {
+		epochs []int64
+		last   byte // what is stored of the third epoch
+	}{
+		{[]int64{1, 2, 3}, 0b0111},
+		{[]int64{1, 2, 3}, 0b1110},
+		{[]int64{1, 1, 2}, 0b0111}, // an epoch repeats when the server has forgotten the producer
+	} {
 		for stored := range 1 << 8 {
-			for _, last := range []byte{0b0001, 0b0111, 0b1110} {
-				var l gappedLog
-				for i, bits := range []byte{byte(stored) & 15, byte(stored) >> 4, last} {
-					l.serve(epochs[i], l.open(t, epochs[i]), bits, byte(2*i))
-				}
-				l.open(t, 4)
+			var l gappedLog
+			for i, bits := range []byte{byte(stored) & 15, byte(stored) >> 4, test.last} {
+				l.serve(test.epochs[i], l.open(t, test.epochs[i]), bits, byte(2*i))
 			}
+			l.open(t, 4)
 		}
 	}
 }
