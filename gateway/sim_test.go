@@ -201,6 +201,9 @@ func (w *simulation) run() {
 	}
 	splits := source(20, w.faults.Uint64())
 	clients.Go(func() { w.split(faulty, splits) })
+	if !w.graceful {
+		w.interruptDelivery()
+	}
 	w.disturb(faulty)
 	if !w.graceful {
 		w.silenceAll()

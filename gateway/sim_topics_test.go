@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"regexp"
+	"slices"
 	"time"
 
 	"sqsgate/internal/sns/topics"
@@ -91,5 +92,20 @@ func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
 			return
 		}
 		w.h.note("%s is split: %v", paths[i], w.control.Split(paths[i], 0))
+	}
+}
+
+// interruptDelivery kills the owner of a subscription whose messages are in the queue, but not yet
+// acknowledged. Random faults rarely hit that moment.
+func (w *simulation) interruptDelivery() {
+	topic, q := w.topics[w.faults.IntN(len(w.topics))], w.queues[1]
+	w.join()
+	w.agree()
+	rest(context.Background(), 2*time.Second)
+	home := w.all[0].subscriptionStatus(topic.Name, q.name).Home
+	defer w.control.HoldAcks("/local/" + q.name)()
+	rest(context.Background(), 2*time.Second)
+	if i := slices.IndexFunc(w.all, func(m *fellow) bool { return m.name == home }); i >= 0 { // a stall may have evicted it
+		w.kill(w.all[i])
 	}
 }
