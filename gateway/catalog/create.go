@@ -86,22 +86,8 @@ func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (n
 // tryCreate takes one step toward creating the queue of the record r. done reports whether it was
 // the last step. noTopic means that the topic has just been found not to exist.
 func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic, consumer string, noTopic bool) (e entry, created, done bool, err error) {
-	if e, ok := c.deleting(r.Name); ok {
-		return entry{}, false, false, c.finishDelete(ctx, e, true)
-	}
-	if e, ok := c.known(r.Name); ok {
-		if !e.bound {
-			e, err = c.materialize(ctx, e)
-			return e, false, true, err
-		}
-		alive, err := c.verify(ctx, e)
-		if errors.Is(err, errMissing) {
-			if !retry.Wait(ctx, c.opts.LookAgain, nil) {
-				return entry{}, false, false, unavailable(err)
-			}
-			err = nil
-		}
-		return e, false, alive, err
+	if e, taken, done, err := c.settleName(ctx, r.Name); taken {
+		return e, false, done, err
 	}
 	var t *Ydb_Topic.DescribeTopicResult
 	if !noTopic {
@@ -139,6 +125,29 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	case exists, busy, absent, outdated:
 	}
 	return entry{}, false, false, nil
+}
+
+// settleName takes one step toward completing an earlier creation or deletion under the name. taken
+// reports whether there was one, and done whether e is the complete entry of that name.
+func (c *Catalog) settleName(ctx context.Context, name string) (e entry, taken, done bool, err error) {
+	if e, ok := c.deleting(name); ok {
+		return entry{}, true, false, c.finishDelete(ctx, e, true)
+	}
+	if e, taken = c.known(name); !taken {
+		return entry{}, false, false, nil
+	}
+	if !e.bound {
+		e, err = c.materialize(ctx, e)
+		return e, true, true, err
+	}
+	alive, err := c.verify(ctx, e)
+	if errors.Is(err, errMissing) {
+		if !retry.Wait(ctx, c.opts.LookAgain, nil) {
+			return entry{}, true, false, unavailable(err)
+		}
+		err = nil
+	}
+	return e, true, alive, err
 }
 
 // adopt creates a queue for an externally created topic, if the topic has the consumer. It cannot

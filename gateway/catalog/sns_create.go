@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/internal/retry"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
@@ -37,9 +35,12 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 	}
 	defer unlock()
 	for {
-		e, exists, err := c.settleName(ctx, req.Name)
-		if err != nil || exists {
+		e, taken, done, err := c.settleName(ctx, req.Name)
+		if err != nil || done {
 			return e.Queue, false, err
+		}
+		if taken {
+			continue
 		}
 		e, created, err := c.createSNS(ctx, source, record{
 			Op: opCreate, Name: req.Name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
@@ -47,35 +48,6 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 		})
 		if err != nil || created {
 			return e.Queue, created, err
-		}
-	}
-}
-
-// settleName completes an earlier creation or deletion under the name, and returns the entry if
-// there is one.
-func (c *Catalog) settleName(ctx context.Context, name string) (e entry, exists bool, err error) {
-	for {
-		if e, ok := c.deleting(name); ok {
-			if err := c.finishDelete(ctx, e, true); err != nil {
-				return entry{}, false, err
-			}
-			continue
-		}
-		e, ok := c.known(name)
-		if !ok {
-			return entry{}, false, nil
-		}
-		if !e.bound {
-			e, err = c.materialize(ctx, e)
-			return e, true, err
-		}
-		switch alive, err := c.verify(ctx, e); {
-		case errors.Is(err, errMissing):
-			if !retry.Wait(ctx, c.opts.LookAgain, nil) {
-				return entry{}, false, unavailable(err)
-			}
-		case alive || err != nil:
-			return e, alive, err
 		}
 	}
 }
