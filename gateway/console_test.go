@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"html"
@@ -16,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/codec"
@@ -25,6 +27,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/console"
+	"sqsgate/topicd"
 )
 
 // visitor requests the pages of a stack's console from a loopback admin port.
@@ -165,6 +168,7 @@ func TestConsoleSessions(t *testing.T) {
 			t.Errorf("the policy is %q", policy)
 		}
 		open.request(http.StatusForbidden, "/ui/", nil, "X-Forwarded-For", "192.0.2.1")
+		open.request(http.StatusOK, "/ui/", nil, "Origin", "https://proxy.test", "Sec-Fetch-Site", "same-origin")
 		open.request(http.StatusForbidden, "/ui/", nil, "Origin", "http://example.test")
 		open.request(http.StatusForbidden, "/ui/", nil, "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate", "Sec-Fetch-Dest", "iframe")
 		open.request(http.StatusOK, "/ui/", nil, "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate", "Sec-Fetch-Dest", "document")
@@ -251,6 +255,19 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 		if isOpen(s, "q") || isOpen(s, "unused") {
 			t.Error("a queue is open although only the console looks at it")
 		}
+	})
+}
+
+func TestConsoleExplainsThatTheDatabaseIsAway(t *testing.T) {
+	t.Parallel()
+	away := parts{log: new(logLines), control: func(c *topicd.Control) { c.Fail("DescribeTopic", 1<<30, Ydb.StatusIds_UNAVAILABLE) }}
+	inBubble(t, away, func(t *testing.T, s *stack) {
+		elapse(t, time.Minute) // The catalog reports the cause once it has given up its first attempt.
+		v := s.visit(console.Options{Checks: map[string]admin.Check{"catalog": func(context.Context) error { return s.catalog.Ready() }}})
+		for _, path := range []string{"/ui/", "/ui/queues/q", "/ui/topics"} {
+			v.see(http.StatusServiceUnavailable, path, "The database is unavailable", "UNAVAILABLE")
+		}
+		v.see(http.StatusOK, "/ui/health", "catalog failing", "UNAVAILABLE")
 	})
 }
 

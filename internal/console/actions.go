@@ -13,8 +13,7 @@ import (
 func (c *Console) queueActions() map[string]action {
 	return map[string]action{
 		"send": c.sendMessage, "attributes": c.setAttributes, "tag": c.tagQueue, "untag": c.untagQueue,
-		"purge": c.confirmed("PurgeQueue", ""), "delete": c.confirmed("DeleteQueue", root),
-		"redrive": c.startRedrive, "cancel": c.cancelRedrive,
+		"purge": c.purgeQueue, "delete": c.deleteQueue, "redrive": c.startRedrive, "cancel": c.cancelRedrive,
 	}
 }
 
@@ -115,14 +114,20 @@ func (c *Console) sendMessage(r *http.Request, form url.Values) (string, error) 
 	return "", c.call(r, "SendMessage", params)
 }
 
-// confirmed returns an action that runs only if the user has typed the queue's name.
-func (c *Console) confirmed(sqsAction, next string) action {
-	return func(r *http.Request, form url.Values) (string, error) {
-		if strings.TrimSpace(form.Get("confirm")) != r.PathValue("name") {
-			return "", invalid("This is not the queue's name, so nothing was changed.")
-		}
-		return next, c.call(r, sqsAction, map[string]any{})
+func (c *Console) purgeQueue(r *http.Request, form url.Values) (string, error) {
+	return queuePath(r.PathValue("name")), c.callConfirmed(r, form, "PurgeQueue")
+}
+
+func (c *Console) deleteQueue(r *http.Request, form url.Values) (string, error) {
+	return root, c.callConfirmed(r, form, "DeleteQueue")
+}
+
+// callConfirmed runs an SQS action only if the user has typed the queue's name.
+func (c *Console) callConfirmed(r *http.Request, form url.Values, action string) error {
+	if strings.TrimSpace(form.Get("confirm")) != r.PathValue("name") {
+		return invalid("This is not the queue's name, so nothing was changed.")
 	}
+	return c.call(r, action, map[string]any{})
 }
 
 func (c *Console) startRedrive(r *http.Request, form url.Values) (string, error) {

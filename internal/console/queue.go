@@ -23,6 +23,9 @@ func (c *Console) ofQueue(show view) view {
 		if p.Queue, err = c.opts.Gateway.Describe(ctx, r.PathValue("name")); err != nil {
 			return err
 		}
+		if p.Queue.Name != r.PathValue("name") { // The name spells out the default consumer.
+			return moved(queuePath(p.Queue.Name))
+		}
 		p.Title = p.Queue.Name
 		return show(ctx, r, p)
 	}

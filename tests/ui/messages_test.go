@@ -18,7 +18,7 @@ func TestMessages(t *testing.T) {
 		"QueueUrl": "plain", "MessageBody": `{"order":17,"items":["tea"]}`,
 		"MessageAttributes": object{"note": object{"DataType": "String", "StringValue": markup}},
 	})
-	s.receive("plain", 600)
+	s.receive("plain", 41400)
 	s.send("plain", markup+"\u202e\u009b</pre><script>alert(1)</script>", strings.Repeat("x", 100_000))
 	for i := range 23 {
 		s.send("plain", fmt.Sprint("filler ", i))
@@ -45,7 +45,7 @@ func TestMessages(t *testing.T) {
 	b.await(textOf(".preview") + ` === "filler 22 later"`)
 	b.fill(".filter", "state", "in_flight")
 	b.follow(200, ".filter button")
-	b.see("#messages summary", `in flight {"order":17,"items":["tea"]} received 1× visible in 9 min`)
+	b.see("#messages summary", `in flight {"order":17,"items":["tea"]} received 1× visible in 11 h`)
 	b.await(`document.querySelectorAll(".message").length === 1`)
 	s.expect("ReceiveMessage", object{"QueueUrl": "plain", "AttributeNames": []string{"All"}}, `"ApproximateReceiveCount":"1"`)
 
@@ -67,7 +67,7 @@ func TestDeadLetters(t *testing.T) {
 	s := serve(t, storage(t)...)
 	s.create("failed", nil)
 	s.create("jobs", object{"RedrivePolicy": redrivePolicy("failed")})
-	const letters = 20
+	const letters = 100
 	for i := range letters {
 		s.send("jobs", fmt.Sprint("job ", i))
 	}
@@ -76,7 +76,7 @@ func TestDeadLetters(t *testing.T) {
 	}
 	b := s.browse()
 	b.open(200, "/ui/queues/failed")
-	b.see("#live", "Visible 20")
+	b.see("#live", "Visible 100")
 	b.open(200, "/ui/queues/jobs/dead-letters")
 	b.follow(200, ".card a")
 	b.see("#messages summary", "job 0 from jobs received 1×")
@@ -86,7 +86,7 @@ func TestDeadLetters(t *testing.T) {
 	b.see("[role=alert]", "DestinationArn")
 	b.fill("#redrive", "destination", "", "MaxNumberOfMessagesPerSecond", "1")
 	b.follow(200, "#redrive button")
-	b.await(`document.querySelector("progress").value > 0 && document.querySelector("progress").max === 20`)
+	b.await(`document.querySelector("progress").value > 0 && document.querySelector("progress").max === 100`)
 	b.click("#updates")
 	b.see("#updates", "Paused")
 	b.inspect("dead-letters")
@@ -94,5 +94,5 @@ func TestDeadLetters(t *testing.T) {
 	b.see(".task .badge", "cancelled")
 	b.follow(200, "#redrive button")
 	b.see(".task .badge", "completed cancelled")
-	s.expect("GetQueueAttributes", object{"QueueUrl": "jobs", "AttributeNames": []string{"All"}}, `"ApproximateNumberOfMessages":"20"`)
+	s.expect("GetQueueAttributes", object{"QueueUrl": "jobs", "AttributeNames": []string{"All"}}, `"ApproximateNumberOfMessages":"100"`)
 }

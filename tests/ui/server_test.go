@@ -109,7 +109,7 @@ func (s *server) send(queue string, bodies ...string) {
 	}
 }
 
-func (s *server) receive(queue string, visibility int) string {
+func (s *server) receive(queue string, visibility int) {
 	s.t.Helper()
-	return s.call("ReceiveMessage", object{"QueueUrl": queue, "VisibilityTimeout": visibility, "WaitTimeSeconds": 5, "AttributeNames": []string{"All"}})
+	s.expect("ReceiveMessage", object{"QueueUrl": queue, "VisibilityTimeout": visibility, "WaitTimeSeconds": 5}, "ReceiptHandle")
 }

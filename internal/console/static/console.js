@@ -40,8 +40,13 @@
     show("Paused");
   });
   document.addEventListener("htmx:beforeSwap", (event) => {
-    if (!isPoll(event)) history.replaceState(null, "", event.detail.xhr.responseURL); // a search
-    else if (inUse() || event.detail.requestConfig.elt !== live()) event.preventDefault();
+    // A poll and a search can overlap. The search wins, whichever response comes first.
+    if (!isPoll(event)) {
+      event.detail.target = live();
+      history.replaceState(null, "", event.detail.xhr.responseURL);
+    } else if (inUse() || event.detail.requestConfig.elt !== live()) {
+      event.preventDefault();
+    }
   });
   document.addEventListener("htmx:afterRequest", ({ detail }) => {
     if (!paused && isPoll({ detail })) show(detail.xhr.status >= 200 && detail.xhr.status < 300 ? "Live" : "Offline");
