@@ -50,14 +50,19 @@ func TestSamplingIsBounded(t *testing.T) {
 		if calls := queues.serverCalls.Load(); calls != 3*storedPerRound {
 			t.Errorf("%d calls to the server in three rounds, want %d", calls, 3*storedPerRound)
 		}
+		sizes := func() (charts, records int) {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return len(s.charts), len(s.records)
+		}
 		s.view(queueKey{name: "999"})
-		if len(s.charts) != maxCharts || s.charts[queueKey{name: "999"}] == nil {
-			t.Errorf("%d charts after a view of one more queue, want %d with that queue", len(s.charts), maxCharts)
+		if charts, _ := sizes(); charts != maxCharts || !s.follows(queueKey{name: "999"}, false) {
+			t.Errorf("%d charts after a view of one more queue, want %d with that queue", charts, maxCharts)
 		}
 		queues.queues.Store(1)
 		time.Sleep(sampleInterval) //nolint:forbidigo // virtual time
-		if len(s.charts) > 1 || len(s.records) > 1 {
-			t.Errorf("%d charts and %d records remain for one queue", len(s.charts), len(s.records))
+		if charts, records := sizes(); charts > 1 || records > 1 {
+			t.Errorf("%d charts and %d records remain for one queue", charts, records)
 		}
 	})
 }

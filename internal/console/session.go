@@ -77,7 +77,7 @@ func (s *sessions) csrfToken(session string) string { return s.sign("csrf", sess
 // cookieName includes the port, because browsers share cookies among the ports of a host.
 func cookieName(r *http.Request) string {
 	_, port, _ := net.SplitHostPort(r.Host) // "" for the default port
-	return "sqsgate_session" + port
+	return "sqsgate-session" + port
 }
 
 // setCookie sets the session cookie, or removes it if session is "".
