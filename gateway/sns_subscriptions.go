@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"strings"
 
 	"sqsgate/gateway/api"
 	"sqsgate/internal/sns"
@@ -47,7 +48,7 @@ func (s *Server) subscribe(ctx context.Context, c *call, r *sns.SubscribeRequest
 	return &s.describeSubscription(&sub).ARN, err
 }
 
-// deliveryTarget returns the name of the queue in an ARN, if the caller may send to it. what
+// deliveryTarget returns the canonical name of the queue in an ARN, if the caller may send to it. what
 // describes the ARN in errors.
 func (s *Server) deliveryTarget(c *call, what, arn string) (string, error) {
 	name := s.opts.nameOfARN(arn)
@@ -57,7 +58,7 @@ func (s *Server) deliveryTarget(c *call, what, arn string) (string, error) {
 	if reason := s.opts.foreignARN(c, arn); reason != "" {
 		return "", sns.Invalid("%s Reason: %s", what, reason)
 	}
-	return name, s.mayDoOnQueue(c, "SendMessage", name)
+	return strings.TrimSuffix(name, "@"+s.opts.DefaultConsumer), s.mayDoOnQueue(c, "SendMessage", name)
 }
 
 // checkSubscription returns the attributes of a subscription after those in set are applied.

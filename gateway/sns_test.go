@@ -158,6 +158,7 @@ func TestSNSErrors(t *testing.T) {
 		{"ListSubscriptionsByTopic", []string{"TopicArn", missing}, "404 NotFound Topic does not exist"},
 
 		{"Subscribe", newSubscription("missing", "q"), "404 NotFound Topic does not exist"},
+		{"Subscribe", newSubscription("t", "q@ydb-sqs-consumer"), "200"}, // the same queue, so no new subscription
 		{"Subscribe", newSubscription("t", "other"), "403 SubscriptionLimitExceeded"},
 		{"Subscribe", append(newSubscription("t", "q"), "Protocol", "https"), invalid + "Protocol Reason: This server does not support the protocol https."},
 		{"Subscribe", append(newSubscription("t", "q"), "Endpoint", "q"), invalid + "SQS endpoint ARN"},
@@ -227,6 +228,46 @@ func TestSNSDeduplicatesAtAnyGateway(t *testing.T) {
 			}
 		}
 	})
+}
+
+// No gateway keeps the settings, the producers or the deduplication IDs of a deleted topic.
+func TestSNSRecreatedTopic(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newVirtualFleet(t, "a", "b")
+		ids := map[string]bool{}
+		for _, admin := range f.all {
+			topic := admin.sns("CreateTopic", newTopic("t.fifo")...).text("TopicArn")
+			publish := []string{"TopicArn", topic, "Message", "m", "MessageGroupId", "g"}
+			for _, at := range f.all {
+				at.wantOutcome(at.snsRequest("Publish", publish...), "400 InvalidParameter")
+			}
+			admin.sns("SetTopicAttributes", "TopicArn", topic, "AttributeName", "ContentBasedDeduplication", "AttributeValue", "true")
+			for _, at := range f.all {
+				ids[at.sns("Publish", publish...).text("MessageId")] = true
+			}
+			admin.sns("DeleteTopic", "TopicArn", topic)
+			for _, at := range f.all {
+				at.wantOutcome(at.snsRequest("Publish", publish...), "404 NotFound")
+			}
+		}
+		if len(ids) != 2 {
+			t.Errorf("message IDs %v, want one for each of the two topics", ids)
+		}
+	})
+}
+
+func TestSNSPublishIsTraced(t *testing.T) {
+	t.Parallel()
+	c := newCollector(t, 1)
+	s := assemble(t, func(o *gateway.Options) { o.Tracer = c.tracer })
+	topic := s.sns("CreateTopic", newTopic("t")...).text("TopicArn")
+	id := s.sns("Publish", "TopicArn", topic, "Message", "m").text("MessageId")
+	span := c.await("sns:Publish t")
+	got := []string{span.Attributes["messaging.system"], span.Attributes["messaging.operation.type"], span.Attributes["messaging.message.id"]}
+	if want := []string{"aws.sns", "send", id, "topic write"}; !slices.Equal(append(got, span.Children...), want) {
+		t.Errorf("got %+v, want %v", span, want)
+	}
 }
 
 func TestSNSRequestMetrics(t *testing.T) {

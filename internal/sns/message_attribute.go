@@ -8,7 +8,13 @@ import (
 	"sqsgate/internal/sns/notification"
 )
 
+// maxMessageAttributes leaves room for the subject among the 100 attributes that a record can have.
+const maxMessageAttributes = 99
+
 func checkMessageAttributes(attributes []api.Attribute) error {
+	if n := len(attributes); n > maxMessageAttributes {
+		return Errorf(ParameterValueInvalid, "Number of message attributes [%d] exceeds the allowed maximum [%d].", n, maxMessageAttributes)
+	}
 	names := make(map[string]struct{}) // stays on the stack for up to eight names
 	for i := range attributes {
 		a := &attributes[i]

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/codec"
 	"sqsgate/gateway/api"
+	"sqsgate/internal/sns/notification"
 )
 
 func given(s string) api.Text { return api.Text{Value: s, Set: true} }
@@ -59,6 +61,27 @@ func TestPublishRules(t *testing.T) {
 		_, err := CheckPublish(&test.entry, test.rules)
 		wantError(t, fmt.Sprint("case ", i), err, test.want)
 	}
+}
+
+// The largest set of attributes that is accepted can be read back from its record.
+func TestAttributeLimitFitsARecord(t *testing.T) {
+	t.Parallel()
+	e, m := Entry{Message: []byte("m")}, codec.Message{Body: []byte("m")}
+	for i := range maxMessageAttributes {
+		e.Attributes = append(e.Attributes, stringAttribute(fmt.Sprint("a", i), "String", "v")...)
+		m.Attributes = append(m.Attributes, codec.Attribute{Name: fmt.Sprint("a", i), DataType: "String", Value: []byte("v")})
+	}
+	rules := api.SendRules{MaxBytes: DefaultMessageBytes}
+	_, err := CheckPublish(&e, rules)
+	wantError(t, "at the limit", err, "")
+	m.Attributes = notification.WithSubject(m.Attributes, "subject")
+	record, err := codec.Encode(&m)
+	if got, _ := (codec.Encodings{}).Decode(record); err != nil || len(got.Attributes) != maxMessageAttributes+1 {
+		t.Errorf("%d attributes are read back, %v", len(got.Attributes), err)
+	}
+	e.Attributes = append(e.Attributes, stringAttribute("more", "String", "v")...)
+	_, err = CheckPublish(&e, rules)
+	wantError(t, "above the limit", err, "ParameterValueInvalid: [100] exceeds the allowed maximum [99]")
 }
 
 func TestMessageStructure(t *testing.T) {
