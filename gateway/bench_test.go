@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	ordersURL = `"QueueUrl":"http://127.0.0.1:9324/000000000000/orders"`
-	benchBody = 1024 // bytes
+	ordersURL    = `"QueueUrl":"http://127.0.0.1:9324/000000000000/orders"`
+	benchBody    = 1024 // bytes
+	benchCallers = 64
+	benchCalls   = 20 // of each caller
 )
 
 // handle gives the handler a request with these members, without TCP, and expects success.
@@ -53,39 +55,40 @@ func BenchmarkGetQueueURL(b *testing.B) {
 // and at another gateway that reaches it over TCP. The difference in CPU time is the cost of
 // forwarding for both gateways. They share a process, so it excludes switches between processes.
 func BenchmarkForward(b *testing.B) {
-	const callers, each = 64, 20
 	f := newFleet(b, "a", "b")
 	f.all[0].create("orders", nil)
 	home, others := f.home("orders")
 	send := ordersURL + `,"MessageBody":"` + strings.Repeat("x", benchBody) + `"`
-	spent := func(call func()) time.Duration {
-		var before, after syscall.Rusage
-		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &before))
-		var all sync.WaitGroup
-		for range callers {
-			all.Go(func() {
-				for range each {
-					call()
-				}
-			})
-		}
-		all.Wait()
-		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
-		return time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
-	}
 	var took [2]time.Duration
 	for b.Loop() {
 		for i, at := range []*fellow{home, others[0]} {
-			spent(func() { home.handle("SendMessage", send) })
-			took[i] += spent(func() {
+			cpuTime(b, func() { home.handle("SendMessage", send) })
+			took[i] += cpuTime(b, func() {
 				_, rest, _ := strings.Cut(string(at.handle("ReceiveMessage", ordersURL+`,"WaitTimeSeconds":5`)), `"ReceiptHandle":"`)
 				handle, _, _ := strings.Cut(rest, `"`)
 				at.handle("DeleteMessage", ordersURL+`,"ReceiptHandle":"`+handle+`"`)
 			})
 		}
 	}
-	calls := float64(b.N * callers * each * 2)
+	calls := float64(b.N * benchCallers * benchCalls * 2)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(float64(took[0].Microseconds())/calls, "local-us/call")
 	b.ReportMetric(float64((took[1]-took[0]).Microseconds())/calls, "forwarding-us/call")
+}
+
+// cpuTime returns the CPU time of the process for benchCalls calls by each of benchCallers goroutines.
+func cpuTime(b *testing.B, call func()) time.Duration {
+	var before, after syscall.Rusage
+	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &before))
+	var all sync.WaitGroup
+	for range benchCallers {
+		all.Go(func() {
+			for range benchCalls {
+				call()
+			}
+		})
+	}
+	all.Wait()
+	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
+	return time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
 }
