@@ -48,16 +48,11 @@ func TestAuditRecordsChangesAndDenials(t *testing.T) {
 	call("hush-a-secret-in-place-of-an-id", "ListQueues", object{})
 	callFrom("192.0.2.1:1", "", "ListQueues", object{})
 	s.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/?X-Amz-Algorithm=hush", nil))
-	must(t, log.Close())
 
-	raw, err := os.ReadFile(path)
-	must(t, err)
 	var got []string
-	for line := range strings.Lines(string(raw)) {
-		var e audit.Event
-		must(t, json.Unmarshal([]byte(line), &e))
+	for _, e := range auditRecords(t, log, path) {
 		if e.Port != "sqs" || e.Source == "" || e.RequestID == "" {
-			t.Errorf("incomplete record: %s", line)
+			t.Errorf("incomplete record: %+v", e)
 		}
 		got = append(got, strings.Join([]string{e.Action, string(e.Outcome), e.Resource, e.Detail, e.Principal, e.AccessKeyID, e.ForwardedFor, e.Reason}, "|"))
 	}
@@ -75,4 +70,18 @@ func TestAuditRecordsChangesAndDenials(t *testing.T) {
 	}, got); diff != "" {
 		t.Errorf("records (-want +got):\n%s", diff)
 	}
+}
+
+// auditRecords closes an audit log and returns its records.
+func auditRecords(t *testing.T, log *audit.Log, path string) (records []audit.Event) {
+	t.Helper()
+	must(t, log.Close())
+	raw, err := os.ReadFile(path)
+	must(t, err)
+	for line := range strings.Lines(string(raw)) {
+		var e audit.Event
+		must(t, json.Unmarshal([]byte(line), &e))
+		records = append(records, e)
+	}
+	return records
 }

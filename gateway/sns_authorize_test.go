@@ -1,9 +1,7 @@
 package gateway_test
 
 import (
-	"encoding/json"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -117,14 +115,9 @@ func TestSNSAudit(t *testing.T) {
 	s.serveXML(s.snsAs("SHOP", "Subscribe", append(newSubscription("shop", ""), "Protocol", "https", "Endpoint", "https://user:hush@example.test")...))
 	s.serveXML(s.snsAs("SHOP", "Publish", "TopicArn", topicPrefix+"shop", "Message", "hush"))
 	s.serveXML(s.snsAs("SHOP", "Publish", "TopicArn", topicPrefix+"bank", "Message", "hush"))
-	must(t, log.Close())
 
-	raw, err := os.ReadFile(path)
-	must(t, err)
 	var got []string
-	for line := range strings.Lines(string(raw)) {
-		var e audit.Event
-		must(t, json.Unmarshal([]byte(line), &e))
+	for _, e := range auditRecords(t, log, path) {
 		got = append(got, strings.Join([]string{e.Action, string(e.Outcome), e.Resource, e.Detail, e.Principal, e.Reason}, "|"))
 	}
 	if diff := cmp.Diff([]string{
