@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -134,13 +133,9 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 	v.request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"attributes"}, "DelaySeconds": {"hush"}, "csrf": create["csrf"]})
 	v.see(http.StatusOK, "/ui/queues/q/messages", "hush")
 
-	must(t, log.Close())
-	raw, err := os.ReadFile(path)
-	must(t, err)
+	records := auditRecords(t, log, path)
 	var got []string
-	for line := range strings.Lines(string(raw)) {
-		var e audit.Event
-		must(t, json.Unmarshal([]byte(line), &e))
+	for _, e := range records {
 		got = append(got, strings.Join(strings.Fields(fmt.Sprintln(e.Port, e.Principal, e.Action, e.Resource, e.Detail, e.Outcome, e.Reason)), " "))
 	}
 	if diff := cmp.Diff([]string{
@@ -155,8 +150,8 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 		"admin admin-token SendMessage q success",
 		"admin admin-token SetQueueAttributes q DelaySeconds failure InvalidAttributeValue",
 		"admin admin-token PeekMessages q success",
-	}, got); diff != "" || strings.Contains(string(raw), "hush") {
-		t.Errorf("the audit log (-want +got):\n%s\n%s", diff, raw)
+	}, got); diff != "" || strings.Contains(fmt.Sprint(records), "hush") {
+		t.Errorf("the audit log (-want +got):\n%s\n%v", diff, records)
 	}
 }
 
