@@ -123,7 +123,8 @@ func (s *Store) verifyBlobs(budget int64) error {
 }
 
 func (s *Store) verifyBlob(path string, size int64, checksums bool) (err error) {
-	f, err := s.checkedFS.Open(path)
+	checked := checkedFS{FS: s.opts.FS, fail: func(error) {}} // the caller reports the error
+	f, err := checked.openBlob(path)
 	if err != nil {
 		return err
 	}
