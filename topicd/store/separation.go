@@ -14,8 +14,9 @@ const (
 	// nearly any message, and more than a partition's state.
 	minBlobValueBytes = 64
 	// maxBlobDepth is how many blob files with interleaved keys a table may refer to before a compaction merges
-	// them. It bounds the size of the MANIFEST and the number of files that a scan opens.
-	maxBlobDepth = 256
+	// them. It bounds the size of the MANIFEST and the number of files that a scan opens. 100 equally busy queues
+	// stay below it.
+	maxBlobDepth = 512
 	// Blob files are rewritten while more than blobGarbage of their total size is deleted data, those with the
 	// most first. On a full disk the limit is fullDiskBlobGarbage.
 	blobGarbage         = 0.2
