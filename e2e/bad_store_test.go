@@ -86,18 +86,18 @@ func TestPortInUse(t *testing.T) {
 func TestDamagedStore(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		q := d.Actions(t, jsonProtocol).Create(t, "damaged")
-		for range 200 {
+		for i := range 200 {
+			if i == 100 {
+				d.Kill()
+				d.Start() // flushes the WAL to a table and a blob file
+			}
 			q.Send(strings.Repeat("x", 10_000))
 		}
 		d.Kill() // so that the WAL holds data that is not flushed yet
 		for _, pattern := range []string{"MANIFEST-*", "*.sst", "*.blob", "*.log"} {
 			files, err := filepath.Glob(filepath.Join(d.dataDir, pattern))
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Logf("%s: %v", pattern, files)
-			if len(files) == 0 && (pattern == "*.sst" || pattern == "*.blob") {
-				continue // nothing was flushed yet
+			if err != nil || len(files) == 0 {
+				t.Fatalf("no file matches %s (%v)", pattern, err)
 			}
 			damage(t, files[len(files)-1], func() {
 				refused(t, exitUsage, filepath.Base(files[len(files)-1]), d.command()...)
