@@ -55,9 +55,11 @@ func (c *Catalog) materializeFrom(ctx context.Context, e entry, isNew bool) (ent
 		c.discardState(ctx, e)
 		return entry{}, ErrNotFound
 	}
-	// The queue is bound despite stateErr, because only the bind record shows whether a deletion has
-	// removed the journal. The journal's settings are checked again before anything is written to it.
-	return o.entry, asUnavailable(stateErr)
+	if stateErr != nil { // the journal exists, and is checked again before anything is written to it
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the journal settings of a new queue; they will be checked when it is opened",
+			slog.String("queue", e.Name), slog.Any("error", stateErr))
+	}
+	return o.entry, nil
 }
 
 // beginState runs createState until the journal exists. The settings of a new journal are checked
