@@ -255,6 +255,32 @@ func TestReceiveFromSeveralPartitionsWithAFailure(t *testing.T) {
 	})
 }
 
+// A client that leaves while several partitions append its leases gets none of them, whether their
+// appends are acknowledged by then or not.
+func TestLeavingAReceiveFromSeveralPartitions(t *testing.T) {
+	for _, leaveAfter := range []time.Duration{roundTrip / 2, 2 * roundTrip} {
+		distant(t, roundTrip, 3, 3, func(t *testing.T, s *stack, q *consumer.Queue) {
+			var delayed atomic.Bool
+			s.onJournal(func(request bool, _ proto.Message) topicd.Fault {
+				if request && !delayed.Swap(true) {
+					return topicd.Fault{Delay: 3 * roundTrip}
+				}
+				return topicd.Fault{}
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), leaveAfter)
+			defer cancel()
+			if got, err := q.Receive(ctx, tenForAMinute); len(got) > 0 || !errors.Is(err, consumer.ErrUnavailable) {
+				t.Fatalf("received %d messages after leaving: %v", len(got), err)
+			}
+			after(t, time.Second)
+			got := s.receive(q, 0)
+			if len(got) != 9 || slices.ContainsFunc(got, func(m consumer.Received) bool { return m.ReceiveCount != 1 }) {
+				t.Errorf("after %v: received %+v, want 9 messages for the first time", leaveAfter, got)
+			}
+		})
+	}
+}
+
 // Receives that take more than the usual readahead in each round trip do not wait for messages to load.
 func TestReadaheadCoversARoundTrip(t *testing.T) {
 	const clients, each, rounds = 60, 50, 6
@@ -274,8 +300,7 @@ func TestReadaheadCoversARoundTrip(t *testing.T) {
 			return nil
 		})
 		s.must(errors.Join(wait()...))
-		t.Log(time.Since(began))
-if took, most := time.Since(began), (rounds+3)*roundTrip; took > most {
+		if took, most := time.Since(began), (rounds+3)*roundTrip; took > most {
 			t.Errorf("%d rounds of receives took %v, want at most %v", rounds, took, most)
 		}
 	})
