@@ -67,6 +67,9 @@ func worthIndenting(text []byte) bool {
 		case c == ',':
 			added += 2 * depth
 		}
+		if depth < 0 || added > maxIndentGrowth*len(text) {
+			return false
+		}
 	}
-	return added > 0 && added <= maxIndentGrowth*len(text)
+	return added > 0
 }
