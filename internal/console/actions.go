@@ -37,7 +37,11 @@ func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) 
 	if timeout := strings.TrimSpace(form.Get(api.AttrVisibilityTimeout)); timeout != "" {
 		attributes[api.AttrVisibilityTimeout] = timeout
 	}
-	if policy := c.redrivePolicy(form); policy != "" {
+	policy, err := c.redrivePolicy(form)
+	if err != nil {
+		return "", err
+	}
+	if policy != "" {
 		attributes[api.AttrRedrivePolicy] = policy
 	}
 	if _, exists := c.opts.Catalog.Look(name); exists { // CreateQueue would succeed.
@@ -47,15 +51,17 @@ func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) 
 }
 
 // redrivePolicy returns the RedrivePolicy that a form describes, or "" for none.
-func (c *Console) redrivePolicy(form url.Values) string {
+func (c *Console) redrivePolicy(form url.Values) (string, error) {
 	target := strings.TrimSpace(form.Get(fieldDeadLetterQueue))
 	if target == "" {
-		return ""
+		return "", nil
 	}
 	policy := map[string]any{"deadLetterTargetArn": c.opts.Gateway.ARN(target)}
-	_ = setNumber(policy, form, fieldMaxReceiveCount) // The gateway rejects a policy without it.
-	text, _ := json.Marshal(policy)                   // Strings and numbers can be encoded.
-	return string(text)
+	if err := setNumber(policy, form, fieldMaxReceiveCount); err != nil {
+		return "", err
+	}
+	text, err := json.Marshal(policy)
+	return string(text), err
 }
 
 // setAttributes sets only what the user has edited, so that concurrent changes of the rest survive.
@@ -66,7 +72,14 @@ func (c *Console) setAttributes(r *http.Request, form url.Values) (string, error
 			switch value := strings.TrimSpace(form.Get(a.Name)); {
 			case value == strings.TrimSpace(form.Get("was."+a.Name)):
 			case a.Name == fieldDeadLetterQueue, a.Name == fieldMaxReceiveCount:
-				attributes[api.AttrRedrivePolicy] = c.redrivePolicy(form)
+				policy, err := c.redrivePolicy(form)
+				if err != nil {
+					return "", err
+				}
+				if policy == "" && form.Get("was."+fieldDeadLetterQueue) == "" {
+					return "", invalid("%s needs a dead-letter queue.", fieldMaxReceiveCount)
+				}
+				attributes[api.AttrRedrivePolicy] = policy
 			default:
 				attributes[a.Name] = value
 			}

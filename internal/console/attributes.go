@@ -2,6 +2,7 @@ package console
 
 import (
 	"strconv"
+	"strings"
 
 	"sqsgate/gateway/api"
 )
@@ -89,6 +90,8 @@ func attributeGroups(p *page) []attributeGroup {
 				stored = policy.Target
 			case a.Name == fieldMaxReceiveCount && policy.MaxReceiveCount > 0:
 				stored = strconv.Itoa(policy.MaxReceiveCount)
+			case a.Kind == "text": // Browsers drop line breaks from such a field, which would look like an edit.
+				stored = strings.NewReplacer("\r", "", "\n", "").Replace(stored)
 			}
 			a.Stored, a.Value = p.Entered("attributes", "was."+a.Name, stored), p.Entered("attributes", a.Name, stored)
 			groups[g].Folded = groups[g].Folded && a.Value == a.Stored

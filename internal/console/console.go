@@ -71,21 +71,12 @@ func (c *Console) route() {
 	c.mux.Handle("/ui/topics", c.page(c.topicsView, nil))
 	c.mux.Handle("/ui/topics/{name}", c.page(c.topicView, nil))
 	actions := c.queueActions()
-	tabs := map[string]view{"": c.queueView, "/messages": c.messagesView, "/partitions": c.partitionsView, "/dead-letters": c.deadLettersView}
-	for tab, show := range tabs {
+	for tab, show := range c.tabs() {
 		c.mux.Handle("/ui/queues/{name}"+tab, c.page(c.ofQueue(show), actions))
 	}
 	c.mux.Handle("/ui/queues/{name}/messages/{partition}/{offset}", c.page(c.ofQueue(c.messageView), actions))
 	c.mux.Handle(root, c.page(func(_ context.Context, r *http.Request, _ *page) error {
-		// Links escape the slashes in a queue's name, but people do not.
-		if rest, ok := strings.CutPrefix(r.URL.Path, "/ui/queues/"); ok {
-			for tab := range tabs {
-				if name, ok := strings.CutSuffix(rest, tab); ok && c.opts.Catalog.Has(name) && (tab == "" || !c.opts.Catalog.Has(rest)) {
-					return moved(queuePath(name) + tab)
-				}
-			}
-		}
-		return &failure{http.StatusNotFound, "Page not found", "The console has no page at this address."}
+		return c.findUnescaped(r, &failure{http.StatusNotFound, "Page not found", "The console has no page at this address."})
 	}, nil))
 }
 
@@ -147,6 +138,7 @@ func (c *Console) page(show view, actions map[string]action) http.HandlerFunc {
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), viewTimeout)
 		defer cancel()
+		c.sampler.visit()
 		p.Checks = c.runChecks(ctx)
 		if err := show(ctx, r, p); err != nil {
 			c.fail(w, r, p, err)

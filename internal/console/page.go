@@ -109,7 +109,7 @@ func invalid(format string, args ...any) error {
 }
 
 func unavailable(cause error) error {
-	return &failure{http.StatusServiceUnavailable, "The database is unavailable", "This gateway cannot read from its database at the moment: " + cause.Error()}
+	return &failure{http.StatusServiceUnavailable, "The database is unavailable", cause.Error()}
 }
 
 // moved is returned by a view to redirect to another path.
@@ -145,8 +145,16 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, p *page, err erro
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	p.template, p.status, p.Title, p.Data, p.Notice = "failure", f.status, f.title, f, ""
+	p.template, p.status, p.Title, p.Data = "failure", f.status, f.title, f
+	if errors.Is(err, admin.ErrNoQueue) {
+		p.Queue, p.Notice = nil, ""
+	}
 	c.render(w, p)
+}
+
+// Unavailable reports whether the page only says why it cannot be shown now. Alerts would repeat that.
+func (p *page) Unavailable() bool {
+	return p.template == "failure" && p.status == http.StatusServiceUnavailable
 }
 
 // Temporary reports whether a retry can succeed.

@@ -3,7 +3,9 @@ package console
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"sqsgate/gateway/admin"
@@ -13,6 +15,26 @@ import (
 // queueCountWait is how long the page of a queue waits for its count.
 const queueCountWait = 500 * time.Millisecond
 
+// tabs returns the views of a queue by the path that follows its name.
+func (c *Console) tabs() map[string]view {
+	return map[string]view{"": c.queueView, "/messages": c.messagesView, "/partitions": c.partitionsView, "/dead-letters": c.deadLettersView}
+}
+
+// findUnescaped redirects to a queue's page if the path names one without escaping the slashes in
+// the name, as people do. Otherwise it returns notFound.
+func (c *Console) findUnescaped(r *http.Request, notFound error) error {
+	rest, ok := strings.CutPrefix(r.URL.Path, "/ui/queues/")
+	if !ok {
+		return notFound
+	}
+	for tab := range c.tabs() {
+		if name, ok := strings.CutSuffix(rest, tab); ok && c.opts.Catalog.Has(name) && (tab == "" || !c.opts.Catalog.Has(rest)) {
+			return moved(strings.TrimSuffix(queuePath(name)+tab+"?"+r.URL.RawQuery, "?"))
+		}
+	}
+	return notFound
+}
+
 // ofQueue makes a view a page of the queue that the path names.
 func (c *Console) ofQueue(show view) view {
 	return func(ctx context.Context, r *http.Request, p *page) (err error) {
@@ -20,7 +42,11 @@ func (c *Console) ofQueue(show view) view {
 		if err := c.awaitCatalog(ctx); err != nil {
 			return err
 		}
-		if p.Queue, err = c.opts.Gateway.Describe(ctx, r.PathValue("name")); err != nil {
+		p.Queue, err = c.opts.Gateway.Describe(ctx, r.PathValue("name"))
+		if errors.Is(err, admin.ErrNoQueue) { // The tab may be the end of a name, as in dir/messages.
+			return c.findUnescaped(r, err)
+		}
+		if err != nil {
 			return err
 		}
 		if p.Queue.Name != r.PathValue("name") { // The name spells out the default consumer.

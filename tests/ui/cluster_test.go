@@ -38,7 +38,7 @@ func TestCluster(t *testing.T) {
 	b.see("#alerts", "This gateway is not ready")
 	b.inspect("unhealthy")
 	b.open(503, "/ui/queues/orders/messages")
-	b.see("h1", "The database is unavailable")
+	b.see("#failure", "The database is unavailable")
 	b.inspect("unavailable")
 
 	b.follow(401, "header form button")

@@ -35,13 +35,16 @@ func TestQueues(t *testing.T) {
 	queue := object{"QueueUrl": "shop/orders@billing", "AttributeNames": []string{"All"}}
 	s.expect("GetQueueAttributes", queue, `"VisibilityTimeout":"45"`)
 
+	// Saving keeps an attribute that a field cannot hold, and one that has changed meanwhile.
+	s.call("SetQueueAttributes", object{"QueueUrl": queue["QueueUrl"], "Attributes": object{"KmsMasterKeyId": "a\nb"}})
+	b.follow(200, ".tabs a")
 	b.fill("#attributes", "VisibilityTimeout", "99999")
 	b.follow(400, "#attributes button")
 	b.see("#attributes [role=alert]", "Invalid value for the parameter VisibilityTimeout")
 	s.call("SetQueueAttributes", object{"QueueUrl": queue["QueueUrl"], "Attributes": object{"ReceiveMessageWaitTimeSeconds": "7"}})
 	b.fill("#attributes", "VisibilityTimeout", "120", "maxReceiveCount", "3")
 	b.follow(200, "#attributes button")
-	for _, want := range []string{`"VisibilityTimeout":"120"`, `\"maxReceiveCount\":3`, `"ReceiveMessageWaitTimeSeconds":"7"`} {
+	for _, want := range []string{`"VisibilityTimeout":"120"`, `\"maxReceiveCount\":3`, `"ReceiveMessageWaitTimeSeconds":"7"`, `"a\nb"`} {
 		s.expect("GetQueueAttributes", queue, want)
 	}
 
