@@ -14,14 +14,15 @@
   };
   const color = (name, alpha = "") => () => getComputedStyle(document.documentElement).getPropertyValue(name).trim() + alpha;
   const size = (element) => ({ width: element.clientWidth, height: 170 });
+  // A young history is stretched, but to no less than five minutes.
+  const span = (from, to) => to == null ? [null, null] : [Math.max(to - 3600, Math.min(from, to - 300)), to];
 
   function options({ format, steps, lines }) {
     const axis = { stroke: color("--faint"), font: "11px " + getComputedStyle(document.body).fontFamily, ticks: { show: false } };
     return {
       padding: [8, 14, 0, 0],
       scales: {
-        // A young history is stretched, but to no less than five minutes.
-        x: { range: (u, from, to) => to == null ? [null, null] : [Math.max(to - 3600, Math.min(from, to - 300)), to] },
+        x: { range: (u) => span(u.data[0][0], u.data[0].at(-1)) }, // uPlot's own range for one point is a day.
         y: { range: (u, low, high) => [0, Math.max(high * 1.1, 1)] },
       },
       axes: [
