@@ -208,9 +208,30 @@ func TestConsoleShowsHostileMessagesHarmlessly(t *testing.T) {
 	v.see(http.StatusBadRequest, path+"/messages?partition=9", "no partition 9")
 	v.see(http.StatusBadRequest, path+"/messages?state=lost", "lost")
 	v.see(http.StatusBadRequest, path+"/messages?after=x", "token")
-	if got := v.request(http.StatusFound, "/ui/queues/dir/messages/partitions", nil).Header().Get("Location"); got != path+"/partitions" {
-		t.Errorf("a name with an unescaped slash leads to %s", got)
+	for _, rest := range []string{"", "/partitions", "/messages?state=delayed"} {
+		if got := v.request(http.StatusFound, "/ui/queues/dir/messages"+rest, nil).Header().Get("Location"); got != path+rest {
+			t.Errorf("a name with an unescaped slash leads to %s, want %s", got, path+rest)
+		}
 	}
+}
+
+func TestConsoleLosesNoInput(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, nil)
+	s.create("q", nil)
+	v := s.visit(console.Options{})
+	post := func(status int, path string, form url.Values, want string) {
+		t.Helper()
+		form.Set("csrf", v.csrf())
+		if got := pageText(v.request(status, path, form).Body.String()); !strings.Contains(got, want) {
+			t.Errorf("%s does not show %q: %.1500s", path, want, got)
+		}
+	}
+	// The action fails, and so does the page that has its form.
+	post(http.StatusNotFound, "/ui/queues/q/messages/0/7", url.Values{"do": {"send"}, "body": {"a long draft"}, "DelaySeconds": {"901"}}, "a long draft")
+	post(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"attributes"}, "maxReceiveCount": {"3"}}, "maxReceiveCount needs a dead-letter queue")
+	post(http.StatusBadRequest, "/ui/", url.Values{"do": {"create"}, "name": {"r"}, "deadLetterQueue": {"q"}, "maxReceiveCount": {"x"}}, "maxReceiveCount must be a whole number")
+	v.see(http.StatusNotFound, "/ui/queues/q/messages/0/7?done=send", "The message was sent")
 }
 
 func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
@@ -219,6 +240,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 		v := s.visit(console.Options{})
 		u := s.create("q", nil)
 		s.create("unused", nil)
+		v.see(http.StatusOK, "/ui/health") // Without a visit, only counts from memory are sampled.
 		elapse(t, 5*time.Second) // Act between two samples.
 		consume := func(n int) {
 			for _, m := range s.messages(u, object{"MaxNumberOfMessages": n}) {

@@ -46,6 +46,7 @@ func TestSamplingIsBounded(t *testing.T) {
 		queues.queues.Store(2 * maxCharts)
 		s := newSampler(queues)
 		defer s.close()
+		s.visit()
 		time.Sleep(3*sampleInterval + time.Second) //nolint:forbidigo // virtual time
 		if calls := queues.serverCalls.Load(); calls != 3*storedPerRound {
 			t.Errorf("%d calls to the server in three rounds, want %d", calls, 3*storedPerRound)
@@ -63,6 +64,24 @@ func TestSamplingIsBounded(t *testing.T) {
 		time.Sleep(sampleInterval) //nolint:forbidigo // virtual time
 		if charts, records := sizes(); charts > 1 || records > 1 {
 			t.Errorf("%d charts and %d records remain for one queue", charts, records)
+		}
+	})
+}
+
+func TestSamplingCallsTheServerOnlyAfterAVisit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		queues := new(busyQueues)
+		queues.queues.Store(1)
+		s := newSampler(queues)
+		defer s.close()
+		callsInAnHour := func() int64 {
+			time.Sleep(time.Hour + time.Second) //nolint:forbidigo // virtual time
+			return queues.serverCalls.Swap(0)
+		}
+		before := callsInAnHour()
+		s.visit()
+		if during, after := callsInAnHour(), callsInAnHour(); before != 0 || during != 120 || after != 0 {
+			t.Errorf("%d, %d and %d calls in the hour before a visit and the two after it, want 0, 120 and 0", before, during, after)
 		}
 	})
 }
@@ -147,5 +166,15 @@ func TestFormats(t *testing.T) {
 	got := []string{formatCount(1234567), formatCount(999), formatRate(0.01), formatRate(1234.6), formatSize(1536), formatSize(1 << 20), formatAge(59.9), formatAge(3700), formatAge(86460)}
 	if got, want := strings.Join(got, "; "), "1,234,567; 999; 0.1; 1,235; 1.5 KiB; 1 MiB; 59 s; 1 h 1 min; 1 d"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// Closing brackets at the end must not make up for the nesting before them, because json.Indent
+// writes all of that before it finds the error.
+func TestMalformedJSONIsNotIndented(t *testing.T) {
+	const depth, items = 1000, 20_000
+	text := strings.Repeat("[", depth) + strings.Repeat("1,", items) + strings.Repeat("]", 2*depth) + strings.Repeat(",", items+depth)
+	if worthIndenting([]byte(text)) {
+		t.Errorf("%d bytes would be indented to %d", len(text), 2*depth*items)
 	}
 }

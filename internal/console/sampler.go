@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -12,8 +13,8 @@ import (
 )
 
 const (
-	// Without a viewer, a queue that cannot be counted in memory is counted at most every
-	// storedInterval, and at most storedPerRound such queues in each sampleInterval.
+	// For chartSpan after a page was shown, a queue that cannot be counted in memory is counted at
+	// most every storedInterval, and at most storedPerRound such queues in each sampleInterval.
 	storedInterval = 30 * time.Second
 	storedPerRound = 16
 	// loadedTimeout bounds the counting of one queue in memory.
@@ -29,6 +30,7 @@ const (
 type sampler struct {
 	*history
 	counter counter
+	visited atomic.Int64 // when a page was last shown, ms since 1970
 
 	batches, sweeps chan struct{} // slots
 
@@ -64,7 +66,11 @@ func (s *sampler) close() {
 	s.running.Wait()
 }
 
-// round samples the queues that have a chart, and forgets deleted queues.
+// visit notes that a page is shown.
+func (s *sampler) visit() { s.visited.Store(time.Now().UnixMilli()) }
+
+// round samples the queues that have a chart, and forgets deleted queues. It calls the topic server
+// only if the console was visited recently, because those calls use the database's quotas.
 func (s *sampler) round(ctx context.Context) {
 	exists := make(map[queueKey]bool)
 	var stored []*catalog.Queue
@@ -76,6 +82,9 @@ func (s *sampler) round(ctx context.Context) {
 		}
 	}
 	s.keep(exists)
+	if time.Since(time.UnixMilli(s.visited.Load())) >= chartSpan {
+		return
+	}
 	stored = s.due(stored, storedInterval-time.Second)
 	s.count(ctx, stored[:min(len(stored), storedPerRound)], sampleInterval)
 }
