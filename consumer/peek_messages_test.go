@@ -172,7 +172,7 @@ func TestPeekSearchesABacklogInBoundedPages(t *testing.T) {
 }
 
 func TestPeekPagesBeyondTheReadahead(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		want := numbered(strings.Repeat("x", 1<<10), 3500)
 		s.write(0, plain(want...)...)
 		s.wantCounts(s.standard(), 3500, 0, 0)
@@ -181,7 +181,7 @@ func TestPeekPagesBeyondTheReadahead(t *testing.T) {
 }
 
 func TestPeekShowsWhatBlocksAGroup(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		of, q := spec(true), s.fifo()
 		s.write(0, grouped("a", "a1", "a2")...)
 		s.want(q, "a1", "a2")
@@ -226,10 +226,10 @@ func TestPeekErrors(t *testing.T) {
 	})
 }
 
-// BenchmarkPeek reads the first and the last 100 messages of an open and of a closed queue. The
-// time must not depend on the backlog's size.
+// BenchmarkPeek reads the first and the last 100 messages of an open and of a closed queue. Only
+// the largest backlog exceeds the store's memtable.
 func BenchmarkPeek(b *testing.B) {
-	kinds(b, []int{1_000, 1_000_000}, func(b *testing.B, fifo bool, waiting int) {
+	kinds(b, []int{1_000, 100_000, 1_000_000}, func(b *testing.B, fifo bool, waiting int) {
 		l := newBacklog(b, fifo, waiting+10)
 		l.life(l.c.Queue(spec(fifo)))
 		for _, state := range []string{"open", "closed"} {
