@@ -27,6 +27,7 @@ func snsAuthStack(t *testing.T, change func(*gateway.Options)) *stack {
 		{AccessKeyID: "SENDER", Secret: "hush", Actions: []string{"SendMessage", "AddPermission"}},
 		{AccessKeyID: "SHOP", Secret: "hush", Queues: []string{"shop"}, Topics: []string{"shop"}},
 		{AccessKeyID: "SNS", Secret: "hush", Actions: []string{"sns:CreateTopic", "sns:Subscribe", "sns:Publish"}},
+		{AccessKeyID: "WORKER", Secret: "hush", Actions: []string{"sns:CreateTopic", "SendMessage", "ReceiveMessage"}},
 	}})
 	must(t, err)
 	return assemble(t, func(o *gateway.Options) {

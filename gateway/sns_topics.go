@@ -49,9 +49,20 @@ func (s *Server) mayCreateTopic(c *call, r *sns.CreateTopicRequest) error {
 		err = cmp.Or(err, s.mayDoOnTopic(c, "sns:TagResource", r.Name))
 	}
 	if path := r.Attributes[sns.AttrYdbTopic]; path != "" {
-		err = cmp.Or(err, s.mayDoOnQueue(c, "ReceiveMessage", path), s.mayDoOnQueue(c, "SendMessage", path))
+		err = cmp.Or(err, s.mayDoOnQueue(c, "ReceiveMessage", path), s.mayDoOnQueue(c, "SendMessage", path), s.mayAlterSource(c, path, r.Attributes))
 	}
 	return err
+}
+
+// mayAlterSource rejects attributes that alter the existing YDB topic at path, unless the caller may set
+// them on the queue of that path. path is "" for a topic without the attribute YdbTopic.
+func (s *Server) mayAlterSource(c *call, path string, set map[string]string) error {
+	for name := range set {
+		if path != "" && sns.AltersYdbTopic(name) {
+			return s.mayDoOnQueue(c, "SetQueueAttributes", path)
+		}
+	}
+	return nil
 }
 
 func (s *Server) describeTopic(t *topics.Topic) *sns.Topic {
@@ -94,8 +105,9 @@ func (s *Server) setTopicAttributes(ctx context.Context, c *call, r *sns.SetAttr
 		return nil, err
 	}
 	_, err = s.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
-		stored, err := sns.CheckTopicAttributes(name, map[string]string{r.Name: r.Value}, t.Attributes)
-		return map[string]string{r.Name: stored[r.Name]}, err
+		set := map[string]string{r.Name: r.Value}
+		stored, err := sns.CheckTopicAttributes(name, set, t.Attributes)
+		return map[string]string{r.Name: stored[r.Name]}, cmp.Or(s.mayAlterSource(c, t.Attributes[sns.AttrYdbTopic], set), err)
 	})
 	return &api.Nothing{}, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/api"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
@@ -118,22 +119,18 @@ func (c *Catalog) placeOnSource(ctx context.Context, r *record, source string) e
 
 // placeSubscription puts the subscription of r at the end of its SNS topic.
 func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue string) error {
-	_, target, _, err := c.names.parse(queue)
-	if err != nil {
+	if _, _, _, err := c.names.parse(queue); err != nil {
 		return err
 	}
 	parent, err := c.get(ctx, snsentry.Topic(topic))
 	if err != nil {
 		return err
 	}
-	if target == parent.Topic {
-		return fmt.Errorf("%w: the queue %s reads the YDB topic of this SNS topic, so every delivery would be published again", ErrRefused, queue)
-	}
 	c.mu.RLock()
 	siblings := len(listSorted(c.state.sns, snsentry.SubscriptionsOf(topic), "", maxSubscriptions))
 	c.mu.RUnlock()
 	if siblings == maxSubscriptions {
-		return &LimitError{Limit: "subscriptions_per_topic", Value: maxSubscriptions}
+		return api.Errorf(api.OverLimit, "A topic can have at most %d subscriptions.", maxSubscriptions)
 	}
 	t, err := c.server.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: parent.Topic, IncludeStats: true})
 	if err != nil {

@@ -90,8 +90,6 @@ func checkTopicAttribute(name, value string, fifo bool) (string, error) {
 		return "", Invalid("%s: can be set only for FIFO topics.", name)
 	case AttrFifoTopic, AttrYdbTopic:
 		return "", Invalid("%s: can be set only when the topic is created.", name)
-	case api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention:
-		return checkQueueAttribute(name, value)
 	case AttrMaximumMessageSize:
 		return checkRange(name, value, api.MinMessageBytes, api.MaxMessageBytes)
 	case AttrDisplayName:
@@ -113,12 +111,19 @@ func checkTopicAttribute(name, value string, fifo bool) (string, error) {
 		return checkUnsupported(name, value, "this server does not archive messages")
 	}
 	switch {
+	case AltersYdbTopic(name):
+		return checkQueueAttribute(name, value)
 	case isFeedback(name, "SuccessFeedbackSampleRate"):
 		return checkRange(name, value, 0, 100)
 	case isFeedback(name, "SuccessFeedbackRoleArn"), isFeedback(name, "FailureFeedbackRoleArn"):
 		return checkText(name, value, maxTextBytes)
 	}
 	return "", unknownAttribute(name)
+}
+
+// AltersYdbTopic reports whether a topic attribute is a setting of the YDB topic.
+func AltersYdbTopic(name string) bool {
+	return slices.Contains([]string{api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention}, name)
 }
 
 // isFeedback reports whether name is a delivery status attribute with the given suffix.

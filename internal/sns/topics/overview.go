@@ -122,7 +122,7 @@ func (s *Service) status(ctx context.Context, q *catalog.Queue) Status {
 	out := Status{
 		ARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic) + ":" + sub.ID, Consumer: q.Consumer,
 		Queue: sub.Queue, QueueExists: s.opts.Catalog.Has(sub.Queue), Attributes: orEmpty(q.Attributes),
-		DeadLetterQueue: s.opts.QueueName(sns.DeadLetterARN(q.Attributes)),
+		DeadLetterQueue: s.deadLetterQueue(q.Attributes),
 	}
 	if s.opts.Homes != nil {
 		out.Home = s.opts.Homes.Home(spec.Key())

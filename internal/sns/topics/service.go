@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -54,6 +55,8 @@ type Service struct {
 	task    *ondemand.Task
 	changes chan struct{} // signals that an entry has changed
 
+	targets *semaphore.Weighted // see lockTargets
+
 	mu   sync.Mutex
 	open map[uint64]*router // the subscriptions that this gateway delivers, by incarnation
 }
@@ -61,7 +64,7 @@ type Service struct {
 // New returns a Service that delivers the subscriptions in the catalog. Its goroutine ends with
 // Catalog.Run, and the deliveries end when the Consumer is closed.
 func New(o Options) *Service {
-	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1)}
+	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
 	s.task = ondemand.New(s.run)
 	if o.Registerer != nil {
 		o.Registerer.MustRegister(newMetrics(s))

@@ -30,6 +30,14 @@ func (s Subscription) entryName() string { return entry.Subscription(s.Topic, s.
 // Subscribe subscribes a queue, given by its canonical name, to a topic. If it is subscribed already,
 // Subscribe returns that subscription with created set to false.
 func (s *Service) Subscribe(ctx context.Context, topic, queue string, attributes map[string]string) (sub Subscription, created bool, err error) {
+	unlock, err := s.lockTargets(ctx, topic)
+	if err != nil {
+		return Subscription{}, false, err
+	}
+	defer unlock()
+	if err := s.checkTargets(ctx, topic, queue, attributes); err != nil {
+		return Subscription{}, false, err
+	}
 	q, created, err := s.entries.Create(ctx, catalog.CreateRequest{Name: entry.Subscription(topic, queue), Attributes: attributes}, "")
 	return subscriptionOf(q), created, err
 }
@@ -74,11 +82,21 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 	if err != nil {
 		return Subscription{}, err
 	}
+	unlock, err := s.lockTargets(ctx, topic)
+	if err != nil {
+		return Subscription{}, err
+	}
+	defer unlock()
 	q, err := s.opts.Catalog.Update(ctx, sub.entryName(), func(q catalog.Queue) (map[string]string, error) {
-		if now := subscriptionOf(q); now.ID == id {
-			return change(now)
+		now := subscriptionOf(q)
+		if now.ID != id {
+			return nil, catalog.ErrNotFound // the queue was subscribed again
 		}
-		return nil, catalog.ErrNotFound // the queue was subscribed again
+		set, err := change(now)
+		if err != nil || s.deadLetterQueue(set) == "" {
+			return set, err
+		}
+		return set, s.checkTargets(ctx, topic, now.Queue, set)
 	})
 	return subscriptionOf(q), err
 }

@@ -1,0 +1,85 @@
+package gateway_test
+
+import (
+	"fmt"
+	"net/http"
+	"sync"
+	"testing"
+
+	"sqsgate/gateway"
+)
+
+func TestSubscriptionsCannotFormALoop(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
+		for _, name := range []string{"a", "b", "c"} {
+			s.create(name, nil)
+			s.sns("CreateTopic", newTopic(name, "YdbTopic", name)...)
+		}
+		first := s.sns("Subscribe", newSubscription("a", "b")...).text("SubscriptionArn")
+		s.sns("Subscribe", newSubscription("b", "missing", "RedrivePolicy", deadLettersTo("c"))...)
+		s.sns("Subscribe", newSubscription("a", "c")...) // two paths to one queue are no loop
+		const loop = "400 InvalidParameter Invalid parameter: the messages of queue %s are published to this topic"
+		for _, c := range []struct {
+			request *http.Request
+			queue   string
+		}{
+			{s.snsRequest("Subscribe", newSubscription("a", "a@other")...), "a@other"},
+			{s.snsRequest("Subscribe", newSubscription("b", "a")...), "a"},
+			{s.snsRequest("Subscribe", newSubscription("c", "b")...), "b"},
+			{s.snsRequest("Subscribe", newSubscription("c", "missing", "RedrivePolicy", deadLettersTo("c"))...), "c"},
+			{s.snsRequest("SetSubscriptionAttributes", "SubscriptionArn", first, "AttributeName", "RedrivePolicy", "AttributeValue", deadLettersTo("a")), "a"},
+		} {
+			s.wantOutcome(c.request, fmt.Sprintf(loop, c.queue))
+		}
+	})
+}
+
+func TestConcurrentSubscriptionsCannotFormALoop(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		for _, name := range []string{"a", "b"} {
+			s.create(name, nil)
+			s.fanOut(name, settings{"YdbTopic": name})
+		}
+		var ab, ba error
+		var both sync.WaitGroup
+		both.Go(func() { _, _, ab = s.fanOuts().Subscribe(t.Context(), "a", "b", nil) })
+		both.Go(func() { _, _, ba = s.fanOuts().Subscribe(t.Context(), "b", "a", nil) })
+		if both.Wait(); (ab == nil) == (ba == nil) {
+			t.Errorf("got %v and %v, want one error", ab, ba)
+		}
+	})
+}
+
+func TestDeadLetterQueueNeedsAPossibleName(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
+		s.sns("CreateTopic", newTopic("t")...)
+		arn := s.sns("Subscribe", newSubscription("t", "q")...).text("SubscriptionArn")
+		for _, name := range []string{"sqsgate/catalog", "sqsgate/sns/t", "q@sqsgate-sns-1"} {
+			want := "400 InvalidParameter Invalid parameter: RedrivePolicy: no queue can have the name " + name
+			s.wantOutcome(s.snsRequest("Subscribe", newSubscription("t", "other", "RedrivePolicy", deadLettersTo(name))...), want)
+			s.wantOutcome(s.snsRequest("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "RedrivePolicy", "AttributeValue", deadLettersTo(name)), want)
+		}
+	})
+}
+
+func TestSettingsOfAQueuesTopicNeedSetQueueAttributes(t *testing.T) {
+	t.Parallel()
+	s := snsAuthStack(t, func(*gateway.Options) {})
+	s.makeTopic("/local/bank", 1)
+	const speed, denied = "YdbPartitionWriteSpeedBytes", "403 AuthorizationError"
+	set := func(key, topic, name, value string) *http.Request {
+		return s.snsAs(key, "SetTopicAttributes", "TopicArn", topicPrefix+topic, "AttributeName", name, "AttributeValue", value)
+	}
+	s.wantOutcome(s.snsAs("WORKER", "CreateTopic", newTopic("shop", "YdbTopic", "bank", speed, "131072")...), denied)
+	s.wantOutcome(s.snsAs("WORKER", "CreateTopic", newTopic("shop", "YdbTopic", "bank")...), "200")
+	s.wantOutcome(set("SHOP", "shop", speed, "131072"), denied)
+	if got := s.describe("/local/bank").GetPartitionWriteSpeedBytesPerSecond(); got == 131072 {
+		t.Error("the write speed was changed")
+	}
+	s.wantOutcome(set("SHOP", "shop", "DisplayName", "x"), "200")
+	s.wantOutcome(set("ADMIN", "shop", speed, "131072"), "200")
+	s.wantOutcome(s.snsAs("WORKER", "CreateTopic", newTopic("own", speed, "131072")...), "200")
+}

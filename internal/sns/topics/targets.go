@@ -1,0 +1,82 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns"
+	"sqsgate/internal/sns/entry"
+)
+
+// A topic with the attribute YdbTopic publishes what is sent to the queue of that path. Subscriptions
+// of such topics could therefore pass a message around for ever. No queue feeds any other topic.
+
+// lockTargets keeps this gateway from concurrently adding subscriptions that form a loop together.
+func (s *Service) lockTargets(ctx context.Context, topic string) (unlock func(), err error) {
+	t, err := s.Topic(ctx, topic)
+	if err != nil || t.Attributes[sns.AttrYdbTopic] == "" {
+		return func() {}, err
+	}
+	if err := s.targets.Acquire(ctx, 1); err != nil {
+		return nil, fmt.Errorf("%w: %w", catalog.ErrUnavailable, err)
+	}
+	return func() { s.targets.Release(1) }, nil
+}
+
+// checkTargets checks the queue of a subscription, and the dead-letter queue in its attributes.
+// Neither has to exist. The caller holds lockTargets.
+func (s *Service) checkTargets(ctx context.Context, topic, queue string, attributes map[string]string) error {
+	deadLetters := s.deadLetterQueue(attributes)
+	if deadLetters != "" {
+		if _, err := s.opts.Catalog.Get(ctx, deadLetters); errors.Is(err, catalog.ErrInvalidName) {
+			return fmt.Errorf("%w: RedrivePolicy: no queue can have the name %s", catalog.ErrRefused, deadLetters)
+		}
+	}
+	t, err := s.Topic(ctx, topic)
+	source := t.Attributes[sns.AttrYdbTopic]
+	if err != nil || source == "" {
+		return err
+	}
+	if err := s.entries.CatchUp(ctx); err != nil {
+		return err
+	}
+	for _, name := range []string{queue, deadLetters} {
+		if name != "" && s.feeds(name, source) {
+			return fmt.Errorf("%w: the messages of queue %s are published to this topic, so every delivery would be published again", catalog.ErrRefused, name)
+		}
+	}
+	return nil
+}
+
+// feeds reports whether a message that is sent to a queue can reach the YDB topic at a path below the
+// queue root, directly or through subscriptions.
+func (s *Service) feeds(queue, path string) bool {
+	topicsOn := make(map[string][]string) // by path
+	for _, q := range s.entries.List(entry.Topics, "", math.MaxInt) {
+		if source := q.Attributes[sns.AttrYdbTopic]; source != "" {
+			topicsOn[source] = append(topicsOn[source], topicOf(q).Name)
+		}
+	}
+	for queues := []string{queue}; len(queues) > 0; queues = queues[1:] {
+		reached, _, _ := strings.Cut(queues[0], "@")
+		if reached == path {
+			return true
+		}
+		for _, topic := range topicsOn[reached] {
+			for _, q := range s.subscriptionEntries(topic) {
+				queues = append(queues, subscriptionOf(q).Queue, s.deadLetterQueue(q.Attributes))
+			}
+		}
+		delete(topicsOn, reached) // each topic is visited once
+	}
+	return false
+}
+
+// deadLetterQueue returns the name of the queue in a subscription's RedrivePolicy, or "".
+func (s *Service) deadLetterQueue(attributes map[string]string) string {
+	return s.opts.QueueName(sns.DeadLetterARN(attributes))
+}
