@@ -68,6 +68,9 @@ func (d *delivery) run(ctx context.Context) (int, error) {
 func (d *delivery) plan(ctx context.Context) (to *target, err error) {
 	d.steps = d.steps[:0]
 	for i, size := d.done, 0; i < len(d.batch) && size < maxRunBytes; i++ {
+		if err := ctx.Err(); err != nil { // a filter can take long on each large message
+			return nil, err
+		}
 		s, err := d.decide(ctx, i)
 		if err != nil {
 			return nil, err
