@@ -19,6 +19,28 @@ tests:
           - exp_labels: {severity: warning, job: a, queue: orders}
             exp_annotations: {summary: "The oldest message in orders is 1h 0m 0s old. Check its consumers."}
 
+  - name: a subscription fires if it lags or cannot deliver, but not if it filters
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_subscription_lag_seconds{instance="1",sns_topic="t",queue="slow"}', values: 1200x2 stale}
+      - {series: 'sqsgate_subscription_lag_seconds{instance="2",sns_topic="t",queue="slow"}', values: _x2 1200x8}
+      - {series: 'sqsgate_subscription_lag_seconds{instance="1",sns_topic="t",queue="gone"}', values: 1x10}
+      - {series: 'sqsgate_subscription_messages_total{sns_topic="t",queue="gone",outcome="dropped"}', values: 0x5 1x5}
+      - {series: 'sqsgate_subscription_messages_total{sns_topic="t",queue="gone",outcome="filtered"}', values: 0+9x10}
+    alert_rule_test:
+      - {alertname: SqsgateSubscriptionLagging, eval_time: 4m, exp_alerts: []}
+      - alertname: SqsgateSubscriptionLagging
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, sns_topic: t, queue: slow}
+            exp_annotations: {summary: "Delivery from t to slow is 20m 0s behind. The topic's page in the console has the cause."}
+      - {alertname: SqsgatePublicationsUndelivered, eval_time: 5m, exp_alerts: []}
+      - alertname: SqsgatePublicationsUndelivered
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, sns_topic: t, queue: gone, outcome: dropped}
+            exp_annotations: {summary: "gone is missing or rejects messages from t (dropped). The log has the cause."}
+
   - name: only dead-letter queues with messages fire
     interval: 1m
     input_series:
