@@ -19,7 +19,7 @@ type simTopic struct {
 }
 
 // subscribeQueues subscribes the standard queues to a standard topic, and all but one queue to a FIFO
-// topic. A FIFO queue would hide a repeated delivery, but the standard one shows it.
+// topic.
 func (w *simulation) subscribeQueues() {
 	for _, topic := range []struct {
 		name   string
@@ -36,7 +36,7 @@ func (w *simulation) subscribeQueues() {
 // publish publishes messages one after another, and expects each in every subscribed queue. It retries
 // FIFO messages until it gets a response, and sometimes once more.
 func (c *simClient) publish(ctx context.Context, topic simTopic) {
-	for n := 0; c.pause(ctx) && c.pause(ctx); n++ {
+	for n := 0; rest(ctx, time.Duration(c.rnd.IntN(1200))*time.Millisecond); n++ {
 		body, group := fmt.Sprintf("%s-%d", topic.Name, n), fmt.Sprint(topic.Name, n%3)
 		in := []string{"TopicArn", topicPrefix + topic.Name, "Message", body}
 		if topic.FIFO {

@@ -128,7 +128,7 @@ func TestDeliveryWhileTheQueueIsGone(t *testing.T) {
 
 func TestRecordThatTheQueuesTopicRejects(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(logLines)}, func(_ *testing.T, s *stack) {
 		topic := s.fanOut("t", nil)
 		for _, name := range []string{"q", "q2", "dead"} {
 			s.create(name, nil)
@@ -289,7 +289,6 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 		elapse(t, 30*time.Second)
 		s.wantBodies("q.fifo", numbers(0, 20)...)
 
-		// A standard queue does not deduplicate, so it shows what the subscription delivered.
 		bodies := s.drain(s.url4("std"))
 		if len(bodies) != 20 {
 			t.Fatalf("%d messages were delivered", len(bodies))
