@@ -50,6 +50,12 @@ func (m *Message) parseItem(item *Item) bool {
 			return m.PrivateDeduplication
 		}
 		return true
+	case keyAppliedDeduplication:
+		if m.DeduplicationID == "" {
+			m.Deduplicated = parseText(&m.DeduplicationID, item.Value, MaxMetadataBytes)
+			return m.Deduplicated
+		}
+		return true
 	case keyDelay:
 		v, ok := parseNumber(item.Value, maxDelaySeconds)
 		if ok && m.DelaySeconds < 0 {

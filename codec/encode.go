@@ -15,9 +15,12 @@ var ErrMetadataTooLarge = errors.New("metadata of the message is too large")
 func Encode(m *Message) (Record, error) {
 	d := newMetadata(m)
 	d.text(keyGroup, m.GroupID)
-	if m.PrivateDeduplication {
+	switch {
+	case m.Deduplicated:
+		d.text(keyAppliedDeduplication, m.DeduplicationID)
+	case m.PrivateDeduplication:
 		d.text(keyPrivateDeduplication, m.DeduplicationID)
-	} else {
+	default:
 		d.text(keyDeduplication, m.DeduplicationID)
 	}
 	if m.DelaySeconds >= 0 {

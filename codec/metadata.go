@@ -11,6 +11,7 @@ const (
 	keyAttributes    = "__message_attributes"
 
 	keyPrivateDeduplication = "__sqs_deduplication_id"
+	keyAppliedDeduplication = "__sqs_applied_dedup_id"
 	keyTraceHeader          = "__aws_trace_header"
 	keySenderID             = "__sqs_sender_id"
 	keySentMillis           = "__sqs_sent_ms"

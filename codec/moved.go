@@ -40,7 +40,7 @@ func Moved(r Record, p Past) Record {
 		switch item.Key {
 		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis, keyDelay:
 			continue
-		case keyDeduplication, keyPrivateDeduplication:
+		case keyDeduplication, keyPrivateDeduplication, keyAppliedDeduplication:
 			// A server that deduplicates by keyDeduplication would drop a different
 			// message with the same ID.
 			if p.FIFO {
@@ -129,7 +129,7 @@ func Redriven(r Record, deduplicationID string) Record {
 		switch item.Key {
 		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis:
 			continue
-		case keyDeduplication, keyPrivateDeduplication:
+		case keyDeduplication, keyPrivateDeduplication, keyAppliedDeduplication:
 			if deduplicationID != "" {
 				continue
 			}

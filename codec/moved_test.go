@@ -97,3 +97,23 @@ func TestRedriven(t *testing.T) {
 		t.Errorf("the message changed: %+v", m)
 	}
 }
+
+func TestAppliedDeduplicationIDIsOnlyShown(t *testing.T) {
+	r, err := Encode(&Message{Body: []byte("b"), GroupID: "g", DeduplicationID: "d", Deduplicated: true, DelaySeconds: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		record          Record
+		shown, compared string
+	}{
+		"delivered":   {r, "d", ""},
+		"dead letter": {Moved(r, Past{FIFO: true, MessageID: "m", DeduplicationID: "moved"}), "moved", "moved"},
+		"redriven":    {Redriven(r, "new"), "new", "new"},
+	} {
+		m, problems := Encodings{}.Decode(c.record)
+		if h := Peek(c.record); problems > 0 || m.DeduplicationID != c.shown || h.DeduplicationID != c.compared {
+			t.Errorf("%s: shown %q, compared %q, %d problems", name, m.DeduplicationID, h.DeduplicationID, problems)
+		}
+	}
+}

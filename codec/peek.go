@@ -4,7 +4,8 @@ package codec
 // without the body.
 type Header struct {
 	// GroupID and DeduplicationID are the stored bytes, even if they are not valid text,
-	// because they are only compared. They are empty if absent.
+	// because they are only compared. They are empty if absent. So is the ID of a record that
+	// is already deduplicated ([Message.Deduplicated]).
 	GroupID         string
 	DeduplicationID string
 	// Delay is the message's delay in seconds, or -1 if it has none.

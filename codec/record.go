@@ -48,6 +48,9 @@ type Message struct {
 	// PrivateDeduplication stores the deduplication ID under a key that YDB does not use
 	// for its own deduplication.
 	PrivateDeduplication bool
+	// Deduplicated means that an SNS topic has already applied the deduplication ID. Receivers
+	// see the ID, but neither the queue nor YDB deduplicates by it.
+	Deduplicated bool
 	// DelaySeconds is the delay of this message, -1 when none was given.
 	DelaySeconds int
 	TraceHeader  string

@@ -58,7 +58,7 @@ const (
 
 // Gateway holds the settings of `sqsgate serve`, except those of the embedded server.
 type Gateway struct {
-	Listen         string `name:"listen" form:"address" default:"127.0.0.1:9324" placeholder:"HOST:PORT" group:"sqs" help:"Listen address of the SQS API (HTTP). Port 0 picks a free port."`
+	Listen         string `name:"listen" form:"address" default:"127.0.0.1:9324" placeholder:"HOST:PORT" group:"sqs" help:"Listen address of the SQS and SNS APIs (HTTP). Port 0 picks a free port."`
 	AdminListen    string `name:"admin-listen" form:"address" default:"127.0.0.1:9325" placeholder:"HOST:PORT" group:"admin" help:"Listen address for metrics, health checks, the admin API and the web console (HTTP). Do not expose it publicly. Port 0 picks a free port."`
 	AdminToken     Secret `name:"admin-token" placeholder:"TOKEN" group:"admin" help:"Bearer token required on the admin port, except for /healthz and /readyz (at least 16 printable characters). Default: none."`
 	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" group:"admin" help:"File that contains the admin token."`

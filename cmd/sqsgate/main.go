@@ -26,7 +26,7 @@ const (
 
 // commandLine defines the commands for the parser.
 type commandLine struct {
-	Serve    serveCommand    `cmd:"" help:"Serve the SQS API. Queues are stored in the embedded topic server, or in YDB with --ydb."`
+	Serve    serveCommand    `cmd:"" help:"Serve the SQS and SNS APIs. Queues are stored in the embedded topic server, or in YDB with --ydb."`
 	Topicd   topicdCommand   `cmd:"" help:"Run the embedded topic server without a gateway."`
 	Check    checkCommand    `cmd:"" help:"Validate the settings of serve and print them with secrets masked. With --ydb, also test the database."`
 	Queues   queuesCommand   `cmd:"" help:"List the queues of a running gateway, or the partitions of one queue."`

@@ -116,6 +116,7 @@ type message struct {
 	GroupID              string            `msg:"g"`
 	DeduplicationID      string            `msg:"d"`
 	PrivateDeduplication bool              `msg:"p"`
+	Deduplicated         bool              `msg:"-"` // never set on a send
 	DelaySeconds         int               `msg:"l"`
 	TraceHeader          string            `msg:"t,omitempty"`
 	SenderID             string            `msg:"s,omitempty"`

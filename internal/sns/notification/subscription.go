@@ -114,9 +114,9 @@ func (s *Subscription) header(p *Publication, c *content, q Queue) codec.Message
 	case q.FIFO:
 		h := codec.Peek(p.Record)
 		m.GroupID = shorten(cmp.Or(h.Group(&p.Record, true), p.MessageID))
-		m.DeduplicationID = shorten(cmp.Or(h.DeduplicationID, p.MessageID))
-		m.PrivateDeduplication = true // the queue deduplicates; YDB's own check knows neither purges nor groups
-		m.DelaySeconds = -1           // the queue's current delay applies
+		m.DeduplicationID = shorten(cmp.Or(c.DeduplicationID, p.MessageID))
+		m.Deduplicated = true // a backlog can bring together publications that were more than five minutes apart
+		m.DelaySeconds = -1   // the queue's current delay applies
 	case !s.FIFO: // AWS passes the group to a standard queue only from a standard topic
 		m.GroupID = shorten(c.GroupID)
 	}

@@ -88,7 +88,7 @@ func TestEnvelopeOfStandardTopic(t *testing.T) {
 func TestEnvelopeOfFIFOTopic(t *testing.T) {
 	p := publish(t, codec.Message{Body: []byte("hello"), GroupID: "g", DeduplicationID: "d"})
 	s := Subscription{ARN: "S", TopicARN: "T", FIFO: true}
-	want := codec.Message{GroupID: "g", DeduplicationID: "d", PrivateDeduplication: true, DelaySeconds: -1, Body: []byte(`{
+	want := codec.Message{GroupID: "g", DeduplicationID: "d", Deduplicated: true, DelaySeconds: -1, Body: []byte(`{
   "Type" : "Notification",
   "MessageId" : "ID",
   "SequenceNumber" : "00000000000000000007",
