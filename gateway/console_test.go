@@ -241,7 +241,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 		u := s.create("q", nil)
 		s.create("unused", nil)
 		v.see(http.StatusOK, "/ui/health") // Without a visit, only counts from memory are sampled.
-		elapse(t, 5*time.Second) // Act between two samples.
+		elapse(t, 5*time.Second)           // Act between two samples.
 		consume := func(n int) {
 			for _, m := range s.messages(u, object{"MaxNumberOfMessages": n}) {
 				s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": m["ReceiptHandle"]})
