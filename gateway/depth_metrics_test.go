@@ -268,9 +268,9 @@ func TestDepthCostWhenIdle(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})()
-		values := metrics.scrape()
-		wantDepth(t, values, "used", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 105})
-		wantDepth(t, values, "backlog", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 105})
+		values := metrics.refreshed()
+		wantDepth(t, values, "used", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 120})
+		wantDepth(t, values, "backlog", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 120})
 		elapse(t, 10*time.Minute)
 		mu.Lock()
 		defer mu.Unlock()
