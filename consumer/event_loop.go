@@ -59,6 +59,9 @@ func (ep *epoch) handle(now int64, e *event) error {
 // input steps the machine and records its effects, such as started moves and drained groups. It
 // returns the response to a request, which is valid until the next input.
 func (ep *epoch) input(now int64, in lease.Input) (response *lease.Effect) {
+	if in.Visibility > 0 {
+		in.Visibility = fromPresent(now, in.Visibility)
+	}
 	effects := ep.machine.Step(now, in)
 	for i := range effects {
 		switch effects[i].Kind {
@@ -73,6 +76,14 @@ func (ep *epoch) input(now int64, in lease.Input) (response *lease.Effect) {
 		}
 	}
 	return response
+}
+
+// fromPresent extends a visibility timeout by the time since now, up to the limit of 12 hours. now is
+// rounded down to a millisecond, so the timeout would otherwise end early. Times are in ms.
+func fromPresent(now, timeout int64) int64 {
+	const limit = int64(12 * time.Hour / time.Millisecond)
+	present := time.Now().Add(time.Millisecond - 1).UnixMilli()
+	return max(timeout, min(timeout+present-now, limit))
 }
 
 // call steps the machine through the inputs of a call. The call completes once its changes are

@@ -81,6 +81,32 @@ func TestVisibilityLimit(t *testing.T) {
 	})
 }
 
+// Deadlines are whole milliseconds, which must not shorten a timeout that starts between two of them.
+func TestVisibilityTimeoutNeverEndsEarly(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.write(0, plain("m")...)
+		q := s.standard()
+		m := s.receiveFor(q, 0, time.Hour)[0]
+		for _, hide := range []func(){
+			func() { s.hide(q, m, time.Second) },
+			func() { s.hide(q, m, 0); m = s.receiveFor(q, 0, time.Second)[0] },
+		} {
+			after(t, time.Until(time.Now().Truncate(time.Second).Add(time.Second+900*time.Microsecond)))
+			hide()
+			after(t, time.Second-time.Microsecond)
+			if len(s.receiveFor(q, 0, time.Hour)) > 0 {
+				t.Fatal("the message is visible before its timeout has ended")
+			}
+			after(t, time.Millisecond)
+			got := s.receiveFor(q, 0, time.Hour)
+			if len(got) != 1 {
+				t.Fatal("the message is still hidden 1 ms after its timeout")
+			}
+			m = got[0]
+		}
+	})
+}
+
 func TestRetention(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		short := spec(false)
