@@ -258,6 +258,10 @@ func TestDepthCostWhenIdle(t *testing.T) {
 		if isOpen(s, "used") {
 			t.Error("scrapes kept the queue open")
 		}
+		values := metrics.refreshed()
+		wantDepth(t, values, "used", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 120})
+		wantDepth(t, values, "backlog", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 120})
+		synctest.Wait()
 		var mu sync.Mutex
 		calls := make(map[string]int)
 		defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
@@ -268,9 +272,7 @@ func TestDepthCostWhenIdle(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})()
-		values := metrics.refreshed()
-		wantDepth(t, values, "used", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 120})
-		wantDepth(t, values, "backlog", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 120})
+		metrics.scrape()
 		elapse(t, 10*time.Minute)
 		mu.Lock()
 		defer mu.Unlock()

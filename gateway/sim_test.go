@@ -194,7 +194,8 @@ func (w *simulation) run() {
 			clients.Go(func() { r.consume(ctx) })
 		}
 	}
-	clients.Go(func() { (&simClient{w: w, rnd: source(9, uint64(w.names))}).remake(ctx) })
+	remaker := &simClient{w: w, rnd: source(9, uint64(w.names))}
+	clients.Go(func() { remaker.remake(ctx) })
 	for i, topic := range w.topics {
 		c := &simClient{w: w, rnd: source(uint64(10+i), uint64(w.names))}
 		clients.Go(func() { c.publish(ctx, topic) })
