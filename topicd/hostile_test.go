@@ -292,6 +292,7 @@ func TestHostileReaderNeverReads(t *testing.T) {
 				break
 			}
 		}
+		_ = mute.stream.CloseSend() // ends with the connection
 		sent <- n
 	}()
 	// Others are served meanwhile.
@@ -312,8 +313,7 @@ func TestHostileReaderNeverReads(t *testing.T) {
 	if grown > 6*sendBytes {
 		t.Errorf("the heap has grown by %d MiB", grown>>20)
 	}
-	_ = mute.stream.CloseSend() // ends with the connection
-	_ = conn.Close()            // a stop would wait for its readers
+	_ = conn.Close() // a stop would wait for its readers
 	ts.stop()
 	<-sent
 }
