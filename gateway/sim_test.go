@@ -85,6 +85,8 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		w.queues = append(w.queues, q)
 	}
 	w.subscribeQueues()
+	w.mu.Lock() // The subscriptions are calling the topic server already.
+	defer w.mu.Unlock()
 	w.until = time.Now().Add(time.Duration(30+w.faults.IntN(60)) * time.Second)
 	return w
 }
