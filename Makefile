@@ -81,7 +81,7 @@ check: fmt-check lint compat ## check formatting, vet, lint, compatibility and t
 
 .PHONY: compat
 compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the release's Go API, flags, metrics and JSON fields still exist
-	tests/compat/run.sh $(APIDIFF)
+	tests/compat/run.sh $(APIDIFF) $(if $(RECORD),record)
 
 .PHONY: e2e
 GATEWAYS ?= 1

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Compares the tree and its built binaries with the release; see README.md. The argument is apidiff.
+# Compares the tree and its built binaries with the release; see README.md.
+# Usage: run.sh APIDIFF [record]. With "record", the tree becomes the release.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export LC_ALL=C
@@ -24,17 +25,31 @@ flags() {
 
 in_source() { grep -rhoE --include='*.go' --exclude='*_test.go' "$@"; }
 
+metrics() { in_source '"sqsgate_[a-z_]+"' . | tr -d '"'; }
+
+# A package is named by the end of its path, so that an internal one may move.
 json_fields() {
-	for dir in gateway/admin cmd/sqsgate cmd/sqsload; do
-		in_source 'json:"[a-z_0-9]+' $dir | sed "s|json:\"|$dir |"
+	for package in gateway/admin cmd/sqsgate cmd/sqsload sns/topics audit; do
+		find . -type d -path "./*$package" -not -path './bin/*' | while read -r dir; do
+			in_source 'json:"[a-z_0-9]+' "$dir" | sed "s|json:\"|$package |"
+		done
 	done
 }
 
 flags | missing $lists/flags.txt | report "flag removed" || status=1
-in_source '"sqsgate_[a-z_]+"' . | tr -d '"' | missing $lists/metrics.txt | report "metric removed" || status=1
+metrics | missing $lists/metrics.txt | report "metric removed" || status=1
 json_fields | missing $lists/json.txt | report "JSON field removed" || status=1
 
 gzip -dc $lists/api.export.gz >"$scratch/api.export"
 "$apidiff" -m -incompatible "$scratch/api.export" "$(go list -m)" >"$scratch/changes" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
 comm -23 <(grep '^- ' "$scratch/changes" | sort) <(sort $lists/api.allowed) | report "Go API changed" || status=1
+
+if [ "${2:-}" = record ] && [ $status = 0 ]; then
+	flags | sort -u -o $lists/flags.txt
+	metrics | sort -u -o $lists/metrics.txt
+	json_fields | sort -u -o $lists/json.txt
+	"$apidiff" -m -w "$scratch/api.export" "$(go list -m)" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
+	gzip -9n <"$scratch/api.export" >$lists/api.export.gz
+	echo "# Reports of apidiff that break no program, each after a comment with the reason." >$lists/api.allowed
+fi
 exit $status
