@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/test/bufconn"
 
@@ -33,6 +34,7 @@ type (
 	releasedData struct {
 		Written time.Time
 		Queues  map[string]releasedQueue
+		SNS     releasedTopics
 	}
 	releasedQueue struct {
 		Attributes, Tags map[string]string
@@ -53,7 +55,7 @@ func TestReleasedData(t *testing.T) {
 	for _, release := range []struct {
 		commit       string
 		validHandles bool // the format of its receipt handles is still accepted
-	}{{"83272d2", false}, {"14ebcc1", true}} {
+	}{{"83272d2", false}, {"14ebcc1", true}, {"42b783e", true}} {
 		t.Run(release.commit, func(t *testing.T) {
 			dir, want := unpackRelease(t, release.commit)
 			if _, err := topicd.VerifyStore(t.Context(), dir, nil); err != nil {
@@ -63,6 +65,7 @@ func TestReleasedData(t *testing.T) {
 				<-time.After(time.Until(want.Written))
 				g := startEmbedded(t, dir)
 				g.checkQueues(want)
+				g.checkTopics(want.SNS)
 				// From here on the directory has old and new records.
 				deletedByHandle, returning := []string{"in flight, to delete"}, []string{"in flight"}
 				if !release.validHandles {
@@ -84,6 +87,7 @@ func TestReleasedData(t *testing.T) {
 				<-time.After(time.Until(want.Written.Add(600 * time.Second)))
 				g.checkReceives(want, returning...)
 				g.checkNewMessages(want)
+				g.checkNewPublications(want.SNS)
 			})
 		})
 	}
@@ -179,16 +183,22 @@ func (g *embeddedGateway) call(action, queue string, params map[string]any, out 
 	request := httptest.NewRequestWithContext(g.t.Context(), http.MethodPost, "http://localhost/", bytes.NewReader(body))
 	request.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	request.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-	response := httptest.NewRecorder()
-	g.process.edge.Handler().ServeHTTP(response, request)
-	if response.Code != http.StatusOK {
-		g.t.Fatalf("%s on %s: %d %s", action, queue, response.Code, response.Body)
-	}
-	if out != nil && response.Body.Len() > 0 {
-		if err := json.Unmarshal(response.Body.Bytes(), out); err != nil {
+	if response := g.serve(action+" on "+queue, request); out != nil && len(response) > 0 {
+		if err := json.Unmarshal(response, out); err != nil {
 			g.t.Fatalf("%s on %s: %v", action, queue, err)
 		}
 	}
+}
+
+// serve expects success and returns the response's body.
+func (g *embeddedGateway) serve(what string, request *http.Request) []byte {
+	g.t.Helper()
+	response := httptest.NewRecorder()
+	g.process.edge.Handler().ServeHTTP(response, request)
+	if response.Code != http.StatusOK {
+		g.t.Fatalf("%s: %d %s", what, response.Code, response.Body)
+	}
+	return response.Body.Bytes()
 }
 
 // checkQueues compares the list of queues and their attributes, counts and tags. Later releases may add attributes.
@@ -237,10 +247,9 @@ type delivery struct {
 	MessageAttributes                any
 }
 
-// drain receives and deletes all visible messages of a queue, and returns them by body.
-func (g *embeddedGateway) drain(name string) map[string][]delivery {
+// drain receives and deletes all visible messages of a queue, and returns them in that order.
+func (g *embeddedGateway) drain(name string) (all []delivery) {
 	g.t.Helper()
-	all := map[string][]delivery{}
 	for range 20 {
 		var out struct {
 			Messages []struct {
@@ -257,7 +266,7 @@ func (g *embeddedGateway) drain(name string) map[string][]delivery {
 		}
 		for _, m := range out.Messages {
 			m.Group, m.Receives = m.Attributes["MessageGroupId"], m.Attributes["ApproximateReceiveCount"]
-			all[m.Body] = append(all[m.Body], m.delivery)
+			all = append(all, m.delivery)
 			g.call("DeleteMessage", name, map[string]any{"ReceiptHandle": m.ReceiptHandle}, nil)
 		}
 	}
@@ -268,13 +277,13 @@ func (g *embeddedGateway) drain(name string) map[string][]delivery {
 func (g *embeddedGateway) checkReceives(data releasedData, states ...string) {
 	g.t.Helper()
 	for name, q := range data.Queues {
-		want := map[string][]delivery{}
+		var want []delivery
 		for _, m := range q.inState(states...) {
 			body := fmt.Sprint(m.Send["MessageBody"])
 			group, _ := m.Send["MessageGroupId"].(string)
-			want[body] = []delivery{{m.MessageID, body, group, strconv.Itoa(m.Receives + 1), m.Send["MessageAttributes"]}}
+			want = append(want, delivery{m.MessageID, body, group, strconv.Itoa(m.Receives + 1), m.Send["MessageAttributes"]})
 		}
-		if diff := cmp.Diff(want, g.drain(name)); diff != "" {
+		if diff := cmp.Diff(want, g.drain(name), cmpopts.SortSlices(func(a, b delivery) bool { return a.Body < b.Body })); diff != "" {
 			g.t.Errorf("messages %q of %s (-want +got):\n%s", states, name, diff)
 		}
 	}
@@ -291,7 +300,7 @@ func (g *embeddedGateway) checkNewMessages(data releasedData) {
 		}
 		var sent struct{ MessageID string }
 		g.call("SendMessage", name, send, &sent)
-		if got := g.drain(name); len(got) != 1 || len(got["new"]) != 1 || got["new"][0].MessageID != sent.MessageID {
+		if got := g.drain(name); len(got) != 1 || got[0].Body != "new" || got[0].MessageID != sent.MessageID {
 			g.t.Errorf("%s delivered %+v, want only the new message %s", name, got, sent.MessageID)
 		}
 		if slices.ContainsFunc(q.Messages, func(m releasedMessage) bool { return m.MessageID == sent.MessageID }) {

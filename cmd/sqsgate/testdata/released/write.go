@@ -2,10 +2,10 @@
 
 // Write has a released binary fill a data directory, and archives it for TestReleasedData:
 //
-//	go run write.go PATH/TO/sqsgate COMMIT.zip
+//	go run write.go write_sns.go PATH/TO/sqsgate COMMIT.zip
 //
 // The archive holds the directory as data/, and expected.json with what the binary reported about
-// its queues and messages. Add an archive for each release, and never replace one.
+// its queues, messages and SNS topics. Add an archive for each release, and never replace one.
 package main
 
 import (
@@ -31,6 +31,7 @@ type (
 	release struct {
 		Written time.Time
 		Queues  map[string]*queue
+		SNS     fanOut
 	}
 	queue struct {
 		Attributes, Tags map[string]string
@@ -55,12 +56,15 @@ func main() {
 	dir, err := os.MkdirTemp("", "released-")
 	must(err)
 	defer func() { must(os.RemoveAll(dir)) }()
-	w := &writer{release: release{Queues: map[string]*queue{}}}
+	w := &writer{release: release{Queues: map[string]*queue{}, SNS: fanOut{Deliveries: map[string][]string{}}}}
 	// A graceful stop writes snapshots, and the next start moves them into tables. A kill leaves journal
 	// records in the write-ahead log.
 	w.session(dir, "stopped", syscall.SIGTERM)
 	w.session(dir, "killed", syscall.SIGKILL)
 	w.Written = time.Now().UTC()
+	if blobs, _ := filepath.Glob(filepath.Join(dir, "data", "*.blob")); len(blobs) == 0 {
+		panic("the directory has no blob file")
+	}
 
 	expected, err := json.MarshalIndent(w.release, "", "  ")
 	must(errors.Join(err, os.WriteFile(filepath.Join(dir, "expected.json"), expected, 0o600)))
@@ -73,6 +77,7 @@ func main() {
 func (w *writer) session(dir, prefix string, end syscall.Signal) {
 	ready := filepath.Join(dir, "ready.json")
 	cmd := exec.Command(os.Args[1], "serve", "--data-dir", filepath.Join(dir, "data"), "--ready-file", ready, "--log-level", "warn",
+		"--topicd-write-quota", "enforce", // see slowQueue
 		"--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--topic-listen", "127.0.0.1:0")
 	cmd.Stderr = os.Stderr
 	must(cmd.Start())
@@ -100,12 +105,14 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 	w.send(prefix+"-gone", "deleted", object{})
 	w.call("DeleteQueue", prefix+"-gone", object{}, nil)
 	delete(w.Queues, prefix+"-gone")
+	slow := []string{w.fillTopic(prefix, ""), w.fillTopic(prefix, ".fifo")}
 
 	time.Sleep(2 * time.Second) // the counts are approximate
 	for name, q := range w.Queues {
 		w.call("GetQueueAttributes", name, object{"AttributeNames": []string{"All"}}, q)
 		w.call("ListQueueTags", name, object{}, q)
 	}
+	w.describeTopics(slow)
 }
 
 // fill creates a queue and its dead-letter queue, with a message in each state.
@@ -113,7 +120,7 @@ func (w *writer) fill(prefix, suffix string) {
 	name, dlq := prefix+suffix, prefix+"-dlq"+suffix
 	w.create(dlq, object{"MessageRetentionPeriod": "1209600"})
 	w.create(name, object{
-		"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + dlq + `","maxReceiveCount":2}`,
+		"RedrivePolicy": `{"deadLetterTargetArn":"` + queueARN + dlq + `","maxReceiveCount":2}`,
 	})
 	w.call("SetQueueAttributes", name, object{"Attributes": object{"VisibilityTimeout": "45", "MaximumMessageSize": "65536"}}, nil)
 	w.call("TagQueue", name, object{"Tags": object{"team": "платежи", "stage": "test", "removed": "soon"}}, nil)
@@ -131,9 +138,7 @@ func (w *writer) fill(prefix, suffix string) {
 	w.receive(name, dead, 0)
 	await("the move to "+dlq, func() bool {
 		w.call("ReceiveMessage", name, object{}, nil)
-		var out queue
-		w.call("GetQueueAttributes", dlq, object{"AttributeNames": []string{"All"}}, &out)
-		return out.Attributes["ApproximateNumberOfMessages"] == "1"
+		return w.visible(dlq) == 1
 	})
 	// The receive count of a dead letter includes the receives from its source.
 	w.Queues[dlq].Messages = []*message{{State: "visible", Send: dead.Send, MessageID: dead.MessageID, Receives: dead.Receives}}
@@ -197,16 +202,20 @@ func (w *writer) call(action, name string, params object, out any) {
 	must(err)
 	request.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	request.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-	response, err := http.DefaultClient.Do(request)
-	must(err)
-	body, err = io.ReadAll(response.Body)
-	must(errors.Join(err, response.Body.Close()))
-	if response.StatusCode != http.StatusOK {
-		panic(fmt.Sprintf("%s on %s: %s", action, name, body))
-	}
-	if out != nil && len(body) > 0 {
+	if body = send(action, request); out != nil && len(body) > 0 {
 		must(json.Unmarshal(body, out))
 	}
+}
+
+func send(action string, request *http.Request) []byte {
+	response, err := http.DefaultClient.Do(request)
+	must(err)
+	body, err := io.ReadAll(response.Body)
+	must(errors.Join(err, response.Body.Close()))
+	if response.StatusCode != http.StatusOK {
+		panic(fmt.Sprintf("%s: %s", action, body))
+	}
+	return body
 }
 
 func await(what string, done func() bool) {

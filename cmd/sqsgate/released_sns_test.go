@@ -1,0 +1,94 @@
+package main
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+type (
+	// releasedTopics is the SNS part of expected.json. It is empty for releases without SNS.
+	releasedTopics struct {
+		Queries, Publications []releasedExchange
+		// Deliveries holds the publications that each subscribed queue must get, in order. Some of them
+		// had not been delivered when the release stopped.
+		Deliveries map[string][]string
+	}
+	// releasedExchange is a form-encoded request and the release's XML response.
+	releasedExchange struct{ Request, Response string }
+)
+
+// checkTopics compares the topics and subscriptions, retries the FIFO publications, and checks that
+// each queue gets its publications exactly once.
+func (g *embeddedGateway) checkTopics(want releasedTopics) {
+	g.t.Helper()
+	retries := slices.DeleteFunc(slices.Clone(want.Publications), func(e releasedExchange) bool {
+		return !strings.Contains(e.Request, "MessageDeduplicationId")
+	})
+	for _, e := range slices.Concat(want.Queries, retries) {
+		then, now := xmlFields(e.Response), xmlFields(g.callSNS(e.Request))
+		maps.DeleteFunc(now, func(key string, _ []string) bool { return then[key] == nil }) // later releases may add fields
+		if diff := cmp.Diff(then, now); diff != "" {
+			g.t.Errorf("%s (-want +got):\n%s", e.Request, diff)
+		}
+	}
+	g.checkDeliveries(want)
+}
+
+// checkNewPublications repeats all publications after their deduplication interval. The stored
+// subscriptions must filter and deliver them as before.
+func (g *embeddedGateway) checkNewPublications(want releasedTopics) {
+	g.t.Helper()
+	for _, e := range want.Publications {
+		g.callSNS(e.Request)
+	}
+	g.checkDeliveries(want)
+}
+
+func (g *embeddedGateway) checkDeliveries(want releasedTopics) {
+	g.t.Helper()
+	for name, bodies := range want.Deliveries {
+		var got []string
+		for _, m := range g.drain(name) {
+			notification := struct{ Message string }{m.Body} // a raw delivery has no such field
+			if err := json.Unmarshal([]byte(m.Body), &notification); err != nil {
+				g.t.Fatalf("%s delivered %s: %v", name, m.Body, err)
+			}
+			got = append(got, notification.Message)
+		}
+		if path.Ext(name) != ".fifo" {
+			slices.Sort(got)
+			bodies = slices.Sorted(slices.Values(bodies))
+		}
+		if diff := cmp.Diff(bodies, got); diff != "" {
+			g.t.Errorf("publications in %s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func (g *embeddedGateway) callSNS(form string) string {
+	g.t.Helper()
+	request := httptest.NewRequestWithContext(g.t.Context(), http.MethodPost, "http://localhost/", strings.NewReader(form))
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	return string(g.serve(form, request))
+}
+
+var xmlField = regexp.MustCompile(`<key>([^<]+)</key>\s*<value>([^<]*)<|<(\w+)>([^<]+)</`)
+
+// xmlFields returns the texts of a response by element name or, for map entries, by key.
+func xmlFields(response string) map[string][]string {
+	fields := map[string][]string{}
+	for _, match := range xmlField.FindAllStringSubmatch(response, -1) {
+		name := match[1] + match[3]
+		fields[name] = append(fields[name], match[2]+match[4])
+	}
+	delete(fields, "RequestId")
+	return fields
+}
