@@ -52,6 +52,8 @@ type fellow struct {
 	stop    func() // closes the peer port
 	topics  *gate  // to the topic server, in virtual time
 	dead    atomic.Bool
+	// outdated makes the gateway return an empty response, as an earlier version does to a request for a depth.
+	outdated atomic.Bool
 }
 
 func newFleet(t testing.TB, names ...string) *fleet {
@@ -112,6 +114,9 @@ func (f *fleet) begin(name string) *fellow {
 	var err error
 	m.peers, err = peers.NewServer(o, func(ctx context.Context, from string, request []byte) ([]byte, error) {
 		<-assembled
+		if m.outdated.Load() {
+			return nil, nil
+		}
 		return m.edge.PeerHandler(ctx, from, request)
 	})
 	must(t, err)

@@ -27,10 +27,11 @@ const (
 	opCatalog // read the catalog up to a position
 	opRelease // close the queue, because another gateway now owns it
 	opPeek
+	opDepth // see forward.Operation.Depth
 )
 
 func (k kind) String() string {
-	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek"}[k]
+	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek", "depth"}[k]
 }
 
 // operation is one request to the shared consumer of a queue. kind determines which fields apply.
@@ -64,7 +65,7 @@ func (op *operation) unsent() (n int) {
 type outcome struct {
 	received []consumer.Received
 	errs     []error
-	counts   consumer.Counts
+	depth    consumer.Depth // opCounts sets only its Counts
 	moved    int
 	peeked   *peekResult
 	err      error
@@ -97,7 +98,9 @@ func (s *Server) perform(ctx context.Context, q *queue, op *operation) (o outcom
 	case opPurge:
 		o.err = s.purge(ctx, q, op.repeated)
 	case opCounts:
-		o.counts, o.err = c.Counts(ctx, q.spec)
+		o.depth.Counts, o.err = c.Counts(ctx, q.spec)
+	case opDepth:
+		o.depth, o.err = c.Depth(ctx, q.spec)
 	case opSend:
 		s.sendFIFO(ctx, q, op.out)
 		return o // sendFIFO traces its own waits.
@@ -161,7 +164,7 @@ func (s *Server) dispatchPurge(ctx context.Context, q *queue) error {
 
 func (s *Server) dispatchCounts(ctx context.Context, q *queue) (consumer.Counts, error) {
 	o := s.dispatch(ctx, q, &operation{kind: opCounts})
-	return o.counts, o.err
+	return o.depth.Counts, o.err
 }
 
 func (s *Server) dispatchMove(ctx context.Context, q *queue, target uint64, most int) (int, error) {

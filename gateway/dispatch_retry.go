@@ -35,7 +35,7 @@ func (s *Server) dispatchToOwner(ctx context.Context, q *queue, op *operation) o
 		a.begin(len(op.handles))
 	case opVisibility:
 		a.begin(len(op.changes))
-	case opSend, opReceive, opPurge, opCounts, opMove, opCatalog, opRelease, opPeek:
+	case opSend, opReceive, opPurge, opCounts, opMove, opCatalog, opRelease, opPeek, opDepth:
 	}
 	if s.opts.Homes.Here(q.key) && a.take(s.perform(ctx, q, &a.op)) == nil {
 		return a.result(nil)
@@ -158,7 +158,7 @@ func (a *attempt) take(o outcome) error {
 		a.all.err = o.err
 		return nil
 	}
-	a.all.received, a.all.counts, a.all.peeked = o.received, o.counts, o.peeked
+	a.all.received, a.all.depth, a.all.peeked = o.received, o.depth, o.peeked
 	if a.op.kind == opSend {
 		return a.takeSent()
 	}

@@ -83,6 +83,9 @@ func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte,
 	if op.kind == opReceive {
 		w.Max, w.Visibility, w.Wait, w.AttemptID = op.receive.Max, op.receive.Visibility, op.receive.Wait, op.receive.AttemptID
 	}
+	if op.kind == opDepth {
+		w.Kind, w.View, w.Depth = uint8(opCatalog), 0, true
+	}
 	for _, c := range op.changes {
 		w.Handles, w.Timeouts = append(w.Handles, c.Handle), append(w.Timeouts, c.Timeout)
 	}
@@ -117,7 +120,7 @@ func operationOf(w *forward.Operation) *operation {
 // checkOperation rejects operations that a correct gateway never sends.
 func checkOperation(w *forward.Operation) error {
 	switch k := kind(w.Kind); {
-	case k < opReceive || k > opPeek:
+	case k < opReceive || k > opDepth:
 		return fmt.Errorf("unknown operation %d", w.Kind)
 	case k == opVisibility && len(w.Handles) != len(w.Timeouts):
 		return errors.New("a visibility change is incomplete")
@@ -141,6 +144,9 @@ const maxVisibility = api.MaxVisibilitySeconds * time.Second
 func decodeOperation(data []byte) (*forward.Operation, error) {
 	w := new(forward.Operation)
 	err := packed.Unmarshal(data, w)
+	if w.Depth {
+		w.Kind = uint8(opDepth)
+	}
 	if err == nil {
 		err = checkOperation(w)
 	}
@@ -151,7 +157,8 @@ func decodeOperation(data []byte) (*forward.Operation, error) {
 }
 
 func (o *outcome) wire(op *operation) *forward.Outcome {
-	w := &forward.Outcome{Err: encodeError(o.err), Visible: o.counts.Visible, InFlight: o.counts.InFlight, Delayed: o.counts.Delayed, Moved: o.moved}
+	d := &o.depth
+	w := &forward.Outcome{Err: encodeError(o.err), Visible: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, Oldest: d.Oldest, Written: d.Written, Moved: o.moved}
 	if o.peeked != nil {
 		w.Peeked = o.peeked.encode()
 	}
@@ -190,7 +197,7 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 		}
 	}
 	o.err, o.moved, o.catalog = decodeError(w.Err), w.Moved, w.Catalog
-	o.counts = consumer.Counts{Visible: w.Visible, InFlight: w.InFlight, Delayed: w.Delayed}
+	o.depth = consumer.Depth{Counts: consumer.Counts{Visible: w.Visible, InFlight: w.InFlight, Delayed: w.Delayed}, Oldest: w.Oldest, Written: w.Written}
 	for _, e := range w.Errs {
 		o.errs = append(o.errs, decodeError(e))
 	}

@@ -29,13 +29,28 @@ func (s *Server) spec(q *catalog.Queue) consumer.Spec {
 
 // depth counts the messages of a queue without opening it.
 func (s *Server) depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error) {
-	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
-	defer cancel()
-	d, err := s.opts.Consumer.Depth(ctx, s.spec(q))
+	d, err := s.depthOf(ctx, q, s.spec(q))
 	if err != nil {
 		return d, fmt.Errorf("counting messages: %w", err)
 	}
 	return d, nil
+}
+
+// depthOf counts a queue or a subscription. It asks the owner, which has the counts in memory or
+// caches them. Any other gateway must read messages from the topic server, which uses the database's
+// quota, so it does that only if the owner is unreachable, fails or is of an earlier version.
+func (s *Server) depthOf(ctx context.Context, q *catalog.Queue, spec consumer.Spec) (consumer.Depth, error) {
+	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
+	defer cancel()
+	if h, key := s.opts.Homes, spec.Key(); h != nil && !h.Standalone() && h.Ready() == nil && !h.Here(key) && h.Troubles()[h.Home(key)] == nil {
+		deadline, _ := ctx.Deadline()
+		asking, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+		if o := s.dispatch(asking, &queue{Queue: *q, spec: spec, key: key}, &operation{kind: opDepth}); o.err == nil {
+			return o.depth, nil
+		}
+	}
+	return s.opts.Consumer.Depth(ctx, spec)
 }
 
 // AddDepths implements admin.DepthCounter.

@@ -84,7 +84,7 @@ func New(opts Options) (*Server, error) {
 	if s.origins, err = browser.NewOrigins(opts.Origins); err != nil {
 		return nil, fmt.Errorf("gateway: origins: %w", err)
 	}
-	s.topics = newTopics(&s.opts)
+	s.topics = newTopics(s)
 	s.routes, s.snsRoutes = s.table(), s.snsTable()
 	s.handler = s.router()
 	return s, nil

@@ -122,10 +122,13 @@ func (s *Server) topicQueue(ctx context.Context, name string) (*queue, error) {
 	return q, nil
 }
 
-// queueOrTopic returns the queue or SNS topic that a forwarded operation names.
+// queueOrTopic returns the queue, SNS topic or subscription that a forwarded operation names.
 func (s *Server) queueOrTopic(ctx context.Context, name string) (*queue, error) {
 	if topic, ok := topics.NameOf(name); ok {
 		return s.topicQueue(ctx, topic)
+	}
+	if found, spec, ok := s.topics.SubscriptionEntry(name); ok {
+		return &queue{Queue: found, spec: spec, key: spec.Key()}, nil
 	}
 	return s.queues.get(ctx, name)
 }

@@ -29,6 +29,10 @@ type Operation struct {
 	Target     uint64          `msg:"g,omitempty"`
 	Most       int             `msg:"n,omitempty"`
 	Peek       *Peek           `msg:"p,omitempty"`
+
+	// Depth asks for the depth of the queue. Kind and View then request position 0 of the catalog,
+	// so a gateway that does not know this field returns an empty response and raises no alert.
+	Depth bool `msg:"e,omitempty"`
 }
 
 // Peek is the wire form of consumer.PeekRequest, with the number of bytes to show of each body.
@@ -58,6 +62,8 @@ type Outcome struct {
 	Visible   int64      `msg:"a,omitempty"`
 	InFlight  int64      `msg:"b,omitempty"`
 	Delayed   int64      `msg:"c,omitempty"`
+	Oldest    time.Time  `msg:"o,omitempty"` // see consumer.Depth
+	Written   int64      `msg:"w,omitempty"` // see consumer.Depth
 	Sent      []Sent     `msg:"s,omitempty"`
 	Moved     int        `msg:"n,omitempty"`
 	// Peeked is JSON, because its messages are those of the admin API.

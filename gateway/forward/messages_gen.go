@@ -74,8 +74,8 @@ func (z Error) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(18)
-	var zb0001Mask uint32 /* 18 bits */
+	zb0001Len := uint32(19)
+	var zb0001Mask uint32 /* 19 bits */
 	_ = zb0001Mask
 	if z.Relay == false {
 		zb0001Len--
@@ -132,6 +132,10 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	if z.Peek == nil {
 		zb0001Len--
 		zb0001Mask |= 0x20000
+	}
+	if z.Depth == false {
+		zb0001Len--
+		zb0001Mask |= 0x40000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -249,6 +253,11 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 					return
 				}
 			}
+		}
+		if (zb0001Mask & 0x40000) == 0 { // if not omitted
+			// string "e"
+			o = append(o, 0xa1, 0x65)
+			o = msgp.AppendBool(o, z.Depth)
 		}
 	}
 	return
@@ -472,6 +481,12 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 					return
 				}
 			}
+		case "e":
+			z.Depth, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Depth")
+				return
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -500,6 +515,7 @@ func (z *Operation) Msgsize() (s int) {
 	} else {
 		s += z.Peek.Msgsize()
 	}
+	s += 2 + msgp.BoolSize
 	return
 }
 
@@ -507,8 +523,8 @@ func (z *Operation) Msgsize() (s int) {
 func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(11)
-	var zb0001Mask uint16 /* 11 bits */
+	zb0001Len := uint32(13)
+	var zb0001Mask uint16 /* 13 bits */
 	_ = zb0001Mask
 	if z.Elsewhere == false {
 		zb0001Len--
@@ -538,21 +554,29 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x40
 	}
-	if z.Sent == nil {
+	if z.Oldest == (time.Time{}) {
 		zb0001Len--
 		zb0001Mask |= 0x80
 	}
-	if z.Moved == 0 {
+	if z.Written == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x100
 	}
-	if z.Peeked == nil {
+	if z.Sent == nil {
 		zb0001Len--
 		zb0001Mask |= 0x200
 	}
-	if z.Catalog == 0 {
+	if z.Moved == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x400
+	}
+	if z.Peeked == nil {
+		zb0001Len--
+		zb0001Mask |= 0x800
+	}
+	if z.Catalog == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x1000
 	}
 	// variable map header, size zb0001Len
 	o = append(o, 0x80|uint8(zb0001Len))
@@ -625,6 +649,16 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 			o = msgp.AppendInt64(o, z.Delayed)
 		}
 		if (zb0001Mask & 0x80) == 0 { // if not omitted
+			// string "o"
+			o = append(o, 0xa1, 0x6f)
+			o = msgp.AppendTime(o, z.Oldest)
+		}
+		if (zb0001Mask & 0x100) == 0 { // if not omitted
+			// string "w"
+			o = append(o, 0xa1, 0x77)
+			o = msgp.AppendInt64(o, z.Written)
+		}
+		if (zb0001Mask & 0x200) == 0 { // if not omitted
 			// string "s"
 			o = append(o, 0xa1, 0x73)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Sent)))
@@ -636,17 +670,17 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x100) == 0 { // if not omitted
+		if (zb0001Mask & 0x400) == 0 { // if not omitted
 			// string "n"
 			o = append(o, 0xa1, 0x6e)
 			o = msgp.AppendInt(o, z.Moved)
 		}
-		if (zb0001Mask & 0x200) == 0 { // if not omitted
+		if (zb0001Mask & 0x800) == 0 { // if not omitted
 			// string "p"
 			o = append(o, 0xa1, 0x70)
 			o = msgp.AppendBytes(o, z.Peeked)
 		}
-		if (zb0001Mask & 0x400) == 0 { // if not omitted
+		if (zb0001Mask & 0x1000) == 0 { // if not omitted
 			// string "v"
 			o = append(o, 0xa1, 0x76)
 			o = msgp.AppendInt64(o, z.Catalog)
@@ -821,6 +855,18 @@ func (z *Outcome) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Delayed")
 				return
 			}
+		case "o":
+			z.Oldest, bts, err = msgp.ReadTimeBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Oldest")
+				return
+			}
+		case "w":
+			z.Written, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Written")
+				return
+			}
 		case "s":
 			var zb0006 uint32
 			zb0006, bts, err = msgp.ReadArrayHeaderBytes(bts)
@@ -890,7 +936,7 @@ func (z *Outcome) Msgsize() (s int) {
 	for za0002 := range z.Received {
 		s += z.Received[za0002].Msgsize()
 	}
-	s += 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.ArrayHeaderSize
+	s += 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.TimeSize + 2 + msgp.Int64Size + 2 + msgp.ArrayHeaderSize
 	for za0003 := range z.Sent {
 		s += z.Sent[za0003].Msgsize()
 	}

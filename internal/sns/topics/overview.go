@@ -127,7 +127,7 @@ func (s *Service) status(ctx context.Context, q *catalog.Queue) Status {
 	if s.opts.Homes != nil {
 		out.Home = s.opts.Homes.Home(spec.Key())
 	}
-	if lag, err := s.lag(ctx, spec); err != nil {
+	if lag, err := s.lag(ctx, q, spec); err != nil {
 		out.Trouble = "cannot count the backlog: " + err.Error()
 	} else {
 		out.Lag = &lag
@@ -149,12 +149,22 @@ func (s *Service) status(ctx context.Context, q *catalog.Queue) Status {
 	return out
 }
 
-// lag counts a subscription's backlog. It asks the server only if the backlog is not all in memory.
-func (s *Service) lag(ctx context.Context, spec consumer.Spec) (Lag, error) {
+// SubscriptionEntry returns the subscription with the given name in the catalog, and its shared
+// consumer for counting.
+func (s *Service) SubscriptionEntry(name string) (q catalog.Queue, spec consumer.Spec, ok bool) {
+	if _, queue := entry.Split(name); queue == "" {
+		return q, spec, false
+	}
+	q, _, ok = s.entries.Look(name)
+	return q, s.subscriptionSpec(&q), ok
+}
+
+// lag counts a subscription's backlog. It makes no call if the whole backlog is in memory.
+func (s *Service) lag(ctx context.Context, q *catalog.Queue, spec consumer.Spec) (Lag, error) {
 	d, ok := s.opts.Consumer.LoadedDepth(ctx, spec)
 	if !ok {
 		var err error
-		if d, err = s.opts.Consumer.Depth(ctx, spec); err != nil {
+		if d, err = s.opts.Depth(ctx, q, spec); err != nil {
 			return Lag{}, err
 		}
 	}

@@ -41,6 +41,8 @@ type Options struct {
 	Encodings                            codec.Encodings
 	// QueueName returns the name in a queue's ARN, or "" if it is none.
 	QueueName func(arn string) string
+	// Depth counts the backlog of a subscription, at its owner if possible.
+	Depth func(context.Context, *catalog.Queue, consumer.Spec) (consumer.Depth, error)
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
