@@ -29,6 +29,7 @@ type Control struct {
 
 	commitAncestors atomic.Bool
 	overdue         atomic.Pointer[overdue]
+	onHit           atomic.Pointer[func(Hit)]
 	lastStream      atomic.Uint64
 	silent          atomic.Int64 // open streams that are silent
 }
@@ -36,6 +37,7 @@ type Control struct {
 var errNoServer = errors.New("topicd: the Control is not attached to a server")
 
 type fault struct {
+	name  string // see Hit.Fault
 	left  int
 	code  Ydb.StatusIds_StatusCode // unspecified = the call proceeds
 	delay time.Duration
@@ -52,12 +54,12 @@ func NewControl() *Control {
 
 // Fail responds to the next n calls of the method with the status.
 func (c *Control) Fail(method string, n int, code Ydb.StatusIds_StatusCode) {
-	c.add(method, &fault{left: n, code: code})
+	c.add(method, &fault{name: "Fail", left: n, code: code})
 }
 
 // Delay holds the next n calls of the method for d before they are served.
 func (c *Control) Delay(method string, n int, d time.Duration) {
-	c.add(method, &fault{left: n, delay: d})
+	c.add(method, &fault{name: "Delay", left: n, delay: d})
 }
 
 func (c *Control) add(method string, f *fault) {
@@ -133,6 +135,7 @@ func (c *Control) Rebalance(path, consumer string) error {
 	if err != nil {
 		return err
 	}
+	c.hitReaders("Rebalance", g)
 	g.reassign()
 	return nil
 }
@@ -146,6 +149,7 @@ func (c *Control) RestartBalancer(path, consumer string) error {
 	if err != nil {
 		return err
 	}
+	c.hitReaders("RestartBalancer", g)
 	g.restart()
 	return nil
 }
@@ -221,6 +225,7 @@ func (c *Control) heldAcks(path string) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ch, ok := c.held[path]; ok {
+		c.hit("HoldAcks", "StreamWrite", path)
 		return ch
 	}
 	return nil
@@ -245,6 +250,7 @@ func (c *Control) check(ctx context.Context, method string) error {
 	if f == nil {
 		return nil
 	}
+	c.hit(f.name, method, "")
 	if err := sleep(ctx, f.delay); err != nil {
 		return err
 	}

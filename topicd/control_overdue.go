@@ -24,6 +24,7 @@ func (c *Control) SilenceAfter(method, scope string, n int) (release func()) {
 		}
 		if count == n {
 			passed = nil
+			c.hit("SilenceAfter", method, p.Path)
 			return Fault{silence: true}
 		}
 		passed[p.Stream]++

@@ -21,6 +21,7 @@ func (c *Control) RejectWrite(scope string) (release func()) {
 		defer mu.Unlock()
 		if m, ok := p.Message.(*writeFromClient); ok && stream == 0 && m.GetWriteRequest() != nil && c.covers(scope, p.Path) {
 			stream = p.Stream
+			c.hit("RejectWrite", p.Method, p.Path)
 			return Fault{Answer: &writeFromServer{
 				Status: Ydb.StatusIds_OVERLOADED, Issues: issues("status is not ok: try later. Write inflight limit reached"),
 			}}

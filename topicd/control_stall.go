@@ -16,10 +16,11 @@ import (
 func (c *Control) Stall(method, scope string, n int) (release func()) {
 	var seen atomic.Int64
 	return c.Intercept(func(p Passing) Fault {
-		if p.Method != method || !p.first || !c.covers(scope, p.Path) {
+		if p.Method != method || !p.first || !c.covers(scope, p.Path) || n >= 0 && seen.Add(1) > int64(n) {
 			return Fault{}
 		}
-		return Fault{silence: n < 0 || seen.Add(1) <= int64(n)}
+		c.hit("Stall", method, p.Path)
+		return Fault{silence: true}
 	})
 }
 

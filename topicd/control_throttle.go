@@ -44,6 +44,7 @@ func (c *Control) FillDatabase() (release func()) { return c.ThrottleWrites("", 
 // holdWrite waits until the session may write, and returns how long that took.
 func (c *Control) holdWrite(ctx context.Context, s *writeSession) (held time.Duration, err error) {
 	for block := c.blockOf(s.topic); block != nil; block = c.blockOf(s.topic) {
+		c.hit("ThrottleWrites", "StreamWrite", s.topic.entry.path)
 		begin := time.Now()
 		select {
 		case <-block.released:

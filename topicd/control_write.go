@@ -12,7 +12,7 @@ import (
 // database that has used up its request units. Source: ydb/services/persqueue_v1/actors/write_session_actor.cpp,
 // RlInitNoResource.
 func (c *Control) LimitThroughput(method string, n int) {
-	c.add(method, &fault{left: n, code: Ydb.StatusIds_OVERLOADED, text: "Throughput limit exceeded"})
+	c.add(method, &fault{name: "LimitThroughput", left: n, code: Ydb.StatusIds_OVERLOADED, text: "Throughput limit exceeded"})
 }
 
 // LoseParents fails the next n write requests that carry a deduplication ID and go to a child partition of the
@@ -36,6 +36,7 @@ func (c *Control) parentCheckFails(path string) bool {
 		return false
 	}
 	c.parentFailures[path]--
+	c.hit("LoseParents", "StreamWrite", path)
 	return true
 }
 
