@@ -62,10 +62,20 @@ func denied(err error) error {
 	return err
 }
 
-// retryable reports whether a read that failed with err may succeed later.
+// retryable reports whether a request that failed with err may succeed later.
 func retryable(err error) bool {
 	kind := classify(err)
 	return kind != failureBad && kind != failureFatal
+}
+
+// classifySession classifies the error with which a producer's session ended. A session that fails to
+// open has shown the server no message, so it is treated like one to a partition that the node does
+// not know yet. Only a missing permission is reported to the senders at once.
+func classifySession(err error) failure {
+	if isInit(err) && !retryable(err) && !ydb.Denied(err) {
+		return failureGone
+	}
+	return classify(err)
 }
 
 func classify(err error) failure {

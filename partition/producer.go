@@ -180,7 +180,7 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 	t.pool.metrics.reconnects.Inc()
 	t.pool.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "write session ended",
 		slog.String("topic", t.path), slog.Int64("partition", pr.w.id), slog.String("producer", pr.id), slog.Any("error", err))
-	kind := classify(err)
+	kind := classifySession(err)
 	t.failure.Store(&timedError{err, time.Now()})
 	pr.overloaded = overloaded(err)
 	pr.w.gate.failed(pr.overloaded)

@@ -85,6 +85,9 @@ func (s *Sequence) Close() {
 // Write returns nil when every message is durable, through this call or an earlier one. It follows
 // partition splits. After an error some of the messages may be durable; a retry is safe if they
 // have Tried set.
+//
+// Only the response to a write request can reject a message. A session that fails to open, or a
+// failed search, is retried until ctx ends, unless the topic is missing or read-only.
 // Errors: *RefusedError, ErrTopicGone, ErrUnavailable when ctx ended first.
 func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 	messages = slices.Clone(messages)
@@ -97,8 +100,12 @@ func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 			return nil
 		}
 		s.Close()
+		kind := classify(err)
+		if kind != failureGone {
+			s.readOnly = readOnly{}
+		}
 		var rejected *RefusedError
-		switch kind := classify(err); {
+		switch {
 		case errors.As(err, &rejected), errors.Is(err, ErrTopicGone):
 			return err
 		case kind == failureGone && isInit(err):
@@ -111,25 +118,32 @@ func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 			}
 		case kind == failureGone:
 			return fmt.Errorf("%w: %w", ErrTopicGone, err)
-		case kind == failureBad || kind == failureFatal:
-			if s.single == 0 {
-				s.single = max(singles, len(messages)) // find the rejected message
-				markTried(messages)
-				continue
-			}
-			return &RefusedError{Number: messages[0].Number, Err: err}
-		case kind == failureOverloaded:
+		case requestRejected(err):
+			s.single = max(singles, len(messages)) // find the rejected message
+			markTried(messages)
+			continue
+		case kind == failureOverloaded || !retryable(err): // the map may be out of date
 			if _, err := s.pool.topic(s.path).refresh(ctx, m); err != nil && errors.Is(err, ErrTopicGone) {
 				return err
 			}
 		}
 		markTried(messages)
-		if ctx.Err() != nil || s.pool.aborted() {
-			return fmt.Errorf("writing to %s: %w: %w", s.path, ErrUnavailable, err)
-		}
 		s.pool.backOff(ctx, failures)
 		failures++
+		if ctx.Err() != nil || s.pool.aborted() {
+			return fmt.Errorf("writing to %s: %w: %w", s.path, ErrUnavailable, denied(err))
+		}
 	}
+}
+
+// requestError marks the failure of a write request, as opposed to the steps that precede it.
+type requestError struct{ error }
+
+func (e requestError) Unwrap() error { return e.error }
+
+// requestRejected reports whether the server has seen a request and rejected it permanently.
+func requestRejected(err error) bool {
+	return errors.As(err, new(requestError)) && !retryable(err)
 }
 
 func markTried(messages []Numbered) {
@@ -146,7 +160,7 @@ func (s *Sequence) write(ctx context.Context, m *Map, messages []Numbered) error
 		if err == nil {
 			err = s.writePart(ctx, m, id, messages[:1])
 		}
-		if kind := classify(err); err != nil && (kind == failureBad || kind == failureFatal) {
+		if requestRejected(err) {
 			return &RefusedError{Number: messages[0].Number, Err: fmt.Errorf("partition %d: %w", id, err)}
 		}
 		if err != nil {
@@ -214,7 +228,7 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 			if errors.Is(err, errSilent) {
 				s.silences++
 			}
-			return err
+			return requestError{err}
 		}
 		s.silences, session.lastSize = 0, size
 		messages = messages[run:]

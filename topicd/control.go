@@ -23,6 +23,7 @@ type Control struct {
 	hooks  []*func(Passing) Fault
 	// parentFailures holds, by topic path, how many more writes LoseParents fails.
 	parentFailures map[string]int
+	writable       map[string]int // by topic path: how many partitions write sessions know of; see LagWriters
 	blocks         []*writeBlock
 	calls          map[string]int           // by method
 	streams        map[*faultyStream]string // open streams and their paths
@@ -48,7 +49,7 @@ type fault struct {
 func NewControl() *Control {
 	return &Control{
 		faults: make(map[string][]*fault), held: make(map[string]chan struct{}), parentFailures: make(map[string]int),
-		calls: make(map[string]int), streams: make(map[*faultyStream]string),
+		calls: make(map[string]int), streams: make(map[*faultyStream]string), writable: make(map[string]int),
 	}
 }
 

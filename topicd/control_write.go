@@ -15,6 +15,35 @@ func (c *Control) LimitThroughput(method string, n int) {
 	c.add(method, &fault{name: "LimitThroughput", left: n, code: Ydb.StatusIds_OVERLOADED, text: "Throughput limit exceeded"})
 }
 
+// LagWriters makes new write sessions of the topic reject the partitions that are added from now on, until release
+// is called. DescribeTopic shows them at once. A YDB node does this while its cached description is out of date.
+// Source: ydb/core/persqueue/writer/partition_chooser_impl__old_chooser_actor.h, OnPartitionChosen.
+func (c *Control) LagWriters(path string) (release func(), err error) {
+	_, t, err := c.topic(path)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.writable[t.entry.path] = len(t.config.Load().Partitions)
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.writable, t.entry.path)
+	}, nil
+}
+
+// hidesPartition reports whether LagWriters hides the partition from write sessions.
+func (c *Control) hidesPartition(path string, partition int64) bool {
+	if c == nil {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known, lagging := c.writable[path]
+	return lagging && partition >= int64(known)
+}
+
 // LoseParents fails the next n write requests that carry a deduplication ID and go to a child partition of the
 // topic, as if the partition's parents did not respond to its lookup of the ID. Nothing of such a request is
 // written, and its session ends. Source: ydb/core/persqueue/pqtablet/partition, deduplication_write_queue.cpp

@@ -141,7 +141,7 @@ func (s *Server) initWrite(ctx context.Context, first *writeFromClient) (*writeS
 		return nil, err
 	}
 	if wanted != nil {
-		if session.wanted = t.partition(*wanted); session.wanted == nil {
+		if session.wanted = t.partition(*wanted); session.wanted == nil || s.opts.Control.hidesPartition(path, *wanted) {
 			return nil, errNoPartition(t, *wanted)
 		}
 	}
