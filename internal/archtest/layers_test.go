@@ -48,6 +48,8 @@ var layers = []layer{
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},
 	{"internal/testca", nil, "a leaf"},
+	{"internal/testfault", nil, "a leaf"},
+	{"internal/testsize", nil, "a leaf"},
 	{"internal/human", nil, "a leaf"},
 	{"internal/ondemand", nil, "a leaf"},
 	{"internal/packed", nil, "a leaf"},
@@ -138,7 +140,7 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"github.com/alecthomas/kong", []string{"config", "cmd"}},
 		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
-		{"testing", []string{"topicd/topictest", "e2e"}},
+		{"testing", []string{"topicd/topictest", "e2e", "internal/testfault", "internal/testsize"}},
 		{"log", nil}, // use log/slog
 		{"C", nil},   // builds without a C compiler
 	}

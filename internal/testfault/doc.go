@@ -1,0 +1,3 @@
+// Package testfault counts the effects of the faults that a simulation injects, so that a fault that
+// reaches nothing fails the test instead of weakening it. Only tests import it.
+package testfault
