@@ -150,9 +150,9 @@ func (t Topics) validate() error {
 		return invalid("topicd-write-quota", t.WriteQuota, "want off or enforce")
 	}
 	switch t.Profile {
-	case "", "strict", "cloud", "serverless", "24.4", "25.1", "25.3", "26.1":
+	case "", "strict", "cloud", "serverless", "24.4", "25.1", "25.3", "26.1", "main":
 	default:
-		return invalid("topicd-profile", t.Profile, "want strict, cloud, serverless, 24.4, 25.1, 25.3 or 26.1")
+		return invalid("topicd-profile", t.Profile, "want strict, cloud, serverless, 24.4, 25.1, 25.3, 26.1 or main")
 	}
 	if t.Latency < 0 || t.Latency > 250*time.Millisecond {
 		return invalid("topicd-latency", t.Latency.String(), "want 0 to 250ms")

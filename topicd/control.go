@@ -28,6 +28,8 @@ type Control struct {
 	calls          map[string]int           // by method
 	streams        map[*faultyStream]string // open streams and their paths
 
+	alters slowAlters
+
 	commitAncestors atomic.Bool
 	overdue         atomic.Pointer[overdue]
 	onHit           atomic.Pointer[func(Hit)]

@@ -39,9 +39,13 @@ func (c *Control) hidesPartition(path string, partition int64) bool {
 		return false
 	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	known, lagging := c.writable[path]
-	return lagging && partition >= int64(known)
+	c.mu.Unlock()
+	if !lagging || partition < int64(known) {
+		return false
+	}
+	c.hit("LagWriters", "StreamWrite", path)
+	return true
 }
 
 // LoseParents fails the next n write requests that carry a deduplication ID and go to a child partition of the

@@ -16,6 +16,9 @@ type Quotas struct {
 	// one for each partition and one for its balancer, a table or a node takes one. Partitions limits the
 	// partitions of all topics. An operation beyond any of them fails with PRECONDITION_FAILED, and partitions stop splitting.
 	Paths, Shards, Partitions int
+	// Consumers is an administrator's limit on the consumers of each topic (MaxReadRulesCountPerTopic). Creating or
+	// altering a topic with more fails with BAD_REQUEST. No profile sets it.
+	Consumers int
 	// SchemaOperations limits the calls that create, alter or drop topics, directories and nodes, including
 	// calls that fail or change nothing. A call beyond any of the limits fails with OVERLOADED.
 	SchemaOperations []RateLimit
@@ -70,10 +73,21 @@ func (q *databaseQuotas) charge(method string) error {
 	defer q.mu.Unlock()
 	now := time.Now()
 	if slices.ContainsFunc(q.buckets, func(b *rate.Limiter) bool { return b.TokensAt(now) < 1 }) {
-		return statusf(Ydb.StatusIds_OVERLOADED, "Request exceeded a limit on the number of schema operations, try again later.")
+		return schemeFailure(Ydb.StatusIds_OVERLOADED, "StatusQuotaExceeded", "Request exceeded a limit on the number of schema operations, try again later.")
 	}
 	for _, b := range q.buckets {
 		b.AllowN(now, 1)
+	}
+	return nil
+}
+
+// admitConsumers rejects a topic with too many consumers. Source: ydb/core/persqueue/public/schema/validation.cpp,
+// ValidateConsumersConfig.
+func (q *databaseQuotas) admitConsumers(cfg *topicConfig) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if n := q.limits.Consumers; n > 0 && len(cfg.Consumers) > n {
+		return badRequest("Count of consumers with service type 'data-streams' is limited for %d for stream\n", n)
 	}
 	return nil
 }

@@ -18,6 +18,9 @@ type Profile string
 const (
 	// ProfileNewest imitates the newest version in use, 26.1, without limits set by an administrator.
 	ProfileNewest Profile = "26.1"
+	// ProfileMain is ProfileNewest with the error texts of YDB's main branch. When a limit, a quota or a concurrent
+	// change fails a topic call, they give only the name of a status.
+	ProfileMain Profile = "main"
 	// Profile253 ignores message_deduplication_id and does not describe consumer types.
 	Profile253 Profile = "25.3"
 	// Profile251 also silently ignores availability_period, and ends a session that commits on a partition
@@ -32,7 +35,7 @@ const (
 	// 30 schema operations a minute and 1,000 a day.
 	ProfileServerless Profile = "serverless"
 	// ProfileStrict rejects everything that another profile rejects, except for the serverless quotas. It also
-	// rejects important consumers.
+	// rejects important consumers, and has the error texts of ProfileMain.
 	ProfileStrict Profile = "strict"
 )
 
@@ -51,6 +54,7 @@ type rules struct {
 	noContentID      bool // message_deduplication_id is only metadata
 	noConsumerTypes  bool // consumers are described without their type
 	childCommitsEnd  bool // a commit on a child whose parents are unfinished ends the session instead of waiting
+	noReasons        bool // rejections by the scheme tablet give only the name of its status
 	serverless       bool // few partitions and schema operations
 	readQuotaOfWrite bool // each consumer of a partition reads at twice the write speed; those without one count as one
 }
@@ -76,6 +80,7 @@ func profiles() map[Profile]rules {
 	serverless.serverless = true
 	return map[Profile]rules{
 		ProfileNewest: {},
+		ProfileMain:   {noReasons: true},
 		// Both features appeared in 26.1; availability_period appeared in 25.2 and 25.3.
 		Profile253: {noContentID: true, noConsumerTypes: true},
 		// Versions after 25.1 defer commits on children (partition_actor.cpp, NotCommitedToFinishParents).
@@ -88,7 +93,7 @@ func profiles() map[Profile]rules {
 		// schema/common.cpp AddConsumer rejects important consumers if EnableTopicDiskSubDomainQuota is off.
 		ProfileStrict: {
 			writeSpeeds: speeds, retentions: retentions, noImportant: true, noAvailability: true, noContentID: true,
-			noConsumerTypes: true, childCommitsEnd: true, readQuotaOfWrite: true,
+			noConsumerTypes: true, childCommitsEnd: true, readQuotaOfWrite: true, noReasons: true,
 		},
 	}
 }

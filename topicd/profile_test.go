@@ -15,7 +15,7 @@ import (
 
 func TestUnknownProfile(t *testing.T) {
 	_, err := New(Options{FS: vfs.NewMem(), Profile: "23.1"})
-	if err == nil || !strings.Contains(err.Error(), `profile "23.1" is not one of 24.4, 25.1, 25.3, 26.1, cloud, serverless, strict`) {
+	if err == nil || !strings.Contains(err.Error(), `profile "23.1" is not one of 24.4, 25.1, 25.3, 26.1, cloud, main, serverless, strict`) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -19,7 +19,9 @@ import (
 // A larger minimum adds no partitions to an auto-partitioned topic. Enabling auto-partitioning gives key bounds
 // to the existing partitions.
 func (s *Server) AlterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) (*Ydb_Topic.AlterTopicResponse, error) {
-	err := s.unary(ctx, "AlterTopic", func(ctx context.Context) error { return s.alterTopic(ctx, req) })
+	err := s.unary(ctx, "AlterTopic", func(ctx context.Context) error {
+		return s.opts.Control.slowAlter(ctx, s, req.GetPath(), func() error { return s.alterTopic(ctx, req) })
+	})
 	return &Ydb_Topic.AlterTopicResponse{Operation: operation(&Ydb_Topic.AlterTopicResult{}, err)}, nil
 }
 
@@ -43,6 +45,9 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 	}
 	cfg := old.clone()
 	if err := cfg.alter(req, &s.rules); err != nil {
+		return err
+	}
+	if err := s.quotas.admitConsumers(cfg); err != nil {
 		return err
 	}
 	value, err := t.entry.encode(cfg)

@@ -31,6 +31,9 @@ func (s *Server) createTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequ
 	if err != nil {
 		return err
 	}
+	if err := s.quotas.admitConsumers(cfg); err != nil {
+		return err
+	}
 	if err := s.tree.lock(ctx); err != nil {
 		return err
 	}

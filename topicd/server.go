@@ -242,6 +242,9 @@ func (s *Server) unary(ctx context.Context, method string, f func(ctx context.Co
 	if err == nil {
 		err = f(ctx)
 	}
+	if s.rules.noReasons {
+		err = withoutReason(method, err)
+	}
 	s.finished(ctx, method, err)
 	return err
 }

@@ -19,20 +19,37 @@ import (
 type statusError struct {
 	code Ydb.StatusIds_StatusCode
 	text string
+	// scheme is the name of the scheme tablet's status, if that tablet would have rejected the call.
+	scheme string
 }
 
 func (e *statusError) Error() string { return e.code.String() + ": " + e.text }
 
 func badRequest(format string, args ...any) error {
-	return &statusError{Ydb.StatusIds_BAD_REQUEST, fmt.Sprintf(format, args...)}
+	return statusf(Ydb.StatusIds_BAD_REQUEST, format, args...)
 }
 
 func schemeError(format string, args ...any) error {
-	return &statusError{Ydb.StatusIds_SCHEME_ERROR, fmt.Sprintf(format, args...)}
+	return statusf(Ydb.StatusIds_SCHEME_ERROR, format, args...)
 }
 
 func statusf(code Ydb.StatusIds_StatusCode, format string, args ...any) error {
-	return &statusError{code, fmt.Sprintf(format, args...)}
+	return &statusError{code: code, text: fmt.Sprintf(format, args...)}
+}
+
+// schemeFailure is a rejection by the scheme tablet, whose status has the given name.
+func schemeFailure(code Ydb.StatusIds_StatusCode, name, format string, args ...any) error {
+	return &statusError{code: code, text: fmt.Sprintf(format, args...), scheme: name}
+}
+
+// withoutReason replaces the text of a schemeFailure of a topic call by the name of its status.
+// Source: ydb/core/persqueue/public/schema/schema_operation.cpp, ReplyError.
+func withoutReason(method string, err error) error {
+	var se *statusError
+	if errors.As(err, &se) && se.scheme != "" && strings.HasSuffix(method, "Topic") {
+		return statusf(se.code, "Failed to execute operation: %s", se.scheme)
+	}
+	return err
 }
 
 // errShutdown ends the sessions of a server that is being closed; clients

@@ -38,6 +38,7 @@ type staleConfig struct {
 // ForceSyncVersion=false). Control.StaleMaps imitates that.
 func (t *topic) described() *topicConfig {
 	if old := t.stale.Load(); old != nil && time.Now().Before(old.until) {
+		t.srv.opts.Control.hit("StaleMaps", "DescribeTopic", t.entry.path)
 		return old.config
 	}
 	return t.config.Load()

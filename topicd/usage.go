@@ -70,7 +70,8 @@ type limit struct {
 func checkLimits(limits ...limit) error {
 	for _, l := range limits {
 		if l.allowed > 0 && l.more > 0 && l.used+l.more > l.allowed {
-			return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "%s, limit: %d, %s: %d, delta: %d", l.text, l.allowed, l.unit, l.used, l.more)
+			return schemeFailure(Ydb.StatusIds_PRECONDITION_FAILED, "StatusResourceExhausted",
+				"%s, limit: %d, %s: %d, delta: %d", l.text, l.allowed, l.unit, l.used, l.more)
 		}
 	}
 	return nil

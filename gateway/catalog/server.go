@@ -29,6 +29,15 @@ type server struct {
 	root string
 	// database is the path of the database, which must not be created as a directory.
 	database string
+	// alters serializes the alters of each topic. It is nil in a server that is not made by newServer.
+	alters *keyLock
+}
+
+func newServer(o Options, root string) server {
+	return server{
+		topics: o.Topics, scheme: o.Scheme, tables: o.Tables, database: o.Database, root: root,
+		alters: &keyLock{held: map[string]*keyHolder{}},
+	}
 }
 
 // describe returns the topic, or nil when there is no topic at the path.
@@ -75,30 +84,6 @@ func (m topicMaker) Create(ctx context.Context, req *Ydb_Topic.CreateTopicReques
 
 func (m topicMaker) Describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
 	return m.describe(ctx, topic)
-}
-
-// retryChanging turns the error for a concurrently altered topic into ErrUnavailable.
-func retryChanging(err error) error {
-	if errors.Is(err, ydb.ErrChanging) {
-		return unavailable(err)
-	}
-	return err
-}
-
-func (m topicMaker) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	return m.alter(ctx, req)
-}
-
-func (s server) alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	return withRetry(ctx, func() error { return s.alterOnce(ctx, req) })
-}
-
-func (s server) alterOnce(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	resp, err := s.topics.AlterTopic(ctx, req)
-	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
-		return fmt.Errorf("altering topic %s: %w", req.GetPath(), err)
-	}
-	return nil
 }
 
 func (s server) dropOnce(ctx context.Context, topic string) error {
@@ -207,7 +192,7 @@ func rejected(err error) bool {
 
 // rejection turns an error for which rejected is true into ErrDatabaseLimit or ErrRefused.
 func rejection(err error) error {
-	if ydb.OverLimit(err) {
+	if ydb.OverLimit(err) || ydb.OverConsumerLimit(err) {
 		return fmt.Errorf("%w: %w", ErrDatabaseLimit, err)
 	}
 	return fmt.Errorf("%w: %w", ErrRefused, err)
@@ -215,13 +200,19 @@ func rejection(err error) error {
 
 // withRetry calls f until it succeeds, fails permanently, or ctx ends. It returns ErrUnavailable
 // immediately if permission is denied, or if the quota for schema operations will not recover in time.
+// Conflicts with other alters are retried only maxAlterAttempts times.
 func withRetry(ctx context.Context, f func() error) error {
-	for n := 0; ; n++ {
+	for n, conflicts := 0, 0; ; n++ {
 		err := f()
 		if ydb.Denied(err) || errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err) {
 			return unavailable(err)
 		}
-		if err == nil || !ydb.Retryable(err) {
+		var conflict conflictError
+		if errors.As(err, &conflict) && !errors.Is(err, ErrUnavailable) {
+			if conflicts++; conflicts == maxAlterAttempts {
+				return conflict.final()
+			}
+		} else if err == nil || !ydb.Retryable(err) {
 			return err
 		}
 		if !backoff(ctx, n) {

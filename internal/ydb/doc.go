@@ -26,7 +26,8 @@
 //     the acceptable settings in order of preference, and the TopicMaker tries them in turn.
 //     [ExpectNew] shortens the creation of a topic that cannot exist yet.
 //   - All schema operations of a Conn pass one rate limiter, which backs off after the server reports
-//     a limit ([OverLimit]) or an exhausted quota ([OverSchemaQuota]).
+//     a limit ([OverLimit]) or an exhausted quota ([OverSchemaQuota]). [Conflict] identifies an
+//     alter that lost to a concurrent one.
 //   - [TopicID] and [SameTopic] distinguish a topic from a later one at its path.
 //
 // Within this module, the package imports only internal/ondemand, internal/repeats and

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
@@ -33,22 +31,6 @@ const (
 // ErrBackoff marks the error of a schema operation that was not sent. The error also wraps the
 // server's response that started the backoff.
 var ErrBackoff = errors.New("backing off")
-
-// OverLimit reports whether err says that the database has no room for more paths, shards or partitions.
-func OverLimit(err error) bool {
-	return hasIssue(err, Ydb.StatusIds_PRECONDITION_FAILED, "limit")
-}
-
-// OverSchemaQuota reports whether err says that the database's quota of schema operations is spent.
-// The status alone does not tell: YDB also returns OVERLOADED while a path is being modified.
-func OverSchemaQuota(err error) bool {
-	return hasIssue(err, Ydb.StatusIds_OVERLOADED, "schema operations")
-}
-
-func hasIssue(err error, code Ydb.StatusIds_StatusCode, phrase string) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Code == code && strings.Contains(strings.ToLower(e.Issues), phrase)
-}
 
 // schemaLimiter is the rate limiter for all schema operations of a connection. It does not delay
 // anything until the server reports a limit or a spent quota; then it sends one operation per

@@ -33,7 +33,8 @@ func Check(code Ydb.StatusIds_StatusCode, issues []*Ydb_Issue.IssueMessage) erro
 	if code == Ydb.StatusIds_SUCCESS {
 		return nil
 	}
-	return &Error{Code: code, Issues: text(issues)}
+	joined := text(issues)
+	return &Error{Code: schemeStatus(code, joined), Issues: joined}
 }
 
 // Operation reads the outcome of a unary call: err is the gRPC error of the
@@ -98,7 +99,7 @@ func text(issues []*Ydb_Issue.IssueMessage) string {
 	var walk func([]*Ydb_Issue.IssueMessage)
 	walk = func(list []*Ydb_Issue.IssueMessage) {
 		for _, i := range list {
-			if m := i.GetMessage(); m != "" {
+			if m := strings.TrimSpace(i.GetMessage()); m != "" {
 				parts = append(parts, m)
 			}
 			walk(i.GetIssues())

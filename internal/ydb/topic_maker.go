@@ -99,7 +99,7 @@ func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *Wante
 			req.SetRetentionStorageMb = &k.StorageMB
 		}
 		err := server.Alter(ctx, req)
-		if Is(err, Ydb.StatusIds_ALREADY_EXISTS) { // the consumer was added concurrently
+		if Is(err, Ydb.StatusIds_ALREADY_EXISTS) || Conflict(err) { // the topic was altered concurrently
 			return true, nil
 		}
 		if SettingsRefused(err) {
@@ -151,8 +151,3 @@ func (m *TopicMaker) recordFallback(ctx context.Context, path string, k Keep, lo
 			slog.String("topic", path), slog.String("kept_by", k.String()))
 	}
 }
-
-// SettingsRefused reports whether the server rejected the settings, so that others may succeed.
-// YDB validates them before the request counts against the schema quota; any other failure may have
-// used the quota and would only be repeated.
-func SettingsRefused(err error) bool { return Is(err, Ydb.StatusIds_BAD_REQUEST) }

@@ -1,0 +1,112 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
+
+	"sqsgate/internal/ydb"
+)
+
+// YDB alters a topic by reading its configuration and replacing it, on condition that it has not
+// changed in between. Of concurrent alters one wins. The others get OVERLOADED while it runs, and
+// PRECONDITION_FAILED once it has finished. So a gateway sends one alter per topic at a time, and
+// retries those that lose to another gateway or application.
+
+// maxAlterAttempts bounds the PRECONDITION_FAILED responses to one change. Each counts against the
+// database's quota of schema operations.
+const maxAlterAttempts = 10
+
+// conflictError is an alter that may have lost a race. It does not unwrap to the server's status,
+// so that it is not taken for a rejection.
+type conflictError struct{ cause error }
+
+func (e conflictError) Error() string { return e.cause.Error() }
+
+// final returns the error for the caller after the last attempt.
+func (e conflictError) final() error {
+	if ydb.Conflict(e.cause) {
+		return unavailable(e)
+	}
+	return e.cause
+}
+
+// change alters the topic with the request that plan derives from its current description, which is
+// nil if the topic does not exist. Every attempt describes the topic again. A nil request changes
+// nothing. plan runs under the topic's lock, so it must not alter the topic itself.
+func (s server) change(ctx context.Context, topic string, plan func(*Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error)) error {
+	return withRetry(ctx, func() error {
+		return s.exclusively(ctx, topic, func() error {
+			t, err := s.describe(ctx, topic)
+			if err != nil {
+				return err
+			}
+			req, err := plan(t)
+			if req == nil || err != nil {
+				return err
+			}
+			return s.sendAlter(ctx, req)
+		})
+	})
+}
+
+// alter sends a request that does not depend on the topic's current settings, with retries.
+func (s server) alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
+	return withRetry(ctx, func() error { return s.alterOnce(ctx, req) })
+}
+
+// alterOnce sends one request. The caller retries with withRetry.
+func (s server) alterOnce(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
+	return s.exclusively(ctx, req.GetPath(), func() error { return s.sendAlter(ctx, req) })
+}
+
+// exclusively runs f while no other alter of this gateway is in flight for the topic.
+func (s server) exclusively(ctx context.Context, topic string, f func() error) error {
+	if s.alters != nil {
+		unlock, err := s.alters.lock(ctx, topic)
+		if err != nil {
+			return unavailable(err)
+		}
+		defer unlock()
+	}
+	return f()
+}
+
+func (s server) sendAlter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
+	resp, err := s.topics.AlterTopic(ctx, req)
+	if err = ydb.Operation(resp.GetOperation(), err, nil); err == nil {
+		return nil
+	}
+	err = fmt.Errorf("altering topic %s: %w", req.GetPath(), err)
+	if ydb.Is(err, Ydb.StatusIds_PRECONDITION_FAILED) && !ydb.OverLimit(err) {
+		return conflictError{err}
+	}
+	return err
+}
+
+// Alter sends a request of the TopicMaker, which only ever raises retention. Another alter may have
+// raised it further since the TopicMaker described the topic, and that must not be undone.
+func (m topicMaker) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
+	if req.GetSetRetentionPeriod() == nil {
+		return m.alter(ctx, req)
+	}
+	return m.change(ctx, req.GetPath(), func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+		raise := proto.CloneOf(req)
+		if t.GetRetentionPeriod().AsDuration() >= req.GetSetRetentionPeriod().AsDuration() {
+			raise.SetRetentionPeriod = nil
+		}
+		return raise, nil
+	})
+}
+
+// retryChanging turns the error for a concurrently altered topic into ErrUnavailable.
+func retryChanging(err error) error {
+	if errors.Is(err, ydb.ErrChanging) {
+		return unavailable(err)
+	}
+	return err
+}

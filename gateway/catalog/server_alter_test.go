@@ -1,0 +1,105 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Issue"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+const alteredTopic = "/local/t"
+
+// withSlowAlters runs test with the servers of two gateways and a topic whose alters take a second.
+func withSlowAlters(t *testing.T, test func(t *testing.T, a, b server, control *topicd.Control)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		control := topicd.NewControl()
+		store, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			if err := store.Close(); err != nil {
+				t.Error(err)
+			}
+		})
+		o := Options{Topics: ydb.InProcess("/local", store.Register).Topics()}
+		a, b := newServer(o, "/local"), newServer(o, "/local")
+		if _, err := a.create(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: alteredTopic}); err != nil {
+			t.Fatal(err)
+		}
+		control.SlowAlters(time.Second)
+		test(t, a, b, control)
+	})
+}
+
+func TestOneGatewaysAltersDoNotConflict(t *testing.T) {
+	withSlowAlters(t, func(t *testing.T, s, _ server, control *topicd.Control) {
+		var calls sync.WaitGroup
+		for i := range 10 {
+			calls.Go(func() {
+				req := &Ydb_Topic.AlterTopicRequest{Path: alteredTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: fmt.Sprint("c", i)}}}
+				if err := s.alter(t.Context(), req); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		calls.Wait()
+		if n := control.Calls("AlterTopic"); n != 10 {
+			t.Errorf("10 alters took %d calls", n)
+		}
+	})
+}
+
+func TestLoserOfAlterRaceKeepsLongerRetention(t *testing.T) {
+	const week = 7 * 24 * time.Hour
+	for _, behind := range []time.Duration{200 * time.Millisecond, 800 * time.Millisecond} { // OVERLOADED, PRECONDITION_FAILED
+		withSlowAlters(t, func(t *testing.T, winner, loser server, _ *topicd.Control) {
+			raise := func(s server, consumer string, d time.Duration) {
+				err := topicMaker{s}.Alter(t.Context(), &Ydb_Topic.AlterTopicRequest{
+					Path: alteredTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}}, SetRetentionPeriod: durationpb.New(d),
+				})
+				if err != nil {
+					t.Error(err)
+				}
+			}
+			go raise(winner, "a", 2*week)
+			<-time.After(behind)
+			raise(loser, "b", week)
+			got, err := loser.describe(t.Context(), alteredTopic)
+			if err != nil || len(got.GetConsumers()) != 2 || got.GetRetentionPeriod().AsDuration() != 2*week {
+				t.Errorf("%v behind: consumers %v, retention %v, error %v", behind, got.GetConsumers(), got.GetRetentionPeriod().AsDuration(), err)
+			}
+		})
+	}
+}
+
+func TestAlterRetriesAreBounded(t *testing.T) {
+	for text, conflict := range map[string]bool{"Failed to execute operation: StatusPreconditionFailed": true, "another precondition": false} {
+		withSlowAlters(t, func(t *testing.T, s, _ server, control *topicd.Control) {
+			calls := 0
+			control.Intercept(func(topicd.Passing) topicd.Fault {
+				calls++
+				return topicd.Fault{Answer: &Ydb_Topic.AlterTopicResponse{Operation: &Ydb_Operations.Operation{
+					Ready: true, Status: Ydb.StatusIds_PRECONDITION_FAILED, Issues: []*Ydb_Issue.IssueMessage{{Message: text}},
+				}}}
+			})
+			err := s.alter(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: alteredTopic})
+			if calls != maxAlterAttempts || errors.Is(err, ErrUnavailable) != conflict || rejected(err) == conflict {
+				t.Errorf("%q: %d calls, error %v, rejected: %v", text, calls, err, rejected(err))
+			}
+		})
+	}
+}
