@@ -29,7 +29,7 @@ func (s *Server) changePolicy(ctx context.Context, c *call, queueURL string, cha
 		return nil, err
 	}
 	_, err = s.opts.Catalog.Update(ctx, q.Name, func(now catalog.Queue) (map[string]string, error) {
-		policy, err := change(now.Attributes[api.AttrPolicy], s.opts.arn(now.Name))
+		policy, err := change(now.Attributes[api.AttrPolicy], s.broker.ARN(now.Name))
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -18,13 +19,10 @@ func (s *Server) changeMessageVisibility(ctx context.Context, c *call, r *api.Ch
 	if err != nil {
 		return nil, err
 	}
-	if r.ReceiptHandle == "" {
-		return nil, api.Missing("ReceiptHandle")
-	}
-	if err := checkVisibility(r.Visibility); err != nil {
+	if err := cmp.Or(checkHandle(r.ReceiptHandle), checkVisibility(r.Visibility)); err != nil {
 		return nil, err
 	}
-	errs := s.dispatchVisibility(ctx, q, []consumer.VisibilityChange{
+	errs := s.broker.ChangeVisibility(ctx, q, []consumer.VisibilityChange{
 		{Handle: r.ReceiptHandle, Timeout: time.Duration(r.Visibility.Value) * time.Second},
 	})
 	if errs[0] != nil {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -18,16 +19,13 @@ func (s *Server) changeMessageVisibilityBatch(ctx context.Context, c *call, r *a
 	if err := api.CheckHandleBatch(r.Entries, "ChangeMessageVisibilityBatchRequestEntry"); err != nil {
 		return nil, err
 	}
-	b := newHandleBatch(r.Entries)
+	b := newBatch(len(r.Entries))
 	changes := make([]consumer.VisibilityChange, 0, len(r.Entries))
 	for i := range r.Entries {
 		e := &r.Entries[i]
-		if b.check(i, checkVisibility(e.Visibility)) {
+		if b.admit(i, cmp.Or(checkVisibility(e.Visibility), checkHandle(e.ReceiptHandle))) {
 			changes = append(changes, consumer.VisibilityChange{Handle: e.ReceiptHandle, Timeout: time.Duration(e.Visibility.Value) * time.Second})
 		}
 	}
-	if len(changes) > 0 {
-		b.fill(s.dispatchVisibility(ctx, q, changes))
-	}
-	return b.result(c)
+	return b.handleResult(c, r.Entries, s.broker.ChangeVisibility(ctx, q, changes))
 }

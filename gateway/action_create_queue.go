@@ -26,7 +26,7 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	if err := s.checkRedrive(ctx, c, r.QueueName, fifo, r.Attributes[api.AttrRedrivePolicy]); err != nil {
 		return nil, err
 	}
-	if s.deleted.cooling(r.QueueName) {
+	if s.broker.DeletedRecently(r.QueueName) {
 		return nil, api.Errorf(api.QueueDeletedRecently, "You must wait 60 seconds after deleting a queue before you can create another with the same name.")
 	}
 	done, err := s.reserveQueue(c, r.QueueName)

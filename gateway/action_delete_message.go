@@ -16,10 +16,10 @@ func (s *Server) deleteMessage(ctx context.Context, c *call, r *api.DeleteMessag
 	if err != nil {
 		return nil, err
 	}
-	if r.ReceiptHandle == "" {
-		return nil, api.Missing("ReceiptHandle")
+	if err := checkHandle(r.ReceiptHandle); err != nil {
+		return nil, err
 	}
-	errs := s.dispatchDelete(ctx, q, []string{r.ReceiptHandle})
+	errs := s.broker.Delete(ctx, q, []string{r.ReceiptHandle})
 	if errs[0] != nil {
 		return nil, handleError(errs[0], r.ReceiptHandle, 0)
 	}

@@ -16,15 +16,12 @@ func (s *Server) deleteMessageBatch(ctx context.Context, c *call, r *api.HandleB
 	if err := api.CheckHandleBatch(r.Entries, "DeleteMessageBatchRequestEntry"); err != nil {
 		return nil, err
 	}
-	b := newHandleBatch(r.Entries)
+	b := newBatch(len(r.Entries))
 	handles := make([]string, 0, len(r.Entries))
 	for i := range r.Entries {
-		if b.check(i, nil) {
+		if b.admit(i, checkHandle(r.Entries[i].ReceiptHandle)) {
 			handles = append(handles, r.Entries[i].ReceiptHandle)
 		}
 	}
-	if len(handles) > 0 {
-		b.fill(s.dispatchDelete(ctx, q, handles))
-	}
-	return b.result(c)
+	return b.handleResult(c, r.Entries, s.broker.Delete(ctx, q, handles))
 }

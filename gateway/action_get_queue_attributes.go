@@ -27,11 +27,11 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 			pairs = append(pairs, api.Pair{Name: name, Value: value})
 		}
 	}
-	add(api.AttrArn, s.opts.arn(q.Name))
+	add(api.AttrArn, s.broker.ARN(q.Name))
 	add(api.AttrCreated, strconv.FormatInt(q.Created, 10))
 	add(api.AttrModified, strconv.FormatInt(max(q.Modified, q.Created), 10))
 	if want.Has(api.AttrVisible) || want.Has(api.AttrNotVisible) || want.Has(api.AttrDelayed) {
-		counts, err := s.dispatchCounts(ctx, q)
+		counts, err := s.broker.Counts(ctx, q)
 		if err != nil {
 			return nil, err
 		}

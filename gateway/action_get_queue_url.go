@@ -16,7 +16,7 @@ func (s *Server) getQueueURL(ctx context.Context, c *call, r *api.GetQueueURLReq
 	if err := s.mayUse(c, r.QueueName); err != nil {
 		return nil, err
 	}
-	q, err := s.queues.get(ctx, r.QueueName)
+	q, err := s.broker.Lookup(ctx, r.QueueName)
 	if s.opts.AutoCreateQueues && errors.Is(err, catalog.ErrNotFound) {
 		q, err = s.autoCreate(ctx, c, r.QueueName)
 	}

@@ -24,11 +24,11 @@ func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListM
 	tasks := s.opts.Catalog.Tasks(source.Name)
 	for _, t := range tasks[:min(most, len(tasks))] {
 		shown := api.MoveTask{
-			Status: string(t.Status), SourceARN: s.opts.arn(t.Source), Rate: int64(t.Rate),
+			Status: string(t.Status), SourceARN: s.broker.ARN(t.Source), Rate: int64(t.Rate),
 			Moved: t.Moved, ToMove: t.ToMove, FailureReason: t.Reason, Started: t.Started,
 		}
 		if t.Destination != "" {
-			shown.DestinationARN = s.opts.arn(t.Destination)
+			shown.DestinationARN = s.broker.ARN(t.Destination)
 		}
 		if t.Status == catalog.TaskRunning {
 			shown.TaskHandle = s.taskHandle(&t)

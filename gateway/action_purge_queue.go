@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/broker"
 )
 
 // purgeQueue serves PurgeQueue: everything sent before the call is removed, in
@@ -15,8 +16,8 @@ func (s *Server) purgeQueue(ctx context.Context, c *call, r *api.QueueRequest) (
 	if err != nil {
 		return nil, err
 	}
-	switch err := s.dispatchPurge(ctx, q); {
-	case errors.Is(err, errPurged):
+	switch err := s.broker.Purge(ctx, q); {
+	case errors.Is(err, broker.ErrPurged):
 		return nil, api.Errorf(api.PurgeQueueInProgress, "Only one PurgeQueue operation on %s is allowed every 60 seconds.", q.Name)
 	case err != nil:
 		return nil, err

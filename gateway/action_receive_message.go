@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"strconv"
 	"time"
@@ -13,10 +12,8 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/broker"
 )
-
-// releaseTimeout bounds the release of messages whose client has disconnected.
-const releaseTimeout = 5 * time.Second
 
 // receiveMessage serves ReceiveMessage.
 //
@@ -33,7 +30,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	if err := api.CheckReceive(r, q.FIFO); err != nil {
 		return nil, err
 	}
-	ask := consumer.ReceiveRequest{Max: int(r.Max.Or(1)), Visibility: q.visibility, Wait: q.wait, Gone: ctx.Done}
+	ask := consumer.ReceiveRequest{Max: int(r.Max.Or(1)), Visibility: q.Visibility, Wait: q.Wait, Gone: ctx.Done}
 	if r.Visibility.Set {
 		ask.Visibility = time.Duration(r.Visibility.Value) * time.Second
 	}
@@ -51,7 +48,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		s.releaseBody(c, r)
 	}
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
-	received, err := s.dispatchReceive(timed, q, ask)
+	received, err := s.broker.Receive(timed, q, ask)
 	c.encoded = func() { s.opts.Consumer.Release(received) }
 	if errors.Is(err, consumer.ErrBusy) {
 		return nil, errOverload
@@ -63,12 +60,12 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		return nil, err
 	}
 	if ctx.Err() != nil && len(received) > 0 {
-		s.releaseMessages(ctx, q, received, replayable)
+		s.broker.Release(ctx, q, received, replayable)
 		return nil, ctx.Err()
 	}
-	res, err := s.messages(timed, q, r, received)
+	res, err := s.messages(timed, c, q, r, received)
 	if err != nil {
-		s.releaseMessages(ctx, q, received, replayable)
+		s.broker.Release(ctx, q, received, replayable)
 		return nil, err
 	}
 	c.event.messages = len(res.Messages)
@@ -80,37 +77,16 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 			seen := received
 			if i := slices.IndexFunc(received, func(m consumer.Received) bool { return !bytes.Contains(written, []byte(m.Handle)) }); i >= 0 {
 				seen = received[:i]
-				s.releaseMessages(ctx, q, received[i:], replayable)
+				s.broker.Release(ctx, q, received[i:], replayable)
 			}
-			s.releaseMessages(ctx, q, seen, true)
+			s.broker.Release(ctx, q, seen, true)
 		}
 	}
 	return res, nil
 }
 
-// releaseMessages makes messages visible again after their client has disconnected. seen means
-// that the client may have seen them, in this response or an earlier one; otherwise the receive
-// is not counted. It runs even if ctx is already canceled.
-func (s *Server) releaseMessages(ctx context.Context, q *queue, received []consumer.Received, seen bool) {
-	if len(received) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
-	defer cancel()
-	handles := make([]string, len(received))
-	for i := range received {
-		handles[i] = received[i].Handle
-	}
-	s.metrics.released.Add(float64(len(handles)))
-	if err := s.dispatchReturn(ctx, q, handles, seen); err != nil {
-		// The messages become visible when their visibility timeout expires.
-		s.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot release undelivered messages",
-			slog.String("queue", q.Name), slog.Any("error", err))
-	}
-}
-
 // messages builds the ReceiveMessage result from the received records.
-func (s *Server) messages(ctx context.Context, q *queue, r *api.ReceiveMessageRequest, received []consumer.Received) (*api.ReceiveMessageResult, error) {
+func (s *Server) messages(ctx context.Context, c *call, q *broker.Queue, r *api.ReceiveMessageRequest, received []consumer.Received) (*api.ReceiveMessageResult, error) {
 	want := api.SelectSystem(r.AttributeNames, r.SystemAttributeNames)
 	depth := func(int64) int { return 0 }
 	if q.FIFO && want&api.SequenceNumber != 0 && len(received) > 0 {
@@ -136,7 +112,7 @@ func (s *Server) messages(ctx context.Context, q *queue, r *api.ReceiveMessageRe
 		if out.MessageID == "" {
 			out.MessageID = codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, got.Partition, got.Offset)
 		}
-		s.traceReceived(ctx, out.MessageID, &m)
+		c.traceMessage(out.MessageID, &m)
 		out.ReceiptHandle = got.Handle
 		out.Body = m.Body
 		out.BodyMD5 = codec.BodyMD5(m.Body)
@@ -147,7 +123,7 @@ func (s *Server) messages(ctx context.Context, q *queue, r *api.ReceiveMessageRe
 }
 
 // systemAttributes returns the requested system attributes that apply to a message.
-func (s *Server) systemAttributes(q *queue, want api.SystemAttributes, got *consumer.Received, m *codec.Message, depth func(int64) int) []api.Pair {
+func (s *Server) systemAttributes(q *broker.Queue, want api.SystemAttributes, got *consumer.Received, m *codec.Message, depth func(int64) int) []api.Pair {
 	if want == 0 && m.BodyEncoding == "" {
 		return nil
 	}
@@ -157,13 +133,8 @@ func (s *Server) systemAttributes(q *queue, want api.SystemAttributes, got *cons
 			pairs = append(pairs, api.Pair{Name: name, Value: value})
 		}
 	}
-	sender := m.SenderID
-	sender = cmp.Or(sender, s.opts.Account)
-	sent := m.SentMillis // set only for moved messages
-	sent = cmp.Or(sent, got.Written.UnixMilli())
-	first := m.FirstReceivedMillis
-	first = cmp.Or(first, got.FirstReceived.UnixMilli())
-	add(api.SenderID, "SenderId", sender)
+	sent, first := cmp.Or(m.SentMillis, got.Written.UnixMilli()), cmp.Or(m.FirstReceivedMillis, got.FirstReceived.UnixMilli()) // a moved message has its own
+	add(api.SenderID, "SenderId", cmp.Or(m.SenderID, s.opts.Account))
 	add(api.SentTimestamp, "SentTimestamp", strconv.FormatInt(sent, 10))
 	add(api.ApproximateReceiveCount, "ApproximateReceiveCount", strconv.Itoa(m.ReceiveCount+got.ReceiveCount))
 	add(api.ApproximateFirstReceiveTimestamp, "ApproximateFirstReceiveTimestamp", strconv.FormatInt(first, 10))
@@ -171,21 +142,13 @@ func (s *Server) systemAttributes(q *queue, want api.SystemAttributes, got *cons
 	add(api.AWSTraceHeader, api.TraceHeader, m.TraceHeader)
 	add(api.DeadLetterQueueSourceArn, "DeadLetterQueueSourceArn", m.DeadLetterSource)
 	if q.FIFO {
-		add(api.MessageDeduplicationID, "MessageDeduplicationId", shownDeduplicationID(m))
+		add(api.MessageDeduplicationID, "MessageDeduplicationId", broker.ShownDeduplicationID(m))
 		add(api.SequenceNumber, "SequenceNumber", codec.SequenceNumber(depth(got.Partition), got.Offset))
 	}
 	if m.BodyEncoding != "" {
 		pairs = append(pairs, api.Pair{Name: "BodyEncoding", Value: m.BodyEncoding})
 	}
 	return pairs
-}
-
-// shownDeduplicationID returns the deduplication ID that clients see.
-func shownDeduplicationID(m *codec.Message) string {
-	if m.DeadLetterSource != "" { // the stored ID is internal: it distinguishes re-created source queues
-		return cmp.Or(m.MessageID, m.DeduplicationID)
-	}
-	return m.DeduplicationID
 }
 
 // selectAttributes keeps the attributes that MessageAttributeNames selects. The digest covers

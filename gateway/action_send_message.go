@@ -2,9 +2,13 @@ package gateway
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"time"
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/broker"
 )
 
 // maxTrace bounds the X-Amzn-Trace-Id HTTP header, in bytes. Real ones have about 100.
@@ -30,15 +34,64 @@ func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageReq
 	if err != nil {
 		return nil, err
 	}
-	if err := api.CheckSend(&r.SendEntry, q.rules, false); err != nil {
+	if err := api.CheckSend(&r.SendEntry, q.Rules, false); err != nil {
 		return nil, err
 	}
 	// A trace header that is an HTTP header is excluded from MD5OfMessageSystemAttributes.
-	out := []outgoing{newOutgoing(q, &r.SendEntry, c.sender(), c.traceHeader())}
-	s.send(ctx, c, q, out)
-	if out[0].err != nil {
-		return nil, out[0].err
+	m, result := newMessage(q, &r.SendEntry, c.sender(), c.traceHeader())
+	sent := c.send(ctx, s.broker, q, []codec.Message{m})[0]
+	if sent.Err != nil {
+		return nil, sent.Err
 	}
-	c.event.messages = 1
-	return &out[0].result, nil
+	result.MessageID, result.SequenceNumber, c.event.messages = sent.MessageID, sent.SequenceNumber, 1
+	return &result, nil
+}
+
+// send stores and traces the messages of a request.
+func (c *call) send(ctx context.Context, b *broker.Broker, q *broker.Queue, messages []codec.Message) []broker.Sent {
+	sent := b.Send(ctx, q, messages, cap(c.body))
+	for i := range sent {
+		c.traceMessage(sent[i].MessageID, &messages[i])
+	}
+	return sent
+}
+
+// newMessage builds the message of a valid entry, and its result with the digests. sender is its
+// SenderId, "" for the account, and trace the trace header of the HTTP request.
+func newMessage(q *broker.Queue, e *api.SendEntry, sender, trace string) (codec.Message, api.SendResult) {
+	m := codec.Message{Body: e.Body, DelaySeconds: -1, GroupID: e.GroupID.Value, SenderID: sender, TraceHeader: trace}
+	if len(e.Attributes) > 0 {
+		m.Attributes = codecAttributes(e.Attributes)
+	}
+	result := api.SendResult{ID: e.ID, BodyMD5: codec.BodyMD5(e.Body), AttributesMD5: codec.AttributesMD5(m.Attributes)}
+	if len(e.SystemAttributes) > 0 { // AWSTraceHeader, the only one
+		m.TraceHeader = string(e.SystemAttributes[0].Value)
+		result.SystemAttributesMD5 = codec.AttributesMD5(codecAttributes(e.SystemAttributes))
+	}
+	if q.FIFO {
+		// No delay is stored: the queue's current delay applies, even to messages already sent.
+		m.DeduplicationID = deduplicationID(e.DeduplicationID, e.Body)
+	} else {
+		// The delay is fixed at send time, even if it is 0, so a later change of the queue's
+		// delay does not affect the message.
+		m.DelaySeconds = int(e.Delay.Or(int64(q.Delay / time.Second)))
+	}
+	return m, result
+}
+
+// deduplicationID returns the ID that the client gave, or else the one derived from the body.
+func deduplicationID(given api.Text, body []byte) string {
+	if given.Set {
+		return given.Value
+	}
+	sum := sha256.Sum256(body)
+	return hex.EncodeToString(sum[:])
+}
+
+func codecAttributes(attributes []api.Attribute) []codec.Attribute {
+	out := make([]codec.Attribute, len(attributes))
+	for i := range attributes {
+		out[i] = codec.Attribute{Name: attributes[i].Name, DataType: attributes[i].DataType, Value: attributes[i].Value}
+	}
+	return out
 }

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 
+	"sqsgate/codec"
 	"sqsgate/gateway/api"
 )
 
@@ -18,34 +19,25 @@ func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessa
 	if err != nil {
 		return nil, err
 	}
-	if err := api.CheckSendBatch(r.Entries, q.FIFO, q.rules.ContentBased); err != nil {
+	if err := api.CheckSendBatch(r.Entries, q.FIFO, q.Rules.ContentBased); err != nil {
 		return nil, err
 	}
-	out := make([]outgoing, len(r.Entries))
+	b := newBatch(len(r.Entries))
+	messages, results := make([]codec.Message, 0, api.MaxBatchEntries), make([]api.SendResult, 0, len(r.Entries))
 	for i := range r.Entries {
-		e := &r.Entries[i]
-		if err := api.CheckSend(e, q.rules, true); err != nil {
-			out[i] = outgoing{entry: e, err: err}
-			continue
+		if b.admit(i, api.CheckSend(&r.Entries[i], q.Rules, true)) {
+			m, result := newMessage(q, &r.Entries[i], c.sender(), "")
+			messages, results = append(messages, m), append(results, result)
 		}
-		out[i] = newOutgoing(q, e, c.sender(), "")
 	}
-	s.send(ctx, c, q, out)
-	res := &api.SendMessageBatchResult{Successful: make([]api.SendResult, 0, len(out))}
-	unavailable := 0
-	for i := range out {
-		if err := out[i].err; err != nil {
-			if isQueueFailure(err) {
-				unavailable++
-			}
-			res.Failed = append(res.Failed, batchError(out[i].entry.ID, err))
-			continue
+	res := &api.SendMessageBatchResult{Successful: results[:0]}
+	for n, sent := range c.send(ctx, s.broker, q, messages) {
+		if b.errs[b.valid[n]] = sent.Err; sent.Err == nil {
+			results[n].MessageID, results[n].SequenceNumber = sent.MessageID, sent.SequenceNumber
+			res.Successful = append(res.Successful, results[n])
 		}
-		res.Successful = append(res.Successful, out[i].result)
-	}
-	if unavailable == len(out) {
-		return nil, out[0].err
 	}
 	c.event.messages = len(res.Successful)
-	return res, nil
+	res.Failed, err = b.failures(func(i int) string { return r.Entries[i].ID })
+	return res, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/broker"
 )
 
 // setQueueAttributes serves SetQueueAttributes. An empty value removes a policy or a KMS key.
@@ -20,7 +21,7 @@ func (s *Server) setQueueAttributes(ctx context.Context, c *call, r *api.SetQueu
 	return &api.Nothing{}, s.setAttributes(ctx, c, q, r.Attributes)
 }
 
-func (s *Server) setAttributes(ctx context.Context, c *call, q *queue, attributes map[string]string) error {
+func (s *Server) setAttributes(ctx context.Context, c *call, q *broker.Queue, attributes map[string]string) error {
 	set, err := api.CheckQueueAttributes(attributes, q.Attributes, q.FIFO)
 	if err != nil {
 		return err
@@ -32,12 +33,5 @@ func (s *Server) setAttributes(ctx context.Context, c *call, q *queue, attribute
 	if len(set) == 0 {
 		return nil
 	}
-	if _, err := s.opts.Catalog.SetAttributes(ctx, q.Name, set); err != nil {
-		return err
-	}
-	// Apply the change to the shared consumer now instead of on its next request.
-	if q, err = s.queues.get(ctx, q.Name); err == nil && (s.opts.Homes == nil || s.opts.Homes.Here(q.spec.Key())) {
-		s.opts.Consumer.Queue(q.spec)
-	}
-	return nil
+	return s.broker.SetAttributes(ctx, q.Name, set)
 }

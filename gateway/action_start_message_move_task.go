@@ -6,6 +6,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/sigv4"
 )
 
@@ -25,7 +26,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 		return nil, err
 	}
 	c.event.queue = source.Name
-	if len(s.opts.Catalog.Select("", 1, s.opts.redrivesTo(source.Name))) == 0 {
+	if len(s.opts.Catalog.Select("", 1, s.broker.RedrivesTo(source.Name))) == 0 {
 		return nil, api.ErrTaskSourceNoDLQ
 	}
 	task := catalog.Task{ID: newRequestID(), Source: source.Name, Rate: int(r.Rate.Value)}
@@ -47,7 +48,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	if err := s.rejectChangefeedTarget(source.Name, task.Destination); err != nil {
 		return nil, err
 	}
-	counts, err := s.dispatchCounts(ctx, source)
+	counts, err := s.broker.Counts(ctx, source)
 	if err != nil {
 		return nil, err
 	}
@@ -73,33 +74,33 @@ func (s *Server) mayMove(caller *sigv4.Identity, source, destination string) err
 		return nil
 	}
 	if !mayDo(caller, "ReceiveMessage", source) || !mayDo(caller, "DeleteMessage", source) {
-		return denied(s.opts.arn(source))
+		return denied(s.broker.ARN(source))
 	}
 	if destination != "" {
 		if !mayDo(caller, "SendMessage", destination) {
-			return denied(s.opts.arn(destination))
+			return denied(s.broker.ARN(destination))
 		}
 		return nil
 	}
-	redrivesHere := s.opts.redrivesTo(source)
+	redrivesHere := s.broker.RedrivesTo(source)
 	for _, name := range s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool {
 		return redrivesHere(q) && !mayDo(caller, "SendMessage", q.Name)
 	}) {
-		return denied(s.opts.arn(name))
+		return denied(s.broker.ARN(name))
 	}
 	return nil
 }
 
 // taskQueue returns the queue that an ARN names. It returns gone if there is no such queue.
-func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error) (*queue, error) {
-	name := s.opts.nameOfARN(arn)
+func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error) (*broker.Queue, error) {
+	name := s.broker.NameOfARN(arn)
 	if name == "" {
 		return nil, gone
 	}
 	if err := s.mayUse(c, name); err != nil {
 		return nil, err
 	}
-	q, err := s.queues.get(ctx, name)
+	q, err := s.broker.Lookup(ctx, name)
 	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) {
 		return nil, gone
 	}
@@ -112,5 +113,5 @@ func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error)
 }
 
 func (s *Server) taskHandle(t *catalog.Task) string {
-	return api.TaskHandle{TaskID: t.ID, SourceARN: s.opts.arn(t.Source)}.String()
+	return api.TaskHandle{TaskID: t.ID, SourceARN: s.broker.ARN(t.Source)}.String()
 }

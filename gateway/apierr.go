@@ -9,6 +9,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/ydb"
@@ -120,7 +121,7 @@ func outward(err error) *api.Error {
 		return api.Errorf(api.OverLimit, "The database has reached one of its limits: %s. Delete a queue, or have the limit raised.", rejectionReason(err))
 	case ydb.OverSchemaQuota(err):
 		return api.Errorf(api.ServiceUnavailable, "The database's quota of schema operations is used up. Try again later.")
-	case errors.Is(err, catalog.ErrNotFound), isGone(err):
+	case errors.Is(err, catalog.ErrNotFound), broker.IsGone(err):
 		return &api.Error{Kind: api.QueueDoesNotExist, Message: gone}
 	case errors.Is(err, partition.ErrThrottled):
 		return api.Errorf(api.RequestThrottled, "The queue's partition cannot accept the message in time, and it was not stored. Try again later.")
@@ -204,18 +205,4 @@ func entryError(err error, handle string, visibility int64) error {
 		return api.Errorf(api.ReceiptHandleIsInvalid, "The receipt handle has expired")
 	}
 	return handleError(err, handle, visibility)
-}
-
-// batchError builds the result of a failed batch entry.
-func batchError(id string, err error) api.BatchError {
-	e := outward(err)
-	f := faultOf(e.Kind)
-	return api.BatchError{ID: id, Code: f.Code, Message: e.Message, SenderFault: f.Sender}
-}
-
-// isQueueFailure reports whether a batch entry failed because the queue is unavailable or does
-// not exist.
-func isQueueFailure(err error) bool {
-	kind := outward(err).Kind
-	return kind == api.ServiceUnavailable || kind == api.QueueDoesNotExist
 }

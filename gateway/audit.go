@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/sns"
@@ -118,7 +119,7 @@ func detailOf(request any) string {
 	case *sns.CreateTopicRequest:
 		return names(r.Attributes)
 	case *sns.SubscribeRequest:
-		if _, ok := parseARN(r.Endpoint); !ok {
+		if _, ok := broker.ParseARN(r.Endpoint); !ok {
 			return "" // the endpoints of other protocols can hold passwords
 		}
 		return strings.TrimSpace(r.Endpoint + " " + names(r.Attributes))

@@ -14,7 +14,7 @@ func (s *Server) rejectChangefeedTarget(source, destination string) error {
 		}
 		return nil
 	}
-	redrivesHere := s.opts.redrivesTo(source)
+	redrivesHere := s.broker.RedrivesTo(source)
 	feeds := s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool { return q.Changefeed && redrivesHere(q) })
 	if len(feeds) > 0 {
 		return api.Errorf(api.InvalidParameterValue,

@@ -21,22 +21,22 @@ type consoleView struct{ *Overview }
 // Console returns the server's interface for the web console.
 func (s *Server) Console() console.Gateway { return consoleView{s.Overview()} }
 
-func (v consoleView) All(yield func(*catalog.Queue) bool) { v.s.allQueues(yield) }
+func (v consoleView) All(yield func(*catalog.Queue) bool) { v.s.broker.All(yield) }
 
-func (v consoleView) ARN(name string) string { return v.s.opts.arn(name) }
+func (v consoleView) ARN(name string) string { return v.s.broker.ARN(name) }
 
-func (v consoleView) NameOfARN(arn string) string { return v.s.opts.nameOfARN(arn) }
+func (v consoleView) NameOfARN(arn string) string { return v.s.broker.NameOfARN(arn) }
 
 func (v consoleView) InUse(q *catalog.Queue) bool {
-	return v.s.opts.Consumer.Open(identity(q)) || v.s.opts.Pool.Figures(q.Topic) != nil
+	return v.s.broker.IsOpen(q) || v.s.opts.Pool.Figures(q.Topic) != nil
 }
 
 func (v consoleView) Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error) {
-	return v.s.depth(ctx, q)
+	return v.s.broker.Depth(ctx, q)
 }
 
 func (v consoleView) LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool) {
-	return v.s.opts.Consumer.LoadedDepth(ctx, identity(q))
+	return v.s.broker.LoadedDepth(ctx, q)
 }
 
 // Call runs an action from the route table, as serve does for a JSON request without an access key.

@@ -121,7 +121,7 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 			}
 		}
 	}
-	q, err := s.queues.get(ctx, d.Name)
+	q, err := s.broker.Lookup(ctx, d.Name)
 	if err != nil {
 		return err
 	}

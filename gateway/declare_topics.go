@@ -17,7 +17,7 @@ func (s *Server) DeclareTopics(ctx context.Context, all []declared.Topic) error 
 	if err := declared.Check(all); err != nil || len(all) == 0 {
 		return err
 	}
-	defer s.TellChange(ctx)
+	defer s.broker.BroadcastCatalog(ctx)
 	for _, t := range all {
 		err := s.declareTopic(ctx, &t)
 		for i := 0; err == nil && i < len(t.Subscriptions); i++ {
@@ -44,7 +44,7 @@ func (s *Server) declareTopic(ctx context.Context, d *declared.Topic) error {
 	if err != nil {
 		return err
 	}
-	t, created, err := s.topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), stored, d.Tags)
+	t, created, err := s.broker.Topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), stored, d.Tags)
 	if err != nil || created {
 		return err
 	}
@@ -57,7 +57,7 @@ func (s *Server) declareTopic(ctx context.Context, d *declared.Topic) error {
 		return err
 	}
 	if changed := differing(d.Tags, t.Tags); len(changed) > 0 {
-		if err := s.topics.TagTopic(ctx, d.Name, changed, nil); err != nil {
+		if err := s.broker.Topics.TagTopic(ctx, d.Name, changed, nil); err != nil {
 			return err
 		}
 	}
@@ -68,7 +68,7 @@ func (s *Server) declareTopic(ctx context.Context, d *declared.Topic) error {
 	if changes, err := update(t); err != nil || len(changes) == 0 {
 		return err
 	}
-	_, err = s.topics.UpdateTopic(ctx, d.Name, update)
+	_, err = s.broker.Topics.UpdateTopic(ctx, d.Name, update)
 	return err
 }
 
@@ -80,13 +80,13 @@ func (s *Server) declareSubscription(ctx context.Context, topic string, d *decla
 	if err != nil {
 		return err
 	}
-	for _, name := range []string{d.Queue, s.opts.nameOfARN(sns.DeadLetterARN(stored))} {
+	for _, name := range []string{d.Queue, s.broker.NameOfARN(sns.DeadLetterARN(stored))} {
 		if err := s.requireQueue(ctx, name); err != nil {
 			return err
 		}
 	}
-	stored[sns.AttrEndpoint], stored[sns.AttrPrincipal] = s.opts.arn(d.Queue), s.callerARN(nil)
-	sub, created, err := s.topics.Subscribe(ctx, topic, d.Queue, stored)
+	stored[sns.AttrEndpoint], stored[sns.AttrPrincipal] = s.broker.ARN(d.Queue), s.callerARN(nil)
+	sub, created, err := s.broker.Topics.Subscribe(ctx, topic, d.Queue, stored)
 	if err != nil || created {
 		return err
 	}
@@ -97,7 +97,7 @@ func (s *Server) declareSubscription(ctx context.Context, topic string, d *decla
 	if changes, err := update(sub); err != nil || len(changes) == 0 {
 		return err
 	}
-	_, err = s.topics.UpdateSubscription(ctx, topic, sub.ID, update)
+	_, err = s.broker.Topics.UpdateSubscription(ctx, topic, sub.ID, update)
 	return err
 }
 
@@ -107,7 +107,7 @@ func (s *Server) requireQueue(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
 	}
-	_, err := s.queues.get(ctx, name)
+	_, err := s.broker.Lookup(ctx, name)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return sns.Errorf(sns.NotFound, "the queue %q does not exist: declare it under queues", name)
 	}

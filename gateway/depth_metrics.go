@@ -148,10 +148,10 @@ func (m *DepthMetrics) Close() {
 // queues exceed the bound.
 func (m *DepthMetrics) selectQueues() (queues []catalog.Queue, targets map[string]bool, omitted int) {
 	policies := make(map[string]bool)
-	for q := range m.s.allQueues {
+	for q := range m.s.broker.All {
 		policies[q.Attributes[api.AttrRedrivePolicy]] = true
 		switch {
-		case m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name), !m.s.owns(q):
+		case m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name), !m.s.broker.Owns(q):
 		case len(queues) < m.opts.MaxQueues:
 			queues = append(queues, *q)
 		default:
@@ -161,21 +161,10 @@ func (m *DepthMetrics) selectQueues() (queues []catalog.Queue, targets map[strin
 	targets = make(map[string]bool)
 	for text := range policies {
 		if policy, err := api.ParseRedrive(text); err == nil && policy.MaxReceive > 0 {
-			targets[m.s.opts.nameOfARN(policy.TargetARN)] = true
+			targets[m.s.broker.NameOfARN(policy.TargetARN)] = true
 		}
 	}
 	return queues, targets, omitted
-}
-
-// owns reports whether this gateway owns a queue. One that is cut off from the others owns none,
-// because they may have taken over.
-func (s *Server) owns(q *catalog.Queue) bool {
-	if s.opts.Homes == nil {
-		return true
-	}
-	spec := identity(q)
-	key := spec.Key()
-	return s.opts.Homes.Here(key) && s.opts.Homes.Mandate(key)
 }
 
 // current returns the depth of a queue and the time at which it held.
@@ -186,7 +175,7 @@ func (m *DepthMetrics) current(ctx context.Context, q *catalog.Queue) (consumer.
 	now := time.Now()
 	// While the server is unreachable, memory does not show what others have written.
 	if ctx.Err() == nil && (sample.failingSince.IsZero() || now.Sub(sample.failingSince) < depthMaxAge) {
-		if d, ok := m.s.opts.Consumer.LoadedDepth(ctx, identity(q)); ok {
+		if d, ok := m.s.broker.LoadedDepth(ctx, q); ok {
 			return d, now, true
 		}
 	}
@@ -243,7 +232,7 @@ func (m *DepthMetrics) refreshQueue(ctx context.Context, key depthKey) error {
 	if !found || q.Incarnation != key.incarnation {
 		return nil
 	}
-	d, err := m.s.depth(ctx, &q)
+	d, err := m.s.broker.Depth(ctx, &q)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sample, exported := m.samples[key]

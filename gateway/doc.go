@@ -8,12 +8,10 @@
 // the types of package api, and package wire decodes and encodes both protocols. apierr.go maps
 // every error to an SQS error.
 //
-// Operations on a queue's shared consumer go through dispatch*.go, which runs them locally or, in
-// cluster mode, at the queue owner that package homes selects. forward*.go encodes operations for
-// other gateways and serves theirs. Message move tasks are catalog records that package movetask runs.
+// The actions, the admin API's Overview and the console call package broker, which runs an operation
+// at the queue owner. Message move tasks are catalog records that package movetask runs.
 //
-// Most work runs on the goroutine of its request. The package starts goroutines for three purposes:
-//   - A long poll that is forwarded or retried has one that watches for a disconnect or shutdown.
+// Most work runs on the goroutine of its request. The package starts goroutines for two purposes:
 //   - Overview counts messages concurrently, and waits for the counts before it returns.
 //   - DepthMetrics refreshes in the background after a scrape. Its Close waits for the refresh.
 //

@@ -14,7 +14,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -453,49 +452,3 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 func (f readerFunc) Close() error               { return nil }
-
-func TestCooldown(t *testing.T) {
-	t.Parallel()
-	now := time.Unix(1000, 0)
-	c := newCooldown(time.Minute, func() time.Time { return now })
-	if !c.mark("a") || c.mark("a") || !c.cooling("a") || c.cooling("b") {
-		t.Error("a mark must hold for its name only")
-	}
-	now = now.Add(time.Minute)
-	if c.cooling("a") || !c.mark("a") {
-		t.Error("a mark must end after the period")
-	}
-	c.clear("a")
-	if !c.mark("a") {
-		t.Error("a mark that was taken back holds")
-	}
-	for i := range 3 * maxCooling {
-		now = now.Add(time.Millisecond)
-		c.mark(fmt.Sprint(i))
-	}
-	if len(c.last) > maxCooling {
-		t.Errorf("%d names are remembered", len(c.last))
-	}
-	off := newCooldown(0, func() time.Time { return now })
-	if first, second := off.mark("a"), off.mark("a"); !first || !second || off.cooling("a") {
-		t.Error("no period, no cooldown")
-	}
-}
-
-func TestDistinct(t *testing.T) {
-	t.Parallel()
-	message := func(id, group string) outgoing {
-		return outgoing{message: codec.Message{DeduplicationID: id, GroupID: group}}
-	}
-	bad := message("a", "g")
-	bad.err = errors.New("refused")
-	out := []outgoing{bad, message("a", "g"), message("a", "h"), message("b", "g"), message("a", "g")}
-	firsts, same := distinct(out, false)
-	if fmt.Sprint(firsts, same) != "[1 3] [-1 -1 1 -1 1]" {
-		t.Errorf("over the queue: %v %v", firsts, same)
-	}
-	firsts, same = distinct(out, true)
-	if fmt.Sprint(firsts, same) != "[1 2 3] [-1 -1 -1 -1 1]" {
-		t.Errorf("per group: %v %v", firsts, same)
-	}
-}

@@ -1,18 +1,21 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
 	"sync"
 	"time"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/tracing"
+	"sqsgate/partition"
 )
 
 // event describes a finished request. It is logged as one line, at debug level, or as a warning
-// for a server error that unserved does not report.
+// for a server error that trackOutage does not report.
 type event struct {
 	start     time.Time
 	requestID string
@@ -46,7 +49,7 @@ func (s *Server) finish(r *http.Request, e *event) {
 		s.finishTrace(e)
 	}
 	level := slog.LevelDebug
-	reported := s.unserved.observe(r.Context(), e, e.start.Add(took))
+	reported := s.trackOutage(r.Context(), e, e.start.Add(took))
 	if e.status >= http.StatusInternalServerError && r.Context().Err() == nil && !reported {
 		level = slog.LevelWarn
 	}
@@ -93,6 +96,24 @@ func (s *Server) finish(r *http.Request, e *event) {
 		attrs = append(attrs, slog.Bool("client_gone", true))
 	}
 	s.opts.Logger.LogAttrs(r.Context(), level, "request", attrs...)
+}
+
+// trackOutage records whether a finished request found its queue available. It returns true for a
+// failure that has been reported, which needs no warning of its own.
+func (s *Server) trackOutage(ctx context.Context, e *event, now time.Time) (reported bool) {
+	if e.status == http.StatusServiceUnavailable || errors.Is(e.cause, partition.ErrThrottled) {
+		s.broker.RequestFailed.Store(true)
+	}
+	switch {
+	case e.queue == "", e.action == "CreateQueue": // there is no queue to serve yet
+	case e.status == http.StatusOK:
+		s.broker.Outages.Succeeded(ctx, e.queue, e.action)
+	// The process's limits, a lost response and a client that left say nothing about the queue.
+	case e.status == http.StatusServiceUnavailable && ctx.Err() == nil &&
+		!errors.Is(e.cause, errOverload) && !errors.Is(e.cause, consumer.ErrInDoubt):
+		return s.broker.Outages.Failed(ctx, e.queue, e.action, e.requestID, e.cause, now)
+	}
+	return false
 }
 
 func protocolName(f wire.Format) string {

@@ -3,7 +3,6 @@ package gateway
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"sqsgate/gateway/api"
@@ -55,24 +54,6 @@ func TestKeyLimitsReloaded(t *testing.T) {
 	if newCallers(nil, nil, after) != nil {
 		t.Error("callers without a verifier")
 	}
-}
-
-// Long polls that were waiting during a key reload end at shutdown like any others.
-func TestReloadKeepsWaits(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := edge(nil)
-		a := &attempt{s: s, op: operation{kind: opReceive}}
-		waits, cancel := a.untilDisconnect(t.Context())
-		defer cancel()
-		synctest.Wait() // it waits
-		s.SetAuth(nil, nil)
-		s.EndWaits()
-		synctest.Wait()
-		if waits.Err() == nil {
-			t.Error("the poll goes on")
-		}
-	})
 }
 
 // The released body of a waiting long poll does not count against the key either.

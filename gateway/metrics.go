@@ -19,14 +19,10 @@ type metrics struct {
 	inFlight    prometheus.Gauge
 	panics      prometheus.Counter
 	undecodable prometheus.Counter
-	released    prometheus.Counter
 }
 
-func newMetrics(r prometheus.Registerer, unservedQueues func() float64) *metrics {
+func newMetrics(r prometheus.Registerer) *metrics {
 	f := promauto.With(r) // a nil Registerer leaves them unregistered
-	f.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_gateway_queues_unserved", Help: "Queues whose latest requests ended in ServiceUnavailable; /queuez lists the causes.",
-	}, unservedQueues)
 	return &metrics{
 		requests: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "sqsgate_gateway_requests_total", Help: "Completed requests, by action, protocol and error code.",
@@ -53,16 +49,11 @@ func newMetrics(r prometheus.Registerer, unservedQueues func() float64) *metrics
 		undecodable: f.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_gateway_undecodable_items_total", Help: "Metadata items of received messages that could not be decoded.",
 		}),
-		released: f.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_gateway_returned_messages_total", Help: "Received messages that were released because the response could not be delivered.",
-		}),
 	}
 }
 
 func (m *metrics) observe(e *event, took time.Duration) {
-	action, code := e.action, e.code
-	action = cmp.Or(action, "unknown")
-	code = cmp.Or(code, "OK")
+	action, code := cmp.Or(e.action, "unknown"), cmp.Or(e.code, "OK")
 	m.requests.WithLabelValues(action, protocolName(e.format), code).Inc()
 	m.durations.WithLabelValues(action).Observe(took.Seconds())
 	if e.messages > 0 {

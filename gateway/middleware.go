@@ -92,6 +92,7 @@ func (s *Server) observe(next http.Handler) http.Handler {
 		x.event.start = s.opts.Now()
 		if s.opts.Tracer != nil {
 			x.event.trace = tracing.Begin(r.Header)
+			x.event.trace.ErrorCode = waitErrorType
 		}
 		x.event.requestID = newRequestID()
 		x.event.format = wire.FormatOf(r.Header)

@@ -12,6 +12,7 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns/topics"
 	"sqsgate/partition"
 )
 
@@ -41,7 +42,7 @@ func (o *Overview) List(ctx context.Context, prefix, after string, most int) (li
 	for _, q := range c.Entries(prefix, after, most) {
 		list = append(list, admin.QueueEntry{
 			Name: q.Name, FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer, Created: q.Created,
-			Home: o.home(&q), Open: o.s.opts.Consumer.Open(identity(&q)), Trouble: text(c.Trouble(q.Name)),
+			Home: o.s.broker.Owner(&q), Open: o.s.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
 		})
 	}
 	return list, trouble, nil
@@ -60,9 +61,9 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	seen, age := o.overview(ctx, &q)
 	out := &admin.Queue{
 		Version: admin.APIVersion, Time: opts.Now().UnixMilli(),
-		Name: q.Name, ARN: opts.arn(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
+		Name: q.Name, ARN: o.s.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
 		Created: q.Created, Modified: max(q.Created, q.Modified),
-		Home:  o.home(&q),
+		Home:  o.s.broker.Owner(&q),
 		State: state(&seen), Troubles: []string{},
 		Attributes: shownAttributes(&q), Tags: map[string]string{},
 		Counts: admin.QueueCounts{
@@ -88,19 +89,10 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	return out, nil
 }
 
-// home returns the name of the queue owner, or "" in standalone mode.
-func (o *Overview) home(q *catalog.Queue) string {
-	if o.s.opts.Homes == nil || o.s.opts.Homes.Standalone() {
-		return ""
-	}
-	spec := identity(q)
-	return o.s.opts.Homes.Home(spec.Key())
-}
-
 // Gateways implements admin.Queues.
 func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	list := &admin.GatewayList{Version: admin.APIVersion, Gateways: []admin.Gateway{}}
-	if o.s.opts.Homes == nil || o.s.opts.Homes.Standalone() {
+	if !o.s.broker.Clustered() {
 		return list, nil
 	}
 	c := o.s.opts.Catalog
@@ -109,8 +101,8 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	}
 	list.Several, list.Trouble = true, text(o.s.opts.Homes.Ready())
 	troubles, queues := o.s.opts.Homes.Troubles(), make(map[string]int)
-	for q := range o.s.allQueues {
-		queues[o.home(q)]++
+	for q := range o.s.broker.All {
+		queues[o.s.broker.Owner(q)]++
 	}
 	for _, m := range o.s.opts.Homes.Members() {
 		list.Gateways = append(list.Gateways, admin.Gateway{
@@ -118,23 +110,6 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 		})
 	}
 	return list, nil
-}
-
-// allQueues iterates over the queues of the catalog in order of name.
-func (s *Server) allQueues(yield func(*catalog.Queue) bool) {
-	const pageSize = 1000 // The catalog is locked for one page at a time.
-	for after := ""; ; {
-		page := s.opts.Catalog.Entries("", after, pageSize)
-		for i := range page {
-			if !yield(&page[i]) {
-				return
-			}
-			after = page[i].Name
-		}
-		if len(page) < pageSize {
-			return
-		}
-	}
 }
 
 func state(seen *consumer.Overview) string {
@@ -167,10 +142,10 @@ func (o *Overview) deadLetter(q *catalog.Queue) admin.DeadLetter {
 	out := admin.DeadLetter{Sources: []string{}}
 	if policy, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]); err == nil && policy.MaxReceive > 0 {
 		out.MaxReceiveCount = policy.MaxReceive
-		out.Target = cmp.Or(opts.nameOfARN(policy.TargetARN), policy.TargetARN)
+		out.Target = cmp.Or(o.s.broker.NameOfARN(policy.TargetARN), policy.TargetARN)
 		out.TargetExists = opts.Catalog.Has(out.Target)
 	}
-	sources := opts.Catalog.Select("", shownSources+1, opts.redrivesTo(q.Name))
+	sources := opts.Catalog.Select("", shownSources+1, o.s.broker.RedrivesTo(q.Name))
 	if out.SourcesOmitted = len(sources) > shownSources; out.SourcesOmitted {
 		sources = sources[:shownSources]
 	}
@@ -228,3 +203,6 @@ func text(err error) string {
 	}
 	return err.Error()
 }
+
+// SNS returns the SNS topics and subscriptions, for the admin API.
+func (o *Overview) SNS() *topics.Service { return o.s.broker.Topics }

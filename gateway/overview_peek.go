@@ -12,9 +12,9 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/consumer/lease"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/broker"
 )
 
 // peekTimeout bounds a peek, including the retries while the queue changes its owner.
@@ -54,7 +54,7 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 }
 
 // peek gets a page from the queue owner, and returns it with the token of the next one.
-func (o *Overview) peek(ctx context.Context, name string, query *admin.MessageQuery, blocking bool) ([]peekEntry, string, error) {
+func (o *Overview) peek(ctx context.Context, name string, query *admin.MessageQuery, blocking bool) ([]broker.PageEntry, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
 	defer cancel()
 	c := o.s.opts.Catalog
@@ -65,37 +65,32 @@ func (o *Overview) peek(ctx context.Context, name string, query *admin.MessageQu
 	if !ok {
 		return nil, "", admin.ErrNoQueue
 	}
-	q := o.s.queues.parse(found).now(c)
+	q := o.s.broker.QueueOf(&found)
 	request, err := peekRequest(q, query, blocking)
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", admin.ErrInvalidQuery, err)
 	}
-	out := o.s.dispatch(ctx, q, &operation{kind: opPeek, peek: request})
+	page, err := o.s.broker.Peek(ctx, q, request)
 	switch {
-	case errors.Is(out.err, consumer.ErrNoPartition):
+	case errors.Is(err, consumer.ErrNoPartition):
 		return nil, "", fmt.Errorf("%w: the queue has no partition %d", admin.ErrInvalidQuery, request.Partition)
-	case isGone(out.err):
+	case broker.IsGone(err):
 		return nil, "", admin.ErrNoQueue
-	case out.err != nil:
-		return nil, "", fmt.Errorf("%w: %s", admin.ErrUnavailable, strings.ReplaceAll(out.err.Error(), "\n", "; "))
-	case out.peeked.Next == nil:
-		return out.peeked.Entries, "", nil
+	case err != nil:
+		return nil, "", fmt.Errorf("%w: %s", admin.ErrUnavailable, strings.ReplaceAll(err.Error(), "\n", "; "))
+	case page.Next == nil:
+		return page.Entries, "", nil
 	}
-	token := fmt.Appendf(nil, peekToken, q.Incarnation, out.peeked.Next.Partition, out.peeked.Next.Offset)
-	return out.peeked.Entries, base64.RawURLEncoding.EncodeToString(token), nil
+	token := fmt.Appendf(nil, peekToken, q.Incarnation, page.Next.Partition, page.Next.Offset)
+	return page.Entries, base64.RawURLEncoding.EncodeToString(token), nil
 }
 
 // peekToken is the format of a decoded page token: incarnation, partition and offset.
 const peekToken = "%x.%d.%d\n"
 
-// stateNames returns the admin API's names of the message states, by lease.State.
-func stateNames() []string {
-	return []string{lease.StateVisible: admin.MessageVisible, lease.StateInFlight: admin.MessageInFlight, lease.StateDelayed: admin.MessageDelayed}
-}
-
 // peekRequest checks a query and converts it. Its errors are meant for the user.
-func peekRequest(q *queue, query *admin.MessageQuery, blocking bool) (*forward.Peek, error) {
-	state := slices.Index(stateNames(), query.State)
+func peekRequest(q *broker.Queue, query *admin.MessageQuery, blocking bool) (*forward.Peek, error) {
+	state := slices.Index(broker.StateNames(), query.State)
 	switch {
 	case state < 0:
 		return nil, fmt.Errorf("state is %.64q and must be visible, in_flight or delayed", query.State)
@@ -130,14 +125,8 @@ func peekRequest(q *queue, query *admin.MessageQuery, blocking bool) (*forward.P
 			return nil, errors.New("page_token belongs to a list of another partition")
 		}
 	}
-	if !validPeek(p) {
+	if !broker.ValidPeek(p) {
 		return nil, errors.New("a position or a limit is out of range")
 	}
 	return p, nil
-}
-
-// validPeek reports whether the numbers of a peek are in range.
-func validPeek(p *forward.Peek) bool {
-	return p != nil && p.Partition >= 0 && p.Offset >= 0 && int(p.State) < len(stateNames()) &&
-		p.Max >= 1 && p.Max <= admin.MaxMessageLimit && p.BodyLimit >= 1 && p.BodyLimit <= admin.MaxBodyLimit
 }

@@ -22,7 +22,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if err != nil {
 		return err
 	}
-	name := s.opts.nameOfARN(policy.TargetARN)
+	name := s.broker.NameOfARN(policy.TargetARN)
 	if name == "" {
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "Invalid value for deadLetterTargetArn.")
 	}
@@ -32,7 +32,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if c != nil && !mayDo(c.caller, "SendMessage", name) {
 		return denied(policy.TargetARN)
 	}
-	target, err := s.queues.get(ctx, name)
+	target, err := s.broker.Lookup(ctx, name)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound), errors.Is(err, catalog.ErrInvalidName):
 		return api.RedriveTargetMissing(value)
@@ -45,7 +45,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	case target.Name == source:
 		return api.RedriveToItself(value)
 	case !api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {
-		return s.opts.nameOfARN(arn) == source && s.opts.foreignARN(c, arn) == ""
+		return s.broker.NameOfARN(arn) == source && s.opts.foreignARN(c, arn) == ""
 	}):
 		return api.RedriveRefused(policy)
 	}

@@ -104,11 +104,11 @@ func timed[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 func changing[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	return timed(s, func(ctx context.Context, c *call, r *Req) (*Res, error) {
 		c.event.change = r
-		wait := s.startWait(ctx)
+		wait := s.opts.Tracer.StartWait(ctx)
 		res, err := run(ctx, c, r)
-		wait.end("catalog", "change", err)
+		wait.End("catalog", "change", err)
 		if err == nil {
-			s.TellChange(ctx)
+			s.broker.BroadcastCatalog(ctx)
 		}
 		return res, err
 	})

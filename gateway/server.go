@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,22 +12,19 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/browser"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/sns/topics"
 )
 
 // Server serves the SQS API. It is safe for concurrent use.
 type Server struct {
 	opts      Options
+	broker    *broker.Broker
 	metrics   *metrics
 	routes    map[string]route
 	snsRoutes map[string]snsRoute
 	handler   http.Handler
-	queues    *queues
-	topics    *topics.Service
-	purged    *cooldown
-	deleted   *cooldown
 	// deadlines is indexed by the wait time of a request, in seconds.
 	deadlines [api.MaxWaitSeconds + 1]deadlines
 	// prefix is the path of PublicURL, which a proxy may pass on.
@@ -44,14 +40,9 @@ type Server struct {
 	draining    atomic.Bool
 	bodies      bodies
 	responses   responses
-	recent      recentWrites
-	unserved    *unserved
-	// waits is canceled by EndWaits.
-	waits    context.Context
-	endWaits context.CancelFunc
-	overload overload
-	dates    dates
-	encoders sync.Pool // of *wire.Encoder
+	overload    overload
+	dates       dates
+	encoders    sync.Pool // of *wire.Encoder
 }
 
 // New creates a Server.
@@ -62,15 +53,10 @@ func New(opts Options) (*Server, error) {
 	}
 	s := &Server{
 		opts:      opts,
-		queues:    newQueues(opts),
+		metrics:   newMetrics(opts.Registerer),
 		bodies:    bodies{newBudget(opts.MaxInFlightBytes)},
 		responses: responses{newBudget(opts.MaxAnswerBytes)},
-		purged:    newCooldown(opts.PurgeCooldown, opts.Now),
-		deleted:   newCooldown(opts.DeleteCooldown, opts.Now),
 	}
-	s.unserved = newUnserved(opts.Logger, func() bool { return opts.Catalog.Ready() != nil })
-	s.metrics = newMetrics(opts.Registerer, func() float64 { return float64(len(s.unserved.list(opts.Now()))) })
-	s.waits, s.endWaits = context.WithCancel(context.Background())
 	s.callers.Store(newCallers(opts.Auth, opts.KeyLimits, nil))
 	s.maxInFlight.Store(int64(opts.MaxInFlight))
 	for seconds := range s.deadlines {
@@ -84,7 +70,12 @@ func New(opts Options) (*Server, error) {
 	if s.origins, err = browser.NewOrigins(opts.Origins); err != nil {
 		return nil, fmt.Errorf("gateway: origins: %w", err)
 	}
-	s.topics = newTopics(s)
+	s.broker = broker.New(&broker.Backend{Catalog: opts.Catalog, Pool: opts.Pool, Consumer: opts.Consumer, Homes: opts.Homes}, broker.Options{
+		Names:     broker.Names{Database: opts.Database, QueueRoot: opts.QueueRoot, DefaultConsumer: opts.DefaultConsumer, Region: opts.Region, Account: opts.Account},
+		PublicURL: opts.PublicURL, Encodings: opts.Encodings,
+		RequestTimeout: opts.RequestTimeout, PurgeCooldown: opts.PurgeCooldown, DeleteCooldown: opts.DeleteCooldown,
+		Tracer: opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
+	})
 	s.routes, s.snsRoutes = s.table(), s.snsTable()
 	s.handler = s.router()
 	return s, nil

@@ -67,7 +67,7 @@ func (s *Server) mayDoOnQueue(c *call, action, name string) error {
 	if c == nil || mayDo(c.caller, action, name) {
 		return nil
 	}
-	return s.deniedSNS(c, "sqs:"+action, s.opts.arn(name))
+	return s.deniedSNS(c, "sqs:"+action, s.broker.ARN(name))
 }
 
 func (s *Server) deniedSNS(c *call, action, resource string) error {
@@ -77,13 +77,13 @@ func (s *Server) deniedSNS(c *call, action, resource string) error {
 // visibleTopics returns, in order, the topics after a cursor that the caller may use with this
 // action. Without authentication it stops at listLimit.
 func (s *Server) visibleTopics(ctx context.Context, c *call, after string) ([]topics.Topic, error) {
-	list, err := s.topics.Topics(ctx, after, c.listLimit())
+	list, err := s.broker.Topics.Topics(ctx, after, c.listLimit())
 	return slices.DeleteFunc(list, func(t topics.Topic) bool { return !c.mayTopic(t.Name) }), err
 }
 
 // visibleSubscriptions is visibleTopics for the subscriptions of a topic, or of all topics if topic is "".
 func (s *Server) visibleSubscriptions(ctx context.Context, c *call, topic, after string) ([]topics.Subscription, error) {
-	list, err := s.topics.Subscriptions(ctx, topic, after, c.listLimit())
+	list, err := s.broker.Topics.Subscriptions(ctx, topic, after, c.listLimit())
 	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return !c.mayTopic(sub.Topic) }), err
 }
 

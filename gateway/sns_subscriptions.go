@@ -41,7 +41,7 @@ func (s *Server) subscribe(ctx context.Context, c *call, r *sns.SubscribeRequest
 	}
 	defer done()
 	stored[sns.AttrEndpoint], stored[sns.AttrPrincipal] = r.Endpoint, s.callerARN(c)
-	sub, created, err := s.topics.Subscribe(ctx, topic, queue, stored)
+	sub, created, err := s.broker.Topics.Subscribe(ctx, topic, queue, stored)
 	if err == nil && !created {
 		err = sns.CheckRepeatedSubscription(r.Attributes, stored, sub.Attributes)
 	}
@@ -51,7 +51,7 @@ func (s *Server) subscribe(ctx context.Context, c *call, r *sns.SubscribeRequest
 // deliveryTarget returns the canonical name of the queue in an ARN, if the caller may send to it. what
 // describes the ARN in errors.
 func (s *Server) deliveryTarget(c *call, what, arn string) (string, error) {
-	name := s.opts.nameOfARN(arn)
+	name := s.broker.NameOfARN(arn)
 	if !api.ValidName(name) || len(arn) > sns.MaxARNBytes {
 		return "", sns.Invalid("%s", what)
 	}
@@ -86,7 +86,7 @@ func (s *Server) unsubscribe(ctx context.Context, c *call, r *sns.ResourceReques
 	if err != nil {
 		return nil, err
 	}
-	return &api.Nothing{}, ifMissing(s.topics.Unsubscribe(ctx, arn.Topic, arn.Subscription), nil)
+	return &api.Nothing{}, ifMissing(s.broker.Topics.Unsubscribe(ctx, arn.Topic, arn.Subscription), nil)
 }
 
 // getSubscriptionAttributes serves GetSubscriptionAttributes.
@@ -95,7 +95,7 @@ func (s *Server) getSubscriptionAttributes(ctx context.Context, c *call, r *sns.
 	if err != nil {
 		return nil, err
 	}
-	sub, err := s.topics.Subscription(ctx, arn.Topic, arn.Subscription)
+	sub, err := s.broker.Topics.Subscription(ctx, arn.Topic, arn.Subscription)
 	if err != nil {
 		return nil, ifMissing(err, errNoSubscription)
 	}
@@ -108,7 +108,7 @@ func (s *Server) setSubscriptionAttributes(ctx context.Context, c *call, r *sns.
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.topics.UpdateSubscription(ctx, arn.Topic, arn.Subscription, func(sub topics.Subscription) (map[string]string, error) {
+	_, err = s.broker.Topics.UpdateSubscription(ctx, arn.Topic, arn.Subscription, func(sub topics.Subscription) (map[string]string, error) {
 		stored, err := s.checkSubscription(c, sub.Topic, sub.Queue, map[string]string{r.Name: r.Value}, sub.Attributes)
 		return map[string]string{r.Name: stored[r.Name]}, err
 	})

@@ -30,7 +30,7 @@ func (s *Server) createTopic(ctx context.Context, c *call, r *sns.CreateTopicReq
 		return nil, err
 	}
 	defer done()
-	t, created, err := s.topics.CreateTopic(ctx, r.Name, sns.IsFIFO(r.Name), stored, r.Tags)
+	t, created, err := s.broker.Topics.CreateTopic(ctx, r.Name, sns.IsFIFO(r.Name), stored, r.Tags)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (s *Server) deleteTopic(ctx context.Context, c *call, r *sns.ResourceReques
 	if err != nil {
 		return nil, err
 	}
-	return &api.Nothing{}, ifMissing(s.topics.DeleteTopic(ctx, name), nil)
+	return &api.Nothing{}, ifMissing(s.broker.Topics.DeleteTopic(ctx, name), nil)
 }
 
 // getTopicAttributes serves GetTopicAttributes.
@@ -85,7 +85,7 @@ func (s *Server) getTopicAttributes(ctx context.Context, c *call, r *sns.Resourc
 	if err != nil {
 		return nil, err
 	}
-	subscriptions, err := s.topics.Subscriptions(ctx, t.Name, "", math.MaxInt)
+	subscriptions, err := s.broker.Topics.Subscriptions(ctx, t.Name, "", math.MaxInt)
 	return new(s.describeTopic(&t).Describe(len(subscriptions))), err
 }
 
@@ -95,7 +95,7 @@ func (s *Server) topic(ctx context.Context, c *call, parameter, arn string) (top
 	if err != nil {
 		return topics.Topic{}, err
 	}
-	return s.topics.Topic(ctx, name)
+	return s.broker.Topics.Topic(ctx, name)
 }
 
 // setTopicAttributes serves SetTopicAttributes, which sets one attribute.
@@ -104,7 +104,7 @@ func (s *Server) setTopicAttributes(ctx context.Context, c *call, r *sns.SetAttr
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
+	_, err = s.broker.Topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
 		set := map[string]string{r.Name: r.Value}
 		stored, err := sns.CheckTopicAttributes(name, set, t.Attributes)
 		return map[string]string{r.Name: stored[r.Name]}, cmp.Or(s.mayAlterSource(c, t.Attributes[sns.AttrYdbTopic], set), err)
@@ -146,7 +146,7 @@ func (s *Server) tagResource(ctx context.Context, c *call, r *sns.TagRequest) (*
 		err = sns.CheckTags(r.Tags, t.Tags)
 	}
 	if err == nil {
-		err = s.topics.TagTopic(ctx, t.Name, r.Tags, nil)
+		err = s.broker.Topics.TagTopic(ctx, t.Name, r.Tags, nil)
 	}
 	return &api.Nothing{}, ifMissing(err, errNoResource)
 }
@@ -155,7 +155,7 @@ func (s *Server) tagResource(ctx context.Context, c *call, r *sns.TagRequest) (*
 func (s *Server) untagResource(ctx context.Context, c *call, r *sns.UntagRequest) (*api.Nothing, error) {
 	t, err := s.topic(ctx, c, "ResourceArn", r.ARN)
 	if err == nil {
-		err = s.topics.TagTopic(ctx, t.Name, nil, r.Keys)
+		err = s.broker.Topics.TagTopic(ctx, t.Name, nil, r.Keys)
 	}
 	return &api.Nothing{}, ifMissing(err, errNoResource)
 }

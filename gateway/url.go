@@ -99,7 +99,7 @@ func (s *Server) nameOf(r *http.Request, queueURL string) (string, error) {
 		return "", err
 	}
 	if strings.Contains(path, ":") {
-		if name := s.opts.nameOfARN(path); name != "" {
+		if name := s.broker.NameOfARN(path); name != "" {
 			return name, nil
 		}
 	}
@@ -152,45 +152,9 @@ func (s *Server) nameOfPath(path string) (name string, address bool) {
 		return rest, rest != ""
 	}
 	if rest, ok := strings.CutPrefix(path, "v1/"); ok {
-		if name, ok := s.opts.nativeName(rest); ok {
+		if name, ok := s.broker.NativeName(rest); ok {
 			return name, true
 		}
 	}
 	return path, false
-}
-
-// nativeName parses the part of a native queue URL after /v1/: the database, the topic and the
-// consumer, each prefixed with its length in bytes, followed by .fifo for a FIFO queue.
-func (o *Options) nativeName(rest string) (string, bool) {
-	var parts [3]string
-	for i := range parts {
-		digits, after, ok := strings.Cut(rest, "/")
-		n, err := strconv.Atoi(digits)
-		if !ok || err != nil || n < 0 || n > len(after) {
-			return "", false
-		}
-		parts[i], rest = after[:n], after[n:]
-		if i < len(parts)-1 {
-			if rest, ok = strings.CutPrefix(rest, "/"); !ok {
-				return "", false
-			}
-		}
-	}
-	database, topic, consumer := parts[0], strings.TrimPrefix(parts[1], "/"), parts[2]
-	if rest != "" && !strings.EqualFold(rest, ".fifo") {
-		return "", false
-	}
-	if o.QueueRoot != "" {
-		var below bool
-		if topic, below = strings.CutPrefix(topic, o.QueueRoot+"/"); !below {
-			return "", false
-		}
-	}
-	if database != o.Database || topic == "" {
-		return "", false
-	}
-	if consumer != o.DefaultConsumer {
-		topic += "@" + consumer
-	}
-	return topic, true
 }

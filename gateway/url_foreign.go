@@ -3,10 +3,13 @@ package gateway
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/sigv4"
 )
 
 // foreignName returns the queue name in the path of another server's queue URL, or "" if the path
@@ -56,7 +59,7 @@ func (s *Server) queueName(ctx context.Context, c *call, queueURL string) (strin
 	if _, known := queues.Look(name); known || !c.may(path) {
 		return name, nil
 	}
-	if _, err = s.queues.get(ctx, path); errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) {
+	if _, err = s.broker.Lookup(ctx, path); errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) {
 		return name, nil
 	}
 	return path, err
@@ -68,4 +71,32 @@ func (s *Server) isForeignURL(r *http.Request, queueURL string) bool {
 	path, err := pathOf(r, queueURL)
 	_, own := s.nameOfPath(path)
 	return err == nil && !own && strings.HasPrefix(path, "/")
+}
+
+// elasticMQRegion is the region in the ARNs of ElasticMQ, unless it is configured with another.
+const elasticMQRegion = "elasticmq"
+
+// foreignARN explains why the region or account of a well-formed ARN is rejected. It returns ""
+// if both are accepted. The call is nil for a declared queue.
+func (o *Options) foreignARN(c *call, text string) string {
+	a, ok := broker.ParseARN(text)
+	if !ok || a.Yandex && !o.StrictARNs {
+		return ""
+	}
+	return o.foreignScope(c, a.Region, a.Account)
+}
+
+// foreignScope is foreignARN for the region and the account of a queue's or a topic's ARN.
+func (o *Options) foreignScope(c *call, region, account string) string {
+	switch {
+	case account != o.Account:
+		return fmt.Sprintf("The ARN has the account %.64s, but this server's account is %s.", account, o.Account)
+	case region == o.Region:
+		return ""
+	case o.StrictARNs:
+		return fmt.Sprintf("The ARN has the region %.64s, but this server accepts only %s.", region, o.Region)
+	case region == elasticMQRegion, c == nil, region == sigv4.Region(c.request):
+		return ""
+	}
+	return fmt.Sprintf("The ARN has the region %.64s, which is neither this server's region, %s, nor the region that the request is signed for.", region, o.Region)
 }

@@ -22,6 +22,7 @@ var layers = []layer{
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/retry", "internal/testca", "internal/uplot", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
+	{"gateway/internal/broker", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
 	{"consumer/journal", []string{"consumer/lease", "internal"}, "the log of a queue's state"},
 	{"consumer/lease", nil, "the pure state machine of a partition"},
@@ -184,5 +185,14 @@ func TestPureCore(t *testing.T) {
 	}
 	if found == 0 {
 		t.Error("the pure core is not where this test looks for it")
+	}
+}
+
+// The broker serves every API, so it must know nothing of their transport.
+func TestBrokerHasNoHTTP(t *testing.T) {
+	for _, s := range tree(t) {
+		if s.pkg == "gateway/internal/broker" && slices.ContainsFunc(s.imports, func(p string) bool { return within(p, "net/http") }) {
+			t.Errorf("%s imports net/http", s.path)
+		}
 	}
 }

@@ -17,6 +17,9 @@ const (
 
 // Request collects what is known about one request until Tracer.Finish. It is safe for concurrent use.
 type Request struct {
+	// ErrorCode returns the code under which the API reports an error. Timer.End requires it.
+	ErrorCode func(error) string
+
 	start  time.Time
 	caller Context
 
@@ -74,4 +77,39 @@ func NewContext(ctx context.Context, r *Request) context.Context {
 func FromContext(ctx context.Context) *Request {
 	r, _ := ctx.Value(requestKey{}).(*Request)
 	return r
+}
+
+// Timer times one wait of a request. The zero value does nothing.
+type Timer struct {
+	Request *Request
+	Start   time.Time
+	Peer    string
+}
+
+// StartWait starts to time a wait. r may be nil.
+func (r *Request) StartWait() Timer {
+	if r == nil {
+		return Timer{}
+	}
+	return Timer{Request: r, Start: time.Now()}
+}
+
+// StartWait starts to time a wait of the request that ctx carries. A nil Tracer does not search ctx.
+func (t *Tracer) StartWait(ctx context.Context) Timer {
+	if t == nil {
+		return Timer{}
+	}
+	return FromContext(ctx).StartWait()
+}
+
+// End records the wait. Only the code of err is kept, because its text may quote the request.
+func (t *Timer) End(component, operation string, err error) {
+	if t.Request == nil {
+		return
+	}
+	wait := Wait{Component: component, Operation: operation, Start: t.Start, End: time.Now(), Peer: t.Peer}
+	if err != nil {
+		wait.Error = t.Request.ErrorCode(err)
+	}
+	t.Request.AddWait(wait)
 }

@@ -1,4 +1,4 @@
-package gateway
+package broker
 
 import (
 	"context"
@@ -20,40 +20,75 @@ const (
 	catalogRetry = 5 * time.Millisecond
 )
 
+// ServePeer serves an operation that another gateway forwarded.
+func (b *Broker) ServePeer(ctx context.Context, request []byte) ([]byte, error) {
+	w, err := decodeOperation(request)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.opts.RequestTimeout+w.Wait)
+	defer cancel()
+	switch kind(w.Kind) { //nolint:exhaustive // the others are about a queue
+	case opRelease:
+		return nil, b.handOff(ctx, w)
+	case opCatalog:
+		b.Catalog.AwaitPosition(ctx, w.View)
+		return nil, nil
+	}
+	op := operationOf(w)
+	o, err := b.performFor(ctx, w, op)
+	out := &forward.Outcome{Elsewhere: true}
+	if !errors.Is(err, homes.ErrElsewhere) {
+		if err != nil {
+			o.err = err
+		}
+		out = o.wire()
+		if o.gone() {
+			out.Catalog = b.Catalog.Position()
+		}
+	}
+	response, err := out.MarshalMsg(nil)
+	b.Consumer.Release(o.received)
+	if err != nil {
+		return nil, fmt.Errorf("encoding an outcome for another gateway: %w", err)
+	}
+	return response, nil
+}
+
 // performFor runs an operation that another gateway forwarded. It returns homes.ErrElsewhere if this
 // gateway does not own the queue and the sender did not ask for a relay.
-func (s *Server) performFor(ctx context.Context, w *forward.Operation, op *operation) (outcome, error) {
-	q, err := s.queueOf(ctx, w)
+func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *operation) (outcome, error) {
+	q, err := b.awaitQueue(ctx, w)
 	if err != nil {
 		return outcome{}, err
 	}
-	here := s.opts.Homes.Here(q.key)
+	here := b.Homes.Here(q.key)
 	if !here {
-		s.opts.Homes.Await(ctx, w.View)
-		here = s.opts.Homes.Here(q.key)
+		b.Homes.Await(ctx, w.View)
+		here = b.Homes.Here(q.key)
 	}
 	for _, end := range w.Wrote {
-		s.opts.Consumer.Wrote(q.Topic, end.Partition, end.Offset)
+		b.Consumer.Wrote(q.Topic, end.Partition, end.Offset)
 	}
 	switch {
 	case here:
-		o := s.perform(ctx, q, op)
+		o := b.perform(ctx, q, op)
 		if ctx.Err() != nil && len(o.received) > 0 {
-			s.releaseMessages(ctx, q, o.received, op.receive.AttemptID != "")
-			s.opts.Consumer.Release(o.received)
+			b.Release(ctx, q, o.received, op.receive.AttemptID != "")
+			b.Consumer.Release(o.received)
 			o.received = nil
 		}
 		return o, nil
 	case w.Relay:
-		return s.dispatch(ctx, q, op), nil
+		return b.dispatch(ctx, q, op), nil
 	}
 	return outcome{}, homes.ErrElsewhere
 }
 
-// queueOf waits until the catalog has the incarnation of the queue that an operation names.
-func (s *Server) queueOf(ctx context.Context, w *forward.Operation) (*queue, error) {
+// awaitQueue waits until the catalog has the incarnation of the queue that an operation names.
+func (b *Broker) awaitQueue(ctx context.Context, w *forward.Operation) (*Queue, error) {
 	for began := time.Now(); ; {
-		q, err := s.queueOrTopic(ctx, w.Queue)
+		q, err := b.lookupEntry(ctx, w.Queue)
 		switch {
 		case err == nil && q.Incarnation == w.Incarnation:
 			return q, nil
@@ -68,10 +103,10 @@ func (s *Server) queueOf(ctx context.Context, w *forward.Operation) (*queue, err
 
 // awaitCatalog waits until the catalog reaches the position at which the owner found a queue gone.
 // Until then, a queue that is being deleted looks re-created, because its topic is deleted last.
-func (s *Server) awaitCatalog(ctx context.Context, position int64) {
+func (b *Broker) awaitCatalog(ctx context.Context, position int64) {
 	ctx, cancel := context.WithTimeout(ctx, catalogWait)
 	defer cancel()
-	s.opts.Catalog.AwaitPosition(ctx, position)
+	b.Catalog.AwaitPosition(ctx, position)
 }
 
 // ReleaseRequest encodes a request to another gateway to close a queue that this gateway now owns.
@@ -79,39 +114,22 @@ func ReleaseRequest(queue string, view int64) []byte {
 	return encoded(&forward.Operation{Kind: uint8(opRelease), Queue: queue, View: view})
 }
 
-// notifyTimeout bounds how long a catalog change waits for the other gateways to read it.
-const notifyTimeout = 200 * time.Millisecond
-
-// TellChange asks the other gateways to read the catalog up to this gateway's position.
-func (s *Server) TellChange(ctx context.Context) {
-	if s.opts.Homes != nil {
-		wait := s.startWait(ctx)
-		s.opts.Homes.Tell(ctx, catalogRequest(s.opts.Catalog.Position()), notifyTimeout)
-		wait.end("peer", "catalog", nil)
-	}
-}
-
-// catalogRequest asks another gateway to read the catalog up to a position.
-func catalogRequest(position int64) []byte {
-	return encoded(&forward.Operation{Kind: uint8(opCatalog), View: position})
-}
-
 // encoded encodes an operation that carries no messages.
 func encoded(w *forward.Operation) []byte {
 	data, err := w.MarshalMsg(nil)
 	if err != nil {
-		panic("gateway: an operation cannot be encoded: " + err.Error()) // strings and numbers always encode
+		panic("broker: an operation cannot be encoded: " + err.Error()) // strings and numbers always encode
 	}
 	return data
 }
 
-// released closes a queue that another gateway now owns. w.Queue is a consumer.Spec.Key.
-func (s *Server) released(ctx context.Context, w *forward.Operation) error {
+// handOff closes a queue that another gateway now owns. w.Queue is a consumer.Spec.Key.
+func (b *Broker) handOff(ctx context.Context, w *forward.Operation) error {
 	topic, name, ok := consumer.SplitKey(w.Queue)
 	if !ok {
 		return fmt.Errorf("invalid queue key %q", w.Queue)
 	}
-	s.opts.Homes.Await(ctx, w.View)
-	s.opts.Consumer.Move(topic, name)
+	b.Homes.Await(ctx, w.View)
+	b.Consumer.Move(topic, name)
 	return nil
 }

@@ -1,4 +1,4 @@
-package gateway
+package broker
 
 import (
 	"bytes"
@@ -29,29 +29,30 @@ const (
 	peekPageDecodedBytes = 64 << 20
 )
 
-// peekResult is a page of a peek. The queue owner builds it, so that only the bytes that are shown
+// Page is a page of a peek. The queue owner builds it, so that only the bytes that are shown
 // are forwarded.
-type peekResult struct {
-	Entries []peekEntry        `json:"entries"`
+type Page struct {
+	Entries []PageEntry        `json:"entries"`
 	Next    *consumer.Position `json:"next"` // nil on the last page
 }
 
-type peekEntry struct {
+// PageEntry is one message of a Page.
+type PageEntry struct {
 	Message admin.Message `json:"message"`
 	Waiting int           `json:"waiting"` // see lease.Status
 }
 
-func (r *peekResult) encode() []byte {
+func (r *Page) encode() []byte {
 	data, err := json.Marshal(r)
 	if err != nil {
-		panic("gateway: a peek cannot be encoded: " + err.Error()) // strings and numbers always encode
+		panic("broker: a peek cannot be encoded: " + err.Error()) // strings and numbers always encode
 	}
 	return data
 }
 
 // peek runs a peek in this process.
-func (s *Server) peek(ctx context.Context, q *queue, p *forward.Peek) (*peekResult, error) {
-	found, next, err := s.opts.Consumer.Peek(ctx, q.spec, consumer.PeekRequest{
+func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, error) {
+	found, next, err := b.Consumer.Peek(ctx, q.spec, consumer.PeekRequest{
 		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
 		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
 	})
@@ -62,11 +63,11 @@ func (s *Server) peek(ctx context.Context, q *queue, p *forward.Peek) (*peekResu
 	if err != nil {
 		return nil, err
 	}
-	page, size, decoded := &peekResult{Next: next}, 0, 0
+	page, size, decoded := &Page{Next: next}, 0, 0
 	for i := range found {
 		got := &found[i]
-		m, _ := s.opts.Encodings.Decode(got.Record) // A receive skips invalid metadata too.
-		shown := s.shownMessage(q, got, &m)
+		m, _ := b.opts.Encodings.Decode(got.Record) // A receive skips invalid metadata too.
+		shown := b.shownMessage(q, got, &m)
 		var cost int
 		shown.Body, cost = shownBody(decoder, &m, p.BodyLimit)
 		if size += clientBytes(&shown); i > 0 && (size > peekPageBytes || decoded >= peekPageDecodedBytes) {
@@ -74,28 +75,28 @@ func (s *Server) peek(ctx context.Context, q *queue, p *forward.Peek) (*peekResu
 			break
 		}
 		decoded += cost
-		page.Entries = append(page.Entries, peekEntry{Message: shown, Waiting: got.Waiting})
+		page.Entries = append(page.Entries, PageEntry{Message: shown, Waiting: got.Waiting})
 	}
 	return page, nil
 }
 
 // shownMessage describes a message as a receive would, without its body.
-func (s *Server) shownMessage(q *queue, got *consumer.Peeked, m *codec.Message) admin.Message {
+func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) admin.Message {
 	header := codec.Peek(got.Record)
 	out := admin.Message{
-		ID:        cmp.Or(m.MessageID, codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, got.Partition, got.Offset)),
+		ID:        cmp.Or(m.MessageID, codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, got.Partition, got.Offset)),
 		Partition: got.Partition, Offset: got.Offset,
-		State: stateNames()[got.State], Moving: got.Moving,
+		State: StateNames()[got.State], Moving: got.Moving,
 		Sent:          cmp.Or(m.SentMillis, got.Written.UnixMilli()),
 		FirstReceived: cmp.Or(m.FirstReceivedMillis, got.FirstReceived), VisibleAt: got.VisibleAt,
 		ReceiveCount: m.ReceiveCount + int(got.Receives),
 		Group:        header.Group(&got.Record, q.FIFO),
-		SenderID:     cmp.Or(m.SenderID, s.opts.Account), TraceHeader: m.TraceHeader,
-		DeadLetterSource: cmp.Or(s.opts.nameOfARN(m.DeadLetterSource), m.DeadLetterSource),
+		SenderID:     cmp.Or(m.SenderID, b.Account), TraceHeader: m.TraceHeader,
+		DeadLetterSource: cmp.Or(b.NameOfARN(m.DeadLetterSource), m.DeadLetterSource),
 		Attributes:       []admin.MessageAttribute{},
 	}
 	if q.FIFO {
-		out.DeduplicationID = shownDeduplicationID(m)
+		out.DeduplicationID = ShownDeduplicationID(m)
 	}
 	room := peekAttributeBytes
 	for _, a := range m.Attributes {
@@ -149,4 +150,23 @@ func clientBytes(m *admin.Message) int {
 		size += len(a.Name) + len(a.Type) + len(a.Value)
 	}
 	return size
+}
+
+// StateNames returns the admin API's names of the message states, by lease.State.
+func StateNames() []string {
+	return []string{lease.StateVisible: admin.MessageVisible, lease.StateInFlight: admin.MessageInFlight, lease.StateDelayed: admin.MessageDelayed}
+}
+
+// ValidPeek reports whether the numbers of a peek are in range.
+func ValidPeek(p *forward.Peek) bool {
+	return p != nil && p.Partition >= 0 && p.Offset >= 0 && int(p.State) < len(StateNames()) &&
+		p.Max >= 1 && p.Max <= admin.MaxMessageLimit && p.BodyLimit >= 1 && p.BodyLimit <= admin.MaxBodyLimit
+}
+
+// ShownDeduplicationID returns the deduplication ID that clients see.
+func ShownDeduplicationID(m *codec.Message) string {
+	if m.DeadLetterSource != "" { // the stored ID is internal: it distinguishes re-created source queues
+		return cmp.Or(m.MessageID, m.DeduplicationID)
+	}
+	return m.DeduplicationID
 }

@@ -1,4 +1,4 @@
-package gateway
+package broker
 
 import (
 	"errors"
@@ -9,8 +9,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway/api"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 )
 
@@ -31,7 +29,7 @@ func FuzzOperation(f *testing.F) {
 			return
 		}
 		op := operationOf(w)
-		if err := checkOperation(w); err != nil || op.kind.String() == "" || len(op.changes) > 10 || len(op.out) > 10 {
+		if err := checkOperation(w); err != nil || op.kind.String() == "" || len(op.changes) > 10 || len(op.messages) > 10 {
 			t.Errorf("%v: %+v", err, op)
 		}
 	})
@@ -65,11 +63,11 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 	}{
 		"an error too many":     {operation{kind: opDelete, handles: []string{"a"}}, forward.Outcome{Errs: []*forward.Error{nil, nil}}},
 		"an error too few":      {operation{kind: opDelete, handles: []string{"a", "b"}}, forward.Outcome{Errs: []*forward.Error{nil}}},
-		"nothing of a send":     {operation{kind: opSend, out: make([]outgoing, 1)}, forward.Outcome{}},
-		"more than was sent":    {operation{kind: opSend, out: make([]outgoing, 1)}, forward.Outcome{Sent: make([]forward.Sent, 2)}},
+		"nothing of a send":     {operation{kind: opSend, messages: make([]codec.Message, 1)}, forward.Outcome{}},
+		"more than was sent":    {operation{kind: opSend, messages: make([]codec.Message, 1)}, forward.Outcome{Sent: make([]forward.Sent, 2)}},
 		"more than was wanted":  {operation{kind: opReceive, receive: consumer.ReceiveRequest{Max: 1}}, forward.Outcome{Received: make([]forward.Received, 2)}},
 		"a message of a delete": {operation{kind: opDelete, handles: []string{"a"}}, forward.Outcome{Errs: []*forward.Error{nil}, Received: make([]forward.Received, 1)}},
-		"a message without id":  {operation{kind: opSend, out: make([]outgoing, 1)}, forward.Outcome{Sent: make([]forward.Sent, 1)}},
+		"a message without id":  {operation{kind: opSend, messages: make([]codec.Message, 1)}, forward.Outcome{Sent: make([]forward.Sent, 1)}},
 	} {
 		data, err := test.answer.MarshalMsg(nil)
 		if err != nil {
@@ -85,10 +83,10 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 // Every field that a client sets on a FIFO message reaches the queue owner.
 func TestMessageIsForwardedWhole(t *testing.T) {
 	t.Parallel()
-	sent := newOutgoing(&queue{Queue: catalog.Queue{FIFO: true}}, &api.SendEntry{
-		Body: []byte("body"), Attributes: []api.Attribute{{Name: "a", DataType: "Binary", Value: []byte{0}}},
-	}, "sender", "trace").message
-	sent.GroupID = "group"
+	sent := codec.Message{
+		Body: []byte("body"), Attributes: []codec.Attribute{{Name: "a", DataType: "Binary", Value: []byte{0}}},
+		GroupID: "group", DeduplicationID: "id", DelaySeconds: -1, SenderID: "sender", TraceHeader: "trace",
+	}
 	want := &forward.Operation{Kind: uint8(opSend), Queue: "q.fifo", Messages: []codec.Message{sent}}
 	if got, err := decodeOperation(encoded(want)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v; want %+v", got, err, want)

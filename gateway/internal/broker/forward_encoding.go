@@ -1,7 +1,6 @@
-package gateway
+package broker
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,14 +16,6 @@ import (
 	"sqsgate/partition"
 )
 
-// The range of peer protocol versions that this build supports, inclusive. The version also covers
-// what gateways write to journals. Version 1 cannot read the deduplication IDs of a backlog, and
-// version 2 ignores the journal layout, the ID salt and the settings in the catalog.
-const (
-	PeerProtocolMin = 3
-	PeerProtocolMax = 3
-)
-
 // sentinels lists the errors that determine a client's response. Their indexes are part of the
 // peer protocol.
 func sentinels() []error {
@@ -33,7 +24,7 @@ func sentinels() []error {
 		consumer.ErrHandle, consumer.ErrExpired, consumer.ErrGone, consumer.ErrTooLong, consumer.ErrOverLimit,
 		consumer.ErrThrottled, consumer.ErrBusy, consumer.ErrQueueGone, consumer.ErrMoved,
 		partition.ErrUnavailable, partition.ErrThrottled, partition.ErrOverloaded, partition.ErrDenied, partition.ErrTopicGone, partition.ErrRefused,
-		codec.ErrMetadataTooLarge, errPurged, consumer.ErrOtherQueue, consumer.ErrInDoubt, consumer.ErrNoPartition,
+		codec.ErrMetadataTooLarge, ErrPurged, consumer.ErrOtherQueue, consumer.ErrInDoubt, consumer.ErrNoPartition,
 	}
 }
 
@@ -75,24 +66,17 @@ func decodeError(e *forward.Error) error {
 }
 
 // encodeOperation encodes an operation for another gateway.
-func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte, error) {
+func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte, error) {
 	w := forward.Operation{
-		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: s.opts.Homes.View(), Relay: relayed, Wrote: s.recent.of(q.Topic),
-		Repeated: op.repeated, Handles: op.handles, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek,
-	}
-	if op.kind == opReceive {
-		w.Max, w.Visibility, w.Wait, w.AttemptID = op.receive.Max, op.receive.Visibility, op.receive.Wait, op.receive.AttemptID
+		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: b.Homes.View(), Relay: relayed, Wrote: b.recent.of(q.Topic),
+		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek,
+		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.receive.Wait, AttemptID: op.receive.AttemptID,
 	}
 	if op.kind == opDepth {
 		w.Kind, w.View, w.Depth = uint8(opCatalog), 0, true
 	}
 	for _, c := range op.changes {
 		w.Handles, w.Timeouts = append(w.Handles, c.Handle), append(w.Timeouts, c.Timeout)
-	}
-	for i := range op.out {
-		if op.out[i].err == nil {
-			w.Messages = append(w.Messages, op.out[i].message)
-		}
 	}
 	data, err := w.MarshalMsg(nil)
 	if err != nil {
@@ -101,18 +85,20 @@ func (s *Server) encodeOperation(q *queue, op *operation, relayed bool) ([]byte,
 	return data, nil
 }
 
-// operationOf converts a forwarded operation to a local one.
+// operationOf converts a forwarded operation to a local one, with only the entries of its kind.
 func operationOf(w *forward.Operation) *operation {
-	op := &operation{kind: kind(w.Kind), handles: w.Handles, seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, relayed: w.Relay, repeated: w.Repeated}
-	op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
-	if op.kind == opVisibility {
-		op.handles = nil
+	op := &operation{kind: kind(w.Kind), seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, relayed: w.Relay, repeated: w.Repeated}
+	switch op.kind { //nolint:exhaustive // the others have no entries
+	case opReceive:
+		op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
+	case opDelete, opReturn:
+		op.handles = w.Handles
+	case opSend:
+		op.messages = w.Messages
+	case opVisibility:
 		for i, h := range w.Handles {
 			op.changes = append(op.changes, consumer.VisibilityChange{Handle: h, Timeout: w.Timeouts[i]})
 		}
-	}
-	for i := range w.Messages {
-		op.out = append(op.out, outgoing{message: w.Messages[i]})
 	}
 	return op
 }
@@ -130,7 +116,7 @@ func checkOperation(w *forward.Operation) error {
 		return errors.New("a receive is out of range")
 	case w.Visibility < 0 || w.Visibility > maxVisibility || slices.ContainsFunc(w.Timeouts, func(d time.Duration) bool { return d < 0 || d > maxVisibility }):
 		return errors.New("a visibility timeout is out of range")
-	case k == opPeek && !validPeek(w.Peek):
+	case k == opPeek && !ValidPeek(w.Peek):
 		return errors.New("a peek is out of range")
 	case w.Most < 0:
 		return errors.New("the message count is negative")
@@ -156,7 +142,7 @@ func decodeOperation(data []byte) (*forward.Operation, error) {
 	return w, nil
 }
 
-func (o *outcome) wire(op *operation) *forward.Outcome {
+func (o *outcome) wire() *forward.Outcome {
 	d := &o.depth
 	w := &forward.Outcome{Err: encodeError(o.err), Visible: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, Oldest: d.Oldest, Written: d.Written, Moved: o.moved}
 	if o.peeked != nil {
@@ -172,14 +158,13 @@ func (o *outcome) wire(op *operation) *forward.Outcome {
 			FirstReceived: m.FirstReceived.UnixMilli(), ReceiveCount: m.ReceiveCount, Record: m.Record,
 		})
 	}
-	for i := range op.out {
-		r := &op.out[i]
-		w.Sent = append(w.Sent, forward.Sent{MessageID: r.result.MessageID, SequenceNumber: r.result.SequenceNumber, Err: encodeError(r.err)})
+	for _, m := range o.sent {
+		w.Sent = append(w.Sent, forward.Sent{MessageID: m.MessageID, SequenceNumber: m.SequenceNumber, Err: encodeError(m.Err)})
 	}
 	return w
 }
 
-// decode decodes another gateway's response, and records the results of sent messages.
+// decode decodes another gateway's response.
 func (a *attempt) decode(data []byte) (o outcome, err error) {
 	var w forward.Outcome
 	if err := packed.Unmarshal(data, &w); err != nil {
@@ -208,54 +193,14 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 			FirstReceived: time.UnixMilli(m.FirstReceived), ReceiveCount: m.ReceiveCount, Record: m.Record,
 		})
 	}
-	a.recordSent(w.Sent)
+	for _, m := range w.Sent {
+		o.sent = append(o.sent, Sent{MessageID: m.MessageID, SequenceNumber: m.SequenceNumber, Err: decodeError(m.Err)})
+	}
 	return o, nil
 }
 
 // fits reports whether w has exactly the results that op requires.
 func fits(w *forward.Outcome, op *operation) bool {
-	most, unsent := 0, 0
-	if op.kind == opReceive {
-		most = op.receive.Max
-	}
-	if op.kind == opSend {
-		unsent = op.unsent()
-	}
-	return len(w.Errs) == len(op.handles)+len(op.changes) && len(w.Received) <= most && len(w.Sent) == unsent &&
+	return len(w.Errs) == len(op.handles)+len(op.changes) && len(w.Received) <= op.receive.Max && len(w.Sent) == len(op.messages) &&
 		!slices.ContainsFunc(w.Sent, func(s forward.Sent) bool { return s.Err == nil && s.MessageID == "" })
-}
-
-// PeerHandler serves an operation that another gateway forwarded. It is the handler of the peer port.
-func (s *Server) PeerHandler(ctx context.Context, _ string, request []byte) ([]byte, error) {
-	w, err := decodeOperation(request)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.opts.RequestTimeout+w.Wait)
-	defer cancel()
-	switch kind(w.Kind) { //nolint:exhaustive // the others are about a queue
-	case opRelease:
-		return nil, s.released(ctx, w)
-	case opCatalog:
-		s.opts.Catalog.AwaitPosition(ctx, w.View)
-		return nil, nil
-	}
-	op := operationOf(w)
-	o, err := s.performFor(ctx, w, op)
-	out := &forward.Outcome{Elsewhere: true}
-	if !errors.Is(err, homes.ErrElsewhere) {
-		if err != nil {
-			o.err = err
-		}
-		out = o.wire(op)
-		if o.gone(op) {
-			out.Catalog = s.opts.Catalog.Position()
-		}
-	}
-	response, err := out.MarshalMsg(nil)
-	s.opts.Consumer.Release(o.received)
-	if err != nil {
-		return nil, fmt.Errorf("encoding an outcome for another gateway: %w", err)
-	}
-	return response, nil
 }

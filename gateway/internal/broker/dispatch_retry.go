@@ -1,7 +1,9 @@
-package gateway
+package broker
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
@@ -9,15 +11,14 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
 	"sqsgate/partition"
 )
 
 // attempt tracks an operation across retries: op is the remaining work, and all is the outcome so far.
 type attempt struct {
-	s     *Server
-	q     *queue
+	b     *Broker
+	q     *Queue
 	op    operation
 	all   outcome
 	ends  time.Time // when the wait of a long poll ends
@@ -25,19 +26,17 @@ type attempt struct {
 }
 
 // dispatchToOwner runs an operation at the queue owner, and retries it if necessary.
-func (s *Server) dispatchToOwner(ctx context.Context, q *queue, op *operation) outcome {
-	a := attempt{s: s, q: q, op: *op}
+func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) outcome {
+	a := attempt{b: b, q: q, op: *op}
 	if op.kind == opReceive && op.receive.Wait > 0 {
 		a.ends = time.Now().Add(op.receive.Wait)
 	}
-	switch op.kind {
-	case opDelete, opReturn:
-		a.begin(len(op.handles))
-	case opVisibility:
-		a.begin(len(op.changes))
-	case opSend, opReceive, opPurge, opCounts, opMove, opCatalog, opRelease, opPeek, opDepth:
+	a.all.errs, a.all.sent = make([]error, len(op.handles)+len(op.changes)), make([]Sent, len(op.messages))
+	a.which = make([]int, len(a.all.errs)+len(a.all.sent))
+	for i := range a.which {
+		a.which[i] = i
 	}
-	if s.opts.Homes.Here(q.key) && a.take(s.perform(ctx, q, &a.op)) == nil {
+	if b.Homes.Here(q.key) && a.take(b.perform(ctx, q, &a.op)) == nil {
 		return a.result(nil)
 	}
 	if !a.ends.IsZero() {
@@ -45,19 +44,19 @@ func (s *Server) dispatchToOwner(ctx context.Context, q *queue, op *operation) o
 		ctx, leave = a.untilDisconnect(ctx)
 		defer leave()
 	}
-	if op.kind == opReceive && q.FIFO && op.receive.AttemptID == "" && !s.opts.Homes.Here(q.key) {
+	if op.kind == opReceive && q.FIFO && op.receive.AttemptID == "" && !b.Homes.Here(q.key) {
 		// With an attempt ID, a retry returns the same messages if the response is lost.
-		a.op.receive.AttemptID = internalAttempt + newRequestID()
+		a.op.receive.AttemptID = internalAttempt + rand.Text()
 	}
 	request := &homes.Request{
 		Queue: q.key, Name: op.kind.String(),
 		Lost: func() { a.op.repeated = true },
-		Here: func(ctx context.Context) error { return a.take(s.perform(ctx, q, a.remaining())) },
+		Here: func(ctx context.Context) error { return a.take(b.perform(ctx, q, a.remaining())) },
 		Encode: func(relayed bool) ([]byte, error) {
 			if err := a.checkQueueExists(ctx); err != nil {
 				return nil, err
 			}
-			return s.encodeOperation(q, a.remaining(), relayed && !op.relayed)
+			return b.encodeOperation(q, a.remaining(), relayed && !op.relayed)
 		},
 		Answer: func(data []byte) error {
 			o, err := a.decode(data)
@@ -65,31 +64,31 @@ func (s *Server) dispatchToOwner(ctx context.Context, q *queue, op *operation) o
 				return err
 			}
 			if o.catalog > 0 {
-				s.awaitCatalog(ctx, o.catalog)
+				b.awaitCatalog(ctx, o.catalog)
 			}
 			return a.take(o)
 		},
 	}
 	if op.kind == opReceive {
-		first := attempt{s: s, q: q, op: a.op} // a copy, because a may be in use when a late response arrives
+		first := attempt{b: b, q: q, op: a.op} // a copy, because a may be in use when a late response arrives
 		request.Late = first.late
 	}
-	wait := s.startWait(ctx)
-	o := a.result(s.opts.Homes.Do(ctx, request))
-	s.endForward(wait, q, op, &o)
+	wait := b.opts.Tracer.StartWait(ctx)
+	o := a.result(b.Homes.Do(ctx, request))
+	if wait.Request != nil {
+		wait.Peer = b.Homes.Home(q.key)
+	}
+	o.trace(&wait, "peer", op.kind.String())
 	return o
 }
 
 // result returns the outcome of the whole operation. err is the reason why it failed, if any.
 func (a *attempt) result(err error) outcome {
-	if err == nil {
-		err = a.all.err
-	}
-	if err != nil {
+	if err = cmp.Or(err, a.all.err); err != nil {
 		a.fail(err)
 	}
 	if a.op.repeated {
-		doubtThrottled(a.op.out)
+		throttledToUnavailable(a.all.sent)
 	}
 	return a.all
 }
@@ -97,7 +96,7 @@ func (a *attempt) result(err error) outcome {
 // checkQueueExists fails if the queue was deleted or re-created since the operation began. The owner
 // would otherwise wait for the queue to appear in its catalog.
 func (a *attempt) checkQueueExists(ctx context.Context) error {
-	switch now, err := a.s.queueOrTopic(ctx, a.q.Name); {
+	switch now, err := a.b.lookupEntry(ctx, a.q.Name); {
 	case err == nil && now.Incarnation != a.q.Incarnation, errors.Is(err, catalog.ErrNotFound):
 		return consumer.ErrQueueGone
 	case err != nil:
@@ -120,22 +119,12 @@ func (a *attempt) untilDisconnect(ctx context.Context) (context.Context, context
 		select {
 		case <-gone:
 			cancel()
-		case <-a.s.waits.Done():
+		case <-a.b.waits.Done():
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
 	return ctx, cancel
-}
-
-// begin allocates the errors of the entries, and marks every entry as pending.
-func (a *attempt) begin(entries int) {
-	a.all.errs = make([]error, entries)
-	a.which = make([]int, entries)
-	for i := range a.which {
-		a.which[i] = i
-		a.all.errs[i] = consumer.ErrMoved
-	}
 }
 
 // remaining returns the operation for the next attempt, with the remaining wait time.
@@ -159,57 +148,63 @@ func (a *attempt) take(o outcome) error {
 		return nil
 	}
 	a.all.received, a.all.depth, a.all.peeked = o.received, o.depth, o.peeked
-	if a.op.kind == opSend {
-		return a.takeSent()
-	}
 	var last error
-	var which []int
-	handles, changes := a.op.handles, a.op.changes
-	a.op.handles, a.op.changes = nil, nil
-	for n, err := range o.errs {
-		a.all.errs[a.which[n]] = err
-		if !retryable(err) {
-			continue
-		}
-		last = a.requestRetry(err)
-		which = append(which, a.which[n])
-		if handles != nil {
-			a.op.handles = append(a.op.handles, handles[n])
+	var again []int
+	for n, i := range a.which {
+		if a.op.kind == opSend {
+			a.all.sent[i] = o.sent[n]
 		} else {
-			a.op.changes = append(a.op.changes, changes[n])
+			a.all.errs[i] = o.errs[n]
+		}
+		if err := *a.errorOf(i); retryable(err) {
+			last, again = a.requestRetry(err), append(again, n)
 		}
 	}
-	a.which = which
+	a.which, a.op.handles, a.op.changes, a.op.messages = pick(a.which, again), pick(a.op.handles, again), pick(a.op.changes, again), pick(a.op.messages, again)
 	return last
 }
 
-// takeSent marks the messages with retryable errors to be sent again. Their deduplication IDs
-// prevent duplicates.
-func (a *attempt) takeSent() (last error) {
-	for i := range a.op.out {
-		if retryable(a.op.out[i].err) {
-			last, a.op.out[i].err = a.requestRetry(a.op.out[i].err), nil
-		}
+// errorOf returns where the error of an entry is recorded.
+func (a *attempt) errorOf(entry int) *error {
+	if a.op.kind == opSend {
+		return &a.all.sent[entry].Err
 	}
-	return last
+	return &a.all.errs[entry]
+}
+
+// pick returns the elements of list at the given indexes. An empty list stays empty.
+func pick[T any](list []T, indexes []int) []T {
+	if len(list) == 0 {
+		return nil
+	}
+	picked := make([]T, len(indexes))
+	for n, i := range indexes {
+		picked[n] = list[i]
+	}
+	return picked
 }
 
 // fail ends the operation, and assigns err to every entry that has no result.
 func (a *attempt) fail(err error) {
-	if !a.ends.IsZero() && a.s.waits.Err() != nil {
+	if !a.ends.IsZero() && a.b.waits.Err() != nil {
 		a.all.err = nil // a long poll that is ended because the process stops returns no messages
 		return
 	}
 	for _, i := range a.which {
-		a.all.errs[i] = err
+		*a.errorOf(i) = err
 	}
-	for i := range a.op.out {
-		if o := &a.op.out[i]; o.err == nil && o.result.MessageID == "" {
-			o.err = err
-		}
-	}
-	if len(a.which) == 0 && a.op.kind != opSend {
+	if len(a.which) == 0 {
 		a.all.err = err
+	}
+}
+
+// throttledToUnavailable changes the errors of messages that were sent more than once. Throttling
+// promises that nothing was stored, and an earlier attempt may have stored them.
+func throttledToUnavailable(sent []Sent) {
+	for i := range sent {
+		if err := sent[i].Err; errors.Is(err, partition.ErrThrottled) || errors.Is(err, consumer.ErrThrottled) {
+			sent[i].Err = fmt.Errorf("%w: the outcome of an attempt is unknown, and the retry was rejected: %s", partition.ErrUnavailable, err.Error())
+		}
 	}
 }
 
@@ -227,19 +222,6 @@ func (a *attempt) requestRetry(err error) error {
 	return fmt.Errorf("%w: %w", homes.ErrAgain, err)
 }
 
-// recordSent records the owner's results for the messages of a send.
-func (a *attempt) recordSent(list []forward.Sent) {
-	for i := range a.op.out {
-		o := &a.op.out[i]
-		if o.err != nil || len(list) == 0 { // the message was not forwarded
-			continue
-		}
-		o.err = decodeError(list[0].Err)
-		o.result.MessageID, o.result.SequenceNumber = list[0].MessageID, list[0].SequenceNumber
-		list = list[1:]
-	}
-}
-
 // late releases the messages of a response that arrived after its request had ended.
 func (a *attempt) late(data []byte) {
 	o, err := a.decode(data)
@@ -249,5 +231,5 @@ func (a *attempt) late(data []byte) {
 	for i := range o.received {
 		o.received[i].Record = codec.Record{}
 	}
-	a.s.releaseMessages(context.Background(), a.q, o.received, a.op.receive.AttemptID != "")
+	a.b.Release(context.Background(), a.q, o.received, a.op.receive.AttemptID != "")
 }

@@ -1,0 +1,67 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
+)
+
+// The range of peer protocol versions that this build supports, inclusive. The version also covers
+// what gateways write to journals. Version 1 cannot read the deduplication IDs of a backlog, and
+// version 2 ignores the journal layout, the ID salt and the settings in the catalog.
+const (
+	PeerProtocolMin = 3
+	PeerProtocolMax = 3
+)
+
+// PeerHandler serves an operation that another gateway forwarded. It is the handler of the peer port.
+func (s *Server) PeerHandler(ctx context.Context, _ string, request []byte) ([]byte, error) {
+	return s.broker.ServePeer(ctx, request)
+}
+
+// ReleaseRequest encodes a request to another gateway to close a queue that this gateway now owns.
+func ReleaseRequest(queue string, view int64) []byte { return broker.ReleaseRequest(queue, view) }
+
+// EndWaits prepares for shutdown: it ends the long polls forwarded to other gateways, and makes later
+// ones return immediately. consumer.EndWaits does the same for local long polls.
+func (s *Server) EndWaits() { s.broker.EndWaits() }
+
+// Unserved returns the queues whose latest requests ended in ServiceUnavailable, one per line with
+// the cause, or nil if there are none.
+func (s *Server) Unserved() error { return errors.Join(s.broker.Outages.List(s.opts.Now())...) }
+
+// MoveMessages moves up to most visible messages of a queue. It implements movetask.Mover.
+func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
+	return s.broker.Move(ctx, source, destination, most)
+}
+
+// VisibleMessages returns how many messages of a queue can be received. It implements movetask.Counter.
+func (s *Server) VisibleMessages(ctx context.Context, name string) (int64, error) {
+	q, err := s.broker.Lookup(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	counts, err := s.broker.Counts(ctx, q)
+	return counts.Visible, err
+}
+
+// QueueChanged is the OnChange of a catalog that the caller creates.
+func (s *Server) QueueChanged(q catalog.Queue, deleted bool) { s.broker.QueueChanged(q, deleted) }
+
+// TellChange is the Deleting of a catalog that the caller creates.
+func (s *Server) TellChange(ctx context.Context) { s.broker.BroadcastCatalog(ctx) }
+
+// RequestsFailed is the RequestsFailed of a catalog that the caller creates.
+func (s *Server) RequestsFailed() bool { return s.broker.RequestFailed.Swap(false) }
+
+// CreateState is the CreateState of a catalog that the caller creates.
+func (s *Server) CreateState(ctx context.Context, q catalog.Queue) error {
+	return s.broker.CreateJournal(ctx, q)
+}
+
+// RemoveState is the RemoveState of a catalog that the caller creates.
+func (s *Server) RemoveState(ctx context.Context, q catalog.Queue) error {
+	return s.broker.DropJournal(ctx, q)
+}

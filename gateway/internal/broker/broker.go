@@ -1,0 +1,71 @@
+package broker
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"sqsgate/codec"
+	"sqsgate/internal/sns/topics"
+	"sqsgate/internal/tracing"
+)
+
+// Options configures a Broker. Package gateway documents the fields, and supplies their defaults.
+type Options struct {
+	Names
+	PublicURL string
+	Encodings codec.Encodings
+
+	RequestTimeout, PurgeCooldown, DeleteCooldown time.Duration
+
+	Tracer     *tracing.Tracer
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+	Now        func() time.Time
+}
+
+// Broker runs queue operations. It is safe for concurrent use.
+type Broker struct {
+	*Backend
+	Names
+	Topics  *topics.Service
+	Outages *Outages
+
+	opts            Options
+	queues          queueCache
+	purged, deleted *cooldown
+	recent          recentWrites
+	released        prometheus.Counter
+	waits           context.Context // canceled by EndWaits
+	endWaits        context.CancelFunc
+}
+
+// New returns the Broker of a Backend whose catalog is not running yet.
+func New(backend *Backend, o Options) *Broker {
+	b := &Broker{
+		Backend: backend, Names: o.Names, opts: o,
+		Outages: &Outages{log: o.Logger, catalog: backend.Catalog, queues: map[string]*outage{}},
+		queues:  queueCache{parsed: map[string]*Queue{}},
+		purged:  newCooldown(o.PurgeCooldown, o.Now), deleted: newCooldown(o.DeleteCooldown, o.Now),
+	}
+	b.waits, b.endWaits = context.WithCancel(context.Background())
+	b.Topics = topics.New(topics.Options{
+		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes,
+		Database: o.Database, Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings,
+		QueueName: b.NameOfARN, Depth: b.depth, Logger: o.Logger, Registerer: o.Registerer,
+	})
+	f := promauto.With(o.Registerer) // a nil Registerer leaves them unregistered
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "sqsgate_gateway_queues_unserved", Help: "Queues whose latest requests ended in ServiceUnavailable; /queuez lists the causes.",
+	}, func() float64 { return float64(len(b.Outages.List(o.Now()))) })
+	b.released = f.NewCounter(prometheus.CounterOpts{
+		Name: "sqsgate_gateway_returned_messages_total", Help: "Received messages that were released because the response could not be delivered.",
+	})
+	return b
+}
+
+// EndWaits ends the long polls forwarded to other gateways, and makes later ones return immediately.
+func (b *Broker) EndWaits() { b.endWaits() }

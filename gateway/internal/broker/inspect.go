@@ -1,0 +1,87 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+)
+
+// depthTimeout bounds the counting of one queue.
+const depthTimeout = 10 * time.Second
+
+// Depth counts the messages of a queue without opening it.
+func (b *Broker) Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error) {
+	d, err := b.depth(ctx, q, b.QueueOf(q).spec)
+	if err != nil {
+		return d, fmt.Errorf("counting messages: %w", err)
+	}
+	return d, nil
+}
+
+// depth counts a queue or a subscription. It asks the owner, which has the counts in memory or
+// caches them. Any other gateway must read messages from the topic server, which uses the database's
+// quota, so it does that only if the owner is unreachable, fails or is of an earlier version.
+func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec) (consumer.Depth, error) {
+	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
+	defer cancel()
+	if h, key := b.Homes, spec.Key(); b.Clustered() && h.Ready() == nil && !h.Here(key) && h.Troubles()[h.Home(key)] == nil {
+		deadline, _ := ctx.Deadline()
+		asking, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+		if o := b.dispatch(asking, newQueue(*q, spec), &operation{kind: opDepth}); o.err == nil {
+			return o.depth, nil
+		}
+	}
+	return b.Consumer.Depth(ctx, spec)
+}
+
+// LoadedDepth returns the depth of a queue from memory, or false if that is not enough.
+func (b *Broker) LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool) {
+	return b.Consumer.LoadedDepth(ctx, identity(q))
+}
+
+// Describe returns the partitions of a queue as this gateway sees them, without opening it.
+func (b *Broker) Describe(ctx context.Context, q *catalog.Queue) consumer.Overview {
+	return b.Consumer.Overview(ctx, b.QueueOf(q).spec)
+}
+
+// IsOpen reports whether a queue is open on this gateway.
+func (b *Broker) IsOpen(q *catalog.Queue) bool { return b.Consumer.Open(identity(q)) }
+
+// Owner returns the name of the queue owner, or "" in standalone mode.
+func (b *Broker) Owner(q *catalog.Queue) string {
+	if !b.Clustered() {
+		return ""
+	}
+	return b.Homes.Home(new(identity(q)).Key())
+}
+
+// Owns reports whether this gateway owns a queue. One that is cut off from the others owns none,
+// because they may have taken over.
+func (b *Broker) Owns(q *catalog.Queue) bool {
+	if b.Homes == nil {
+		return true
+	}
+	key := new(identity(q)).Key()
+	return b.Homes.Here(key) && b.Homes.Mandate(key)
+}
+
+// All iterates over the queues of the catalog in order of name.
+func (b *Broker) All(yield func(*catalog.Queue) bool) {
+	const pageSize = 1000 // The catalog is locked for one page at a time.
+	for after := ""; ; {
+		page := b.Catalog.Entries("", after, pageSize)
+		for i := range page {
+			if !yield(&page[i]) {
+				return
+			}
+			after = page[i].Name
+		}
+		if len(page) < pageSize {
+			return
+		}
+	}
+}

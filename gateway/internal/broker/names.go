@@ -1,0 +1,112 @@
+package broker
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+)
+
+// Names converts between queue names, ARNs and topics. The fields are those of gateway.Options.
+type Names struct {
+	Database, QueueRoot, DefaultConsumer string
+	Region, Account                      string
+}
+
+// QueueARN is a parsed arn:PARTITION:sqs:REGION:ACCOUNT:NAME, or Yandex Message Queue's
+// yrn:yc:ymq:REGION:FOLDER:NAME.
+type QueueARN struct {
+	Region, Account, name string
+	Yandex                bool
+}
+
+// ParseARN returns false if text is not the ARN of a queue.
+func ParseARN(text string) (QueueARN, bool) {
+	const fields = 6
+	f := strings.SplitN(text, ":", fields)
+	if len(f) < fields || f[5] == "" {
+		return QueueARN{}, false
+	}
+	a := QueueARN{Region: f[3], Account: f[4], name: f[5], Yandex: f[0] == "yrn" && f[2] == "ymq"}
+	return a, a.Yandex || f[0] == "arn" && f[2] == "sqs"
+}
+
+// ARN returns the ARN that this server gives a queue.
+func (n *Names) ARN(name string) string {
+	return "arn:aws:sqs:" + n.Region + ":" + n.Account + ":" + name
+}
+
+// NameOfARN returns the queue name in an ARN of any region and account, or "" if the text is not
+// a queue's ARN. The caller checks the region and the account of a client's ARN.
+func (n *Names) NameOfARN(text string) string {
+	a, ok := ParseARN(text)
+	if !ok {
+		return ""
+	}
+	if rest, ok := strings.CutPrefix(a.name, "/v1/"); ok && a.Yandex { // YDB's own SQS
+		name, _ := n.NativeName(rest)
+		return name
+	}
+	return a.name
+}
+
+// NativeName parses the part of a native queue URL after /v1/: the database, the topic and the
+// consumer, each prefixed with its length in bytes, followed by .fifo for a FIFO queue.
+func (n *Names) NativeName(rest string) (string, bool) {
+	var parts [3]string
+	for i := range parts {
+		digits, after, ok := strings.Cut(rest, "/")
+		size, err := strconv.Atoi(digits)
+		if !ok || err != nil || size < 0 || size > len(after) {
+			return "", false
+		}
+		parts[i], rest = after[:size], after[size:]
+		if i < len(parts)-1 {
+			if rest, ok = strings.CutPrefix(rest, "/"); !ok {
+				return "", false
+			}
+		}
+	}
+	database, topic, consumer := parts[0], strings.TrimPrefix(parts[1], "/"), parts[2]
+	if rest != "" && !strings.EqualFold(rest, ".fifo") {
+		return "", false
+	}
+	if n.QueueRoot != "" {
+		var below bool
+		if topic, below = strings.CutPrefix(topic, n.QueueRoot+"/"); !below {
+			return "", false
+		}
+	}
+	if database != n.Database || topic == "" {
+		return "", false
+	}
+	if consumer != n.DefaultConsumer {
+		topic += "@" + consumer
+	}
+	return topic, true
+}
+
+// RedrivesTo returns a filter for the queues whose dead-letter queue is target.
+func (n *Names) RedrivesTo(target string) func(catalog.Queue) bool {
+	return func(q catalog.Queue) bool {
+		text := q.Attributes[api.AttrRedrivePolicy]
+		// Most queues have no policy or a different target, so avoid parsing them.
+		if topic, _ := api.SplitName(target); !strings.Contains(text, topic) {
+			return false
+		}
+		policy, err := api.ParseRedrive(text)
+		return err == nil && n.NameOfARN(policy.TargetARN) == target
+	}
+}
+
+// topicOf returns the topic and the consumer of a queue, which need not exist.
+func (n *Names) topicOf(name string) (topic, consumer string) {
+	topic, consumer = api.SplitName(name)
+	path := strings.TrimRight(n.Database, "/") + "/"
+	if n.QueueRoot != "" {
+		path += n.QueueRoot + "/"
+	}
+	return path + topic, cmp.Or(consumer, n.DefaultConsumer)
+}

@@ -1,0 +1,184 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns"
+	"sqsgate/internal/sns/topics"
+	"sqsgate/partition"
+)
+
+// Queue is a catalog entry with its attributes parsed: a queue, or an SNS topic or subscription. It
+// is immutable.
+type Queue struct {
+	catalog.Queue
+	Rules                   api.SendRules
+	Delay, Visibility, Wait time.Duration
+
+	spec consumer.Spec
+	key  string // spec.Key
+	// deadLetter is the target of the RedrivePolicy. withoutRedrive is the same queue without
+	// that policy, and applies while the target does not exist.
+	deadLetter     string
+	withoutRedrive *Queue
+}
+
+// Lookup returns the named queue. It calls the topic server only if the name is unknown.
+func (b *Broker) Lookup(ctx context.Context, name string) (*Queue, error) {
+	if !api.ValidName(name) {
+		return nil, catalog.ErrNotFound
+	}
+	found, err := b.Catalog.Get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	q := b.queues.cached(name, &found)
+	if q == nil {
+		q = b.parse(found)
+		b.queues.remember(name, q)
+	}
+	return b.current(q), nil
+}
+
+// LookupTopic returns the named SNS topic, to which Send publishes.
+func (b *Broker) LookupTopic(ctx context.Context, name string) (*Queue, error) {
+	t, err := b.Topics.Topic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	q := b.queues.cached(t.Entry.Name, &t.Entry)
+	if q == nil {
+		settings := sns.TopicSettingsOf(t.Attributes)
+		q = newQueue(t.Entry, t.Spec())
+		q.Rules = api.SendRules{FIFO: t.FIFO, ContentBased: settings.ContentBased, MaxBytes: settings.MaxBytes}
+		b.queues.remember(q.Name, q)
+	}
+	return q, nil
+}
+
+// lookupEntry returns the queue, SNS topic or subscription that a forwarded operation names.
+func (b *Broker) lookupEntry(ctx context.Context, name string) (*Queue, error) {
+	if topic, ok := topics.NameOf(name); ok {
+		return b.LookupTopic(ctx, topic)
+	}
+	if found, spec, ok := b.Topics.SubscriptionEntry(name); ok {
+		return newQueue(found, spec), nil
+	}
+	return b.Lookup(ctx, name)
+}
+
+// QueueOf returns the queue of a catalog entry. Unlike Lookup, it accepts one that cannot be served.
+func (b *Broker) QueueOf(found *catalog.Queue) *Queue { return b.current(b.parse(*found)) }
+
+// current returns the queue with the settings that currently apply. While its dead-letter queue does
+// not exist, messages stay in the queue and can still be received.
+func (b *Broker) current(q *Queue) *Queue {
+	if q.withoutRedrive != nil && !b.Catalog.Has(q.deadLetter) {
+		return q.withoutRedrive
+	}
+	return q
+}
+
+func newQueue(found catalog.Queue, spec consumer.Spec) *Queue {
+	return &Queue{Queue: found, spec: spec, key: spec.Key()}
+}
+
+func (b *Broker) parse(found catalog.Queue) *Queue {
+	seconds := func(name string) time.Duration {
+		return time.Duration(api.QueueInt(found.Attributes, name)) * time.Second
+	}
+	q := newQueue(found, identity(&found))
+	q.Rules = api.SendRules{
+		FIFO:         found.FIFO,
+		ContentBased: api.QueueValue(found.Attributes, api.AttrContentBased) == "true",
+		MaxBytes:     int(api.QueueInt(found.Attributes, api.AttrMaximumMessageSize)),
+	}
+	q.Delay, q.Visibility, q.Wait = seconds(api.AttrDelaySeconds), seconds(api.AttrVisibilityTimeout), seconds(api.AttrWait)
+	q.spec.Settings = consumer.Settings{
+		Delay:                 q.Delay,
+		Retention:             seconds(api.AttrRetention),
+		SourceARN:             b.ARN(found.Name),
+		DeduplicationPerGroup: found.DeduplicationScope == api.ScopeMessageGroup,
+		ExpiredBefore:         found.ExpiredBefore,
+		RetentionRaised:       found.RetentionRaised,
+	}
+	if policy, err := api.ParseRedrive(found.Attributes[api.AttrRedrivePolicy]); err == nil && policy.MaxReceive > 0 {
+		if target := b.NameOfARN(policy.TargetARN); target != "" {
+			without := *q
+			q.deadLetter, q.withoutRedrive = target, &without
+			q.spec.Settings.MaxReceiveCount = policy.MaxReceive
+			q.spec.Settings.DeadLetterTopic, q.spec.Settings.DeadLetterConsumer = b.topicOf(target)
+			q.spec.Settings.DeadLetterTarget = consumer.TargetOf(target)
+		}
+	}
+	return q
+}
+
+// identity returns the spec of a queue without its settings.
+func identity(q *catalog.Queue) consumer.Spec {
+	return consumer.Spec{
+		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO,
+		TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt,
+	}
+}
+
+// SetAttributes stores validated attributes, and applies them to the shared consumer now instead of
+// on its next request.
+func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]string) error {
+	if _, err := b.Catalog.SetAttributes(ctx, name, set); err != nil {
+		return err
+	}
+	if q, err := b.Lookup(ctx, name); err == nil && (b.Homes == nil || b.Homes.Here(q.key)) {
+		b.Consumer.Queue(q.spec)
+	}
+	return nil
+}
+
+// QueueChanged handles a queue that any gateway created, changed or deleted. Queues can share a
+// topic, so its writers are closed only when the last of them is deleted.
+func (b *Broker) QueueChanged(q catalog.Queue, deleted bool) {
+	if !deleted {
+		if b.Consumer.Open(identity(&q)) {
+			b.Consumer.Configure(b.QueueOf(&q).spec)
+		}
+		return
+	}
+	b.queues.forget(q.Name)
+	b.purged.clear(q.Name)
+	b.Outages.forget(q.Name)
+	if b.Catalog.Ready() == nil { // otherwise the deletion may be an old one that is being replayed
+		b.deleted.mark(q.Name)
+	}
+	b.Consumer.Forget(q.Topic, q.Consumer, q.Incarnation)
+	if !b.Catalog.ServesTopic(q.Topic) {
+		b.Pool.Forget(q.Topic)
+	}
+}
+
+// IsGone reports whether err means that the topic or the consumer of a queue does not exist.
+func IsGone(err error) bool {
+	return errors.Is(err, consumer.ErrQueueGone) || errors.Is(err, partition.ErrTopicGone)
+}
+
+// DeletedRecently reports whether a name is in its DeleteCooldown.
+func (b *Broker) DeletedRecently(name string) bool { return b.deleted.cooling(name) }
+
+// Recheck makes the catalog check a queue immediately after an operation has failed with gone. If the
+// topic or consumer exists again, it returns a retryable error.
+func (b *Broker) Recheck(ctx context.Context, name string, gone error) error {
+	switch _, err := b.Catalog.Check(ctx, name); {
+	case err == nil:
+		return fmt.Errorf("%w: its topic or consumer was missing and exists again", consumer.ErrUnavailable)
+	case errors.Is(err, catalog.ErrNotFound):
+		b.queues.forget(name)
+		return gone
+	default:
+		return err
+	}
+}
