@@ -44,6 +44,7 @@ type Catalog struct {
 	limits   atomic.Pointer[Limits]
 	logKept  atomic.Int64 // how long the server retains uncommitted records, in ns; 0 means forever
 
+	fallbacks  sync.Map                                    // the kinds that noteFallback has logged
 	snsChanged atomic.Pointer[func(q Queue, deleted bool)] // see SNS.Watch
 	running    context.Context                             // ends when Run returns
 	stopped    context.CancelFunc
@@ -60,6 +61,7 @@ type Catalog struct {
 	// dropsRead holds, for each name in state.deleting, when this gateway read the last
 	// announcement of a drop.
 	dropsRead map[string]time.Time
+	unchecked map[string]unchecked // by name; see recheckRetention
 }
 
 var errStarting = errors.New("the catalog has not been read yet")
@@ -76,13 +78,13 @@ func New(o Options) (*Catalog, error) {
 	producer := "catalog/" + strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 	c := &Catalog{
 		opts: o, names: n, log: log, producer: producer,
-		server:   server{topics: o.Topics, scheme: o.Scheme, tables: o.Tables, database: o.Database, root: n.root},
+		server:   newServer(o, n.root),
 		appender: newAppender(o.Topics, log, producer, o.Logger),
 		logger:   o.Logger, metrics: m,
 		keys:     keyLock{held: map[string]*keyHolder{}},
 		caughtUp: make(chan struct{}), trySnap: make(chan struct{}, 1),
 		state: newState(n), down: errStarting, dropsRead: map[string]time.Time{},
-		hidden: map[string]string{}, missing: map[string]*missing{},
+		hidden: map[string]string{}, missing: map[string]*missing{}, unchecked: map[string]unchecked{},
 	}
 	c.admission = newAdmission()
 	c.running, c.stopped = context.WithCancel(context.Background())
@@ -168,6 +170,26 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 		return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
 	}
 	return e, nil
+}
+
+// latest is get after a catch-up. A change that names no incarnation starts from it.
+func (c *Catalog) latest(ctx context.Context, name string) (entry, error) {
+	if err := c.catchUp(ctx); err != nil {
+		return entry{}, err
+	}
+	return c.get(ctx, name)
+}
+
+// confirm returns the state of the incarnation e after a catch-up, or ErrNotFound if it has left the
+// catalog.
+func (c *Catalog) confirm(ctx context.Context, e entry) (entry, error) {
+	if err := c.catchUp(ctx); err != nil {
+		return entry{}, err
+	}
+	if now, ok := c.known(e.Name); ok && now.Incarnation == e.Incarnation {
+		return now, nil
+	}
+	return entry{}, ErrNotFound
 }
 
 // List returns, in order, up to most names that have the prefix and sort after the given name.

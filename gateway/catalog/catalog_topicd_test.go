@@ -37,8 +37,15 @@ type server struct {
 
 func newServer(t testing.TB) *server {
 	t.Helper()
+	return newServerWith(t, func(*topicd.Options) {})
+}
+
+func newServerWith(t testing.TB, change func(*topicd.Options)) *server {
+	t.Helper()
 	control := topicd.NewControl()
-	s, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control})
+	o := topicd.Options{FS: vfs.NewMem(), Control: control}
+	change(&o)
+	s, err := topicd.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}

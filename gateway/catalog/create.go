@@ -13,7 +13,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/types/known/durationpb"
 
+	"sqsgate/gateway/api"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
@@ -96,7 +98,10 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 		}
 	}
 	if f, ok := c.recallable(r.Name, t); ok && consumerOf(t, consumer) == nil {
-		return entry{}, false, false, c.restoreConsumer(ctx, f.entry, t) // the next step recalls the queue
+		if f.FIFO != r.FIFO || api.Differs(r.Set, f.Attributes) != "" { // the client asks for another queue
+			return entry{}, false, false, c.endRecall(ctx, &f)
+		}
+		return entry{}, false, false, c.restoreConsumer(ctx, &f.entry) // the next step recalls the queue
 	}
 	if consumerOf(t, consumer) != nil {
 		// Another application created the topic. It becomes a queue with default attributes.
@@ -192,9 +197,15 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	case applied:
 		// A deletion may have dropped the topic since it was described. Its records then precede
 		// this one, so a second check detects it.
+		if err := c.awaitDrops(ctx, o.entry); err != nil {
+			return entry{}, false, err
+		}
 		alive, err := c.verify(ctx, o.entry)
 		if err == nil && !alive {
 			err = ErrNotFound
+		}
+		if err == nil {
+			c.retainAdopted(ctx, &o.entry)
 		}
 		return o.entry, true, err
 	case exists:
@@ -208,11 +219,23 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	return entry{}, false, ErrNotFound
 }
 
-// addConsumer adds the consumer to the topic. It succeeds if the consumer already exists.
-func (c *Catalog) addConsumer(ctx context.Context, topic, consumer string, s settings) error {
-	err := c.alterConsumers(ctx, topic, s.consumer(consumer, true))
+// retainAdopted makes the topic of an adopted or recalled queue keep its messages, if the topic may
+// be changed for it. A consumer that another program has added has no availability period.
+func (c *Catalog) retainAdopted(ctx context.Context, e *entry) {
+	if own, err := c.needOf(e); err != nil || !own.binding {
+		return
+	}
+	if err := c.restoreRetention(ctx, e.Name); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a queue may not keep messages for the whole retention period",
+			slog.String("queue", e.Name), slog.Any("error", err))
+	}
+}
+
+// addConsumer adds the consumer of a need to the topic. It succeeds if the consumer already exists.
+func (c *Catalog) addConsumer(ctx context.Context, topic string, n need) error {
+	err := c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer, AvailabilityPeriod: durationpb.New(n.unread)})
 	if ydb.SettingsRefused(err) { // the server may be too old for an availability period
-		err = c.alterConsumers(ctx, topic, s.consumer(consumer, false))
+		err = c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer})
 	}
 	return err
 }
@@ -235,11 +258,11 @@ func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer 
 	if err != nil || t == nil || consumerOf(t, consumer) != nil {
 		return err
 	}
-	s, err := settingsOf(nil, c.opts.TopicRetention)
+	n, err := c.needOf(&entry{Queue: Queue{Consumer: consumer}})
 	if err != nil {
 		return err
 	}
-	err = c.addConsumer(ctx, topic, consumer, s)
+	err = c.addConsumer(ctx, topic, n)
 	switch {
 	case ydb.Missing(err):
 		return nil // the topic was dropped

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -36,13 +38,15 @@ var errDropping = errors.New("another gateway is dropping the topic of the previ
 // the name completes the cleanup. While the database does not accept writes, the data is dropped
 // first and the record follows. It returns the same errors as Get.
 func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
-	if err := c.catchUp(ctx); err != nil {
-		return Queue{}, err
-	}
-	e, err := c.get(ctx, name)
+	e, err := c.latest(ctx, name)
 	if err != nil {
 		return Queue{}, err
 	}
+	return c.delete(ctx, e)
+}
+
+// delete deletes the incarnation e. It returns ErrNotFound if that has left the catalog.
+func (c *Catalog) delete(ctx context.Context, e entry) (Queue, error) {
 	unlock, err := c.keys.lock(ctx, e.Name)
 	if err != nil {
 		return Queue{}, unavailable(err)
@@ -57,12 +61,21 @@ func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
 		err = ErrNotFound
 	}
 	if err != nil {
-		return Queue{}, fmt.Errorf("deleting queue %s: %w", name, err)
+		return Queue{}, fmt.Errorf("deleting queue %s: %w", e.Name, err)
 	}
 	if c.opts.Deleting != nil {
 		c.opts.Deleting(ctx)
 	}
-	if err := c.dropUntil(ctx, o.entry, announced.Add(dropTime)); err != nil {
+	// A gateway that has set a marker may still be dropping the topic. The name then stays reserved
+	// until finishDelete takes over.
+	marked := false
+	if err = c.removeData(ctx, o.entry, announced.Add(dropTime)); err == nil {
+		marked, err = c.marked(ctx, e)
+	}
+	if err == nil && !marked {
+		err = c.recordDeleted(ctx, e)
+	}
+	if err != nil {
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot drop the topic of a deleted queue; will retry",
 			slog.String("queue", e.Name), slog.Any("error", err))
 	}
@@ -117,24 +130,53 @@ func (c *Catalog) announceDrop(ctx context.Context, e entry) error {
 	return c.dropUntil(ctx, o.entry, announced.Add(dropTime))
 }
 
-// dropUntil drops the topic or consumer of the deleted queue, removes its journal, and records
-// the completion. It does not touch a later topic at the same path.
-func (c *Catalog) dropUntil(ctx context.Context, e entry, deadline time.Time) error {
-	err := c.dropData(ctx, e, deadline)
-	if err == nil {
-		removal := ctx
-		if !e.OwnJournal { // the next queue of the name may have its journal at the same path
-			var cancel context.CancelFunc
-			removal, cancel = context.WithDeadline(ctx, deadline)
-			defer cancel()
-		}
-		err = c.removeState(removal, e)
+// awaitDrops completes the deletions that could still drop the topic of e, whose create record has
+// been applied. Deletions that are announced later see e and keep the topic.
+func (c *Catalog) awaitDrops(ctx context.Context, e entry) error {
+	if e.sns != nil && !e.isSNSTopic() {
+		return nil // the consumer of its SNS topic keeps the topic
 	}
-	if err != nil {
+	if err := c.awaitMarked(ctx, e); err != nil {
+		return err
+	}
+	c.mu.RLock()
+	deleting := slices.Collect(maps.Values(c.state.deleting))
+	c.mu.RUnlock()
+	for i := range deleting {
+		if other := &deleting[i]; other.Topic == e.Topic && other.ownsTopic() {
+			if err := c.finishDelete(ctx, *other, true); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// dropUntil is removeData, and records the completion.
+func (c *Catalog) dropUntil(ctx context.Context, e entry, deadline time.Time) error {
+	if err := c.removeData(ctx, e, deadline); err != nil {
+		return err
+	}
+	return c.recordDeleted(ctx, e)
+}
+
+func (c *Catalog) recordDeleted(ctx context.Context, e entry) error {
+	_, err := c.write(ctx, record{Op: opDeleted, Name: e.Name, Incarnation: e.Incarnation})
+	return err
+}
+
+// removeData drops the topic or consumer of the deleted queue and removes its journal. It does not
+// touch a later topic at the same path.
+func (c *Catalog) removeData(ctx context.Context, e entry, deadline time.Time) error {
+	if err := c.dropData(ctx, e, deadline); err != nil {
 		return asUnavailable(err)
 	}
-	_, err = c.write(ctx, record{Op: opDeleted, Name: e.Name, Incarnation: e.Incarnation})
-	return err
+	if !e.OwnJournal { // the next queue of the name may have its journal at the same path
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	return asUnavailable(c.removeState(ctx, e))
 }
 
 func (c *Catalog) removeState(ctx context.Context, e entry) error {
@@ -150,7 +192,9 @@ func (c *Catalog) removeState(ctx context.Context, e entry) error {
 func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) error {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	return withRetry(ctx, func() error { return c.dropOnce(ctx, e, e.Changefeed) })
+	// An entry that is being created on the topic may not have added its consumer yet.
+	keepTopic := e.Changefeed || slices.ContainsFunc(c.entriesOn(e.Topic), func(other entry) bool { return !other.bound && other.Name != e.Name })
+	return withRetry(ctx, func() error { return c.dropOnce(ctx, e, keepTopic) })
 }
 
 // dropOnce describes the topic before every attempt to drop it. With keepTopic it drops the consumer
@@ -187,20 +231,5 @@ func (c *Catalog) dropOnce(ctx context.Context, e entry, keepTopic bool) error {
 func (c *Catalog) removeEmptyDirs(ctx context.Context, e entry, owner string) {
 	if err := c.server.removeEmpty(ctx, path.Dir(e.Topic), owner); err != nil {
 		c.logger.LogAttrs(ctx, slog.LevelDebug, "cannot remove the directory of a deleted queue", slog.String("queue", e.Name), slog.Any("error", err))
-	}
-}
-
-// discard drops a topic that was created for e after e had been deleted.
-func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string) {
-	announced := time.Now()
-	o, err := c.write(ctx, record{
-		Op: opDiscard, Name: e.Name, Incarnation: newIncarnation(), TopicCreated: topicCreated, SNS: e.sns,
-	})
-	if err == nil && o.verdict == applied {
-		err = c.dropUntil(ctx, o.entry, announced.Add(dropTime))
-	}
-	if err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot drop the topic of a queue that was deleted while it was being created",
-			slog.String("queue", e.Name), slog.Any("error", err))
 	}
 }

@@ -58,10 +58,17 @@ func (c *Catalog) clearMisses(name string) {
 }
 
 // forget takes the queue out of the catalog. Its journal stays for keptState, and until then the
-// queue is recalled if its topic and consumer return.
+// queue is recalled if its topic and consumer return, unless a marker shows that it was deleted.
 func (c *Catalog) forget(ctx context.Context, e entry, why string) error {
+	deleted, err := c.marked(ctx, e)
+	if err != nil {
+		return err
+	}
+	if deleted {
+		why = "it was deleted while the database did not accept writes"
+	}
 	o, err := c.write(ctx, record{
-		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: e.bound, Recall: true,
+		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: e.bound, Recall: !deleted,
 	})
 	if err != nil || o.verdict != applied {
 		return err
@@ -100,21 +107,19 @@ func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTo
 	r.OwnJournal, r.FlatJournal, r.IDSalt = f.OwnJournal, f.FlatJournal, f.IDSalt
 	r.ExpiredBefore, r.RetentionRaised = epochMillis(f.ExpiredBefore), epochMillis(f.RetentionRaised)
 	c.logger.LogAttrs(ctx, slog.LevelWarn, "restoring a removed queue because its topic and consumer exist again", slog.String("queue", r.Name))
-	if f.IDSalt == 0 && f.Attributes[attrRetention] == "" {
-		return // the topic's owner may have chosen how long it keeps messages
-	}
-	// A consumer that was added again has lost its availability period.
-	if err := c.restoreConsumer(ctx, f.entry, t); err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a restored queue may not keep messages for the whole retention period",
-			slog.String("queue", r.Name), slog.Any("error", err))
-	}
 }
 
-// restoreConsumer gives the topic t the consumer that the forgotten queue e had.
-func (c *Catalog) restoreConsumer(ctx context.Context, e entry, t *Ydb_Topic.DescribeTopicResult) error {
-	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
+// endRecall prevents the recall of a forgotten queue.
+func (c *Catalog) endRecall(ctx context.Context, f *forgotten) error {
+	_, err := c.write(ctx, record{Op: opReleasing, Name: f.Name, Incarnation: f.Incarnation})
+	return err
+}
+
+// restoreConsumer adds the consumer of the forgotten queue e to its topic again.
+func (c *Catalog) restoreConsumer(ctx context.Context, e *entry) error {
+	n, err := c.needOf(e)
 	if err == nil {
-		_, err = c.ensureRetention(ctx, t, e, s)
+		err = c.addConsumer(ctx, e.Topic, n)
 	}
 	return err
 }

@@ -41,3 +41,18 @@ func (c *Catalog) Trouble(name string) error {
 	}
 	return nil
 }
+
+// entriesOn returns the queues, SNS topics and subscriptions that use the topic at an absolute path.
+func (c *Catalog) entriesOn(topic string) (list []entry) {
+	base := c.names.name(topic)
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, names := range [][]string{{base}, c.state.list(base+"@", "", len(c.state.sorted)), c.state.sns} {
+		for _, name := range names {
+			if c.state.queues[name].Topic == topic {
+				list = append(list, c.state.queues[name])
+			}
+		}
+	}
+	return list
+}

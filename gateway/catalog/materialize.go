@@ -2,10 +2,8 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -23,19 +21,24 @@ func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
 // materializeFrom is materialize. isNew means that the caller has just written the queue's create
 // record, so that the describe calls that would find nothing can be skipped.
 func (c *Catalog) materializeFrom(ctx context.Context, e entry, isNew bool) (entry, error) {
-	// The journal comes first, so that a rollback never has to drop a topic, which may be in use.
+	if err := c.awaitDrops(ctx, e); err != nil {
+		return entry{}, err
+	}
+	// The journal comes first, so that a database without room for it never gets the topic.
 	awaitState, err := c.beginState(ctx, e, isNew)
 	if ydb.OverLimit(err) {
-		return entry{}, c.rollBack(ctx, e, err, false)
+		return c.rollBack(ctx, e, err, madeNothing)
 	} else if err != nil {
 		return entry{}, err
 	}
 	t, created, err := c.ensureTopic(ctx, e, isNew && e.IDSalt != 0) // a salt means that there was no topic
 	stateErr := awaitState()
-	if rejected(err) {
-		return entry{}, c.rollBack(ctx, e, err, true)
-	}
-	if err != nil {
+	switch {
+	case rejected(err) && created:
+		return c.rollBack(ctx, e, err, madeTopic)
+	case rejected(err):
+		return c.rollBack(ctx, e, err, madeJournal)
+	case err != nil:
 		return entry{}, err
 	}
 	bind := record{Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: ydb.TopicID(t.GetSelf())}
@@ -50,7 +53,7 @@ func (c *Catalog) materializeFrom(ctx context.Context, e entry, isNew bool) (ent
 	}
 	if o.verdict != applied { // deleted in the meantime
 		if created {
-			c.discard(ctx, e, bind.TopicCreated)
+			c.discard(ctx, e, bind.TopicCreated, false)
 		}
 		c.discardState(ctx, e)
 		return entry{}, ErrNotFound
@@ -58,6 +61,11 @@ func (c *Catalog) materializeFrom(ctx context.Context, e entry, isNew bool) (ent
 	if stateErr != nil { // the journal exists, and is checked again before anything is written to it
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the journal settings of a new queue; they will be checked when it is opened",
 			slog.String("queue", e.Name), slog.Any("error", stateErr))
+	}
+	if own, _ := c.needOf(&o.entry); !created && own.all > 0 {
+		if err := c.lowerRetention(ctx, &o.entry, own); err != nil {
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot shorten the retention of a topic", slog.String("topic", e.Topic), slog.Any("error", err))
+		}
 	}
 	return o.entry, nil
 }
@@ -91,59 +99,6 @@ func (c *Catalog) createState(ctx context.Context, e entry) error {
 	return asUnavailable(err)
 }
 
-// discardState removes a journal that may have been created after its queue was deleted. The
-// journal of a forgotten queue stays, because the queue may return.
-func (c *Catalog) discardState(ctx context.Context, e entry) {
-	c.mu.RLock()
-	_, forgotten := c.state.forgotten[e.Incarnation]
-	now := c.state.queues[e.Name]
-	c.mu.RUnlock()
-	if forgotten || now.Incarnation == e.Incarnation || c.opts.CreateState == nil || !e.OwnJournal {
-		return
-	}
-	if err := c.removeState(ctx, e); err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot remove the journal of a queue that was deleted while it was being created",
-			slog.String("queue", e.Name), slog.Any("error", err))
-	}
-}
-
-// rollBack removes a queue that cannot be completed, and returns the error for its creator.
-func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, hasJournal bool) error {
-	if now, ok := c.known(e.Name); ok && !now.bound && now.Incarnation == e.Incarnation {
-		// The record leaves the journal to the scans in case this gateway cannot remove it, and lets
-		// the queue return in case another gateway has just completed it.
-		left := c.opts.CreateState != nil && e.OwnJournal
-		o, err := c.write(ctx, record{
-			Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: left, Recall: left,
-		})
-		if err != nil {
-			return err
-		}
-		if left && o.verdict == applied && !o.entry.bound {
-			c.release(ctx, e, hasJournal)
-		}
-	}
-	if errors.Is(cause, ErrRefused) {
-		return cause
-	}
-	return rejection(cause)
-}
-
-// release removes the journal of a queue that was rolled back.
-func (c *Catalog) release(ctx context.Context, e entry, hasJournal bool) {
-	var err error
-	if hasJournal { // a needless drop would count against the schema quota
-		err = c.removeState(ctx, e)
-	}
-	if err == nil {
-		_, err = c.write(ctx, record{Op: opReleased, Name: e.Name, Incarnation: e.Incarnation})
-	}
-	if err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "the journal of a queue that could not be created will be removed later",
-			slog.String("queue", e.Name), slog.Any("error", err))
-	}
-}
-
 // ensureTopic ensures that the queue has its topic and consumer. created reports whether this
 // call created the topic. noTopic means that the topic has just been found not to exist.
 func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Ydb_Topic.DescribeTopicResult, created bool, err error) {
@@ -159,54 +114,49 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Yd
 	if !e.ownsTopic() && (t == nil || !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))) {
 		return nil, false, errNoTopic(e.Topic)
 	}
-	if e.isSNSTopic() {
-		s.availability = snsTopicAvailability
-	}
 	if t == nil {
 		if t, created, err = c.createTopic(ctx, e, s); err != nil {
 			return nil, created, err
 		}
 	}
-	t, err = c.ensureConsumer(ctx, t, e, s)
-	return t, created, err
+	return t, created, c.ensureConsumer(ctx, t, e, s)
 }
 
 func (c *Catalog) createTopic(ctx context.Context, e entry, s settings) (t *Ydb_Topic.DescribeTopicResult, created bool, err error) {
-	created, err = c.topics.Create(ctx, topicMaker{c.server}, s.wanted(e.Topic, e.Consumer), c.logger)
+	created, err = c.topics.Create(ctx, topicMaker{c.server}, s.wanted(e.Topic, needOf(&e, s)), c.logger)
 	if err == nil {
 		t, err = c.server.describe(ctx, e.Topic)
 	}
 	return t, created, err
 }
 
-// ensureConsumer ensures that the topic t has the consumer. t is nil if the topic does not exist.
-func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
-	if shared(consumerOf(t, e.Consumer)) {
-		return nil, &SharedConsumerError{Topic: e.Topic, Consumer: e.Consumer}
-	}
-	if t != nil && consumerOf(t, e.Consumer) == nil {
-		// The topic belongs to another application, so change only what the attributes specify.
+// ensureConsumer ensures that the topic t has the consumer and retains its messages long enough. t is
+// nil if the topic does not exist.
+func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) error {
+	own, consumer := needOf(&e, s), consumerOf(t, e.Consumer)
+	switch {
+	case t == nil:
+		return unavailable(fmt.Errorf("topic %s was dropped while the queue was being created", e.Topic))
+	case shared(consumer):
+		return &SharedConsumerError{Topic: e.Topic, Consumer: e.Consumer}
+	case consumer == nil:
+		// The topic may belong to another application, so change only what the attributes specify.
 		plain, _ := settingsOf(nil, c.opts.TopicRetention)
-		plain.availability = s.availability
-		if req := s.alter(plain, e.Topic, e.Consumer, false); req != nil {
+		if req := s.alter(plain, e.Topic); req != nil {
 			if err := c.server.alter(ctx, req); err != nil {
-				return nil, err
+				return err
 			}
 		}
+		if err := c.addConsumer(ctx, e.Topic, own); err != nil {
+			return err
+		}
+	case own.metBy(consumer) && t.GetRetentionPeriod().AsDuration() >= own.all:
+		return nil
 	}
-	if t == nil {
-		return nil, unavailable(fmt.Errorf("topic %s was dropped while the queue was being created", e.Topic))
+	e.TopicCreated = ydb.TopicID(t.GetSelf())
+	err := c.raisePeriod(ctx, &e, own)
+	if gone(err) {
+		return unavailable(fmt.Errorf("topic %s or its consumer was dropped while the queue was being created", e.Topic))
 	}
-	return c.ensureRetention(ctx, t, e, s)
-}
-
-// ensureRetention ensures that the topic t has the consumer and retains its messages long enough.
-func (c *Catalog) ensureRetention(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
-	wanted := s.wanted(e.Topic, e.Consumer)
-	if createdByGateway := e.IDSalt != 0; !createdByGateway && !s.retentionAsked {
-		// The retention of another application's topic changes only if a client asks for a period.
-		wanted.Keeps = []ydb.Keep{{Availability: s.availability}, {Retention: t.GetRetentionPeriod().AsDuration(), Less: true}}
-	}
-	t, err := c.topics.Protect(ctx, topicMaker{c.server}, wanted, t, c.logger)
-	return t, retryChanging(err)
+	return err
 }

@@ -39,6 +39,8 @@ type scanner struct {
 	// tables holds the tables below the queue root, by path, until a description finds them gone.
 	tables map[string]table
 	pace   *rate.Limiter // limits directory listings
+	// markersSeen holds when a scan first listed each marker.
+	markersSeen map[string]time.Time
 }
 
 // scanBackoff delays the next check of a topic or directory by a number of scans.
@@ -61,7 +63,7 @@ func (c *Catalog) refresh(ctx context.Context) {
 	}
 	w := scanner{
 		c: c, plain: map[string]scanBackoff{}, bare: map[string]scanBackoff{}, tables: map[string]table{},
-		pace: rate.NewLimiter(listRate, listRate),
+		pace: rate.NewLimiter(listRate, listRate), markersSeen: map[string]time.Time{},
 	}
 	ticker := time.NewTicker(c.opts.RefreshInterval)
 	defer ticker.Stop()
@@ -97,7 +99,8 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 		return []error{err}
 	}
 	failed = add(w.addChangefeeds(ctx, topics), w.addSNSTopics(ctx, topics))
-	return slices.Concat(failed, w.finishDeletes(ctx), w.checkKnown(ctx, topics), w.adoptNew(ctx, topics), w.c.removeForgotten(ctx))
+	return slices.Concat(failed, w.finishDeletes(ctx), w.checkKnown(ctx, topics), w.adoptNew(ctx, topics), w.c.removeForgotten(ctx),
+		w.c.recheckRetention(ctx), w.removeMarkers(ctx))
 }
 
 // topics returns every topic under the queue root, with its identity if the listing reports one.

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"sqsgate/internal/ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
 // SetAttributes changes attributes of the queue; an empty value removes an attribute. If the change
 // affects the topic, the topic is altered first, so that settings that the server rejects are not
-// recorded. It returns the errors of Get, or ErrRefused.
+// recorded. Only a shorter retention follows the record. It returns the errors of Get, or ErrRefused.
 func (c *Catalog) SetAttributes(ctx context.Context, name string, set map[string]string) (Queue, error) {
 	return c.Update(ctx, name, func(Queue) (map[string]string, error) { return set, nil })
 }
@@ -22,7 +22,7 @@ func (c *Catalog) SetAttributes(ctx context.Context, name string, set map[string
 // and returns the attributes to set; an empty map changes nothing. Updates are serialized within
 // this gateway, but not across gateways. It returns the errors of SetAttributes or of change.
 func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (map[string]string, error)) (Queue, error) {
-	e, err := c.get(ctx, name)
+	e, err := c.latest(ctx, name)
 	if err != nil {
 		return Queue{}, err
 	}
@@ -46,6 +46,8 @@ func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (m
 }
 
 func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]string) (entry, error) {
+	ctx, cancel := context.WithTimeout(ctx, alterTime)
+	defer cancel()
 	values := map[string]string{}
 	var remove []string
 	for key, value := range set {
@@ -62,6 +64,26 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		return entry{}, err
 	}
 	defer release()
+	_, setsUnread := set[attrRetention]
+	_, setsAll := set[attrTopicRetention]
+	// needWith returns the need of e with these attributes. Removing YdbTopicRetentionSeconds asks for the default.
+	needWith := func(attributes map[string]string) need {
+		changed := e
+		changed.Attributes = attributes
+		s, _ := settingsOf(attributes, c.opts.TopicRetention) // syncTopic reports invalid ones
+		n := needOf(&changed, s)
+		if setsAll {
+			n.all = s.topicRetention
+		}
+		return n
+	}
+	if setsUnread || setsAll {
+		if err := c.raiseRetention(ctx, &e, needWith(wanted), e.Consumer); rejected(err) {
+			return entry{}, rejection(err)
+		} else if err != nil {
+			return entry{}, err
+		}
+	}
 	if err := c.syncTopic(ctx, e, e.Attributes, wanted); err != nil {
 		return entry{}, err
 	}
@@ -79,7 +101,10 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		return entry{}, ErrNotFound
 	}
 	// Another gateway may have changed the attributes concurrently. The topic follows the log.
-	return o.entry, c.syncTopic(ctx, o.entry, wanted, o.entry.Attributes)
+	if err = c.syncTopic(ctx, o.entry, wanted, o.entry.Attributes); err == nil && (setsUnread || setsAll) {
+		err = c.lowerRetention(ctx, &o.entry, needWith(o.entry.Attributes))
+	}
+	return o.entry, err
 }
 
 // checkLimits checks what a change increases against the limits. Values that it does not increase
@@ -101,7 +126,8 @@ func (c *Catalog) checkLimits(had, want map[string]string) (release func(), err 
 	return c.reserve(0, max(0, after.minPartitions-before.minPartitions))
 }
 
-// syncTopic alters the queue's topic from the settings for the attributes had to those for want.
+// syncTopic alters the partition counts and the write speed of the queue's topic from the settings for
+// the attributes had to those for want.
 func (c *Catalog) syncTopic(ctx context.Context, e entry, had, want map[string]string) error {
 	if maps.Equal(had, want) {
 		return nil
@@ -114,41 +140,19 @@ func (c *Catalog) syncTopic(ctx context.Context, e entry, had, want map[string]s
 	if err != nil {
 		return err
 	}
-	if before == after {
-		return nil
-	}
-	t, err := c.server.describe(ctx, e.Topic)
-	if err != nil {
-		return err
-	}
-	consumer := consumerOf(t, e.Consumer)
-	if consumer == nil {
-		return ErrNotFound
-	}
-	req := after.alter(before, e.Topic, e.Consumer, consumer.GetImportant())
+	req := after.alter(before, e.Topic)
 	if req == nil {
 		return nil
 	}
-	err = c.server.alter(ctx, req)
-	if ydb.SettingsRefused(err) && req.AlterConsumers != nil {
-		// The server may support everything except the availability period.
-		without := after
-		without.availability = before.availability
-		err = nil
-		if req := without.alter(before, e.Topic, e.Consumer, true); req != nil {
-			err = c.server.alter(ctx, req)
+	err = c.server.change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+		if !e.isOn(t) {
+			return nil, ErrNotFound
 		}
-	}
+		return req, nil
+	})
 	if rejected(err) {
 		return rejection(err)
 	}
-	if err != nil || after.availability == before.availability {
-		return err
-	}
-	if t, err = c.server.describe(ctx, e.Topic); err != nil || t == nil {
-		return err
-	}
-	_, err = c.ensureRetention(ctx, t, e, after)
 	return err
 }
 

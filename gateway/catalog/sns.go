@@ -98,6 +98,16 @@ func (s SNS) Check(ctx context.Context, name string) error {
 	return err
 }
 
+// DeleteIncarnation is Delete for the subscription q only. It returns ErrNotFound if q has been
+// deleted, even if another subscription has its name.
+func (s SNS) DeleteIncarnation(ctx context.Context, q Queue) error {
+	e, err := s.c.confirm(ctx, entry{Queue: q})
+	if err == nil {
+		_, err = s.c.delete(ctx, e)
+	}
+	return err
+}
+
 // Delete is Catalog.Delete. The record that deletes a topic deletes its subscriptions too. A scan
 // removes those of their consumers and journals that are left when ctx ends.
 func (s SNS) Delete(ctx context.Context, name string) error {

@@ -150,6 +150,7 @@ func (c *Catalog) takeMisread() bool {
 func (c *Catalog) base(snapshot *record, rest []logged) {
 	c.mu.Lock()
 	changes := c.state.restore(snapshot)
+	c.noteRetention(changes)
 	clear(c.dropsRead)
 	for name := range c.state.deleting {
 		c.dropsRead[name] = time.Now()
@@ -222,6 +223,7 @@ func (c *Catalog) applyRecord(l *logged) {
 	o, changes := c.state.apply(l.offset, &l.record)
 	c.position = l.offset + 1
 	c.noteDrop(cmp.Or(o.entry.Name, l.record.Name))
+	c.noteRetention(changes)
 	c.policy.note(&l.record, l.size)
 	// An earlier version's snapshot lacks the fields that it does not know. Replace it before
 	// a gateway starts from it.

@@ -81,20 +81,15 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 	return s, firstErr
 }
 
-// wanted describes the topic of a queue. The codec list stays empty, because only an empty list
-// allows every codec, including custom codecs and the attribute envelope. An explicit write speed
-// or retention period fails if the server does not support it. The default write speed falls back
-// to the server's own. The default retention falls back to one day, and that is logged.
-func (s settings) wanted(topic, consumer string) *ydb.WantedTopic {
+// wanted describes a new topic for an entry with the need n. The codec list stays empty, because only
+// an empty list allows every codec, including custom codecs and the attribute envelope. An explicit write
+// speed fails if the server does not support it. The default write speed falls back to the server's own.
+func (s settings) wanted(topic string, n need) *ydb.WantedTopic {
 	speeds := []int64{s.writeSpeed}
 	if !s.speedAsked {
 		speeds = append(speeds, 0)
 	}
-	keeps := append([]ydb.Keep{{Availability: s.availability}}, ydb.Retentions(s.availability)...)
-	if !s.retentionAsked {
-		keeps = append(keeps, ydb.Keep{Retention: leastRetention, Less: true})
-	}
-	return &ydb.WantedTopic{Request: s.request(topic), Consumer: consumer, Speeds: speeds, Keeps: keeps}
+	return &ydb.WantedTopic{Request: s.request(topic), Consumer: n.consumer, Speeds: speeds, Keeps: n.keeps()}
 }
 
 func (s settings) request(topic string) *Ydb_Topic.CreateTopicRequest {
@@ -116,17 +111,9 @@ func (s settings) request(topic string) *Ydb_Topic.CreateTopicRequest {
 	}
 }
 
-func (s settings) consumer(name string, availability bool) *Ydb_Topic.Consumer {
-	c := &Ydb_Topic.Consumer{Name: name}
-	if availability {
-		c.AvailabilityPeriod = durationpb.New(s.availability)
-	}
-	return c
-}
-
-// alter returns the request that changes a topic from the settings old to s, or nil if nothing
-// differs. An important consumer retains messages forever and takes no availability period.
-func (s settings) alter(old settings, topic, consumer string, important bool) *Ydb_Topic.AlterTopicRequest {
+// alter returns the request that changes the partition counts and the write speed of a topic from the
+// settings old to s, or nil if they do not differ. Retention depends on all consumers (retention.go).
+func (s settings) alter(old settings, topic string) *Ydb_Topic.AlterTopicRequest {
 	req := &Ydb_Topic.AlterTopicRequest{Path: topic}
 	differs := false
 	if s.minPartitions != old.minPartitions || s.maxPartitions != old.maxPartitions {
@@ -141,14 +128,6 @@ func (s settings) alter(old settings, topic, consumer string, important bool) *Y
 		differs = true
 		req.SetPartitionWriteSpeedBytesPerSecond = &s.writeSpeed
 		req.SetPartitionWriteBurstBytes = &s.writeSpeed
-	}
-	if s.topicRetention != old.topicRetention {
-		differs = true
-		req.SetRetentionPeriod = durationpb.New(s.topicRetention)
-	}
-	if s.availability != old.availability && !important {
-		differs = true
-		req.AlterConsumers = []*Ydb_Topic.AlterConsumer{alterAvailability(consumer, s.availability)}
 	}
 	if !differs {
 		return nil

@@ -8,7 +8,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/testing/protocmp"
-	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 func TestSettingsOf(t *testing.T) {
@@ -57,28 +56,21 @@ func TestAlterOnlyWhatDiffers(t *testing.T) {
 		return s
 	}
 	tests := []struct {
-		name      string
-		after     settings
-		important bool
-		want      *Ydb_Topic.AlterTopicRequest
+		name  string
+		after settings
+		want  *Ydb_Topic.AlterTopicRequest
 	}{
-		{"nothing", plain, false, nil},
-		{"partitions", with(func(s *settings) { s.maxPartitions = 20 }), false, &Ydb_Topic.AlterTopicRequest{
+		{"nothing", plain, nil},
+		{"partitions", with(func(s *settings) { s.maxPartitions = 20 }), &Ydb_Topic.AlterTopicRequest{
 			Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: number(1), SetMaxActivePartitions: number(20)},
 		}},
-		{"the burst goes with the speed", with(func(s *settings) { s.writeSpeed = 5 }), false, &Ydb_Topic.AlterTopicRequest{
+		{"the burst goes with the speed", with(func(s *settings) { s.writeSpeed = 5 }), &Ydb_Topic.AlterTopicRequest{
 			Path: "t", SetPartitionWriteSpeedBytesPerSecond: number(5), SetPartitionWriteBurstBytes: number(5),
 		}},
-		{"retention of the topic", with(func(s *settings) { s.topicRetention = time.Minute }), false, &Ydb_Topic.AlterTopicRequest{
-			Path: "t", SetRetentionPeriod: durationpb.New(time.Minute),
-		}},
-		{"retention of the queue", with(func(s *settings) { s.availability = time.Minute }), false, &Ydb_Topic.AlterTopicRequest{
-			Path: "t", AlterConsumers: []*Ydb_Topic.AlterConsumer{alterAvailability("c", time.Minute)},
-		}},
-		{"an important consumer takes no period", with(func(s *settings) { s.availability = time.Minute }), true, nil},
+		{"retention depends on all consumers", with(func(s *settings) { s.topicRetention, s.availability = time.Minute, time.Minute }), nil},
 	}
 	for _, tt := range tests {
-		got := tt.after.alter(plain, "t", "c", tt.important)
+		got := tt.after.alter(plain, "t")
 		if diff := cmp.Diff(tt.want, got, protocmp.Transform()); diff != "" {
 			t.Errorf("%s:\n%s", tt.name, diff)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -78,7 +77,7 @@ func (c *Catalog) probeWrites(ctx context.Context) {
 // recordDeletion appends the delete record of e. If the log is blocked, it drops the queue's data
 // without waiting for the record, because that is how a full database regains space; recorded is
 // then false. The record stays queued. If it is lost with this process, the queue is forgotten like
-// any whose topic is gone.
+// any whose topic is gone, and its marker prevents a recall.
 func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recorded bool, err error) {
 	data, err := (&record{Op: opDelete, Name: e.Name, Incarnation: e.Incarnation}).encode()
 	if err != nil {
@@ -101,11 +100,14 @@ func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recor
 		case <-check.C:
 		}
 	}
-	if err := c.dropData(ctx, e, time.Now().Add(dropTime)); err != nil {
+	if err := c.dropMarked(ctx, e); err != nil {
+		select {
+		case o := <-result: // the log has accepted the record after all
+			return o, true, nil
+		default:
+		}
 		c.appender.abandon(seq)
-		return outcome{}, false, asUnavailable(err)
+		return outcome{}, false, err
 	}
-	c.logger.LogAttrs(ctx, slog.LevelWarn, "dropped a queue while the database does not accept writes; it stays listed until writes succeed",
-		slog.String("queue", e.Name), slog.Any("journal_error", c.removeState(ctx, e)))
 	return outcome{}, false, nil
 }

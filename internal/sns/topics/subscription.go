@@ -44,17 +44,22 @@ func (s *Service) Subscribe(ctx context.Context, topic, queue string, attributes
 
 // Subscription returns a subscription. It asks the server only if the ID is unknown.
 func (s *Service) Subscription(ctx context.Context, topic, id string) (Subscription, error) {
+	q, err := s.subscriptionEntry(ctx, topic, id)
+	return subscriptionOf(q), err
+}
+
+func (s *Service) subscriptionEntry(ctx context.Context, topic, id string) (catalog.Queue, error) {
 	for _, wait := range []func(context.Context) error{s.opts.Catalog.Await, s.entries.CatchUp} {
 		if err := wait(ctx); err != nil {
-			return Subscription{}, err
+			return catalog.Queue{}, err
 		}
 		for _, q := range s.entries.List(entry.SubscriptionsOf(topic), "", math.MaxInt) {
 			if entry.ID(q.Consumer) == id {
-				return subscriptionOf(q), nil
+				return q, nil
 			}
 		}
 	}
-	return Subscription{}, catalog.ErrNotFound
+	return catalog.Queue{}, catalog.ErrNotFound
 }
 
 // Subscriptions returns, in order, up to most subscriptions whose Cursor sorts after the given one.
@@ -101,11 +106,12 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 	return subscriptionOf(q), err
 }
 
-// Unsubscribe deletes a subscription. Publications that it has not delivered yet are lost.
+// Unsubscribe deletes the subscription with this ID, and never a later one of the same queue.
+// Publications that it has not delivered yet are lost.
 func (s *Service) Unsubscribe(ctx context.Context, topic, id string) error {
-	sub, err := s.Subscription(ctx, topic, id)
+	q, err := s.subscriptionEntry(ctx, topic, id)
 	if err != nil {
 		return err
 	}
-	return s.entries.Delete(ctx, sub.entryName())
+	return s.entries.DeleteIncarnation(ctx, q)
 }

@@ -1,0 +1,155 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
+
+	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
+)
+
+// A gateway that cannot write to the log announces a drop with a marker: an empty directory in the
+// state root that is named after the incarnation. It creates the marker and then reads the log,
+// whereas any other gateway writes its delete record and then lists the markers. At least one of them
+// therefore sees the other. The marker also outlasts a delete record that is lost with its gateway.
+const markerPrefix = "dropping-"
+
+// markersOf returns what the names of an incarnation's markers start with. A random suffix follows.
+func markersOf(incarnation uint64) string { return fmt.Sprintf("%s%016x-", markerPrefix, incarnation) }
+
+// dropMarked drops the data of e without a delete record. It returns ErrNotFound if the log shows
+// that e has left the catalog.
+func (c *Catalog) dropMarked(ctx context.Context, e entry) error {
+	deadline := time.Now().Add(dropTime)
+	attempt, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	marker := path.Join(c.names.state, fmt.Sprintf("%s%08x", markersOf(e.Incarnation), rand.Uint32()))
+	err := withRetry(attempt, func() error {
+		if err := ydb.MakeDirectory(attempt, c.server.scheme, c.names.database, marker); !diskFull(err) {
+			return err
+		}
+		return nil // no gateway can create a later queue either
+	})
+	if err != nil {
+		return asUnavailable(fmt.Errorf("announcing the drop while the database does not accept writes: %w", err))
+	}
+	if _, err := c.confirm(attempt, e); err != nil {
+		return err
+	}
+	if err := c.dropData(attempt, e, deadline); err != nil {
+		return asUnavailable(err)
+	}
+	c.logger.LogAttrs(ctx, slog.LevelWarn, "dropped a queue while the database does not accept writes; it stays listed until writes succeed",
+		slog.String("queue", e.Name), slog.Any("journal_error", c.removeState(ctx, e)))
+	return nil
+}
+
+// diskFull reports whether the embedded topic server has rejected a request for lack of disk space.
+func diskFull(err error) bool {
+	var e *ydb.Error
+	return errors.As(err, &e) && e.Code == Ydb.StatusIds_OVERLOADED && strings.Contains(e.Issues, "Disk is full")
+}
+
+// markers returns the names of the markers that start with the prefix.
+func (c *Catalog) markers(ctx context.Context, prefix string) (names []string, err error) {
+	children, err := c.server.list(ctx, c.names.state)
+	for _, child := range children {
+		if isDirectory(child) && strings.HasPrefix(child.GetName(), prefix) {
+			names = append(names, child.GetName())
+		}
+	}
+	return names, err
+}
+
+// marked reports whether a gateway has announced with a marker that it drops the data of e.
+func (c *Catalog) marked(ctx context.Context, e entry) (bool, error) {
+	names, err := c.markers(ctx, markersOf(e.Incarnation))
+	return len(names) > 0, err
+}
+
+// awaitMarked waits until no gateway that has set a marker for another entry can drop the topic of e.
+func (c *Catalog) awaitMarked(ctx context.Context, e entry) error {
+	others := slices.DeleteFunc(c.entriesOn(e.Topic), func(other entry) bool { return other.Name == e.Name || !other.ownsTopic() })
+	if len(others) == 0 {
+		return nil
+	}
+	names, err := c.markers(ctx, markerPrefix)
+	for _, name := range names {
+		if slices.ContainsFunc(others, func(other entry) bool { return strings.HasPrefix(name, markersOf(other.Incarnation)) }) {
+			if !retry.Wait(ctx, takeoverTime, nil) {
+				return unavailable(errDropping)
+			}
+			break
+		}
+	}
+	return err
+}
+
+// removeMarkers removes the markers whose drop has ended, once the log has its result.
+func (w *scanner) removeMarkers(ctx context.Context) (failed []error) {
+	names, err := w.c.markers(ctx, markerPrefix)
+	if err != nil {
+		return []error{err}
+	}
+	maps.DeleteFunc(w.markersSeen, func(name string, _ time.Time) bool { return !slices.Contains(names, name) })
+	for _, name := range names {
+		if seen, ok := w.markersSeen[name]; !ok {
+			w.markersSeen[name] = time.Now()
+		} else if time.Since(seen) >= takeoverTime {
+			if failed = add(failed, w.c.removeMarker(ctx, name)); ctx.Err() != nil {
+				break
+			}
+		}
+	}
+	return failed
+}
+
+func (c *Catalog) removeMarker(ctx context.Context, name string) error {
+	var incarnation uint64
+	if _, err := fmt.Sscanf(name, markerPrefix+"%16x-", &incarnation); err != nil {
+		return nil //nolint:nilerr // the directory is not a marker
+	}
+	if err := c.catchUp(ctx); err != nil {
+		return err
+	}
+	if e, ok := c.withIncarnation(incarnation); ok {
+		if _, err := c.verify(ctx, e); err != nil { // errMissing keeps the marker for forget
+			return err
+		}
+	}
+	c.mu.RLock()
+	f := c.state.forgotten[incarnation]
+	c.mu.RUnlock()
+	if f.recall { // a gateway that ignores markers has forgotten the queue
+		if err := c.endRecall(ctx, &f); err != nil {
+			return err
+		}
+	}
+	resp, err := c.server.scheme.RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: path.Join(c.names.state, name)})
+	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil && !ydb.Missing(err) {
+		return fmt.Errorf("removing the marker %s: %w", name, err)
+	}
+	return nil
+}
+
+func (c *Catalog) withIncarnation(incarnation uint64) (entry, bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for name := range c.state.queues {
+		if e := c.state.queues[name]; e.Incarnation == incarnation {
+			return e, true
+		}
+	}
+	return entry{}, false
+}

@@ -1,0 +1,121 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/ydb"
+)
+
+// This file decides how long a topic keeps messages, and retention_sync.go applies the decisions.
+// A message stays for the topic's retention period, and beyond that while a consumer that has not
+// committed it is important or its availability period lasts.
+
+// need is what one entry requires of its topic.
+type need struct {
+	consumer string
+	// unread is how long the messages that the consumer has not committed must stay. asked means that
+	// a client has set MessageRetentionPeriod.
+	unread time.Duration
+	asked  bool
+	// binding means that the topic may be changed to provide unread. That is not so for another
+	// application's topic, unless a client has asked.
+	binding bool
+	// all is how long every message must stay, by YdbTopicRetentionSeconds; 0 if that is not set.
+	all time.Duration
+}
+
+// needOf returns the need of an entry with the settings s.
+func needOf(e *entry, s settings) need {
+	n := need{consumer: e.Consumer, unread: s.availability, asked: s.retentionAsked, binding: s.retentionAsked || e.IDSalt != 0}
+	if e.isSNSTopic() {
+		n.unread = snsTopicAvailability
+	}
+	if _, ok := e.Attributes[attrTopicRetention]; ok {
+		n.all = s.topicRetention
+	}
+	return n
+}
+
+// periods returns the retention periods that meet the need without an availability period, best
+// first. A need that no client has asked for makes do with a day if the server allows no more.
+func (n need) periods() []time.Duration {
+	if n.asked || n.unread <= leastRetention {
+		return []time.Duration{n.unread}
+	}
+	return []time.Duration{n.unread, leastRetention}
+}
+
+// keeps returns the ways in which a new topic can meet the need, best first.
+func (n need) keeps() []ydb.Keep {
+	keeps := []ydb.Keep{{Availability: n.unread}}
+	for _, period := range n.periods() {
+		keeps = append(keeps, ydb.Keep{Retention: period, Less: period < n.unread})
+	}
+	return keeps
+}
+
+// metBy reports whether the consumer's own settings keep its unread messages long enough.
+func (n need) metBy(c *Ydb_Topic.Consumer) bool {
+	return c.GetImportant() || c.GetAvailabilityPeriod().AsDuration() >= n.unread
+}
+
+// retentionPlan is a topic with the needs of the entries that use it.
+type retentionPlan struct {
+	topic *Ydb_Topic.DescribeTopicResult
+	needs map[string]need // by consumer
+}
+
+func (p retentionPlan) period() time.Duration { return p.topic.GetRetentionPeriod().AsDuration() }
+
+// longerAvailability returns the changes to consumers whose availability period is too short. A
+// consumer without one gets one only if the retention period is too short as well, or if it is the
+// consumer named first: the server may not support the setting, and each attempt costs a schema operation.
+func (p retentionPlan) longerAvailability(first string) (changes []*Ydb_Topic.AlterConsumer) {
+	for _, c := range p.topic.GetConsumers() {
+		n := p.needs[c.GetName()]
+		if n.binding && !n.metBy(c) && (c.GetAvailabilityPeriod().AsDuration() > 0 || p.period() < n.unread || n.consumer == first) {
+			changes = append(changes, alterAvailability(n.consumer, n.unread))
+		}
+	}
+	return changes
+}
+
+// longerPeriods returns the retention periods that entries need and the topic does not have, longest first.
+func (p retentionPlan) longerPeriods() (periods []time.Duration) {
+	for _, c := range p.topic.GetConsumers() {
+		n := p.needs[c.GetName()]
+		if periods = append(periods, n.all); n.binding && !n.metBy(c) {
+			periods = append(periods, n.periods()...)
+		}
+	}
+	slices.SortFunc(periods, func(a, b time.Duration) int { return cmp.Compare(b, a) })
+	return slices.DeleteFunc(slices.Compact(periods), func(d time.Duration) bool { return d <= p.period() })
+}
+
+// satisfies reports whether the topic provides all that a client has asked for in the need of the consumer.
+func (p retentionPlan) satisfies(consumer string) bool {
+	n := p.needs[consumer]
+	// A topic with a storage limit removes messages by size alone, whatever its period.
+	long := n.metBy(consumerOf(p.topic, consumer)) || p.topic.GetRetentionStorageMb() > 0 || p.period() >= slices.Min(n.periods())
+	return p.period() >= n.all && (long || !n.binding)
+}
+
+// shortestPeriod returns the shortest retention period that takes nothing from any consumer. A
+// consumer that the catalog does not know needs the current period, unless it has declared its need by
+// being important or having an availability period.
+func (p retentionPlan) shortestPeriod() (period time.Duration) {
+	for _, c := range p.topic.GetConsumers() {
+		n, known := p.needs[c.GetName()]
+		switch period = max(period, n.all); {
+		case known && !n.metBy(c):
+			period = max(period, n.unread)
+		case !known && !c.GetImportant() && c.GetAvailabilityPeriod().AsDuration() == 0:
+			period = max(period, p.period())
+		}
+	}
+	return period
+}

@@ -1,0 +1,233 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/internal/ydb"
+)
+
+// Retention is raised before the record that needs it, and lowered only after the record that allows
+// it. AlterTopic has no precondition, so a slow request can still undo another gateway's raise. Every
+// gateway therefore checks the topic again after such requests have ended. availabilityMargin covers
+// the time until then.
+const (
+	// alterTime bounds the time between reading the needs and altering the topic.
+	alterTime = time.Minute
+	// recheckAfter is the time between reading a change of an entry and checking its topic again.
+	recheckAfter = 2 * alterTime
+	// rechecksPerScan bounds how many topics one scan checks again.
+	rechecksPerScan = 100
+)
+
+// planFor returns the plan for t, a description of the topic of e. It takes the need of e's consumer from
+// own, and the others from the catalog. It returns ErrNotFound if t is another topic or lacks the consumer.
+func (c *Catalog) planFor(t *Ydb_Topic.DescribeTopicResult, e *entry, own need) (retentionPlan, error) {
+	if !e.isOn(t) {
+		return retentionPlan{}, ErrNotFound
+	}
+	p := retentionPlan{topic: t, needs: map[string]need{}}
+	entries := c.entriesOn(e.Topic)
+	for i := range entries {
+		if n, err := c.needOf(&entries[i]); err == nil && ydb.SameTopic(entries[i].TopicCreated, ydb.TopicID(t.GetSelf())) {
+			p.needs[n.consumer] = n
+		}
+	}
+	p.needs[e.Consumer] = own
+	return p, nil
+}
+
+// isOn reports whether t describes the entry's topic, not a later one at its path, and has its consumer.
+func (e *entry) isOn(t *Ydb_Topic.DescribeTopicResult) bool {
+	return consumerOf(t, e.Consumer) != nil && ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))
+}
+
+func (c *Catalog) needOf(e *entry) (need, error) {
+	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
+	return needOf(e, s), err
+}
+
+// alterRetention alters the topic of e with the request that decide returns, if any.
+func (c *Catalog) alterRetention(ctx context.Context, e *entry, own need, decide func(retentionPlan) *Ydb_Topic.AlterTopicRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, alterTime)
+	defer cancel()
+	return c.server.change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+		p, err := c.planFor(t, e, own)
+		if err != nil {
+			return nil, err
+		}
+		return decide(p), nil
+	})
+}
+
+// raiseRetention makes the topic of e keep messages for as long as its entries need, and shortens
+// nothing. own is the need of e. The consumer named first gets an availability period in any case.
+func (c *Catalog) raiseRetention(ctx context.Context, e *entry, own need, first string) error {
+	done := false
+	err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
+		changes := p.longerAvailability(first)
+		if done = len(changes)+len(p.longerPeriods()) == 0; len(changes) == 0 {
+			return nil
+		}
+		return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: changes}
+	})
+	if done || err != nil && !ydb.SettingsRefused(err) { // an older server rejects availability periods, or ignores them
+		return err
+	}
+	return c.raisePeriod(ctx, e, own)
+}
+
+// raisePeriod gives the topic of e the longest retention period that an entry needs and the server
+// accepts. It returns the server's rejection if that leaves own unsatisfied.
+func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need) error {
+	var refusal error
+	var period, refused time.Duration
+	for {
+		var last retentionPlan
+		err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
+			last = p
+			for _, period = range p.longerPeriods() {
+				if refusal == nil || period < refused {
+					return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, SetRetentionPeriod: durationpb.New(period)}
+				}
+			}
+			period = 0
+			return nil
+		})
+		switch {
+		case ydb.SettingsRefused(err):
+			refusal, refused = err, period
+			continue
+		case err != nil:
+			return err
+		case period > 0:
+			c.logger.LogAttrs(ctx, slog.LevelDebug, "topic retention raised", slog.String("topic", e.Topic), slog.Duration("retention", period))
+			last.topic.RetentionPeriod = durationpb.New(period)
+		}
+		if refusal != nil && !last.satisfies(e.Consumer) {
+			return fmt.Errorf("cannot retain the messages of %s for as long as requested: %w", e.Topic, refusal)
+		}
+		c.noteFallback(ctx, last, e)
+		return nil
+	}
+}
+
+// noteFallback logs once that the server does not keep availability periods, and once that it limits retention too.
+func (c *Catalog) noteFallback(ctx context.Context, p retentionPlan, e *entry) {
+	n := p.needs[e.Consumer]
+	if !n.binding || n.metBy(consumerOf(p.topic, e.Consumer)) {
+		return
+	}
+	keep := ydb.Keep{Retention: p.period(), Less: p.period() < n.unread}
+	if _, logged := c.fallbacks.LoadOrStore(keep.Less, true); !logged {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "server does not keep the availability period; using a fallback to retain messages",
+			slog.String("topic", e.Topic), slog.String("kept_by", keep.String()))
+	}
+}
+
+// lowerRetention shortens the availability period of e to its need own, and the topic's retention
+// period as far as own.all and the other consumers allow. The log must have e's attributes.
+func (c *Catalog) lowerRetention(ctx context.Context, e *entry, own need) error {
+	recheck := false
+	err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
+		req := &Ydb_Topic.AlterTopicRequest{Path: e.Topic}
+		if own.binding && consumerOf(p.topic, e.Consumer).GetAvailabilityPeriod().AsDuration() > own.unread {
+			req.AlterConsumers = []*Ydb_Topic.AlterConsumer{alterAvailability(e.Consumer, own.unread)}
+		}
+		if period := p.shortestPeriod(); own.all > 0 && period < p.period() {
+			req.SetRetentionPeriod = durationpb.New(period)
+		}
+		if req.AlterConsumers == nil && req.SetRetentionPeriod == nil {
+			recheck = len(p.longerPeriods()) > 0
+			return nil
+		}
+		recheck = true
+		return req
+	})
+	if rejected(err) { // the topic keeps more than is needed
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot shorten the retention of a topic", slog.String("topic", e.Topic), slog.Any("error", err))
+		return nil
+	}
+	if err != nil || !recheck {
+		return err
+	}
+	// One gateway may have lowered the retention while another was raising it.
+	if err := c.catchUp(ctx); err != nil {
+		return err
+	}
+	return c.restoreRetention(ctx, e.Name)
+}
+
+// restoreRetention is raiseRetention for the entry that has the name now, if there is one.
+func (c *Catalog) restoreRetention(ctx context.Context, name string) error {
+	e, ok := c.known(name)
+	if !ok {
+		return nil
+	}
+	own, err := c.needOf(&e)
+	if err == nil {
+		err = c.raiseRetention(ctx, &e, own, "")
+	}
+	if gone(err) {
+		return nil
+	}
+	return err
+}
+
+// unchecked holds when the first and the last change of an entry were read since its topic was checked.
+type unchecked struct{ first, last time.Time }
+
+// noteRetention schedules a check for each changed entry that sets a retention period. c.mu is held.
+func (c *Catalog) noteRetention(changes []change) {
+	for i := range changes {
+		q := &changes[i].queue
+		if changes[i].deleted {
+			delete(c.unchecked, q.Name)
+		} else if q.Attributes[attrRetention] != "" || q.Attributes[attrTopicRetention] != "" {
+			u, ok := c.unchecked[q.Name]
+			if u.last = time.Now(); !ok {
+				u.first = u.last
+			}
+			c.unchecked[q.Name] = u
+		}
+	}
+}
+
+// recheckRetention restores the retention of the topics whose entries have changed, newest first.
+func (c *Catalog) recheckRetention(ctx context.Context) (failed []error) {
+	settled := time.Now().Add(-recheckAfter)
+	c.mu.RLock()
+	due := maps.Clone(c.unchecked)
+	c.mu.RUnlock()
+	maps.DeleteFunc(due, func(_ string, u unchecked) bool { return u.first.After(settled) })
+	if len(due) == 0 {
+		return nil
+	}
+	if err := c.catchUp(ctx); err != nil {
+		return []error{err}
+	}
+	names := slices.SortedFunc(maps.Keys(due), func(a, b string) int { return due[b].first.Compare(due[a].first) })
+	for _, name := range names[:min(len(names), rechecksPerScan)] {
+		err := c.restoreRetention(ctx, name)
+		if failed = add(failed, err); ctx.Err() != nil {
+			break
+		}
+		c.mu.Lock()
+		switch u, ok := c.unchecked[name]; {
+		case !ok || err != nil && !rejected(err):
+		case u.last.After(settled):
+			c.unchecked[name] = unchecked{first: u.last, last: u.last}
+		default:
+			delete(c.unchecked, name)
+		}
+		c.mu.Unlock()
+	}
+	return failed
+}

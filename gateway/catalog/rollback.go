@@ -1,0 +1,127 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/ydb"
+)
+
+// made tells how far the creation of a queue had come when it failed.
+type made uint8
+
+const (
+	madeNothing made = iota
+	madeJournal      // the topic may have the consumer too
+	madeTopic
+)
+
+// rollBack removes a queue that cannot be completed, and returns the error for its creator. If
+// another gateway has completed the queue meanwhile, rollBack returns the queue instead.
+func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress made) (entry, error) {
+	switch now, err := c.confirm(ctx, e); {
+	case errors.Is(err, ErrNotFound):
+	case err != nil:
+		return entry{}, err
+	case now.bound:
+		return now, nil
+	default:
+		if err := c.undo(ctx, e, progress); err != nil {
+			return entry{}, err
+		}
+	}
+	if errors.Is(cause, ErrRefused) {
+		return entry{}, cause
+	}
+	return entry{}, rejection(cause)
+}
+
+// undo takes the incomplete queue e out of the catalog, and removes what was created for it.
+func (c *Catalog) undo(ctx context.Context, e entry, progress made) error {
+	var t *Ydb_Topic.DescribeTopicResult
+	if progress != madeNothing {
+		var err error
+		if t, err = c.server.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: e.Topic, IncludeStats: true}); err != nil {
+			return err
+		}
+	}
+	// The record leaves the journal to the scans in case this gateway cannot remove it, and lets
+	// the queue return in case another gateway has just completed it.
+	left := c.opts.CreateState != nil && e.OwnJournal
+	o, err := c.write(ctx, record{
+		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: left, Recall: left,
+	})
+	if err != nil || o.verdict != applied || o.entry.bound {
+		return err
+	}
+	// A consumer that stayed would be adopted as a queue. The topic goes with it only if it was
+	// created for the queue and nobody has written to it.
+	if consumer := consumerOf(t, e.Consumer); consumer != nil && !shared(consumer) {
+		c.discard(ctx, e, ydb.TopicID(t.GetSelf()), progress != madeTopic && e.IDSalt == 0 || wasWritten(t))
+	}
+	if left {
+		c.release(ctx, e, progress != madeNothing)
+	}
+	return nil
+}
+
+// wasWritten reports whether a topic, described with statistics, has ever had a message.
+func wasWritten(t *Ydb_Topic.DescribeTopicResult) bool {
+	return slices.ContainsFunc(t.GetPartitions(), func(p *Ydb_Topic.DescribeTopicResult_PartitionInfo) bool {
+		return p.GetPartitionStats().GetPartitionOffsets().GetEnd() > 0
+	})
+}
+
+// release removes the journal of a queue that was rolled back.
+func (c *Catalog) release(ctx context.Context, e entry, hasJournal bool) {
+	var err error
+	if hasJournal { // a needless drop would count against the schema quota
+		err = c.removeState(ctx, e)
+	}
+	if err == nil {
+		_, err = c.write(ctx, record{Op: opReleased, Name: e.Name, Incarnation: e.Incarnation})
+	}
+	if err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "the journal of a queue that could not be created will be removed later",
+			slog.String("queue", e.Name), slog.Any("error", err))
+	}
+}
+
+// discard drops the topic, or only the consumer, that was created for e, which is no longer in the
+// catalog. It does nothing if another queue has taken the name.
+func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string, keepTopic bool) {
+	r := record{Op: opDiscard, Name: e.Name, Incarnation: newIncarnation(), TopicCreated: topicCreated, SNS: e.sns}
+	if keepTopic { // no version drops the topic of an entry that has these facts without Owner
+		r.SNS = &snsFacts{Topic: c.names.relative(e.Topic), Consumer: e.Consumer}
+	}
+	announced := time.Now()
+	o, err := c.write(ctx, r)
+	if err == nil && o.verdict == applied {
+		err = c.dropUntil(ctx, o.entry, announced.Add(dropTime))
+	}
+	if err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot drop the topic of a queue whose creation did not complete",
+			slog.String("queue", e.Name), slog.Any("error", err))
+	}
+}
+
+// discardState removes a journal that may have been created after its queue was deleted. The
+// journal of a forgotten queue stays, because the queue may return.
+func (c *Catalog) discardState(ctx context.Context, e entry) {
+	c.mu.RLock()
+	_, forgotten := c.state.forgotten[e.Incarnation]
+	now := c.state.queues[e.Name]
+	c.mu.RUnlock()
+	if forgotten || now.Incarnation == e.Incarnation || c.opts.CreateState == nil || !e.OwnJournal {
+		return
+	}
+	if err := c.removeState(ctx, e); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot remove the journal of a queue that was deleted while it was being created",
+			slog.String("queue", e.Name), slog.Any("error", err))
+	}
+}
