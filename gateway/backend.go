@@ -16,6 +16,21 @@ const (
 	PeerProtocolMax = 3
 )
 
+// BackendOptions configures [Options.Connect]: a connection, and the settings of each component.
+type BackendOptions = broker.BackendOptions
+
+// Connect creates Catalog, Pool and Consumer with o's Logger and Registerer, connects them, and sets
+// Homes, Database, QueueRoot and DefaultConsumer to match. Pass o to New before running the catalog.
+// At shutdown, close the pool, then the consumer, and then stop the catalog.
+func (o *Options) Connect(b BackendOptions) (err error) {
+	if o.backend, err = broker.Connect(b, o.Logger, o.Registerer); err != nil {
+		return err
+	}
+	o.Catalog, o.Pool, o.Consumer, o.Homes = o.backend.Catalog, o.backend.Pool, o.backend.Consumer, o.backend.Homes
+	o.Database, o.QueueRoot, o.DefaultConsumer = b.Conn.Database(), b.Catalog.QueueRoot, b.Catalog.Consumer
+	return nil
+}
+
 // PeerHandler serves an operation that another gateway forwarded. It is the handler of the peer port.
 func (s *Server) PeerHandler(ctx context.Context, _ string, request []byte) ([]byte, error) {
 	return s.broker.ServePeer(ctx, request)

@@ -291,7 +291,7 @@ func TestConsoleExplainsThatTheDatabaseIsAway(t *testing.T) {
 // BenchmarkConsoleList renders the list of 10,000 queues. Each iteration of "first" is the first
 // page of a new console, which has counted nothing yet.
 func BenchmarkConsoleList(b *testing.B) {
-	s := parts{catalog: func(o *catalog.Options) { o.CreateState, o.RefreshInterval = nil, time.Hour }}.assemble(b)
+	s := parts{catalog: func(o *catalog.Options) { o.RefreshInterval = time.Hour }}.assemble(b)
 	var g errgroup.Group
 	g.SetLimit(64)
 	for i := range 10_000 {

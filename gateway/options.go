@@ -18,6 +18,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/audit"
@@ -25,7 +26,7 @@ import (
 	"sqsgate/partition"
 )
 
-// Options configures a Server. Catalog, Consumer and Pool are required.
+// Options configures a Server. Catalog, Consumer and Pool are required; Connect creates them.
 type Options struct {
 	Catalog  *catalog.Catalog
 	Consumer *consumer.Consumer
@@ -103,6 +104,8 @@ type Options struct {
 	Registerer prometheus.Registerer
 	// Now is the clock of cooldowns and durations; default time.Now.
 	Now func() time.Time
+
+	backend *broker.Backend // set by Connect
 }
 
 func (o Options) withDefaults() Options {
@@ -117,6 +120,7 @@ func (o Options) withDefaults() Options {
 	o.MaxInFlightBytes = cmp.Or(o.MaxInFlightBytes, 256<<20)
 	o.MaxAnswerBytes = cmp.Or(o.MaxAnswerBytes, 256<<20)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.backend = cmp.Or(o.backend, &broker.Backend{Catalog: o.Catalog, Pool: o.Pool, Consumer: o.Consumer, Homes: o.Homes})
 	if o.Now == nil {
 		o.Now = time.Now
 	}

@@ -71,6 +71,10 @@ func TestUnservedQueueIsReported(t *testing.T) {
 	for name, end := range map[string]func(s *stack, q string, resume func()){
 		"until it is deleted": func(s *stack, q string, resume func()) {
 			resume()
+			<-time.After(10 * time.Second) // The catalog's log was blocked too.
+			if s.catalog.Writable() != nil || s.edge.Unserved() == nil {
+				s.t.Fatalf("before the deletion: catalog %v, unserved %v", s.catalog.Writable(), s.edge.Unserved())
+			}
 			s.call("DeleteQueue", object{"QueueUrl": q})
 		},
 		"until requests cease": func(*stack, string, func()) { <-time.After(2 * time.Minute) },

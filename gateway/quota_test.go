@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -184,12 +182,7 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 	t.Parallel()
 	for name, hold := range map[string]time.Duration{"writes are held": time.Minute, "writes are rejected": 0} {
 		t.Run(name, func(t *testing.T) {
-			var edge atomic.Pointer[gateway.Server]
-			probing := parts{catalog: func(o *catalog.Options) {
-				o.RequestsFailed = func() bool { return edge.Load().RequestsFailed() }
-			}}
-			inBubble(t, probing, func(t *testing.T, s *stack) {
-				edge.Store(s.edge)
+			inBubble(t, parts{}, func(t *testing.T, s *stack) {
 				backlog, other := s.create("backlog", nil), s.create("other", nil)
 				s.sendAndReceive(backlog)
 				journal := s.journalOf("backlog")

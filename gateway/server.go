@@ -70,7 +70,7 @@ func New(opts Options) (*Server, error) {
 	if s.origins, err = browser.NewOrigins(opts.Origins); err != nil {
 		return nil, fmt.Errorf("gateway: origins: %w", err)
 	}
-	s.broker = broker.New(&broker.Backend{Catalog: opts.Catalog, Pool: opts.Pool, Consumer: opts.Consumer, Homes: opts.Homes}, broker.Options{
+	s.broker = broker.New(opts.backend, broker.Options{
 		Names:     broker.Names{Database: opts.Database, QueueRoot: opts.QueueRoot, DefaultConsumer: opts.DefaultConsumer, Region: opts.Region, Account: opts.Account},
 		PublicURL: opts.PublicURL, Encodings: opts.Encodings,
 		RequestTimeout: opts.RequestTimeout, PurgeCooldown: opts.PurgeCooldown, DeleteCooldown: opts.DeleteCooldown,

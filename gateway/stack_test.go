@@ -130,47 +130,23 @@ func (p parts) assemble(t testing.TB) *stack {
 		closeServer = server.Close
 	}
 	conn := p.connect(t, server)
-	var homes *homes.Homes
+	backend := gateway.BackendOptions{Conn: conn}
 	if p.join != nil {
-		homes = p.join(conn)
-	}
-	pool, err := partition.New(partition.Options{Topics: conn.Topics(), Logger: log})
-	must(t, err)
-	var shared *consumer.Consumer
-	var edge *gateway.Server
-	co := catalog.Options{
-		Topics: conn.Topics(), Scheme: conn.Scheme(), Logger: log,
-		OnChange: func(q catalog.Queue, deleted bool) {
-			edge.QueueChanged(q, deleted)
-		},
-		Deleting: func(ctx context.Context) { edge.TellChange(ctx) },
-		Tables:   conn.Tables(), PathsFreed: conn.ResumeCreates,
-		CreateState: func(ctx context.Context, q catalog.Queue) error { return edge.CreateState(ctx, q) },
-		RemoveState: func(ctx context.Context, q catalog.Queue) error { return edge.RemoveState(ctx, q) },
+		backend.Join = func(*catalog.Catalog) (*homes.Homes, error) { return p.join(conn), nil }
 	}
 	if p.catalog != nil {
-		p.catalog(&co)
-	}
-	queues, err := catalog.New(co)
-	must(t, err)
-	so := consumer.Options{
-		Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate", Logger: log,
-		Writers: pool,
-		Resolve: queues.Target,
+		p.catalog(&backend.Catalog)
 	}
 	if p.consumer != nil {
-		p.consumer(&so)
+		p.consumer(&backend.Consumer)
 	}
-	if homes != nil {
-		so.Home = homes
-	}
-	shared, err = consumer.New(so)
-	must(t, err)
-	o := gateway.Options{Catalog: queues, Consumer: shared, Pool: pool, Logger: log, Homes: homes}
+	o := gateway.Options{Logger: log}
+	must(t, o.Connect(backend))
+	queues, pool, shared := o.Catalog, o.Pool, o.Consumer
 	if p.gateway != nil {
 		p.gateway(&o)
 	}
-	edge, err = gateway.New(o)
+	edge, err := gateway.New(o)
 	must(t, err)
 	running, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)

@@ -23,7 +23,6 @@ import (
 	"go.uber.org/goleak"
 
 	"sqsgate/codec"
-	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/ydb"
@@ -75,31 +74,19 @@ func open(log *slog.Logger) (*stack, func() error, error) {
 		return nil, nil, err
 	}
 	conn := ydb.InProcess("/local", server.Register)
-	queues, err := catalog.New(catalog.Options{Topics: conn.Topics(), Scheme: conn.Scheme(), Logger: log, RefreshInterval: seldom})
+	o := gateway.Options{Logger: log}
+	if err := o.Connect(gateway.BackendOptions{Conn: conn, Catalog: catalog.Options{RefreshInterval: seldom}}); err != nil {
+		return nil, nil, err
+	}
+	front, err := gateway.New(o)
 	if err != nil {
 		return nil, nil, err
 	}
-	pool, err := partition.New(partition.Options{Topics: conn.Topics(), Logger: log})
-	if err != nil {
-		return nil, nil, err
-	}
-	shared, err := consumer.New(consumer.Options{
-		Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate", Logger: log,
-		Writers: pool,
-		Resolve: queues.Target,
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	edge, err := gateway.New(gateway.Options{Catalog: queues, Consumer: shared, Pool: pool, Logger: log})
-	if err != nil {
-		return nil, nil, err
-	}
-	web := &http.Server{Handler: edge.Handler(), ReadHeaderTimeout: time.Minute}
-	s := &stack{listen: newPipes(), pool: pool}
+	web := &http.Server{Handler: front.Handler(), ReadHeaderTimeout: time.Minute}
+	s := &stack{listen: newPipes(), pool: o.Pool}
 	running, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 2)
-	go func() { ended <- queues.Run(running) }()
+	go func() { ended <- o.Catalog.Run(running) }()
 	go func() {
 		err := web.Serve(s.listen)
 		if errors.Is(err, http.ErrServerClosed) {
@@ -110,7 +97,7 @@ func open(log *slog.Logger) (*stack, func() error, error) {
 	return s, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 		defer cancel()
-		err := errors.Join(web.Close(), pool.Close(ctx), shared.Close(ctx))
+		err := errors.Join(web.Close(), o.Pool.Close(ctx), o.Consumer.Close(ctx))
 		stop()
 		return errors.Join(err, <-ended, <-ended, conn.Close(ctx), server.Close())
 	}, nil

@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/sns/declared"
 )
 
@@ -53,12 +54,7 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 	if wrong := declarationError(err); err == nil || wrong != nil {
 		return wrong
 	}
-	again, stop := context.WithCancel(context.WithoutCancel(ctx))
-	p.stopDeclare, p.declareDone = stop, make(chan struct{})
-	go func() {
-		defer close(p.declareDone)
-		p.declareLater(again, err)
-	}()
+	p.stopDeclare = inBackground(func(ctx context.Context) { p.declareLater(ctx, err) })
 	return nil
 }
 
@@ -73,12 +69,8 @@ func (p *gatewayProcess) declareOnce(ctx context.Context) error {
 func (p *gatewayProcess) declareLater(ctx context.Context, err error) {
 	for {
 		p.log.LogAttrs(ctx, slog.LevelWarn, "cannot create the declared queues or topics; retrying", slog.Any("error", err))
-		timer := time.NewTimer(declareRetry)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
+		if !retry.Wait(ctx, declareRetry, nil) {
 			return
-		case <-timer.C:
 		}
 		if err = p.declareOnce(ctx); err == nil || ctx.Err() != nil {
 			p.declaredAll.Store(err == nil)

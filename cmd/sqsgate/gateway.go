@@ -8,18 +8,16 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"sqsgate/codec"
 	"sqsgate/config"
 	"sqsgate/consumer"
 	"sqsgate/gateway"
-	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/peer"
@@ -80,12 +78,9 @@ type gatewayProcess struct {
 
 	security
 
-	stopDeclare context.CancelFunc // nil unless declaring continues in the background
-	declareDone chan struct{}
-	// These control the goroutines of the catalog and the move tasks.
-	stopCatalog, stopMoves context.CancelFunc
-	catalogDone, movesDone chan struct{}
-	failed                 chan error // errors of the background goroutines
+	// Each of these ends a background goroutine and waits for it. It is nil if none was started.
+	stopDeclare, stopMoves, stopCatalog func()
+	failed                              chan error // errors of the background goroutines
 }
 
 // runServe runs the gateway until ctx ends or a component fails, and then shuts it down gracefully.
@@ -232,197 +227,23 @@ func (p *gatewayProcess) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// assemble creates the components of the gateway.
-func (p *gatewayProcess) assemble(context.Context) (err error) {
-	encodings, err := codec.NewEncodings(p.cfg.Codecs)
-	if err != nil {
-		return &config.Error{Key: "codecs", Value: fmt.Sprint(p.cfg.Codecs), Err: err}
-	}
-	from, err := changeFrom(p.cfg)
-	if err != nil {
-		return err
-	}
-	p.catalog, err = catalog.New(catalog.Options{
-		Topics:          p.conn.Topics(),
-		Scheme:          p.conn.Scheme(),
-		Tables:          p.conn.Tables(),
-		Database:        p.conn.Database(),
-		QueueRoot:       p.cfg.QueueRoot,
-		StateRoot:       p.cfg.StateRoot,
-		Consumer:        p.cfg.Consumer,
-		RecordSettings:  true,
-		ChangeFrom:      from,
-		TopicRetention:  p.cfg.TopicRetention,
-		RefreshInterval: p.cfg.RefreshInterval,
-		Limits:          catalogLimits(p.cfg.Limits),
-		OnChange:        func(q catalog.Queue, deleted bool) { p.edge.QueueChanged(q, deleted) },
-		Deleting:        func(ctx context.Context) { p.edge.TellChange(ctx) },
-		CreateState:     func(ctx context.Context, q catalog.Queue) error { return p.edge.CreateState(ctx, q) },
-		PathsFreed:      p.conn.ResumeCreates,
-		RemoveState:     func(ctx context.Context, q catalog.Queue) error { return p.edge.RemoveState(ctx, q) },
-
-		RequestsFailed:     func() bool { return p.edge.RequestsFailed() },
-		AutoCreateConsumer: p.cfg.AutoCreateConsumer,
-		Logger:             p.log,
-		Registerer:         p.reg,
-	})
-	if err != nil {
-		return fmt.Errorf("catalog: %w", err)
-	}
-	p.pool, err = partition.New(partition.Options{
-		Topics:       p.conn.Topics(),
-		Name:         p.writerName(),
-		NewIDs:       p.newProducerIDs(),
-		FIFORate:     p.cfg.FIFO.MessagesPerSecondPerPartition,
-		ThrottleWait: p.cfg.FIFO.ThrottleWait,
-		Logger:       p.log,
-		Registerer:   p.reg,
-	})
-	if err != nil {
-		return fmt.Errorf("writers: %w", err)
-	}
-	if err := p.join(); err != nil {
-		return err
-	}
-	p.consumer, err = consumer.New(consumer.Options{
-		Topics:           p.conn.Topics(),
-		Scheme:           p.conn.Scheme(),
-		Database:         p.conn.Database(),
-		StateRoot:        p.cfg.StateRoot,
-		Address:          p.address(),
-		Home:             p.membership.home(),
-		BodyCacheBytes:   int64(p.cfg.BodyCacheBytes),
-		MaxAnswerBytes:   int64(p.cfg.Receive.MaxAnswerBytes),
-		IdleAfter:        p.cfg.QueueIdle,
-		MaxReceivedBytes: receivedBytes(p.cfg.Limits),
-		MaxDelayed:       int64(p.cfg.Limits.DelayedMessages),
-		SkipOversized:    p.cfg.Receive.Oversize == config.OversizeSkip,
-		CheckClock:       !p.cfg.Embedded(),
-		Writers:          p.pool,
-		Resolve:          p.catalog.Target,
-		Logger:           p.log,
-		Registerer:       p.reg,
-	})
-	if err != nil {
-		return fmt.Errorf("shared consumers: %w", err)
-	}
-	if p.declared, err = declarations(p.cfg.Queues); err != nil {
-		return err
-	}
-	p.moves, err = movetask.New(movetask.Options{
-		Catalog:    p.catalog,
-		Logger:     p.log,
-		Registerer: p.reg,
-	})
-	if err != nil {
-		return fmt.Errorf("move tasks: %w", err)
-	}
-	edge, err := gateway.New(gateway.Options{
-		Catalog:          p.catalog,
-		Consumer:         p.consumer,
-		Pool:             p.pool,
-		Homes:            p.membership.router(),
-		MoveTasks:        p.moves,
-		Auth:             p.keys.current.verifier,
-		KeyLimits:        p.keys.current.limits,
-		Audit:            p.audit,
-		Tracer:           p.tracer,
-		Encodings:        encodings,
-		Database:         p.conn.Database(),
-		QueueRoot:        p.cfg.QueueRoot,
-		DefaultConsumer:  p.cfg.Consumer,
-		Region:           p.cfg.Region,
-		Account:          p.cfg.Account,
-		StrictARNs:       p.cfg.StrictARNs,
-		Healthy:          p.healthy,
-		PublicURL:        p.cfg.PublicURL,
-		Forwarders:       p.forwarders,
-		Origins:          p.cfg.CORS.Origins,
-		RequestTimeout:   p.cfg.RequestTimeout,
-		PurgeCooldown:    cooldown(p.cfg),
-		DeleteCooldown:   cooldown(p.cfg),
-		AutoCreateQueues: p.cfg.AutoCreateQueues,
-		MaxInFlight:      p.cfg.Limits.Requests,
-		MaxInFlightBytes: int64(p.cfg.Limits.RequestBytes),
-		MaxAnswerBytes:   int64(p.cfg.Limits.AnswerBytes),
-		Logger:           p.log,
-		Registerer:       p.reg,
-	})
-	if err != nil {
-		return fmt.Errorf("gateway: %w", err)
-	}
-	p.edge = edge
-	if err := p.exportDepth(); err != nil {
-		return err
-	}
-	p.sqsServer = p.httpServer(edge.Handler())
-	p.sqsServer.ConnContext, p.sqsServer.ConnState = peer.ConnContext, peer.ConnState
-	adminHandler, err := p.adminHandler(admin.Options{
-		Gatherer: p.reg,
-		Checks:   p.checks(),
-		Queues: func() error {
-			return errors.Join(edge.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.membership.troubles())
-		},
-		API:      edge.Overview(),
-		Profiles: p.cfg.AdminProfiles,
-		Token:    string(p.cfg.AdminToken),
-		Local:    onLoopback(p.admin),
-		Audit:    p.audit,
-		Logger:   p.log,
-
-		ClientCertificate: p.cfg.AdminTLS.ClientCA != "",
-	})
-	if err != nil {
-		return err
-	}
-	p.adminServer = p.httpServer(adminHandler)
-	return nil
-}
-
-// cooldown returns the minimum time between two purges, and between deleting a queue and reusing
-// its name.
-func cooldown(cfg config.Config) time.Duration {
-	if cfg.AWSCooldowns {
-		return time.Minute
-	}
-	return 0
-}
-
-func (p *gatewayProcess) httpServer(h http.Handler) *http.Server {
-	return &http.Server{
-		Handler:           h,
-		ReadHeaderTimeout: headerTimeout,
-		ReadTimeout:       time.Minute,
-		WriteTimeout:      longPoll + p.cfg.RequestTimeout + time.Minute,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    int(p.cfg.Limits.HeaderBytes),
-		ErrorLog:          slog.NewLogLogger(p.log.Handler(), slog.LevelDebug),
-	}
-}
-
 // serve starts the goroutines that run until stop.
 func (p *gatewayProcess) serve(context.Context) error {
-	ctx, cancel := context.WithCancel(context.Background())
-	p.stopCatalog, p.catalogDone = cancel, make(chan struct{})
-	go func() {
-		defer close(p.catalogDone)
+	p.stopCatalog = inBackground(func(ctx context.Context) {
 		if !p.membership.awaitUpgrade(ctx) {
 			return
 		}
 		if err := p.catalog.Run(ctx); err != nil && ctx.Err() == nil {
 			p.failed <- catalogError(err)
 		}
-	}()
-	moving, cancelMoves := context.WithCancel(context.Background())
-	p.stopMoves, p.movesDone = cancelMoves, make(chan struct{})
-	go func() {
-		defer close(p.movesDone)
-		if err := p.moves.Run(moving, p.edge); err != nil && moving.Err() == nil {
+	})
+	p.stopMoves = inBackground(func(ctx context.Context) {
+		if err := p.moves.Run(ctx, p.edge); err != nil && ctx.Err() == nil {
 			p.failed <- fmt.Errorf("move tasks: %w", err)
 		}
-	}()
+	})
 	if p.cfg.Several() {
-		go p.run("the peer port", func() error { return p.membership.serve(p.edge) })
+		go p.run("the peer port", p.membership.serve)
 	}
 	if p.store != nil {
 		go p.run("Topic API", func() error { return p.store.Serve(p.topic) })
@@ -430,6 +251,17 @@ func (p *gatewayProcess) serve(context.Context) error {
 	go p.run("SQS API", func() error { return p.sqsServer.Serve(p.sqsListener()) })
 	go p.run("admin", func() error { return p.adminServer.Serve(p.adminListener()) })
 	return nil
+}
+
+// inBackground runs work on a goroutine. stop cancels its context and waits for it.
+func inBackground(work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { work(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // run runs a server and reports an unexpected exit. The report never blocks, because the channel
@@ -467,30 +299,6 @@ func (p *gatewayProcess) address() string {
 	return reachable(p.sqs)
 }
 
-// writerName distinguishes this gateway from other writers of the same topics, across restarts.
-func (p *gatewayProcess) writerName() string {
-	if p.cfg.Embedded() {
-		return "embedded" // no other gateway can share the data directory
-	}
-	if p.cfg.Peer.Name != "" {
-		return p.cfg.Peer.Name
-	}
-	host, err := os.Hostname()
-	if err != nil {
-		return "" // The pool then uses new producer IDs after every restart.
-	}
-	return host + "/" + p.address()
-}
-
-// newProducerIDs returns how many new producer IDs may be used per second. Each costs a transaction
-// on a YDB cluster. The embedded server needs no limit.
-func (p *gatewayProcess) newProducerIDs() int {
-	if p.cfg.Embedded() {
-		return 0
-	}
-	return 5
-}
-
 func (p *gatewayProcess) addresses() addresses {
 	a := addresses{SQS: reachable(p.sqs), Admin: reachable(p.admin)}
 	if p.membership != nil {
@@ -515,7 +323,6 @@ func (p *gatewayProcess) stop() error {
 	}
 	if p.stopDeclare != nil {
 		p.stopDeclare()
-		<-p.declareDone
 	}
 	p.membership.leave(p.log)
 	if p.consumer != nil {
@@ -531,7 +338,6 @@ func (p *gatewayProcess) stop() error {
 	}
 	if p.stopMoves != nil {
 		p.stopMoves()
-		<-p.movesDone
 	}
 	p.membership.endServing(ctx)
 	if p.pool != nil {
@@ -542,7 +348,6 @@ func (p *gatewayProcess) stop() error {
 	}
 	if p.stopCatalog != nil {
 		p.stopCatalog()
-		<-p.catalogDone
 	}
 	if p.adminServer != nil {
 		errs = append(errs, shutdown(ctx, p.adminServer))

@@ -16,8 +16,8 @@ import (
 
 	"sqsgate/cluster"
 	"sqsgate/config"
-	"sqsgate/consumer"
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/gateway/peer"
 	"sqsgate/members"
@@ -43,8 +43,6 @@ type membership struct {
 	database string
 	cluster  *cluster.Cluster
 	homes    *homes.Homes
-	edge     *gateway.Server
-	created  chan struct{} // closed when edge is set
 	left     atomic.Bool
 }
 
@@ -53,7 +51,7 @@ func (p *gatewayProcess) listenPeers(ctx context.Context) error {
 	if p.cfg.Embedded() {
 		return nil
 	}
-	s := &membership{created: make(chan struct{})}
+	s := new(membership)
 	if p.cfg.Several() {
 		lis, err := listen(ctx, "peer-listen", p.cfg.Peer.Listen)
 		if err != nil {
@@ -66,10 +64,10 @@ func (p *gatewayProcess) listenPeers(ctx context.Context) error {
 }
 
 // join starts to register the process on the coordination node.
-func (p *gatewayProcess) join() (err error) {
+func (p *gatewayProcess) join(queues *catalog.Catalog) (_ *homes.Homes, err error) {
 	s := p.membership
 	if s == nil {
-		return nil
+		return nil, nil
 	}
 	s.database = p.conn.Database()
 	o := cluster.Options{
@@ -77,23 +75,23 @@ func (p *gatewayProcess) join() (err error) {
 		Database: s.database, StateRoot: p.cfg.StateRoot,
 		ID: cluster.NewID(), Name: cmp.Or(p.cfg.Peer.Name, p.address()), Peer: s.address, Standalone: !p.cfg.Several(),
 		Protocols:      members.Protocols{Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax},
-		SessionTimeout: p.cfg.Peer.SessionTimeout, After: p.catalog.Admitted(), Logger: p.log, Registerer: p.reg,
+		SessionTimeout: p.cfg.Peer.SessionTimeout, After: queues.Admitted(), Logger: p.log, Registerer: p.reg,
 	}
 	var conns homes.Conns
 	if p.cfg.Several() {
 		if err := p.connectPeers(&o); err != nil {
-			return err
+			return nil, err
 		}
 		conns = s.conns
 	} else if host, err := os.Hostname(); err == nil {
 		o.Name = host + "/" + o.Name // the address alone is often the same on every machine
 	}
 	if s.cluster, err = cluster.Start(o); err != nil {
-		return err
+		return nil, err
 	}
 	release := func(queue string) []byte { return gateway.ReleaseRequest(queue, s.cluster.Next()) }
 	s.homes = homes.New(s.cluster, conns, release, p.log, p.reg)
-	return nil
+	return s.homes, nil
 }
 
 // connectPeers creates the server and the client of the peer protocol, and sets the membership's probe.
@@ -105,7 +103,11 @@ func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
 		Secrets: p.cfg.Peer.Secrets(), Logger: p.log, Registerer: p.reg,
 	}
 	o.TLS = p.certs.peerTLS()
-	if s.server, err = peers.NewServer(o, s.handle); err != nil {
+	// The server exists before the port is served.
+	handle := func(ctx context.Context, name string, request []byte) ([]byte, error) {
+		return p.edge.PeerHandler(ctx, name, request)
+	}
+	if s.server, err = peers.NewServer(o, handle); err != nil {
 		return fmt.Errorf("peer port: %w", err)
 	}
 	if s.conns, err = peers.NewConns(o); err != nil {
@@ -115,36 +117,8 @@ func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
 	return nil
 }
 
-// handle serves a peer request, after waiting for the gateway to be created.
-func (s *membership) handle(ctx context.Context, name string, request []byte) ([]byte, error) {
-	select {
-	case <-s.created:
-		return s.edge.PeerHandler(ctx, name, request)
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-// home returns the source of queue ownership for the consumer.
-func (s *membership) home() consumer.Home {
-	if s == nil {
-		return nil
-	}
-	return s.homes
-}
-
-// router returns the router that finds queue owners.
-func (s *membership) router() *homes.Homes {
-	if s == nil {
-		return nil
-	}
-	return s.homes
-}
-
-// serve passes requests on the peer port to edge.
-func (s *membership) serve(edge *gateway.Server) error {
-	s.edge = edge
-	close(s.created)
+// serve accepts connections on the peer port.
+func (s *membership) serve() error {
 	table := peer.New(peer.Options{Port: "peers", Connections: peerConnections, GiveWay: true})
 	return s.server.Serve(table.Listener(s.lis))
 }

@@ -18,12 +18,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
-	"sqsgate/consumer"
 	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
 	"sqsgate/internal/migrate"
 	"sqsgate/internal/ydb"
-	"sqsgate/partition"
 	"sqsgate/topicd"
 )
 
@@ -53,29 +50,23 @@ func newServer(t *testing.T, region string) *server {
 	topics, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
 	must(t, err)
 	conn := ydb.InProcess("/local", topics.Register)
-	queues, err := catalog.New(catalog.Options{Topics: conn.Topics(), Scheme: conn.Scheme()})
-	must(t, err)
-	pool, err := partition.New(partition.Options{Topics: conn.Topics()})
-	must(t, err)
-	shared, err := consumer.New(consumer.Options{
-		Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate", Writers: pool, Resolve: queues.Target,
-	})
-	must(t, err)
-	edge, err := gateway.New(gateway.Options{Catalog: queues, Consumer: shared, Pool: pool, Region: region})
+	o := gateway.Options{Region: region}
+	must(t, o.Connect(gateway.BackendOptions{Conn: conn}))
+	front, err := gateway.New(o)
 	must(t, err)
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- queues.Run(ctx) }()
+	go func() { done <- o.Catalog.Run(ctx) }()
 	s := &server{t: t}
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if hook := s.onSend.Load(); hook != nil && r.Header.Get("X-Amz-Target") == "AmazonSQS.SendMessage" {
 			(*hook)()
 		}
-		edge.Handler().ServeHTTP(w, r)
+		front.Handler().ServeHTTP(w, r)
 	}))
 	t.Cleanup(func() {
 		web.Close()
-		err := errors.Join(pool.Close(ctx), shared.Close(ctx))
+		err := errors.Join(o.Pool.Close(ctx), o.Consumer.Close(ctx))
 		stop()
 		must(t, errors.Join(err, <-done, conn.Close(context.Background()), topics.Close()))
 	})

@@ -1,15 +1,23 @@
 package broker
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"sqsgate/consumer"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
 	"sqsgate/internal/tracing"
+	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
 
@@ -21,6 +29,53 @@ type Backend struct {
 	Homes    *homes.Homes // nil with the embedded server
 	// RequestFailed is set by a request that a full database could have failed. The catalog clears it.
 	RequestFailed atomic.Bool
+
+	watcher func(q catalog.Queue, deleted bool) // of the catalog's changes; set by New
+}
+
+// BackendOptions configures Connect. Conn is required.
+type BackendOptions struct {
+	Conn *ydb.Conn
+	// Connect sets the clients, database, callbacks and references to each other in these options, and
+	// gives the consumer the catalog's StateRoot.
+	Catalog  catalog.Options
+	Pool     partition.Options
+	Consumer consumer.Options
+	// Join, if set, makes this process one of the gateways of the database.
+	Join func(*catalog.Catalog) (*homes.Homes, error)
+}
+
+// Connect creates a catalog, a pool and a consumer, and connects them to each other. log and reg serve
+// those that have none of their own.
+func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *Backend, err error) {
+	b = new(Backend)
+	c, p, s := o.Catalog, o.Pool, o.Consumer
+	c.Topics, c.Scheme, c.Tables, c.Database = o.Conn.Topics(), o.Conn.Scheme(), o.Conn.Tables(), o.Conn.Database()
+	c.CreateState, c.RemoveState, c.Deleting, c.PathsFreed = b.CreateJournal, b.DropJournal, b.BroadcastCatalog, o.Conn.ResumeCreates
+	c.OnChange = func(q catalog.Queue, deleted bool) { b.watcher(q, deleted) }
+	c.RequestsFailed = func() bool { return b.RequestFailed.Swap(false) }
+	c.Logger, c.Registerer = cmp.Or(c.Logger, log), cmp.Or(c.Registerer, reg)
+	if b.Catalog, err = catalog.New(c); err != nil {
+		return nil, fmt.Errorf("catalog: %w", err)
+	}
+	if o.Join != nil {
+		if b.Homes, err = o.Join(b.Catalog); err != nil {
+			return nil, err
+		}
+	}
+	if b.Homes != nil {
+		s.Home = b.Homes
+	}
+	p.Topics, p.Logger, p.Registerer = c.Topics, cmp.Or(p.Logger, log), cmp.Or(p.Registerer, reg)
+	if b.Pool, err = partition.New(p); err != nil {
+		return nil, fmt.Errorf("writers: %w", err)
+	}
+	s.Topics, s.Scheme, s.Database, s.StateRoot = c.Topics, c.Scheme, c.Database, cmp.Or(c.StateRoot, api.DefaultStateRoot)
+	s.Writers, s.Resolve, s.Logger, s.Registerer = b.Pool, b.Catalog.Target, cmp.Or(s.Logger, log), cmp.Or(s.Registerer, reg)
+	if b.Consumer, err = consumer.New(s); err != nil {
+		return nil, errors.Join(fmt.Errorf("shared consumers: %w", err), b.Pool.Close(context.Background()))
+	}
+	return b, nil
 }
 
 // CreateJournal creates the journal of a new queue.

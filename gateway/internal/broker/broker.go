@@ -51,6 +51,7 @@ func New(backend *Backend, o Options) *Broker {
 		queues:  queueCache{parsed: map[string]*Queue{}},
 		purged:  newCooldown(o.PurgeCooldown, o.Now), deleted: newCooldown(o.DeleteCooldown, o.Now),
 	}
+	b.watcher = b.QueueChanged
 	b.waits, b.endWaits = context.WithCancel(context.Background())
 	b.Topics = topics.New(topics.Options{
 		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes,

@@ -2,6 +2,7 @@
 // APIs, the admin API and the console are its callers. It knows no HTTP, authenticates nobody and
 // expects validated requests.
 //
+// Connect creates the Backend: catalog, pool and consumer. New puts a Broker on top of it.
 // A caller gets a Queue from Broker.Lookup and passes it to the method of an operation (send.go,
 // operations.go, inspect.go). Broker.dispatch runs the operation in this process or, in cluster mode,
 // forwards it and retries it during a failover. Broker.ServePeer is the receiving end.

@@ -1,26 +1,44 @@
 package main
 
 import (
+	"errors"
 	"log/slog"
-	"net/http"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/console"
 )
 
-// adminHandler returns the handler of the admin port, with the console unless it is turned off.
-func (p *gatewayProcess) adminHandler(opts admin.Options) (_ http.Handler, err error) {
+// assembleAdmin creates the server of the admin port, with the console unless it is turned off.
+func (p *gatewayProcess) assembleAdmin() (err error) {
+	opts := admin.Options{
+		Gatherer: p.reg,
+		Checks:   p.checks(),
+		Queues: func() error {
+			return errors.Join(p.edge.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.membership.troubles())
+		},
+		API:               p.edge.Overview(),
+		Profiles:          p.cfg.AdminProfiles,
+		Token:             string(p.cfg.AdminToken),
+		Local:             onLoopback(p.admin),
+		Audit:             p.audit,
+		Logger:            p.log,
+		ClientCertificate: p.cfg.AdminTLS.ClientCA != "",
+	}
 	if !p.cfg.Console.Off {
 		p.console, err = console.New(console.Options{
 			Gateway: p.edge.Console(), Catalog: p.catalog, Checks: opts.Checks, Unserved: opts.Queues,
 			Token: opts.Token, ReadOnly: p.cfg.Console.ReadOnly, Version: versionLine(), Audit: p.audit, Logger: p.log,
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		opts.Console = p.console
 	}
-	return admin.New(opts)
+	handler, err := admin.New(opts)
+	if err == nil {
+		p.adminServer = p.httpServer(handler)
+	}
+	return err
 }
 
 // announceConsole logs the address of the console, if it can be used.

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/config"
+	"sqsgate/consumer"
+	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/movetask"
+	"sqsgate/gateway/peer"
+	"sqsgate/partition"
+)
+
+// assemble creates the components of the gateway and its HTTP servers.
+func (p *gatewayProcess) assemble(context.Context) (err error) {
+	opts := p.serverOptions()
+	if opts.Encodings, err = codec.NewEncodings(p.cfg.Codecs); err != nil {
+		return &config.Error{Key: "codecs", Value: fmt.Sprint(p.cfg.Codecs), Err: err}
+	}
+	backend := p.backendOptions()
+	if backend.Catalog.ChangeFrom, err = changeFrom(p.cfg); err != nil {
+		return err
+	}
+	if err := opts.Connect(backend); err != nil {
+		return err
+	}
+	p.catalog, p.pool, p.consumer = opts.Catalog, opts.Pool, opts.Consumer
+	if p.declared, err = declarations(p.cfg.Queues); err != nil {
+		return err
+	}
+	if p.moves, err = movetask.New(movetask.Options{Catalog: p.catalog, Logger: p.log, Registerer: p.reg}); err != nil {
+		return fmt.Errorf("move tasks: %w", err)
+	}
+	opts.MoveTasks = p.moves
+	if p.edge, err = gateway.New(opts); err != nil {
+		return fmt.Errorf("gateway: %w", err)
+	}
+	p.sqsServer = p.httpServer(p.edge.Handler())
+	p.sqsServer.ConnContext, p.sqsServer.ConnState = peer.ConnContext, peer.ConnState
+	if err := p.exportDepth(); err != nil {
+		return err
+	}
+	return p.assembleAdmin()
+}
+
+func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
+	return gateway.BackendOptions{
+		Conn: p.conn,
+		Join: p.join,
+		Catalog: catalog.Options{
+			QueueRoot:          p.cfg.QueueRoot,
+			StateRoot:          p.cfg.StateRoot,
+			Consumer:           p.cfg.Consumer,
+			RecordSettings:     true,
+			TopicRetention:     p.cfg.TopicRetention,
+			RefreshInterval:    p.cfg.RefreshInterval,
+			Limits:             catalogLimits(p.cfg.Limits),
+			AutoCreateConsumer: p.cfg.AutoCreateConsumer,
+		},
+		Pool: partition.Options{
+			Name:         p.writerName(),
+			NewIDs:       p.newProducerIDs(),
+			FIFORate:     p.cfg.FIFO.MessagesPerSecondPerPartition,
+			ThrottleWait: p.cfg.FIFO.ThrottleWait,
+		},
+		Consumer: consumer.Options{
+			Address:          p.address(),
+			BodyCacheBytes:   int64(p.cfg.BodyCacheBytes),
+			MaxAnswerBytes:   int64(p.cfg.Receive.MaxAnswerBytes),
+			IdleAfter:        p.cfg.QueueIdle,
+			MaxReceivedBytes: receivedBytes(p.cfg.Limits),
+			MaxDelayed:       int64(p.cfg.Limits.DelayedMessages),
+			SkipOversized:    p.cfg.Receive.Oversize == config.OversizeSkip,
+			CheckClock:       !p.cfg.Embedded(),
+		},
+	}
+}
+
+func (p *gatewayProcess) serverOptions() gateway.Options {
+	return gateway.Options{
+		Auth:             p.keys.current.verifier,
+		KeyLimits:        p.keys.current.limits,
+		Audit:            p.audit,
+		Tracer:           p.tracer,
+		Region:           p.cfg.Region,
+		Account:          p.cfg.Account,
+		StrictARNs:       p.cfg.StrictARNs,
+		Healthy:          p.healthy,
+		PublicURL:        p.cfg.PublicURL,
+		Forwarders:       p.forwarders,
+		Origins:          p.cfg.CORS.Origins,
+		RequestTimeout:   p.cfg.RequestTimeout,
+		PurgeCooldown:    cooldown(p.cfg),
+		DeleteCooldown:   cooldown(p.cfg),
+		AutoCreateQueues: p.cfg.AutoCreateQueues,
+		MaxInFlight:      p.cfg.Limits.Requests,
+		MaxInFlightBytes: int64(p.cfg.Limits.RequestBytes),
+		MaxAnswerBytes:   int64(p.cfg.Limits.AnswerBytes),
+		Logger:           p.log,
+		Registerer:       p.reg,
+	}
+}
+
+// cooldown returns the minimum time between two purges, and between deleting a queue and reusing
+// its name.
+func cooldown(cfg config.Config) time.Duration {
+	if cfg.AWSCooldowns {
+		return time.Minute
+	}
+	return 0
+}
+
+func (p *gatewayProcess) httpServer(h http.Handler) *http.Server {
+	return &http.Server{
+		Handler:           h,
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       time.Minute,
+		WriteTimeout:      longPoll + p.cfg.RequestTimeout + time.Minute,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    int(p.cfg.Limits.HeaderBytes),
+		ErrorLog:          slog.NewLogLogger(p.log.Handler(), slog.LevelDebug),
+	}
+}
+
+// writerName distinguishes this gateway from other writers of the same topics, across restarts.
+func (p *gatewayProcess) writerName() string {
+	if p.cfg.Embedded() {
+		return "embedded" // no other gateway can share the data directory
+	}
+	if p.cfg.Peer.Name != "" {
+		return p.cfg.Peer.Name
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		return "" // The pool then uses new producer IDs after every restart.
+	}
+	return host + "/" + p.address()
+}
+
+// newProducerIDs returns how many new producer IDs may be used per second. Each costs a transaction
+// on a YDB cluster. The embedded server needs no limit.
+func (p *gatewayProcess) newProducerIDs() int {
+	if p.cfg.Embedded() {
+		return 0
+	}
+	return 5
+}
