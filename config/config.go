@@ -78,7 +78,7 @@ type Gateway struct {
 	YDB             string `name:"ydb" placeholder:"ADDRESS" group:"ydb" help:"YDB database that stores the topics: grpc[s]://host:port/database or grpc[s]://host:port/?database=/path. Default: the embedded topic server."`
 	YDBUser         string `name:"ydb-user" group:"ydb" help:"User name; the password may be empty. If no credentials are set, the YDB_* variables of the YDB SDKs apply, and without them access is anonymous."`
 	YDBPassword     Secret `name:"ydb-password" placeholder:"PASSWORD" group:"ydb" help:"Password of --ydb-user."`
-	YDBPasswordFile string `name:"ydb-password-file" placeholder:"FILE" group:"ydb" help:"File that contains the password of --ydb-user."`
+	YDBPasswordFile string `name:"ydb-password-file" placeholder:"FILE" group:"ydb" help:"File that contains the password of --ydb-user. It is read again before every login."`
 	YDBToken        Secret `name:"ydb-token" placeholder:"TOKEN" group:"ydb" help:"Access token."`
 	YDBTokenFile    string `name:"ydb-token-file" placeholder:"FILE" group:"ydb" help:"File that contains the access token. Reloaded when it changes."`
 	YDBCAFile       string `name:"ydb-ca-file" placeholder:"FILE" group:"ydb" help:"PEM CA certificates to trust for grpcs://."`

@@ -37,6 +37,7 @@ type tokens struct {
 	user, password string
 	key            []byte
 	attempts       attempts
+	lockout        *lockout // nil without a profile
 	now            func() time.Time
 	lifetime       time.Duration // 0 means defaultTokenLifetime
 }

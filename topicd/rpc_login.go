@@ -9,14 +9,17 @@ import (
 
 // Login issues a token to the static user. It is valid for Options.TokenLifetime.
 //
-// Errors: UNAUTHORIZED for a wrong user or password, or if no user is configured; OVERLOADED if the address has
-// too many failed logins, even if this password is right.
+// Errors: UNAUTHORIZED for a wrong user or password, if no user is configured, or if a profile has locked the user;
+// OVERLOADED if the address has too many failed logins, even if this password is right.
 func (s *Server) Login(ctx context.Context, req *Ydb_Auth.LoginRequest) (*Ydb_Auth.LoginResponse, error) {
 	result := new(Ydb_Auth.LoginResult)
 	err := s.unary(ctx, "Login", func(context.Context) error {
 		failed := !s.tokens.correct(req.GetUser(), req.GetPassword())
 		if !s.tokens.attempts.allow(remoteAddress(ctx), s.tokens.now(), failed) {
 			return statusf(Ydb.StatusIds_OVERLOADED, "Too many failed logins from this address; retry in one second")
+		}
+		if l := s.tokens.lockout; l != nil && s.tokens.required() && req.GetUser() == s.tokens.user && !l.allow(s.tokens.now(), failed) {
+			return statusf(Ydb.StatusIds_UNAUTHORIZED, "User %s login denied: too many failed password attempts", s.tokens.user)
 		}
 		if failed {
 			return statusf(Ydb.StatusIds_UNAUTHORIZED, "Invalid user or password")

@@ -113,6 +113,7 @@ func New(o Options) (*Server, error) {
 	}
 	if cluster {
 		s.quotas.set(rules.quotas())
+		tokens.lockout = new(lockout)
 	}
 	if err := s.load(); err != nil {
 		return nil, errors.Join(err, st.Close())

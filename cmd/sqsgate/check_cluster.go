@@ -70,6 +70,7 @@ func clusterOptions(cfg config.Config, log *slog.Logger) ydb.Options {
 		CAFile:    cfg.YDBCAFile,
 		Logger:    log,
 
+		PasswordFile:          cfg.YDBPasswordFile,
 		ServiceAccountKey:     string(cfg.YDBSAKey),
 		ServiceAccountKeyFile: cfg.YDBSAKeyFile,
 		IAMEndpoint:           cfg.YDBIAMEndpoint,
@@ -98,6 +99,8 @@ func connected(ctx context.Context, conn *ydb.Conn) error {
 		}
 		select {
 		case <-again.C:
+		case err := <-conn.LoginRejected():
+			return err
 		case <-timeout.C:
 			return fmt.Errorf("cannot connect within %v: %w", connectTimeout, err)
 		case <-ctx.Done():

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"sqsgate/config"
+	"sqsgate/internal/ydb"
 )
 
 func main() {
@@ -22,6 +23,9 @@ const (
 	exitOK    = 0
 	exitError = 1
 	exitUsage = 2
+	// exitLogin tells a supervisor not to restart the gateway, which would send the wrong password
+	// again. It is EX_NOPERM of sysexits.h.
+	exitLogin = 77
 )
 
 // commandLine defines the commands for the parser.
@@ -101,6 +105,9 @@ func parseAgain(args, env []string) (*commandLine, error) {
 // usage error, and its source is named unless it came from a flag.
 func fail(stderr io.Writer, settings *config.Resolver, err error, status int) int {
 	where := ""
+	if errors.Is(err, ydb.ErrLoginRejected) {
+		status = exitLogin
+	}
 	var bad *config.Error
 	if errors.As(err, &bad) {
 		status = exitUsage

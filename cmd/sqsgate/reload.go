@@ -48,7 +48,8 @@ func (p *gatewayProcess) reload(cfg config.Config) {
 func logReload(log *slog.Logger, before, after config.Config) {
 	taken, left := []string{}, []string{}
 	for _, name := range config.Changed(before, after) {
-		if reloadable(name) {
+		// The connection reads the password file itself.
+		if reloadable(name) || name == "ydb-password" && before.YDBPasswordFile != "" {
 			taken = append(taken, name)
 		} else {
 			left = append(left, name)

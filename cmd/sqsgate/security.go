@@ -63,6 +63,13 @@ func checkAuditLog(path string) error {
 func (p *gatewayProcess) watchFiles(context.Context) error {
 	p.watcher = newWatcher(p.log, p.audit, p.reg)
 	p.watcher.watchCertificates(p.certs)
+	p.watcher.running.Go(func() {
+		select {
+		case err := <-p.conn.LoginRejected():
+			p.failed <- err
+		case <-p.watcher.stop:
+		}
+	})
 	p.keys.attach(p.edge, p.log, p.audit)
 	if p.keys.path != "" {
 		p.watcher.watch("auth-keys-file", "ReloadKeys", "the previous keys stay in use", p.keys.reloadFile)

@@ -29,9 +29,7 @@ func (o *Options) tokenSource(host string, roots *x509.CertPool, dial []grpc.Dia
 	switch {
 	case o.User != "":
 		s.name = fmt.Sprintf("the login of user %q at %s", o.User, host)
-		s.open = func() (credentials.Credentials, error) {
-			return credentials.NewStaticCredentials(o.User, o.Password, host, credentials.WithGrpcDialOptions(dial...)), nil
-		}
+		s.open = (&passwordLogin{user: o.User, host: host, dial: dial, file: o.PasswordFile, password: o.Password}).open
 	case o.TokenFile != "":
 		s.name = "token file " + o.TokenFile
 		var file credentials.Credentials

@@ -8,7 +8,8 @@
 //     credentials and TLS. Retries are left to the callers, which know what is safe to retry.
 //     Messages sent through an in-process Conn are not copied: see [InProcess].
 //   - Tokens are refreshed in the background and passed to open topic sessions. Callers never
-//     wait for a token service or see its errors.
+//     wait for a token service or see its errors. A rejected password is not sent again for over an
+//     hour by any connection of the process ([ErrLoginRejected]).
 //   - [Check] and [Operation] convert statuses to errors, and predicates such as [Retryable]
 //     classify them.
 //   - [Reader] reads a partition from an offset, without a consumer. The caller's grants limit

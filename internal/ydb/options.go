@@ -36,9 +36,11 @@ type Options struct {
 	// Balancer defaults to BalancerRandom.
 	Balancer Balancer
 
-	// User logs in with Password, which may be empty.
-	User     string
-	Password string
+	// User logs in with Password, which may be empty. PasswordFile names the file that Password
+	// came from, if any; it is read again before every login.
+	User         string
+	Password     string
+	PasswordFile string
 
 	// Token is an access token. TokenFile names a file that holds one; it is
 	// read again when it has changed.

@@ -12,6 +12,10 @@ import (
 // reason extracts the cluster's or the transport's error from an SDK error. It drops the SDK's
 // stack trace and retry history, so the same failure always has the same text.
 func reason(err error) error {
+	var rejected *loginError
+	if errors.As(err, &rejected) {
+		return rejected
+	}
 	var response interface {
 		Code() int32
 		Issues() []*Ydb_Issue.IssueMessage

@@ -43,12 +43,14 @@ type tokenKeeper struct {
 	rejected atomic.Bool            // the cluster has rejected the token
 	tried    chan struct{}          // closed after the first refresh
 
+	firstRejection chan error // see Conn.LoginRejected
+
 	credentials credentials.Credentials // belongs to run; nil if the source is not open
 }
 
 func newTokenKeeper(source tokenSource, o *Options, log *slog.Logger) *tokenKeeper {
 	return &tokenKeeper{
-		source: source, timeout: o.ConnectTimeout, log: log, tried: make(chan struct{}),
+		source: source, timeout: o.ConnectTimeout, log: log, tried: make(chan struct{}), firstRejection: make(chan error, 1),
 		pauses: retry.Pauses{First: 100 * time.Millisecond, Last: o.MaxBackoff},
 	}
 }
@@ -107,6 +109,9 @@ func (k *tokenKeeper) refresh(ctx context.Context) error {
 		k.closeSource() // the key file may be replaced before the next attempt
 		err = fmt.Errorf("cannot get a token from %s: %w", k.source.name, err)
 		k.failure.Store(&err)
+		if errors.Is(err, ErrLoginRejected) && k.token.Load() == nil && len(k.firstRejection) == 0 {
+			k.firstRejection <- err
+		}
 		return err
 	}
 	if last := k.token.Load(); last == nil || *last != token {

@@ -46,6 +46,9 @@ type issuer struct {
 	generation atomic.Int32
 	revoked    atomic.Bool
 	hangs      atomic.Bool
+
+	password       atomic.Value // string; empty if it is not set
+	wrongPasswords atomic.Int32
 }
 
 func (i *issuer) issue(ctx context.Context) (string, error) {
@@ -68,8 +71,12 @@ func (i *issuer) Create(ctx context.Context, _ *iam.CreateIamTokenRequest) (*iam
 
 func (i *issuer) Login(ctx context.Context, r *Ydb_Auth.LoginRequest) (*Ydb_Auth.LoginResponse, error) {
 	token, err := i.issue(ctx)
-	if err != nil || r.GetUser() != "root" || r.GetPassword() != "" {
-		return &Ydb_Auth.LoginResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_UNAUTHORIZED}}, ctx.Err()
+	if err != nil {
+		return nil, err
+	}
+	if password, _ := i.password.Load().(string); r.GetPassword() != password {
+		i.wrongPasswords.Add(1)
+		return &Ydb_Auth.LoginResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_UNAUTHORIZED}}, nil
 	}
 	result, err := anypb.New(&Ydb_Auth.LoginResult{Token: token})
 	return &Ydb_Auth.LoginResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: result}}, err

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsgate/topicd"
+)
+
+// startCluster serves a topic server on a loopback port, and returns its address for --ydb.
+func startCluster(t *testing.T, o topicd.Options) (string, *topicd.Server) {
+	t.Helper()
+	o.FS = vfs.NewMem()
+	server, err := topicd.New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(lis) }()
+	t.Cleanup(func() {
+		if err := errors.Join(server.Close(), <-served); err != nil {
+			t.Error(err)
+		}
+	})
+	return "grpc://" + lis.Addr().String() + "/local", server
+}
+
+// runOn runs a command against a cluster, and returns its exit status and all of its output.
+func runOn(t *testing.T, cluster, command string, flags ...string) (status int, output string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	out := new(lines)
+	args := append([]string{command, "--ydb", cluster, "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0"}, flags...)
+	status = run(ctx, args, nil, out, out)
+	out.mu.Lock()
+	defer out.mu.Unlock()
+	return status, out.all.String()
+}
+
+func TestWrongPasswordEndsTheCommandAndLocksNobodyOut(t *testing.T) {
+	cluster, _ := startCluster(t, topicd.Options{Profile: topicd.ProfileNewest, User: "root", Password: "right"})
+	for command, want := range map[string]int{"serve": exitLogin, "check": exitUsage} {
+		status, output := runOn(t, cluster, command, "--ydb-user=root", "--ydb-password=wrong-"+command)
+		if status != want || !regexp.MustCompile(`(?m)^sqsgate: .*login rejected: .*Invalid user or password`).MatchString(output) {
+			t.Errorf("%s: exit status %d, want %d\n%s", command, status, want, output)
+		}
+	}
+	if status, output := runOn(t, cluster, "check", "--ydb-user=root", "--ydb-password=right"); status != exitOK {
+		t.Errorf("with the right password: exit status %d\n%s", status, output)
+	}
+}

@@ -1,0 +1,134 @@
+package ydb
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Auth"
+	"github.com/ydb-platform/ydb-go-sdk/v3/credentials"
+	"google.golang.org/grpc"
+
+	"sqsgate/internal/retry"
+)
+
+// By default YDB locks a user after four wrong passwords, also against the right one. It resets the
+// count, and ends the lock, an hour after the last failure (ydb/library/login/login.cpp). The pause
+// doubles because the failures of all gateways add up.
+const firstLoginPause, lastLoginPause = 65 * time.Minute, 24 * time.Hour
+
+// ErrLoginRejected means that the cluster has rejected the user or the password, or has locked the user.
+var ErrLoginRejected = errors.New("login rejected")
+
+// loginError is an ErrLoginRejected. It does not unwrap to the status, which is not that of the caller's request.
+type loginError struct {
+	cause error
+	until time.Time // when the password may be sent again; zero in the error of the login itself
+}
+
+func (e *loginError) Unwrap() error { return ErrLoginRejected }
+
+func (e *loginError) Error() string {
+	text := fmt.Sprintf("%v: %v", ErrLoginRejected, e.cause)
+	if !e.until.IsZero() {
+		text += "; to avoid locking the user, this password is not sent again until " + e.until.UTC().Format(time.RFC3339)
+	}
+	return text
+}
+
+// accounts holds the *account of each user and host.
+var accounts sync.Map //nolint:gochecknoglobals // the cluster counts the failures of all connections together
+
+// account remembers the rejected passwords of a user.
+type account struct {
+	turn     chan struct{} // held during a login; guards rejected
+	rejected map[[sha256.Size]byte]rejection
+}
+
+func newAccount() *account {
+	return &account{turn: make(chan struct{}, 1), rejected: make(map[[sha256.Size]byte]rejection)}
+}
+
+// login calls send, unless the password was rejected recently. Logins take turns, so that the
+// rejection of one stops the others.
+func (a *account) login(ctx context.Context, password string, send func() error) error {
+	select {
+	case a.turn <- struct{}{}:
+		defer func() { <-a.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	now, key := time.Now(), sha256.Sum256([]byte(password))
+	maps.DeleteFunc(a.rejected, func(_ [sha256.Size]byte, r rejection) bool { return now.Sub(r.until) > lastLoginPause })
+	last := a.rejected[key]
+	if last.active(now) {
+		return &loginError{last.cause, last.until}
+	}
+	err := send()
+	switch {
+	case err == nil:
+		delete(a.rejected, key)
+	// A database that has just started has no signing key yet, and does not look at the password.
+	case Is(err, Ydb.StatusIds_UNAUTHORIZED) && !hasIssue(err, Ydb.StatusIds_UNAUTHORIZED, "No key to generate token"):
+		last.reject(now, err, retry.Pauses{First: firstLoginPause, Last: lastLoginPause})
+		a.rejected[key] = last
+		return &loginError{cause: err}
+	}
+	return err
+}
+
+// passwordLogin is the token source of a user with a password. The SDK decides when to log in, and
+// each of its logins gets the current password.
+type passwordLogin struct {
+	user, host string
+	dial       []grpc.DialOption
+	file       string // "" if the password is fixed
+	password   string // the last one read; used only by the token refresh goroutine
+}
+
+func (l *passwordLogin) open() (credentials.Credentials, error) {
+	dial := append(slices.Clip(l.dial), grpc.WithChainUnaryInterceptor(l.intercept))
+	return credentials.NewStaticCredentials(l.user, "", l.host, credentials.WithGrpcDialOptions(dial...)), nil
+}
+
+func (l *passwordLogin) intercept(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	request, isLogin := req.(*Ydb_Auth.LoginRequest)
+	response, _ := reply.(*Ydb_Auth.LoginResponse)
+	if !isLogin {
+		return invoke(ctx, method, req, reply, cc, opts...)
+	}
+	l.readFile()
+	request.Password = l.password
+	shared, _ := accounts.LoadOrStore([2]string{l.host, l.user}, newAccount())
+	return shared.(*account).login(ctx, l.password, func() error { //nolint:errcheck // the map holds nothing else
+		err := invoke(ctx, method, req, reply, cc, opts...)
+		return Operation(response.GetOperation(), err, nil)
+	})
+}
+
+// readFile keeps the last password if the file cannot be read, or is empty as during a rewrite.
+func (l *passwordLogin) readFile() {
+	if l.file == "" {
+		return
+	}
+	raw, err := readKeyFile(l.file)
+	if password := strings.TrimRight(string(raw), "\r\n"); err == nil && password != "" {
+		l.password = password
+	}
+}
+
+// LoginRejected returns a channel that receives an [ErrLoginRejected] if the password is rejected
+// before any login has succeeded.
+func (c *Conn) LoginRejected() <-chan error {
+	if c.link == nil || c.link.tokens == nil {
+		return nil
+	}
+	return c.link.tokens.firstRejection
+}

@@ -1,0 +1,34 @@
+package topicd
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Auth"
+)
+
+func TestProfileLocksUser(t *testing.T) {
+	const accepted, rejected = Ydb.StatusIds_SUCCESS, Ydb.StatusIds_UNAUTHORIZED
+	for profile, afterFour := range map[Profile]Ydb.StatusIds_StatusCode{"": accepted, ProfileNewest: rejected} {
+		virtual(t, Options{Profile: profile, User: "root", Password: "right"}, func(t *testing.T, ts *testServer) {
+			try := func(n int, user, password string, want Ydb.StatusIds_StatusCode) {
+				t.Helper()
+				for range n {
+					pass(failedLoginInterval)
+					wantStatus(t, want)(ts.Login(t.Context(), &Ydb_Auth.LoginRequest{User: user, Password: password}))
+				}
+			}
+			for range 2 { // a success resets the count, and other names do not count
+				try(3, "root", "wrong", rejected)
+				try(4, "other", "wrong", rejected)
+				try(1, "root", "right", accepted)
+			}
+			try(4, "root", "wrong", rejected)
+			pass(59 * time.Minute)
+			try(1, "root", "right", afterFour)
+			pass(time.Minute)
+			try(1, "root", "right", accepted)
+		})
+	}
+}
