@@ -106,7 +106,7 @@ func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error)
 	}
 	// The region or account is the reason only if a queue has the name. Otherwise the text is AWS's.
 	if reason := s.opts.foreignARN(c, arn); err == nil && reason != "" {
-		e := outward(gone)
+		e := toAPIError(gone)
 		return nil, api.Errorf(e.Kind, "%s %s", e.Message, reason)
 	}
 	return q, err

@@ -32,7 +32,7 @@ func isAdministrative(action string) bool {
 func isDenial(err error) bool {
 	return err != nil && slices.Contains([]api.Kind{
 		api.AccessDenied, api.SignatureDoesNotMatch, api.MissingAuthenticationToken, api.IncompleteSignature, api.InvalidClientTokenID,
-	}, outward(err).Kind)
+	}, toAPIError(err).Kind)
 }
 
 // auditRequest records a finished request if it was denied or administrative.

@@ -28,7 +28,7 @@ func (b *batch) failures(id func(entry int) string) (failed []api.BatchError, er
 		if err == nil {
 			continue
 		}
-		e := outward(err)
+		e := toAPIError(err)
 		if e.Kind == api.ServiceUnavailable || e.Kind == api.QueueDoesNotExist {
 			unavailable++
 		}

@@ -63,7 +63,7 @@ func (v consoleView) Call(r *http.Request, record audit.Event, params map[string
 		return nil
 	}
 	err = s.recheckQueue(c, err)
-	shown := outward(err)
+	shown := toAPIError(err)
 	f := faultOf(shown.Kind)
 	record.Outcome, record.Reason = audit.Failure, f.Code
 	s.opts.Audit.Record(record)

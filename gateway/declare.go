@@ -88,7 +88,7 @@ func declarationError(name string, err error) error {
 }
 
 func isTransient(err error) bool {
-	kind := outward(err).Kind
+	kind := toAPIError(err).Kind
 	return kind == api.ServiceUnavailable || kind == api.InternalFailure
 }
 

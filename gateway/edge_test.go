@@ -216,7 +216,7 @@ func TestFaultTable(t *testing.T) {
 	}
 }
 
-func TestOutward(t *testing.T) {
+func TestToAPIError(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		err  error
@@ -239,7 +239,7 @@ func TestOutward(t *testing.T) {
 		{errors.New("secret cause"), api.InternalFailure},
 	}
 	for _, tt := range tests {
-		e := outward(tt.err)
+		e := toAPIError(tt.err)
 		if e.Kind != tt.kind {
 			t.Errorf("%v is of kind %d, want %d", tt.err, e.Kind, tt.kind)
 		}

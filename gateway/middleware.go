@@ -297,7 +297,7 @@ func (s *Server) fail(x *exchange, in *wire.Input, err error) {
 	if in != nil {
 		action = in.Action
 	}
-	e := outward(err)
+	e := toAPIError(err)
 	if e.Kind == api.UnknownOperation {
 		x.event.format = wire.XML // regardless of the Accept header
 	}

@@ -1,17 +1,12 @@
 package gateway
 
 import (
-	"errors"
 	"net/http"
-	"strings"
 
-	"sqsgate/gateway/api"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/query"
 	"sqsgate/internal/sns"
 	"sqsgate/internal/sns/protocol"
-	"sqsgate/internal/ydb"
 )
 
 // snsRoute is one SNS action. run decodes the request, does the work and returns the response.
@@ -117,48 +112,4 @@ func (s *Server) failSNS(x *exchange, err error) {
 	f := snsFault(err, x.event.action)
 	x.event.format, x.event.code, x.event.cause = wire.XML, f.Code, err
 	s.write(x, f.Status, protocol.Failure(f.Type(), f.Code, f.Message+canonicalStrings(err, wire.XML), x.event.requestID))
-}
-
-// snsFault converts any error of an action to the error that an SNS client sees. Errors of the
-// layers that SNS shares with SQS are classified by outward, and renamed where SNS differs.
-func snsFault(err error, action string) wire.Fault {
-	sender := func(code sns.Code, message string) wire.Fault {
-		return wire.Fault{Code: string(code), Status: code.Status(), Sender: true, Message: message}
-	}
-	if e, ok := errors.AsType[*sns.Error](err); ok {
-		return sender(e.Code, e.Message)
-	}
-	if errors.Is(err, catalog.ErrRefused) && !errors.As(err, new(*ydb.Error)) { // the catalog's own text names the cause
-		return sender(sns.InvalidParameter, sns.Invalid("%s", strings.TrimPrefix(err.Error(), catalog.ErrRefused.Error()+": ")).Message)
-	}
-	e := outward(err)
-	message := e.Message
-	if rest, ok := strings.CutPrefix(message, "The queue"); ok {
-		message = strings.Replace("The topic"+rest, "topic's topic", "YDB topic", 1)
-	}
-	switch kind := e.Kind; {
-	case kind == api.QueueDoesNotExist:
-		return sender(sns.NotFound, "Topic does not exist")
-	case kind == api.AccessDenied:
-		return sender(sns.AuthorizationError, message)
-	case kind == api.RequestThrottled:
-		return sender(sns.Throttling, message)
-	case kind == api.OverLimit && action == "sns:Subscribe":
-		return sender(sns.SubscriptionLimitExceeded, message)
-	case kind == api.OverLimit:
-		return sender(sns.TopicLimitExceeded, message)
-	case kind == api.InvalidParameterValue, kind == api.UnsupportedOperation:
-		return sender(sns.InvalidParameter, sns.Invalid("%s", message).Message)
-	}
-	f := faultOf(e.Kind)
-	f.Message = message
-	return f
-}
-
-// ifMissing replaces catalog.ErrNotFound with another error, which may be nil.
-func ifMissing(err, replacement error) error {
-	if errors.Is(err, catalog.ErrNotFound) {
-		return replacement
-	}
-	return err
 }

@@ -56,7 +56,7 @@ func endLookup(wait tracing.Timer, err error) {
 // waitErrorType returns the SQS code of err. The actions translate some errors themselves, so one
 // that has no code here need not be an internal failure: it gets OpenTelemetry's fallback value.
 func waitErrorType(err error) string {
-	if e := outward(handleError(err, "", 0)); e.Kind != api.InternalFailure {
+	if e := toAPIError(handleError(err, "", 0)); e.Kind != api.InternalFailure {
 		return faultOf(e.Kind).Code
 	}
 	return "_OTHER"

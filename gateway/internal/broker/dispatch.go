@@ -3,7 +3,6 @@ package broker
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"sqsgate/codec"
@@ -119,9 +118,6 @@ func (b *Broker) perform(ctx context.Context, q *Queue, op *operation) (o outcom
 	o.trace(&wait, "consumer", op.kind.String())
 	return o
 }
-
-// ErrPurged rejects a purge within the PurgeCooldown.
-var ErrPurged = errors.New("the queue was purged within the last minute")
 
 // purge purges a queue unless it is in its cooldown. A retry ignores the cooldown, which its first
 // attempt may have started.

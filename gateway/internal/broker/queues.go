@@ -11,7 +11,6 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/sns"
 	"sqsgate/internal/sns/topics"
-	"sqsgate/partition"
 )
 
 // Queue is a catalog entry with its attributes parsed: a queue, or an SNS topic or subscription. It
@@ -159,11 +158,6 @@ func (b *Broker) QueueChanged(q catalog.Queue, deleted bool) {
 	if !b.Catalog.ServesTopic(q.Topic) {
 		b.Pool.Forget(q.Topic)
 	}
-}
-
-// IsGone reports whether err means that the topic or the consumer of a queue does not exist.
-func IsGone(err error) bool {
-	return errors.Is(err, consumer.ErrQueueGone) || errors.Is(err, partition.ErrTopicGone)
 }
 
 // DeletedRecently reports whether a name is in its DeleteCooldown.

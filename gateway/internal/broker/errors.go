@@ -1,0 +1,106 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/ydb"
+	"sqsgate/partition"
+)
+
+// ErrPurged rejects a purge within the PurgeCooldown.
+var ErrPurged = errors.New("the queue was purged within the last minute")
+
+// IsGone reports whether err means that the topic or the consumer of a queue does not exist.
+func IsGone(err error) bool {
+	return errors.Is(err, consumer.ErrQueueGone) || errors.Is(err, partition.ErrTopicGone)
+}
+
+// Class is the reason why an operation failed. Each API has its own code and text for a class.
+type Class uint8
+
+// The classes, with the details that Classify returns for them.
+const (
+	Internal           Class = iota // the cause must not be shown to a client
+	Unavailable                     // the operation may have taken effect
+	Overloaded                      // too many sends are waiting
+	Throttled                       // the message was not stored
+	NotFound                        // the queue or its topic does not exist
+	SharedConsumer                  // consumer, topic
+	ServerLimit                     // name and value of the limit
+	DatabaseLimit                   // the server's reason
+	SchemaQuota                     // of the database
+	DeduplicationLimit              // the window is full
+	InFlightLimit                   // of the queue
+	ReadOnly                        // the topic accepts no writes
+	MessageRejected                 // the server's reason
+	MetadataTooLarge                // of a message
+	SettingsRejected                // the server's reason
+	PathRejected                    // the server's reason
+	EntryRejected                   // the catalog cannot create or change the queue
+	InvalidName                     // of a queue
+	Classes                         // the number of classes
+)
+
+// Classify returns the class of an error of the broker or its backend, and the details that a client may see.
+func Classify(err error) (class Class, details []any) {
+	if e, ok := errors.AsType[*catalog.SharedConsumerError](err); ok {
+		return SharedConsumer, []any{e.Consumer, e.Topic}
+	}
+	if e, ok := errors.AsType[*catalog.LimitError](err); ok {
+		return ServerLimit, []any{e.Limit, e.Value}
+	}
+	is := func(targets ...error) bool {
+		return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
+	}
+	switch {
+	case is(catalog.ErrDatabaseLimit):
+		return DatabaseLimit, []any{rejectionReason(err)}
+	case ydb.OverSchemaQuota(err):
+		return SchemaQuota, nil
+	case is(catalog.ErrNotFound), IsGone(err):
+		return NotFound, nil
+	case is(partition.ErrThrottled):
+		return Throttled, nil
+	case is(partition.ErrOverloaded):
+		return Overloaded, nil
+	case is(consumer.ErrThrottled):
+		return DeduplicationLimit, nil
+	case is(consumer.ErrOverLimit):
+		return InFlightLimit, nil
+	case is(partition.ErrReadOnly):
+		return ReadOnly, nil
+	case is(partition.ErrRefused):
+		return MessageRejected, []any{rejectionReason(err)}
+	case is(codec.ErrMetadataTooLarge):
+		return MetadataTooLarge, nil
+	case is(catalog.ErrRefused) && ydb.SettingsRefused(err):
+		return SettingsRejected, []any{rejectionReason(err)}
+	case is(catalog.ErrRefused) && ydb.Missing(err):
+		return PathRejected, []any{rejectionReason(err)}
+	case is(catalog.ErrRefused):
+		return EntryRejected, nil
+	case is(catalog.ErrInvalidName):
+		return InvalidName, nil
+	case retryable(err), is(catalog.ErrUnavailable, partition.ErrDenied, consumer.ErrInDoubt, context.DeadlineExceeded, context.Canceled):
+		return Unavailable, nil
+	}
+	return Internal, nil
+}
+
+// rejectionReason returns the topic server's reason for rejecting a request, shortened for display.
+func rejectionReason(err error) string {
+	var status *ydb.Error
+	if !errors.As(err, &status) || status.Issues == "" {
+		return "the topic's codecs or limits do not allow it"
+	}
+	const most = 200
+	if len(status.Issues) > most {
+		return status.Issues[:most] + "..."
+	}
+	return status.Issues
+}

@@ -1,0 +1,66 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/wire"
+	"sqsgate/internal/sns"
+	"sqsgate/internal/ydb"
+)
+
+// snsWording has SNS's own texts. For the other classes it shares those of SQS.
+func snsWording(class broker.Class) wording {
+	w := sqsWording(class)
+	w.text = cmp.Or([broker.Classes]string{
+		broker.Unavailable:        "The topic is temporarily unavailable. Try again later.",
+		broker.Overloaded:         "The topic is overloaded. Try again later.",
+		broker.Throttled:          "The topic's partition cannot accept the message in time, and it was not stored. Try again later.",
+		broker.DeduplicationLimit: "The topic has reached its limit of deduplication IDs. Try again later.",
+		broker.MessageRejected:    "The YDB topic rejected the message: %s.",
+	}[class], w.text)
+	return w
+}
+
+// snsFault converts any error of an action to the error that an SNS client sees.
+func snsFault(err error, action string) wire.Fault {
+	sender := func(code sns.Code, message string) wire.Fault {
+		return wire.Fault{Code: string(code), Status: code.Status(), Sender: true, Message: message}
+	}
+	if e, ok := errors.AsType[*sns.Error](err); ok {
+		return sender(e.Code, e.Message)
+	}
+	if errors.Is(err, catalog.ErrRefused) && !errors.As(err, new(*ydb.Error)) { // the catalog's own text names the cause
+		return sender(sns.InvalidParameter, sns.Invalid("%s", strings.TrimPrefix(err.Error(), catalog.ErrRefused.Error()+": ")).Message)
+	}
+	e := worded(err, snsWording)
+	switch kind, message := e.Kind, e.Message; {
+	case kind == api.QueueDoesNotExist:
+		return sender(sns.NotFound, "Topic does not exist")
+	case kind == api.AccessDenied:
+		return sender(sns.AuthorizationError, message)
+	case kind == api.RequestThrottled:
+		return sender(sns.Throttling, message)
+	case kind == api.OverLimit && action == "sns:Subscribe":
+		return sender(sns.SubscriptionLimitExceeded, message)
+	case kind == api.OverLimit:
+		return sender(sns.TopicLimitExceeded, message)
+	case kind == api.InvalidParameterValue, kind == api.UnsupportedOperation:
+		return sender(sns.InvalidParameter, sns.Invalid("%s", message).Message)
+	}
+	f := faultOf(e.Kind)
+	f.Message = e.Message
+	return f
+}
+
+// ifMissing replaces catalog.ErrNotFound with another error, which may be nil.
+func ifMissing(err, replacement error) error {
+	if errors.Is(err, catalog.ErrNotFound) {
+		return replacement
+	}
+	return err
+}
