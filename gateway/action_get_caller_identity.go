@@ -14,15 +14,15 @@ const getCallerIdentity = "GetCallerIdentity"
 // callerIdentity serves STS GetCallerIdentity. As at AWS it needs no permission. Without
 // authentication the caller is the account's root user.
 func (s *Server) callerIdentity(_ context.Context, c *call, _ *wire.Input, out *wire.Encoder) error {
-	out.CallerIdentity(s.opts.Account, s.callerARN(c), cmp.Or(c.sender(), s.opts.Account))
+	out.CallerIdentity(s.opts.Account, s.opts.callerARN(c), cmp.Or(c.sender(), s.opts.Account))
 	return nil
 }
 
 // callerARN returns the IAM ARN of the caller. c is nil for a declaration in the configuration.
-func (s *Server) callerARN(c *call) string {
+func (o *Options) callerARN(c *call) string {
 	resource := "root"
 	if c != nil && c.caller != nil {
 		resource = "user/" + c.caller.Principal
 	}
-	return "arn:aws:iam::" + s.opts.Account + ":" + resource
+	return "arn:aws:iam::" + o.Account + ":" + resource
 }

@@ -2,46 +2,35 @@ package gateway
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 
-	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/console"
 )
 
 // consoleView implements console.Gateway.
-type consoleView struct{ *Overview }
+type consoleView struct {
+	*Overview
+	*broker.Broker
+	server *Server // runs the SQS actions
+}
 
 // Console returns the server's interface for the web console.
-func (s *Server) Console() console.Gateway { return consoleView{s.Overview()} }
-
-func (v consoleView) All(yield func(*catalog.Queue) bool) { v.s.broker.All(yield) }
-
-func (v consoleView) ARN(name string) string { return v.s.broker.ARN(name) }
-
-func (v consoleView) NameOfARN(arn string) string { return v.s.broker.NameOfARN(arn) }
+func (s *Server) Console() console.Gateway { return consoleView{s.Overview(), s.broker, s} }
 
 func (v consoleView) InUse(q *catalog.Queue) bool {
-	return v.s.broker.IsOpen(q) || v.s.opts.Pool.Figures(q.Topic) != nil
-}
-
-func (v consoleView) Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error) {
-	return v.s.broker.Depth(ctx, q)
-}
-
-func (v consoleView) LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool) {
-	return v.s.broker.LoadedDepth(ctx, q)
+	return v.IsOpen(q) || v.Pool.Figures(q.Topic) != nil
 }
 
 // Call runs an action from the route table, as serve does for a JSON request without an access key.
 func (v consoleView) Call(r *http.Request, record audit.Event, params map[string]any) error {
-	s := v.s
+	s := v.server
 	body, err := json.Marshal(params)
 	if err != nil {
 		return fmt.Errorf("encoding %s: %w", record.Action, err)

@@ -19,9 +19,9 @@ func (s *Server) DeclareTopics(ctx context.Context, all []declared.Topic) error 
 	}
 	defer s.broker.BroadcastCatalog(ctx)
 	for _, t := range all {
-		err := s.declareTopic(ctx, &t)
+		err := s.sns.declareTopic(ctx, &t)
 		for i := 0; err == nil && i < len(t.Subscriptions); i++ {
-			if err = s.declareSubscription(ctx, t.Name, &t.Subscriptions[i]); err != nil {
+			if err = s.sns.declareSubscription(ctx, t.Name, &t.Subscriptions[i]); err != nil {
 				err = t.Subscriptions[i].Wrap(err)
 			}
 		}
@@ -36,15 +36,15 @@ func (s *Server) DeclareTopics(ctx context.Context, all []declared.Topic) error 
 	return nil
 }
 
-func (s *Server) declareTopic(ctx context.Context, d *declared.Topic) error {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.RequestTimeout)
+func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error {
+	ctx, cancel := context.WithTimeout(ctx, h.opts.RequestTimeout)
 	defer cancel()
 	set := d.Request().Attributes
 	stored, err := sns.CheckNewTopic(d.Name, set)
 	if err != nil {
 		return err
 	}
-	t, created, err := s.broker.Topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), stored, d.Tags)
+	t, created, err := h.topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), stored, d.Tags)
 	if err != nil || created {
 		return err
 	}
@@ -57,7 +57,7 @@ func (s *Server) declareTopic(ctx context.Context, d *declared.Topic) error {
 		return err
 	}
 	if changed := differing(d.Tags, t.Tags); len(changed) > 0 {
-		if err := s.broker.Topics.TagTopic(ctx, d.Name, changed, nil); err != nil {
+		if err := h.topics.TagTopic(ctx, d.Name, changed, nil); err != nil {
 			return err
 		}
 	}
@@ -68,46 +68,46 @@ func (s *Server) declareTopic(ctx context.Context, d *declared.Topic) error {
 	if changes, err := update(t); err != nil || len(changes) == 0 {
 		return err
 	}
-	_, err = s.broker.Topics.UpdateTopic(ctx, d.Name, update)
+	_, err = h.topics.UpdateTopic(ctx, d.Name, update)
 	return err
 }
 
 // declareSubscription sets all attributes in one step, because a policy may be valid only with its scope.
-func (s *Server) declareSubscription(ctx context.Context, topic string, d *declared.Subscription) error {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.RequestTimeout)
+func (h *snsHandler) declareSubscription(ctx context.Context, topic string, d *declared.Subscription) error {
+	ctx, cancel := context.WithTimeout(ctx, h.opts.RequestTimeout)
 	defer cancel()
-	stored, err := s.checkSubscription(nil, topic, d.Queue, d.Attributes, nil)
+	stored, err := h.checkSubscription(nil, topic, d.Queue, d.Attributes, nil)
 	if err != nil {
 		return err
 	}
-	for _, name := range []string{d.Queue, s.broker.NameOfARN(sns.DeadLetterARN(stored))} {
-		if err := s.requireQueue(ctx, name); err != nil {
+	for _, name := range []string{d.Queue, h.broker.NameOfARN(sns.DeadLetterARN(stored))} {
+		if err := h.requireQueue(ctx, name); err != nil {
 			return err
 		}
 	}
-	stored[sns.AttrEndpoint], stored[sns.AttrPrincipal] = s.broker.ARN(d.Queue), s.callerARN(nil)
-	sub, created, err := s.broker.Topics.Subscribe(ctx, topic, d.Queue, stored)
+	stored[sns.AttrEndpoint], stored[sns.AttrPrincipal] = h.broker.ARN(d.Queue), h.opts.callerARN(nil)
+	sub, created, err := h.topics.Subscribe(ctx, topic, d.Queue, stored)
 	if err != nil || created {
 		return err
 	}
 	update := func(sub topics.Subscription) (map[string]string, error) {
-		stored, err := s.checkSubscription(nil, topic, d.Queue, d.Attributes, sub.Attributes)
+		stored, err := h.checkSubscription(nil, topic, d.Queue, d.Attributes, sub.Attributes)
 		return attributeChanges(d.Attributes, stored, sub.Attributes), err
 	}
 	if changes, err := update(sub); err != nil || len(changes) == 0 {
 		return err
 	}
-	_, err = s.broker.Topics.UpdateSubscription(ctx, topic, sub.ID, update)
+	_, err = h.topics.UpdateSubscription(ctx, topic, sub.ID, update)
 	return err
 }
 
 // requireQueue fails if a name is given and no queue has it. Subscribe accepts such a name, but in
 // a file it is most likely a typing error that would lose every message.
-func (s *Server) requireQueue(ctx context.Context, name string) error {
+func (h *snsHandler) requireQueue(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
 	}
-	_, err := s.broker.Lookup(ctx, name)
+	_, err := h.broker.Lookup(ctx, name)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return sns.Errorf(sns.NotFound, "the queue %q does not exist: declare it under queues", name)
 	}

@@ -17,6 +17,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
 )
 
 const (
@@ -48,8 +49,9 @@ type DepthOptions struct {
 // A scrape counts open queues in memory and starts a refresh in the background, which counts all
 // queues with the server's help. Nothing runs without scrapes.
 type DepthMetrics struct {
-	s    *Server
-	opts DepthOptions
+	broker *broker.Broker
+	log    *slog.Logger
+	opts   DepthOptions
 
 	messages, age, info, omitted, unknown *prometheus.Desc
 
@@ -84,7 +86,7 @@ func (s *Server) NewDepthMetrics(opts DepthOptions) *DepthMetrics {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	return &DepthMetrics{
-		s: s, opts: opts,
+		broker: s.broker, log: s.opts.Logger, opts: opts,
 		messages: desc("sqsgate_queue_messages", "Messages in a queue, by state: visible, in_flight, delayed.", "queue", "state"),
 		age:      desc("sqsgate_queue_oldest_message_age_seconds", "Age of the oldest message in a queue, or 0 if it is empty.", "queue"),
 		info:     desc("sqsgate_queue_info", "Always 1. dead_letter is true if a redrive policy names the queue.", "queue", "fifo", "dead_letter"),
@@ -148,10 +150,10 @@ func (m *DepthMetrics) Close() {
 // queues exceed the bound.
 func (m *DepthMetrics) selectQueues() (queues []catalog.Queue, targets map[string]bool, omitted int) {
 	policies := make(map[string]bool)
-	for q := range m.s.broker.All {
+	for q := range m.broker.All {
 		policies[q.Attributes[api.AttrRedrivePolicy]] = true
 		switch {
-		case m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name), !m.s.broker.Owns(q):
+		case m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name), !m.broker.Owns(q):
 		case len(queues) < m.opts.MaxQueues:
 			queues = append(queues, *q)
 		default:
@@ -161,7 +163,7 @@ func (m *DepthMetrics) selectQueues() (queues []catalog.Queue, targets map[strin
 	targets = make(map[string]bool)
 	for text := range policies {
 		if policy, err := api.ParseRedrive(text); err == nil && policy.MaxReceive > 0 {
-			targets[m.s.broker.NameOfARN(policy.TargetARN)] = true
+			targets[m.broker.NameOfARN(policy.TargetARN)] = true
 		}
 	}
 	return queues, targets, omitted
@@ -175,7 +177,7 @@ func (m *DepthMetrics) current(ctx context.Context, q *catalog.Queue) (consumer.
 	now := time.Now()
 	// While the server is unreachable, memory does not show what others have written.
 	if ctx.Err() == nil && (sample.failingSince.IsZero() || now.Sub(sample.failingSince) < depthMaxAge) {
-		if d, ok := m.s.broker.LoadedDepth(ctx, q); ok {
+		if d, ok := m.broker.LoadedDepth(ctx, q); ok {
 			return d, now, true
 		}
 	}
@@ -219,7 +221,7 @@ func (m *DepthMetrics) refresh(ctx context.Context, keys []depthKey) {
 		g.Go(func() error { return m.refreshQueue(ctx, key) })
 	}
 	if err := g.Wait(); err != nil && ctx.Err() == nil {
-		m.s.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "cannot refresh the depth metrics of some queues", slog.Any("error", err))
+		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot refresh the depth metrics of some queues", slog.Any("error", err))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -228,11 +230,11 @@ func (m *DepthMetrics) refresh(ctx context.Context, keys []depthKey) {
 
 // refreshQueue counts one queue. It returns only the first of consecutive errors.
 func (m *DepthMetrics) refreshQueue(ctx context.Context, key depthKey) error {
-	q, found := m.s.opts.Catalog.Look(key.name)
+	q, found := m.broker.Catalog.Look(key.name)
 	if !found || q.Incarnation != key.incarnation {
 		return nil
 	}
-	d, err := m.s.broker.Depth(ctx, &q)
+	d, err := m.broker.Depth(ctx, &q)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sample, exported := m.samples[key]

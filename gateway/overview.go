@@ -7,11 +7,13 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/internal/sns/topics"
 	"sqsgate/partition"
 )
@@ -24,15 +26,16 @@ const (
 
 // Overview implements admin.Queues for a Server. It never creates a queue or keeps one open.
 type Overview struct {
-	s *Server
+	broker *broker.Broker
+	now    func() time.Time
 }
 
 // Overview returns the server's view for the admin API.
-func (s *Server) Overview() *Overview { return &Overview{s} }
+func (s *Server) Overview() *Overview { return &Overview{s.broker, s.opts.Now} }
 
 // List implements admin.Queues.
 func (o *Overview) List(ctx context.Context, prefix, after string, most int) (list []admin.QueueEntry, trouble string, err error) {
-	c := o.s.opts.Catalog
+	c := o.broker.Catalog
 	if err := c.Await(ctx); err != nil {
 		return nil, "", errors.Join(admin.ErrNotReady, err)
 	}
@@ -42,7 +45,7 @@ func (o *Overview) List(ctx context.Context, prefix, after string, most int) (li
 	for _, q := range c.Entries(prefix, after, most) {
 		list = append(list, admin.QueueEntry{
 			Name: q.Name, FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer, Created: q.Created,
-			Home: o.s.broker.Owner(&q), Open: o.s.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
+			Home: o.broker.Owner(&q), Open: o.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
 		})
 	}
 	return list, trouble, nil
@@ -50,20 +53,19 @@ func (o *Overview) List(ctx context.Context, prefix, after string, most int) (li
 
 // Describe implements admin.Queues.
 func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, error) {
-	opts := &o.s.opts
-	if err := opts.Catalog.Await(ctx); err != nil {
+	if err := o.broker.Catalog.Await(ctx); err != nil {
 		return nil, errors.Join(admin.ErrNotReady, err)
 	}
-	q, found := opts.Catalog.Look(name)
+	q, found := o.broker.Catalog.Look(name)
 	if !found {
 		return nil, admin.ErrNoQueue
 	}
 	seen, age := o.overview(ctx, &q)
 	out := &admin.Queue{
-		Version: admin.APIVersion, Time: opts.Now().UnixMilli(),
-		Name: q.Name, ARN: o.s.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
+		Version: admin.APIVersion, Time: o.now().UnixMilli(),
+		Name: q.Name, ARN: o.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
 		Created: q.Created, Modified: max(q.Created, q.Modified),
-		Home:  o.s.broker.Owner(&q),
+		Home:  o.broker.Owner(&q),
 		State: state(&seen), Troubles: []string{},
 		Attributes: shownAttributes(&q), Tags: map[string]string{},
 		Counts: admin.QueueCounts{
@@ -75,14 +77,14 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 		OldestAgeSeconds: age,
 	}
 	maps.Copy(out.Tags, q.Tags)
-	for _, err := range append([]error{opts.Catalog.Ready(), opts.Catalog.Trouble(q.Name)}, seen.Troubles...) {
+	for _, err := range append([]error{o.broker.Catalog.Ready(), o.broker.Catalog.Trouble(q.Name)}, seen.Troubles...) {
 		if err != nil {
 			out.Troubles = append(out.Troubles, err.Error())
 		}
 	}
 	shown := mostImportant(seen.Partitions, shownPartitions)
 	out.PartitionsOmitted = len(seen.Partitions) - len(shown)
-	written := opts.Pool.Figures(q.Topic)
+	written := o.broker.Pool.Figures(q.Topic)
 	for i := range shown {
 		out.Partitions = append(out.Partitions, shownPartition(&shown[i], written[shown[i].ID]))
 	}
@@ -92,19 +94,19 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 // Gateways implements admin.Queues.
 func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	list := &admin.GatewayList{Version: admin.APIVersion, Gateways: []admin.Gateway{}}
-	if !o.s.broker.Clustered() {
+	if !o.broker.Clustered() {
 		return list, nil
 	}
-	c := o.s.opts.Catalog
+	c := o.broker.Catalog
 	if err := c.Await(ctx); err != nil {
 		return nil, errors.Join(admin.ErrNotReady, err)
 	}
-	list.Several, list.Trouble = true, text(o.s.opts.Homes.Ready())
-	troubles, queues := o.s.opts.Homes.Troubles(), make(map[string]int)
-	for q := range o.s.broker.All {
-		queues[o.s.broker.Owner(q)]++
+	list.Several, list.Trouble = true, text(o.broker.Homes.Ready())
+	troubles, queues := o.broker.Homes.Troubles(), make(map[string]int)
+	for q := range o.broker.All {
+		queues[o.broker.Owner(q)]++
 	}
-	for _, m := range o.s.opts.Homes.Members() {
+	for _, m := range o.broker.Homes.Members() {
 		list.Gateways = append(list.Gateways, admin.Gateway{
 			Name: m.Name, Address: m.Peer, Self: m.Self, Queues: queues[m.Name], Trouble: text(troubles[m.Name]),
 		})
@@ -138,14 +140,13 @@ func shownAttributes(q *catalog.Queue) map[string]string {
 }
 
 func (o *Overview) deadLetter(q *catalog.Queue) admin.DeadLetter {
-	opts := &o.s.opts
 	out := admin.DeadLetter{Sources: []string{}}
 	if policy, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]); err == nil && policy.MaxReceive > 0 {
 		out.MaxReceiveCount = policy.MaxReceive
-		out.Target = cmp.Or(o.s.broker.NameOfARN(policy.TargetARN), policy.TargetARN)
-		out.TargetExists = opts.Catalog.Has(out.Target)
+		out.Target = cmp.Or(o.broker.NameOfARN(policy.TargetARN), policy.TargetARN)
+		out.TargetExists = o.broker.Catalog.Has(out.Target)
 	}
-	sources := opts.Catalog.Select("", shownSources+1, o.s.broker.RedrivesTo(q.Name))
+	sources := o.broker.Catalog.Select("", shownSources+1, o.broker.RedrivesTo(q.Name))
 	if out.SourcesOmitted = len(sources) > shownSources; out.SourcesOmitted {
 		sources = sources[:shownSources]
 	}
@@ -205,4 +206,4 @@ func text(err error) string {
 }
 
 // SNS returns the SNS topics and subscriptions, for the admin API.
-func (o *Overview) SNS() *topics.Service { return o.s.broker.Topics }
+func (o *Overview) SNS() *topics.Service { return o.broker.Topics }

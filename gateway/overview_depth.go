@@ -26,18 +26,18 @@ func (o *Overview) AddDepths(ctx context.Context, list []admin.QueueEntry) {
 	g.SetLimit(depthWorkers)
 	for i := range list {
 		entry := &list[i]
-		q, found := o.s.opts.Catalog.Look(entry.Name)
+		q, found := o.broker.Catalog.Look(entry.Name)
 		if !found {
 			continue
 		}
 		g.Go(func() error {
-			d, err := o.s.broker.Depth(ctx, &q)
+			d, err := o.broker.Depth(ctx, &q)
 			if err != nil {
 				entry.Trouble = cmp.Or(entry.Trouble, err.Error())
 				return nil
 			}
 			entry.Depth = &admin.QueueDepth{
-				Waiting: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, OldestAgeSeconds: d.Age(o.s.opts.Now()).Seconds(),
+				Waiting: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, OldestAgeSeconds: d.Age(o.now()).Seconds(),
 			}
 			return nil
 		})
@@ -51,8 +51,8 @@ func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consume
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
-	wg.Go(func() { seen = o.s.broker.Describe(ctx, q) })
-	d, err := o.s.broker.Depth(ctx, q)
+	wg.Go(func() { seen = o.broker.Partitions(ctx, q) })
+	d, err := o.broker.Depth(ctx, q)
 	wg.Wait()
 	if err != nil {
 		if len(seen.Troubles) == 0 {
@@ -63,6 +63,6 @@ func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consume
 	if !seen.Open {
 		seen.Counts, seen.Complete = d.Counts, true
 	}
-	seconds := d.Age(o.s.opts.Now()).Seconds()
+	seconds := d.Age(o.now()).Seconds()
 	return seen, &seconds
 }

@@ -26,7 +26,7 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 	if err != nil {
 		return nil, err
 	}
-	list := &admin.MessageList{Version: admin.APIVersion, Time: o.s.opts.Now().UnixMilli(), Messages: []admin.Message{}, NextPageToken: token}
+	list := &admin.MessageList{Version: admin.APIVersion, Time: o.now().UnixMilli(), Messages: []admin.Message{}, NextPageToken: token}
 	for i := range entries {
 		list.Messages = append(list.Messages, entries[i].Message)
 	}
@@ -39,7 +39,7 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 	if err != nil {
 		return nil, err
 	}
-	list := &admin.BlockedGroupList{Version: admin.APIVersion, Time: o.s.opts.Now().UnixMilli(), Groups: []admin.BlockedGroup{}, NextPageToken: token}
+	list := &admin.BlockedGroupList{Version: admin.APIVersion, Time: o.now().UnixMilli(), Groups: []admin.BlockedGroup{}, NextPageToken: token}
 	for i := range entries {
 		e, reason := &entries[i], admin.BlockedByParent // Nothing else stops a visible first message.
 		switch e.Message.State {
@@ -57,7 +57,7 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 func (o *Overview) peek(ctx context.Context, name string, query *admin.MessageQuery, blocking bool) ([]broker.PageEntry, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
 	defer cancel()
-	c := o.s.opts.Catalog
+	c := o.broker.Catalog
 	if err := c.Await(ctx); err != nil {
 		return nil, "", errors.Join(admin.ErrNotReady, err)
 	}
@@ -65,12 +65,12 @@ func (o *Overview) peek(ctx context.Context, name string, query *admin.MessageQu
 	if !ok {
 		return nil, "", admin.ErrNoQueue
 	}
-	q := o.s.broker.QueueOf(&found)
+	q := o.broker.QueueOf(&found)
 	request, err := peekRequest(q, query, blocking)
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", admin.ErrInvalidQuery, err)
 	}
-	page, err := o.s.broker.Peek(ctx, q, request)
+	page, err := o.broker.Peek(ctx, q, request)
 	switch {
 	case errors.Is(err, consumer.ErrNoPartition):
 		return nil, "", fmt.Errorf("%w: the queue has no partition %d", admin.ErrInvalidQuery, request.Partition)

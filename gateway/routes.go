@@ -26,17 +26,17 @@ type route struct {
 // table returns the routes by action name.
 func (s *Server) table() map[string]route {
 	return map[string]route{
-		"CreateQueue":        {run: on((*wire.Input).CreateQueue, changing(s, s.createQueue), (*wire.Encoder).QueueURL), notAtQueue: true},
-		"DeleteQueue":        {run: on((*wire.Input).Queue, changing(s, s.deleteQueue), (*wire.Encoder).Nothing)},
+		"CreateQueue":        {run: on((*wire.Input).CreateQueue, mutating(s, s.createQueue), (*wire.Encoder).QueueURL), notAtQueue: true},
+		"DeleteQueue":        {run: on((*wire.Input).Queue, mutating(s, s.deleteQueue), (*wire.Encoder).Nothing)},
 		"GetQueueAttributes": {run: on((*wire.Input).GetQueueAttributes, timed(s, s.getQueueAttributes), (*wire.Encoder).Attributes)},
 		"GetQueueUrl":        {run: on((*wire.Input).GetQueueURL, timed(s, s.getQueueURL), (*wire.Encoder).QueueURL)},
 		"ListQueues":         {run: on((*wire.Input).ListQueues, timed(s, s.listQueues), (*wire.Encoder).ListQueues), notAtQueue: true},
 		"PurgeQueue":         {run: on((*wire.Input).Queue, timed(s, s.purgeQueue), (*wire.Encoder).Nothing)},
-		"SetQueueAttributes": {run: on((*wire.Input).SetQueueAttributes, changing(s, s.setQueueAttributes), (*wire.Encoder).Nothing)},
+		"SetQueueAttributes": {run: on((*wire.Input).SetQueueAttributes, mutating(s, s.setQueueAttributes), (*wire.Encoder).Nothing)},
 
 		"ListQueueTags": {run: on((*wire.Input).Queue, timed(s, s.listQueueTags), (*wire.Encoder).Tags)},
-		"TagQueue":      {run: on((*wire.Input).TagQueue, changing(s, s.tagQueue), (*wire.Encoder).Nothing)},
-		"UntagQueue":    {run: on((*wire.Input).UntagQueue, changing(s, s.untagQueue), (*wire.Encoder).Nothing)},
+		"TagQueue":      {run: on((*wire.Input).TagQueue, mutating(s, s.tagQueue), (*wire.Encoder).Nothing)},
+		"UntagQueue":    {run: on((*wire.Input).UntagQueue, mutating(s, s.untagQueue), (*wire.Encoder).Nothing)},
 
 		"SendMessage":      {run: on((*wire.Input).SendMessage, detached(s, s.sendMessage), (*wire.Encoder).SendMessage)},
 		"SendMessageBatch": {run: on((*wire.Input).SendMessageBatch, detached(s, s.sendMessageBatch), (*wire.Encoder).SendMessageBatch)},
@@ -47,11 +47,11 @@ func (s *Server) table() map[string]route {
 		"ChangeMessageVisibility":      {run: on((*wire.Input).ChangeMessageVisibility, detached(s, s.changeMessageVisibility), (*wire.Encoder).Nothing)},
 		"ChangeMessageVisibilityBatch": {run: on((*wire.Input).ChangeMessageVisibilityBatch, detached(s, s.changeMessageVisibilityBatch), (*wire.Encoder).ChangeMessageVisibilityBatch)},
 
-		"AddPermission":              {run: on((*wire.Input).AddPermission, changing(s, s.addPermission), (*wire.Encoder).Nothing), alsoSNS: true},
-		"RemovePermission":           {run: on((*wire.Input).RemovePermission, changing(s, s.removePermission), (*wire.Encoder).Nothing), alsoSNS: true},
+		"AddPermission":              {run: on((*wire.Input).AddPermission, mutating(s, s.addPermission), (*wire.Encoder).Nothing), alsoSNS: true},
+		"RemovePermission":           {run: on((*wire.Input).RemovePermission, mutating(s, s.removePermission), (*wire.Encoder).Nothing), alsoSNS: true},
 		"ListDeadLetterSourceQueues": {run: on((*wire.Input).ListSources, timed(s, s.listDeadLetterSourceQueues), (*wire.Encoder).ListSources)},
-		"StartMessageMoveTask":       {run: s.tasks(on((*wire.Input).StartMoveTask, changing(s, s.startMessageMoveTask), (*wire.Encoder).StartMoveTask))},
-		"CancelMessageMoveTask":      {run: s.tasks(on((*wire.Input).CancelMoveTask, changing(s, s.cancelMessageMoveTask), (*wire.Encoder).CancelMoveTask))},
+		"StartMessageMoveTask":       {run: s.tasks(on((*wire.Input).StartMoveTask, mutating(s, s.startMessageMoveTask), (*wire.Encoder).StartMoveTask))},
+		"CancelMessageMoveTask":      {run: s.tasks(on((*wire.Input).CancelMoveTask, mutating(s, s.cancelMessageMoveTask), (*wire.Encoder).CancelMoveTask))},
 		"ListMessageMoveTasks":       {run: s.tasks(on((*wire.Input).ListMoveTasks, timed(s, s.listMessageMoveTasks), (*wire.Encoder).ListMoveTasks))},
 	}
 }
@@ -99,9 +99,9 @@ func timed[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	}
 }
 
-// changing is like timed, for actions that change the catalog. In cluster mode it notifies the
+// mutating is like timed, for actions that change the catalog. In cluster mode it notifies the
 // other gateways of the change before the response is sent.
-func changing[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
+func mutating[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 	return timed(s, func(ctx context.Context, c *call, r *Req) (*Res, error) {
 		c.event.change = r
 		wait := s.opts.Tracer.StartWait(ctx)

@@ -21,6 +21,7 @@ import (
 type Server struct {
 	opts      Options
 	broker    *broker.Broker
+	sns       snsHandler
 	metrics   *metrics
 	routes    map[string]route
 	snsRoutes map[string]snsRoute
@@ -76,6 +77,7 @@ func New(opts Options) (*Server, error) {
 		RequestTimeout: opts.RequestTimeout, PurgeCooldown: opts.PurgeCooldown, DeleteCooldown: opts.DeleteCooldown,
 		Tracer: opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
 	})
+	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics}
 	s.routes, s.snsRoutes = s.table(), s.snsTable()
 	s.handler = s.router()
 	return s, nil

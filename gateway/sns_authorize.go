@@ -15,75 +15,75 @@ import (
 // nil, and is allowed everything.
 
 // topicARN returns the ARN that this server gives a topic.
-func (s *Server) topicARN(name string) string {
-	return sns.TopicARN(s.opts.Region, s.opts.Account, name)
+func (h *snsHandler) topicARN(name string) string {
+	return sns.TopicARN(h.opts.Region, h.opts.Account, name)
 }
 
 // topicName returns the topic in the ARN of a request parameter, if the caller may use it.
-func (s *Server) topicName(c *call, parameter, text string) (string, error) {
+func (h *snsHandler) topicName(c *call, parameter, text string) (string, error) {
 	arn, err := sns.ParseTopicARN(parameter, text)
 	if err != nil {
 		return "", err
 	}
-	return arn.Topic, s.mayUseARN(c, parameter, arn)
+	return arn.Topic, h.mayUseARN(c, parameter, arn)
 }
 
 // subscriptionARN parses the ARN of a subscription whose topic the caller may use.
-func (s *Server) subscriptionARN(c *call, text string) (sns.ARN, error) {
+func (h *snsHandler) subscriptionARN(c *call, text string) (sns.ARN, error) {
 	arn, err := sns.ParseSubscriptionARN(text)
 	if err != nil {
 		return sns.ARN{}, err
 	}
-	return arn, s.mayUseARN(c, "SubscriptionArn", arn)
+	return arn, h.mayUseARN(c, "SubscriptionArn", arn)
 }
 
-func (s *Server) mayUseARN(c *call, parameter string, arn sns.ARN) error {
-	if reason := s.opts.foreignScope(c, arn.Region, arn.Account); reason != "" {
+func (h *snsHandler) mayUseARN(c *call, parameter string, arn sns.ARN) error {
+	if reason := h.opts.foreignScope(c, arn.Region, arn.Account); reason != "" {
 		return sns.Invalid("%s Reason: %s", parameter, reason)
 	}
-	return s.mayUseTopic(c, arn.Topic)
+	return h.mayUseTopic(c, arn.Topic)
 }
 
 // mayUseTopic rejects a topic that the caller may not use with this action. It runs before the
 // lookup, so that the response does not reveal whether the topic exists.
-func (s *Server) mayUseTopic(c *call, name string) error {
+func (h *snsHandler) mayUseTopic(c *call, name string) error {
 	if c == nil {
 		return nil
 	}
 	c.event.topic = name
-	return s.mayDoOnTopic(c, c.event.action, name)
+	return h.mayDoOnTopic(c, c.event.action, name)
 }
 
 // mayDoOnTopic rejects a caller who may not call an SNS action on a topic.
-func (s *Server) mayDoOnTopic(c *call, action, name string) error {
+func (h *snsHandler) mayDoOnTopic(c *call, action, name string) error {
 	if c == nil || c.caller == nil || c.caller.AllowsTopic(action, name) {
 		return nil
 	}
-	return s.deniedSNS(c, action, s.topicARN(name))
+	return h.denied(c, action, h.topicARN(name))
 }
 
 // mayDoOnQueue rejects a caller who may not call an SQS action on a queue.
-func (s *Server) mayDoOnQueue(c *call, action, name string) error {
+func (h *snsHandler) mayDoOnQueue(c *call, action, name string) error {
 	if c == nil || mayDo(c.caller, action, name) {
 		return nil
 	}
-	return s.deniedSNS(c, "sqs:"+action, s.broker.ARN(name))
+	return h.denied(c, "sqs:"+action, h.broker.ARN(name))
 }
 
-func (s *Server) deniedSNS(c *call, action, resource string) error {
-	return api.Errorf(api.AccessDenied, "User: %s is not authorized to perform: %s on resource: %s", s.callerARN(c), action, resource)
+func (h *snsHandler) denied(c *call, action, resource string) error {
+	return api.Errorf(api.AccessDenied, "User: %s is not authorized to perform: %s on resource: %s", h.opts.callerARN(c), action, resource)
 }
 
 // visibleTopics returns, in order, the topics after a cursor that the caller may use with this
 // action. Without authentication it stops at listLimit.
-func (s *Server) visibleTopics(ctx context.Context, c *call, after string) ([]topics.Topic, error) {
-	list, err := s.broker.Topics.Topics(ctx, after, c.listLimit())
+func (h *snsHandler) visibleTopics(ctx context.Context, c *call, after string) ([]topics.Topic, error) {
+	list, err := h.topics.Topics(ctx, after, c.listLimit())
 	return slices.DeleteFunc(list, func(t topics.Topic) bool { return !c.mayTopic(t.Name) }), err
 }
 
 // visibleSubscriptions is visibleTopics for the subscriptions of a topic, or of all topics if topic is "".
-func (s *Server) visibleSubscriptions(ctx context.Context, c *call, topic, after string) ([]topics.Subscription, error) {
-	list, err := s.broker.Topics.Subscriptions(ctx, topic, after, c.listLimit())
+func (h *snsHandler) visibleSubscriptions(ctx context.Context, c *call, topic, after string) ([]topics.Subscription, error) {
+	list, err := h.topics.Subscriptions(ctx, topic, after, c.listLimit())
 	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return !c.mayTopic(sub.Topic) }), err
 }
 
@@ -101,17 +101,17 @@ func (c *call) mayTopic(name string) bool {
 	return c.caller == nil || c.caller.AllowsTopic(c.event.action, name)
 }
 
-// reserveSNS is reserveQueue for a new topic or, if queue is not empty, a new subscription. The
+// reserve is reserveQueue for a new topic or, if queue is not empty, a new subscription. The
 // key's queue limit separately bounds the sum of its topics and their subscriptions, because each
 // of them counts toward the server's queue limit.
-func (s *Server) reserveSNS(ctx context.Context, c *call, topic, queue string) (done func(), err error) {
+func (h *snsHandler) reserve(ctx context.Context, c *call, topic, queue string) (done func(), err error) {
 	if c == nil || c.use == nil || c.use.limits.Queues == 0 {
 		return func() {}, nil
 	}
 	limit, used := c.use.limits.Queues, int(c.use.creating.Add(1))
 	done = func() { c.use.creating.Add(-1) }
-	existing, topicsErr := s.visibleTopics(ctx, c, "")
-	subscriptions, err := s.visibleSubscriptions(ctx, c, "", "")
+	existing, topicsErr := h.visibleTopics(ctx, c, "")
+	subscriptions, err := h.visibleSubscriptions(ctx, c, "", "")
 	repeated := slices.ContainsFunc(existing, func(t topics.Topic) bool { return t.Name == topic && queue == "" }) ||
 		slices.ContainsFunc(subscriptions, func(sub topics.Subscription) bool { return sub.Topic == topic && sub.Queue == queue })
 	if err = cmp.Or(topicsErr, err); err == nil && !repeated && used+len(existing)+len(subscriptions) > limit {

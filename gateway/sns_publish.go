@@ -17,11 +17,11 @@ import (
 //
 // Limits: the topic's MaximumMessageSize, attributes included. Errors: InvalidParameter,
 // ParameterValueInvalid, NotFound, Throttling (the message is not stored), ServiceUnavailable (it may be).
-func (s *Server) publish(ctx context.Context, c *call, r *sns.PublishRequest) (*api.SendResult, error) {
+func (h *snsHandler) publish(ctx context.Context, c *call, r *sns.PublishRequest) (*api.SendResult, error) {
 	if r.PhoneNumber != "" {
 		return nil, sns.Invalid("PhoneNumber Reason: This server delivers only to SQS queues.")
 	}
-	q, err := s.publishTarget(ctx, c, cmp.Or(r.TopicARN, r.TargetARN))
+	q, err := h.publishTarget(ctx, c, cmp.Or(r.TopicARN, r.TargetARN))
 	if err != nil {
 		return nil, err
 	}
@@ -29,9 +29,9 @@ func (s *Server) publish(ctx context.Context, c *call, r *sns.PublishRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	sent := c.send(ctx, s.broker, q, []codec.Message{m})[0]
+	sent := c.send(ctx, h.broker, q, []codec.Message{m})[0]
 	if sent.Err != nil {
-		return nil, s.recheckTopic(ctx, c, sent.Err)
+		return nil, h.recheckTopic(ctx, c, sent.Err)
 	}
 	c.event.messages = 1
 	return &api.SendResult{ID: r.Entry.ID, MessageID: sent.MessageID, SequenceNumber: sent.SequenceNumber}, nil
@@ -42,8 +42,8 @@ func (s *Server) publish(ctx context.Context, c *call, r *sns.PublishRequest) (*
 // Limits: 1-10 entries with a total size of up to the topic's MaximumMessageSize. As at AWS, an
 // invalid entry fails the request. An entry that cannot be stored fails alone, unless every entry
 // fails: then the request does, so that clients retry it.
-func (s *Server) publishBatch(ctx context.Context, c *call, r *sns.PublishBatchRequest) (*api.SendMessageBatchResult, error) {
-	q, err := s.publishTarget(ctx, c, r.TopicARN)
+func (h *snsHandler) publishBatch(ctx context.Context, c *call, r *sns.PublishBatchRequest) (*api.SendMessageBatchResult, error) {
+	q, err := h.publishTarget(ctx, c, r.TopicARN)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (s *Server) publishBatch(ctx context.Context, c *call, r *sns.PublishBatchR
 			return nil, err
 		}
 	}
-	sent := c.send(ctx, s.broker, q, messages)
+	sent := c.send(ctx, h.broker, q, messages)
 	res := &api.SendMessageBatchResult{Successful: make([]api.SendResult, 0, len(sent))}
 	for i, m := range sent {
 		if m.Err == nil {
@@ -67,7 +67,7 @@ func (s *Server) publishBatch(ctx context.Context, c *call, r *sns.PublishBatchR
 		res.Failed = append(res.Failed, api.BatchError{ID: r.Entries[i].ID, Code: f.Code, Message: f.Message, SenderFault: f.Sender})
 	}
 	if len(res.Successful) == 0 {
-		return nil, s.recheckTopic(ctx, c, sent[0].Err)
+		return nil, h.recheckTopic(ctx, c, sent[0].Err)
 	}
 	c.event.messages = len(res.Successful)
 	return res, nil
@@ -88,13 +88,13 @@ func newPublication(c *call, q *broker.Queue, e *sns.Entry) (codec.Message, erro
 }
 
 // publishTarget returns the topic of a request.
-func (s *Server) publishTarget(ctx context.Context, c *call, arn string) (*broker.Queue, error) {
-	name, err := s.topicName(c, "TopicArn", arn)
+func (h *snsHandler) publishTarget(ctx context.Context, c *call, arn string) (*broker.Queue, error) {
+	name, err := h.topicName(c, "TopicArn", arn)
 	if err != nil {
 		return nil, err
 	}
-	wait := s.opts.Tracer.StartWait(ctx)
-	q, err := s.broker.LookupTopic(ctx, name)
+	wait := h.opts.Tracer.StartWait(ctx)
+	q, err := h.broker.LookupTopic(ctx, name)
 	endLookup(wait, err)
 	switch {
 	case err != nil:
@@ -107,9 +107,9 @@ func (s *Server) publishTarget(ctx context.Context, c *call, arn string) (*broke
 }
 
 // recheckTopic is recheckQueue for the topic of a publish.
-func (s *Server) recheckTopic(ctx context.Context, c *call, err error) error {
+func (h *snsHandler) recheckTopic(ctx context.Context, c *call, err error) error {
 	if !broker.IsGone(err) {
 		return err
 	}
-	return cmp.Or(s.broker.Topics.Check(ctx, c.event.topic), fmt.Errorf("%w: its YDB topic was missing and exists again", consumer.ErrUnavailable))
+	return cmp.Or(h.topics.Check(ctx, c.event.topic), fmt.Errorf("%w: its YDB topic was missing and exists again", consumer.ErrUnavailable))
 }

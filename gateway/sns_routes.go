@@ -3,11 +3,20 @@ package gateway
 import (
 	"net/http"
 
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/query"
 	"sqsgate/internal/sns"
 	"sqsgate/internal/sns/protocol"
+	"sqsgate/internal/sns/topics"
 )
+
+// snsHandler serves the SNS actions. The Server authenticates their requests and writes their responses.
+type snsHandler struct {
+	opts   *Options
+	broker *broker.Broker
+	topics *topics.Service
+}
 
 // snsRoute is one SNS action. run decodes the request, does the work and returns the response.
 type snsRoute struct {
@@ -20,25 +29,25 @@ func (s *Server) snsTable() map[string]snsRoute {
 	type response = protocol.Response
 	const topic, subscription = "TopicArn", "SubscriptionArn"
 	table := map[string]snsRoute{
-		"CreateTopic":        onSNS(protocol.CreateTopic, changing(s, s.createTopic), (*response).TopicARN),
-		"DeleteTopic":        onSNS(protocol.Resource(topic), changing(s, s.deleteTopic), nil),
-		"GetTopicAttributes": onSNS(protocol.Resource(topic), timed(s, s.getTopicAttributes), (*response).Attributes),
-		"SetTopicAttributes": onSNS(protocol.SetAttribute(topic), changing(s, s.setTopicAttributes), nil),
-		"ListTopics":         onSNS(protocol.List, timed(s, s.listTopics), (*response).Topics),
+		"CreateTopic":        onSNS(protocol.CreateTopic, mutating(s, s.sns.createTopic), (*response).TopicARN),
+		"DeleteTopic":        onSNS(protocol.Resource(topic), mutating(s, s.sns.deleteTopic), nil),
+		"GetTopicAttributes": onSNS(protocol.Resource(topic), timed(s, s.sns.getTopicAttributes), (*response).Attributes),
+		"SetTopicAttributes": onSNS(protocol.SetAttribute(topic), mutating(s, s.sns.setTopicAttributes), nil),
+		"ListTopics":         onSNS(protocol.List, timed(s, s.sns.listTopics), (*response).Topics),
 
-		"ListTagsForResource": onSNS(protocol.Resource("ResourceArn"), timed(s, s.listTagsForResource), (*response).Tags),
-		"TagResource":         onSNS(protocol.TagResource, changing(s, s.tagResource), (*response).Empty),
-		"UntagResource":       onSNS(protocol.UntagResource, changing(s, s.untagResource), (*response).Empty),
+		"ListTagsForResource": onSNS(protocol.Resource("ResourceArn"), timed(s, s.sns.listTagsForResource), (*response).Tags),
+		"TagResource":         onSNS(protocol.TagResource, mutating(s, s.sns.tagResource), (*response).Empty),
+		"UntagResource":       onSNS(protocol.UntagResource, mutating(s, s.sns.untagResource), (*response).Empty),
 
-		"Subscribe":                 onSNS(protocol.Subscribe, changing(s, s.subscribe), (*response).SubscriptionARN),
-		"Unsubscribe":               onSNS(protocol.Resource(subscription), changing(s, s.unsubscribe), nil),
-		"GetSubscriptionAttributes": onSNS(protocol.Resource(subscription), timed(s, s.getSubscriptionAttributes), (*response).Attributes),
-		"SetSubscriptionAttributes": onSNS(protocol.SetAttribute(subscription), changing(s, s.setSubscriptionAttributes), nil),
-		"ListSubscriptions":         onSNS(protocol.List, timed(s, s.listSubscriptions), (*response).Subscriptions),
-		"ListSubscriptionsByTopic":  onSNS(protocol.List, timed(s, s.listSubscriptionsByTopic), (*response).Subscriptions),
+		"Subscribe":                 onSNS(protocol.Subscribe, mutating(s, s.sns.subscribe), (*response).SubscriptionARN),
+		"Unsubscribe":               onSNS(protocol.Resource(subscription), mutating(s, s.sns.unsubscribe), nil),
+		"GetSubscriptionAttributes": onSNS(protocol.Resource(subscription), timed(s, s.sns.getSubscriptionAttributes), (*response).Attributes),
+		"SetSubscriptionAttributes": onSNS(protocol.SetAttribute(subscription), mutating(s, s.sns.setSubscriptionAttributes), nil),
+		"ListSubscriptions":         onSNS(protocol.List, timed(s, s.sns.listSubscriptions), (*response).Subscriptions),
+		"ListSubscriptionsByTopic":  onSNS(protocol.List, timed(s, s.sns.listSubscriptionsByTopic), (*response).Subscriptions),
 
-		"Publish":      onSNS(protocol.Publish, detached(s, s.publish), (*response).Published),
-		"PublishBatch": onSNS(protocol.PublishBatch, detached(s, s.publishBatch), (*response).PublishedBatch),
+		"Publish":      onSNS(protocol.Publish, detached(s, s.sns.publish), (*response).Published),
+		"PublishBatch": onSNS(protocol.PublishBatch, detached(s, s.sns.publishBatch), (*response).PublishedBatch),
 	}
 	for action, rt := range table {
 		rt.name = sns.ActionPrefix + action
@@ -102,7 +111,7 @@ func (s *Server) runSNS(c *call, signed string) ([]byte, error) {
 		return nil, err
 	}
 	if c.caller != nil && !c.caller.AllowsAction(rt.name) {
-		return nil, s.deniedSNS(c, rt.name, "*")
+		return nil, s.sns.denied(c, rt.name, "*")
 	}
 	return rt.run(c)
 }

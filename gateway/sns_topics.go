@@ -14,27 +14,27 @@ import (
 //
 // It also succeeds for an existing topic if the attributes and tags in the request match the
 // topic's. Errors: InvalidParameter, TagLimitExceeded, TopicLimitExceeded.
-func (s *Server) createTopic(ctx context.Context, c *call, r *sns.CreateTopicRequest) (*string, error) {
+func (h *snsHandler) createTopic(ctx context.Context, c *call, r *sns.CreateTopicRequest) (*string, error) {
 	stored, err := sns.CheckNewTopic(r.Name, r.Attributes)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(s.mayCreateTopic(c, r), sns.CheckTags(r.Tags, nil)); err != nil {
+	if err := cmp.Or(h.mayCreateTopic(c, r), sns.CheckTags(r.Tags, nil)); err != nil {
 		return nil, err
 	}
 	if r.DataProtectionPolicy != "" {
 		return nil, sns.Invalid("DataProtectionPolicy Reason: This server has no message data protection.")
 	}
-	done, err := s.reserveSNS(ctx, c, r.Name, "")
+	done, err := h.reserve(ctx, c, r.Name, "")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	t, created, err := s.broker.Topics.CreateTopic(ctx, r.Name, sns.IsFIFO(r.Name), stored, r.Tags)
+	t, created, err := h.topics.CreateTopic(ctx, r.Name, sns.IsFIFO(r.Name), stored, r.Tags)
 	if err != nil {
 		return nil, err
 	}
-	described := s.describeTopic(&t)
+	described := h.describeTopic(&t)
 	if !created {
 		err = described.CheckRepeat(r, stored)
 	}
@@ -43,89 +43,89 @@ func (s *Server) createTopic(ctx context.Context, c *call, r *sns.CreateTopicReq
 
 // mayCreateTopic checks the permissions of CreateTopic. Tags need TagResource, as at AWS. A topic on
 // an existing YDB topic lets its users read and write that data, so its creator must be allowed to.
-func (s *Server) mayCreateTopic(c *call, r *sns.CreateTopicRequest) error {
-	err := s.mayUseTopic(c, r.Name)
+func (h *snsHandler) mayCreateTopic(c *call, r *sns.CreateTopicRequest) error {
+	err := h.mayUseTopic(c, r.Name)
 	if len(r.Tags) > 0 {
-		err = cmp.Or(err, s.mayDoOnTopic(c, "sns:TagResource", r.Name))
+		err = cmp.Or(err, h.mayDoOnTopic(c, "sns:TagResource", r.Name))
 	}
 	if path := r.Attributes[sns.AttrYdbTopic]; path != "" {
-		err = cmp.Or(err, s.mayDoOnQueue(c, "ReceiveMessage", path), s.mayDoOnQueue(c, "SendMessage", path), s.mayAlterSource(c, path, r.Attributes))
+		err = cmp.Or(err, h.mayDoOnQueue(c, "ReceiveMessage", path), h.mayDoOnQueue(c, "SendMessage", path), h.mayAlterSource(c, path, r.Attributes))
 	}
 	return err
 }
 
 // mayAlterSource rejects attributes that alter the existing YDB topic at path, unless the caller may set
 // them on the queue of that path. path is "" for a topic without the attribute YdbTopic.
-func (s *Server) mayAlterSource(c *call, path string, set map[string]string) error {
+func (h *snsHandler) mayAlterSource(c *call, path string, set map[string]string) error {
 	for name := range set {
 		if path != "" && sns.AltersYdbTopic(name) {
-			return s.mayDoOnQueue(c, "SetQueueAttributes", path)
+			return h.mayDoOnQueue(c, "SetQueueAttributes", path)
 		}
 	}
 	return nil
 }
 
-func (s *Server) describeTopic(t *topics.Topic) *sns.Topic {
-	return &sns.Topic{ARN: s.topicARN(t.Name), Owner: s.opts.Account, Attributes: t.Attributes, Tags: t.Tags}
+func (h *snsHandler) describeTopic(t *topics.Topic) *sns.Topic {
+	return &sns.Topic{ARN: h.topicARN(t.Name), Owner: h.opts.Account, Attributes: t.Attributes, Tags: t.Tags}
 }
 
 // deleteTopic serves DeleteTopic, which also deletes the subscriptions. As at AWS, it succeeds if
 // the topic does not exist.
-func (s *Server) deleteTopic(ctx context.Context, c *call, r *sns.ResourceRequest) (*api.Nothing, error) {
-	name, err := s.topicName(c, "TopicArn", r.ARN)
+func (h *snsHandler) deleteTopic(ctx context.Context, c *call, r *sns.ResourceRequest) (*api.Nothing, error) {
+	name, err := h.topicName(c, "TopicArn", r.ARN)
 	if err != nil {
 		return nil, err
 	}
-	return &api.Nothing{}, ifMissing(s.broker.Topics.DeleteTopic(ctx, name), nil)
+	return &api.Nothing{}, ifMissing(h.topics.DeleteTopic(ctx, name), nil)
 }
 
 // getTopicAttributes serves GetTopicAttributes.
-func (s *Server) getTopicAttributes(ctx context.Context, c *call, r *sns.ResourceRequest) (*map[string]string, error) {
-	t, err := s.topic(ctx, c, "TopicArn", r.ARN)
+func (h *snsHandler) getTopicAttributes(ctx context.Context, c *call, r *sns.ResourceRequest) (*map[string]string, error) {
+	t, err := h.topic(ctx, c, "TopicArn", r.ARN)
 	if err != nil {
 		return nil, err
 	}
-	subscriptions, err := s.broker.Topics.Subscriptions(ctx, t.Name, "", math.MaxInt)
-	return new(s.describeTopic(&t).Describe(len(subscriptions))), err
+	subscriptions, err := h.topics.Subscriptions(ctx, t.Name, "", math.MaxInt)
+	return new(h.describeTopic(&t).Describe(len(subscriptions))), err
 }
 
 // topic returns the topic in the ARN of a request parameter, if the caller may use it.
-func (s *Server) topic(ctx context.Context, c *call, parameter, arn string) (topics.Topic, error) {
-	name, err := s.topicName(c, parameter, arn)
+func (h *snsHandler) topic(ctx context.Context, c *call, parameter, arn string) (topics.Topic, error) {
+	name, err := h.topicName(c, parameter, arn)
 	if err != nil {
 		return topics.Topic{}, err
 	}
-	return s.broker.Topics.Topic(ctx, name)
+	return h.topics.Topic(ctx, name)
 }
 
 // setTopicAttributes serves SetTopicAttributes, which sets one attribute.
-func (s *Server) setTopicAttributes(ctx context.Context, c *call, r *sns.SetAttributeRequest) (*api.Nothing, error) {
-	name, err := s.topicName(c, "TopicArn", r.ARN)
+func (h *snsHandler) setTopicAttributes(ctx context.Context, c *call, r *sns.SetAttributeRequest) (*api.Nothing, error) {
+	name, err := h.topicName(c, "TopicArn", r.ARN)
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.broker.Topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
+	_, err = h.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
 		set := map[string]string{r.Name: r.Value}
 		stored, err := sns.CheckTopicAttributes(name, set, t.Attributes)
-		return map[string]string{r.Name: stored[r.Name]}, cmp.Or(s.mayAlterSource(c, t.Attributes[sns.AttrYdbTopic], set), err)
+		return map[string]string{r.Name: stored[r.Name]}, cmp.Or(h.mayAlterSource(c, t.Attributes[sns.AttrYdbTopic], set), err)
 	})
 	return &api.Nothing{}, err
 }
 
 // listTopics serves ListTopics. With authentication, only the topics that the caller may use are listed.
-func (s *Server) listTopics(ctx context.Context, c *call, r *sns.ListRequest) (*sns.TopicList, error) {
+func (h *snsHandler) listTopics(ctx context.Context, c *call, r *sns.ListRequest) (*sns.TopicList, error) {
 	after, err := sns.ParseToken(r.NextToken)
 	if err != nil {
 		return nil, err
 	}
-	list, err := s.visibleTopics(ctx, c, after)
+	list, err := h.visibleTopics(ctx, c, after)
 	if err != nil {
 		return nil, err
 	}
 	res := &sns.TopicList{}
 	list, res.NextToken = sns.Page(list, func(t topics.Topic) string { return t.Name })
 	for i := range list {
-		res.ARNs = append(res.ARNs, s.topicARN(list[i].Name))
+		res.ARNs = append(res.ARNs, h.topicARN(list[i].Name))
 	}
 	return res, nil
 }
@@ -134,28 +134,28 @@ func (s *Server) listTopics(ctx context.Context, c *call, r *sns.ListRequest) (*
 var errNoResource = sns.Errorf(sns.ResourceNotFound, "Resource does not exist")
 
 // listTagsForResource serves ListTagsForResource.
-func (s *Server) listTagsForResource(ctx context.Context, c *call, r *sns.ResourceRequest) (*map[string]string, error) {
-	t, err := s.topic(ctx, c, "ResourceArn", r.ARN)
+func (h *snsHandler) listTagsForResource(ctx context.Context, c *call, r *sns.ResourceRequest) (*map[string]string, error) {
+	t, err := h.topic(ctx, c, "ResourceArn", r.ARN)
 	return &t.Tags, ifMissing(err, errNoResource)
 }
 
 // tagResource serves TagResource. Limit: 50 tags per topic.
-func (s *Server) tagResource(ctx context.Context, c *call, r *sns.TagRequest) (*api.Nothing, error) {
-	t, err := s.topic(ctx, c, "ResourceArn", r.ARN)
+func (h *snsHandler) tagResource(ctx context.Context, c *call, r *sns.TagRequest) (*api.Nothing, error) {
+	t, err := h.topic(ctx, c, "ResourceArn", r.ARN)
 	if err == nil {
 		err = sns.CheckTags(r.Tags, t.Tags)
 	}
 	if err == nil {
-		err = s.broker.Topics.TagTopic(ctx, t.Name, r.Tags, nil)
+		err = h.topics.TagTopic(ctx, t.Name, r.Tags, nil)
 	}
 	return &api.Nothing{}, ifMissing(err, errNoResource)
 }
 
 // untagResource serves UntagResource. Unknown keys are ignored.
-func (s *Server) untagResource(ctx context.Context, c *call, r *sns.UntagRequest) (*api.Nothing, error) {
-	t, err := s.topic(ctx, c, "ResourceArn", r.ARN)
+func (h *snsHandler) untagResource(ctx context.Context, c *call, r *sns.UntagRequest) (*api.Nothing, error) {
+	t, err := h.topic(ctx, c, "ResourceArn", r.ARN)
 	if err == nil {
-		err = s.broker.Topics.TagTopic(ctx, t.Name, nil, r.Keys)
+		err = h.topics.TagTopic(ctx, t.Name, nil, r.Keys)
 	}
 	return &api.Nothing{}, ifMissing(err, errNoResource)
 }

@@ -43,8 +43,8 @@ func (b *Broker) LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.De
 	return b.Consumer.LoadedDepth(ctx, identity(q))
 }
 
-// Describe returns the partitions of a queue as this gateway sees them, without opening it.
-func (b *Broker) Describe(ctx context.Context, q *catalog.Queue) consumer.Overview {
+// Partitions returns the partitions of a queue as this gateway sees them, without opening it.
+func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Overview {
 	return b.Consumer.Overview(ctx, b.QueueOf(q).spec)
 }
 
