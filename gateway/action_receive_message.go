@@ -49,7 +49,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	}
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
 	received, err := s.broker.Receive(timed, q, ask)
-	c.encoded = func() { s.opts.Consumer.Release(received) }
+	c.received = received
 	if errors.Is(err, consumer.ErrBusy) {
 		return nil, errOverload
 	}

@@ -47,7 +47,7 @@ func announce(t *testing.T, address string, n, size int, header string) []net.Co
 func TestAnnouncedBodiesCostNothing(t *testing.T) {
 	t.Parallel()
 	const limit = 32 << 20
-	s := edge(func(o *Options) { o.MaxInFlightBytes = limit })
+	s := newTestServer(func(o *Options) { o.MaxInFlightBytes = limit })
 	s.routes["ListQueues"] = route{run: func(context.Context, *call, *wire.Input, *wire.Encoder) error { return nil }}
 	address := listening(t, s)
 	announce(t, address, 100, maxBody, "")
@@ -74,7 +74,7 @@ func TestStrangersBodiesAreNotRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := edge(func(o *Options) { o.Auth = auth })
+	s := newTestServer(func(o *Options) { o.Auth = auth })
 	conn := announce(t, listening(t, s), 1, maxBody, "")[0]
 	if err := conn.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
 		t.Fatal(err)
@@ -92,7 +92,7 @@ func TestStrangersBodiesAreNotRead(t *testing.T) {
 func TestChunkedBodiesCountAsTheyAre(t *testing.T) {
 	t.Parallel()
 	const limit, waiting = 32 << 20, 200
-	s := edge(func(o *Options) { o.MaxInFlightBytes = limit })
+	s := newTestServer(func(o *Options) { o.MaxInFlightBytes = limit })
 	leave, entered := make(chan struct{}), make(chan struct{}, waiting)
 	s.routes["ListQueues"] = route{run: func(context.Context, *call, *wire.Input, *wire.Encoder) error {
 		entered <- struct{}{}

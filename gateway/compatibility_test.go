@@ -29,7 +29,7 @@ func TestCompatibilityNamesEverything(t *testing.T) {
 			rows[name] = true
 		}
 	}
-	names := edge(nil).Actions()
+	names := newTestServer(nil).Actions()
 	for _, name := range types.QueueAttributeName("").Values() {
 		names = append(names, string(name))
 	}

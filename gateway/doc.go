@@ -3,10 +3,10 @@
 // Create a Server with New and serve its Handler; cmd/sqsgate owns the configuration, the
 // listeners and the http.Server. The package is not a stable API.
 //
-// A request passes through the middleware (middleware.go: request ID, logging, metrics, limits,
-// panic recovery), the route table (routes.go) and its action (action_<name>.go). Actions work on
-// the types of package api, and package wire decodes and encodes both protocols. apierr.go maps
-// every error to an SQS error.
+// A request passes through the middleware (middleware.go: request ID, logging, metrics,
+// panic recovery), admission (serve.go), the route table (routes.go) and its action (action_<name>.go
+// or sns_*.go). Actions work on the types of package api, and package wire decodes and encodes both
+// protocols. apierr.go and sns_errors.go word the broker's classes of errors.
 //
 // The actions, the admin API's Overview and the console call package broker, which runs an operation
 // at the queue owner. Message move tasks are catalog records that package movetask runs.

@@ -59,7 +59,7 @@ func TestKeyLimitsReloaded(t *testing.T) {
 // The released body of a waiting long poll does not count against the key either.
 func TestKeyBytesOfLongPolls(t *testing.T) {
 	t.Parallel()
-	s := edge(nil)
+	s := newTestServer(nil)
 	c := &call{use: &keyUse{limits: KeyLimits{RequestBytes: 100}}, body: make([]byte, 60), event: new(event)}
 	if err := c.use.admit(60, time.Unix(1000, 0)); err != nil {
 		t.Fatal(err)

@@ -62,16 +62,26 @@ func writePaced(w http.ResponseWriter, body []byte) (int, error) {
 // buffered is how many bytes of a response net/http may buffer until it is flushed.
 const buffered = 8 << 10
 
-// deliver writes and flushes a ReceiveMessage response. If that fails, it calls undelivered with
-// the part that was written, because the client cannot have seen the messages after it.
-func (s *Server) deliver(x *exchange, body []byte, undelivered func(written []byte)) {
-	s.write(x, http.StatusOK, body)
-	written := x.event.written
-	if x.event.unsent == nil {
-		if x.event.unsent = http.NewResponseController(x).Flush(); x.event.unsent == nil {
-			return
+// respond writes a successful response that takes size bytes of memory, or returns errOverload. It
+// flushes the response of a receive, and releases the messages that the client cannot have seen.
+func (s *Server) respond(x *exchange, body []byte, size int) error {
+	undelivered := x.call.undelivered
+	done, ok := s.responses.hold(x.call.request, size)
+	if !ok {
+		if undelivered != nil {
+			undelivered(nil)
 		}
-		written = max(0, len(body)-buffered)
+		return errOverload
 	}
-	undelivered(body[:written])
+	defer done()
+	s.write(x, http.StatusOK, body)
+	if undelivered == nil {
+		return nil
+	}
+	if x.event.unsent != nil {
+		undelivered(body[:x.event.written])
+	} else if x.event.unsent = http.NewResponseController(x).Flush(); x.event.unsent != nil {
+		undelivered(body[:max(0, len(body)-buffered)])
+	}
+	return nil
 }

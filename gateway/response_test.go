@@ -46,7 +46,7 @@ func (p *piped) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 func serveLarge(t *testing.T, size int, limit int64, test func(t *testing.T, s *Server, dial func() net.Conn, returned *atomic.Int32)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := edge(func(o *Options) { o.MaxAnswerBytes = limit })
+		s := newTestServer(func(o *Options) { o.MaxAnswerBytes = limit })
 		var returned atomic.Int32
 		s.routes["ListQueues"] = route{run: func(_ context.Context, c *call, _ *wire.Input, out *wire.Encoder) error {
 			c.undelivered = func([]byte) { returned.Add(1) }

@@ -2,9 +2,7 @@ package gateway
 
 import (
 	"context"
-	"maps"
 	"net/http"
-	"slices"
 
 	"github.com/gorilla/mux"
 
@@ -68,14 +66,13 @@ func (s *Server) tasks(run runner) runner {
 
 // rejectUnsupported rejects an action that is known but not served.
 func rejectUnsupported(_ context.Context, _ *call, in *wire.Input, _ *wire.Encoder) error {
-	return unsupported(in.Action)
+	return api.Errorf(api.UnsupportedOperation, "The action %s is not supported by this server yet.", in.Action)
 }
 
 type action[Req, Res any] func(ctx context.Context, c *call, r *Req) (*Res, error)
 
 // on combines an action with its decoder and encoder.
-func on[Req, Res any](decode func(*wire.Input, *Req) error, run action[Req, Res], encode func(*wire.Encoder, *Res),
-) func(context.Context, *call, *wire.Input, *wire.Encoder) error {
+func on[Req, Res any](decode func(*wire.Input, *Req) error, run action[Req, Res], encode func(*wire.Encoder, *Res)) runner {
 	return func(ctx context.Context, c *call, in *wire.Input, out *wire.Encoder) error {
 		var r Req
 		if err := decode(in, &r); err != nil {
@@ -120,10 +117,6 @@ func detached[Req, Res any](s *Server, run action[Req, Res]) action[Req, Res] {
 		peer.Unwatched(ctx)
 		return run(c.traced(s.deadlines[0].context()), c, r)
 	}
-}
-
-func actionNames(table map[string]route) []string {
-	return slices.Sorted(maps.Keys(table))
 }
 
 // router wraps the actions in the middleware. The request names its action, so every path is an

@@ -3,8 +3,10 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -63,7 +65,6 @@ func New(opts Options) (*Server, error) {
 	for seconds := range s.deadlines {
 		s.deadlines[seconds].timeout = opts.RequestTimeout + time.Duration(seconds)*time.Second
 	}
-	s.encoders.New = func() any { return new(wire.Encoder) }
 	if u, err := url.Parse(opts.PublicURL); err == nil {
 		s.prefix, s.publicHost = strings.TrimRight(u.Path, "/"), u.Host
 	}
@@ -136,8 +137,4 @@ func (s *Server) release(e *wire.Encoder) {
 }
 
 // Actions names the actions that are served.
-func (s *Server) Actions() []string { return actionNames(s.routes) }
-
-func unsupported(action string) error {
-	return api.Errorf(api.UnsupportedOperation, "The action %s is not supported by this server yet.", action)
-}
+func (s *Server) Actions() []string { return slices.Sorted(maps.Keys(s.routes)) }

@@ -1,8 +1,6 @@
 package gateway
 
 import (
-	"net/http"
-
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/query"
@@ -83,37 +81,26 @@ func (s *Server) isSNS(c *call) bool {
 	return c.event.sns || s.snsRoutes[c.input.Action].run != nil
 }
 
-// serveSNS runs the SNS action of an authenticated request and writes the response. signed is the
-// service that the request is signed for.
-func (s *Server) serveSNS(x *exchange, signed string) {
-	x.event.sns, x.event.format = true, wire.XML
-	body, err := s.runSNS(&x.call, signed)
-	if err != nil {
-		s.failSNS(x, err)
-		return
-	}
-	done, ok := s.responses.hold(x.call.request, cap(body))
-	if !ok {
-		s.failSNS(x, errOverload)
-		return
-	}
-	defer done()
-	s.write(x, http.StatusOK, body)
-}
-
-func (s *Server) runSNS(c *call, signed string) ([]byte, error) {
+// runSNS is runAction for SNS.
+func (s *Server) runSNS(x *exchange, signed string) error {
+	c := &x.call
+	c.event.sns, c.event.format = true, wire.XML
 	rt, known := s.snsRoutes[c.input.Action]
 	if !known {
-		return nil, sns.UnknownAction(c.input.Action)
+		return sns.UnknownAction(c.input.Action)
 	}
 	c.event.action = rt.name
 	if err := checkService(signed, sns.Service); err != nil {
-		return nil, err
+		return err
 	}
 	if c.caller != nil && !c.caller.AllowsAction(rt.name) {
-		return nil, s.sns.denied(c, rt.name, "*")
+		return s.sns.denied(c, rt.name, "*")
 	}
-	return rt.run(c)
+	body, err := rt.run(c)
+	if err != nil {
+		return err
+	}
+	return s.respond(x, body, cap(body))
 }
 
 // failSNS writes an error response of SNS.

@@ -24,8 +24,8 @@ import (
 	"sqsgate/partition"
 )
 
-// edge returns a Server without a back end.
-func edge(change func(*Options)) *Server {
+// newTestServer returns a Server without a back end.
+func newTestServer(change func(*Options)) *Server {
 	o := Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)}
 	if change != nil {
 		change(&o)
@@ -90,7 +90,7 @@ func TestNameOf(t *testing.T) {
 		{public: "https://example.org/sqs", path: "/", queueURL: "https://example.org/sqs/000000000000/orders", want: "orders"},
 	}
 	for _, tt := range tests {
-		s := edge(func(o *Options) { o.QueueRoot, o.PublicURL = tt.root, tt.public })
+		s := newTestServer(func(o *Options) { o.QueueRoot, o.PublicURL = tt.root, tt.public })
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://h"+tt.path, nil)
 		got, err := s.nameOf(r, tt.queueURL)
 		if got != tt.want || (err != nil) != (tt.want == "") {
@@ -100,7 +100,7 @@ func TestNameOf(t *testing.T) {
 }
 
 func FuzzNameOf(f *testing.F) {
-	s := edge(nil)
+	s := newTestServer(nil)
 	for _, u := range []string{"http://h/000000000000/q", "v1/6//local/1/q/1/c", "/v1/", "%", "://", "http://h/%41"} {
 		f.Add(u)
 	}
@@ -130,7 +130,7 @@ func TestQueueURL(t *testing.T) {
 		{"https://example.org/sqs/", proxy, http.Header{"X-Forwarded-Host": {"other"}}, "https://example.org/sqs/000000000000/q"},
 	}
 	for _, tt := range tests {
-		s := edge(func(o *Options) {
+		s := newTestServer(func(o *Options) {
 			o.PublicURL, o.Forwarders = tt.public, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/16")}
 		})
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://sqs.internal:9324/", nil)
@@ -146,7 +146,7 @@ func TestQueueURL(t *testing.T) {
 	r := httptest.NewRequestWithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 9324}),
 		http.MethodGet, "/", nil)
 	r.Host = ""
-	if got := edge(nil).queueURL(r, "q"); got != "http://10.0.0.1:9324/000000000000/q" {
+	if got := newTestServer(nil).queueURL(r, "q"); got != "http://10.0.0.1:9324/000000000000/q" {
 		t.Errorf("without a host: %s", got)
 	}
 }
@@ -177,7 +177,7 @@ func TestConnectionsOfChunkedRequests(t *testing.T) {
 		{nil, false, false},
 		{[]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, true, false},
 	} {
-		server := httptest.NewUnstartedServer(edge(nil).Handler())
+		server := httptest.NewUnstartedServer(newTestServer(nil).Handler())
 		server.Config.ConnContext = peer.ConnContext
 		server.Listener = peer.New(peer.Options{Proxies: tt.proxies}).Listener(server.Listener)
 		server.Start()
@@ -282,7 +282,7 @@ func jsonRequest(ctx context.Context, action, body string) *http.Request {
 
 func TestRequestsWithoutAnAction(t *testing.T) {
 	t.Parallel()
-	s := edge(nil)
+	s := newTestServer(nil)
 	get := func(target string) *http.Request {
 		return httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://h"+target, nil)
 	}
@@ -338,7 +338,7 @@ func TestRequestsWithoutAnAction(t *testing.T) {
 func TestPanicIsGuarded(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
-	s := edge(func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	s := newTestServer(func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	s.routes["ListQueues"] = route{run: func(context.Context, *call, *wire.Input, *wire.Encoder) error { panic("boom") }}
 	got := do(s, jsonRequest(t.Context(), "ListQueues", "{}"))
 	if got.status != 500 || !strings.Contains(got.body, "com.amazon.coral.service#InternalFailure") || strings.Contains(got.body, "boom") ||
@@ -355,7 +355,7 @@ func TestPanicIsGuarded(t *testing.T) {
 
 func TestInFlightLimits(t *testing.T) {
 	t.Parallel()
-	s := edge(func(o *Options) { o.MaxInFlight = 1 })
+	s := newTestServer(func(o *Options) { o.MaxInFlight = 1 })
 	entered, leave := make(chan struct{}), make(chan struct{})
 	s.routes["ListQueues"] = route{run: func(context.Context, *call, *wire.Input, *wire.Encoder) error {
 		close(entered)
@@ -380,7 +380,7 @@ func TestInFlightLimits(t *testing.T) {
 // The server is not ready while it rejects requests because of a limit.
 func TestReady(t *testing.T) {
 	t.Parallel()
-	s := edge(func(o *Options) { o.MaxInFlight = 3 })
+	s := newTestServer(func(o *Options) { o.MaxInFlight = 3 })
 	for name, full := range map[string]func(by int64){
 		"requests": func(by int64) { s.inFlight.Add(3 * by) },
 		"bodies":   func(by int64) { s.bodies.used.Add(s.bodies.limit.Load() * by) },
@@ -398,7 +398,7 @@ func TestReady(t *testing.T) {
 // Changed limits apply to subsequent requests.
 func TestSetLimits(t *testing.T) {
 	t.Parallel()
-	s := edge(func(o *Options) { o.MaxInFlight, o.MaxInFlightBytes, o.MaxAnswerBytes = 1, 64<<20, 128<<20 })
+	s := newTestServer(func(o *Options) { o.MaxInFlight, o.MaxInFlightBytes, o.MaxAnswerBytes = 1, 64<<20, 128<<20 })
 	request := func() int { return do(s, jsonRequest(t.Context(), "FooBar", "{}")).status }
 	s.inFlight.Add(1)
 	if got := request(); got != 503 {
@@ -428,7 +428,7 @@ func TestSetLimits(t *testing.T) {
 // While draining, requests are served and clients are told to close their connections.
 func TestDrain(t *testing.T) {
 	t.Parallel()
-	s := edge(nil)
+	s := newTestServer(nil)
 	if got := do(s, jsonRequest(t.Context(), "FooBar", "{}")); got.header.Get("Connection") != "" {
 		t.Errorf("before: %v", got.header)
 	}
