@@ -35,8 +35,5 @@ func (s *Server) changePolicy(ctx context.Context, c *call, queueURL string, cha
 		}
 		return map[string]string{api.AttrPolicy: policy}, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return &api.Nothing{}, nil
+	return &api.Nothing{}, err
 }

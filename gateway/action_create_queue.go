@@ -38,22 +38,12 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	for name := range r.Attributes {
 		asked[name] = stored[name]
 	}
-	q, created, err := s.opts.Catalog.Create(ctx, catalog.CreateRequest{
-		Name: r.QueueName, FIFO: fifo, Attributes: storable(stored), Tags: r.Tags,
-	})
+	q, created, err := s.broker.Create(ctx, r.QueueName, fifo, stored, r.Tags)
+	if err == nil && !created {
+		err = checkExisting(&q, fifo, asked)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if !created {
-		different := ""
-		if q.FIFO != fifo {
-			different = api.AttrFifoQueue
-		} else {
-			different = api.Differs(asked, q.Attributes)
-		}
-		if different != "" {
-			return nil, api.Errorf(api.QueueNameExists, "A queue already exists with the same name and a different value for attribute %s", different)
-		}
 	}
 	return &api.QueueURLResult{QueueURL: s.queueURL(c.request, q.Name)}, nil
 }
@@ -71,14 +61,14 @@ func checkNew(r *api.CreateQueueRequest, fifo bool) (map[string]string, error) {
 	return stored, api.CheckTags(r.Tags, nil)
 }
 
-// storable omits the attributes that a new queue need not store: empty values, and FifoQueue,
-// which the catalog records separately.
-func storable(attributes map[string]string) map[string]string {
-	out := make(map[string]string, len(attributes))
-	for name, value := range attributes {
-		if value != "" && name != api.AttrFifoQueue {
-			out[name] = value
-		}
+// checkExisting fails if an existing queue differs from the requested type or attributes.
+func checkExisting(q *catalog.Queue, fifo bool, asked map[string]string) error {
+	different := api.Differs(asked, q.Attributes)
+	if q.FIFO != fifo {
+		different = api.AttrFifoQueue
 	}
-	return out
+	if different == "" {
+		return nil
+	}
+	return api.Errorf(api.QueueNameExists, "A queue already exists with the same name and a different value for attribute %s", different)
 }

@@ -13,8 +13,6 @@ func (s *Server) deleteQueue(ctx context.Context, c *call, r *api.QueueRequest) 
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.opts.Catalog.Delete(ctx, q.Name); err != nil {
-		return nil, err
-	}
-	return &api.Nothing{}, nil
+	_, err = s.opts.Catalog.Delete(ctx, q.Name)
+	return &api.Nothing{}, err
 }

@@ -16,11 +16,8 @@ func (s *Server) purgeQueue(ctx context.Context, c *call, r *api.QueueRequest) (
 	if err != nil {
 		return nil, err
 	}
-	switch err := s.broker.Purge(ctx, q); {
-	case errors.Is(err, broker.ErrPurged):
+	if err = s.broker.Purge(ctx, q); errors.Is(err, broker.ErrPurged) {
 		return nil, api.Errorf(api.PurgeQueueInProgress, "Only one PurgeQueue operation on %s is allowed every 60 seconds.", q.Name)
-	case err != nil:
-		return nil, err
 	}
-	return &api.Nothing{}, nil
+	return &api.Nothing{}, err
 }

@@ -1,12 +1,12 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/catalog"
 )
 
 // Declaration describes a queue that must exist with at least these attributes and
@@ -66,14 +66,11 @@ func (s *Server) Declare(ctx context.Context, all []Declaration) error {
 		return err
 	}
 	// Redrive policies are set last, because they can name other queues of the list.
-	for i := range all {
-		if err := s.declare(ctx, &all[i], false); err != nil {
-			return declarationError(all[i].Name, err)
-		}
-	}
-	for i := range all {
-		if err := s.declare(ctx, &all[i], true); err != nil {
-			return declarationError(all[i].Name, err)
+	for _, policies := range []bool{false, true} {
+		for i := range all {
+			if err := s.declare(ctx, &all[i], policies); err != nil {
+				return declarationError(all[i].Name, err)
+			}
 		}
 	}
 	return nil
@@ -103,16 +100,11 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 			return err
 		}
 		delete(initial, api.AttrRedrivePolicy)
-		q, created, err := s.opts.Catalog.Create(ctx, catalog.CreateRequest{
-			Name: d.Name, FIFO: fifo, Attributes: storable(initial), Tags: d.Tags,
-		})
+		q, created, err := s.broker.Create(ctx, d.Name, fifo, initial, d.Tags)
 		if err != nil || created {
 			return err
 		}
-		if q.FIFO != fifo {
-			return api.Errorf(api.QueueNameExists, "A queue already exists with the same name and a different value for attribute %s", api.AttrFifoQueue)
-		}
-		if err := api.CheckTags(d.Tags, q.Tags); err != nil {
+		if err := cmp.Or(checkExisting(&q, fifo, nil), api.CheckTags(d.Tags, q.Tags)); err != nil {
 			return err
 		}
 		if changed := differing(d.Tags, q.Tags); len(changed) > 0 {

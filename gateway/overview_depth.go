@@ -46,7 +46,7 @@ func (o *Overview) AddDepths(ctx context.Context, list []admin.QueueEntry) {
 }
 
 // overview describes a queue, and returns the age of its oldest message in seconds if it is known.
-// A queue that is not open here gets its counts from the journal and the topic.
+// A queue that is not open here gets its counts from Broker.Depth.
 func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consumer.Overview, age *float64) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
@@ -63,6 +63,5 @@ func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consume
 	if !seen.Open {
 		seen.Counts, seen.Complete = d.Counts, true
 	}
-	seconds := d.Age(o.now()).Seconds()
-	return seen, &seconds
+	return seen, new(d.Age(o.now()).Seconds())
 }

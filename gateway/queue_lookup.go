@@ -29,10 +29,7 @@ func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*brok
 // autoCreate creates a queue with default attributes. It returns catalog.ErrNotFound if the name
 // is not valid for a new queue.
 func (s *Server) autoCreate(ctx context.Context, c *call, name string) (*broker.Queue, error) {
-	r := api.CreateQueueRequest{QueueName: name}
-	if api.IsFIFOName(name) {
-		r.Attributes = map[string]string{api.AttrFifoQueue: "true"}
-	}
+	r := (&Declaration{Name: name}).request()
 	if _, err := checkNew(&r, api.IsFIFOName(name)); err != nil {
 		return nil, catalog.ErrNotFound
 	}

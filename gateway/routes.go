@@ -58,15 +58,12 @@ type runner = func(ctx context.Context, c *call, in *wire.Input, out *wire.Encod
 
 // tasks returns run, or rejects the action if the server has no move task runner.
 func (s *Server) tasks(run runner) runner {
-	if s.opts.MoveTasks == nil {
-		return rejectUnsupported
+	if s.opts.MoveTasks != nil {
+		return run
 	}
-	return run
-}
-
-// rejectUnsupported rejects an action that is known but not served.
-func rejectUnsupported(_ context.Context, _ *call, in *wire.Input, _ *wire.Encoder) error {
-	return api.Errorf(api.UnsupportedOperation, "The action %s is not supported by this server yet.", in.Action)
+	return func(_ context.Context, _ *call, in *wire.Input, _ *wire.Encoder) error {
+		return api.Errorf(api.UnsupportedOperation, "The action %s is not supported by this server yet.", in.Action)
+	}
 }
 
 type action[Req, Res any] func(ctx context.Context, c *call, r *Req) (*Res, error)

@@ -13,17 +13,7 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-func isAccount(s string) bool {
-	if len(s) != 12 {
-		return false
-	}
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return false
-		}
-	}
-	return true
-}
+func isAccount(s string) bool { return len(s) == 12 && strings.TrimLeft(s, "0123456789") == "" }
 
 // baseURL returns the base of the queue URLs in the response to r.
 func (s *Server) baseURL(r *http.Request) string {

@@ -3,7 +3,9 @@ package main
 import (
 	"errors"
 	"log/slog"
+	"time"
 
+	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/console"
 )
@@ -51,4 +53,21 @@ func (p *gatewayProcess) announceConsole() {
 		scheme = "https"
 	}
 	p.log.Info("serving the web console", slog.String("url", scheme+"://"+reachable(p.admin)+"/ui/"))
+}
+
+// embeddedDepthWait is how long a scrape waits for new counts from the embedded server.
+const embeddedDepthWait = 250 * time.Millisecond
+
+// exportDepth registers the metrics of queue depth and age.
+func (p *gatewayProcess) exportDepth() error {
+	filter, err := p.cfg.Metrics.Filter()
+	if err != nil {
+		return err
+	}
+	opts := gateway.DepthOptions{MaxQueues: p.cfg.Metrics.MaxQueues, Filter: filter}
+	if p.cfg.Embedded() {
+		opts.Wait = embeddedDepthWait
+	}
+	p.depth = p.edge.NewDepthMetrics(opts)
+	return p.reg.Register(p.depth)
 }

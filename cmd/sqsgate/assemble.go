@@ -152,3 +152,15 @@ func (p *gatewayProcess) newProducerIDs() int {
 	}
 	return 5
 }
+
+// changeFrom parses --change-settings-from. It returns nil if the flag is not set.
+func changeFrom(cfg config.Config) (*catalog.Deployment, error) {
+	if cfg.ChangeSettingsFrom == "" {
+		return nil, nil
+	}
+	from, err := catalog.ParseDeployment(cfg.ChangeSettingsFrom)
+	if err != nil {
+		return nil, &config.Error{Key: "change-settings-from", Value: cfg.ChangeSettingsFrom, Err: err}
+	}
+	return &from, nil
+}

@@ -23,9 +23,9 @@ type accessKeys struct {
 	options sigv4.Options // without keys
 
 	// Set by attach.
-	edge  *gateway.Server
-	log   *slog.Logger
-	audit *audit.Log
+	server *gateway.Server
+	log    *slog.Logger
+	audit  *audit.Log
 
 	mu      sync.Mutex // serializes the watcher and SIGHUP
 	current *keySet
@@ -58,8 +58,8 @@ func loadKeys(cfg config.Config) (k *accessKeys, err error) {
 }
 
 // attach connects the gateway that was created with the current keys.
-func (k *accessKeys) attach(edge *gateway.Server, log *slog.Logger, auditLog *audit.Log) {
-	k.edge, k.log, k.audit = edge, log, auditLog
+func (k *accessKeys) attach(server *gateway.Server, log *slog.Logger, auditLog *audit.Log) {
+	k.server, k.log, k.audit = server, log, auditLog
 	k.warnIfEmpty()
 }
 
@@ -170,7 +170,7 @@ func (k *accessKeys) reloadSettings(inline config.Keys, commit func() error) err
 func (k *accessKeys) apply(set *keySet) {
 	before, after := k.current.all, byID(set.all)
 	k.current = set
-	k.edge.SetAuth(set.verifier, set.limits)
+	k.server.SetAuth(set.verifier, set.limits)
 	report := func(action string, key config.Key) {
 		k.log.Info("access keys changed", slog.String("action", action), slog.String("access_key_id", key.AccessKeyID))
 		k.audit.Record(audit.Event{Action: action, Outcome: audit.Success, Resource: key.AccessKeyID, Detail: describeKey(key)})

@@ -16,11 +16,11 @@ import (
 // import the gateway, so it has its own list.
 func TestKeysKnowTheActions(t *testing.T) {
 	t.Parallel()
-	edge, err := gateway.New(gateway.Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
+	front, err := gateway.New(gateway.Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	served := edge.Actions()
+	served := front.Actions()
 	if len(served) != 23 {
 		t.Errorf("%d actions are served: %v", len(served), served)
 	}

@@ -385,3 +385,16 @@ func shutdown(ctx context.Context, s *http.Server) error {
 	}
 	return nil
 }
+
+// catalogError turns a setting that contradicts the stored state into a *config.Error, so that
+// the process exits with status 2.
+func catalogError(err error) error {
+	var wrong *catalog.SettingsError
+	if !errors.As(err, &wrong) {
+		return fmt.Errorf("catalog: %w", err)
+	}
+	if wrong.Value == "" { // config.Error does not show an empty value
+		return &config.Error{Key: wrong.Setting, Err: fmt.Errorf("is not set: %w", wrong.Err)}
+	}
+	return &config.Error{Key: wrong.Setting, Value: wrong.Value, Err: wrong.Err}
+}

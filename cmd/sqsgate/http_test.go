@@ -63,11 +63,11 @@ func TestSlowClients(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				p := gatewayProcess{log: slog.New(slog.DiscardHandler), cfg: config.Config{Gateway: config.Gateway{RequestTimeout: 10 * time.Second}}}
-				edge, err := gateway.New(gateway.Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
+				front, err := gateway.New(gateway.Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
 				if err != nil {
 					t.Fatal(err)
 				}
-				server := p.httpServer(edge.Handler())
+				server := p.httpServer(front.Handler())
 				lis := &pipes{accepted: make(chan net.Conn), closed: make(chan struct{})}
 				served := make(chan error, 1)
 				go func() { served <- server.Serve(lis) }()

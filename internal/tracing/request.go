@@ -79,19 +79,11 @@ func FromContext(ctx context.Context) *Request {
 	return r
 }
 
-// Timer times one wait of a request. The zero value does nothing.
+// Timer times one wait of a request. Without a Request it does nothing.
 type Timer struct {
 	Request *Request
 	Start   time.Time
 	Peer    string
-}
-
-// StartWait starts to time a wait. r may be nil.
-func (r *Request) StartWait() Timer {
-	if r == nil {
-		return Timer{}
-	}
-	return Timer{Request: r, Start: time.Now()}
 }
 
 // StartWait starts to time a wait of the request that ctx carries. A nil Tracer does not search ctx.
@@ -99,7 +91,7 @@ func (t *Tracer) StartWait(ctx context.Context) Timer {
 	if t == nil {
 		return Timer{}
 	}
-	return FromContext(ctx).StartWait()
+	return Timer{Request: FromContext(ctx), Start: time.Now()}
 }
 
 // End records the wait. Only the code of err is kept, because its text may quote the request.

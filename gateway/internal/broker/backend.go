@@ -94,7 +94,7 @@ const broadcastTimeout = 200 * time.Millisecond
 // BroadcastCatalog asks the other gateways to read the catalog up to this gateway's position.
 func (b *Backend) BroadcastCatalog(ctx context.Context) {
 	if b.Homes != nil {
-		wait := tracing.FromContext(ctx).StartWait()
+		wait := tracing.Timer{Request: tracing.FromContext(ctx), Start: time.Now()}
 		b.Homes.Tell(ctx, encoded(&forward.Operation{Kind: uint8(opCatalog), View: b.Catalog.Position()}), broadcastTimeout)
 		wait.End("peer", "catalog", nil)
 	}

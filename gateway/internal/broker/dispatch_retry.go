@@ -10,7 +10,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/partition"
 )
@@ -53,7 +52,8 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 		Lost: func() { a.op.repeated = true },
 		Here: func(ctx context.Context) error { return a.take(b.perform(ctx, q, a.remaining())) },
 		Encode: func(relayed bool) ([]byte, error) {
-			if err := a.checkQueueExists(ctx); err != nil {
+			// The owner would wait for a deleted or re-created queue to appear in its catalog.
+			if _, err := b.lookupIncarnation(ctx, q.Name, q.Incarnation); err != nil {
 				return nil, err
 			}
 			return b.encodeOperation(q, a.remaining(), relayed && !op.relayed)
@@ -91,18 +91,6 @@ func (a *attempt) result(err error) outcome {
 		throttledToUnavailable(a.all.sent)
 	}
 	return a.all
-}
-
-// checkQueueExists fails if the queue was deleted or re-created since the operation began. The owner
-// would otherwise wait for the queue to appear in its catalog.
-func (a *attempt) checkQueueExists(ctx context.Context) error {
-	switch now, err := a.b.lookupEntry(ctx, a.q.Name); {
-	case err == nil && now.Incarnation != a.q.Incarnation, errors.Is(err, catalog.ErrNotFound):
-		return consumer.ErrQueueGone
-	case err != nil:
-		return fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
-	}
-	return nil
 }
 
 // internalAttempt is the prefix of attempt IDs that a gateway generates. It is invalid in a client's ID.

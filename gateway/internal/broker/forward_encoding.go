@@ -146,7 +146,7 @@ func (o *outcome) wire() *forward.Outcome {
 	d := &o.depth
 	w := &forward.Outcome{Err: encodeError(o.err), Visible: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, Oldest: d.Oldest, Written: d.Written, Moved: o.moved}
 	if o.peeked != nil {
-		w.Peeked = o.peeked.encode()
+		w.Peeked, _ = json.Marshal(o.peeked) // strings and numbers always encode
 	}
 	for _, err := range o.errs {
 		w.Errs = append(w.Errs, encodeError(err))

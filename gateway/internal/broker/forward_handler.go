@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
-	"sqsgate/gateway/homes"
 	"sqsgate/internal/retry"
 )
 
@@ -35,17 +33,10 @@ func (b *Broker) ServePeer(ctx context.Context, request []byte) ([]byte, error) 
 		b.Catalog.AwaitPosition(ctx, w.View)
 		return nil, nil
 	}
-	op := operationOf(w)
-	o, err := b.performFor(ctx, w, op)
-	out := &forward.Outcome{Elsewhere: true}
-	if !errors.Is(err, homes.ErrElsewhere) {
-		if err != nil {
-			o.err = err
-		}
-		out = o.wire()
-		if o.gone() {
-			out.Catalog = b.Catalog.Position()
-		}
+	o, elsewhere := b.performFor(ctx, w, operationOf(w))
+	out := o.wire()
+	if out.Elsewhere = elsewhere; o.gone() {
+		out.Catalog = b.Catalog.Position()
 	}
 	response, err := out.MarshalMsg(nil)
 	b.Consumer.Release(o.received)
@@ -55,12 +46,12 @@ func (b *Broker) ServePeer(ctx context.Context, request []byte) ([]byte, error) 
 	return response, nil
 }
 
-// performFor runs an operation that another gateway forwarded. It returns homes.ErrElsewhere if this
+// performFor runs an operation that another gateway forwarded. elsewhere means that this
 // gateway does not own the queue and the sender did not ask for a relay.
-func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *operation) (outcome, error) {
+func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *operation) (_ outcome, elsewhere bool) {
 	q, err := b.awaitQueue(ctx, w)
 	if err != nil {
-		return outcome{}, err
+		return outcome{err: err}, false
 	}
 	here := b.Homes.Here(q.key)
 	if !here {
@@ -78,22 +69,18 @@ func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *opera
 			b.Consumer.Release(o.received)
 			o.received = nil
 		}
-		return o, nil
+		return o, false
 	case w.Relay:
-		return b.dispatch(ctx, q, op), nil
+		return b.dispatch(ctx, q, op), false
 	}
-	return outcome{}, homes.ErrElsewhere
+	return outcome{}, true
 }
 
 // awaitQueue waits until the catalog has the incarnation of the queue that an operation names.
 func (b *Broker) awaitQueue(ctx context.Context, w *forward.Operation) (*Queue, error) {
 	for began := time.Now(); ; {
-		q, err := b.lookupEntry(ctx, w.Queue)
-		switch {
-		case err == nil && q.Incarnation == w.Incarnation:
-			return q, nil
-		case err != nil && !errors.Is(err, catalog.ErrNotFound):
-			return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
+		if q, err := b.lookupIncarnation(ctx, w.Queue, w.Incarnation); err == nil || errors.Is(err, consumer.ErrUnavailable) {
+			return q, err
 		}
 		if time.Since(began) >= catalogWait || !retry.Wait(ctx, catalogRetry, nil) {
 			return nil, fmt.Errorf("%w: the catalog does not have the queue incarnation that another gateway requested", consumer.ErrMoved)

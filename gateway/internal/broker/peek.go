@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"unicode/utf8"
@@ -40,14 +39,6 @@ type Page struct {
 type PageEntry struct {
 	Message admin.Message `json:"message"`
 	Waiting int           `json:"waiting"` // see lease.Status
-}
-
-func (r *Page) encode() []byte {
-	data, err := json.Marshal(r)
-	if err != nil {
-		panic("broker: a peek cannot be encoded: " + err.Error()) // strings and numbers always encode
-	}
-	return data
 }
 
 // peek runs a peek in this process.

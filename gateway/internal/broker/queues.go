@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"sqsgate/consumer"
@@ -61,15 +62,23 @@ func (b *Broker) LookupTopic(ctx context.Context, name string) (*Queue, error) {
 	return q, nil
 }
 
-// lookupEntry returns the queue, SNS topic or subscription that a forwarded operation names.
-func (b *Broker) lookupEntry(ctx context.Context, name string) (*Queue, error) {
+// lookupIncarnation returns the queue, SNS topic or subscription of a forwarded operation. It fails
+// with consumer.ErrQueueGone if the catalog has another incarnation or none.
+func (b *Broker) lookupIncarnation(ctx context.Context, name string, incarnation uint64) (q *Queue, err error) {
 	if topic, ok := topics.NameOf(name); ok {
-		return b.LookupTopic(ctx, topic)
+		q, err = b.LookupTopic(ctx, topic)
+	} else if found, spec, ok := b.Topics.SubscriptionEntry(name); ok {
+		q = newQueue(found, spec)
+	} else {
+		q, err = b.Lookup(ctx, name)
 	}
-	if found, spec, ok := b.Topics.SubscriptionEntry(name); ok {
-		return newQueue(found, spec), nil
+	switch {
+	case err == nil && q.Incarnation != incarnation, errors.Is(err, catalog.ErrNotFound):
+		return nil, consumer.ErrQueueGone
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
 	}
-	return b.Lookup(ctx, name)
+	return q, nil
 }
 
 // QueueOf returns the queue of a catalog entry. Unlike Lookup, it accepts one that cannot be served.
@@ -125,6 +134,13 @@ func identity(q *catalog.Queue) consumer.Spec {
 		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO,
 		TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt,
 	}
+}
+
+// Create creates a queue from validated attributes, or returns the existing one with created set to false.
+func (b *Broker) Create(ctx context.Context, name string, fifo bool, attributes, tags map[string]string) (q catalog.Queue, created bool, err error) {
+	attributes = maps.Clone(attributes)
+	delete(attributes, api.AttrFifoQueue) // the catalog records it separately
+	return b.Catalog.Create(ctx, catalog.CreateRequest{Name: name, FIFO: fifo, Attributes: attributes, Tags: tags})
 }
 
 // SetAttributes stores validated attributes, and applies them to the shared consumer now instead of
