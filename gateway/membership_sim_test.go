@@ -2,23 +2,31 @@ package gateway_test
 
 import "time"
 
-// disturbMembership injects a fault of the coordination node: a session expires, the tablet
-// restarts, or all session streams go silent.
-func (w *simulation) disturbMembership() {
-	const node = "/local/sqsgate/members"
-	switch w.faults.IntN(3) {
-	case 0:
-		sessions, err := w.control.CoordinationSessions(node)
-		if err != nil || len(sessions) == 0 {
-			return // the tablet is restarting, or all gateways are cut off
-		}
-		session := sessions[w.faults.IntN(len(sessions))]
-		w.h.note("the session of %s expires: %v", session.GetDescription(), w.control.ExpireCoordinationSession(node, session.GetSessionId()))
-	case 1:
-		away := min(time.Duration(w.faults.IntN(15000))*time.Millisecond, time.Until(w.until))
-		w.h.note("the coordination tablet restarts for %v: %v", away, w.control.RestartCoordinationNode(node, away))
-		rest(w.t.Context(), away) // no gateway can join meanwhile
-	case 2:
-		w.h.note("%d coordination streams go silent", w.control.Silence("Session", node))
+// membershipFaults affect the coordination node: a session expires, the tablet restarts, or all session
+// streams go silent.
+func (w *simulation) membershipFaults() []simFault {
+	const node = simStateRoot + "/members"
+	return []simFault{
+		{"expire a coordination session", func(hit func(int)) {
+			sessions, err := w.control.CoordinationSessions(node)
+			if err != nil || len(sessions) == 0 {
+				return // all gateways are cut off
+			}
+			session := sessions[w.faults.IntN(len(sessions))]
+			if w.control.ExpireCoordinationSession(node, session.GetSessionId()) == nil {
+				w.h.note("the session of %s expires", session.GetDescription())
+				hit(1)
+			}
+		}},
+		{"restart the coordination tablet", func(hit func(int)) {
+			sessions, _ := w.control.CoordinationSessions(node) // an error is no hit
+			away := time.Duration(w.faults.IntN(15000)) * time.Millisecond
+			w.h.note("the tablet is away for %v", away)
+			if w.control.RestartCoordinationNode(node, away) == nil {
+				hit(len(sessions))
+			}
+			rest(w.t.Context(), away) // no gateway can join meanwhile
+		}},
+		{"Silence Session", func(hit func(int)) { hit(w.control.Silence("Session", node)) }},
 	}
 }

@@ -35,7 +35,7 @@ func (c *simClient) produce(ctx context.Context) {
 		for tries := 0; c.q.fifo && (answer == nil && tries < 20 || answer != nil && tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
 			repeated := c.w.call(context.Background(), c.rnd, &again, "SendMessage", in)
-			if answer != nil && repeated != nil && answer["MessageId"] != repeated["MessageId"] {
+			if c.w.firstID && answer != nil && repeated != nil && answer["MessageId"] != repeated["MessageId"] {
 				c.w.t.Errorf("%s was sent twice, as %v at %s and %v at %s%s", m.body, answer["MessageId"], m.send.at, repeated["MessageId"], again.at, c.w.h.story(m))
 			}
 			if answer == nil && repeated != nil {

@@ -3,135 +3,264 @@ package gateway_test
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+	"sqsgate/consumer/journal"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns/entry"
+	"sqsgate/topicd"
 )
 
-// simOverdue is how long a gateway may keep a call open that gets no response.
-const simOverdue = 15 * time.Second
+const (
+	// simOverdue is how long a gateway may keep a call open that gets no response.
+	simOverdue = 15 * time.Second
+	// simRounds is how often a seed injects a fault that does not hit.
+	simRounds = 8
 
-// disturb injects faults until ctx ends, and repairs all of them.
-func (w *simulation) disturb(ctx context.Context) {
+	simStateRoot = "/local/sqsgate"
+	simCatalog   = simStateRoot + "/catalog"
+)
+
+// simFault is a kind of fault. inject calls hit, at once or later, with the number of calls or sessions
+// that the fault has affected. Hits that only the topic server sees are counted by serverHit.
+type simFault struct {
+	kind   string
+	inject func(hit func(n int))
+}
+
+// disturb injects every kind of fault in random order, repeats those that did not hit, and repairs all of them.
+func (w *simulation) disturb() {
 	w.control.OnOverdue(simOverdue, func(what string) { w.t.Error(what) })
-	var mends []func()
-	later := func(most time.Duration, what string, mend func()) {
-		d := time.Duration(w.faults.Int64N(int64(most)))
-		w.h.note("%s for %v", what, d)
-		mends = append(mends, mend)
-		time.AfterFunc(d, mend)
+	w.control.OnHit(w.serverHit)
+	deck := slices.Concat(w.processFaults(), w.processFaults(), w.networkFaults(), w.topicFaults(), w.callFaults(), w.membershipFaults(), w.staleFaults())
+	pace := time.Duration(1+w.faults.IntN(4)) * time.Second
+	for range simRounds {
+		w.faults.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
+		for _, f := range deck {
+			w.pause(pace)
+			w.h.note("fault: %s", f.kind)
+			w.hit(f.kind, 0)
+			f.inject(func(n int) { w.hit(f.kind, n) })
+		}
+		deck = slices.DeleteFunc(deck, func(f simFault) bool { return w.hits.Count(f.kind) > 0 })
 	}
-	for rest(ctx, time.Duration(w.faults.IntN(6000))*time.Millisecond) {
-		if w.graceful || w.faults.IntN(4) == 0 {
-			w.comeAndGo()
-			continue
-		}
-		if w.faults.IntN(4) == 0 {
-			w.silence(later)
-			continue
-		}
-		if w.faults.IntN(4) == 0 {
-			w.disturbMembership()
-			continue
-		}
-		m := w.all[w.faults.IntN(len(w.all))]
-		other := w.all[w.faults.IntN(len(w.all))]
-		there, back := w.net.way(m.name, other.name), w.net.way(other.name, m.name)
-		switch w.faults.IntN(10) {
-		case 0, 1, 2:
-			opens := []func(){m.topics.hold()}
-			w.eachWay(m.name, func(g *gate) { opens = append(opens, g.hold()) })
-			later(6*time.Second, m.name+" stands still", func() {
-				for _, open := range opens {
-					open()
-				}
-			})
-		case 3:
-			m.topics.cut()
-			later(6*time.Second, m.name+" is cut off from the topics", m.topics.mend)
-		case 4:
-			later(6*time.Second, m.name+" does not get through to the topics", m.topics.hold())
-		case 5:
-			later(6*time.Second, "nothing passes from "+m.name+" to "+other.name, there.hold())
-		case 6:
-			one, two := there.hold(), back.hold()
-			later(6*time.Second, "nothing passes between "+m.name+" and "+other.name, func() { one(); two() })
-		case 7:
-			w.net.reject(m.name, other.name, true)
-			there.cut()
-			there.mend()
-			back.cut()
-			back.mend()
-			later(6*time.Second, m.name+" and "+other.name+" refuse each other", func() { w.net.reject(m.name, other.name, false) })
-		case 8:
-			path := w.topic()
-			w.h.note("%d sessions of %s are killed", w.control.KillSessions(path), path)
-		case 9:
-			if w.faults.IntN(2) == 0 {
-				path := w.topic()
-				later(3*time.Second, "nothing is acknowledged by "+path, w.control.HoldAcks(path))
-				continue
-			}
-			methods := []string{"StreamRead", "StreamWrite", "DescribeTopic", "CreateTopic", "DropTopic"}
-			method := methods[w.faults.IntN(len(methods))]
-			w.h.note("%s fails twice", method)
-			w.control.Fail(method, 2, Ydb.StatusIds_UNAVAILABLE)
-		}
-	}
-	for _, mend := range mends {
+	for _, mend := range w.mends {
 		mend()
 	}
 }
 
-// silence leaves calls without a response, or makes sessions go silent. Nothing ends them but
-// the gateways, and the seed fails if they do not.
-func (w *simulation) silence(later func(most time.Duration, what string, mend func())) {
-	queue := "/local/" + w.queues[w.faults.IntN(len(w.queues))].name
-	scopes := []string{queue, "/local/sqsgate/members", "/local/sqsgate/catalog", "/local/sqsgate", ""}
-	scope := scopes[w.faults.IntN(len(scopes))]
-	stream := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)]
-	switch w.faults.IntN(3) {
-	case 0:
-		w.h.note("%d %s of %q go silent", w.control.Silence(stream, scope), stream, scope)
-	case 1:
-		methods := []string{"StreamRead", "StreamWrite", "DescribeTopic", "DescribeConsumer", "CreateTopic", "DropTopic"}
-		method := methods[w.faults.IntN(len(methods))]
-		later(6*time.Second, "no response to the next "+method, w.control.Stall(method, "", 1))
-	case 2:
-		n := 2 + w.faults.IntN(3) // after the init request and its response
-		later(6*time.Second, fmt.Sprintf("silence after %d messages of a %s", n, stream), w.control.SilenceAfter(stream, "", n))
+func (w *simulation) hit(kind string, n int) {
+	w.hits.Add(kind, n)
+	w.allHits.Add(kind, n)
+}
+
+// serverHit counts a hit under the kind that topicFaults or callFaults gave its fault.
+func (w *simulation) serverHit(h topicd.Hit) {
+	subject := h.Method
+	if h.Fault == "HoldAcks" || h.Fault == "RejectWrite" {
+		subject = w.targetOf(h.Path)
 	}
+	w.hit(h.Fault+" "+subject, 1)
+}
+
+// pause waits for a random time.
+func (w *simulation) pause(most time.Duration) {
+	rest(context.Background(), time.Duration(w.faults.Int64N(int64(most))))
+}
+
+// later repairs a fault after a random time.
+func (w *simulation) later(most time.Duration, what string, mend func()) {
+	d := time.Duration(w.faults.Int64N(int64(most)))
+	w.h.note("%s for %v", what, d)
+	w.mends = append(w.mends, mend)
+	time.AfterFunc(d, mend)
+}
+
+// pair returns two different gateways.
+func (w *simulation) pair() (m, other *fellow) {
+	order := w.faults.Perm(len(w.all))
+	return w.all[order[0]], w.all[order[1]]
+}
+
+// processFaults stop or pause a gateway.
+func (w *simulation) processFaults() []simFault {
+	stop := func(how func(*fellow)) func(func(int)) {
+		return func(hit func(int)) {
+			if len(w.all) < 3 {
+				w.join()
+				w.pause(3 * time.Second)
+			}
+			m, _ := w.pair()
+			how(m)
+			hit(int(m.topics.broken.Load()))
+			w.restart(m)
+		}
+	}
+	stall := simFault{"stall a gateway", func(hit func(int)) {
+		m, _ := w.pair()
+		opens := []func(){m.topics.holdCounting(func() { hit(1) })}
+		w.eachWay(m.name, func(g *gate) { opens = append(opens, g.hold()) })
+		w.later(6*time.Second, m.name+" is stalled", func() {
+			for _, open := range opens {
+				open()
+			}
+		})
+	}}
+	return []simFault{{"kill a gateway", stop(w.kill)}, {"stop a gateway", stop(w.leave)}, stall, stall}
+}
+
+// networkFaults affect the links of one gateway.
+func (w *simulation) networkFaults() []simFault {
+	return []simFault{
+		{"cut the link to the topic server", func(hit func(int)) {
+			m, _ := w.pair()
+			before := m.topics.broken.Load()
+			m.topics.cut()
+			w.later(6*time.Second, m.name+" is cut off from the topic server", sync.OnceFunc(func() {
+				hit(int(m.topics.broken.Load() - before))
+				if !m.dead.Load() {
+					m.topics.mend()
+				}
+			}))
+		}},
+		{"hold the link to the topic server", func(hit func(int)) {
+			m, _ := w.pair()
+			w.later(6*time.Second, "nothing passes from "+m.name+" to the topic server", m.topics.holdCounting(func() { hit(1) }))
+		}},
+		{"hold a peer link in one direction", func(hit func(int)) {
+			m, other := w.pair()
+			w.later(6*time.Second, "nothing passes from "+m.name+" to "+other.name, w.net.way(m.name, other.name).holdCounting(func() { hit(1) }))
+		}},
+		{"hold a peer link in both directions", func(hit func(int)) {
+			m, other := w.pair()
+			there := w.net.way(m.name, other.name).holdCounting(func() { hit(1) })
+			back := w.net.way(other.name, m.name).holdCounting(func() { hit(1) })
+			w.later(6*time.Second, "nothing passes between "+m.name+" and "+other.name, func() { there(); back() })
+		}},
+		{"refuse peer connections", func(hit func(int)) {
+			m, other := w.pair()
+			before := w.net.refused.Load()
+			w.net.reject(m.name, other.name, true)
+			for _, g := range []*gate{w.net.way(m.name, other.name), w.net.way(other.name, m.name)} {
+				g.cut()
+				g.mend()
+			}
+			w.later(6*time.Second, m.name+" and "+other.name+" refuse each other", sync.OnceFunc(func() {
+				w.net.reject(m.name, other.name, false)
+				hit(int(w.net.refused.Load() - before))
+			}))
+		}},
+	}
+}
+
+// simTargets are the kinds of topics that faults aim at.
+var simTargets = []string{"queue", "queue journal", "SNS topic", "subscription journal", "catalog"}
+
+// aimAt adds the topic and the journal of a catalog entry to the paths that faults aim at.
+func (w *simulation) aimAt(name, topicTarget, journalTarget string) {
+	q := w.entry(name)
+	w.paths[topicTarget] = append(w.paths[topicTarget], q.Topic)
+	w.paths[journalTarget] = append(w.paths[journalTarget], journal.FlatPath(simStateRoot, strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation))
+}
+
+// entry returns a queue or a subscription from the catalog.
+func (w *simulation) entry(name string) catalog.Queue {
+	get := w.all[0].catalog.Get
+	if entry.Is(name) {
+		get = w.all[0].catalog.SNS().Get
+	}
+	q, err := get(w.t.Context(), name)
+	if err != nil {
+		w.t.Fatalf("%s: %v%s", name, err, w.h.story(&message{}))
+	}
+	return q
+}
+
+func (w *simulation) targetOf(path string) string {
+	return simTargets[slices.IndexFunc(simTargets, func(target string) bool { return slices.Contains(w.paths[target], path) })]
+}
+
+// topicFaults affect the sessions of one topic. Nothing ends a silent session but its gateway, and the
+// seed fails if the gateway does not.
+func (w *simulation) topicFaults() (list []simFault) {
+	for _, target := range simTargets {
+		add := func(fault string, inject func(path string, hit func(int))) {
+			list = append(list, simFault{fault + " " + target, func(hit func(int)) {
+				path := w.paths[target][w.faults.IntN(len(w.paths[target]))]
+				w.h.note("its path is %s", path)
+				inject(path, hit)
+			}})
+		}
+		add("KillSessions", func(path string, hit func(int)) { hit(w.control.KillSessions(path)) })
+		add("HoldAcks", func(path string, _ func(int)) {
+			w.later(3*time.Second, "no acknowledgements", w.control.HoldAcks(path))
+		})
+		add("Silence StreamWrite", func(path string, hit func(int)) { hit(w.control.Silence("StreamWrite", path)) })
+		if strings.HasSuffix(target, "journal") { // it is read only for an instant, which is left to SilenceAfter
+			add("RejectWrite", func(path string, _ func(int)) {
+				w.later(3*time.Second, "a write is rejected", w.control.RejectWrite(path))
+			})
+		} else {
+			add("Silence StreamRead", func(path string, hit func(int)) { hit(w.control.Silence("StreamRead", path)) })
+		}
+	}
+	return append(list, simFault{"Silence a directory", func(hit func(int)) {
+		stream, scope := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)], []string{simStateRoot, ""}[w.faults.IntN(2)]
+		w.h.note("every %s in %q goes silent", stream, scope)
+		hit(w.control.Silence(stream, scope))
+	}})
+}
+
+// callFaults fail the next calls of a method, or leave them without a response.
+func (w *simulation) callFaults() (list []simFault) {
+	for _, method := range []string{"StreamRead", "StreamWrite", "DescribeTopic", "DescribeConsumer", "CreateTopic", "AlterTopic", "DropTopic"} {
+		list = append(list,
+			simFault{"Fail " + method, func(func(int)) { w.control.Fail(method, 2, Ydb.StatusIds_UNAVAILABLE) }},
+			simFault{"Stall " + method, func(func(int)) {
+				w.later(6*time.Second, "no response to the next call", w.control.Stall(method, "", 1))
+			}})
+	}
+	for _, stream := range []string{"StreamRead", "StreamWrite"} {
+		list = append(list, simFault{"SilenceAfter " + stream, func(func(int)) {
+			n := 2 + w.faults.IntN(3) // after the init request and its response
+			w.later(6*time.Second, fmt.Sprintf("silence after %d messages", n), w.control.SilenceAfter(stream, "", n))
+		}})
+	}
+	return list
 }
 
 // silenceAll makes every session go silent, as the last fault, and gives the gateways time to recover.
 // The clients must still be running: a silent write session is found only when it is used.
 func (w *simulation) silenceAll() {
-	w.h.note("%d sessions go silent", w.control.Silence("StreamRead", "")+w.control.Silence("StreamWrite", ""))
+	w.h.note("every session goes silent")
+	w.hit("Silence everything", w.control.Silence("StreamRead", "")+w.control.Silence("StreamWrite", ""))
 	rest(context.Background(), simOverdue)
 }
 
-func (w *simulation) topic() string {
-	q := w.queues[w.faults.IntN(len(w.queues))].name
-	paths := []string{"/local/" + q, "/local/sqsgate/catalog", "/local/sqsgate/journal/" + q + "/ydb-sqs-consumer"}
-	return paths[w.faults.IntN(len(paths))]
+// comeAndGo lets gateways join and leave for up to 90 s. At least two remain.
+func (w *simulation) comeAndGo() {
+	for until := time.Now().Add(time.Duration(30+w.faults.IntN(60)) * time.Second); time.Now().Before(until); {
+		w.pause(6 * time.Second)
+		if n := len(w.all); n < 3 || n < 4 && w.faults.IntN(3) == 0 {
+			w.join()
+			continue
+		}
+		m, _ := w.pair()
+		w.leave(m)
+		w.restart(m)
+	}
 }
 
-// comeAndGo adds a gateway, removes one, or replaces one under the same name. At least two remain.
-func (w *simulation) comeAndGo() {
-	n := len(w.all)
-	if n < 3 || n < 4 && w.faults.IntN(3) == 0 {
-		w.join()
-		return
-	}
-	m := w.all[w.faults.IntN(n)]
-	if w.graceful || w.faults.IntN(2) == 0 {
-		w.leave(m)
-	} else {
-		w.kill(m)
-	}
+// restart usually replaces a stopped gateway under the same name.
+func (w *simulation) restart(m *fellow) {
 	if w.faults.IntN(3) > 0 {
-		rest(context.Background(), time.Duration(w.faults.IntN(3000))*time.Millisecond)
+		w.pause(3 * time.Second)
 		w.start(m.name)
 	}
-	w.h.note("%s", fmt.Sprint(len(w.all), " gateways"))
+	w.h.note("%d gateways", len(w.all))
 }

@@ -106,14 +106,22 @@ func (h *history) end(a *ask, v verdict) {
 // over reports whether a request completed before another instant.
 func (a *ask) over(i instant) bool { return a.to.n > 0 && a.to.n < i.n }
 
-// check verifies the queue's guarantees against the history. left holds the bodies that remained at the end.
+// check verifies the queue's guarantees against the history. It reports only the first violations,
+// because one cause may have thousands, each with a long story.
 func (h *history) check(t testing.TB) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	const most = 5
+	violations := 0
 	wrong := func(m *message, format string, args ...any) {
-		t.Errorf("%s: %s%s", m.body, fmt.Sprintf(format, args...), h.story(m))
+		if violations++; violations <= most {
+			t.Errorf("%s in %s: %s%s", m.body, m.queue, fmt.Sprintf(format, args...), h.story(m))
+		}
 	}
 	for _, m := range h.order {
+		if violations >= most {
+			return
+		}
 		deleted := slices.ContainsFunc(m.got, func(d *delivery) bool { return len(d.deletes) > 0 })
 		if m.send.verdict == done && !deleted {
 			wrong(m, "it was sent, and is lost") // the final drain deletes all remaining messages
@@ -184,6 +192,7 @@ func (h *history) inOrder(m *message, wrong func(*message, string, ...any)) {
 			})
 			if !gone {
 				wrong(m, "received (count %d) before %s was deleted%s", d.count, o.body, h.story(o))
+				return
 			}
 		}
 	}

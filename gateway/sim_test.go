@@ -2,19 +2,20 @@ package gateway_test
 
 import (
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsgate/internal/testfault"
 	"sqsgate/topicd"
 )
 
@@ -25,14 +26,21 @@ var (
 
 // TestSimulation runs two to four complete gateways against one topic server in virtual time, with
 // catalog, shared consumers, SNS topics, membership and peer connections. Clients call random gateways
-// while partitions split, processes stall, crash, leave and join, networks fail in one or both directions, and the
-// topic server leaves calls without a response.
-// Every response must hold. If gateways only leave and join, no request may fail.
+// while settings change and partitions split. With an odd seed, processes stall and crash, networks fail in
+// one or both directions, catalogs are stale, and the topic server leaves calls without a response.
+// Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
+// A run of two or more seeds also fails if a kind of fault never took effect.
 func TestSimulation(t *testing.T) {
+	var hits testfault.Hits
+	ran := 0
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed).run() })
+			ran++
+			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits).run() })
 		})
+	}
+	if ran >= 2 {
+		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load")
 	}
 }
 
@@ -40,18 +48,32 @@ type simulation struct {
 	*fleet
 	h        *history
 	control  *topicd.Control
-	graceful bool // gateways leave and join, without other faults
-	until    time.Time
-	faults   *rand.Rand // used by the goroutine that injects faults
-	names    int
-	queues   []simulated
-	topics   []simTopic
+	graceful bool        // gateways leave and join, without other faults
+	faulty   atomic.Bool // calls to the topic server are delayed at random
+	// firstID is set if a repeated FIFO send must return the first message's ID. A former owner that wakes from a
+	// stall can learn that ID only from the server's deduplication. Without it, the copy gets an ID of its own;
+	// the history still checks that it is never delivered.
+	firstID bool
+	queues  []simulated // with producers and consumers
+	tuned   []simulated // whose settings change
+	topics  []simTopic
+	paths   map[string][]string // by element of simTargets
+	hits    testfault.Hits      // of this seed
+	allHits *testfault.Hits
 
-	mu     sync.Mutex
-	rnd    *rand.Rand // used for calls to the topic server
-	busy   map[*fellow]int
-	lost   []*fellow
-	failed int
+	// The goroutine that injects faults owns these fields.
+	faults  *rand.Rand
+	mends   []func()
+	names   int         // of gateways
+	entries int         // see fresh
+	unread  []simulated // queues that only the final drain receives from
+
+	mu       sync.Mutex
+	rnd      *rand.Rand // used for calls to the topic server
+	busy     map[*fellow]int
+	lost     []*fellow
+	failed   int
+	promises map[string]promise // by catalog entry
 }
 
 // simulated is a queue.
@@ -62,15 +84,21 @@ type simulated struct {
 
 func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
 
-func newSimulation(t *testing.T, seed uint64) *simulation {
-	control := topicd.NewControl()
-	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control})
+func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
+	control, profile := topicd.NewControl(), topicd.ProfileNewest
+	if seed%3 == 1 {
+		profile = topicd.Profile251 // without availability periods, only the topic's retention keeps unread messages
+	}
+	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1})
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Close()) })
 	w := &simulation{
 		fleet: &fleet{t: t, server: server, net: newNetwork()}, h: newHistory(), control: control,
 		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fellow]int), graceful: seed%2 == 0,
+		paths: map[string][]string{"catalog": {simCatalog}}, allHits: hits, promises: make(map[string]promise),
 	}
+	w.firstID = w.graceful || profile == topicd.ProfileNewest
+	w.h.note("profile %s", profile)
 	w.before = w.hesitate
 	for range 2 + w.faults.IntN(3) {
 		w.join()
@@ -82,12 +110,14 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 			attributes["FifoQueue"] = "true"
 		}
 		q.url = w.all[0].create(q.name, attributes)
-		w.queues = append(w.queues, q)
+		w.queues, w.tuned = append(w.queues, q), append(w.tuned, q)
+		w.aimAt(q.name, "queue", "queue journal")
 	}
 	w.subscribeQueues()
-	w.mu.Lock() // The subscriptions are calling the topic server already.
-	defer w.mu.Unlock()
-	w.until = time.Now().Add(time.Duration(30+w.faults.IntN(60)) * time.Second)
+	w.keepUnread()
+	for _, q := range w.tuned {
+		w.promised(q.name, defaultPeriod, done)
+	}
 	return w
 }
 
@@ -95,11 +125,12 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 func (w *simulation) hesitate() {
 	w.mu.Lock()
 	d := time.Duration(0)
-	if !w.graceful && time.Now().Before(w.until) && w.rnd.IntN(40) == 0 {
+	if w.faulty.Load() && w.rnd.IntN(40) == 0 {
 		d = time.Duration(w.rnd.IntN(2000)) * time.Millisecond
 	}
 	w.mu.Unlock()
 	if d > 0 {
+		w.hit("delay a call", 1)
 		rest(context.Background(), d)
 	}
 }
@@ -185,8 +216,6 @@ func (w *simulation) eachWay(name string, f func(*gate)) {
 
 func (w *simulation) run() {
 	ctx, stopClients := context.WithCancel(context.Background())
-	faulty, cancel := context.WithDeadline(ctx, w.until)
-	defer cancel()
 	var clients sync.WaitGroup
 	for i, q := range w.queues {
 		for n := range uint64(2) {
@@ -203,12 +232,16 @@ func (w *simulation) run() {
 		clients.Go(func() { c.publish(ctx, topic) })
 	}
 	splits := source(20, w.faults.Uint64())
-	clients.Go(func() { w.split(faulty, splits) })
-	if !w.graceful {
+	clients.Go(func() { w.split(ctx, splits) })
+	tuner := &simClient{w: w, rnd: source(21, w.faults.Uint64())}
+	clients.Go(func() { tuner.tune(ctx) })
+	if w.graceful {
+		w.comeAndGo()
+	} else {
 		w.interruptDelivery()
-	}
-	w.disturb(faulty)
-	if !w.graceful {
+		w.faulty.Store(true)
+		w.disturb()
+		w.faulty.Store(false)
 		w.silenceAll()
 	}
 	stopClients()
@@ -218,6 +251,7 @@ func (w *simulation) run() {
 	w.served()
 	w.drain()
 	w.h.check(w.t)
+	w.checkRetention()
 	w.agreed()
 	if w.graceful && w.failed > 0 {
 		w.t.Errorf("%d requests failed, though gateways only left and came", w.failed)
@@ -252,14 +286,20 @@ func (w *simulation) served() {
 
 // drain receives and deletes the remaining messages, at each gateway in turn.
 func (w *simulation) drain() {
-	for _, q := range w.queues {
-		c := &simClient{w: w, q: q, rnd: w.faults}
-		for quiet := 0; quiet < 4; quiet++ {
-			for _, d := range c.receive(context.Background(), 30*time.Second, 20*time.Second) {
-				quiet = 0
-				c.delete(context.Background(), d)
+	var clients sync.WaitGroup
+	for _, q := range slices.Concat(w.queues, w.unread) {
+		c := &simClient{w: w, q: q, rnd: source(22, w.faults.Uint64())}
+		clients.Go(func() {
+			for quiet := 0; quiet < 4; quiet++ {
+				for _, d := range c.receive(context.Background(), 30*time.Second, 20*time.Second) {
+					quiet = 0
+					c.delete(context.Background(), d)
+				}
 			}
-		}
+		})
+	}
+	clients.Wait()
+	for _, q := range w.queues {
 		for _, attribute := range []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"} {
 			if n := w.all[0].count(q.url, attribute); n != 0 {
 				w.t.Errorf("%s of %s is %d in the end", attribute, q.name, n)
@@ -279,41 +319,4 @@ func (w *simulation) agreed() {
 			}
 		}
 	}
-}
-
-// call sends a request to a random gateway. It returns nil if there is no valid response.
-func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action string, params object) object {
-	body := w.exchange(ctx, rnd, a, action, func(m *fellow) *http.Request { return m.request(action, params) })
-	if a.verdict != done {
-		return nil
-	}
-	answer := object{}
-	if len(body) > 0 {
-		must(w.t, json.Unmarshal(body, &answer))
-	}
-	return answer
-}
-
-// exchange sends a request to a random gateway, records its verdict in a, and returns the response's body.
-func (w *simulation) exchange(ctx context.Context, rnd *rand.Rand, a *ask, action string, request func(*fellow) *http.Request) []byte {
-	m, over := w.pick(rnd)
-	defer over()
-	w.h.begin(a, m.name)
-	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
-	defer cancel()
-	got, err := m.send(ctx, request(m))
-	v := unknown
-	switch {
-	case err == nil && got.status == http.StatusOK:
-		v = done
-	case err == nil && got.status < 500:
-		v = refused
-	case ctx.Err() == nil:
-		w.mu.Lock()
-		w.failed++
-		w.mu.Unlock()
-		w.h.note("%s at %s: %d %.300s, %v", action, m.name, got.status, got.body, err)
-	}
-	w.h.end(a, v)
-	return got.body
 }

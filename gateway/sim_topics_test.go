@@ -4,19 +4,24 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"regexp"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/sns/topics"
+	"sqsgate/topicd"
 )
 
 // simTopic is an SNS topic and its subscribed queues.
 type simTopic struct {
 	topics.Topic
-	queues []simulated
+	queues        []simulated
+	subscriptions []string // the ARN for each queue
 }
+
+const simQueuePrefix = "arn:aws:sqs:us-east-1:000000000000:"
 
 // subscribeQueues subscribes the standard queues to a standard topic, and all but one queue to a FIFO
 // topic.
@@ -25,9 +30,11 @@ func (w *simulation) subscribeQueues() {
 		name   string
 		queues []simulated
 	}{{"fan", w.queues[:2]}, {"fan.fifo", w.queues[1:]}} {
-		made := simTopic{w.all[0].fanOut(topic.name, nil), topic.queues}
+		made := simTopic{Topic: w.all[0].fanOut(topic.name, nil), queues: topic.queues}
 		for _, q := range topic.queues {
-			w.all[0].subscribeRaw(made.Topic, q.name)
+			made.subscriptions = append(made.subscriptions, topicPrefix+topic.name+":"+w.all[0].subscribeRaw(made.Topic, q.name).ID)
+			w.aimAt(entry.Subscription(topic.name, q.name), "SNS topic", "subscription journal")
+			w.promised(entry.Subscription(topic.name, q.name), defaultPeriod, done)
 		}
 		w.topics = append(w.topics, made)
 	}
@@ -54,7 +61,7 @@ func (c *simClient) publish(ctx context.Context, topic simTopic) {
 			switch repeated := c.w.publish(c.rnd, &again, in); {
 			case id == "":
 				id, sent.to, sent.verdict = repeated, again.to, again.verdict
-			case repeated != "" && repeated != id:
+			case c.w.firstID && repeated != "" && repeated != id:
 				c.w.t.Errorf("%s was published twice, as %s and %s%s", body, id, repeated, c.w.h.story(copies[0]))
 			}
 		}
@@ -70,11 +77,9 @@ var publishedID = regexp.MustCompile(`<MessageId>(.+?)</MessageId>`)
 
 // publish sends a Publish request to a random gateway, and returns the message ID, or "" if it fails.
 func (w *simulation) publish(rnd *rand.Rand, a *ask, in []string) (id string) {
-	got := w.exchange(context.Background(), rnd, a, "Publish", func(m *fellow) *http.Request {
-		r := m.snsRequest("Publish", in...)
-		r.RequestURI = "" // a client sends it
-		return r
-	})
+	m, over := w.pick(rnd)
+	defer over()
+	got := w.exchangeAt(context.Background(), m, a, "Publish", m.clientSNS("Publish", in...))
 	if a.verdict == refused {
 		w.t.Errorf("Publish was rejected: %s", got)
 	}
@@ -86,12 +91,17 @@ func (w *simulation) publish(rnd *rand.Rand, a *ask, in []string) (id string) {
 
 // split splits the first partition of each SNS topic and of two subscribed queues, at random times.
 func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
+	w.hit("Split", 0)
 	paths := []string{w.topics[0].Entry.Topic, w.topics[1].Entry.Topic, "/local/" + w.queues[1].name, "/local/" + w.queues[2].name}
 	for _, i := range rnd.Perm(len(paths)) {
 		if !rest(ctx, time.Duration(rnd.IntN(20_000))*time.Millisecond) {
 			return
 		}
-		w.h.note("%s is split: %v", paths[i], w.control.Split(paths[i], 0))
+		err := w.control.Split(paths[i], 0)
+		w.h.note("%s is split: %v", paths[i], err)
+		if err == nil {
+			w.hit("Split", 1)
+		}
 	}
 }
 
@@ -103,9 +113,13 @@ func (w *simulation) interruptDelivery() {
 	w.agree()
 	rest(context.Background(), 2*time.Second)
 	home := w.all[0].subscriptionStatus(topic.Name, q.name).Home
+	var held atomic.Int64
+	w.control.OnHit(func(topicd.Hit) { held.Store(1) })
 	defer w.control.HoldAcks("/local/" + q.name)()
 	rest(context.Background(), 2*time.Second)
+	w.hit("interrupt a delivery", 0)
 	if i := slices.IndexFunc(w.all, func(m *fellow) bool { return m.name == home }); i >= 0 { // a stall may have evicted it
 		w.kill(w.all[i])
+		w.hit("interrupt a delivery", int(held.Load()))
 	}
 }

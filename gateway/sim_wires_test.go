@@ -1,27 +1,33 @@
 package gateway_test
 
 import (
+	"cmp"
 	"context"
-	"net"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/grpc/test/bufconn"
 )
 
 // gate is a simulated network link. Shutting it delays messages, and cutting it aborts the calls
 // that use it.
 type gate struct {
 	lag atomic.Int64 // delay of the topic server's stream messages, in ns
+	// broken counts the calls and connections that cuts have ended.
+	broken atomic.Int64
+	// filter sees every request to the topic server and every stream message; see intercept.
+	filter atomic.Pointer[filter]
 
 	mu   sync.Mutex
 	shut chan struct{} // closed when it opens; nil while it is open
+	hit  func()        // called for each message that waits for shut
 	life context.Context
 	kill context.CancelFunc
 }
@@ -33,14 +39,17 @@ func newGate() *gate {
 }
 
 // hold shuts the gate until the returned function is called.
-func (g *gate) hold() (open func()) {
+func (g *gate) hold() (open func()) { return g.holdCounting(func() {}) }
+
+// holdCounting is hold, and calls hit for each message that it delays.
+func (g *gate) holdCounting(hit func()) (open func()) {
 	shut := make(chan struct{})
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.shut != nil {
 		return func() {} // already held by another fault
 	}
-	g.shut = shut
+	g.shut, g.hit = shut, hit
 	return sync.OnceFunc(func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -75,14 +84,16 @@ var errGateCut = status.Error(codes.Unavailable, "the wire is cut")
 func (g *gate) pass(ctx, life context.Context) error {
 	for {
 		g.mu.Lock()
-		shut := g.shut
+		shut, hit := g.shut, g.hit
 		g.mu.Unlock()
 		switch {
 		case life.Err() != nil:
+			g.broken.Add(1)
 			return errGateCut
 		case shut == nil:
 			return ctx.Err()
 		}
+		hit()
 		select {
 		case <-shut:
 		case <-life.Done():
@@ -111,7 +122,7 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 			if err := b.g.pass(ctx, life); err != nil {
 				return nil, err
 			}
-			answer, err := serve(srv, ctx, dec, by)
+			answer, err := serve(srv, ctx, func(m any) error { return cmp.Or(dec(m), b.g.inspect(ctx, "", m)) }, by)
 			if lost := b.g.pass(ctx, life); lost != nil {
 				return nil, lost
 			}
@@ -129,14 +140,19 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 			served := make(chan error, 1)
 			ctx, cancel := context.WithCancel(stream.Context())
 			defer cancel()
-			go func() { served <- serve(srv, &gatedStream{stream, b.g, ctx, life}) }()
+			gated := &gatedStream{ServerStream: stream, g: b.g, ctx: ctx, life: life}
+			go func() { served <- serve(srv, gated) }()
 			select {
 			case err := <-served:
 				if lost := b.g.pass(ctx, life); lost != nil {
 					return lost
 				}
+				if gated.overloaded.Load() {
+					return stream.SendMsg(&Ydb_Topic.StreamWriteMessage_FromServer{Status: Ydb.StatusIds_OVERLOADED})
+				}
 				return err
 			case <-life.Done():
+				b.g.broken.Add(1)
 				return errGateCut
 			}
 		}
@@ -146,8 +162,10 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 
 type gatedStream struct {
 	grpc.ServerStream
-	g         *gate
-	ctx, life context.Context
+	g          *gate
+	ctx, life  context.Context
+	path       string // of the init request, which precedes all other messages
+	overloaded atomic.Bool
 }
 
 // Context ends with the life of the gate.
@@ -158,7 +176,7 @@ func (s *gatedStream) SendMsg(m any) error {
 	if lag := s.g.lag.Load(); lag > 0 {
 		rest(s.ctx, time.Duration(lag))
 	}
-	if err := s.g.pass(s.ctx, s.life); err != nil {
+	if err := cmp.Or(s.g.inspect(s.ctx, s.path, m), s.g.pass(s.ctx, s.life)); err != nil {
 		return err
 	}
 	return s.ServerStream.SendMsg(m)
@@ -169,106 +187,47 @@ func (s *gatedStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
+	if path := initPath(m); path != "" {
+		s.path = path
+	}
+	if err := s.g.inspect(s.ctx, s.path, m); err != nil {
+		s.overloaded.Store(errors.Is(err, errOverloaded))
+		return err
+	}
 	return s.g.pass(s.ctx, s.life)
 }
 
-// network connects the gateways. Each direction between two of them has a gate.
-type network struct {
-	mu    sync.Mutex
-	ports map[string]*bufconn.Listener
-	ways  map[[2]string]*gate
-	// rejects: a firewall refuses connections between two gateways.
-	rejects map[[2]string]bool
+// filter may delay a message between one gateway and the topic server, or end its call with an error.
+// path is the topic of a stream, and "" in a unary call.
+type filter func(ctx context.Context, path string, m any) error
+
+// errOverloaded is the error with which a filter makes the server reject a write request.
+var errOverloaded = errors.New("the write is rejected")
+
+// intercept replaces the gate's filter until the returned function is called.
+func (g *gate) intercept(f filter) (remove func()) {
+	g.filter.Store(&f)
+	return func() { g.filter.CompareAndSwap(&f, nil) }
 }
 
-func newNetwork() *network {
-	return &network{ports: make(map[string]*bufconn.Listener), ways: make(map[[2]string]*gate), rejects: make(map[[2]string]bool)}
-}
-
-func (n *network) way(from, to string) *gate {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	w := n.ways[[2]string{from, to}]
-	if w == nil {
-		w = newGate()
-		n.ways[[2]string{from, to}] = w
+func (g *gate) inspect(ctx context.Context, path string, m any) error {
+	if f := g.filter.Load(); f != nil {
+		return (*f)(ctx, path, m)
 	}
-	return w
+	return nil
 }
 
-func (n *network) reject(a, b string, rejects bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.rejects[[2]string{a, b}], n.rejects[[2]string{b, a}] = rejects, rejects
-}
-
-func (n *network) listen(name string) net.Listener {
-	lis := bufconn.Listen(1 << 20)
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.ports[name] = lis
-	return lis
-}
-
-func (n *network) unplug(name string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	delete(n.ports, name)
-}
-
-func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
-	there, back := n.way(from, to), n.way(to, from)
-	for _, w := range []*gate{there, back} {
-		if err := w.pass(ctx, w.now()); err != nil {
-			return nil, err
+// initPath returns the topic that an init request names, or "" for any other message.
+func initPath(m any) string {
+	switch m := m.(type) {
+	case *Ydb_Topic.StreamWriteMessage_FromClient:
+		return m.GetInitRequest().GetPath()
+	case *Ydb_Topic.StreamReadMessage_FromClient:
+		if topics := m.GetInitRequest().GetTopicsReadSettings(); len(topics) > 0 {
+			return topics[0].GetPath()
 		}
 	}
-	n.mu.Lock()
-	lis, rejects := n.ports[to], n.rejects[[2]string{from, to}]
-	n.mu.Unlock()
-	if lis == nil || rejects {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
-	}
-	conn, err := lis.DialContext(ctx)
-	if err != nil {
-		return nil, err
-	}
-	w := &wiredConn{Conn: conn, there: there, back: back}
-	w.open, w.end = context.WithCancel(context.Background())
-	context.AfterFunc(there.now(), func() { _ = w.Close() })
-	return w, nil
-}
-
-// wiredConn is the client's end of a connection. A delayed message is not lost, because TCP
-// would retransmit it.
-type wiredConn struct {
-	net.Conn
-	there, back *gate
-	open        context.Context
-	end         context.CancelFunc
-}
-
-// Write implements io.Writer.
-func (w *wiredConn) Write(b []byte) (int, error) {
-	if err := w.there.pass(w.open, w.open); err != nil {
-		return 0, err
-	}
-	return w.Conn.Write(b)
-}
-
-// Read implements io.Reader.
-func (w *wiredConn) Read(b []byte) (int, error) {
-	n, err := w.Conn.Read(b)
-	if held := w.back.pass(w.open, w.open); held != nil {
-		return 0, held
-	}
-	return n, err
-}
-
-// Close implements io.Closer.
-func (w *wiredConn) Close() error {
-	w.end()
-	return w.Conn.Close()
+	return ""
 }
 
 // rest sleeps in virtual time. It returns false if ctx ended first.

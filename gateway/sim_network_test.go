@@ -1,0 +1,114 @@
+package gateway_test
+
+import (
+	"context"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"google.golang.org/grpc/test/bufconn"
+)
+
+// network connects the gateways. Each direction between two of them has a gate.
+type network struct {
+	mu    sync.Mutex
+	ports map[string]*bufconn.Listener
+	ways  map[[2]string]*gate
+	// rejects: a firewall refuses connections between two gateways.
+	rejects map[[2]string]bool
+	refused atomic.Int64 // connections that it has refused
+}
+
+func newNetwork() *network {
+	return &network{ports: make(map[string]*bufconn.Listener), ways: make(map[[2]string]*gate), rejects: make(map[[2]string]bool)}
+}
+
+func (n *network) way(from, to string) *gate {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	w := n.ways[[2]string{from, to}]
+	if w == nil {
+		w = newGate()
+		n.ways[[2]string{from, to}] = w
+	}
+	return w
+}
+
+func (n *network) reject(a, b string, rejects bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.rejects[[2]string{a, b}], n.rejects[[2]string{b, a}] = rejects, rejects
+}
+
+func (n *network) listen(name string) net.Listener {
+	lis := bufconn.Listen(1 << 20)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.ports[name] = lis
+	return lis
+}
+
+func (n *network) unplug(name string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.ports, name)
+}
+
+func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
+	there, back := n.way(from, to), n.way(to, from)
+	for _, w := range []*gate{there, back} {
+		if err := w.pass(ctx, w.now()); err != nil {
+			return nil, err
+		}
+	}
+	n.mu.Lock()
+	lis, rejects := n.ports[to], n.rejects[[2]string{from, to}]
+	n.mu.Unlock()
+	if rejects {
+		n.refused.Add(1)
+	}
+	if lis == nil || rejects {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+	}
+	conn, err := lis.DialContext(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w := &wiredConn{Conn: conn, there: there, back: back}
+	w.open, w.end = context.WithCancel(context.Background())
+	context.AfterFunc(there.now(), func() { _ = w.Close() })
+	return w, nil
+}
+
+// wiredConn is the client's end of a connection. A delayed message is not lost, because TCP
+// would retransmit it.
+type wiredConn struct {
+	net.Conn
+	there, back *gate
+	open        context.Context
+	end         context.CancelFunc
+}
+
+// Write implements io.Writer.
+func (w *wiredConn) Write(b []byte) (int, error) {
+	if err := w.there.pass(w.open, w.open); err != nil {
+		return 0, err
+	}
+	return w.Conn.Write(b)
+}
+
+// Read implements io.Reader.
+func (w *wiredConn) Read(b []byte) (int, error) {
+	n, err := w.Conn.Read(b)
+	if held := w.back.pass(w.open, w.open); held != nil {
+		return 0, held
+	}
+	return n, err
+}
+
+// Close implements io.Closer.
+func (w *wiredConn) Close() error {
+	w.end()
+	return w.Conn.Close()
+}
