@@ -47,7 +47,7 @@ func (f *faults) burst(ctx context.Context) {
 	case 0, 1:
 		f.later(5*time.Second, "reject a write to "+path, true, w.control.RejectWrite(path))
 	case 2:
-		w.h.note("kill %d sessions of %s", w.control.KillSessions(path), path)
+		w.kill(path)
 	case 3:
 		f.later(time.Second, "hold acks of "+path, true, w.control.HoldAcks(path))
 	}

@@ -239,8 +239,18 @@ func (c *Consumer) OpenQueues() int {
 	return len(c.queues)
 }
 
-// CloseIdle closes the queues that are not busy.
-func (c *Consumer) CloseIdle() { c.closeIdle(0) }
+// CloseIdle closes the queues that are not busy, and returns their number.
+func (c *Consumer) CloseIdle() (idle int) {
+	c.mu.Lock()
+	for _, q := range c.queues {
+		if q.idle(0) {
+			idle++
+		}
+	}
+	c.mu.Unlock()
+	c.closeIdle(0)
+	return idle
+}
 
 // HeldBytes returns the memory held by received messages.
 func (c *Consumer) HeldBytes() int64 { return c.memory.used.Load() }

@@ -100,6 +100,14 @@ func (f *faults) topic() string {
 	}
 }
 
+// partition returns a partition that the topic probably has. A journal has only one.
+func (f *faults) partition(path string) int64 {
+	if strings.HasPrefix(path, stateRoot) {
+		return 0
+	}
+	return f.rnd.Int64N(4)
+}
+
 func (f *faults) one(ctx context.Context) {
 	w, rnd := f.w, f.rnd
 	if w.plan.drops && rnd.IntN(8) == 0 {
@@ -124,7 +132,7 @@ func (f *faults) one(ctx context.Context) {
 	if rnd.IntN(12) == 0 {
 		g, _ := w.pick(rnd)
 		w.h.note("close idle queues of %s", g.name)
-		g.consumer.CloseIdle()
+		w.hit("close idle queues", "", g.consumer.CloseIdle())
 		return
 	}
 	switch rnd.IntN(36) {
@@ -134,8 +142,10 @@ func (f *faults) one(ctx context.Context) {
 		_ = w.control.RestartBalancer(q.topic, shared) // there may be no reader
 		return
 	case 1, 2:
-		path, partition, silently := f.topic(), rnd.Int64N(4), rnd.IntN(2) == 0
-		w.h.note("restart partition %d of %s, silently: %v: %d writers", partition, path, silently, w.control.RestartPartition(path, partition, silently))
+		path := f.topic()
+		partition, silently := f.partition(path), rnd.IntN(2) == 0
+		writers := w.hit("RestartPartition", path, w.control.RestartPartition(path, partition, silently))
+		w.h.note("restart partition %d of %s, silently: %v: %d writers", partition, path, silently, writers)
 		return
 	case 3, 4, 5:
 		f.refuse()
@@ -151,8 +161,7 @@ func (f *faults) one(ctx context.Context) {
 		w.h.note("rebalance %s", q.topic)
 		_ = w.control.Rebalance(q.topic, shared) // there may be no reader
 	case 3:
-		path := f.topic()
-		w.h.note("kill %d sessions of %s", w.control.KillSessions(path), path)
+		w.kill(f.topic())
 	case 4:
 		method := methods[rnd.IntN(len(methods))]
 		n := 1 + rnd.IntN(4)
@@ -169,7 +178,7 @@ func (f *faults) one(ctx context.Context) {
 	case 8:
 		i := f.gateway()
 		g := w.gateways[i]
-		g.wire.cut()
+		g.wire.cut("cut a link")
 		f.later(10*time.Second, "cut "+g.name, false, g.wire.mend)
 	case 9, 10:
 		i := f.gateway()
@@ -181,9 +190,8 @@ func (f *faults) one(ctx context.Context) {
 		f.later(most, "stall "+g.name, false, g.wire.stall())
 		if rnd.IntN(2) == 0 { // as the server does with a silent client
 			for _, q := range w.queues {
-				w.control.KillSessions(q.topic)
+				w.kill(q.topic)
 			}
-			w.h.note("kill the sessions of all topics")
 		}
 	case 11:
 		f.replace(rnd.IntN(2) == 0)
@@ -235,7 +243,7 @@ func (f *faults) silence() {
 	stream := []string{"StreamRead", "StreamWrite"}[f.rnd.IntN(2)]
 	switch f.rnd.IntN(4) {
 	case 0:
-		w.h.note("%d %s of %s go silent", w.control.Silence(stream, scope), stream, scope)
+		w.h.note("%d %s of %s go silent", w.hit("Silence", scope, w.control.Silence(stream, scope)), stream, scope)
 		return
 	case 1:
 		methods := []string{"StreamRead", "StreamWrite", "DescribeConsumer", "DescribeTopic", "CommitOffset"}
@@ -246,7 +254,7 @@ func (f *faults) silence() {
 		f.later(20*time.Second, fmt.Sprintf("silence after %d messages of a %s of %s", n, stream, scope), true, w.control.SilenceAfter(stream, scope, n))
 	}
 	if f.rnd.IntN(3) > 0 { // so that the fault hits an opening
-		w.h.note("kill %d sessions of %s", w.control.KillSessions(path), path)
+		w.kill(path)
 	}
 }
 
@@ -255,16 +263,22 @@ func (f *faults) refuse() {
 	w, path, n := f.w, f.topic(), 1+f.rnd.IntN(4)
 	switch f.rnd.IntN(3) {
 	case 0:
-		partition := f.rnd.Int64N(4)
-		w.h.note("forget %d producers of partition %d of %s", w.control.ForgetProducers(path, partition), partition, path)
+		partition := f.partition(path)
+		w.h.note("forget %d producers of partition %d of %s", w.hit("ForgetProducers", path, w.control.ForgetProducers(path, partition)), partition, path)
 	case 1:
 		w.h.note("no throughput for %d sessions", 2*n)
 		w.control.LimitThroughput("StreamWrite", n)
 		w.control.LimitThroughput("StreamRead", n)
 	case 2:
-		w.h.note("parents of %s do not tell of ids %d times", path, n)
-		w.control.LoseParents(path, n)
+		f.loseParents(n)
 	}
+}
+
+// loseParents fails lookups of deduplication IDs in parent partitions. Only the FIFO queue's writes have IDs.
+func (f *faults) loseParents(n int) {
+	path := f.w.queues[1].topic
+	f.w.h.note("the parents in %s fail %d lookups of IDs", path, n)
+	f.w.control.LoseParents(path, n)
 }
 
 func (f *faults) gateway() int { return f.rnd.IntN(len(f.w.gateways)) }
@@ -315,7 +329,7 @@ func (f *faults) crash(gateways bool) {
 func (f *faults) split() {
 	q := f.w.queues[f.rnd.IntN(len(f.w.queues))]
 	path := q.topic
-	if f.rnd.IntN(4) == 0 && !f.under("no "+q.dead) {
+	if f.rnd.IntN(4) == 0 && !f.under("DropTopic "+q.dead) {
 		path = q.dead
 	}
 	var active []int64
@@ -327,7 +341,14 @@ func (f *faults) split() {
 	id := active[f.rnd.IntN(len(active))]
 	stale := time.Duration(f.rnd.IntN(3)) * time.Second
 	f.w.control.StaleMaps(stale)
-	f.w.h.note("split %s partition %d, seen after %v: %v", path, id, stale, f.w.control.Split(path, id))
+	err := f.w.control.Split(path, id)
+	f.w.h.note("split %s partition %d, seen after %v: %v", path, id, stale, err)
+	if err == nil {
+		f.w.hit("Split", path, 1)
+		if q.fifo && f.rnd.IntN(2) == 0 {
+			f.loseParents(1 + f.rnd.IntN(4))
+		}
+	}
 }
 
 // under reports whether a fault is active.
@@ -347,12 +368,22 @@ func (f *faults) dropDead() {
 	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
 		f.w.t.Errorf("dropping %s: %v", q.dead, err)
 	}
-	f.later(20*time.Second, "no "+q.dead, false, func() { f.w.createTopic(q.dead, 1) })
+	f.breakDead(q, 20*time.Second, "DropTopic", func() { f.w.createTopic(q.dead, 1) })
 }
 
 // closed reports whether the dead-letter queue of q takes no messages at present.
 func (f *faults) closed(q *simQueue) bool {
-	return f.under("no consumer on "+q.dead) || f.under("no "+q.dead) || f.under("no codec of ours on "+q.dead)
+	_, broken := f.w.broken.Load(q.dead)
+	return broken
+}
+
+// breakDead records the fault of q's dead-letter topic, and repairs it later.
+func (f *faults) breakDead(q *simQueue, most time.Duration, fault string, repair func()) {
+	f.w.broken.Store(q.dead, fault)
+	f.later(most, fault+" "+q.dead, false, func() {
+		repair()
+		f.w.broken.Delete(q.dead)
+	})
 }
 
 // vanish temporarily makes a dead-letter queue stop being a queue, or reject all moved messages.
@@ -373,11 +404,11 @@ func (f *faults) vanish() {
 			alter(&Ydb_Topic.AlterTopicRequest{SetSupportedCodecs: &Ydb_Topic.SupportedCodecs{Codecs: codecs}})
 		}
 		take(codec.Gzip)
-		f.later(30*time.Second, "no codec of ours on "+q.dead, false, func() { take() })
+		f.breakDead(q, 30*time.Second, "SetSupportedCodecs", func() { take() })
 		return
 	}
 	alter(&Ydb_Topic.AlterTopicRequest{DropConsumers: []string{shared}})
-	f.later(30*time.Second, "no consumer on "+q.dead, false, func() {
+	f.breakDead(q, 30*time.Second, "DropConsumers", func() {
 		alter(&Ydb_Topic.AlterTopicRequest{AddConsumers: []*Ydb_Topic.Consumer{{Name: shared}}})
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testfault"
 	"sqsgate/internal/ydb"
 )
 
@@ -29,21 +30,26 @@ func TestSimulation(t *testing.T) {
 	if *simSeed != 0 {
 		first, count = *simSeed, 1
 	}
-	compared := 0
+	compared, ran := 0, 0
+	var hits testfault.Hits
 	for seed := first; seed < first+uint64(count); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { compared += simulate(t, seed) })
+			ran++
+			synctest.Test(t, func(t *testing.T) { compared += simulate(t, seed, &hits) })
 		})
 	}
 	if count >= 6 && compared == 0 {
 		t.Error("no machine was compared with its journal")
 	}
+	if ran >= 30 {
+		hits.Require(t, simFaults()...)
+	}
 }
 
 // simulate runs one seed. It returns how many machines were compared with their
 // journals.
-func simulate(t *testing.T, seed uint64) int {
-	w := newWorld(t, seed)
+func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
+	w := newWorld(t, seed, hits)
 	source := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
 	ctx, cancel := context.WithTimeout(context.Background(), w.plan.duration)
 	var clients sync.WaitGroup

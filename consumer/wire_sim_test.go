@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -21,25 +22,30 @@ import (
 type wire struct {
 	conn func() *ydb.Conn // the server is replaced after a crash
 	tap  tap
+	// hit is called for each message that a fault of the wire holds or fails, and uses for each request
+	// to a topic.
+	hit  func(fault string)
+	uses func(path string)
 
 	mu      sync.Mutex
 	down    bool
+	cause   string          // the fault that last cut the wire
 	life    context.Context // context of the open calls; a cut cancels it
 	kill    context.CancelFunc
 	stalled chan struct{} // closed when a stall ends; nil if not stalled
 }
 
 func newWire(conn func() *ydb.Conn, tap tap) *wire {
-	w := &wire{conn: conn, tap: tap}
+	w := &wire{conn: conn, tap: tap, hit: func(string) {}, uses: func(string) {}}
 	w.life, w.kill = context.WithCancel(context.Background())
 	return w
 }
 
 // cut ends all open calls. Nothing that the server sends on them arrives afterwards.
-func (w *wire) cut() {
+func (w *wire) cut(cause string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.down = true
+	w.down, w.cause = true, cause
 	w.kill()
 }
 
@@ -74,14 +80,16 @@ var errCut = status.Error(codes.Unavailable, "the wire is cut")
 func (w *wire) pass(ctx, life context.Context) error {
 	for {
 		w.mu.Lock()
-		gate := w.stalled
+		gate, cause := w.stalled, w.cause
 		w.mu.Unlock()
 		if life.Err() != nil {
+			w.hit(cause)
 			return errCut
 		}
 		if gate == nil {
 			return ctx.Err()
 		}
+		w.hit("stall a gateway")
 		select {
 		case <-gate:
 		case <-ctx.Done():
@@ -112,6 +120,9 @@ func invoke[C, Q, R any](ctx context.Context, w *wire, client C, in *Q, method f
 		return nil, err
 	}
 	defer cancel()
+	if request, ok := any(in).(interface{ GetPath() string }); ok {
+		w.uses(request.GetPath())
+	}
 	out, err := method(client, callCtx, in)
 	if err := w.pass(ctx, life); err != nil {
 		return nil, err
@@ -182,6 +193,7 @@ type wiredStream[Q, R any] struct {
 	w         *wire
 	ctx, life context.Context
 	cancel    func()
+	path      string // of a write session
 }
 
 // openWired opens a stream. Its context ends with the caller's or when the wire is cut.
@@ -201,6 +213,10 @@ func openWired[Q, R any, S stream[Q, R]](ctx context.Context, w *wire, open func
 func (s *wiredStream[Q, R]) Send(m Q) error {
 	if err := s.w.pass(s.ctx, s.life); err != nil {
 		return err
+	}
+	if write, ok := any(m).(*Ydb_Topic.StreamWriteMessage_FromClient); ok {
+		s.path = cmp.Or(write.GetInitRequest().GetPath(), s.path)
+		s.w.uses(s.path)
 	}
 	return s.stream.Send(m)
 }

@@ -18,6 +18,7 @@ import (
 
 	"sqsgate/cluster"
 	"sqsgate/consumer"
+	"sqsgate/internal/testfault"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -32,6 +33,7 @@ type world struct {
 	seed uint64
 	plan plan
 	h    *history
+	hits *testfault.Hits // of all seeds
 
 	fs      *vfs.MemFS
 	control *topicd.Control
@@ -44,6 +46,7 @@ type world struct {
 	gateways []*gateway
 	started  int
 	crashes  atomic.Int32
+	broken   sync.Map // the fault of each dead-letter topic that takes no messages
 }
 
 // plan holds the parameters that a seed determines at the start.
@@ -154,6 +157,7 @@ func (w *world) remake(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
 		w.t.Errorf("dropping %s: %v", q.topic, err)
 	}
+	w.hit("recreate a queue", "", 1)
 	by, late := rnd.IntN(len(w.gateways)), rnd.IntN(2) == 0
 	deleter := w.gateways[by]
 	removeJournal := func() {
@@ -241,10 +245,10 @@ func (q *simQueue) current() consumer.Spec {
 	return of
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
+func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
 	rnd := rand.New(rand.NewPCG(seed, 0))                                                 //nolint:gosec // not for security
 	w := &world{t: t, seed: seed, plan: newPlan(rnd, rand.New(rand.NewPCG(seed, 1<<32))), //nolint:gosec // not for security
-		h: newHistory(), fs: vfs.NewCrashableMem()}
+		h: newHistory(), hits: hits, fs: vfs.NewCrashableMem()}
 	// The cloud profile rejects high write speeds, and the simulation sends little.
 	profiles := []topicd.Profile{topicd.ProfileNewest, topicd.ProfileNewest, topicd.Profile253, topicd.Profile251, topicd.ProfileStrict}
 	w.profile = profiles[seed%uint64(len(profiles))]
@@ -264,6 +268,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 // boot starts a topic server on the disk.
 func (w *world) boot() {
 	w.control = topicd.NewControl()
+	w.control.OnHit(w.serverHit)
 	server, err := topicd.New(topicd.Options{
 		FS: w.fs, Control: w.control, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
 	})
@@ -282,6 +287,7 @@ func (w *world) addGateway() {
 	w.started++
 	g := &gateway{name: fmt.Sprintf("gw%d", w.started)}
 	g.wire = newWire(w.conn.Load, tap{w.h, g.name})
+	g.wire.hit, g.wire.uses = func(fault string) { w.hit(fault, "", 1) }, w.used
 	var err error
 	if g.pool, err = partition.New(partition.Options{Topics: g.wire.topics(), Producers: 2, IdleTimeout: time.Hour, NewIDs: w.plan.newIDs}); err != nil {
 		w.t.Fatal(err)
@@ -355,7 +361,7 @@ func (g *gateway) stop(graceful bool) {
 	if graceful {
 		g.leave(ctx)
 	} else {
-		g.wire.cut()
+		g.wire.cut("kill a gateway")
 		cancel()
 	}
 	// A Close timeout is not a failure, because a stop that takes too long is aborted.
@@ -376,7 +382,7 @@ func (w *world) crash(rnd *rand.Rand, gateways bool) {
 	w.mu.Unlock()
 	// Responses are stopped before the disk is captured, so everything that was acknowledged is on it.
 	for _, g := range all {
-		g.wire.cut()
+		g.wire.cut("power failure")
 	}
 	disk := w.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rnd.IntN(101), RNG: rnd})
 	_ = w.shutDown() // its disk is discarded

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testfault"
 	"sqsgate/internal/ydb"
 )
 
@@ -34,15 +35,22 @@ var (
 // stay true: a created queue keeps its topic and journal until it is deleted, and a deleted queue
 // loses both and does not reappear.
 func TestSimulation(t *testing.T) {
+	var hits testfault.Hits
+	ran := 0
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed).run() })
+			ran++
+			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits).run() })
 		})
+	}
+	if ran >= 40 {
+		hits.Require(t, "stall before a stream", "stall before a request", "stall before a response", "restart during a call")
 	}
 }
 
 type simulation struct {
 	*server
+	hits     *testfault.Hits // of all seeds
 	mu       sync.Mutex
 	rnd      *rand.Rand
 	gateways []*simGateway
@@ -62,8 +70,8 @@ type simGateway struct {
 	until   time.Time // it is held up
 }
 
-func newSimulation(t *testing.T, seed uint64) *simulation {
-	w := &simulation{server: newServer(t), rnd: rand.New(rand.NewPCG(seed, 1)), began: time.Now()} //nolint:gosec // not for security
+func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
+	w := &simulation{server: newServer(t), hits: hits, rnd: rand.New(rand.NewPCG(seed, 1)), began: time.Now()} //nolint:gosec // not for security
 	for i := range 2 + w.roll(2) {
 		g := &simGateway{w: w, name: fmt.Sprint("g", i)}
 		g.start()
@@ -135,7 +143,7 @@ type heldUp struct {
 }
 
 func (h *heldUp) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	if err := h.wait(ctx); err != nil {
+	if err := h.wait(ctx, "stream"); err != nil {
 		return nil, err
 	}
 	return h.cc.NewStream(inDatabase(ctx), desc, method, opts...)
@@ -145,7 +153,7 @@ func inDatabase(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "x-ydb-database", "/local")
 }
 
-func (h *heldUp) wait(ctx context.Context) error {
+func (h *heldUp) wait(ctx context.Context, before string) error {
 	for {
 		h.g.mu.Lock()
 		d := time.Until(h.g.until)
@@ -153,6 +161,7 @@ func (h *heldUp) wait(ctx context.Context) error {
 		if d <= 0 {
 			return ctx.Err()
 		}
+		h.g.w.hits.Add("stall before a "+before, 1)
 		elapse(d)
 	}
 }
@@ -161,11 +170,11 @@ func (h *heldUp) Invoke(ctx context.Context, method string, args, reply any, opt
 	if h.g.w.roll(10) == 0 { // held up here, just before the call
 		h.g.holdUp(time.Duration(h.g.w.roll(8000)) * time.Millisecond)
 	}
-	if err := h.wait(ctx); err != nil {
+	if err := h.wait(ctx, "request"); err != nil {
 		return err
 	}
 	err := h.cc.Invoke(inDatabase(ctx), method, args, reply, opts...)
-	if held := h.wait(ctx); err == nil {
+	if held := h.wait(ctx, "response"); err == nil {
 		err = held
 	}
 	return err
@@ -285,6 +294,7 @@ func (c *simClient) create() (catalog.Queue, bool) {
 			here, life := g.now()
 			ctx, cancel := context.WithTimeout(life, 10*time.Second)
 			defer cancel()
+			defer c.w.countRestart(life)()
 			q, _, err := here.Create(ctx, catalog.CreateRequest{Name: c.name})
 			c.w.note("create %s at %s: %x, %v", c.name, g.name, q.Incarnation, err)
 			if err == nil {
@@ -301,6 +311,14 @@ func (c *simClient) create() (catalog.Queue, bool) {
 	}
 	c.w.t.Errorf("%s cannot be created", c.name)
 	return catalog.Queue{}, false
+}
+
+// countRestart counts a hit if a gateway's life ends before done is called.
+func (w *simulation) countRestart(life context.Context) (done func() bool) {
+	if life.Err() != nil {
+		return func() bool { return false }
+	}
+	return context.AfterFunc(life, func() { w.hits.Add("restart during a call", 1) })
 }
 
 // await waits for the result of a create, or until another gateway has the queue.
@@ -356,6 +374,7 @@ func (c *simClient) delete(q catalog.Queue) {
 			here, life := g.now()
 			ctx, cancel := context.WithTimeout(life, 10*time.Second)
 			defer cancel()
+			defer c.w.countRestart(life)()
 			_, err := here.Delete(ctx, c.name)
 			c.w.note("delete %s at %s: %v", c.name, g.name, err)
 			done <- err

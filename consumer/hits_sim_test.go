@@ -1,0 +1,53 @@
+package consumer_test
+
+import (
+	"fmt"
+	"strings"
+
+	"sqsgate/topicd"
+)
+
+// simFaults lists the kinds of faults that the default seeds must make take effect.
+func simFaults() []string {
+	kinds := []string{
+		"Fail", "Delay", "LimitThroughput", "Rebalance queue", "RestartBalancer queue", "LoseParents queue", "Split queue", "StaleMaps queue",
+		"cut a link", "stall a gateway", "kill a gateway", "power failure", "close idle queues",
+		"recreate a queue", "DropTopic dead-letter queue", "DropConsumers dead-letter queue", "SetSupportedCodecs dead-letter queue",
+	}
+	for _, fault := range []string{"KillSessions", "HoldAcks", "RestartPartition", "ForgetProducers", "Silence", "SilenceAfter", "Stall", "RejectWrite"} {
+		kinds = append(kinds, fault+" queue", fault+" journal")
+	}
+	return kinds
+}
+
+// hit counts n calls or sessions that a fault has affected, and returns n. path is the fault's topic or
+// directory, or "" if it has none.
+func (w *world) hit(fault, path string, n int) int {
+	switch {
+	case path == "":
+	case strings.HasPrefix(path, stateRoot):
+		fault += " journal"
+	case strings.HasPrefix(path, "/local/dead-"):
+		fault += " dead-letter queue"
+	default:
+		fault += " queue"
+	}
+	if n > 0 {
+		w.hits.Add(fault, n)
+	}
+	return n
+}
+
+func (w *world) serverHit(h topicd.Hit) { w.hit(h.Fault, h.Path, 1) }
+
+// used counts a gateway's request to a dead-letter topic that a fault has broken.
+func (w *world) used(path string) {
+	if fault, ok := w.broken.Load(path); ok {
+		w.hit(fmt.Sprint(fault), path, 1)
+	}
+}
+
+// kill ends the sessions of a topic.
+func (w *world) kill(path string) {
+	w.h.note("kill %d sessions of %s", w.hit("KillSessions", path, w.control.KillSessions(path)), path)
+}
