@@ -42,7 +42,7 @@ func (n *network) reject(a, b string, rejects bool) {
 }
 
 func (n *network) listen(name string) net.Listener {
-	lis := bufconn.Listen(1 << 20)
+	lis := bufconn.Listen(64 << 10)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.ports[name] = lis
@@ -77,7 +77,8 @@ func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
 	}
 	w := &wiredConn{Conn: conn, there: there, back: back}
 	w.open, w.end = context.WithCancel(context.Background())
-	context.AfterFunc(there.now(), func() { _ = w.Close() })
+	detach := context.AfterFunc(there.now(), func() { _ = w.Close() })
+	context.AfterFunc(w.open, func() { detach() }) // frees the buffers of a closed connection
 	return w, nil
 }
 

@@ -140,7 +140,7 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 			served := make(chan error, 1)
 			ctx, cancel := context.WithCancel(stream.Context())
 			defer cancel()
-			gated := &gatedStream{ServerStream: stream, g: b.g, ctx: ctx, life: life}
+			gated := &gatedStream{ServerStream: stream, g: b.g, ctx: ctx, life: life, sending: make(chan struct{}, 1)}
 			go func() { served <- serve(srv, gated) }()
 			select {
 			case err := <-served:
@@ -153,6 +153,9 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 				return err
 			case <-life.Done():
 				b.g.broken.Add(1)
+				// Ending a stream waits for a send in progress on a mutex, which would stop virtual time.
+				gated.sending <- struct{}{}
+				<-gated.sending
 				return errGateCut
 			}
 		}
@@ -166,6 +169,7 @@ type gatedStream struct {
 	ctx, life  context.Context
 	path       string // of the init request, which precedes all other messages
 	overloaded atomic.Bool
+	sending    chan struct{} // full during a send
 }
 
 // Context ends with the life of the gate.
@@ -179,6 +183,8 @@ func (s *gatedStream) SendMsg(m any) error {
 	if err := cmp.Or(s.g.inspect(s.ctx, s.path, m), s.g.pass(s.ctx, s.life)); err != nil {
 		return err
 	}
+	s.sending <- struct{}{}
+	defer func() { <-s.sending }()
 	return s.ServerStream.SendMsg(m)
 }
 
