@@ -150,6 +150,9 @@ func (f *faults) one(ctx context.Context) {
 	case 3, 4, 5:
 		f.refuse()
 		return
+	case 6, 7:
+		f.vanish()
+		return
 	}
 	switch rnd.IntN(16) {
 	case 0, 1:

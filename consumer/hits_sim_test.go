@@ -7,6 +7,9 @@ import (
 	"sqsgate/topicd"
 )
 
+// simSeedsToHit is the smallest run in which every kind of fault must take effect.
+const simSeedsToHit = 30
+
 // simFaults lists the kinds of faults that the default seeds must make take effect.
 func simFaults() []string {
 	kinds := []string{

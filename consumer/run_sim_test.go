@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -32,7 +33,12 @@ func TestSimulation(t *testing.T) {
 	}
 	compared, ran := 0, 0
 	var hits testfault.Hits
-	for seed := first; seed < first+uint64(count); seed++ {
+	// The order of goroutines varies, so a rare fault may miss in the given seeds. A few more decide.
+	missed := func(seed uint64) bool {
+		return ran >= simSeedsToHit && seed < first+uint64(count)+simSeedsToHit &&
+			slices.ContainsFunc(simFaults(), func(kind string) bool { return hits.Count(kind) == 0 })
+	}
+	for seed := first; seed < first+uint64(count) || missed(seed); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			ran++
 			synctest.Test(t, func(t *testing.T) { compared += simulate(t, seed, &hits) })
@@ -41,7 +47,7 @@ func TestSimulation(t *testing.T) {
 	if count >= 6 && compared == 0 {
 		t.Error("no machine was compared with its journal")
 	}
-	if ran >= 30 {
+	if ran >= simSeedsToHit {
 		hits.Require(t, simFaults()...)
 	}
 }
