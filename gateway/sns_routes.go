@@ -2,10 +2,10 @@ package gateway
 
 import (
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/query"
+	"sqsgate/gateway/internal/sns/protocol"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/query"
 	"sqsgate/internal/sns"
-	"sqsgate/internal/sns/protocol"
 	"sqsgate/internal/sns/topics"
 )
 

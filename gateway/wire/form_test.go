@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/query"
+	"sqsgate/gateway/internal/query"
 )
 
 func queryInput(t testing.TB, body string) *Input {

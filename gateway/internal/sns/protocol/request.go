@@ -2,7 +2,7 @@ package protocol
 
 import (
 	"sqsgate/gateway/api"
-	"sqsgate/internal/query"
+	"sqsgate/gateway/internal/query"
 	"sqsgate/internal/sns"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/query"
+	"sqsgate/gateway/internal/query"
 	"sqsgate/internal/sns"
 )
 
