@@ -8,7 +8,7 @@ import (
 	"slices"
 	"syscall"
 
-	"sqsgate/internal/migrate"
+	"sqsgate/cmd/internal/migrate"
 )
 
 // importCommand translates files itself, and leaves endpoints to sqsimport, which links the AWS SDK.

@@ -19,8 +19,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
-	"sqsgate/internal/migrate"
 )
 
 const (

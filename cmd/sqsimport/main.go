@@ -12,7 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"sqsgate/internal/migrate"
+	"sqsgate/cmd/internal/migrate"
 )
 
 func main() {

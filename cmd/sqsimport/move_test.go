@@ -18,8 +18,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
+	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
-	"sqsgate/internal/migrate"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

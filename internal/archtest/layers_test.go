@@ -17,8 +17,8 @@ type layer struct {
 
 // The order follows docs/architecture.md. Imports point down, or sideways to a leaf, never up.
 var layers = []layer{
-	{"cmd/sqsgate", []string{"config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
-	{"cmd/sqsimport", []string{"gateway/api", "internal/migrate"}, "a client of two SQS endpoints"},
+	{"cmd/sqsgate", []string{"cmd/internal", "config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
+	{"cmd/sqsimport", []string{"gateway/api", "cmd/internal/migrate"}, "a client of two SQS endpoints"},
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/retry", "internal/testca", "internal/uplot", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
@@ -33,7 +33,7 @@ var layers = []layer{
 
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
 	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
-	{"internal/migrate", []string{"gateway/api", "internal/human", "internal/sns"}, "translates the configuration of other servers"},
+	{"cmd/internal/migrate", []string{"gateway/api", "internal/human", "internal/sns"}, "translates the configuration of other servers"},
 	{"internal/sns/entry", nil, "a leaf"},
 	{"internal/sns/relay", []string{"codec"}, "what the shared consumer knows of a subscription"},
 	{"internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},
