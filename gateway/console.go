@@ -9,10 +9,23 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/console"
 )
+
+type (
+	// Console is the web console, which the admin port serves.
+	Console = console.Console
+	// ConsoleOptions configures NewConsole, which sets Gateway and Catalog.
+	ConsoleOptions = console.Options
+)
+
+// NewConsole returns the server's web console. The caller closes it.
+func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
+	opts.Gateway, opts.Catalog = s.Console(), s.opts.Catalog
+	return console.New(opts)
+}
 
 // consoleView implements console.Gateway.
 type consoleView struct {

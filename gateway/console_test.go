@@ -24,8 +24,8 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/console"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/console"
 	"sqsgate/topicd"
 )
 
@@ -38,8 +38,7 @@ type visitor struct {
 
 func (s *stack) visit(opts console.Options) *visitor {
 	s.t.Helper()
-	opts.Gateway, opts.Catalog = s.edge.Console(), s.catalog
-	c, err := console.New(opts)
+	c, err := s.edge.NewConsole(opts)
 	must(s.t, err)
 	s.t.Cleanup(c.Close)
 	h, err := admin.New(admin.Options{Console: c, Local: true, Token: opts.Token, Audit: opts.Audit})

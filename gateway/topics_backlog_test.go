@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/console"
+	"sqsgate/gateway/internal/console"
 )
 
 // The publications are more than five minutes apart, or in different topics, but they reach the queue together.

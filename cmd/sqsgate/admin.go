@@ -7,7 +7,6 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
-	"sqsgate/internal/console"
 )
 
 // assembleAdmin creates the server of the admin port, with the console unless it is turned off.
@@ -27,8 +26,8 @@ func (p *gatewayProcess) assembleAdmin() (err error) {
 		ClientCertificate: p.cfg.AdminTLS.ClientCA != "",
 	}
 	if !p.cfg.Console.Off {
-		p.console, err = console.New(console.Options{
-			Gateway: p.edge.Console(), Catalog: p.catalog, Checks: opts.Checks, Unserved: opts.Queues,
+		p.console, err = p.edge.NewConsole(gateway.ConsoleOptions{
+			Checks: opts.Checks, Unserved: opts.Queues,
 			Token: opts.Token, ReadOnly: p.cfg.Console.ReadOnly, Version: versionLine(), Audit: p.audit, Logger: p.log,
 		})
 		if err != nil {

@@ -21,7 +21,6 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/peer"
-	"sqsgate/internal/console"
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -69,7 +68,7 @@ type gatewayProcess struct {
 	moves      *movetask.Runner
 	edge       *gateway.Server
 	depth      *gateway.DepthMetrics
-	console    *console.Console
+	console    *gateway.Console
 	tracer     *tracing.Tracer
 	membership *membership // nil with the embedded server
 	declared   []gateway.Declaration

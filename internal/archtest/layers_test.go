@@ -44,7 +44,7 @@ var layers = []layer{
 	{"internal/sns/filter", []string{"codec"}, "the pure filter policies of subscriptions"},
 	{"internal/sns/notification", []string{"codec", "internal/sns/filter"}, "the pure conversion of publications into messages"},
 	{"internal/tracing", []string{"internal/repeats"}, "exports traces"},
-	{"internal/console", []string{"gateway/admin", "gateway/api", "gateway/catalog", "consumer", "internal/audit", "internal/human", "internal/sns/topics", "internal/uplot"}, "the web console; it is given the gateway as an interface"},
+	{"gateway/internal/console", []string{"gateway/admin", "gateway/api", "gateway/catalog", "consumer", "internal/audit", "internal/human", "internal/sns/topics", "internal/uplot"}, "the web console; it is given the gateway as an interface"},
 	{"internal/uplot", nil, "a leaf"},
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},
