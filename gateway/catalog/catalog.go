@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/internal/repeats"
-	"sqsgate/internal/retry"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
@@ -39,6 +38,7 @@ type Catalog struct {
 	caughtUp chan struct{} // closed when the log has been read to its end once and the settings match
 	readOnly bool          // the log belongs to another deployment
 	trySnap  chan struct{}
+	behind   chan struct{}  // signals that expected is beyond position
 	topics   ydb.TopicMaker // creates the topics of queues
 	tailLine repeats.Line   // used only by the tail goroutine
 	limits   atomic.Pointer[Limits]
@@ -53,6 +53,7 @@ type Catalog struct {
 	state     *state
 	admission admission
 	position  int64 // offset of the next record
+	expected  int64 // the highest position that the log is known to have
 	down      error // why the log is not being followed, nil while it is
 	policy    snapshotPolicy
 	reserved  reserved
@@ -82,7 +83,7 @@ func New(o Options) (*Catalog, error) {
 		appender: newAppender(o.Topics, log, producer, o.Logger),
 		logger:   o.Logger, metrics: m,
 		keys:     keyLock{held: map[string]*keyHolder{}},
-		caughtUp: make(chan struct{}), trySnap: make(chan struct{}, 1),
+		caughtUp: make(chan struct{}), trySnap: make(chan struct{}, 1), behind: make(chan struct{}, 1),
 		state: newState(n), down: errStarting, dropsRead: map[string]time.Time{},
 		hidden: map[string]string{}, missing: map[string]*missing{}, unchecked: map[string]unchecked{},
 	}
@@ -240,18 +241,6 @@ func (c *Catalog) Codecs(ctx context.Context, name string) ([]int32, error) {
 // complete view as of some point in time, even if the server has become unreachable since.
 // It returns ErrUnavailable if ctx ends first.
 func (c *Catalog) Await(ctx context.Context) error { return c.await(ctx) }
-
-// awaitRetry is the polling interval of AwaitPosition.
-const awaitRetry = time.Millisecond
-
-// Position returns the offset of the next record to be read from the log.
-func (c *Catalog) Position() int64 { return c.at() }
-
-// AwaitPosition waits until Position reaches offset or ctx ends.
-func (c *Catalog) AwaitPosition(ctx context.Context, offset int64) {
-	for c.at() < offset && retry.Wait(ctx, awaitRetry, nil) {
-	}
-}
 
 func (c *Catalog) known(name string) (entry, bool) {
 	c.mu.RLock()

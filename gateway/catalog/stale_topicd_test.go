@@ -363,3 +363,40 @@ func TestRollbackSparesACompletedEntry(t *testing.T) {
 		}
 	})
 }
+
+// One description of the previous topic at the path must not delete an SNS topic and its subscriptions.
+func TestStaleDescriptionDeletesNothing(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		name := snsentry.Topic("t")
+		path := s.createWith(c, name, nil).Topic
+		previous, err := s.topics.DescribeTopic(s.ctx(), &Ydb_Topic.DescribeTopicRequest{Path: path})
+		s.must(err)
+		s.must(c.SNS().Delete(s.ctx(), name))
+		elapse(time.Second)
+		s.createWith(c, name, nil)
+		s.once("DescribeTopic", path, topicd.Fault{Answer: previous})
+		if err := c.SNS().Check(s.ctx(), name); !errors.Is(err, catalog.ErrNotFound) {
+			t.Errorf("with the stale description: %v", err)
+		}
+		s.must(c.SNS().Check(s.ctx(), name))
+	})
+}
+
+// Another gateway reports a change, and gives up waiting for this one after a moment.
+func TestSessionThatWithholdsAReportedChangeIsReplaced(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		b, _ := s.gateway(nil)
+		s.createWith(b, "q", attributes{unread: "60"})
+		s.control.Silence("StreamRead", logPath)
+		a, _ := s.gateway(nil)
+		s.set(a, "q", unread, "3600")
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		b.AwaitPosition(ctx, a.Position())
+		elapse(4 * time.Second)
+		if q, _ := b.Look("q"); q.Attributes[unread] != "3600" {
+			t.Errorf("the attributes are still %v", q.Attributes)
+		}
+	})
+}

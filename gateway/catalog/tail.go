@@ -26,8 +26,9 @@ var (
 // tail reads and applies the log until ctx ends.
 func (c *Catalog) tail(ctx context.Context) {
 	based := false // an initial state has been loaded
+	replacedAt := int64(-1)
 	for failures := 0; ; failures++ {
-		caughtUp, err := c.follow(ctx, &based)
+		caughtUp, err := c.followWatched(ctx, &based, &replacedAt)
 		if ctx.Err() != nil {
 			c.setDown(ctx.Err())
 			return
