@@ -29,7 +29,7 @@ type server struct {
 	root string
 	// database is the path of the database, which must not be created as a directory.
 	database string
-	// alters serializes the alters of each topic. It is nil in a server that is not made by newServer.
+	// alters serializes the alters of each topic.
 	alters *keyLock
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/proto"
 
 	"sqsgate/internal/ydb"
 )
@@ -66,13 +65,11 @@ func (s server) alterOnce(ctx context.Context, req *Ydb_Topic.AlterTopicRequest)
 
 // exclusively runs f while no other alter of this gateway is in flight for the topic.
 func (s server) exclusively(ctx context.Context, topic string, f func() error) error {
-	if s.alters != nil {
-		unlock, err := s.alters.lock(ctx, topic)
-		if err != nil {
-			return unavailable(err)
-		}
-		defer unlock()
+	unlock, err := s.alters.lock(ctx, topic)
+	if err != nil {
+		return unavailable(err)
 	}
+	defer unlock()
 	return f()
 }
 
@@ -88,19 +85,8 @@ func (s server) sendAlter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest)
 	return err
 }
 
-// Alter sends a request of the TopicMaker, which only ever raises retention. Another alter may have
-// raised it further since the TopicMaker described the topic, and that must not be undone.
 func (m topicMaker) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	if req.GetSetRetentionPeriod() == nil {
-		return m.alter(ctx, req)
-	}
-	return m.change(ctx, req.GetPath(), func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
-		raise := proto.CloneOf(req)
-		if t.GetRetentionPeriod().AsDuration() >= req.GetSetRetentionPeriod().AsDuration() {
-			raise.SetRetentionPeriod = nil
-		}
-		return raise, nil
-	})
+	return m.alter(ctx, req)
 }
 
 // retryChanging turns the error for a concurrently altered topic into ErrUnavailable.

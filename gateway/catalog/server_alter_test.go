@@ -68,8 +68,11 @@ func TestLoserOfAlterRaceKeepsLongerRetention(t *testing.T) {
 	for _, behind := range []time.Duration{200 * time.Millisecond, 800 * time.Millisecond} { // OVERLOADED, PRECONDITION_FAILED
 		withSlowAlters(t, func(t *testing.T, winner, loser server, _ *topicd.Control) {
 			raise := func(s server, consumer string, d time.Duration) {
-				err := topicMaker{s}.Alter(t.Context(), &Ydb_Topic.AlterTopicRequest{
-					Path: alteredTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}}, SetRetentionPeriod: durationpb.New(d),
+				err := s.change(t.Context(), alteredTopic, func(now *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+					return &Ydb_Topic.AlterTopicRequest{
+						Path: alteredTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}},
+						SetRetentionPeriod: durationpb.New(max(d, now.GetRetentionPeriod().AsDuration())),
+					}, nil
 				})
 				if err != nil {
 					t.Error(err)
