@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/topicd"
 )
@@ -93,5 +94,21 @@ func TestConsumerLimitIsOverLimit(t *testing.T) {
 		if got := s.sns("ListSubscriptions").texts["SubscriptionArn"]; len(got) != 1 {
 			t.Errorf("subscriptions after the rollback: %q", got)
 		}
+	})
+}
+
+// YDB rejects reserved storage on a topic with autopartitioning, so trying it would only cost calls.
+func TestQueueNeverAsksForReservedStorage(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{profile: topicd.ProfileStrict, log: new(logLines)}, func(t *testing.T, s *stack) {
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			create, _ := p.Message.(*Ydb_Topic.CreateTopicRequest)
+			alter, _ := p.Message.(*Ydb_Topic.AlterTopicRequest)
+			if p.Path == "/local/q" && create.GetRetentionStorageMb()+alter.GetSetRetentionStorageMb() > 0 {
+				t.Errorf("%s reserves storage", p.Method)
+			}
+			return topicd.Fault{}
+		})
+		s.sendAndReceive(s.create("q", nil))
 	})
 }

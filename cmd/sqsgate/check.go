@@ -10,7 +10,7 @@ import (
 // checkCommand takes the settings of serve and starts nothing.
 type checkCommand struct {
 	config.Config
-	Offline bool `name:"offline" help:"Validate only the settings. By default, check also tests the listen addresses and directories and, with --ydb, the database, by creating and dropping topics under the state root."`
+	Offline bool `name:"offline" help:"Validate only the settings. By default, check also tests the listen addresses and directories and, with --ydb, the database, by creating and dropping topics and a coordination node under the state root."`
 }
 
 // Run prints the settings that serve would use as YAML, and the features of the --ydb database as

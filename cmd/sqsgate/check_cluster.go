@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -51,69 +52,12 @@ func checkCluster(ctx context.Context, cfg config.Config, out io.Writer) (err er
 	return nil
 }
 
-// dial opens the connection to the cluster of --ydb.
-func dial(ctx context.Context, cfg config.Config, log *slog.Logger) (*ydb.Conn, error) {
-	conn, err := ydb.Dial(ctx, clusterOptions(cfg, log))
-	if err != nil {
-		return nil, &config.Error{Key: "ydb", Value: cfg.YDB, Err: err}
-	}
-	return conn, nil
-}
-
-func clusterOptions(cfg config.Config, log *slog.Logger) ydb.Options {
-	return ydb.Options{
-		DSN:       cfg.YDB,
-		User:      cfg.YDBUser,
-		Password:  string(cfg.YDBPassword),
-		Token:     string(cfg.YDBToken),
-		TokenFile: cfg.YDBTokenFile,
-		CAFile:    cfg.YDBCAFile,
-		Logger:    log,
-
-		PasswordFile:          cfg.YDBPasswordFile,
-		ServiceAccountKey:     string(cfg.YDBSAKey),
-		ServiceAccountKeyFile: cfg.YDBSAKeyFile,
-		IAMEndpoint:           cfg.YDBIAMEndpoint,
-		Metadata:              cfg.YDBMetadataCredentials,
-		MetadataURL:           cfg.YDBMetadataURL,
-		OAuth2KeyFile:         cfg.YDBOAuth2KeyFile,
-		CertFile:              cfg.YDBClientCertFile,
-		KeyFile:               cfg.YDBClientKeyFile,
-		Balancer:              ydb.Balancer(cfg.YDBBalancer),
-	}
-}
-
-// connectTimeout bounds the wait for the first connection.
-const connectTimeout = 5 * time.Second
-
-// connected waits for the connection.
-func connected(ctx context.Context, conn *ydb.Conn) error {
-	timeout := time.NewTimer(connectTimeout)
-	defer timeout.Stop()
-	again := time.NewTicker(50 * time.Millisecond)
-	defer again.Stop()
-	for {
-		err := conn.Ready()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-again.C:
-		case err := <-conn.LoginRejected():
-			return err
-		case <-timeout.C:
-			return fmt.Errorf("cannot connect within %v: %w", connectTimeout, err)
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
 // probe tests a database.
 type probe struct {
 	conn  *ydb.Conn
 	dir   string // directory of the temporary topics
 	count int
+	node  string // the temporary coordination node; "" if there is none
 	// exceeded is the first response that reported a limit or a spent quota. The rows after it say
 	// nothing about the cluster's features.
 	exceeded error
@@ -140,6 +84,10 @@ func (p *probe) run(ctx context.Context) (err error) {
 	p.speeds(ctx)
 	if err = p.retention(ctx); err == nil {
 		err = p.queue(ctx)
+	}
+	if err == nil {
+		p.consumers(ctx)
+		err = p.coordination(ctx)
 	}
 	if p.exceeded != nil {
 		return fmt.Errorf("a database limit or quota does not allow the test topics: %w", p.exceeded)
@@ -170,10 +118,7 @@ func (p *probe) create(ctx context.Context, change func(*Ydb_Topic.CreateTopicRe
 	}
 	change(req)
 	err := withinQuota(ctx, p.conn.Topics().CreateTopic, req)
-	switch {
-	case ydb.OverLimit(err) || ydb.OverSchemaQuota(err):
-		p.exceeded = cmp.Or(p.exceeded, err)
-	case !ydb.SettingsRefused(err): // the topic may exist even if the call failed
+	if !p.noteExceeded(err) && !ydb.Is(err, Ydb.StatusIds_BAD_REQUEST) { // the topic may exist even if the call failed
 		p.count++
 	}
 	if err != nil {
@@ -182,6 +127,15 @@ func (p *probe) create(ctx context.Context, change func(*Ydb_Topic.CreateTopicRe
 	t, err := p.describe(ctx, req.GetPath())
 	p.usage.serverless = p.usage.serverless || t.GetMeteringMode() != Ydb_Topic.MeteringMode_METERING_MODE_UNSPECIFIED
 	return t, err
+}
+
+// noteExceeded reports whether err is a limit of the database or a spent quota, and keeps the first.
+func (p *probe) noteExceeded(err error) bool {
+	if !ydb.OverLimit(err) && !ydb.OverSchemaQuota(err) {
+		return false
+	}
+	p.exceeded = cmp.Or(p.exceeded, err)
+	return true
 }
 
 func (p *probe) describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
@@ -234,23 +188,21 @@ func (p *probe) retention(ctx context.Context) error {
 	if periodErr != nil {
 		uses = "queues, in place of availability periods"
 	}
-	var errs []error
-	for _, r := range []struct {
-		name   string
-		period time.Duration
-		mb     int64
-	}{{"retention of 4 days and an hour", 97 * time.Hour, 0}, {"retention of a week with 50 GiB reserved", 168 * time.Hour, 50 << 10}, {"retention of a day", 24 * time.Hour, 0}} {
+	retain := func(what, uses string, period time.Duration, mb int64) error {
 		_, err := p.create(ctx, func(req *Ydb_Topic.CreateTopicRequest) {
-			req.RetentionPeriod, req.RetentionStorageMb = durationpb.New(r.period), r.mb
+			req.RetentionPeriod, req.RetentionStorageMb = durationpb.New(period), mb
 		})
-		p.row(r.name, has(err), uses)
-		if err == nil {
-			uses = ""
-		}
-		errs = append(errs, err)
+		p.row("retention of "+what, has(err), uses)
+		return err
 	}
-	if periodErr != nil && errs[0] != nil && errs[1] != nil && errs[2] != nil {
-		return fmt.Errorf("the database cannot retain messages until they are received: %w", errors.Join(periodErr, errs[2]))
+	longErr := retain("4 days and an hour", uses, 97*time.Hour, 0)
+	if longErr == nil {
+		uses = ""
+	}
+	_ = retain("a week with 50 GiB reserved", "catalog and journals, as a last resort", 168*time.Hour, 50<<10) // the row reports it
+	dayErr := retain("a day", uses, 24*time.Hour, 0)
+	if periodErr != nil && longErr != nil && dayErr != nil {
+		return fmt.Errorf("the database cannot retain messages until they are received: %w", errors.Join(periodErr, dayErr))
 	}
 	return nil
 }
@@ -334,8 +286,13 @@ func (p *probe) clean(ctx context.Context) error {
 	defer cancel()
 	for n := range p.count {
 		err := withinQuota(ctx, p.conn.Topics().DropTopic, &Ydb_Topic.DropTopicRequest{Path: path.Join(p.dir, "topic"+strconv.Itoa(n+1))})
-		if err != nil && !ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
+		if err != nil && !ydb.Missing(err) {
 			return fmt.Errorf("dropping the test topics under %s: %w", p.dir, err)
+		}
+	}
+	if p.node != "" {
+		if err := withinQuota(ctx, p.conn.Coordination().DropNode, &Ydb_Coordination.DropNodeRequest{Path: p.node}); err != nil && !ydb.Missing(err) {
+			return fmt.Errorf("dropping %s: %w", p.node, err)
 		}
 	}
 	if err := withinQuota(ctx, p.conn.Scheme().RemoveDirectory, &Ydb_Scheme.RemoveDirectoryRequest{Path: p.dir}); err != nil {

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -58,5 +60,32 @@ func TestWrongPasswordEndsTheCommandAndLocksNobodyOut(t *testing.T) {
 	}
 	if status, output := runOn(t, cluster, "check", "--ydb-user=root", "--ydb-password=right"); status != exitOK {
 		t.Errorf("with the right password: exit status %d\n%s", status, output)
+	}
+}
+
+func TestCheckReportsCoordinationAndConsumers(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault                   func(*topicd.Control)
+		status                  int
+		coordination, consumers string
+	}{
+		"all features":   {func(*topicd.Control) {}, exitOK, "yes", "yes"},
+		"five consumers": {func(c *topicd.Control) { c.SetQuotas(topicd.Quotas{Consumers: 5}) }, exitOK, "yes", "no: .* limited for 5"},
+		"no nodes":       {func(c *topicd.Control) { c.Fail("CreateNode", 1, Ydb.StatusIds_UNSUPPORTED) }, exitUsage, "no: .*UNSUPPORTED", "yes"},
+		"no sessions":    {func(c *topicd.Control) { c.Fail("Session", 1, Ydb.StatusIds_UNAUTHORIZED) }, exitUsage, "no: .*UNAUTHORIZED", "yes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			control := topicd.NewControl()
+			cluster, server := startCluster(t, topicd.Options{Control: control, Profile: topicd.ProfileServerless})
+			c.fault(control)
+			status, output := runOn(t, cluster, "check", "--state-root=state")
+			rows := regexp.MustCompile(`(?m)^# 6 consumers per topic .*  ` + c.consumers + `.*\n# coordination nodes .*  ` + c.coordination)
+			if status != c.status || !rows.MatchString(output) {
+				t.Errorf("exit status %d, want %d\n%s", status, c.status, output)
+			}
+			if n := countPaths(t.Context(), ydb.InProcess("/local", server.Register)).paths; n != 1 {
+				t.Errorf("%d paths are left, want only the state root", n)
+			}
+		})
 	}
 }

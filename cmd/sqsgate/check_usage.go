@@ -61,7 +61,7 @@ func countPaths(ctx context.Context, conn *ydb.Conn) usage {
 }
 
 // withinQuota runs a schema operation, and retries while the quota is spent and the connection's
-// backoff is short. The check takes up to 18 operations, and a serverless database grants 30 a minute.
+// backoff is short. The check takes up to 22 operations, and a serverless database grants 30 a minute.
 func withinQuota[Request any, Response interface {
 	GetOperation() *Ydb_Operations.Operation
 }](ctx context.Context, call func(context.Context, Request, ...grpc.CallOption) (Response, error), req Request) error {

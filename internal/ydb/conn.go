@@ -26,12 +26,18 @@ func newConn(database string, cc grpc.ClientConnInterface, l *link) *Conn {
 	limiter := &schemaLimiter{ClientConnInterface: cc}
 	return &Conn{
 		database: database,
-		topics:   Ydb_Topic_V1.NewTopicServiceClient(limiter),
+		topics:   topicClient{Ydb_Topic_V1.NewTopicServiceClient(limiter), cc},
 		scheme:   Ydb_Scheme_V1.NewSchemeServiceClient(limiter),
 		tables:   Ydb_Table_V1.NewTableServiceClient(cc),
 		limiter:  limiter,
 		link:     l,
 	}
+}
+
+// topicClient is the generated client together with its connection, for the methods that it lacks.
+type topicClient struct {
+	Ydb_Topic_V1.TopicServiceClient
+	cc grpc.ClientConnInterface
 }
 
 // Topics returns the topic service. The caller must check the status in each response, because a

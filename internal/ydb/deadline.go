@@ -72,6 +72,7 @@ func timeoutOf(method string) time.Duration {
 		Ydb_Topic_V1.TopicService_AlterTopic_FullMethodName,
 		Ydb_Topic_V1.TopicService_DropTopic_FullMethodName,
 		Ydb_Coordination_V1.CoordinationService_CreateNode_FullMethodName,
+		Ydb_Coordination_V1.CoordinationService_DropNode_FullMethodName,
 		Ydb_Scheme_V1.SchemeService_MakeDirectory_FullMethodName,
 		Ydb_Scheme_V1.SchemeService_RemoveDirectory_FullMethodName:
 		return schemaTimeout

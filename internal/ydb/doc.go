@@ -39,5 +39,5 @@
 // Each dialled Conn has one goroutine that opens the driver, with backoff, and then probes the
 // cluster every few seconds. Until the driver is open, every call fails with codes.Unavailable. A
 // second goroutine refreshes the token. A Reader has one while it sends a request and one while it
-// describes the topic. Close stops them and waits for them.
+// describes its partition. Close stops them and waits for them.
 package ydb

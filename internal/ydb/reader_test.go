@@ -192,12 +192,28 @@ func TestPartitionEmptiedDuringARead(t *testing.T) {
 		reader := f.open(ydb.ReadRequest{})
 		<-time.After(time.Second)
 		f.must(f.control.Expire(topic))
-		f.control.Fail("DescribeTopic", 1, Ydb.StatusIds_UNAVAILABLE)
+		f.control.Fail("DescribePartition", 1, Ydb.StatusIds_UNAVAILABLE)
 		reader.Grant(1)
 		if messages, _, err := reader.Read(); len(messages) != 0 || err != nil || reader.Position() != 3 {
 			t.Errorf("%d messages, %v, position %d, want none and 3", len(messages), err, reader.Position())
 		}
 	})
+}
+
+func TestLateReaderDescribesOnlyItsPartition(t *testing.T) {
+	for topicCalls, unsupported := range []int{0, 1} {
+		withTopic(t, func(t *testing.T, f *fixture) {
+			f.must(f.control.Expire(topic))
+			f.control.Fail("DescribePartition", unsupported, Ydb.StatusIds_UNSUPPORTED)
+			reader := f.open(ydb.ReadRequest{Credit: 1})
+			if _, _, err := reader.Read(); err != nil || reader.Position() != 3 {
+				t.Errorf("%v, position %d, want 3", err, reader.Position())
+			}
+			if n := f.control.Calls("DescribeTopic"); n != topicCalls {
+				t.Errorf("%d calls of DescribeTopic, want %d", n, topicCalls)
+			}
+		})
+	}
 }
 
 // The last message was written in a transaction that began before the others were written.

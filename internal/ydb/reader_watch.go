@@ -13,11 +13,11 @@ import (
 
 // A read session receives nothing in three cases that look alike: there is nothing to read, the
 // session is dead, or retention has removed everything from the read offset on. A status request
-// distinguishes the first two. For the third the topic must be described, because a session
+// distinguishes the first two. For the third the partition must be described, because a session
 // without a consumer always reports 0 as the start of the partition.
 
 const (
-	// minFirstData is the minimum wait for the first messages before the topic is described.
+	// minFirstData is the minimum wait for the first messages before the partition is described.
 	minFirstData = 20 * time.Millisecond
 	// stallTimeout ends a session that responds to status requests but withholds messages. It is
 	// long, because a read quota has the same effect.

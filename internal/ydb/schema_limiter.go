@@ -63,7 +63,8 @@ func classify(method string, request any) (op schemaOperation, ok bool) {
 	case Ydb_Topic_V1.TopicService_AlterTopic_FullMethodName:
 		req, _ := request.(*Ydb_Topic.AlterTopicRequest)
 		return schemaOperation{drops: len(req.GetDropConsumers()) > 0}, true
-	case Ydb_Topic_V1.TopicService_DropTopic_FullMethodName, Ydb_Scheme_V1.SchemeService_RemoveDirectory_FullMethodName:
+	case Ydb_Topic_V1.TopicService_DropTopic_FullMethodName, Ydb_Scheme_V1.SchemeService_RemoveDirectory_FullMethodName,
+		Ydb_Coordination_V1.CoordinationService_DropNode_FullMethodName:
 		return schemaOperation{drops: true}, true
 	}
 	return schemaOperation{}, false

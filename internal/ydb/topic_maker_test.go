@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -46,7 +45,7 @@ func (p *picky) Alter(context.Context, *Ydb_Topic.AlterTopicRequest) error { ret
 func wanted() *ydb.WantedTopic {
 	return &ydb.WantedTopic{
 		Request: &Ydb_Topic.CreateTopicRequest{Path: "/local/t"}, Consumer: "c", Speeds: []int64{10, 1, 0},
-		Keeps: append([]ydb.Keep{{Important: true}, {Availability: 240 * time.Hour}}, ydb.Retentions(240*time.Hour)...),
+		Keeps: ydb.StateKeeps(),
 	}
 }
 
@@ -60,7 +59,7 @@ func TestCreate(t *testing.T) {
 	}{
 		"all":           {func(*Ydb_Topic.CreateTopicRequest) bool { return true }, "10 true 0s 0s 0", 1, false},
 		"slow":          {slow, "1 true 0s 0s 0", 2, false},
-		"not important": {func(r *Ydb_Topic.CreateTopicRequest) bool { return !r.GetConsumers()[0].GetImportant() }, "10 false 240h0m0s 0s 0", 4, false},
+		"not important": {func(r *Ydb_Topic.CreateTopicRequest) bool { return !r.GetConsumers()[0].GetImportant() }, "10 false 720h0m0s 0s 0", 4, false},
 		"reserved": {func(r *Ydb_Topic.CreateTopicRequest) bool {
 			return slow(r) && !r.GetConsumers()[0].GetImportant() && r.GetConsumers()[0].GetAvailabilityPeriod() == nil && r.GetRetentionStorageMb() > 0
 		}, "1 false 0s 168h0m0s 51200", 11, false},

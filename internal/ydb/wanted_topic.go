@@ -34,19 +34,14 @@ func (k Keep) String() string {
 	}
 }
 
-// Retentions returns the ways to keep messages for period by retention alone. The second is
-// for clusters that allow more than a day only with reserved storage.
-func Retentions(period time.Duration) []Keep {
-	const week, reserved = 7 * 24 * time.Hour, 50 << 10
-	return []Keep{{Retention: period}, {Retention: min(period, week), StorageMB: reserved}}
-}
-
 // stateKept is the retention of the gateway's state topics on clusters without important consumers.
 const stateKept = 30 * 24 * time.Hour
 
-// StateKeeps returns the ways to retain the gateway's own state, best first.
+// StateKeeps returns the ways to retain the gateway's own state, best first. The last is for
+// clusters that allow more than a day only with reserved storage, which excludes autopartitioning.
 func StateKeeps() []Keep {
-	return append([]Keep{{Important: true}, {Availability: stateKept}}, Retentions(stateKept)...)
+	const week, reserved = 7 * 24 * time.Hour, 50 << 10
+	return []Keep{{Important: true}, {Availability: stateKept}, {Retention: stateKept}, {Retention: week, StorageMB: reserved}}
 }
 
 // RewriteAfter returns how often state must be rewritten if the server retains it for kept. For
