@@ -10,7 +10,9 @@
 // Topics follow the log: a queue's topic is created after its create record has won, with the
 // attributes of that record, and is dropped after its delete record. Any gateway can complete
 // either operation if the first one fails halfway. There is one exception: while the database does
-// not accept writes, Delete drops the topic first (writable.go).
+// not accept writes, Delete drops the topic first (marker.go). Every irreversible step names an
+// incarnation and confirms it; docs/adr/0017-drops-are-announced.md lists them. How long a topic
+// keeps messages is decided in retention.go, from the needs of all its consumers.
 //
 // A topic created by another application, including a table's changefeed, is adopted as a queue if
 // it has the consumer: the periodic scan or Get appends a record for it. A queue whose topic or
@@ -23,8 +25,8 @@
 // The log also records the queue root and the default consumer. Nothing is served or changed
 // until they match the gateway's own (admission.go).
 //
-// Run starts six goroutines: the settings check; the tail, which is the only writer of the state;
-// the appender, which owns the write session; the periodic scan; the snapshot writer; and the write
-// probe. Catalog.mu guards the state, and the appender has its own mutex. Neither is held during
-// I/O. The per-name lock is held during I/O, and only avoids duplicate work.
+// Run starts seven goroutines: the settings check; the tail, which is the only writer of the state;
+// the watcher of the tail's progress; the appender, which owns the write session; the periodic scan;
+// the snapshot writer; and the write probe. Catalog.mu guards the state, and the appender has its own
+// mutex. Neither is held during I/O. The per-name lock is held during I/O, and only avoids duplicate work.
 package catalog
