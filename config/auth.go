@@ -12,7 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
 
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 )
 
 // Modes of Auth.

@@ -8,7 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
 
-	"sqsgate/internal/sns/declared"
+	"sqsgate/gateway/sns/declared"
 )
 
 // SNSTopics are the topics that are created or updated at startup, with their subscriptions. They

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sqsgate/internal/sns/declared"
+	"sqsgate/gateway/sns/declared"
 )
 
 func TestTopics(t *testing.T) {

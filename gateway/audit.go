@@ -12,8 +12,8 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/sns"
 )
 
 // isAdministrative reports whether every call of an action belongs in the audit log.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/sns"
-	"sqsgate/internal/sns/declared"
+	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/topics"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway"
-	"sqsgate/internal/sns/declared"
+	"sqsgate/gateway/sns/declared"
 )
 
 func TestDeclareTopics(t *testing.T) {

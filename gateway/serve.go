@@ -8,8 +8,8 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/peer"
 	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/sns"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/sns"
 )
 
 // serve admits a request, runs its action and writes the response.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/topics"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/sns"
 )
 
 // snsAuthStack has a key for everything, keys for some queues or SQS actions, and one for the names

@@ -8,8 +8,8 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/sns"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/sns"
 	"sqsgate/internal/ydb"
 )
 

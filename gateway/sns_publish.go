@@ -9,7 +9,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/broker"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/notification"
 )
 

@@ -4,8 +4,8 @@ import (
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/query"
 	"sqsgate/gateway/internal/sns/protocol"
+	"sqsgate/gateway/sns"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/sns"
 	"sqsgate/internal/sns/topics"
 )
 

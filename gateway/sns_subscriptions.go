@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/topics"
 )
 

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/topics"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sqsgate/config"
 	"sqsgate/gateway"
 	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/sns"
 )
 
 // accessKeys combines the keys of the settings with those of the keys file, and keeps a gateway up

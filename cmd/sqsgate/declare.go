@@ -8,8 +8,8 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway"
+	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/retry"
-	"sqsgate/internal/sns/declared"
 )
 
 // declareRetry is the interval between attempts to create the declared queues and topics.

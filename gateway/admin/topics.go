@@ -10,7 +10,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/topics"
 )
 

@@ -22,7 +22,7 @@ var layers = []layer{
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/retry", "internal/testca", "internal/uplot", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
-	{"gateway/internal/broker", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
+	{"gateway/internal/broker", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
 	{"consumer/journal", []string{"consumer/lease", "internal"}, "the log of a queue's state"},
 	{"consumer/lease", nil, "the pure state machine of a partition"},
@@ -33,14 +33,14 @@ var layers = []layer{
 
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
 	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
-	{"cmd/internal/migrate", []string{"gateway/api", "internal/human", "internal/sns"}, "translates the configuration of other servers"},
+	{"cmd/internal/migrate", []string{"gateway/api", "internal/human", "gateway/sns"}, "translates the configuration of other servers"},
 	{"internal/sns/entry", nil, "a leaf"},
 	{"internal/sns/relay", []string{"codec"}, "what the shared consumer knows of a subscription"},
-	{"internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},
+	{"internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},
 	{"gateway/internal/query", []string{"gateway/api"}, "the parameters of the Query protocol"},
-	{"internal/sns", []string{"codec", "gateway/api", "internal/sns/filter", "internal/sns/notification"}, "the pure rules of the SNS API"},
-	{"gateway/internal/sns/protocol", []string{"gateway/api", "gateway/internal/query", "internal/sns"}, "SNS requests and responses"},
-	{"internal/sns/declared", []string{"gateway/api", "internal/sns"}, "the topics of a configuration file"},
+	{"gateway/sns", []string{"codec", "gateway/api", "internal/sns/filter", "internal/sns/notification"}, "the pure rules of the SNS API"},
+	{"gateway/internal/sns/protocol", []string{"gateway/api", "gateway/internal/query", "gateway/sns"}, "SNS requests and responses"},
+	{"gateway/sns/declared", []string{"gateway/api", "gateway/sns"}, "the topics of a configuration file"},
 	{"internal/sns/filter", []string{"codec"}, "the pure filter policies of subscriptions"},
 	{"internal/sns/notification", []string{"codec", "internal/sns/filter"}, "the pure conversion of publications into messages"},
 	{"internal/tracing", []string{"internal/repeats"}, "exports traces"},
@@ -61,7 +61,7 @@ var layers = []layer{
 
 	{"topicd", []string{"topicd"}, "a server of its own, which shares no code with the gateway: they meet in the Topic API"},
 	{"topicd/internal/coordination", nil, "the pure state machine of a coordination node"},
-	{"config", []string{"codec", "gateway/api", "internal/human", "internal/sns"}, "settings are plain data; names and numbers come from where they are used"},
+	{"config", []string{"codec", "gateway/api", "internal/human", "gateway/sns"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
 	{"e2e", nil, "only tests"},
 	{"docs", nil, "only tests"},
@@ -71,6 +71,23 @@ var layers = []layer{
 func TestLayers(t *testing.T) {
 	for _, breach := range breaches(tree(t)) {
 		t.Error(breach)
+	}
+}
+
+// The root internal folder holds only what the layers share. A package that is built on a layer
+// belongs in the internal folder of that layer.
+func TestSharedPackagesImportNoLayer(t *testing.T) {
+	for _, s := range tree(t) {
+		if s.test || !within(s.pkg, "internal") || s.pkg == "internal/sns/topics" {
+			continue
+		}
+		for _, imported := range s.imports {
+			for _, layer := range []string{"gateway", "consumer", "partition"} {
+				if within(imported, module+"/"+layer) {
+					t.Errorf("%s imports %s", s.path, imported)
+				}
+			}
+		}
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"sqsgate/internal/sns"
-	"sqsgate/internal/sns/declared"
+	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/declared"
 )
 
 // goAWSEnvironment is one top-level section of a GoAWS file.

@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/sns/declared"
+	"sqsgate/gateway/sns/declared"
 )
 
 // Plan is a set of queues and SNS topics in sqsgate's terms.

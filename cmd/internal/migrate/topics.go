@@ -3,8 +3,8 @@ package migrate
 import (
 	"slices"
 
-	"sqsgate/internal/sns"
-	"sqsgate/internal/sns/declared"
+	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/declared"
 )
 
 // addTopic adds an SNS topic with those of its subscriptions that sqsgate accepts. A subscription

@@ -9,7 +9,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/entry"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/retry"
-	"sqsgate/internal/sns"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/sns/notification"
 	"sqsgate/internal/sns/relay"

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/entry"
 )
 

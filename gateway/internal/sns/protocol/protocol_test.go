@@ -9,7 +9,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/query"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 )
 
 const batch = "TopicArn=t&PublishBatchRequestEntries.member.2.Id=b&PublishBatchRequestEntries.member.2.Message=x+%26&" +

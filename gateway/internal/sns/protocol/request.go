@@ -3,7 +3,7 @@ package protocol
 import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/query"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 )
 
 // Resource returns the decoder of an action whose only parameter is the named ARN.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 )
 
 const namespace = ` xmlns="http://sns.amazonaws.com/doc/2010-03-31/"`

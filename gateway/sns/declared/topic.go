@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/sns"
+	"sqsgate/gateway/sns"
 )
 
 // Topic is an SNS topic that must exist with at least these attributes, tags and subscriptions.
