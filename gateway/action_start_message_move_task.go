@@ -83,10 +83,9 @@ func (s *Server) mayMove(caller *sigv4.Identity, source, destination string) err
 		return nil
 	}
 	redrivesHere := s.broker.RedrivesTo(source)
-	for _, name := range s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool {
-		return redrivesHere(q) && !mayDo(caller, "SendMessage", q.Name)
-	}) {
-		return denied(s.broker.ARN(name))
+	forbidden := func(q catalog.Queue) bool { return redrivesHere(q) && !mayDo(caller, "SendMessage", q.Name) }
+	if names := s.opts.Catalog.Select("", 1, forbidden); len(names) > 0 {
+		return denied(s.broker.ARN(names[0]))
 	}
 	return nil
 }

@@ -93,8 +93,8 @@ func signatureError(err *sigv4.Error) *api.Error {
 // canonicalStrings returns the text that Query errors append to their message to show what
 // should have been signed.
 func canonicalStrings(err error, format wire.Format) string {
-	var bad *sigv4.Error
-	if format == wire.JSON || !errors.As(err, &bad) || bad.CanonicalRequest == "" {
+	bad, ok := errors.AsType[*sigv4.Error](err)
+	if format == wire.JSON || !ok || bad.CanonicalRequest == "" {
 		return ""
 	}
 	return "\n\nThe Canonical String for this request should have been\n'" + bad.CanonicalRequest +

@@ -14,12 +14,11 @@ import (
 	"sqsgate/internal/audit"
 )
 
-type (
-	// Console is the web console, which the admin port serves.
-	Console = console.Console
-	// ConsoleOptions configures NewConsole, which sets Gateway and Catalog.
-	ConsoleOptions = console.Options
-)
+// Console is the web console, which the admin port serves.
+type Console = console.Console
+
+// ConsoleOptions configures NewConsole, which sets Gateway and Catalog.
+type ConsoleOptions = console.Options
 
 // NewConsole returns the server's web console. The caller closes it.
 func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {

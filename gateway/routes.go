@@ -11,8 +11,7 @@ import (
 	"sqsgate/gateway/wire"
 )
 
-// route is one action. run decodes the request, does the work and encodes the
-// result.
+// route is one action. run decodes the request, does the work and encodes the result.
 type route struct {
 	run runner
 	// notAtQueue marks an action that AWS rejects when a Query request is sent to a queue URL.

@@ -44,11 +44,8 @@ func (s *Server) baseURL(r *http.Request) string {
 // fromTrustedProxy reports whether a request comes from one of Options.Forwarders.
 func (s *Server) fromTrustedProxy(r *http.Request) bool {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return false
-	}
 	address := remote.Addr().Unmap().WithZone("")
-	return slices.ContainsFunc(s.opts.Forwarders, func(p netip.Prefix) bool { return p.Contains(address) })
+	return err == nil && slices.ContainsFunc(s.opts.Forwarders, func(p netip.Prefix) bool { return p.Contains(address) })
 }
 
 // isHost reports whether text is a host name or IP address with an optional port, and has no other

@@ -30,8 +30,7 @@ func declarations(queues config.Queues) ([]gateway.Declaration, error) {
 // declarationError converts an invalid declaration to a *config.Error. It returns nil for other
 // errors.
 func declarationError(err error) error {
-	var bad *gateway.DeclarationError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*gateway.DeclarationError](err); ok {
 		return &config.Error{Key: "queues", Value: bad.Queue, Err: bad.Err}
 	}
 	if bad, ok := errors.AsType[*declared.Error](err); ok {

@@ -388,8 +388,8 @@ func shutdown(ctx context.Context, s *http.Server) error {
 // catalogError turns a setting that contradicts the stored state into a *config.Error, so that
 // the process exits with status 2.
 func catalogError(err error) error {
-	var wrong *catalog.SettingsError
-	if !errors.As(err, &wrong) {
+	wrong, ok := errors.AsType[*catalog.SettingsError](err)
+	if !ok {
 		return fmt.Errorf("catalog: %w", err)
 	}
 	if wrong.Value == "" { // config.Error does not show an empty value

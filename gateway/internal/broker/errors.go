@@ -94,8 +94,8 @@ func Classify(err error) (class Class, details []any) {
 
 // rejectionReason returns the topic server's reason for rejecting a request, shortened for display.
 func rejectionReason(err error) string {
-	var status *ydb.Error
-	if !errors.As(err, &status) || status.Issues == "" {
+	status, ok := errors.AsType[*ydb.Error](err)
+	if !ok || status.Issues == "" {
 		return "the topic's codecs or limits do not allow it"
 	}
 	const most = 200

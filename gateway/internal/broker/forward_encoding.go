@@ -35,18 +35,11 @@ func encodeError(err error) *forward.Error {
 	if err == nil {
 		return nil
 	}
-	e := &forward.Error{Text: err.Error()}
-	var cannot *consumer.UnmovableError
-	if errors.As(err, &cannot) {
+	if cannot, ok := errors.AsType[*consumer.UnmovableError](err); ok {
 		return &forward.Error{Of: unmovable, Text: cannot.Reason.Error()}
 	}
-	for i, known := range sentinels() {
-		if i > 0 && errors.Is(err, known) {
-			e.Of = i
-			return e
-		}
-	}
-	return e
+	// The first sentinel applies only if no other does.
+	return &forward.Error{Of: 1 + slices.IndexFunc(sentinels()[1:], func(known error) bool { return errors.Is(err, known) }), Text: err.Error()}
 }
 
 func decodeError(e *forward.Error) error {
