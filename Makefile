@@ -1,11 +1,12 @@
 # Every target works from a clean clone with Go, make and git.
-# `make check` also needs a C compiler, for the race detector.
+# The race detector also needs a C compiler.
 
 GOLANGCI_VERSION := v2.15.0
 TOOLS            := $(CURDIR)/.tools
 GOLANGCI         := $(TOOLS)/golangci-lint
 APIDIFF_VERSION  := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF          := $(TOOLS)/apidiff
+GOVULNCHECK_VERSION := v1.11.0
 FUZZTIME         ?= 5s
 BENCH            ?= .
 BENCHTIME        ?= 1s
@@ -38,46 +39,53 @@ build: ## build bin/sqsgate, bin/sqsload and bin/sqsimport
 run: build ## build and start the gateway with the embedded topic server
 	bin/sqsgate serve
 
-# Tests of large amounts. Under the race detector they take minutes, on paths that other tests
-# cover there with fewer messages.
-LARGE := CountsAfterARestart RestartPassesOverWhatIsFinished PurgeOfASplitWithABacklog WindowOfTenPartitions LargeAppend \
-	RemadeJournalIsTrimmed QueueWithUnloadedLeasesStays ReadyBehindDelayed LargeMessagesAhead TakeoverWithinTheReadQuota \
-	ChildrenReadNothingAgain NextOwnerOfAChildReadsNothingAgain CompressedBomb RetentionHolds RetentionByBlobs LargeMessages \
-	LockedGroupHoldsOnlyItsBodies CrashSkipsFinishedBytes RestartWithScatteredMessages ExpiredBacklogIsSkipped
-# The tests that `make test` leaves to `make test-bulk`: those, the simulations, and other slow ones.
-BULK := $(LARGE) Simulation FenceModel HostileRequests HostileRequestsUnsigned AnswersAreBounded IndexGoesOn \
-	JournalIsTrimmedWhileChildrenWait OrderOverSplitsWithABacklog SplitsWithASlowJournal PowerFailures
-# names turns a list of tests into a regular expression.
-names = Test($(subst $() ,|,$(strip $(1))))
-
-.PHONY: test
-test: ## run the unit tests, without the slow ones; needs no C compiler
-	@echo "go test -skip BULK ./..."
-	@go test -skip '^$(call names,$(BULK))$$' ./...
-
-.PHONY: test-bulk
-test-bulk: ## run the slow unit tests: simulations and large backlogs
-	@echo "go test -run BULK ./..."
-	@go test -run '^$(call names,$(BULK))$$' $$(grep -rlE --include='*_test.go' --exclude-dir=e2e '^func $(call names,$(BULK))\(' . | xargs -n1 dirname | sort -u)
-
 # VIRTUAL prints the packages with tests in virtual time. Under the race detector they run on one CPU: timers of
 # one bubble that fire on two CPUs at once share a race context, which crashes the detector (golang/go#78156).
 # The detector finds races by ordering, not by coincidence, so one CPU is enough.
 SYNCTEST := {{if eq . "testing/synctest"}}{{$$.ImportPath}}{{"\n"}}{{end}}
 VIRTUAL   = go list -f '{{range .TestImports}}$(SYNCTEST){{end}}{{range .XTestImports}}$(SYNCTEST){{end}}' ./... | sort -u
 
-# These packages have no goroutines, so the race detector skips them.
+# These packages have no goroutines, so they are tested without the race detector.
 PURE := /(consumer/lease|members|cmd/sqsload/page)$$
-# This test counts allocations around a sync.Pool, which drops entries at random under the race detector.
-POOLED := MemoryOfLargeBodies
+
+# `make lint` runs vet; running it with the tests would analyze all dependencies again.
+RACE_TEST := CGO_ENABLED=1 go test -race -vet=off
+
+# race runs the tests of every package once, with the flags $(1).
+define race
+$(RACE_TEST) $(1) $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
+$(RACE_TEST) $(1) -cpu 1 $$($(VIRTUAL))
+go test -vet=off $(1) $$(go list ./... | grep -E '$(PURE)')
+endef
+
+.PHONY: test
+test: ## run the unit tests, without the slow ones; RACE=1 adds the race detector, which needs a C compiler
+	$(if $(RACE),$(call race,-short),go test -short ./...)
+
+# The slow tests are those that call testsize.Slow or testsize.Large.
+SLOW_CALL  := ^[[:space:]]*testsize[.](Slow|Large)[(]
+SLOW_FILES  = $(shell grep -rlE --include='*_test.go' --exclude-dir=bin '$(SLOW_CALL)' .)
+SLOW_TESTS  = $(shell awk -F '[^A-Za-z0-9_]' '/^func /{name = $$2} /$(SLOW_CALL)/{print name}' $(SLOW_FILES) | sort -u | paste -sd '|' -)
+
+.PHONY: test-bulk
+test-bulk: ## run the slow unit tests: simulations and large backlogs
+	go test -vet=off -timeout 20m -run '^($(SLOW_TESTS))$$' $(sort $(dir $(SLOW_FILES)))
+
+.PHONY: test-race
+test-race: ## run the unit tests under the race detector, including the slow ones that are not too large
+	$(call race,-timeout 30m)
 
 .PHONY: check
-check: fmt-check lint compat ## check formatting, vet, lint, compatibility and the examples; run the tests under the race detector
-	go vet -tags e2e ./...
+check: check-source test-race ## run check-source and test-race
+
+.PHONY: check-source
+check-source: fmt-check lint compat ## check formatting, vet, lint, compatibility, the examples and the profile
 	go tool preprofile -i $(PROFILE) -o /dev/null
 	cd examples && go vet ./... && go build -o /dev/null ./...
-	CGO_ENABLED=1 go test -race -vet=off -skip '^Test$(POOLED)$$' $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
-	CGO_ENABLED=1 go test -race -vet=off -cpu 1 -skip '^$(call names,$(LARGE))$$' $$($(VIRTUAL))
+
+.PHONY: vulncheck
+vulncheck: ## report known vulnerabilities in reachable code; queries the Go vulnerability database
+	go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./...
 
 .PHONY: compat
 compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the release's Go API, flags, metrics and JSON fields still exist
@@ -108,9 +116,10 @@ hostile: build ## run the end-to-end tests with malformed and abusive clients
 SIM_FIRST ?= 1
 SIM_SEEDS ?= 1000
 SIM_FLEETS ?= 100
-sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer, SIM_FLEETS of whole gateways
-	go test ./consumer -run '^TestSimulation$$' -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS) -timeout 120m
-	go test ./gateway -run '^TestSimulation$$' -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS) -timeout 60m
+SIM = $(if $(RACE),$(RACE_TEST) -cpu 1,go test) -run '^TestSimulation$$' -timeout 120m
+sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer, SIM_FLEETS of catalogs and whole gateways; RACE=1
+	$(SIM) ./consumer -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS)
+	$(SIM) ./gateway/catalog ./gateway -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS)
 
 .PHONY: sdk-suite
 sdk-suite: build ## run the topic and coordination tests of ydb-go-sdk against `sqsgate topicd`

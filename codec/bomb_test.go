@@ -12,6 +12,8 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
+
+	"sqsgate/internal/testsize"
 )
 
 // bomb is small data that decodes to size zeros, in 16 parts.
@@ -85,6 +87,7 @@ func TestBombs(t *testing.T) {
 
 // Data just within the limit decodes in a small multiple of the limit in memory.
 func TestMemoryOfLargeBodies(t *testing.T) {
+	testsize.Large(t)
 	const size = 32 << 20
 	d := mustDecoder(t, DecoderOptions{MaxBytes: size})
 	for _, encoding := range []string{encodingGzip, encodingZstd, encodingLzop, encodingLZ4} {

@@ -14,6 +14,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -78,6 +79,7 @@ func (s *stack) bounds(path string, partition int64) (start, end int64) {
 // Messages that are in flight or deleted are counted correctly even if they follow messages that have
 // not been reloaded yet.
 func TestCountsAfterARestart(t *testing.T) {
+	testsize.Large(t)
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
@@ -122,6 +124,7 @@ func (s *stack) counting() (read *atomic.Int64, stop func()) {
 // Finished messages are not reread after a restart, even if an older message is unfinished, and their
 // deduplication IDs still count.
 func TestRestartPassesOverWhatIsFinished(t *testing.T) {
+	testsize.Large(t)
 	for _, fifo := range []bool{false, true} {
 		for name, goOn := range restarts {
 			t.Run(fmt.Sprintf("%s, fifo: %v", name, fifo), func(t *testing.T) {
@@ -163,6 +166,7 @@ func TestRestartPassesOverWhatIsFinished(t *testing.T) {
 
 // One append can exceed the size of a record and of a request.
 func TestLargeAppend(t *testing.T) {
+	testsize.Large(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.wantNone(s.fifo(), 0)
 		s.closeConsumer(s.c)
@@ -194,6 +198,7 @@ func TestLargeAppend(t *testing.T) {
 
 // A queue whose partition was split while it had a backlog can be counted and purged.
 func TestPurgeOfASplitWithABacklog(t *testing.T) {
+	testsize.Large(t)
 	for _, count := range []int{short, long} {
 		for name, goOn := range goOnWith {
 			t.Run(fmt.Sprint(count, ", ", name), func(t *testing.T) {
@@ -266,6 +271,7 @@ func TestChildIsServedWhileItsEldersAreRead(t *testing.T) {
 
 // The journal is trimmed while the children of a split wait for their parent.
 func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
+	testsize.Slow(t)
 	counts := []int{short, long}
 	if slowness > 1 {
 		counts = counts[:1] // the long backlog would take two minutes and write too little to show trimming
@@ -294,6 +300,7 @@ func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 // Groups stay in order across splits whose parents have a backlog, regardless of which gateway reads
 // them.
 func TestOrderOverSplitsWithABacklog(t *testing.T) {
+	testsize.Slow(t)
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
 			splitting(t, func(t *testing.T, s *stack) {
@@ -379,6 +386,7 @@ func TestSendToAPartitionOfAnotherGateway(t *testing.T) {
 
 // A journal that was removed and recreated while its queue was open is trimmed.
 func TestRemadeJournalIsTrimmed(t *testing.T) {
+	testsize.Large(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain(numbered("m", 10)...)...)
 		q := s.standard()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 )
 
 func idleAfter(d time.Duration) func(*consumer.Options) {
@@ -95,6 +96,7 @@ func TestBusyQueueStays(t *testing.T) {
 // In-flight messages keep a queue open even if they are not loaded, as happens after a restart when
 // enough other messages precede them.
 func TestQueueWithUnloadedLeasesStays(t *testing.T) {
+	testsize.Large(t)
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
 			const count, returned = 6000, 5000

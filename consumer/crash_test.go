@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 )
 
 // ledger records the responses that the clients of the crash test received. A response counts only if
@@ -142,6 +143,7 @@ func (l *ledger) work(q *consumer.Queue, rnd *rand.Rand) {
 // The power fails repeatedly while clients receive, delete, extend and release messages. Every earlier
 // response still holds afterwards, however much unsynced data the disk has kept.
 func TestPowerFailures(t *testing.T) {
+	testsize.Slow(t)
 	const rounds, clients = 40, 4
 	for _, fifo := range []bool{false, true} {
 		t.Run(fmt.Sprintf("fifo=%v", fifo), func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -18,6 +19,7 @@ var takeoverIDs = flag.Int("takeover.ids", 20_000, "deduplication ids that TestT
 // On a cluster that limits reads to twice the write speed, the gateway that takes over a FIFO
 // partition after a power failure quickly has the IDs of the last five minutes and serves it.
 func TestTakeoverWithinTheReadQuota(t *testing.T) {
+	testsize.Large(t)
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
 		const second = 1000
 		q := s.fifo()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testsize"
 )
 
 func TestFullDeduplicationWindow(t *testing.T) {
@@ -34,6 +35,7 @@ func TestFullDeduplicationWindow(t *testing.T) {
 // The window holds more IDs than one index does. IDs that overflow one shard are rejected, not
 // forgotten.
 func TestWindowOfTenPartitions(t *testing.T) {
+	testsize.Large(t)
 	d := newDeduplicator(deduplicationCapacity)
 	id := func(n int, shard byte) (key lease.Hash) {
 		key[0], key[1], key[2], key[3], key[lease.IDBytes-1] = byte(n), byte(n>>8), byte(n>>16), 1, shard

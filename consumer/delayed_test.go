@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 )
 
 // delayedBacklog writes count messages with a delay of 15 minutes, and one without a delay.
@@ -25,6 +26,7 @@ func (s *stack) delayedBacklog(count int) {
 // A visible message is received immediately, however many delayed messages precede it, and the counts
 // are correct, also after a restart.
 func TestReadyBehindDelayed(t *testing.T) {
+	testsize.Large(t)
 	const count = 130_000
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {

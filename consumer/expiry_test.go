@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -150,6 +151,7 @@ func slowReads(p topicd.Passing) (f topicd.Fault) {
 
 // Most of an expired backlog is never read, whether or not a message follows it.
 func TestExpiredBacklogIsSkipped(t *testing.T) {
+	testsize.Large(t)
 	const count = 800
 	for _, young := range [][]string{nil, {"young"}} {
 		bubble(t, 1, func(t *testing.T, s *stack) {

@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -132,6 +133,7 @@ func (s *stack) read(path string, partition int64) []ydb.Message {
 // A response ends before the message that would make it too large. A message that is too large for any
 // response neither blocks later ones nor reappears.
 func TestAnswersAreBounded(t *testing.T) {
+	testsize.Slow(t)
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
 			s.put(topic, 0, "writer",
@@ -232,6 +234,7 @@ func TestOversizedDeadLetters(t *testing.T) {
 
 // A long queue of large messages is only partly read ahead.
 func TestLargeMessagesAhead(t *testing.T) {
+	testsize.Large(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		const size, count = 1 << 20, 100
 		s.put(topic, 0, "", slices.Repeat([]codec.Record{text("a", size)}, count)...)

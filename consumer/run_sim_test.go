@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 )
 
@@ -26,6 +27,7 @@ var (
 // TestSimulation runs gateways, clients and faults in virtual time, one seed at a time, and checks the
 // clients' history against the invariants. Replay a failure with -run TestSimulation -sim.seed=N.
 func TestSimulation(t *testing.T) {
+	testsize.Slow(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(simProcessors))
 	first, count := *simFirst, *simSeeds
 	if *simSeed != 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -53,6 +54,7 @@ func (s *stack) scatter(fifo bool, count, size int) (inFlight []consumer.Receive
 // A restart does not read scattered unfinished messages, nor the log around them. The first short poll
 // finds the visible message, and the unfinished ones are redelivered intact and in order.
 func TestRestartWithScatteredMessages(t *testing.T) {
+	testsize.Large(t)
 	const count = 2000
 	for _, fifo := range []bool{false, true} {
 		for name, goOn := range restarts {
@@ -99,6 +101,7 @@ func TestRestartWithScatteredMessages(t *testing.T) {
 // Messages that no snapshot has recorded are read after a crash, but long stretches of finished
 // messages between them are skipped.
 func TestCrashSkipsFinishedBytes(t *testing.T) {
+	testsize.Large(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.scatter(false, 200, 100_000)
 		s.write(0, plain("waits")...)
@@ -176,6 +179,7 @@ func TestShortPollWaitsForRecovery(t *testing.T) {
 
 // The bodies of a locked FIFO group do not keep the responses alive in which they were read.
 func TestLockedGroupHoldsOnlyItsBodies(t *testing.T) {
+	testsize.Large(t)
 	const count, size = 1000, 32_000
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		for from := 0; from < count; from += 100 {

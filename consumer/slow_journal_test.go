@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -16,6 +17,7 @@ import (
 // read the journal of all other partitions. Their snapshots, which hold their ancestors' IDs, do not
 // use up the quota that the other children's appends need.
 func TestSplitsWithASlowJournal(t *testing.T) {
+	testsize.Slow(t)
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
 		s.wantNone(s.fifo(), 0)
 		speed := int64(128 << 10) // an eighth of the usual speed, for an eighth of the messages

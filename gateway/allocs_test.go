@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testsize"
 )
 
 // TestAllocs bounds the allocations of the six hot-path actions in the whole process without
 // TCP: gateway, producers, topic server and store, including their background work. The
 // bounds have about a sixth of headroom.
 func TestAllocs(t *testing.T) {
-	if raceEnabled {
-		t.Skip("the race detector allocates, too")
-	}
+	testsize.Large(t)
 	s := newStack(t, nil)
 	s.create("orders", nil)
 	call := func(action, input string) map[string]any {

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 )
 
@@ -25,6 +26,7 @@ func (s *stack) put(topic string, records ...codec.Record) {
 // A message is delivered whole up to the response size limit, and a larger one does not block
 // the others. This holds in process and over gRPC, up to the largest request that YDB accepts.
 func TestLargeMessages(t *testing.T) {
+	testsize.Large(t)
 	for name, remote := range map[string]bool{"in the process": false, "over gRPC": true} {
 		t.Run(name, func(t *testing.T) {
 			s := parts{remote: remote}.serve(t)

@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/wire"
+	"sqsgate/internal/testsize"
 )
 
 // piped is a listener of pipes: they have no buffers, so a client that does not read
@@ -130,6 +131,7 @@ func TestSlowReaders(t *testing.T) {
 // Responses to clients that do not read never exceed the memory limit. Further large responses are
 // rejected and their messages released, while small responses are still written.
 func TestAnswersAreBounded(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const limit = 64 << 20
 	serveLarge(t, 10<<20, limit, func(t *testing.T, s *Server, dial func() net.Conn, returned *atomic.Int32) {

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -31,6 +32,7 @@ var (
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 func TestSimulation(t *testing.T) {
+	testsize.Slow(t)
 	var hits testfault.Hits
 	ran := 0
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {

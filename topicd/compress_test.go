@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/status"
+
+	"sqsgate/internal/testsize"
 )
 
 // Compressed calls are served, and their responses use the same compression. The Java, Python and JDBC drivers
@@ -66,6 +68,7 @@ func TestCompressedCalls(t *testing.T) {
 
 // A small request that decompresses beyond the size limit is rejected without allocating that size.
 func TestCompressedBomb(t *testing.T) {
+	testsize.Large(t)
 	ts := start(t, Options{})
 	bomb := &Ydb_Topic.DescribeTopicRequest{Path: strings.Repeat("x", maxRecvBytes+1)}
 	for _, compressor := range []string{gzip.Name, "deflate"} {

@@ -15,6 +15,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"sqsgate/internal/testsize"
 )
 
 // virtual runs a test against a server in a synctest bubble, where time passes when all goroutines are blocked.
@@ -129,6 +131,7 @@ func TestRetentionIsDurable(t *testing.T) {
 // Uncommitted messages are kept forever for an important consumer, and for the availability period for a
 // consumer that has one. They are not kept for other consumers.
 func TestRetentionHolds(t *testing.T) {
+	testsize.Large(t)
 	for _, tc := range []struct {
 		name      string
 		consumer  *Ydb_Topic.Consumer
@@ -186,6 +189,7 @@ func TestRetentionBySize(t *testing.T) {
 // CleanUpBlobs). It keeps the blob with an important consumer's offset
 // (ImportantConsumersNeedToKeepCurrentKey).
 func TestRetentionByBlobs(t *testing.T) {
+	testsize.Large(t)
 	virtual(t, Options{}, func(t *testing.T, ts *testServer) {
 		ts.createRetained(t, 0, &Ydb_Topic.Consumer{Name: "c", Important: true})
 		w := ts.mustWriter(t, "t", "p", 0)

@@ -3,6 +3,8 @@ package journal
 import (
 	"fmt"
 	"testing"
+
+	"sqsgate/internal/testsize"
 )
 
 // Fencing is checked by exploring every order of events in a small model: one journal partition, an
@@ -309,6 +311,7 @@ func fenceWorld(rules fenceRules, takeovers int, faults modelFaults) modelWorld 
 type modelFaults struct{ breaks, rejects uint8 }
 
 func TestFenceModel(t *testing.T) {
+	testsize.Slow(t)
 	all := modelFaults{breaks: 1, rejects: 2}
 	tests := []struct {
 		name   string

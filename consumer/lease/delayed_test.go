@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testsize"
 )
 
 const quarter = 15 * 60 * 1000
@@ -23,6 +24,7 @@ func feed(m *lease.Machine, now, upto, ready int64) {
 // Visible messages are delivered however many delayed messages precede them, before and after a
 // restart. The restart reads only the visible ones.
 func TestReadyBehindDelayed(t *testing.T) {
+	testsize.Large(t)
 	const count, every = 600_000, 200_000
 	m := lease.New(lease.Config{})
 	feed(m, 1000, count, every)

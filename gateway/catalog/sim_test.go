@@ -22,6 +22,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 )
 
@@ -35,6 +36,7 @@ var (
 // stay true: a created queue keeps its topic and journal until it is deleted, and a deleted queue
 // loses both and does not reappear.
 func TestSimulation(t *testing.T) {
+	testsize.Slow(t)
 	var hits testfault.Hits
 	ran := 0
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {

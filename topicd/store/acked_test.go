@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsgate/internal/testsize"
 )
 
 // killed writes rounds of messages and returns the disk as a kill of the process leaves it,
@@ -101,6 +103,7 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 
 // If a log is corrupted anywhere, truncated or removed after a kill, the store is rejected or has lost nothing.
 func TestDamagedLogAfterAKill(t *testing.T) {
+	testsize.Slow(t)
 	for _, rounds := range []int{1, 40, 400} {
 		files, acked := killed(t, rounds)
 		log := ""
