@@ -1,0 +1,43 @@
+# The targets of .ci/run as parallel jobs, and `make test` as a user without a C compiler runs it.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  make:
+    name: ${{ matrix.target }}
+    runs-on: ubuntu-24.04 # includes Chrome for ui-test and Helm for deploy-check
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        target:
+          - test
+          - test RACE=1
+          - test-bulk
+          - sim RACE=1 SIM_FIRST=101 SIM_SEEDS=4 SIM_FLEETS=1
+          - check-source
+          - e2e
+          - ui-test
+          - sdk-suite
+          - gocloud-suite
+          - deploy-check
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - run: make ${{ matrix.target }} BUILDFLAGS= PGO=off

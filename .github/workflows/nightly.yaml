@@ -1,0 +1,40 @@
+# What takes too long for every change, or can start to fail without one. Binaries are built as for a release.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  make:
+    name: ${{ matrix.target }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        target:
+          - fuzz-short FUZZTIME=1m
+          - sim SIM_FIRST=${{ github.run_number }}000 # new seeds in every run
+          - e2e GATEWAYS=3
+          - test-race
+          - vulncheck
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - run: make ${{ matrix.target }}
+      - name: Keep the input that failed a fuzz test
+        if: failure() && startsWith(matrix.target, 'fuzz')
+        uses: actions/upload-artifact@v4
+        with:
+          name: fuzz-inputs
+          path: "**/testdata/fuzz/"
