@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
@@ -27,11 +26,11 @@ const (
 // Overview implements admin.Queues for a Server. It never creates a queue or keeps one open.
 type Overview struct {
 	broker *broker.Broker
-	now    func() time.Time
+	opts   *Options
 }
 
 // Overview returns the server's view for the admin API.
-func (s *Server) Overview() *Overview { return &Overview{s.broker, s.opts.Now} }
+func (s *Server) Overview() *Overview { return &Overview{s.broker, &s.opts} }
 
 // List implements admin.Queues.
 func (o *Overview) List(ctx context.Context, prefix, after string, most int) (list []admin.QueueEntry, trouble string, err error) {
@@ -62,7 +61,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	}
 	seen, age := o.overview(ctx, &q)
 	out := &admin.Queue{
-		Version: admin.APIVersion, Time: o.now().UnixMilli(),
+		Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(),
 		Name: q.Name, ARN: o.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
 		Created: q.Created, Modified: max(q.Created, q.Modified),
 		Home:  o.broker.Owner(&q),

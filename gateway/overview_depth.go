@@ -37,7 +37,7 @@ func (o *Overview) AddDepths(ctx context.Context, list []admin.QueueEntry) {
 				return nil
 			}
 			entry.Depth = &admin.QueueDepth{
-				Waiting: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, OldestAgeSeconds: d.Age(o.now()).Seconds(),
+				Waiting: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, OldestAgeSeconds: d.Age(o.opts.Now()).Seconds(),
 			}
 			return nil
 		})
@@ -63,5 +63,5 @@ func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consume
 	if !seen.Open {
 		seen.Counts, seen.Complete = d.Counts, true
 	}
-	return seen, new(d.Age(o.now()).Seconds())
+	return seen, new(d.Age(o.opts.Now()).Seconds())
 }

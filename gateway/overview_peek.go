@@ -26,7 +26,7 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 	if err != nil {
 		return nil, err
 	}
-	list := &admin.MessageList{Version: admin.APIVersion, Time: o.now().UnixMilli(), Messages: []admin.Message{}, NextPageToken: token}
+	list := &admin.MessageList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Messages: []admin.Message{}, NextPageToken: token}
 	for i := range entries {
 		list.Messages = append(list.Messages, entries[i].Message)
 	}
@@ -39,7 +39,7 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 	if err != nil {
 		return nil, err
 	}
-	list := &admin.BlockedGroupList{Version: admin.APIVersion, Time: o.now().UnixMilli(), Groups: []admin.BlockedGroup{}, NextPageToken: token}
+	list := &admin.BlockedGroupList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Groups: []admin.BlockedGroup{}, NextPageToken: token}
 	for i := range entries {
 		e, reason := &entries[i], admin.BlockedByParent // Nothing else stops a visible first message.
 		switch e.Message.State {
