@@ -167,7 +167,7 @@ type gatedStream struct {
 	grpc.ServerStream
 	g          *gate
 	ctx, life  context.Context
-	path       string // of the init request, which precedes all other messages
+	path       atomic.Pointer[string] // of the init request
 	overloaded atomic.Bool
 	sending    chan struct{} // full during a send
 }
@@ -175,12 +175,16 @@ type gatedStream struct {
 // Context ends with the life of the gate.
 func (s *gatedStream) Context() context.Context { return s.ctx }
 
+func (s *gatedStream) inspect(m any) error {
+	return s.g.inspect(s.ctx, *cmp.Or(s.path.Load(), new(string)), m)
+}
+
 // SendMsg implements grpc.ServerStream.
 func (s *gatedStream) SendMsg(m any) error {
 	if lag := s.g.lag.Load(); lag > 0 {
 		rest(s.ctx, time.Duration(lag))
 	}
-	if err := cmp.Or(s.g.inspect(s.ctx, s.path, m), s.g.pass(s.ctx, s.life)); err != nil {
+	if err := cmp.Or(s.inspect(m), s.g.pass(s.ctx, s.life)); err != nil {
 		return err
 	}
 	s.sending <- struct{}{}
@@ -194,9 +198,9 @@ func (s *gatedStream) RecvMsg(m any) error {
 		return err
 	}
 	if path := initPath(m); path != "" {
-		s.path = path
+		s.path.Store(&path)
 	}
-	if err := s.g.inspect(s.ctx, s.path, m); err != nil {
+	if err := s.inspect(m); err != nil {
 		s.overloaded.Store(errors.Is(err, errOverloaded))
 		return err
 	}
