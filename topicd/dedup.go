@@ -1,10 +1,9 @@
 package topicd
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
-	"slices"
+	"errors"
 	"time"
 
 	"sqsgate/topicd/store"
@@ -17,6 +16,8 @@ const (
 	dedupWindow = 5 * time.Minute
 	// maxDedupIDs bounds the IDs that one partition keeps. Beyond it, the oldest are evicted early.
 	maxDedupIDs = 300_000
+	// sweepBatch is how many IDs one op deletes from the store.
+	sweepBatch = 4096
 )
 
 func dedupID(item []byte) store.DedupID {
@@ -34,72 +35,34 @@ func contentID(m *store.Message) []byte {
 	return nil
 }
 
-// dedupIndex holds the ids written to a partition within the window, with
-// their write times. Guarded by the partition's wmu.
-type dedupIndex struct {
-	loaded bool
-	at     map[store.DedupID]int64 // Unix milliseconds
-	order  []dedupEntry            // oldest first
-	head   int                     // order[:head] have been dropped
-}
+// expiredID reports whether an ID that was written at ms has left the window.
+func expiredID(ms, now int64) bool { return now-ms >= dedupWindow.Milliseconds() }
 
-type dedupEntry struct {
-	id store.DedupID
-	ms int64
-}
-
-func (x *dedupIndex) seen(id store.DedupID, now int64) bool {
-	ms, ok := x.at[id]
-	return ok && now-ms < dedupWindow.Milliseconds()
-}
-
-func (x *dedupIndex) add(id store.DedupID, ms int64) {
-	if x.at == nil {
-		x.at = make(map[store.DedupID]int64)
-	}
-	x.at[id] = ms
-	x.order = append(x.order, dedupEntry{id, ms})
-}
-
-// expired reports whether the oldest id has left the window.
-func (x *dedupIndex) expired(now int64) bool {
-	return x.head < len(x.order) && now-x.order[x.head].ms >= dedupWindow.Milliseconds()
-}
-
-// trim evicts the IDs that have left the window or exceed maxDedupIDs. It calls forget for those that have not
-// been written again since.
-func (x *dedupIndex) trim(now int64, forget func(store.DedupID)) {
-	for x.expired(now) || len(x.order)-x.head > maxDedupIDs {
-		e := x.order[x.head]
-		x.head++
-		if x.at[e.id] == e.ms {
-			delete(x.at, e.id)
-			forget(e.id)
-		}
-	}
-	if x.head*2 > len(x.order) {
-		x.order = slices.Clone(x.order[x.head:]) // frees memory after a burst
-		x.head = 0
-	}
-}
-
-// loadDedup reads the index from the store on first use. The caller holds wmu.
-func (p *partition) loadDedup() error {
+// loadDedup builds the filter from the store on first use. The caller holds wmu.
+func (p *partition) loadDedup(now int64) error {
 	if p.dedup.loaded {
 		return nil
 	}
-	var found []dedupEntry
+	f := dedupFilter{loaded: true, horizon: now - dedupWindow.Milliseconds()}
+	var ids []store.DedupID
+	var last int64
 	err := p.topic.srv.store.DedupIDs(p.topic.id, p.id, func(id store.DedupID, ms int64) {
-		found = append(found, dedupEntry{id, ms})
+		if expiredID(ms, now) {
+			f.dropped++
+		} else {
+			ids, last = append(ids, id), max(last, ms)
+		}
 	})
 	if err != nil {
 		return err
 	}
-	slices.SortStableFunc(found, func(a, b dedupEntry) int { return cmp.Compare(a.ms, b.ms) })
-	for _, e := range found {
-		p.dedup.add(e.id, e.ms)
+	if len(ids) > 0 { // The store does not order them by time, so they share a generation.
+		f.generations = []idGeneration{newGeneration(len(ids), last)}
 	}
-	p.dedup.loaded = true
+	for _, id := range ids {
+		f.add(id, last)
+	}
+	p.dedup = f
 	return nil
 }
 
@@ -107,52 +70,86 @@ func (p *partition) loadDedup() error {
 // records the ID. It runs in the committer, which holds p.wmu.
 func (p *partition) duplicate(b *store.Batch, item []byte, now int64) (bool, error) {
 	id := dedupID(item)
-	if err := p.loadDedup(); err != nil {
-		return false, err
-	}
-	if p.dedup.seen(id, now) {
-		return true, nil
+	if seen, err := p.hasWritten(b, id, now); seen || err != nil {
+		return seen, err
 	}
 	cfg := p.topic.config.Load()
 	for ids := cfg.Partitions[p.id].Parents; len(ids) > 0; ids = cfg.Partitions[ids[0]].Parents {
-		if seen, err := cfg.parts[ids[0]].hasWritten(id, now); seen || err != nil {
+		ancestor := cfg.parts[ids[0]]
+		ancestor.wmu.Lock()
+		seen, err := ancestor.hasWritten(b, id, now)
+		ancestor.wmu.Unlock()
+		if seen || err != nil {
 			return seen, err
 		}
 	}
-	p.trimDedup(b, now)
 	p.dedup.add(id, now)
 	b.PutDedup(p.topic.id, p.id, id, now)
 	return false, nil
 }
 
-// hasWritten looks an ID up in a split partition, which accepts no more writes.
-func (p *partition) hasWritten(id store.DedupID, now int64) (bool, error) {
-	p.wmu.Lock()
-	defer p.wmu.Unlock()
-	if err := p.loadDedup(); err != nil {
+// hasWritten reports whether the partition itself has written the ID within the window. The caller holds wmu.
+func (p *partition) hasWritten(b *store.Batch, id store.DedupID, now int64) (bool, error) {
+	if err := p.loadDedup(now); err != nil {
 		return false, err
 	}
-	return p.dedup.seen(id, now), nil
+	if p.dedup.trim(now); !p.dedup.mayHave(id) {
+		return false, nil
+	}
+	ms, ok, err := p.topic.srv.store.DedupTime(b, p.topic.id, p.id, id)
+	return ok && !expiredID(ms, now), err
 }
 
-func (p *partition) trimDedup(b *store.Batch, now int64) {
-	p.dedup.trim(now, func(id store.DedupID) { b.DeleteDedup(p.topic.id, p.id, id) })
-}
-
-// forgetIDs evicts expired IDs, which a partition without writes would otherwise keep.
+// forgetIDs deletes the IDs that the filter has dropped from the store, once there are enough of them.
 func (p *partition) forgetIDs(now time.Time) error {
-	ms := now.UnixMilli()
 	p.wmu.Lock()
-	expired := p.dedup.expired(ms)
+	p.dedup.trim(now.UnixMilli())
+	due, dropped, horizon := p.dedup.sweepDue(), p.dedup.dropped, p.dedup.horizon
 	p.wmu.Unlock()
-	if !expired {
+	if !due {
 		return nil
 	}
+	var ids []store.DedupID
+	var failed error
+	err := p.topic.srv.store.DedupIDs(p.topic.id, p.id, func(id store.DedupID, ms int64) {
+		if ms > horizon || failed != nil {
+			return
+		}
+		if ids = append(ids, id); len(ids) == sweepBatch {
+			ids, failed = ids[:0], p.deleteIDs(ids, horizon)
+		}
+	})
+	if err = errors.Join(err, failed); err != nil {
+		return err
+	}
+	if err := p.deleteIDs(ids, horizon); err != nil {
+		return err
+	}
+	p.wmu.Lock()
+	p.dedup.dropped -= dropped
+	p.wmu.Unlock()
+	return nil
+}
+
+// deleteIDs deletes IDs from the store, except those that were written again after horizon.
+func (p *partition) deleteIDs(ids []store.DedupID, horizon int64) error {
 	return p.topic.srv.commit(context.Background(), store.RoomNone, func(b *store.Batch) error {
 		p.wmu.Lock()
 		defer p.wmu.Unlock()
-		if !p.topic.gone.Load() {
-			p.trimDedup(b, ms)
+		if p.topic.gone.Load() {
+			return nil
+		}
+		for _, id := range ids {
+			if p.dedup.mayHave(id) {
+				ms, _, err := p.topic.srv.store.DedupTime(b, p.topic.id, p.id, id)
+				if err != nil {
+					return err
+				}
+				if ms > horizon {
+					continue
+				}
+			}
+			b.DeleteDedup(p.topic.id, p.id, id)
 		}
 		return nil
 	})

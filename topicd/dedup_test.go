@@ -3,6 +3,7 @@ package topicd
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -92,23 +93,75 @@ func TestDeduplicationSurvives(t *testing.T) {
 	}
 }
 
-func TestDedupIndexIsBounded(t *testing.T) {
+// Two messages of one request are in the same batch, where the store cannot see the first yet.
+func TestDuplicateWithinARequest(t *testing.T) {
+	ts := start(t, Options{})
+	ts.createTopic(t, "t", 1)
+	w := ts.mustWriter(t, "t", "p", 0)
+	w.request(1, withID(1, "a"), withID(2, "a"), withID(3, "b"))
+	var written []bool
+	for _, ack := range w.acks() {
+		written = append(written, ack.GetWritten() != nil)
+	}
+	if want := []bool{true, false, true}; !slices.Equal(written, want) {
+		t.Errorf("written: %v, want %v", written, want)
+	}
+}
+
+// Expired IDs leave the store, but not one that was written again after the scan had found it.
+func TestExpiredIDsAreDeleted(t *testing.T) {
+	virtual(t, Options{}, func(t *testing.T, ts *testServer) {
+		ts.createTopic(t, "t", 1)
+		w := ts.mustWriter(t, "t", "p", 0)
+		for i := range int64(200) {
+			w.writeID(i+1, fmt.Sprint(i))
+		}
+		horizon := time.Now().UnixMilli()
+		pass(6 * time.Minute)
+		w.writeID(201, "0")
+		p := ts.tree.topics()[0].partition(0)
+		if err := p.deleteIDs([]store.DedupID{dedupID([]byte("0"))}, horizon); err != nil {
+			t.Fatal(err)
+		}
+		n := 0
+		if err := ts.store.DedupIDs(p.topic.id, 0, func(store.DedupID, int64) { n++ }); err != nil || n != 1 {
+			t.Errorf("%d IDs are stored, want 1; error %v", n, err)
+		}
+		if w.writeID(202, "0") {
+			t.Error("the ID that was written again is forgotten")
+		}
+	})
+}
+
+func TestDedupFilterIsBounded(t *testing.T) {
 	t.Parallel()
-	var x dedupIndex
-	forgotten := 0
-	id := func(i int) (id store.DedupID) {
-		binary.BigEndian.PutUint64(id[:], uint64(i))
-		return id
+	var f dedupFilter
+	id := func(i int) store.DedupID { return dedupID(binary.BigEndian.AppendUint64(nil, uint64(i))) }
+	const total = 2 * maxDedupIDs
+	for i := range total {
+		f.trim(1)
+		f.add(id(i), 1)
 	}
-	for i := range maxDedupIDs + 1000 {
-		x.trim(1, func(store.DedupID) { forgotten++ })
-		x.add(id(i), 1)
+	words := 0
+	for _, g := range f.generations {
+		words += len(g.words)
 	}
-	if len(x.at) > maxDedupIDs+1 || forgotten != 999 || x.seen(id(0), 1) || !x.seen(id(1000), 1) {
-		t.Errorf("%d ids are kept, %d were forgotten", len(x.at), forgotten)
+	if f.count < maxDedupIDs || f.count+f.dropped != total || words*8 > 5*maxDedupIDs {
+		t.Errorf("%d IDs are kept in %d bytes, and %d were dropped", f.count, words*8, f.dropped)
 	}
-	x.trim(1+dedupWindow.Milliseconds(), func(store.DedupID) {})
-	if len(x.at) != 0 || len(x.order) != 0 {
-		t.Errorf("%d ids are left after the window", len(x.at))
+	falsePositives := 0
+	for i := range maxDedupIDs {
+		if !f.mayHave(id(total - 1 - i)) {
+			t.Fatalf("ID %d is forgotten", total-1-i)
+		}
+		if f.mayHave(id(total + i)) {
+			falsePositives++
+		}
+	}
+	if falsePositives > maxDedupIDs/100 {
+		t.Errorf("%d of %d new IDs need a read of the store", falsePositives, maxDedupIDs)
+	}
+	if f.trim(1 + dedupWindow.Milliseconds()); f.count != 0 || len(f.generations) != 0 {
+		t.Errorf("%d IDs are left after the window", f.count)
 	}
 }

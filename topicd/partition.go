@@ -28,7 +28,7 @@ type partition struct {
 	sealed bool                      // split, so it accepts no more writes
 
 	load      writeLoad
-	dedup     dedupIndex
+	dedup     dedupFilter
 	splitting bool  // queued for a split
 	marked    int64 // bytes ever written as of the last mark
 

@@ -14,6 +14,8 @@ type Batch struct {
 	// states holds the last state of each partition in the batch, so that it is stored once however many ops
 	// write to the partition.
 	states map[stateKey]State
+	// ids holds the write times of the deduplication IDs in the batch, which reads of the store do not see yet.
+	ids map[dedupKey]int64
 	// err is the first error of building the batch. Building fails only when a
 	// batch outgrows 4 GiB, which the bounded queue excludes; the committer
 	// treats it as a failed store.
@@ -122,8 +124,18 @@ func (b *Batch) free(r keyRange, bytes int64) {
 // DedupID is the hash of a message's deduplication id.
 type DedupID [16]byte
 
+type dedupKey struct {
+	topic uint64
+	part  uint32
+	id    DedupID
+}
+
 // PutDedup records that a message with the ID was written at ms (Unix milliseconds).
 func (b *Batch) PutDedup(topic uint64, part uint32, id DedupID, ms int64) {
+	if b.ids == nil {
+		b.ids = make(map[dedupKey]int64)
+	}
+	b.ids[dedupKey{topic, part, id}] = ms
 	b.set(partitionKey(topic, kindDedup, part, string(id[:])), binary.AppendUvarint([]byte{FormatVersion}, uint64(ms)))
 }
 

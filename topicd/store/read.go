@@ -123,6 +123,22 @@ func (s *Store) States(topic uint64) (map[uint32]State, error) {
 	return states, nil
 }
 
+// DedupTime returns when a message with the ID was last written to the partition, in Unix milliseconds. ok is
+// false if the ID is neither stored nor in b, the batch that is being built.
+func (s *Store) DedupTime(b *Batch, topic uint64, part uint32, id DedupID) (ms int64, ok bool, err error) {
+	if ms, ok := b.ids[dedupKey{topic, part, id}]; ok {
+		return ms, true, nil
+	}
+	v, err := s.getNumbers(partitionKey(topic, kindDedup, part, string(id[:])), 1)
+	if err != nil {
+		return 0, false, fmt.Errorf("reading a deduplication ID of topic %d partition %d: %w", topic, part, err)
+	}
+	if v == nil {
+		return 0, false, nil
+	}
+	return v[0], true, nil
+}
+
 // DedupIDs calls f for every stored deduplication ID of the partition.
 func (s *Store) DedupIDs(topic uint64, part uint32, f func(id DedupID, ms int64)) error {
 	err := s.scan(partitionKey(topic, kindDedup, part, ""), partitionKey(topic, kindDedup, part+1, ""), func(key, value []byte) error {
