@@ -15,6 +15,69 @@ type BacklogID struct {
 	Time   int64 // of the acknowledgement, ms since the epoch
 }
 
+// backlog holds BacklogIDs in offset order, in 16 bytes each.
+type backlog struct {
+	entries []backlogEntry
+	// The entries hold their differences from this base.
+	offset, time int64
+	dropped      int // entries that were cut off the front of the array
+}
+
+type backlogEntry struct {
+	hash         [IDBytes]byte
+	offset, time int32
+}
+
+func (b *backlog) at(i int) BacklogID {
+	e := &b.entries[i]
+	id := BacklogID{Offset: b.offset + int64(e.offset), Time: b.time + int64(e.time)}
+	copy(id.Hash[:], e.hash[:])
+	return id
+}
+
+// encode returns the entry of an ID, or false if the ID is too far from the base.
+func (b *backlog) encode(id BacklogID) (backlogEntry, bool) {
+	e := backlogEntry{[IDBytes]byte(id.Hash[:]), int32(id.Offset - b.offset), int32(id.Time - b.time)}
+	return e, b.offset+int64(e.offset) == id.Offset && b.time+int64(e.time) == id.Time
+}
+
+// rebase makes id the base, and drops the entries that are too far from it.
+func (b *backlog) rebase(id BacklogID) {
+	old := *b
+	*b = backlog{offset: id.Offset, time: id.Time}
+	for i := range old.entries {
+		if e, ok := b.encode(old.at(i)); ok {
+			b.entries = append(b.entries, e)
+		}
+	}
+}
+
+// add inserts an ID, and reports whether its offset was new.
+func (b *backlog) add(id BacklogID) bool {
+	e, ok := b.encode(id)
+	if !ok {
+		b.rebase(id)
+		e, _ = b.encode(id)
+	}
+	// Sends complete nearly in offset order, so an insert shifts few entries.
+	at, known := slices.BinarySearchFunc(b.entries, e, func(a, b backlogEntry) int { return cmp.Compare(a.offset, b.offset) })
+	if known {
+		return false
+	}
+	if len(b.entries) == cap(b.entries) {
+		b.dropped = 0 // the insert moves the entries to a new array
+	}
+	b.entries = slices.Insert(b.entries, at, e)
+	return true
+}
+
+// dropFirst removes the first entry. The array is replaced once most of it is unused.
+func (b *backlog) dropFirst() {
+	if b.entries, b.dropped = b.entries[1:], b.dropped+1; b.dropped > len(b.entries) {
+		b.entries, b.dropped = append([]backlogEntry(nil), b.entries...), 0
+	}
+}
+
 // NoteBacklog journals the IDs of messages at or above Judged. It sorts ids.
 func (m *Machine) NoteBacklog(ids []BacklogID) {
 	slices.SortFunc(ids, func(a, b BacklogID) int { return cmp.Compare(a.Offset, b.Offset) })
@@ -26,40 +89,46 @@ func (m *Machine) NoteBacklog(ids []BacklogID) {
 }
 
 // Backlog returns the noted IDs from Judged on, by offset; it may lack those that are older
-// than the deduplication window. It is valid until the next call of the machine.
+// than the deduplication window.
 func (m *Machine) Backlog() []BacklogID {
 	m.trimBacklog(m.now)
-	return m.backlog
+	ids := slices.Grow([]BacklogID(nil), len(m.backlog.entries))
+	for i := range m.backlog.entries {
+		ids = append(ids, m.backlog.at(i))
+	}
+	return ids
 }
 
 // addBacklog reports whether the id is kept.
 func (m *Machine) addBacklog(id BacklogID) bool {
 	m.trimBacklog(id.Time)
-	if !m.cfg.FIFO || id.Hash == (Hash{}) || id.Offset < m.Judged() || len(m.backlog) >= dedupCapacity {
-		return false
-	}
-	// Sends complete nearly in offset order, so an insert shifts few entries.
-	at, known := slices.BinarySearchFunc(m.backlog, id.Offset, func(b BacklogID, offset int64) int { return cmp.Compare(b.Offset, offset) })
-	if !known {
-		m.backlog = slices.Insert(m.backlog, at, id)
-	}
-	return !known
+	return m.cfg.FIFO && id.Hash != (Hash{}) && id.Offset >= m.Judged() && len(m.backlog.entries) < dedupCapacity && m.backlog.add(id)
 }
 
 // trimBacklog drops the leading IDs that are below Judged or have expired at now.
 func (m *Machine) trimBacklog(now int64) {
-	for len(m.backlog) > 0 && (m.backlog[0].Offset < m.Judged() || now-m.backlog[0].Time >= m.cfg.DeduplicationWindow) {
-		if m.backlog = m.backlog[1:]; len(m.backlog) == 0 {
-			m.backlog = nil
+	for len(m.backlog.entries) > 0 {
+		if id := m.backlog.at(0); id.Offset >= m.Judged() && now-id.Time < m.cfg.DeduplicationWindow {
+			return
 		}
+		m.backlog.dropFirst()
 	}
 }
 
+// IDs frees the noted IDs that Backlog would not return, and counts the deduplication IDs that
+// remain in memory, including those of loaded messages.
+func (m *Machine) IDs() int {
+	m.trimBacklog(m.now)
+	return m.seen.Len() + len(m.backlog.entries)
+}
+
 func (m *Machine) appendBacklog(dst []byte) []byte {
-	ids := m.Backlog()
-	dst = slices.Grow(binary.AppendUvarint(dst, uint64(len(ids))), len(ids)*(IDBytes+2))
+	m.trimBacklog(m.now)
+	n := len(m.backlog.entries)
+	dst = slices.Grow(binary.AppendUvarint(dst, uint64(n)), n*(IDBytes+2))
 	var end, last int64
-	for _, id := range ids {
+	for i := range n {
+		id := m.backlog.at(i)
 		dst = append(dst, id.Hash[:IDBytes]...)
 		dst = binary.AppendUvarint(dst, uint64(id.Offset-end))
 		dst = binary.AppendVarint(dst, id.Time-last)

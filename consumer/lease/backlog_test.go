@@ -45,3 +45,16 @@ func TestBacklogIDs(t *testing.T) {
 		want(2, id(5))
 	}
 }
+
+// A backlog entry holds 32-bit differences, but a partition lives for months and for billions of messages.
+func TestBacklogIDsFarApart(t *testing.T) {
+	m := lease.New(lease.Config{FIFO: true})
+	for _, base := range []int64{1000, 1<<31 + 999, 1 << 40} {
+		ids := []lease.BacklogID{{Hash: lease.Hash{1}, Offset: base, Time: base}, {Hash: lease.Hash{2}, Offset: base + 5, Time: base + 5}}
+		m.Step(base, lease.Input{Kind: lease.Tick})
+		m.NoteBacklog(slices.Clone(ids))
+		if got := m.Backlog(); !slices.Equal(got, ids) {
+			t.Errorf("the backlog is %v, want %v", got, ids)
+		}
+	}
+}

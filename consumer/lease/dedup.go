@@ -1,7 +1,7 @@
 package lease
 
-// Index remembers deduplication IDs for a window of time after they were first
-// accepted. An ID costs 32 bytes and its share of the table, 37 to 43 in all
+// Index remembers deduplication IDs for a window of time after they were first accepted. It keeps
+// the first keyBytes of each hash. An ID costs 20 bytes and its share of the table, 25 to 31 in all
 // once there are many. It is not safe for concurrent use.
 type Index struct {
 	window   int64
@@ -11,10 +11,11 @@ type Index struct {
 	head     uint64 // numbers [head, tail) are in the segments
 	tail     uint64
 	table    table
+	origins  origins
 }
 
 const (
-	segmentBits = 7
+	segmentBits = 6 // 64 entries fill a size class of the allocator exactly
 	segmentSize = 1 << segmentBits
 	segmentMask = segmentSize - 1
 
@@ -27,52 +28,6 @@ const (
 	maxIndexPartition = 1<<24 - 1
 )
 
-// IDBytes is the length of the hash prefix that journals and snapshots store for an ID. With a
-// million restored IDs, a new ID collides with a probability of 2^-44.
-const IDBytes = 8
-
-// short is the part of a hash that is durable; the rest of it is zero.
-func (h Hash) short() Hash {
-	clear(h[IDBytes:])
-	return h
-}
-
-// same compares two hashes. If either has only its durable prefix, only the prefixes are compared.
-func (h Hash) same(o Hash) bool {
-	if [IDBytes]byte(h[:]) != [IDBytes]byte(o[:]) {
-		return false
-	}
-	a, b := [len(h) - IDBytes]byte(h[IDBytes:]), [len(h) - IDBytes]byte(o[IDBytes:])
-	return a == b || a == [len(a)]byte{} || b == [len(b)]byte{}
-}
-
-// segment is a block of entries in insertion order. It has no pointers, so the garbage
-// collector does not scan it.
-type segment [segmentSize]indexEntry
-
-// indexEntry is an ID and the position at which it was accepted. A replaced or forgotten entry
-// has a zero hash and stays until it is the oldest.
-type indexEntry struct {
-	hash Hash
-	// time<<20 | the low 20 bits of the partition, and offset<<4 | its high 4.
-	word [2]uint64
-}
-
-func newEntry(h Hash, at, partition, offset int64) indexEntry {
-	return indexEntry{hash: h, word: [2]uint64{
-		uint64(at)<<20 | uint64(partition)&(1<<20-1),
-		uint64(offset)<<4 | uint64(partition)>>20,
-	}}
-}
-
-func (e *indexEntry) at() int64 { return int64(e.word[0] >> 20) }
-
-func (e *indexEntry) partition() int64 {
-	return int64(e.word[1]&0xf<<20 | e.word[0]&(1<<20-1))
-}
-
-func (e *indexEntry) offset() int64 { return int64(e.word[1] >> 4) }
-
 // NewIndex creates an index whose IDs count for window ms. It holds at most capacity IDs, and
 // never more than 2^20. Memory grows with use.
 func NewIndex(window int64, capacity int) *Index {
@@ -81,7 +36,8 @@ func NewIndex(window int64, capacity int) *Index {
 
 // Add records that the message at partition and offset was accepted with ID h at time at, in ms.
 // It replaces an older entry for h. It returns false, and records nothing, if the index is full
-// of unexpired IDs, h is zero, the offset is above 2^60 or the partition is above 2^24.
+// of unexpired IDs, h is zero, the offset is above 2^60, the partition is above 2^24, or the index
+// has held IDs of 65,535 other partitions since it was last empty.
 func (x *Index) Add(h Hash, at, partition, offset int64) bool {
 	if h == (Hash{}) || uint64(offset) > maxIndexOffset || uint64(partition) > maxIndexPartition {
 		return false
@@ -91,9 +47,13 @@ func (x *Index) Add(h Hash, at, partition, offset int64) bool {
 	if !replace && x.table.used >= x.capacity {
 		return false
 	}
-	n := x.push(newEntry(h, min(max(at, 0), maxIndexTime), partition, offset))
+	e, ok := x.origins.encode(h, min(max(at, 0), maxIndexTime), partition, offset)
+	if !ok {
+		return false
+	}
+	n := x.push(e)
 	if replace {
-		x.entry(x.number(slot)).hash = Hash{}
+		*x.entry(x.number(slot)) = indexEntry{}
 		x.table.set(slot, n)
 	} else {
 		x.insert(h, n)
@@ -111,17 +71,17 @@ func (x *Index) Lookup(h Hash, now int64) (partition, offset int64, ok bool) {
 	if !ok {
 		return 0, 0, false
 	}
-	e := x.entry(x.number(slot))
-	if now-e.at() >= x.window {
+	at, partition, offset := x.origins.decode(x.entry(x.number(slot)))
+	if now-at >= x.window {
 		return 0, 0, false
 	}
-	return e.partition(), e.offset(), true
+	return partition, offset, true
 }
 
 // Forget removes an ID, for example that of a message that was not written.
 func (x *Index) Forget(h Hash) {
 	if slot, ok := x.find(h); ok {
-		x.entry(x.number(slot)).hash = Hash{}
+		*x.entry(x.number(slot)) = indexEntry{}
 		x.table.remove(slot)
 	}
 }
@@ -130,11 +90,11 @@ func (x *Index) Forget(h Hash) {
 // correct without it.
 func (x *Index) Purge(now int64) {
 	for x.head < x.tail {
-		if e := x.entry(x.head); e.hash != (Hash{}) {
-			if now-e.at() < x.window {
+		if e := x.entry(x.head); e.live() {
+			if at, _, _ := x.origins.decode(e); now-at < x.window {
 				return
 			}
-			slot, _ := x.find(e.hash)
+			slot, _ := x.find(e.hash())
 			x.table.remove(slot)
 		}
 		if x.head++; x.head&segmentMask == 0 {
@@ -151,7 +111,7 @@ func (x *Index) Purge(now int64) {
 
 // Clear drops all IDs.
 func (x *Index) Clear() {
-	x.segments = nil
+	x.segments, x.origins = nil, origins{}
 	x.first, x.head, x.tail = 0, 0, 0
 	x.table.resize(minTable)
 }
@@ -159,14 +119,20 @@ func (x *Index) Clear() {
 // has reports whether the latest entry for h belongs to the given partition.
 func (x *Index) has(h Hash, partition int64) bool {
 	slot, ok := x.find(h)
-	return ok && x.entry(x.number(slot)).partition() == partition
+	if !ok {
+		return false
+	}
+	_, p, _ := x.origins.decode(x.entry(x.number(slot)))
+	return p == partition
 }
 
-// Each calls visit for each ID in insertion order. visit may Forget the ID that it is given.
+// Each calls visit for each ID in insertion order. The hash is zero after the bytes that the index
+// keeps. visit may Forget the ID that it is given.
 func (x *Index) Each(visit func(h Hash, at, partition, offset int64)) {
 	for n := x.head; n < x.tail; n++ {
-		if e := x.entry(n); e.hash != (Hash{}) {
-			visit(e.hash, e.at(), e.partition(), e.offset())
+		if e := x.entry(n); e.live() {
+			at, partition, offset := x.origins.decode(e)
+			visit(e.hash(), at, partition, offset)
 		}
 	}
 }
@@ -206,7 +172,7 @@ func (x *Index) find(h Hash) (slot uint32, ok bool) {
 	t := &x.table
 	home := t.home(h)
 	for slot := home; t.slots[slot] != 0; slot = (slot + 1) & t.mask() {
-		if t.at(slot) == home && x.entry(x.number(slot)).hash.same(h) {
+		if t.at(slot) == home && x.entry(x.number(slot)).matches(h) {
 			return slot, true
 		}
 	}
@@ -233,8 +199,8 @@ func (x *Index) rehash(slots int) {
 		x.table.resize(slots)
 		done = true
 		for n := x.head; n < x.tail && done; n++ {
-			if e := x.entry(n); e.hash != (Hash{}) {
-				done = x.table.insert(e.hash, n)
+			if e := x.entry(n); e.live() {
+				done = x.table.insert(e.hash(), n)
 			}
 		}
 	}
@@ -245,7 +211,7 @@ func (x *Index) compact() {
 	old := *x
 	x.segments, x.first, x.head, x.tail = nil, 0, 0, 0
 	for n := old.head; n < old.tail; n++ {
-		if e := old.entry(n); e.hash != (Hash{}) {
+		if e := old.entry(n); e.live() {
 			x.push(*e)
 		}
 	}

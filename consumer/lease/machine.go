@@ -60,7 +60,7 @@ type Machine struct {
 	seen      *Index
 	dups      duplicates
 	ancestors ancestors
-	backlog   []BacklogID // by offset
+	backlog   backlog
 	// unknownIDs means that seen lacks IDs of messages below judged.
 	unknownIDs bool
 	// judged is the offset below which all duplicates (FIFO queues) or, unless unknownDelays
@@ -291,8 +291,8 @@ func (m *Machine) Known() int64 {
 	for offset := range m.ahead.states {
 		last = max(last, offset+1)
 	}
-	if n := len(m.backlog); n > 0 {
-		last = max(last, m.backlog[n-1].Offset+1)
+	if n := len(m.backlog.entries); n > 0 {
+		last = max(last, m.backlog.at(n-1).Offset+1)
 	}
 	return last
 }
