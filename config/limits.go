@@ -5,6 +5,9 @@ import (
 	"strconv"
 )
 
+// MinDeduplicationBytes is the lowest value of Limits.DeduplicationBytes.
+const MinDeduplicationBytes = 16 << 20
+
 // Limits bound the resources that clients can use in the process and in the database. Zero is
 // unlimited where the help says so.
 type Limits struct {
@@ -13,6 +16,8 @@ type Limits struct {
 	Partitions         int `name:"partitions" default:"40000" help:"Maximum sum of YdbMinActivePartitions over all queues. 0 is unlimited."`
 	NameDepth          int `name:"name-depth" default:"8" help:"Maximum number of slash-separated segments in a new queue's name. 0 is unlimited."`
 	DelayedMessages    int `name:"delayed-messages" default:"5000000" help:"Maximum number of delayed messages of standard queues in memory, at 24 bytes or more each (at least 200000). Beyond it, visible messages that follow delayed ones may be delivered late."`
+
+	DeduplicationBytes Bytes `name:"deduplication-bytes" placeholder:"SIZE" help:"Memory for the deduplication IDs of all FIFO queues (at least 16MiB). Each 1,000 messages/s need 19MiB, and faster sends are throttled. Default: 2GiB, or half of the available memory above 256MiB if that is lower."`
 
 	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of SQS client connections; further ones are closed. Default: 10000, or half the open file limit if that is lower."`
 	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Maximum number of connections from one address (IPv6: one /64). Default: half of --limits-connections."`
@@ -77,6 +82,9 @@ func (l Limits) validate() error {
 	// A queue without these attributes may grow to 10.
 	if n := l.PartitionsPerQueue; n != 0 && n < 10 {
 		return invalid("limits-partitions-per-queue", strconv.Itoa(n), "want at least 10, the default maximum of a queue, or 0 for no limit")
+	}
+	if l.DeduplicationBytes != 0 && l.DeduplicationBytes < MinDeduplicationBytes {
+		return invalid("limits-deduplication-bytes", l.DeduplicationBytes.String(), "want at least 16MiB, or 0 for the default")
 	}
 	if l.RequestBytes < 64<<20 {
 		return invalid("limits-request-bytes", l.RequestBytes.String(), "want at least 64MiB")

@@ -22,7 +22,7 @@ var (
 	ErrTooLong = errors.New("total visibility timeout is beyond 12 hours")
 	// ErrOverLimit means that the queue has reached its limit of in-flight messages.
 	ErrOverLimit = errors.New("too many messages in flight")
-	// ErrThrottled means that a FIFO send was rejected because the deduplication window is full.
+	// ErrThrottled means that a FIFO send was rejected to keep within Options.DeduplicationBytes.
 	ErrThrottled = errors.New("too many deduplication IDs within five minutes")
 	// ErrBusy means that the memory limit for received messages is reached. Small responses are
 	// exempt from it.

@@ -104,7 +104,7 @@ func TestReadyWaitsForEveryPartition(t *testing.T) {
 
 func TestWindowIsCompleteWithAllPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := parts{assignment: owned(mandate{}, topology{0: {}, 1: {}}, []int64{0, 1}, []int64{0, 1})}
+		p := parts{process: new(process), assignment: owned(mandate{}, topology{0: {}, 1: {}}, []int64{0, 1}, []int64{0, 1})}
 		w := newWindow(&p)
 		w.cover(0)
 		complete := false

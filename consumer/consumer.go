@@ -50,6 +50,9 @@ type Options struct {
 	// MaxDelayed bounds the delayed messages of standard queues in memory, over all
 	// queues, at 24 bytes and more each; default 5,000,000.
 	MaxDelayed int64
+	// DeduplicationBytes bounds the memory for the deduplication IDs of all FIFO queues, at 64 bytes
+	// each; default 2 GiB. Sends are throttled to the rate that it sustains.
+	DeduplicationBytes int64
 	// IdleAfter is the time without calls after which a queue that is not busy is closed. It must
 	// be at least a minute, which is longer than any call. 0 = never.
 	IdleAfter time.Duration
@@ -82,7 +85,7 @@ func (o Options) validate() error {
 	if o.Database == "" || o.StateRoot == "" {
 		return errors.New("consumer: Database and StateRoot are required")
 	}
-	if o.MaxAnswerBytes < 0 || o.BodyCacheBytes < 0 || o.MaxDelayed < 0 || o.MaxReceivedBytes < 0 {
+	if o.MaxAnswerBytes < 0 || o.BodyCacheBytes < 0 || o.MaxDelayed < 0 || o.MaxReceivedBytes < 0 || o.DeduplicationBytes < 0 {
 		return errors.New("consumer: a limit is negative")
 	}
 	if o.IdleAfter < 0 || o.IdleAfter > 0 && o.IdleAfter < time.Minute {
@@ -99,6 +102,7 @@ type process struct {
 	bodies   *budget        // bytes of cached messages
 	delayed  *budget        // number of delayed messages
 	memory   *budget        // bytes of received messages
+	ids      *idBudget
 	transit  transit
 	skew     *skewMonitor
 }
@@ -135,6 +139,7 @@ func New(opts Options) (*Consumer, error) {
 		process: &process{
 			opts:     opts,
 			skew:     newSkewMonitor(&opts),
+			ids:      newIDBudget(opts.DeduplicationBytes, opts.Logger),
 			journals: journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
 			bodies:   newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
 		},
@@ -147,7 +152,7 @@ func New(opts Options) (*Consumer, error) {
 
 		closedQueues: make(map[queueKey]summary),
 	}
-	c.metrics = newMetrics(opts.Registerer, c.unserved, func() float64 { return float64(c.delayed.used.Load()) })
+	c.metrics = newMetrics(opts.Registerer, c.unserved, func() float64 { return float64(c.delayed.used.Load()) }, c.ids)
 	if opts.Registerer != nil {
 		opts.Registerer.MustRegister(newQueueMetrics(c))
 	}

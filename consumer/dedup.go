@@ -8,16 +8,10 @@ import (
 	"time"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/ydb"
 )
 
-const (
-	// deduplicationCapacity bounds the IDs a queue remembers for its sends: 5 minutes
-	// of ten partitions at 1,000 sends a second each, and their bursts.
-	deduplicationCapacity = 3_100_000
-	// indexShards is the number of indexes that share the IDs. One index holds 2^20.
-	indexShards = 4
-)
+// minLoggedIDs is how many IDs from the log a window may hold however small the budget is.
+const minLoggedIDs = 1 << 22
 
 // DeduplicationID is the deduplication ID and message group of one FIFO send.
 type DeduplicationID struct {
@@ -28,52 +22,64 @@ type DeduplicationID struct {
 // deduplicator is the deduplication window that the sends to one FIFO queue are checked against.
 // It holds the IDs of the last five minutes of the log, and the sends in flight.
 type deduplicator struct {
+	account idAccount
+	metrics *metrics
+
 	mu       sync.Mutex
-	shards   [indexShards]*lease.Index
-	inFlight map[lease.Hash]chan struct{} // closed when the send is completed
-	purged   int64                        // time of the last purge, ms
-	marks    map[int64]int64              // by partition: the offset below which it is durably purged
-	capacity int
+	index    idIndex
+	inFlight map[lease.Hash]sendInFlight
+	purged   int64           // time of the last purge, ms
+	marks    map[int64]int64 // by partition: the offset below which it is durably purged
 }
 
-func newDeduplicator(capacity int) *deduplicator {
-	d := &deduplicator{
-		capacity: capacity,
-		inFlight: make(map[lease.Hash]chan struct{}),
-		marks:    make(map[int64]int64),
-	}
-	for i := range d.shards {
-		d.shards[i] = lease.NewIndex(deduplicationWindow.Milliseconds(), capacity)
-	}
-	return d
+// sendInFlight is the reservation of an ID.
+type sendInFlight struct {
+	done chan struct{} // closed when the send is completed
+	// logged is the first message with the ID that was loaded meanwhile, usually that of the send.
+	// Recording it only at the end keeps the ID from taking two entries.
+	logged    placedID
+	hasLogged bool
 }
 
-// index returns the shard of an ID, chosen by the journaled part of its hash. d.mu is held.
-func (d *deduplicator) index(key lease.Hash) *lease.Index {
-	return d.shards[key[lease.IDBytes-1]%indexShards]
-}
-
-// size counts the IDs. d.mu is held.
-func (d *deduplicator) size() (n int) {
-	for _, x := range d.shards {
-		n += x.Len()
-	}
-	return n
-}
-
-// purge drops the expired IDs. d.mu is held.
-func (d *deduplicator) purge(now int64) {
-	for _, x := range d.shards {
-		x.Purge(now)
+func newDeduplicator(budget *idBudget, metrics *metrics) *deduplicator {
+	return &deduplicator{
+		account: idAccount{budget: budget}, metrics: metrics, index: newIDIndex(),
+		inFlight: make(map[lease.Hash]sendInFlight), marks: make(map[int64]int64),
 	}
 }
 
-// add notes a message of the log.
+// add records a message of the log. It cannot be throttled, and a failover must not lose the IDs
+// of the former owner, so it is recorded beyond the budget. It is dropped only if this queue alone
+// exceeds the whole budget.
 func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
+	now := time.Now().UnixMilli()
+	if now-at >= 2*deduplicationWindow.Milliseconds() {
+		return // An expired ID still marks its copies as duplicates, but these have expired too.
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if _, _, known := d.lookup(key, at); !known && offset >= d.marks[partition] {
-		d.index(key).Add(key, at, partition, offset)
+	if _, _, known := d.lookup(key, at); known || offset < d.marks[partition] {
+		return
+	}
+	id := placedID{key, partition, at, offset}
+	if send, ok := d.inFlight[key]; ok {
+		if !send.hasLogged {
+			d.inFlight[key] = sendInFlight{send.done, id, true}
+		}
+		return
+	}
+	if d.account.held(now) >= max(d.account.budget.capacity.Load(), minLoggedIDs) {
+		d.metrics.idsDropped.Inc()
+		return
+	}
+	d.record(id, now)
+}
+
+// record adds an ID to the index and charges it, unless its message was purged. d.mu is held.
+func (d *deduplicator) record(id placedID, now int64) {
+	if id.offset >= d.marks[id.partition] {
+		d.index.add(id, now)
+		d.account.count(id.at, now)
 	}
 }
 
@@ -81,15 +87,15 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 func (d *deduplicator) retract(key lease.Hash, at, partition, offset int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p, o, known := d.index(key).Lookup(key, at); known && p == partition && o == offset {
-		d.index(key).Forget(key)
+	if p, o, known := d.index.lookup(key, at); known && p == partition && o == offset {
+		d.index.forget(key)
 	}
 }
 
 // lookup finds the message that makes a send of the ID at the given time a duplicate. Purged
 // messages do not count. d.mu is held.
 func (d *deduplicator) lookup(key lease.Hash, at int64) (partition, offset int64, known bool) {
-	partition, offset, known = d.index(key).Lookup(key, at)
+	partition, offset, known = d.index.lookup(key, at)
 	return partition, offset, known && offset >= d.marks[partition]
 }
 
@@ -107,20 +113,23 @@ func (d *deduplicator) forget(partition, upto int64) {
 func (d *deduplicator) expire(now int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.purge(now)
+	d.index.expire(now)
 }
 
 // sweep frees the IDs of purged messages.
 func (d *deduplicator) sweep() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, x := range d.shards {
-		x.Each(func(key lease.Hash, _, partition, offset int64) {
-			if offset < d.marks[partition] {
-				x.Forget(key)
-			}
-		})
-	}
+	now := time.Now().UnixMilli()
+	d.account.reset()
+	d.index.retain(func(at, partition, offset int64) bool {
+		if offset < d.marks[partition] {
+			return false
+		}
+		d.account.count(at, now)
+		return true
+	})
+	d.index.expire(now)
 }
 
 // purgedBefore records that there was a purge no later than at, in ms.
@@ -147,7 +156,8 @@ func (d *deduplicator) purgedLately() bool {
 // Reserve checks each ID against the deduplication window of a FIFO queue. The IDs of one call must
 // be distinct. It waits for in-flight sends with the same ID. Every reservation that is not a
 // duplicate must be passed to Complete. On error nothing is reserved. The errors are ErrQueueGone,
-// ErrUnavailable, and ErrThrottled if the window is full; an ID is never evicted early.
+// ErrUnavailable, and ErrThrottled if the new IDs exceed the queue's share of Options.DeduplicationBytes.
+// An ID is never evicted early.
 func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservation, error) {
 	if !q.sent.Load() && !q.sent.Swap(true) {
 		defer q.prepareWrite(ctx)()
@@ -181,18 +191,22 @@ func (w *window) reserve(ctx context.Context, ids []DeduplicationID) ([]Reservat
 	for i, id := range ids {
 		reservations[i].key = w.rules.deduplicationKey(id)
 	}
-	order := reservationOrder(reservations)
-	for n, i := range order {
+	var few [10]lease.Hash
+	held := few[:0] // the new IDs
+	for _, i := range reservationOrder(reservations) {
 		reservation, err := w.reserveOne(ctx, reservations[i].key)
 		if err != nil {
-			held := make([]Reservation, n)
-			for k, j := range order[:n] {
-				held[k] = reservations[j]
-			}
 			w.release(held)
 			return nil, err
 		}
-		reservations[i] = reservation
+		if reservations[i] = reservation; !reservation.Duplicate {
+			held = append(held, reservation.key)
+		}
+	}
+	if len(held) > 0 && !w.account.admit(len(held), time.Now().UnixMilli()) {
+		w.metrics.idsThrottled.Add(float64(len(held)))
+		w.release(held)
+		return nil, ErrThrottled
 	}
 	return reservations, nil
 }
@@ -208,20 +222,41 @@ func reservationOrder(reservations []Reservation) []int {
 	return order
 }
 
-// release ends reservations whose messages were not sent.
-func (w *window) release(reservations []Reservation) {
-	written := make([]Written, len(reservations))
-	for i := range written {
-		written[i].Err = ErrUnavailable
+// release ends the reservations of IDs that were not admitted.
+func (d *deduplicator) release(keys []lease.Hash) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := time.Now().UnixMilli()
+	for _, key := range keys {
+		d.end(key, Written{Err: ErrUnavailable}, now)
 	}
-	w.complete(reservations, written)
+}
+
+// end records the first message with a reserved ID, if one is known, and wakes the sends that wait
+// for the ID. d.mu is held.
+func (d *deduplicator) end(key lease.Hash, w Written, now int64) {
+	send, ok := d.inFlight[key]
+	if ok {
+		close(send.done)
+		delete(d.inFlight, key)
+	}
+	stored := w.Err == nil && w.Offset >= 0
+	first := send.logged
+	own := first.partition == w.Partition && first.offset == w.Offset
+	switch {
+	case stored && (own || !send.hasLogged || first.offset < d.marks[first.partition]):
+		// The time of the response is on this clock, and never before the time of the write.
+		d.record(placedID{key, w.Partition, now, w.Offset}, now)
+	case send.hasLogged:
+		d.record(first, now)
+	}
 }
 
 func (w *window) reserveOne(ctx context.Context, key lease.Hash) (Reservation, error) {
 	for {
-		reservation, other, err := w.begin(key, time.Now().UnixMilli())
+		reservation, other := w.begin(key, time.Now().UnixMilli())
 		if other == nil {
-			return reservation, err
+			return reservation, nil
 		}
 		select {
 		case <-other:
@@ -234,28 +269,17 @@ func (w *window) reserveOne(ctx context.Context, key lease.Hash) (Reservation, e
 // begin reserves an ID for a send. If another send with the ID is in flight, it reserves nothing
 // and returns a channel that is closed when that send completes. Several IDs must be reserved in
 // reservationOrder.
-func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation, other <-chan struct{}, err error) {
+func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation, other <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if partition, offset, known := d.lookup(key, now); known {
-		return Reservation{Duplicate: true, Partition: partition, Offset: offset}, nil, nil
+		return Reservation{Duplicate: true, Partition: partition, Offset: offset}, nil
 	}
-	if other := d.inFlight[key]; other != nil {
-		return Reservation{}, other, nil
+	if other, ok := d.inFlight[key]; ok {
+		return Reservation{}, other.done
 	}
-	if d.full(key) {
-		if d.purge(now); d.full(key) {
-			return Reservation{}, nil, ErrThrottled
-		}
-	}
-	d.inFlight[key] = make(chan struct{})
-	return Reservation{key: key}, nil, nil
-}
-
-// full reports whether the window has no room for an ID in addition to those in flight. It checks
-// the shard too, because clients can choose IDs that all fall into one shard. d.mu is held.
-func (d *deduplicator) full(key lease.Hash) bool {
-	return d.size()+len(d.inFlight) >= d.capacity || d.index(key).Len()+len(d.inFlight) >= lease.MaxIndex
+	d.inFlight[key] = sendInFlight{done: make(chan struct{})}
+	return Reservation{key: key}, nil
 }
 
 // Complete ends reservations. written[i] is the result of reservations[i], and duplicates are
@@ -268,89 +292,24 @@ func (q *Queue) Complete(reservations []Reservation, written []Written) {
 func (w *window) complete(reservations []Reservation, written []Written) {
 	d := w.deduplicator
 	now := time.Now().UnixMilli()
+	failed := 0
 	d.mu.Lock()
 	for i, c := range reservations {
 		if c.Duplicate {
 			continue
 		}
-		if w := written[i]; w.Err == nil && w.Offset >= 0 && w.Offset >= d.marks[w.Partition] {
-			d.index(c.key).Add(c.key, now, w.Partition, w.Offset)
+		if written[i].Err != nil {
+			failed++
 		}
-		if done := d.inFlight[c.key]; done != nil {
-			close(done)
-			delete(d.inFlight, c.key)
-		}
+		d.end(c.key, written[i], now)
 	}
 	d.mu.Unlock()
+	if failed > 0 {
+		d.account.refund(failed)
+	}
 	for i, c := range reservations {
 		if to := written[i]; !c.Duplicate && to.Err == nil && to.Offset >= 0 {
 			w.assignment.wrote(to.Partition, to.Offset, lease.BacklogID{Hash: c.key, Offset: to.Offset, Time: now})
 		}
 	}
-}
-
-// loadDeduplication reads the IDs that matter to the partition's unloaded messages from the log,
-// if the journal lacks them.
-func (ep *epoch) loadDeduplication(ctx context.Context) error {
-	judged, purged := ep.machine.Judged(), ep.machine.PurgeMark() // a purge forgets the IDs
-	var end int64
-	if purged > 0 || !ep.machine.KnowsIDs() {
-		var err error
-		if end, err = ep.source.End(ctx); err != nil {
-			return err
-		}
-	}
-	if err := ep.notePurge(ctx, purged, end); err != nil {
-		return err
-	}
-	if ep.machine.KnowsIDs() {
-		return nil
-	}
-	window := deduplicationWindow.Milliseconds()
-	before := ep.now() - window
-	if judged < end {
-		first, ok, err := ep.source.At(ctx, judged)
-		if err != nil {
-			return err
-		}
-		if ok { // the first message that has not been deduplicated
-			before = min(before, first.WriteTime-window)
-		}
-	}
-	err := ep.source.Since(ctx, 0, millis(before), judged, func(m *ydb.Message) {
-		if key := ep.deduplicationKey(ep.rules, m); m.Offset >= purged && key != (lease.Hash{}) {
-			ep.machine.Seen(key, m.WriteTime, m.Offset)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	ep.machine.IDsRead()
-	ep.snapshots.need()
-	return nil
-}
-
-// notePurge records the latest time at which the partition or an ancestor can have been purged,
-// because the server may still know the purged IDs.
-func (ep *epoch) notePurge(ctx context.Context, mark, end int64) error {
-	for _, e := range ep.machine.Ancestors() {
-		if e.Purged > 0 {
-			ep.window.purgedBefore(ep.now())
-		}
-	}
-	if mark == 0 {
-		return nil
-	}
-	at := ep.now()
-	if mark < end {
-		m, ok, err := ep.source.At(ctx, mark)
-		if err != nil {
-			return err
-		}
-		if ok {
-			at = min(at, m.WriteTime)
-		}
-	}
-	ep.window.purgedBefore(at)
-	return nil
 }

@@ -16,17 +16,9 @@ import (
 // They are kept in memory until the last descendant has inherited. A process that did not load the
 // parent reads them from the logs instead. Snapshots store them, so this happens only once.
 
-// ancestorID is the deduplication ID of a message of an ancestor.
-type ancestorID struct {
-	key       lease.Hash
-	partition int64
-	at        int64 // when it was written, ms
-	offset    int64
-}
-
 // knownIDs are deduplication IDs that a machine knows.
 type knownIDs struct {
-	ids []ancestorID // shared; must not be modified
+	ids []placedID // shared; must not be modified
 	// since maps a partition to the time in ms from which its IDs are complete here. The IDs of
 	// other partitions are only in their logs.
 	since map[int64]int64
@@ -45,10 +37,10 @@ func idsOf(m *lease.Machine, partition int64) knownIDs {
 		}
 	}
 	m.EachAncestorID(func(key lease.Hash, ancestor, at, offset int64) {
-		k.ids = append(k.ids, ancestorID{key, ancestor, at, offset})
+		k.ids = append(k.ids, placedID{key, ancestor, at, offset})
 	})
 	m.EachID(func(key lease.Hash, at, offset int64) {
-		k.ids = append(k.ids, ancestorID{key, partition, at, offset})
+		k.ids = append(k.ids, placedID{key, partition, at, offset})
 	})
 	return k
 }
@@ -123,7 +115,7 @@ func (l *lineage) dropInherited(partition int64) {
 
 // ancestorIDs returns the ancestors' IDs that may matter to a partition's present and future
 // messages from offset on. IDs that the ancestors' machines did not provide are read from their logs.
-func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from inheritance) ([]ancestorID, error) {
+func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from inheritance) ([]placedID, error) {
 	since := time.Now().Add(-deduplicationWindow).UnixMilli()
 	first, ok, err := l.remote.source(partition).At(ctx, offset)
 	if err != nil {
@@ -144,7 +136,7 @@ func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from
 		}
 		err := l.remote.source(e.Partition).Since(ctx, e.Purged, millis(since), end, func(m *ydb.Message) {
 			if key := p.deduplicationKey(l.rules, m); key != (lease.Hash{}) {
-				ids = append(ids, ancestorID{key, e.Partition, m.WriteTime, m.Offset})
+				ids = append(ids, placedID{key, e.Partition, m.WriteTime, m.Offset})
 			}
 		})
 		if err != nil {

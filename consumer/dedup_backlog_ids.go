@@ -38,14 +38,15 @@ func (s *sentIDs) add(now int64, ids []lease.BacklogID) {
 func (ep *epoch) journalBacklog(now int64) {
 	if len(ep.sent.ids) > 0 && (now >= ep.sent.due || ep.owner.released()) {
 		ep.machine.NoteBacklog(ep.sent.ids)
-		ep.sent, ep.idleAt = sentIDs{}, now+idleAfter.Milliseconds()
+		ep.sent = sentIDs{}
+		ep.gotIDs(now)
 	}
 }
 
-// backlogRuns copies a machine's backlog IDs as runs of consecutive offsets, in order. If there are
+// backlogRuns returns a machine's backlog IDs as runs of consecutive offsets, in order. If there are
 // too many runs, for example between the messages of a Topic API writer, it keeps the longest.
 func backlogRuns(m *lease.Machine) (runs [][]lease.BacklogID) {
-	for ids := slices.Clone(m.Backlog()); len(ids) > 0; {
+	for ids := m.Backlog(); len(ids) > 0; {
 		n := 1
 		for n < len(ids) && ids[n].Offset == ids[n-1].Offset+1 {
 			n++

@@ -11,14 +11,41 @@ const (
 	idleAfter = deduplicationWindow + time.Minute
 	// clockSlack is how far the server's clock may be behind.
 	clockSlack = time.Minute
+	// A partition with manyIDs frees the expired ones every idleStep until then, because the budget
+	// has already given their memory to other queues.
+	manyIDs  = 10_000
+	idleStep = 30 * time.Second
 )
 
-// idle frees a partition's deduplication IDs once idleAfter has passed since its last message.
+// idleTimer schedules the freeing of IDs. Times are in ms.
+type idleTimer struct {
+	at   int64 // the next time; 0 = none
+	last int64 // the last time, unless more messages arrive
+}
+
+// gotIDs restarts the timer after a FIFO partition has received IDs.
+func (ep *epoch) gotIDs(now int64) {
+	ep.idling.last = now + idleAfter.Milliseconds()
+	ep.scheduleIdle(now)
+}
+
+func (ep *epoch) scheduleIdle(now int64) {
+	switch t := &ep.idling; {
+	case ep.machine.IDs() >= manyIDs && now < t.last:
+		t.at = min(now+idleStep.Milliseconds(), t.last)
+	case now < t.last:
+		t.at = t.last
+	default:
+		t.at = 0
+	}
+}
+
+// idle frees the expired deduplication IDs of a partition that receives no messages.
 func (ep *epoch) idle(now int64) {
-	if ep.idleAt == 0 || now < ep.idleAt {
+	if ep.idling.at == 0 || now < ep.idling.at {
 		return
 	}
-	ep.idleAt = 0
+	ep.scheduleIdle(now)
 	ep.window.expire(now)
 	ep.spawn(func(ctx context.Context) {
 		end, err := ep.source.End(ctx)

@@ -31,7 +31,7 @@ type inheritRequest struct {
 // it, and the deduplication IDs that matter to it.
 type ancestry struct {
 	ancestors []lease.Ancestor
-	ids       []ancestorID
+	ids       []placedID
 }
 
 // lineage finds out what the partitions of a FIFO queue inherit.
@@ -107,7 +107,7 @@ func (ep *epoch) awaitInheritance(ctx context.Context, judged int64) {
 		if err == nil {
 			err = ep.lineage.lastWritten(ctx, all.ancestors)
 		}
-		var ids []ancestorID
+		var ids []placedID
 		if err == nil {
 			ids, err = ep.lineage.ancestorIDs(ctx, ep.owner.partition, judged, all)
 		}
@@ -172,7 +172,7 @@ func (ep *epoch) inherit(now int64, e *event) error {
 }
 
 // seen feeds the ancestors' IDs to the machine.
-func (ep *epoch) seen(ids []ancestorID) {
+func (ep *epoch) seen(ids []placedID) {
 	for _, id := range ids {
 		ep.machine.SeenAncestor(id.partition, id.key, id.at, id.offset)
 	}

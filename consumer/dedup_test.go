@@ -1,56 +1,116 @@
 package consumer
 
 import (
-	"errors"
+	"crypto/md5"
+	"encoding/binary"
+	"log/slog"
+	"runtime"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/testsize"
 )
 
-func TestFullDeduplicationWindow(t *testing.T) {
-	key := func(i byte) lease.Hash { return lease.Hash{i} }
-	window := deduplicationWindow.Milliseconds()
-	d := newDeduplicator(2)
-	d.add(key(1), 0, 0, 10)
-	if reservation, other, err := d.begin(key(2), 1); reservation.Duplicate || other != nil || err != nil {
-		t.Fatalf("second id: %v, %v", reservation, err)
+func numberedID(n int) lease.Hash {
+	return md5.Sum(binary.BigEndian.AppendUint64(nil, uint64(n)))
+}
+
+func testDeduplicator(bytes int64) *deduplicator {
+	budget := newIDBudget(bytes, slog.New(slog.DiscardHandler))
+	return newDeduplicator(budget, newMetrics(nil, nil, nil, budget))
+}
+
+func heapBytes() int64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// The IDs of 20 partitions over five minutes are all found, at their positions, in less than half
+// of the memory that the budget charges.
+func TestWindowOfTwentyPartitions(t *testing.T) {
+	testsize.Large(t)
+	const partitions, ids = 20, 5_100_000
+	before := heapBytes()
+	x := newIDIndex()
+	for n := range ids {
+		at := int64(n / 17)
+		x.add(placedID{numberedID(n), int64(n % partitions), at, int64(n / partitions)}, at)
 	}
-	// One ID is known and one is in flight, so there is no room for a third.
-	if _, _, err := d.begin(key(3), 2); !errors.Is(err, ErrThrottled) {
-		t.Errorf("third id: error %v, want ErrThrottled", err)
+	if size := (heapBytes() - before) / ids; size > bytesPerID/2 {
+		t.Errorf("an ID takes %d bytes", size)
 	}
-	if reservation, _, err := d.begin(key(1), 3); err != nil || !reservation.Duplicate || reservation.Offset != 10 {
-		t.Errorf("a known id: %+v, %v", reservation, err)
+	for n := 0; n < ids; n += 7 {
+		if p, offset, known := x.lookup(numberedID(n), 299_999); !known || p != int64(n%partitions) || offset != int64(n/partitions) {
+			t.Fatalf("ID %d: partition %d, offset %d, known %v", n, p, offset, known)
+		}
+		if _, _, known := x.lookup(numberedID(ids+n), 299_999); known {
+			t.Fatalf("ID %d was never added, but is known", ids+n)
+		}
 	}
-	if _, other, err := d.begin(key(2), 3); other == nil || err != nil {
-		t.Errorf("an id under way is not waited for: %v", err)
-	}
-	// The first ID has expired, so there is room.
-	if reservation, _, err := d.begin(key(3), window); err != nil || reservation.Duplicate {
-		t.Errorf("third id after the window: %+v, %v", reservation, err)
+	if x.expire(600_000); x.size() != 0 || x.root.index == nil {
+		t.Errorf("%d IDs are left after the window, and the root is a leaf: %v", x.size(), x.root.index != nil)
 	}
 }
 
-// The window holds more IDs than one index does. IDs that overflow one shard are rejected, not
-// forgotten.
-func TestWindowOfTenPartitions(t *testing.T) {
-	testsize.Large(t)
-	d := newDeduplicator(deduplicationCapacity)
-	id := func(n int, shard byte) (key lease.Hash) {
-		key[0], key[1], key[2], key[3], key[lease.IDBytes-1] = byte(n), byte(n>>8), byte(n>>16), 1, shard
-		return key
+// A window is restored partition by partition. Its IDs must still be freed in the order of time.
+func TestRestoredIDsAreFreedInTime(t *testing.T) {
+	const now = 300_000
+	x := newIDIndex()
+	for n := range 3000 {
+		x.add(placedID{numberedID(n), int64(n / 300), int64(n%300+1) * 1000, int64(n % 300)}, now)
 	}
-	for n := range lease.MaxIndex {
-		d.add(id(n, 0), 1, 0, int64(n))
+	for second := 1; second <= 150; second++ {
+		at := int64(now + second*1000)
+		x.add(placedID{numberedID(-second), 0, at, int64(300 + second)}, at)
 	}
-	if _, _, err := d.begin(id(lease.MaxIndex, 0), 2); !errors.Is(err, ErrThrottled) {
-		t.Errorf("one more of the full shard: %v", err)
+	if got := x.size(); got != 1500+150 {
+		t.Errorf("%d IDs are in memory, want the 1650 that have not expired", got)
 	}
-	if r, _, err := d.begin(id(0, 1), 2); err != nil || r.Duplicate {
-		t.Errorf("one of another shard: %+v, %v", r, err)
+	if p, offset, known := x.lookup(numberedID(2999), now+150_000); !known || p != 9 || offset != 299 {
+		t.Errorf("the last restored ID: partition %d, offset %d, known %v", p, offset, known)
 	}
-	if r, _, err := d.begin(id(7, 0), 2); err != nil || !r.Duplicate || r.Offset != 7 {
-		t.Errorf("a known one: %+v, %v", r, err)
+}
+
+// The partition owner often loads a message before its send completes.
+func TestIDLoadedDuringItsSend(t *testing.T) {
+	for name, c := range map[string]struct {
+		written Written
+		offset  int64
+	}{
+		"its own message":           {Written{Offset: 7}, 7},
+		"the send has failed":       {Written{Err: ErrUnavailable}, 7},
+		"another writer was sooner": {Written{Offset: 8}, 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, key, now := testDeduplicator(0), numberedID(1), time.Now().UnixMilli()
+			d.begin(key, now)
+			d.add(key, now, 0, 7)
+			if _, other := d.begin(key, now); other == nil {
+				t.Error("a second send does not wait for the first")
+			}
+			d.end(key, c.written, now)
+			if r, _ := d.begin(key, now); !r.Duplicate || r.Offset != c.offset {
+				t.Errorf("a later send gets %+v, want a duplicate of offset %d", r, c.offset)
+			}
+			if n := d.account.held(now); n != 1 {
+				t.Errorf("%d IDs are charged", n)
+			}
+		})
 	}
+}
+
+// A consumer that drains an old backlog loads IDs that no send can repeat.
+func TestExpiredIDsOfTheLogAreNotKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, now := testDeduplicator(0), time.Now().UnixMilli()
+		d.add(numberedID(1), now-599_999, 0, 1)
+		d.add(numberedID(2), now-600_000, 1, 1)
+		if n := d.index.size(); n != 1 {
+			t.Errorf("%d IDs are kept, want 1", n)
+		}
+	})
 }

@@ -30,7 +30,7 @@ type window struct {
 }
 
 func newWindow(p *parts) *window {
-	return &window{newDeduplicator(deduplicationCapacity), p.rules, p.remote, p.assignment, p.log, make(map[int64]bool)}
+	return &window{newDeduplicator(p.ids, p.metrics), p.rules, p.remote, p.assignment, p.log, make(map[int64]bool)}
 }
 
 func (w *window) reset() {

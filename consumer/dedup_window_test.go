@@ -242,3 +242,65 @@ func TestPurgeForgetsASendUnderWay(t *testing.T) {
 		}
 	})
 }
+
+// At the budget, new IDs are throttled but duplicates are not, and a purge gives the memory back.
+func TestSendsAtTheDeduplicationBudget(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		send := func(id string) error {
+			reservations, err := q.Reserve(t.Context(), []consumer.DeduplicationID{{ID: id, Group: "g"}})
+			if err == nil && !reservations[0].Duplicate {
+				at := s.write(0, message{body: "m", group: "g", deduplication: id, private: true})
+				q.Complete(reservations, []consumer.Written{{Offset: at}})
+			}
+			return err
+		}
+		burst := func(prefix string) (accepted int) {
+			for i := range 1000 {
+				if err := send(fmt.Sprint(prefix, i)); err == nil {
+					accepted++
+				} else if !errors.Is(err, consumer.ErrThrottled) {
+					t.Fatal(err)
+				}
+			}
+			return accepted
+		}
+		// Half of the 600 IDs are free, and a bucket holds a batch and a second of the rate.
+		if n := burst("a"); n != 300+10+2 {
+			t.Errorf("%d sends of a burst were accepted, want 312", n)
+		}
+		if _, duplicate := s.reservation(q, "a0", "g"); !duplicate {
+			t.Error("a retry is not recognized at the budget")
+		}
+		after(t, 2*time.Second)
+		if err := send("a999"); err != nil {
+			t.Errorf("a throttled send fails again two seconds later: %v", err)
+		}
+		s.must(q.Purge(t.Context()))
+		after(t, 2*time.Second)
+		if n := burst("b"); n < 300 {
+			t.Errorf("%d sends were accepted after a purge, want at least 300", n)
+		}
+	}, func(o *consumer.Options) { o.DeduplicationBytes = 600 * 64 })
+}
+
+// The budget gives the memory of expired IDs to other queues, so a large queue frees them as they
+// expire, even if it gets no more messages.
+func TestManyIDsAreFreedAsTheyExpire(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		for _, prefix := range []string{"early", "late"} {
+			list := make([]message, 10_000)
+			for i := range list {
+				id := fmt.Sprint(prefix, i)
+				list[i] = message{body: "m", group: id, deduplication: id, private: true}
+			}
+			s.write(0, list...)
+			s.delete(q, s.grabs(q, len(list))...)
+			after(t, 200*time.Second)
+		}
+		if n := q.IDs(); n != 2*10_000 {
+			t.Errorf("%d IDs are held, want only the late ones, in the window and in the machine", n)
+		}
+	})
+}

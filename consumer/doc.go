@@ -56,7 +56,8 @@
 // # FIFO queues
 //
 // Each queue has an in-memory deduplication window (dedup.go). A send can reserve its ID once the
-// window holds the last five minutes of all partitions (dedup_window.go). A child partition holds
+// window holds the last five minutes of all partitions (dedup_window.go), and if the memory budget
+// of all queues allows it (dedup_budget.go). A child partition holds
 // the groups that its ancestors still have (split_ancestors.go), and inherits what it needs to
 // deduplicate against their logs (dedup_inherit.go). Until then it is served but loads nothing.
 //
@@ -79,7 +80,7 @@
 //
 // The lock order is Consumer.mu, then assignment.mu (which also guards some fields of window and
 // lineage), then the leaf locks: those of the mailbox, readahead, mover, outbox, waitList,
-// deduplicator, transit and watermarks. No lock is held during I/O. The fields of an epoch belong
+// deduplicator (then idBudget, then idAccount), transit and watermarks. No lock is held during I/O. The fields of an epoch belong
 // to its owner's goroutine. The owner's fields that other goroutines read (serving, cursor,
 // hasReady, written) are atomic.
 //

@@ -72,7 +72,7 @@ type epoch struct {
 	expiry    expiry
 	sent      sentIDs
 	gathers   int64 // when long polls began to be held back for a run of a FIFO group, ms
-	idleAt    int64 // when IDs may be freed, ms; 0 = there was nothing loaded
+	idling    idleTimer
 }
 
 // serveEpoch serves the partition until it is released, which returns nil, or until it fails.
@@ -274,8 +274,8 @@ func (ep *epoch) wait(now int64) time.Duration {
 	if at, ok := ep.bodies.due(); ok {
 		next = min(next, at)
 	}
-	if ep.idleAt > 0 {
-		next = min(next, ep.idleAt)
+	if ep.idling.at > 0 {
+		next = min(next, ep.idling.at)
 	}
 	if at, ok := ep.snapshots.due(); ok && !ep.pipeline.busy() { // else it goes with the next append
 		next = min(next, at)

@@ -81,7 +81,7 @@ func (ep *epoch) open(ctx context.Context) error {
 			return err
 		}
 		ep.loadWindow()
-		ep.idleAt = ep.now() + idleAfter.Milliseconds()
+		ep.gotIDs(ep.now())
 	}
 	ep.backlogEnd = ep.assignment.end(o.partition)
 	if !ep.waiting {

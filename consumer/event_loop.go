@@ -185,7 +185,7 @@ func (ep *epoch) load(now int64, e *event) {
 		ep.average = max(1, (7*ep.average+e.cost/n)/8)
 	}
 	if ep.spec.FIFO {
-		ep.idleAt = now + idleAfter.Milliseconds()
+		defer ep.gotIDs(now)
 	}
 	for i := range e.messages {
 		m := &e.messages[i]

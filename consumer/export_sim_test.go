@@ -28,7 +28,7 @@ func (q *Queue) ReceiveOwn(ctx context.Context, r ReceiveRequest) ([]Received, e
 // IDs counts the deduplication IDs in memory: in the deduplication window and in the machines.
 func (q *Queue) IDs() int {
 	q.window.mu.Lock()
-	n := q.window.size()
+	n := q.window.index.size()
 	q.window.mu.Unlock()
 	for _, o := range q.assignment.serving() {
 		l, posted := o.inspect(func(ep *epoch) { ep.machine.EachID(func(lease.Hash, int64, int64) { n++ }) })

@@ -1,6 +1,8 @@
 package consumer
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
@@ -15,11 +17,14 @@ type metrics struct {
 	oversized  *prometheus.CounterVec
 	idle       prometheus.Counter
 	movedAway  prometheus.Counter
+
+	idsThrottled prometheus.Counter
+	idsDropped   prometheus.Counter
 }
 
 // newMetrics registers the metrics. unserved counts the failed partitions, and delayed counts the
 // delayed messages in memory.
-func newMetrics(r prometheus.Registerer, unserved, delayed func() float64) *metrics {
+func newMetrics(r prometheus.Registerer, unserved, delayed func() float64, ids *idBudget) *metrics {
 	auto := promauto.With(r)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_partitions_unserved", Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal.",
@@ -27,7 +32,19 @@ func newMetrics(r prometheus.Registerer, unserved, delayed func() float64) *metr
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_delayed_messages", Help: "Delayed messages of standard queues in memory, bounded by limits.delayed_messages.",
 	}, delayed)
+	auto.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "sqsgate_consumer_deduplication_bytes", Help: "Memory charged for the deduplication IDs of the last five minutes.",
+	}, func() float64 { return float64(ids.used(time.Now().UnixMilli()) * bytesPerID) })
+	auto.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "sqsgate_consumer_deduplication_limit_bytes", Help: "The value of limits.deduplication_bytes in effect.",
+	}, func() float64 { return float64(ids.capacity.Load() * bytesPerID) })
 	return &metrics{
+		idsThrottled: auto.NewCounter(prometheus.CounterOpts{
+			Name: "sqsgate_consumer_deduplication_throttled_total", Help: "FIFO messages rejected because their IDs would exceed limits.deduplication_bytes.",
+		}),
+		idsDropped: auto.NewCounter(prometheus.CounterOpts{
+			Name: "sqsgate_consumer_deduplication_dropped_total", Help: "IDs read from a topic that sends are not checked against, because their queue alone exceeds limits.deduplication_bytes.",
+		}),
 		appends: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_journal_appends_total", Help: "Appends to the journals of this process's partitions.",
 		}),

@@ -92,6 +92,7 @@ func (q *Queue) start(after <-chan struct{}) {
 	go func() {
 		defer close(q.done)
 		defer cancel()
+		defer q.window.account.close()
 		if after != nil {
 			<-after
 		}

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"strconv"
 	"syscall"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"sqsgate/config"
 	"sqsgate/gateway/catalog"
@@ -31,6 +34,31 @@ func catalogLimits(l config.Limits) catalog.Limits {
 // receivedBytes returns the memory limit for received messages that are not yet encoded: half the
 // limit for responses.
 func receivedBytes(l config.Limits) int64 { return int64(l.AnswerBytes) / 2 }
+
+const (
+	// maxDeduplicationBytes is the default of limits.deduplication_bytes where memory allows it. It
+	// covers 100 partitions at 1,000 messages/s each.
+	maxDeduplicationBytes = 2 << 30
+	// baseMemory is about what a busy process needs without deduplication IDs.
+	baseMemory = 256 << 20
+)
+
+// deduplicationBytes returns the memory budget for deduplication IDs, given the memory that the
+// process may use.
+func deduplicationBytes(l config.Limits, memory int64) int64 {
+	return cmp.Or(int64(l.DeduplicationBytes), min(max((memory-baseMemory)/2, config.MinDeduplicationBytes), maxDeduplicationBytes))
+}
+
+// availableMemory returns the lowest of the container's memory limit, the machine's memory and GOMEMLIMIT.
+func availableMemory() int64 {
+	lowest := uint64(debug.SetMemoryLimit(-1))
+	for _, source := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem} {
+		if limit, err := source(); err == nil { // An error means that the source sets no limit.
+			lowest = min(lowest, limit)
+		}
+	}
+	return int64(lowest)
+}
 
 const (
 	// maxConnections and maxTopicConnections are the defaults of limits.connections and

@@ -49,3 +49,16 @@ func TestShareFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestDeduplicationBudgetFollowsTheMemory(t *testing.T) {
+	for _, c := range []struct{ set, memory, want int64 }{
+		{0, 64 << 30, 2 << 30},
+		{0, 1 << 30, 384 << 20},
+		{0, 128 << 20, 16 << 20},
+		{8 << 30, 1 << 30, 8 << 30},
+	} {
+		if got := deduplicationBytes(config.Limits{DeduplicationBytes: config.Bytes(c.set)}, c.memory); got != c.want {
+			t.Errorf("set to %d with %d bytes of memory: %d, want %d", c.set, c.memory, got, c.want)
+		}
+	}
+}

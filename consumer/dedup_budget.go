@@ -1,0 +1,290 @@
+package consumer
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// The deduplication IDs of all FIFO queues share one memory budget (ADR 7). An ID cannot be evicted
+// before its five minutes end, so a budget that a burst had filled would reject every send until
+// then. Sends are therefore free only while half of the budget is unused. Beyond that they are
+// limited to the highest rate that can be kept up indefinitely, which the queues share max-min fairly.
+
+const (
+	// bytesPerID is what the budget charges for an ID: its entries in the queue's window, in the
+	// partition's machine and in the embedded server.
+	bytesPerID = 64
+	// defaultDeduplicationBytes sustains 111,000 messages/s, which covers 100 partitions.
+	defaultDeduplicationBytes = 2 << 30
+
+	// The IDs are counted by the period in which they were accepted.
+	periodMs = 2000
+	periods  = int64(deduplicationWindow/time.Millisecond) / periodMs
+	// reviewMs is the interval at which the rates are computed.
+	reviewMs = 1000
+	// repaySeconds is the shortest time over which an excess is made up for. A shorter one would turn
+	// each small burst into a deep dip. The IDs can exceed the budget by about 2% for it.
+	repaySeconds = 20
+	// minBurst lets the largest batch pass however low a queue's rate is.
+	minBurst = 10
+	// The shares follow the demand of the previous second. If many queues raise theirs at once,
+	// guardSeconds of the total rate pass, and then guardRate times that rate.
+	guardSeconds, guardRate = 3, 1.05
+)
+
+// idCounts holds the number of IDs that were accepted in each period of the last five minutes.
+type idCounts struct {
+	latest int64 // the number of the newest period
+	ring   [periods]int32
+	total  int64
+}
+
+// advance forgets the periods that have expired at now.
+func (c *idCounts) advance(now int64) {
+	period := now / periodMs
+	for p := max(c.latest, period-periods) + 1; p <= period; p++ {
+		c.total -= int64(c.ring[p%periods])
+		c.ring[p%periods] = 0
+	}
+	c.latest = max(c.latest, period)
+}
+
+// add counts an ID that was accepted at the given time, which may be ahead of now.
+func (c *idCounts) add(at, now int64) {
+	c.advance(now)
+	if period := min(at/periodMs, c.latest); period > c.latest-periods && period >= 0 {
+		c.ring[period%periods]++
+		c.total++
+	}
+}
+
+// tokenBucket limits a rate. Unlike rate.Limiter, it takes tokens back at any later time.
+type tokenBucket struct {
+	spent float64
+	at    int64 // ms
+}
+
+// has refills the bucket and reports whether it holds n tokens.
+func (b *tokenBucket) has(n, perSecond, burst float64, now int64) bool {
+	b.spent = max(0, min(b.spent, burst)-perSecond*float64(max(0, now-b.at))/1000)
+	b.at = now
+	return b.spent+n <= burst
+}
+
+// idAccount is one queue's use of the budget.
+type idAccount struct {
+	budget *idBudget
+	listed atomic.Bool  // it is in budget.accounts
+	wanted atomic.Int64 // IDs that sends have asked for since the last review
+	bucket tokenBucket  // budget.mu guards it
+
+	mu     sync.Mutex
+	counts *idCounts // nil while the queue has no IDs
+}
+
+// idBudget bounds the deduplication IDs of all queues. Its lock comes before that of an account.
+type idBudget struct {
+	log        *slog.Logger
+	capacity   atomic.Int64 // in IDs
+	free       atomic.Int64 // IDs that may be accepted without throttling until the next review
+	nextReview atomic.Int64 // ms
+
+	mu       sync.Mutex
+	accounts map[*idAccount]struct{}
+	held     int64 // IDs at the last review
+	reviewed int64 // ms
+	// rate limits all queues together and share limits each, in IDs/s, once free is used up.
+	rate, share float64
+	guard       tokenBucket
+	warned      int64 // ms
+}
+
+func newIDBudget(bytes int64, log *slog.Logger) *idBudget {
+	b := &idBudget{log: log, accounts: make(map[*idAccount]struct{})}
+	b.setLimit(bytes)
+	return b
+}
+
+func (b *idBudget) setLimit(bytes int64) {
+	b.capacity.Store(max(1, cmp.Or(bytes, defaultDeduplicationBytes)/bytesPerID))
+	b.nextReview.Store(0)
+}
+
+// SetDeduplicationBytes replaces Options.DeduplicationBytes. Lowering it evicts nothing.
+func (c *Consumer) SetDeduplicationBytes(n int64) { c.ids.setLimit(n) }
+
+// used returns the number of unexpired IDs.
+func (b *idBudget) used(now int64) int64 {
+	b.review(now)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.held
+}
+
+// review computes the rates from the accounts, if that is due.
+func (b *idBudget) review(now int64) {
+	due := func() bool { next := b.nextReview.Load(); return now >= next || now < next-2*reviewMs } // the clock may be set back
+	if !due() {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !due() {
+		return
+	}
+	var byAge [periods]int64
+	demands := make([]float64, 0, len(b.accounts))
+	b.held = 0
+	for a := range b.accounts {
+		held, wanted := a.tally(&byAge, now), a.wanted.Swap(0)
+		b.held += held
+		if wanted > 0 {
+			demands = append(demands, float64(wanted)*1000/float64(max(now-b.reviewed, reviewMs)))
+		}
+	}
+	capacity := b.capacity.Load()
+	b.rate = sustainableRate(&byAge, b.held, capacity)
+	b.share = fairShare(demands, b.rate)
+	b.free.Store(capacity/2 - b.held)
+	b.reviewed = now
+	b.nextReview.Store(now + reviewMs)
+}
+
+// sustainableRate returns the highest constant rate, in IDs/s, at which the IDs stay within the
+// capacity. byAge divides those that are held by period, the newest first. The result is at least
+// half of what an empty budget sustains. Sends alone cannot push it below that, but IDs from the log
+// can, and they must not stop the other queues.
+func sustainableRate(byAge *[periods]int64, held, capacity int64) float64 {
+	full := float64(capacity) / deduplicationWindow.Seconds()
+	rate := full
+	for i := range periods {
+		held -= byAge[periods-1-i]
+		seconds := float64((i+1)*periodMs) / 1000
+		excess := float64(held-capacity) + full*seconds // by then, at the full rate
+		rate = min(rate, full-excess/max(seconds, repaySeconds))
+	}
+	return max(rate, full/2)
+}
+
+// fairShare returns the limit for each queue at which the limited demands add up to total. If they
+// add up to less, the busiest queue may use the rest. It sorts demands.
+func fairShare(demands []float64, total float64) float64 {
+	slices.Sort(demands)
+	for i, demand := range demands {
+		if share := total / float64(len(demands)-i); demand >= share || i == len(demands)-1 {
+			return share
+		}
+		total -= demand
+	}
+	return total
+}
+
+// list makes sure that the budget reviews the account. a.mu is not held.
+func (a *idAccount) list() {
+	if !a.listed.Load() {
+		a.budget.mu.Lock()
+		defer a.budget.mu.Unlock()
+		if !a.listed.Swap(true) {
+			a.budget.accounts[a] = struct{}{}
+		}
+	}
+}
+
+// close takes the IDs of a queue that has stopped out of the budget, for good.
+func (a *idAccount) close() {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	a.listed.Store(true)
+	delete(a.budget.accounts, a)
+}
+
+// tally adds the account's IDs to byAge and returns their number.
+func (a *idAccount) tally(byAge *[periods]int64, now int64) int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	c := a.counts
+	if c == nil {
+		return 0
+	}
+	if c.advance(now); c.total == 0 {
+		a.counts = nil
+		return 0
+	}
+	for age := range min(periods, c.latest+1) {
+		byAge[age] += int64(c.ring[(c.latest-age)%periods])
+	}
+	return c.total
+}
+
+// held returns the number of the queue's unexpired IDs.
+func (a *idAccount) held(now int64) int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.counts == nil {
+		return 0
+	}
+	a.counts.advance(now)
+	return a.counts.total
+}
+
+// count charges an ID that was accepted at the given time.
+func (a *idAccount) count(at, now int64) {
+	a.list()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.counts == nil {
+		a.counts = new(idCounts)
+	}
+	a.counts.add(at, now)
+}
+
+// reset forgets the IDs that were charged.
+func (a *idAccount) reset() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.counts = nil
+}
+
+// admit reports whether the queue may accept n new IDs now.
+func (a *idAccount) admit(n int, now int64) bool {
+	b := a.budget
+	a.list()
+	b.review(now)
+	a.wanted.Add(int64(n))
+	if b.free.Add(int64(-n)) >= 0 {
+		return true
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	need := float64(n)
+	burst := max(need, minBurst)
+	if a.bucket.has(need, b.share, burst+b.share, now) && b.guard.has(need, guardRate*b.rate, burst+guardSeconds*b.rate, now) {
+		a.bucket.spent += need
+		b.guard.spent += need
+		return true
+	}
+	if now-b.warned >= time.Minute.Milliseconds() {
+		b.warned = now
+		b.log.Warn("FIFO sends are throttled because their deduplication IDs would exceed limits.deduplication_bytes",
+			slog.Int64("limit_bytes", b.capacity.Load()*bytesPerID), slog.Int("messages_per_second", int(b.rate)))
+	}
+	return false
+}
+
+// refund takes back the admission of n IDs whose messages were rejected, for example by the rate
+// limit of their partition.
+func (a *idAccount) refund(n int) {
+	a.wanted.Add(int64(-n))
+	if b := a.budget; b.free.Load() >= 0 {
+		b.free.Add(int64(n))
+	} else {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		a.bucket.spent -= float64(n)
+		b.guard.spent -= float64(n)
+	}
+}
