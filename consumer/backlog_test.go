@@ -410,3 +410,19 @@ func TestRemadeJournalIsTrimmed(t *testing.T) {
 		}
 	})
 }
+
+// An empty FIFO queue grants read credit before it knows the size of messages, and while no group is ready.
+func TestSmallMessagesAreNotReadFarAhead(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		read, stop := s.counting()
+		defer stop()
+		s.wantNone(s.fifo(), time.Second)
+		for i := range 200 {
+			s.write(0, grouped("g", numbered(fmt.Sprintf("%090d-", i), 100)...)...)
+			after(t, 10*time.Millisecond)
+		}
+		if n := read.Load(); n > 4000 {
+			t.Errorf("%d of 20000 messages were read ahead, want about 2000", n)
+		}
+	})
+}

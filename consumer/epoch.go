@@ -21,6 +21,11 @@ const (
 	// messages. The larger limit applies.
 	aheadBytes    = 64 << 20
 	aheadMessages = 32
+	// firstAverage is the assumed size of messages until the first is read. Read credit cannot be
+	// taken back, so a higher guess would load and cache many times the small messages that are wanted.
+	firstAverage = 128
+	// searchMessages is how many messages a FIFO partition without a ready group asks for at least.
+	searchMessages = 2000
 	// maxRereads bounds the sessions that read bodies again, per owner.
 	maxRereads = 4
 
@@ -85,7 +90,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 		spawn: spawn, over: func() bool { return ctx.Err() != nil },
 		bodies:  newBodies(o.bodies),
 		rereads: make(chan struct{}, maxRereads),
-		average: 1024,
+		average: firstAverage,
 		source:  o.remote.source(o.partition),
 	}
 	m := &ep.mover
@@ -247,7 +252,14 @@ func (ep *epoch) want() int64 {
 
 // read grants the readahead as much as the machine wants to load.
 func (ep *epoch) read() {
-	ep.readahead.request(ep.want() * ep.average)
+	want := ep.want()
+	if ep.spec.FIFO && !ep.machine.Ready() {
+		// The machine wants a whole window, but the next message may end its search for a ready
+		// group, and credit cannot be taken back. So each grant at most doubles what is loaded.
+		counts := ep.machine.Counts()
+		want = min(want, max(searchMessages, int64(counts.Visible+counts.InFlight+counts.Delayed)))
+	}
+	ep.readahead.request(want * ep.average)
 }
 
 // wait returns the time until the next timer is due.

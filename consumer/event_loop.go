@@ -182,7 +182,7 @@ func (ep *epoch) load(now int64, e *event) {
 		ep.input(now, lease.Input{Kind: lease.Gap, Upto: e.start})
 	}
 	if n := int64(len(e.messages)); n > 0 {
-		ep.average = max(1, (7*ep.average+e.cost/n)/8)
+		ep.average = max(1, (7*ep.average+e.cost)/(7+n)) // the past weighs as much as seven messages
 	}
 	if ep.spec.FIFO {
 		defer ep.gotIDs(now)
