@@ -5,7 +5,7 @@ type Outlook uint8
 
 // The outlooks of a message.
 const (
-	// Soon means that the message is visible, or is expected to be.
+	// Soon means that the message is visible, is expected to be, or is just being delivered.
 	Soon Outlook = iota
 	// Later means that the message has a long delay, or waits behind a slow message of its FIFO
 	// group.
@@ -17,6 +17,8 @@ const (
 const (
 	// soonWithin is how long a message may stay invisible and still be expected soon, ms.
 	soonWithin = 10_000
+	// deliveredAfter is how long after its receive a message is taken to have been delivered, ms.
+	deliveredAfter = 500
 	// slowAfter is how long a message must have been in flight for its FIFO group to count as
 	// slow, ms. One more read from the log adds little to such a group's processing time.
 	slowAfter = 1000
@@ -33,7 +35,8 @@ func (m *Machine) Outlook(offset int64) Outlook {
 	case moving:
 		return Unlikely
 	case leased, held:
-		if m.nodes.nodes[r.node].at-m.now > soonWithin {
+		// A message is delivered only once its lease is durable, which takes a moment.
+		if x := &m.nodes.nodes[r.node]; x.at-m.now > soonWithin && m.now-x.last >= deliveredAfter {
 			return Unlikely
 		}
 	case delayed:

@@ -74,7 +74,8 @@ func TestOutlook(t *testing.T) {
 		now  int64
 		want [4]lease.Outlook
 	}{
-		{0, [4]lease.Outlook{lease.Unlikely, lease.Soon, lease.Soon, lease.Unlikely}},
+		{0, [4]lease.Outlook{lease.Soon, lease.Soon, lease.Soon, lease.Unlikely}},
+		{500, [4]lease.Outlook{lease.Unlikely, lease.Soon, lease.Soon, lease.Unlikely}},
 		{1000, [4]lease.Outlook{lease.Unlikely, lease.Later, lease.Soon, lease.Unlikely}},
 		{25_000, [4]lease.Outlook{lease.Soon, lease.Later, lease.Soon, lease.Unlikely}},
 		{30_000, [4]lease.Outlook{lease.Soon, lease.Soon, lease.Soon, lease.Unlikely}},
