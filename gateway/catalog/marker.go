@@ -118,7 +118,7 @@ func (w *scanner) removeMarkers(ctx context.Context) (failed []error) {
 func (c *Catalog) removeMarker(ctx context.Context, name string) error {
 	var incarnation uint64
 	if _, err := fmt.Sscanf(name, markerPrefix+"%16x-", &incarnation); err != nil {
-		return nil //nolint:nilerr // the directory is not a marker
+		return nil // the directory is not a marker
 	}
 	if err := c.catchUp(ctx); err != nil {
 		return err
