@@ -39,13 +39,17 @@ func (w *simulation) disturb() {
 	w.control.OnHit(w.serverHit)
 	deck := slices.Concat(w.processFaults(), w.processFaults(), w.networkFaults(), w.topicFaults(), w.callFaults(), w.membershipFaults(), w.staleFaults())
 	pace := time.Duration(1+w.faults.IntN(4)) * time.Second
-	for range simRounds {
+	for round := range simRounds {
 		w.faults.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		for _, f := range deck {
 			w.pause(pace)
 			w.h.note("fault: %s", f.kind)
 			w.hit(f.kind, 0)
 			f.inject(func(n int) { w.hit(f.kind, n) })
+			// A repeated fault gets time to hit, because the calls that it needs may be rare.
+			for waited := 0; round > 0 && waited < 6 && w.hits.Count(f.kind) == 0; waited++ {
+				rest(context.Background(), time.Second)
+			}
 		}
 		deck = slices.DeleteFunc(deck, func(f simFault) bool { return w.hits.Count(f.kind) > 0 })
 	}
@@ -222,7 +226,7 @@ func (w *simulation) callFaults() (list []simFault) {
 		list = append(list,
 			simFault{"Fail " + method, func(func(int)) { w.control.Fail(method, 2, Ydb.StatusIds_UNAVAILABLE) }},
 			simFault{"Stall " + method, func(func(int)) {
-				w.later(6*time.Second, "no response to the next call", w.control.Stall(method, "", 1))
+				w.mends = append(w.mends, w.control.Stall(method, "", 1))
 			}})
 	}
 	for _, stream := range []string{"StreamRead", "StreamWrite"} {
