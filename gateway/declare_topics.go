@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/sns/topics"
 )
 
 // DeclareTopics is [Server.Declare] for SNS topics and their subscriptions. The queues that they

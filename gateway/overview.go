@@ -13,7 +13,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
-	"sqsgate/internal/sns/topics"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/partition"
 )
 

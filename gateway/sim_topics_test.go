@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/sns/topics"
 	"sqsgate/topicd"
 )
 

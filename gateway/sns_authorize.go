@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/sns/topics"
 )
 
 // The bodies of the SNS actions also apply declarations of the configuration. Their call is then

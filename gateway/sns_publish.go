@@ -9,8 +9,8 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/sns/notification"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/sns/notification"
 )
 
 // publish serves Publish. The message is one durable write to the topic, however many subscriptions it has.

@@ -4,9 +4,9 @@ import (
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/query"
 	"sqsgate/gateway/internal/sns/protocol"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/sns/topics"
 )
 
 // snsHandler serves the SNS actions. The Server authenticates their requests and writes their responses.

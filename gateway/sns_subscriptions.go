@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/sns/topics"
 )
 
 var errNoSubscription = sns.Errorf(sns.NotFound, "Subscription does not exist")

@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/sns/topics"
 )
 
 // createTopic serves CreateTopic and returns the ARN.

@@ -18,7 +18,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
-	"sqsgate/internal/sns/topics"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/topicd"
 )
 

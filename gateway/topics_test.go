@@ -13,7 +13,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/sns/topics"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )

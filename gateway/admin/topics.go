@@ -10,8 +10,8 @@ import (
 	"github.com/gorilla/mux"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/sns/topics"
 )
 
 // topicSource is an optional interface of Queues that provides the SNS topics.

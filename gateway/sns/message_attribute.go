@@ -5,7 +5,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
-	"sqsgate/internal/sns/notification"
+	"sqsgate/gateway/internal/sns/notification"
 )
 
 // maxMessageAttributes leaves room for the subject among the 100 attributes that a record can have.

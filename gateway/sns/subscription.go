@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/sns/filter"
+	"sqsgate/gateway/internal/sns/filter"
 )
 
 // Protocol is the only protocol of subscriptions.

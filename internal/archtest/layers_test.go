@@ -22,7 +22,7 @@ var layers = []layer{
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/retry", "internal/testca", "internal/uplot", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
-	{"gateway/internal/broker", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
+	{"gateway/internal/broker", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
 	{"consumer/journal", []string{"consumer/lease", "internal"}, "the log of a queue's state"},
 	{"consumer/lease", nil, "the pure state machine of a partition"},
@@ -36,15 +36,15 @@ var layers = []layer{
 	{"cmd/internal/migrate", []string{"gateway/api", "internal/human", "gateway/sns"}, "translates the configuration of other servers"},
 	{"internal/sns/entry", nil, "a leaf"},
 	{"internal/sns/relay", []string{"codec"}, "what the shared consumer knows of a subscription"},
-	{"internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},
+	{"gateway/internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},
 	{"gateway/internal/query", []string{"gateway/api"}, "the parameters of the Query protocol"},
-	{"gateway/sns", []string{"codec", "gateway/api", "internal/sns/filter", "internal/sns/notification"}, "the pure rules of the SNS API"},
+	{"gateway/sns", []string{"codec", "gateway/api", "gateway/internal/sns/filter", "gateway/internal/sns/notification"}, "the pure rules of the SNS API"},
 	{"gateway/internal/sns/protocol", []string{"gateway/api", "gateway/internal/query", "gateway/sns"}, "SNS requests and responses"},
 	{"gateway/sns/declared", []string{"gateway/api", "gateway/sns"}, "the topics of a configuration file"},
-	{"internal/sns/filter", []string{"codec"}, "the pure filter policies of subscriptions"},
-	{"internal/sns/notification", []string{"codec", "internal/sns/filter"}, "the pure conversion of publications into messages"},
+	{"gateway/internal/sns/filter", []string{"codec"}, "the pure filter policies of subscriptions"},
+	{"gateway/internal/sns/notification", []string{"codec", "gateway/internal/sns/filter"}, "the pure conversion of publications into messages"},
 	{"internal/tracing", []string{"internal/repeats"}, "exports traces"},
-	{"gateway/internal/console", []string{"gateway/admin", "gateway/api", "gateway/catalog", "consumer", "internal/audit", "internal/human", "internal/sns/topics", "internal/uplot"}, "the web console; it is given the gateway as an interface"},
+	{"gateway/internal/console", []string{"gateway/admin", "gateway/api", "gateway/catalog", "consumer", "internal/audit", "internal/human", "gateway/internal/sns/topics", "internal/uplot"}, "the web console; it is given the gateway as an interface"},
 	{"internal/uplot", nil, "a leaf"},
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},
@@ -78,7 +78,7 @@ func TestLayers(t *testing.T) {
 // belongs in the internal folder of that layer.
 func TestSharedPackagesImportNoLayer(t *testing.T) {
 	for _, s := range tree(t) {
-		if s.test || !within(s.pkg, "internal") || s.pkg == "internal/sns/topics" {
+		if s.test || !within(s.pkg, "internal") {
 			continue
 		}
 		for _, imported := range s.imports {

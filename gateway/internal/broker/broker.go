@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"sqsgate/codec"
-	"sqsgate/internal/sns/topics"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/tracing"
 )
 

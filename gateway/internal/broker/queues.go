@@ -10,8 +10,8 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/sns/topics"
 )
 
 // Queue is a catalog entry with its attributes parsed: a queue, or an SNS topic or subscription. It

@@ -8,8 +8,8 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/sns/topics"
 )
 
 // Options configures a Console. Gateway and Catalog are required.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/sns/topics"
+	"sqsgate/gateway/internal/sns/topics"
 )
 
 // topicList is the data of the list of SNS topics.

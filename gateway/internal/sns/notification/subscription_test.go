@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/codec"
-	"sqsgate/internal/sns/filter"
+	"sqsgate/gateway/internal/sns/filter"
 )
 
 const topicARN = "arn:aws:sns:us-east-1:000000000000:orders"

@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"sqsgate/codec"
-	"sqsgate/internal/sns/filter"
+	"sqsgate/gateway/internal/sns/filter"
 )
 
 // ErrRejected means that SQS would reject the message. Every retry would fail in the same way.

@@ -8,7 +8,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/sns/notification"
+	"sqsgate/gateway/internal/sns/notification"
 	"sqsgate/internal/sns/relay"
 	"sqsgate/partition"
 )

@@ -10,10 +10,10 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/notification"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/sns/notification"
 	"sqsgate/internal/sns/relay"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"sqsgate/internal/sns/filter"
-	"sqsgate/internal/sns/notification"
+	"sqsgate/gateway/internal/sns/filter"
+	"sqsgate/gateway/internal/sns/notification"
 	"sqsgate/internal/sns/relay"
 )
 
