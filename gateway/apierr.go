@@ -82,7 +82,7 @@ func sqsWording(class broker.Class) wording {
 		broker.NotFound:           {api.QueueDoesNotExist, gone},
 		broker.Throttled:          {api.RequestThrottled, "The queue's partition cannot accept the message in time, and it was not stored. Try again later."},
 		broker.Overloaded:         {api.ServiceUnavailable, "The queue is overloaded. Try again later."},
-		broker.DeduplicationLimit: {api.RequestThrottled, "The queue has reached its limit of deduplication IDs. Try again later."},
+		broker.DeduplicationLimit: {api.RequestThrottled, "The gateway has no memory for the deduplication IDs of this rate (limits.deduplication_bytes), and the message was not stored. Try again later."},
 		broker.InFlightLimit:      {api.OverLimit, "Too many messages are in flight for this queue."},
 		broker.ReadOnly:           {api.UnsupportedOperation, "Messages cannot be sent to this queue: its topic is read-only, such as the changefeed of a table."},
 		broker.MessageRejected:    {api.InvalidParameterValue, "The queue's topic rejected the message: %s."},

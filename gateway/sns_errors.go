@@ -20,7 +20,7 @@ func snsWording(class broker.Class) wording {
 		broker.Unavailable:        "The topic is temporarily unavailable. Try again later.",
 		broker.Overloaded:         "The topic is overloaded. Try again later.",
 		broker.Throttled:          "The topic's partition cannot accept the message in time, and it was not stored. Try again later.",
-		broker.DeduplicationLimit: "The topic has reached its limit of deduplication IDs. Try again later.",
+		broker.DeduplicationLimit: "The gateway has no memory for the deduplication IDs of this rate (limits.deduplication_bytes), and the message was not stored. Try again later.",
 		broker.MessageRejected:    "The YDB topic rejected the message: %s.",
 	}[class], w.text)
 	return w

@@ -71,14 +71,15 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 			ThrottleWait: p.cfg.FIFO.ThrottleWait,
 		},
 		Consumer: consumer.Options{
-			Address:          p.address(),
-			BodyCacheBytes:   int64(p.cfg.BodyCacheBytes),
-			MaxAnswerBytes:   int64(p.cfg.Receive.MaxAnswerBytes),
-			IdleAfter:        p.cfg.QueueIdle,
-			MaxReceivedBytes: receivedBytes(p.cfg.Limits),
-			MaxDelayed:       int64(p.cfg.Limits.DelayedMessages),
-			SkipOversized:    p.cfg.Receive.Oversize == config.OversizeSkip,
-			CheckClock:       !p.cfg.Embedded(),
+			Address:            p.address(),
+			BodyCacheBytes:     int64(p.cfg.BodyCacheBytes),
+			MaxAnswerBytes:     int64(p.cfg.Receive.MaxAnswerBytes),
+			IdleAfter:          p.cfg.QueueIdle,
+			MaxReceivedBytes:   receivedBytes(p.cfg.Limits),
+			DeduplicationBytes: deduplicationBytes(p.cfg.Limits, availableMemory()),
+			MaxDelayed:         int64(p.cfg.Limits.DelayedMessages),
+			SkipOversized:      p.cfg.Receive.Oversize == config.OversizeSkip,
+			CheckClock:         !p.cfg.Embedded(),
 		},
 	}
 }
