@@ -15,9 +15,9 @@ func (p *gatewayProcess) assembleAdmin() (err error) {
 		Gatherer: p.reg,
 		Checks:   p.checks(),
 		Queues: func() error {
-			return errors.Join(p.edge.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.membership.troubles())
+			return errors.Join(p.server.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.membership.troubles())
 		},
-		API:               p.edge.Overview(),
+		API:               p.server.Overview(),
 		Profiles:          p.cfg.AdminProfiles,
 		Token:             string(p.cfg.AdminToken),
 		Local:             onLoopback(p.admin),
@@ -26,7 +26,7 @@ func (p *gatewayProcess) assembleAdmin() (err error) {
 		ClientCertificate: p.cfg.AdminTLS.ClientCA != "",
 	}
 	if !p.cfg.Console.Off {
-		p.console, err = p.edge.NewConsole(gateway.ConsoleOptions{
+		p.console, err = p.server.NewConsole(gateway.ConsoleOptions{
 			Checks: opts.Checks, Unserved: opts.Queues,
 			Token: opts.Token, ReadOnly: p.cfg.Console.ReadOnly, Version: versionLine(), Audit: p.audit, Logger: p.log,
 		})
@@ -67,6 +67,6 @@ func (p *gatewayProcess) exportDepth() error {
 	if p.cfg.Embedded() {
 		opts.Wait = embeddedDepthWait
 	}
-	p.depth = p.edge.NewDepthMetrics(opts)
+	p.depth = p.server.NewDepthMetrics(opts)
 	return p.reg.Register(p.depth)
 }

@@ -39,10 +39,10 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		return fmt.Errorf("move tasks: %w", err)
 	}
 	opts.MoveTasks = p.moves
-	if p.edge, err = gateway.New(opts); err != nil {
+	if p.server, err = gateway.New(opts); err != nil {
 		return fmt.Errorf("gateway: %w", err)
 	}
-	p.sqsServer = p.httpServer(p.edge.Handler())
+	p.sqsServer = p.httpServer(p.server.Handler())
 	p.sqsServer.ConnContext, p.sqsServer.ConnState = peer.ConnContext, peer.ConnState
 	if err := p.exportDepth(); err != nil {
 		return err

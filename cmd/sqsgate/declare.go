@@ -59,10 +59,10 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 
 // declareOnce applies the queues first, because subscriptions name them.
 func (p *gatewayProcess) declareOnce(ctx context.Context) error {
-	if err := p.edge.Declare(ctx, p.declared); err != nil {
+	if err := p.server.Declare(ctx, p.declared); err != nil {
 		return err
 	}
-	return p.edge.DeclareTopics(ctx, p.cfg.SNSTopics)
+	return p.server.DeclareTopics(ctx, p.cfg.SNSTopics)
 }
 
 func (p *gatewayProcess) declareLater(ctx context.Context, err error) {

@@ -66,7 +66,7 @@ type gatewayProcess struct {
 	adminServer       *http.Server
 
 	moves      *movetask.Runner
-	edge       *gateway.Server
+	server     *gateway.Server
 	depth      *gateway.DepthMetrics
 	console    *gateway.Console
 	tracer     *tracing.Tracer
@@ -149,7 +149,7 @@ func (p *gatewayProcess) claim(ready *readyFile) func(context.Context) error {
 // other gateways take over the queues. In that case the polls wait there, and the process keeps
 // running until its last client has a response.
 func (p *gatewayProcess) drain() {
-	p.edge.Drain()
+	p.server.Drain()
 	left := p.membership.leave(p.log)
 	if !left {
 		p.consumer.EndWaits()
@@ -237,7 +237,7 @@ func (p *gatewayProcess) serve(context.Context) error {
 		}
 	})
 	p.stopMoves = inBackground(func(ctx context.Context) {
-		if err := p.moves.Run(ctx, p.edge); err != nil && ctx.Err() == nil {
+		if err := p.moves.Run(ctx, p.server); err != nil && ctx.Err() == nil {
 			p.failed <- fmt.Errorf("move tasks: %w", err)
 		}
 	})
@@ -327,11 +327,11 @@ func (p *gatewayProcess) stop() error {
 	if p.consumer != nil {
 		p.consumer.EndWaits()
 	}
-	if p.edge != nil {
-		p.edge.EndWaits()
+	if p.server != nil {
+		p.server.EndWaits()
 	}
 	if p.sqsServer != nil {
-		p.edge.Drain()
+		p.server.Drain()
 		p.awaitClients(0, stopWait)
 		_ = p.sqsServer.Close() // its listener is closed already
 	}

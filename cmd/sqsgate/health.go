@@ -11,7 +11,7 @@ func (p *gatewayProcess) checks() map[string]admin.Check {
 	checks := map[string]admin.Check{
 		"connection": func(context.Context) error { return p.conn.Ready() },
 		"catalog":    func(context.Context) error { return p.catalog.Ready() },
-		"edge":       func(context.Context) error { return p.edge.Ready() },
+		"edge":       func(context.Context) error { return p.server.Ready() },
 	}
 	if p.membership != nil {
 		checks["gateways"] = func(context.Context) error { return p.membership.ready() }

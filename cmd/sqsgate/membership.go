@@ -105,7 +105,7 @@ func (p *gatewayProcess) connectPeers(member *cluster.Options) (err error) {
 	o.TLS = p.certs.peerTLS()
 	// The server exists before the port is served.
 	handle := func(ctx context.Context, name string, request []byte) ([]byte, error) {
-		return p.edge.PeerHandler(ctx, name, request)
+		return p.server.PeerHandler(ctx, name, request)
 	}
 	if s.server, err = peers.NewServer(o, handle); err != nil {
 		return fmt.Errorf("peer port: %w", err)

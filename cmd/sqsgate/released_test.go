@@ -194,7 +194,7 @@ func (g *embeddedGateway) call(action, queue string, params map[string]any, out 
 func (g *embeddedGateway) serve(what string, request *http.Request) []byte {
 	g.t.Helper()
 	response := httptest.NewRecorder()
-	g.process.edge.Handler().ServeHTTP(response, request)
+	g.process.server.Handler().ServeHTTP(response, request)
 	if response.Code != http.StatusOK {
 		g.t.Fatalf("%s: %d %s", what, response.Code, response.Body)
 	}

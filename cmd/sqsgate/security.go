@@ -70,7 +70,7 @@ func (p *gatewayProcess) watchFiles(context.Context) error {
 		case <-p.watcher.stop:
 		}
 	})
-	p.keys.attach(p.edge, p.log, p.audit)
+	p.keys.attach(p.server, p.log, p.audit)
 	if p.keys.path != "" {
 		p.watcher.watch("auth-keys-file", "ReloadKeys", "the previous keys stay in use", p.keys.reloadFile)
 	}
