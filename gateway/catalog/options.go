@@ -74,6 +74,9 @@ type Options struct {
 	// consumer was dropped externally, it is called an hour later. It may be called on any gateway
 	// and any number of times. The deletion is not complete until it succeeds.
 	RemoveState func(ctx context.Context, q Queue) error
+	// Upgraded, if set, reports whether gateways of peer protocol 3 can no longer join the deployment.
+	// Until then the catalog writes no record that they would misread. nil means true.
+	Upgraded func() bool
 	// Limits bounds what clients can create.
 	Limits Limits
 	// AutoCreateConsumer makes Get add the queue's consumer to an existing topic that lacks it.

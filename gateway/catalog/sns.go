@@ -65,6 +65,15 @@ func (s SNS) Look(name string) (q Queue, start map[int64]int64, ok bool) {
 	return e.Queue, e.sns.Start, true
 }
 
+// Delivery returns a complete subscription from memory, with its stage.
+func (s SNS) Delivery(name string) (q Queue, d snsentry.Delivery, ok bool) {
+	e, ok := s.c.known(name)
+	if !ok || !e.bound || !e.isSubscription() {
+		return Queue{}, snsentry.Delivery{}, false
+	}
+	return e.Queue, e.sns.delivery(), true
+}
+
 // List returns, in order, up to most complete entries whose names have the prefix and sort after
 // the given name.
 func (s SNS) List(prefix, after string, most int) []Queue {

@@ -26,10 +26,20 @@ type snsFacts struct {
 	Parent uint64 `json:"parent,omitempty,string"`
 	// Start of a subscription holds its first offset in each partition; a missing one is 0.
 	Start map[int64]int64 `json:"start,omitempty"`
+	// Stage and Cut of a subscription: see snsentry.Delivery.
+	Stage snsentry.Stage  `json:"stage,omitempty"`
+	Cut   map[int64]int64 `json:"cut,omitempty"`
 }
 
 // isSNSTopic reports whether e is the entry of an SNS topic.
 func (e *entry) isSNSTopic() bool { return e.sns != nil && e.sns.Parent == 0 }
+
+// isSubscription reports whether e is the entry of an SNS subscription.
+func (e *entry) isSubscription() bool { return e.sns != nil && e.sns.Parent != 0 }
+
+func (f *snsFacts) delivery() snsentry.Delivery {
+	return snsentry.Delivery{Stage: f.Stage, Start: f.Start, Cut: f.Cut}
+}
 
 // ownsTopic reports whether the entry may create and drop its topic.
 func (e *entry) ownsTopic() bool { return e.sns == nil || e.sns.Owner }
