@@ -35,6 +35,7 @@ type Catalog struct {
 	logger   *slog.Logger
 	metrics  *metrics
 	keys     keyLock
+	logEnd   sharedEnd
 	caughtUp chan struct{} // closed when the log has been read to its end once and the settings match
 	readOnly bool          // the log belongs to another deployment
 	trySnap  chan struct{}
@@ -82,6 +83,7 @@ func New(o Options) (*Catalog, error) {
 		server:   newServer(o, n.root),
 		appender: newAppender(o.Topics, log, producer, o.Logger),
 		logger:   o.Logger, metrics: m,
+		logEnd:   sharedEnd{turn: make(chan struct{}, 1)},
 		keys:     keyLock{held: map[string]*keyHolder{}},
 		caughtUp: make(chan struct{}), trySnap: make(chan struct{}, 1), behind: make(chan struct{}, 1),
 		state: newState(n), down: errStarting, dropsRead: map[string]time.Time{},

@@ -31,8 +31,9 @@ func (s SNS) Watch(changed func(q Queue, deleted bool)) context.Context {
 	return s.c.running
 }
 
-// CatchUp waits until every change that any gateway has acknowledged is applied.
-func (s SNS) CatchUp(ctx context.Context) error { return s.c.catchUp(ctx) }
+// CatchUp waits until every change that any gateway has acknowledged is applied. Concurrent
+// callers share one request to the server.
+func (s SNS) CatchUp(ctx context.Context) error { return s.c.sharedCatchUp(ctx) }
 
 // Get returns an entry. It asks the server only if the entry is unknown or incomplete.
 func (s SNS) Get(ctx context.Context, name string) (Queue, error) {

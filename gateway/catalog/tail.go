@@ -184,22 +184,6 @@ func (c *Catalog) locate(ctx context.Context) error {
 	return nil
 }
 
-// catchUp waits until every record that is now in the log has been applied. Another gateway may
-// have acknowledged a change that this one has not read yet.
-func (c *Catalog) catchUp(ctx context.Context) error {
-	if err := c.await(ctx); err != nil {
-		return err
-	}
-	end, err := c.server.end(ctx, c.log)
-	if err != nil {
-		return err
-	}
-	if c.AwaitPosition(ctx, end); c.at() < end {
-		return unavailable(ctx.Err())
-	}
-	return nil
-}
-
 // decode decodes one message of the log. It logs an invalid record and returns false.
 func (c *Catalog) decode(ctx context.Context, m *ydb.Message) (logged, bool) {
 	c.metrics.records.Inc()

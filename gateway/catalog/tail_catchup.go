@@ -1,0 +1,67 @@
+package catalog
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// endTimeout bounds a request for the end of the log, because other callers wait for it.
+const endTimeout = 5 * time.Second
+
+// catchUp waits until every record that is now in the log has been applied. Another gateway may
+// have acknowledged a change that this one has not read yet.
+func (c *Catalog) catchUp(ctx context.Context) error { return c.catchUpTo(ctx, c.requestEnd) }
+
+// sharedCatchUp is catchUp for frequent callers. It saves requests, but can take one round trip more.
+func (c *Catalog) sharedCatchUp(ctx context.Context) error {
+	return c.catchUpTo(ctx, func(ctx context.Context) (int64, error) { return c.logEnd.get(ctx, c.requestEnd) })
+}
+
+func (c *Catalog) requestEnd(ctx context.Context) (int64, error) { return c.server.end(ctx, c.log) }
+
+func (c *Catalog) catchUpTo(ctx context.Context, endOfLog func(context.Context) (int64, error)) error {
+	if err := c.await(ctx); err != nil {
+		return err
+	}
+	end, err := endOfLog(ctx)
+	if err != nil {
+		return err
+	}
+	if c.AwaitPosition(ctx, end); c.at() < end {
+		return unavailable(ctx.Err())
+	}
+	return nil
+}
+
+// sharedEnd lets concurrent callers share requests for the end of the log. One request is in flight
+// at a time, and it serves every caller that arrived before it began.
+type sharedEnd struct {
+	turn    chan struct{} // a lock whose waiters can give up; it guards succeeded and end
+	started atomic.Uint64 // the number of requests so far
+
+	succeeded uint64 // the number of the latest successful request
+	end       int64  // its result
+}
+
+// get returns the result of a request that began after get was called. A failure is not shared.
+func (s *sharedEnd) get(ctx context.Context, request func(context.Context) (int64, error)) (int64, error) {
+	earlier := s.started.Load()
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return 0, unavailable(ctx.Err())
+	}
+	if s.succeeded > earlier {
+		return s.end, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	number := s.started.Add(1)
+	end, err := request(ctx)
+	if err == nil {
+		s.succeeded, s.end = number, end
+	}
+	return end, err
+}
