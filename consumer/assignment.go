@@ -124,7 +124,7 @@ func (a *assignment) broken() int {
 // isDeleted waits briefly after a partition has failed and reports whether the queue was deleted.
 // When a topic is dropped, the server ends its sessions one by one.
 func (a *assignment) isDeleted(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, goneWait)
+	ctx, cancel := context.WithTimeout(ctx, deletionWait)
 	defer cancel()
 	for {
 		a.mu.Lock()

@@ -108,7 +108,7 @@ func TestWindowIsCompleteWithAllPartitions(t *testing.T) {
 		w := newWindow(&p)
 		w.cover(0)
 		complete := false
-		go func() { complete = w.awaitWindow(t.Context()) == nil }()
+		go func() { complete = w.awaitComplete(t.Context()) == nil }()
 		if synctest.Wait(); complete {
 			t.Fatal("the window is complete without partition 1")
 		}

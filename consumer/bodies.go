@@ -83,7 +83,7 @@ func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 // dropRemoved removes the loaded messages that the topic no longer holds. They would otherwise be
 // leased again and again until they expire, and block their FIFO groups.
 func (ep *epoch) dropRemoved(ctx context.Context) {
-	partitions, _ := ep.remote.offsets(ctx) // after a failure, the next delivery of such a message retries
+	partitions, _ := ep.client.offsets(ctx) // after a failure, the next delivery of such a message retries
 	if p := partitions[ep.owner.partition]; p != nil {
 		ep.owner.inspect(func(serving *epoch) {
 			serving.input(serving.now(), lease.Input{Kind: lease.Sweep, Upto: min(p.Start, p.End)})

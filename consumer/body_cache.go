@@ -23,9 +23,9 @@ const (
 	// maxLoanWaste bounds the bytes that a partition's borrowed responses hold of messages that
 	// have left the cache. Delivery in offset order wastes at most one response.
 	maxLoanWaste = 2 * readaheadCredit
-	// tidyInterval is how often a full cache is searched for bodies to evict, and an empty one
+	// cleanupInterval is how often a full cache is searched for bodies to evict, and an empty one
 	// is shrunk, ms.
-	tidyInterval = 1000
+	cleanupInterval = 1000
 	// messageOverhead and itemOverhead are what a cached message and each of its metadata items
 	// cost in addition to their contents, bytes.
 	messageOverhead = 256
@@ -153,7 +153,7 @@ func (b *bodies) settle(now int64, outlook outlook) {
 		b.loans = slices.Delete(b.loans, 0, ended)
 		b.settled += int64(ended)
 	}
-	if len(b.messages) == 0 && b.peak > keptEntries && now >= b.shrunk+tidyInterval {
+	if len(b.messages) == 0 && b.peak > keptEntries && now >= b.shrunk+cleanupInterval {
 		// A map never shrinks by itself.
 		b.messages, b.peak, b.loans, b.shrunk = make(map[int64]cached), 0, nil, now
 	}
@@ -178,7 +178,7 @@ func (b *bodies) repay(l *loan) {
 // evict makes room in a full cache: it drops the bodies that will not be needed, and those for
 // later until half of the budget is free.
 func (b *bodies) evict(now int64, outlook outlook) {
-	if now < b.evicted+tidyInterval {
+	if now < b.evicted+cleanupInterval {
 		return
 	}
 	b.evicted = now

@@ -86,7 +86,7 @@ func TestBodyCacheEvicts(t *testing.T) {
 	b.put(0, first, allSoon)
 	b.settle(loanTime, allSoon)
 	second, block := sharedResponse(20, 10)
-	b.put(tidyInterval, second, func(offset int64) lease.Outlook {
+	b.put(cleanupInterval, second, func(offset int64) lease.Outlook {
 		switch {
 		case offset < 20:
 			return lease.Later

@@ -65,7 +65,7 @@ func (m *skewMonitor) begin() time.Time {
 // measure reads the last write time of a journal partition that has acknowledged an append sent at
 // the given time. That write happened between then and the response, so a write time outside this
 // interval proves a skew, however slow the cluster is.
-func (m *skewMonitor) measure(ctx context.Context, r *remote, partition int64, sent time.Time) {
+func (m *skewMonitor) measure(ctx context.Context, r *topicClient, partition int64, sent time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
 	resp, err := r.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: r.journalTopic, IncludeStats: true})

@@ -60,7 +60,7 @@ func (c *Consumer) closeIdle(after time.Duration) {
 // closeIfIdle closes a queue unless it has unloaded messages in flight or has had a request
 // meanwhile.
 func (c *Consumer) closeIfIdle(key queueKey, q *Queue, after time.Duration) {
-	if q.busyAhead() {
+	if q.hasUnloadedInFlight() {
 		return
 	}
 	c.mu.Lock()
@@ -92,9 +92,9 @@ func (q *Queue) idle(after time.Duration) bool {
 	return time.Since(time.Unix(0, q.used.Load())) >= after && !q.busy()
 }
 
-// busyAhead reports whether unloaded messages, known from the journal after a restart, are in
+// hasUnloadedInFlight reports whether unloaded messages, known from the journal after a restart, are in
 // flight or moving.
-func (q *Queue) busyAhead() bool {
+func (q *Queue) hasUnloadedInFlight() bool {
 	deadline := time.NewTimer(summaryTimeout)
 	defer deadline.Stop()
 	for _, o := range q.assignment.serving() {

@@ -96,15 +96,15 @@ func (o Options) validate() error {
 
 // process is what the queues of a process share.
 type process struct {
-	opts     Options
-	metrics  *metrics
-	journals journal.Topics // creates the queues' journals
-	bodies   *budget        // bytes of cached messages
-	delayed  *budget        // number of delayed messages
-	memory   *budget        // bytes of received messages
-	ids      *idBudget
-	transit  transit
-	skew     *skewMonitor
+	opts         Options
+	metrics      *metrics
+	journals     journal.Topics // creates the queues' journals
+	bodies       *budget        // bytes of cached messages
+	delayed      *budget        // number of delayed messages
+	memory       *budget        // bytes of received messages
+	ids          *idBudget
+	pendingMoves pendingMoves
+	skew         *skewMonitor
 }
 
 // Consumer holds the shared consumers of all queues in use by this process.
@@ -157,7 +157,7 @@ func New(opts Options) (*Consumer, error) {
 		opts.Registerer.MustRegister(newQueueMetrics(c))
 	}
 	if opts.Home != nil {
-		c.ending.Go(c.followHome)
+		c.ending.Go(c.watchHome)
 	}
 	if opts.IdleAfter > 0 {
 		c.ending.Go(c.closeIdleQueues)
@@ -354,7 +354,7 @@ func (c *Consumer) Ready() error {
 		if err := q.assignment.failure(); err != nil {
 			errs = append(errs, fmt.Errorf("queue %s consumer %s: %w", q.spec.Topic, q.spec.Consumer, err))
 		}
-		if err := q.crowded(); err != nil {
+		if err := q.delayLimitError(); err != nil {
 			errs = append(errs, fmt.Errorf("queue %s consumer %s: %w", q.spec.Topic, q.spec.Consumer, err))
 		}
 	}

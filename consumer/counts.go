@@ -45,7 +45,7 @@ func (q *Queue) summarize(ctx context.Context) (summary, error) {
 	}
 	q.awaitMoves(ctx, owners)
 	awaitLoad(ctx, owners)
-	partitions, err := q.remote.offsets(ctx)
+	partitions, err := q.client.offsets(ctx)
 	if err != nil {
 		return summary{}, ErrUnavailable
 	}
@@ -152,7 +152,7 @@ func (t *tally) wait(ctx context.Context) bool {
 // Purge removes every message written before the call. The errors are
 // ErrQueueGone and ErrUnavailable; after an error some partitions may be purged.
 func (q *Queue) Purge(ctx context.Context) error {
-	owners, partitions, err := q.whole(ctx)
+	owners, partitions, err := q.allOwners(ctx)
 	if err != nil {
 		return err
 	}
@@ -176,18 +176,18 @@ func (q *Queue) Purge(ctx context.Context) error {
 	return nil
 }
 
-// wholeAttempts bounds how often whole checks for owners of partitions from a recent split.
-const wholeAttempts = 3
+// allOwnersAttempts bounds how often allOwners checks for owners of partitions from a recent split.
+const allOwnersAttempts = 3
 
-// whole returns owners that together cover all messages of the topic, and the topology as
+// allOwners returns owners that together cover all messages of the topic, and the topology as
 // described after they were ready.
-func (q *Queue) whole(ctx context.Context) ([]*owner, topology, error) {
-	for range wholeAttempts {
+func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
+	for range allOwnersAttempts {
 		owners, err := q.assignment.ready(ctx)
 		if err != nil {
 			return nil, nil, err
 		}
-		partitions, err := q.remote.describe(ctx)
+		partitions, err := q.client.describe(ctx)
 		if err != nil {
 			return nil, nil, ErrUnavailable
 		}

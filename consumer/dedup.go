@@ -143,11 +143,11 @@ func (d *deduplicator) purgedBefore(at int64) {
 // own deduplication, which knows neither groups nor purges. That is the case if the scope is the
 // message group or the queue was purged recently.
 func (q *Queue) PrivateDeduplication() bool {
-	return q.rules.settings.Load().DeduplicationPerGroup || q.window.purgedLately()
+	return q.rules.settings.Load().DeduplicationPerGroup || q.window.recentlyPurged()
 }
 
-// purgedLately reports whether the server may still know IDs that a purge has cleared.
-func (d *deduplicator) purgedLately() bool {
+// recentlyPurged reports whether the server may still know IDs that a purge has cleared.
+func (d *deduplicator) recentlyPurged() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return time.Now().UnixMilli()-d.purged < 2*deduplicationWindow.Milliseconds()
@@ -165,7 +165,7 @@ func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservati
 	if _, err := q.assignment.ready(ctx); err != nil {
 		return nil, err
 	}
-	if err := q.window.awaitWindow(ctx); err != nil {
+	if err := q.window.awaitComplete(ctx); err != nil {
 		return nil, err
 	}
 	return q.window.reserve(ctx, ids)

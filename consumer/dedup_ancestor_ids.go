@@ -105,7 +105,7 @@ func (l *lineage) dropInherited(partition int64) {
 	ancestors := l.assignment.partitions.ancestors(partition)
 	l.assignment.mu.Unlock()
 	for _, p := range ancestors {
-		if _, kept := l.sharedIDs(p); kept && !l.assignment.awaited(p) {
+		if _, kept := l.sharedIDs(p); kept && !l.assignment.journalNeeded(p) {
 			l.assignment.mu.Lock()
 			delete(l.ids, p)
 			l.assignment.mu.Unlock()
@@ -117,7 +117,7 @@ func (l *lineage) dropInherited(partition int64) {
 // messages from offset on. IDs that the ancestors' machines did not provide are read from their logs.
 func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from inheritance) ([]placedID, error) {
 	since := time.Now().Add(-deduplicationWindow).UnixMilli()
-	first, ok, err := l.remote.source(partition).At(ctx, offset)
+	first, ok, err := l.client.source(partition).At(ctx, offset)
 	if err != nil {
 		return nil, fmt.Errorf("reading the first message to deduplicate: %w", err)
 	}
@@ -125,7 +125,7 @@ func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from
 		since = min(since, first.WriteTime-deduplicationWindow.Milliseconds())
 	}
 	ids := slices.Clip(from.known.ids)
-	var p peeker
+	var p headerReader
 	for _, e := range from.ancestors {
 		end := l.assignment.end(e.Partition)
 		if end == 0 || e.Last < since || e.Purged >= end {
@@ -134,7 +134,7 @@ func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from
 		if all, shared := from.known.since[e.Partition]; shared && all <= since {
 			continue
 		}
-		err := l.remote.source(e.Partition).Since(ctx, e.Purged, millis(since), end, func(m *ydb.Message) {
+		err := l.client.source(e.Partition).Since(ctx, e.Purged, millis(since), end, func(m *ydb.Message) {
 			if key := p.deduplicationKey(l.rules, m); key != (lease.Hash{}) {
 				ids = append(ids, placedID{key, e.Partition, m.WriteTime, m.Offset})
 			}

@@ -24,8 +24,8 @@ const (
 	// The IDs are counted by the period in which they were accepted.
 	periodMs = 2000
 	periods  = int64(deduplicationWindow/time.Millisecond) / periodMs
-	// reviewMs is the interval at which the rates are computed.
-	reviewMs = 1000
+	// updateMs is the interval at which the rates are computed.
+	updateMs = 1000
 	// repaySeconds is the shortest time over which an excess is made up for. A shorter one would turn
 	// each small burst into a deep dip. The IDs can exceed the budget by about 2% for it.
 	repaySeconds = 20
@@ -79,7 +79,7 @@ func (b *tokenBucket) has(n, perSecond, burst float64, now int64) bool {
 type idAccount struct {
 	budget *idBudget
 	listed atomic.Bool  // it is in budget.accounts
-	wanted atomic.Int64 // IDs that sends have asked for since the last review
+	wanted atomic.Int64 // IDs that sends have asked for since the last update
 	bucket tokenBucket  // budget.mu guards it
 
 	mu     sync.Mutex
@@ -90,13 +90,13 @@ type idAccount struct {
 type idBudget struct {
 	log        *slog.Logger
 	capacity   atomic.Int64 // in IDs
-	free       atomic.Int64 // IDs that may be accepted without throttling until the next review
-	nextReview atomic.Int64 // ms
+	free       atomic.Int64 // IDs that may be accepted without throttling until the next update
+	nextUpdate atomic.Int64 // ms
 
 	mu       sync.Mutex
 	accounts map[*idAccount]struct{}
-	held     int64 // IDs at the last review
-	reviewed int64 // ms
+	held     int64 // IDs at the last update
+	updated  int64 // ms
 	// rate limits all queues together and share limits each, in IDs/s, once free is used up.
 	rate, share float64
 	guard       tokenBucket
@@ -111,7 +111,7 @@ func newIDBudget(bytes int64, log *slog.Logger) *idBudget {
 
 func (b *idBudget) setLimit(bytes int64) {
 	b.capacity.Store(max(1, cmp.Or(bytes, defaultDeduplicationBytes)/bytesPerID))
-	b.nextReview.Store(0)
+	b.nextUpdate.Store(0)
 }
 
 // SetDeduplicationBytes replaces Options.DeduplicationBytes. Lowering it evicts nothing.
@@ -119,15 +119,15 @@ func (c *Consumer) SetDeduplicationBytes(n int64) { c.ids.setLimit(n) }
 
 // used returns the number of unexpired IDs.
 func (b *idBudget) used(now int64) int64 {
-	b.review(now)
+	b.updateRates(now)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.held
 }
 
-// review computes the rates from the accounts, if that is due.
-func (b *idBudget) review(now int64) {
-	due := func() bool { next := b.nextReview.Load(); return now >= next || now < next-2*reviewMs } // the clock may be set back
+// updateRates computes the rates from the accounts, if that is due.
+func (b *idBudget) updateRates(now int64) {
+	due := func() bool { next := b.nextUpdate.Load(); return now >= next || now < next-2*updateMs } // the clock may be set back
 	if !due() {
 		return
 	}
@@ -143,15 +143,15 @@ func (b *idBudget) review(now int64) {
 		held, wanted := a.tally(&byAge, now), a.wanted.Swap(0)
 		b.held += held
 		if wanted > 0 {
-			demands = append(demands, float64(wanted)*1000/float64(max(now-b.reviewed, reviewMs)))
+			demands = append(demands, float64(wanted)*1000/float64(max(now-b.updated, updateMs)))
 		}
 	}
 	capacity := b.capacity.Load()
 	b.rate = sustainableRate(&byAge, b.held, capacity)
 	b.share = fairShare(demands, b.rate)
 	b.free.Store(capacity/2 - b.held)
-	b.reviewed = now
-	b.nextReview.Store(now + reviewMs)
+	b.updated = now
+	b.nextUpdate.Store(now + updateMs)
 }
 
 // sustainableRate returns the highest constant rate, in IDs/s, at which the IDs stay within the
@@ -183,7 +183,7 @@ func fairShare(demands []float64, total float64) float64 {
 	return total
 }
 
-// list makes sure that the budget reviews the account. a.mu is not held.
+// list makes sure that the budget includes the account. a.mu is not held.
 func (a *idAccount) list() {
 	if !a.listed.Load() {
 		a.budget.mu.Lock()
@@ -253,7 +253,7 @@ func (a *idAccount) reset() {
 func (a *idAccount) admit(n int, now int64) bool {
 	b := a.budget
 	a.list()
-	b.review(now)
+	b.updateRates(now)
 	a.wanted.Add(int64(n))
 	if b.free.Add(int64(-n)) >= 0 {
 		return true

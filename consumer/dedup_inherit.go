@@ -37,7 +37,7 @@ type ancestry struct {
 // lineage finds out what the partitions of a FIFO queue inherit.
 type lineage struct {
 	rules      *rules
-	remote     *remote
+	client     *topicClient
 	assignment *assignment
 	window     *window
 	reading    chan struct{} // held while purge marks are read from the journal
@@ -47,7 +47,7 @@ type lineage struct {
 }
 
 func newLineage(p *parts) *lineage {
-	return &lineage{p.rules, p.remote, p.assignment, p.window, make(chan struct{}, 1), make(map[int64]int64), make(map[int64]knownIDs)}
+	return &lineage{p.rules, p.client, p.assignment, p.window, make(chan struct{}, 1), make(map[int64]int64), make(map[int64]knownIDs)}
 }
 
 func (l *lineage) reset() {
@@ -67,28 +67,28 @@ func (ep *epoch) beginInheriting(ctx context.Context) error {
 		ep.noteInherited()
 		return nil
 	}
-	judged := ep.machine.Judged()
+	checked := ep.machine.Judged()
 	if ep.machine.Inherited() {
 		ep.noteInherited()
-		if err := ep.learnPurges(ctx); err != nil {
+		if err := ep.restorePurges(ctx); err != nil {
 			return err
 		}
 		if ancestors := ep.machine.Ancestors(); !ep.machine.KnowsAncestorIDs() {
 			ep.waiting = true
 			ep.spawn(func(ctx context.Context) {
-				ids, err := ep.lineage.ancestorIDs(ctx, ep.owner.partition, judged, inheritance{ancestors: ancestors})
+				ids, err := ep.lineage.ancestorIDs(ctx, ep.owner.partition, checked, inheritance{ancestors: ancestors})
 				ep.post(event{kind: eventInherited, from: &ancestry{ids: ids}, err: err})
 			})
 		}
 		return nil
 	}
 	ep.waiting = true
-	if len(ep.assignment.livingAncestors(ep.owner.partition)) > 0 {
+	if len(ep.assignment.unfinishedAncestors(ep.owner.partition)) > 0 {
 		// The ancestors' journal records are kept while they are unfinished, and until their
 		// children have inherited.
 		ep.watermarks.set(ep.owner.partition, ep.begin)
 	}
-	ep.spawn(func(ctx context.Context) { ep.awaitInheritance(ctx, judged) })
+	ep.spawn(func(ctx context.Context) { ep.awaitInheritance(ctx, checked) })
 	return nil
 }
 
@@ -101,7 +101,7 @@ func (ep *epoch) noteInherited() {
 
 // awaitInheritance fetches the partition's inheritance and posts it to the owner. It blocks until
 // the ancestors are fully loaded.
-func (ep *epoch) awaitInheritance(ctx context.Context, judged int64) {
+func (ep *epoch) awaitInheritance(ctx context.Context, checked int64) {
 	for attempt := 0; ; attempt++ {
 		all, err := ep.lineage.inheritedFromAll(ctx, ep.owner.partition)
 		if err == nil {
@@ -109,7 +109,7 @@ func (ep *epoch) awaitInheritance(ctx context.Context, judged int64) {
 		}
 		var ids []placedID
 		if err == nil {
-			ids, err = ep.lineage.ancestorIDs(ctx, ep.owner.partition, judged, all)
+			ids, err = ep.lineage.ancestorIDs(ctx, ep.owner.partition, checked, all)
 		}
 		if ctx.Err() != nil {
 			return
@@ -133,7 +133,7 @@ func (l *lineage) lastWritten(ctx context.Context, ancestors []lease.Ancestor) e
 		if end == 0 {
 			continue
 		}
-		m, ok, err := l.remote.source(e.Partition).At(ctx, end-1)
+		m, ok, err := l.client.source(e.Partition).At(ctx, end-1)
 		if err != nil {
 			return fmt.Errorf("reading the last message of partition %d: %w", e.Partition, err)
 		}
@@ -185,9 +185,9 @@ func (l *lineage) knownPurge(partition int64) int64 {
 	return l.purged[partition]
 }
 
-// learnPurges passes to the machine the ancestors' purges that an earlier epoch was notified of
+// restorePurges passes to the machine the ancestors' purges that an earlier epoch was notified of
 // but could not journal.
-func (ep *epoch) learnPurges(ctx context.Context) error {
+func (ep *epoch) restorePurges(ctx context.Context) error {
 	now := ep.now()
 	waiting := ep.machine.Cursor() < ep.assignment.end(ep.owner.partition)
 	for _, e := range ep.machine.Ancestors() {
@@ -240,7 +240,7 @@ func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	r := l.remote
+	r := l.client
 	var keys []journal.Key
 	l.assignment.mu.Lock()
 	_, done := l.purged[partition]
@@ -311,7 +311,7 @@ func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before in
 		}
 		return o.inheritance(ctx)
 	}
-	m, err := l.remote.inspectJournal(ctx, partition, l.rules.config())
+	m, err := l.client.inspectJournal(ctx, partition, l.rules.config())
 	if err != nil {
 		return inheritance{}, err
 	}

@@ -10,7 +10,7 @@ import (
 // loadDeduplication reads the IDs that matter to the partition's unloaded messages from the log,
 // if the journal lacks them.
 func (ep *epoch) loadDeduplication(ctx context.Context) error {
-	judged, purged := ep.machine.Judged(), ep.machine.PurgeMark() // a purge forgets the IDs
+	checked, purged := ep.machine.Judged(), ep.machine.PurgeMark() // a purge forgets the IDs
 	var end int64
 	if purged > 0 || !ep.machine.KnowsIDs() {
 		var err error
@@ -26,8 +26,8 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 	}
 	window := deduplicationWindow.Milliseconds()
 	before := ep.now() - window
-	if judged < end {
-		first, ok, err := ep.source.At(ctx, judged)
+	if checked < end {
+		first, ok, err := ep.source.At(ctx, checked)
 		if err != nil {
 			return err
 		}
@@ -35,7 +35,7 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 			before = min(before, first.WriteTime-window)
 		}
 	}
-	err := ep.source.Since(ctx, 0, millis(before), judged, func(m *ydb.Message) {
+	err := ep.source.Since(ctx, 0, millis(before), checked, func(m *ydb.Message) {
 		if key := ep.deduplicationKey(ep.rules, m); m.Offset >= purged && key != (lease.Hash{}) {
 			ep.machine.Seen(key, m.WriteTime, m.Offset)
 		}

@@ -23,14 +23,14 @@ import (
 type window struct {
 	*deduplicator
 	rules      *rules
-	remote     *remote
+	client     *topicClient
 	assignment *assignment
 	log        *slog.Logger
 	loaded     map[int64]bool // partitions whose last five minutes are loaded; assignment.mu guards it
 }
 
 func newWindow(p *parts) *window {
-	return &window{newDeduplicator(p.ids, p.metrics), p.rules, p.remote, p.assignment, p.log, make(map[int64]bool)}
+	return &window{newDeduplicator(p.ids, p.metrics), p.rules, p.client, p.assignment, p.log, make(map[int64]bool)}
 }
 
 func (w *window) reset() {
@@ -65,8 +65,8 @@ func (w *window) uncover(partition int64) {
 	w.assignment.view = nil
 }
 
-// awaitWindow waits until the window is complete.
-func (w *window) awaitWindow(ctx context.Context) error {
+// awaitComplete waits until the window is complete.
+func (w *window) awaitComplete(ctx context.Context) error {
 	for {
 		w.assignment.mu.Lock()
 		complete, final, changed := w.covered(), w.assignment.final, w.assignment.changed
@@ -138,16 +138,16 @@ func (w *window) uncovered() (partition int64, found bool, changed <-chan struct
 
 // loadWindow reads the last five minutes of a partition without a claim to it.
 func (w *window) loadWindow(ctx context.Context, partition int64) error {
-	end, err := w.remote.source(partition).End(ctx)
+	end, err := w.client.source(partition).End(ctx)
 	if err != nil || end == 0 {
 		return err
 	}
 	since := time.Now().Add(-deduplicationWindow)
-	last, ok, err := w.remote.source(partition).At(ctx, end-1)
+	last, ok, err := w.client.source(partition).At(ctx, end-1)
 	if err != nil || !ok || last.WriteTime <= since.Add(-ydb.TransactionSlack).UnixMilli() {
 		return err
 	}
-	m, err := w.remote.inspectJournal(ctx, partition, w.rules.config())
+	m, err := w.client.inspectJournal(ctx, partition, w.rules.config())
 	switch {
 	case errors.Is(err, journal.ErrDamaged):
 		m = lease.New(w.rules.config()) // rely on the log alone
@@ -177,8 +177,8 @@ func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
 // order. It takes the journaled runs as they are and reads the rest from the log, skipping known
 // duplicates.
 func (w *window) readWindow(ctx context.Context, partition, from int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
-	source, since := w.remote.source(partition), time.Now().Add(-deduplicationWindow)
-	var p peeker
+	source, since := w.client.source(partition), time.Now().Add(-deduplicationWindow)
+	var p headerReader
 	add := func(msg *ydb.Message) {
 		if key := p.deduplicationKey(w.rules, msg); key != (lease.Hash{}) && !duplicate(msg.Offset) && msg.WriteTime > since.UnixMilli() {
 			w.add(key, msg.WriteTime, partition, msg.Offset)
@@ -198,8 +198,8 @@ func (w *window) readWindow(ctx context.Context, partition, from int64, runs [][
 	return source.Tail(ctx, from, since, add)
 }
 
-// unjudged is the duplicate test for messages that were never loaded: none is a known duplicate.
-func unjudged(int64) bool { return false }
+// neverDuplicate is the duplicate test for messages that were never loaded: none is a known duplicate.
+func neverDuplicate(int64) bool { return false }
 
 // loadWindow adds the last five minutes of the partition to the queue's window. The IDs that the
 // machine knows are added immediately. The unloaded rest of the log is read in the background.
@@ -210,7 +210,7 @@ func (ep *epoch) loadWindow() {
 	ep.spawn(func(ctx context.Context) {
 		var line repeats.Line
 		for attempt := 0; ; attempt++ {
-			err := o.window.readWindow(ctx, o.partition, from, runs, unjudged)
+			err := o.window.readWindow(ctx, o.partition, from, runs, neverDuplicate)
 			if err == nil {
 				o.window.cover(o.partition)
 				return

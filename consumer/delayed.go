@@ -23,9 +23,9 @@ func (ep *epoch) recordDelays() {
 	}
 }
 
-// crowded returns a *CrowdedError if visible messages may be blocked by delayed ones.
-func (q *Queue) crowded() error {
-	if !q.assignment.anyOwner(func(o *owner) bool { return o.crowded.Load() }) {
+// delayLimitError returns a *CrowdedError if visible messages may be blocked by delayed ones.
+func (q *Queue) delayLimitError() error {
+	if !q.assignment.anyOwner(func(o *owner) bool { return o.delayLimited.Load() }) {
 		return nil
 	}
 	return &CrowdedError{q.delayed.limit.Load()}
@@ -39,8 +39,8 @@ func (ep *epoch) spareDelayed() int {
 		return 0
 	}
 	spare := ep.process.delayed.spare()
-	crowded := spare == 0 && ep.machine.Want(0) == 0 && ep.machine.Want(1) > 0
-	if ep.owner.crowded.Swap(crowded) != crowded && crowded {
+	delayLimited := spare == 0 && ep.machine.Want(0) == 0 && ep.machine.Want(1) > 0
+	if ep.owner.delayLimited.Swap(delayLimited) != delayLimited && delayLimited {
 		ep.log.Warn("delayed message limit reached; later visible messages are blocked", slog.Int("delayed", ep.delayed))
 	}
 	return int(spare)

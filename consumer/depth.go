@@ -53,12 +53,12 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 		}
 	}
 	stored := newQueue(c, spec)
-	partitions, err := stored.remote.offsets(ctx)
+	partitions, err := stored.client.offsets(ctx)
 	if err != nil {
 		return Depth{}, err
 	}
 	if closed != nil {
-		if s, ok := c.countClosed(ctx, stored.remote, *closed, partitions); ok {
+		if s, ok := c.countClosed(ctx, stored.client, *closed, partitions); ok {
 			if d, ok := s.depth(); ok {
 				return d, nil
 			}

@@ -69,11 +69,11 @@ func (q *Queue) summarizeStored(ctx context.Context, partitions map[int64]*Parti
 
 // describeJournal learns how many partitions the journal of a queue that was never started has.
 func (q *Queue) describeJournal(ctx context.Context) error {
-	described, err := q.journals.Describe(ctx, q.remote.journalTopic)
+	described, err := q.journals.Describe(ctx, q.client.journalTopic)
 	if err != nil {
-		return fmt.Errorf("describing journal %s: %w", q.remote.journalTopic, err)
+		return fmt.Errorf("describing journal %s: %w", q.client.journalTopic, err)
 	}
-	q.remote.journalPartitions = int64(len(described.GetPartitions()))
+	q.client.journalPartitions = int64(len(described.GetPartitions()))
 	return nil
 }
 
@@ -96,9 +96,9 @@ func (q *Queue) countStored(ctx context.Context, p *PartitionOverview) (*tally, 
 func (q *Queue) replayStored(ctx context.Context, p *PartitionOverview) (*headReader, error) {
 	cfg := q.rules.config()
 	m := lease.New(cfg)
-	if q.remote.journalPartitions > 0 { // Otherwise the queue has no journal yet.
+	if q.client.journalPartitions > 0 { // Otherwise the queue has no journal yet.
 		var err error
-		if m, err = q.remote.inspectJournal(ctx, p.ID, cfg); err != nil {
+		if m, err = q.client.inspectJournal(ctx, p.ID, cfg); err != nil {
 			return nil, err
 		}
 	}
@@ -107,14 +107,14 @@ func (q *Queue) replayStored(ctx context.Context, p *PartitionOverview) (*headRe
 	m.Replayed(now)
 	m.Step(now, lease.Input{Kind: lease.Gap, Upto: max(p.Start, p.Committed)})
 	m.StartLoading()
-	return &headReader{epoch: epoch{parts: q.parts, machine: m, source: q.remote.source(p.ID), clock: now}, end: end}, nil
+	return &headReader{epoch: epoch{parts: q.parts, machine: m, source: q.client.source(p.ID), clock: now}, end: end}, nil
 }
 
 // liveSince returns the time before which all written messages have expired or precede the
 // consumer's read_from. Times are ms since the epoch.
 func (p *parts) liveSince(now int64) int64 {
 	cfg := p.rules.config()
-	since := max(p.remote.readFrom.Load(), cfg.ExpiredBefore)
+	since := max(p.client.readFrom.Load(), cfg.ExpiredBefore)
 	if cfg.Retention > 0 {
 		since = max(since, now-cfg.Retention)
 	}

@@ -23,7 +23,7 @@
 // # Main types
 //
 // Consumer holds the open queues. The components of a Queue share its parts (queue.go), none of
-// which refers back to the Queue: its settings (rules.go), its topic and journal (remote.go), its
+// which refers back to the Queue: its settings (rules.go), its topic and journal (topic_client.go), its
 // ownership (home.go), its partitions and their owners (assignment.go, split_topology.go), the
 // deduplication window (dedup_window.go), what partitions inherit (dedup_inherit.go), the journal's
 // trim watermarks (progress.go) and the long polls (waits.go).
@@ -80,7 +80,7 @@
 //
 // The lock order is Consumer.mu, then assignment.mu (which also guards some fields of window and
 // lineage), then the leaf locks: those of the mailbox, readahead, mover, outbox, waitList,
-// deduplicator (then idBudget, then idAccount), transit and watermarks. No lock is held during I/O. The fields of an epoch belong
+// deduplicator (then idBudget, then idAccount), pendingMoves and watermarks. No lock is held during I/O. The fields of an epoch belong
 // to its owner's goroutine. The owner's fields that other goroutines read (serving, cursor,
 // hasReady, written) are atomic.
 //

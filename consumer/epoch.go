@@ -49,7 +49,7 @@ type epoch struct {
 	clock     int64 // the latest now, ms
 	average   int64 // average message size, bytes
 	delayed   int   // delayed messages charged to the process's budget
-	peeker
+	headerReader
 	events  []event
 	opening *opening
 
@@ -58,7 +58,7 @@ type epoch struct {
 	pending         batch
 	pipeline        pipeline
 	ops             []lease.Op
-	heard           time.Time // when the journal last responded
+	lastResponse    time.Time // when the journal last responded
 	catchUps        []*catchUp
 	mover           mover
 	moving          []*call // MoveOut calls with unfinished moves
@@ -72,12 +72,12 @@ type epoch struct {
 	// backlogEnd is the end of the partition when the epoch began.
 	backlogEnd int64
 
-	snapshots snapshotPolicy
-	commits   commitProgress
-	expiry    expiry
-	sent      sentIDs
-	gathers   int64 // when long polls began to be held back for a run of a FIFO group, ms
-	idling    idleTimer
+	snapshots     snapshotPolicy
+	commits       commitProgress
+	expiry        expiry
+	sent          sentIDs
+	batchingSince int64 // when long polls began to be held back for a run of a FIFO group, ms
+	idling        idleTimer
 }
 
 // serveEpoch serves the partition until it is released, which returns nil, or until it fails.
@@ -91,7 +91,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 		bodies:  newBodies(o.bodies),
 		rereads: make(chan struct{}, maxRereads),
 		average: firstAverage,
-		source:  o.remote.source(o.partition),
+		source:  o.client.source(o.partition),
 	}
 	m := &ep.mover
 	m.parts, m.partition, m.source, m.spawn, m.post = o.parts, o.partition, ep.source, spawn, ep.post
@@ -104,7 +104,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 		wait()
 		ep.bodies.clear()
 		ep.countDelayed(0)
-		ep.owner.crowded.Store(false)
+		ep.owner.delayLimited.Store(false)
 		ep.owner.busy.Store(false)
 		ep.owner.recovering.Store(false)
 		ep.failAll()
@@ -116,7 +116,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	if err = o.mandate.await(ctx); err == nil {
 		err = ep.open(ctx)
 	} else {
-		ep.opening.scan.Leave(o.remote.journalKey(o.partition))
+		ep.opening.scan.Leave(o.client.journalKey(o.partition))
 	}
 	ep.opening.leave()
 	if err == nil {
@@ -165,8 +165,8 @@ func (ep *epoch) loop(ctx context.Context) error {
 			return err
 		}
 		if ep.pipeline.busy() && now > ep.pipeline.deadline {
-			ep.journal.Timeouts().Note(ep.heard)
-			return fmt.Errorf("journal %s: %w", ep.remote.journalTopic, ydb.ErrNoResponse)
+			ep.journal.Timeouts().Note(ep.lastResponse)
+			return fmt.Errorf("journal %s: %w", ep.client.journalTopic, ydb.ErrNoResponse)
 		}
 		if released && !ep.pipeline.busy() && len(ep.pending.calls) == 0 {
 			ep.commit(now, true)
@@ -277,7 +277,7 @@ func (ep *epoch) wait(now int64) time.Duration {
 	if at, ok := ep.expiry.due(); ok {
 		next = min(next, at)
 	}
-	if until := ep.gathers + readYourWrites.Milliseconds(); until > now {
+	if until := ep.batchingSince + readYourWrites.Milliseconds(); until > now {
 		next = min(next, until)
 	}
 	if len(ep.sent.ids) > 0 {

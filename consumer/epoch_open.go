@@ -27,9 +27,9 @@ func (ep *epoch) open(ctx context.Context) error {
 	ep.prepareReadahead()
 	log, replay, err := journal.Open(ctx, journal.Options{
 		Topics:    o.opts.Topics,
-		Path:      o.remote.journalTopic,
-		Partition: o.partition % o.remote.journalPartitions,
-		Key:       o.remote.journalKey(o.partition),
+		Path:      o.client.journalTopic,
+		Partition: o.partition % o.client.journalPartitions,
+		Key:       o.client.journalKey(o.partition),
 		New:       o.assignment.takeNew(o.partition),
 		Scan:      ep.opening.scan,
 		Owner:     o.opts.Address,
@@ -37,14 +37,14 @@ func (ep *epoch) open(ctx context.Context) error {
 		Timeout:   o.pace.timeout,
 		Acked:     func(a journal.Ack) { o.post(event{kind: eventAck, epoch: ep.id, ack: a}) },
 	})
-	ep.opening.scan.Leave(o.remote.journalKey(o.partition))
+	ep.opening.scan.Leave(o.client.journalKey(o.partition))
 	if err != nil {
 		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
 			o.session.cancel() // the next session recreates the journal
 		}
 		return err
 	}
-	ep.journal, ep.heard = log, time.Now()
+	ep.journal, ep.lastResponse = log, time.Now()
 	if err := o.session.awaitAccepted(ctx); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := ep.beginInheriting(ctx); err != nil {
 		return fmt.Errorf("inheriting deduplication IDs: %w", err)
 	}
-	if ep.snapshots.kept = o.remote.journalKept; ep.snapshots.kept > 0 {
+	if ep.snapshots.retention = o.client.journalRetention; ep.snapshots.retention > 0 {
 		ep.snapshots.need() // the age of the last snapshot is unknown
 	}
 	ep.snapshots.begin(replay, ep.now())

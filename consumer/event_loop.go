@@ -36,7 +36,7 @@ func (ep *epoch) handle(now int64, e *event) error {
 	case eventEnded:
 		ep.owner.ended.Store(true)
 		ep.end(now)
-	case eventChildAsks:
+	case eventGroupsRequest:
 		ep.respondToChild(e.child)
 	case eventHeld:
 		ep.held(now, e.ancestor, e.groups)
@@ -145,22 +145,22 @@ func (ep *epoch) finish(c *call, err error) {
 	}
 }
 
-// gathering reports whether messages of a FIFO group are becoming due in quick succession. Receives
+// batchingGroup reports whether messages of a FIFO group are becoming due in quick succession. Receives
 // are held back briefly, because delivering only the first message would block the rest.
-func (ep *epoch) gathering(now int64) bool {
+func (ep *epoch) batchingGroup(now int64) bool {
 	if at := ep.machine.NextOfRun(); at == 0 || at > now+readYourWrites.Milliseconds() {
-		ep.gathers = 0
+		ep.batchingSince = 0
 		return false
 	}
-	if ep.gathers == 0 {
-		ep.gathers = now
+	if ep.batchingSince == 0 {
+		ep.batchingSince = now
 	}
-	return now-ep.gathers < readYourWrites.Milliseconds()
+	return now-ep.batchingSince < readYourWrites.Milliseconds()
 }
 
 // serveWaits delivers messages to the long polls in arrival order.
 func (ep *epoch) serveWaits(now int64) {
-	for ep.machine.Ready() && !ep.gathering(now) {
+	for ep.machine.Ready() && !ep.batchingGroup(now) {
 		c := ep.waits.pop()
 		if c == nil {
 			return
@@ -196,7 +196,7 @@ func (ep *epoch) load(now int64, e *event) {
 		if m.Offset > cursor {
 			ep.input(now, lease.Input{Kind: lease.Gap, Upto: m.Offset})
 		}
-		if m.WriteTime < ep.remote.readFrom.Load() {
+		if m.WriteTime < ep.client.readFrom.Load() {
 			ep.input(now, lease.Input{Kind: lease.Gap, Upto: m.Offset + 1})
 			continue
 		}
@@ -209,7 +209,7 @@ func (ep *epoch) load(now int64, e *event) {
 		}
 	}
 	if n := int64(len(e.messages)); n > 0 {
-		ep.forgetPeeked()
+		ep.releaseHeaders()
 		ep.bodies.put(now, e.messages, ep.machine.Outlook)
 		ep.readahead.advance(ep.machine.Cursor(), e.cost/n)
 	}
@@ -275,14 +275,14 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 	if ack.Err != nil {
 		return ack.Err
 	}
-	ep.heard = time.Now()
-	b := ep.pipeline.acked(ep.heard, ack.Throttled)
+	ep.lastResponse = time.Now()
+	b := ep.pipeline.acked(ep.lastResponse, ack.Throttled)
 	if ep.pipeline.busy() {
 		ep.awaitJournal(now)
 	}
 	ep.commits.acked(now, b.finished)
 	if sent := b.skewSent; !sent.IsZero() {
-		ep.spawn(func(ctx context.Context) { ep.skew.measure(ctx, ep.remote, ep.owner.partition, sent) })
+		ep.spawn(func(ctx context.Context) { ep.skew.measure(ctx, ep.client, ep.owner.partition, sent) })
 	}
 	if ack.SnapshotOffset >= 0 {
 		ep.watermarks.set(ep.owner.partition, ack.SnapshotOffset)
@@ -327,12 +327,12 @@ func (ep *epoch) publishBatch(b *batch) {
 // trim trims the journal records that no partition needs.
 func (ep *epoch) trim() {
 	o := ep.owner
-	offset, ok := o.watermarks.due(o.partition, o.remote.journalPartitions)
+	offset, ok := o.watermarks.due(o.partition, o.client.journalPartitions)
 	if !ok {
 		return
 	}
 	ep.spawn(func(ctx context.Context) {
-		if err := o.remote.trimJournal(ctx, o.partition%o.remote.journalPartitions, offset); err != nil && ctx.Err() == nil {
+		if err := o.client.trimJournal(ctx, o.partition%o.client.journalPartitions, offset); err != nil && ctx.Err() == nil {
 			o.log.Warn("failed to trim the journal", slog.Any("error", err))
 		}
 	})
@@ -341,7 +341,7 @@ func (ep *epoch) trim() {
 // requestSnapshots requests new snapshots from the partitions that prevent trimming. All partitions
 // of a topic share one journal partition, so an idle one would retain everything that the others write.
 func (ep *epoch) requestSnapshots(offset int64) {
-	for p, lag := range ep.watermarks.lags(ep.owner.partition, ep.remote.journalPartitions, offset) {
+	for p, lag := range ep.watermarks.lags(ep.owner.partition, ep.client.journalPartitions, offset) {
 		ep.assignment.mu.Lock()
 		o := ep.assignment.owners[p]
 		placed, known := ep.assignment.partitions[p]
@@ -350,7 +350,7 @@ func (ep *epoch) requestSnapshots(offset int64) {
 		case o != nil:
 			o.lag.Store(lag)
 			o.mailbox.poke()
-		case known && placed.finished() && !ep.assignment.awaited(p):
+		case known && placed.finished() && !ep.assignment.journalNeeded(p):
 			ep.watermarks.forget(p)
 		}
 	}

@@ -19,7 +19,7 @@ const (
 	eventInspect                             // a function to run: inspection
 	eventCatchUp                             // signal when the cursor has passed an offset: catchUp
 	eventReadaheadLost                       // the readahead has failed permanently: err
-	eventChildAsks                           // a child wants to know which groups it must hold
+	eventGroupsRequest                       // a child wants to know which groups it must hold
 	eventHeld                                // the groups to hold for an ancestor
 	eventFreed                               // groups to hold no longer
 	eventEnded                               // the readahead has read the last message of a split partition

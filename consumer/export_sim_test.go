@@ -150,12 +150,12 @@ var ErrNotRebuilt = errors.New("not rebuilt")
 // when f was frozen. held is f in comparable form.
 func (s Still) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err error) {
 	q := s.ep
-	replay, _, err := journal.Inspect(ctx, q.opts.Topics, q.remote.journalTopic, s.Partition()%q.remote.journalPartitions, q.remote.journalKey(s.Partition()))
+	replay, _, err := journal.Inspect(ctx, q.opts.Topics, q.client.journalTopic, s.Partition()%q.client.journalPartitions, q.client.journalKey(s.Partition()))
 	if err != nil {
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 	}
 	ep := &epoch{
-		parts: s.ep.parts, owner: s.ep.owner, over: func() bool { return false }, clock: f.now, average: 1024, source: q.remote.source(s.Partition()),
+		parts: s.ep.parts, owner: s.ep.owner, over: func() bool { return false }, clock: f.now, average: 1024, source: q.client.source(s.Partition()),
 		bodies: newBodies(&budget{}), readahead: &readahead{}, machine: lease.New(q.rules.config()),
 	}
 	defer ep.bodies.clear()

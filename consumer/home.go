@@ -37,10 +37,10 @@ const (
 	mandateRetry = 20 * time.Millisecond
 	// commitIdle is how long the read session for commits stays open without a message from the server.
 	commitIdle = 30 * time.Second
-	// leavingAtOnce is how many queues that another gateway now owns are closed concurrently.
-	// leavingTimeout bounds each close, because the new owner waits no longer.
-	leavingAtOnce  = 64
-	leavingTimeout = time.Second
+	// maxHandOffs is how many queues that another gateway now owns are closed concurrently.
+	// handOffTimeout bounds each close, because the new owner waits no longer.
+	maxHandOffs    = 64
+	handOffTimeout = time.Second
 )
 
 // Key returns a name for the queue that is unique in its database.
@@ -102,12 +102,12 @@ func (c *Consumer) Move(topic, consumer string) {
 	c.mu.Lock()
 	c.awaitDrop(key)
 	c.mu.Unlock()
-	c.moveAway(key)
+	c.handOff(key)
 }
 
-// moveAway closes a queue that another gateway now owns, if it is open. Its journal gets a final
+// handOff closes a queue that another gateway now owns, if it is open. Its journal gets a final
 // snapshot, and waiting calls fail with ErrMoved.
-func (c *Consumer) moveAway(key queueKey) {
+func (c *Consumer) handOff(key queueKey) {
 	c.mu.Lock()
 	if c.queues[key] != nil {
 		c.awaitDrop(key) // it was reopened while closing, and has not started yet
@@ -119,8 +119,8 @@ func (c *Consumer) moveAway(key queueKey) {
 	}
 	done := c.beginDrop(key)
 	c.mu.Unlock()
-	c.metrics.movedAway.Inc()
-	q.stopWithin(ErrMoved, leavingTimeout)
+	c.metrics.handedOff.Inc()
+	q.stopWithin(ErrMoved, handOffTimeout)
 	c.endDrop(key, done)
 }
 
@@ -134,7 +134,7 @@ func (q *Queue) serveClustered(ctx context.Context) (opened bool, err error) {
 	defer cancel()
 	both, preparing := errgroup.WithContext(ctx)
 	both.Go(func() error { return q.prepare(preparing) })
-	both.Go(func() error { return q.remote.checkTopic(preparing) })
+	both.Go(func() error { return q.client.checkTopic(preparing) })
 	if err := both.Wait(); err != nil {
 		return false, err
 	}
@@ -149,7 +149,7 @@ func (q *Queue) serveClustered(ctx context.Context) (opened bool, err error) {
 	s.start(q.stopping)
 	defer s.finish()
 	s.accept()
-	s.adopt(ctx)
+	s.startOwners(ctx)
 	return true, s.keepCommitting(ctx)
 }
 
@@ -225,7 +225,7 @@ func (s *session) commitStream(ctx context.Context) (opened bool, err error) {
 	if err := s.awaitInit(); err != nil {
 		return false, err
 	}
-	if err := s.remote.checkTopic(ctx); err != nil {
+	if err := s.client.checkTopic(ctx); err != nil {
 		return false, err
 	}
 	idle.Reset(keep)
@@ -282,11 +282,11 @@ func (s *session) withdrawAll() {
 	clear(s.assignment.sessions)
 }
 
-// followHome closes the queues that other gateways come to own, until the Consumer is closed.
-func (c *Consumer) followHome() {
+// watchHome closes the queues that other gateways come to own, until the Consumer is closed.
+func (c *Consumer) watchHome() {
 	for {
 		changed := c.opts.Home.Changed()
-		c.leaveMoved()
+		c.handOffMoved()
 		select {
 		case <-changed:
 		case <-c.closing:
@@ -295,9 +295,9 @@ func (c *Consumer) followHome() {
 	}
 }
 
-// leaveMoved closes the queues that this process no longer owns, leavingAtOnce at a time. A queue
+// handOffMoved closes the queues that this process no longer owns, maxHandOffs at a time. A queue
 // whose ownership returns before its turn stays open.
-func (c *Consumer) leaveMoved() {
+func (c *Consumer) handOffMoved() {
 	var list []queueKey
 	c.mu.Lock()
 	for key := range c.closedQueues {
@@ -312,10 +312,10 @@ func (c *Consumer) leaveMoved() {
 	}
 	c.mu.Unlock()
 	var leaving errgroup.Group
-	leaving.SetLimit(leavingAtOnce)
+	leaving.SetLimit(maxHandOffs)
 	for _, key := range list {
 		leaving.Go(func() error {
-			c.moveAway(key)
+			c.handOff(key)
 			return nil
 		})
 	}

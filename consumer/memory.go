@@ -9,9 +9,9 @@ import "sqsgate/internal/ydb"
 const (
 	// heldFactor is the number of copies of a body in memory while it is encoded.
 	heldFactor = 3
-	// freelyHeld is the memory that a receive may always hold, so that small responses are never
+	// exemptBytes is the memory that a receive may always hold, so that small responses are never
 	// rejected because of large ones.
-	freelyHeld = 256 << 10
+	exemptBytes = 256 << 10
 )
 
 // hold reserves memory for a message that is being delivered, and reports whether there was room.
@@ -19,7 +19,7 @@ func (ep *epoch) hold(c *call, m *ydb.Message) bool {
 	n := heldFactor * int64(len(m.Data))
 	memory := ep.memory
 	switch {
-	case c.held+n <= freelyHeld:
+	case c.held+n <= exemptBytes:
 		memory.charge(n)
 	case !memory.take(n):
 		return false

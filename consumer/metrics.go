@@ -16,7 +16,7 @@ type metrics struct {
 	unmovable  prometheus.Counter
 	oversized  *prometheus.CounterVec
 	idle       prometheus.Counter
-	movedAway  prometheus.Counter
+	handedOff  prometheus.Counter
 
 	idsThrottled prometheus.Counter
 	idsDropped   prometheus.Counter
@@ -66,7 +66,7 @@ func newMetrics(r prometheus.Registerer, unserved, delayed func() float64, ids *
 		idle: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_idle_closed_total", Help: "Queues closed because they were idle.",
 		}),
-		movedAway: auto.NewCounter(prometheus.CounterOpts{
+		handedOff: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_queues_moved_total", Help: "Queues closed because another gateway became their owner.",
 		}),
 		oversized: auto.NewCounterVec(prometheus.CounterOpts{

@@ -54,9 +54,9 @@ const (
 	// unmovableDelay is how long a message stays invisible after its target has rejected it.
 	unmovableDelay = 30 * time.Second
 	// countedWait is how long MoveOut waits for messages that are counted but not loaded, and
-	// countedPause is its polling interval.
-	countedWait  = 5 * time.Second
-	countedPause = 20 * time.Millisecond
+	// countedInterval is its polling interval.
+	countedWait     = 5 * time.Second
+	countedInterval = 20 * time.Millisecond
 )
 
 // errNoTarget means that the target queue was deleted or its topic is no longer a queue.
@@ -123,7 +123,7 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 
 // checkTarget makes sure that the target topic is a queue: without the
 // consumer its clients would not find the messages.
-func (r *remote) checkTarget(ctx context.Context, to Destination) error {
+func (r *topicClient) checkTarget(ctx context.Context, to Destination) error {
 	resp, err := r.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
 		Path: to.Topic, Consumer: to.Consumer,
 	})
@@ -137,10 +137,10 @@ func (r *remote) checkTarget(ctx context.Context, to Destination) error {
 // moveStarted queues a move that the machine began. It starts once its journal op is durable.
 func (ep *epoch) moveStarted(e *lease.Effect) {
 	if !ep.spec.relayed() {
-		ep.transit.begin(ep.spec.Topic, &ep.mover, e.Sequence)
+		ep.pendingMoves.begin(ep.spec.Topic, &ep.mover, e.Sequence)
 	}
 	if target := ep.rules.settings.Load().DeadLetterTopic; e.DeadLetter && target != "" {
-		ep.transit.begin(target, &ep.mover, e.Sequence)
+		ep.pendingMoves.begin(target, &ep.mover, e.Sequence)
 	}
 	ep.pending.moves = append(ep.pending.moves, move{
 		offset: e.Offset, sequence: e.Sequence, target: e.Target, deadLetter: e.DeadLetter, receives: e.Receives, first: e.FirstReceived, size: e.Size,
@@ -198,7 +198,7 @@ func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int
 		if err != nil || counts.Visible == 0 {
 			return 0, err
 		}
-		if !retry.Wait(ctx, countedPause, nil) {
+		if !retry.Wait(ctx, countedInterval, nil) {
 			return 0, ErrUnavailable
 		}
 	}

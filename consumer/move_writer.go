@@ -141,7 +141,7 @@ func (m *mover) run(ctx context.Context) {
 		m.post(event{kind: eventMoved, moves: rejected, sequence: last})
 		if !m.spec.relayed() {
 			m.metrics.moved.Add(float64(done - len(rejected)))
-			m.transit.end(m, last)
+			m.pendingMoves.end(m, last)
 		}
 		m.metrics.unmovable.Add(float64(len(rejected)))
 		for _, v := range rejected {
@@ -234,7 +234,7 @@ func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, r
 			return 0, nil, fmt.Errorf("writing to %s: %w", topic, err)
 		}
 		if len(list) > 0 {
-			m.transit.wrote(topic)
+			m.pendingMoves.wrote(topic)
 		}
 	}
 	rejected = slices.DeleteFunc(rejected, func(v move) bool { return v.sequence > batch[done-1].sequence })
@@ -272,7 +272,7 @@ func (m *mover) plan(ctx context.Context, batch []move, records map[int64]ydb.Me
 		if err == nil {
 			known := false
 			if err, known = checked[to]; !known {
-				err = m.remote.checkTarget(ctx, to)
+				err = m.client.checkTarget(ctx, to)
 				checked[to] = err
 			}
 		}

@@ -13,31 +13,31 @@ const maxOpenings = 32
 
 // opening is one of the maxOpenings slots.
 type opening struct {
-	places <-chan struct{}
-	scan   *journal.Scan
-	once   sync.Once
+	slots <-chan struct{}
+	scan  *journal.Scan
+	once  sync.Once
 }
 
 // enter waits for a slot. The partition joins the journal scan first, so that the partitions being
 // opened collect its records too.
 func (o *owner) enter(ctx context.Context) (*opening, error) {
-	p := &opening{places: o.session.openings, scan: o.session.scans.of(o.partition % o.remote.journalPartitions)}
-	p.scan.Join(o.remote.journalKey(o.partition))
+	p := &opening{slots: o.session.openings, scan: o.session.scans.of(o.partition % o.client.journalPartitions)}
+	p.scan.Join(o.client.journalKey(o.partition))
 	select {
 	case o.session.openings <- struct{}{}:
 		return p, nil
 	case <-ctx.Done():
-		p.scan.Leave(o.remote.journalKey(o.partition))
+		p.scan.Leave(o.client.journalKey(o.partition))
 		return nil, ctx.Err()
 	}
 }
 
 // leave frees the slot when the partition is open or waits for another one to open. It is idempotent.
-func (p *opening) leave() { p.once.Do(func() { <-p.places }) }
+func (p *opening) leave() { p.once.Do(func() { <-p.slots }) }
 
 // scans holds the scans of a queue's journal, by journal partition.
 type scans struct {
-	remote *remote
+	client *topicClient
 	mu     sync.Mutex
 	by     map[int64]*journal.Scan
 }
@@ -49,7 +49,7 @@ func (s *scans) of(partition int64) *journal.Scan {
 		s.by = make(map[int64]*journal.Scan)
 	}
 	if s.by[partition] == nil {
-		s.by[partition] = journal.NewScan(s.remote.topics, s.remote.journalTopic, partition)
+		s.by[partition] = journal.NewScan(s.client.topics, s.client.journalTopic, partition)
 	}
 	return s.by[partition]
 }

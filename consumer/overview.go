@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// overviewTimeout bounds an Overview; late responses are left out. surveyTimeout and
+	// overviewTimeout bounds an Overview; late responses are left out. describeTimeout and
 	// reopenTimeout bound its waits for the server and for a queue that it opens.
 	overviewTimeout = 3 * time.Second
-	surveyTimeout   = 2500 * time.Millisecond
+	describeTimeout = 2500 * time.Millisecond
 	reopenTimeout   = time.Second
 )
 
@@ -86,8 +86,8 @@ func (c *Consumer) Overview(ctx context.Context, spec Spec) Overview {
 		return q.overview(ctx)
 	}
 	o := Overview{}
-	r := newQueue(c, spec).remote
-	known, err := r.survey(ctx)
+	r := newQueue(c, spec).client
+	known, err := r.describePartitions(ctx)
 	if err != nil {
 		o.Troubles = append(o.Troubles, err)
 		return o
@@ -133,10 +133,10 @@ func (q *Queue) overview(ctx context.Context) Overview {
 		last[id] = &PartitionOverview{ID: id, Active: p.active, Parents: p.parents, Children: slices.Clone(q.assignment.children[id]), End: p.end, Committed: p.committed}
 	}
 	q.assignment.mu.Unlock()
-	if err := q.crowded(); err != nil {
+	if err := q.delayLimitError(); err != nil {
 		view.Troubles = append(view.Troubles, err)
 	}
-	known, err := q.remote.survey(ctx)
+	known, err := q.client.describePartitions(ctx)
 	if err != nil {
 		view.Troubles = append(view.Troubles, err)
 		known = last
@@ -177,7 +177,7 @@ func (q *Queue) overview(ctx context.Context) Overview {
 }
 
 // offsets describes the partitions of the queue's topic, without their key ranges.
-func (r *remote) offsets(ctx context.Context) (map[int64]*PartitionOverview, error) {
+func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview, error) {
 	consumed, err := r.describeConsumer(ctx)
 	if err != nil {
 		return nil, err
@@ -198,9 +198,9 @@ func (r *remote) offsets(ctx context.Context) (map[int64]*PartitionOverview, err
 	return known, nil
 }
 
-// survey is offsets with key ranges and write limits. It leaves time for the owners to count.
-func (r *remote) survey(ctx context.Context) (known map[int64]*PartitionOverview, err error) {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+// describePartitions is offsets with key ranges and write limits. It leaves time for the owners to count.
+func (r *topicClient) describePartitions(ctx context.Context) (known map[int64]*PartitionOverview, err error) {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	var described Ydb_Topic.DescribeTopicResult
 	g, ctx := errgroup.WithContext(ctx)

@@ -56,8 +56,8 @@ type owner struct {
 	busy atomic.Bool
 	// recovering: the owner is still loading messages that were there when its epoch began.
 	recovering atomic.Bool
-	// crowded: visible messages may be blocked by delayed ones.
-	crowded atomic.Bool
+	// delayLimited: visible messages may be blocked by delayed ones.
+	delayLimited atomic.Bool
 	// hasReady: a receive would find a message now.
 	hasReady atomic.Bool
 	// undelivered holds the leases of receives that failed when an epoch ended.

@@ -87,13 +87,13 @@ type search struct {
 	ends            time.Time
 }
 
-// spent reports whether the search has reached one of its bounds.
-func (s *search) spent() bool {
+// exhausted reports whether the search has reached one of its bounds.
+func (s *search) exhausted() bool {
 	return s.full || s.messages >= peekMessages || s.bytes >= peekBytes || time.Now().After(s.ends)
 }
 
 func (s *search) run(ctx context.Context) (*Position, error) {
-	partitions, err := s.stored.remote.offsets(ctx)
+	partitions, err := s.stored.client.offsets(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 		if id < s.From.Partition || s.OnePartition && id > s.From.Partition || p.uncommitted() == 0 || at.Offset >= p.End {
 			continue
 		}
-		if begun && s.spent() {
+		if begun && s.exhausted() {
 			return &at, nil
 		}
 		begun = true
@@ -166,11 +166,11 @@ func (s *search) partition(ctx context.Context, p *PartitionOverview, from int64
 		}
 		if !s.full && from >= cursor && from < p.End && read.lastWritten != 0 && read.lastWritten < since {
 			// Skip the rest of an expired backlog instead of reading it.
-			if from, err = firstSince(ctx, s.stored.remote.source(p.ID), from, since); err != nil {
+			if from, err = firstSince(ctx, s.stored.client.source(p.ID), from, since); err != nil {
 				return 0, err
 			}
 		}
-		if from >= p.End || s.spent() {
+		if from >= p.End || s.exhausted() {
 			return from, nil
 		}
 	}
@@ -189,7 +189,7 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 			}
 		}
 	}
-	if s.stored.remote.journalPartitions == 0 {
+	if s.stored.client.journalPartitions == 0 {
 		if err := s.stored.describeJournal(ctx); err != nil {
 			return nil, err
 		}

@@ -30,7 +30,7 @@ type reading struct {
 	lastWritten int64 // write time of the last message that was read, ms; 0 = none
 }
 
-// read reads the messages at the ascending offsets until the search is spent, and keeps those of
+// read reads the messages at the ascending offsets until the search is exhausted, and keeps those of
 // the requested group. next is where the search continues after the last offset.
 func (s *search) read(ctx context.Context, partition int64, offsets []int64, next int64) (reading, error) {
 	var out reading
@@ -39,7 +39,7 @@ func (s *search) read(ctx context.Context, partition int64, offsets []int64, nex
 		for n < len(offsets) && offsets[n]-offsets[n-1] <= peekGap {
 			n++
 		}
-		if err := s.readRun(ctx, partition, offsets[:n], &out); err != nil || s.spent() {
+		if err := s.readRun(ctx, partition, offsets[:n], &out); err != nil || s.exhausted() {
 			return out, err
 		}
 		offsets = offsets[n:]
@@ -51,7 +51,7 @@ func (s *search) read(ctx context.Context, partition int64, offsets []int64, nex
 // readRun reads nearby offsets in one session. It grants only the credit that they need, because
 // the server sends all that it may, and that counts against the topic's read quota.
 func (s *search) readRun(ctx context.Context, partition int64, offsets []int64, out *reading) error {
-	reader, err := s.stored.remote.source(partition)(ctx, ydb.ReadRequest{Offset: offsets[0], Credit: 1})
+	reader, err := s.stored.client.source(partition)(ctx, ydb.ReadRequest{Offset: offsets[0], Credit: 1})
 	if err != nil {
 		return err
 	}
@@ -67,14 +67,14 @@ func (s *search) readRun(ctx context.Context, partition int64, offsets []int64, 
 		granted = true
 		_, wanted := slices.BinarySearch(offsets, m.Offset)
 		msg := headers.message(m)
-		if wanted && m.WriteTime >= s.stored.remote.readFrom.Load() && (s.Group == "" || msg.Group == s.filter.Group) {
+		if wanted && m.WriteTime >= s.stored.client.readFrom.Load() && (s.Group == "" || msg.Group == s.filter.Group) {
 			own := detach(m) // The response that it came in may be much larger.
 			out.candidates = append(out.candidates, candidate{
 				Peeked{Position: Position{partition, m.Offset}, Written: millis(m.WriteTime), Record: record(&own)}, msg,
 			})
 		}
 		s.messages, s.bytes, out.lastWritten = s.messages+1, s.bytes+size, m.WriteTime
-		if s.spent() {
+		if s.exhausted() {
 			out.next = m.Offset + 1
 			return false
 		}

@@ -134,5 +134,5 @@ func (ep *epoch) reserveMessages() {
 
 // awaitJournal starts the timeout of the oldest append in flight.
 func (ep *epoch) awaitJournal(now int64) {
-	ep.pipeline.deadline = ep.pace.deadline(now, ep.journal.Timeouts().Limit(ep.heard))
+	ep.pipeline.deadline = ep.pace.deadline(now, ep.journal.Timeouts().Limit(ep.lastResponse))
 }

@@ -35,12 +35,12 @@ type snapshotPolicy struct {
 	forced  bool
 	lags    bool
 	turn    int64 // when a due snapshot may be sent (snapshotPace); 0 = none is waiting
-	// kept is how long the server keeps the last snapshot; 0 = forever.
-	kept time.Duration
+	// retention is how long the server keeps the last snapshot; 0 = forever.
+	retention time.Duration
 }
 
 // stale returns when the last snapshot must be rewritten if its retention is limited.
-func (p *snapshotPolicy) stale() int64 { return p.at + ydb.RewriteAfter(p.kept).Milliseconds() }
+func (p *snapshotPolicy) stale() int64 { return p.at + ydb.RewriteAfter(p.retention).Milliseconds() }
 
 func (p *snapshotPolicy) begin(replay journal.Replay, now int64) {
 	p.records, p.bytes, p.last, p.at = replay.Records, replay.Bytes, int64(len(replay.Snapshot)), now
@@ -67,7 +67,7 @@ func (p *snapshotPolicy) take(now int64, ops int, record bool) bool {
 	if p.turn > 0 {
 		return now >= p.turn
 	}
-	if p.lags || p.kept > 0 && now >= p.stale() {
+	if p.lags || p.retention > 0 && now >= p.stale() {
 		return true
 	}
 	if p.records == 0 {
@@ -78,7 +78,7 @@ func (p *snapshotPolicy) take(now int64, ops int, record bool) bool {
 }
 
 func (p *snapshotPolicy) taken(size, now int64) {
-	*p = snapshotPolicy{last: size, at: now, kept: p.kept}
+	*p = snapshotPolicy{last: size, at: now, retention: p.retention}
 }
 
 // due returns when the next snapshot is due, because of its age or its reserved turn.
@@ -89,7 +89,7 @@ func (p *snapshotPolicy) due() (int64, bool) {
 	if p.records > 0 {
 		return p.at + snapshotInterval.Milliseconds(), true
 	}
-	return p.stale(), p.kept > 0
+	return p.stale(), p.retention > 0
 }
 
 // commitProgress tracks the finished offset of a partition: in the newest append (sealed), in

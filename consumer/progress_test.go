@@ -57,7 +57,7 @@ func TestSnapshotPolicy(t *testing.T) {
 // If the server does not retain a snapshot forever, it is rewritten in time even though nothing has
 // changed.
 func TestSnapshotsGrowStale(t *testing.T) {
-	p := snapshotPolicy{kept: 8 * time.Hour}
+	p := snapshotPolicy{retention: 8 * time.Hour}
 	p.taken(100, 1000)
 	hour := time.Hour.Milliseconds()
 	if at, ok := p.due(); !ok || at != 1000+hour || p.take(1000+hour-1, 0, false) || !p.take(1000+hour, 0, false) {

@@ -25,7 +25,7 @@ type parts struct {
 	log        *slog.Logger
 	spec       *Spec
 	rules      *rules
-	remote     *remote
+	client     *topicClient
 	mandate    mandate
 	watermarks *watermarks
 	pace       *snapshotPace
@@ -67,7 +67,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		log:        c.log.With(slog.String("topic", spec.Topic), slog.String("consumer", spec.Consumer)),
 		spec:       &spec,
 		rules:      newRules(&spec, &c.opts),
-		remote:     &remote{Spec: &spec, topics: c.opts.Topics, journalTopic: c.journalPath(&spec)},
+		client:     &topicClient{Spec: &spec, topics: c.opts.Topics, journalTopic: c.journalPath(&spec)},
 		mandate:    m,
 		watermarks: newWatermarks(),
 		pace:       new(snapshotPace),
@@ -138,7 +138,7 @@ func (q *Queue) run(ctx context.Context) {
 		var opened bool
 		var err error
 		if missing > 0 { // serve makes several calls at once, and fences journals before it knows the topic
-			err = q.remote.checkExists(ctx)
+			err = q.client.checkExists(ctx)
 		}
 		if err == nil {
 			opened, err = serve(ctx)
@@ -210,20 +210,20 @@ func (q *Queue) prepare(ctx context.Context) error {
 	q.lineage.reset()
 	var described *Ydb_Topic.DescribeTopicResult
 	var describing sync.WaitGroup
-	describing.Go(func() { described, _ = q.journals.Describe(ctx, q.remote.journalTopic) }) // EnsureDescribed tries again
-	err := q.learn(ctx)
+	describing.Go(func() { described, _ = q.journals.Describe(ctx, q.client.journalTopic) }) // EnsureDescribed tries again
+	err := q.loadTopology(ctx)
 	if err != nil {
 		cancel()
 	}
 	if describing.Wait(); err != nil {
 		return err
 	}
-	made, err := q.journals.EnsureDescribed(ctx, q.remote.journalTopic, described)
+	info, err := q.journals.EnsureDescribed(ctx, q.client.journalTopic, described)
 	if err != nil {
 		return err
 	}
-	q.remote.journalPartitions, q.remote.journalKept = made.Partitions, made.Kept
-	q.pace.setSpeed(made.Speed)
+	q.client.journalPartitions, q.client.journalRetention = info.Partitions, info.Kept
+	q.pace.setSpeed(info.Speed)
 	return nil
 }
 

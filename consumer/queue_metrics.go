@@ -10,9 +10,9 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// shownQueues bounds the queues with per-queue metrics. They are the first ones in order of topic
+// maxQueueMetrics bounds the queues with per-queue metrics. They are the first ones in order of topic
 // and consumer.
-const shownQueues = 500
+const maxQueueMetrics = 500
 
 // queueMetrics collects the per-queue metrics of open queues. They are computed at scrape time, so
 // they cost nothing otherwise.
@@ -47,8 +47,8 @@ func (m *queueMetrics) Collect(out chan<- prometheus.Metric) {
 		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.consumer, b.consumer))
 	})
 	keys = slices.DeleteFunc(keys, func(key queueKey) bool { return entry.IsConsumer(key.consumer) })
-	queues := make([]*Queue, 0, min(len(keys), shownQueues))
-	for _, key := range keys[:min(len(keys), shownQueues)] {
+	queues := make([]*Queue, 0, min(len(keys), maxQueueMetrics))
+	for _, key := range keys[:min(len(keys), maxQueueMetrics)] {
 		queues = append(queues, m.c.queues[key])
 	}
 	m.c.mu.RUnlock()

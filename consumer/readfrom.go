@@ -14,7 +14,7 @@ import (
 
 // readFrom is the read_from of the consumer, zero if it has none.
 func (ep *epoch) readFrom() time.Time {
-	if ms := ep.remote.readFrom.Load(); ms > 0 {
+	if ms := ep.client.readFrom.Load(); ms > 0 {
 		return time.UnixMilli(ms)
 	}
 	return time.Time{}

@@ -28,8 +28,8 @@ func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	return got, err
 }
 
-// goneWait bounds how long a receive that failed waits to learn why.
-const goneWait = time.Second
+// deletionWait bounds how long a receive that failed waits to learn why.
+const deletionWait = time.Second
 
 func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	owners, err := q.assignment.ready(ctx)
@@ -60,7 +60,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		}
 		return q.receiveLoaded(ctx, owners, r)
 	}
-	return q.receiveLater(ctx, r)
+	return q.longPoll(ctx, r)
 }
 
 // recoveryWait bounds how long a short poll that would be empty waits for owners that are still
@@ -174,8 +174,8 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 	return calls, nil
 }
 
-// receiveLater waits in the queue's list until an owner has messages.
-func (q *Queue) receiveLater(ctx context.Context, r ReceiveRequest) ([]Received, error) {
+// longPoll waits in the queue's list until an owner has messages.
+func (q *Queue) longPoll(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	c := newCall(r.input(lease.Receive, r.Max))
 	q.waits.push(c)
 	if q.assignment.missing() && q.leave(c) { // setError may have come before the push

@@ -74,7 +74,7 @@ func (q *Queue) session(ctx context.Context) (opened bool, err error) {
 	// Owners take their journals over while the topic is checked, and then wait for the check.
 	rejected := make(chan error, 1)
 	s.spawn(func(ctx context.Context) {
-		if err := s.remote.checkTopic(ctx); err != nil {
+		if err := s.client.checkTopic(ctx); err != nil {
 			rejected <- err
 			stream.cancel()
 			return
@@ -112,7 +112,7 @@ func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *sess
 	s := &session{
 		spawn: spawn, wait: wait,
 		parts: *p, cancel: cancel, granted: make(map[int64]int64), behind: make(chan struct{}, 1),
-		openings: make(chan struct{}, maxOpenings), scans: &scans{remote: p.remote}, accepted: make(chan struct{}),
+		openings: make(chan struct{}, maxOpenings), scans: &scans{client: p.client}, accepted: make(chan struct{}),
 	}
 	s.refreshes = ondemand.New(func() { s.updateTopology(ctx) })
 	return s

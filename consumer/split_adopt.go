@@ -2,12 +2,12 @@ package consumer
 
 import "context"
 
-// adopt starts owners for the children of split partitions that this process serves; in cluster
+// startOwners starts owners for the children of split partitions that this process serves; in cluster
 // mode, for all unfinished partitions. The server assigns children only after the read session has
 // read their parent to its end, and this session reads nothing. But it assigns them to the session
 // that has the parent, so a claim to the parent is also a claim to its children. Opening their
 // journals fences any other owner.
-func (s *session) adopt(ctx context.Context) {
+func (s *session) startOwners(ctx context.Context) {
 	a := s.assignment
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -55,18 +55,18 @@ func (ep *epoch) holdForAncestors() {
 	if !ep.spec.FIFO {
 		return
 	}
-	living := ep.assignment.livingAncestors(ep.owner.partition)
-	if len(living) == 0 {
+	unfinished := ep.assignment.unfinishedAncestors(ep.owner.partition)
+	if len(unfinished) == 0 {
 		return
 	}
 	ep.input(ep.now(), lease.Input{Kind: lease.Hold})
-	ep.ancestors = make(ancestors, len(living))
-	for id := range living {
+	ep.ancestors = make(ancestors, len(unfinished))
+	for id := range unfinished {
 		ep.ancestors[id] = nil
 	}
-	for _, ancestor := range living {
+	for _, ancestor := range unfinished {
 		if ancestor != nil {
-			ancestor.post(event{kind: eventChildAsks, child: ep.owner})
+			ancestor.post(event{kind: eventGroupsRequest, child: ep.owner})
 		}
 	}
 }

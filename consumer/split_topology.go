@@ -69,9 +69,9 @@ func (t topology) merge(before topology) {
 	}
 }
 
-// learn refreshes the topology from the server.
-func (p *parts) learn(ctx context.Context) error {
-	partitions, err := p.remote.describe(ctx)
+// loadTopology refreshes the topology from the server.
+func (p *parts) loadTopology(ctx context.Context) error {
+	partitions, err := p.client.describe(ctx)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (a *assignment) outdated(partition int64) bool {
 	a.mu.Lock()
 	_, known := a.partitions[partition]
 	a.mu.Unlock()
-	return !known || len(a.livingAncestors(partition)) > 0
+	return !known || len(a.unfinishedAncestors(partition)) > 0
 }
 
 // placement returns a partition as last described.
@@ -179,18 +179,18 @@ func (a *assignment) ancestorsFinished(partition int64) bool {
 	})
 }
 
-// livingAncestors returns the unfinished ancestors of a partition and their owners. The owner is nil
+// unfinishedAncestors returns the unfinished ancestors of a partition and their owners. The owner is nil
 // if this process does not serve the ancestor.
-func (a *assignment) livingAncestors(partition int64) map[int64]*owner {
+func (a *assignment) unfinishedAncestors(partition int64) map[int64]*owner {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	living := make(map[int64]*owner)
+	unfinished := make(map[int64]*owner)
 	for _, id := range a.partitions.ancestors(partition) {
 		if !a.partitions[id].finished() {
-			living[id] = a.owners[id]
+			unfinished[id] = a.owners[id]
 		}
 	}
-	return living
+	return unfinished
 }
 
 // descendants returns the owners of a partition's descendants.
@@ -225,8 +225,8 @@ func (a *assignment) eachDescendant(partition int64, visit func(id int64) bool) 
 	}
 }
 
-// awaited reports whether a descendant of a partition may still need its journal records.
-func (a *assignment) awaited(partition int64) bool {
+// journalNeeded reports whether a descendant of a partition may still need its journal records.
+func (a *assignment) journalNeeded(partition int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	found := false

@@ -17,9 +17,9 @@ func (s *session) updateTopology(ctx context.Context) {
 		return
 	}
 	waiters := s.takeRefreshWaiters()
-	err := s.learn(ctx)
+	err := s.loadTopology(ctx)
 	if err == nil {
-		s.adopt(ctx)
+		s.startOwners(ctx)
 	}
 	for _, result := range waiters {
 		result <- err

@@ -42,7 +42,7 @@ func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
 		return q.Counts(ctx)
 	}
 	if closed != nil {
-		r := newQueue(c, spec).remote
+		r := newQueue(c, spec).client
 		if partitions, err := r.offsets(ctx); err == nil { // otherwise the open queue reports the cause
 			if s, ok := c.countClosed(ctx, r, *closed, partitions); ok {
 				return s.counts, nil
@@ -77,7 +77,7 @@ func (c *Consumer) lookUpAny(spec *Spec) (*Queue, *summary) {
 
 // countClosed brings the summary of a closed queue up to date. It returns false if the
 // messages must be counted again.
-func (c *Consumer) countClosed(ctx context.Context, r *remote, s summary, partitions map[int64]*PartitionOverview) (summary, bool) {
+func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, partitions map[int64]*PartitionOverview) (summary, bool) {
 	if s.settings != r.Settings || time.Now().UnixMilli() >= s.until {
 		return s, false
 	}
@@ -105,11 +105,11 @@ func (c *Consumer) countClosed(ctx context.Context, r *remote, s summary, partit
 }
 
 // addArrivals reads and counts the messages after the summary's extents.
-func (s *summary) addArrivals(ctx context.Context, r *remote, partitions map[int64]*PartitionOverview) error {
+func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions map[int64]*PartitionOverview) error {
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
 	s.extents = maps.Clone(s.extents)
-	var headers peeker
+	var headers headerReader
 	for id, p := range partitions {
 		e := s.extents[id]
 		err := r.source(id).Since(ctx, e.end, time.Time{}, p.End, func(m *ydb.Message) {

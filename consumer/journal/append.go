@@ -54,7 +54,7 @@ func (l *Log) startAppending() {
 	a.expected, a.unsent = make(chan pendingAppend, a.depth), make(chan [][]byte, a.depth)
 	a.sender = ondemand.New(l.sendQueued)
 	next := l.epoch<<epochShift + l.n
-	l.reader.Go(func() { l.opts.Acked(Ack{SnapshotOffset: -1, Err: l.acks(next)}) })
+	l.reader.Go(func() { l.opts.Acked(Ack{SnapshotOffset: -1, Err: l.receiveAcks(next)}) })
 }
 
 // MaxInFlight returns how many Appends may wait for Acked at a time. It is 1 for a server in this
@@ -69,7 +69,7 @@ func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
 	a := &l.appends
 	earlier := int(a.inFlight.Load())
 	if earlier == a.depth {
-		return l.appending(errTooManyAppends)
+		return l.appendError(errTooManyAppends)
 	}
 	records, at := l.encode(wallclock, ops, snapshot)
 	a.inFlight.Add(1)
@@ -85,7 +85,7 @@ func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
 		err = l.await(func() error { return l.sendAll(rest) })
 	}
 	if err != nil {
-		return l.appending(err)
+		return l.appendError(err)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func (l *Log) send(records [][]byte) (rest [][]byte, err error) {
 	return records[n:], l.stream.Send(l.request(records[:n]))
 }
 
-func (l *Log) appending(err error) error {
+func (l *Log) appendError(err error) error {
 	return fmt.Errorf("appending to the journal %s: %w", l.opts.Path, err)
 }
 
@@ -172,16 +172,16 @@ func (l *Log) request(records [][]byte) *Ydb_Topic.StreamWriteMessage_FromClient
 	}
 }
 
-// acks reports each Append whose records are all acknowledged, until the session fails. A server may
+// receiveAcks reports each Append whose records are all acknowledged, until the session fails. A server may
 // acknowledge the records together or one by one. next is the sequence number of the first one.
-func (l *Log) acks(next int64) error {
+func (l *Log) receiveAcks(next int64) error {
 	var of pendingAppend
 	acked := 0
 	ack := Ack{SnapshotOffset: -1}
 	for {
 		response, err := ydb.ReceiveWrite(l.stream)
 		if err != nil {
-			return l.appending(err)
+			return l.appendError(err)
 		}
 		written := response.GetWriteResponse() // nil in the response to a token update
 		stats := written.GetWriteStatistics()
@@ -191,7 +191,7 @@ func (l *Log) acks(next int64) error {
 				return ErrFenced
 			}
 			if a.GetSeqNo() != next || l.appends.inFlight.Load() == 0 {
-				return l.appending(fmt.Errorf("the server acknowledged sequence number %d, expected %d", a.GetSeqNo(), next))
+				return l.appendError(fmt.Errorf("the server acknowledged sequence number %d, expected %d", a.GetSeqNo(), next))
 			}
 			next++
 			if acked == 0 {

@@ -29,9 +29,9 @@ type Inspected struct {
 
 // InspectAll is Inspect for several keys, with one read of the journal. Results are in key order.
 func InspectAll(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, keys []Key) ([]Inspected, error) {
-	folds := make(map[string]*scanned, len(keys))
+	folds := make(map[string]*scanResult, len(keys))
 	for _, key := range keys {
-		folds[key.Producer()] = newScanned(key)
+		folds[key.Producer()] = newScanResult(key)
 	}
 	if err := NewScan(topics, path, partition).readAll(ctx, folds); err != nil {
 		return nil, fmt.Errorf("inspecting the journal %s: %w", path, err)
@@ -49,7 +49,7 @@ func InspectAll(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, pat
 }
 
 // readAll folds the records that are not trimmed, up to the present end.
-func (s *Scan) readAll(ctx context.Context, folds map[string]*scanned) error {
+func (s *Scan) readAll(ctx context.Context, folds map[string]*scanResult) error {
 	from, err := committed(ctx, s.topics, s.path, s.partition)
 	if err != nil {
 		return err

@@ -157,7 +157,7 @@ func (l *Log) fold(ctx context.Context, upto int64) (fold, error) {
 // fence opens the write session and appends the Epoch record. It returns the
 // record's offset.
 func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
-	if err := l.may(ctx); err != nil {
+	if err := l.checkMayFence(ctx); err != nil {
 		return 0, err
 	}
 	stream, last, err := ydb.OpenWriter(ctx, l.opts.Topics, l.opts.Path, l.opts.Partition, l.opts.Key.Producer())
@@ -167,7 +167,7 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 	l.stream, l.timeouts = stream, ydb.TimeoutsOf(stream)
 	l.epoch = max(last>>epochShift+1, least)
 	l.n = 0
-	if err := l.may(ctx); err != nil { // opening the session may have taken long
+	if err := l.checkMayFence(ctx); err != nil { // opening the session may have taken long
 		return 0, err
 	}
 	r := record{typ: typeEpoch, key: l.opts.Key, epoch: l.epoch, wall: time.Now().UnixMilli(), owner: l.opts.Owner}
@@ -196,7 +196,7 @@ func (l *Log) await(wait func() error) error {
 	return ydb.AwaitFor(l.opts.Timeout(), l.endSession, wait)
 }
 
-func (l *Log) may(ctx context.Context) error {
+func (l *Log) checkMayFence(ctx context.Context) error {
 	if l.opts.May == nil {
 		return nil
 	}

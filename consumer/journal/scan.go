@@ -25,26 +25,26 @@ type Scan struct {
 
 	// turn is held by the goroutine that reads, and guards what follows.
 	turn  chan struct{}
-	folds map[string]*scanned // by producer
-	next  int64               // the first offset that the folds lack
+	folds map[string]*scanResult // by producer
+	next  int64                  // the first offset that the folds lack
 }
 
-// scanned is what was read of a key.
-type scanned struct {
+// scanResult is what was read of a key.
+type scanResult struct {
 	fold fold
 	last int64 // the offset of its last record
 	err  error
 }
 
-func newScanned(key Key) *scanned {
-	return &scanned{fold: fold{key: key, replay: Replay{SnapshotOffset: -1}}}
+func newScanResult(key Key) *scanResult {
+	return &scanResult{fold: fold{key: key, replay: Replay{SnapshotOffset: -1}}}
 }
 
 // NewScan creates a Scan of one partition of a journal topic.
 func NewScan(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) *Scan {
 	return &Scan{
 		topics: topics, path: path, partition: partition,
-		joined: make(map[string]Key), turn: make(chan struct{}, 1), folds: make(map[string]*scanned),
+		joined: make(map[string]Key), turn: make(chan struct{}, 1), folds: make(map[string]*scanResult),
 	}
 }
 
@@ -123,21 +123,21 @@ func (s *Scan) take(ctx context.Context, key Key, upto int64) (f fold, ok bool, 
 
 // missingFolds creates folds for the joined keys that have none, and drops the folds of keys that
 // have left. It also returns the prefetch, which may be nil.
-func (s *Scan) missingFolds() (map[string]*scanned, *prefetch) {
+func (s *Scan) missingFolds() (map[string]*scanResult, *prefetch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.drop()
-	fresh := make(map[string]*scanned)
+	fresh := make(map[string]*scanResult)
 	for producer, key := range s.joined {
 		if s.folds[producer] == nil {
-			fresh[producer] = newScanned(key)
+			fresh[producer] = newScanResult(key)
 		}
 	}
 	return fresh, s.ahead
 }
 
 // catchUp brings the fresh folds to the position of the existing ones, and adds them.
-func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanned, ahead *prefetch) (err error) {
+func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanResult, ahead *prefetch) (err error) {
 	var from int64
 	if ahead != nil && !ahead.used {
 		from, err = ahead.start(ctx)
@@ -172,7 +172,7 @@ func (s *Scan) advance(ctx context.Context, upto int64, ahead *prefetch) error {
 }
 
 // read folds the records in [from, upto] and advances next.
-func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*scanned, next *int64) error {
+func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*scanResult, next *int64) error {
 	return readRecords(ctx, s.topics, s.path, s.partition, from, upto, func() { removed(folds) }, func(m *ydb.Message) bool {
 		if found := folds[m.ProducerID]; found != nil {
 			found.add(m)
@@ -183,13 +183,13 @@ func (s *Scan) read(ctx context.Context, from, upto int64, folds map[string]*sca
 }
 
 // removed notes in all folds that retention has removed records.
-func removed(folds map[string]*scanned) {
+func removed(folds map[string]*scanResult) {
 	for _, found := range folds {
 		found.fold.removed()
 	}
 }
 
-func (s *scanned) add(m *ydb.Message) {
+func (s *scanResult) add(m *ydb.Message) {
 	if s.last = m.Offset; s.err == nil {
 		s.err = s.fold.add(m)
 	}

@@ -66,7 +66,7 @@ func (p *prefetch) start(ctx context.Context) (int64, error) {
 }
 
 // read folds the records up to the offset upto, and any others that arrive with them.
-func (p *prefetch) read(ctx context.Context, upto int64, folds map[string]*scanned) error {
+func (p *prefetch) read(ctx context.Context, upto int64, folds map[string]*scanResult) error {
 	defer context.AfterFunc(ctx, p.cancel)()
 	skipTo := func(offset int64) {
 		if offset != p.next {

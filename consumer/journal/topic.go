@@ -108,9 +108,9 @@ type Made struct {
 	Kept time.Duration
 }
 
-// wanted returns the settings of a journal topic. It falls back to 1 MiB/s, which clusters that
+// topicSpec returns the settings of a journal topic. It falls back to 1 MiB/s, which clusters that
 // restrict write speeds allow.
-func wanted(topic string) *ydb.WantedTopic {
+func topicSpec(topic string) *ydb.WantedTopic {
 	return &ydb.WantedTopic{
 		Request: &Ydb_Topic.CreateTopicRequest{
 			Path:                 topic,
@@ -124,7 +124,7 @@ func wanted(topic string) *ydb.WantedTopic {
 }
 
 // Create creates the topic and its directory.
-func (t *Topics) Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (made bool, err error) {
+func (t *Topics) Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (created bool, err error) {
 	if err := t.failed.recent(req.GetPath()); err != nil {
 		return false, err
 	}
@@ -181,7 +181,7 @@ func (t *Topics) ensure(ctx context.Context, topic string, described *Ydb_Topic.
 		described, err = t.Describe(ctx, topic)
 	}
 	if err == nil && described == nil {
-		if _, err := t.maker.Create(ctx, t, wanted(topic), t.Logger); err != nil {
+		if _, err := t.maker.Create(ctx, t, topicSpec(topic), t.Logger); err != nil {
 			return nil, err
 		}
 		if exists != nil {
@@ -192,7 +192,7 @@ func (t *Topics) ensure(ctx context.Context, topic string, described *Ydb_Topic.
 	if err != nil {
 		return nil, err
 	}
-	return t.maker.Protect(ctx, t, wanted(topic), described, t.Logger)
+	return t.maker.Protect(ctx, t, topicSpec(topic), described, t.Logger)
 }
 
 // Remove drops the journal topic of a queue that was deleted, and the directories below

@@ -15,15 +15,15 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// remote accesses a queue's resources on the topic server: its topic, consumer and journal.
-type remote struct {
+// topicClient accesses a queue's resources on the topic server: its topic, consumer and journal.
+type topicClient struct {
 	*Spec
 	topics   Ydb_Topic_V1.TopicServiceClient
 	readFrom atomic.Int64 // of the consumer, as last described; ms since the epoch
 
 	journalTopic      string
 	journalPartitions int64
-	journalKept       time.Duration // retention of untrimmed records; 0 = forever
+	journalRetention  time.Duration // retention of untrimmed records; 0 = forever
 }
 
 // errAnotherTopic means that the topic was recreated after the queue was opened.
@@ -31,7 +31,7 @@ var errAnotherTopic = errors.New("the topic was deleted and recreated")
 
 // checkTopic verifies that the topic is the one that the queue was opened for. A read session that
 // is already open ends if the topic is replaced later.
-func (r *remote) checkTopic(ctx context.Context) error {
+func (r *topicClient) checkTopic(ctx context.Context) error {
 	if r.TopicCreated == "" {
 		return nil
 	}
@@ -49,14 +49,14 @@ func (r *remote) checkTopic(ctx context.Context) error {
 }
 
 // checkExists verifies that the queue's topic and consumer exist.
-func (r *remote) checkExists(ctx context.Context) error {
+func (r *topicClient) checkExists(ctx context.Context) error {
 	if _, err := r.describeConsumer(ctx); err != nil {
 		return err
 	}
 	return r.checkTopic(ctx)
 }
 
-func (r *remote) describeConsumer(ctx context.Context) (*Ydb_Topic.DescribeConsumerResult, error) {
+func (r *topicClient) describeConsumer(ctx context.Context) (*Ydb_Topic.DescribeConsumerResult, error) {
 	resp, err := r.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
 		Path: r.Topic, Consumer: r.Consumer, IncludeStats: true,
 	})
@@ -68,7 +68,7 @@ func (r *remote) describeConsumer(ctx context.Context) (*Ydb_Topic.DescribeConsu
 }
 
 // describe asks the server for the partitions and the consumer's offsets.
-func (r *remote) describe(ctx context.Context) (topology, error) {
+func (r *topicClient) describe(ctx context.Context) (topology, error) {
 	result, err := r.describeConsumer(ctx)
 	if err != nil {
 		return nil, err
@@ -89,16 +89,16 @@ func (r *remote) describe(ctx context.Context) (topology, error) {
 }
 
 // source reads a partition of the queue's topic.
-func (r *remote) source(partition int64) ydb.Source {
+func (r *topicClient) source(partition int64) ydb.Source {
 	return ydb.SourceOf(r.topics, r.Topic, partition)
 }
 
-func (r *remote) journalKey(partition int64) journal.Key {
+func (r *topicClient) journalKey(partition int64) journal.Key {
 	return journal.Key{Incarnation: r.Incarnation, Partition: partition}
 }
 
 // inspectJournal rebuilds a partition's machine from its journal, without fencing the owner.
-func (r *remote) inspectJournal(ctx context.Context, partition int64, cfg lease.Config) (*lease.Machine, error) {
+func (r *topicClient) inspectJournal(ctx context.Context, partition int64, cfg lease.Config) (*lease.Machine, error) {
 	replay, _, err := journal.Inspect(ctx, r.topics, r.journalTopic, partition%r.journalPartitions, r.journalKey(partition))
 	if err != nil {
 		return nil, err
@@ -108,6 +108,6 @@ func (r *remote) inspectJournal(ctx context.Context, partition int64, cfg lease.
 }
 
 // trimJournal removes the records of a partition of the journal below offset.
-func (r *remote) trimJournal(ctx context.Context, partition, offset int64) error {
+func (r *topicClient) trimJournal(ctx context.Context, partition, offset int64) error {
 	return journal.Trim(ctx, r.topics, r.journalTopic, partition, offset)
 }

@@ -6,12 +6,12 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// peeker reads message headers without decoding the bodies. It is not safe for concurrent use.
-type peeker struct{ items []codec.Item }
+// headerReader reads message headers without decoding the bodies. It is not safe for concurrent use.
+type headerReader struct{ items []codec.Item }
 
 // peek returns the record of a message, valid until the next peek, its header and its
 // message group.
-func (p *peeker) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.Header, group string) {
+func (p *headerReader) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.Header, group string) {
 	p.items = p.items[:0]
 	for _, item := range m.Metadata {
 		p.items = append(p.items, codec.Item{Key: item.GetKey(), Value: item.GetValue()})
@@ -21,11 +21,11 @@ func (p *peeker) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.Header
 	return r, h, h.Group(&r, fifo)
 }
 
-// forgetPeeked drops the references to peeked messages, which would keep their responses alive.
-func (p *peeker) forgetPeeked() { clear(p.items[:cap(p.items)]) }
+// releaseHeaders drops the references to peeked messages, which would keep their responses alive.
+func (p *headerReader) releaseHeaders() { clear(p.items[:cap(p.items)]) }
 
 // deduplicationKey returns the deduplication key of a message of a FIFO queue.
-func (p *peeker) deduplicationKey(r *rules, m *ydb.Message) lease.Hash {
+func (p *headerReader) deduplicationKey(r *rules, m *ydb.Message) lease.Hash {
 	_, h, group := p.peek(m, true)
 	return r.deduplicationKey(DeduplicationID{ID: h.DeduplicationID, Group: group})
 }

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// transit tracks the moves that began or ended a moment ago, by source and target topic, so
+// pendingMoves tracks the moves that began or ended a moment ago, by source and target topic, so
 // that short polls and counts see their result as they see an acknowledged send. It is safe for
 // concurrent use, and its zero value is ready.
-type transit struct {
+type pendingMoves struct {
 	mu     sync.Mutex
 	topics map[string]*recentMoves
 	pruned time.Time
@@ -26,7 +26,7 @@ type recentMoves struct {
 }
 
 // extend returns the entry of a topic with a new deadline. t.mu is held.
-func (t *transit) extend(topic string) *recentMoves {
+func (t *pendingMoves) extend(topic string) *recentMoves {
 	now := time.Now()
 	if now.Sub(t.pruned) > readYourWrites {
 		t.pruned = now
@@ -45,7 +45,7 @@ func (t *transit) extend(topic string) *recentMoves {
 }
 
 // begin records a move from or to a topic.
-func (t *transit) begin(topic string, m *mover, sequence uint64) {
+func (t *pendingMoves) begin(topic string, m *mover, sequence uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.extend(topic)
@@ -56,14 +56,14 @@ func (t *transit) begin(topic string, m *mover, sequence uint64) {
 }
 
 // wrote records that a topic has acknowledged moved messages.
-func (t *transit) wrote(topic string) {
+func (t *pendingMoves) wrote(topic string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.extend(topic).arrived = true
 }
 
 // end records that the moves of m up to sequence are over.
-func (t *transit) end(m *mover, sequence uint64) {
+func (t *pendingMoves) end(m *mover, sequence uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range t.topics {
@@ -77,7 +77,7 @@ func (t *transit) end(m *mover, sequence uint64) {
 
 // await waits at most readYourWrites for the recent moves of a topic. It reports whether
 // messages have arrived in the topic since the last call.
-func (t *transit) await(ctx context.Context, topic string) (arrived bool) {
+func (t *pendingMoves) await(ctx context.Context, topic string) (arrived bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.topics[topic]
@@ -102,12 +102,12 @@ func (t *transit) await(ctx context.Context, topic string) (arrived bool) {
 // awaitMoves waits briefly for the moves from and to the queue that this process has just
 // begun. It reports whether messages have arrived; awaitLoad then waits for them.
 func (q *Queue) awaitMoves(ctx context.Context, owners []*owner) bool {
-	if !q.transit.await(ctx, q.spec.Topic) {
+	if !q.pendingMoves.await(ctx, q.spec.Topic) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, readYourWrites)
 	defer cancel()
-	partitions, _ := q.remote.offsets(ctx) // without them a later request finds the messages
+	partitions, _ := q.client.offsets(ctx) // without them a later request finds the messages
 	for _, o := range owners {
 		if p := partitions[o.partition]; p != nil {
 			o.wrote(p.End - 1)
