@@ -11,27 +11,31 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// assignment tracks a queue's partitions and which of them this process serves.
+// assignment tracks a queue's partitions and which of them this process serves. Only its own methods
+// lock it.
 type assignment struct {
-	mandate mandate
+	changes *broadcast // notified of every change
 
 	mu         sync.Mutex
 	partitions topology          // of the topic; nil before the first describe
 	children   map[int64][]int64 // of the partitions that were split
 	owners     map[int64]*owner
 	sessions   map[int64]*owner // by partition session
+	granted    map[int64]int64  // partition sessions by partition, also of those without an owner; see grant
 	written    map[int64]int64  // offset after the last message acknowledged while the partition had no owner
-	view       *view            // cached; nil = must be recomputed
-	current    *session         // the read session; nil while there is none
+	current    *session         // nil while there is none
 	err        error            // why there is none
 	final      error            // set when the queue has been stopped
-	changed    chan struct{}    // closed and replaced when one of the above changes
+	// Every request needs the following, and computing them scans all partitions.
+	cached   bool
+	complete bool     // the result of allServed
+	served   []*owner // the owners that serve, lowest partition first; the list is shared
 }
 
-func newAssignment(m mandate) *assignment {
+func newAssignment(changes *broadcast) *assignment {
 	return &assignment{
-		mandate: m, owners: make(map[int64]*owner), sessions: make(map[int64]*owner),
-		written: make(map[int64]int64), changed: make(chan struct{}),
+		changes: changes, owners: make(map[int64]*owner), sessions: make(map[int64]*owner),
+		granted: make(map[int64]int64), written: make(map[int64]int64),
 	}
 }
 
@@ -39,7 +43,7 @@ func newAssignment(m mandate) *assignment {
 func (a *assignment) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.partitions, a.children, a.view = nil, nil, nil
+	a.partitions, a.children, a.cached = nil, nil, false
 	clear(a.written)
 }
 
@@ -75,9 +79,8 @@ func (a *assignment) ownerChanged() {
 
 // notify wakes the callers that wait for a change of state. a.mu is held.
 func (a *assignment) notify() {
-	a.view = nil
-	close(a.changed)
-	a.changed = make(chan struct{})
+	a.cached = false
+	a.changes.notify()
 }
 
 // missing reports whether the read session failed because the queue does not exist.
@@ -108,78 +111,58 @@ func (a *assignment) failure() error {
 	return errors.Join(errs...)
 }
 
-// broken counts the partitions that are not served because of a failure.
-func (a *assignment) broken() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	n := 0
-	for _, o := range a.owners {
-		if o.broken() != nil {
-			n++
-		}
-	}
-	return n
-}
-
 // isDeleted waits briefly after a partition has failed and reports whether the queue was deleted.
 // When a topic is dropped, the server ends its sessions one by one.
 func (a *assignment) isDeleted(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, deletionWait)
 	defer cancel()
-	for {
+	var gone bool
+	return a.changes.await(ctx, func() bool {
 		a.mu.Lock()
-		gone := isGone(a.err) || errors.Is(a.final, ErrQueueGone)
-		over := a.final != nil || len(a.viewed().owners()) > 0
-		changed := a.changed
-		a.mu.Unlock()
-		if gone || over {
-			return gone
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return false
-		}
-	}
+		defer a.mu.Unlock()
+		a.updateCache()
+		gone = isGone(a.err) || errors.Is(a.final, ErrQueueGone)
+		return gone || a.final != nil || len(a.served) > 0
+	}) && gone
+}
+
+// stopped returns the error that the queue was stopped with, or nil.
+func (a *assignment) stopped() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.final
 }
 
 // ready waits until every partition of the queue is served or known to be broken
 // and returns those that are served. It fails with ErrQueueGone, or with
 // ErrUnavailable when ctx ends first or no partition is served.
-func (a *assignment) ready(ctx context.Context) ([]*owner, error) {
-	for {
+func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
+	decided := a.changes.await(ctx, func() bool {
 		a.mu.Lock()
-		final, sessionErr, changed := a.final, a.err, a.changed
-		now := a.viewed()
-		var list []*owner
-		if now.allServed {
-			list = now.owners()
+		defer a.mu.Unlock()
+		switch a.updateCache(); {
+		case a.final != nil:
+			err = a.final
+		case isGone(a.err):
+			err = ErrQueueGone
+		case !a.complete:
+			return false
+		case len(a.served) == 0:
+			err = ErrUnavailable
+		default:
+			owners = a.served
 		}
-		a.mu.Unlock()
-		switch {
-		case final != nil:
-			return nil, final
-		case isGone(sessionErr):
-			return nil, ErrQueueGone
-		case now.allServed && len(list) > 0:
-			return list, nil
-		case now.allServed:
-			return nil, ErrUnavailable
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: %w", ErrUnavailable, cmp.Or(a.failure(), ctx.Err()))
-		}
+		return true
+	})
+	if !decided {
+		return nil, fmt.Errorf("%w: %w", ErrUnavailable, cmp.Or(a.failure(), ctx.Err()))
 	}
+	return owners, err
 }
 
 // owner waits for the owner of a partition. It returns ErrHandle if the topic has no such partition.
 func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error) {
-	a.mu.Lock()
-	o := a.owners[partition]
-	a.mu.Unlock()
-	if o != nil && o.serving.Load() {
+	if o := a.of(partition); o != nil && o.serving.Load() {
 		return o, nil
 	}
 	list, err := a.ready(ctx)
@@ -191,9 +174,7 @@ func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error)
 			return o, nil
 		}
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if _, known := a.partitions[partition]; !known {
+	if _, _, known := a.lookup(partition); !known {
 		return nil, ErrHandle
 	}
 	return nil, ErrUnavailable
@@ -201,16 +182,16 @@ func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error)
 
 // of returns the owner of a partition, or nil if it has none in this process.
 func (a *assignment) of(partition int64) *owner {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.owners[partition]
+	_, o, _ := a.lookup(partition)
+	return o
 }
 
 // serving lists the owners that serve now, lowest partition first. The list is shared.
 func (a *assignment) serving() []*owner {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.viewed().owners()
+	a.updateCache()
+	return a.served
 }
 
 // anyOwner reports whether any owner in this process satisfies is.
@@ -225,12 +206,33 @@ func (a *assignment) anyOwner(is func(*owner) bool) bool {
 	return false
 }
 
-// viewed returns the current view. a.mu is held.
-func (a *assignment) viewed() *view {
-	if a.view == nil {
-		a.view = &view{a: a, allServed: a.allServed()}
+// updateCache brings a.complete and a.served up to date. a.mu is held.
+func (a *assignment) updateCache() {
+	if a.cached {
+		return
 	}
-	return a.view
+	a.cached, a.complete, a.served = true, a.allServed(), nil
+	for _, o := range a.owners {
+		if o.serving.Load() {
+			a.served = append(a.served, o)
+		}
+	}
+	sortOwners(a.served)
+}
+
+// unattended returns one of the candidates that no owner is about to open: its owner has failed, or it
+// has none although all others are open.
+func (a *assignment) unattended(candidates []int64) (partition int64, found bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.updateCache()
+	for _, id := range candidates {
+		_, known := a.partitions[id]
+		if o := a.owners[id]; known && (o == nil && a.complete || o != nil && o.broken() != nil) {
+			return id, true
+		}
+	}
+	return 0, false
 }
 
 // allServed reports whether every partition that can be served now is either served or known to
@@ -275,35 +277,8 @@ func (a *assignment) wrote(partition, offset int64, ids ...lease.BacklogID) {
 	}
 }
 
-func (a *assignment) bySession(id int64) *owner {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.sessions[id]
-}
-
-// bind gives an owner the partition session that it commits in. a.mu is held.
-func (a *assignment) bind(o *owner, id int64) {
-	o.bindings.Add(1)
-	o.partitionSession.Store(id)
-	a.sessions[id] = o
-	o.mailbox.poke()
-}
-
-// dropOwners aborts the owners of a session that has ended.
-func (a *assignment) dropOwners() {
-	a.mu.Lock()
-	a.current = nil
-	owners := a.owners
-	a.owners, a.sessions = make(map[int64]*owner), make(map[int64]*owner)
-	a.notify()
-	a.mu.Unlock()
-	for _, o := range owners {
-		o.abort()
-	}
-}
-
 // foreignReader returns the name of a reader that claims partitions by its read session, such as
-// a standalone gateway, or "" if there is none.
+// a gateway with the embedded server, or "" if there is none.
 func (a *assignment) foreignReader() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

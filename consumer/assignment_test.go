@@ -6,11 +6,12 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // owned returns an assignment with owners for some partitions. Those in served are serving.
-func owned(m mandate, t topology, owners, served []int64) *assignment {
-	a := newAssignment(m)
+func owned(t topology, owners, served []int64) *assignment {
+	a := newAssignment(new(broadcast))
 	a.partitions, a.children, a.current = t, t.children(), new(session)
 	for _, id := range owners {
 		o := &owner{partition: id}
@@ -31,35 +32,35 @@ func split() topology {
 	}
 }
 
-func TestAdoptable(t *testing.T) {
+func TestClaims(t *testing.T) {
 	tests := []struct {
 		name   string
-		m      mandate
+		m      ownership
 		owners []int64
 		want   []int64 // among the partitions without an owner
 	}{
-		{"children go with the parent", mandate{}, []int64{0}, []int64{1, 2}},
-		{"and theirs with them", mandate{}, []int64{0, 1, 2}, []int64{3}},
-		{"nothing without a claim", mandate{}, nil, nil},
-		{"a home serves all", mandate{home: new(homeAt)}, nil, []int64{0, 1, 2, 3}},
+		{"children go with the parent", readerOwnership{}, []int64{0}, []int64{1, 2}},
+		{"and theirs with them", readerOwnership{}, []int64{0, 1, 2}, []int64{3}},
+		{"nothing without a claim", readerOwnership{}, nil, nil},
+		{"a home serves all", homeOwnership{}, nil, []int64{0, 1, 2, 3}},
 	}
 	for _, tt := range tests {
-		a := owned(tt.m, split(), tt.owners, nil)
+		a := owned(split(), tt.owners, nil)
 		var got []int64
 		for id := range int64(4) {
-			if a.owners[id] == nil && a.adoptable(id) {
+			if a.owners[id] == nil && tt.m.claims(id, a.partitions, a.owners) {
 				got = append(got, id)
 			}
 		}
 		if !slices.Equal(got, tt.want) {
-			t.Errorf("%s: adoptable are %v, want %v", tt.name, got, tt.want)
+			t.Errorf("%s: claimed are %v, want %v", tt.name, got, tt.want)
 		}
 	}
 }
 
 func TestOrphans(t *testing.T) {
-	a := owned(mandate{}, split(), []int64{1, 2, 3}, nil) // partition 0 has been removed
-	a.owners[2].partitionSession.Store(7)                 // assigned by the server
+	a := owned(split(), []int64{1, 2, 3}, nil) // partition 0 has been removed
+	a.owners[2].partitionSession.Store(7)      // assigned by the server
 	var got []int64
 	for _, o := range a.orphans() {
 		got = append(got, o.partition)
@@ -71,7 +72,7 @@ func TestOrphans(t *testing.T) {
 
 func TestReadyWaitsForEveryPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := owned(mandate{}, split(), []int64{0, 1, 2, 3}, []int64{0, 1, 2})
+		a := owned(split(), []int64{0, 1, 2, 3}, []int64{0, 1, 2})
 		var list []*owner
 		var err error
 		go func() { list, err = a.ready(t.Context()) }()
@@ -104,8 +105,12 @@ func TestReadyWaitsForEveryPartition(t *testing.T) {
 
 func TestWindowIsCompleteWithAllPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := parts{process: new(process), assignment: owned(mandate{}, topology{0: {}, 1: {}}, []int64{0, 1}, []int64{0, 1})}
-		w := newWindow(&p)
+		a := owned(topology{0: {end: 1, committed: 1}, 1: {end: 1, committed: 1}}, []int64{0, 1}, []int64{0, 1})
+		w := &window{rules: &rules{Spec: &Spec{FIFO: true}}, assignment: a, changes: a.changes, loaded: make(map[int64]bool)}
+		if _, complete := w.missing(); complete {
+			t.Fatal("the window is complete before the topic is described")
+		}
+		w.expect(a.partitions)
 		w.cover(0)
 		complete := false
 		go func() { complete = w.awaitComplete(t.Context()) == nil }()
@@ -117,9 +122,43 @@ func TestWindowIsCompleteWithAllPartitions(t *testing.T) {
 			t.Error("the window is not complete with both partitions")
 		}
 		w.uncover(0)
-		w.assignment.owners = nil
-		if id, found, _ := w.uncovered(); !found || id != 0 {
+		missing, _ := w.missing()
+		if id, found := a.unattended(missing); found {
+			t.Errorf("partition %d is to be loaded although its owner loads it", id)
+		}
+		a.owners = nil
+		a.ownerChanged()
+		if id, found := a.unattended(missing); !found || id != 0 {
 			t.Errorf("to be loaded: partition %d, %t", id, found)
+		}
+
+		var err error
+		go func() { err = w.awaitComplete(t.Context()) }()
+		synctest.Wait()
+		a.fail(ErrMoved)
+		if synctest.Wait(); !errors.Is(err, ErrMoved) {
+			t.Errorf("a send that waits for the window of a stopped queue gets %v", err)
+		}
+	})
+}
+
+// A change between a waiter's check and its wait must wake it.
+func TestBroadcastMissesNoChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var b broadcast
+		changes := 0
+		done := b.await(ctx, func() bool {
+			if changes == 3 {
+				return true
+			}
+			changes++
+			b.notify()
+			return false
+		})
+		if !done {
+			t.Errorf("the waiter missed change %d", changes)
 		}
 	})
 }

@@ -5,7 +5,7 @@ import "testing"
 // Changed limits apply to later reservations.
 func TestSetLimits(t *testing.T) {
 	t.Parallel()
-	c := &Consumer{process: &process{memory: newBudget(10), delayed: newBudget(10)}}
+	c := &Consumer{memory: newBudget(10), delayed: newBudget(10)}
 	if !c.memory.take(10) || c.memory.take(1) || c.delayed.spare() != 10 {
 		t.Error("the limit is not ten")
 	}

@@ -79,14 +79,21 @@ func (c *call) respond(err error) bool {
 func (c *call) wait(ctx context.Context) error {
 	select {
 	case <-c.done:
-		return c.err
 	case <-ctx.Done():
+		if c.abandon() {
+			return ErrUnavailable
+		}
 	}
+	return c.err
+}
+
+// abandon gives the call up. It returns false if the call has completed meanwhile.
+func (c *call) abandon() bool {
 	if c.state.CompareAndSwap(callOpen, callAbandoned) {
-		return ErrUnavailable
+		return true
 	}
 	<-c.done
-	return c.err
+	return false
 }
 
 // awaitChoice waits until a receive has chosen its messages or is complete, and returns their number.

@@ -8,11 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/internal/repeats"
-	"sqsgate/internal/ydb"
 )
 
 const (
@@ -68,9 +66,8 @@ func (m *skewMonitor) begin() time.Time {
 func (m *skewMonitor) measure(ctx context.Context, r *topicClient, partition int64, sent time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	resp, err := r.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: r.journalTopic, IncludeStats: true})
-	var result Ydb_Topic.DescribeTopicResult
-	if ydb.Operation(resp.GetOperation(), err, &result) != nil {
+	result, err := r.describeTopic(ctx, r.journalTopic, true)
+	if err != nil {
 		return // requests report an outage; the next measurement follows in a minute
 	}
 	var last *timestamppb.Timestamp

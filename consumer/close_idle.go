@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/retry"
 )
 
 // A queue that has had no request for a while is closed, which frees its goroutines, read session
@@ -22,15 +23,8 @@ const (
 
 // closeIdleQueues closes idle queues until the Consumer is closed.
 func (c *Consumer) closeIdleQueues() {
-	ticker := time.NewTicker(idleCheck)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			c.closeIdle(c.opts.IdleAfter)
-		case <-c.closing:
-			return
-		}
+	for retry.Wait(context.Background(), idleCheck, c.closing) && !isClosed(c.closing) {
+		c.closeIdle(c.opts.IdleAfter)
 	}
 }
 
@@ -95,20 +89,12 @@ func (q *Queue) idle(after time.Duration) bool {
 // hasUnloadedInFlight reports whether unloaded messages, known from the journal after a restart, are in
 // flight or moving.
 func (q *Queue) hasUnloadedInFlight() bool {
-	deadline := time.NewTimer(summaryTimeout)
-	defer deadline.Stop()
+	ctx, cancel := context.WithTimeout(context.Background(), summaryTimeout)
+	defer cancel()
 	for _, o := range q.assignment.serving() {
 		var ahead lease.Ahead
-		l, posted := o.inspect(func(ep *epoch) { ahead = ep.machine.Ahead() })
-		if !posted {
-			continue
-		}
-		select {
-		case <-l.done:
-		case <-deadline.C:
-			return true // the owner is busy
-		}
-		if l.ok && ahead.InFlight+ahead.Moving > 0 {
+		ok := o.inspect(func(ep *epoch) { ahead = ep.machine.Ahead() }).wait(ctx)
+		if ctx.Err() != nil || ok && ahead.InFlight+ahead.Moving > 0 { // an owner that does not respond is busy
 			return true
 		}
 	}

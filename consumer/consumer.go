@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,7 +18,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/retry"
 	"sqsgate/partition"
 )
 
@@ -56,8 +57,8 @@ type Options struct {
 	// IdleAfter is the time without calls after which a queue that is not busy is closed. It must
 	// be at least a minute, which is longer than any call. 0 = never.
 	IdleAfter time.Duration
-	// Home decides which queues this process owns in cluster mode. If it is nil, the process
-	// serves the partitions that the server assigns to its read sessions.
+	// Home decides which queues this process owns. If it is nil, as with the embedded server, the
+	// process serves the partitions that the server assigns to its read sessions.
 	Home Home
 	// CheckClock compares the local clock with the server's write times once a minute while
 	// journals are written, and logs a warning if they differ by more than a second.
@@ -94,8 +95,8 @@ func (o Options) validate() error {
 	return nil
 }
 
-// process is what the queues of a process share.
-type process struct {
+// Consumer holds the shared consumers of all queues in use by this process.
+type Consumer struct {
 	opts         Options
 	metrics      *metrics
 	journals     journal.Topics // creates the queues' journals
@@ -105,13 +106,7 @@ type process struct {
 	ids          *idBudget
 	pendingMoves pendingMoves
 	skew         *skewMonitor
-}
-
-// Consumer holds the shared consumers of all queues in use by this process.
-type Consumer struct {
-	*process
-	log     *slog.Logger
-	closing chan struct{} // closed by Close
+	closing      chan struct{} // closed by Close
 
 	mu     sync.RWMutex
 	queues map[queueKey]*Queue
@@ -136,14 +131,11 @@ func New(opts Options) (*Consumer, error) {
 		return nil, err
 	}
 	c := &Consumer{
-		process: &process{
-			opts:     opts,
-			skew:     newSkewMonitor(&opts),
-			ids:      newIDBudget(opts.DeduplicationBytes, opts.Logger),
-			journals: journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
-			bodies:   newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
-		},
-		log:    opts.Logger,
+		opts:     opts,
+		skew:     newSkewMonitor(&opts),
+		ids:      newIDBudget(opts.DeduplicationBytes, opts.Logger),
+		journals: journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
+		bodies:   newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
 		queues: make(map[queueKey]*Queue),
 		topics: make(map[string][]*Queue),
 
@@ -171,7 +163,9 @@ func (c *Consumer) unserved() float64 {
 	defer c.mu.RUnlock()
 	n := 0
 	for _, q := range c.queues {
-		n += q.assignment.broken()
+		for _, o := range q.assignment.all() {
+			n += boolToInt(o.broken() != nil)
+		}
 	}
 	return float64(n)
 }
@@ -181,8 +175,7 @@ func (c *Consumer) unserved() float64 {
 func (c *Consumer) Queue(spec Spec) *Queue {
 	key := queueKey{spec.Topic, spec.Consumer}
 	c.mu.RLock()
-	q := c.queues[key]
-	if q != nil && q.spec.Incarnation == spec.Incarnation {
+	if q := c.inUse(&spec); q != nil {
 		q.touch()
 		c.mu.RUnlock()
 		q.configure(spec.Settings)
@@ -197,7 +190,7 @@ func (c *Consumer) Queue(spec Spec) *Queue {
 		old.configure(spec.Settings)
 		return old
 	}
-	q = newQueue(c, spec)
+	q := newQueue(c, spec)
 	var rejected error
 	switch {
 	case c.closed:
@@ -344,10 +337,7 @@ func (c *Consumer) Wrote(topic string, partition, offset int64) {
 // served, and visible messages that may be blocked by delayed ones (CrowdedError).
 func (c *Consumer) Ready() error {
 	c.mu.RLock()
-	queues := make([]*Queue, 0, len(c.queues))
-	for _, q := range c.queues {
-		queues = append(queues, q)
-	}
+	queues := slices.Collect(maps.Values(c.queues))
 	c.mu.RUnlock()
 	var errs []error
 	for _, q := range queues {
@@ -404,9 +394,4 @@ func (c *Consumer) Close(ctx context.Context) error {
 		<-done
 		return fmt.Errorf("closing the shared consumers: %w", ctx.Err())
 	}
-}
-
-// backOff returns the delay after the n-th failed attempt, counted from 0.
-func backOff(n int) time.Duration {
-	return retry.Pauses{First: 50 * time.Millisecond, Last: 2 * time.Second}.After(n)
 }

@@ -22,10 +22,22 @@ func (ep *epoch) inspect(l *inspection) {
 	close(l.done)
 }
 
-// inspect posts an inspection. It returns false if the owner has stopped.
-func (o *owner) inspect(ask func(*epoch)) (*inspection, bool) {
+// inspect posts an inspection.
+func (o *owner) inspect(ask func(*epoch)) *inspection {
 	l := &inspection{ask: ask, done: make(chan struct{})}
-	return l, o.post(event{kind: eventInspect, inspection: l})
+	if !o.post(event{kind: eventInspect, inspection: l}) {
+		close(l.done)
+	}
+	return l
+}
+
+// wait reports whether the owner ran the inspection before ctx ended.
+func (l *inspection) wait(ctx context.Context) bool {
+	select {
+	case <-l.done:
+	case <-ctx.Done():
+	}
+	return isClosed(l.done) && l.ok // it may have been in time although another owner was late
 }
 
 // Counts returns the numbers of messages, loaded or not. Every message that is not deleted,
@@ -52,16 +64,16 @@ func (q *Queue) summarize(ctx context.Context) (summary, error) {
 	return q.sum(ctx, owners, partitions)
 }
 
-func (q *Queue) newSummary() summary {
+func newSummary(r *rules) summary {
 	return summary{
-		incarnation: q.spec.Incarnation, settings: *q.rules.settings.Load(), taken: time.Now(),
+		incarnation: r.Incarnation, settings: *r.settings.Load(), taken: time.Now(),
 		until: math.MaxInt64, extents: make(map[int64]extent),
 	}
 }
 
 // sum asks the owners to count their partitions, and estimates the partitions that have none.
 func (q *Queue) sum(ctx context.Context, owners []*owner, partitions map[int64]*PartitionOverview) (summary, error) {
-	s := q.newSummary()
+	s := newSummary(q.rules)
 	tallies := make(map[int64]*tally, len(owners))
 	for _, o := range owners {
 		tallies[o.partition] = o.count(cmp.Or(partitions[o.partition], new(PartitionOverview)))
@@ -100,7 +112,7 @@ func (c *Counts) add(o Counts) {
 
 // tally is the counts of one partition. Its fields are valid after a successful wait.
 type tally struct {
-	asked   *inspection // nil if the owner has ended
+	*inspection
 	counts  Counts
 	until   int64 // when the counts can change without a request, ms
 	extent  extent
@@ -118,7 +130,7 @@ func (t *tally) take(m *lease.Machine, end int64) {
 // count asks an owner to count the messages of the partition that p describes.
 func (o *owner) count(p *PartitionOverview) *tally {
 	t, start, end := new(tally), min(p.Start, p.End), p.End
-	l, posted := o.inspect(func(ep *epoch) {
+	t.inspection = o.inspect(func(ep *epoch) {
 		now := ep.now()
 		ep.input(now, lease.Input{Kind: lease.Sweep, Upto: start})
 		t.take(ep.machine, end)
@@ -126,27 +138,7 @@ func (o *owner) count(p *PartitionOverview) *tally {
 			t.until = now // the messages that are being loaded may be delayed or expired
 		}
 	})
-	if posted {
-		t.asked = l
-	}
 	return t
-}
-
-// wait reports whether the owner responded before ctx ended.
-func (t *tally) wait(ctx context.Context) bool {
-	if t.asked == nil {
-		return false
-	}
-	select {
-	case <-t.asked.done:
-	case <-ctx.Done():
-		select {
-		case <-t.asked.done: // it was in time, although another owner was late
-		default:
-			return false
-		}
-	}
-	return t.asked.ok
 }
 
 // Purge removes every message written before the call. The errors are

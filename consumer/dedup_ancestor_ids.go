@@ -59,11 +59,10 @@ func (k knownIDs) and(o knownIDs) knownIDs {
 }
 
 // shareIDs stores the IDs of a fully loaded partition for its children.
-func (ep *epoch) shareIDs() {
-	known := idsOf(ep.machine, ep.owner.partition)
-	ep.assignment.mu.Lock()
-	defer ep.assignment.mu.Unlock()
-	ep.lineage.ids[ep.owner.partition] = known
+func (l *lineage) shareIDs(partition int64, known knownIDs) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ids[partition] = known
 }
 
 // noteAncestorWindows adds the ancestors' last five minutes of IDs to the send window. Ancestors
@@ -86,29 +85,26 @@ func (ep *epoch) noteAncestorWindows() {
 
 // coveredAll reports whether the window holds all of these partitions.
 func (w *window) coveredAll(list []lease.Ancestor) bool {
-	w.assignment.mu.Lock()
-	defer w.assignment.mu.Unlock()
+	w.loadedMu.Lock()
+	defer w.loadedMu.Unlock()
 	return !slices.ContainsFunc(list, func(e lease.Ancestor) bool { return !w.loaded[e.Partition] })
 }
 
 // sharedIDs returns what shareIDs stored for a partition.
 func (l *lineage) sharedIDs(partition int64) (knownIDs, bool) {
-	l.assignment.mu.Lock()
-	defer l.assignment.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	known, ok := l.ids[partition]
 	return known, ok
 }
 
 // dropInherited drops the shared IDs of a partition's ancestors that no other descendant needs.
 func (l *lineage) dropInherited(partition int64) {
-	l.assignment.mu.Lock()
-	ancestors := l.assignment.partitions.ancestors(partition)
-	l.assignment.mu.Unlock()
-	for _, p := range ancestors {
+	for _, p := range l.assignment.ancestors(partition) {
 		if _, kept := l.sharedIDs(p); kept && !l.assignment.journalNeeded(p) {
-			l.assignment.mu.Lock()
+			l.mu.Lock()
 			delete(l.ids, p)
-			l.assignment.mu.Unlock()
+			l.mu.Unlock()
 		}
 	}
 }

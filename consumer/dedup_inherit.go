@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
@@ -41,18 +42,16 @@ type lineage struct {
 	assignment *assignment
 	window     *window
 	reading    chan struct{} // held while purge marks are read from the journal
-	// Both maps are by partition, and assignment.mu guards them.
+	changes    *broadcast    // the assignment's; also notified when a purge mark becomes known
+
+	mu     sync.Mutex         // guards both maps, which are by partition
 	purged map[int64]int64    // purge marks
 	ids    map[int64]knownIDs // of fully loaded partitions whose descendants have not inherited
 }
 
-func newLineage(p *parts) *lineage {
-	return &lineage{p.rules, p.client, p.assignment, p.window, make(chan struct{}, 1), make(map[int64]int64), make(map[int64]knownIDs)}
-}
-
 func (l *lineage) reset() {
-	l.assignment.mu.Lock()
-	defer l.assignment.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	clear(l.purged)
 	clear(l.ids)
 }
@@ -154,7 +153,8 @@ func (ep *epoch) inherit(now int64, e *event) error {
 		ep.input(now, lease.Input{Kind: lease.Inherit, Ancestors: e.from.ancestors})
 		for _, ancestor := range e.from.ancestors {
 			// A purge may have been announced before the machine knew this ancestor.
-			ep.input(now, lease.Input{Kind: lease.Forget, Partition: ancestor.Partition, Upto: ep.lineage.knownPurge(ancestor.Partition)})
+			upto, _ := ep.lineage.knownPurge(ancestor.Partition)
+			ep.input(now, lease.Input{Kind: lease.Forget, Partition: ancestor.Partition, Upto: upto})
 		}
 		if len(e.from.ancestors) == 0 {
 			ep.noteInherited()
@@ -178,11 +178,12 @@ func (ep *epoch) seen(ids []placedID) {
 	}
 }
 
-// knownPurge returns the known purge mark of a partition.
-func (l *lineage) knownPurge(partition int64) int64 {
-	l.assignment.mu.Lock()
-	defer l.assignment.mu.Unlock()
-	return l.purged[partition]
+// knownPurge returns the purge mark of a partition, if it is known.
+func (l *lineage) knownPurge(partition int64) (upto int64, known bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	upto, known = l.purged[partition]
+	return upto, known
 }
 
 // restorePurges passes to the machine the ancestors' purges that an earlier epoch was notified of
@@ -207,14 +208,13 @@ func (ep *epoch) restorePurges(ctx context.Context) error {
 // partition's owner is still opening, it calls waits and then blocks.
 func (l *lineage) purgeMark(ctx context.Context, partition int64, waits func()) (int64, error) {
 	for {
-		l.assignment.mu.Lock()
-		upto, known := l.purged[partition]
-		finished, o, changed := l.assignment.partitions[partition].finished(), l.assignment.owners[partition], l.assignment.changed
-		l.assignment.mu.Unlock()
+		changed := l.changes.next()
+		placed, o, _ := l.assignment.lookup(partition) // first, because an owner notes its mark before it leaves
+		upto, known := l.knownPurge(partition)
 		switch {
 		case known:
 			return upto, nil
-		case finished:
+		case placed.finished():
 			if err := l.readPurgeMarks(ctx, partition); err != nil {
 				return 0, err
 			}
@@ -240,18 +240,15 @@ func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	if _, done := l.knownPurge(partition); done {
+		return nil
+	}
 	r := l.client
 	var keys []journal.Key
-	l.assignment.mu.Lock()
-	_, done := l.purged[partition]
-	for id, p := range l.assignment.partitions {
-		if _, known := l.purged[id]; !known && p.finished() && id%r.journalPartitions == partition%r.journalPartitions {
+	for _, id := range l.assignment.finished() {
+		if _, known := l.knownPurge(id); !known && id%r.journalPartitions == partition%r.journalPartitions {
 			keys = append(keys, r.journalKey(id))
 		}
-	}
-	l.assignment.mu.Unlock()
-	if done {
-		return nil
 	}
 	all, err := journal.InspectAll(ctx, r.topics, r.journalTopic, partition%r.journalPartitions, keys)
 	for i, found := range all {
@@ -266,11 +263,11 @@ func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 
 // notePurge records the durable purge mark of a partition.
 func (l *lineage) notePurge(partition, upto int64) {
-	l.assignment.mu.Lock()
-	defer l.assignment.mu.Unlock()
-	l.purged[partition] = max(l.purged[partition], upto)
 	l.window.forget(partition, upto)
-	l.assignment.notify()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.purged[partition] = max(l.purged[partition], upto)
+	l.changes.notify()
 }
 
 // inheritance is what the children of a partition inherit.
@@ -299,9 +296,7 @@ func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all in
 // inheritedFrom returns what the children of a partition inherit. It asks the partition's owner, or
 // reads the journal if the partition is finished and no owner in this process has fully loaded it.
 func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before inheritance, err error) {
-	l.assignment.mu.Lock()
-	placed, o := l.assignment.partitions[partition], l.assignment.owners[partition]
-	l.assignment.mu.Unlock()
+	placed, o, _ := l.assignment.lookup(partition)
 	known, shared := l.sharedIDs(partition)
 	// An owner that has finished the partition itself is about to see its end.
 	loaded := o != nil && o.serving.Load() && (shared || placed.end > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.end)

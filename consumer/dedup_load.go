@@ -36,7 +36,7 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 		}
 	}
 	err := ep.source.Since(ctx, 0, millis(before), checked, func(m *ydb.Message) {
-		if key := ep.deduplicationKey(ep.rules, m); m.Offset >= purged && key != (lease.Hash{}) {
+		if key := ep.headers.deduplicationKey(ep.rules, m); m.Offset >= purged && key != (lease.Hash{}) {
 			ep.machine.Seen(key, m.WriteTime, m.Offset)
 		}
 	})

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/repeats"
-	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
@@ -26,114 +25,91 @@ type window struct {
 	client     *topicClient
 	assignment *assignment
 	log        *slog.Logger
-	loaded     map[int64]bool // partitions whose last five minutes are loaded; assignment.mu guards it
-}
+	changes    *broadcast // the assignment's; also notified when a partition is loaded
 
-func newWindow(p *parts) *window {
-	return &window{newDeduplicator(p.ids, p.metrics), p.rules, p.client, p.assignment, p.log, make(map[int64]bool)}
+	loadedMu sync.Mutex
+	loaded   map[int64]bool // by known partition: whether its last five minutes are loaded
 }
 
 func (w *window) reset() {
-	w.assignment.mu.Lock()
-	defer w.assignment.mu.Unlock()
+	w.loadedMu.Lock()
+	defer w.loadedMu.Unlock()
 	clear(w.loaded)
 }
 
-// covered reports whether the window holds all partitions. assignment.mu is held.
-func (w *window) covered() bool {
-	for id := range w.assignment.partitions {
-		if !w.loaded[id] {
-			return false
+// expect registers the topic's partitions. An empty one has nothing to load.
+func (w *window) expect(partitions topology) {
+	w.loadedMu.Lock()
+	defer w.loadedMu.Unlock()
+	for id, p := range partitions {
+		if _, known := w.loaded[id]; !known {
+			w.loaded[id] = p.end == 0 || !w.rules.FIFO
 		}
 	}
-	return w.assignment.partitions != nil
 }
 
 // cover notes that the window holds a partition's last five minutes.
 func (w *window) cover(partition int64) {
-	w.assignment.mu.Lock()
-	defer w.assignment.mu.Unlock()
+	w.loadedMu.Lock()
+	defer w.loadedMu.Unlock()
 	w.loaded[partition] = true
-	w.assignment.notify()
+	w.changes.notify()
 }
 
 // uncover notes that others may have written to a partition meanwhile.
 func (w *window) uncover(partition int64) {
-	w.assignment.mu.Lock()
-	defer w.assignment.mu.Unlock()
-	delete(w.loaded, partition)
-	w.assignment.view = nil
-}
-
-// awaitComplete waits until the window is complete.
-func (w *window) awaitComplete(ctx context.Context) error {
-	for {
-		w.assignment.mu.Lock()
-		complete, final, changed := w.covered(), w.assignment.final, w.assignment.changed
-		w.assignment.mu.Unlock()
-		switch {
-		case final != nil:
-			return final
-		case complete:
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return fmt.Errorf("%w: the deduplication window is still loading", ErrUnavailable)
-		}
+	w.loadedMu.Lock()
+	defer w.loadedMu.Unlock()
+	if w.loaded[partition] {
+		w.loaded[partition] = false
 	}
 }
 
-// fill loads the window of partitions that no owner loads, until ctx ends.
+// missing returns the partitions that the window lacks. complete is false until the topic is described.
+func (w *window) missing() (partitions []int64, complete bool) {
+	w.loadedMu.Lock()
+	defer w.loadedMu.Unlock()
+	for id, loaded := range w.loaded {
+		if !loaded {
+			partitions = append(partitions, id)
+		}
+	}
+	return partitions, len(partitions) == 0 && len(w.loaded) > 0
+}
+
+// awaitComplete waits until the window is complete or the queue is stopped.
+func (w *window) awaitComplete(ctx context.Context) (err error) {
+	decided := w.changes.await(ctx, func() bool {
+		if _, complete := w.missing(); complete {
+			return true
+		}
+		err = w.assignment.stopped()
+		return err != nil
+	})
+	if !decided {
+		return fmt.Errorf("%w: the deduplication window is still loading", ErrUnavailable)
+	}
+	return err
+}
+
+// fill loads the window of partitions that no owner loads, until ctx ends. Owners bring the IDs of
+// their ancestors, so finished partitions wait until all others are open.
 func (w *window) fill(ctx context.Context) {
-	var line repeats.Line
-	for attempt := 0; ; {
-		partition, found, changed := w.uncovered()
-		if !found {
-			select {
-			case <-changed:
-				continue
-			case <-ctx.Done():
-				return
-			}
-		}
-		err := w.loadWindow(ctx, partition)
-		if err == nil {
+	retries := retrier{log: w.log, message: "failed to read deduplication IDs"}
+	var partition int64
+	find := func() (found bool) {
+		missing, _ := w.missing()
+		partition, found = w.assignment.unattended(missing)
+		return found
+	}
+	for w.changes.await(ctx, find) {
+		if err := w.loadWindow(ctx, partition); err == nil {
 			w.cover(partition)
-			attempt = 0
-			line.Over()
-			continue
-		}
-		if ctx.Err() != nil {
+			retries.succeeded()
+		} else if !retries.failed(ctx, err, nil, slog.Int64("partition", partition)) {
 			return
 		}
-		if line.News(err) {
-			w.log.Warn("failed to read deduplication IDs", slog.Any("error", err), slog.Int64("partition", partition), slog.Int("attempt", attempt))
-		}
-		if !retry.Wait(ctx, backOff(attempt), nil) {
-			return
-		}
-		attempt++
 	}
-}
-
-// uncovered finds a partition that the window lacks and no owner is about to load. Owners
-// bring the IDs of their ancestors, so finished partitions wait until all are open.
-func (w *window) uncovered() (partition int64, found bool, changed <-chan struct{}) {
-	w.assignment.mu.Lock()
-	defer w.assignment.mu.Unlock()
-	allServed := w.assignment.allServed()
-	for id := range w.assignment.partitions {
-		if w.loaded[id] {
-			continue
-		}
-		o := w.assignment.owners[id]
-		if o == nil && allServed || o != nil && o.broken() != nil {
-			return id, true, w.assignment.changed
-		}
-	}
-	return 0, false, w.assignment.changed
 }
 
 // loadWindow reads the last five minutes of a partition without a claim to it.
@@ -205,23 +181,17 @@ func neverDuplicate(int64) bool { return false }
 // machine knows are added immediately. The unloaded rest of the log is read in the background.
 func (ep *epoch) loadWindow() {
 	o := ep.owner
-	from, runs := o.window.noteWindow(o.partition, ep.machine), backlogRuns(ep.machine)
+	from, runs := ep.window.noteWindow(o.partition, ep.machine), backlogRuns(ep.machine)
 	ep.noteAncestorWindows()
 	ep.spawn(func(ctx context.Context) {
-		var line repeats.Line
-		for attempt := 0; ; attempt++ {
-			err := o.window.readWindow(ctx, o.partition, from, runs, neverDuplicate)
+		retries := retrier{log: ep.log, message: "failed to read deduplication IDs"}
+		for {
+			err := ep.window.readWindow(ctx, o.partition, from, runs, neverDuplicate)
 			if err == nil {
-				o.window.cover(o.partition)
+				ep.window.cover(o.partition)
 				return
 			}
-			if ctx.Err() != nil {
-				return
-			}
-			if line.News(err) {
-				o.log.Warn("failed to read deduplication IDs", slog.Any("error", err), slog.Int("attempt", attempt))
-			}
-			if !retry.Wait(ctx, backOff(attempt), nil) {
+			if !retries.failed(ctx, err, nil) {
 				return
 			}
 		}

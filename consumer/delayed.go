@@ -11,7 +11,7 @@ const defaultMaxDelayed = 5_000_000
 // countDelayed charges the process's budget for the n delayed messages that this partition of a
 // standard queue has loaded.
 func (ep *epoch) countDelayed(n int) {
-	ep.process.delayed.charge(int64(n - ep.delayed))
+	ep.delayedBudget.charge(int64(n - ep.delayed))
 	ep.delayed = n
 }
 
@@ -28,7 +28,7 @@ func (q *Queue) delayLimitError() error {
 	if !q.assignment.anyOwner(func(o *owner) bool { return o.delayLimited.Load() }) {
 		return nil
 	}
-	return &CrowdedError{q.delayed.limit.Load()}
+	return &CrowdedError{q.delayedBudget.limit.Load()}
 }
 
 // spareDelayed returns how many more delayed messages the process has memory for. At zero, a
@@ -38,7 +38,7 @@ func (ep *epoch) spareDelayed() int {
 	if ep.spec.FIFO {
 		return 0
 	}
-	spare := ep.process.delayed.spare()
+	spare := ep.delayedBudget.spare()
 	delayLimited := spare == 0 && ep.machine.Want(0) == 0 && ep.machine.Want(1) > 0
 	if ep.owner.delayLimited.Swap(delayLimited) != delayLimited && delayLimited {
 		ep.log.Warn("delayed message limit reached; later visible messages are blocked", slog.Int("delayed", ep.delayed))

@@ -52,7 +52,7 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 			return d, nil
 		}
 	}
-	stored := newQueue(c, spec)
+	stored := c.newStoredQueue(&spec)
 	partitions, err := stored.client.offsets(ctx)
 	if err != nil {
 		return Depth{}, err
@@ -64,7 +64,7 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 			}
 		}
 	}
-	s, err := stored.summarizeStored(ctx, partitions)
+	s, err := stored.summarize(ctx, partitions)
 	if err != nil {
 		return Depth{}, err
 	}

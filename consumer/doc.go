@@ -9,24 +9,24 @@
 //
 // # Ownership
 //
-// Each partition that this process serves has an owner (owner.go). There are two ways to decide
-// which partitions those are:
+// Each partition that this process serves has an owner (owner.go). The ownership mode (ownership.go)
+// decides which partitions those are:
 //
-//   - Standalone, each Queue keeps one read session open (session.go), and the server's assignment
-//     of partitions to that session is the claim to them. A child of a split partition that the
-//     server has not assigned yet is adopted under the claim to its parent (split_adopt.go).
-//   - In cluster mode (Options.Home), the queue owner serves all partitions, and only the fence of
-//     the journal claims them. A read session is open only while there are commits (home.go).
+//   - With Options.Home, the queue owner serves all partitions, and only the fence of the journal
+//     claims them (ownership_home.go). Every gateway on a YDB cluster works this way, even a single one.
+//   - Without it, which is the case only with the embedded server, the queue's read session claims the
+//     partitions that the server assigns to it, and their children (ownership_reader.go).
 //
 // In both modes the read session commits offsets and reads no data.
 //
 // # Main types
 //
-// Consumer holds the open queues. The components of a Queue share its parts (queue.go), none of
-// which refers back to the Queue: its settings (rules.go), its topic and journal (topic_client.go), its
-// ownership (home.go), its partitions and their owners (assignment.go, split_topology.go), the
+// Consumer holds the open queues. A Queue runs one session (session.go) at a time, which starts the
+// owners. newQueue (wiring.go) gives each of them the components that it uses: the settings (rules.go),
+// the topic and journal (topic_client.go), the partitions and their owners (assignment.go), the
 // deduplication window (dedup_window.go), what partitions inherit (dedup_inherit.go), the journal's
-// trim watermarks (progress.go) and the long polls (waits.go).
+// trim watermarks (progress.go) and the long polls (waits.go). Peek and Depth read a queue that is not
+// open through storedQueue (stored.go), which has none of this and writes nothing.
 //
 // Each attempt of an owner to serve its partition is an epoch (epoch.go). An epoch fences and
 // replays the journal into a lease.Machine. Its event loop (event_loop.go) then takes events from
@@ -78,11 +78,11 @@
 //
 // # Locks
 //
-// The lock order is Consumer.mu, then assignment.mu (which also guards some fields of window and
-// lineage), then the leaf locks: those of the mailbox, readahead, mover, outbox, waitList,
-// deduplicator (then idBudget, then idAccount), pendingMoves and watermarks. No lock is held during I/O. The fields of an epoch belong
-// to its owner's goroutine. The owner's fields that other goroutines read (serving, cursor,
-// hasReady, written) are atomic.
+// The lock order is Consumer.mu, readStream.outMu, assignment.mu, and then the locks of the other
+// components. Of those, only deduplicator, idBudget and idAccount nest, in this order, and a broadcast
+// may be notified under any lock. The assignment, the window and the lineage each lock their own state,
+// and share one broadcast because their waiters depend on several of them. No lock is held during I/O.
+// The fields of an epoch belong to its owner's goroutine; what others read is in atomic fields of the owner.
 //
 // # Invariants
 //

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"sqsgate/consumer/journal"
@@ -32,10 +33,30 @@ const (
 	deduplicationWindow = 5 * time.Minute
 )
 
-// epoch is one period of serving a partition, with its state machine, journal and readahead. Its
-// fields belong to the owner's goroutine.
+// epoch is one period of serving a partition, with its state machine, journal and readahead. Only
+// the owner's goroutine changes its fields.
 type epoch struct {
-	parts     // the owner's
+	// These belong to the queue or the Consumer, and are safe for concurrent use.
+	spec          *Spec
+	opts          *Options
+	rules         *rules
+	client        *topicClient
+	ownership     ownership
+	assignment    *assignment
+	window        *window
+	lineage       *lineage
+	watermarks    *watermarks
+	pace          *snapshotPace
+	waits         *waitList
+	unused        func() bool // Queue.unused
+	pendingMoves  *pendingMoves
+	memory        *budget
+	delayedBudget *budget
+	skew          *skewMonitor
+	metrics       *metrics
+
+	clock
+	log       *slog.Logger
 	owner     *owner
 	id        int64
 	spawn     func(func(context.Context)) // starts a goroutine that ends with the epoch
@@ -46,12 +67,11 @@ type epoch struct {
 	readahead *readahead
 	bodies    bodies
 	rereads   chan struct{}
-	clock     int64 // the latest now, ms
 	average   int64 // average message size, bytes
 	delayed   int   // delayed messages charged to the process's budget
-	headerReader
-	events  []event
-	opening *opening
+	headers   headerReader
+	events    []event
+	opening   *opening
 
 	// Work that waits for durability is in pending until the next append, and then in the pipeline
 	// until that append is acknowledged.
@@ -85,17 +105,9 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	o.epochs++
 	spawn, wait := spawner(ctx)
-	ep := &epoch{
-		parts: o.parts, owner: o, id: o.epochs,
-		spawn: spawn, over: func() bool { return ctx.Err() != nil },
-		bodies:  newBodies(o.bodies),
-		rereads: make(chan struct{}, maxRereads),
-		average: firstAverage,
-		source:  o.client.source(o.partition),
-	}
-	m := &ep.mover
-	m.parts, m.partition, m.source, m.spawn, m.post = o.parts, o.partition, ep.source, spawn, ep.post
-	m.cache = &ep.bodies
+	ep := o.newEpoch(o)
+	ep.id, ep.spawn, ep.over = o.epochs, spawn, func() bool { return ctx.Err() != nil }
+	ep.mover.spawn, ep.mover.post, ep.mover.cache = spawn, ep.post, &ep.bodies
 	defer func() {
 		cancel()
 		if ep.journal != nil {
@@ -110,17 +122,17 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 		ep.failAll()
 	}()
 	var err error
-	if ep.opening, err = o.enter(ctx); err != nil {
+	if ep.opening, err = o.session.enter(ctx, o.partition); err != nil {
 		return err
 	}
-	if err = o.mandate.await(ctx); err == nil {
+	if err = ep.ownership.awaitMandate(ctx); err == nil {
 		err = ep.open(ctx)
 	} else {
-		ep.opening.scan.Leave(o.client.journalKey(o.partition))
+		ep.opening.scan.Leave(ep.client.journalKey(o.partition))
 	}
 	ep.opening.leave()
 	if err == nil {
-		err = o.mandate.await(ctx)
+		err = ep.ownership.awaitMandate(ctx)
 	}
 	if err != nil {
 		return err
@@ -128,8 +140,8 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	o.failure.Store(nil)
 	o.serving.Store(true)
 	// Settings may have changed since the machine was created, and only serving owners are notified.
-	ep.machine.Configure(ep.now(), o.rules.config())
-	o.assignment.ownerChanged()
+	ep.machine.Configure(ep.now(), ep.rules.config())
+	ep.assignment.ownerChanged()
 	return ep.loop(ctx)
 }
 
@@ -139,10 +151,12 @@ func (ep *epoch) post(e event) {
 	ep.owner.post(e)
 }
 
-// now returns the machine's clock. It never goes back, even relative to an earlier owner's.
-func (ep *epoch) now() int64 {
-	ep.clock = max(ep.clock, time.Now().UnixMilli())
-	return ep.clock
+// clock is the time of a machine in ms. It never goes back, even relative to an earlier owner's.
+type clock int64
+
+func (c *clock) now() int64 {
+	*c = max(*c, clock(time.Now().UnixMilli()))
+	return int64(*c)
 }
 
 // loop handles events until the owner is released or the journal fails.

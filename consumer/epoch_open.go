@@ -26,18 +26,18 @@ func (ep *epoch) open(ctx context.Context) error {
 	o := ep.owner
 	ep.prepareReadahead()
 	log, replay, err := journal.Open(ctx, journal.Options{
-		Topics:    o.opts.Topics,
-		Path:      o.client.journalTopic,
-		Partition: o.partition % o.client.journalPartitions,
-		Key:       o.client.journalKey(o.partition),
-		New:       o.assignment.takeNew(o.partition),
+		Topics:    ep.client.topics,
+		Path:      ep.client.journalTopic,
+		Partition: o.partition % ep.client.journalPartitions,
+		Key:       ep.client.journalKey(o.partition),
+		New:       ep.assignment.takeNew(o.partition),
 		Scan:      ep.opening.scan,
-		Owner:     o.opts.Address,
-		May:       o.mandate.await,
-		Timeout:   o.pace.timeout,
+		Owner:     ep.opts.Address,
+		May:       ep.ownership.awaitMandate,
+		Timeout:   ep.pace.timeout,
 		Acked:     func(a journal.Ack) { o.post(event{kind: eventAck, epoch: ep.id, ack: a}) },
 	})
-	ep.opening.scan.Leave(o.client.journalKey(o.partition))
+	ep.opening.scan.Leave(ep.client.journalKey(o.partition))
 	if err != nil {
 		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
 			o.session.cancel() // the next session recreates the journal
@@ -48,7 +48,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := o.session.awaitAccepted(ctx); err != nil {
 		return err
 	}
-	ep.clock = replay.Wallclock
+	ep.clock = clock(replay.Wallclock)
 	if err := ep.restore(replay); err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := ep.checkAhead(ctx, replay); err != nil {
 		return err
 	}
-	o.lineage.notePurge(o.partition, ep.machine.PurgeMark())
+	ep.lineage.notePurge(o.partition, ep.machine.PurgeMark())
 	if committed := o.committed.Load(); committed > ep.machine.Cursor() {
 		// Another reader finished these, or the journal is new to an old topic.
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
@@ -70,13 +70,13 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := ep.beginInheriting(ctx); err != nil {
 		return fmt.Errorf("inheriting deduplication IDs: %w", err)
 	}
-	if ep.snapshots.retention = o.client.journalRetention; ep.snapshots.retention > 0 {
+	if ep.snapshots.retention = ep.client.journalRetention; ep.snapshots.retention > 0 {
 		ep.snapshots.need() // the age of the last snapshot is unknown
 	}
 	ep.snapshots.begin(replay, ep.now())
 	ep.watermarks.setSize(o.partition, int64(len(replay.Snapshot)))
 	ep.commits.begin(o.partitionSession.Load(), o.committed.Load(), ep.machine.CommitOffset(), ep.now())
-	if o.spec.FIFO {
+	if ep.spec.FIFO {
 		if err := ep.loadDeduplication(ctx); err != nil {
 			return err
 		}
@@ -106,9 +106,9 @@ func (ep *epoch) prepareReadahead() {
 			return reader, err
 		},
 		post: ep.post,
-		log:  o.log,
+		log:  ep.log,
 	}
-	placed, known := ep.assignment.placement(o.partition)
+	placed, _, known := ep.assignment.lookup(o.partition)
 	committed, mayWait := o.committed.Load(), ep.spec.FIFO && len(placed.parents) > 0
 	if known && placed.end-committed <= shortBacklog && ep.id == 1 && !mayWait {
 		ep.readahead.start(ep.spawn, committed, skipBytes)
@@ -131,7 +131,8 @@ func (ep *epoch) startReadahead() {
 // does not load them from the journal.
 func (ep *epoch) skipRemoved() {
 	if ep.machine.HasRecorded() {
-		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: ep.assignment.start(ep.owner.partition)})
+		placed, _, _ := ep.assignment.lookup(ep.owner.partition)
+		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: placed.start})
 	}
 }
 

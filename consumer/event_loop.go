@@ -2,12 +2,10 @@ package consumer
 
 import (
 	"context"
-	"crypto/md5"
 	"log/slog"
 	"slices"
 	"time"
 
-	"sqsgate/codec"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -125,7 +123,7 @@ func undo(seen bool) lease.Kind {
 func (ep *epoch) finish(c *call, err error) {
 	kind := undo(c.inputs[0].AttemptID != (lease.Hash{}))
 	if err != nil || len(c.received) == 0 {
-		ep.release(c)
+		c.releaseMemory(ep.memory)
 		c.received = nil
 	} else {
 		c.received[0].held = c.held
@@ -140,7 +138,7 @@ func (ep *epoch) finish(c *call, err error) {
 		ep.owner.releaseLeases(kind, c.leased) // before the response, so that the next receive finds them
 		c.respond(err)
 	case !c.respond(nil):
-		ep.release(c)
+		c.releaseMemory(ep.memory)
 		ep.owner.releaseLeases(kind, c.leased)
 	}
 }
@@ -200,7 +198,7 @@ func (ep *epoch) load(now int64, e *event) {
 			ep.input(now, lease.Input{Kind: lease.Gap, Upto: m.Offset + 1})
 			continue
 		}
-		msg := ep.message(m)
+		msg := ep.headers.message(ep.rules, m)
 		ep.input(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
 		if ep.machine.Counted() {
 			ep.window.add(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
@@ -209,33 +207,10 @@ func (ep *epoch) load(now int64, e *event) {
 		}
 	}
 	if n := int64(len(e.messages)); n > 0 {
-		ep.releaseHeaders()
+		ep.headers.release()
 		ep.bodies.put(now, e.messages, ep.machine.Outlook)
 		ep.readahead.advance(ep.machine.Cursor(), e.cost/n)
 	}
-}
-
-// message extracts the fields of m that the machine needs.
-func (ep *epoch) message(m *ydb.Message) lease.Message {
-	r, h, group := ep.peek(m, ep.spec.FIFO)
-	msg := lease.Message{
-		Offset: m.Offset, WriteTime: m.WriteTime, SentTime: h.SentMillis, Delay: -1,
-		Size:      codec.AnswerBytes(r, lease.Small(ep.opts.MaxAnswerBytes)),
-		Immovable: h.DeadLetter || len(m.Data) > maxMovedBytes,
-	}
-	if ep.spec.FIFO {
-		msg.SentTime = 0 // a move restarts the retention period
-	}
-	if h.Delay >= 0 {
-		msg.Delay = int64(h.Delay) * 1000
-	}
-	if group != "" {
-		msg.Group = md5.Sum([]byte(group))
-	}
-	if ep.spec.FIFO {
-		msg.Deduplication = ep.rules.deduplicationKey(DeduplicationID{ID: h.DeduplicationID, Group: group})
-	}
-	return msg
 }
 
 // flush appends the changes to the journal when the pipeline allows it. If no append is needed and
@@ -327,13 +302,13 @@ func (ep *epoch) publishBatch(b *batch) {
 // trim trims the journal records that no partition needs.
 func (ep *epoch) trim() {
 	o := ep.owner
-	offset, ok := o.watermarks.due(o.partition, o.client.journalPartitions)
+	offset, ok := ep.watermarks.due(o.partition, ep.client.journalPartitions)
 	if !ok {
 		return
 	}
 	ep.spawn(func(ctx context.Context) {
-		if err := o.client.trimJournal(ctx, o.partition%o.client.journalPartitions, offset); err != nil && ctx.Err() == nil {
-			o.log.Warn("failed to trim the journal", slog.Any("error", err))
+		if err := journal.Trim(ctx, ep.client.topics, ep.client.journalTopic, o.partition%ep.client.journalPartitions, offset); err != nil && ctx.Err() == nil {
+			ep.log.Warn("failed to trim the journal", slog.Any("error", err))
 		}
 	})
 }
@@ -342,11 +317,7 @@ func (ep *epoch) trim() {
 // of a topic share one journal partition, so an idle one would retain everything that the others write.
 func (ep *epoch) requestSnapshots(offset int64) {
 	for p, lag := range ep.watermarks.lags(ep.owner.partition, ep.client.journalPartitions, offset) {
-		ep.assignment.mu.Lock()
-		o := ep.assignment.owners[p]
-		placed, known := ep.assignment.partitions[p]
-		ep.assignment.mu.Unlock()
-		switch {
+		switch placed, o, known := ep.assignment.lookup(p); {
 		case o != nil:
 			o.lag.Store(lag)
 			o.mailbox.poke()
@@ -365,7 +336,7 @@ func (ep *epoch) commit(now int64, force bool) {
 	id := ep.owner.partitionSession.Load()
 	if id == noSession {
 		ep.commits.session = noSession // no commit is due in a session that has ended
-		if ep.mandate.clustered() && ep.commits.durable > ep.owner.committed.Load() {
+		if ep.commits.durable > ep.owner.committed.Load() {
 			ep.owner.session.needStream()
 		}
 		return // a child gets no partition session until its parent is committed

@@ -71,15 +71,11 @@ func newMailbox() mailbox { return mailbox{wake: make(chan struct{}, 1)} }
 // mailbox is closed.
 func (m *mailbox) put(e event) bool {
 	m.mu.Lock()
-	if m.closed {
+	if m.closed || e.kind == eventCall && m.calls >= mailboxLimit {
 		m.mu.Unlock()
 		return false
 	}
 	if e.kind == eventCall {
-		if m.calls >= mailboxLimit {
-			m.mu.Unlock()
-			return false
-		}
 		m.calls++
 	}
 	m.events = append(m.events, e)

@@ -31,10 +31,7 @@ func (q *Queue) IDs() int {
 	n := q.window.index.size()
 	q.window.mu.Unlock()
 	for _, o := range q.assignment.serving() {
-		l, posted := o.inspect(func(ep *epoch) { ep.machine.EachID(func(lease.Hash, int64, int64) { n++ }) })
-		if posted {
-			<-l.done
-		}
+		<-o.inspect(func(ep *epoch) { ep.machine.EachID(func(lease.Hash, int64, int64) { n++ }) }).done
 	}
 	return n
 }
@@ -48,7 +45,7 @@ type Still struct{ ep *epoch }
 // is stalled, which it is not if it ended or was replaced.
 func (s Still) Park(resume <-chan struct{}) (stands func() bool) {
 	var parked atomic.Bool
-	s.ep.owner.inspect(func(ep *epoch) { // false if the epoch has ended
+	s.ep.owner.inspect(func(ep *epoch) {
 		if ep == s.ep {
 			parked.Store(true)
 			<-resume
@@ -62,16 +59,9 @@ func (q *Queue) Epochs(ctx context.Context) []Still {
 	var list []Still
 	for _, o := range q.assignment.serving() {
 		var still Still
-		l, posted := o.inspect(func(ep *epoch) { still.ep = ep })
-		if !posted {
-			continue
-		}
-		select {
-		case <-l.done:
-			if l.ok {
-				list = append(list, still)
-			}
-		case <-ctx.Done():
+		if o.inspect(func(ep *epoch) { still.ep = ep }).wait(ctx) {
+			list = append(list, still)
+		} else if ctx.Err() != nil {
 			return list
 		}
 	}
@@ -134,7 +124,7 @@ func (s Still) Freeze() (Frozen, bool) {
 	if s.ep.pipeline.busy() {
 		return Frozen{}, false
 	}
-	return freeze(s.ep.machine, s.ep.clock, s.ep.owner.committed.Load()), true
+	return freeze(s.ep.machine, int64(s.ep.clock), s.ep.owner.committed.Load()), true
 }
 
 func freeze(m *lease.Machine, now, committed int64) Frozen {
@@ -154,10 +144,9 @@ func (s Still) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err
 	if err != nil {
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 	}
-	ep := &epoch{
-		parts: s.ep.parts, owner: s.ep.owner, over: func() bool { return false }, clock: f.now, average: 1024, source: q.client.source(s.Partition()),
-		bodies: newBodies(&budget{}), readahead: &readahead{}, machine: lease.New(q.rules.config()),
-	}
+	ep := q.owner.newEpoch(q.owner)
+	ep.over, ep.clock, ep.average = func() bool { return false }, clock(f.now), 1024
+	ep.bodies, ep.readahead, ep.machine = newBodies(&budget{}), &readahead{}, lease.New(q.rules.config())
 	defer ep.bodies.clear()
 	if err := replayInto(ep.machine, replay); err != nil {
 		return f, rebuilt, err

@@ -1,6 +1,8 @@
 package consumer
 
 import (
+	"crypto/md5"
+
 	"sqsgate/codec"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -21,11 +23,34 @@ func (p *headerReader) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.
 	return r, h, h.Group(&r, fifo)
 }
 
-// releaseHeaders drops the references to peeked messages, which would keep their responses alive.
-func (p *headerReader) releaseHeaders() { clear(p.items[:cap(p.items)]) }
+// release drops the references to peeked messages, which would keep their responses alive.
+func (p *headerReader) release() { clear(p.items[:cap(p.items)]) }
 
 // deduplicationKey returns the deduplication key of a message of a FIFO queue.
 func (p *headerReader) deduplicationKey(r *rules, m *ydb.Message) lease.Hash {
 	_, h, group := p.peek(m, true)
 	return r.deduplicationKey(DeduplicationID{ID: h.DeduplicationID, Group: group})
+}
+
+// message extracts the fields of m that the machine needs.
+func (p *headerReader) message(rules *rules, m *ydb.Message) lease.Message {
+	r, h, group := p.peek(m, rules.FIFO)
+	msg := lease.Message{
+		Offset: m.Offset, WriteTime: m.WriteTime, SentTime: h.SentMillis, Delay: -1,
+		Size:      codec.AnswerBytes(r, lease.Small(rules.opts.MaxAnswerBytes)),
+		Immovable: h.DeadLetter || len(m.Data) > maxMovedBytes,
+	}
+	if rules.FIFO {
+		msg.SentTime = 0 // a move restarts the retention period
+	}
+	if h.Delay >= 0 {
+		msg.Delay = int64(h.Delay) * 1000
+	}
+	if group != "" {
+		msg.Group = md5.Sum([]byte(group))
+	}
+	if rules.FIFO {
+		msg.Deduplication = rules.deduplicationKey(DeduplicationID{ID: h.DeduplicationID, Group: group})
+	}
+	return msg
 }

@@ -21,26 +21,23 @@ func (h *homeAt) Mandate(string) bool { return !time.Now().Before(h.from) }
 func TestMandate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &homeAt{from: time.Now().Add(time.Second)}
-		m := mandate{h, "q"}
-		if m.held() || !m.here() {
-			t.Fatal("the mandate is held before it is there")
-		}
-		if err := m.await(t.Context()); err != nil || time.Now().Before(h.from) {
+		m := homeOwnership{home: h, queue: "q"}
+		if err := m.awaitMandate(t.Context()); err != nil || time.Now().Before(h.from) {
 			t.Errorf("await returns %v before there is a mandate", err)
 		}
 
 		h.from = time.Now().Add(time.Hour)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := m.await(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if err := m.awaitMandate(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("await returns %v when its time is over", err)
 		}
 		h.moved = true
-		if err := m.await(t.Context()); !errors.Is(err, ErrMoved) {
+		if err := m.awaitMandate(t.Context()); !errors.Is(err, ErrMoved) {
 			t.Errorf("await returns %v where another gateway is the home", err)
 		}
-		if alone := (mandate{nil, "q"}); !alone.held() || alone.readerName("a") != "a" {
-			t.Error("a gateway without homes needs no mandate")
+		if err := (readerOwnership{}).awaitMandate(ctx); err != nil {
+			t.Errorf("awaitMandate returns %v without a Home", err)
 		}
 	})
 }

@@ -17,29 +17,28 @@ const (
 // hold reserves memory for a message that is being delivered, and reports whether there was room.
 func (ep *epoch) hold(c *call, m *ydb.Message) bool {
 	n := heldFactor * int64(len(m.Data))
-	memory := ep.memory
 	switch {
 	case c.held+n <= exemptBytes:
-		memory.charge(n)
-	case !memory.take(n):
+		ep.memory.charge(n)
+	case !ep.memory.take(n):
 		return false
 	}
 	c.held += n
 	return true
 }
 
-// release frees the memory of a call whose messages will not reach its client.
-func (p *process) release(of *call) {
-	p.memory.give(of.held)
-	of.held = 0
+// releaseMemory frees the memory of a call whose messages will not reach its client.
+func (c *call) releaseMemory(memory *budget) {
+	memory.give(c.held)
+	c.held = 0
 }
 
 // Release frees the memory reserved for the messages of a Receive.
-func (c *Consumer) Release(received []Received) { c.releaseMemory(received) }
+func (c *Consumer) Release(received []Received) { releaseMemory(c.memory, received) }
 
-func (p *process) releaseMemory(received []Received) {
+func releaseMemory(memory *budget, received []Received) {
 	for i := range received {
-		p.memory.give(received[i].held)
+		memory.give(received[i].held)
 		received[i].held = 0
 	}
 }

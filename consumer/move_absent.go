@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -48,10 +46,7 @@ func (m *mover) absent(ctx context.Context, lost map[string][]move, records map[
 // find returns which of the sequence numbers the topic holds. A deleted topic holds none.
 func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, since int64) (map[int64]bool, error) {
 	there := make(map[int64]bool)
-	topics := m.opts.Topics
-	resp, err := topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic, IncludeStats: true})
-	var result Ydb_Topic.DescribeTopicResult
-	err = ydb.Operation(resp.GetOperation(), err, &result)
+	result, err := m.client.describeTopic(ctx, topic, true)
 	if ydb.Missing(err) {
 		return there, nil
 	}
@@ -67,8 +62,7 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 		}
 	}
 	// Writes that arrived before they were stopped count too.
-	resp, err = topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic, IncludeStats: true})
-	if err := ydb.Operation(resp.GetOperation(), err, &result); err != nil {
+	if result, err = m.client.describeTopic(ctx, topic, true); err != nil {
 		return nil, err
 	}
 	for _, p := range result.GetPartitions() {
@@ -77,7 +71,7 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 			continue
 		}
 		producer := partition.ProducerOf(m.producer(), p.GetPartitionId())
-		err := ydb.SourceOf(topics, topic, p.GetPartitionId()).Since(ctx, 0, millis(since), end, func(msg *ydb.Message) {
+		err := ydb.SourceOf(m.client.topics, topic, p.GetPartitionId()).Since(ctx, 0, millis(since), end, func(msg *ydb.Message) {
 			if msg.ProducerID == producer && numbers[msg.SeqNo] {
 				there[msg.SeqNo] = true
 			}
@@ -94,6 +88,6 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 func (m *mover) stopWrites(ctx context.Context, topic string, id int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	_, _, err := ydb.OpenWriter(ctx, m.opts.Topics, topic, id, partition.ProducerOf(m.producer(), id))
+	_, _, err := ydb.OpenWriter(ctx, m.client.topics, topic, id, partition.ProducerOf(m.producer(), id))
 	return err
 }

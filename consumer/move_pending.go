@@ -5,6 +5,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"sqsgate/internal/retry"
 )
 
 // pendingMoves tracks the moves that began or ended a moment ago, by source and target topic, so
@@ -85,14 +87,9 @@ func (t *pendingMoves) await(ctx context.Context, topic string) (arrived bool) {
 		return false
 	}
 	if len(r.pending) > 0 {
-		done, timer := r.done, time.NewTimer(time.Until(r.deadline))
-		defer timer.Stop()
+		done, left := r.done, time.Until(r.deadline)
 		t.mu.Unlock()
-		select {
-		case <-done:
-		case <-timer.C:
-		case <-ctx.Done():
-		}
+		retry.Wait(ctx, left, done)
 		t.mu.Lock()
 	}
 	arrived, r.arrived = r.arrived, false

@@ -55,7 +55,7 @@ func (ep *epoch) relay(now int64) {
 func (m *mover) relay(ctx context.Context, batch []move, records map[int64]ydb.Message) (done int, err error) {
 	w := relayWriter{m: m, tried: m.begun}
 	m.begun = max(m.begun, batch[len(batch)-1].sequence)
-	depth := m.assignment.depth(m.partition)
+	depth := len(m.assignment.ancestors(m.partition)) // like partition.Map.Depth
 	for _, v := range batch {
 		if original, ok := records[v.offset]; ok { // otherwise retention has removed it
 			w.moves = append(w.moves, v)
@@ -116,11 +116,4 @@ func (m *mover) linger(ctx context.Context) bool {
 	case <-ctx.Done():
 	}
 	return false
-}
-
-// depth returns the number of splits above a partition, like partition.Map.Depth.
-func (a *assignment) depth(partition int64) int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.partitions.ancestors(partition))
 }

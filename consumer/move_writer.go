@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"sqsgate/codec"
-	"sqsgate/internal/repeats"
-	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -24,7 +22,15 @@ import (
 // fails because its target is missing or rejects the message, no later move is written until the
 // journal has recorded that failure.
 type mover struct {
-	parts
+	log          *slog.Logger
+	spec         *Spec
+	rules        *rules
+	client       *topicClient
+	pool         *partition.Pool
+	assignment   *assignment
+	pendingMoves *pendingMoves
+	metrics      *metrics
+
 	partition int64
 	source    ydb.Source
 	spawn     func(func(context.Context))
@@ -41,7 +47,7 @@ type mover struct {
 	running  bool
 	added    chan struct{} // signals that the queue has grown
 	recorded uint64        // the journal has recorded the end of the moves up to here
-	progress chan struct{} // closed and replaced when recorded grows
+	progress broadcast     // notified when recorded grows
 }
 
 // maxWriters bounds the target topics whose writer state is cached.
@@ -79,38 +85,23 @@ func (m *mover) record(sequence uint64) {
 	defer m.mu.Unlock()
 	if sequence > m.recorded {
 		m.recorded = sequence
-		if m.progress != nil {
-			close(m.progress)
-			m.progress = nil
-		}
+		m.progress.notify()
 	}
 }
 
 // awaitRecord waits until the end of the moves up to sequence is durable. It returns false if ctx
 // ends first.
 func (m *mover) awaitRecord(ctx context.Context, sequence uint64) bool {
-	for {
+	return m.progress.await(ctx, func() bool {
 		m.mu.Lock()
-		if m.recorded >= sequence {
-			m.mu.Unlock()
-			return true
-		}
-		if m.progress == nil {
-			m.progress = make(chan struct{})
-		}
-		progress := m.progress
-		m.mu.Unlock()
-		select {
-		case <-progress:
-		case <-ctx.Done():
-			return false
-		}
-	}
+		defer m.mu.Unlock()
+		return m.recorded >= sequence
+	})
 }
 
 func (m *mover) run(ctx context.Context) {
-	var line repeats.Line
-	for attempt := 0; ; {
+	retries := retrier{log: m.log, message: "failed to move messages; retrying"}
+	for {
 		batch, size := m.next()
 		if len(batch) == 0 {
 			if !m.linger(ctx) && m.idle() {
@@ -124,19 +115,14 @@ func (m *mover) run(ctx context.Context) {
 			return // the next epoch resumes the moves
 		}
 		if err != nil {
-			if line.News(err) {
-				m.log.Warn("failed to move messages; retrying", slog.Any("error", err), slog.Int("attempt", attempt))
-			}
 			m.closeWriters()
 			m.dropBodies()
-			if !retry.Wait(ctx, backOff(attempt), nil) {
+			if !retries.failed(ctx, err, nil) {
 				return
 			}
-			attempt++
 			continue
 		}
-		attempt = 0
-		line.Over()
+		retries.succeeded()
 		last := batch[done-1].sequence
 		m.post(event{kind: eventMoved, moves: rejected, sequence: last})
 		if !m.spec.relayed() {
@@ -331,7 +317,7 @@ func (m *mover) writer(topic string) *partition.Sequence {
 		m.writers = make(map[string]*partition.Sequence)
 	}
 	if m.writers[topic] == nil {
-		m.writers[topic] = m.opts.Writers.Sequence(topic, m.producer())
+		m.writers[topic] = m.pool.Sequence(topic, m.producer())
 	}
 	return m.writers[topic]
 }

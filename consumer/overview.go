@@ -10,8 +10,6 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"golang.org/x/sync/errgroup"
-
-	"sqsgate/internal/ydb"
 )
 
 const (
@@ -86,7 +84,7 @@ func (c *Consumer) Overview(ctx context.Context, spec Spec) Overview {
 		return q.overview(ctx)
 	}
 	o := Overview{}
-	r := newQueue(c, spec).client
+	r := c.newTopicClient(&spec)
 	known, err := r.describePartitions(ctx)
 	if err != nil {
 		o.Troubles = append(o.Troubles, err)
@@ -118,21 +116,26 @@ func (q *Queue) overviewWhenLoaded(ctx context.Context) Overview {
 	return q.overview(ctx)
 }
 
-// overview describes an open queue.
-func (q *Queue) overview(ctx context.Context) Overview {
-	q.assignment.mu.Lock()
-	view := Overview{Open: true, AllServed: q.assignment.current != nil, Complete: true}
-	for _, err := range []error{q.assignment.final, q.assignment.err} {
+// overview returns the state of the queue, its owners, and its partitions as last described.
+func (a *assignment) overview() (view Overview, owners map[int64]*owner, last map[int64]*PartitionOverview) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	view = Overview{Open: true, AllServed: a.current != nil, Complete: true}
+	for _, err := range []error{a.final, a.err} {
 		if err != nil {
 			view.Troubles = append(view.Troubles, err)
 		}
 	}
-	owners := maps.Clone(q.assignment.owners)
-	last := make(map[int64]*PartitionOverview, len(q.assignment.partitions))
-	for id, p := range q.assignment.partitions {
-		last[id] = &PartitionOverview{ID: id, Active: p.active, Parents: p.parents, Children: slices.Clone(q.assignment.children[id]), End: p.end, Committed: p.committed}
+	last = make(map[int64]*PartitionOverview, len(a.partitions))
+	for id, p := range a.partitions {
+		last[id] = &PartitionOverview{ID: id, Active: p.active, Parents: p.parents, Children: slices.Clone(a.children[id]), End: p.end, Committed: p.committed}
 	}
-	q.assignment.mu.Unlock()
+	return view, maps.Clone(a.owners), last
+}
+
+// overview describes an open queue.
+func (q *Queue) overview(ctx context.Context) Overview {
+	view, owners, last := q.assignment.overview()
 	if err := q.delayLimitError(); err != nil {
 		view.Troubles = append(view.Troubles, err)
 	}
@@ -182,7 +185,6 @@ func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview
 	if err != nil {
 		return nil, err
 	}
-	r.readFrom.Store(max(0, consumed.GetConsumer().GetReadFrom().AsTime().UnixMilli()))
 	known := make(map[int64]*PartitionOverview, len(consumed.GetPartitions()))
 	for _, p := range consumed.GetPartitions() {
 		stats, own := p.GetPartitionStats(), p.GetPartitionConsumerStats()
@@ -202,11 +204,10 @@ func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview
 func (r *topicClient) describePartitions(ctx context.Context) (known map[int64]*PartitionOverview, err error) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
-	var described Ydb_Topic.DescribeTopicResult
+	var described *Ydb_Topic.DescribeTopicResult
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		resp, err := r.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: r.Topic})
-		if err := ydb.Operation(resp.GetOperation(), err, &described); err != nil {
+	g.Go(func() (err error) {
+		if described, err = r.describeTopic(ctx, r.Topic, false); err != nil {
 			return fmt.Errorf("describing topic %s: %w", r.Topic, err)
 		}
 		return nil

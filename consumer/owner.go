@@ -24,11 +24,16 @@ const (
 // owner serves one partition for as long as this process has the claim to it. Each attempt is an
 // epoch, which begins with a fence and ends with the first journal failure.
 type owner struct {
-	parts            // with a log of its own
-	session          *session
+	log        *slog.Logger
+	assignment *assignment
+	window     *window
+	metrics    *metrics
+	newEpoch   func(*owner) *epoch
+	session    *session
+
 	partition        int64
-	partitionSession atomic.Int64 // noSession for an adopted child
-	// bindings counts the partition sessions bound to the owner after its start. Their IDs do not
+	partitionSession atomic.Int64 // noSession while the read session does not have the partition
+	// bindings counts the partition sessions bound to the owner. Their IDs do not
 	// distinguish them, because each read session numbers its own.
 	bindings atomic.Int64
 	mailbox  mailbox
@@ -69,22 +74,17 @@ type owner struct {
 	lag atomic.Int64
 }
 
-// newOwner creates the owner of a partition that was just assigned to this process. assignment.mu is held.
-func newOwner(ctx context.Context, s *session, partition, partitionSession int64) *owner {
+// newOwner creates the owner of a partition that this process is about to serve. assignment.mu is held.
+func (s *session) newOwner(ctx context.Context, partition int64) *owner {
 	ctx, cancel := context.WithCancel(ctx)
 	o := &owner{
-		parts: s.parts, session: s, partition: partition,
-		mailbox:   newMailbox(),
-		cancel:    cancel,
-		releasing: make(chan struct{}),
-		done:      make(chan struct{}),
+		log: s.log.With(slog.Int64("partition", partition)), assignment: s.assignment, window: s.window,
+		metrics: s.metrics, newEpoch: s.newEpoch, session: s, partition: partition,
+		mailbox: newMailbox(), cancel: cancel, releasing: make(chan struct{}), done: make(chan struct{}),
 	}
-	o.log = s.log.With(slog.Int64("partition", partition))
-	o.partitionSession.Store(partitionSession)
+	o.partitionSession.Store(noSession)
 	s.watermarks.begin(partition)
-	o.written.Store(s.assignment.written[partition])
-	delete(s.assignment.written, partition)
-	delete(s.window.loaded, partition)
+	s.window.uncover(partition)
 	o.start = func() {
 		s.spawn(func(context.Context) {
 			defer close(o.done)
@@ -128,7 +128,7 @@ func (o *owner) run(ctx context.Context) {
 		if time.Since(began) > time.Minute {
 			attempt = 0
 		}
-		if errors.Is(err, journal.ErrDamaged) && !retry.Wait(ctx, corruptRetry, nil) || !o.session.keep(ctx, o) {
+		if errors.Is(err, journal.ErrDamaged) && !retry.Wait(ctx, corruptRetry, nil) || !o.session.ownership.mayRetry(ctx, o) {
 			break
 		}
 	}
@@ -156,27 +156,13 @@ func failCalls(events []event, err error) {
 // snapshot and commits its offset.
 func (o *owner) release() {
 	o.releaseOnce.Do(func() { close(o.releasing) })
-	if o.serving.Load() {
-		t := time.NewTimer(releaseTimeout)
-		defer t.Stop()
-		select {
-		case <-o.done:
-			return
-		case <-t.C:
-			o.log.Warn("partition was not released in time")
-		}
+	if o.serving.Load() && retry.Wait(context.Background(), releaseTimeout, o.done) && !isClosed(o.done) {
+		o.log.Warn("partition was not released in time")
 	}
 	o.abort()
 }
 
-func (o *owner) released() bool {
-	select {
-	case <-o.releasing:
-		return true
-	default:
-		return false
-	}
-}
+func (o *owner) released() bool { return isClosed(o.releasing) }
 
 // abort stops the owner immediately and waits for it.
 func (o *owner) abort() {

@@ -56,7 +56,7 @@ type Peeked struct {
 // partitions that are served here, and replays the journals of the others. The errors are
 // ErrNoPartition, ErrQueueGone and ErrUnavailable.
 func (c *Consumer) Peek(ctx context.Context, spec Spec, r PeekRequest) ([]Peeked, *Position, error) {
-	s := &search{PeekRequest: r, stored: newQueue(c, spec), ends: time.Now().Add(peekTime)}
+	s := &search{PeekRequest: r, stored: c.newStoredQueue(&spec), ends: time.Now().Add(peekTime)}
 	s.open, _ = c.lookUp(&spec)
 	s.filter = lease.Filter{State: r.State, Blocking: r.Blocking}
 	if r.Group != "" {
@@ -79,7 +79,7 @@ type search struct {
 	PeekRequest
 	filter lease.Filter
 	open   *Queue // nil if the queue is not open here
-	stored *Queue // never started
+	stored *storedQueue
 	found  []Peeked
 	full   bool // there is a match beyond Max
 	// messages and bytes count what was read.
@@ -114,7 +114,7 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 		}
 		begun = true
 		if at.Offset, err = s.partition(ctx, p, max(at.Offset, p.Start)); err != nil {
-			return nil, fmt.Errorf("reading partition %d of %s: %w", id, s.stored.spec.Topic, err)
+			return nil, fmt.Errorf("reading partition %d of %s: %w", id, s.stored.rules.Topic, err)
 		}
 		if at.Offset < p.End {
 			return &at, nil
@@ -194,13 +194,13 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 			return nil, err
 		}
 	}
-	head, err := s.stored.replayStored(ctx, p)
+	head, err := s.stored.replay(ctx, p)
 	if err != nil {
 		return nil, err
 	}
 	// Only loading finds the duplicates of a FIFO queue and links its groups. It starts at the
 	// cursor, so it is of no use to a page that is far from there.
-	if cursor := head.machine.Cursor(); s.stored.spec.FIFO && (s.Blocking || from < cursor+headMessages) {
+	if cursor := head.machine.Cursor(); s.stored.rules.FIFO && (s.Blocking || from < cursor+headMessages) {
 		if !s.Blocking {
 			head.end = min(head.end, max(from, cursor)+2*int64(s.Max))
 		}
@@ -215,8 +215,7 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 // ask runs a function on the owner's machine between two steps. After an error the function may
 // still run, so the caller must not use its variables.
 func (o *owner) ask(ctx context.Context, ask func(m *lease.Machine, now int64)) error {
-	l, posted := o.inspect(func(ep *epoch) { ask(ep.machine, ep.now()) })
-	if t := (tally{asked: l}); !posted || !t.wait(ctx) {
+	if !o.inspect(func(ep *epoch) { ask(ep.machine, ep.now()) }).wait(ctx) {
 		return errors.New("its owner has stopped or does not respond")
 	}
 	return nil

@@ -58,7 +58,7 @@ func (s *search) readRun(ctx context.Context, partition int64, offsets []int64, 
 	defer reader.Close()
 	end, granted := offsets[len(offsets)-1]+1, false
 	out.next = end
-	headers := epoch{parts: s.stored.parts}
+	var headers headerReader
 	return reader.Upto(end, func(m *ydb.Message) bool {
 		size := storedSize(m)
 		if rest := end - reader.Position(); !granted && rest > 0 {
@@ -66,7 +66,7 @@ func (s *search) readRun(ctx context.Context, partition int64, offsets []int64, 
 		}
 		granted = true
 		_, wanted := slices.BinarySearch(offsets, m.Offset)
-		msg := headers.message(m)
+		msg := headers.message(s.stored.rules, m)
 		if wanted && m.WriteTime >= s.stored.client.readFrom.Load() && (s.Group == "" || msg.Group == s.filter.Group) {
 			own := detach(m) // The response that it came in may be much larger.
 			out.candidates = append(out.candidates, candidate{

@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/internal/ondemand"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
@@ -67,11 +68,14 @@ func (r *readStream) noteCommit(partitionSession, to int64) {
 	r.commits[partitionSession] = to
 }
 
-// unconfirmed reports whether a commit of one of the owners, by partition session, has no response yet.
-func (r *readStream) unconfirmed(owners map[int64]*owner) bool {
+// unconfirmed reports whether a commit has no response yet. ownerOf looks up a partition session.
+func (r *readStream) unconfirmed(ownerOf func(int64) *owner) bool {
 	r.outMu.Lock()
 	defer r.outMu.Unlock()
-	maps.DeleteFunc(r.commits, func(id, to int64) bool { return owners[id] == nil || owners[id].committed.Load() >= to })
+	maps.DeleteFunc(r.commits, func(id, to int64) bool {
+		o := ownerOf(id)
+		return o == nil || o.committed.Load() >= to
+	})
 	return len(r.commits) > 0
 }
 
@@ -79,12 +83,7 @@ func (r *readStream) unconfirmed(owners map[int64]*owner) bool {
 func (r *readStream) drain(ctx context.Context) {
 	mark := outgoing{reached: make(chan struct{})}
 	r.queue(mark)
-	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
-	defer cancel()
-	select {
-	case <-mark.reached:
-	case <-ctx.Done():
-	}
+	retry.Wait(ctx, drainTimeout, mark.reached)
 }
 
 func (r *readStream) queue(o outgoing) {

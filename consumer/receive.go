@@ -112,7 +112,8 @@ func (r *ReceiveRequest) input(kind lease.Kind, most int) lease.Input {
 func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	order := owners
 	if len(owners) > 1 {
-		order = rotated(owners, int(q.rotate.Add(1)))
+		first := q.rotate.Add(1) % uint32(len(owners))
+		order = slices.Concat(owners[first:], owners[:first])
 		slices.SortStableFunc(order, func(a, b *owner) int {
 			return boolToInt(b.hasReady.Load()) - boolToInt(a.hasReady.Load())
 		})
@@ -225,16 +226,12 @@ func (q *Queue) longPoll(ctx context.Context, r ReceiveRequest) ([]Received, err
 // leave abandons a waiting call. It returns false if the call has completed meanwhile.
 func (q *Queue) leave(c *call) bool {
 	q.waits.remove(c)
-	if c.state.CompareAndSwap(callOpen, callAbandoned) {
-		return true
-	}
-	<-c.done
-	return false
+	return c.abandon()
 }
 
 // releaseLeases ends the leases of messages that cannot be delivered to their client.
 func (q *Queue) releaseLeases(r ReceiveRequest, messages []Received) {
-	q.releaseMemory(messages)
+	releaseMemory(q.memory, messages)
 	kind := undo(r.AttemptID != "")
 	for _, m := range messages {
 		if o := q.assignment.of(m.Partition); o != nil {
@@ -266,15 +263,6 @@ func awaitLoad(ctx context.Context, owners []*owner) (waited bool) {
 		}
 	}
 	return waited
-}
-
-func rotated(owners []*owner, by int) []*owner {
-	n := len(owners)
-	list := make([]*owner, 0, n)
-	for i := range n {
-		list = append(list, owners[(i+by)%n])
-	}
-	return list
 }
 
 func boolToInt(b bool) int {

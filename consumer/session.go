@@ -4,45 +4,51 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/consumer/journal"
 	"sqsgate/internal/ondemand"
 	"sqsgate/internal/ydb"
 )
 
-// session is one period of serving a queue's partitions, with their owners and shared state.
-// Standalone, it lasts as long as one read session of the queue's consumer, which is the claim to the
-// partitions. For cluster mode, see home.go.
+// session is one period of serving a queue's partitions: their owners, the topology, and the read session
+// that commits their offsets. Its ownership mode runs it.
 type session struct {
-	parts
-	cancel context.CancelFunc
-	spawn  func(func(context.Context)) // starts a goroutine that ends with the session
-	wait   func()                      // waits for those goroutines
-	stream atomic.Pointer[readStream]
-	// granted maps partitions to their partition sessions. assignment.mu guards it.
-	granted map[int64]int64
+	log        *slog.Logger
+	spec       *Spec
+	client     *topicClient
+	ownership  ownership
+	assignment *assignment
+	window     *window
+	lineage    *lineage
+	watermarks *watermarks
+	pace       *snapshotPace
+	metrics    *metrics
+	newEpoch   func(*owner) *epoch
 
-	accepted chan struct{} // closed by accept
-	// behind signals that there is something to commit.
-	behind chan struct{}
+	cancel    context.CancelFunc
+	spawn     func(func(context.Context)) // starts a goroutine that ends with the session
+	wait      func()                      // waits for those goroutines
+	stream    atomic.Pointer[readStream]
+	stopping  <-chan struct{} // the queue's
+	accepted  chan struct{}   // closed by accept
+	behind    chan struct{}   // signals that there is something to commit but no partition session
+	openings  chan struct{}   // bounds how many partitions are opened at a time
+	refreshes *ondemand.Task  // refreshes the topology
 
-	openings  chan struct{} // bounds how many partitions are opened at a time
-	scans     *scans
-	refreshes *ondemand.Task // refreshes the topology
-	// refreshWaiters wait for the next refresh that begins.
-	refreshMu      sync.Mutex
-	refreshWaiters []chan<- error
+	mu             sync.Mutex
+	scans          map[int64]*journal.Scan // by journal partition
+	refreshWaiters []chan<- error          // they wait for the next refresh that begins
 }
 
 const (
 	// refreshRetry is the delay before a failed topology refresh is retried.
 	refreshRetry = 500 * time.Millisecond
-	// noSession stands for the partition session of an adopted partition.
+	// noSession stands for the partition session of a partition that the read session does not have.
 	noSession = -1
 )
 
@@ -50,45 +56,6 @@ const (
 func spawner(ctx context.Context) (spawn func(func(context.Context)), wait func()) {
 	var tasks sync.WaitGroup
 	return func(f func(context.Context)) { tasks.Go(func() { f(ctx) }) }, tasks.Wait
-}
-
-// session opens the read session and serves it until it ends. opened reports whether the server
-// accepted it.
-func (q *Queue) session(ctx context.Context) (opened bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	s := q.newSession(ctx, cancel)
-	stream, err := s.open(ctx)
-	if err != nil {
-		return false, err
-	}
-	defer stream.close()
-	if err := q.prepare(ctx); err != nil {
-		return false, err
-	}
-	s.start(q.stopping)
-	defer s.finish()
-	if err := s.awaitInit(); err != nil {
-		return false, err
-	}
-	// Owners take their journals over while the topic is checked, and then wait for the check.
-	rejected := make(chan error, 1)
-	s.spawn(func(ctx context.Context) {
-		if err := s.client.checkTopic(ctx); err != nil {
-			rejected <- err
-			stream.cancel()
-			return
-		}
-		s.accept()
-	})
-	err = s.serve(ctx, func() {})
-	select {
-	case <-s.accepted:
-		return true, err
-	case err = <-rejected:
-	default:
-	}
-	return false, err
 }
 
 // accept lets the owners serve, once the topic is known to be the queue's.
@@ -107,23 +74,39 @@ func (s *session) awaitAccepted(ctx context.Context) error {
 	}
 }
 
-func (p *parts) newSession(ctx context.Context, cancel context.CancelFunc) *session {
-	spawn, wait := spawner(ctx)
-	s := &session{
-		spawn: spawn, wait: wait,
-		parts: *p, cancel: cancel, granted: make(map[int64]int64), behind: make(chan struct{}, 1),
-		openings: make(chan struct{}, maxOpenings), scans: &scans{client: p.client}, accepted: make(chan struct{}),
+// prepare describes the partitions of the data topic and ensures that the journal topic exists. The
+// journal is created only once the data topic has been found, so that a deleted queue leaves none.
+func (s *session) prepare(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
+	defer cancel()
+	s.assignment.reset()
+	s.window.reset()
+	s.lineage.reset()
+	var described *Ydb_Topic.DescribeTopicResult
+	var describing sync.WaitGroup
+	describing.Go(func() { described, _ = s.client.journals.Describe(ctx, s.client.journalTopic) }) // EnsureDescribed tries again
+	err := s.loadTopology(ctx)
+	if err != nil {
+		cancel()
 	}
-	s.refreshes = ondemand.New(func() { s.updateTopology(ctx) })
-	return s
+	if describing.Wait(); err != nil {
+		return err
+	}
+	info, err := s.client.journals.EnsureDescribed(ctx, s.client.journalTopic, described)
+	if err != nil {
+		return err
+	}
+	s.client.journalPartitions, s.client.journalRetention = info.Partitions, info.Kept
+	s.pace.setSpeed(info.Speed)
+	return nil
 }
 
 // open starts to open the read session. awaitInit waits for the response.
-func (s *session) open(ctx context.Context) (*readStream, error) {
+func (s *session) open(ctx context.Context, readerName string) (*readStream, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var r *readStream
 	err := ydb.Await(cancel, func() error {
-		stream, err := s.opts.Topics.StreamRead(ctx)
+		stream, err := s.client.topics.StreamRead(ctx)
 		r = newReadStream(stream, cancel)
 		return err
 	})
@@ -137,7 +120,7 @@ func (s *session) open(ctx context.Context) (*readStream, error) {
 			InitRequest: &Ydb_Topic.StreamReadMessage_InitRequest{
 				TopicsReadSettings:      []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: s.spec.Topic}},
 				Consumer:                s.spec.Consumer,
-				ReaderName:              s.mandate.readerName(s.opts.Address),
+				ReaderName:              readerName,
 				AutoPartitioningSupport: true,
 			},
 		},
@@ -147,13 +130,13 @@ func (s *session) open(ctx context.Context) (*readStream, error) {
 
 // start starts the session's shared goroutines, including the one that stops it gracefully when the
 // queue is stopped.
-func (s *session) start(stopping <-chan struct{}) {
+func (s *session) start() {
 	if s.spec.FIFO {
 		s.spawn(s.window.fill)
 	}
 	s.spawn(func(ctx context.Context) {
 		select {
-		case <-stopping:
+		case <-s.stopping:
 			s.releaseAll()
 			if r := s.stream.Load(); r != nil {
 				r.drain(ctx)
@@ -188,10 +171,11 @@ func (s *session) awaitInit() error {
 	return nil
 }
 
-// serve handles the server's messages until the read session ends. It calls heard after each message.
-func (s *session) serve(ctx context.Context, heard func()) error {
+// serve handles the server's messages until the read session ends. It calls received after each
+// message. A silent session is replaced if a commit has no response, or if expecting returns true.
+func (s *session) serve(ctx context.Context, received func(), expecting func() bool) error {
 	stream := s.stream.Load()
-	watchdog := ydb.NewWatchdog(stream.stream, func() bool { return s.probe(stream) }, stream.cancel)
+	watchdog := ydb.NewWatchdog(stream.stream, func() bool { return stream.unconfirmed(s.assignment.bySession) || expecting() }, stream.cancel)
 	defer watchdog.Stop()
 	for {
 		watchdog.Waiting()
@@ -203,7 +187,8 @@ func (s *session) serve(ctx context.Context, heard func()) error {
 		case msg.GetStartPartitionSessionRequest() != nil:
 			s.begin(ctx, msg.GetStartPartitionSessionRequest())
 		case msg.GetStopPartitionSessionRequest() != nil:
-			s.end(msg.GetStopPartitionSessionRequest())
+			stop := msg.GetStopPartitionSessionRequest()
+			s.ownership.partitionStopped(s, stop.GetPartitionSessionId(), stop.GetGraceful())
 		case msg.GetCommitOffsetResponse() != nil:
 			for _, p := range msg.GetCommitOffsetResponse().GetPartitionsCommittedOffsets() {
 				if o := s.assignment.bySession(p.GetPartitionSessionId()); o != nil {
@@ -211,28 +196,8 @@ func (s *session) serve(ctx context.Context, heard func()) error {
 				}
 			}
 		}
-		heard()
+		received()
 	}
-}
-
-// probe reports whether the server owes the silent read session a message: the response to a commit,
-// or a partition. Another gateway may hold that partition, so a session that has one requests its
-// status, and a session that has none is simply replaced. Otherwise silence is harmless.
-func (s *session) probe(stream *readStream) bool {
-	a := s.assignment
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if stream.unconfirmed(a.sessions) {
-		return true
-	}
-	if s.mandate.clustered() || s.unused() || !a.lacksPartitionSession() {
-		return false // in cluster mode, commitIdle ends a silent session
-	}
-	for id := range a.sessions {
-		stream.queue(outgoing{msg: ydb.StatusRequest(id)})
-		break
-	}
-	return true
 }
 
 // begin handles the assignment of a partition. The partition session starts after the last message and
@@ -249,70 +214,15 @@ func (s *session) begin(ctx context.Context, start *Ydb_Topic.StreamReadMessage_
 	})
 	partition := start.GetPartitionSession().GetPartitionId()
 	s.log.Debug("partition assigned", slog.Int64("partition", partition), slog.Int64("committed", start.GetCommittedOffset()))
-	s.assignment.mu.Lock()
-	defer s.assignment.mu.Unlock()
 	s.assignment.noteEnd(partition, end)
-	before := s.assignment.owners[partition]
-	if s.mandate.clustered() {
-		s.grant(before, partition, id, start.GetCommittedOffset())
-		return
-	}
-	if before != nil && before.partitionSession.Load() == noSession { // adopted
-		before.committed.Store(start.GetCommittedOffset())
-		s.assignment.bind(before, id)
-		return
-	}
-	o := newOwner(ctx, s, partition, id)
-	o.committed.Store(start.GetCommittedOffset())
-	s.assignment.owners[partition], s.assignment.sessions[id], s.assignment.view = o, o, nil
-	if before == nil {
-		o.start()
-		return
-	}
-	s.spawn(func(context.Context) { // the previous owner must stop first
-		before.abort()
-		o.start()
-	})
+	s.ownership.partitionStarted(ctx, s, partitionStart{partition, id, start.GetCommittedOffset()})
 }
 
-// end releases a partition at the server's request.
-func (s *session) end(stop *Ydb_Topic.StreamReadMessage_StopPartitionSessionRequest) {
-	if s.mandate.clustered() {
-		s.withdraw(stop.GetPartitionSessionId())
-		if stop.GetGraceful() {
-			s.stopped(stop.GetPartitionSessionId())
-		}
-		return
+// startOwners starts an owner for each partition that is claimed and has none, once the session is accepted.
+func (s *session) startOwners(ctx context.Context) {
+	for _, o := range s.assignment.addClaimed(s, s.ownership.claims, func(id int64) *owner { return s.newOwner(ctx, id) }) {
+		o.start()
 	}
-	o := s.assignment.bySession(stop.GetPartitionSessionId())
-	if o == nil {
-		return
-	}
-	s.spawn(func(context.Context) {
-		if stop.GetGraceful() {
-			o.release()
-		} else {
-			o.abort()
-		}
-		s.assignment.mu.Lock()
-		if s.assignment.owners[o.partition] == o {
-			delete(s.assignment.owners, o.partition)
-		}
-		delete(s.assignment.sessions, stop.GetPartitionSessionId())
-		orphans := s.assignment.orphans()
-		s.assignment.notify()
-		s.assignment.mu.Unlock()
-		for _, o := range orphans {
-			if stop.GetGraceful() {
-				o.release()
-			} else {
-				o.abort()
-			}
-		}
-		if stop.GetGraceful() {
-			s.stopped(stop.GetPartitionSessionId())
-		}
-	})
 }
 
 // stopped confirms to the server that a partition session has stopped.
@@ -347,14 +257,8 @@ func (s *session) commit(partitionSession, from, to int64) {
 
 // releaseAll ends every owner gracefully.
 func (s *session) releaseAll() {
-	s.assignment.mu.Lock()
-	owners := make([]*owner, 0, len(s.assignment.owners))
-	for _, o := range s.assignment.owners {
-		owners = append(owners, o)
-	}
-	s.assignment.mu.Unlock()
 	var wg sync.WaitGroup
-	for _, o := range owners {
+	for _, o := range s.assignment.all() {
 		wg.Go(o.release)
 	}
 	wg.Wait()
@@ -367,6 +271,10 @@ func (s *session) send(msg *Ydb_Topic.StreamReadMessage_FromClient) {
 	}
 }
 
-func sortOwners(list []*owner) {
-	slices.SortFunc(list, func(a, b *owner) int { return int(a.partition - b.partition) })
+// needStream signals that there is something to commit. It matters only to homeOwnership.
+func (s *session) needStream() {
+	select {
+	case s.behind <- struct{}{}:
+	default:
+	}
 }

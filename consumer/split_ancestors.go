@@ -107,7 +107,7 @@ func (ep *epoch) end(now int64) {
 	ep.input(now, lease.Input{Kind: lease.Ended})
 	ep.ended = true
 	if ep.spec.FIFO {
-		ep.shareIDs()
+		ep.lineage.shareIDs(ep.owner.partition, idsOf(ep.machine, ep.owner.partition))
 	}
 	for _, h := range ep.inheritRequests {
 		ep.respondToInheritRequest(h)

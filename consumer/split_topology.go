@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"context"
 	"maps"
 	"slices"
 )
@@ -10,7 +9,7 @@ import (
 type placement struct {
 	active    bool
 	parents   []int64
-	start     int64 // offset of the first retained message
+	start     int64 // offset of the first retained message; a read session without a consumer reports 0
 	end       int64 // offset after the last message
 	committed int64
 	reader    string // of its read session, as last described
@@ -69,51 +68,27 @@ func (t topology) merge(before topology) {
 	}
 }
 
-// loadTopology refreshes the topology from the server.
-func (p *parts) loadTopology(ctx context.Context) error {
-	partitions, err := p.client.describe(ctx)
-	if err != nil {
-		return err
-	}
-	p.watermarks.expect(partitions)
-	a := p.assignment
+// update merges a new description of the topic into the assignment, which keeps it.
+func (a *assignment) update(partitions topology) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for id, placed := range partitions {
-		if _, known := a.partitions[id]; !known && (placed.end == 0 || !p.spec.FIFO) {
-			p.window.loaded[id] = true
-		}
-	}
 	partitions.merge(a.partitions)
 	a.partitions, a.children = partitions, partitions.children()
 	a.notify()
-	return nil
 }
 
-// start returns the first retained offset of a partition, as last described. A read session cannot
-// tell: without a consumer it reports 0.
-func (a *assignment) start(partition int64) int64 {
+// lookup returns a partition as last described, and its owner, or nil if it has none in this process.
+func (a *assignment) lookup(partition int64) (p placement, o *owner, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.partitions[partition].start
+	p, known = a.partitions[partition]
+	return p, a.owners[partition], known
 }
 
 // end returns the offset after the last message of a partition, as last described.
 func (a *assignment) end(partition int64) int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.partitions[partition].end
-}
-
-// lacksPartitionSession reports whether the server has not given the read session a partition that
-// is unfinished. a.mu is held.
-func (a *assignment) lacksPartitionSession() bool {
-	for id, p := range a.partitions {
-		if o := a.owners[id]; !p.finished() && (o == nil || o.partitionSession.Load() == noSession) {
-			return true
-		}
-	}
-	return false
+	p, _, _ := a.lookup(partition)
+	return p.end
 }
 
 // takeNew reports, once, whether a partition was created during the session.
@@ -130,8 +105,10 @@ func (a *assignment) takeNew(partition int64) bool {
 	return was
 }
 
-// noteEnd raises the known end offset of a partition. a.mu is held.
+// noteEnd raises the known end offset of a partition.
 func (a *assignment) noteEnd(partition, end int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	if p, known := a.partitions[partition]; known && p.end < end {
 		p.end = end
 		a.partitions[partition] = p
@@ -142,18 +119,27 @@ func (a *assignment) noteEnd(partition, end int64) {
 // is unknown, or an ancestor may have finished. A refresh costs O(partitions), so it is not done for
 // every partition.
 func (a *assignment) outdated(partition int64) bool {
-	a.mu.Lock()
-	_, known := a.partitions[partition]
-	a.mu.Unlock()
+	_, _, known := a.lookup(partition)
 	return !known || len(a.unfinishedAncestors(partition)) > 0
 }
 
-// placement returns a partition as last described.
-func (a *assignment) placement(partition int64) (p placement, known bool) {
+// ancestors returns the known ancestors of a partition.
+func (a *assignment) ancestors(partition int64) []int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	p, known = a.partitions[partition]
-	return p, known
+	return a.partitions.ancestors(partition)
+}
+
+// finished returns the finished partitions.
+func (a *assignment) finished() (list []int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for id, p := range a.partitions {
+		if p.finished() {
+			list = append(list, id)
+		}
+	}
+	return list
 }
 
 // parents returns the known parents of a partition.
@@ -256,49 +242,6 @@ func (a *assignment) partitionCounts() (active, closed, split int, known bool) {
 		}
 	}
 	return active, closed, split, a.partitions != nil
-}
-
-// adoptable reports whether a partition may be served without a partition session. In cluster mode,
-// any unfinished partition may. Standalone, every parent must be finished or served here, and at
-// least one must be unfinished, because the server may assign the children of finished parents to
-// any session. a.mu is held.
-func (a *assignment) adoptable(id int64) bool {
-	if a.mandate.clustered() {
-		return !a.partitions[id].finished()
-	}
-	ours := false
-	for _, parent := range a.partitions[id].parents {
-		o := a.owners[parent]
-		p, known := a.partitions[parent]
-		switch {
-		case !known || p.finished():
-		case o != nil:
-			ours = true
-		default:
-			return false
-		}
-	}
-	return ours
-}
-
-// orphans removes and returns the owners of adopted children that no longer have a parent served
-// here. The claim to them went with the parent, whose next owner adopts them. a.mu is held.
-func (a *assignment) orphans() []*owner {
-	var list []*owner
-	for again := true; again; {
-		again = false
-		for id, o := range a.owners {
-			hasParent := slices.ContainsFunc(a.partitions[id].parents, func(p int64) bool { return a.owners[p] != nil })
-			if o.partitionSession.Load() == noSession && !hasParent {
-				delete(a.owners, id)
-				a.view = nil
-				list = append(list, o)
-				again = true
-			}
-		}
-	}
-	sortOwners(list)
-	return list
 }
 
 // waitsForParent reports whether a partition has a parent that is neither finished nor served here.

@@ -7,6 +7,19 @@ import (
 	"sqsgate/internal/retry"
 )
 
+// loadTopology describes the topic's partitions. The assignment gets them last, because that lets
+// owners start and sends proceed.
+func (s *session) loadTopology(ctx context.Context) error {
+	partitions, err := s.client.describe(ctx)
+	if err != nil {
+		return err
+	}
+	s.watermarks.expect(partitions)
+	s.window.expect(partitions)
+	s.assignment.update(partitions)
+	return nil
+}
+
 // refreshTopology requests a topology refresh without waiting for it.
 func (s *session) refreshTopology() { s.refreshes.Wake() }
 
@@ -16,7 +29,10 @@ func (s *session) updateTopology(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	waiters := s.takeRefreshWaiters()
+	s.mu.Lock()
+	waiters := s.refreshWaiters
+	s.refreshWaiters = nil
+	s.mu.Unlock()
 	err := s.loadTopology(ctx)
 	if err == nil {
 		s.startOwners(ctx)
@@ -36,9 +52,9 @@ func (s *session) updateTopology(ctx context.Context) {
 // concurrent calls, such as those of partitions being opened, share one.
 func (s *session) refresh(ctx context.Context) error {
 	result := make(chan error, 1)
-	s.refreshMu.Lock()
+	s.mu.Lock()
 	s.refreshWaiters = append(s.refreshWaiters, result)
-	s.refreshMu.Unlock()
+	s.mu.Unlock()
 	s.refreshTopology()
 	select {
 	case err := <-result:
@@ -46,12 +62,4 @@ func (s *session) refresh(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-func (s *session) takeRefreshWaiters() []chan<- error {
-	s.refreshMu.Lock()
-	defer s.refreshMu.Unlock()
-	list := s.refreshWaiters
-	s.refreshWaiters = nil
-	return list
 }

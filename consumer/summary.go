@@ -42,7 +42,7 @@ func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
 		return q.Counts(ctx)
 	}
 	if closed != nil {
-		r := newQueue(c, spec).client
+		r := c.newTopicClient(&spec)
 		if partitions, err := r.offsets(ctx); err == nil { // otherwise the open queue reports the cause
 			if s, ok := c.countClosed(ctx, r, *closed, partitions); ok {
 				return s.counts, nil

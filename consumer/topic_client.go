@@ -21,9 +21,14 @@ type topicClient struct {
 	topics   Ydb_Topic_V1.TopicServiceClient
 	readFrom atomic.Int64 // of the consumer, as last described; ms since the epoch
 
+	journals          *journal.Topics
 	journalTopic      string
 	journalPartitions int64
 	journalRetention  time.Duration // retention of untrimmed records; 0 = forever
+}
+
+func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
+	return &topicClient{Spec: spec, topics: c.opts.Topics, journals: &c.journals, journalTopic: c.journalPath(spec)}
 }
 
 // errAnotherTopic means that the topic was recreated after the queue was opened.
@@ -37,9 +42,8 @@ func (r *topicClient) checkTopic(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	resp, err := r.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: r.Topic})
-	var result Ydb_Topic.DescribeTopicResult
-	if err := ydb.Operation(resp.GetOperation(), err, &result); err != nil {
+	result, err := r.describeTopic(ctx, r.Topic, false)
+	if err != nil {
 		return fmt.Errorf("describing %s: %w", r.Topic, err)
 	}
 	if !ydb.SameTopic(r.TopicCreated, ydb.TopicID(result.GetSelf())) {
@@ -56,6 +60,13 @@ func (r *topicClient) checkExists(ctx context.Context) error {
 	return r.checkTopic(ctx)
 }
 
+func (r *topicClient) describeTopic(ctx context.Context, path string, withStats bool) (*Ydb_Topic.DescribeTopicResult, error) {
+	resp, err := r.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: withStats})
+	result := new(Ydb_Topic.DescribeTopicResult)
+	return result, ydb.Operation(resp.GetOperation(), err, result)
+}
+
+// describeConsumer also updates readFrom.
 func (r *topicClient) describeConsumer(ctx context.Context) (*Ydb_Topic.DescribeConsumerResult, error) {
 	resp, err := r.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
 		Path: r.Topic, Consumer: r.Consumer, IncludeStats: true,
@@ -64,6 +75,7 @@ func (r *topicClient) describeConsumer(ctx context.Context) (*Ydb_Topic.Describe
 	if err := ydb.Operation(resp.GetOperation(), err, result); err != nil {
 		return nil, fmt.Errorf("describing consumer %s of %s: %w", r.Consumer, r.Topic, err)
 	}
+	r.readFrom.Store(max(0, result.GetConsumer().GetReadFrom().AsTime().UnixMilli()))
 	return result, nil
 }
 
@@ -73,7 +85,6 @@ func (r *topicClient) describe(ctx context.Context) (topology, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.readFrom.Store(max(0, result.GetConsumer().GetReadFrom().AsTime().UnixMilli()))
 	partitions := make(topology, len(result.GetPartitions()))
 	for _, p := range result.GetPartitions() {
 		partitions[p.GetPartitionId()] = placement{
@@ -105,9 +116,4 @@ func (r *topicClient) inspectJournal(ctx context.Context, partition int64, cfg l
 	}
 	m := lease.New(cfg)
 	return m, replayInto(m, replay)
-}
-
-// trimJournal removes the records of a partition of the journal below offset.
-func (r *topicClient) trimJournal(ctx context.Context, partition, offset int64) error {
-	return journal.Trim(ctx, r.topics, r.journalTopic, partition, offset)
 }

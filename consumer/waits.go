@@ -33,13 +33,11 @@ func (w *waitList) isClosed() bool {
 // push adds a poll at the end. After close, the poll completes immediately.
 func (w *waitList) push(c *call) {
 	w.mu.Lock()
-	closed, final := w.closed, w.final
-	if !closed {
+	defer w.mu.Unlock()
+	if w.closed {
+		c.respond(w.final)
+	} else {
 		c.place = w.calls.PushBack(c)
-	}
-	w.mu.Unlock()
-	if closed {
-		c.respond(final)
 	}
 }
 
@@ -47,13 +45,11 @@ func (w *waitList) push(c *call) {
 // completes instead.
 func (w *waitList) putBack(c *call) {
 	w.mu.Lock()
-	over, final := w.closed || c.expired, w.final
-	if !over {
+	defer w.mu.Unlock()
+	if w.closed || c.expired {
+		c.respond(w.final)
+	} else {
 		c.place = w.calls.PushFront(c)
-	}
-	w.mu.Unlock()
-	if over {
-		c.respond(final)
 	}
 }
 
@@ -61,6 +57,10 @@ func (w *waitList) putBack(c *call) {
 func (w *waitList) pop() *call {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	return w.popLocked()
+}
+
+func (w *waitList) popLocked() *call {
 	for e := w.calls.Front(); e != nil; e = w.calls.Front() {
 		c, _ := w.calls.Remove(e).(*call) // the list holds calls only
 		c.place = nil
@@ -106,14 +106,8 @@ func (w *waitList) close(final error) {
 // respondAll completes the waiting polls with err.
 func (w *waitList) respondAll(err error) {
 	w.mu.Lock()
-	var waiting []*call
-	for e := w.calls.Front(); e != nil; e = w.calls.Front() {
-		c, _ := w.calls.Remove(e).(*call) // the list holds calls only
-		c.place = nil
-		waiting = append(waiting, c)
-	}
-	w.mu.Unlock()
-	for _, c := range waiting {
+	defer w.mu.Unlock()
+	for c := w.popLocked(); c != nil; c = w.popLocked() {
 		c.respond(err)
 	}
 }

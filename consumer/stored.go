@@ -12,7 +12,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// A queue that is not open here is counted with temporary lease machines: each replays the journal
+// A queue that is not open here is counted and listed with temporary lease machines: each replays the journal
 // of a partition and loads its first unfinished messages. Nothing is written or fenced, so the
 // queue may be open on another gateway.
 
@@ -31,9 +31,19 @@ const (
 	storedValidity = 5 * time.Minute
 )
 
-// summarizeStored counts the messages of a queue that was never started.
-func (q *Queue) summarizeStored(ctx context.Context, partitions map[int64]*PartitionOverview) (summary, error) {
-	s := q.newSummary()
+// storedQueue reads a queue from its topic and journal. It is not safe for concurrent use.
+type storedQueue struct {
+	rules  *rules
+	client *topicClient
+}
+
+func (c *Consumer) newStoredQueue(spec *Spec) *storedQueue {
+	return &storedQueue{newRules(spec, &c.opts), c.newTopicClient(spec)}
+}
+
+// summarize counts the messages of the queue.
+func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*PartitionOverview) (summary, error) {
+	s := newSummary(q.rules)
 	s.stored, s.until = true, s.taken.Add(storedValidity).UnixMilli()
 	var unfinished []*PartitionOverview
 	for id, p := range partitions {
@@ -53,9 +63,9 @@ func (q *Queue) summarizeStored(ctx context.Context, partitions map[int64]*Parti
 	g.SetLimit(storedReaders)
 	for _, p := range unfinished {
 		g.Go(func() error {
-			t, err := q.countStored(ctx, p)
+			t, err := q.count(ctx, p)
 			if err != nil {
-				return fmt.Errorf("counting partition %d of %s: %w", p.ID, q.spec.Topic, err)
+				return fmt.Errorf("counting partition %d of %s: %w", p.ID, q.rules.Topic, err)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -67,9 +77,9 @@ func (q *Queue) summarizeStored(ctx context.Context, partitions map[int64]*Parti
 	return s, err
 }
 
-// describeJournal learns how many partitions the journal of a queue that was never started has.
-func (q *Queue) describeJournal(ctx context.Context) error {
-	described, err := q.journals.Describe(ctx, q.client.journalTopic)
+// describeJournal learns how many partitions the journal has.
+func (q *storedQueue) describeJournal(ctx context.Context) error {
+	described, err := q.client.journals.Describe(ctx, q.client.journalTopic)
 	if err != nil {
 		return fmt.Errorf("describing journal %s: %w", q.client.journalTopic, err)
 	}
@@ -77,23 +87,23 @@ func (q *Queue) describeJournal(ctx context.Context) error {
 	return nil
 }
 
-// countStored counts the messages of one partition.
-func (q *Queue) countStored(ctx context.Context, p *PartitionOverview) (*tally, error) {
-	head, err := q.replayStored(ctx, p)
+// count counts the messages of one partition.
+func (q *storedQueue) count(ctx context.Context, p *PartitionOverview) (*tally, error) {
+	stored, err := q.replay(ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	if err := head.loadHead(ctx); err != nil {
+	if err := stored.loadHead(ctx); err != nil {
 		return nil, err
 	}
-	head.machine.Step(head.now(), lease.Input{Kind: lease.Sweep})
+	stored.machine.Step(stored.now(), lease.Input{Kind: lease.Sweep})
 	t := new(tally)
-	t.take(head.machine, head.end)
+	t.take(stored.machine, stored.end)
 	return t, nil
 }
 
-// replayStored builds the temporary machine of a partition from its journal.
-func (q *Queue) replayStored(ctx context.Context, p *PartitionOverview) (*headReader, error) {
+// replay builds the temporary machine of a partition from its journal.
+func (q *storedQueue) replay(ctx context.Context, p *PartitionOverview) (*storedPartition, error) {
 	cfg := q.rules.config()
 	m := lease.New(cfg)
 	if q.client.journalPartitions > 0 { // Otherwise the queue has no journal yet.
@@ -107,41 +117,45 @@ func (q *Queue) replayStored(ctx context.Context, p *PartitionOverview) (*headRe
 	m.Replayed(now)
 	m.Step(now, lease.Input{Kind: lease.Gap, Upto: max(p.Start, p.Committed)})
 	m.StartLoading()
-	return &headReader{epoch: epoch{parts: q.parts, machine: m, source: q.client.source(p.ID), clock: now}, end: end}, nil
+	return &storedPartition{queue: q, id: p.ID, machine: m, clock: clock(now), end: end}, nil
 }
 
 // liveSince returns the time before which all written messages have expired or precede the
 // consumer's read_from. Times are ms since the epoch.
-func (p *parts) liveSince(now int64) int64 {
-	cfg := p.rules.config()
-	since := max(p.client.readFrom.Load(), cfg.ExpiredBefore)
+func (q *storedQueue) liveSince(now int64) int64 {
+	cfg := q.rules.config()
+	since := max(q.client.readFrom.Load(), cfg.ExpiredBefore)
 	if cfg.Retention > 0 {
 		since = max(since, now-cfg.Retention)
 	}
 	return since
 }
 
-// headReader loads the first unfinished messages of a partition into a temporary machine. Its
-// epoch has no owner and no journal.
-type headReader struct {
-	epoch
+// storedPartition is a read-only copy of a partition's state: a temporary machine that was replayed from
+// the journal, and can load the first unfinished messages.
+type storedPartition struct {
+	clock
+	queue               *storedQueue
+	id                  int64
+	machine             *lease.Machine
+	headers             headerReader
 	end                 int64 // offset after the partition's last message
 	bytes, delayedBytes int
 }
 
 // loadHead loads messages until it has enough.
-func (h *headReader) loadHead(ctx context.Context) error {
+func (p *storedPartition) loadHead(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	began, enough := time.Now(), false
-	err := h.source.Since(ctx, h.machine.Cursor(), millis(h.liveSince(h.now())), h.end, func(m *ydb.Message) {
+	err := p.queue.client.source(p.id).Since(ctx, p.machine.Cursor(), millis(p.queue.liveSince(p.now())), p.end, func(m *ydb.Message) {
 		if enough {
 			return
 		}
-		h.loadOne(m)
-		spent := h.bytes > headBytes || h.delayedBytes > headDelayedBytes || time.Since(began) > headTimeout
-		full := h.machine.Counts().Visible >= headMessages
-		if enough = (spent || full) && h.machine.Oldest() != 0; enough {
+		p.loadOne(m)
+		spent := p.bytes > headBytes || p.delayedBytes > headDelayedBytes || time.Since(began) > headTimeout
+		full := p.machine.Counts().Visible >= headMessages
+		if enough = (spent || full) && p.machine.Oldest() != 0; enough {
 			cancel()
 		}
 	})
@@ -149,21 +163,21 @@ func (h *headReader) loadHead(ctx context.Context) error {
 		return nil // The error is that of the cancellation.
 	}
 	if err == nil {
-		h.machine.Step(h.now(), lease.Input{Kind: lease.Gap, Upto: h.end})
+		p.machine.Step(p.now(), lease.Input{Kind: lease.Gap, Upto: p.end})
 	}
 	return err
 }
 
-func (h *headReader) loadOne(m *ydb.Message) {
-	now := h.now()
-	h.machine.Step(now, lease.Input{Kind: lease.Gap, Upto: m.Offset})
-	delayed := h.machine.Counts().Delayed
-	if m.Offset == h.machine.Cursor() {
-		h.machine.Step(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: h.message(m)})
+func (p *storedPartition) loadOne(m *ydb.Message) {
+	now := p.now()
+	p.machine.Step(now, lease.Input{Kind: lease.Gap, Upto: m.Offset})
+	delayed := p.machine.Counts().Delayed
+	if m.Offset == p.machine.Cursor() {
+		p.machine.Step(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: p.headers.message(p.queue.rules, m)})
 	}
-	if h.machine.Counts().Delayed > delayed {
-		h.delayedBytes += len(m.Data)
+	if p.machine.Counts().Delayed > delayed {
+		p.delayedBytes += len(m.Data)
 	} else {
-		h.bytes += len(m.Data)
+		p.bytes += len(m.Data)
 	}
 }
