@@ -27,23 +27,21 @@ func (p *Policy) Match(body []byte, attributes []codec.Attribute) bool {
 	return len(attributes) > 0 && m.holds(&p.root)
 }
 
-type termState uint8
-
-const (
-	termAbsent termState = iota // the message has no value for the term's field
-	termUnmet
-	termMet
-)
+type termState struct {
+	met      bool
+	lastSeen int32 // the number of the latest value of the term's field, or 0 if there was none
+}
 
 // matcher tests the values of one message against the terms of a policy.
 type matcher struct {
 	states []termState // by the term's index
+	values int32       // how many values have been tested
 }
 
 func (m *matcher) holds(e *expression) bool {
 	if e.term != nil {
 		state := m.states[e.term.index]
-		return state == termMet || state == termAbsent && e.term.absent
+		return state.met || state.lastSeen == 0 && e.term.absent
 	}
 	for i := range e.operands {
 		if m.holds(&e.operands[i]) == e.or {
@@ -54,16 +52,12 @@ func (m *matcher) holds(e *expression) bool {
 }
 
 func (m *matcher) test(terms []*term, v scalar) {
+	m.values++
 	for _, t := range terms {
-		if m.states[t.index] == termMet {
-			continue
-		}
-		m.states[t.index] = termUnmet
-		for i := range t.conditions {
-			if t.conditions[i].match(v) {
-				m.states[t.index] = termMet
-				break
-			}
+		state := &m.states[t.index]
+		state.lastSeen = m.values
+		for i := 0; i < len(t.conditions) && !state.met; i++ {
+			state.met = t.conditions[i].match(v)
 		}
 	}
 }
@@ -114,11 +108,29 @@ func (m *matcher) value(c *cursor, at candidates) {
 		}
 	case '[':
 		for c.enter(); c.more(); {
-			m.value(c, at)
+			isObject, before := c.peek() == '{', m.values
+			if m.value(c, at); isObject {
+				m.testAbsence(at, before)
+			}
 		}
 	default:
 		if token, terms := c.token(), at.terms(); terms != nil {
 			m.test(terms, tokenScalar(token))
+		}
+	}
+}
+
+// testAbsence meets {"exists": false} for the fields that the object just consumed does not have.
+// The object is an element of an array, and its values have numbers above before.
+func (m *matcher) testAbsence(at candidates, before int32) {
+	for _, f := range at.fields {
+		if len(f.path) == at.depth {
+			continue // the field is the array itself
+		}
+		for _, t := range f.terms {
+			if state := &m.states[t.index]; t.absent && state.lastSeen <= before {
+				state.met = true
+			}
 		}
 	}
 }

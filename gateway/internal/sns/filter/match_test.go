@@ -3,6 +3,7 @@ package filter
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -125,6 +126,10 @@ var bodies = []struct {
 	{`{"é":[1]}`, `{"\u00e9":1}`, true},
 	{`{"R":{"k":[1],"n":[2]}}`, `{"R":[{"k":0},[[{"k":1,"n":2}]]]}`, true},
 	{`{"a":{"b":[{"exists":false}]}}`, `{}`, true},
+	{`{"a":{"b":[{"exists":false}],"c":[2]}}`, `{"a":[{"b":1,"c":1},{"c":2}]}`, true},
+	{`{"a":{"b":[{"exists":false}]}}`, `{"a":[{"c":2},{"b":1}]}`, true},
+	{`{"a":{"b":[{"exists":false}]}}`, `{"a":[{"b":1},[{"b":2}],3]}`, false},
+	{`{"a":[{"exists":false}]}`, `{"a":[1,{"b":2}]}`, false},
 	{`{"a":[{"exists":false}]}`, `not JSON`, false},
 	{`{"a":[{"exists":false}]}`, ``, false},
 	{`{"a":[1]}`, `[{"a":1}]`, false},
@@ -192,13 +197,7 @@ func FuzzMatch(f *testing.F) {
 			m := matcher{states: make([]termState, p.terms)}
 			d := json.NewDecoder(bytes.NewReader(body))
 			d.UseNumber()
-			visit(d, "", func(path string, v scalar) {
-				for _, field := range p.fields {
-					if field.path == path {
-						m.test(field.terms, v)
-					}
-				}
-			})
+			visit(d, "", p, &m)
 			want = m.holds(&p.root)
 		}
 		if got != want {
@@ -207,25 +206,38 @@ func FuzzMatch(f *testing.F) {
 	})
 }
 
-// visit calls f with each scalar of the next value, which must be valid.
-func visit(d *json.Decoder, path string, f func(string, scalar)) {
-	switch token, _ := d.Token(); token {
-	case json.Delim('{'), json.Delim('['):
-		for d.More() {
-			below := path
-			if token == json.Delim('{') {
-				key, _ := d.Token()
-				name, _ := key.(string)
-				below += name + "."
-			}
-			visit(d, below, f)
-		}
-		_, _ = d.Token()
-	default:
+// visit tests each scalar of the next value, which must be valid. It returns their paths, and
+// whether the value is an object.
+func visit(d *json.Decoder, path string, p *Policy, m *matcher) (paths []string, isObject bool) {
+	token, _ := d.Token()
+	if token != json.Delim('{') && token != json.Delim('[') {
 		v, _ := parseScalar(token)
 		if n, ok := token.(json.Number); ok {
 			v, _ = numberScalar(string(n))
 		}
-		f(path, v)
+		for _, field := range p.fields {
+			if field.path == path {
+				m.test(field.terms, v)
+			}
+		}
+		return []string{path}, false
 	}
+	for isObject = token == json.Delim('{'); d.More(); {
+		below := path
+		if isObject {
+			key, _ := d.Token()
+			name, _ := key.(string)
+			below += name + "."
+		}
+		found, object := visit(d, below, p, m)
+		paths = append(paths, found...)
+		for _, field := range p.fields {
+			lacks := !isObject && object && field.path != path && strings.HasPrefix(field.path, path) && !slices.Contains(found, field.path)
+			for _, t := range field.terms {
+				m.states[t.index].met = m.states[t.index].met || lacks && t.absent
+			}
+		}
+	}
+	_, _ = d.Token()
+	return paths, isObject
 }
