@@ -1,12 +1,15 @@
 package gateway_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/sns/declared"
 )
 
 func TestSubscriptionsCannotFormALoop(t *testing.T) {
@@ -48,6 +51,45 @@ func TestConcurrentSubscriptionsCannotFormALoop(t *testing.T) {
 		both.Go(func() { _, _, ba = s.fanOuts().Subscribe(t.Context(), "b", "a", nil) })
 		if both.Wait(); (ab == nil) == (ba == nil) {
 			t.Errorf("got %v and %v, want one error", ab, ba)
+		}
+	})
+}
+
+func TestTargetsOfATopicCannotShareAYdbTopic(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.sns("CreateTopic", newTopic("t")...)
+		first := s.sns("Subscribe", newSubscription("t", "m", "RedrivePolicy", deadLettersTo("dead"))...).text("SubscriptionArn")
+		s.sns("Subscribe", newSubscription("t", "n", "RedrivePolicy", deadLettersTo("dead@ydb-sqs-consumer"))...) // the same queue
+		redrive := func(queue string) *http.Request {
+			return s.snsRequest("SetSubscriptionAttributes", "SubscriptionArn", first, "AttributeName", "RedrivePolicy", "AttributeValue", deadLettersTo(queue))
+		}
+		for queues, request := range map[string]*http.Request{
+			"m@two and m":       s.snsRequest("Subscribe", newSubscription("t", "m@two")...),
+			"dead@two and dead": s.snsRequest("Subscribe", newSubscription("t", "dead@two")...),
+			"x and x@dead":      s.snsRequest("Subscribe", newSubscription("t", "x", "RedrivePolicy", deadLettersTo("x@dead"))...),
+			"m@dead and m":      s.snsRequest("Subscribe", newSubscription("t", "x", "RedrivePolicy", deadLettersTo("m@dead"))...),
+			"n@dead and n":      redrive("n@dead"),
+		} {
+			s.wantOutcome(request, "400 InvalidParameter Invalid parameter: the queues "+queues+" share a YDB topic")
+		}
+		s.create("m", nil)
+		s.create("m@two", nil)
+		declare := func(topic string) error {
+			return s.edge.DeclareTopics(t.Context(), []declared.Topic{{Name: topic, Subscriptions: []declared.Subscription{{Queue: "m@two"}}}})
+		}
+		if bad, ok := errors.AsType[*declared.Error](declare("t")); !ok || !strings.Contains(bad.Error(), "share a YDB topic") {
+			t.Errorf("declaring the subscription: %v", bad)
+		}
+		must(t, declare("other"))
+
+		var both sync.WaitGroup
+		for _, queue := range []string{"race", "race@two"} {
+			both.Go(func() { s.serveXML(s.snsRequest("Subscribe", newSubscription("t", queue)...)) })
+		}
+		both.Wait()
+		if got := s.sns("ListSubscriptions").text("Endpoint"); strings.Count(got, "race") > 1 {
+			t.Errorf("both concurrent calls have subscribed: %s", got)
 		}
 	})
 }

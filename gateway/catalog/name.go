@@ -76,3 +76,9 @@ func validPart(part string) bool {
 	}
 	return true
 }
+
+// SameQueue reports whether two names are spellings of one queue, which need not exist.
+func (s SNS) SameQueue(a, b string) bool {
+	suffix := "@" + s.c.names.consumer
+	return strings.TrimSuffix(a, suffix) == strings.TrimSuffix(b, suffix)
+}

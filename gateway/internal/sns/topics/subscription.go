@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -38,7 +39,25 @@ func (s *Service) Subscribe(ctx context.Context, topic, queue string, attributes
 	if err := s.checkTargets(ctx, topic, queue, attributes); err != nil {
 		return Subscription{}, false, err
 	}
-	q, created, err := s.entries.Create(ctx, catalog.CreateRequest{Name: entry.Subscription(topic, queue), Attributes: attributes}, "")
+	name := entry.Subscription(topic, queue)
+	shared := func() error {
+		if _, _, exists := s.entries.Look(name); exists {
+			return nil
+		}
+		return s.checkSharedTopics(topic, queue, attributes)
+	}
+	if shared() != nil { // the other subscription may have been deleted through another gateway
+		if err := cmp.Or(s.entries.CatchUp(ctx), shared()); err != nil {
+			return Subscription{}, false, err
+		}
+	}
+	q, created, err := s.entries.Create(ctx, catalog.CreateRequest{Name: name, Attributes: attributes}, "")
+	if err == nil && created {
+		// Of two concurrent calls, at least the later one now sees the subscription of the other.
+		if err := s.checkSharedTopics(topic, queue, attributes); err != nil {
+			return Subscription{}, false, cmp.Or(s.entries.DeleteIncarnation(ctx, q), err)
+		}
+	}
 	return subscriptionOf(q), created, err
 }
 
@@ -101,7 +120,7 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 		if err != nil || s.deadLetterQueue(set) == "" {
 			return set, err
 		}
-		return set, s.checkTargets(ctx, topic, now.Queue, set)
+		return set, cmp.Or(s.checkTargets(ctx, topic, now.Queue, set), s.checkSharedTopics(topic, now.Queue, set))
 	})
 	return subscriptionOf(q), err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"sqsgate/gateway/catalog"
@@ -62,7 +63,7 @@ func (s *Service) feeds(queue, path string) bool {
 		}
 	}
 	for queues := []string{queue}; len(queues) > 0; queues = queues[1:] {
-		reached, _, _ := strings.Cut(queues[0], "@")
+		reached := pathOf(queues[0])
 		if reached == path {
 			return true
 		}
@@ -78,5 +79,35 @@ func (s *Service) feeds(queue, path string) bool {
 
 // deadLetterQueue returns the name of the queue in a subscription's RedrivePolicy, or "".
 func (s *Service) deadLetterQueue(attributes map[string]string) string {
+	if attributes[sns.AttrRedrivePolicy] == "" {
+		return ""
+	}
 	return s.opts.QueueName(sns.DeadLetterARN(attributes))
+}
+
+// checkSharedTopics rejects a subscription whose queue or dead-letter queue is on the same YDB topic
+// as a different queue that the SNS topic delivers to. Each would receive what is written for the other.
+// It uses the entries in memory.
+func (s *Service) checkSharedTopics(topic, queue string, attributes map[string]string) error {
+	own := []string{queue, s.deadLetterQueue(attributes)}
+	all := slices.Clone(own)
+	for _, q := range s.subscriptionEntries(topic) {
+		if _, other := entry.Split(q.Name); other != queue {
+			all = append(all, other, s.deadLetterQueue(q.Attributes))
+		}
+	}
+	for _, name := range own {
+		for _, other := range all {
+			if name != "" && pathOf(name) == pathOf(other) && !s.entries.SameQueue(name, other) {
+				return fmt.Errorf("%w: the queues %s and %s share a YDB topic, so each would also receive the deliveries of the other", catalog.ErrRefused, name, other)
+			}
+		}
+	}
+	return nil
+}
+
+// pathOf returns the path of a queue's YDB topic below the queue root.
+func pathOf(queue string) string {
+	path, _, _ := strings.Cut(queue, "@")
+	return path
 }
