@@ -22,7 +22,7 @@ func isAdministrative(action string) bool {
 	case "CreateQueue", "DeleteQueue", "PurgeQueue", "SetQueueAttributes", "TagQueue", "UntagQueue",
 		"AddPermission", "RemovePermission", "StartMessageMoveTask", "CancelMessageMoveTask",
 		"sns:CreateTopic", "sns:DeleteTopic", "sns:SetTopicAttributes", "sns:TagResource", "sns:UntagResource",
-		"sns:Subscribe", "sns:Unsubscribe", "sns:SetSubscriptionAttributes":
+		"sns:Subscribe", "sns:Unsubscribe", "sns:SetSubscriptionAttributes", "sns:AddPermission", "sns:RemovePermission":
 		return true
 	}
 	return false
@@ -125,6 +125,8 @@ func detailOf(request any) string {
 		return strings.TrimSpace(r.Endpoint + " " + names(r.Attributes))
 	case *sns.SetAttributeRequest:
 		return r.ARN + " " + r.Name
+	case *sns.PermissionRequest:
+		return r.Label
 	case *sns.ResourceRequest:
 		return r.ARN
 	case *sns.TagRequest:

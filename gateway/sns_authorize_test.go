@@ -114,6 +114,9 @@ func TestSNSAudit(t *testing.T) {
 	s.serveXML(s.snsAs("SHOP", "CreateTopic", newTopic("shop", "DisplayName", "hush")...))
 	s.serveXML(s.snsAs("SHOP", "Subscribe", newSubscription("shop", "shop", "RawMessageDelivery", "true")...))
 	s.serveXML(s.snsAs("SHOP", "Subscribe", append(newSubscription("shop", ""), "Protocol", "https", "Endpoint", "https://user:hush@example.test")...))
+	for _, action := range []string{"AddPermission", "RemovePermission"} {
+		s.serveXML(s.snsAs("SHOP", action, "TopicArn", topicPrefix+"shop", "Label", "l", "AWSAccountId.member.1", "111111111111", "ActionName.member.1", "Publish"))
+	}
 	s.serveXML(s.snsAs("SHOP", "Publish", "TopicArn", topicPrefix+"shop", "Message", "hush"))
 	s.serveXML(s.snsAs("SHOP", "Publish", "TopicArn", topicPrefix+"bank", "Message", "hush"))
 
@@ -125,6 +128,8 @@ func TestSNSAudit(t *testing.T) {
 		"sns:CreateTopic|success|shop|DisplayName|SHOP|",
 		"sns:Subscribe|success|shop|" + queuePrefix + "shop RawMessageDelivery|SHOP|",
 		"sns:Subscribe|failure|shop||SHOP|InvalidParameter",
+		"sns:AddPermission|success|shop|l|SHOP|",
+		"sns:RemovePermission|success|shop|l|SHOP|",
 		"sns:Publish|denied|bank||SHOP|AuthorizationError",
 	}, got); diff != "" {
 		t.Errorf("records (-want +got):\n%s", diff)

@@ -31,6 +31,8 @@ func (s *Server) snsTable() map[string]snsRoute {
 		"DeleteTopic":        onSNS(protocol.Resource(topic), mutating(s, s.sns.deleteTopic), nil),
 		"GetTopicAttributes": onSNS(protocol.Resource(topic), timed(s, s.sns.getTopicAttributes), (*response).Attributes),
 		"SetTopicAttributes": onSNS(protocol.SetAttribute(topic), mutating(s, s.sns.setTopicAttributes), nil),
+		"AddPermission":      onSNS(protocol.Permission, mutating(s, s.sns.addPermission), nil),
+		"RemovePermission":   onSNS(protocol.Permission, mutating(s, s.sns.removePermission), nil),
 		"ListTopics":         onSNS(protocol.List, timed(s, s.sns.listTopics), (*response).Topics),
 
 		"ListTagsForResource": onSNS(protocol.Resource("ResourceArn"), timed(s, s.sns.listTagsForResource), (*response).Tags),
@@ -78,7 +80,7 @@ func (s *Server) isSNS(c *call) bool {
 	if version := c.input.Form().Get("Version"); version != "" {
 		return version == sns.Version
 	}
-	return c.event.sns || s.snsRoutes[c.input.Action].run != nil
+	return c.event.sns || s.snsRoutes[c.input.Action].run != nil && s.routes[c.input.Action].run == nil
 }
 
 // runSNS is runAction for SNS.

@@ -2,6 +2,8 @@ package gateway
 
 import (
 	"context"
+	"net/url"
+	"path"
 	"strings"
 
 	"sqsgate/gateway/api"
@@ -17,10 +19,11 @@ var errNoSubscription = sns.Errorf(sns.NotFound, "Subscription does not exist")
 // As at AWS, the queue need not exist. The caller needs SendMessage on it and on the dead-letter
 // queue. Errors: InvalidParameter, NotFound, SubscriptionLimitExceeded.
 func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeRequest) (*string, error) {
-	topic, err := h.topicName(c, "TopicArn", r.TopicARN)
+	t, err := h.topic(ctx, c, "TopicArn", r.TopicARN) // AWS reports a missing topic first
 	if err != nil {
 		return nil, err
 	}
+	topic := t.Name
 	if err := sns.CheckProtocol(r.Protocol); err != nil {
 		return nil, err
 	}
@@ -53,6 +56,9 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 func (h *snsHandler) deliveryTarget(c *call, what, arn string) (string, error) {
 	name := h.broker.NameOfARN(arn)
 	if !api.ValidName(name) || len(arn) > sns.MaxARNBytes {
+		if name = h.nameInURL(arn); name != "" {
+			return "", sns.Invalid("%s Reason: This is a queue URL. Use the queue's ARN, %s", what, h.broker.ARN(name))
+		}
 		return "", sns.Invalid("%s", what)
 	}
 	if reason := h.opts.foreignARN(c, arn); reason != "" {
@@ -61,8 +67,27 @@ func (h *snsHandler) deliveryTarget(c *call, what, arn string) (string, error) {
 	return strings.TrimSuffix(name, "@"+h.opts.DefaultConsumer), h.mayDoOnQueue(c, "SendMessage", name)
 }
 
+// nameInURL returns the name in what looks like a queue URL, or "".
+func (h *snsHandler) nameInURL(text string) string {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
+		return ""
+	}
+	_, name, found := strings.Cut(path.Clean(u.Path), "/"+h.opts.Account+"/")
+	if !found {
+		name = path.Base(u.Path)
+	}
+	if !api.ValidName(name) {
+		return ""
+	}
+	return name
+}
+
 // checkSubscription returns the attributes of a subscription after those in set are applied.
 func (h *snsHandler) checkSubscription(c *call, topic, queue string, set, current map[string]string) (map[string]string, error) {
+	if raw, listed := set[sns.AttrRaw]; listed && raw == "" && c != nil { // in a declaration, it restores the default
+		return nil, sns.Invalid("%s: Invalid value []. Must be true or false.", sns.AttrRaw)
+	}
 	stored, err := sns.CheckSubscriptionAttributes(set, current)
 	arn := sns.DeadLetterARN(set)
 	if err != nil || arn == "" {

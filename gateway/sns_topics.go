@@ -112,6 +112,33 @@ func (h *snsHandler) setTopicAttributes(ctx context.Context, c *call, r *sns.Set
 	return &api.Nothing{}, err
 }
 
+// addPermission serves AddPermission, which adds a statement to the topic's Policy.
+//
+// Limits: an unused label; 100 statements and 30 KiB. Divergence: accounts are not looked up.
+func (h *snsHandler) addPermission(ctx context.Context, c *call, r *sns.PermissionRequest) (*api.Nothing, error) {
+	return h.changePolicy(ctx, c, r.TopicARN, func(t *sns.Topic) (string, error) { return t.AddPermission(r) })
+}
+
+// removePermission serves RemovePermission. It succeeds if no statement has the label.
+func (h *snsHandler) removePermission(ctx context.Context, c *call, r *sns.PermissionRequest) (*api.Nothing, error) {
+	return h.changePolicy(ctx, c, r.TopicARN, func(t *sns.Topic) (string, error) { return t.RemovePermission(r.Label) })
+}
+
+func (h *snsHandler) changePolicy(ctx context.Context, c *call, arn string, change func(*sns.Topic) (string, error)) (*api.Nothing, error) {
+	name, err := h.topicName(c, "TopicArn", arn)
+	if err != nil {
+		return nil, err
+	}
+	_, err = h.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
+		policy, err := change(h.describeTopic(&t))
+		if err != nil || policy == t.Attributes[sns.AttrPolicy] {
+			return nil, err
+		}
+		return map[string]string{sns.AttrPolicy: policy}, nil
+	})
+	return &api.Nothing{}, err
+}
+
 // listTopics serves ListTopics. With authentication, only the topics that the caller may use are listed.
 func (h *snsHandler) listTopics(ctx context.Context, c *call, r *sns.ListRequest) (*sns.TopicList, error) {
 	after, err := sns.ParseToken(r.NextToken)

@@ -16,9 +16,10 @@ const (
 // PublishBatch.
 func Actions() []string {
 	return []string{
-		"sns:CreateTopic", "sns:DeleteTopic", "sns:GetSubscriptionAttributes", "sns:GetTopicAttributes", "sns:ListSubscriptions",
-		"sns:ListSubscriptionsByTopic", "sns:ListTagsForResource", "sns:ListTopics", "sns:Publish", "sns:SetSubscriptionAttributes",
-		"sns:SetTopicAttributes", "sns:Subscribe", "sns:TagResource", "sns:Unsubscribe", "sns:UntagResource",
+		"sns:AddPermission", "sns:CreateTopic", "sns:DeleteTopic", "sns:GetSubscriptionAttributes", "sns:GetTopicAttributes",
+		"sns:ListSubscriptions", "sns:ListSubscriptionsByTopic", "sns:ListTagsForResource", "sns:ListTopics", "sns:Publish",
+		"sns:RemovePermission", "sns:SetSubscriptionAttributes", "sns:SetTopicAttributes", "sns:Subscribe", "sns:TagResource",
+		"sns:Unsubscribe", "sns:UntagResource",
 	}
 }
 
@@ -27,8 +28,6 @@ func Actions() []string {
 func UnknownAction(name string) error {
 	reason := "This server delivers only to SQS queues."
 	switch {
-	case name == "AddPermission", name == "RemovePermission":
-		reason = "Topic policies are not enforced; restrict the access keys instead."
 	case name == "GetDataProtectionPolicy", name == "PutDataProtectionPolicy":
 		reason = "This server has no message data protection."
 	case name == "ConfirmSubscription":

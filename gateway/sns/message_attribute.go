@@ -67,7 +67,7 @@ func checkAttributeValue(a *api.Attribute) error {
 	case a.DataType == "":
 		return Errorf(ValidationError, "1 validation error detected: Value null at 'messageAttributes.%s.member.dataType' failed to satisfy constraint: "+
 			"Member must not be null", a.Name)
-	case transport != field && transport != "Number", strings.HasSuffix(a.DataType, "."),
+	case transport != field && transport != "Number", a.DataType == transport+".",
 		len(a.DataType) > api.MaxAttributeNameLength, !codec.ValidBody([]byte(a.DataType)):
 		return Errorf(ParameterValueInvalid, "The message attribute '%s' has an invalid message attribute type, "+
 			"the set of supported type prefixes is Binary, Number, and String.", a.Name)

@@ -1,7 +1,6 @@
 package sns
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"strings"
@@ -75,34 +74,23 @@ func checkMessageID(parameter string, id api.Text) error {
 }
 
 // selectBody returns the "sqs" entry of a message with MessageStructure json, or else its "default"
-// entry. Entries that are not strings are ignored.
+// entry. Entries that are not strings are ignored. Of a repeated key, the last entry counts.
 func selectBody(message []byte) ([]byte, error) {
-	malformed := func() error { return Invalid("Message Structure - JSON message body failed to parse") }
-	d := json.NewDecoder(bytes.NewReader(message))
-	if open, err := d.Token(); err != nil || open != json.Delim('{') || !json.Valid(message) || !utf8.Valid(message) {
-		return nil, malformed()
+	var entries map[string]json.RawMessage
+	if json.Unmarshal(message, &entries) != nil || entries == nil || !utf8.Valid(message) {
+		return nil, Invalid("Message Structure - JSON message body failed to parse")
 	}
-	entries := map[string]*string{} // nil for an entry that is ignored
-	for d.More() {
-		token, err := d.Token()
-		var value json.RawMessage
-		if err != nil || d.Decode(&value) != nil {
-			return nil, malformed()
+	text := func(key string) (s *string) {
+		if json.Unmarshal(entries[key], &s) != nil {
+			return nil
 		}
-		key, _ := token.(string) // the keys of a valid object are strings
-		if _, twice := entries[key]; twice {
-			return nil, Invalid("Message Structure - Duplicate key %.256s in JSON message body", key)
-		}
-		var text *string
-		if (key == Protocol || key == "default") && json.Unmarshal(value, &text) != nil {
-			text = nil
-		}
-		entries[key] = text
+		return s
 	}
-	if entries["default"] == nil {
+	fallback := text("default")
+	if fallback == nil {
 		return nil, Invalid("Message Structure - No default entry in JSON message body")
 	}
-	return []byte(*cmp.Or(entries[Protocol], entries["default"])), nil
+	return []byte(*cmp.Or(text(Protocol), fallback)), nil
 }
 
 // CheckBatch checks the number, the IDs and the total size of the entries of a PublishBatch.

@@ -33,6 +33,12 @@ type UntagRequest struct {
 	Keys []string
 }
 
+// PermissionRequest is the request of AddPermission or RemovePermission. Only the first has accounts and actions.
+type PermissionRequest struct {
+	TopicARN, Label   string
+	Accounts, Actions []string
+}
+
 // SubscribeRequest is the request of Subscribe.
 type SubscribeRequest struct {
 	TopicARN, Protocol, Endpoint string

@@ -1,7 +1,6 @@
 package sns
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -160,24 +159,11 @@ func (t *Topic) CheckRepeat(r *CreateTopicRequest, stored map[string]string) err
 func (t *Topic) Describe(subscriptions int) map[string]string {
 	defaults := map[string]string{
 		"TopicArn": t.ARN, "Owner": t.Owner, AttrDisplayName: "", AttrPolicy: t.defaultPolicy(),
-		"EffectiveDeliveryPolicy": cmp.Or(t.Attributes[AttrDeliveryPolicy], defaultDeliveryPolicy),
+		"EffectiveDeliveryPolicy": effectiveDeliveryPolicy(t.Attributes[AttrDeliveryPolicy]),
 		"SubscriptionsConfirmed":  strconv.Itoa(subscriptions), "SubscriptionsPending": "0", "SubscriptionsDeleted": "0",
 	}
 	if IsFIFO(t.ARN) {
 		defaults[AttrFifoTopic], defaults[AttrContentBased] = "true", "false"
 	}
 	return merged(defaults, t.Attributes)
-}
-
-// defaultDeliveryPolicy is AWS's default. It applies only to HTTP endpoints.
-const defaultDeliveryPolicy = `{"http":{"defaultHealthyRetryPolicy":{"minDelayTarget":20,"maxDelayTarget":20,"numRetries":3,"numMaxDelayRetries":0,` +
-	`"numNoDelayRetries":0,"numMinDelayRetries":0,"backoffFunction":"linear"},"disableSubscriptionOverrides":false,` +
-	`"defaultRequestPolicy":{"headerContentType":"text/plain; charset=UTF-8"}}}`
-
-// defaultPolicy returns the Policy that AWS gives a new topic. Terraform fails to read a topic without one.
-func (t *Topic) defaultPolicy() string {
-	return `{"Version":"2008-10-17","Id":"__default_policy_ID","Statement":[{"Sid":"__default_statement_ID","Effect":"Allow","Principal":{"AWS":"*"},` +
-		`"Action":["SNS:GetTopicAttributes","SNS:SetTopicAttributes","SNS:AddPermission","SNS:RemovePermission","SNS:DeleteTopic","SNS:Subscribe",` +
-		`"SNS:ListSubscriptionsByTopic","SNS:Publish"],"Resource":` + strconv.Quote(t.ARN) +
-		`,"Condition":{"StringEquals":{"AWS:SourceOwner":` + strconv.Quote(t.Owner) + `}}}]}`
 }

@@ -67,6 +67,16 @@ func UntagResource(f *query.Form, r *sns.UntagRequest) (err error) {
 	return err
 }
 
+// Permission decodes the request of AddPermission or RemovePermission.
+func Permission(f *query.Form, r *sns.PermissionRequest) (err error) {
+	r.TopicARN, r.Label = f.Get("TopicArn"), f.Get("Label")
+	if r.Accounts, err = f.Strings("AWSAccountId"); err != nil {
+		return err
+	}
+	r.Actions, err = f.Strings("ActionName")
+	return err
+}
+
 // Subscribe decodes the request of that action.
 func Subscribe(f *query.Form, r *sns.SubscribeRequest) (err error) {
 	r.TopicARN, r.Protocol, r.Endpoint = f.Get("TopicArn"), f.Get("Protocol"), f.Get("Endpoint")
