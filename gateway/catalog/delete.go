@@ -66,6 +66,10 @@ func (c *Catalog) delete(ctx context.Context, e entry) (Queue, error) {
 	if c.opts.Deleting != nil {
 		c.opts.Deleting(ctx)
 	}
+	defer c.releaseRetention(ctx, &o.entry)
+	if o.entry.onlyCursor() {
+		return o.entry.Queue, nil
+	}
 	// A gateway that has set a marker may still be dropping the topic. The name then stays reserved
 	// until finishDelete takes over.
 	marked := false

@@ -42,15 +42,15 @@ func (c *Catalog) Trouble(name string) error {
 	return nil
 }
 
-// entriesOn returns the queues, SNS topics and subscriptions that use the topic at an absolute path.
+// entriesOn returns the queues, SNS topics and subscriptions that have a consumer on the topic at an absolute path.
 func (c *Catalog) entriesOn(topic string) (list []entry) {
 	base := c.names.name(topic)
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, names := range [][]string{{base}, c.state.list(base+"@", "", len(c.state.sorted)), c.state.sns} {
 		for _, name := range names {
-			if c.state.queues[name].Topic == topic {
-				list = append(list, c.state.queues[name])
+			if e := c.state.queues[name]; e.Topic == topic && !e.onlyCursor() {
+				list = append(list, e)
 			}
 		}
 	}

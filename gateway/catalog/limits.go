@@ -107,10 +107,10 @@ func (c *Catalog) SetLimits(l Limits) {
 	c.limits.Store(&l)
 }
 
-// noteFreed calls Options.PathsFreed if the record completes the deletion of a queue. A rollback
+// noteFreed calls Options.PathsFreed if the record completes a deletion or a conversion. A rollback
 // does not count: it frees only what the failed attempt took.
 func (c *Catalog) noteFreed(r *record, o *outcome) {
-	if c.opts.PathsFreed != nil && o.verdict == applied && o.entry.bound && (r.Op == opDeleted || r.Op == opReleased) {
+	if c.opts.PathsFreed != nil && o.verdict == applied && o.entry.bound && (r.Op == opDeleted || r.Op == opReleased || r.Op == opRetired) {
 		c.opts.PathsFreed()
 	}
 }

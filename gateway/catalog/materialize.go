@@ -21,6 +21,9 @@ func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
 // materializeFrom is materialize. isNew means that the caller has just written the queue's create
 // record, so that the describe calls that would find nothing can be skipped.
 func (c *Catalog) materializeFrom(ctx context.Context, e entry, isNew bool) (entry, error) {
+	if e.onlyCursor() {
+		return c.bindCursor(ctx, e)
+	}
 	if err := c.awaitDrops(ctx, e); err != nil {
 		return entry{}, err
 	}
@@ -89,7 +92,7 @@ func (c *Catalog) beginState(ctx context.Context, e entry, isNew bool) (await fu
 // createState creates the journal. A failure is ErrUnavailable, because the client's request
 // cannot be its cause, unless the database has no room.
 func (c *Catalog) createState(ctx context.Context, e entry) error {
-	if c.opts.CreateState == nil || e.isSNSTopic() && !e.FIFO { // nothing reads with a standard SNS topic's own consumer
+	if c.opts.CreateState == nil || e.isSNSTopic() && !e.FIFO && !c.SNS().Upgraded() { // only cursors need that journal
 		return nil
 	}
 	err := withRetry(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })

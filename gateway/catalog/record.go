@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // formatVersion is the version of the records this code writes. FORMAT.md
@@ -25,6 +27,8 @@ const (
 	opForget    op = "forget"    // the topic or consumer was dropped externally
 	opReleasing op = "releasing" // a forgotten queue can no longer be recalled
 	opReleased  op = "released"  // the journal of a forgotten queue has been removed
+	opStage     op = "stage"     // a subscription enters its next stage
+	opRetired   op = "retired"   // the consumer and the journal of a converted subscription have been removed
 	opTask      op = "task"      // a move task starts
 	opProgress  op = "progress"  // the task's owner reports progress
 	opCancel    op = "cancel"    // cancellation of the task is requested
@@ -75,6 +79,9 @@ type record struct {
 	Tags map[string]string `json:"tags,omitempty"`
 	// SNS of create and discard is set for an SNS topic or subscription.
 	SNS *snsFacts `json:"sns,omitempty"`
+	// Stage and Cut of stage: see snsentry.Delivery.
+	Stage snsentry.Stage  `json:"stage,omitempty"`
+	Cut   map[int64]int64 `json:"cut,omitempty"`
 
 	// Deployment of settings and snapshot. Replaces of settings is set if the record changes them.
 	Deployment *Deployment `json:"deployment,omitempty"`
@@ -155,9 +162,12 @@ func decodeRecord(b []byte) (record, error) {
 		if r.Upto < 0 || r.Part < 0 || r.Parts < 0 || r.Parts > maxParts || r.Part >= max(r.Parts, 1) {
 			return record{}, fmt.Errorf("%w: part %d of %d of a snapshot", errUnknownRecord, r.Part, r.Parts)
 		}
-	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opReleasing, opReleased:
+	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opReleasing, opReleased, opStage, opRetired:
 		if r.Name == "" || r.Incarnation == 0 {
 			return record{}, fmt.Errorf("%w: %s without a queue", errUnknownRecord, r.Op)
+		}
+		if r.Stage > snsentry.Cursor {
+			return record{}, fmt.Errorf("%w: %v", errUnknownRecord, r.Stage)
 		}
 	case opTask, opProgress, opCancel:
 		if r.Name == "" || r.Incarnation == 0 || r.Task == nil || r.Task.ID == "" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -17,22 +18,30 @@ import (
 // need is what one entry requires of its topic.
 type need struct {
 	consumer string
-	// unread is how long the messages that the consumer has not committed must stay. asked means that
-	// a client has set MessageRetentionPeriod.
-	unread time.Duration
-	asked  bool
+	// unread is how long the messages that the consumer has not committed must stay. least is what
+	// suffices if the server allows no more: a day, unless a client has set MessageRetentionPeriod.
+	unread, least time.Duration
 	// binding means that the topic may be changed to provide unread. That is not so for another
 	// application's topic, unless a client has asked.
 	binding bool
 	// all is how long every message must stay, by YdbTopicRetentionSeconds; 0 if that is not set.
 	all time.Duration
+	// base is the retention period that the topic returns to when its subscriptions no longer need a
+	// longer one. It is 0 unless the entry is an SNS topic that has created its topic.
+	base time.Duration
 }
 
 // needOf returns the need of an entry with the settings s.
 func needOf(e *entry, s settings) need {
-	n := need{consumer: e.Consumer, unread: s.availability, asked: s.retentionAsked, binding: s.retentionAsked || e.IDSalt != 0}
+	n := need{consumer: e.Consumer, unread: s.availability, binding: s.retentionAsked || e.IDSalt != 0}
 	if e.isSNSTopic() {
 		n.unread = snsTopicAvailability
+		if e.ownsTopic() {
+			n.base = s.topicRetention
+		}
+	}
+	if n.least = n.unread; !s.retentionAsked {
+		n.least = min(n.unread, leastRetention)
 	}
 	if _, ok := e.Attributes[attrTopicRetention]; ok {
 		n.all = s.topicRetention
@@ -40,13 +49,19 @@ func needOf(e *entry, s settings) need {
 	return n
 }
 
-// periods returns the retention periods that meet the need without an availability period, best
-// first. A need that no client has asked for makes do with a day if the server allows no more.
-func (n need) periods() []time.Duration {
-	if n.asked || n.unread <= leastRetention {
-		return []time.Duration{n.unread}
-	}
-	return []time.Duration{n.unread, leastRetention}
+// and returns the need of n's consumer if it also retains unread messages for other.
+func (n need) and(other need) need {
+	n.unread, n.least, n.binding = max(n.unread, other.unread), max(n.least, other.least), n.binding || other.binding
+	return n
+}
+
+// periods returns the retention periods that meet the need without an availability period, best first.
+func (n need) periods() []time.Duration { return slices.Compact([]time.Duration{n.unread, n.least}) }
+
+// adjusts reports whether the availability period of the consumer c follows the need. That of an SNS
+// consumer does so even on another application's topic, because the gateway has set it.
+func (n need) adjusts(c *Ydb_Topic.Consumer) bool {
+	return n.binding || snsentry.IsConsumer(n.consumer) && c.GetAvailabilityPeriod().AsDuration() > 0
 }
 
 // keeps returns the ways in which a new topic can meet the need, best first.
@@ -77,7 +92,7 @@ func (p retentionPlan) period() time.Duration { return p.topic.GetRetentionPerio
 func (p retentionPlan) longerAvailability(first string) (changes []*Ydb_Topic.AlterConsumer) {
 	for _, c := range p.topic.GetConsumers() {
 		n := p.needs[c.GetName()]
-		if n.binding && !n.metBy(c) && (c.GetAvailabilityPeriod().AsDuration() > 0 || p.period() < n.unread || n.consumer == first) {
+		if n.adjusts(c) && !n.metBy(c) && (c.GetAvailabilityPeriod().AsDuration() > 0 || p.period() < n.unread || n.consumer == first) {
 			changes = append(changes, alterAvailability(n.consumer, n.unread))
 		}
 	}
@@ -100,7 +115,7 @@ func (p retentionPlan) longerPeriods() (periods []time.Duration) {
 func (p retentionPlan) satisfies(consumer string) bool {
 	n := p.needs[consumer]
 	// A topic with a storage limit removes messages by size alone, whatever its period.
-	long := n.metBy(consumerOf(p.topic, consumer)) || p.topic.GetRetentionStorageMb() > 0 || p.period() >= slices.Min(n.periods())
+	long := n.metBy(consumerOf(p.topic, consumer)) || p.topic.GetRetentionStorageMb() > 0 || p.period() >= n.least
 	return p.period() >= n.all && (long || !n.binding)
 }
 

@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -49,8 +51,12 @@ func (e *entry) isOn(t *Ydb_Topic.DescribeTopicResult) bool {
 	return consumerOf(t, e.Consumer) != nil && ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))
 }
 
+// needOf returns the need of e, which for an SNS topic includes those of its cursors.
 func (c *Catalog) needOf(e *entry) (need, error) {
 	s, err := settingsOf(e.Attributes, c.opts.TopicRetention)
+	if e.isSNSTopic() {
+		return c.withCursors(needOf(e, s), e, func(*entry) bool { return true }), err
+	}
 	return needOf(e, s), err
 }
 
@@ -138,14 +144,20 @@ func (c *Catalog) lowerRetention(ctx context.Context, e *entry, own need) error 
 	recheck := false
 	err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
 		req := &Ydb_Topic.AlterTopicRequest{Path: e.Topic}
-		if own.binding && consumerOf(p.topic, e.Consumer).GetAvailabilityPeriod().AsDuration() > own.unread {
+		consumer := consumerOf(p.topic, e.Consumer)
+		availability := consumer.GetAvailabilityPeriod().AsDuration()
+		if own.adjusts(consumer) && availability > own.unread {
 			req.AlterConsumers = []*Ydb_Topic.AlterConsumer{alterAvailability(e.Consumer, own.unread)}
 		}
-		if period := p.shortestPeriod(); own.all > 0 && period < p.period() {
+		floor := own.all
+		if floor == 0 && availability == 0 { // the period was raised in place of an availability period
+			floor = own.base
+		}
+		if period := max(floor, p.shortestPeriod()); floor > 0 && period < p.period() {
 			req.SetRetentionPeriod = durationpb.New(period)
 		}
 		if req.AlterConsumers == nil && req.SetRetentionPeriod == nil {
-			recheck = len(p.longerPeriods()) > 0
+			recheck = len(p.longerPeriods()) > 0 || availability > 0 && availability < own.unread
 			return nil
 		}
 		recheck = true
@@ -184,20 +196,32 @@ func (c *Catalog) restoreRetention(ctx context.Context, name string) error {
 // unchecked holds when the first and the last change of an entry were read since its topic was checked.
 type unchecked struct{ first, last time.Time }
 
-// noteRetention schedules a check for each changed entry that sets a retention period. c.mu is held.
+// noteRetention schedules a check for each changed entry that sets a retention period, and for the SNS
+// topic of each changed cursor. c.mu is held.
 func (c *Catalog) noteRetention(changes []change) {
 	for i := range changes {
 		q := &changes[i].queue
 		if changes[i].deleted {
 			delete(c.unchecked, q.Name)
 		} else if q.Attributes[attrRetention] != "" || q.Attributes[attrTopicRetention] != "" {
-			u, ok := c.unchecked[q.Name]
-			if u.last = time.Now(); !ok {
-				u.first = u.last
+			if e := c.state.queues[q.Name]; e.stage() != snsentry.Cursor {
+				c.scheduleRecheck(q.Name)
 			}
-			c.unchecked[q.Name] = u
+		}
+		if _, queue := snsentry.Split(q.Name); queue != "" {
+			if e := c.state.queues[q.Name]; changes[i].deleted || e.stage() >= snsentry.Frozen {
+				c.scheduleRecheck(topicEntryOf(q.Name))
+			}
 		}
 	}
+}
+
+func (c *Catalog) scheduleRecheck(name string) {
+	u, ok := c.unchecked[name]
+	if u.last = time.Now(); !ok {
+		u.first = u.last
+	}
+	c.unchecked[name] = u
 }
 
 // recheckRetention restores the retention of the topics whose entries have changed, newest first.
@@ -216,6 +240,9 @@ func (c *Catalog) recheckRetention(ctx context.Context) (failed []error) {
 	names := slices.SortedFunc(maps.Keys(due), func(a, b string) int { return due[b].first.Compare(due[a].first) })
 	for _, name := range names[:min(len(names), rechecksPerScan)] {
 		err := c.restoreRetention(ctx, name)
+		if err == nil && strings.HasPrefix(name, snsentry.Topics) {
+			err = c.fitRetention(ctx, name)
+		}
 		if failed = add(failed, err); ctx.Err() != nil {
 			break
 		}

@@ -45,6 +45,9 @@ func withAndWithoutAvailability(t *testing.T, test func(*testing.T, *server)) {
 	onProfiles(t, test, topicd.ProfileNewest, topicd.Profile251)
 }
 
+// notUpgraded gives every new subscription a consumer of its own.
+func notUpgraded(o *catalog.Options) { o.Upgraded = func() bool { return false } }
+
 func (s *server) must(err error) {
 	s.t.Helper()
 	if err != nil {
@@ -110,7 +113,7 @@ func (s *server) once(method, path string, fault topicd.Fault) {
 
 func TestTopicRetentionSparesUnreadMessages(t *testing.T) {
 	onProfiles(t, func(_ *testing.T, s *server) {
-		c, _ := s.gateway(nil)
+		c, _ := s.gateway(notUpgraded)
 		q := s.createWith(c, "q", nil)
 		topic := s.createWith(c, snsentry.Topic("t"), nil)
 		sub := s.createWith(c, snsentry.Subscription("t", "q"), nil)

@@ -52,7 +52,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress made) error {
 	}
 	// The record leaves the journal to the scans in case this gateway cannot remove it, and lets
 	// the queue return in case another gateway has just completed it.
-	left := c.opts.CreateState != nil && e.OwnJournal
+	left := c.opts.CreateState != nil && e.OwnJournal && !e.onlyCursor()
 	o, err := c.write(ctx, record{
 		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: left, Recall: left,
 	})

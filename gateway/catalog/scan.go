@@ -100,7 +100,7 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 	}
 	failed = add(w.addChangefeeds(ctx, topics), w.addSNSTopics(ctx, topics))
 	return slices.Concat(failed, w.finishDeletes(ctx), w.checkKnown(ctx, topics), w.adoptNew(ctx, topics), w.c.removeForgotten(ctx),
-		w.c.recheckRetention(ctx), w.removeMarkers(ctx))
+		w.retireAll(ctx), w.c.recheckRetention(ctx), w.removeMarkers(ctx))
 }
 
 // topics returns every topic under the queue root, with its identity if the listing reports one.
@@ -206,6 +206,9 @@ func (w *scanner) checkKnown(ctx context.Context, topics map[string]string) (fai
 	var doubtful []string
 	for name, e := range w.c.state.queues {
 		identity, listed := topics[e.Topic]
+		if e.stage() == snsentry.Cursor { // the check of its SNS topic covers it
+			identity, listed = e.TopicCreated, true
+		}
 		_, missing := w.c.missing[name]
 		if _, hidden := w.c.hidden[name]; hidden || missing || !e.bound || !listed || !ydb.SameTopic(identity, e.TopicCreated) {
 			doubtful = append(doubtful, name)

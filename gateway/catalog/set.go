@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // SetAttributes changes attributes of the queue; an empty value removes an attribute. If the change
@@ -66,19 +68,10 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 	defer release()
 	_, setsUnread := set[attrRetention]
 	_, setsAll := set[attrTopicRetention]
-	// needWith returns the need of e with these attributes. Removing YdbTopicRetentionSeconds asks for the default.
-	needWith := func(attributes map[string]string) need {
-		changed := e
-		changed.Attributes = attributes
-		s, _ := settingsOf(attributes, c.opts.TopicRetention) // syncTopic reports invalid ones
-		n := needOf(&changed, s)
-		if setsAll {
-			n.all = s.topicRetention
-		}
-		return n
-	}
 	if setsUnread || setsAll {
-		if err := c.raiseRetention(ctx, &e, needWith(wanted), e.Consumer); rejected(err) {
+		changed := e
+		changed.Attributes = wanted
+		if err := c.retainBeforeSet(ctx, &changed, setsAll); rejected(err) {
 			return entry{}, rejection(err)
 		} else if err != nil {
 			return entry{}, err
@@ -102,9 +95,43 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 	}
 	// Another gateway may have changed the attributes concurrently. The topic follows the log.
 	if err = c.syncTopic(ctx, o.entry, wanted, o.entry.Attributes); err == nil && (setsUnread || setsAll) {
-		err = c.lowerRetention(ctx, &o.entry, needWith(o.entry.Attributes))
+		err = c.retainAfterSet(ctx, &o.entry, setsAll)
 	}
 	return o.entry, err
+}
+
+// needAfterSet returns the need of e. setsAll means that the change sets or removes
+// YdbTopicRetentionSeconds; removing it asks for the default.
+func (c *Catalog) needAfterSet(e *entry, setsAll bool) need {
+	n, _ := c.needOf(e) // syncTopic reports invalid attributes
+	if s, _ := settingsOf(e.Attributes, c.opts.TopicRetention); setsAll {
+		n.all = s.topicRetention
+	}
+	return n
+}
+
+// retainBeforeSet raises the retention for e, which has the attributes that are about to be recorded.
+func (c *Catalog) retainBeforeSet(ctx context.Context, e *entry, setsAll bool) error {
+	if e.stage() >= snsentry.Frozen {
+		if err := c.retainFor(ctx, e); err != nil || e.stage() == snsentry.Cursor {
+			return err
+		}
+	}
+	err := c.raiseRetention(ctx, e, c.needAfterSet(e, setsAll), e.Consumer)
+	if gone(err) && e.isSubscription() { // its conversion may have ended meanwhile
+		if now, _ := c.confirm(ctx, *e); now.stage() == snsentry.Cursor {
+			return c.retainFor(ctx, e)
+		}
+	}
+	return err
+}
+
+// retainAfterSet lowers the retention for e, whose attributes have been recorded.
+func (c *Catalog) retainAfterSet(ctx context.Context, e *entry, setsAll bool) error {
+	if e.stage() >= snsentry.Frozen { // its own consumer is about to be dropped, if it has one
+		return c.fitRetention(ctx, topicEntryOf(e.Name))
+	}
+	return c.lowerRetention(ctx, e, c.needAfterSet(e, setsAll))
 }
 
 // checkLimits checks what a change increases against the limits. Values that it does not increase

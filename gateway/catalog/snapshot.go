@@ -163,7 +163,7 @@ const storedOverhead = 300 // approximate bytes of field names and numbers
 func (q *storedQueue) size() int {
 	n := storedOverhead + len(q.Name)
 	if q.SNS != nil {
-		n += storedOverhead + len(q.SNS.Topic) + 32*len(q.SNS.Start)
+		n += storedOverhead + len(q.SNS.Topic) + 32*(len(q.SNS.Start)+len(q.SNS.Cut))
 	}
 	for _, m := range []map[string]string{q.Attributes, q.Tags} {
 		for key, value := range m {

@@ -24,8 +24,8 @@ type SNS struct{ c *Catalog }
 // SNS returns the entries of SNS topics and subscriptions.
 func (c *Catalog) SNS() SNS { return SNS{c} }
 
-// Watch sets the function that takes the place of Options.OnChange for these entries. It returns a
-// context that ends when Catalog.Run returns.
+// Watch sets the function that takes the place of Options.OnChange for these entries. It is also
+// called when the stage of a subscription changes. Watch returns a context that ends with Catalog.Run.
 func (s SNS) Watch(changed func(q Queue, deleted bool)) context.Context {
 	s.c.snsChanged.Store(&changed)
 	return s.c.running

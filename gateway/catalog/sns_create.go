@@ -16,8 +16,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// maxSubscriptions bounds the subscriptions of an SNS topic. YDB allows 3,000 consumers on a topic,
-// and other applications may need some.
+// maxSubscriptions bounds the subscriptions of an SNS topic, and so the filters that one publication
+// passes through.
 const maxSubscriptions = 1000
 
 // Create is Catalog.Create for an SNS topic or subscription. For a topic, source may name an existing
@@ -136,18 +136,17 @@ func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue
 	if err != nil {
 		return err
 	}
-	if t == nil || !ydb.SameTopic(parent.TopicCreated, ydb.TopicID(t.GetSelf())) {
+	if !parent.isOn(t) {
 		if err := c.SNS().Check(ctx, parent.Name); err != nil {
 			return err
 		}
 		return unavailable(fmt.Errorf("topic %s was missing and exists again", parent.Topic))
 	}
 	r.FIFO, r.IDSalt, r.TopicCreated = parent.FIFO, parent.IDSalt, parent.TopicCreated
-	r.SNS.Topic, r.SNS.Parent, r.SNS.Start = parent.sns.Topic, parent.Incarnation, map[int64]int64{}
-	for _, p := range t.GetPartitions() {
-		if end := p.GetPartitionStats().GetPartitionOffsets().GetEnd(); end > 0 {
-			r.SNS.Start[p.GetPartitionId()] = end
-		}
+	r.SNS.Topic, r.SNS.Parent = parent.sns.Topic, parent.Incarnation
+	if c.SNS().Upgraded() {
+		r.SNS.Stage = snsentry.Cursor
 	}
-	return nil
+	r.SNS.Start, err = partitionEnds(t)
+	return err
 }

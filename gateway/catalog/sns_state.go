@@ -10,12 +10,12 @@ import (
 	snsentry "sqsgate/internal/sns/entry"
 )
 
-// snsTopicAvailability is the availability period of an SNS topic's own consumer. It only has to
-// cover the deduplication window of a FIFO topic; each subscription retains its own backlog.
+// snsTopicAvailability is the availability period of an SNS topic's own consumer while it holds no
+// subscription's cursor. It covers the deduplication window of a FIFO topic.
 const snsTopicAvailability = 10 * time.Minute
 
 // snsFacts is what the entry of an SNS topic or subscription has in addition to a queue's fields.
-// It never changes.
+// It is shared, so a change replaces it.
 type snsFacts struct {
 	// Topic is the path of the YDB topic, relative to the database.
 	Topic    string `json:"topic"`
@@ -29,6 +29,8 @@ type snsFacts struct {
 	// Stage and Cut of a subscription: see snsentry.Delivery.
 	Stage snsentry.Stage  `json:"stage,omitempty"`
 	Cut   map[int64]int64 `json:"cut,omitempty"`
+	// Retiring of a converted subscription means that its consumer and journal may still exist.
+	Retiring bool `json:"retiring,omitempty"`
 }
 
 // isSNSTopic reports whether e is the entry of an SNS topic.
@@ -36,6 +38,46 @@ func (e *entry) isSNSTopic() bool { return e.sns != nil && e.sns.Parent == 0 }
 
 // isSubscription reports whether e is the entry of an SNS subscription.
 func (e *entry) isSubscription() bool { return e.sns != nil && e.sns.Parent != 0 }
+
+// stage returns the stage of a subscription, and OwnConsumer for any other entry.
+func (e *entry) stage() snsentry.Stage {
+	if e.sns == nil {
+		return snsentry.OwnConsumer
+	}
+	return e.sns.Stage
+}
+
+func (e *entry) retiring() bool { return e.sns != nil && e.sns.Retiring }
+
+// onlyCursor reports whether e is a subscription that has nothing on the server: no consumer and no journal.
+func (e *entry) onlyCursor() bool { return e.stage() == snsentry.Cursor && !e.retiring() }
+
+// topicEntryOf returns the name of the entry of a subscription's SNS topic.
+func topicEntryOf(subscription string) string {
+	topic, _ := snsentry.Split(subscription)
+	return snsentry.Topic(topic)
+}
+
+// convert applies a stage or retired record to e, and reports whether it has an effect.
+func (e *entry) convert(r *record) bool {
+	if !e.bound || !e.isSubscription() {
+		return false
+	}
+	facts := *e.sns
+	switch {
+	case r.Op == opRetired && facts.Retiring:
+		facts.Retiring = false
+	case r.Op == opStage && r.Stage == facts.Stage+1:
+		facts.Stage, facts.Retiring = r.Stage, r.Stage == snsentry.Cursor
+		if r.Stage == snsentry.Cut {
+			facts.Cut = r.Cut
+		}
+	default:
+		return false
+	}
+	e.sns = &facts
+	return true
+}
 
 func (f *snsFacts) delivery() snsentry.Delivery {
 	return snsentry.Delivery{Stage: f.Stage, Start: f.Start, Cut: f.Cut}
@@ -65,8 +107,7 @@ func (s *state) orphan(r *record) bool {
 	if r.SNS == nil || r.SNS.Parent == 0 {
 		return false
 	}
-	topic, _ := snsentry.Split(r.Name)
-	return s.queues[snsentry.Topic(topic)].Incarnation != r.SNS.Parent
+	return s.queues[topicEntryOf(r.Name)].Incarnation != r.SNS.Parent
 }
 
 // deleteSubscriptions deletes the subscriptions of an SNS topic that the record at offset removes.
@@ -77,9 +118,7 @@ func (s *state) deleteSubscriptions(offset int64, e *entry) (changes []change) {
 	topic, _ := snsentry.Split(e.Name)
 	for _, name := range listSorted(s.sns, snsentry.SubscriptionsOf(topic), "", len(s.sns)) {
 		sub := s.queues[name]
-		sub.announced = offset
-		s.deleting[name] = sub
-		s.remove(name)
+		s.delete(offset, &sub)
 		changes = append(changes, change{queue: sub.Queue, deleted: true})
 	}
 	return changes

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 const (
@@ -52,5 +54,24 @@ func TestSNSEntriesSurviveChangedSettings(t *testing.T) {
 	e := s.queues[testSubscription]
 	if s.deployment.Consumer != "c2" || !strings.HasSuffix(e.Topic, "sqsgate/sns/t") || e.Consumer != "sqsgate-sns-2" || e.sns.Start[3] != 7 {
 		t.Errorf("settings %v, subscription %+v", s.deployment, e)
+	}
+}
+
+func TestStagesOfASubscription(t *testing.T) {
+	of := func(kind op, stage snsentry.Stage, cut int64) record {
+		return record{Op: kind, Name: testSubscription, Incarnation: 9, Stage: stage, Cut: map[int64]int64{3: cut}}
+	}
+	s := folded(t, snsTopicRecord(1), subscriptionRecord(1), of(opBind, 0, 0),
+		of(opStage, snsentry.Cut, 8), // no stage can be skipped
+		of(opStage, snsentry.Frozen, 0), of(opStage, snsentry.Cut, 10),
+		of(opStage, snsentry.Cut, 11), of(opStage, snsentry.Frozen, 0), // the first record wins
+		of(opStage, snsentry.Cursor, 0),
+		of(opForget, 0, 0)) // a gateway with a stale catalog has missed the consumer
+	if e := s.queues[testSubscription]; e.stage() != snsentry.Cursor || e.sns.Cut[3] != 10 || !e.retiring() {
+		t.Fatalf("subscription %+v", e.sns)
+	}
+	deletion := of(opDelete, 0, 0)
+	if s.apply(100, &deletion); len(s.deleting) != 1 {
+		t.Error("the deletion does not drop the consumer that the conversion has left")
 	}
 }

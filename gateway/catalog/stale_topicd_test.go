@@ -119,7 +119,7 @@ func (s *server) markers() (n int) {
 
 func TestStaleGatewayDeletesOnlyItsIncarnation(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
-		a, _ := s.gateway(nil)
+		a, _ := s.gateway(notUpgraded)
 		name := snsentry.Subscription("t", "q")
 		s.createWith(a, snsentry.Topic("t"), nil)
 		old := s.createWith(a, name, nil)

@@ -68,7 +68,7 @@ const (
 	exists                      // create: an earlier record created the queue; task: a task is active
 	absent                      // the queue, the incarnation or the task does not exist
 	busy                        // create: the previous queue of this name is being deleted; task: too many are active
-	outdated                    // progress, dropping: another gateway's record came first
+	outdated                    // progress, dropping, stage: another gateway's record came first
 )
 
 // outcome is returned to the caller that wrote the record.
@@ -116,7 +116,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return s.advanceDeletion(offset, r), nil
 	case opReleasing, opReleased:
 		return s.release(r), nil
-	case opBind, opSet, opTag, opDelete, opForget, opTask, opProgress, opCancel, opSettings, opSnapshot:
+	case opBind, opSet, opTag, opDelete, opStage, opRetired, opForget, opTask, opProgress, opCancel, opSettings, opSnapshot:
 	}
 	e, ok := s.queues[r.Name]
 	if !ok || e.Incarnation != r.Incarnation {
@@ -134,11 +134,16 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 	case opTag:
 		e.Tags = merged(e.Tags, r.Set, r.Remove)
 	case opDelete:
-		e.announced = offset
-		s.deleting[r.Name] = e
-		s.remove(r.Name)
+		s.delete(offset, &e)
 		return outcome{verdict: applied, entry: e}, append(s.deleteSubscriptions(offset, &e), change{queue: e.Queue, deleted: true})
+	case opStage, opRetired:
+		if !e.convert(r) {
+			return outcome{verdict: outdated, entry: e}, nil
+		}
 	case opForget:
+		if e.bound && e.stage() == snsentry.Cursor { // the writer missed a consumer that is no longer needed
+			return outcome{verdict: outdated, entry: e}, nil
+		}
 		if r.Left && len(s.forgotten) < maxForgotten {
 			s.forgotten[e.Incarnation] = forgotten{entry: e, since: r.Time, recall: r.Recall && e.sns == nil}
 		}
@@ -250,6 +255,14 @@ func (s *state) release(r *record) outcome {
 	return outcome{verdict: applied, entry: f.entry}
 }
 
+// delete removes e for the record at offset, which announces the drop of what e has on the server.
+func (s *state) delete(offset int64, e *entry) {
+	if e.announced = offset; !e.onlyCursor() {
+		s.deleting[e.Name] = *e
+	}
+	s.remove(e.Name)
+}
+
 func (s *state) remove(name string) {
 	s.partitions -= minPartitions(s.queues[name].Attributes)
 	delete(s.queues, name)
@@ -282,7 +295,8 @@ func (s *state) restore(r *record) []change {
 		}
 		s.queues[e.Name] = e
 		before, ok := old[e.Name]
-		if !ok || before.Incarnation != e.Incarnation || !maps.Equal(before.Attributes, e.Attributes) || !maps.Equal(before.Tags, e.Tags) {
+		if !ok || before.Incarnation != e.Incarnation || before.bound != e.bound || before.stage() != e.stage() ||
+			!maps.Equal(before.Attributes, e.Attributes) || !maps.Equal(before.Tags, e.Tags) {
 			changes = append(changes, change{queue: e.Queue})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -34,6 +35,9 @@ func (c *Catalog) Check(ctx context.Context, name string) (Queue, error) {
 // verify reports whether the topic and the consumer of the bound queue e exist. If they do not,
 // it forgets the queue, or returns errMissing while the loss is unconfirmed.
 func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
+	if e.stage() == snsentry.Cursor {
+		return c.verifyCursor(ctx, &e)
+	}
 	t, err := c.server.describe(ctx, e.Topic)
 	if err != nil {
 		return false, err

@@ -9,6 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/internal/retry"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -82,6 +83,10 @@ func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recor
 	data, err := (&record{Op: opDelete, Name: e.Name, Incarnation: e.Incarnation}).encode()
 	if err != nil {
 		return outcome{}, false, err
+	}
+	if e.stage() != snsentry.OwnConsumer { // only the record stops a cursor
+		o, err = c.writeEncoded(ctx, data)
+		return o, err == nil, err
 	}
 	// With a full backlog seq and result are zero, and only the direct drop is left.
 	seq, result, err := c.appender.add(data)

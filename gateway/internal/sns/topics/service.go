@@ -3,7 +3,6 @@ package topics
 import (
 	"context"
 	"log/slog"
-	"math"
 	"sync"
 	"time"
 
@@ -12,11 +11,9 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/internal/ondemand"
-	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
 
@@ -60,7 +57,7 @@ type Service struct {
 	targets *semaphore.Weighted // see lockTargets
 
 	mu   sync.Mutex
-	open map[uint64]*router // the subscriptions that this gateway delivers, by incarnation
+	open map[uint64]*router // the subscriptions whose own consumer is open here, by incarnation
 }
 
 // New returns a Service that delivers the subscriptions in the catalog. Its goroutine ends with
@@ -82,9 +79,7 @@ func New(o Options) *Service {
 func (s *Service) changed(q catalog.Queue, deleted bool) {
 	name, isTopic := NameOf(q.Name)
 	if isTopic && q.FIFO && !deleted { // a new deduplication scope must apply to the next publication
-		for _, sub := range s.subscriptionEntries(name) {
-			s.opts.Consumer.Configure(s.subscriptionSpec(&sub))
-		}
+		s.configureOwnConsumers(name)
 	}
 	if deleted {
 		s.opts.Consumer.Forget(q.Topic, q.Consumer, q.Incarnation)
@@ -111,7 +106,7 @@ func (s *Service) run() {
 		if s.opts.Homes != nil {
 			owners = s.opts.Homes.Changed()
 		}
-		if s.review() == 0 {
+		if s.reviewOwnConsumers() == 0 {
 			return
 		}
 		select {
@@ -121,65 +116,4 @@ func (s *Service) run() {
 		case <-s.life.Done():
 		}
 	}
-}
-
-// review opens the subscriptions that this gateway owns, applies their settings, and returns how many
-// subscriptions there are in all. The Consumer itself closes those that another gateway comes to own.
-func (s *Service) review() int {
-	all := s.entries.List(entry.Subscriptions, "", math.MaxInt)
-	before, open := s.routers(), make(map[uint64]*router)
-	var lost []string
-	for i := range all {
-		q := &all[i]
-		spec := s.subscriptionSpec(q)
-		r := before[q.Incarnation]
-		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
-			if r != nil && s.opts.Consumer.Open(spec) {
-				open[q.Incarnation] = r // it stays open if its ownership returns in time
-			}
-			continue
-		}
-		if r == nil {
-			if r = s.newRouter(q); r == nil {
-				continue
-			}
-		} else if !s.opts.Consumer.Open(spec) {
-			lost = append(lost, q.Name)
-		}
-		open[q.Incarnation], spec.Relay = r, r
-		s.opts.Consumer.Queue(spec)
-	}
-	s.mu.Lock()
-	s.open = open
-	s.mu.Unlock()
-	for incarnation, r := range before {
-		if _, ok := r.entry(); !ok { // the last review may have opened it after its deletion
-			s.opts.Consumer.Forget(r.created.Topic, r.created.Consumer, incarnation)
-		}
-	}
-	ctx, cancel := context.WithTimeout(s.life, lookupTimeout)
-	defer cancel()
-	for _, name := range lost {
-		_ = s.entries.Check(ctx, name) // it logs a loss, and removes the subscription once that is confirmed
-	}
-	return len(all)
-}
-
-// routers returns the open subscriptions. The map must not be modified.
-func (s *Service) routers() map[uint64]*router {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.open
-}
-
-// subscriptionSpec returns the shared consumer of a subscription, without its router.
-func (s *Service) subscriptionSpec(q *catalog.Queue) consumer.Spec {
-	name, _ := entry.Split(q.Name)
-	parent, _, _ := s.entries.Look(entry.Topic(name))
-	topic := topicOf(parent)
-	return specOf(q, consumer.Settings{
-		Retention:     time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second,
-		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised,
-		DeduplicationPerGroup: topic.perGroup(),
-	})
 }

@@ -1,0 +1,82 @@
+package catalog
+
+import (
+	"context"
+	"log/slog"
+
+	snsentry "sqsgate/internal/sns/entry"
+)
+
+// From the stage Frozen on, an SNS topic's own consumer retains publications for a subscription. The
+// consumer's need is therefore the longest need of those subscriptions.
+
+// withCursors adds the needs of the subscriptions that the consumer of an SNS topic serves to n, if
+// they satisfy counts.
+func (c *Catalog) withCursors(n need, topic *entry, counts func(sub *entry) bool) need {
+	name, _ := snsentry.Split(topic.Name)
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	var sub entry
+	for _, name := range listSorted(c.state.sns, snsentry.SubscriptionsOf(name), "", len(c.state.sns)) {
+		if sub = c.state.queues[name]; sub.stage() >= snsentry.Frozen && counts(&sub) {
+			s, _ := settingsOf(sub.Attributes, c.opts.TopicRetention) // they were valid when they were recorded
+			n = n.and(needOf(&sub, s))
+		}
+	}
+	return n
+}
+
+// retainFor makes the consumer of the SNS topic retain publications for the subscription sub, whose
+// attributes and stage need not be recorded yet. It makes no call if it does so for another one already.
+func (c *Catalog) retainFor(ctx context.Context, sub *entry) error {
+	topic, ok := c.parentOf(sub)
+	if !ok {
+		return ErrNotFound
+	}
+	wanted, err := c.needOf(sub)
+	if err != nil {
+		return err
+	}
+	s, err := settingsOf(topic.Attributes, c.opts.TopicRetention)
+	if err != nil {
+		return err
+	}
+	provided := c.withCursors(needOf(&topic, s), &topic, func(other *entry) bool { return other.bound })
+	if provided.and(wanted) == provided {
+		return nil
+	}
+	return c.raiseRetention(ctx, &topic, provided.and(wanted), "")
+}
+
+// fitRetention shortens the retention of the SNS topic with this entry name to what its subscriptions
+// need now. It also restores what a concurrent call has shortened.
+func (c *Catalog) fitRetention(ctx context.Context, name string) error {
+	topic, ok := c.known(name)
+	if !ok || !topic.bound || !c.SNS().Upgraded() {
+		return nil
+	}
+	own, err := c.needOf(&topic)
+	if err == nil {
+		err = c.lowerRetention(ctx, &topic, own)
+	}
+	if gone(err) {
+		return nil
+	}
+	return err
+}
+
+// releaseRetention is fitRetention after the deletion of e, if that is a subscription whose need
+// exceeded those of the others. A scan repeats it after a failure.
+func (c *Catalog) releaseRetention(ctx context.Context, e *entry) {
+	if !e.isSubscription() {
+		return
+	}
+	topic, ok := c.parentOf(e)
+	left, _ := c.needOf(&topic)
+	if had, _ := c.needOf(e); !ok || had.unread <= left.unread {
+		return
+	}
+	if err := c.fitRetention(ctx, topic.Name); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot shorten the retention of a topic", slog.String("topic", e.Topic), slog.Any("error", err))
+	}
+}

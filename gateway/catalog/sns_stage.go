@@ -1,0 +1,174 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	snsentry "sqsgate/internal/sns/entry"
+)
+
+// Upgraded reports whether subscriptions may have another stage than OwnConsumer; see Options.Upgraded.
+func (s SNS) Upgraded() bool {
+	return snsentry.CursorsEnabled && (s.c.opts.Upgraded == nil || s.c.opts.Upgraded())
+}
+
+var errNotUpgraded = errors.New("gateways of an earlier version can still join the deployment")
+
+// Freeze moves the subscription q from the stage OwnConsumer to Frozen, after it has made the topic's
+// own consumer retain publications for it. Like RecordCut and EndConversion, it does nothing at any
+// other stage, and returns ErrNotFound if q has been deleted.
+func (s SNS) Freeze(ctx context.Context, q Queue) error {
+	e, due, err := s.c.atStage(q, snsentry.OwnConsumer)
+	if !due {
+		return err
+	}
+	if !s.Upgraded() {
+		return unavailable(errNotUpgraded)
+	}
+	if err := s.c.retainFor(ctx, &e); err != nil {
+		return err
+	}
+	return s.c.advance(ctx, &e, snsentry.Frozen, nil)
+}
+
+// RecordCut records the current ends of the partitions as the cut of the frozen subscription q. seen
+// lists the partitions that the caller knows of, because a description from a cache may lack new ones.
+func (s SNS) RecordCut(ctx context.Context, q Queue, seen []int64) error {
+	e, due, err := s.c.atStage(q, snsentry.Frozen)
+	if !due {
+		return err
+	}
+	t, err := s.c.server.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: e.Topic, IncludeStats: true})
+	if err != nil {
+		return err
+	}
+	if !e.isOn(t) {
+		return unavailable(fmt.Errorf("topic %s or its consumer %s is missing", e.Topic, e.Consumer))
+	}
+	for _, id := range seen {
+		if !slices.ContainsFunc(t.GetPartitions(), func(p *Ydb_Topic.DescribeTopicResult_PartitionInfo) bool { return p.GetPartitionId() == id }) {
+			return unavailable(fmt.Errorf("the description of topic %s lacks partition %d", e.Topic, id))
+		}
+	}
+	cut, err := partitionEnds(t)
+	if err != nil {
+		return err
+	}
+	return s.c.advance(ctx, &e, snsentry.Cut, cut)
+}
+
+// EndConversion moves the subscription q from the stage Cut to Cursor, and drops its consumer and
+// journal. Everything below the cut must be finished durably. If only the drop fails, a scan repeats it.
+func (s SNS) EndConversion(ctx context.Context, q Queue) error {
+	e, due, err := s.c.atStage(q, snsentry.Cut)
+	if due {
+		err = s.c.advance(ctx, &e, snsentry.Cursor, nil)
+	}
+	if err != nil {
+		return err
+	}
+	return s.c.retire(ctx, q.Name)
+}
+
+// atStage returns the subscription q from memory, and reports whether it has the stage.
+func (c *Catalog) atStage(q Queue, stage snsentry.Stage) (e entry, is bool, err error) {
+	e, ok := c.known(q.Name)
+	if !ok || e.Incarnation != q.Incarnation || !e.isSubscription() {
+		return entry{}, false, ErrNotFound
+	}
+	return e, e.stage() == stage, nil
+}
+
+// advance records the next stage of e. It also succeeds if another gateway's record came first.
+func (c *Catalog) advance(ctx context.Context, e *entry, stage snsentry.Stage, cut map[int64]int64) error {
+	o, err := c.write(ctx, record{Op: opStage, Name: e.Name, Incarnation: e.Incarnation, Stage: stage, Cut: cut})
+	if err == nil && o.verdict == absent {
+		return ErrNotFound
+	}
+	return err
+}
+
+// retire drops the consumer and the journal that a converted subscription has left. That needs no
+// announcement: both names are unique to the subscription, and its stage never changes again.
+func (c *Catalog) retire(ctx context.Context, name string) error {
+	e, ok := c.known(name)
+	if !ok || !e.retiring() {
+		return nil
+	}
+	err := withRetry(ctx, func() error { return c.dropOnce(ctx, e, true) })
+	if err == nil {
+		err = c.removeState(ctx, e)
+	}
+	if err == nil {
+		_, err = c.write(ctx, record{Op: opRetired, Name: e.Name, Incarnation: e.Incarnation})
+	}
+	if err != nil {
+		return fmt.Errorf("removing the consumer and the journal of the converted subscription %s: %w", name, err)
+	}
+	return nil
+}
+
+// retireAll completes the conversions that a gateway has left unfinished after their last stage.
+func (w *scanner) retireAll(ctx context.Context) (failed []error) {
+	w.c.mu.RLock()
+	left := slices.DeleteFunc(slices.Clone(w.c.state.sns), func(name string) bool {
+		e := w.c.state.queues[name]
+		return !e.retiring()
+	})
+	w.c.mu.RUnlock()
+	for _, name := range left {
+		if failed = add(failed, w.c.retire(ctx, name)); ctx.Err() != nil {
+			break
+		}
+	}
+	return failed
+}
+
+// partitionEnds returns the end offsets above 0 of a topic that was described with statistics.
+func partitionEnds(t *Ydb_Topic.DescribeTopicResult) (map[int64]int64, error) {
+	ends := map[int64]int64{}
+	for _, p := range t.GetPartitions() {
+		if p.GetPartitionStats() == nil {
+			return nil, unavailable(fmt.Errorf("the server did not report the offsets of partition %d", p.GetPartitionId()))
+		}
+		if end := p.GetPartitionStats().GetPartitionOffsets().GetEnd(); end > 0 {
+			ends[p.GetPartitionId()] = end
+		}
+	}
+	return ends, nil
+}
+
+// bindCursor is materialize for a subscription of the stage Cursor, which only needs retention.
+func (c *Catalog) bindCursor(ctx context.Context, e entry) (entry, error) {
+	if err := c.retainFor(ctx, &e); rejected(err) {
+		return c.rollBack(ctx, e, err, madeNothing)
+	} else if err != nil {
+		return entry{}, err
+	}
+	o, err := c.write(ctx, record{Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: e.TopicCreated})
+	if err == nil && o.verdict != applied {
+		err = ErrNotFound
+	}
+	return o.entry, err
+}
+
+// verifyCursor is verify for a subscription of the stage Cursor, which lives as long as its SNS topic.
+func (c *Catalog) verifyCursor(ctx context.Context, e *entry) (bool, error) {
+	c.noteHidden(ctx, *e, false)
+	c.clearMisses(e.Name)
+	topic, ok := c.parentOf(e)
+	if !ok {
+		return false, nil
+	}
+	return c.verify(ctx, topic)
+}
+
+// parentOf returns the SNS topic of a subscription, unless it has been deleted.
+func (c *Catalog) parentOf(sub *entry) (entry, bool) {
+	topic, ok := c.known(topicEntryOf(sub.Name))
+	return topic, ok && topic.Incarnation == sub.sns.Parent
+}

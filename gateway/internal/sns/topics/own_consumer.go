@@ -1,0 +1,93 @@
+package topics
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns/entry"
+)
+
+// This file serves the subscriptions that were created under peer protocol 3. Each has a shared consumer
+// of its own until it is converted to a cursor.
+
+// ownConsumers returns the subscriptions whose names have the prefix and that are not cursors yet.
+func (s *Service) ownConsumers(prefix string) []catalog.Queue {
+	return slices.DeleteFunc(s.entries.List(prefix, "", math.MaxInt), func(q catalog.Queue) bool {
+		_, d, ok := s.entries.Delivery(q.Name)
+		return !ok || d.Stage == entry.Cursor
+	})
+}
+
+// configureOwnConsumers applies the settings of a topic to the own consumers of its subscriptions.
+func (s *Service) configureOwnConsumers(topic string) {
+	for _, sub := range s.ownConsumers(entry.SubscriptionsOf(topic)) {
+		s.opts.Consumer.Configure(s.subscriptionSpec(&sub))
+	}
+}
+
+// reviewOwnConsumers opens the own consumers that this gateway owns, applies their settings, and returns
+// how many there are in all. The Consumer itself closes those that another gateway comes to own.
+func (s *Service) reviewOwnConsumers() int {
+	all := s.ownConsumers(entry.Subscriptions)
+	before, open := s.routers(), make(map[uint64]*router)
+	var lost []string
+	for i := range all {
+		q := &all[i]
+		spec := s.subscriptionSpec(q)
+		r := before[q.Incarnation]
+		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
+			if r != nil && s.opts.Consumer.Open(spec) {
+				open[q.Incarnation] = r // it stays open if its ownership returns in time
+			}
+			continue
+		}
+		if r == nil {
+			if r = s.newRouter(q); r == nil {
+				continue
+			}
+		} else if !s.opts.Consumer.Open(spec) {
+			lost = append(lost, q.Name)
+		}
+		open[q.Incarnation], spec.Relay = r, r
+		s.opts.Consumer.Queue(spec)
+	}
+	s.mu.Lock()
+	s.open = open
+	s.mu.Unlock()
+	for incarnation, r := range before {
+		// The last review may have opened it after its deletion or conversion.
+		if q, d, ok := s.entries.Delivery(r.created.Name); !ok || q.Incarnation != incarnation || d.Stage == entry.Cursor {
+			s.opts.Consumer.Forget(r.created.Topic, r.created.Consumer, incarnation)
+		}
+	}
+	ctx, cancel := context.WithTimeout(s.life, lookupTimeout)
+	defer cancel()
+	for _, name := range lost {
+		_ = s.entries.Check(ctx, name) // it logs a loss, and removes the subscription once that is confirmed
+	}
+	return len(all)
+}
+
+// routers returns the open subscriptions. The map must not be modified.
+func (s *Service) routers() map[uint64]*router {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.open
+}
+
+// subscriptionSpec returns the shared consumer of a subscription, without its router.
+func (s *Service) subscriptionSpec(q *catalog.Queue) consumer.Spec {
+	name, _ := entry.Split(q.Name)
+	parent, _, _ := s.entries.Look(entry.Topic(name))
+	topic := topicOf(parent)
+	return specOf(q, consumer.Settings{
+		Retention:     time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second,
+		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised,
+		DeduplicationPerGroup: topic.perGroup(),
+	})
+}
