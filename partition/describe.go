@@ -148,9 +148,13 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
 	}
 	ends := make(map[int64]int64, len(result.GetPartitions()))
+	lastWrites := make(map[int64]int64)
 	infos := make([]Info, 0, len(result.GetPartitions()))
 	for _, p := range result.GetPartitions() {
 		ends[p.GetPartitionId()] = p.GetPartitionStats().GetPartitionOffsets().GetEnd()
+		if at := p.GetPartitionStats().GetLastWriteTime().AsTime().UnixMilli(); at > 0 && !p.GetActive() {
+			lastWrites[p.GetPartitionId()] = at
+		}
 		infos = append(infos, Info{
 			ID:       p.GetPartitionId(),
 			Active:   p.GetActive(),
@@ -164,6 +168,7 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 	if err != nil {
 		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
 	}
+	m.lastWrites = lastWrites
 	return described{m, ends, quota{result.GetPartitionWriteSpeedBytesPerSecond(), result.GetPartitionWriteBurstBytes()}}, nil
 }
 

@@ -2,9 +2,10 @@
 // path and is not a stable API.
 //
 // Create a [Pool] with [New] and call [Pool.Write], which blocks until each message is durable or
-// has failed. A [Sequence] writes exactly once under the caller's own sequence numbers, for moves
-// between queues. A [Map] assigns each MessageGroupId to a partition. The package knows nothing
-// about queues, deduplication or receives.
+// has failed. [Lanes] write exactly once under the caller's own sequence numbers, for moves between
+// queues and for SNS deliveries; a [Sequence] does so with the producer IDs of earlier versions. A
+// [Map] assigns each MessageGroupId to a partition. The package knows nothing about queues,
+// deduplication or receives.
 //
 // The Pool has one writer per active partition, and each writer owns several producers. A producer
 // is one raw StreamWrite session with its own producer ID and sequence numbers, so resending after
@@ -26,7 +27,8 @@
 // The producers of a partition hold only a small window of bytes. Other messages wait at the
 // partition's gate (admission.go), in the goroutine of their call (place.go). The gate rejects those
 // that would not finish in time at the current drain rate (drain_rate.go). ErrThrottled is returned
-// only for a message that is certain not to be stored. A Sequence bypasses the gate. See ADR 37.
+// only for a message that is certain not to be stored. Lanes and Sequences bypass the gate.
+// See ADR 37.
 //
 // # Deadlines
 //
@@ -38,7 +40,8 @@
 // A busy producer runs one goroutine that sends and one that receives. Both exit after the idle
 // timeout. With an in-process server they do only the work that may block: callers of Write send
 // directly, and acknowledgements arrive through a callback (wire.go). Each describe call runs in its
-// own goroutine, and the pool has one sweeper. Close joins them all.
+// own goroutine, and the pool has one sweeper. Close joins them all. Lanes work in the caller's
+// goroutine, and start others only for the duration of a call that concerns several lanes.
 //
 // # Locks
 //
@@ -46,7 +49,7 @@
 // wire.sendMu is held while a request is sent and is taken before producer.mu; no goroutine waits
 // for it while holding another lock. topic.mu is read-locked while messages are placed on producers,
 // and write-locked while the map changes or a producer hands over. This makes the handover atomic
-// for every group.
+// for every group. laneSessions.mu is taken last.
 //
 // # Ownership of bytes
 //

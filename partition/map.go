@@ -33,6 +33,9 @@ type Map struct {
 	// starts[i] is the first key of partition targets[i]; starts[0] is 0.
 	starts  []position
 	targets []int64
+
+	// lastWrites has the time of each inactive partition's last write in Unix milliseconds, if known.
+	lastWrites map[int64]int64
 }
 
 // NewMap builds the map of a topic. Topics with key ranges place a key in the
@@ -174,26 +177,33 @@ func (m *Map) ForGroup(group string) (int64, bool) { return m.ForHash(GroupHash(
 func (m *Map) ForHash(h [16]byte) (int64, bool) { return m.at(positionOf(h)) }
 
 func (m *Map) at(p position) (int64, bool) {
-	k := sort.Search(len(m.starts), func(k int) bool { return p.less(m.starts[k]) })
-	if k == 0 {
+	k := m.rangeOf(p)
+	if k < 0 {
 		return 0, false
 	}
-	return m.targets[k-1], true
+	return m.targets[k], true
+}
+
+// rangeOf returns the index of a key's range in starts, or -1 on the zero Map.
+func (m *Map) rangeOf(p position) int {
+	return sort.Search(len(m.starts), func(k int) bool { return p.less(m.starts[k]) }) - 1
+}
+
+func (m *Map) rangeAt(k int) span {
+	s := span{m.starts[k], lastPosition()}
+	if k+1 < len(m.starts) {
+		s.last = m.starts[k+1].sub(position{lo: 1})
+	}
+	return s
 }
 
 // span returns the keys of an active partition.
 func (m *Map) span(id int64) (span, bool) {
-	for k, target := range m.targets {
-		if target != id {
-			continue
-		}
-		s := span{m.starts[k], lastPosition()}
-		if k+1 < len(m.starts) {
-			s.last = m.starts[k+1].sub(position{lo: 1})
-		}
-		return s, true
+	k := slices.Index(m.targets, id)
+	if k < 0 {
+		return span{}, false
 	}
-	return span{}, false
+	return m.rangeAt(k), true
 }
 
 // Active returns the ids of the active partitions in ascending order. The

@@ -31,6 +31,9 @@ type Options struct {
 	MaxInFlightBytes int64
 	// IdleTimeout is how long an unused write session stays open. The default is 5 minutes.
 	IdleTimeout time.Duration
+	// LaneSessions is the number of write sessions of all Lanes above which the least recently used
+	// idle ones are closed. The default is 2000.
+	LaneSessions int
 	// MapAge is the age after which using a partition map refreshes it in the background. The
 	// default is 1 minute.
 	MapAge time.Duration
@@ -51,6 +54,7 @@ func (o Options) withDefaults() Options {
 	o.MaxQueuedBytes = cmp.Or(o.MaxQueuedBytes, 32<<20)
 	o.MaxInFlightBytes = cmp.Or(o.MaxInFlightBytes, 8<<20)
 	o.IdleTimeout = cmp.Or(o.IdleTimeout, 5*time.Minute)
+	o.LaneSessions = cmp.Or(o.LaneSessions, 2000)
 	o.MapAge = cmp.Or(o.MapAge, time.Minute)
 	o.FIFORate = cmp.Or(o.FIFORate, 1000)
 	o.FIFOBurst = cmp.Or(o.FIFOBurst, o.FIFORate)
@@ -65,8 +69,8 @@ func (o Options) validate() error {
 		return errors.New("partition: Topics is required")
 	case o.Producers < 1 || o.Producers > 256:
 		return errors.New("partition: Producers must be between 1 and 256")
-	case o.NewIDs < 0:
-		return errors.New("partition: NewIDs must not be negative")
+	case o.NewIDs < 0, o.LaneSessions < 0:
+		return errors.New("partition: NewIDs and LaneSessions must not be negative")
 	case o.MaxQueuedBytes < 1, o.MaxInFlightBytes < 1:
 		return errors.New("partition: byte limits must be positive")
 	case o.IdleTimeout < 1, o.MapAge < 1:

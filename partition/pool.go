@@ -32,6 +32,7 @@ type Pool struct {
 	// process makes producer IDs unique per gateway. It is Options.Name or a random string.
 	process string
 	newIDs  *rate.Limiter
+	lanes   laneSessions
 
 	closing chan struct{} // closed when Close begins: finish what is queued
 	abort   chan struct{} // closed when the context of Close ends: give up
@@ -59,6 +60,7 @@ func New(opts Options) (*Pool, error) {
 		stopped: make(chan struct{}),
 		byPath:  make(map[string]*topic),
 		newIDs:  newIDLimiter(opts.NewIDs),
+		lanes:   laneSessions{limit: opts.LaneSessions, idleTimeout: opts.IdleTimeout},
 	}
 	if opts.Registerer != nil {
 		if err := opts.Registerer.Register(newStatsCollector(p)); err != nil {
@@ -179,6 +181,7 @@ func (p *Pool) Close(ctx context.Context) error {
 	if !p.closed {
 		p.closed = true
 		close(p.closing)
+		p.lanes.close()
 		go func() {
 			p.wg.Wait()
 			close(p.stopped)

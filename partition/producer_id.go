@@ -6,7 +6,8 @@ import (
 )
 
 // maxNonce limits the search for a producer ID. The search takes (key space / producer's range)
-// attempts on average, so it reaches the limit only after more than a dozen splits.
+// attempts on average, so it reaches the limit only after more than a dozen splits. The producer IDs of
+// lanes depend on it, so it must not change.
 const maxNonce = 1 << 17
 
 // producerID returns prefix followed by the first nonce that puts the MD5 of the whole ID in

@@ -2,71 +2,29 @@ package partition
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-
-	"sqsgate/codec"
-	"sqsgate/internal/ydb"
 )
-
-// Numbered is one message of a Sequence.
-type Numbered struct {
-	// Number is positive and increases from message to message.
-	Number int64
-	// Group selects the partition; if it is empty, Key does. A retry must use the same values.
-	Group, Key string
-	Record     codec.Record
-	// Tried is set if an earlier call, possibly in another process, may have written the message.
-	Tried bool
-	// Since is the earliest time at which the message may have been written, in Unix
-	// milliseconds by the server's clock.
-	Since int64
-}
-
-// RefusedError reports that the topic rejected a message permanently. Messages with lower numbers
-// are durable. The caller must record the rejection before it writes a higher number, because the
-// rejected number then counts as written.
-type RefusedError struct {
-	Number int64
-	Err    error
-}
-
-func (e *RefusedError) Error() string {
-	return fmt.Sprintf("message %d was rejected: %v", e.Number, e.Err)
-}
-
-func (e *RefusedError) Unwrap() error { return e.Err }
 
 // Sequence writes messages exactly once under the caller's sequence numbers, so the caller can
 // retry them after a crash. Unlike Pool.Write, it waits for each request before sending the next and
 // returns no offsets. It is not safe for concurrent use.
 //
 // A topic binds a producer ID to one partition, so each partition gets its own ID. After a split, a
-// message that may already be written is searched for in the partition's ancestors. See ADR 5.
+// message that may already be written is searched for in the partition's ancestors. With one
+// producer, a partition never splits, so new writers use [Lanes]. See ADR 5.
 type Sequence struct {
-	pool     *Pool
-	path     string
-	producer string
+	destination
 	sessions map[int64]*numberedSession // by partition
 	searched map[int64]map[int64]bool   // by ancestor and number: whether the message is there
-	single   int                        // messages still to write one by one after a rejection
 	silences int                        // consecutive sessions that were ended as silent
-	readOnly readOnly
 }
-
-// singles is how many messages are written one by one after a rejection, because rejections
-// tend to cluster.
-const singles = 64
-
-// maxDoublings bounds the growth of the wait for an acknowledgement.
-const maxDoublings = 4
 
 // Sequence returns a Sequence, which opens no session before its first Write. The producer ID must
 // not be in use elsewhere, because a new session ends the previous one.
 func (p *Pool) Sequence(path, producer string) *Sequence {
-	return &Sequence{pool: p, path: path, producer: producer, sessions: make(map[int64]*numberedSession)}
+	return &Sequence{destination: destination{pool: p, path: path, producer: producer}, sessions: make(map[int64]*numberedSession)}
 }
 
 // ProducerOf returns the producer ID that a Sequence uses in a partition.
@@ -91,59 +49,16 @@ func (s *Sequence) Close() {
 // Errors: *RefusedError, ErrTopicGone, ErrUnavailable when ctx ended first.
 func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 	messages = slices.Clone(messages)
-	for failures := 0; ; {
-		m, err := s.pool.Map(ctx, s.path)
-		if err == nil {
-			err = s.write(ctx, m, messages)
-		}
-		if err == nil {
-			return nil
-		}
-		s.Close()
-		kind := classify(err)
-		if kind != failureGone {
-			s.readOnly = readOnly{}
-		}
-		var rejected *RefusedError
-		switch {
-		case errors.As(err, &rejected), errors.Is(err, ErrTopicGone):
-			return err
-		case kind == failureGone && isInit(err):
-			now, describeErr := s.pool.topic(s.path).refresh(ctx, m)
-			if errors.Is(describeErr, ErrTopicGone) {
-				return describeErr
-			}
-			if rejection := s.readOnly.check(err, describeErr == nil && slices.Equal(now.Active(), m.Active())); rejection != nil {
-				return &RefusedError{Number: messages[0].Number, Err: rejection}
-			}
-		case kind == failureGone:
-			return fmt.Errorf("%w: %w", ErrTopicGone, err)
-		case requestRejected(err):
-			s.single = max(singles, len(messages)) // find the rejected message
+	return s.retry(ctx, messages, func(m *Map, again bool) error {
+		if again {
 			markTried(messages)
-			continue
-		case kind == failureOverloaded || !retryable(err): // the map may be out of date
-			if _, err := s.pool.topic(s.path).refresh(ctx, m); err != nil && errors.Is(err, ErrTopicGone) {
-				return err
-			}
 		}
-		markTried(messages)
-		s.pool.backOff(ctx, failures)
-		failures++
-		if ctx.Err() != nil || s.pool.aborted() {
-			return fmt.Errorf("writing to %s: %w: %w", s.path, ErrUnavailable, denied(err))
+		err := s.write(ctx, m, messages)
+		if err != nil {
+			s.Close()
 		}
-	}
-}
-
-// requestError marks the failure of a write request, as opposed to the steps that precede it.
-type requestError struct{ error }
-
-func (e requestError) Unwrap() error { return e.error }
-
-// requestRejected reports whether the server has seen a request and rejected it permanently.
-func requestRejected(err error) bool {
-	return errors.As(err, new(requestError)) && !retryable(err)
+		return err
+	})
 }
 
 func markTried(messages []Numbered) {
@@ -190,11 +105,7 @@ func (s *Sequence) write(ctx context.Context, m *Map, messages []Numbered) error
 }
 
 func partitionOf(m *Map, msg *Numbered) (int64, error) {
-	key := msg.Group
-	if key == "" {
-		key = msg.Key
-	}
-	id, ok := m.ForGroup(key)
+	id, ok := m.at(msg.key())
 	if !ok {
 		return 0, fmt.Errorf("%w: no partition for a message", errProtocol)
 	}
@@ -217,21 +128,17 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 			return err
 		}
 	}
-	q := s.pool.topic(s.path).knownQuota()
-	for len(messages) > 0 {
-		run, size := nextRequest(messages, q)
-		// The previous request may have overdrawn the quota. Other writers may have, too, so every
-		// silence doubles the limit: a move must get through however slow the partition is.
-		limit := ydb.TimeoutsOf(session.stream).Limit(session.respondedAt) + min(q.duration(session.lastSize), maxQuotaGrace)
-		limit <<= min(s.silences, maxDoublings)
-		if err := session.write(ctx, messages[:run], limit); err != nil {
-			if errors.Is(err, errSilent) {
-				s.silences++
-			}
-			return requestError{err}
-		}
-		s.silences, session.lastSize = 0, size
-		messages = messages[run:]
+	return session.writeAll(ctx, messages, s.pool.topic(s.path).knownQuota(), &s.silences)
+}
+
+func (s *Sequence) session(ctx context.Context, id int64) (*numberedSession, error) {
+	if open := s.sessions[id]; open != nil {
+		return open, nil
 	}
-	return nil
+	session, err := s.open(ctx, id, ProducerOf(s.producer, id))
+	if err != nil {
+		return nil, err
+	}
+	s.sessions[id], s.readOnly = session, readOnly{}
+	return session, nil
 }

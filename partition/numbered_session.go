@@ -14,31 +14,50 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// numberedSession is a write session of a Sequence to one partition.
+// numberedSession is a write session of a Sequence or of a lane.
 type numberedSession struct {
 	stream      Ydb_Topic_V1.TopicService_StreamWriteClient
+	direct      *ydb.Direct // nil for a remote server
 	cancel      context.CancelFunc
 	last        int64     // the highest number the partition has
+	end         int64     // the offset after the last message that this session stored, or 0
 	lastSize    int64     // bytes of the last request
 	respondedAt time.Time // when the server last responded
 }
 
-func (s *Sequence) session(ctx context.Context, id int64) (*numberedSession, error) {
-	if open := s.sessions[id]; open != nil {
-		return open, nil
-	}
+// open opens a session, which ends any earlier one with the same producer ID.
+func (d *destination) open(ctx context.Context, partition int64, producer string) (*numberedSession, error) {
 	// The session outlives this call, but its opening does not.
 	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
-	stream, last, err := openStream(life, s.pool.topics, s.path, id, ProducerOf(s.producer, id))
+	stream, last, err := openStream(life, d.pool.topics, d.path, partition, producer)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
-	session := &numberedSession{stream: stream, cancel: cancel, last: last, respondedAt: time.Now()}
-	s.sessions[id], s.readOnly = session, readOnly{}
-	return session, nil
+	return &numberedSession{stream: stream, direct: ydb.DirectOf(stream), cancel: cancel, last: last, respondedAt: time.Now()}, nil
+}
+
+// writeAll writes the messages in order, with one request in flight. silences counts the caller's
+// consecutive sessions that were ended as silent.
+func (n *numberedSession) writeAll(ctx context.Context, messages []Numbered, q quota, silences *int) error {
+	for len(messages) > 0 {
+		run, size := nextRequest(messages, q)
+		// The previous request may have overdrawn the quota. Other writers may have, too, so every
+		// silence doubles the limit: a move must get through however slow the partition is.
+		limit := ydb.TimeoutsOf(n.stream).Limit(n.respondedAt) + min(q.duration(n.lastSize), maxQuotaGrace)
+		limit <<= min(*silences, maxDoublings)
+		if err := n.write(ctx, messages[:run], limit); err != nil {
+			if errors.Is(err, errSilent) {
+				*silences++
+			}
+			return requestError{err}
+		}
+		*silences, n.lastSize = 0, size
+		messages = messages[run:]
+	}
+	return nil
 }
 
 // write sends one request and waits for its acknowledgement, at most for limit. All numbers are above
@@ -68,11 +87,13 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 		}
 		request.Messages = append(request.Messages, data)
 	}
-	err := n.stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
+	msg := &Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request},
-	})
-	if err != nil && !errors.Is(err, io.EOF) {
-		return err
+	}
+	if n.direct == nil || !n.direct.Offer(msg) {
+		if err := n.stream.Send(msg); err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
 	}
 	for acked := 0; acked < len(messages); {
 		response, err := ydb.ReceiveWrite(n.stream)
@@ -86,6 +107,7 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 				return fmt.Errorf("%w: message %d is new and was skipped", errProtocol, ack.GetSeqNo())
 			}
 			n.last = max(n.last, ack.GetSeqNo())
+			n.end = max(n.end, ack.GetWritten().GetOffset()+1)
 			acked++
 		}
 	}

@@ -1,0 +1,139 @@
+package partition
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+)
+
+// laneID identifies half of a partition's key range.
+type laneID struct {
+	partition int64
+	keys      span // of the partition
+	half      int  // 0 is the lower half, 1 the upper
+}
+
+// cut returns the first key of the upper half.
+func (id laneID) cut() position { return id.keys.part(1, 2).first }
+
+// laneIn returns the lane of a key in a partition with the given range.
+func laneIn(partition int64, keys span, key position) laneID {
+	id := laneID{partition: partition, keys: keys}
+	if !key.less(id.cut()) {
+		id.half = 1
+	}
+	return id
+}
+
+// laneOf returns the lane of a key among the active partitions.
+func (m *Map) laneOf(key position) laneID {
+	k := m.rangeOf(key)
+	return laneIn(m.targets[k], m.rangeAt(k), key)
+}
+
+// keys returns the range of a listed partition. An inactive one keeps the range that it had.
+func (m *Map) keys(id int64) span {
+	if keys, active := m.span(id); active {
+		return keys
+	}
+	info, _ := m.Info(id)
+	keys := span{last: lastPosition()}
+	keys.first, _ = boundPosition(info.From)
+	if to, ok := boundPosition(info.To); ok && len(info.To) > 0 {
+		keys.last = to.sub(position{lo: 1})
+	}
+	return keys
+}
+
+// prefix returns the lane's producer ID without the nonce. This is a stored format:
+//
+//	<producer>/<partition>/<first 32 bits of the cut, in hex>/<half>/<nonce>
+//
+// The cut is included because the ranges of a topic without autopartitioning change when it gains
+// partitions. A lane that kept its ID would then skip messages that another lane failed to store.
+func (id laneID) prefix(producer string) string {
+	return fmt.Sprintf("%s%08x/%d/", lanePrefix(producer, id.partition), id.cut().hi>>32, id.half)
+}
+
+func lanePrefix(producer string, partition int64) string {
+	return producer + "/" + strconv.FormatInt(partition, 10) + "/"
+}
+
+// lane is the state of one lane. Only one goroutine uses it at a time.
+type lane struct {
+	laneID
+	producer string // empty until the first session
+	// mark is the highest number known to be stored by this lane. Another writer may have stored more.
+	mark int64
+	// floor is an offset below which the lane has no number above mark.
+	floor int64
+	// beyondAncestors is the number from which no message is settled by an ancestor.
+	beyondAncestors int64
+	search          *search // for a mark that the server has evicted
+	evicted         bool    // the session began without a sequence number, although the lane had a mark
+	silences        int
+	slot            sessionSlot
+
+	// These belong to the current attempt.
+	batch []Numbered
+	end   int64 // the offset after the last message that it stored, or 0
+	err   error
+}
+
+func newLane(id laneID) *lane { return &lane{laneID: id, beyondAncestors: math.MaxInt64} }
+
+// run brings the mark up to date and, if write is set, writes the messages of the batch above it.
+// tried says that all of them count as Tried.
+func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err error) {
+	session := d.pool.lanes.take(&n.slot)
+	if session == nil {
+		if session, err = n.open(ctx, d); err != nil {
+			return err
+		}
+	}
+	defer func() { d.pool.lanes.put(&n.slot, err == nil) }()
+	if session.last == 0 && (tried || n.evicted || slices.ContainsFunc(n.batch, func(m Numbered) bool { return m.Tried })) {
+		// The server evicts sequence numbers when it has too many. This session keeps other writers out.
+		if n.search == nil {
+			n.search = &search{}
+		}
+		if err := n.search.run(ctx, d, n.partition, n.keys, n.batch); err != nil {
+			return err
+		}
+		n.mark = max(n.mark, n.search.marks[n.half])
+	}
+	batch := n.batch
+	for len(batch) > 0 && batch[0].Number <= n.mark {
+		batch = batch[1:]
+	}
+	if !write || len(batch) == 0 {
+		return nil
+	}
+	before := session.end
+	err = session.writeAll(ctx, batch, d.pool.topic(d.path).knownQuota(), &n.silences)
+	if session.end > before {
+		n.mark, n.floor, n.end, n.search = session.last, session.end, session.end, nil
+	}
+	return err
+}
+
+func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, error) {
+	if n.producer == "" {
+		n.producer = producerID(n.prefix(d.producer), n.keys.part(n.half, 2))
+	}
+	session, err := d.open(ctx, n.partition, n.producer)
+	if err != nil {
+		return nil, err
+	}
+	if session.last < n.mark {
+		n.floor = 0 // the topic may be a new one
+	}
+	if n.search != nil {
+		n.search.done = false // the partition has grown
+	}
+	n.evicted, n.mark = session.last == 0 && n.mark > 0, max(n.mark, session.last)
+	d.pool.lanes.add(&n.slot, session)
+	return session, nil
+}

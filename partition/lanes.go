@@ -1,0 +1,242 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// maxConcurrentLanes limits the lanes that one call works on at a time.
+const maxConcurrentLanes = 64
+
+// Lanes writes messages exactly once under the caller's sequence numbers, so the caller can retry
+// them after a crash. It is not safe for concurrent use.
+//
+// A lane is half of a partition's key range, and has a producer ID whose hash lies in that half. A
+// partition splits only if it has two producers. The mark of a lane is the highest number stored by it,
+// or by the lane that held the message's key in an ancestor. Every number up to the mark is settled: it
+// is never written again, whether or not it was stored. See ADR 5.
+type Lanes struct {
+	destination
+	current   *Map
+	lanes     map[laneID]*lane
+	ancestors map[int64]*ancestor
+	busy      []*lane    // the lanes of the current attempt
+	last      []location // what the latest Write stored
+}
+
+type location struct{ partition, offset int64 }
+
+// Lanes returns a writer that opens no session before its first use. The pool closes its idle
+// sessions, and the writer reopens them as needed. Two writers with the same producer prefix end
+// each other's sessions, but store no number twice.
+func (p *Pool) Lanes(path, producer string) *Lanes {
+	return &Lanes{destination: destination{pool: p, path: path, producer: producer, confirmGone: true}}
+}
+
+// Close ends the sessions. The writer keeps its other state and can be used again.
+func (l *Lanes) Close() {
+	for _, n := range l.lanes {
+		l.pool.lanes.remove(&n.slot)
+	}
+}
+
+// Write returns nil when every message is durable or at or below the mark of its lane. Lanes are
+// written concurrently, with one request in flight each. Retries and errors are those of
+// [Sequence.Write]. After a *RefusedError, all lower numbers are settled and nothing higher is stored
+// in the rejected message's lane, but other lanes may hold higher numbers.
+func (l *Lanes) Write(ctx context.Context, messages []Numbered) error {
+	l.last = l.last[:0]
+	return l.call(ctx, messages, func(again bool) error {
+		rest := messages
+		for ; len(rest) > 0 && l.single > 0; rest = rest[1:] {
+			err := l.write(ctx, rest[:1], again)
+			if requestRejected(err) {
+				return &RefusedError{Number: rest[0].Number, Err: err}
+			}
+			if err != nil {
+				return err
+			}
+			l.single--
+		}
+		return l.write(ctx, rest, again)
+	})
+}
+
+// Settled reports for each message whether its number is at or below the mark of its lane. It writes
+// nothing and ignores Record and Tried. It opens new sessions for the lanes in doubt, so no earlier
+// request can store a message after it was reported as not settled.
+// Errors: ErrTopicGone, ErrUnavailable when ctx ended first.
+func (l *Lanes) Settled(ctx context.Context, messages []Numbered) ([]bool, error) {
+	settled := make([]bool, len(messages))
+	err := l.call(ctx, messages, func(bool) error {
+		defer l.release()
+		if err := l.assign(ctx, messages); err != nil {
+			return err
+		}
+		for _, n := range l.busy {
+			l.pool.lanes.remove(&n.slot)
+		}
+		if err := l.run(ctx, true, false); err != nil {
+			return err
+		}
+		open := make(map[int64]bool)
+		for _, n := range l.busy {
+			for i := range n.batch {
+				open[n.batch[i].Number] = n.batch[i].Number > n.mark
+			}
+		}
+		for i := range messages {
+			settled[i] = !open[messages[i].Number]
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, ErrReadOnly) { // such a topic has no lanes
+		return nil, err
+	}
+	return settled, nil
+}
+
+// Last yields each partition in which the latest Write stored messages, with the highest offset. It
+// omits messages whose acknowledgement was lost.
+func (l *Lanes) Last() iter.Seq2[int64, int64] {
+	return func(yield func(int64, int64) bool) {
+		for _, at := range l.last {
+			if !yield(at.partition, at.offset) {
+				return
+			}
+		}
+	}
+}
+
+// call retries an attempt, each time with the current map.
+func (l *Lanes) call(ctx context.Context, messages []Numbered, attempt func(again bool) error) error {
+	if len(messages) == 0 {
+		return nil
+	}
+	err := l.retry(ctx, messages, func(m *Map, again bool) error {
+		if m != l.current {
+			l.install(m)
+		}
+		return attempt(again)
+	})
+	if errors.Is(err, ErrTopicGone) {
+		l.Close()
+		l.current, l.lanes, l.ancestors = nil, nil, nil
+	}
+	return err
+}
+
+// install drops the lanes that a new map does not have. What the lanes of a split partition know
+// shortens the search for its marks.
+func (l *Lanes) install(m *Map) {
+	l.current = m
+	inactive := func(id int64) bool {
+		info, listed := m.Info(id)
+		return listed && !info.Active
+	}
+	maps.DeleteFunc(l.ancestors, func(id int64, _ *ancestor) bool { return !inactive(id) })
+	for id, n := range l.lanes {
+		if inactive(id.partition) && m.keys(id.partition) == id.keys {
+			a := l.ancestor(id.partition)
+			a.marks[id.half] = max(a.marks[id.half], n.mark)
+			if other := l.lanes[laneID{id.partition, id.keys, 1 - id.half}]; other != nil {
+				a.floor = min(n.floor, other.floor)
+			}
+		}
+	}
+	for id, n := range l.lanes {
+		if m.laneOf(id.keys.part(id.half, 2).first) != id {
+			l.pool.lanes.remove(&n.slot)
+			delete(l.lanes, id)
+		}
+	}
+}
+
+func (l *Lanes) lane(msg *Numbered) *lane {
+	id := l.current.laneOf(msg.key())
+	n := l.lanes[id]
+	if n == nil {
+		if l.lanes == nil {
+			l.lanes = make(map[laneID]*lane)
+		}
+		n = newLane(id)
+		l.lanes[id] = n
+	}
+	return n
+}
+
+// write makes one attempt.
+func (l *Lanes) write(ctx context.Context, messages []Numbered, tried bool) error {
+	defer l.release()
+	if err := l.assign(ctx, messages); err != nil {
+		return err
+	}
+	return l.run(ctx, tried, true)
+}
+
+// assign gives each lane its messages, except those that are known to be settled.
+func (l *Lanes) assign(ctx context.Context, messages []Numbered) error {
+	for i := range messages {
+		n := l.lane(&messages[i])
+		if messages[i].Number <= n.mark {
+			continue
+		}
+		if len(n.batch) == 0 {
+			l.busy = append(l.busy, n)
+		}
+		n.batch = append(n.batch, messages[i])
+	}
+	for _, n := range l.busy {
+		if err := l.skipInAncestors(ctx, n); err != nil {
+			return err
+		}
+	}
+	l.busy = slices.DeleteFunc(l.busy, func(n *lane) bool { return len(n.batch) == 0 })
+	return nil
+}
+
+// run runs the busy lanes and waits for all of them. Of several errors, it returns a rejection first.
+func (l *Lanes) run(ctx context.Context, tried, write bool) error {
+	if len(l.busy) == 1 {
+		l.busy[0].err = l.busy[0].run(ctx, &l.destination, tried, write)
+	} else {
+		var group errgroup.Group
+		group.SetLimit(maxConcurrentLanes)
+		for _, n := range l.busy {
+			group.Go(func() error {
+				n.err = n.run(ctx, &l.destination, tried, write)
+				return nil
+			})
+		}
+		_ = group.Wait() // the errors are in the lanes
+	}
+	var err error
+	for _, n := range l.busy {
+		if n.err != nil && (err == nil || requestRejected(n.err)) {
+			err = fmt.Errorf("partition %d: %w", n.partition, n.err)
+		}
+	}
+	return err
+}
+
+// release ends an attempt. It records what was stored, and keeps no reference to the messages.
+func (l *Lanes) release() {
+	for _, n := range l.busy {
+		if n.end > 0 {
+			k := slices.IndexFunc(l.last, func(at location) bool { return at.partition == n.partition })
+			if k < 0 {
+				k, l.last = len(l.last), append(l.last, location{partition: n.partition})
+			}
+			l.last[k].offset = max(l.last[k].offset, n.end-1)
+		}
+		n.batch, n.end, n.err = nil, 0, nil
+	}
+	clear(l.busy)
+	l.busy = l.busy[:0]
+}

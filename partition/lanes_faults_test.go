@@ -1,0 +1,80 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"sqsgate/topicd"
+)
+
+// Two writers with one prefix write the same messages. They give up, restart from an earlier
+// message and lose acknowledgements, while the topic splits and the server evicts sequence numbers.
+func TestLanesWithFaults(t *testing.T) {
+	for seed := range uint64(40) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			withLanes(t, topicd.Options{Latency: 2 * time.Millisecond}, Options{}, func(r laneRig) {
+				const total, groups = 300, 12
+				var all []Numbered
+				var want []int
+				for n := 1; n <= total; n++ {
+					m := inGroup(strconv.Itoa(n%groups), n)[0]
+					m.Tried = seed%2 == 0 // only then can a new writer notice an eviction
+					all, want = append(all, m), append(want, n)
+				}
+				var running sync.WaitGroup
+				for w := range uint64(2) {
+					pool := r.newPool(Options{})
+					running.Go(func() { writeWithRestarts(r.T, pool, all, rand.New(rand.NewPCG(seed, w))) })
+				}
+				random := rand.New(rand.NewPCG(seed, 2))
+				for range 12 {
+					time.Sleep(time.Duration(random.IntN(40)) * time.Millisecond)
+					release := r.control.HoldAcks(standard.Path)
+					time.Sleep(5 * time.Millisecond)
+					active := r.described().Active()
+					switch id := active[random.IntN(len(active))]; {
+					case random.IntN(2) == 0 && len(active) < 8:
+						r.must(r.control.Split(standard.Path, id))
+					case all[0].Tried:
+						r.control.ForgetProducers(standard.Path, id)
+					}
+					r.control.KillSessions(standard.Path)
+					release()
+				}
+				running.Wait()
+				r.want(want...)
+				checkGroupOrder(r.T, r.stored(), groups)
+			})
+		})
+	}
+}
+
+func writeWithRestarts(t *testing.T, pool *Pool, all []Numbered, random *rand.Rand) {
+	l, next := pool.Lanes(standard.Path, "p"), 0
+	for range 5000 {
+		end := min(len(all), next+1+random.IntN(20))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+random.IntN(200))*time.Millisecond)
+		err := l.Write(ctx, slices.Clone(all[next:end]))
+		cancel()
+		switch {
+		case err == nil && end == len(all):
+			return
+		case err == nil:
+			next = end
+		case !errors.Is(err, ErrUnavailable):
+			t.Error(err)
+			return
+		}
+		if random.IntN(8) == 0 {
+			l, next = pool.Lanes(standard.Path, "p"), max(0, next-random.IntN(30))
+		}
+	}
+	t.Errorf("the writer is stuck at message %d", next)
+}

@@ -1,0 +1,117 @@
+package partition
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sqsgate/codec"
+)
+
+// Numbered is one message of a Sequence or of Lanes.
+type Numbered struct {
+	// Number is positive and increases from message to message.
+	Number int64
+	// Group selects the partition; if it is empty, Key does. A retry must use the same values.
+	Group, Key string
+	Record     codec.Record
+	// Tried is set if an earlier call, possibly in another process, may have written the message.
+	Tried bool
+	// Since is the earliest time at which the message, or one with a higher number, may have been
+	// written, in Unix milliseconds by the server's clock.
+	Since int64
+}
+
+// key returns the message's position in the key space.
+func (n *Numbered) key() position { return positionOf(GroupHash(cmp.Or(n.Group, n.Key))) }
+
+// RefusedError reports that the topic rejected a message permanently. Messages with lower numbers
+// are durable. The caller must record the rejection before it writes a higher number, because the
+// rejected number then counts as written.
+type RefusedError struct {
+	Number int64
+	Err    error
+}
+
+func (e *RefusedError) Error() string {
+	return fmt.Sprintf("message %d was rejected: %v", e.Number, e.Err)
+}
+
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+// singles is how many messages are written one by one after a rejection, because rejections
+// tend to cluster.
+const singles = 64
+
+// maxDoublings bounds the growth of the wait for an acknowledgement.
+const maxDoublings = 4
+
+// destination is the part that Sequence and Lanes have in common: a topic, and how to retry writes to it.
+type destination struct {
+	pool     *Pool
+	path     string
+	producer string // prefix of the producer IDs
+	single   int    // messages still to write one by one after a rejection
+	readOnly readOnly
+	// confirmGone lets only a describe call establish that the topic is gone. A session that was
+	// idle may belong to an earlier topic with the same path.
+	confirmGone bool
+}
+
+// retry calls attempt with the current map until it succeeds, fails permanently or ctx ends. again
+// is set from the second call on. An attempt must close the sessions on which it fails.
+func (d *destination) retry(ctx context.Context, messages []Numbered, attempt func(m *Map, again bool) error) error {
+	for failures, again := 0, false; ; again = true {
+		m, err := d.pool.Map(ctx, d.path)
+		if err == nil {
+			err = attempt(m, again)
+		}
+		if err == nil {
+			d.readOnly = readOnly{}
+			return nil
+		}
+		kind := classify(err)
+		if kind != failureGone {
+			d.readOnly = readOnly{}
+		}
+		var rejected *RefusedError
+		switch {
+		case errors.As(err, &rejected), errors.Is(err, ErrTopicGone):
+			return err
+		case kind == failureGone && (isInit(err) || d.confirmGone):
+			now, describeErr := d.pool.topic(d.path).refresh(ctx, m)
+			if errors.Is(describeErr, ErrTopicGone) {
+				return describeErr
+			}
+			if rejection := d.readOnly.check(err, describeErr == nil && slices.Equal(now.Active(), m.Active())); rejection != nil {
+				return &RefusedError{Number: messages[0].Number, Err: rejection}
+			}
+		case kind == failureGone:
+			return fmt.Errorf("%w: %w", ErrTopicGone, err)
+		case requestRejected(err):
+			d.single = max(singles, len(messages)) // find the rejected message
+			continue
+		case kind == failureOverloaded || !retryable(err): // the map may be out of date
+			if _, err := d.pool.topic(d.path).refresh(ctx, m); err != nil && errors.Is(err, ErrTopicGone) {
+				return err
+			}
+		}
+		d.pool.backOff(ctx, failures)
+		failures++
+		if ctx.Err() != nil || d.pool.aborted() {
+			return fmt.Errorf("writing to %s: %w: %w", d.path, ErrUnavailable, denied(err))
+		}
+	}
+}
+
+// requestError marks the failure of a write request, as opposed to the steps that precede it.
+type requestError struct{ error }
+
+func (e requestError) Unwrap() error { return e.error }
+
+// requestRejected reports whether the server has seen a request and rejected it permanently.
+func requestRejected(err error) bool {
+	return errors.As(err, new(requestError)) && !retryable(err)
+}
