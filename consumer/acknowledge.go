@@ -103,11 +103,11 @@ func (q *Queue) applyIn(ctx context.Context, partition int64, members []int, inp
 		err = o.do(ctx, c)
 	}
 	for j, i := range members {
-		if err != nil {
+		if err == nil {
+			errs[i] = outcomeError(c.inputs[j].Kind, c.outcomes[j])
+		} else if inputs[i].Kind != lease.Delete || !errors.Is(err, ErrGone) { // a finished message is deleted already
 			errs[i] = err
-			continue
 		}
-		errs[i] = outcomeError(c.inputs[j].Kind, c.outcomes[j])
 	}
 }
 

@@ -160,7 +160,8 @@ func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
 	return owners, err
 }
 
-// owner waits for the owner of a partition. It returns ErrHandle if the topic has no such partition.
+// owner waits for the owner of a partition. It returns ErrHandle if the topic has no such partition,
+// and ErrGone if the partition is not served because all its messages are finished.
 func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error) {
 	if o := a.of(partition); o != nil && o.serving.Load() {
 		return o, nil
@@ -174,8 +175,11 @@ func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error)
 			return o, nil
 		}
 	}
-	if _, _, known := a.lookup(partition); !known {
+	switch p, _, known := a.lookup(partition); {
+	case !known:
 		return nil, ErrHandle
+	case p.finished():
+		return nil, ErrGone
 	}
 	return nil, ErrUnavailable
 }
