@@ -120,7 +120,7 @@ func (a *assignment) grant(p partitionStart) bool {
 	a.granted[p.partition] = p.session
 	o := a.owners[p.partition]
 	if o != nil {
-		o.committed.Store(max(p.committed, o.committed.Load()))
+		o.committed.Store(p.committed) // It is lower after a reset, and a commit that leaves a gap has no effect.
 		a.bind(o, p.session)
 	}
 	return o != nil
