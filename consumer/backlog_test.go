@@ -356,8 +356,9 @@ func TestOrderOverSplitsWithABacklog(t *testing.T) {
 }
 
 // A send to a partition that another process serves causes no call to the server.
+// Only read sessions divide the partitions of a queue between gateways.
 func TestSendToAPartitionOfAnotherGateway(t *testing.T) {
-	bubble(t, 2, func(t *testing.T, s *stack) {
+	bubbleIn(t, readerMode, 2, func(t *testing.T, s *stack) {
 		s.fifo()
 		second := s.another("second")
 		defer s.closeConsumer(second)

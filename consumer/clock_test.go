@@ -42,7 +42,8 @@ func (s *skewedServer) DescribeTopic(ctx context.Context, r *Ydb_Topic.DescribeT
 
 func TestClockSkewIsMeasured(t *testing.T) {
 	var log bytes.Buffer
-	server, reg := new(skewedServer), prometheus.NewRegistry()
+	var server *skewedServer
+	var reg *prometheus.Registry
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.standard()
 		for _, step := range []struct {
@@ -75,7 +76,8 @@ func TestClockSkewIsMeasured(t *testing.T) {
 			}
 		}
 	}, func(o *consumer.Options) {
-		server.TopicServiceClient = o.Topics
+		log.Reset()
+		server, reg = &skewedServer{TopicServiceClient: o.Topics}, prometheus.NewRegistry()
 		o.Topics, o.CheckClock, o.Registerer, o.Logger = server, true, reg, slog.New(slog.NewTextHandler(&log, nil))
 	})
 }

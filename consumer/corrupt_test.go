@@ -90,8 +90,8 @@ func TestDamagedJournal(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			registry := prometheus.NewRegistry()
 			bubble(t, 2, func(t *testing.T, s *stack) {
+				registry := prometheus.NewRegistry()
 				s.write(0, plain("a", "b")...)
 				s.write(1, plain("x")...)
 				q := s.standard()

@@ -197,8 +197,9 @@ func TestFencedOwnerAnswersNothing(t *testing.T) {
 
 // Two consumers share one topic, as two gateways do. Each partition has one owner at a time, and every
 // lease survives a change of owner.
+// The server reassigns the partition here; TestQueueMoves covers a Home.
 func TestTakeover(t *testing.T) {
-	bubble(t, 4, func(t *testing.T, s *stack) {
+	bubbleIn(t, readerMode, 4, func(t *testing.T, s *stack) {
 		for p := range int64(4) {
 			s.write(p, plain(numbered(fmt.Sprintf("%d-", p), 5)...)...)
 		}
@@ -319,8 +320,8 @@ func TestReady(t *testing.T) {
 // A journal that refers to messages beyond the topic's end is corrupt. Deleted messages must not be
 // redelivered because of it.
 func TestTopicLostItsEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := open(t, vfs.NewMem())
+	inEachMode(t, func(t *testing.T, m mode) {
+		s := open(t, vfs.NewMem(), m.apply)
 		defer s.close()
 		s.createTopic(topic, 1)
 		s.write(0, plain("a", "b")...)

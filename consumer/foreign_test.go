@@ -38,7 +38,8 @@ func offsets(messages []consumer.Received) []int64 {
 }
 
 // Messages that another reader commits on the queue's consumer are finished. They are no longer
-// delivered, and a client that has received one can still delete it.
+// delivered, and a client that has received one can still delete it. A read session that claims the
+// partition learns of the commit at once. With a Home, it takes effect when the queue is next opened.
 func TestOthersCommitForward(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -54,6 +55,10 @@ func TestOthersCommitForward(t *testing.T) {
 				t.Fatalf("received %v", offsets(got))
 			}
 			s.commit(t, 0, 5)
+			if s.options.Home != nil {
+				s.restart()
+				q = s.c.Queue(spec(fifo))
+			}
 			s.delete(q, got[0])
 			s.commit(t, 0, 0) // no longer has any effect
 			rest := s.receive(q, time.Second)

@@ -77,7 +77,7 @@ func (p *seat) Changed() <-chan struct{} {
 // twoHomes runs test with two consumers, a and b; a owns every queue.
 func twoHomes(t *testing.T, partitions int64, test func(t *testing.T, s *stack, w *where, a, b *consumer.Consumer, at map[string]*seat)) {
 	t.Helper()
-	bubble(t, partitions, func(t *testing.T, s *stack) {
+	bubbleIn(t, homeMode, partitions, func(t *testing.T, s *stack) {
 		w := newWhere("a")
 		at := map[string]*seat{"a": {w: w, name: "a"}, "b": {w: w, name: "b"}}
 		made := func(name string) *consumer.Consumer {

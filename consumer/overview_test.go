@@ -97,8 +97,9 @@ func TestOverviewOpensNothing(t *testing.T) {
 }
 
 // A partition that another gateway serves shows its owner's address and no counts.
+// Only read sessions divide the partitions of a queue between gateways.
 func TestOverviewOfOthersPartitions(t *testing.T) {
-	bubble(t, 2, func(t *testing.T, s *stack) {
+	bubbleIn(t, readerMode, 2, func(t *testing.T, s *stack) {
 		s.write(0, plain("a")...)
 		s.write(1, plain("b")...)
 		s.want(s.standard(), "a", "b")

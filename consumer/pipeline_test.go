@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -30,8 +29,8 @@ const roundTrip = 20 * time.Millisecond
 // messages, and the owner of the first one has measured the round trip.
 func distant(t *testing.T, latency time.Duration, partitions int64, count int, test func(t *testing.T, s *stack, q *consumer.Queue)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		s := openWith(t, topicd.Options{FS: vfs.NewCrashableMem(), Latency: latency})
+	inEachMode(t, func(t *testing.T, m mode) {
+		s := openWith(t, topicd.Options{FS: vfs.NewCrashableMem(), Latency: latency}, m.apply)
 		defer s.close()
 		s.createTopic(topic, partitions)
 		of := spec(false)

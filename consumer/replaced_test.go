@@ -62,7 +62,7 @@ func TestReplacedOwnerTellsNoState(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wire := &silence{hush: make(chan struct{})}
+			var wire *silence
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				s.write(0, plain("over", "deleted", "long")...)
 				q := s.standard()
@@ -79,7 +79,7 @@ func TestReplacedOwnerTellsNoState(t *testing.T) {
 					t.Errorf("the replaced owner answers %v, want ErrUnavailable", err)
 				}
 			}, func(o *consumer.Options) {
-				wire.TopicServiceClient = o.Topics
+				wire = &silence{o.Topics, make(chan struct{})}
 				o.Topics = wire
 			})
 		})

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -24,12 +23,16 @@ func splitting(t *testing.T, test func(t *testing.T, s *stack)) {
 // splittingAs is splitting with a given cluster profile.
 func splittingAs(t *testing.T, profile topicd.Profile, test func(t *testing.T, s *stack)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		s := openAs(t, vfs.NewCrashableMem(), profile)
+	inEachMode(t, withSplittingStack(profile, test))
+}
+
+func withSplittingStack(profile topicd.Profile, test func(t *testing.T, s *stack)) func(*testing.T, mode) {
+	return func(t *testing.T, m mode) {
+		s := openAs(t, vfs.NewCrashableMem(), profile, m.apply)
 		defer s.close()
 		s.createSplitting(topic)
 		test(t, s)
-	})
+	}
 }
 
 // A group waits for its oldest ancestor partition, even if the generation in between is empty and
@@ -61,8 +64,9 @@ func TestGrandchildWaits(t *testing.T) {
 
 // The children of a finished partition belong to the gateway that the server assigns them to, not to
 // the one that has the parent. Otherwise two gateways would fence each other forever.
+// Only read sessions divide the partitions of a queue between gateways.
 func TestChildrenOfAFinishedPartition(t *testing.T) {
-	splitting(t, func(t *testing.T, s *stack) {
+	readerMode.run(t, withSplittingStack(topicd.ProfileNewest, func(t *testing.T, s *stack) {
 		s.must(s.control.Split(topic, 0))
 		q := s.fifo()
 		after(t, time.Second)
@@ -85,7 +89,7 @@ func TestChildrenOfAFinishedPartition(t *testing.T) {
 		if got := bodies(append(own, others...)); len(own) > 1 || len(others) > 1 || len(got) != 2 {
 			t.Errorf("one gateway received %v, the other %v", bodies(own), bodies(others))
 		}
-	})
+	}))
 }
 
 // Nothing is committed on a partition before its ancestors are finished, because some servers end a

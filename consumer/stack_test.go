@@ -41,16 +41,26 @@ type stack struct {
 	c       *consumer.Consumer
 }
 
-// bubble runs test in virtual time with a stack whose topic has some
+// bubble runs test in each ownership mode, in virtual time, with a stack whose topic has some
 // partitions. Everything is closed at the end.
 func bubble(t *testing.T, partitions int64, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		s := open(t, vfs.NewCrashableMem(), change...)
+	inEachMode(t, withStack(partitions, test, change...))
+}
+
+// bubbleIn is bubble for a test that is about one ownership mode.
+func bubbleIn(t *testing.T, m mode, partitions int64, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) {
+	t.Helper()
+	m.run(t, withStack(partitions, test, change...))
+}
+
+func withStack(partitions int64, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) func(*testing.T, mode) {
+	return func(t *testing.T, m mode) {
+		s := open(t, vfs.NewCrashableMem(), append([]func(*consumer.Options){m.apply}, change...)...)
 		defer s.close()
 		s.createTopic(topic, partitions)
 		test(t, s)
-	})
+	}
 }
 
 // open starts a server on fs, and a consumer.
@@ -133,7 +143,7 @@ func (s *stack) powerFailure(cfg vfs.CrashCloneCfg) *vfs.MemFS {
 // goOn replaces the stack with one on another disk.
 func (s *stack) goOn(after *vfs.MemFS) {
 	s.close()
-	next := openAs(s.t, after, s.profile)
+	next := openAs(s.t, after, s.profile, func(o *consumer.Options) { o.Home = s.options.Home })
 	next.options.BodyCacheBytes = s.options.BodyCacheBytes
 	*s = *next
 }

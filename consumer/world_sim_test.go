@@ -91,7 +91,7 @@ func newPlan(rnd, more *rand.Rand) plan {
 		p.backlog, p.splits = (10_000+more.IntN(30_000))/slowness, true
 	}
 	p.purged = more.IntN(5) == 0
-	p.homes = more.IntN(3) == 0
+	p.homes = more.IntN(2) == 0
 	if more.IntN(3) == 0 {
 		p.newIDs = 1
 	}

@@ -1,0 +1,53 @@
+package consumer_test
+
+import (
+	"context"
+	"hash/crc32"
+	"testing"
+	"testing/synctest"
+
+	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
+)
+
+// mode is an ownership mode of the consumer.
+type mode string
+
+const (
+	readerMode mode = "reader" // read sessions claim partitions, as with the embedded server
+	homeMode   mode = "home"   // a Home assigns queues, as with a YDB cluster
+)
+
+// apply sets the mode in the options of a consumer that is the only gateway.
+func (m mode) apply(o *consumer.Options) {
+	if m == homeMode {
+		o.Home = soleHome{}
+	}
+}
+
+// run runs test as a subtest in virtual time.
+func (m mode) run(t *testing.T, test func(*testing.T, mode)) {
+	t.Helper()
+	t.Run(string(m), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { test(t, m) })
+	})
+}
+
+// inEachMode runs test in both modes. Under -short and the race detector it runs in one, which the name
+// of the test selects, so that those runs cover both modes in half the time.
+func inEachMode(t *testing.T, test func(*testing.T, mode)) {
+	t.Helper()
+	for i, m := range []mode{readerMode, homeMode} {
+		if !testing.Short() && !testsize.Race || crc32.ChecksumIEEE([]byte(t.Name()))%2 == uint32(i) {
+			m.run(t, test)
+		}
+	}
+}
+
+// soleHome is the Home of a gateway that owns every queue.
+type soleHome struct{}
+
+func (soleHome) Here(string) bool                { return true }
+func (soleHome) Mandate(string) bool             { return true }
+func (soleHome) Release(context.Context, string) {}
+func (soleHome) Changed() <-chan struct{}        { return nil }
