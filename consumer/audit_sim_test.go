@@ -56,8 +56,8 @@ func (w *world) audit(q *simQueue, rnd *rand.Rand) {
 
 func (a *audit) gateway() *gateway { return a.w.gateways[0] }
 
-// insist retries a call that can hit a fault left over from the simulation.
-func (a *audit) insist(what string, call func(context.Context) error) {
+// retry repeats a call that can hit a fault left over from the simulation.
+func (a *audit) retry(what string, call func(context.Context) error) {
 	var err error
 	for range 30 {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -65,9 +65,9 @@ func (a *audit) insist(what string, call func(context.Context) error) {
 		if cancel(); err == nil {
 			return
 		}
-		rest(context.Background(), time.Second)
+		sleep(context.Background(), time.Second)
 	}
-	a.w.t.Errorf("seed %d: %s of %s: %v%s", a.w.seed, what, a.q.name, err, a.w.h.story(&simMessage{queue: a.q}))
+	a.w.t.Errorf("seed %d: %s of %s: %v%s", a.w.seed, what, a.q.name, err, a.w.h.timeline(&simMessage{queue: a.q}))
 }
 
 // send stores messages without opening the queue.
@@ -99,7 +99,7 @@ func (a *audit) send() {
 // receive deletes some messages and leaves others in flight.
 func (a *audit) receive() {
 	a.w.h.note("audit: receive")
-	a.insist("receive", func(ctx context.Context) error {
+	a.retry("receive", func(ctx context.Context) error {
 		got, err := a.gateway().queue(a.q).Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: auditLease})
 		for _, m := range got[:a.rnd.IntN(len(got)+1)] {
 			body := string(m.Record.Data)
@@ -122,7 +122,7 @@ func (a *audit) doubt(body string) {
 
 func (a *audit) purge() {
 	a.w.h.note("audit: purge")
-	a.insist("purge", func(ctx context.Context) error { return a.gateway().queue(a.q).Purge(ctx) })
+	a.retry("purge", func(ctx context.Context) error { return a.gateway().queue(a.q).Purge(ctx) })
 	clear(a.unfinished)
 }
 
@@ -138,7 +138,7 @@ func (a *audit) restart() {
 	a.w.h.note("audit: restart, gracefully: %v", graceful)
 	a.w.take(0).stop(graceful)
 	a.w.addGateway()
-	a.insist("opening", func(ctx context.Context) error { // an overview would not open it
+	a.retry("opening", func(ctx context.Context) error { // an overview would not open it
 		_, err := a.gateway().queue(a.q).Counts(ctx)
 		return err
 	})
@@ -146,9 +146,9 @@ func (a *audit) restart() {
 
 func (a *audit) closeIdle() {
 	a.w.h.note("audit: close idle queues")
-	rest(context.Background(), auditLease)
+	sleep(context.Background(), auditLease)
 	a.gateway().consumer.CloseIdle()
-	rest(context.Background(), time.Second)
+	sleep(context.Background(), time.Second)
 }
 
 // expire lowers the retention period, lets time pass with the queue open or closed, and raises
@@ -159,11 +159,11 @@ func (a *audit) expire() {
 	if a.send(); a.rnd.IntN(2) == 0 {
 		a.closeIdle()
 	}
-	rest(context.Background(), period/2)
+	sleep(context.Background(), period/2)
 	if a.rnd.IntN(2) == 0 {
 		a.send()
 	}
-	rest(context.Background(), period/2)
+	sleep(context.Background(), period/2)
 	if a.rnd.IntN(3) > 0 { // otherwise a closed queue first learns of the expiry after the raise
 		a.check()
 	}
@@ -208,7 +208,7 @@ func (a *audit) slowTarget() {
 	a.w.h.note("audit: slow target")
 	remove := a.w.control.Intercept(slowWriters(a.q.dead))
 	for range a.q.spec.Settings.MaxReceiveCount + 1 { // the last receive starts the moves
-		a.insist("receive", func(ctx context.Context) error {
+		a.retry("receive", func(ctx context.Context) error {
 			_, err := a.gateway().queue(a.q).Receive(ctx, consumer.ReceiveRequest{Max: 3})
 			return err
 		})
@@ -220,19 +220,19 @@ func (a *audit) slowTarget() {
 	[]func(){a.restart, a.closeIdle, a.split}[a.rnd.IntN(3)]()
 	a.check()
 	remove()
-	rest(context.Background(), 30*time.Second)
+	sleep(context.Background(), 30*time.Second)
 }
 
 // dropMoved forgets the messages that the dead-letter queue holds.
 func (a *audit) dropMoved() {
-	a.insist("reading the dead letters", func(context.Context) error {
+	a.retry("reading the dead letters", func(context.Context) error {
 		return a.w.eachDead(a.q, func(_ int64, m *ydb.Message) { delete(a.unfinished, string(m.Data)) })
 	})
 }
 
 // check compares Counts and Overview, in either order, with the unfinished messages.
 func (a *audit) check() {
-	rest(context.Background(), time.Second)
+	sleep(context.Background(), time.Second)
 	c := a.gateway().consumer
 	sources := []func(context.Context) (consumer.Counts, error){
 		func(ctx context.Context) (consumer.Counts, error) { return c.Counts(ctx, a.q.current()) },
@@ -249,7 +249,7 @@ func (a *audit) check() {
 		a.dropExpired(time.Now())
 		most := int64(len(a.unfinished))
 		var counts consumer.Counts
-		a.insist("counts", func(ctx context.Context) (err error) {
+		a.retry("counts", func(ctx context.Context) (err error) {
 			counts, err = sources[i](ctx)
 			return err
 		})
@@ -263,7 +263,7 @@ func (a *audit) check() {
 		}
 		if n := counts.Visible + counts.InFlight + counts.Delayed; n < least || n > most {
 			a.w.t.Errorf("seed %d: %s counts %+v (overview: %v), but %d to %d messages are unfinished%s",
-				a.w.seed, a.q.name, counts, i == 1, least, most, a.w.h.story(&simMessage{queue: a.q}))
+				a.w.seed, a.q.name, counts, i == 1, least, most, a.w.h.timeline(&simMessage{queue: a.q}))
 			return
 		}
 	}

@@ -21,7 +21,7 @@ func (w *world) backlog(q *simQueue) {
 	g := w.gateways[0]
 	pad := strings.Repeat(".", 400)
 	for from := 0; from < w.plan.backlog; from += 1000 {
-		rest(context.Background(), 2*time.Second) // stays within the partition's write quota
+		sleep(context.Background(), 2*time.Second) // stays within the partition's write quota
 		var messages []*simMessage
 		var list []partition.Message
 		for i := from; i < min(from+1000, w.plan.backlog); i++ {
@@ -81,7 +81,7 @@ func (w *world) counted(q *simQueue) {
 		least++
 	}
 	if n := counts.Visible + counts.InFlight + counts.Delayed; err != nil || n < least || n > most {
-		w.t.Errorf("seed %d: %s counts %+v, %v; from %d to %d messages are there%s", w.seed, q.name, counts, err, least, most, w.h.story(&simMessage{queue: q}))
+		w.t.Errorf("seed %d: %s counts %+v, %v; from %d to %d messages are there%s", w.seed, q.name, counts, err, least, most, w.h.timeline(&simMessage{queue: q}))
 	}
 }
 
@@ -105,14 +105,14 @@ func (w *world) purgeAll(q *simQueue) {
 		w.h.purging(p, w.gateways[0].name)
 		err := w.gateways[0].queue(q).Purge(ctx)
 		cancel()
-		w.h.end(&p.request, verdictOf(err), err)
+		w.h.end(&p.request, outcomeOf(err), err)
 		if err == nil {
 			return
 		}
 		if try == 4 {
-			w.t.Errorf("seed %d: %s cannot be purged: %v%s", w.seed, q.name, err, w.h.story(&simMessage{queue: q}))
+			w.t.Errorf("seed %d: %s cannot be purged: %v%s", w.seed, q.name, err, w.h.timeline(&simMessage{queue: q}))
 		}
 		p = &simPurge{queue: q}
-		rest(context.Background(), time.Second) // the purge may have been the first call to hit a fault
+		sleep(context.Background(), time.Second) // the purge may have been the first call to hit a fault
 	}
 }

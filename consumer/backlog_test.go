@@ -25,8 +25,8 @@ const (
 	long  = 10_000
 )
 
-// backlogged writes 1 KB messages in a hundred groups to partition 0.
-func (s *stack) backlogged(count int) {
+// writeBacklog writes 1 KB messages in a hundred groups to partition 0.
+func (s *stack) writeBacklog(count int) {
 	s.t.Helper()
 	for from := 0; from < count; from += 1000 {
 		var list []message
@@ -37,8 +37,8 @@ func (s *stack) backlogged(count int) {
 	}
 }
 
-// grabs receives count messages with a visibility timeout of an hour.
-func (s *stack) grabs(q *consumer.Queue, count int) (list []consumer.Received) {
+// receiveMany receives count messages with a visibility timeout of an hour.
+func (s *stack) receiveMany(q *consumer.Queue, count int) (list []consumer.Received) {
 	s.t.Helper()
 	for len(list) < count {
 		got, err := q.Receive(s.t.Context(), consumer.ReceiveRequest{Max: count - len(list), Visibility: time.Hour, Wait: time.Second})
@@ -51,8 +51,8 @@ func (s *stack) grabs(q *consumer.Queue, count int) (list []consumer.Received) {
 	return list
 }
 
-// giveBack releases messages, which makes them visible again.
-func (s *stack) giveBack(q *consumer.Queue, list []consumer.Received) {
+// releaseAll releases messages, which makes them visible again.
+func (s *stack) releaseAll(q *consumer.Queue, list []consumer.Received) {
 	s.t.Helper()
 	changes := make([]consumer.VisibilityChange, len(list))
 	for i, m := range list {
@@ -87,10 +87,10 @@ func TestCountsAfterARestart(t *testing.T) {
 					s.write(0, plain(numbered(strings.Repeat("m", 1000), 1000)...)...)
 				}
 				q := s.standard()
-				back := s.grabs(q, 8_000)
-				s.delete(q, s.grabs(q, 8_000)...)
-				s.grabs(q, 2_000)
-				s.giveBack(q, back)
+				back := s.receiveMany(q, 8_000)
+				s.delete(q, s.receiveMany(q, 8_000)...)
+				s.receiveMany(q, 2_000)
+				s.releaseAll(q, back)
 				after(t, time.Second)
 				goOn(s)
 				q = s.standard()
@@ -101,8 +101,8 @@ func TestCountsAfterARestart(t *testing.T) {
 	}
 }
 
-// counting counts the messages that are read from the topic.
-func (s *stack) counting() (read *atomic.Int64, stop func()) {
+// countReads counts the messages that are read from the topic.
+func (s *stack) countReads() (read *atomic.Int64, stop func()) {
 	read = new(atomic.Int64)
 	stop = s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		m, ok := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
@@ -123,7 +123,7 @@ func (s *stack) counting() (read *atomic.Int64, stop func()) {
 
 // Finished messages are not reread after a restart, even if an older message is unfinished, and their
 // deduplication IDs still count.
-func TestRestartPassesOverWhatIsFinished(t *testing.T) {
+func TestRestartSkipsFinishedMessages(t *testing.T) {
 	testsize.Large(t)
 	for _, fifo := range []bool{false, true} {
 		for name, goOn := range restarts {
@@ -138,11 +138,11 @@ func TestRestartPassesOverWhatIsFinished(t *testing.T) {
 						s.write(0, list...)
 					}
 					q := s.c.Queue(spec(fifo))
-					s.grabs(q, 1)
-					s.delete(q, s.grabs(q, 9_998)...)
+					s.receiveMany(q, 1)
+					s.delete(q, s.receiveMany(q, 9_998)...)
 					after(t, time.Second)
 					goOn(s)
-					read, stop := s.counting()
+					read, stop := s.countReads()
 					defer stop()
 					q = s.c.Queue(spec(fifo))
 					if got := s.receive(q, 0); len(got) != 1 {
@@ -203,7 +203,7 @@ func TestPurgeOfASplitWithABacklog(t *testing.T) {
 		for name, goOn := range goOnWith {
 			t.Run(fmt.Sprint(count, ", ", name), func(t *testing.T) {
 				splitting(t, func(t *testing.T, s *stack) {
-					s.backlogged(count)
+					s.writeBacklog(count)
 					s.fifo()
 					after(t, time.Second)
 					s.must(s.control.Split(topic, 0))
@@ -234,7 +234,7 @@ func TestPurgeOfASplitWithABacklog(t *testing.T) {
 }
 
 // While a child reads its ancestors' IDs, it is served but delivers no messages.
-func TestChildIsServedWhileItsEldersAreRead(t *testing.T) {
+func TestChildIsServedWhileItsAncestorsAreRead(t *testing.T) {
 	for name, goOn := range restarts {
 		t.Run(name, func(t *testing.T) {
 			splitting(t, func(t *testing.T, s *stack) {
@@ -279,13 +279,13 @@ func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 	for _, count := range counts {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			splitting(t, func(t *testing.T, s *stack) {
-				s.backlogged(count)
+				s.writeBacklog(count)
 				q := s.fifo()
 				after(t, time.Second)
 				s.must(s.control.Split(topic, 0))
 				after(t, time.Second)
 				for range 5_000 / slowness {
-					s.giveBack(q, s.receive(q, time.Second))
+					s.releaseAll(q, s.receive(q, time.Second))
 				}
 				after(t, 10*time.Minute)
 				_, end := s.bounds(journalPath(), 0)
@@ -386,7 +386,7 @@ func TestSendToAPartitionOfAnotherGateway(t *testing.T) {
 }
 
 // A journal that was removed and recreated while its queue was open is trimmed.
-func TestRemadeJournalIsTrimmed(t *testing.T) {
+func TestRecreatedJournalIsTrimmed(t *testing.T) {
 	testsize.Large(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain(numbered("m", 10)...)...)
@@ -398,7 +398,7 @@ func TestRemadeJournalIsTrimmed(t *testing.T) {
 					after(t, time.Second)
 					continue
 				}
-				s.giveBack(q, list)
+				s.releaseAll(q, list)
 			}
 			after(t, 10*time.Minute)
 		}
@@ -415,7 +415,7 @@ func TestRemadeJournalIsTrimmed(t *testing.T) {
 // An empty FIFO queue grants read credit before it knows the size of messages, and while no group is ready.
 func TestSmallMessagesAreNotReadFarAhead(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
-		read, stop := s.counting()
+		read, stop := s.countReads()
 		defer stop()
 		s.wantNone(s.fifo(), time.Second)
 		for i := range 200 {

@@ -34,7 +34,7 @@ func alive(block weak.Pointer[byte]) bool {
 
 // A message that is delivered promptly is not copied. One that stays is copied after loanTime, and
 // until then the budget is charged for all that it keeps alive.
-func TestBodyCacheCopiesWhatStays(t *testing.T) {
+func TestBodyCacheCopiesRetainedMessages(t *testing.T) {
 	b := newBodies(newBudget(1 << 20))
 	response, block := sharedResponse(0, 20)
 	each := bodySize(&response[0])

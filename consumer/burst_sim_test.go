@@ -35,14 +35,14 @@ func (f *faults) burst(ctx context.Context) {
 		clients.Go(func() {
 			(&producer{w: w, q: q, name: name, rnd: rnd, groups: []string{name}}).send(ctx, nil)
 			r := &receiver{w: w, q: q, name: name, rnd: rnd}
-			for n := 0; n < 3 && rest(ctx, time.Duration(rnd.Int64N(int64(2*w.plan.latency)))); n++ {
+			for n := 0; n < 3 && sleep(ctx, time.Duration(rnd.Int64N(int64(2*w.plan.latency)))); n++ {
 				for _, d := range r.receive(ctx) {
 					r.settle(ctx, d)
 				}
 			}
 		})
 	}
-	rest(ctx, time.Duration(f.rnd.Int64N(int64(6*w.plan.latency))))
+	sleep(ctx, time.Duration(f.rnd.Int64N(int64(6*w.plan.latency))))
 	switch f.rnd.IntN(5) {
 	case 0, 1:
 		f.later(5*time.Second, "reject a write to "+path, true, w.control.RejectWrite(path))

@@ -18,7 +18,7 @@ type check struct {
 const clockStep = time.Millisecond
 
 func (c *check) violation(invariant string, messages []*simMessage, format string, args ...any) {
-	c.w.t.Errorf("seed %d: %s: %s%s", c.w.seed, invariant, fmt.Sprintf(format, args...), c.h.story(messages...))
+	c.w.t.Errorf("seed %d: %s: %s%s", c.w.seed, invariant, fmt.Sprintf(format, args...), c.h.timeline(messages...))
 }
 
 func (c *check) run() {
@@ -229,7 +229,7 @@ func (m *simMessage) mayHaveCount(h *history, n int) bool {
 		if n <= 0 {
 			break
 		}
-		if r.mayHaveGotMore() && m.mayLieIn(r.queue) && m.send.from.before(r.to) {
+		if r.mayHaveGotMore() && m.mayBeStoredIn(r.queue) && m.send.from.before(r.to) {
 			n--
 		}
 	}

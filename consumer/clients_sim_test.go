@@ -24,7 +24,7 @@ type producer struct {
 }
 
 func (p *producer) run(ctx context.Context) {
-	for rest(ctx, time.Duration(p.rnd.Int64N(int64(p.w.plan.pace)))) {
+	for sleep(ctx, time.Duration(p.rnd.Int64N(int64(p.w.plan.pace)))) {
 		p.q = p.w.life(p.q)
 		for again := p.send(ctx, nil); again != nil && p.rnd.IntN(4) > 0 && ctx.Err() == nil; {
 			again = p.send(ctx, again) // the outcome is unknown, so retry
@@ -114,7 +114,7 @@ type receiver struct {
 }
 
 func (r *receiver) run(ctx context.Context) {
-	for rest(ctx, time.Duration(r.rnd.Int64N(int64(r.w.plan.pace)))) {
+	for sleep(ctx, time.Duration(r.rnd.Int64N(int64(r.w.plan.pace)))) {
 		r.q = r.w.life(r.q)
 		got := r.receive(ctx)
 		for _, d := range got {
@@ -220,17 +220,17 @@ func (w *world) change(ctx context.Context, g *gateway, d *simDelivery, visibili
 // be rejected.
 func (w *world) verdict(q *simQueue, d *simDelivery, err error) verdict {
 	if q == d.call.queue {
-		return verdictOf(err)
+		return outcomeOf(err)
 	}
 	if err == nil {
-		w.h.alien(fmt.Sprintf("the handle of %s was taken by a queue made later", d.message.body))
+		w.h.noteForeign(fmt.Sprintf("the handle of %s was taken by a queue made later", d.message.body))
 	}
 	return refused
 }
 
 // moveOut moves some messages to the dead-letter queue, as a move task does.
 func (w *world) moveOut(ctx context.Context, rnd *rand.Rand) {
-	for rest(ctx, time.Duration(rnd.Int64N(int64(4*w.plan.pace)))) {
+	for sleep(ctx, time.Duration(rnd.Int64N(int64(4*w.plan.pace)))) {
 		g, alone := w.pick(rnd)
 		if !alone && rnd.IntN(4) > 0 {
 			continue // it would wait for partitions that other gateways own
@@ -242,11 +242,11 @@ func (w *world) moveOut(ctx context.Context, rnd *rand.Rand) {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		_, err := g.queue(p.queue).MoveOut(ctx, consumer.TargetOf(p.queue.dead), 1+rnd.IntN(3))
 		cancel()
-		w.h.end(&p.request, verdictOf(err), err)
+		w.h.end(&p.request, outcomeOf(err), err)
 	}
 }
 
-func verdictOf(err error) verdict {
+func outcomeOf(err error) verdict {
 	switch {
 	case err == nil:
 		return done
@@ -265,5 +265,5 @@ func (w *world) purge(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	g = w.route(g, q)
 	w.h.purging(p, g.name)
 	err := g.queue(q).Purge(ctx)
-	w.h.end(&p.request, verdictOf(err), err)
+	w.h.end(&p.request, outcomeOf(err), err)
 }

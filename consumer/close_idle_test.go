@@ -66,7 +66,7 @@ func TestIdleQueueIsClosed(t *testing.T) {
 }
 
 // A queue with messages in flight or a waiting long poll is not idle.
-func TestBusyQueueStays(t *testing.T) {
+func TestBusyQueueStaysOpen(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.standard()
 		s.write(0, plain("m")...)
@@ -95,7 +95,7 @@ func TestBusyQueueStays(t *testing.T) {
 
 // In-flight messages keep a queue open even if they are not loaded, as happens after a restart when
 // enough other messages precede them.
-func TestQueueWithUnloadedLeasesStays(t *testing.T) {
+func TestQueueWithUnloadedLeasesStaysOpen(t *testing.T) {
 	testsize.Large(t)
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -113,7 +113,7 @@ func TestQueueWithUnloadedLeasesStays(t *testing.T) {
 				got = append(got, s.receiveFor(q, time.Second, 10*time.Minute)...)
 			}
 			for part := range slices.Chunk(got[:returned], 10) {
-				s.giveBack(q, part)
+				s.releaseAll(q, part)
 			}
 			s.restart()
 			s.wantCounts(s.c.Queue(spec(fifo)), returned, count-returned, 0)

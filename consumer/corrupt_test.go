@@ -62,7 +62,7 @@ func forged(kind byte, incarnation, partition, epoch, lsn uint64, body ...byte) 
 
 // A partition with a corrupt journal is not served. Ready and a metric report it, and the other
 // partitions keep working.
-func TestDamagedJournal(t *testing.T) {
+func TestCorruptJournal(t *testing.T) {
 	const first = 1 // the only epoch so far
 	deleteOp := func(offset byte) []byte { return []byte{1, byte(lease.OpDelete), 2 * offset, 1} }
 	tests := []struct {

@@ -74,7 +74,7 @@ func TestDuplicateAfterASplit(t *testing.T) {
 
 // Children get their parent's IDs from its machine. On a cluster that limits the read speed, rereading
 // the last five minutes would take half that time.
-func TestChildrenReadNothingAgain(t *testing.T) {
+func TestChildrenDoNotRereadTheParent(t *testing.T) {
 	testsize.Large(t)
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
 		const megabytes = 40
@@ -106,7 +106,7 @@ func TestChildrenReadNothingAgain(t *testing.T) {
 
 // Another process gets the ancestors' IDs from a child's snapshot, even if their logs can only be read
 // slowly.
-func TestNextOwnerOfAChildReadsNothingAgain(t *testing.T) {
+func TestNextOwnerOfAChildDoesNotRereadTheParent(t *testing.T) {
 	testsize.Large(t)
 	for _, how := range []string{"stop", "crash"} {
 		t.Run(how, func(t *testing.T) {

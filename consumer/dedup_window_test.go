@@ -25,7 +25,7 @@ func (s *stack) reservation(q *consumer.Queue, id, group string) ([]consumer.Res
 
 // A FIFO partition whose messages are finished is taken over without reading them, and still has their
 // IDs.
-func TestTakeOverReadsNoBodies(t *testing.T) {
+func TestTakeoverReadsNoBodies(t *testing.T) {
 	for name, goOn := range restarts {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
@@ -37,11 +37,11 @@ func TestTakeOverReadsNoBodies(t *testing.T) {
 						list = append(list, message{body: strings.Repeat("m", 1000), group: "g" + id, deduplication: "d" + id, private: true})
 					}
 					s.write(0, list...)
-					s.delete(q, s.grabs(q, 100)...)
+					s.delete(q, s.receiveMany(q, 100)...)
 					after(t, time.Second)
 				}
 				goOn(s)
-				read, stop := s.counting()
+				read, stop := s.countReads()
 				defer stop()
 				q = s.fifo()
 				if _, duplicate := s.reservation(q, "d0", "g0"); !duplicate {
@@ -69,7 +69,7 @@ func TestIDsOfAnIdleQueueAreFreed(t *testing.T) {
 				}
 				s.write(0, list...)
 				q := s.fifo()
-				s.delete(q, s.grabs(q, 2000)...)
+				s.delete(q, s.receiveMany(q, 2000)...)
 				goOn(s)
 				q = s.fifo()
 				s.wantNone(q, 0)
@@ -86,7 +86,7 @@ func TestIDsOfAnIdleQueueAreFreed(t *testing.T) {
 }
 
 // If the journal has no IDs, such as a new journal on an old topic, they are read from the log once.
-func TestIDsAreReadWhereTheJournalDoesNotTell(t *testing.T) {
+func TestIDsMissingFromTheJournalAreReadFromTheLog(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, hidden("first", "g"))
 		q := s.fifo()
@@ -151,7 +151,7 @@ func TestWindowHoldsChildrenThatWait(t *testing.T) {
 		for name, goOn := range goOnWith {
 			t.Run(fmt.Sprint(count, ", ", name), func(t *testing.T) {
 				splitting(t, func(t *testing.T, s *stack) {
-					s.backlogged(count)
+					s.writeBacklog(count)
 					q := s.fifo()
 					after(t, time.Second)
 					s.must(s.control.Split(topic, 0))
@@ -229,7 +229,7 @@ func TestReservationWaitsForTheWindow(t *testing.T) {
 }
 
 // A send that is in flight during a purge, and whose message is purged, leaves no ID.
-func TestPurgeForgetsASendUnderWay(t *testing.T) {
+func TestPurgeClearsTheIDOfASendInFlight(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
 		reservations, _ := s.reservation(q, "d", "g")
@@ -296,7 +296,7 @@ func TestManyIDsAreFreedAsTheyExpire(t *testing.T) {
 				list[i] = message{body: "m", group: id, deduplication: id, private: true}
 			}
 			s.write(0, list...)
-			s.delete(q, s.grabs(q, len(list))...)
+			s.delete(q, s.receiveMany(q, len(list))...)
 			after(t, 200*time.Second)
 		}
 		if n := q.IDs(); n != 2*10_000 {

@@ -156,7 +156,7 @@ func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 
 // After another owner has fenced it, an owner returns errors. It serves again only after it has
 // replayed what the other may have written.
-func TestFencedOwnerAnswersNothing(t *testing.T) {
+func TestFencedOwnerAcknowledgesNothing(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("a", "b")...)
 		q := s.standard()
@@ -319,7 +319,7 @@ func TestReady(t *testing.T) {
 
 // A journal that refers to messages beyond the topic's end is corrupt. Deleted messages must not be
 // redelivered because of it.
-func TestTopicLostItsEnd(t *testing.T) {
+func TestJournalAheadOfTheTopicIsCorrupt(t *testing.T) {
 	inEachMode(t, func(t *testing.T, m mode) {
 		s := open(t, vfs.NewMem(), m.apply)
 		defer s.close()

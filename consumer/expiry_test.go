@@ -64,7 +64,7 @@ func TestExpiryIsFinal(t *testing.T) {
 }
 
 // A dead letter that arrives after a raise is subject to the new period only.
-func TestRaiseSparesLaterDeadLetters(t *testing.T) {
+func TestRaisedRetentionAppliesToLaterDeadLetters(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("first")...)
 		s.deadLetter("before", 10*time.Minute)
@@ -163,7 +163,7 @@ func TestExpiredBacklogIsSkipped(t *testing.T) {
 				s.write(0, plain(young...)...)
 			}
 			defer s.control.Intercept(slowReads)()
-			read, stop := s.counting()
+			read, stop := s.countReads()
 			defer stop()
 			q := s.c.Queue(retaining(false, time.Minute))
 			after(t, 30*time.Second)

@@ -36,14 +36,14 @@ func (q *Queue) IDs() int {
 	return n
 }
 
-// Still is an epoch to inspect while nothing runs in the bubble. Its methods, except Rebuilt, may be
+// EpochProbe is an epoch to inspect while nothing runs in the bubble. Its methods, except Rebuilt, may be
 // called only between Park and the closing of its channel.
-type Still struct{ ep *epoch }
+type EpochProbe struct{ ep *epoch }
 
 // Park stalls the epoch until resume is closed. If every goroutine in the bubble is blocked, the epoch
 // stalls in its current state. After the next synctest.Wait, the returned function reports whether it
 // is stalled, which it is not if it ended or was replaced.
-func (s Still) Park(resume <-chan struct{}) (stands func() bool) {
+func (s EpochProbe) Park(resume <-chan struct{}) (stands func() bool) {
 	var parked atomic.Bool
 	s.ep.owner.inspect(func(ep *epoch) {
 		if ep == s.ep {
@@ -55,10 +55,10 @@ func (s Still) Park(resume <-chan struct{}) (stands func() bool) {
 }
 
 // Epochs returns the queue's epochs that respond before ctx ends.
-func (q *Queue) Epochs(ctx context.Context) []Still {
-	var list []Still
+func (q *Queue) Epochs(ctx context.Context) []EpochProbe {
+	var list []EpochProbe
 	for _, o := range q.assignment.serving() {
-		var still Still
+		var still EpochProbe
 		if o.inspect(func(ep *epoch) { still.ep = ep }).wait(ctx) {
 			list = append(list, still)
 		} else if ctx.Err() != nil {
@@ -69,22 +69,22 @@ func (q *Queue) Epochs(ctx context.Context) []Still {
 }
 
 // Serves reports whether the epoch is still serving.
-func (s Still) Serves() bool { return !s.ep.over() && s.ep.owner.serving.Load() }
+func (s EpochProbe) Serves() bool { return !s.ep.over() && s.ep.owner.serving.Load() }
 
 // Partition returns the epoch's partition.
-func (s Still) Partition() int64 { return s.ep.owner.partition }
+func (s EpochProbe) Partition() int64 { return s.ep.owner.partition }
 
 // Epoch returns the epoch's number.
-func (s Still) Epoch() int64 { return s.ep.journal.Epoch() }
+func (s EpochProbe) Epoch() int64 { return s.ep.journal.Epoch() }
 
 // Known returns the offset after the last message that the machine knows.
-func (s Still) Known() int64 { return s.ep.machine.Known() }
+func (s EpochProbe) Known() int64 { return s.ep.machine.Known() }
 
 // Recount checks the machine's counters and lists.
-func (s Still) Recount() error { return s.ep.machine.Check() }
+func (s EpochProbe) Recount() error { return s.ep.machine.Check() }
 
-// Answers checks the pending calls: a call must be complete if and only if its state is durable.
-func (s Still) Answers() error {
+// CheckResponses checks the pending calls: a call must be complete if and only if its state is durable.
+func (s EpochProbe) CheckResponses() error {
 	ep := s.ep
 	for _, b := range append([]batch{ep.pending}, ep.pipeline.sealed...) {
 		for _, c := range b.calls {
@@ -120,7 +120,7 @@ func (f Frozen) Same(o Frozen) bool {
 }
 
 // Freeze returns the machine's state, or false while some of it is not durable.
-func (s Still) Freeze() (Frozen, bool) {
+func (s EpochProbe) Freeze() (Frozen, bool) {
 	if s.ep.pipeline.busy() {
 		return Frozen{}, false
 	}
@@ -138,7 +138,7 @@ var ErrNotRebuilt = errors.New("not rebuilt")
 
 // Rebuilt returns the state that the next owner would build from the journal and the log if it started
 // when f was frozen. held is f in comparable form.
-func (s Still) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err error) {
+func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err error) {
 	q := s.ep
 	replay, _, err := journal.Inspect(ctx, q.opts.Topics, q.client.journalTopic, s.Partition()%q.client.journalPartitions, q.client.journalKey(s.Partition()))
 	if err != nil {

@@ -43,10 +43,10 @@ func (f *faults) run(ctx context.Context) {
 	var using sync.WaitGroup
 	defer using.Wait()
 	using.Go(func() { f.w.keepInUse(ctx) })
-	for rest(ctx, time.Duration(f.rnd.Int64N(int64(f.w.plan.calm)))) {
+	for sleep(ctx, time.Duration(f.rnd.Int64N(int64(f.w.plan.calm)))) {
 		f.undoDue(time.Now())
 		if f.rnd.IntN(3) == 0 {
-			f.in.look(ctx)
+			f.in.inspect(ctx)
 		}
 		f.one(ctx)
 	}
@@ -55,7 +55,7 @@ func (f *faults) run(ctx context.Context) {
 // keepInUse requests every queue from every gateway now and then, because the silent sessions of
 // unused queues are rightly left alone.
 func (w *world) keepInUse(ctx context.Context) {
-	for rest(ctx, 20*time.Second) {
+	for sleep(ctx, 20*time.Second) {
 		w.mu.Lock()
 		gateways := slices.Clone(w.gateways)
 		w.mu.Unlock()
@@ -111,13 +111,13 @@ func (f *faults) partition(path string) int64 {
 func (f *faults) one(ctx context.Context) {
 	w, rnd := f.w, f.rnd
 	if w.plan.drops && rnd.IntN(8) == 0 {
-		f.dropDead()
+		f.dropDeadLetterTopic()
 		return
 	}
 	if w.plan.remakes && rnd.IntN(12) == 0 {
 		q := w.queues[rnd.IntN(len(w.queues))]
 		w.h.note("delete %s and make it again", q.name)
-		w.remake(ctx, q, rnd)
+		w.recreate(ctx, q, rnd)
 		return
 	}
 	if rnd.IntN(5) == 0 {
@@ -148,7 +148,7 @@ func (f *faults) one(ctx context.Context) {
 		w.h.note("restart partition %d of %s, silently: %v: %d writers", partition, path, silently, writers)
 		return
 	case 3, 4, 5:
-		f.refuse()
+		f.reject()
 		return
 	case 6, 7:
 		f.vanish()
@@ -182,7 +182,7 @@ func (f *faults) one(ctx context.Context) {
 		i := f.gateway()
 		g := w.gateways[i]
 		g.wire.cut("cut a link")
-		f.later(10*time.Second, "cut "+g.name, false, g.wire.mend)
+		f.later(10*time.Second, "cut "+g.name, false, g.wire.restore)
 	case 9, 10:
 		i := f.gateway()
 		g := w.gateways[i]
@@ -262,7 +262,7 @@ func (f *faults) silence() {
 }
 
 // reject makes the server reject writers, as a cluster does that has exhausted a resource.
-func (f *faults) refuse() {
+func (f *faults) reject() {
 	w, path, n := f.w, f.topic(), 1+f.rnd.IntN(4)
 	switch f.rnd.IntN(3) {
 	case 0:
@@ -359,8 +359,8 @@ func (f *faults) under(what string) bool {
 	return slices.ContainsFunc(f.undo, func(u undo) bool { return u.what == what })
 }
 
-// dropDead drops a dead-letter topic with what it holds, for a while.
-func (f *faults) dropDead() {
+// dropDeadLetterTopic drops a dead-letter topic with what it holds, for a while.
+func (f *faults) dropDeadLetterTopic() {
 	q := f.w.queues[f.rnd.IntN(len(f.w.queues))]
 	if f.closed(q) {
 		return
@@ -371,7 +371,7 @@ func (f *faults) dropDead() {
 	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
 		f.w.t.Errorf("dropping %s: %v", q.dead, err)
 	}
-	f.breakDead(q, 20*time.Second, "DropTopic", func() { f.w.createTopic(q.dead, 1) })
+	f.breakDeadLetterTopic(q, 20*time.Second, "DropTopic", func() { f.w.createTopic(q.dead, 1) })
 }
 
 // closed reports whether the dead-letter queue of q takes no messages at present.
@@ -380,8 +380,8 @@ func (f *faults) closed(q *simQueue) bool {
 	return broken
 }
 
-// breakDead records the fault of q's dead-letter topic, and repairs it later.
-func (f *faults) breakDead(q *simQueue, most time.Duration, fault string, repair func()) {
+// breakDeadLetterTopic records the fault of q's dead-letter topic, and repairs it later.
+func (f *faults) breakDeadLetterTopic(q *simQueue, most time.Duration, fault string, repair func()) {
 	f.w.broken.Store(q.dead, fault)
 	f.later(most, fault+" "+q.dead, false, func() {
 		repair()
@@ -407,11 +407,11 @@ func (f *faults) vanish() {
 			alter(&Ydb_Topic.AlterTopicRequest{SetSupportedCodecs: &Ydb_Topic.SupportedCodecs{Codecs: codecs}})
 		}
 		take(codec.Gzip)
-		f.breakDead(q, 30*time.Second, "SetSupportedCodecs", func() { take() })
+		f.breakDeadLetterTopic(q, 30*time.Second, "SetSupportedCodecs", func() { take() })
 		return
 	}
 	alter(&Ydb_Topic.AlterTopicRequest{DropConsumers: []string{shared}})
-	f.breakDead(q, 30*time.Second, "DropConsumers", func() {
+	f.breakDeadLetterTopic(q, 30*time.Second, "DropConsumers", func() {
 		alter(&Ydb_Topic.AlterTopicRequest{AddConsumers: []*Ydb_Topic.Consumer{{Name: shared}}})
 	})
 }

@@ -110,7 +110,7 @@ func TestReservations(t *testing.T) {
 }
 
 // A failed send leaves no trace, and a send that waits for it proceeds.
-func TestReservationWaitsForTheSendUnderWay(t *testing.T) {
+func TestReservationWaitsForTheSendInFlight(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
 		first := reservation(t, q, "d")
@@ -186,7 +186,7 @@ func TestReservationScope(t *testing.T) {
 
 // The first receive returns every message that this process saw acknowledged, as far as they fit,
 // because receiving part of a group blocks the rest.
-func TestFIFOReceiveIsWhole(t *testing.T) {
+func TestFIFOReceiveIncludesRecentSends(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, s *stack) {
 		q := s.fifo()
 		s.wantNone(q, 0)
@@ -246,7 +246,7 @@ func TestReservationsInDifferentOrders(t *testing.T) {
 
 // A long poll that wakes when the queue's delay ends gets all messages of the group that were sent
 // close together.
-func TestDelayedRunComesTogether(t *testing.T) {
+func TestDelayedGroupIsDeliveredTogether(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		delayed := spec(true)
 		delayed.Settings.Delay = 2 * time.Second

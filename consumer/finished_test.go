@@ -12,7 +12,7 @@ import (
 
 // After a split partition is finished and no longer served, a retried delete of one of its messages
 // gets the same response as before, and a visibility change fails.
-func TestDeleteAgainInAFinishedPartition(t *testing.T) {
+func TestRepeatedDeleteInAFinishedPartition(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		for name, goOn := range map[string]func(*stack){"as it is": func(*stack) {}, "stop": (*stack).restart, "crash": (*stack).crash} {
 			t.Run(fmt.Sprintf("%s, fifo %v", name, fifo), func(t *testing.T) {

@@ -40,7 +40,7 @@ func offsets(messages []consumer.Received) []int64 {
 // Messages that another reader commits on the queue's consumer are finished. They are no longer
 // delivered, and a client that has received one can still delete it. A read session that claims the
 // partition learns of the commit at once. With a Home, it takes effect when the queue is next opened.
-func TestOthersCommitForward(t *testing.T) {
+func TestExternalCommitForward(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
 			q := s.c.Queue(spec(fifo))
@@ -84,7 +84,7 @@ func TestOthersCommitForward(t *testing.T) {
 
 // Deleted messages do not reappear when another reader rewinds the offset, even after a restart.
 // Undeleted messages stay, with their receive counts.
-func TestOthersCommitBack(t *testing.T) {
+func TestExternalOffsetReset(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
 			q := s.c.Queue(spec(fifo))

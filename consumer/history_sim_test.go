@@ -160,7 +160,7 @@ func (h *history) moment() moment {
 	return h.now()
 }
 
-func (h *history) alien(what string) {
+func (h *history) noteForeign(what string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.foreign = append(h.foreign, what)
@@ -177,13 +177,13 @@ func (h *history) movingOut(p *simPurge, gateway string) {
 // mayBeMovedOut reports whether a task may have moved the message.
 func (h *history) mayBeMovedOut(m *simMessage) bool {
 	return slices.ContainsFunc(h.tasks, func(p *simPurge) bool {
-		return m.mayLieIn(p.queue) && (p.to.n == 0 || m.send.from.before(p.to) || p.verdict != done)
+		return m.mayBeStoredIn(p.queue) && (p.to.n == 0 || m.send.from.before(p.to) || p.verdict != done)
 	})
 }
 
-// mayLieIn reports whether the message may belong to q. A message that was sent while its queue was
+// mayBeStoredIn reports whether the message may belong to q. A message that was sent while its queue was
 // being recreated may be in the new topic.
-func (m *simMessage) mayLieIn(q *simQueue) bool {
+func (m *simMessage) mayBeStoredIn(q *simQueue) bool {
 	return q == m.queue || m.queue.deleted.Load() && q.name == m.queue.name && (m.send.verdict == unknown || !m.send.over(q.born))
 }
 
@@ -306,8 +306,8 @@ func (h *history) asking(add func(), r *request, gateway string) {
 
 func (v verdict) String() string { return [...]string{"unknown", "done", "refused"}[v] }
 
-// story describes what happened to messages, in time order.
-func (h *history) story(messages ...*simMessage) string {
+// timeline describes what happened to messages, in time order.
+func (h *history) timeline(messages ...*simMessage) string {
 	type line struct {
 		moment
 		text string

@@ -16,16 +16,16 @@ import (
 	"sqsgate/topicd"
 )
 
-// where decides which of several consumers on one server owns the queues.
-type where struct {
+// routing decides which of several consumers on one server owns the queues.
+type routing struct {
 	mu      sync.Mutex
 	home    string
 	changed chan struct{}
 }
 
-// seat is the Home of one consumer.
-type seat struct {
-	w    *where
+// gatewayHome is the Home of one consumer.
+type gatewayHome struct {
+	w    *routing
 	name string
 	// frozen is its stale view while it gets no updates; "" = the current view.
 	frozen string
@@ -33,9 +33,9 @@ type seat struct {
 	without bool
 }
 
-func newWhere(home string) *where { return &where{home: home, changed: make(chan struct{})} }
+func newRouting(home string) *routing { return &routing{home: home, changed: make(chan struct{})} }
 
-func (w *where) move(to string) {
+func (w *routing) move(to string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.home = to
@@ -44,13 +44,13 @@ func (w *where) move(to string) {
 }
 
 // with runs f under the lock.
-func (w *where) with(f func()) {
+func (w *routing) with(f func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f()
 }
 
-func (p *seat) Here(string) bool {
+func (p *gatewayHome) Here(string) bool {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	if p.frozen != "" {
@@ -59,27 +59,27 @@ func (p *seat) Here(string) bool {
 	return p.w.home == p.name
 }
 
-func (p *seat) Mandate(queue string) bool {
+func (p *gatewayHome) Mandate(queue string) bool {
 	here := p.Here(queue)
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	return here && p.frozen == "" && !p.without
 }
 
-func (p *seat) Release(context.Context, string) {}
+func (p *gatewayHome) Release(context.Context, string) {}
 
-func (p *seat) Changed() <-chan struct{} {
+func (p *gatewayHome) Changed() <-chan struct{} {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	return p.w.changed
 }
 
-// twoHomes runs test with two consumers, a and b; a owns every queue.
-func twoHomes(t *testing.T, partitions int64, test func(t *testing.T, s *stack, w *where, a, b *consumer.Consumer, at map[string]*seat)) {
+// twoGateways runs test with two consumers, a and b; a owns every queue.
+func twoGateways(t *testing.T, partitions int64, test func(t *testing.T, s *stack, w *routing, a, b *consumer.Consumer, at map[string]*gatewayHome)) {
 	t.Helper()
 	bubbleIn(t, homeMode, partitions, func(t *testing.T, s *stack) {
-		w := newWhere("a")
-		at := map[string]*seat{"a": {w: w, name: "a"}, "b": {w: w, name: "b"}}
+		w := newRouting("a")
+		at := map[string]*gatewayHome{"a": {w: w, name: "a"}, "b": {w: w, name: "b"}}
 		made := func(name string) *consumer.Consumer {
 			s.options.Home = at[name]
 			return s.another(name)
@@ -95,7 +95,7 @@ func twoHomes(t *testing.T, partitions int64, test func(t *testing.T, s *stack, 
 func TestQueueMoves(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		for _, partitions := range []int64{1, 3} {
-			twoHomes(t, partitions, func(t *testing.T, s *stack, w *where, a, b *consumer.Consumer, _ map[string]*seat) {
+			twoGateways(t, partitions, func(t *testing.T, s *stack, w *routing, a, b *consumer.Consumer, _ map[string]*gatewayHome) {
 				s.write(0, grouped("g", "one")...)
 				s.write(partitions-1, grouped("h", "two")...)
 				q := a.Queue(spec(fifo))
@@ -137,8 +137,8 @@ func TestQueueMoves(t *testing.T) {
 
 // An owner that gets no updates is replaced. It does not take the queue back after it has been fenced,
 // and learns of the move then.
-func TestSleeperDoesNotFight(t *testing.T) {
-	twoHomes(t, 1, func(t *testing.T, s *stack, w *where, a, b *consumer.Consumer, at map[string]*seat) {
+func TestPausedOwnerDoesNotFenceItsSuccessor(t *testing.T) {
+	twoGateways(t, 1, func(t *testing.T, s *stack, w *routing, a, b *consumer.Consumer, at map[string]*gatewayHome) {
 		s.write(0, plain("one", "two", "three")...)
 		q := a.Queue(spec(false))
 		got := s.want(q, "one", "two", "three")
@@ -165,7 +165,7 @@ func TestSleeperDoesNotFight(t *testing.T) {
 
 // A queue that is reopened while it is closing, and then moves, does not stay open.
 func TestReopenedQueueMoves(t *testing.T) {
-	twoHomes(t, 1, func(t *testing.T, s *stack, w *where, a, _ *consumer.Consumer, _ map[string]*seat) {
+	twoGateways(t, 1, func(t *testing.T, s *stack, w *routing, a, _ *consumer.Consumer, _ map[string]*gatewayHome) {
 		s.write(0, plain("one")...)
 		s.want(a.Queue(spec(false)), "one")
 		release := s.control.HoldAcks(journalPath()) // its last snapshot takes a while
@@ -183,7 +183,7 @@ func TestReopenedQueueMoves(t *testing.T) {
 
 // Without an ownership lease nothing is fenced, and calls wait for the lease.
 func TestNoMandateNoFence(t *testing.T) {
-	twoHomes(t, 1, func(t *testing.T, s *stack, w *where, a, _ *consumer.Consumer, at map[string]*seat) {
+	twoGateways(t, 1, func(t *testing.T, s *stack, w *routing, a, _ *consumer.Consumer, at map[string]*gatewayHome) {
 		s.write(0, plain("one")...)
 		w.with(func() { at["a"].without = true })
 		began := time.Now()
@@ -201,7 +201,7 @@ func TestNoMandateNoFence(t *testing.T) {
 // The read session is used only for commits. None is open before a commit, and serving does not need
 // one.
 func TestServedWithoutSession(t *testing.T) {
-	twoHomes(t, 1, func(t *testing.T, s *stack, _ *where, a, _ *consumer.Consumer, _ map[string]*seat) {
+	twoGateways(t, 1, func(t *testing.T, s *stack, _ *routing, a, _ *consumer.Consumer, _ map[string]*gatewayHome) {
 		s.write(0, plain("one", "two")...)
 		q := a.Queue(spec(false))
 		got := s.want(q, "one", "two")
@@ -225,7 +225,7 @@ func TestServedWithoutSession(t *testing.T) {
 
 // The read session ends when nothing has been committed for a while, and the next commit opens one.
 func TestIdleSessionEnds(t *testing.T) {
-	twoHomes(t, 1, func(t *testing.T, s *stack, _ *where, a, _ *consumer.Consumer, _ map[string]*seat) {
+	twoGateways(t, 1, func(t *testing.T, s *stack, _ *routing, a, _ *consumer.Consumer, _ map[string]*gatewayHome) {
 		q := a.Queue(spec(false))
 		for n := range int64(2) {
 			s.write(0, plain("one")...)
@@ -239,9 +239,9 @@ func TestIdleSessionEnds(t *testing.T) {
 }
 
 // A lost commit is retried in the next read session, whose partition sessions have the same IDs.
-func TestLostCommitIsRepeated(t *testing.T) {
+func TestLostCommitIsRetried(t *testing.T) {
 	for _, fault := range []topicd.Fault{{Status: unavailable}, {Drop: true}} {
-		twoHomes(t, 1, func(t *testing.T, s *stack, _ *where, a, _ *consumer.Consumer, _ map[string]*seat) {
+		twoGateways(t, 1, func(t *testing.T, s *stack, _ *routing, a, _ *consumer.Consumer, _ map[string]*gatewayHome) {
 			var lost atomic.Bool
 			defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 				if m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient); m.GetCommitOffsetRequest() != nil && !lost.Swap(true) {
@@ -263,7 +263,7 @@ func TestLostCommitIsRepeated(t *testing.T) {
 // A queue that splits is served completely by its owner, and its children by the next owner too.
 func TestSplitQueueMoves(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
-		twoHomes(t, 1, func(t *testing.T, s *stack, w *where, a, b *consumer.Consumer, _ map[string]*seat) {
+		twoGateways(t, 1, func(t *testing.T, s *stack, w *routing, a, b *consumer.Consumer, _ map[string]*gatewayHome) {
 			s.dropTopic(topic)
 			s.createSplitting(topic)
 			s.write(0, grouped("g", "one", "two")...)

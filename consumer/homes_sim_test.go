@@ -13,17 +13,17 @@ import (
 	"sqsgate/members"
 )
 
-// homeOf is the Home of one gateway: its view of the members, over its own wire.
-type homeOf struct{ c *cluster.Cluster }
+// clusterHome is the Home of one gateway: its view of the members, over its own wire.
+type clusterHome struct{ c *cluster.Cluster }
 
-func (h homeOf) Here(queue string) bool {
+func (h clusterHome) Here(queue string) bool {
 	_, here, _ := h.c.Home(queue)
 	return here
 }
 
-func (h homeOf) Mandate(queue string) bool       { return h.c.Mandate(queue) }
-func (h homeOf) Release(context.Context, string) {}
-func (h homeOf) Changed() <-chan struct{}        { return h.c.Changed() }
+func (h clusterHome) Mandate(queue string) bool       { return h.c.Mandate(queue) }
+func (h clusterHome) Release(context.Context, string) {}
+func (h clusterHome) Changed() <-chan struct{}        { return h.c.Changed() }
 
 // join adds a gateway to the gateway cluster, if the plan uses cluster mode.
 func (w *world) join(g *gateway) consumer.Home {
@@ -38,7 +38,7 @@ func (w *world) join(g *gateway) consumer.Home {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	return homeOf{g.cluster}
+	return clusterHome{g.cluster}
 }
 
 // leave announces that a gateway is leaving.

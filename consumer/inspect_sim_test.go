@@ -27,7 +27,7 @@ const inspection = 300 * time.Millisecond
 
 // seen is one epoch at the moment of an inspection.
 type seen struct {
-	consumer.Still
+	consumer.EpochProbe
 	queue   *simQueue
 	gateway string
 	journal string
@@ -37,7 +37,7 @@ type seen struct {
 	known   int64
 }
 
-func (i *inspector) look(ctx context.Context) {
+func (i *inspector) inspect(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, inspection)
 	defer cancel()
 	var all []seen
@@ -47,7 +47,7 @@ func (i *inspector) look(ctx context.Context) {
 	for _, q := range i.w.all() {
 		for _, g := range gateways {
 			for _, s := range g.queue(q).Epochs(ctx) {
-				all = append(all, seen{Still: s, queue: q, gateway: g.name, journal: q.journalName(s.Partition())})
+				all = append(all, seen{EpochProbe: s, queue: q, gateway: g.name, journal: q.journalName(s.Partition())})
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func (i *inspector) look(ctx context.Context) {
 		if err := s.Recount(); err != nil {
 			i.violation(&s, "I16 counters", "%v", err)
 		}
-		if err := s.Answers(); err != nil {
+		if err := s.CheckResponses(); err != nil {
 			i.violation(&s, "I18 answers", "%v", err)
 		}
 		s.frozen, s.whole = s.Freeze()

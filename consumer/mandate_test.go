@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// homeAt is a Home that owns the queue until it is moved, and has an ownership lease from a given time.
-type homeAt struct {
+// delayedHome is a Home that owns the queue until it is moved, and has an ownership lease from a given time.
+type delayedHome struct {
 	Home
 	moved bool
 	from  time.Time
 }
 
-func (h *homeAt) Here(string) bool    { return !h.moved }
-func (h *homeAt) Mandate(string) bool { return !time.Now().Before(h.from) }
+func (h *delayedHome) Here(string) bool    { return !h.moved }
+func (h *delayedHome) Mandate(string) bool { return !time.Now().Before(h.from) }
 
 func TestMandate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &homeAt{from: time.Now().Add(time.Second)}
+		h := &delayedHome{from: time.Now().Add(time.Second)}
 		m := homeOwnership{home: h, queue: "q"}
 		if err := m.awaitMandate(t.Context()); err != nil || time.Now().Before(h.from) {
 			t.Errorf("await returns %v before there is a mandate", err)

@@ -132,7 +132,7 @@ func (s *stack) read(path string, partition int64) []ydb.Message {
 
 // A response ends before the message that would make it too large. A message that is too large for any
 // response neither blocks later ones nor reappears.
-func TestAnswersAreBounded(t *testing.T) {
+func TestResponsesAreBounded(t *testing.T) {
 	testsize.Slow(t)
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
@@ -163,7 +163,7 @@ func TestAnswersAreBounded(t *testing.T) {
 }
 
 // Several partitions fill one response together.
-func TestAnswersAreBoundedOverPartitions(t *testing.T) {
+func TestResponsesAreBoundedAcrossPartitions(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, s *stack) {
 		for p := range int64(3) {
 			s.put(topic, p, "", text("a", 20*kib), text("b", 20*kib))

@@ -122,7 +122,7 @@ func TestOverviewOfOthersPartitions(t *testing.T) {
 }
 
 // An unresponsive server and unserved partitions are reported within the timeout.
-func TestOverviewInTrouble(t *testing.T) {
+func TestOverviewReportsFailures(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("a", "b")...)
 		s.want(s.standard(), "a", "b")

@@ -95,7 +95,7 @@ func TestCallsTakeOneRoundTrip(t *testing.T) {
 			all.Go(func() {
 				rnd := rand.New(rand.NewPCG(1, uint64(i))) //nolint:gosec // not for security
 				timed := func(what string, call func() error) bool {
-					rest(t.Context(), time.Duration(rnd.Int64N(int64(time.Millisecond))))
+					sleep(t.Context(), time.Duration(rnd.Int64N(int64(time.Millisecond))))
 					began := time.Now()
 					err := call()
 					if took := time.Since(began); err != nil || took < roundTrip || took > roundTrip*9/8 {
@@ -256,7 +256,7 @@ func TestReceiveFromSeveralPartitionsWithAFailure(t *testing.T) {
 
 // A client that leaves while several partitions append its leases gets none of them, whether their
 // appends are acknowledged by then or not.
-func TestLeavingAReceiveFromSeveralPartitions(t *testing.T) {
+func TestCancellingAReceiveFromSeveralPartitions(t *testing.T) {
 	for _, leaveAfter := range []time.Duration{roundTrip / 2, 2 * roundTrip} {
 		distant(t, roundTrip, 3, 3, func(t *testing.T, s *stack, q *consumer.Queue) {
 			var delayed atomic.Bool

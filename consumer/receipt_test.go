@@ -26,7 +26,7 @@ func TestReceiptRoundTrip(t *testing.T) {
 	}
 }
 
-func TestReceiptRefusesGarbage(t *testing.T) {
+func TestReceiptRejectsGarbage(t *testing.T) {
 	good := receipt{partition: 1, offset: 5, receives: 1, epoch: 1}.handle(testIncarnation)
 	for i := range good {
 		bad := []byte(good)
@@ -48,7 +48,7 @@ func TestReceiptRefusesGarbage(t *testing.T) {
 
 // A client cannot turn its handle into that of another message, even with a valid checksum, because
 // the handle does not reveal the key.
-func TestReceiptIsNotForged(t *testing.T) {
+func TestReceiptCannotBeForged(t *testing.T) {
 	const own = 0x0123456789abcdef
 	given := receipt{partition: 1, offset: 5, receives: 1, epoch: 1}
 	raw, err := base64.RawURLEncoding.DecodeString(given.handle(own))

@@ -209,7 +209,7 @@ func TestPollEnds(t *testing.T) {
 }
 
 // If a caller gives up while its lease is being made durable, the message is released.
-func TestCallerLeavesMeanwhile(t *testing.T) {
+func TestCancelledReceiveReleasesItsMessage(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("m")...)
 		q := s.standard()
@@ -254,7 +254,7 @@ func TestAttributesChangeDuringTheOpening(t *testing.T) {
 
 // A long poll that times out while its lease is being made durable still gets the message, and the
 // receive is counted once.
-func TestPollEndsMeanwhile(t *testing.T) {
+func TestPollTimesOutDuringItsAppend(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.standard()
 		s.wantNone(q, 0)

@@ -42,7 +42,7 @@ func (s *silentStream) Recv() (*Ydb_Topic.StreamWriteMessage_FromServer, error) 
 
 // An owner that has been replaced without knowing it reports no message state, because its successor
 // may have changed it. A completed delete stays valid.
-func TestReplacedOwnerTellsNoState(t *testing.T) {
+func TestReplacedOwnerReportsNoState(t *testing.T) {
 	for name, call := range map[string]func(q *consumer.Queue, over, deleted consumer.Received) error{
 		"visibility": func(q *consumer.Queue, over, _ consumer.Received) error {
 			return q.ChangeVisibility(context.Background(), []consumer.VisibilityChange{{Handle: over.Handle, Timeout: time.Minute}})[0]

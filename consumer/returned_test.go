@@ -13,7 +13,7 @@ import (
 
 // If a receive fails because the journal stops responding, its lease is released, whether or not it
 // became durable.
-func TestLeaseOfALostTenureIsGivenBack(t *testing.T) {
+func TestLeaseOfAFailedEpochIsReleased(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
 			q := s.c.Queue(spec(fifo))
@@ -37,7 +37,7 @@ func TestLeaseOfALostTenureIsGivenBack(t *testing.T) {
 
 // A receive that fails because a body cannot be reread does not count, unless an earlier response to
 // it may have been seen.
-func TestFailedRereadIsNoReceive(t *testing.T) {
+func TestFailedRereadDoesNotCountAsAReceive(t *testing.T) {
 	for name, c := range map[string]struct {
 		fifo    bool
 		attempt string

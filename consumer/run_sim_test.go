@@ -84,7 +84,7 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 	f := &faults{w: w, rnd: source(next), in: inspector{w: w}}
 	f.run(ctx)
 	clients.Wait()
-	f.in.look(context.Background())
+	f.in.inspect(context.Background())
 	cancel()
 	f.heal()
 	w.h.note("healed")
@@ -119,10 +119,10 @@ func (w *world) settle() {
 	var trouble error
 	for calm, tries := 0, 0; calm < 20; tries++ {
 		if tries > 300 {
-			w.t.Errorf("seed %d: not all is served: %v%s", w.seed, trouble, w.h.story(&simMessage{queue: w.queues[0]}))
+			w.t.Errorf("seed %d: not all is served: %v%s", w.seed, trouble, w.h.timeline(&simMessage{queue: w.queues[0]}))
 			return
 		}
-		rest(context.Background(), time.Second)
+		sleep(context.Background(), time.Second)
 		calm++
 		for _, g := range w.gateways {
 			for _, q := range w.queues {
@@ -147,7 +147,7 @@ func (w *world) drain(q *simQueue) {
 	deadline := time.Now().Add(30 * time.Minute)
 	for quiet := 0; quiet < 5; {
 		if time.Now().After(deadline) {
-			w.t.Errorf("seed %d: %s cannot be drained%s", w.seed, q.name, w.h.story(&simMessage{queue: q}))
+			w.t.Errorf("seed %d: %s cannot be drained%s", w.seed, q.name, w.h.timeline(&simMessage{queue: q}))
 			return
 		}
 		call := &simReceive{queue: q, visibility: visibility, long: true, max: drainBatch}
@@ -155,7 +155,7 @@ func (w *world) drain(q *simQueue) {
 		got, err := queue.Receive(context.Background(), consumer.ReceiveRequest{Max: drainBatch, Visibility: visibility, Wait: 20 * time.Second})
 		if err != nil {
 			w.h.end(&call.request, unknown, err)
-			rest(context.Background(), time.Second)
+			sleep(context.Background(), time.Second)
 			continue
 		}
 		quiet++
@@ -172,7 +172,7 @@ func (w *world) drain(q *simQueue) {
 		counts, err = queue.Counts(context.Background())
 	}
 	if err != nil || counts != (consumer.Counts{}) {
-		w.t.Errorf("seed %d: %s counts %+v, %v after the drain%s", w.seed, q.name, counts, err, w.h.story(&simMessage{queue: q}))
+		w.t.Errorf("seed %d: %s counts %+v, %v after the drain%s", w.seed, q.name, counts, err, w.h.timeline(&simMessage{queue: q}))
 	}
 }
 
@@ -206,7 +206,7 @@ func (w *world) readDead(q *simQueue) {
 			return
 		}
 		w.h.note("reading %s: %v", q.dead, err)
-		rest(context.Background(), time.Second)
+		sleep(context.Background(), time.Second)
 	}
 }
 

@@ -31,12 +31,12 @@ func (s *stack) scatter(fifo bool, count, size int) (inFlight []consumer.Receive
 		want := len(list)
 		if fifo {
 			if want = 95; from == 0 {
-				inFlight = s.grabs(q, 1)
+				inFlight = s.receiveMany(q, 1)
 			}
 		}
 		for ; want > 0; want -= 5 {
 			var done []consumer.Received
-			for _, m := range s.grabs(q, 5) {
+			for _, m := range s.receiveMany(q, 5) {
 				if m.Offset%20 == 0 {
 					inFlight = append(inFlight, m)
 				} else {
@@ -65,7 +65,7 @@ func TestRestartWithScatteredMessages(t *testing.T) {
 					s.write(0, message{body: "waits", group: "new", deduplication: "new"})
 					after(t, 2*time.Second)
 					goOn(s)
-					read, stop := s.counting()
+					read, stop := s.countReads()
 					defer stop()
 					q := s.c.Queue(spec(fifo))
 					got := s.receive(q, 0)
@@ -77,10 +77,10 @@ func TestRestartWithScatteredMessages(t *testing.T) {
 					}
 					s.delete(q, got...)
 					s.wantCounts(q, int64(count/20-len(inFlight)), int64(len(inFlight)), 0)
-					s.giveBack(q, inFlight)
+					s.releaseAll(q, inFlight)
 					var back []consumer.Received
 					for len(back) < count/20 {
-						got := s.grabs(q, 10)
+						got := s.receiveMany(q, 10)
 						s.delete(q, got...)
 						back = append(back, got...)
 					}
@@ -106,7 +106,7 @@ func TestCrashSkipsFinishedBytes(t *testing.T) {
 		s.scatter(false, 200, 100_000)
 		s.write(0, plain("waits")...)
 		s.crash()
-		read, stop := s.counting()
+		read, stop := s.countReads()
 		defer stop()
 		if got := bodies(s.receive(s.standard(), 0)); !slices.Equal(got, []string{"waits"}) {
 			t.Fatalf("the first short poll received %d messages", len(got))
@@ -134,10 +134,10 @@ func TestRecordedMessagesWaitForTheParent(t *testing.T) {
 	splitting(t, func(_ *testing.T, s *stack) {
 		s.write(0, grouped("locked", "first")...)
 		q := s.fifo()
-		first := s.grabs(q, 1)
+		first := s.receiveMany(q, 1)
 		s.must(s.control.Split(topic, 0))
 		s.write(1, append(grouped("locked", "second"), grouped("free", numbered("m", 10)...)...)...)
-		s.delete(q, s.grabs(q, 10)...)
+		s.delete(q, s.receiveMany(q, 10)...)
 		s.restart()
 		q = s.fifo()
 		s.wantNone(q, time.Minute)
@@ -191,9 +191,9 @@ func TestLockedGroupHoldsOnlyItsBodies(t *testing.T) {
 		}
 		s.crash() // so that the messages are read from the store
 		q := s.fifo()
-		s.grabs(q, 1)
+		s.receiveMany(q, 1)
 		for range count / 20 {
-			s.delete(q, s.grabs(q, 19)...)
+			s.delete(q, s.receiveMany(q, 19)...)
 		}
 		after(t, 2*time.Second)
 		heap() // The next collection empties the sync.Pools.

@@ -25,7 +25,7 @@ func (s *stack) serves(queue func() *consumer.Queue, body string) {
 		if len(got) == 1 && queue().Delete(ctx, []string{got[0].Handle})[0] == nil {
 			return
 		}
-		rest(ctx, 100*time.Millisecond)
+		sleep(ctx, 100*time.Millisecond)
 	}
 	s.t.Fatalf("%q was not received and deleted within %v: %v", body, recovery, s.c.Ready())
 }
@@ -33,7 +33,7 @@ func (s *stack) serves(queue func() *consumer.Queue, body string) {
 // commits checks that the server's committed offset reaches want within recovery.
 func (s *stack) commits(partition, want int64) {
 	s.t.Helper()
-	rest(s.t.Context(), recovery)
+	sleep(s.t.Context(), recovery)
 	if got := s.committed(topic, shared, partition); got != want {
 		s.t.Errorf("partition %d is committed to %d, want %d", partition, got, want)
 	}

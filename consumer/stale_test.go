@@ -12,12 +12,12 @@ import (
 
 // A gateway that stalled and was replaced without knowing it does not respond from its stale state. A
 // visibility change that looks like a no-op there has an effect at its successor.
-func TestSleeperDoesNotAnswerFromMemory(t *testing.T) {
+func TestPausedOwnerDoesNotRespondFromMemory(t *testing.T) {
 	for _, claims := range []string{"by session", "by mandate"} {
 		t.Run(claims, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
-				w := newWhere("a")
-				at := map[string]*seat{"a": {w: w, name: "a"}, "b": {w: w, name: "b"}}
+				w := newRouting("a")
+				at := map[string]*gatewayHome{"a": {w: w, name: "a"}, "b": {w: w, name: "b"}}
 				made := func(name string) *consumer.Consumer {
 					if claims == "by mandate" {
 						s.options.Home = at[name]
@@ -32,7 +32,7 @@ func TestSleeperDoesNotAnswerFromMemory(t *testing.T) {
 				defer s.closeConsumer(a)
 				goOn := func() {}
 				defer func() { goOn() }()
-				sleepThrough(t, s, a, b, func() {
+				pauseThrough(t, s, a, b, func() {
 					w.with(func() { at["a"].frozen = "a" })
 					w.move("b")
 					goOn = wire.stall()
@@ -43,9 +43,9 @@ func TestSleeperDoesNotAnswerFromMemory(t *testing.T) {
 	}
 }
 
-// sleepThrough lets b take a queue from a without a noticing, and then asks a about state that only b
+// pauseThrough lets b take a queue from a without a noticing, and then asks a about state that only b
 // has.
-func sleepThrough(t *testing.T, s *stack, a, b *consumer.Consumer, replace func()) {
+func pauseThrough(t *testing.T, s *stack, a, b *consumer.Consumer, replace func()) {
 	t.Helper()
 	s.write(0, plain("one", "two", "three")...)
 	q := a.Queue(spec(false))

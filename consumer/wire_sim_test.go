@@ -49,7 +49,7 @@ func (w *wire) cut(cause string) {
 	w.kill()
 }
 
-func (w *wire) mend() {
+func (w *wire) restore() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.down {

@@ -149,8 +149,8 @@ func (w *world) life(q *simQueue) *simQueue {
 	return q
 }
 
-// remake deletes a queue as gateways do, and recreates it.
-func (w *world) remake(ctx context.Context, q *simQueue, rnd *rand.Rand) {
+// recreate deletes a queue as gateways do, and creates it again.
+func (w *world) recreate(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	q.depth = w.depths(q.topic)
 	q.deleted.Store(true)
 	resp, err := w.conn.Load().Topics().DropTopic(context.Background(), &Ydb_Topic.DropTopicRequest{Path: q.topic})
@@ -184,7 +184,7 @@ func (w *world) remake(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	w.queues[slices.Index(w.queues, q)] = next
 	w.mu.Unlock()
 	if late { // a pause between the two halves of the deletion
-		rest(ctx, time.Duration(rnd.IntN(5000))*time.Millisecond)
+		sleep(ctx, time.Duration(rnd.IntN(5000))*time.Millisecond)
 		removeJournal()
 	}
 }
@@ -197,7 +197,7 @@ func (w *world) identity(path string) string {
 		if ydb.Operation(resp.GetOperation(), err, &result) == nil {
 			return ydb.TopicID(result.GetSelf())
 		}
-		rest(context.Background(), time.Second)
+		sleep(context.Background(), time.Second)
 	}
 }
 
@@ -391,7 +391,7 @@ func (w *world) crash(rnd *rand.Rand, gateways bool) {
 	w.boot()
 	if !gateways {
 		for _, g := range all {
-			g.wire.mend()
+			g.wire.restore()
 		}
 		return
 	}
@@ -430,13 +430,13 @@ func (w *world) describe(path string) []*Ydb_Topic.DescribeTopicResult_Partition
 			return result.GetPartitions()
 		}
 		w.h.note("describing %s: %v", path, err)
-		rest(context.Background(), time.Second)
+		sleep(context.Background(), time.Second)
 	}
 }
 
 // watch polls the committed offsets of the queues.
 func (w *world) watch(ctx context.Context) {
-	for rest(ctx, 3*time.Second) {
+	for sleep(ctx, 3*time.Second) {
 		for _, q := range w.all() {
 			server := int(w.crashes.Load())
 			resp, err := w.conn.Load().Topics().DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
@@ -453,8 +453,8 @@ func (w *world) watch(ctx context.Context) {
 	}
 }
 
-// rest waits in virtual time, or returns false when ctx ends.
-func rest(ctx context.Context, d time.Duration) bool {
+// sleep waits in virtual time, or returns false when ctx ends.
+func sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

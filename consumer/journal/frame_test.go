@@ -83,7 +83,7 @@ func TestDecodeOldVersions(t *testing.T) {
 	}
 }
 
-func TestDecodeRefusesDamage(t *testing.T) {
+func TestDecodeRejectsCorruptRecords(t *testing.T) {
 	good := opsRecord(1, 1, lease.Op{Kind: lease.OpDelete, Offset: 5, Count: 1}).encode()
 	for i := range good {
 		bad := bytes.Clone(good)

@@ -8,7 +8,7 @@ import (
 
 // A journal that ends partway through an inheritance shows no inheritance. The partition inherits
 // again and then has all of it.
-func TestInheritanceIsWholeOrNot(t *testing.T) {
+func TestInheritanceIsAtomic(t *testing.T) {
 	var inherited []lease.Ancestor
 	for _, partition := range []int64{1, 3} {
 		e := lease.Ancestor{Partition: partition, Last: 1000}

@@ -32,7 +32,7 @@ func TestIndexWindow(t *testing.T) {
 	}
 }
 
-func TestIndexFullSaysSo(t *testing.T) {
+func TestIndexReportsWhenFull(t *testing.T) {
 	x := lease.NewIndex(100, 3)
 	for i := range 3 {
 		if !x.Add(number(i), int64(i), 0, int64(i)) {

@@ -45,7 +45,7 @@ func seal(body []byte) []byte {
 	return binary.LittleEndian.AppendUint32(bytes.Clone(body), crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-func TestRestoreDamage(t *testing.T) {
+func TestRestoreRejectsCorruptSnapshots(t *testing.T) {
 	snapshot := busy(t, true).Snapshot(nil)
 	for i := range snapshot {
 		damaged := bytes.Clone(snapshot)
@@ -109,7 +109,7 @@ func TestSnapshotSize(t *testing.T) {
 	}
 }
 
-func TestApplyNonsense(t *testing.T) {
+func TestApplyRejectsInvalidOps(t *testing.T) {
 	for name, op := range map[string]lease.Op{
 		"unknown kind":      {Kind: 99, Offset: 1, Count: 1},
 		"no kind":           {Offset: 1, Count: 1},
@@ -165,7 +165,7 @@ func TestApplyRuns(t *testing.T) {
 }
 
 // A move of a message that is gone still uses up its sequence number.
-func TestApplyMoveOfGone(t *testing.T) {
+func TestApplyMoveOfAMissingMessage(t *testing.T) {
 	m := lease.New(lease.Config{MaxReceives: 1})
 	for _, op := range []lease.Op{
 		{Kind: lease.OpDelete, Offset: 0, Count: 1},
