@@ -62,6 +62,13 @@ type Spec struct {
 	Relay relay.Router
 }
 
+// keptOpen reports whether the queue works without requests. It is then never closed for being idle, and
+// keeps its sessions alive.
+func (s *Spec) keptOpen() bool { return s.Relay != nil }
+
+// keptOpenLinger is how long such a queue keeps an idle session, which saves the next message a round trip.
+const keptOpenLinger = 5 * time.Minute
+
 // journalIncarnation is the incarnation in the path of the journal, 0 = none.
 func (s *Spec) journalIncarnation() uint64 {
 	if s.OwnJournal {

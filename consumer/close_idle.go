@@ -104,5 +104,5 @@ func (q *Queue) hasUnloadedInFlight() bool {
 // busy reports whether the queue is an SNS subscription, or has waiting long polls, or messages in
 // flight or moving.
 func (q *Queue) busy() bool {
-	return q.spec.relayed() || q.waits.waiting() || q.assignment.anyOwner(func(o *owner) bool { return o.busy.Load() })
+	return q.spec.keptOpen() || q.waits.waiting() || q.assignment.anyOwner(func(o *owner) bool { return o.busy.Load() })
 }

@@ -51,7 +51,7 @@
 // # SNS subscriptions
 //
 // A queue with a Spec.Relay has no calls. It moves every message to where the relay says
-// (move_relay.go), and is never closed for being idle.
+// (own_consumer_sink.go), and is never closed for being idle.
 //
 // # FIFO queues
 //

@@ -91,6 +91,10 @@ type epoch struct {
 	begin   int64 // journal offset at which this epoch's replay began
 	// backlogEnd is the end of the partition when the epoch began.
 	backlogEnd int64
+	// first is the offset below which the messages are not meant for this consumer.
+	first int64
+	// beginMoves, if set, begins moves in every step without a request.
+	beginMoves func(now int64)
 
 	snapshots     snapshotPolicy
 	commits       commitProgress
@@ -206,7 +210,9 @@ func (ep *epoch) step(now int64) error {
 	ep.idle(now)
 	ep.publish()
 	ep.serveWaits(now)
-	ep.relay(now)
+	if ep.beginMoves != nil {
+		ep.beginMoves(now)
+	}
 	ep.skipExpired(now)
 	ep.recordExpiry(now)
 	ep.recordDelays()

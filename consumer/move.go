@@ -136,12 +136,7 @@ func (r *topicClient) checkTarget(ctx context.Context, to Destination) error {
 
 // moveStarted queues a move that the machine began. It starts once its journal op is durable.
 func (ep *epoch) moveStarted(e *lease.Effect) {
-	if !ep.spec.relayed() {
-		ep.pendingMoves.begin(ep.spec.Topic, &ep.mover, e.Sequence)
-	}
-	if target := ep.rules.settings.Load().DeadLetterTopic; e.DeadLetter && target != "" {
-		ep.pendingMoves.begin(target, &ep.mover, e.Sequence)
-	}
+	ep.mover.sink.began(e)
 	ep.pending.moves = append(ep.pending.moves, move{
 		offset: e.Offset, sequence: e.Sequence, target: e.Target, deadLetter: e.DeadLetter, receives: e.Receives, first: e.FirstReceived, size: e.Size,
 	})

@@ -13,7 +13,7 @@ import (
 // absent returns the moves that did not reach their targets, among moves whose target topics are
 // no longer queues (or unknown, under the empty topic). Only these may return to their queue: the
 // write of an earlier attempt may have succeeded although its response was lost.
-func (m *mover) absent(ctx context.Context, lost map[string][]move, records map[int64]ydb.Message) ([]move, error) {
+func (m *queueSink) absent(ctx context.Context, lost map[string][]move, records map[int64]ydb.Message) ([]move, error) {
 	var out []move
 	for _, topic := range slices.Sorted(maps.Keys(lost)) {
 		list := lost[topic]
@@ -44,7 +44,7 @@ func (m *mover) absent(ctx context.Context, lost map[string][]move, records map[
 }
 
 // find returns which of the sequence numbers the topic holds. A deleted topic holds none.
-func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, since int64) (map[int64]bool, error) {
+func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bool, since int64) (map[int64]bool, error) {
 	there := make(map[int64]bool)
 	result, err := m.client.describeTopic(ctx, topic, true)
 	if ydb.Missing(err) {
@@ -53,7 +53,7 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 	if err != nil {
 		return nil, err
 	}
-	m.closeWriters()
+	m.writers.close()
 	for _, p := range result.GetPartitions() {
 		if p.GetActive() {
 			if err := m.stopWrites(ctx, topic, p.GetPartitionId()); err != nil {
@@ -70,7 +70,7 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 		if end == 0 {
 			continue
 		}
-		producer := partition.ProducerOf(m.producer(), p.GetPartitionId())
+		producer := partition.ProducerOf(m.writers.producer, p.GetPartitionId())
 		err := ydb.SourceOf(m.client.topics, topic, p.GetPartitionId()).Since(ctx, 0, millis(since), end, func(msg *ydb.Message) {
 			if msg.ProducerID == producer && numbers[msg.SeqNo] {
 				there[msg.SeqNo] = true
@@ -85,9 +85,9 @@ func (m *mover) find(ctx context.Context, topic string, numbers map[int64]bool, 
 
 // stopWrites fences the writes that an earlier session of the producer may have in flight. The
 // server rejects them once there is a newer session.
-func (m *mover) stopWrites(ctx context.Context, topic string, id int64) error {
+func (m *queueSink) stopWrites(ctx context.Context, topic string, id int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	_, _, err := ydb.OpenWriter(ctx, m.client.topics, topic, id, partition.ProducerOf(m.producer(), id))
+	_, _, err := ydb.OpenWriter(ctx, m.client.topics, topic, id, partition.ProducerOf(m.writers.producer, id))
 	return err
 }

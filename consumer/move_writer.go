@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -11,12 +10,28 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
 
+// sink writes the moves of a mover to their targets.
+type sink interface {
+	// began is called on the owner's goroutine for each move that the machine begins. The other
+	// methods are called on the mover's.
+	began(e *lease.Effect)
+	// write returns how many moves at the front of the batch are finished, at least one unless there is
+	// an error. They are durable in their targets, except for those in rejected. records holds their
+	// messages by offset, and size is the approximate total in bytes.
+	write(ctx context.Context, batch []move, records map[int64]ydb.Message, size int64) (done int, rejected []move, err error)
+	// ended follows a write, once the owner has been told that the moves up to last are finished.
+	ended(last uint64, written int)
+	// close ends the write sessions; a later write opens new ones. stalled means that a batch has failed.
+	close(stalled bool)
+}
+
 // mover carries out the moves of one epoch in sequence order. Its goroutine runs only while there
-// are moves, and for a while longer in an SNS subscription.
+// are moves, and for linger afterwards.
 //
 // A target treats its highest sequence number, and all lower ones, as written. So after a move
 // fails because its target is missing or rejects the message, no later move is written until the
@@ -37,7 +52,8 @@ type mover struct {
 	post      func(event) // to the owner
 	cache     *bodies     // used only on the owner's goroutine
 
-	writers map[string]*partition.Sequence // by topic; used only by the goroutine
+	sink   sink
+	linger time.Duration // how long an idle mover keeps the sink's sessions open
 	// begun is the highest sequence number that may already be in its target, because this epoch
 	// or an earlier one attempted the write.
 	begun uint64
@@ -49,9 +65,6 @@ type mover struct {
 	recorded uint64        // the journal has recorded the end of the moves up to here
 	progress broadcast     // notified when recorded grows
 }
-
-// maxWriters bounds the target topics whose writer state is cached.
-const maxWriters = 64
 
 // add queues moves that are durable in the journal, with the bodies that are cached.
 func (m *mover) add(moves []move) {
@@ -104,18 +117,18 @@ func (m *mover) run(ctx context.Context) {
 	for {
 		batch, size := m.next()
 		if len(batch) == 0 {
-			if !m.linger(ctx) && m.idle() {
+			if !m.awaitMoves(ctx) && m.idle() {
 				return
 			}
 			continue
 		}
 		done, rejected, err := m.move(ctx, batch, size)
 		if ctx.Err() != nil {
-			m.closeWriters()
+			m.sink.close(false)
 			return // the next epoch resumes the moves
 		}
 		if err != nil {
-			m.closeWriters()
+			m.sink.close(true)
 			m.dropBodies()
 			if !retries.failed(ctx, err, nil) {
 				return
@@ -125,10 +138,7 @@ func (m *mover) run(ctx context.Context) {
 		retries.succeeded()
 		last := batch[done-1].sequence
 		m.post(event{kind: eventMoved, moves: rejected, sequence: last})
-		if !m.spec.relayed() {
-			m.metrics.moved.Add(float64(done - len(rejected)))
-			m.pendingMoves.end(m, last)
-		}
+		m.sink.ended(last, done-len(rejected))
 		m.metrics.unmovable.Add(float64(len(rejected)))
 		for _, v := range rejected {
 			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
@@ -138,7 +148,7 @@ func (m *mover) run(ctx context.Context) {
 		m.queue = m.queue[done:]
 		m.mu.Unlock()
 		if len(rejected) > 0 && !m.awaitRecord(ctx, last) {
-			m.closeWriters()
+			m.sink.close(false)
 			return
 		}
 	}
@@ -159,11 +169,8 @@ func (m *mover) next() (batch []move, size int64) {
 }
 
 // dropBodies frees the bodies of the waiting moves. No budget covers them, so they must not stay
-// while a target is down. A stalled subscription also leaves its share of the cache to the others.
+// while a target is down.
 func (m *mover) dropBodies() {
-	if m.spec.relayed() {
-		m.post(event{kind: eventInspect, inspection: &inspection{ask: func(ep *epoch) { ep.bodies.clear() }, done: make(chan struct{})}})
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i := range m.queue {
@@ -171,10 +178,26 @@ func (m *mover) dropBodies() {
 	}
 }
 
+// awaitMoves waits at most m.linger for further moves, and reports whether there may be some.
+func (m *mover) awaitMoves(ctx context.Context) bool {
+	if m.linger == 0 {
+		return false
+	}
+	timer := time.NewTimer(m.linger)
+	defer timer.Stop()
+	select {
+	case <-m.added:
+		return true
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
 // idle reports whether the goroutine should exit because no moves are left. It closes the writers
 // first, before the next goroutine can open its own.
 func (m *mover) idle() bool {
-	m.closeWriters()
+	m.sink.close(false)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.running = len(m.queue) > 0
@@ -188,94 +211,7 @@ func (m *mover) move(ctx context.Context, batch []move, size int64) (done int, r
 	if err != nil {
 		return 0, nil, fmt.Errorf("reading messages to move: %w", err)
 	}
-	if m.spec.relayed() {
-		done, err = m.relay(ctx, batch, records)
-		return done, nil, err
-	}
-	plan, err := m.plan(ctx, batch, records)
-	if err != nil {
-		return 0, nil, err
-	}
-	if rejected, err = m.absent(ctx, plan.lost, records); err != nil {
-		return 0, nil, err
-	}
-	done = len(batch)
-	tried := m.begun
-	m.begun = max(m.begun, batch[len(batch)-1].sequence)
-	for _, topic := range plan.topics {
-		list := slices.DeleteFunc(plan.messages[topic], func(n partition.Numbered) bool { return uint64(n.Number) > batch[done-1].sequence })
-		for i := range list {
-			list[i].Tried = uint64(list[i].Number) <= tried
-		}
-		err := m.write(ctx, topic, list, size)
-		var no *partition.RefusedError
-		if errors.As(err, &no) {
-			at := slices.IndexFunc(batch, func(v move) bool { return v.sequence == uint64(no.Number) })
-			v := batch[at]
-			v.rejection = no.Err
-			done, rejected = at+1, append(rejected, v)
-			continue
-		}
-		if err != nil {
-			return 0, nil, fmt.Errorf("writing to %s: %w", topic, err)
-		}
-		if len(list) > 0 {
-			m.pendingMoves.wrote(topic)
-		}
-	}
-	rejected = slices.DeleteFunc(rejected, func(v move) bool { return v.sequence > batch[done-1].sequence })
-	return done, rejected, nil
-}
-
-func (m *mover) write(ctx context.Context, topic string, list []partition.Numbered, size int64) error {
-	if len(list) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, moveTimeout+time.Duration(size/moveSpeed)*time.Second)
-	defer cancel()
-	return m.writer(topic).Write(ctx, list)
-}
-
-// movePlan is where the messages of a batch go.
-type movePlan struct {
-	topics   []string
-	messages map[string][]partition.Numbered // by topic
-	lost     map[string][]move               // by topic: moves whose target queue does not exist
-}
-
-func (m *mover) plan(ctx context.Context, batch []move, records map[int64]ydb.Message) (movePlan, error) {
-	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
-	defer cancel()
-	settings := *m.rules.settings.Load()
-	p := movePlan{messages: make(map[string][]partition.Numbered), lost: make(map[string][]move)}
-	checked := make(map[Destination]error)
-	for _, v := range batch {
-		original, ok := records[v.offset]
-		if !ok {
-			continue // retention has removed it
-		}
-		to, record, err := m.rules.destination(m.partition, v, &original, settings)
-		if err == nil {
-			known := false
-			if err, known = checked[to]; !known {
-				err = m.client.checkTarget(ctx, to)
-				checked[to] = err
-			}
-		}
-		switch {
-		case errors.Is(err, errNoTarget):
-			v.rejection = err
-			p.lost[to.Topic] = append(p.lost[to.Topic], v)
-			continue
-		case err != nil:
-			return movePlan{}, err
-		}
-		if p.messages[to.Topic] == nil {
-			p.topics = append(p.topics, to.Topic)
-		}
-		p.messages[to.Topic] = append(p.messages[to.Topic], m.numbered(v, record, original.WriteTime))
-	}
-	return p, nil
+	return m.sink.write(ctx, batch, records, size)
 }
 
 // read returns the messages of the moves, by offset.
@@ -309,29 +245,5 @@ func (m *mover) numbered(v move, r codec.Record, written int64) partition.Number
 		Key:    strconv.FormatInt(m.partition, 10) + "/" + strconv.FormatInt(v.offset, 10),
 		Record: r,
 		Since:  written, // it cannot have been moved earlier
-	}
-}
-
-func (m *mover) writer(topic string) *partition.Sequence {
-	if m.writers == nil {
-		m.writers = make(map[string]*partition.Sequence)
-	}
-	if m.writers[topic] == nil {
-		m.writers[topic] = m.pool.Sequence(topic, m.producer())
-	}
-	return m.writers[topic]
-}
-
-// producer returns the prefix of the producer IDs for this partition's moves.
-func (m *mover) producer() string {
-	return fmt.Sprintf("dlq/%016x/%d", m.spec.Incarnation, m.partition)
-}
-
-func (m *mover) closeWriters() {
-	for _, w := range m.writers {
-		w.Close()
-	}
-	if len(m.writers) > maxWriters {
-		clear(m.writers)
 	}
 }

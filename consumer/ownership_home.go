@@ -89,7 +89,7 @@ func (m homeOwnership) serve(ctx context.Context, s *session) (opened bool, err 
 // queue has stopped or its topic is deleted.
 func (m homeOwnership) keepCommitting(ctx context.Context, s *session) error {
 	for {
-		if s.spec.relayed() {
+		if s.spec.keptOpen() {
 			s.needStream() // no request would reveal a new partition, but the session does
 		}
 		select {
@@ -148,8 +148,8 @@ func (m homeOwnership) commitStream(ctx context.Context, s *session) (opened boo
 		stream.close()
 	}()
 	keep := commitIdle
-	if s.spec.relayed() {
-		keep = relayLinger
+	if s.spec.keptOpen() {
+		keep = keptOpenLinger
 	}
 	idle := time.AfterFunc(keep, cancel)
 	defer idle.Stop()

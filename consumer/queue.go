@@ -20,7 +20,7 @@ const unusedAfter = 30 * time.Second
 
 // unused reports whether no client has needed the queue lately.
 func (q *Queue) unused() bool {
-	return time.Since(time.Unix(0, q.used.Load())) >= unusedAfter && !q.waits.waiting() && !q.spec.relayed()
+	return time.Since(time.Unix(0, q.used.Load())) >= unusedAfter && !q.waits.waiting() && !q.spec.keptOpen()
 }
 
 // Queue is the shared consumer of one queue: its read session, the owners of its partitions and

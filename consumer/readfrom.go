@@ -23,7 +23,9 @@ func (ep *epoch) readFrom() time.Time {
 // skipUnread skips a partition whose messages all precede read_from. The server would send none of
 // them, so the readahead would never advance. It also skips what precedes an SNS subscription.
 func (ep *epoch) skipUnread(ctx context.Context) error {
-	ep.skipUnsubscribed()
+	if ep.first > 0 {
+		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.first})
+	}
 	from, end := ep.readFrom(), ep.assignment.end(ep.owner.partition)
 	if from.IsZero() || ep.machine.Cursor() >= end {
 		return nil

@@ -37,7 +37,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 
 	newEpoch := func(o *owner) *epoch {
 		source := q.client.source(o.partition)
-		return &epoch{
+		ep := &epoch{
 			spec: q.spec, opts: q.opts, rules: q.rules, client: q.client, ownership: q.ownership, assignment: q.assignment,
 			window: q.window, lineage: lineage, watermarks: watermarks, pace: pace, waits: q.waits, unused: q.unused,
 			pendingMoves: &c.pendingMoves, memory: c.memory, delayedBudget: c.delayed, skew: c.skew, metrics: c.metrics,
@@ -48,6 +48,11 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 				pendingMoves: &c.pendingMoves, metrics: c.metrics, partition: o.partition, source: source,
 			},
 		}
+		ep.mover.sink = &queueSink{mover: &ep.mover, writers: newSequences(&ep.mover)}
+		if spec.Relay != nil {
+			ep.useOwnConsumerSink()
+		}
+		return ep
 	}
 	q.newSession = func(ctx context.Context) (*session, context.Context) {
 		s := &session{

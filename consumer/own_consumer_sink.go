@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/sns/relay"
@@ -12,8 +11,11 @@ import (
 	"sqsgate/partition"
 )
 
-// The shared consumer of an SNS subscription (Spec.Relay) has no receivers. Its owners begin a move
-// for every visible message, and its movers leave the choice of target and record to the relay.
+// This file is a compatibility adapter. It serves an SNS subscription that was created under peer
+// protocol 3 (Spec.Relay), until the subscription is converted to a cursor. The shared consumer of such
+// a subscription has no receivers: a move begins for every visible message, and the relay chooses its
+// target and record. Ownership can return to a gateway of protocol 3, so the journal records and the
+// producer IDs must stay as they are.
 
 const (
 	// relayTarget is the target in the journal records of these moves. The relay ignores it.
@@ -21,24 +23,23 @@ const (
 	// relayMoves and relayBytes bound the unfinished moves of a partition.
 	relayMoves = 2 * moveBatch
 	relayBytes = 8 << 20
-	// relayLinger is how long an idle mover keeps its write sessions, which saves the next
-	// message a round trip.
-	relayLinger = 5 * time.Minute
 )
 
-// relayed reports whether the queue is an SNS subscription.
-func (s *Spec) relayed() bool { return s.Relay != nil }
-
-// skipUnsubscribed finishes the messages that were written before the subscription existed.
-func (ep *epoch) skipUnsubscribed() {
-	if ep.spec.relayed() {
-		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.spec.Relay.Start(ep.owner.partition)})
-	}
+// ownConsumerSink is the sink of a subscription's own consumer.
+type ownConsumerSink struct {
+	*mover
+	writers sequences
 }
 
-// relay begins the moves of a subscription's visible messages.
-func (ep *epoch) relay(now int64) {
-	if !ep.spec.relayed() || ep.owner.released() {
+// useOwnConsumerSink makes a new epoch deliver to its spec's relay.
+func (ep *epoch) useOwnConsumerSink() {
+	ep.mover.sink = &ownConsumerSink{mover: &ep.mover, writers: newSequences(&ep.mover)}
+	ep.mover.linger, ep.first, ep.beginMoves = keptOpenLinger, ep.spec.Relay.Start(ep.owner.partition), ep.relayVisible
+}
+
+// relayVisible begins the moves of a subscription's visible messages.
+func (ep *epoch) relayVisible(now int64) {
+	if ep.owner.released() {
 		return
 	}
 	room := int(max(1, min(relayMoves, relayBytes/ep.average))) - ep.machine.Counts().Moving
@@ -51,8 +52,18 @@ func (ep *epoch) relay(now int64) {
 	}
 }
 
-// relay passes a batch to the subscription and returns how many of its moves are finished.
-func (m *mover) relay(ctx context.Context, batch []move, records map[int64]ydb.Message) (done int, err error) {
+// No request waits for these moves, and the relay counts them.
+func (*ownConsumerSink) began(*lease.Effect) {}
+func (*ownConsumerSink) ended(uint64, int)   {}
+
+func (m *ownConsumerSink) close(stalled bool) {
+	m.writers.close()
+	if stalled { // leave this subscription's share of the cache to the others
+		m.post(event{kind: eventInspect, inspection: &inspection{ask: func(ep *epoch) { ep.bodies.clear() }, done: make(chan struct{})}})
+	}
+}
+
+func (m *ownConsumerSink) write(ctx context.Context, batch []move, records map[int64]ydb.Message, _ int64) (done int, _ []move, err error) {
 	w := relayWriter{m: m, tried: m.begun}
 	m.begun = max(m.begun, batch[len(batch)-1].sequence)
 	depth := len(m.assignment.ancestors(m.partition)) // like partition.Map.Depth
@@ -66,16 +77,16 @@ func (m *mover) relay(ctx context.Context, batch []move, records map[int64]ydb.M
 	}
 	switch done, err = m.spec.Relay.Deliver(ctx, w.messages, &w); {
 	case done == len(w.moves):
-		return len(batch), nil
+		return len(batch), nil, nil
 	case done > 0: // the next attempt meets the error again, if it persists
-		return slices.IndexFunc(batch, func(v move) bool { return v.sequence == w.moves[done].sequence }), nil
+		return slices.IndexFunc(batch, func(v move) bool { return v.sequence == w.moves[done].sequence }), nil, nil
 	}
-	return 0, err
+	return 0, nil, err
 }
 
 // relayWriter implements relay.Writer for one batch.
 type relayWriter struct {
-	m        *mover
+	m        *ownConsumerSink
 	moves    []move
 	messages []relay.Message // by index of moves
 	tried    uint64          // the moves up to here may be in a target already
@@ -89,7 +100,7 @@ func (w *relayWriter) Write(ctx context.Context, topic string, records []relay.O
 		list[i].Tried = v.sequence <= w.tried
 		size += int64(len(out.Record.Data))
 	}
-	err := w.m.write(ctx, topic, list, size)
+	err := w.m.writers.write(ctx, topic, list, size)
 	if err == nil {
 		return len(list), nil
 	}
@@ -100,20 +111,4 @@ func (w *relayWriter) Write(ctx context.Context, topic string, records []relay.O
 		return slices.IndexFunc(list, func(n partition.Numbered) bool { return n.Number == no.Number }), &relay.RejectedError{Reason: no.Err}
 	}
 	return 0, err
-}
-
-// linger waits for further moves of a subscription, and reports whether there may be some.
-func (m *mover) linger(ctx context.Context) bool {
-	if !m.spec.relayed() {
-		return false
-	}
-	timer := time.NewTimer(relayLinger)
-	defer timer.Stop()
-	select {
-	case <-m.added:
-		return true
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return false
 }

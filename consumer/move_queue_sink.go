@@ -1,0 +1,111 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/ydb"
+	"sqsgate/partition"
+)
+
+// queueSink is the sink of a queue. It writes dead letters and the messages of MoveOut to other queues.
+type queueSink struct {
+	*mover
+	writers sequences
+}
+
+func (m *queueSink) began(e *lease.Effect) {
+	m.pendingMoves.begin(m.spec.Topic, m.mover, e.Sequence)
+	if target := m.rules.settings.Load().DeadLetterTopic; e.DeadLetter && target != "" {
+		m.pendingMoves.begin(target, m.mover, e.Sequence)
+	}
+}
+
+func (m *queueSink) ended(last uint64, written int) {
+	m.metrics.moved.Add(float64(written))
+	m.pendingMoves.end(m.mover, last)
+}
+
+func (m *queueSink) close(bool) { m.writers.close() }
+
+// write finishes the whole batch, unless a target rejects a message.
+func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]ydb.Message, size int64) (done int, rejected []move, err error) {
+	plan, err := m.plan(ctx, batch, records)
+	if err != nil {
+		return 0, nil, err
+	}
+	if rejected, err = m.absent(ctx, plan.lost, records); err != nil {
+		return 0, nil, err
+	}
+	done = len(batch)
+	tried := m.begun
+	m.begun = max(m.begun, batch[len(batch)-1].sequence)
+	for _, topic := range plan.topics {
+		list := slices.DeleteFunc(plan.messages[topic], func(n partition.Numbered) bool { return uint64(n.Number) > batch[done-1].sequence })
+		for i := range list {
+			list[i].Tried = uint64(list[i].Number) <= tried
+		}
+		err := m.writers.write(ctx, topic, list, size)
+		var no *partition.RefusedError
+		if errors.As(err, &no) {
+			at := slices.IndexFunc(batch, func(v move) bool { return v.sequence == uint64(no.Number) })
+			v := batch[at]
+			v.rejection = no.Err
+			done, rejected = at+1, append(rejected, v)
+			continue
+		}
+		if err != nil {
+			return 0, nil, fmt.Errorf("writing to %s: %w", topic, err)
+		}
+		if len(list) > 0 {
+			m.pendingMoves.wrote(topic)
+		}
+	}
+	rejected = slices.DeleteFunc(rejected, func(v move) bool { return v.sequence > batch[done-1].sequence })
+	return done, rejected, nil
+}
+
+// movePlan is where the messages of a batch go.
+type movePlan struct {
+	topics   []string
+	messages map[string][]partition.Numbered // by topic
+	lost     map[string][]move               // by topic: moves whose target queue does not exist
+}
+
+func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]ydb.Message) (movePlan, error) {
+	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
+	defer cancel()
+	settings := *m.rules.settings.Load()
+	p := movePlan{messages: make(map[string][]partition.Numbered), lost: make(map[string][]move)}
+	checked := make(map[Destination]error)
+	for _, v := range batch {
+		original, ok := records[v.offset]
+		if !ok {
+			continue // retention has removed it
+		}
+		to, record, err := m.rules.destination(m.partition, v, &original, settings)
+		if err == nil {
+			known := false
+			if err, known = checked[to]; !known {
+				err = m.client.checkTarget(ctx, to)
+				checked[to] = err
+			}
+		}
+		switch {
+		case errors.Is(err, errNoTarget):
+			v.rejection = err
+			p.lost[to.Topic] = append(p.lost[to.Topic], v)
+			continue
+		case err != nil:
+			return movePlan{}, err
+		}
+		if p.messages[to.Topic] == nil {
+			p.topics = append(p.topics, to.Topic)
+		}
+		p.messages[to.Topic] = append(p.messages[to.Topic], m.numbered(v, record, original.WriteTime))
+	}
+	return p, nil
+}
