@@ -60,6 +60,9 @@ type Options struct {
 	// Home decides which queues this process owns. If it is nil, as with the embedded server, the
 	// process serves the partitions that the server assigns to its read sessions.
 	Home Home
+	// Retention, if set, confirms a queue's retention period before messages expire by it. While it
+	// cannot, none expire. If it is nil, the period in the latest Settings applies immediately.
+	Retention RetentionSource
 	// CheckClock compares the local clock with the server's write times once a minute while
 	// journals are written, and logs a warning if they differ by more than a second.
 	CheckClock bool
@@ -106,6 +109,7 @@ type Consumer struct {
 	ids          *idBudget
 	pendingMoves pendingMoves
 	skew         *skewMonitor
+	confirmer    *confirmer
 	closing      chan struct{} // closed by Close
 
 	mu     sync.RWMutex
@@ -131,11 +135,12 @@ func New(opts Options) (*Consumer, error) {
 		return nil, err
 	}
 	c := &Consumer{
-		opts:     opts,
-		skew:     newSkewMonitor(&opts),
-		ids:      newIDBudget(opts.DeduplicationBytes, opts.Logger),
-		journals: journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
-		bodies:   newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
+		opts:      opts,
+		skew:      newSkewMonitor(&opts),
+		confirmer: &confirmer{source: opts.Retention, log: opts.Logger},
+		ids:       newIDBudget(opts.DeduplicationBytes, opts.Logger),
+		journals:  journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
+		bodies:    newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
 		queues: make(map[queueKey]*Queue),
 		topics: make(map[string][]*Queue),
 

@@ -53,6 +53,7 @@ type epoch struct {
 	memory        *budget
 	delayedBudget *budget
 	skew          *skewMonitor
+	confirmer     *confirmer
 	metrics       *metrics
 
 	clock
@@ -198,6 +199,7 @@ func (ep *epoch) loop(ctx context.Context) error {
 func (ep *epoch) step(now int64) error {
 	events := ep.owner.mailbox.take(ep.events)
 	for i := range events {
+		ep.confirmExpiry(now)
 		if err := ep.handle(now, &events[i]); err != nil {
 			failCalls(events[i:], ErrUnavailable)
 			return err
@@ -205,6 +207,7 @@ func (ep *epoch) step(now int64) error {
 	}
 	clear(events)
 	ep.events = events
+	ep.confirmExpiry(now)
 	ep.input(now, lease.Input{Kind: lease.Tick})
 	ep.journalBacklog(now)
 	ep.idle(now)
@@ -295,6 +298,9 @@ func (ep *epoch) wait(now int64) time.Duration {
 		next = min(next, at)
 	}
 	if at, ok := ep.expiry.due(); ok {
+		next = min(next, at)
+	}
+	if at := ep.expiry.nextConfirm; at > 0 {
 		next = min(next, at)
 	}
 	if until := ep.batchingSince + readYourWrites.Milliseconds(); until > now {

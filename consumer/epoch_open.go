@@ -139,6 +139,7 @@ func (ep *epoch) skipRemoved() {
 // restore builds the machine from what the journal holds.
 func (ep *epoch) restore(replay journal.Replay) error {
 	ep.machine = lease.New(ep.rules.config())
+	ep.requireConfirmation()
 	if err := replayInto(ep.machine, replay); err != nil {
 		return err
 	}

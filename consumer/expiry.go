@@ -21,9 +21,11 @@ const (
 
 // expiry paces what an epoch does about expired messages. Times are ms since the epoch.
 type expiry struct {
-	unrecorded bool // messages have expired that the journal does not know of
-	nextRecord int64
-	nextSearch int64
+	unrecorded  bool // messages have expired that the journal does not know of
+	nextRecord  int64
+	nextSearch  int64
+	nextConfirm int64     // when to confirm the retention period again; 0 if no message waits for that
+	confirmed   time.Time // the start of the last catch-up that the machine was given
 }
 
 // due returns when expiry has to be recorded.

@@ -41,7 +41,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 			spec: q.spec, opts: q.opts, rules: q.rules, client: q.client, ownership: q.ownership, assignment: q.assignment,
 			window: q.window, lineage: lineage, watermarks: watermarks, pace: pace, waits: q.waits, unused: q.unused,
 			pendingMoves: &c.pendingMoves, memory: c.memory, delayedBudget: c.delayed, skew: c.skew, metrics: c.metrics,
-			log: o.log, owner: o, source: source, bodies: newBodies(c.bodies),
+			confirmer: c.confirmer, log: o.log, owner: o, source: source, bodies: newBodies(c.bodies),
 			rereads: make(chan struct{}, maxRereads), average: firstAverage,
 			mover: mover{
 				log: o.log, spec: q.spec, rules: q.rules, client: q.client, pool: c.opts.Writers, assignment: q.assignment,

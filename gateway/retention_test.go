@@ -1,7 +1,9 @@
 package gateway_test
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -23,4 +25,43 @@ func TestRetentionRaisedElsewhere(t *testing.T) {
 			t.Errorf("received %v, want only the younger message", got)
 		}
 	})
+}
+
+// An owner that cannot read the catalog expires nothing, because the period may have been raised.
+func TestOwnerWithAStaleCatalogExpiresNothing(t *testing.T) {
+	t.Parallel()
+	for _, opened := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newVirtualFleet(t, "a", "b")
+			owner, others := f.home("orders")
+			u := owner.create("orders", object{"MessageRetentionPeriod": "60", "VisibilityTimeout": "0"})
+			owner.call("SendMessage", object{"QueueUrl": u, "MessageBody": "expired"})
+			elapse(t, 40*time.Second)
+			owner.call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
+			elapse(t, 21*time.Second)
+			if opened {
+				if got := owner.messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
+					t.Errorf("with a readable catalog: received %v, want only the younger message", got)
+				}
+			}
+			mend := owner.topics.intercept(func(_ context.Context, path string, _ any) error {
+				if path == "/local/sqsgate/catalog" {
+					return errGateCut
+				}
+				return nil
+			})
+			others[0].call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"MessageRetentionPeriod": "3600"}})
+			elapse(t, 2*time.Minute)
+			owner.messages(u, nil)
+			elapse(t, time.Minute)
+			if q, err := owner.catalog.Get(t.Context(), "orders"); err != nil || q.Attributes["MessageRetentionPeriod"] != "60" {
+				t.Fatalf("the owner's catalog is not stale: %v, %v", q.Attributes, err)
+			}
+			mend()
+			elapse(t, time.Minute)
+			if got := owner.messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
+				t.Errorf("opened early: %v: received %v, want only the younger message", opened, got)
+			}
+		})
+	}
 }

@@ -25,8 +25,8 @@ func (m *Machine) Census(end int64) Census {
 	if m.expiry.unordered && m.cfg.Retention > 0 {
 		until = min(until, m.expiry.oldest+m.cfg.Retention)
 	}
-	if ahead.InFlight > 0 {
-		until = m.now // unloaded leases have no timers
+	if ahead.InFlight > 0 || m.Unconfirmed(m.now) {
+		until = m.now // unloaded leases and unconfirmed expiry have no timers
 	}
 	return Census{
 		Visible:    int64(loaded.Visible) + max(0, end-m.cursor-ahead.Gone-ahead.InFlight-ahead.Moving-delayed),

@@ -66,7 +66,8 @@
 // # Invariants
 //
 //   - CommitOffset never decreases, and no message below it is ever delivered.
-//   - A message that has expired stays gone, even if the retention period is raised.
+//   - A message that has expired stays gone, even if the retention period is raised. After
+//     RequireConfirmation, a message expires only once Confirm covers it.
 //   - A message is redelivered only at or after its current deadline.
 //   - The receive count grows by one per delivery, up to 4095.
 //   - Every message of a known attempt is leased by that attempt.

@@ -370,7 +370,11 @@ func (m *Machine) NextTimer() (int64, bool) {
 		return m.now, true
 	}
 	at, ok := m.wheel.next(&m.nodes)
-	if expiry, found := m.nextExpiry(); found && (!ok || expiry < at) {
+	expiry, found := m.nextExpiry()
+	if found && expiry <= m.now && !m.expired(expiry-m.cfg.Retention) {
+		found = false // it waits for a Confirm, not for a Tick
+	}
+	if found && (!ok || expiry < at) {
 		at, ok = expiry, true
 	}
 	return at, ok

@@ -21,6 +21,7 @@ type expiry struct {
 	// run counts the consecutive messages that had expired when they were loaded, and
 	// written is the write time of the last one.
 	run, written int64
+	confirmation confirmation
 }
 
 // note records the sent time of a message that enters the window.
@@ -33,9 +34,10 @@ func (e *expiry) note(sent int64) {
 	}
 }
 
-// expired reports whether a message sent at the given time is past the retention period.
+// expired reports whether a message sent at the given time is past the retention period, and may
+// be removed for that.
 func (m *Machine) expired(sent int64) bool {
-	return m.cfg.Retention > 0 && sent+m.cfg.Retention <= m.now
+	return m.cfg.Retention > 0 && sent <= m.expiredUpTo()
 }
 
 // expiredEarlier reports whether a message expired under an earlier, shorter retention period.
@@ -46,6 +48,7 @@ func (m *Machine) expiredEarlier(offset, sent int64) bool {
 // expiredOnLoad reports whether the message at the cursor has expired.
 func (m *Machine) expiredOnLoad(msg *Message, sent int64) bool {
 	e := &m.expiry
+	m.noteArrival(msg.WriteTime, sent)
 	// In the other cases the write time is irrelevant, and loadRecorded does not know it.
 	if sent < m.cfg.ExpiredBefore && !m.expired(sent) && msg.WriteTime <= m.cfg.RetentionRaised {
 		e.raised = msg.Offset + 1
@@ -83,7 +86,7 @@ func (m *Machine) expire() {
 	}
 	for {
 		at, ok := m.nextExpiry()
-		if !ok || at > m.now {
+		if !ok || !m.expired(at-m.cfg.Retention) {
 			return
 		}
 		m.remove(m.window.oldest())
@@ -126,7 +129,7 @@ func (m *Machine) ExpiredRun() (count, before int64) {
 	}
 	before = m.cfg.ExpiredBefore
 	if m.cfg.Retention > 0 {
-		before = max(before, m.now-m.cfg.Retention)
+		before = max(before, m.expiredUpTo())
 	}
 	if m.cfg.FIFO {
 		before -= m.cfg.DeduplicationWindow // the ID of an expired message still counts

@@ -66,6 +66,9 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	if b.Homes != nil {
 		s.Home = b.Homes
 	}
+	if b.Clustered() { // otherwise every change of a retention period is made by this gateway
+		s.Retention = b.Catalog.Retentions()
+	}
 	p.Topics, p.Logger, p.Registerer = c.Topics, cmp.Or(p.Logger, log), cmp.Or(p.Registerer, reg)
 	if b.Pool, err = partition.New(p); err != nil {
 		return nil, fmt.Errorf("writers: %w", err)

@@ -1,0 +1,56 @@
+package lease
+
+// confirmation limits expiry to what the shell has confirmed, because Config.Retention may have been
+// raised without its knowledge. Times are ms since the epoch.
+type confirmation struct {
+	required bool
+	at       int64 // the time for which the retention period was last confirmed
+	sentUpTo int64 // messages that were sent up to this time had expired then
+	// arrived is when the last dead letter was written that was already past the retention period. The
+	// period may have been raised just before, so an earlier confirmation does not apply to it.
+	arrived int64
+}
+
+// RequireConfirmation makes the machine keep and deliver the messages that are past the retention
+// period, until Confirm covers them. Call it before the first Step.
+func (m *Machine) RequireConfirmation() {
+	m.expiry.confirmation = confirmation{required: true, sentUpTo: -1}
+}
+
+// Confirm says that the queue's retention period was at most retention at the time at, both in ms.
+// It applies from the next Step, and reports whether it allows more messages to expire.
+func (m *Machine) Confirm(at, retention int64) bool {
+	c := &m.expiry.confirmation
+	if at <= c.at || at < c.arrived {
+		return false
+	}
+	before := c.sentUpTo
+	c.at, c.sentUpTo = at, at-retention
+	return c.sentUpTo > before
+}
+
+// Unconfirmed reports whether a loaded message may be past the retention period at now, and needs a
+// Confirm to expire. Step a Sweep after the Confirm, which also makes this result exact again.
+func (m *Machine) Unconfirmed(now int64) bool {
+	if !m.expiry.confirmation.required || m.cfg.Retention <= 0 {
+		return false
+	}
+	at, ok := m.nextExpiry()
+	return ok && at <= now || m.expiry.unordered && m.expiry.oldest+m.cfg.Retention <= now
+}
+
+// expiredUpTo returns the latest sent time of an expired message. Config.Retention must be positive.
+func (m *Machine) expiredUpTo() int64 {
+	sent := m.now - m.cfg.Retention
+	if c := &m.expiry.confirmation; c.required {
+		return min(sent, c.sentUpTo)
+	}
+	return sent
+}
+
+// noteArrival keeps the last confirmation from applying to a dead letter that was written after it.
+func (m *Machine) noteArrival(written, sent int64) {
+	if c := &m.expiry.confirmation; c.required && written > c.at && written != sent && sent+m.cfg.Retention <= m.now {
+		c.sentUpTo, c.arrived = min(c.sentUpTo, sent-1), max(c.arrived, min(written, m.now))
+	}
+}
