@@ -45,6 +45,7 @@ type Cluster struct {
 	beforeLoss *members.Roster        // the view when the session was lost; nil while there is a session
 	awaited    []members.Registration // see awaitOthers
 	awaitUntil time.Time
+	olderSeen  time.Time // when a gateway without the latest protocol was last registered
 	probers    map[members.ID]*prober
 	changed    chan struct{}
 }

@@ -43,6 +43,9 @@ type Options struct {
 	Standalone bool
 	// Protocols is the range of peer protocols that this gateway supports.
 	Protocols members.Protocols
+	// RaiseProtocol makes the gateway require its highest protocol once all gateways support that, which
+	// keeps older gateways from joining.
+	RaiseProtocol bool
 	// SessionTimeout is how long the server keeps the session of a disconnected gateway. It must
 	// exceed three round trips to the server. Default 2.5 s.
 	SessionTimeout time.Duration

@@ -18,6 +18,7 @@ const rejoinGrace = 7 * time.Second
 func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	defer c.adjustProtocols(ctx)
 	previous, beforeLoss, awaited := c.seen.Owners, c.beforeLoss, len(c.awaited)
 	c.seen, c.beforeLoss, c.down = seen, nil, nil
 	c.awaited = slices.DeleteFunc(c.awaited, func(g members.Registration) bool {
@@ -40,6 +41,9 @@ func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
 	}
 	if beforeLoss != nil {
 		c.awaitOthers(beforeLoss, list)
+		if slices.ContainsFunc(beforeLoss.Registrations(), c.older) {
+			c.olderSeen = time.Now()
+		}
 	}
 	c.awaited = slices.DeleteFunc(c.awaited, func(old members.Registration) bool {
 		return slices.ContainsFunc(list, func(g members.Registration) bool {

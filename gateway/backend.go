@@ -10,10 +10,11 @@ import (
 
 // The range of peer protocol versions that this build supports, inclusive. The version also covers
 // what gateways write to journals. Version 1 cannot read the deduplication IDs of a backlog, and
-// version 2 ignores the journal layout, the ID salt and the settings in the catalog.
+// version 2 ignores the journal layout, the ID salt and the settings in the catalog. Version 3
+// knows neither the cursors of SNS subscriptions nor moves that are written in lanes.
 const (
 	PeerProtocolMin = 3
-	PeerProtocolMax = 3
+	PeerProtocolMax = 4
 )
 
 // BackendOptions configures [Options.Connect]: a connection, and the settings of each component.

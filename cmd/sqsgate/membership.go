@@ -20,6 +20,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/gateway/peer"
+	"sqsgate/internal/retry"
 	"sqsgate/members"
 	"sqsgate/peers"
 )
@@ -29,6 +30,8 @@ const (
 	peerConnections = 1000
 	// leaveWait bounds how long a stopping gateway waits to leave the membership.
 	leaveWait = 2 * time.Second
+	// upgradeWait bounds how long a starting gateway waits for an upgrade that is about to be recorded.
+	upgradeWait = time.Second
 )
 
 // membership is this process's membership among the gateways of a database. It is nil with the
@@ -43,6 +46,7 @@ type membership struct {
 	database string
 	cluster  *cluster.Cluster
 	homes    *homes.Homes
+	upgraded <-chan struct{} // see catalog.Catalog.UpgradeRecorded
 	left     atomic.Bool
 }
 
@@ -69,12 +73,12 @@ func (p *gatewayProcess) join(queues *catalog.Catalog) (_ *homes.Homes, err erro
 	if s == nil {
 		return nil, nil
 	}
-	s.database = p.conn.Database()
+	s.database, s.upgraded = p.conn.Database(), queues.UpgradeRecorded()
 	o := cluster.Options{
 		Coordination: p.conn.Coordination(), Topics: p.conn.Topics(), Scheme: p.conn.Scheme(),
 		Database: s.database, StateRoot: p.cfg.StateRoot,
 		ID: cluster.NewID(), Name: cmp.Or(p.cfg.Peer.Name, p.address()), Peer: s.address, Standalone: !p.cfg.Several(),
-		Protocols:      members.Protocols{Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax},
+		Protocols: members.Protocols{Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax}, RaiseProtocol: true,
 		SessionTimeout: p.cfg.Peer.SessionTimeout, After: queues.Admitted(), Logger: p.log, Registerer: p.reg,
 	}
 	var conns homes.Conns
@@ -154,6 +158,12 @@ func (s *membership) await(ctx context.Context, log *slog.Logger) error {
 		return &config.Error{Key: "peer-listen", Err: fmt.Errorf("is required because other gateways serve %s: %s", s.database, strings.Join(names, ", "))}
 	case err != nil:
 		log.Warn("serving requests before joining the gateways", slog.Any("error", err))
+	default:
+		// Otherwise the first requests to a new deployment would store data in the formats of protocol 3.
+		group, _ := s.cluster.Members()
+		if !slices.ContainsFunc(group, func(m members.Member) bool { return m.Protocols.Max < gateway.PeerProtocolMax }) {
+			retry.Wait(ctx, upgradeWait, s.upgraded)
+		}
 	}
 	return nil
 }

@@ -45,10 +45,12 @@ type Catalog struct {
 	limits   atomic.Pointer[Limits]
 	logKept  atomic.Int64 // how long the server retains uncommitted records, in ns; 0 means forever
 
-	fallbacks  sync.Map                                    // the kinds that noteFallback has logged
-	snsChanged atomic.Pointer[func(q Queue, deleted bool)] // see SNS.Watch
-	running    context.Context                             // ends when Run returns
-	stopped    context.CancelFunc
+	fallbacks   sync.Map                                    // the kinds that noteFallback has logged
+	snsChanged  atomic.Pointer[func(q Queue, deleted bool)] // see SNS.Watch
+	running     context.Context                             // ends when Run returns
+	stopped     context.CancelFunc
+	upgraded    context.Context // ends when the upgrade has been recorded
+	setUpgraded context.CancelFunc
 
 	mu        sync.RWMutex
 	state     *state
@@ -91,6 +93,7 @@ func New(o Options) (*Catalog, error) {
 	}
 	c.admission = newAdmission()
 	c.running, c.stopped = context.WithCancel(context.Background())
+	c.upgraded, c.setUpgraded = context.WithCancel(context.Background())
 	if o.ChangeFrom != nil {
 		c.state.assumed = n.with(*o.ChangeFrom)
 	}
@@ -109,6 +112,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	g.Go(func() error { c.refresh(ctx); return nil })
 	g.Go(func() error { c.snapshots(ctx); return nil })
 	g.Go(func() error { c.probeWrites(ctx); return nil })
+	g.Go(func() error { c.recordUpgrade(ctx); return nil })
 	return g.Wait()
 }
 

@@ -77,6 +77,9 @@ type Options struct {
 	// Upgraded, if set, reports whether gateways of peer protocol 3 can no longer join the deployment.
 	// Until then the catalog writes no record that they would misread. nil means true.
 	Upgraded func() bool
+	// AwaitUpgrade, if set, waits until no gateway of peer protocol 3 is a member, and returns false if ctx
+	// ends first. The catalog then records the upgrade; see UpgradeRecorded.
+	AwaitUpgrade func(ctx context.Context) bool
 	// Limits bounds what clients can create.
 	Limits Limits
 	// AutoCreateConsumer makes Get add the queue's consumer to an existing topic that lacks it.

@@ -86,6 +86,10 @@ type record struct {
 	// Deployment of settings and snapshot. Replaces of settings is set if the record changes them.
 	Deployment *Deployment `json:"deployment,omitempty"`
 	Replaces   *Deployment `json:"replaces,omitempty"`
+	// Protocol of settings and snapshot is the lowest peer protocol that may use the log, or 0 for any.
+	// Consumer is set only in the stored form of such a record; see upgrade.go.
+	Protocol uint32 `json:"protocol,omitempty"`
+	Consumer string `json:"consumer,omitempty"`
 
 	// Task of task, progress and cancel.
 	Task *taskRecord `json:"task,omitempty"`
@@ -135,7 +139,7 @@ var errUnknownRecord = errors.New("unknown record kind or version")
 
 func (r *record) encode() ([]byte, error) {
 	r.Version = formatVersion
-	b, err := json.Marshal(r)
+	b, err := json.Marshal(r.disguised())
 	if err != nil {
 		return nil, fmt.Errorf("encoding a %s record: %w", r.Op, err)
 	}
@@ -150,7 +154,7 @@ func decodeRecord(b []byte) (record, error) {
 	if r.Version != formatVersion {
 		return record{}, fmt.Errorf("%w: version %d", errUnknownRecord, r.Version)
 	}
-	if r.Deployment != nil && !r.Deployment.valid() {
+	if r.undisguise(); r.Deployment != nil && !r.Deployment.valid() {
 		return record{}, fmt.Errorf("%w: settings %q", errUnknownRecord, r.Deployment)
 	}
 	switch r.Op {

@@ -126,7 +126,7 @@ func (c *Catalog) appendPart(ctx context.Context, r *record) error {
 
 // split divides a snapshot into parts.
 func split(whole *record, id string) []record {
-	empty := record{Op: opSnapshot, Upto: whole.Upto, Snapshot: id, Deployment: whole.Deployment}
+	empty := record{Op: opSnapshot, Upto: whole.Upto, Snapshot: id, Deployment: whole.Deployment, Protocol: whole.Protocol}
 	parts, last, size := []record{empty}, 0, 0
 	room := func(bytes int) *record {
 		if size += bytes; size > partBytes && size > bytes {

@@ -18,6 +18,8 @@ type state struct {
 	deployment     *Deployment
 	names, assumed names
 	misread        bool
+	// protocol is the lowest peer protocol that may use the log, or 0 for any.
+	protocol uint32
 	// alias is a stored name that spells out the default consumer, which shows that its writer
 	// had another default.
 	alias string
@@ -280,7 +282,7 @@ func (s *state) restore(r *record) []change {
 		s.names = s.names.with(*r.Deployment)
 	}
 	old := s.queues
-	s.alias = ""
+	s.alias, s.protocol = "", r.Protocol
 	s.queues = make(map[string]entry, len(r.Queues))
 	s.deleting = make(map[string]entry, len(r.Deleting))
 	s.forgotten = make(map[uint64]forgotten, len(r.Forgotten))
@@ -332,7 +334,7 @@ func (s *state) restore(r *record) []change {
 
 // snapshot returns a record that restores this state, which is the state at offset upto.
 func (s *state) snapshot(upto int64) record {
-	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Queues: make([]storedQueue, 0, len(s.queues)), Tasks: s.storedTasks()}
+	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Protocol: s.protocol, Queues: make([]storedQueue, 0, len(s.queues)), Tasks: s.storedTasks()}
 	for _, name := range slices.Concat(s.sorted, s.sns) {
 		r.Queues = append(r.Queues, stored(s.queues[name]))
 	}

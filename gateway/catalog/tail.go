@@ -152,6 +152,7 @@ func (c *Catalog) base(snapshot *record, rest []logged) {
 	c.mu.Lock()
 	changes := c.state.restore(snapshot)
 	c.noteRetention(changes)
+	c.noteUpgrade()
 	clear(c.dropsRead)
 	for name := range c.state.deleting {
 		c.dropsRead[name] = time.Now()
@@ -209,6 +210,7 @@ func (c *Catalog) applyRecord(l *logged) {
 	c.position = l.offset + 1
 	c.noteDrop(cmp.Or(o.entry.Name, l.record.Name))
 	c.noteRetention(changes)
+	c.noteUpgrade()
 	c.policy.note(&l.record, l.size)
 	// An earlier version's snapshot lacks the fields that it does not know. Replace it before
 	// a gateway starts from it.

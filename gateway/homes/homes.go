@@ -107,6 +107,24 @@ func (h *Homes) Mandate(queue string) bool { return h.cluster.Mandate(queue) }
 // Changed returns a channel that is closed at the next membership change. It implements consumer.Home.
 func (h *Homes) Changed() <-chan struct{} { return h.cluster.Changed() }
 
+// AwaitLatestProtocol waits until all gateways have this one's latest peer protocol and older ones are
+// kept out. It returns false when ctx ends, which is the only result if the Cluster lacks the method
+// OnLatestProtocol of package cluster.
+func (h *Homes) AwaitLatestProtocol(ctx context.Context) bool {
+	versioned, ok := h.cluster.(interface{ OnLatestProtocol() bool })
+	for ctx.Err() == nil {
+		changed := h.cluster.Changed()
+		if ok && versioned.OnLatestProtocol() {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return false
+}
+
 // Home returns the name of the queue owner, or "" if none is known.
 func (h *Homes) Home(queue string) string {
 	home, _, _ := h.cluster.Home(queue)

@@ -54,6 +54,10 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	c.CreateState, c.RemoveState, c.Deleting, c.PathsFreed = b.CreateJournal, b.DropJournal, b.BroadcastCatalog, o.Conn.ResumeCreates
 	c.OnChange = func(q catalog.Queue, deleted bool) { b.watcher(q, deleted) }
 	c.RequestsFailed = func() bool { return b.RequestFailed.Swap(false) }
+	c.AwaitUpgrade = func(ctx context.Context) bool { return b.Homes != nil && b.Homes.AwaitLatestProtocol(ctx) }
+	if c.Upgraded == nil {
+		c.Upgraded = b.upgraded
+	}
 	c.Logger, c.Registerer = cmp.Or(c.Logger, log), cmp.Or(c.Registerer, reg)
 	if b.Catalog, err = catalog.New(c); err != nil {
 		return nil, fmt.Errorf("catalog: %w", err)
@@ -79,6 +83,16 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 		return nil, errors.Join(fmt.Errorf("shared consumers: %w", err), b.Pool.Close(context.Background()))
 	}
 	return b, nil
+}
+
+// upgraded reports whether gateways of peer protocol 3 are gone for good. It never turns false again.
+func (b *Backend) upgraded() bool {
+	select {
+	case <-b.Catalog.UpgradeRecorded():
+		return true
+	default:
+		return b.Homes == nil
+	}
 }
 
 // CreateJournal creates the journal of a new queue.

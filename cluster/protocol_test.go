@@ -1,0 +1,67 @@
+package cluster_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/cluster"
+	"sqsgate/members"
+)
+
+func newer(o *cluster.Options) {
+	o.Protocols, o.RaiseProtocol = members.Protocols{Min: 1, Max: 2}, true
+}
+
+func (s *site) wantLatest(want bool, gateways ...*gateway) {
+	s.t.Helper()
+	for _, g := range gateways {
+		if got := g.OnLatestProtocol(); got != want {
+			s.t.Fatalf("%s: OnLatestProtocol() = %v", g.opts.Name, got)
+		}
+	}
+}
+
+func TestProtocolRisesAfterTheLastOlderGateway(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		old := s.start("old")
+		a, b := s.start("a", newer), s.start("b", newer)
+		pause(time.Minute)
+		s.wantLatest(false, a, b)
+
+		must(t, old.Leave(t.Context()))
+		pause(time.Minute)
+		s.wantLatest(false, a, b) // it may still be handing over
+		old.Close()
+		pause(5 * time.Second)
+		s.wantLatest(false, a, b) // a gateway that has lost its session would still be let in
+		pause(5 * time.Second)
+		s.wantLatest(true, a, b)
+
+		late := s.launch("late")
+		pause(time.Minute)
+		if err := late.Ready(); err == nil || !strings.Contains(err.Error(), "supports peer protocols 1 to 1") {
+			t.Errorf("an older gateway after the raise: %v", err)
+		}
+		s.wantLatest(true, a, b)
+	})
+}
+
+func TestStandaloneProtocol(t *testing.T) {
+	alone := func(o *cluster.Options) { o.Standalone, o.Peer, o.Probe = true, "", nil }
+	onSite(t, func(t *testing.T, s *site) {
+		first := s.start("first", alone, newer)
+		s.wantLatest(true, first) // a new deployment does not wait
+		old := s.start("old", alone)
+		s.wantLatest(false, first) // it has been replaced
+		first.Close()
+
+		second := s.start("second", alone, newer)
+		pause(time.Minute)
+		s.wantLatest(false, second) // the older gateway would take over again if this one stopped
+		must(t, old.Leave(t.Context()))
+		old.Close()
+		pause(10 * time.Second)
+		s.wantLatest(true, second)
+	})
+}
