@@ -35,14 +35,15 @@ func (s *Service) configureOwnConsumers(topic string) {
 func (s *Service) reviewOwnConsumers() int {
 	all := s.ownConsumers(entry.Subscriptions)
 	before, open := s.routers(), make(map[uint64]*router)
+	gatesBefore, gates := s.converter.open(), make(map[uint64]*gate)
 	var lost []string
 	for i := range all {
 		q := &all[i]
 		spec := s.subscriptionSpec(q)
-		r := before[q.Incarnation]
+		r, g := before[q.Incarnation], gatesBefore[q.Incarnation]
 		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
 			if r != nil && s.opts.Consumer.Open(spec) {
-				open[q.Incarnation] = r // it stays open if its ownership returns in time
+				open[q.Incarnation], gates[q.Incarnation] = r, g // it stays open if its ownership returns in time
 			}
 			continue
 		}
@@ -50,19 +51,21 @@ func (s *Service) reviewOwnConsumers() int {
 			if r = s.newRouter(q); r == nil {
 				continue
 			}
+			g = &gate{Router: r, entries: s.entries, sub: *q, seen: make(map[int64]bool)}
 		} else if !s.opts.Consumer.Open(spec) {
 			lost = append(lost, q.Name)
 		}
-		open[q.Incarnation], spec.Relay = r, r
+		open[q.Incarnation], gates[q.Incarnation], spec.Relay = r, g, g
 		s.opts.Consumer.Queue(spec)
 	}
 	s.mu.Lock()
 	s.open = open
 	s.mu.Unlock()
-	for incarnation, r := range before {
+	s.converter.setOpen(gates)
+	for incarnation, g := range gatesBefore {
 		// The last review may have opened it after its deletion or conversion.
-		if q, d, ok := s.entries.Delivery(r.created.Name); !ok || q.Incarnation != incarnation || d.Stage == entry.Cursor {
-			s.opts.Consumer.Forget(r.created.Topic, r.created.Consumer, incarnation)
+		if d, ok := g.delivery(); !ok || d.Stage == entry.Cursor {
+			s.opts.Consumer.Forget(g.sub.Topic, g.sub.Consumer, incarnation)
 		}
 	}
 	ctx, cancel := context.WithTimeout(s.life, lookupTimeout)

@@ -54,7 +54,8 @@ type Service struct {
 	task    *ondemand.Task
 	changes chan struct{} // signals that an entry has changed
 
-	targets *semaphore.Weighted // see lockTargets
+	targets   *semaphore.Weighted // see lockTargets
+	converter *converter
 
 	mu   sync.Mutex
 	open map[uint64]*router // the subscriptions whose own consumer is open here, by incarnation
@@ -64,7 +65,7 @@ type Service struct {
 // Catalog.Run, and the deliveries end when the Consumer is closed.
 func New(o Options) *Service {
 	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
-	s.task = ondemand.New(s.run)
+	s.task, s.converter = ondemand.New(s.run), newConverter(s)
 	if o.Registerer != nil {
 		o.Registerer.MustRegister(newMetrics(s))
 	}

@@ -1,0 +1,159 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/ondemand"
+	"sqsgate/internal/repeats"
+	"sqsgate/internal/retry"
+	"sqsgate/internal/sns/entry"
+)
+
+const (
+	// upgradePoll is how often a gateway with own consumers looks whether it may convert them, in memory.
+	upgradePoll = time.Second
+	// A conversion delays new publications until it ends, so only conversionsAtOnce of them begin at a
+	// time. One that takes longer than conversionTurn, because of a backlog, makes room for the next.
+	conversionsAtOnce = 8
+	conversionTurn    = 5 * time.Second
+)
+
+// conversionPauses are the waits between two looks at a conversion that cannot take its next step.
+var conversionPauses = retry.Pauses{First: 100 * time.Millisecond, Last: 5 * time.Second}
+
+// converter turns the subscriptions whose own consumer is open in this gateway into cursors. The catalog
+// holds all progress, so a later owner continues at any stage.
+type converter struct {
+	s     *Service
+	task  *ondemand.Task
+	turns *semaphore.Weighted
+
+	mu    sync.Mutex
+	gates map[uint64]*gate // of the open own consumers, by incarnation; replaced, never modified
+}
+
+func newConverter(s *Service) *converter {
+	c := &converter{s: s, turns: semaphore.NewWeighted(conversionsAtOnce)}
+	c.task = ondemand.New(c.run)
+	return c
+}
+
+// open returns the gates of the open own consumers. The map must not be modified.
+func (c *converter) open() map[uint64]*gate {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.gates
+}
+
+func (c *converter) setOpen(gates map[uint64]*gate) {
+	c.mu.Lock()
+	c.gates = gates
+	c.mu.Unlock()
+	if len(gates) > 0 {
+		c.task.Wake()
+	}
+}
+
+// run runs one conversion per open own consumer once the deployment is upgraded, until none is open.
+func (c *converter) run() {
+	var conversions sync.WaitGroup
+	defer conversions.Wait()
+	started := make(map[*gate]bool)
+	for gates := c.open(); len(gates) > 0; gates = c.open() {
+		maps.DeleteFunc(started, func(g *gate, _ bool) bool { return gates[g.sub.Incarnation] != g })
+		for _, g := range gates {
+			if !started[g] && c.s.entries.Upgraded() {
+				started[g] = true
+				conversions.Go(func() { c.convert(c.s.life, g) })
+			}
+		}
+		if !retry.Wait(c.s.life, upgradePoll, nil) {
+			return
+		}
+	}
+}
+
+// convert takes a subscription through its stages. It returns early if the subscription is deleted or
+// gets another owner.
+func (c *converter) convert(ctx context.Context, g *gate) {
+	if d, _ := g.delivery(); d.Stage == entry.OwnConsumer {
+		if c.turns.Acquire(ctx, 1) != nil {
+			return
+		}
+		release := sync.OnceFunc(func() { c.turns.Release(1) })
+		defer release()
+		defer time.AfterFunc(conversionTurn, release).Stop()
+	}
+	sub := subscriptionOf(g.sub)
+	log := c.s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue))
+	var line repeats.Line
+	for waits := 0; c.open()[g.sub.Incarnation] == g; waits++ {
+		err := c.advance(ctx, g)
+		switch d, ok := g.delivery(); {
+		case !ok || ctx.Err() != nil:
+			return
+		case d.Stage == entry.Cursor: // after an error, a scan of the catalog drops the consumer and the journal
+			log.LogAttrs(ctx, slog.LevelInfo, "subscription converted to a cursor")
+			return
+		case err != nil && line.News(err):
+			log.LogAttrs(ctx, slog.LevelWarn, "cannot convert a subscription to a cursor; retrying",
+				slog.String("stage", d.Stage.String()), slog.Any("error", err))
+		}
+		if !conversionPauses.Wait(ctx, waits) {
+			return
+		}
+	}
+}
+
+// advance takes all steps that are possible now.
+func (c *converter) advance(ctx context.Context, g *gate) error {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	view, seen := c.s.opts.Consumer.Overview(ctx, c.s.subscriptionSpec(&g.sub)), g.partitions()
+	for i := range view.Partitions {
+		seen = append(seen, view.Partitions[i].ID)
+	}
+	// A former owner of peer protocol 3 would ignore the cut. It can begin no further delivery once this
+	// gateway serves every unfinished partition, because that has fenced the journal.
+	if view.Open && view.Complete {
+		if err := g.entries.Freeze(ctx, g.sub); err != nil {
+			return err
+		}
+	}
+	if err := g.entries.RecordCut(ctx, g.sub, seen); err != nil {
+		return err
+	}
+	switch d, ok := g.delivery(); {
+	case !ok:
+		return catalog.ErrNotFound
+	case d.Stage == entry.Cut && drained(d, view.Partitions):
+		return g.entries.EndConversion(ctx, g.sub)
+	}
+	return errors.Join(view.Troubles...)
+}
+
+// drained reports whether the own consumer has finished every publication below the cut. It commits an
+// offset only when its journal has recorded that. partitions is sorted by ID.
+func drained(d entry.Delivery, partitions []consumer.PartitionOverview) bool {
+	for id, cut := range d.Cut {
+		i := slices.IndexFunc(partitions, func(p consumer.PartitionOverview) bool { return p.ID >= id })
+		switch {
+		case i < 0: // the description is older than the cut
+			return false
+		case partitions[i].ID > id: // the server has removed the partition after its last message
+		case max(partitions[i].Committed, partitions[i].Start, d.Start[id]) < cut:
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,113 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/retry"
+	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/sns/relay"
+)
+
+// frozenPoll is how often a batch that waits for the cut looks at the catalog, in memory.
+const frozenPoll = 10 * time.Millisecond
+
+var errFrozen = errors.New("the subscription is being converted, and its cut has not been recorded yet")
+
+// gate is the relay.Router of a subscription's own consumer. It passes on only the publications that the
+// subscription's cursor will not deliver.
+type gate struct {
+	relay.Router
+	entries catalog.SNS
+	sub     catalog.Queue // as it was when the gate was made
+
+	mu   sync.Mutex
+	seen map[int64]bool // the partitions that batches came from
+}
+
+// delivery returns the stage of the subscription, or false if it has been deleted.
+func (g *gate) delivery() (entry.Delivery, bool) {
+	q, d, ok := g.entries.Delivery(g.sub.Name)
+	return d, ok && q.Incarnation == g.sub.Incarnation
+}
+
+// partitions returns the partitions that batches came from.
+func (g *gate) partitions() []int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Collect(maps.Keys(g.seen))
+}
+
+// Deliver implements relay.Router.
+func (g *gate) Deliver(ctx context.Context, batch []relay.Message, w relay.Writer) (done int, err error) {
+	if len(batch) == 0 {
+		return 0, nil
+	}
+	g.mu.Lock()
+	g.seen[batch[0].Partition] = true
+	g.mu.Unlock()
+	d, err := g.awaitStage(ctx)
+	switch {
+	case err != nil:
+		return 0, err
+	case d.Stage == entry.OwnConsumer:
+		return g.Router.Deliver(ctx, batch, w)
+	case d.Stage == entry.Cursor: // a later owner has finished everything below the cut
+		return len(batch), nil
+	}
+	// Moves are not in the order of offsets, so those below the cut can be anywhere in the batch.
+	var below []relay.Message
+	indexes := subset{Writer: w}
+	for i := range batch {
+		if m := &batch[i]; m.Offset < d.Cut[m.Partition] {
+			below, indexes.inBatch = append(below, *m), append(indexes.inBatch, i)
+		}
+	}
+	if len(below) > 0 {
+		done, err = g.Router.Deliver(ctx, below, indexes)
+	}
+	if done == len(below) {
+		return len(batch), nil
+	}
+	return indexes.inBatch[done], err
+}
+
+// awaitStage catches up with the catalog, and waits while the subscription is frozen. If the stage is
+// still OwnConsumer, the cut will be read later than the batch was, and so lies above it. A deleted
+// subscription has that stage too, and the router deals with it.
+func (g *gate) awaitStage(ctx context.Context) (entry.Delivery, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	if err := g.entries.CatchUp(ctx); err != nil {
+		return entry.Delivery{}, err
+	}
+	for {
+		switch d, ok := g.delivery(); {
+		case !ok:
+			return entry.Delivery{}, nil
+		case d.Stage != entry.Frozen:
+			return d, nil
+		case !retry.Wait(ctx, frozenPoll, nil):
+			return d, errFrozen
+		}
+	}
+}
+
+// subset is the relay.Writer for some messages of a batch.
+type subset struct {
+	relay.Writer
+	inBatch []int // the index of each message in the whole batch
+}
+
+func (s subset) Write(ctx context.Context, topic string, records []relay.Outgoing) (int, error) {
+	records = slices.Clone(records)
+	for i := range records {
+		records[i].Index = s.inBatch[records[i].Index]
+	}
+	return s.Writer.Write(ctx, topic, records)
+}
