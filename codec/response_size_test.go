@@ -8,7 +8,7 @@ import (
 	"sqsgate/codec"
 )
 
-func TestAnswerBytes(t *testing.T) {
+func TestResponseSizeBound(t *testing.T) {
 	const overhead, ofAttributes = 4 << 10, 16 << 10
 	raw := func(s string) codec.Record { return codec.Record{Codec: codec.Raw, Data: []byte(s)} }
 	large := strings.Repeat("x", 9000)

@@ -49,7 +49,7 @@ queues:
 	}
 }
 
-func TestQueuesRefused(t *testing.T) {
+func TestQueuesRejected(t *testing.T) {
 	for _, tt := range []struct{ file, says string }{
 		{"queues: orders", "want a list of queues"},
 		{"queues: [orders]", "want name, attributes and tags"},

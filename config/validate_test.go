@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestResolvedRefuses(t *testing.T) {
+func TestResolvedRejects(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty")
 	if err := os.WriteFile(empty, nil, 0o600); err != nil {
 		t.Fatal(err)

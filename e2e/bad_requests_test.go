@@ -17,15 +17,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// answer is the response to a raw request.
-type answer struct {
+// response is the response to a raw request.
+type response struct {
 	status int
 	code   string // of the JSON __type, without its namespace, or of the XML error
 	legacy string // of x-amzn-query-error, JSON only
 	body   string
 }
 
-func (d *Deployment) raw(t *testing.T, header map[string]string, body string) answer {
+func (d *Deployment) raw(t *testing.T, header map[string]string, body string) response {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, d.Endpoint()+"/", strings.NewReader(body))
 	if err != nil {
@@ -45,7 +45,7 @@ func (d *Deployment) raw(t *testing.T, header map[string]string, body string) an
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := answer{status: resp.StatusCode, body: string(raw)}
+	a := response{status: resp.StatusCode, body: string(raw)}
 	if strings.HasPrefix(resp.Header.Get("Content-Type"), "application/x-amz-json-1.0") {
 		var e struct {
 			Type string `json:"__type"`
@@ -67,7 +67,7 @@ func (d *Deployment) raw(t *testing.T, header map[string]string, body string) an
 	return a
 }
 
-func (d *Deployment) rawJSON(t *testing.T, action, body string) answer {
+func (d *Deployment) rawJSON(t *testing.T, action, body string) response {
 	t.Helper()
 	header := map[string]string{"Content-Type": "application/x-amz-json-1.0"}
 	if action != "" {
@@ -76,7 +76,7 @@ func (d *Deployment) rawJSON(t *testing.T, action, body string) answer {
 	return d.raw(t, header, body)
 }
 
-func (d *Deployment) rawForm(t *testing.T, body string) answer {
+func (d *Deployment) rawForm(t *testing.T, body string) response {
 	t.Helper()
 	return d.raw(t, map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, body)
 }

@@ -19,8 +19,8 @@ import (
 
 const exitUsage = 2 // exit status for an invalid setting
 
-// refused runs sqsgate, which must exit with the status and mention names in its output.
-func refused(t *testing.T, status int, names string, args ...string) {
+// rejected runs sqsgate, which must exit with the status and mention names in its output.
+func rejected(t *testing.T, status int, names string, args ...string) {
 	t.Helper()
 	log := &tail{}
 	cmd := exec.CommandContext(t.Context(), binary, args...)
@@ -51,7 +51,7 @@ func (d *Deployment) command() []string {
 func TestSecondProcess(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		q := d.Actions(t, jsonProtocol).Create(t, "owned")
-		refused(t, exitUsage, d.dataDir, d.command()...)
+		rejected(t, exitUsage, d.dataDir, d.command()...)
 		q.Send("unharmed")
 		q.Delete(q.ReceiveOne())
 		d.Kill()
@@ -76,14 +76,14 @@ func TestPortInUse(t *testing.T) {
 				args = append(args, other, "127.0.0.1:0")
 			}
 		}
-		refused(t, exitUsage, flag, args...)
-		refused(t, exitUsage, taken, args...)
+		rejected(t, exitUsage, flag, args...)
+		rejected(t, exitUsage, taken, args...)
 	}
-	refused(t, exitUsage, "--topic-listen", "topicd", "--data-dir", filepath.Join(dir, "data"), "--topic-listen", taken)
+	rejected(t, exitUsage, "--topic-listen", "topicd", "--data-dir", filepath.Join(dir, "data"), "--topic-listen", taken)
 }
 
-// TestDamagedStore checks that a store with a corrupt file fails to open and that the error names the file.
-func TestDamagedStore(t *testing.T) {
+// TestCorruptStore checks that a store with a corrupt file fails to open and that the error names the file.
+func TestCorruptStore(t *testing.T) {
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		q := d.Actions(t, jsonProtocol).Create(t, "damaged")
 		for i := range 200 {
@@ -99,8 +99,8 @@ func TestDamagedStore(t *testing.T) {
 			if err != nil || len(files) == 0 {
 				t.Fatalf("no file matches %s (%v)", pattern, err)
 			}
-			damage(t, files[len(files)-1], func() {
-				refused(t, exitUsage, filepath.Base(files[len(files)-1]), d.command()...)
+			corrupt(t, files[len(files)-1], func() {
+				rejected(t, exitUsage, filepath.Base(files[len(files)-1]), d.command()...)
 			})
 		}
 		d.Start() // the file is restored
@@ -110,8 +110,8 @@ func TestDamagedStore(t *testing.T) {
 	})
 }
 
-// damage overwrites the middle of a file while f runs.
-func damage(t *testing.T, file string, f func()) {
+// corrupt overwrites the middle of a file while f runs.
+func corrupt(t *testing.T, file string, f func()) {
 	t.Helper()
 	whole, err := os.ReadFile(file)
 	if err != nil {

@@ -26,7 +26,7 @@ func TestKillWhileQueuesChange(t *testing.T) {
 		// no response is in neither map.
 		var mu sync.Mutex
 		delays, gone := map[string]string{}, map[string]bool{}
-		var answered atomic.Int64 // counts requests, to show progress
+		var responded atomic.Int64 // counts requests, to show progress
 		for round := range 5 {
 			ctx, cancel := context.WithCancel(t.Context())
 			var running sync.WaitGroup
@@ -42,15 +42,15 @@ func TestKillWhileQueuesChange(t *testing.T) {
 								delays[name] = delay
 							}
 							gone[name] = deleted
-							answered.Add(1)
+							responded.Add(1)
 						}) != nil {
 							return
 						}
 					}
 				})
 			}
-			enough := answered.Load() + int64(10+rand.IntN(20))
-			eventually(t, 30*time.Second, "queues are made", func() bool { return answered.Load() >= enough })
+			enough := responded.Load() + int64(10+rand.IntN(20))
+			eventually(t, 30*time.Second, "queues are made", func() bool { return responded.Load() >= enough })
 			d.Kill()
 			cancel()
 			running.Wait()

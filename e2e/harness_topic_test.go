@@ -139,11 +139,11 @@ func (w *bareWriter) exchange(m *Ydb_Topic.StreamWriteMessage_FromClient) (Ydb.S
 	if err := w.stream.Send(m); err != nil && !errors.Is(err, io.EOF) { // after io.EOF, Recv returns the cause
 		return 0, err
 	}
-	answer, err := w.stream.Recv()
+	response, err := w.stream.Recv()
 	if err != nil {
 		return 0, err
 	}
-	return answer.GetStatus(), nil
+	return response.GetStatus(), nil
 }
 
 func (w *bareWriter) close() {

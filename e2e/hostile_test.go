@@ -27,9 +27,9 @@ const (
 	// hostileData is the operating system's limit in KiB; a process that exceeds it dies. Address space counts
 	// even after the Go runtime has released its memory.
 	hostileData = 1 << 20
-	// hostileAnswer is the latency limit for a well-behaved client during an attack.
-	hostileAnswer = time.Second
-	hostileLasts  = 2500 * time.Millisecond
+	// hostileResponse is the latency limit for a well-behaved client during an attack.
+	hostileResponse = time.Second
+	hostileLasts    = 2500 * time.Millisecond
 )
 
 // stranger is an abusive client that connects from its own addresses.
@@ -150,7 +150,7 @@ func TestHostile(t *testing.T) {
 	addresses := d.addresses()
 	for _, attack := range attacks(addresses, *own, *large) {
 		t.Run(attack.name, func(t *testing.T) {
-			within := answerWithin(t, client, own)
+			within := respondWithin(t, client, own)
 			ctx, cancel := context.WithTimeout(t.Context(), hostileLasts)
 			defer cancel()
 			s := &stranger{address: attack.address, from: attack.from, over: attack.over}
@@ -162,7 +162,7 @@ func TestHostile(t *testing.T) {
 					<-time.After(20 * time.Millisecond)
 				}
 			})
-			slowest, lives := time.Duration(0), 0
+			slowest, cycles := time.Duration(0), 0
 			for ctx.Err() == nil {
 				began := time.Now()
 				if err := live(t.Context(), client, own, within); err != nil {
@@ -170,7 +170,7 @@ func TestHostile(t *testing.T) {
 					break
 				}
 				slowest = max(slowest, time.Since(began))
-				lives++
+				cycles++
 				if resp, err := afresh.Get("http://" + addresses.Admin + "/healthz"); err != nil || resp.StatusCode != http.StatusOK || resp.Body.Close() != nil {
 					t.Errorf("the health check: %v", err)
 					break
@@ -178,7 +178,7 @@ func TestHostile(t *testing.T) {
 			}
 			cancel()
 			s.wg.Wait()
-			t.Logf("%d lives, the slowest took %v; %d MiB at most", lives, slowest, most.Load()>>20)
+			t.Logf("%d lives, the slowest took %v; %d MiB at most", cycles, slowest, most.Load()>>20)
 			if slowest > 3*within {
 				t.Errorf("a client that behaves waited %v for three answers", slowest)
 			}
@@ -193,7 +193,7 @@ func TestHostile(t *testing.T) {
 // meanwhile joins its peers and serves their queues.
 func TestHostilePeers(t *testing.T) {
 	f := newFleet(t)
-	made, err := f.at("a").CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("own")})
+	created, err := f.at("a").CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("own")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +210,7 @@ func TestHostilePeers(t *testing.T) {
 	f.start(others[0])
 	f.agree(3)
 	for range 20 {
-		if err := live(t.Context(), f.at(others[0]), made.QueueUrl, 5*hostileAnswer); err != nil {
+		if err := live(t.Context(), f.at(others[0]), created.QueueUrl, 5*hostileResponse); err != nil {
 			t.Fatalf("at a gateway that started among strangers: %v", err)
 		}
 	}
@@ -219,14 +219,14 @@ func TestHostilePeers(t *testing.T) {
 	}
 }
 
-// answerWithin returns the latency limit: hostileAnswer, unless the machine is too busy for that limit to
+// respondWithin returns the latency limit: hostileResponse, unless the machine is too busy for that limit to
 // measure the effect of an attack.
-func answerWithin(t *testing.T, client *sqs.Client, queue *string) time.Duration {
+func respondWithin(t *testing.T, client *sqs.Client, queue *string) time.Duration {
 	t.Helper()
-	within := hostileAnswer
+	within := hostileResponse
 	for range 5 {
 		began := time.Now()
-		if err := live(t.Context(), client, queue, 10*hostileAnswer); err != nil {
+		if err := live(t.Context(), client, queue, 10*hostileResponse); err != nil {
 			t.Fatalf("a client before the attack: %v", err)
 		}
 		within = max(within, 10*time.Since(began))

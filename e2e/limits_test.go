@@ -21,18 +21,18 @@ func TestLimits(t *testing.T) {
 		})
 		return err
 	}
-	refused := func(err error, limit string) {
+	rejected := func(err error, limit string) {
 		t.Helper()
 		if err == nil || !strings.Contains(err.Error(), "OverLimit") || !strings.Contains(err.Error(), limit) {
 			t.Errorf("got %v, want OverLimit that names %s", err, limit)
 		}
 	}
-	refused(create("q", "11"), "limits.partitions_per_queue is 10")
-	refused(create("a/b/c", "1"), "limits.name_depth is 2")
+	rejected(create("q", "11"), "limits.partitions_per_queue is 10")
+	rejected(create("a/b/c", "1"), "limits.name_depth is 2")
 	for i := range 2 {
 		if err := create(fmt.Sprintf("a/q%d", i), "10"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	refused(create("q", "1"), "limits.queues is 2")
+	rejected(create("q", "1"), "limits.queues is 2")
 }

@@ -21,10 +21,10 @@ type ledger struct {
 }
 
 type ledgerGroup struct {
-	states []ledgerState // by number
-	gone   int           // length of the finished prefix
-	out    int           // messages in flight
-	answer string        // response that delivered the messages in flight
+	states   []ledgerState // by number
+	gone     int           // length of the finished prefix
+	out      int           // messages in flight
+	response string        // response that delivered the messages in flight
 }
 
 type ledgerState byte
@@ -44,25 +44,25 @@ func (l *ledger) free(group string) bool { return !l.order || strings.HasPrefix(
 
 // take records the messages of one response, in order. None may be in flight or finished. In an ordered group
 // each must be the next one, and no other response may hold messages of the group.
-func (l *ledger) take(answer string, bodies []string) {
+func (l *ledger) take(response string, bodies []string) {
 	l.each(bodies, func(body, name string, g *ledgerGroup, n int) {
 		switch g.states[n] {
 		case taken:
-			l.violate("%q came to %s while %s has it", body, answer, g.answer)
+			l.violate("%q came to %s while %s has it", body, response, g.response)
 		case isDeleted:
-			l.violate("%q came to %s after its deletion", body, answer)
+			l.violate("%q came to %s after its deletion", body, response)
 		case notSeen:
 			if l.free(name) {
 				break
 			}
 			if n != g.gone+g.out {
-				l.violate("%q came to %s, but %d are finished and %d out", body, answer, g.gone, g.out)
+				l.violate("%q came to %s, but %d are finished and %d out", body, response, g.gone, g.out)
 			}
-			if g.out > 0 && g.answer != answer {
-				l.violate("%q came to %s while %s has a part of the group", body, answer, g.answer)
+			if g.out > 0 && g.response != response {
+				l.violate("%q came to %s while %s has a part of the group", body, response, g.response)
 			}
 		}
-		g.states[n], g.answer = taken, answer
+		g.states[n], g.response = taken, response
 		g.out++
 	})
 }
@@ -138,11 +138,11 @@ func (l *ledger) report(t *testing.T, all int64) {
 		return
 	}
 	t.Errorf("%s: %d of %d messages", l.name, l.finished, all)
-	told := 0
+	reported := 0
 	for name, g := range l.groups {
-		if (g.gone < len(g.states) || g.out > 0) && told < 5 {
+		if (g.gone < len(g.states) || g.out > 0) && reported < 5 {
 			t.Errorf("%s: group %s has a gap at %d, the last seen is %d, %d are out", l.name, name, g.gone, len(g.states)-1, g.out)
-			told++
+			reported++
 		}
 	}
 }

@@ -172,7 +172,7 @@ func (l *mixedLoad) receive(ctx context.Context, q *Queue, clients int) {
 	}
 }
 
-func (l *mixedLoad) receiveOnce(ctx context.Context, q *Queue, led *ledger, answer string, giveBack bool) error {
+func (l *mixedLoad) receiveOnce(ctx context.Context, q *Queue, led *ledger, response string, giveBack bool) error {
 	out, err := q.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
 		QueueUrl: q.URL, MaxNumberOfMessages: 10, WaitTimeSeconds: 1,
 		AttributeNames: []types.QueueAttributeName{"MessageGroupId"}, //nolint:staticcheck // known to both SDKs
@@ -192,7 +192,7 @@ func (l *mixedLoad) receiveOnce(ctx context.Context, q *Queue, led *ledger, answ
 		}
 		got = append(got, string(body))
 	}
-	led.take(answer, got)
+	led.take(response, got)
 	if giveBack {
 		led.giveBack(got)
 		return l.giveBack(ctx, q, out.Messages)

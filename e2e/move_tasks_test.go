@@ -103,7 +103,7 @@ func TestMoveTasks(t *testing.T) {
 		"to_sources":     moveToSources,
 		"to_destination": moveToDestination,
 		"cancel":         moveCancelled,
-		"refused":        moveRefused,
+		"refused":        moveRejected,
 	}
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
@@ -206,7 +206,7 @@ func moveCancelled(t *testing.T, a *Actions) {
 	wantCode(t, "cancelling what has ended", err, "InvalidParameterValue")
 }
 
-func moveRefused(t *testing.T, a *Actions) {
+func moveRejected(t *testing.T, a *Actions) {
 	const absent = "arn:aws:sqs:us-east-1:000000000000:absent"
 	dead, plain, ordered := fresh(t, a, "-dead"), fresh(t, a, "-plain"), fresh(t, a, ".fifo")
 	redriven(t, a, "", dead)

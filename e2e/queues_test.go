@@ -19,13 +19,13 @@ func TestQueues(t *testing.T) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			for _, kind := range []string{"standard", "kind.fifo"} {
 				name := t.Name()[strings.LastIndex(t.Name(), "/")+1:] + "-queue-" + kind
-				queueLife(t, a, name)
+				queueLifecycle(t, a, name)
 			}
 		})
 	})
 }
 
-func queueLife(t *testing.T, a *Actions, name string) {
+func queueLifecycle(t *testing.T, a *Actions, name string) {
 	q := a.Create(t, name, attributes{"VisibilityTimeout": "7"})
 	if !strings.HasSuffix(*q.URL, "/000000000000/"+name) {
 		t.Errorf("URL %s", *q.URL)

@@ -62,9 +62,9 @@ func TestWaiting(t *testing.T) {
 		"freed group":               wokenByDelete,
 		"order":                     wokenInOrder,
 		"client left":               clientLeft,
-		"client left in the answer": clientLeftInTheAnswer,
+		"client left in the answer": clientLeftDuringTheResponse,
 		"delete queue":              endedByDeleteQueue,
-		"queue made anew":           queueMadeAnew,
+		"queue made anew":           queueRecreated,
 	}
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		for name, test := range tests {
@@ -158,10 +158,10 @@ func clientLeft(t *testing.T, d *Deployment) {
 	}
 }
 
-// clientLeftInTheAnswer disconnects clients at any moment, including while the response is in transit and its
+// clientLeftDuringTheResponse disconnects clients at any moment, including while the response is in transit and its
 // messages can no longer be released. They are redelivered after the visibility timeout at the latest, and
 // none is lost.
-func clientLeftInTheAnswer(t *testing.T, d *Deployment) {
+func clientLeftDuringTheResponse(t *testing.T, d *Deployment) {
 	q := d.Actions(t, jsonProtocol).Create(t, "client-left-in-the-answer", attributes{"VisibilityTimeout": "2"})
 	for i := range 20 {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -201,8 +201,8 @@ func endedByDeleteQueue(t *testing.T, d *Deployment) {
 	}
 }
 
-// queueMadeAnew recreates a queue. Polls and receipt handles of the old queue do not affect the new one.
-func queueMadeAnew(t *testing.T, d *Deployment) {
+// queueRecreated recreates a queue. Polls and receipt handles of the old queue do not affect the new one.
+func queueRecreated(t *testing.T, d *Deployment) {
 	q := d.Actions(t, jsonProtocol).Create(t, "anew")
 	q.Send("old")
 	old := q.ReceiveOne()

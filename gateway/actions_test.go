@@ -20,7 +20,7 @@ import (
 	"sqsgate/partition"
 )
 
-func TestLifeOfAMessageInJSON(t *testing.T) {
+func TestMessageLifecycleInJSON(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
 	q := s.create("orders", nil)
@@ -57,16 +57,16 @@ func TestLifeOfAMessageInJSON(t *testing.T) {
 	if counts["ApproximateNumberOfMessages"] != "0" || counts["ApproximateNumberOfMessagesNotVisible"] != "0" {
 		t.Errorf("after the delete %v", counts)
 	}
-	if code := s.refused("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "garbage"}); code != "ReceiptHandleIsInvalid" {
+	if code := s.rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "garbage"}); code != "ReceiptHandleIsInvalid" {
 		t.Errorf("a made-up handle: %s", code)
 	}
 	s.call("DeleteQueue", object{"QueueUrl": q})
-	if code := s.refused("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+	if code := s.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 		t.Errorf("after DeleteQueue: %s", code)
 	}
 }
 
-func TestLifeOfAMessageInQuery(t *testing.T) {
+func TestMessageLifecycleInQuery(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
 	s.create("orders", nil)
@@ -246,7 +246,7 @@ func (w *brokenWriter) FlushError() error { return io.ErrClosedPipe }
 
 // A response that cannot be written must not hide its messages, and must not count as a receive
 // of those that the client cannot have seen.
-func TestMessagesOfAnUnwrittenAnswer(t *testing.T) {
+func TestMessagesOfAnUnwrittenResponse(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		w    brokenWriter
@@ -312,7 +312,7 @@ func TestConcurrentCreatesGetTheSameQueue(t *testing.T) {
 			t.Errorf("%d %s", r.status, r.body)
 		}
 	}
-	if code := s.refused("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "2"}}); code != "QueueAlreadyExists" {
+	if code := s.rejected("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "2"}}); code != "QueueAlreadyExists" {
 		t.Errorf("another delay: %s", code)
 	}
 }
@@ -362,7 +362,7 @@ func TestListQueuesPages(t *testing.T) {
 	if got := s.call("ListQueues", object{"QueueNamePrefix": "none"}); len(got) != 0 {
 		t.Errorf("no match: %v", got)
 	}
-	if code := s.refused("ListQueues", object{"NextToken": "!"}); code != "InvalidParameterValue" {
+	if code := s.rejected("ListQueues", object{"NextToken": "!"}); code != "InvalidParameterValue" {
 		t.Errorf("a bad token: %s", code)
 	}
 }
@@ -389,7 +389,7 @@ func TestRedrivePolicyIsChecked(t *testing.T) {
 		"not admitted":  {"QueueUrl": other, "Attributes": policy("dlq")},
 		"other account": {"QueueUrl": q, "Attributes": object{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000001:dlq","maxReceiveCount":3}`}},
 	} {
-		if code := s.refused("SetQueueAttributes", ask); code != "InvalidParameterValue" {
+		if code := s.rejected("SetQueueAttributes", ask); code != "InvalidParameterValue" {
 			t.Errorf("%s: %s", name, code)
 		}
 	}
@@ -413,11 +413,11 @@ func TestCooldowns(t *testing.T) {
 	})
 	q := s.create("orders", nil)
 	s.call("PurgeQueue", object{"QueueUrl": q})
-	if code := s.refused("PurgeQueue", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.PurgeQueueInProgress" {
+	if code := s.rejected("PurgeQueue", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.PurgeQueueInProgress" {
 		t.Errorf("second purge: %s", code)
 	}
 	s.call("DeleteQueue", object{"QueueUrl": q})
-	if code := s.refused("CreateQueue", object{"QueueName": "orders"}); code != "AWS.SimpleQueueService.QueueDeletedRecently" {
+	if code := s.rejected("CreateQueue", object{"QueueName": "orders"}); code != "AWS.SimpleQueueService.QueueDeletedRecently" {
 		t.Errorf("create after delete: %s", code)
 	}
 	mu.Lock()
@@ -466,7 +466,7 @@ func TestLargestMessage(t *testing.T) {
 			t.Errorf("%s: %d %.200s %v", name, sent.status, sent.body, err)
 		}
 	}
-	if code := s.refused("SendMessage", object{"QueueUrl": q, "MessageBody": body + "a"}); code != "InvalidParameterValue" {
+	if code := s.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": body + "a"}); code != "InvalidParameterValue" {
 		t.Errorf("one byte more: %s", code)
 	}
 	for range 2 {
@@ -499,7 +499,7 @@ func TestExpiredHandlesOfABatch(t *testing.T) {
 			t.Errorf("%s: %v", action, e)
 		}
 	}
-	if code := s.refused("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": handle}); code != "InvalidParameterValue" {
+	if code := s.rejected("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": handle}); code != "InvalidParameterValue" {
 		t.Errorf("the single action: %s", code)
 	}
 }

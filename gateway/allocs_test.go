@@ -17,12 +17,12 @@ func TestAllocs(t *testing.T) {
 	s := newStack(t, nil)
 	s.create("orders", nil)
 	call := func(action, input string) map[string]any {
-		answer := s.handle(action, ordersURL+","+input)
+		response := s.handle(action, ordersURL+","+input)
 		if !strings.HasPrefix(action, "Receive") {
 			return nil
 		}
 		out := map[string]any{}
-		must(t, json.Unmarshal(answer, &out))
+		must(t, json.Unmarshal(response, &out))
 		return out
 	}
 	body := strings.Repeat("x", 1024)

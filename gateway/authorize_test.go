@@ -157,8 +157,8 @@ func TestPrincipal(t *testing.T) {
 	s := authStack(t, func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
-	_, made := s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "orders-1"})
-	q := text(made["QueueUrl"])
+	_, created := s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "orders-1"})
+	q := text(created["QueueUrl"])
 	for _, id := range []string{"ORDERS", "SENDER"} {
 		s.signedCall(id, "SendMessage", object{"QueueUrl": q, "MessageBody": id})
 	}
@@ -194,9 +194,9 @@ func TestQueuesOfAKey(t *testing.T) {
 		runner, err := movetask.New(movetask.Options{Catalog: o.Catalog})
 		must(t, err)
 		o.MoveTasks = runner
-		edge, err := gateway.New(*o)
+		server, err := gateway.New(*o)
 		must(t, err)
-		actions = edge.Actions()
+		actions = server.Actions()
 	})
 	for _, name := range []string{"orders-1", "orders-2", "bills-1"} {
 		s.signedCall("ADMIN", "CreateQueue", object{"QueueName": name})
@@ -237,8 +237,8 @@ func TestQueuesOfAKey(t *testing.T) {
 func TestActionsOfAKey(t *testing.T) {
 	t.Parallel()
 	s := authStack(t, nil)
-	_, made := s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "q"})
-	q := text(made["QueueUrl"])
+	_, created := s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "q"})
+	q := text(created["QueueUrl"])
 	if got, _ := s.signedCall("SENDER", "SendMessageBatch", object{"QueueUrl": q, "Entries": []object{{"Id": "a", "MessageBody": "x"}}}); got.status != 200 {
 		t.Errorf("SendMessageBatch: %d %s", got.status, got.body)
 	}
@@ -268,7 +268,7 @@ func TestEmptyListsAllowNothing(t *testing.T) {
 // Work done on a caller's behalf needs the caller's permission: to send to the
 // target of a RedrivePolicy, to receive, delete and send for a move task, and to
 // create a queue by using it.
-func TestRightsOfWhatIsDone(t *testing.T) {
+func TestPermissionsOfEachOperation(t *testing.T) {
 	t.Parallel()
 	s := authStack(t, func(o *gateway.Options) {
 		o.AutoCreateQueues = true

@@ -18,7 +18,7 @@ const (
 )
 
 // handle gives the handler a request with these members, without TCP, and expects success.
-func (s *stack) handle(action, members string) (answer []byte) {
+func (s *stack) handle(action, members string) (response []byte) {
 	r := httptest.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://127.0.0.1:9324/", strings.NewReader("{"+members+"}"))
 	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
@@ -61,7 +61,7 @@ func BenchmarkForward(b *testing.B) {
 	send := ordersURL + `,"MessageBody":"` + strings.Repeat("x", benchBody) + `"`
 	var took [2]time.Duration
 	for b.Loop() {
-		for i, at := range []*fellow{home, others[0]} {
+		for i, at := range []*fleetMember{home, others[0]} {
 			cpuTime(b, func() { home.handle("SendMessage", send) })
 			took[i] += cpuTime(b, func() {
 				_, rest, _ := strings.Cut(string(at.handle("ReceiveMessage", ordersURL+`,"WaitTimeSeconds":5`)), `"ReceiptHandle":"`)

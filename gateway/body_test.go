@@ -57,18 +57,18 @@ func TestAnnouncedBodiesCostNothing(t *testing.T) {
 	})
 	r := jsonRequest(t.Context(), "ListQueues", "{"+strings.Repeat(" ", 100<<10)+"}")
 	r.URL.Host, r.RequestURI = address, ""
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatalf("beside them: %v %v", answer, err)
+	response, err := http.DefaultClient.Do(r)
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("beside them: %v %v", response, err)
 	}
-	if err := answer.Body.Close(); err != nil {
+	if err := response.Body.Close(); err != nil {
 		t.Error(err)
 	}
 	http.DefaultClient.CloseIdleConnections()
 }
 
 // A request with an unknown access key is rejected without waiting for its body.
-func TestStrangersBodiesAreNotRead(t *testing.T) {
+func TestUnauthenticatedBodiesAreNotRead(t *testing.T) {
 	t.Parallel()
 	auth, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "AKID", Secret: "secret"}}})
 	if err != nil {
@@ -79,9 +79,9 @@ func TestStrangersBodiesAreNotRead(t *testing.T) {
 	if err := conn.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	answer, err := io.ReadAll(conn) // to the end of the connection
-	if err != nil || !bytes.HasPrefix(answer, []byte("HTTP/1.1 403")) {
-		t.Errorf("%.200q, %v", answer, err)
+	response, err := io.ReadAll(conn) // to the end of the connection
+	if err != nil || !bytes.HasPrefix(response, []byte("HTTP/1.1 403")) {
+		t.Errorf("%.200q, %v", response, err)
 	}
 	if used := s.bodies.used.Load(); used != 0 {
 		t.Errorf("%d bytes are taken", used)

@@ -34,7 +34,7 @@ type fleet struct {
 	server  *topicd.Server
 	control *topicd.Control // of server; may be nil
 	latency time.Duration   // of server
-	all     []*fellow
+	all     []*fleetMember
 	// net connects the gateways in virtual time; nil means TCP.
 	net *network
 	// before is called ahead of each call to the topic server, in virtual time.
@@ -43,8 +43,8 @@ type fleet struct {
 	tracer *tracing.Tracer
 }
 
-// fellow is one gateway of a fleet.
-type fellow struct {
+// fleetMember is one gateway of a fleet.
+type fleetMember struct {
 	*stack
 	name    string
 	cluster *cluster.Cluster
@@ -94,10 +94,10 @@ func (f *fleet) add(name string) {
 }
 
 // begin starts a gateway that no client knows of yet.
-func (f *fleet) begin(name string) *fellow {
+func (f *fleet) begin(name string) *fleetMember {
 	t := f.t
 	t.Helper()
-	m := &fellow{name: name}
+	m := &fleetMember{name: name}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With(slog.String("gateway", name))
 	id := cluster.NewID()
 	o := peers.Options{Instance: id[:], Database: "/local", StateRoot: "sqsgate", Name: name, Min: 1, Max: 1, Secrets: [][]byte{[]byte("a secret of gateways")}, Logger: log}
@@ -117,7 +117,7 @@ func (f *fleet) begin(name string) *fellow {
 		if m.outdated.Load() {
 			return nil, nil
 		}
-		return m.edge.PeerHandler(ctx, from, request)
+		return m.server.PeerHandler(ctx, from, request)
 	})
 	must(t, err)
 	lis, address := f.listen(name)
@@ -194,7 +194,7 @@ func (f *fleet) agree() {
 }
 
 // home returns the owner of a queue, and the other gateways.
-func (f *fleet) home(name string) (home *fellow, others []*fellow) {
+func (f *fleet) home(name string) (home *fleetMember, others []*fleetMember) {
 	f.t.Helper()
 	at, _, _ := f.all[0].cluster.Home("/local/" + name + "@ydb-sqs-consumer")
 	for _, m := range f.all {
@@ -211,7 +211,7 @@ func (f *fleet) home(name string) (home *fellow, others []*fellow) {
 }
 
 // lose takes a gateway out of the fleet as kill -9 does.
-func (f *fleet) lose(m *fellow) {
+func (f *fleet) lose(m *fleetMember) {
 	f.t.Helper()
 	m.cluster.Close()
 	m.stop()
@@ -224,7 +224,7 @@ func (f *fleet) lose(m *fellow) {
 	}
 }
 
-func (m *fellow) count(queueURL, attribute string) int {
+func (m *fleetMember) count(queueURL, attribute string) int {
 	m.t.Helper()
 	got := m.call("GetQueueAttributes", object{"QueueUrl": queueURL, "AttributeNames": []string{attribute}})
 	n, err := strconv.Atoi(text(member(got, "Attributes")[attribute]))
@@ -272,7 +272,7 @@ func TestAnyGatewayServes(t *testing.T) {
 			if n := next.count(q, "ApproximateNumberOfMessages"); n != 0 {
 				t.Errorf("%s: %d messages are left", name, n)
 			}
-			if code := m.refused("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "nonsense"}); code != "ReceiptHandleIsInvalid" {
+			if code := m.rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "nonsense"}); code != "ReceiptHandleIsInvalid" {
 				t.Errorf("%s: a bad handle at %s: %s", name, m.name, code)
 			}
 		}
@@ -289,20 +289,20 @@ func TestAnyGatewayServes(t *testing.T) {
 			t.Errorf("%s: %d messages are left by a purge", name, n)
 		}
 		others[0].call("DeleteQueue", object{"QueueUrl": q})
-		if code := others[1].refused("ReceiveMessage", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+		if code := others[1].rejected("ReceiveMessage", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 			t.Errorf("%s: a receive of a deleted queue: %s", name, code)
 		}
 	}
 }
 
 // A long poll at one gateway receives a message sent at another, whichever gateway owns the queue.
-func TestPollsWaitAtTheHome(t *testing.T) {
+func TestPollsWaitAtTheOwner(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a", "b")
 	q := f.all[0].create("polled", nil)
 	home, others := f.home("polled")
-	for _, at := range []*fellow{home, others[0]} {
-		for _, from := range []*fellow{home, others[0]} {
+	for _, at := range []*fleetMember{home, others[0]} {
+		for _, from := range []*fleetMember{home, others[0]} {
 			sent := make(chan struct{})
 			go func() {
 				defer close(sent)
@@ -336,16 +336,16 @@ func TestPollsWaitAtTheHome(t *testing.T) {
 // other gateways see no error.
 func TestQueuesOutliveGateways(t *testing.T) {
 	t.Parallel()
-	for how, lose := range map[string]func(*fleet, *fellow){
-		"leaves": func(f *fleet, m *fellow) { must(f.t, m.cluster.Leave(f.t.Context())) },
-		"dies":   func(f *fleet, m *fellow) { f.lose(m) },
+	for how, lose := range map[string]func(*fleet, *fleetMember){
+		"leaves": func(f *fleet, m *fleetMember) { must(f.t, m.cluster.Leave(f.t.Context())) },
+		"dies":   func(f *fleet, m *fleetMember) { f.lose(m) },
 	} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
 			f := newFleet(t, "a", "b", "c")
 			q := f.all[0].create("moves.fifo", object{"FifoQueue": "true"})
 			home, others := f.home("moves.fifo")
-			send := func(m *fellow, id string) object {
+			send := func(m *fleetMember, id string) object {
 				return m.call("SendMessage", object{"QueueUrl": q, "MessageBody": id, "MessageGroupId": id, "MessageDeduplicationId": id})
 			}
 			first := send(others[0], "one")
@@ -385,8 +385,8 @@ func TestStrangeOperations(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a")
 	for _, data := range []string{"", "x", "\xc0", "\x81\xa1k\x63", "\x81\xa1k\x01", "\x82\xa1k\x03\xa1h\x91\xa1x", "\xdd\xff\xff\xff\xff"} {
-		if answer, err := f.all[0].edge.PeerHandler(t.Context(), "b", []byte(data)); err == nil {
-			t.Errorf("%q is answered: %q", data, answer)
+		if response, err := f.all[0].server.PeerHandler(t.Context(), "b", []byte(data)); err == nil {
+			t.Errorf("%q is answered: %q", data, response)
 		}
 	}
 	if got, err := f.all[0].send(t.Context(), f.all[0].request("ListQueues", object{})); err != nil || got.status != http.StatusOK {
@@ -402,7 +402,7 @@ func TestOverviewOfGateways(t *testing.T) {
 		f.all[0].create(fmt.Sprint("q", i), nil)
 	}
 	for _, m := range f.all {
-		list, err := m.edge.Overview().Gateways(t.Context())
+		list, err := m.server.Overview().Gateways(t.Context())
 		must(t, err)
 		if len(list.Gateways) != 2 || !list.Several || list.Trouble != "" || list.Gateways[0].Queues+list.Gateways[1].Queues != 20 || list.Gateways[0].Queues == 0 {
 			t.Errorf("%s says %+v", m.name, list)
@@ -412,7 +412,7 @@ func TestOverviewOfGateways(t *testing.T) {
 				t.Errorf("%s says %+v", m.name, g)
 			}
 		}
-		queues, _, err := m.edge.Overview().List(t.Context(), "", "", 100)
+		queues, _, err := m.server.Overview().List(t.Context(), "", "", 100)
 		must(t, err)
 		for _, q := range queues {
 			if home, _ := f.home(q.Name); q.Home != home.name {
@@ -443,20 +443,20 @@ func TestDeletionElsewhereIsQuiet(t *testing.T) {
 }
 
 // A long poll reports that its queue was deleted even if its gateway's catalog lags behind the owner's.
-func TestDeletionIsHeardOfFromTheHome(t *testing.T) {
+func TestOwnerReportsDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")
 		q := f.all[0].create("polled", nil)
 		home, others := f.home("polled")
-		answer := make(chan string, 1)
+		response := make(chan string, 1)
 		go func() {
-			defer close(answer)
-			answer <- others[0].refused("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
+			defer close(response)
+			response <- others[0].rejected("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
 		}()
 		<-time.After(time.Second)
 		others[0].topics.lag.Store(int64(50 * time.Millisecond))
 		home.call("DeleteQueue", object{"QueueUrl": q})
-		if got := <-answer; !strings.Contains(got, "NonExistentQueue") {
+		if got := <-response; !strings.Contains(got, "NonExistentQueue") {
 			t.Errorf("the poll is answered with %s", got)
 		}
 	})
@@ -476,13 +476,13 @@ func TestCreateAndDeleteCatchUp(t *testing.T) {
 			a.call("DeleteQueue", object{"QueueUrl": q})
 		}()
 		<-time.After(100 * time.Millisecond)
-		a.refused("GetQueueUrl", object{"QueueName": "again"}) // its topic still exists
+		a.rejected("GetQueueUrl", object{"QueueName": "again"}) // its topic still exists
 		behind.create("again", nil)
 		<-deleted
 
 		a.call("DeleteQueue", object{"QueueUrl": q})
 		a.create("again", nil)
 		behind.call("DeleteQueue", object{"QueueUrl": q})
-		a.refused("GetQueueUrl", object{"QueueName": "again"})
+		a.rejected("GetQueueUrl", object{"QueueName": "again"})
 	})
 }

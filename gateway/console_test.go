@@ -38,7 +38,7 @@ type visitor struct {
 
 func (s *stack) visit(opts console.Options) *visitor {
 	s.t.Helper()
-	c, err := s.edge.NewConsole(opts)
+	c, err := s.server.NewConsole(opts)
 	must(s.t, err)
 	s.t.Cleanup(c.Close)
 	h, err := admin.New(admin.Options{Console: c, Local: true, Token: opts.Token, Audit: opts.Audit})

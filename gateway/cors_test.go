@@ -67,7 +67,7 @@ func TestPages(t *testing.T) {
 		if w.Code != tt.status || w.Header().Get("Access-Control-Allow-Origin") != tt.allowed {
 			t.Errorf("%s: status %d, want %d; Access-Control-Allow-Origin %q, want %q", tt.name, w.Code, tt.status, w.Header().Get("Access-Control-Allow-Origin"), tt.allowed)
 		}
-		if refused := strings.Contains(w.Body.String(), "AccessDenied"); refused != (tt.status == 403 && !tt.signed) {
+		if rejected := strings.Contains(w.Body.String(), "AccessDenied"); rejected != (tt.status == 403 && !tt.signed) {
 			t.Errorf("%s: answered %s", tt.name, w.Body)
 		}
 		if tt.allowed != "" && (w.Header().Get("Vary") == "" || !strings.Contains(w.Header().Get("Access-Control-Expose-Headers"), "x-amzn-RequestId")) {

@@ -27,8 +27,8 @@ func TestDeclare(t *testing.T) {
 		{Name: "dead.fifo", Attributes: map[string]string{"MessageRetentionPeriod": "1209600"}},
 		{Name: "kept", Attributes: map[string]string{"VisibilityTimeout": "8"}, Tags: map[string]string{"team": "b"}},
 	}
-	must(t, s.edge.Declare(t.Context(), all))
-	must(t, s.edge.Declare(t.Context(), all)) // as at the next start
+	must(t, s.server.Declare(t.Context(), all))
+	must(t, s.server.Declare(t.Context(), all)) // as at the next start
 	work := s.attributes(s.url + "/000000000000/work.fifo")
 	if work["FifoQueue"] != "true" || work["VisibilityTimeout"] != "60" || !strings.Contains(text(work["RedrivePolicy"]), "dead.fifo") {
 		t.Errorf("work.fifo: %v", work)
@@ -45,7 +45,7 @@ func TestDeclare(t *testing.T) {
 	}
 }
 
-func TestDeclareRefuses(t *testing.T) {
+func TestDeclareRejects(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
 	s.create("there.fifo", object{"FifoQueue": "true"})
@@ -67,7 +67,7 @@ func TestDeclareRefuses(t *testing.T) {
 		{"twice", []gateway.Declaration{{Name: "q"}, {Name: "q"}}, "q", "twice"},
 	}
 	for _, tt := range tests {
-		err := s.edge.Declare(t.Context(), tt.all)
+		err := s.server.Declare(t.Context(), tt.all)
 		var bad *gateway.DeclarationError
 		if !errors.As(err, &bad) || bad.Queue != tt.queue || !strings.Contains(err.Error(), tt.says) {
 			t.Errorf("%s: %v", tt.name, err)
@@ -96,14 +96,14 @@ func TestAutoCreateQueues(t *testing.T) {
 		t.Errorf("FifoQueue %v", fifo)
 	}
 	const missing = "AWS.SimpleQueueService.NonExistentQueue"
-	if code := s.refused("DeleteMessage", object{"QueueUrl": "other", "ReceiptHandle": "x"}); code != missing {
+	if code := s.rejected("DeleteMessage", object{"QueueUrl": "other", "ReceiptHandle": "x"}); code != missing {
 		t.Errorf("another action: %s", code)
 	}
-	if code := s.refused("SendMessage", object{"QueueUrl": "no.name", "MessageBody": "x"}); code != missing {
+	if code := s.rejected("SendMessage", object{"QueueUrl": "no.name", "MessageBody": "x"}); code != missing {
 		t.Errorf("no name of a queue to create: %s", code)
 	}
 	off := newStack(t, nil)
-	if code := off.refused("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"}); code != missing {
+	if code := off.rejected("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"}); code != missing {
 		t.Errorf("by default: %s", code)
 	}
 }

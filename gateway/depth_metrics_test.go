@@ -30,7 +30,7 @@ type scraper struct {
 
 func newScraper(t *testing.T, s *stack, opts gateway.DepthOptions) scraper {
 	t.Helper()
-	m := s.edge.NewDepthMetrics(opts)
+	m := s.server.NewDepthMetrics(opts)
 	t.Cleanup(m.Close)
 	registry := prometheus.NewPedanticRegistry()
 	must(t, registry.Register(m))
@@ -82,7 +82,7 @@ func wantDepth(t *testing.T, values map[string]float64, queue string, want admin
 // wantAdminDepth checks the first queue of the list, and its description.
 func wantAdminDepth(t *testing.T, s *stack, want admin.QueueDepth) {
 	t.Helper()
-	h, err := admin.New(admin.Options{API: s.edge.Overview()})
+	h, err := admin.New(admin.Options{API: s.server.Overview()})
 	must(t, err)
 	client := &http.Client{Transport: direct{h}}
 	var list admin.QueueList

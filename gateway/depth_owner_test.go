@@ -38,7 +38,7 @@ func TestDepthIsCountedByTheOwner(t *testing.T) {
 		count := func() {
 			wantAdminDepth(t, others[0].stack, admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7})
 			q, _ := others[0].catalog.Look("orders")
-			if d, err := others[0].edge.Console().Depth(t.Context(), &q); err != nil || d.Visible != 5 || d.Written != 7 {
+			if d, err := others[0].server.Console().Depth(t.Context(), &q); err != nil || d.Visible != 5 || d.Written != 7 {
 				t.Errorf("the console counts %+v, %v; want 5 visible of 7 written", d, err)
 			}
 		}

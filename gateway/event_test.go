@@ -38,7 +38,7 @@ func TestOneLineARequest(t *testing.T) {
 	q := s.create("orders", nil)
 	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "confidential"})
 	s.messages(q, nil)
-	s.refused("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "confidential"})
+	s.rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "confidential"})
 
 	log.mu.Lock()
 	text := log.buf.String()
@@ -57,12 +57,12 @@ func TestOneLineARequest(t *testing.T) {
 	if len(got) != 4 {
 		t.Fatalf("%d lines for 4 requests:\n%s", len(got), text)
 	}
-	send, refused := got[1], got[3]
+	send, rejected := got[1], got[3]
 	if send["action"] != "SendMessage" || send["queue"] != "orders" || send["status"] != 200.0 || send["messages"] != 1.0 || send["protocol"] != "json" || send["request_id"] == "" {
 		t.Errorf("line of a send: %v", send)
 	}
-	if refused["code"] != "ReceiptHandleIsInvalid" || refused["status"] != 400.0 || refused["cause"] != nil {
-		t.Errorf("line of a refused delete: %v", refused)
+	if rejected["code"] != "ReceiptHandleIsInvalid" || rejected["status"] != 400.0 || rejected["cause"] != nil {
+		t.Errorf("line of a refused delete: %v", rejected)
 	}
 	families, err := metrics.Gather()
 	must(t, err)
@@ -99,7 +99,7 @@ func TestLineOfLongName(t *testing.T) {
 	s := newStack(t, func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
-	s.refused("CreateQueue", object{"QueueName": strings.Repeat("n", 500_000)})
+	s.rejected("CreateQueue", object{"QueueName": strings.Repeat("n", 500_000)})
 	log.mu.Lock()
 	defer log.mu.Unlock()
 	if text := log.buf.String(); !strings.Contains(text, `"action":"CreateQueue"`) || len(text) > 4096 {

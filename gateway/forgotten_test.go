@@ -165,7 +165,7 @@ func TestDirectoryInPlaceOfATopic(t *testing.T) {
 
 // The journal of a queue whose topic was dropped is removed an hour later. If the gateway
 // that noticed has stopped, another one removes it.
-func TestJournalGoesAfterARestart(t *testing.T) {
+func TestJournalIsDroppedAfterARestart(t *testing.T) {
 	t.Parallel()
 	for name, after := range map[string]int{"from records": 1000, "from a snapshot": 1} {
 		t.Run(name, func(t *testing.T) {

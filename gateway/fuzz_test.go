@@ -58,7 +58,7 @@ func FuzzServeHTTP(f *testing.F) {
 	}
 	call("CreateQueue", `{"QueueName":"q","Attributes":{"VisibilityTimeout":"0"}}`)
 	call("CreateQueue", `{"QueueName":"q.fifo","Attributes":{"FifoQueue":"true","VisibilityTimeout":"0"}}`)
-	for _, action := range s.edge.Actions() {
+	for _, action := range s.server.Actions() {
 		body, known := everyAction[action]
 		if !known {
 			f.Fatalf("there is no request of %s", action)

@@ -15,7 +15,7 @@ import (
 
 // While the permissions on its topic are revoked, a queue is unavailable and reports why. Once
 // they are restored, it still has its attributes, receive counts and deletes.
-func TestRightsTakenAwayAndGivenBack(t *testing.T) {
+func TestPermissionsRevokedAndRestored(t *testing.T) {
 	t.Parallel()
 	s := parts{catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}.serve(t)
 	q := s.create("orders", object{"VisibilityTimeout": "0"})

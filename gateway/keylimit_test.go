@@ -37,13 +37,13 @@ func TestKeyLimits(t *testing.T) {
 	}
 	// Queue limit: concurrent requests create at most three queues. Requests for existing queues
 	// succeed, and other keys can create more.
-	var made atomic.Int32
+	var created atomic.Int32
 	var wg sync.WaitGroup
 	for i := range 8 {
 		wg.Go(func() {
 			switch got := code("ORDERS", "CreateQueue", object{"QueueName": fmt.Sprint("orders-", i)}); got {
 			case "":
-				made.Add(1)
+				created.Add(1)
 			case "403 OverLimit":
 			default:
 				t.Errorf("CreateQueue: %s", got)
@@ -53,11 +53,11 @@ func TestKeyLimits(t *testing.T) {
 	wg.Wait()
 	for i := range 3 { // the concurrent requests may have blocked each other
 		if code("ORDERS", "CreateQueue", object{"QueueName": fmt.Sprint("orders-x", i)}) == "" {
-			made.Add(1)
+			created.Add(1)
 		}
 	}
-	if made.Load() != 3 {
-		t.Errorf("%d queues were made", made.Load())
+	if created.Load() != 3 {
+		t.Errorf("%d queues were made", created.Load())
 	}
 	_, list := s.signedCall("ORDERS", "ListQueues", object{})
 	urls, _ := list["QueueUrls"].([]any)

@@ -11,11 +11,11 @@ import (
 // not own the queue.
 type lostResponse struct {
 	*fleet
-	home, other   *fellow
+	home, other   *fleetMember
 	queue, handle string
 }
 
-func newLostAnswer(t *testing.T) *lostResponse {
+func newLostResponse(t *testing.T) *lostResponse {
 	t.Helper()
 	f := newVirtualFleet(t, "a", "b", "c")
 	q := f.all[0].create("q", object{"VisibilityTimeout": "60"})
@@ -28,14 +28,14 @@ func newLostAnswer(t *testing.T) *lostResponse {
 // operation is retried.
 func (l *lostResponse) lose(ask, meanwhile func()) {
 	defer l.net.way(l.home.name, l.other.name).hold()()
-	answered := make(chan struct{})
+	responded := make(chan struct{})
 	go func() {
-		defer close(answered)
+		defer close(responded)
 		ask()
 	}()
 	<-time.After(100 * time.Millisecond)
 	meanwhile()
-	<-answered
+	<-responded
 }
 
 func (l *lostResponse) change(seconds int) object {
@@ -54,7 +54,7 @@ func (l *lostResponse) receives(want int) {
 }
 
 // A retried operation does not affect later leases, and its client is not told that it had no effect.
-func TestLostAnswer(t *testing.T) {
+func TestLostResponse(t *testing.T) {
 	for name, story := range map[string]func(*lostResponse){
 		"the lease of the next receive goes on": func(l *lostResponse) {
 			l.lose(func() { l.other.call("ChangeMessageVisibility", l.change(0)) }, func() { l.receives(1) })
@@ -70,20 +70,20 @@ func TestLostAnswer(t *testing.T) {
 		},
 		"what may have been extended is deleted": func(l *lostResponse) {
 			l.lose(func() {
-				if got := l.other.refused("ChangeMessageVisibility", l.change(120)); !strings.Contains(got, "ServiceUnavailable") {
+				if got := l.other.rejected("ChangeMessageVisibility", l.change(120)); !strings.Contains(got, "ServiceUnavailable") {
 					l.t.Errorf("answered with %s", got)
 				}
 			}, l.delete)
 		},
 		"a purge is not refused for itself": func(l *lostResponse) {
 			l.lose(func() { l.other.call("PurgeQueue", object{"QueueUrl": l.queue}) }, func() {})
-			if got := l.home.refused("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(got, "PurgeQueueInProgress") {
+			if got := l.home.rejected("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(got, "PurgeQueueInProgress") {
 				l.t.Errorf("the next purge is answered with %s", got)
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { story(newLostAnswer(t)) })
+			synctest.Test(t, func(t *testing.T) { story(newLostResponse(t)) })
 		})
 	}
 }

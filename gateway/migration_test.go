@@ -59,7 +59,7 @@ func TestURLsOfOtherServers(t *testing.T) {
 	// Its own URL and its bare name never fall through to the other queue.
 	s.call("DeleteQueue", object{"QueueUrl": own})
 	for _, queueURL := range []string{own, "queue/jobs"} {
-		if code := s.refused("PurgeQueue", object{"QueueUrl": queueURL}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+		if code := s.rejected("PurgeQueue", object{"QueueUrl": queueURL}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 			t.Errorf("purging %s: %s", queueURL, code)
 		}
 	}
@@ -176,7 +176,7 @@ func TestHealthPaths(t *testing.T) {
 	want(http.MethodGet, "/_localstack/health?reload", http.StatusOK, `"sqs": "running"`)
 	want(http.MethodGet, "/_localstack/init/ready", http.StatusOK, `"completed": true`)
 	want(http.MethodGet, "/health?Action=ReceiveMessage", http.StatusForbidden, "MissingAuthenticationToken")
-	s.edge.Drain()
+	s.server.Drain()
 	want(http.MethodHead, "/health", http.StatusServiceUnavailable, "")
 }
 

@@ -137,7 +137,7 @@ func TestConsumerIsSupplied(t *testing.T) {
 				return topicd.Fault{}
 			})
 			if !on {
-				if code := s.refused("GetQueueUrl", object{"QueueName": "dir/orders"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+				if code := s.rejected("GetQueueUrl", object{"QueueName": "dir/orders"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 					t.Errorf("a topic without the consumer: %s", code)
 				}
 				if n := alters.Load(); n != 0 {
@@ -159,7 +159,7 @@ func TestConsumerIsSupplied(t *testing.T) {
 			if got := s.queueNames(); !slices.Equal(got, []string{"dir/orders"}) {
 				t.Errorf("queues %q", got)
 			}
-			if code := s.refused("GetQueueUrl", object{"QueueName": "dir/none"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+			if code := s.rejected("GetQueueUrl", object{"QueueName": "dir/none"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("no topic at all: %s", code)
 			}
 			s.call("SendMessage", object{"QueueUrl": s.url4("dir/orders@second"), "MessageBody": "both"})
@@ -216,7 +216,7 @@ func TestConsumerBecomesShared(t *testing.T) {
 			t.Fatal("there is no journal")
 		}
 		s.showShared("orders")
-		s.refused("CreateQueue", object{"QueueName": "orders"})
+		s.rejected("CreateQueue", object{"QueueName": "orders"})
 		elapse(t, 59*time.Minute)
 		if s.describe(journal) == nil {
 			t.Error("the journal is gone already")
@@ -232,7 +232,7 @@ func TestConsumerBecomesShared(t *testing.T) {
 }
 
 // A consumer that the server reports as shared cannot serve a queue.
-func TestSharedConsumerIsRefused(t *testing.T) {
+func TestSharedConsumerIsRejected(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.showShared("orders") // before any scan sees the topic
 		s.makeTopic("/local/orders", 1, defaultConsumer, "other")
@@ -288,7 +288,7 @@ func TestConsumersOfOneTopic(t *testing.T) {
 		if topic := s.describe("/local/orders"); len(topic.GetConsumers()) != 2 {
 			t.Errorf("consumers %v after one was deleted", topic.GetConsumers())
 		}
-		if code := s.refused("ReceiveMessage", object{"QueueUrl": b}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+		if code := s.rejected("ReceiveMessage", object{"QueueUrl": b}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 			t.Errorf("the deleted one: %s", code)
 		}
 	})
@@ -313,7 +313,7 @@ func TestDroppedTopic(t *testing.T) {
 		ended := make(chan string)
 		begun := time.Now()
 		go func() {
-			ended <- s.refused("ReceiveMessage", object{"QueueUrl": u, "WaitTimeSeconds": 20})
+			ended <- s.rejected("ReceiveMessage", object{"QueueUrl": u, "WaitTimeSeconds": 20})
 		}()
 		elapse(t, time.Second)
 		s.dropTopic("/local/orders.fifo")
@@ -329,7 +329,7 @@ func TestDroppedTopic(t *testing.T) {
 				{"Id": "a", "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "2"},
 			}},
 		} {
-			if code := s.refused(action, params); code != "AWS.SimpleQueueService.NonExistentQueue" {
+			if code := s.rejected(action, params); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("%s: %s", action, code)
 			}
 		}
@@ -343,7 +343,7 @@ func TestDroppedTopic(t *testing.T) {
 		if got := s.messages(u, nil); len(got) != 1 || got[0]["Body"] != "first" {
 			t.Errorf("received %v of the topic that was made again", got)
 		}
-		if code := s.refused("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": old[0]["ReceiptHandle"]}); code != "ReceiptHandleIsInvalid" {
+		if code := s.rejected("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": old[0]["ReceiptHandle"]}); code != "ReceiptHandleIsInvalid" {
 			t.Errorf("a handle of the dropped topic: %s", code)
 		}
 		elapse(t, 65*time.Minute)
@@ -355,7 +355,7 @@ func TestDroppedTopic(t *testing.T) {
 
 // A topic that is dropped and immediately re-created is not mistaken for the old one, even
 // if no scan ran in between.
-func TestTopicMadeAgain(t *testing.T) {
+func TestTopicRecreated(t *testing.T) {
 	for _, fifo := range []string{"", ".fifo"} {
 		inBubble(t, parts{}, func(t *testing.T, s *stack) {
 			name := "orders" + fifo
@@ -418,7 +418,7 @@ func TestRemovedConsumer(t *testing.T) {
 			s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{defaultConsumer}})
 			elapse(t, time.Second)
 			if !supplied {
-				if code := s.refused("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+				if code := s.rejected("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 					t.Errorf("receive: %s", code)
 				}
 				elapse(t, 2*time.Minute) // several scans
@@ -428,7 +428,7 @@ func TestRemovedConsumer(t *testing.T) {
 				return
 			}
 			// The queue is restored with its journal, so deleted messages stay deleted.
-			if code := s.refused("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+			if code := s.rejected("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("receive: %s", code)
 			}
 			elapse(t, 2*time.Minute) // several scans
@@ -539,7 +539,7 @@ func TestTopicThatTakesSomeCodecs(t *testing.T) {
 		t.Errorf("entry %v", entry)
 	}
 	s.limitCodecs("/local/some", codec.Gzip)
-	if code := s.refused("SendMessage", object{"QueueUrl": u, "MessageBody": "plain"}); code != "InvalidParameterValue" {
+	if code := s.rejected("SendMessage", object{"QueueUrl": u, "MessageBody": "plain"}); code != "InvalidParameterValue" {
 		t.Errorf("where raw is not taken: %s", code)
 	}
 }

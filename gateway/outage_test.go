@@ -47,17 +47,17 @@ func TestLongPollReportsOutage(t *testing.T) {
 				} else {
 					cut()
 				}
-				if code := at.refused("ReceiveMessage", poll); code != "ServiceUnavailable" {
+				if code := at.rejected("ReceiveMessage", poll); code != "ServiceUnavailable" {
 					t.Errorf("a long poll during the outage failed with %s", code)
 				}
-				if err := at.edge.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: ReceiveMessage failed") {
+				if err := at.server.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: ReceiveMessage failed") {
 					t.Errorf("unserved during the outage: %v", err)
 				}
 				for _, m := range f.all {
 					m.topics.mend()
 				}
 				<-time.After(10 * time.Second)
-				if err := at.edge.Unserved(); err != nil {
+				if err := at.server.Unserved(); err != nil {
 					t.Errorf("unserved after the outage: %v", err)
 				}
 				at.call("ReceiveMessage", poll)
@@ -72,8 +72,8 @@ func TestUnservedQueueIsReported(t *testing.T) {
 		"until it is deleted": func(s *stack, q string, resume func()) {
 			resume()
 			<-time.After(10 * time.Second) // The catalog's log was blocked too.
-			if s.catalog.Writable() != nil || s.edge.Unserved() == nil {
-				s.t.Fatalf("before the deletion: catalog %v, unserved %v", s.catalog.Writable(), s.edge.Unserved())
+			if s.catalog.Writable() != nil || s.server.Unserved() == nil {
+				s.t.Fatalf("before the deletion: catalog %v, unserved %v", s.catalog.Writable(), s.server.Unserved())
 			}
 			s.call("DeleteQueue", object{"QueueUrl": q})
 		},
@@ -112,10 +112,10 @@ func TestUnservedQueueIsReported(t *testing.T) {
 					return topicd.Fault{}
 				})
 				for range 3 {
-					s.refused("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
+					s.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
 					s.call("ReceiveMessage", object{"QueueUrl": q})
 				}
-				if err := s.edge.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: SendMessage failed") || !strings.Contains(err.Error(), "injected fault") {
+				if err := s.server.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: SendMessage failed") || !strings.Contains(err.Error(), "injected fault") {
 					t.Errorf("unserved: %v", err)
 				}
 				wantGauge(1)
@@ -132,17 +132,17 @@ func TestUnservedQueueIsReported(t *testing.T) {
 // A move that is forwarded, and whose response is lost, is reported as in doubt and not repeated.
 func TestLostMoveIsInDoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLostAnswer(t)
+		l := newLostResponse(t)
 		target := l.home.create("target", nil)
 		for range 3 {
 			l.home.call("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x"})
 		}
 		l.lose(func() {
-			if moved, err := l.other.edge.MoveMessages(t.Context(), "q", "target", 2); err == nil {
+			if moved, err := l.other.server.MoveMessages(t.Context(), "q", "target", 2); err == nil {
 				t.Errorf("moved %d without an error", moved)
 			}
 		}, func() {})
-		left, err := l.other.edge.VisibleMessages(t.Context(), "q")
+		left, err := l.other.server.VisibleMessages(t.Context(), "q")
 		if arrived := l.home.count(target, "ApproximateNumberOfMessages"); err != nil || left != 1 || arrived != 2 {
 			t.Errorf("%d messages are left and %d have arrived, want 1 and 2; %v", left, arrived, err)
 		}

@@ -74,7 +74,7 @@ func TestLargeMessages(t *testing.T) {
 }
 
 // The limit applies to the encoded size, including escapes, in both protocols.
-func TestAnswersKeepToTheirLimit(t *testing.T) {
+func TestResponsesStayWithinTheirLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 256 << 10
 	s := parts{consumer: func(o *consumer.Options) { o.MaxAnswerBytes = limit }}.serve(t)
@@ -91,12 +91,12 @@ func TestAnswersKeepToTheirLimit(t *testing.T) {
 	for total := 0; total < 27; {
 		got, err := s.send(t.Context(), s.request("ReceiveMessage", ask))
 		must(t, err)
-		var answer struct{ Messages []json.RawMessage }
-		must(t, json.Unmarshal(got.body, &answer))
-		if len(answer.Messages) == 0 || len(got.body) > limit {
-			t.Fatalf("%d messages in an answer of %d bytes, after %d", len(answer.Messages), len(got.body), total)
+		var response struct{ Messages []json.RawMessage }
+		must(t, json.Unmarshal(got.body, &response))
+		if len(response.Messages) == 0 || len(got.body) > limit {
+			t.Fatalf("%d messages in an answer of %d bytes, after %d", len(response.Messages), len(got.body), total)
 		}
-		total += len(answer.Messages)
+		total += len(response.Messages)
 	}
 	fill()
 	for total := 0; total < 27; {

@@ -33,13 +33,13 @@ type Overview struct {
 func (s *Server) Overview() *Overview { return &Overview{s.broker, &s.opts} }
 
 // List implements admin.Queues.
-func (o *Overview) List(ctx context.Context, prefix, after string, most int) (list []admin.QueueEntry, trouble string, err error) {
+func (o *Overview) List(ctx context.Context, prefix, after string, most int) (list []admin.QueueEntry, problem string, err error) {
 	c := o.broker.Catalog
 	if err := c.Await(ctx); err != nil {
 		return nil, "", errors.Join(admin.ErrNotReady, err)
 	}
 	if err := c.Ready(); err != nil {
-		trouble = "the catalog may be out of date: " + err.Error()
+		problem = "the catalog may be out of date: " + err.Error()
 	}
 	for _, q := range c.Entries(prefix, after, most) {
 		list = append(list, admin.QueueEntry{
@@ -47,7 +47,7 @@ func (o *Overview) List(ctx context.Context, prefix, after string, most int) (li
 			Home: o.broker.Owner(&q), Open: o.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
 		})
 	}
-	return list, trouble, nil
+	return list, problem, nil
 }
 
 // Describe implements admin.Queues.
@@ -101,13 +101,13 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 		return nil, errors.Join(admin.ErrNotReady, err)
 	}
 	list.Several, list.Trouble = true, text(o.broker.Homes.Ready())
-	troubles, queues := o.broker.Homes.Troubles(), make(map[string]int)
+	problems, queues := o.broker.Homes.Troubles(), make(map[string]int)
 	for q := range o.broker.All {
 		queues[o.broker.Owner(q)]++
 	}
 	for _, m := range o.broker.Homes.Members() {
 		list.Gateways = append(list.Gateways, admin.Gateway{
-			Name: m.Name, Address: m.Peer, Self: m.Self, Queues: queues[m.Name], Trouble: text(troubles[m.Name]),
+			Name: m.Name, Address: m.Peer, Self: m.Self, Queues: queues[m.Name], Trouble: text(problems[m.Name]),
 		})
 	}
 	return list, nil

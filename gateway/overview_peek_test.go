@@ -21,7 +21,7 @@ import (
 // peek gets a path below /api/queues/ from a loopback admin port; into may be nil.
 func (s *stack) peek(path string, status int, into any) string {
 	s.t.Helper()
-	h, err := admin.New(admin.Options{API: s.edge.Overview(), Local: true})
+	h, err := admin.New(admin.Options{API: s.server.Overview(), Local: true})
 	must(s.t, err)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/api/queues/"+path, nil))
@@ -63,7 +63,7 @@ func TestPeekAtAnyGateway(t *testing.T) {
 			Attributes: []admin.MessageAttribute{{Name: "key", Type: "Binary", Value: "AP8="}},
 			Body:       admin.Body{Text: "one", Size: 3, StoredSize: 3},
 		}
-		for _, at := range []*fellow{home, others[0]} {
+		for _, at := range []*fleetMember{home, others[0]} {
 			page := at.peekMessages("q.fifo/messages?limit=1")
 			if diff := cmp.Diff([]admin.Message{first}, page.Messages); diff != "" {
 				t.Errorf("the first page at %s (-want +got):\n%s", at.name, diff)
@@ -157,7 +157,7 @@ func TestPeekEndsAPageAtItsSizeAndDecodingLimits(t *testing.T) {
 	} {
 		s.create(name, nil)
 		s.write("/local/"+name, 0, "writer", slices.Repeat([]codec.Record{c.record}, c.first+1)...)
-		page, err := s.edge.Overview().Messages(t.Context(), name, admin.MessageQuery{BodyLimit: admin.MaxBodyLimit})
+		page, err := s.server.Overview().Messages(t.Context(), name, admin.MessageQuery{BodyLimit: admin.MaxBodyLimit})
 		must(t, err)
 		rest := s.peekMessages(name + "/messages?page_token=" + page.NextPageToken)
 		if len(page.Messages) != c.first || len(rest.Messages) != 1 || rest.Messages[0].Offset != int64(c.first) {

@@ -26,7 +26,7 @@ import (
 // adminPort serves the admin port of a stack over real HTTP.
 func adminPort(t *testing.T, s *stack) *httptest.Server {
 	t.Helper()
-	h, err := admin.New(admin.Options{API: s.edge.Overview()})
+	h, err := admin.New(admin.Options{API: s.server.Overview()})
 	must(t, err)
 	web := httptest.NewServer(h)
 	t.Cleanup(web.Close)
@@ -236,7 +236,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 func TestAdminCountsThrottledSends(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		h, err := admin.New(admin.Options{API: s.edge.Overview()})
+		h, err := admin.New(admin.Options{API: s.server.Overview()})
 		must(t, err)
 		q := s.create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		const batches = 130 // more than one second's quota plus what may wait for 200 ms
@@ -255,14 +255,14 @@ func TestAdminCountsThrottledSends(t *testing.T) {
 				results <- got.body
 			}()
 		}
-		refused := 0
+		rejected := 0
 		for range batches {
-			refused += strings.Count(string(<-results), `"SenderFault"`)
+			rejected += strings.Count(string(<-results), `"SenderFault"`)
 		}
 		var got admin.Queue
 		fetch(t, &http.Client{Transport: direct{h}}, "http://127.0.0.1/api/queues/a.fifo", http.StatusOK, &got)
-		if n := got.Partitions[0].Write.ThrottledSends; refused < 10 || n != int64(refused) {
-			t.Errorf("%d throttled sends are shown, %d were refused", n, refused)
+		if n := got.Partitions[0].Write.ThrottledSends; rejected < 10 || n != int64(rejected) {
+			t.Errorf("%d throttled sends are shown, %d were refused", n, rejected)
 		}
 	})
 }
@@ -272,7 +272,7 @@ func TestAdminOpensNothing(t *testing.T) {
 	t.Parallel()
 	p := parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}
 	inBubble(t, p, func(t *testing.T, s *stack) {
-		h, err := admin.New(admin.Options{API: s.edge.Overview()})
+		h, err := admin.New(admin.Options{API: s.server.Overview()})
 		must(t, err)
 		client := &http.Client{Transport: direct{h}}
 		look := func() (q admin.Queue) {
@@ -304,7 +304,7 @@ func TestAdminOpensNothing(t *testing.T) {
 }
 
 // The description reports the problem if a queue's topic is inaccessible or the server does not respond.
-func TestAdminDescribesTrouble(t *testing.T) {
+func TestAdminDescribesProblems(t *testing.T) {
 	t.Parallel()
 	s := parts{catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}.serve(t)
 	web := adminPort(t, s)

@@ -11,7 +11,7 @@ import (
 )
 
 // The expected texts are AWS's verbatim responses, recorded in October 2026.
-func TestAnswersAsRecorded(t *testing.T) {
+func TestResponsesAsRecorded(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog}) // no runner executes the tasks

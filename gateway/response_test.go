@@ -130,12 +130,12 @@ func TestSlowReaders(t *testing.T) {
 
 // Responses to clients that do not read never exceed the memory limit. Further large responses are
 // rejected and their messages released, while small responses are still written.
-func TestAnswersAreBounded(t *testing.T) {
+func TestResponsesAreBounded(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	const limit = 64 << 20
 	serveLarge(t, 10<<20, limit, func(t *testing.T, s *Server, dial func() net.Conn, returned *atomic.Int32) {
-		refused := 0
+		rejected := 0
 		for range 50 {
 			conn := dial()
 			if used := s.responses.used.Load(); used > limit {
@@ -146,11 +146,11 @@ func TestAnswersAreBounded(t *testing.T) {
 				t.Fatal(err)
 			}
 			if string(status) == "HTTP/1.1 503" {
-				refused++
+				rejected++
 			}
 		}
-		if refused < 40 || int(returned.Load()) != refused {
-			t.Errorf("%d of 50 were refused, %d given back", refused, returned.Load())
+		if rejected < 40 || int(returned.Load()) != rejected {
+			t.Errorf("%d of 50 were refused, %d given back", rejected, returned.Load())
 		}
 		if got := do(s, jsonRequest(t.Context(), "FooBar", "{}")); got.status != 400 {
 			t.Errorf("a small answer: %d", got.status)
@@ -158,7 +158,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	})
 }
 
-func TestAnswersAreFull(t *testing.T) {
+func TestResponsesAreFull(t *testing.T) {
 	t.Parallel()
 	a := responses{newBudget(100 << 20)}
 	r := jsonRequest(t.Context(), "FooBar", "")

@@ -27,7 +27,7 @@ func deny(methods ...string) func(topicd.Passing) topicd.Fault {
 
 // If the gateway may not create anything in the database, it waits for the permission and reports
 // what it could not create.
-func TestNothingMayBeMade(t *testing.T) {
+func TestNothingMayBeCreated(t *testing.T) {
 	t.Parallel()
 	log, allow := new(logLines), func() {}
 	inBubble(t, parts{log: log, control: func(c *topicd.Control) {
@@ -50,7 +50,7 @@ func TestNothingMayBeMade(t *testing.T) {
 }
 
 // If only the creation of a queue is denied, a later request or the gateway itself completes it.
-func TestNoQueueMayBeMade(t *testing.T) {
+func TestNoQueueMayBeCreated(t *testing.T) {
 	t.Parallel()
 	log := new(logLines)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {

@@ -7,7 +7,7 @@ func TestSendToChangefeedIsUnsupported(t *testing.T) {
 	s := newStack(t, nil)
 	s.addChangefeed("orders/feed")
 	q := s.call("GetQueueUrl", object{"QueueName": "orders/feed"})["QueueUrl"]
-	if code := s.refused("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.UnsupportedOperation" {
+	if code := s.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.UnsupportedOperation" {
 		t.Errorf("got %s", code)
 	}
 }

@@ -94,10 +94,10 @@ func (s *Server) SetAuth(v *sigv4.Verifier, limits map[string]KeyLimits) {
 
 // SetLimits replaces Options.MaxInFlight, MaxInFlightBytes and MaxAnswerBytes. Lowering a limit
 // does not abort requests in flight.
-func (s *Server) SetLimits(maxInFlight int, maxInFlightBytes, maxAnswerBytes int64) {
+func (s *Server) SetLimits(maxInFlight int, maxInFlightBytes, maxResponseBytes int64) {
 	s.maxInFlight.Store(int64(maxInFlight))
 	s.bodies.limit.Store(maxInFlightBytes)
-	s.responses.limit.Store(maxAnswerBytes)
+	s.responses.limit.Store(maxResponseBytes)
 }
 
 // Drain prepares for shutdown: Ready fails, and every response carries Connection: close.

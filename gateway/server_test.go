@@ -261,16 +261,16 @@ func TestToAPIError(t *testing.T) {
 	}
 }
 
-type answer struct {
+type response struct {
 	status int
 	header http.Header
 	body   string
 }
 
-func do(s *Server, r *http.Request) answer {
+func do(s *Server, r *http.Request) response {
 	w := httptest.NewRecorder()
 	s.Handler().ServeHTTP(w, r)
-	return answer{w.Code, w.Header(), w.Body.String()}
+	return response{w.Code, w.Header(), w.Body.String()}
 }
 
 func jsonRequest(ctx context.Context, action, body string) *http.Request {
@@ -362,7 +362,7 @@ func TestInFlightLimits(t *testing.T) {
 		<-leave
 		return nil
 	}}
-	first := make(chan answer, 1)
+	first := make(chan response, 1)
 	go func() { first <- do(s, jsonRequest(t.Context(), "ListQueues", "{}")) }()
 	<-entered
 	if got := do(s, jsonRequest(t.Context(), "FooBar", "{}")); got.status != 503 || got.header.Get("X-Amzn-Query-Error") != "ServiceUnavailable;Receiver" {

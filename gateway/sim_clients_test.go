@@ -31,15 +31,15 @@ func (c *simClient) produce(ctx context.Context) {
 			m.group = c.name
 			in["MessageGroupId"], in["MessageDeduplicationId"] = m.group, m.body
 		}
-		answer := c.w.call(context.Background(), c.rnd, &m.send, "SendMessage", in)
-		for tries := 0; c.q.fifo && (answer == nil && tries < 20 || answer != nil && tries == 0 && c.rnd.IntN(4) == 0); tries++ {
+		response := c.w.call(context.Background(), c.rnd, &m.send, "SendMessage", in)
+		for tries := 0; c.q.fifo && (response == nil && tries < 20 || response != nil && tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
 			repeated := c.w.call(context.Background(), c.rnd, &again, "SendMessage", in)
-			if c.w.firstID && answer != nil && repeated != nil && answer["MessageId"] != repeated["MessageId"] {
-				c.w.t.Errorf("%s was sent twice, as %v at %s and %v at %s%s", m.body, answer["MessageId"], m.send.at, repeated["MessageId"], again.at, c.w.h.story(m))
+			if c.w.firstID && response != nil && repeated != nil && response["MessageId"] != repeated["MessageId"] {
+				c.w.t.Errorf("%s was sent twice, as %v at %s and %v at %s%s", m.body, response["MessageId"], m.send.at, repeated["MessageId"], again.at, c.w.h.story(m))
 			}
-			if answer == nil && repeated != nil {
-				answer, m.send.to, m.send.verdict = repeated, again.to, done
+			if response == nil && repeated != nil {
+				response, m.send.to, m.send.verdict = repeated, again.to, done
 			}
 		}
 	}
@@ -75,11 +75,11 @@ func (c *simClient) consume(ctx context.Context) {
 
 func (c *simClient) receive(ctx context.Context, hidden, wait time.Duration) []*delivery {
 	a := &ask{}
-	answer := c.w.call(ctx, c.rnd, a, "ReceiveMessage", object{
+	response := c.w.call(ctx, c.rnd, a, "ReceiveMessage", object{
 		"QueueUrl": c.q.url, "MaxNumberOfMessages": 1 + c.rnd.IntN(10), "VisibilityTimeout": int(hidden.Seconds()), "WaitTimeSeconds": int(wait.Seconds()),
 		"AttributeNames": []string{"ApproximateReceiveCount"},
 	})
-	all, _ := answer["Messages"].([]any)
+	all, _ := response["Messages"].([]any)
 	list := make([]*delivery, 0, len(all))
 	c.w.h.mu.Lock()
 	defer c.w.h.mu.Unlock()
@@ -120,15 +120,15 @@ func (c *simClient) remake(ctx context.Context) {
 	deleted := make(map[any]bool) // by body; an isolated gateway may report that a queue does not exist
 	for life := 0; c.pause(ctx); life++ {
 		var a ask
-		made := c.w.call(context.Background(), c.rnd, &a, "CreateQueue", object{"QueueName": "again"})
-		if made == nil {
+		created := c.w.call(context.Background(), c.rnd, &a, "CreateQueue", object{"QueueName": "again"})
+		if created == nil {
 			continue
 		}
-		url, body := made["QueueUrl"], fmt.Sprint("life ", life)
+		url, body := created["QueueUrl"], fmt.Sprint("life ", life)
 		stored := c.w.call(context.Background(), c.rnd, &a, "SendMessage", object{"QueueUrl": url, "MessageBody": body}) != nil
 		for tries := 0; stored && tries < 10; tries++ {
-			answer := c.w.call(context.Background(), c.rnd, &a, "ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 5, "VisibilityTimeout": 1})
-			all, _ := answer["Messages"].([]any)
+			response := c.w.call(context.Background(), c.rnd, &a, "ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 5, "VisibilityTimeout": 1})
+			all, _ := response["Messages"].([]any)
 			for _, one := range all {
 				got, _ := one.(object)
 				if deleted[got["Body"]] {
@@ -140,7 +140,7 @@ func (c *simClient) remake(ctx context.Context) {
 		if stored {
 			c.w.t.Errorf("the message of %s is lost%s", body, c.w.h.story(&message{}))
 		}
-		for tries := 0; tries < 20 && c.w.call(context.Background(), c.rnd, &a, "DeleteQueue", object{"QueueUrl": url}) == nil && a.verdict != refused; tries++ {
+		for tries := 0; tries < 20 && c.w.call(context.Background(), c.rnd, &a, "DeleteQueue", object{"QueueUrl": url}) == nil && a.verdict != rejected; tries++ {
 			rest(context.Background(), 15*time.Second) // longer than a request lasts: it must not delete the next one
 		}
 		deleted[body] = a.verdict == done

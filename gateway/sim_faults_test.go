@@ -86,14 +86,14 @@ func (w *simulation) later(most time.Duration, what string, mend func()) {
 }
 
 // pair returns two different gateways.
-func (w *simulation) pair() (m, other *fellow) {
+func (w *simulation) pair() (m, other *fleetMember) {
 	order := w.faults.Perm(len(w.all))
 	return w.all[order[0]], w.all[order[1]]
 }
 
 // processFaults stop or pause a gateway.
 func (w *simulation) processFaults() []simFault {
-	stop := func(how func(*fellow)) func(func(int)) {
+	stop := func(how func(*fleetMember)) func(func(int)) {
 		return func(hit func(int)) {
 			if len(w.all) < 3 {
 				w.join()
@@ -148,7 +148,7 @@ func (w *simulation) networkFaults() []simFault {
 		}},
 		{"refuse peer connections", func(hit func(int)) {
 			m, other := w.pair()
-			before := w.net.refused.Load()
+			before := w.net.rejected.Load()
 			w.net.reject(m.name, other.name, true)
 			for _, g := range []*gate{w.net.way(m.name, other.name), w.net.way(other.name, m.name)} {
 				g.cut()
@@ -156,7 +156,7 @@ func (w *simulation) networkFaults() []simFault {
 			}
 			w.later(6*time.Second, m.name+" and "+other.name+" refuse each other", sync.OnceFunc(func() {
 				w.net.reject(m.name, other.name, false)
-				hit(int(w.net.refused.Load() - before))
+				hit(int(w.net.rejected.Load() - before))
 			}))
 		}},
 	}
@@ -261,7 +261,7 @@ func (w *simulation) comeAndGo() {
 }
 
 // restart usually replaces a stopped gateway under the same name.
-func (w *simulation) restart(m *fellow) {
+func (w *simulation) restart(m *fleetMember) {
 	if w.faults.IntN(3) > 0 {
 		w.pause(3 * time.Second)
 		w.start(m.name)

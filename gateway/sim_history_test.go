@@ -35,9 +35,9 @@ type note struct {
 type verdict string
 
 const (
-	unknown verdict = "?" // it may have taken effect, at any time
-	done    verdict = "done"
-	refused verdict = "refused"
+	unknown  verdict = "?" // it may have taken effect, at any time
+	done     verdict = "done"
+	rejected verdict = "refused"
 )
 
 // ask is a request.
@@ -163,7 +163,7 @@ func (m *message) leased(i int, later *delivery) time.Time {
 	}
 	for _, c := range d.changes {
 		switch {
-		case c.verdict == refused || c.from.n > later.to.n:
+		case c.verdict == rejected || c.from.n > later.to.n:
 		case c.verdict == done && c.over(later.from) && c.to.at.Before(until):
 			until = c.from.at.Add(c.hidden)
 		default:
@@ -172,7 +172,7 @@ func (m *message) leased(i int, later *delivery) time.Time {
 	}
 	for _, o := range m.got[:i] { // an older handle of a standard queue changes it, too
 		for _, c := range o.changes {
-			if c.verdict != refused && !c.over(d.from) && c.from.n < later.to.n {
+			if c.verdict != rejected && !c.over(d.from) && c.from.n < later.to.n {
 				shorten(c)
 			}
 		}
@@ -188,7 +188,7 @@ func (h *history) inOrder(m *message, wrong func(*message, string, ...any)) {
 		}
 		for _, d := range m.got {
 			gone := slices.ContainsFunc(o.got, func(of *delivery) bool {
-				return of.ask == d.ask && of.place < d.place || slices.ContainsFunc(of.deletes, func(r *ask) bool { return r.verdict != refused && r.from.n < d.to.n })
+				return of.ask == d.ask && of.place < d.place || slices.ContainsFunc(of.deletes, func(r *ask) bool { return r.verdict != rejected && r.from.n < d.to.n })
 			})
 			if !gone {
 				wrong(m, "received (count %d) before %s was deleted%s", d.count, o.body, h.story(o))

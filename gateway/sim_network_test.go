@@ -16,8 +16,8 @@ type network struct {
 	ports map[string]*bufconn.Listener
 	ways  map[[2]string]*gate
 	// rejects: a firewall refuses connections between two gateways.
-	rejects map[[2]string]bool
-	refused atomic.Int64 // connections that it has refused
+	rejects  map[[2]string]bool
+	rejected atomic.Int64 // connections that it has refused
 }
 
 func newNetwork() *network {
@@ -66,7 +66,7 @@ func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
 	lis, rejects := n.ports[to], n.rejects[[2]string{from, to}]
 	n.mu.Unlock()
 	if rejects {
-		n.refused.Add(1)
+		n.rejected.Add(1)
 	}
 	if lis == nil || rejects {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}

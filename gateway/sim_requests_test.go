@@ -16,15 +16,15 @@ func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action st
 	if a.verdict != done {
 		return nil
 	}
-	answer := object{}
+	response := object{}
 	if len(body) > 0 {
-		must(w.t, json.Unmarshal(body, &answer))
+		must(w.t, json.Unmarshal(body, &response))
 	}
-	return answer
+	return response
 }
 
 // sqsAt sends a request that only the notes of the history record.
-func (w *simulation) sqsAt(m *fellow, action string, params object) verdict {
+func (w *simulation) sqsAt(m *fleetMember, action string, params object) verdict {
 	var a ask
 	body := w.exchangeAt(context.Background(), m, &a, action, m.request(action, params))
 	w.h.note("%s %v at %s: %s %.200s", action, params, m.name, a.verdict, body)
@@ -32,7 +32,7 @@ func (w *simulation) sqsAt(m *fellow, action string, params object) verdict {
 }
 
 // snsAt is sqsAt for the SNS API. It also returns the response's body.
-func (w *simulation) snsAt(m *fellow, action string, params ...string) (verdict, []byte) {
+func (w *simulation) snsAt(m *fleetMember, action string, params ...string) (verdict, []byte) {
 	var a ask
 	body := w.exchangeAt(context.Background(), m, &a, action, m.clientSNS(action, params...))
 	w.h.note("%s %v at %s: %s", action, params, m.name, a.verdict)
@@ -40,14 +40,14 @@ func (w *simulation) snsAt(m *fellow, action string, params ...string) (verdict,
 }
 
 // clientSNS is snsRequest for an http.Client.
-func (m *fellow) clientSNS(action string, params ...string) *http.Request {
+func (m *fleetMember) clientSNS(action string, params ...string) *http.Request {
 	r := m.snsRequest(action, params...)
 	r.RequestURI = ""
 	return r
 }
 
 // sendOnce sends a message to a standard queue, and reports whether it was acknowledged.
-func (w *simulation) sendOnce(at *fellow, q simulated, body string) bool {
+func (w *simulation) sendOnce(at *fleetMember, q simulated, body string) bool {
 	m := &message{queue: q.name, body: body}
 	w.h.expect(m)
 	w.exchangeAt(context.Background(), at, &m.send, "SendMessage", at.request("SendMessage", object{"QueueUrl": q.url, "MessageBody": body}))
@@ -55,7 +55,7 @@ func (w *simulation) sendOnce(at *fellow, q simulated, body string) bool {
 }
 
 // exchangeAt sends a request to a gateway, records its verdict in a, and returns the response's body.
-func (w *simulation) exchangeAt(ctx context.Context, m *fellow, a *ask, action string, request *http.Request) []byte {
+func (w *simulation) exchangeAt(ctx context.Context, m *fleetMember, a *ask, action string, request *http.Request) []byte {
 	w.h.begin(a, m.name)
 	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
 	defer cancel()
@@ -65,7 +65,7 @@ func (w *simulation) exchangeAt(ctx context.Context, m *fellow, a *ask, action s
 	case err == nil && got.status == http.StatusOK:
 		v = done
 	case err == nil && got.status < 500:
-		v = refused
+		v = rejected
 	case ctx.Err() == nil:
 		w.mu.Lock()
 		w.failed++

@@ -40,7 +40,7 @@ func (w *simulation) promised(name string, seconds int, v verdict) {
 		p.acknowledged = seconds
 	case unknown:
 		p.least = min(p.least, seconds)
-	case refused:
+	case rejected:
 	}
 	w.promises[name] = p
 }
@@ -82,7 +82,7 @@ func (c *simClient) tune(ctx context.Context) {
 		switch v {
 		case done:
 			w.hit("set "+name+" under load", 1)
-		case refused:
+		case rejected:
 			w.t.Errorf("setting %s of %s to %d was rejected%s", name, target, value, w.h.story(&message{}))
 		case unknown:
 		}
@@ -102,7 +102,7 @@ func randomSetting(rnd *rand.Rand) (name string, value int) {
 	}
 }
 
-func (w *simulation) setAttribute(m *fellow, q simulated, name string, value int) verdict {
+func (w *simulation) setAttribute(m *fleetMember, q simulated, name string, value int) verdict {
 	v := w.sqsAt(m, "SetQueueAttributes", object{"QueueUrl": q.url, "Attributes": object{name: fmt.Sprint(value)}})
 	if name == attrPeriod {
 		w.promised(q.name, value, v)

@@ -32,7 +32,7 @@ func (w *simulation) staleFaults() []simFault {
 
 // freezeCatalog withholds the catalog's records from the gateway until thaw is called, also in new
 // sessions. All its other calls pass. hit is called for each response that is withheld.
-func (m *fellow) freezeCatalog(hit func()) (thaw func()) {
+func (m *fleetMember) freezeCatalog(hit func()) (thaw func()) {
 	thawed := make(chan struct{})
 	remove := m.topics.intercept(func(ctx context.Context, path string, msg any) error {
 		if read, ok := msg.(*Ydb_Topic.StreamReadMessage_FromServer); !ok || path != simCatalog || read.GetReadResponse() == nil {
@@ -51,7 +51,7 @@ func (m *fellow) freezeCatalog(hit func()) (thaw func()) {
 
 // behind runs change while the catalog of stale is frozen, and then runs request, during which it thaws.
 // It counts a hit if change succeeded and stale missed a record.
-func (w *simulation) behind(stale *fellow, hit func(int), change func() bool, request func()) {
+func (w *simulation) behind(stale *fleetMember, hit func(int), change func() bool, request func()) {
 	var missed atomic.Int64
 	thaw := stale.freezeCatalog(func() { missed.Add(1) })
 	if !change() {
@@ -70,7 +70,7 @@ func (w *simulation) fresh(prefix string) string {
 }
 
 // sharedQueue creates a queue that both gateways know, with a message that the history does not expect.
-func (w *simulation) sharedQueue(prefix string, m, other *fellow) (q simulated, ok bool) {
+func (w *simulation) sharedQueue(prefix string, m, other *fleetMember) (q simulated, ok bool) {
 	q.name = w.fresh(prefix)
 	q.url = strings.TrimSuffix(w.queues[0].url, w.queues[0].name) + q.name
 	return q, w.sqsAt(m, "CreateQueue", object{"QueueName": q.name}) == done &&
@@ -78,7 +78,7 @@ func (w *simulation) sharedQueue(prefix string, m, other *fellow) (q simulated, 
 }
 
 // recreate deletes and creates a queue, and sends a message that must survive.
-func (w *simulation) recreate(m *fellow, q simulated) bool {
+func (w *simulation) recreate(m *fleetMember, q simulated) bool {
 	if w.sqsAt(m, "DeleteQueue", object{"QueueUrl": q.url}) != done || w.sqsAt(m, "CreateQueue", object{"QueueName": q.name}) != done {
 		return false
 	}
@@ -118,7 +118,7 @@ var subscriptionARN = regexp.MustCompile(`<SubscriptionArn>(.+?)<`)
 func (w *simulation) unsubscribeBehind(hit func(int)) {
 	m, stale := w.pair()
 	q, name := w.queues[0], w.fresh("resubscribed")
-	succeeds := func(at *fellow, action string, params ...string) bool {
+	succeeds := func(at *fleetMember, action string, params ...string) bool {
 		v, _ := w.snsAt(at, action, params...)
 		return v == done
 	}

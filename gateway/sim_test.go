@@ -72,8 +72,8 @@ type simulation struct {
 
 	mu       sync.Mutex
 	rnd      *rand.Rand // used for calls to the topic server
-	busy     map[*fellow]int
-	lost     []*fellow
+	busy     map[*fleetMember]int
+	lost     []*fleetMember
 	failed   int
 	promises map[string]promise // by catalog entry
 }
@@ -96,7 +96,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 	t.Cleanup(func() { must(t, server.Close()) })
 	w := &simulation{
 		fleet: &fleet{t: t, server: server, net: newNetwork()}, h: newHistory(), control: control,
-		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fellow]int), graceful: seed%2 == 0,
+		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0,
 		paths: map[string][]string{"catalog": {simCatalog}}, allHits: hits, promises: make(map[string]promise),
 	}
 	w.firstID = w.graceful || profile == topicd.ProfileNewest
@@ -137,12 +137,12 @@ func (w *simulation) hesitate() {
 	}
 }
 
-func (w *simulation) join() *fellow {
+func (w *simulation) join() *fleetMember {
 	w.names++
 	return w.start(fmt.Sprint("gw", w.names))
 }
 
-func (w *simulation) start(name string) *fellow {
+func (w *simulation) start(name string) *fleetMember {
 	w.h.note("%s starts", name)
 	m := w.begin(name)
 	w.mu.Lock()
@@ -152,7 +152,7 @@ func (w *simulation) start(name string) *fellow {
 }
 
 // pick selects a gateway for a request. The caller must call over afterwards.
-func (w *simulation) pick(rnd *rand.Rand) (m *fellow, over func()) {
+func (w *simulation) pick(rnd *rand.Rand) (m *fleetMember, over func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m = w.all[rnd.IntN(len(w.all))]
@@ -165,7 +165,7 @@ func (w *simulation) pick(rnd *rand.Rand) (m *fellow, over func()) {
 }
 
 // out takes a gateway away from the clients.
-func (w *simulation) out(m *fellow) {
+func (w *simulation) out(m *fleetMember) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if i := slices.Index(w.all, m); i >= 0 {
@@ -175,14 +175,14 @@ func (w *simulation) out(m *fellow) {
 }
 
 // idle reports whether a gateway has no client requests in flight.
-func (w *simulation) idle(m *fellow) bool {
+func (w *simulation) idle(m *fleetMember) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.busy[m] == 0
 }
 
 // kill stops a gateway as kill -9 does: none of its further output is delivered.
-func (w *simulation) kill(m *fellow) {
+func (w *simulation) kill(m *fleetMember) {
 	w.h.note("%s dies", m.name)
 	w.out(m)
 	m.dead.Store(true)
@@ -194,13 +194,13 @@ func (w *simulation) kill(m *fellow) {
 }
 
 // leave stops a gateway as SIGTERM does, after a load balancer has stopped sending it clients.
-func (w *simulation) leave(m *fellow) {
+func (w *simulation) leave(m *fleetMember) {
 	w.h.note("%s leaves", m.name)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	_ = m.cluster.Leave(ctx) // if this fails, the others detect the loss
 	w.out(m)
-	m.edge.EndWaits()
+	m.server.EndWaits()
 	for !w.idle(m) {
 		rest(context.Background(), 50*time.Millisecond)
 	}

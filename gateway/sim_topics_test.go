@@ -30,13 +30,13 @@ func (w *simulation) subscribeQueues() {
 		name   string
 		queues []simulated
 	}{{"fan", w.queues[:2]}, {"fan.fifo", w.queues[1:]}} {
-		made := simTopic{Topic: w.all[0].fanOut(topic.name, nil), queues: topic.queues}
+		created := simTopic{Topic: w.all[0].fanOut(topic.name, nil), queues: topic.queues}
 		for _, q := range topic.queues {
-			made.subscriptions = append(made.subscriptions, topicPrefix+topic.name+":"+w.all[0].subscribeRaw(made.Topic, q.name).ID)
+			created.subscriptions = append(created.subscriptions, topicPrefix+topic.name+":"+w.all[0].subscribeRaw(created.Topic, q.name).ID)
 			w.aimAt(entry.Subscription(topic.name, q.name), "SNS topic", "subscription journal")
 			w.promised(entry.Subscription(topic.name, q.name), defaultPeriod, done)
 		}
-		w.topics = append(w.topics, made)
+		w.topics = append(w.topics, created)
 	}
 }
 
@@ -80,7 +80,7 @@ func (w *simulation) publish(rnd *rand.Rand, a *ask, in []string) (id string) {
 	m, over := w.pick(rnd)
 	defer over()
 	got := w.exchangeAt(context.Background(), m, a, "Publish", m.clientSNS("Publish", in...))
-	if a.verdict == refused {
+	if a.verdict == rejected {
 		w.t.Errorf("Publish was rejected: %s", got)
 	}
 	if match := publishedID.FindSubmatch(got); match != nil {
@@ -118,7 +118,7 @@ func (w *simulation) interruptDelivery() {
 	defer w.control.HoldAcks("/local/" + q.name)()
 	rest(context.Background(), 2*time.Second)
 	w.hit("interrupt a delivery", 0)
-	if i := slices.IndexFunc(w.all, func(m *fellow) bool { return m.name == home }); i >= 0 { // a stall may have evicted it
+	if i := slices.IndexFunc(w.all, func(m *fleetMember) bool { return m.name == home }); i >= 0 { // a stall may have evicted it
 		w.kill(w.all[i])
 		w.hit("interrupt a delivery", int(held.Load()))
 	}

@@ -122,11 +122,11 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 			if err := b.g.pass(ctx, life); err != nil {
 				return nil, err
 			}
-			answer, err := serve(srv, ctx, func(m any) error { return cmp.Or(dec(m), b.g.inspect(ctx, "", m)) }, by)
+			response, err := serve(srv, ctx, func(m any) error { return cmp.Or(dec(m), b.g.inspect(ctx, "", m)) }, by)
 			if lost := b.g.pass(ctx, life); lost != nil {
 				return nil, lost
 			}
-			return answer, err
+			return response, err
 		}
 	}
 	for i := range desc.Streams {

@@ -76,7 +76,7 @@ func TestTargetsOfATopicCannotShareAYdbTopic(t *testing.T) {
 		s.create("m", nil)
 		s.create("m@two", nil)
 		declare := func(topic string) error {
-			return s.edge.DeclareTopics(t.Context(), []declared.Topic{{Name: topic, Subscriptions: []declared.Subscription{{Queue: "m@two"}}}})
+			return s.server.DeclareTopics(t.Context(), []declared.Topic{{Name: topic, Subscriptions: []declared.Subscription{{Queue: "m@two"}}}})
 		}
 		if bad, ok := errors.AsType[*declared.Error](declare("t")); !ok || !strings.Contains(bad.Error(), "share a YDB topic") {
 			t.Errorf("declaring the subscription: %v", bad)

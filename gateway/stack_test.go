@@ -37,7 +37,7 @@ type stack struct {
 	url      string
 	client   *http.Client
 	pool     *partition.Pool
-	edge     *gateway.Server
+	server   *gateway.Server
 	control  *topicd.Control
 	conn     *ydb.Conn
 	catalog  *catalog.Catalog
@@ -146,12 +146,12 @@ func (p parts) assemble(t testing.TB) *stack {
 	if p.gateway != nil {
 		p.gateway(&o)
 	}
-	edge, err := gateway.New(o)
+	front, err := gateway.New(o)
 	must(t, err)
 	running, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- queues.Run(running) }()
-	s := &stack{t: t, handler: edge.Handler(), pool: pool, edge: edge, control: control, conn: conn, catalog: queues, consumer: shared, stopCatalog: stop, metrics: o.Registerer}
+	s := &stack{t: t, handler: front.Handler(), pool: pool, server: front, control: control, conn: conn, catalog: queues, consumer: shared, stopCatalog: stop, metrics: o.Registerer}
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 10*time.Second)
 		defer cancel()
@@ -232,8 +232,8 @@ func (s *stack) call(action string, params object) object {
 	return out
 }
 
-// refused expects an error and returns its query code.
-func (s *stack) refused(action string, params object) string {
+// rejected expects an error and returns its query code.
+func (s *stack) rejected(action string, params object) string {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.request(action, params))
 	must(s.t, err)

@@ -42,7 +42,7 @@ func TestSurface(t *testing.T) {
 			t.Run(strings.TrimSuffix(filepath.Base(file), ".txt")+"/"+protocol.name(), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					p := &player{protocol: protocol, waiting: map[string]chan answer{}, names: map[string]string{}, values: map[string]string{}, counts: map[string]int{}}
+					p := &player{protocol: protocol, waiting: map[string]chan response{}, names: map[string]string{}, values: map[string]string{}, counts: map[string]int{}}
 					p.open(t, "")
 					datadriven.RunTest(t, file, p.play)
 					if len(p.waiting) > 0 {
@@ -68,8 +68,8 @@ type failure struct {
 	status        int
 }
 
-// answer is the result of a call.
-type answer struct {
+// response is the result of a call.
+type response struct {
 	text string
 	took time.Duration
 }
@@ -78,7 +78,7 @@ type answer struct {
 type player struct {
 	protocol protocol
 	handler  http.Handler
-	waiting  map[string]chan answer
+	waiting  map[string]chan response
 	// names maps values that differ from run to run to their placeholders, and values is its inverse. counts
 	// holds the last number of each kind of placeholder.
 	names, values map[string]string
@@ -107,7 +107,7 @@ func (p *player) open(t *testing.T, option string) {
 	p.handler = s.handler
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- moves.Run(ctx, s.edge) }()
+	go func() { done <- moves.Run(ctx, s.server) }()
 	t.Cleanup(func() {
 		cancel()
 		must(t, <-done)
@@ -141,7 +141,7 @@ func (p *player) play(t *testing.T, d *datadriven.TestData) string {
 	if d.HasArg("later") {
 		var name string
 		d.ScanArgs(t, "later", &name)
-		c := make(chan answer, 1)
+		c := make(chan response, 1)
 		p.waiting[name] = c
 		go func() { c <- p.call(d.Cmd, params) }()
 		synctest.Wait()
@@ -155,7 +155,7 @@ func (p *player) play(t *testing.T, d *datadriven.TestData) string {
 	return p.named(a.text)
 }
 
-func (p *player) call(action string, params object) answer {
+func (p *player) call(action string, params object) response {
 	began := time.Now()
 	w := httptest.NewRecorder()
 	p.handler.ServeHTTP(w, p.protocol.request(action, params))
@@ -163,16 +163,16 @@ func (p *player) call(action string, params object) answer {
 	tree, failed, err := p.protocol.read(action, reply{w.Code, w.Header(), w.Body.Bytes()})
 	switch {
 	case err != nil:
-		return answer{fmt.Sprintf("broken answer: %v\n%s\n", err, w.Body), took}
+		return response{fmt.Sprintf("broken answer: %v\n%s\n", err, w.Body), took}
 	case failed != nil:
-		return answer{fmt.Sprintf("%d %s\n%s\n", failed.status, failed.code, short(failed.message)), took}
+		return response{fmt.Sprintf("%d %s\n%s\n", failed.status, failed.code, short(failed.message)), took}
 	}
 	var lines []string
 	flatten("", tree, &lines)
 	if len(lines) == 0 {
-		return answer{"ok\n", took}
+		return response{"ok\n", took}
 	}
-	return answer{strings.Join(lines, "\n") + "\n", took}
+	return response{strings.Join(lines, "\n") + "\n", took}
 }
 
 // flatten returns one line for every leaf of a tree.

@@ -26,8 +26,8 @@ func TestThrottledSendCanBeRetried(t *testing.T) {
 		home.call("SendMessage", send("first"))
 		end := f.control.ThrottleWrites("q.fifo", 0)
 		began := time.Now()
-		for _, m := range []*fellow{home, others[0]} {
-			if code := m.refused("SendMessage", send("second")); code != "RequestThrottled" {
+		for _, m := range []*fleetMember{home, others[0]} {
+			if code := m.rejected("SendMessage", send("second")); code != "RequestThrottled" {
 				t.Errorf("%s responds with %s", m.name, code)
 			}
 		}
@@ -62,7 +62,7 @@ func TestRepeatedSendIsNotThrottled(t *testing.T) {
 		defer f.control.ThrottleWrites("q.fifo", 0)()
 		l := &lostResponse{fleet: f, home: home, other: others[0]}
 		l.lose(func() {
-			if code := l.other.refused("SendMessage", object{"QueueUrl": q, "MessageBody": "x", "MessageGroupId": "g"}); code != "ServiceUnavailable" {
+			if code := l.other.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x", "MessageGroupId": "g"}); code != "ServiceUnavailable" {
 				t.Errorf("got %s", code)
 			}
 		}, func() {})

@@ -375,7 +375,7 @@ func TestAdminAPIShowsSNSTopics(t *testing.T) {
 		for n := 1; n <= 100; n++ {
 			s.fanOut(fmt.Sprintf("%03d", n), nil)
 		}
-		handler, err := admin.New(admin.Options{API: s.edge.Overview()})
+		handler, err := admin.New(admin.Options{API: s.server.Overview()})
 		must(t, err)
 		get := func(path string, status int) (out object) {
 			fetch(t, &http.Client{Transport: direct{handler}}, "http://127.0.0.1"+path, status, &out)

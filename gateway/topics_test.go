@@ -20,7 +20,7 @@ import (
 
 type settings = map[string]string
 
-func (s *stack) fanOuts() *topics.Service { return s.edge.Overview().SNS() }
+func (s *stack) fanOuts() *topics.Service { return s.server.Overview().SNS() }
 
 // fanOut creates an SNS topic.
 func (s *stack) fanOut(name string, attributes settings) topics.Topic {

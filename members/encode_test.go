@@ -61,7 +61,7 @@ func TestRecordsThatCannotBeWritten(t *testing.T) {
 	}
 }
 
-func TestOtherFormatsAreRefused(t *testing.T) {
+func TestOtherFormatsAreRejected(t *testing.T) {
 	b, _ := Record{Kind: Beat, Member: id}.Append(nil)
 	for at, value := range map[int]byte{0: format + 1, 1: byte(Expel) + 1} {
 		other := bytes.Clone(b)

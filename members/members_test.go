@@ -25,7 +25,7 @@ func fold(t *testing.T, rs ...Record) *View {
 
 // Every log of six records by and about one member is folded and compared with
 // what the whole log says, looked at from its end.
-func TestExpelIsVoidAfterABeat(t *testing.T) {
+func TestEvictionIsVoidAfterAHeartbeat(t *testing.T) {
 	const length = 6
 	choices := []Record{join(1, "a"), {Kind: Beat, Member: ID{1}}, {Kind: Leave, Member: ID{1}}}
 	for last := range int64(length) {
@@ -92,12 +92,12 @@ func TestNewerMemberTakesTheName(t *testing.T) {
 
 // Whoever begins to read in the middle of the log knows the members when each has beaten.
 func TestReadingFromTheMiddle(t *testing.T) {
-	beat := func(id byte, name string) Record {
+	heartbeat := func(id byte, name string) Record {
 		r := join(id, name)
 		r.Kind = Beat
 		return r
 	}
-	log := []Record{join(1, "a"), join(2, "b"), beat(1, "a"), beat(2, "b"), join(3, "c"), beat(1, "a"), beat(2, "b"), beat(3, "c")}
+	log := []Record{join(1, "a"), join(2, "b"), heartbeat(1, "a"), heartbeat(2, "b"), join(3, "c"), heartbeat(1, "a"), heartbeat(2, "b"), heartbeat(3, "c")}
 	whole := fold(t, log...)
 	for from := range 6 {
 		v := new(View)
@@ -111,12 +111,12 @@ func TestReadingFromTheMiddle(t *testing.T) {
 		}
 	}
 	whole.Apply(8, Record{Kind: Expel, Member: ID{3}, Last: 7})
-	if got := whole.Apply(9, beat(3, "c")); got != Void || len(whole.Members()) != 2 {
+	if got := whole.Apply(9, heartbeat(3, "c")); got != Void || len(whole.Members()) != 2 {
 		t.Errorf("a beat of an expelled member: outcome %d, members %+v", got, whole.Members())
 	}
 }
 
-func TestJoinWithoutCommonProtocolIsRefused(t *testing.T) {
+func TestJoinWithoutCommonProtocolIsRejected(t *testing.T) {
 	v := fold(t, join(1, "a"))
 	newer := join(2, "b")
 	newer.Protocols = Protocols{Min: 2, Max: 3}
@@ -176,7 +176,7 @@ func TestOnlyQueuesOfTheLeaverMove(t *testing.T) {
 	}
 }
 
-func TestMandate(t *testing.T) {
+func TestOwnershipLease(t *testing.T) {
 	now := time.Now()
 	v := fold(t, join(1, "a"))
 	if v.Mandate(ID{1}, "q", now, now) {

@@ -21,8 +21,8 @@ func TestChangefeedRejectsWritesAtOnce(t *testing.T) {
 		}
 		s := p.Sequence(feed.Path, "moves")
 		defer s.Close()
-		var refused *RefusedError
-		if err := s.Write(r.t.Context(), batchOf(7, 2, false)); !errors.As(err, &refused) || refused.Number != 7 || !errors.Is(err, ErrReadOnly) {
+		var rejected *RefusedError
+		if err := s.Write(r.t.Context(), batchOf(7, 2, false)); !errors.As(err, &rejected) || rejected.Number != 7 || !errors.Is(err, ErrReadOnly) {
 			r.t.Errorf("a move has %v", err)
 		}
 		if took := time.Since(began); took > 0 {

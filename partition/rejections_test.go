@@ -96,7 +96,7 @@ func TestForgottenNumbersMoveNothingTwice(t *testing.T) {
 
 // Two rejections are retried until they succeed: a serverless database is out of request units, or a partition
 // cannot check deduplication IDs with its parents after a split.
-func TestRefusedForAMoment(t *testing.T) {
+func TestRejectedTemporarily(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		topics, control := splitting(t)
 		p, err := New(Options{Topics: topics})

@@ -105,7 +105,7 @@ func TestSequenceOverSplits(t *testing.T) {
 }
 
 // The error names the rejected message. Earlier messages are durable, and no later one is written.
-func TestSequenceRefused(t *testing.T) {
+func TestSequenceRejected(t *testing.T) {
 	topics, _ := splitting(t)
 	response, err := topics.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 		Path: standard.Path, SetSupportedCodecs: &Ydb_Topic.SupportedCodecs{Codecs: []int32{codec.Raw}},
@@ -123,13 +123,13 @@ func TestSequenceRefused(t *testing.T) {
 	batch := batchOf(1, 6, false)
 	batch[2].Record.Codec, batch[4].Record.Codec = codec.Gzip, codec.Gzip
 	for _, tt := range []struct {
-		from    int
-		refused int64
-		stored  string
+		from     int
+		rejected int64
+		stored   string
 	}{{0, 3, "[1 2]"}, {3, 5, "[1 2 4]"}, {5, 0, "[1 2 4 6]"}} {
 		err := s.Write(t.Context(), batch[tt.from:])
-		var refused *RefusedError
-		if tt.refused == 0 && err != nil || tt.refused > 0 && (!errors.As(err, &refused) || refused.Number != tt.refused) {
+		var rejected *RefusedError
+		if tt.rejected == 0 && err != nil || tt.rejected > 0 && (!errors.As(err, &rejected) || rejected.Number != tt.rejected) {
 			t.Errorf("from %d: %v", tt.from, err)
 		}
 		if got := fmt.Sprint(contents(t, topics, 0)); got != tt.stored {

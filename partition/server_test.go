@@ -85,7 +85,7 @@ var (
 	errBusy        = ydbError{Ydb.StatusIds_OVERLOADED, "try later"}
 	errNoTopic     = ydbError{Ydb.StatusIds_SCHEME_ERROR, "no such topic"}
 	errKilled      = ydbError{Ydb.StatusIds_BAD_REQUEST, "ownership session is killed by another session"}
-	errRefused     = ydbError{Ydb.StatusIds_BAD_REQUEST, "metadata size is limited"}
+	errRejected    = ydbError{Ydb.StatusIds_BAD_REQUEST, "metadata size is limited"}
 	errRestart     = ydbError{Ydb.StatusIds_UNAVAILABLE, "partition restarts"}
 	errDenied      = ydbError{Ydb.StatusIds_UNAUTHORIZED, "access denied"}
 	errOwn         = ydbError{Ydb.StatusIds_UNAVAILABLE, "Internal error"}
@@ -213,15 +213,15 @@ func (s *scripted) serveWrite(stream Ydb_Topic_V1.TopicService_StreamWriteServer
 				return stream.Context().Err()
 			}
 		}
-		answer := &Ydb_Topic.StreamWriteMessage_FromServer{
+		message := &Ydb_Topic.StreamWriteMessage_FromServer{
 			Status:        Ydb.StatusIds_SUCCESS,
 			ServerMessage: &Ydb_Topic.StreamWriteMessage_FromServer_WriteResponse{WriteResponse: response},
 		}
 		if f.later > 0 {
-			time.AfterFunc(f.later, func() { _ = stream.Send(answer) }) // the client may have gone
+			time.AfterFunc(f.later, func() { _ = stream.Send(message) }) // the client may have gone
 			continue
 		}
-		if err := stream.Send(answer); err != nil {
+		if err := stream.Send(message); err != nil {
 			return err
 		}
 	}

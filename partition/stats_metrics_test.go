@@ -9,7 +9,7 @@ import (
 )
 
 // Writes are exported per partition, for a limited number of partitions.
-func TestFigureMetrics(t *testing.T) {
+func TestStatsMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 7, Active: true})
 		reg := prometheus.NewPedanticRegistry()

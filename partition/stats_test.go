@@ -12,7 +12,7 @@ import (
 
 // Written and rejected messages are counted per partition. The counts outlive an idle writer and
 // are dropped with the topic.
-func TestFigures(t *testing.T) {
+func TestStats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})
 		p := newPool(t, s, Options{FIFORate: 10, ThrottleWait: -1})
@@ -23,15 +23,15 @@ func TestFigures(t *testing.T) {
 		for i := range 14 {
 			batch = append(batch, message("g", fmt.Sprint(i)))
 		}
-		refused := 0
+		rejected := 0
 		for _, r := range p.Write(t.Context(), fifo, batch) {
 			if errors.Is(r.Err, ErrThrottled) {
-				refused++
+				rejected++
 			}
 		}
 		got := p.Figures(fifo.Path)
-		if f := got[0]; refused != 4 || f.Messages != 10 || f.Throttled != 4 || f.Bytes == 0 || f.Queued != 0 || len(got) != 1 {
-			t.Errorf("%d were refused, figures %+v", refused, got)
+		if f := got[0]; rejected != 4 || f.Messages != 10 || f.Throttled != 4 || f.Bytes == 0 || f.Queued != 0 || len(got) != 1 {
+			t.Errorf("%d were refused, figures %+v", rejected, got)
 		}
 		// The idle writer is closed while the topic is in use, and its counts stay.
 		for range 3 {

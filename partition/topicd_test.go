@@ -176,7 +176,7 @@ func TestEmbeddedServerLosesAcknowledgement(t *testing.T) {
 	}
 }
 
-func TestEmbeddedServerRefuses(t *testing.T) {
+func TestEmbeddedServerRejects(t *testing.T) {
 	topics := embedded(t, topicd.Options{FS: vfs.NewMem()}, standard.Path, 1)
 	p, err := New(Options{Topics: topics})
 	if err != nil {

@@ -308,14 +308,14 @@ func TestOldIDOnTheWireOfASplitPartition(t *testing.T) {
 	})
 }
 
-func TestRefusedMessageFailsAlone(t *testing.T) {
+func TestRejectedMessageFailsAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})
 		p := newPool(t, s, Options{})
 		s.onWrite = func(_ string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
 			for _, m := range r.GetMessages() {
 				if string(m.GetData()) == "bad" {
-					return fate{before: errRefused}
+					return fate{before: errRejected}
 				}
 			}
 			return fate{}
@@ -447,7 +447,7 @@ func TestCloseGivesUp(t *testing.T) {
 	})
 }
 
-func TestIdleSessionEndsAndComesBack(t *testing.T) {
+func TestIdleSessionEndsAndReopens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})
 		p := newPool(t, s, Options{IdleTimeout: time.Minute})
@@ -532,9 +532,9 @@ func TestRequestsGrow(t *testing.T) {
 		s.mu.Lock()
 		s.onWrite = func(_ string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
 			sizes = append(sizes, len(r.GetMessages()))
-			answer := make(chan struct{})
-			time.AfterFunc(far, func() { close(answer) })
-			return fate{hold: answer}
+			response := make(chan struct{})
+			time.AfterFunc(far, func() { close(response) })
+			return fate{hold: response}
 		}
 		s.mu.Unlock()
 		done := make(chan Result, 101)

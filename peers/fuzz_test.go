@@ -21,7 +21,7 @@ func (f *fed) SetReadDeadline(time.Time) error  { return nil }
 func (f *fed) SetWriteDeadline(time.Time) error { return nil }
 
 // No input from an unauthenticated client causes a panic or passes the handshake.
-func FuzzGreeting(f *testing.F) {
+func FuzzHandshake(f *testing.F) {
 	o := Options{Database: "/local", StateRoot: "sqsgate", Name: "a", Min: 1, Max: 1, Secrets: [][]byte{[]byte("a secret of gateways")}}
 	var said bytes.Buffer
 	if _, err := writeMessage(&said, newHello(&o)); err != nil {
@@ -68,14 +68,14 @@ func FuzzFrames(f *testing.F) {
 		})
 		cancel()
 		in.tasks.Wait()
-		answers := 0
+		responses := 0
 		for _, e := range in.out.take() {
 			if e.over(); e.kind != entryPing {
-				answers++
+				responses++
 			}
 		}
-		if answers != asked {
-			t.Errorf("%d answers to %d requests, %v", answers, asked, failed)
+		if responses != asked {
+			t.Errorf("%d answers to %d requests, %v", responses, asked, failed)
 		}
 		if s.bytes.Load() != 0 || s.inFlight.count != 0 || len(in.cancels) != 0 {
 			t.Errorf("%d bytes and %d requests are counted still", s.bytes.Load(), s.inFlight.count)

@@ -65,15 +65,15 @@ func dial(t *testing.T, o peers.Options) *peers.Conns {
 	return c
 }
 
-func TestRequestsAndAnswers(t *testing.T) {
+func TestRequestsAndResponses(t *testing.T) {
 	t.Parallel()
 	to := listening(t, options(), nil)
 	c := dial(t, options())
 	large := bytes.Repeat([]byte("x"), 12<<20)
 	for _, request := range [][]byte{nil, []byte("hello"), large} {
-		answer, err := c.Do(t.Context(), to, request, nil)
-		if err != nil || !bytes.Equal(answer, append([]byte("a "), request...)) {
-			t.Errorf("request of %d bytes: answer of %d, %v", len(request), len(answer), err)
+		response, err := c.Do(t.Context(), to, request, nil)
+		if err != nil || !bytes.Equal(response, append([]byte("a "), request...)) {
+			t.Errorf("request of %d bytes: answer of %d, %v", len(request), len(response), err)
 		}
 	}
 	if err := c.Trouble(to); err != nil {
@@ -82,7 +82,7 @@ func TestRequestsAndAnswers(t *testing.T) {
 }
 
 // An incompatible gateway is rejected, and both sides learn the reason.
-func TestStrangersAreRefused(t *testing.T) {
+func TestUnauthenticatedPeersAreRejected(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change func(*peers.Options)
@@ -106,8 +106,8 @@ func TestStrangersAreRefused(t *testing.T) {
 			o := options()
 			test.change(&o)
 			_, err := dial(t, o).Do(t.Context(), to, []byte("x"), nil)
-			var refused *peers.RefusedError
-			if !errors.Is(err, peers.ErrNotSent) || !errors.As(err, &refused) || refused.Reason != test.reason {
+			var rejected *peers.RefusedError
+			if !errors.Is(err, peers.ErrNotSent) || !errors.As(err, &rejected) || rejected.Reason != test.reason {
 				t.Errorf("answer %v, want a refusal for %s", err, test.reason)
 			}
 			for tries := 0; counted(t, reg, test.reason) == 0; tries++ { // it comes behind the word to the client
@@ -234,9 +234,9 @@ func TestReplaysAndGarbage(t *testing.T) {
 		if tcp, ok := conn.(*net.TCPConn); ok {
 			_ = tcp.CloseWrite()
 		}
-		answer, _ := io.ReadAll(conn)
-		if strings.Contains(string(answer), "HTTP/1.1 2") {
-			t.Errorf("%.20q is answered: %.100q", bytesSent, answer)
+		response, _ := io.ReadAll(conn)
+		if strings.Contains(string(response), "HTTP/1.1 2") {
+			t.Errorf("%.20q is answered: %.100q", bytesSent, response)
 		}
 		_ = conn.Close()
 	}
@@ -290,7 +290,7 @@ func TestGatewaysAreKnown(t *testing.T) {
 	}
 }
 
-func TestNobodyListens(t *testing.T) {
+func TestClosedPort(t *testing.T) {
 	t.Parallel()
 	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -309,7 +309,7 @@ func TestNobodyListens(t *testing.T) {
 }
 
 // A request that is in flight when its peer stops gets no response. The caller may also cancel.
-func TestUnanswered(t *testing.T) {
+func TestNoResponse(t *testing.T) {
 	t.Parallel()
 	entered, leave := make(chan struct{}, 2), make(chan struct{})
 	s, err := peers.NewServer(options(), func(ctx context.Context, _ string, _ []byte) ([]byte, error) {

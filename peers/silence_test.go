@@ -87,7 +87,7 @@ func TestSilentConnection(t *testing.T) {
 }
 
 // A server that accepts a connection and never starts the handshake blocks no caller past its deadline.
-func TestGreetingThatStalls(t *testing.T) {
+func TestHandshakeThatStalls(t *testing.T) {
 	t.Parallel()
 	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -177,7 +177,7 @@ func TestSlowConnection(t *testing.T) {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 		return slow{conn}, err
 	}
-	if answer, err := dial(t, o).Do(t.Context(), to, make([]byte, 1<<20), nil); err != nil || string(answer) != "taken" {
-		t.Errorf("%q, %v", answer, err)
+	if response, err := dial(t, o).Do(t.Context(), to, make([]byte, 1<<20), nil); err != nil || string(response) != "taken" {
+		t.Errorf("%q, %v", response, err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // If a child cannot look up IDs in its parents, the whole request is rejected, and a retry succeeds.
-func TestParentsDoNotTellOfIDs(t *testing.T) {
+func TestParentsDoNotReportIDs(t *testing.T) {
 	control := NewControl()
 	ts := start(t, Options{Control: control})
 	ts.createAuto(t, "t", scaleUp, 1, 0)

@@ -34,9 +34,9 @@ func TestProfileLimits(t *testing.T) {
 	const day = 24 * time.Hour
 	lists := []Profile{ProfileCloud, ProfileServerless, ProfileStrict}
 	for name, tc := range map[string]struct {
-		req     *create
-		refused []Profile
-		text    string
+		req      *create
+		rejected []Profile
+		text     string
 	}{
 		"defaults":         {&create{}, nil, ""},
 		"128 KiB/s":        {speed(128 << 10), nil, ""},
@@ -57,7 +57,7 @@ func TestProfileLimits(t *testing.T) {
 				tc.req.Path = "t"
 				res, err := ts.client.CreateTopic(t.Context(), tc.req)
 				want := Ydb.StatusIds_SUCCESS
-				for _, p := range tc.refused {
+				for _, p := range tc.rejected {
 					if p == profile {
 						want = Ydb.StatusIds_BAD_REQUEST
 					}

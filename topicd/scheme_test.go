@@ -303,7 +303,7 @@ func TestProducerToPartition(t *testing.T) {
 	}
 }
 
-func TestLockedAndDamaged(t *testing.T) {
+func TestLockedAndCorrupt(t *testing.T) {
 	dir := t.TempDir()
 	ts := start(t, Options{DataDir: dir})
 	ts.createTopic(t, "t", 1)

@@ -52,7 +52,7 @@ func sdkRead(t *testing.T, r *topicreader.Reader, n int) []string {
 }
 
 // The official client can create, write, read, commit, alter, describe and drop.
-func TestSDKLife(t *testing.T) {
+func TestSDKLifecycle(t *testing.T) {
 	ts := start(t, Options{})
 	db := openSDK(t, ts)
 	ctx := t.Context()

@@ -101,7 +101,7 @@ func TestLeaseEndsAfterTwelveHours(t *testing.T) {
 
 // SQS rejects the renewal for a deleted message. That cancels the handler, even if the renewal
 // would have been capped at 12 hours.
-func TestRefusedRenewalCancels(t *testing.T) {
+func TestRejectedRenewalCancels(t *testing.T) {
 	t.Parallel()
 	for _, visibility := range []time.Duration{30 * time.Second, 11 * time.Hour} {
 		t.Run(visibility.String(), func(t *testing.T) {

@@ -143,7 +143,7 @@ func TestOrderUnderRetries(t *testing.T) {
 
 // Messages after a failing one are not handled, so their receives must not be used up. Only the
 // poison message reaches the dead-letter queue.
-func TestPoisonTakesNobodyWithIt(t *testing.T) {
+func TestPoisonMessageAffectsNoOthers(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		dead := s.create("dead.fifo", nil)
 		url := s.create("q.fifo", redrive("dead.fifo", 2))

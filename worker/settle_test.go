@@ -140,7 +140,7 @@ func (l *lossy) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInput,
 
 // If the response to a FIFO receive is lost, a retry with the same attempt ID gets the same
 // messages, so no group stays blocked.
-func TestLostAnswer(t *testing.T) {
+func TestLostResponse(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", nil)
 		s.sendGroup(url, "g", "1", "2")

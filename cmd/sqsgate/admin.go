@@ -15,7 +15,7 @@ func (p *gatewayProcess) assembleAdmin() (err error) {
 		Gatherer: p.reg,
 		Checks:   p.checks(),
 		Queues: func() error {
-			return errors.Join(p.server.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.membership.troubles())
+			return errors.Join(p.server.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.membership.problems())
 		},
 		API:               p.server.Overview(),
 		Profiles:          p.cfg.AdminProfiles,

@@ -22,7 +22,7 @@ func (p *pipe) Write(b []byte) (int, error) {
 
 // An unread log blocks no writer and buffers a bounded number of lines. When reading resumes, it
 // reports how many lines were dropped.
-func TestLogThatNobodyReads(t *testing.T) {
+func TestUnreadLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &pipe{read: make(chan struct{})}
 		l := newAsyncLog(p)

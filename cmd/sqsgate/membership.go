@@ -197,8 +197,8 @@ func (s *membership) ready() error {
 	return s.cluster.Ready()
 }
 
-// troubles returns an error for each unreachable gateway.
-func (s *membership) troubles() error {
+// problems returns an error for each unreachable gateway.
+func (s *membership) problems() error {
 	if s == nil {
 		return nil
 	}

@@ -119,8 +119,8 @@ func printQueue(out io.Writer, name string, q *adminResponse) {
 	if q.OldestAge != nil && *q.OldestAge > 0 {
 		_, _ = fmt.Fprintf(out, "age of the oldest message: %s\n", formatAge(*q.OldestAge))
 	}
-	for _, trouble := range q.Troubles {
-		_, _ = fmt.Fprintf(out, "error: %q\n", trouble)
+	for _, problem := range q.Troubles {
+		_, _ = fmt.Fprintf(out, "error: %q\n", problem)
 	}
 	_, _ = fmt.Fprintln(out, "\nPARTITION\tPARENTS\tSTATE\tCOMMITTED\tEND\tWAITING\tIN FLIGHT\tDELAYED\tBYTES/S\tTHROTTLED\tOWNER\tTROUBLE")
 	for _, p := range q.Partitions {

@@ -33,7 +33,7 @@ func TestUsage(t *testing.T) {
 	}
 }
 
-func TestRefusesOtherMachines(t *testing.T) {
+func TestRejectsOtherMachines(t *testing.T) {
 	var out, stderr bytes.Buffer
 	status := run(t.Context(), []string{"run", "--endpoint=http://192.0.2.1:9324"}, &out, &stderr)
 	if status != exitError || !strings.Contains(stderr.String(), "--allow-remote") {

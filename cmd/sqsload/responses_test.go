@@ -11,12 +11,12 @@ import (
 
 // If an endpoint creates the queue and then returns invalid responses, the run fails with a message
 // that names the problem.
-func TestBadAnswers(t *testing.T) {
+func TestBadResponses(t *testing.T) {
 	const wrong = `"MD5OfMessageBody":"00000000000000000000000000000000"`
 	for name, tc := range map[string]struct {
-		scenario     string
-		status       int
-		answer, want string
+		scenario       string
+		status         int
+		response, want string
 	}{
 		"MD5":            {"send", 200, `{` + wrong + `}`, "send: wrong MD5"},
 		"MD5 in a batch": {"send-batch", 200, `{"Successful":[{"Id":"1",` + wrong + `},{"Id":"0",` + wrong + `}]}`, "send: wrong MD5"},
@@ -25,12 +25,12 @@ func TestBadAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				answer := `{"QueueUrl":"http://host/0/q"}`
+				response := `{"QueueUrl":"http://host/0/q"}`
 				if strings.Contains(r.Header.Get("X-Amz-Target"), "SendMessage") {
 					w.WriteHeader(tc.status)
-					answer = tc.answer
+					response = tc.response
 				}
-				_, _ = io.WriteString(w, answer) // the client's end notices
+				_, _ = io.WriteString(w, response) // the client's end notices
 			}))
 			defer server.Close()
 			var stderr bytes.Buffer

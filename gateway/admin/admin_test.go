@@ -85,8 +85,8 @@ func TestReadyzNamesWhatIsNotReady(t *testing.T) {
 
 // A queue that is not served is listed, and does not affect readiness.
 func TestQueuez(t *testing.T) {
-	var trouble error
-	o := Options{Queues: func() error { return trouble }}
+	var problem error
+	o := Options{Queues: func() error { return problem }}
 	for want, err := range map[string]error{
 		`"not_served": []`: nil,
 		`"not_served": [
@@ -94,7 +94,7 @@ func TestQueuez(t *testing.T) {
     "b: y"
   ]`: errors.Join(errors.New("a: x"), errors.New("b: y")),
 	} {
-		trouble = err
+		problem = err
 		if w := get(t, o, "/queuez"); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), want) {
 			t.Errorf("with %v: %d %s", err, w.Code, w.Body)
 		}
@@ -156,8 +156,8 @@ func TestToken(t *testing.T) {
 		if w.Code != tt.status || (w.Code == http.StatusUnauthorized) != (w.Header().Get("WWW-Authenticate") != "") {
 			t.Errorf("%s with %q: status %d, want %d", tt.path, tt.authorization, w.Code, tt.status)
 		}
-		if told := strings.Contains(w.Body.String(), "10.1.1.1"); told != (tt.path == readyPath && tt.authorization != "") {
-			t.Errorf("%s with %q: the reason was told: %v", tt.path, tt.authorization, told)
+		if reported := strings.Contains(w.Body.String(), "10.1.1.1"); reported != (tt.path == readyPath && tt.authorization != "") {
+			t.Errorf("%s with %q: the reason was told: %v", tt.path, tt.authorization, reported)
 		}
 	}
 }

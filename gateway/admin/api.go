@@ -32,7 +32,7 @@ var (
 type Queues interface {
 	// List returns, ordered by name, up to most queues that have the prefix and sort after the
 	// given name. trouble explains why the list may be stale. It may return ErrNotReady.
-	List(ctx context.Context, prefix, after string, most int) (list []QueueEntry, trouble string, err error)
+	List(ctx context.Context, prefix, after string, most int) (list []QueueEntry, problem string, err error)
 	// Describe returns one queue, even if it has errors. It may return ErrNoQueue or ErrNotReady.
 	Describe(ctx context.Context, name string) (*Queue, error)
 	// Gateways lists the gateways of the database and how many queues each owns. It may return
@@ -172,11 +172,11 @@ func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, trouble, err := a.queues.List(ctx, prefix, after, limit+1)
+	found, problem, err := a.queues.List(ctx, prefix, after, limit+1)
 	if err != nil {
 		return nil, err
 	}
-	out := QueueList{Version: APIVersion, Queues: []QueueEntry{}, Trouble: trouble}
+	out := QueueList{Version: APIVersion, Queues: []QueueEntry{}, Trouble: problem}
 	if len(found) > limit {
 		found = found[:limit]
 		out.NextPageToken = base64.RawURLEncoding.EncodeToString([]byte(found[limit-1].Name))

@@ -89,8 +89,8 @@ func TestStatementLimits(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var refused *Error
-	if _, err := AddStatement(policy, queueARN, permission("l", 1, "*")); !errors.As(err, &refused) || refused.Kind != OverLimit {
+	var rejected *Error
+	if _, err := AddStatement(policy, queueARN, permission("l", 1, "*")); !errors.As(err, &rejected) || rejected.Kind != OverLimit {
 		t.Errorf("statement 21: %v", err)
 	}
 	policy = ""
@@ -99,7 +99,7 @@ func TestStatementLimits(t *testing.T) {
 			break
 		}
 	}
-	if !errors.As(err, &refused) || refused.Kind != OverLimit || len(policy) > MaxPolicyBytes {
+	if !errors.As(err, &rejected) || rejected.Kind != OverLimit || len(policy) > MaxPolicyBytes {
 		t.Errorf("%d bytes of policy: %v", len(policy), err)
 	}
 }
@@ -153,8 +153,8 @@ func FuzzAccessPolicy(f *testing.F) {
 		// Changing an accepted policy either keeps it valid or exceeds a limit.
 		changed, err := AddStatement(policy, queueARN, permission("fuzzed-label", 1, "*"))
 		if err != nil {
-			var refused *Error
-			if !errors.As(err, &refused) {
+			var rejected *Error
+			if !errors.As(err, &rejected) {
 				t.Fatal(err)
 			}
 			return

@@ -56,19 +56,19 @@ func TestAppenderForget(t *testing.T) {
 
 func TestAppenderSettle(t *testing.T) {
 	a := newTestAppender()
-	seq, answer, err := a.add([]byte("record"))
+	seq, response, err := a.add([]byte("record"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	a.acknowledged(seq) // in the log, but not read back yet
 	select {
-	case o := <-answer:
+	case o := <-response:
 		t.Fatalf("answered %v before the record came back", o)
 	default:
 	}
 	a.complete(seq, outcome{verdict: exists})
 	a.complete(seq, outcome{verdict: applied}) // nobody waits any more
-	if o := <-answer; o.verdict != exists {
+	if o := <-response; o.verdict != exists {
 		t.Errorf("verdict %d", o.verdict)
 	}
 }

@@ -230,7 +230,7 @@ func TestCreateOnOldServer(t *testing.T) {
 	}
 }
 
-func TestCreateRefused(t *testing.T) {
+func TestCreateRejected(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.gateway(nil)
 	s.control.Fail("CreateTopic", 8, Ydb.StatusIds_BAD_REQUEST) // in every way

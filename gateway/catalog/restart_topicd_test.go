@@ -45,24 +45,24 @@ func TestRestart(t *testing.T) {
 	stop()
 
 	var mu sync.Mutex
-	told := map[string]catalog.Queue{}
+	reported := map[string]catalog.Queue{}
 	again, _ := s.gateway(func(o *catalog.Options) {
 		o.OnChange = func(q catalog.Queue, deleted bool) {
 			mu.Lock()
 			defer mu.Unlock()
-			told[q.Name] = q
+			reported[q.Name] = q
 			if deleted {
-				delete(told, q.Name)
+				delete(reported, q.Name)
 			}
 		}
 	})
 	mu.Lock()
 	defer mu.Unlock()
-	if len(names(again)) != len(want) || len(told) != len(want) {
-		t.Fatalf("%d queues, told of %d, want %d", len(names(again)), len(told), len(want))
+	if len(names(again)) != len(want) || len(reported) != len(want) {
+		t.Fatalf("%d queues, told of %d, want %d", len(names(again)), len(reported), len(want))
 	}
 	for _, q := range want {
-		if got, err := again.Get(s.ctx(), q.Name); err != nil || !cmp.Equal(q, got) || !cmp.Equal(q, told[q.Name]) {
+		if got, err := again.Get(s.ctx(), q.Name); err != nil || !cmp.Equal(q, got) || !cmp.Equal(q, reported[q.Name]) {
 			t.Fatalf("%s after the restart: %+v, %v", q.Name, got, err)
 		}
 	}

@@ -100,26 +100,26 @@ func (g *gateways) Suspect(of members.ID) {
 type wires struct {
 	mu       sync.Mutex
 	by       map[string]func(ctx context.Context, request string) (string, error)
-	troubles map[string]error
+	problems map[string]error
 	asked    []string
 }
 
 func (w *wires) Do(ctx context.Context, address string, request []byte, _ func([]byte)) ([]byte, error) {
 	w.mu.Lock()
-	answer := w.by[address]
+	response := w.by[address]
 	w.asked = append(w.asked, address+" "+string(request))
 	w.mu.Unlock()
-	if answer == nil {
+	if response == nil {
 		return nil, peers.ErrNotSent
 	}
-	out, err := answer(ctx, string(request))
+	out, err := response(ctx, string(request))
 	return []byte(out), err
 }
 
 func (w *wires) Trouble(address string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.troubles[address]
+	return w.problems[address]
 }
 
 func (w *wires) Keep([]string) {}
@@ -139,8 +139,8 @@ func ask(t *testing.T, g *gateways, w *wires, here func() error) (string, error)
 			return here()
 		},
 		Encode: func(relayed bool) ([]byte, error) { return fmt.Appendf(nil, "relayed %v", relayed), nil },
-		Answer: func(answer []byte) error {
-			switch got = string(answer); got {
+		Answer: func(response []byte) error {
+			switch got = string(response); got {
 			case "elsewhere":
 				return ErrElsewhere
 			case "gone":
@@ -156,9 +156,9 @@ func says(text string) func(context.Context, string) (string, error) {
 	return func(context.Context, string) (string, error) { return text, nil }
 }
 
-func TestRequestsFindTheHome(t *testing.T) {
+func TestRequestsFindTheOwner(t *testing.T) {
 	t.Parallel()
-	refused := errors.New("refused")
+	rejected := errors.New("refused")
 	for name, test := range map[string]struct {
 		g     *gateways
 		w     *wires
@@ -169,7 +169,7 @@ func TestRequestsFindTheHome(t *testing.T) {
 		least time.Duration
 	}{
 		"here":            {g: knowing("here", "here"), here: func() error { return nil }, want: "here"},
-		"an error here":   {g: knowing("here", "here"), here: func() error { return refused }, want: "here", err: refused},
+		"an error here":   {g: knowing("here", "here"), here: func() error { return rejected }, want: "here", err: rejected},
 		"at another one":  {g: knowing("b", "here", "b"), w: &wires{by: map[string]func(context.Context, string) (string, error){"b": says("b")}}, want: "b"},
 		"an error there":  {g: knowing("b", "here", "b"), w: &wires{by: map[string]func(context.Context, string) (string, error){"b": says("gone")}}, want: "gone", err: consumer.ErrQueueGone},
 		"nowhere":         {g: knowing(""), err: consumer.ErrUnavailable, least: 10 * time.Second},
@@ -192,9 +192,9 @@ func TestRequestsFindTheHome(t *testing.T) {
 		},
 		"cut off, relayed at once": {
 			g: knowing("b", "here", "b", "c"), w: &wires{
-				troubles: map[string]error{"b": errors.New("nothing comes")},
+				problems: map[string]error{"b": errors.New("nothing comes")},
 				by: map[string]func(context.Context, string) (string, error){
-					"b": func(context.Context, string) (string, error) { return "", refused },
+					"b": func(context.Context, string) (string, error) { return "", rejected },
 					"c": func(_ context.Context, request string) (string, error) { return request, nil },
 				},
 			},
@@ -229,7 +229,7 @@ func TestRequestsFindTheHome(t *testing.T) {
 }
 
 // Do waits for an owner that is leaving, and suspects one whose address refuses connections.
-func TestLeavingAndRefusing(t *testing.T) {
+func TestLeavingAndRejecting(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := knowing("b", "here", "b")
@@ -254,7 +254,7 @@ func TestLeavingAndRefusing(t *testing.T) {
 }
 
 // Tell reaches all other gateways, and its wait is bounded.
-func TestTell(t *testing.T) {
+func TestBroadcast(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := knowing("here", "here", "b", "c")

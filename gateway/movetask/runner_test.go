@@ -58,7 +58,7 @@ func (h *heap) remaining() int {
 	return h.left
 }
 
-func (h *heap) made() []call {
+func (h *heap) recorded() []call {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.calls)
@@ -162,8 +162,8 @@ func TestRunnerCompletes(t *testing.T) {
 		if task := w.newest(); task.Status != catalog.TaskCompleted || task.Moved != 250 {
 			t.Errorf("ended %+v", task)
 		}
-		if first := messages.made()[0]; len(messages.made()) != 4 || first.moved != 100 || first.source != "dlq" || first.destination != "q" {
-			t.Errorf("moved in %+v", messages.made())
+		if first := messages.recorded()[0]; len(messages.recorded()) != 4 || first.moved != 100 || first.source != "dlq" || first.destination != "q" {
+			t.Errorf("moved in %+v", messages.recorded())
 		}
 	})
 }
@@ -231,7 +231,7 @@ func TestRunnerFails(t *testing.T) {
 	})
 }
 
-func TestRunnerTriesAgain(t *testing.T) {
+func TestRunnerRetries(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, pass func(time.Duration)) {
 		w := newWorld(t)
@@ -258,8 +258,8 @@ func TestRunnerTakesOver(t *testing.T) {
 		w.start(r, "t", 1)
 		_, stopOther := w.runner(others)
 		pass(30 * time.Second)
-		if len(others.made()) > 0 {
-			t.Errorf("two move messages: %+v", others.made())
+		if len(others.recorded()) > 0 {
+			t.Errorf("two move messages: %+v", others.recorded())
 		}
 		stopOther()
 		stop()

@@ -17,7 +17,7 @@ type lossy struct {
 
 func (l *lossy) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
 	moved, err := l.heap.MoveMessages(ctx, source, destination, most)
-	if len(l.made()) <= l.lost {
+	if len(l.recorded()) <= l.lost {
 		return 0, consumer.ErrInDoubt
 	}
 	return moved, err

@@ -83,7 +83,7 @@ func TestConnections(t *testing.T) {
 }
 
 // New connections evict those that are not marked Known, oldest first.
-func TestStrangersGiveWay(t *testing.T) {
+func TestUnauthenticatedConnectionsAreEvicted(t *testing.T) {
 	table := New(Options{Connections: 3, ConnectionsPerAddress: 2, GiveWay: true})
 	lis := &addresses{left: []string{"10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.4", "10.0.0.4", "10.0.0.5"}}
 	next := func() net.Conn {

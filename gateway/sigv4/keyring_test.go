@@ -75,7 +75,7 @@ func TestKeysAreCopied(t *testing.T) {
 	}
 }
 
-func TestNewRefuses(t *testing.T) {
+func TestNewRejects(t *testing.T) {
 	good := Key{AccessKeyID: "AKIA1", Secret: "hush"}
 	for name, test := range map[string]struct {
 		opts Options

@@ -14,7 +14,7 @@ const (
 )
 
 // Every reason for a rejection, with the text that the client sees.
-func TestRefusals(t *testing.T) {
+func TestRejections(t *testing.T) {
 	authorization := func(old, with string) func(*http.Request) {
 		return func(r *http.Request) {
 			text := r.Header.Get("Authorization")

@@ -190,7 +190,7 @@ func wantReason(t interface {
 
 // tamper changes one part of the request at a time.
 func tamper(t *rapid.T, v *Verifier, r *http.Request, body []byte) {
-	refused := func(what string, r *http.Request, body []byte) {
+	rejected := func(what string, r *http.Request, body []byte) {
 		if _, err := v.Verify(r, body, testTime); err == nil {
 			t.Fatalf("accepted with another %s", what)
 		}
@@ -198,14 +198,14 @@ func tamper(t *rapid.T, v *Verifier, r *http.Request, body []byte) {
 	change := func(what string, do func(*http.Request)) {
 		other := r.Clone(r.Context())
 		do(other)
-		refused(what, other, body)
+		rejected(what, other, body)
 	}
 	change("method", func(r *http.Request) { r.Method = "PUT" })
 	change("host", func(r *http.Request) { r.Host = "other.example.com:9324" })
 	change("path", func(r *http.Request) { r.RequestURI = "/other" + r.RequestURI })
 	change("query", func(r *http.Request) { r.URL.RawQuery += "&more" })
 	change("query", func(r *http.Request) { r.URL.RawQuery += "&Action=PurgeQueue" })
-	refused("body", r, append(bytes.Clone(body), 'x'))
+	rejected("body", r, append(bytes.Clone(body), 'x'))
 	c, err := readClaim(r)
 	if err != nil {
 		t.Fatal(err)

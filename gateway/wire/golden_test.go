@@ -21,7 +21,7 @@ import (
 var update = flag.Bool("update", false, "rewrite testdata")
 
 // answers are the results whose wire forms are kept in testdata.
-func answers() []struct {
+func responses() []struct {
 	name, action string
 	write        func(*Encoder)
 } {
@@ -86,9 +86,9 @@ func answers() []struct {
 	}
 }
 
-func TestGoldenAnswers(t *testing.T) {
+func TestGoldenResponses(t *testing.T) {
 	t.Parallel()
-	for _, a := range answers() {
+	for _, a := range responses() {
 		t.Run(a.name, func(t *testing.T) {
 			t.Parallel()
 			var got bytes.Buffer

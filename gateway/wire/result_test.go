@@ -9,7 +9,7 @@ import (
 )
 
 // The response budget counts only the final buffer, so the encoder must not grow it repeatedly.
-func TestLargeAnswerIsAllocatedOnce(t *testing.T) {
+func TestLargeResponseIsAllocatedOnce(t *testing.T) {
 	message := api.ReceivedMessage{Body: bytes.Repeat([]byte("x"), 1<<20)}
 	result := &api.ReceiveMessageResult{Messages: slices.Repeat([]api.ReceivedMessage{message}, 10)}
 	buffers := testing.AllocsPerRun(3, func() {

@@ -113,7 +113,7 @@ func TestFullDiskIsReportedAndLosesNothing(t *testing.T) {
 	})
 }
 
-func TestStalledLogBlocksNobody(t *testing.T) {
+func TestStalledLogBlocksNoCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{room: 1 << 30, stalled: make(chan struct{})}
 		l := d.log(t)

@@ -43,7 +43,7 @@ func TestReads(t *testing.T) {
 	}
 }
 
-func TestRefuses(t *testing.T) {
+func TestRejects(t *testing.T) {
 	t.Parallel()
 	for data, want := range map[string]error{
 		"":                          errLengths,

@@ -76,7 +76,7 @@ const root, log, part = "sqsgate", "sqsgate/catalog", "example.org/team/sqsgate/
 	}
 }
 
-func TestRefusesPathsThatCannotBeFetched(t *testing.T) {
+func TestRejectsPathsThatCannotBeFetched(t *testing.T) {
 	for _, path := range []string{"", "sqsgate", "example.org", "https://example.org/sqsgate", "example.org/a b", "example.org//x"} {
 		if err := rename(t.TempDir(), path); err == nil || !strings.Contains(err.Error(), "example.org/team/sqsgate") {
 			t.Errorf("%q: %v", path, err)

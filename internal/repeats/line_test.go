@@ -49,14 +49,14 @@ func TestLine(t *testing.T) {
 func TestLineIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l repeats.Line
-		told := 0
+		reported := 0
 		for i := range 1000 {
 			if l.News(errors.New(strconv.Itoa(i))) {
-				told++
+				reported++
 			}
 		}
-		if told != 100 {
-			t.Errorf("%d were told", told)
+		if reported != 100 {
+			t.Errorf("%d were told", reported)
 		}
 		<-time.After(10 * time.Minute)
 		if !l.News(errors.New("another")) {

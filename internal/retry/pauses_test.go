@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestPausesDouble(t *testing.T) {
+func TestBackoffDoubles(t *testing.T) {
 	t.Parallel()
 	p := Pauses{First: 50 * time.Millisecond, Last: 2 * time.Second}
 	for failures, whole := range map[int]time.Duration{

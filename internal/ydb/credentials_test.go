@@ -94,10 +94,10 @@ func TestCredentialsRevokedAndRestored(t *testing.T) {
 			wantTicket(t, c, s, "token0")
 
 			i.revoked.Store(true)
-			s.refused.Store(true)
+			s.rejected.Store(true)
 			wantNotReady(t, c, "token has expired", "cannot get a token", host)
 
-			s.refused.Store(false) // the last token is accepted again, while refreshes still fail
+			s.rejected.Store(false) // the last token is accepted again, while refreshes still fail
 			eventually(t, "ready", c.Ready)
 			wantTicket(t, c, s, "token0")
 

@@ -130,7 +130,7 @@ func TestDialToken(t *testing.T) {
 	}
 }
 
-func TestDialRefusesWhatCannotWork(t *testing.T) {
+func TestDialRejectsInvalidOptions(t *testing.T) {
 	dir := t.TempDir()
 	notPEM := filepath.Join(dir, "ca.pem")
 	if err := os.WriteFile(notPEM, []byte("hello"), 0o600); err != nil {
@@ -209,14 +209,14 @@ func TestDialSaysWhyOnce(t *testing.T) {
 		defer stop()
 		c := dial(t, Options{DSN: "grpc://" + addr + "/local", Token: "t", Logger: slog.New(slog.NewTextHandler(log, nil))})
 		eventually(t, "ready", c.Ready)
-		s.refused.Store(true)
+		s.rejected.Store(true)
 		eventually(t, "the refusal is known", func() error {
 			if err := c.Ready(); err == nil || !strings.Contains(err.Error(), "token has expired") {
 				return fmt.Errorf("ready says %w", cmp.Or(err, errors.New("yes")))
 			}
 			return nil
 		})
-		s.refused.Store(false)
+		s.rejected.Store(false)
 		eventually(t, "ready again", c.Ready)
 		if text := log.String(); strings.Count(text, "token has expired") != 1 || strings.Contains(text, " at `") {
 			t.Errorf("log:\n%s", text)

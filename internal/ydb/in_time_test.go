@@ -35,7 +35,7 @@ func (c stoppedConn) Write(p []byte) (int, error) {
 }
 
 // A drop that a paused process sends when it resumes is not executed.
-func TestLateDropIsRefused(t *testing.T) {
+func TestLateDropIsRejected(t *testing.T) {
 	for stop, want := range map[time.Duration]bool{time.Second: true, 5 * time.Second: false} {
 		synctest.Test(t, func(t *testing.T) {
 			var dropped atomic.Bool

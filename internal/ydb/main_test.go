@@ -34,10 +34,10 @@ type server struct {
 	Ydb_Topic_V1.UnimplementedTopicServiceServer
 	Ydb_Discovery_V1.UnimplementedDiscoveryServiceServer
 
-	port    uint32
-	request atomic.Pointer[Ydb_Topic.DropTopicRequest]
-	header  atomic.Pointer[metadata.MD]
-	refused atomic.Bool // whether the token is rejected
+	port     uint32
+	request  atomic.Pointer[Ydb_Topic.DropTopicRequest]
+	header   atomic.Pointer[metadata.MD]
+	rejected atomic.Bool // whether the token is rejected
 }
 
 func (s *server) register(r grpc.ServiceRegistrar) {
@@ -83,7 +83,7 @@ func (s *server) StreamWrite(stream Ydb_Topic_V1.TopicService_StreamWriteServer)
 }
 
 func (s *server) ListEndpoints(_ context.Context, r *Ydb_Discovery.ListEndpointsRequest) (*Ydb_Discovery.ListEndpointsResponse, error) {
-	if s.refused.Load() {
+	if s.rejected.Load() {
 		return nil, status.Error(codes.Unauthenticated, "token has expired")
 	}
 	if r.GetDatabase() != "/local" {

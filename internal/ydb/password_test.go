@@ -71,9 +71,9 @@ func TestPasswordFileIsReadAgain(t *testing.T) {
 	relogin := func() {
 		t.Helper()
 		want := fmt.Sprint("token", i.generation.Add(1))
-		s.refused.Store(true)
+		s.rejected.Store(true)
 		wantNotReady(t, c, "token has expired")
-		s.refused.Store(false)
+		s.rejected.Store(false)
 		wantTicket(t, c, s, want)
 	}
 	rewrite(t, path, "")
@@ -84,10 +84,10 @@ func TestPasswordFileIsReadAgain(t *testing.T) {
 	relogin()
 
 	i.password.Store("hush1")
-	s.refused.Store(true)
+	s.rejected.Store(true)
 	wantNotReady(t, c, "not sent again until")
 	i.generation.Store(9)
-	s.refused.Store(false)
+	s.rejected.Store(false)
 	rewrite(t, path, "hush1\n")
 	wantTicket(t, c, s, "token9")
 	if n := i.wrongPasswords.Load(); n != 1 || len(c.LoginRejected()) > 0 {

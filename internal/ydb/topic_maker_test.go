@@ -21,7 +21,7 @@ type picky struct {
 	err   error
 }
 
-func refusal(code Ydb.StatusIds_StatusCode) error { return ydb.Check(code, nil) }
+func rejection(code Ydb.StatusIds_StatusCode) error { return ydb.Check(code, nil) }
 
 func (p *picky) Create(_ context.Context, req *Ydb_Topic.CreateTopicRequest) (bool, error) {
 	c := req.GetConsumers()[0]
@@ -31,7 +31,7 @@ func (p *picky) Create(_ context.Context, req *Ydb_Topic.CreateTopicRequest) (bo
 		return false, p.err
 	}
 	if !p.allow(req) {
-		return false, refusal(Ydb.StatusIds_BAD_REQUEST)
+		return false, rejection(Ydb.StatusIds_BAD_REQUEST)
 	}
 	return true, nil
 }
@@ -69,9 +69,9 @@ func TestCreate(t *testing.T) {
 			var log strings.Builder
 			logger := slog.New(slog.NewTextHandler(&log, nil))
 			server, maker := &picky{allow: c.allow}, new(ydb.TopicMaker)
-			made, err := maker.Create(t.Context(), server, wanted(), logger)
-			if made == c.fails || c.fails != ydb.SettingsRefused(err) || len(server.tried) != c.tries || server.tried[c.tries-1] != c.last {
-				t.Errorf("%v, %v after %q", made, err, server.tried)
+			created, err := maker.Create(t.Context(), server, wanted(), logger)
+			if created == c.fails || c.fails != ydb.SettingsRefused(err) || len(server.tried) != c.tries || server.tried[c.tries-1] != c.last {
+				t.Errorf("%v, %v after %q", created, err, server.tried)
 			}
 			if lines := strings.Count(log.String(), "\n"); (lines == 1) != (c.tries > 1 && !c.fails) {
 				t.Errorf("log: %s", log.String())
@@ -82,8 +82,8 @@ func TestCreate(t *testing.T) {
 			// The next create starts with the accepted settings and logs nothing more.
 			before := log.String()
 			server.tried = nil
-			if made, err := maker.Create(t.Context(), server, wanted(), logger); !made || err != nil || len(server.tried) != 1 || server.tried[0] != c.last || log.String() != before {
-				t.Errorf("again: %v, %v after %q; log: %s", made, err, server.tried, log.String())
+			if created, err := maker.Create(t.Context(), server, wanted(), logger); !created || err != nil || len(server.tried) != 1 || server.tried[0] != c.last || log.String() != before {
+				t.Errorf("again: %v, %v after %q; log: %s", created, err, server.tried, log.String())
 			}
 		})
 	}
@@ -91,7 +91,7 @@ func TestCreate(t *testing.T) {
 
 // An error other than a rejection of the settings is returned, because a fallback would hide it.
 func TestCreateFails(t *testing.T) {
-	server := &picky{err: refusal(Ydb.StatusIds_UNAUTHORIZED)}
+	server := &picky{err: rejection(Ydb.StatusIds_UNAUTHORIZED)}
 	if _, err := new(ydb.TopicMaker).Create(t.Context(), server, wanted(), slog.New(slog.DiscardHandler)); !errors.Is(err, server.err) || len(server.tried) != 1 {
 		t.Errorf("%v after %q", err, server.tried)
 	}

@@ -66,7 +66,7 @@ func disk(t *testing.T, files map[string][]byte) vfs.FS {
 }
 
 // whole opens the store on the files. It must either reject them and name a file, or contain every message.
-func whole(t *testing.T, what, log string, files map[string][]byte, acked int64) (refused bool) {
+func whole(t *testing.T, what, log string, files map[string][]byte, acked int64) (rejected bool) {
 	t.Helper()
 	fsys := disk(t, files)
 	s, err := Open(memOptions(fsys))
@@ -102,7 +102,7 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 }
 
 // If a log is corrupted anywhere, truncated or removed after a kill, the store is rejected or has lost nothing.
-func TestDamagedLogAfterAKill(t *testing.T) {
+func TestCorruptLogAfterAKill(t *testing.T) {
 	testsize.Slow(t)
 	for _, rounds := range []int{1, 40, 400} {
 		files, acked := killed(t, rounds)
@@ -121,8 +121,8 @@ func TestDamagedLogAfterAKill(t *testing.T) {
 			end--
 		}
 		rnd := rand.New(rand.NewPCG(uint64(rounds), 1)) //nolint:gosec // not for security
-		step := max(1, end/damagePlaces)
-		refused := 0
+		step := max(1, end/corruptPlaces)
+		rejected := 0
 		for at := 0; at < end; at += step {
 			p := min(end-1, at+rnd.IntN(step))
 			bit := slices.Clone(data)
@@ -139,11 +139,11 @@ func TestDamagedLogAfterAKill(t *testing.T) {
 				}
 				with[log] = changed
 				if whole(t, what, log, with, acked) {
-					refused++
+					rejected++
 				}
 			}
 		}
-		if refused == 0 {
+		if rejected == 0 {
 			t.Errorf("%d rounds: nothing was refused", rounds)
 		}
 		delete(files, log)
@@ -154,7 +154,7 @@ func TestDamagedLogAfterAKill(t *testing.T) {
 }
 
 // The store opens even if the ACKED file is corrupt, missing or stale.
-func TestDamagedAckedFile(t *testing.T) {
+func TestCorruptAckedFile(t *testing.T) {
 	files, acked := killed(t, 40)
 	for what, content := range map[string][]byte{
 		"empty": {}, "garbage": []byte("garbage"), "old": ackedRecord(3), "torn": ackedRecord(40)[:10],

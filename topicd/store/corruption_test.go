@@ -97,7 +97,7 @@ func TestTornLogEndIsAccepted(t *testing.T) {
 }
 
 // Corruption in a large message is found without pebble's search for the flipped bit.
-func TestDamageInALargeBlock(t *testing.T) {
+func TestCorruptionInALargeBlock(t *testing.T) {
 	inline := Options{Dir: t.TempDir()}
 	writeInline(t, inline, 1, 1<<20)
 	separated := Options{Dir: t.TempDir()}

@@ -95,7 +95,7 @@ func assertRejected(t *testing.T, o Options) error {
 
 // A corrupt store is rejected without a change, the error names the file, and the store opens with
 // all its messages once that file is restored.
-func TestRestoringTheDamagedFile(t *testing.T) {
+func TestRestoringTheCorruptFile(t *testing.T) {
 	healthy := filled(t)
 	for _, tc := range []struct {
 		name, file string

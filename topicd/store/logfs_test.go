@@ -83,7 +83,7 @@ func TestNoFileForTheNextLog(t *testing.T) {
 }
 
 // A permanent error in creating a log fails the store with that error, and does not crash the process.
-func TestLogThatCannotBeMade(t *testing.T) {
+func TestLogThatCannotBeCreated(t *testing.T) {
 	fs, broken := noFiles(vfs.NewMem(), syscall.EIO)
 	o := memOptions(fs)
 	o.MemTableBytes = 64 << 10

@@ -2,5 +2,5 @@
 
 package store
 
-// damagePlaces is the number of positions at which a log is corrupted.
-const damagePlaces = 100
+// corruptPlaces is the number of positions at which a log is corrupted.
+const corruptPlaces = 100

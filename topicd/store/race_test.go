@@ -2,6 +2,6 @@
 
 package store
 
-// damagePlaces is the number of positions at which a log is corrupted. It is small because the race detector
+// corruptPlaces is the number of positions at which a log is corrupted. It is small because the race detector
 // makes each ten times slower.
-const damagePlaces = 12
+const corruptPlaces = 12

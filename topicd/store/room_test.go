@@ -31,7 +31,7 @@ func try(t *testing.T, s *Store, need Room) error {
 
 // As the disk fills up, messages are rejected first and then all writes, except those that free space. The store
 // resumes once space is available.
-func TestDiskFullRefusesAndRecovers(t *testing.T) {
+func TestDiskFullRejectsAndRecovers(t *testing.T) {
 	const mark, reserve = 1 << 20, 1 << 18
 	fs := &usageFS{FS: vfs.NewMem()}
 	fs.avail.Store(1 << 30)

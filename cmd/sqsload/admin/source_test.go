@@ -34,7 +34,7 @@ func gateway(t *testing.T, describe http.HandlerFunc) *httptest.Server {
 	return s
 }
 
-func answer(status int, kind, body string) http.HandlerFunc {
+func respond(status int, kind, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", kind)
 		w.WriteHeader(status)
@@ -51,7 +51,7 @@ func TestPartitions(t *testing.T) {
 	path := ""
 	s := gateway(t, func(w http.ResponseWriter, r *http.Request) {
 		path = r.URL.EscapedPath()
-		answer(200, "application/json", described)(w, r)
+		respond(200, "application/json", described)(w, r)
 	})
 	c, err := Connect(t.Context(), Options{URL: s.URL})
 	if err != nil {
@@ -69,26 +69,26 @@ func TestPartitions(t *testing.T) {
 }
 
 // For any response, the error is one line with the address and the cause.
-func TestBadAnswers(t *testing.T) {
+func TestBadResponses(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		describe http.HandlerFunc
 		want     string
 	}{
-		"html":     {answer(200, "text/html; charset=utf-8", "<html>\n<b>hi</b>"), `status 200 with "text/html" instead of JSON`},
-		"proxy":    {answer(502, "text/html", "bad\ngateway"), `status 502 with "text/html"`},
-		"no type":  {answer(200, "", described), `with "" instead of JSON`},
-		"garbage":  {answer(200, "application/json", "\x00\x01{{"), "is not valid admin API JSON"},
-		"cut":      {answer(200, "application/json", described[:90]), "is not valid admin API JSON"},
-		"foreign":  {answer(200, "application/json", `{"partitions":[{"id":1,"end_offset":1}]}`), "API version is 0, want 1"},
-		"later":    {answer(200, "application/json", `{"version":2}`), "API version is 2"},
-		"no end":   {answer(200, "application/json", `{"version":1,"partitions":[{"id":3}]}`), "partition 3 of q has no end_offset"},
-		"nothing":  {answer(200, "application/json", `{"version":1,"troubles":["a","b"],"partitions":[]}`), "no partitions reported for q: a; b"},
-		"missing":  {answer(404, "application/json", `{"version":1,"error":"queue \"q\" does not exist"}`), `status 404: queue "q" does not exist`},
-		"token":    {answer(401, "text/plain", "the admin token is missing"), "the token is missing or invalid; set --admin-token-file"},
-		"redirect": {answer(302, "application/json", `{}`), "status 302"},
-		"large":    {answer(200, "application/json", strings.Repeat(" ", maxResponse+1)), "larger than 16 MiB"},
-		"long":     {answer(500, "application/json", `{"error":"`+strings.Repeat("x\\n", 1000)+`"}`), "x ..."},
+		"html":     {respond(200, "text/html; charset=utf-8", "<html>\n<b>hi</b>"), `status 200 with "text/html" instead of JSON`},
+		"proxy":    {respond(502, "text/html", "bad\ngateway"), `status 502 with "text/html"`},
+		"no type":  {respond(200, "", described), `with "" instead of JSON`},
+		"garbage":  {respond(200, "application/json", "\x00\x01{{"), "is not valid admin API JSON"},
+		"cut":      {respond(200, "application/json", described[:90]), "is not valid admin API JSON"},
+		"foreign":  {respond(200, "application/json", `{"partitions":[{"id":1,"end_offset":1}]}`), "API version is 0, want 1"},
+		"later":    {respond(200, "application/json", `{"version":2}`), "API version is 2"},
+		"no end":   {respond(200, "application/json", `{"version":1,"partitions":[{"id":3}]}`), "partition 3 of q has no end_offset"},
+		"nothing":  {respond(200, "application/json", `{"version":1,"troubles":["a","b"],"partitions":[]}`), "no partitions reported for q: a; b"},
+		"missing":  {respond(404, "application/json", `{"version":1,"error":"queue \"q\" does not exist"}`), `status 404: queue "q" does not exist`},
+		"token":    {respond(401, "text/plain", "the admin token is missing"), "the token is missing or invalid; set --admin-token-file"},
+		"redirect": {respond(302, "application/json", `{}`), "status 302"},
+		"large":    {respond(200, "application/json", strings.Repeat(" ", maxResponse+1)), "larger than 16 MiB"},
+		"long":     {respond(500, "application/json", `{"error":"`+strings.Repeat("x\\n", 1000)+`"}`), "x ..."},
 		"hung up": {func(http.ResponseWriter, *http.Request) {
 			panic(http.ErrAbortHandler)
 		}, "EOF"},
@@ -132,7 +132,7 @@ func TestStalledServer(t *testing.T) {
 
 func TestConnect(t *testing.T) {
 	t.Parallel()
-	html := httptest.NewServer(answer(200, "text/html", "hello"))
+	html := httptest.NewServer(respond(200, "text/html", "hello"))
 	defer html.Close()
 	down := httptest.NewServer(nil)
 	down.Close()
@@ -155,10 +155,10 @@ func TestToken(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer secret" {
-			answer(401, "text/plain", "no")(w, r)
+			respond(401, "text/plain", "no")(w, r)
 			return
 		}
-		answer(200, "application/json", described)(w, r)
+		respond(200, "application/json", described)(w, r)
 	}))
 	defer s.Close()
 	if _, err := Connect(t.Context(), Options{URL: s.URL}); err == nil || !strings.Contains(err.Error(), "--admin-token-file") {

@@ -75,7 +75,7 @@ func (l *Ledger) Sent(id ID) { l.producers[id.Producer].note(id.Seq, sent) }
 func (l *Ledger) Unsure(id ID) { l.producers[id.Producer].note(id.Seq, unconfirmed) }
 
 // Refused records a send that the server rejected.
-func (l *Ledger) Refused(id ID) { l.producers[id.Producer].note(id.Seq, refused) }
+func (l *Ledger) Refused(id ID) { l.producers[id.Producer].note(id.Seq, rejected) }
 
 // Foreign records a received message that the run did not send.
 func (l *Ledger) Foreign() { l.producers[0].count(func(r *Result) { r.Foreign++ }) }
@@ -92,11 +92,11 @@ func (l *Ledger) Knows(id ID) bool {
 
 // Received records the messages of one response, in order. The request was sent at asked, and the
 // response arrived at answered.
-func (l *Ledger) Received(ids []ID, asked, answered time.Time) {
+func (l *Ledger) Received(ids []ID, asked, responded time.Time) {
 	until := asked.Add(l.visibility)
 	for _, id := range ids {
-		l.producers[id.Producer].received(id, l.since(asked), l.since(answered), l.since(until))
-		if id.Group >= 0 && l.groups[id.Group].received(id, ids, answered, until) {
+		l.producers[id.Producer].received(id, l.since(asked), l.since(responded), l.since(until))
+		if id.Group >= 0 && l.groups[id.Group].received(id, ids, responded, until) {
 			l.producers[id.Producer].count(func(r *Result) { r.GroupTwice++ })
 		}
 	}
@@ -124,8 +124,8 @@ func (l *Ledger) Deleting(id ID) {
 }
 
 // Deleted records an acknowledged delete.
-func (l *Ledger) Deleted(id ID, answered time.Time) {
-	l.producers[id.Producer].deleted(id.Seq, l.since(answered))
+func (l *Ledger) Deleted(id ID, responded time.Time) {
+	l.producers[id.Producer].deleted(id.Seq, l.since(responded))
 }
 
 // DeadLettered records a message that was received from the dead-letter queue at the given time.
@@ -205,10 +205,10 @@ type holding struct {
 
 // received records id, one of the ids in a response. It reports whether another receive still held a
 // lease on the group.
-func (g *group) received(id ID, ids []ID, answered, until time.Time) (twice bool) {
+func (g *group) received(id ID, ids []ID, responded, until time.Time) (twice bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.held = slices.DeleteFunc(g.held, func(h holding) bool { return h.id == id || !h.until.After(answered) })
+	g.held = slices.DeleteFunc(g.held, func(h holding) bool { return h.id == id || !h.until.After(responded) })
 	for _, h := range g.held {
 		twice = twice || !slices.Contains(ids, h.id) // from another response
 	}

@@ -22,12 +22,14 @@ func newStory(producers, groups int) story {
 
 func (s story) at(seconds int) time.Time { return s.start.Add(time.Duration(seconds) * time.Second) }
 
-func (s story) receive(asked, answered int, ids ...ID) { s.Received(ids, s.at(asked), s.at(answered)) }
+func (s story) receive(asked, responded int, ids ...ID) {
+	s.Received(ids, s.at(asked), s.at(responded))
+}
 
-func (s story) remove(asked, answered int, id ID) {
+func (s story) remove(asked, responded int, id ID) {
 	_ = asked // reads better where it is called
 	s.Deleting(id)
-	s.Deleted(id, s.at(answered))
+	s.Deleted(id, s.at(responded))
 }
 
 func message0(seq int) ID       { return ID{Producer: 0, Seq: seq, Group: -1} }
@@ -42,8 +44,8 @@ func each(ids []ID, do func(ID)) {
 
 func TestRules(t *testing.T) {
 	for name, tc := range map[string]struct {
-		tell func(story)
-		want Result
+		record func(story)
+		want   Result
 	}{
 		"a whole life": {
 			func(s story) {
@@ -192,7 +194,7 @@ func TestRules(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStory(2, 2)
-			tc.tell(s)
+			tc.record(s)
 			if diff := cmp.Diff(tc.want, s.Result(true)); diff != "" {
 				t.Error(diff)
 			}

@@ -33,8 +33,8 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// BenchmarkLife is what the ledger costs a message of a FIFO queue.
-func BenchmarkLife(b *testing.B) {
+// BenchmarkCycle is what the ledger costs a message of a FIFO queue.
+func BenchmarkCycle(b *testing.B) {
 	start := time.Unix(1000, 0)
 	l := New(start, visibility, 1, 1000)
 	seq := 0

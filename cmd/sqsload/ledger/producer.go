@@ -10,7 +10,7 @@ type state uint8
 const (
 	sent        state = 1 << iota // the send was acknowledged
 	unconfirmed                   // the send is unconfirmed
-	refused                       // the send was rejected
+	rejected                      // the send was rejected
 	received                      // at least once
 	deleting                      // a delete was sent
 	deleted                       // the delete was acknowledged, or the message was dead-lettered
@@ -76,7 +76,7 @@ func (p *producer) note(seq int, what state) {
 		p.result.Sent++
 	case unconfirmed:
 		p.result.Unsure++
-	case refused:
+	case rejected:
 		p.result.Rejected++
 	case received, deleting, deleted, again, clean:
 	}
@@ -88,12 +88,12 @@ func (p *producer) note(seq int, what state) {
 	if m.state&received == 0 && what == sent {
 		p.missing++
 	}
-	if m.state&received != 0 && what == refused {
+	if m.state&received != 0 && what == rejected {
 		p.result.Unsent++
 	}
 }
 
-func (p *producer) received(id ID, asked, answered, until time.Duration) {
+func (p *producer) received(id ID, asked, responded, until time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m := p.at(id.Seq)
@@ -118,7 +118,7 @@ func (p *producer) received(id ID, asked, answered, until time.Duration) {
 			p.result.Again++ // The receive overlapped with the delete.
 		}
 		return
-	case m.state&deleting == 0 && answered < m.until:
+	case m.state&deleting == 0 && responded < m.until:
 		p.result.Duplicates++
 	default:
 		p.result.Again++
@@ -135,7 +135,7 @@ func (p *producer) first(id ID, m *message) {
 	if m.state&sent != 0 {
 		p.missing--
 	}
-	if m.state&refused != 0 {
+	if m.state&rejected != 0 {
 		p.result.Unsent++
 	}
 	if id.Group < 0 {
@@ -164,7 +164,7 @@ func (p *producer) finish(m *message, how state) {
 	m.state |= how
 }
 
-func (p *producer) deleted(seq int, answered time.Duration) {
+func (p *producer) deleted(seq int, responded time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m := p.at(seq)
@@ -172,10 +172,10 @@ func (p *producer) deleted(seq int, answered time.Duration) {
 		return
 	}
 	p.result.Deleted++
-	if m.state&again == 0 && answered <= m.until {
+	if m.state&again == 0 && responded <= m.until {
 		m.state |= clean
 	}
-	p.remove(seq, m, answered)
+	p.remove(seq, m, responded)
 }
 
 // deadLettered ends a message as a delete does. A message may reach the dead-letter queue without a
@@ -201,12 +201,12 @@ func (p *producer) deadLettered(seq int, at time.Duration) {
 }
 
 // remove records that a message has left the queue, and frees its chunk if it was the last.
-func (p *producer) remove(seq int, m *message, answered time.Duration) {
+func (p *producer) remove(seq int, m *message, responded time.Duration) {
 	p.finish(m, deleted)
-	m.until = answered
+	m.until = responded
 	c := &p.chunks[seq/chunkSize]
 	if c.deleted++; c.deleted == chunkSize && !p.keep {
-		c.messages, c.gone = nil, max(answered, 1)
+		c.messages, c.gone = nil, max(responded, 1)
 	}
 }
 

@@ -46,7 +46,7 @@ func (p *producer) trace(number int) Trace {
 			for _, f := range []struct {
 				what state
 				into *[]byte
-			}{{sent, &t.Sent}, {refused, &t.Refused}, {received, &t.Received}, {clean, &t.Clean}} {
+			}{{sent, &t.Sent}, {rejected, &t.Refused}, {received, &t.Received}, {clean, &t.Clean}} {
 				if m.state&f.what != 0 {
 					set(f.into, seq)
 				}
@@ -89,7 +89,7 @@ func Join(results []Result, traces [][]Trace) (Result, error) {
 		sum.Lost += count(p.sent, p.received, false)
 		sum.Duplicates += p.twice
 		// A process has already counted the rejected messages that it received itself.
-		sum.Unsent += count(p.refused, p.received, true) - p.unsent
+		sum.Unsent += count(p.rejected, p.received, true) - p.unsent
 		sum.Received -= p.shared
 		sum.Again += p.shared - p.twice
 	}
@@ -98,7 +98,7 @@ func Join(results []Result, traces [][]Trace) (Result, error) {
 
 // joined is what all processes saw of a producer.
 type joined struct {
-	sent, refused, received, clean []byte
+	sent, rejected, received, clean []byte
 
 	shared int64 // received by more than one process
 	twice  int64 // of these, deleted by both
@@ -106,7 +106,7 @@ type joined struct {
 }
 
 func (j *joined) add(t Trace) error {
-	if count(j.sent, t.Sent, true) > 0 || count(j.refused, t.Refused, true) > 0 {
+	if count(j.sent, t.Sent, true) > 0 || count(j.rejected, t.Refused, true) > 0 {
 		return fmt.Errorf("%w: two instances sent the same messages", errShare)
 	}
 	j.shared += count(j.received, t.Received, true)
@@ -115,7 +115,7 @@ func (j *joined) add(t Trace) error {
 	for _, f := range []struct {
 		into *[]byte
 		from []byte
-	}{{&j.sent, t.Sent}, {&j.refused, t.Refused}, {&j.received, t.Received}, {&j.clean, t.Clean}} {
+	}{{&j.sent, t.Sent}, {&j.rejected, t.Refused}, {&j.received, t.Received}, {&j.clean, t.Clean}} {
 		if more := len(f.from) - len(*f.into); more > 0 {
 			*f.into = append(*f.into, make([]byte, more)...)
 		}

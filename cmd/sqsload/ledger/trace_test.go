@@ -79,10 +79,10 @@ func TestJoin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var results []Result
 			var traces [][]Trace
-			for _, tell := range []func(story){tc.first, tc.second} {
+			for _, record := range []func(story){tc.first, tc.second} {
 				s := newStory(2, 0)
 				s.Keep()
-				tell(s)
+				record(s)
 				results, traces = append(results, s.Result(false)), append(traces, s.Traces())
 			}
 			got, err := Join(results, traces)
@@ -96,7 +96,7 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-func TestJoinOfStrangers(t *testing.T) {
+func TestJoinOfUnrelatedLedgers(t *testing.T) {
 	s := newStory(1, 0)
 	s.Keep()
 	s.send(message0(0))

@@ -10,7 +10,7 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-func told() *board {
+func reported() *board {
 	b := newBoard("life on http://127.0.0.1:1", 2*time.Minute)
 	for i := range 3 {
 		b.take(series.Snapshot{
@@ -30,7 +30,7 @@ func told() *board {
 }
 
 func TestBoard(t *testing.T) {
-	b := told()
+	b := reported()
 	b.take(series.Snapshot{Point: series.Point{From: 3, To: 3.01}, Splits: b.last.Splits}) // A short final interval does not affect the rate.
 	got := ansi.Strip(b.draw(0, 0))
 	for _, want := range []string{
@@ -46,7 +46,7 @@ func TestBoard(t *testing.T) {
 
 // The board must fit the terminal, or old lines would remain after a redraw.
 func TestBoardFitsTheTerminal(t *testing.T) {
-	b := told()
+	b := reported()
 	for i := range int64(100) {
 		b.last.Point.Partitions = append(b.last.Point.Partitions, series.Share{ID: 10 + i, Active: true, Written: 1})
 	}

@@ -14,7 +14,7 @@ const (
 	callWrite // through the Topic API
 	callRead  // through the Topic API; timed like callDelivery
 	callDelivery
-	callLife
+	callCycle
 	callHotSend // sends of the hot group
 	callColdSend
 	callHotDelivery

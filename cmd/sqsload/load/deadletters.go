@@ -66,7 +66,7 @@ func (w *worker) takeDeadLetters() {
 		w.failed(callDeadLetter, err, now)
 		return
 	}
-	w.answered(callDeadLetter, now)
+	w.responded(callDeadLetter, now)
 	if len(w.incoming) == 0 {
 		return
 	}

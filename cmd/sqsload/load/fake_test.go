@@ -26,8 +26,8 @@ type fake struct {
 	lie func(f *fake, out []*stored) []*stored
 	// drop selects sends that are acknowledged but not stored.
 	drop func(n int) bool
-	// refuse selects sends that are stored but get an error response.
-	refuse func(n int) bool
+	// reject selects sends that are stored but get an error response.
+	reject func(n int) bool
 	// throttleStatus, if set, makes that error RequestThrottled with this HTTP status.
 	throttleStatus int
 
@@ -135,7 +135,7 @@ func (f *fake) serve(w http.ResponseWriter, r *http.Request) {
 		f.mu.Unlock()
 		out = map[string]string{"QueueUrl": "http://fake/0/q"}
 	case "SendMessage":
-		if n := f.send(in.entry); f.refuse != nil && f.refuse(n) {
+		if n := f.send(in.entry); f.reject != nil && f.reject(n) {
 			code, status := "InvalidParameterValue", http.StatusBadRequest
 			if f.throttleStatus != 0 {
 				code, status = throttled, f.throttleStatus

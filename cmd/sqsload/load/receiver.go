@@ -24,14 +24,14 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 	w.got, w.idlePause = 0, 0
 	var err error
 	w.incoming, err = w.conn.Receive(w.queue(), n, wait, w.incoming[:0])
-	answered := time.Now()
+	responded := time.Now()
 	if err != nil {
-		w.failed(callReceive, err, answered)
+		w.failed(callReceive, err, responded)
 		return 0
 	}
-	w.answered(callReceive, answered)
-	w.run.answered.Store(answered.UnixNano())
-	w.meter.done(callReceive, due, answered, len(w.incoming))
+	w.responded(callReceive, responded)
+	w.run.responded.Store(responded.UnixNano())
+	w.meter.done(callReceive, due, responded, len(w.incoming))
 	if len(w.incoming) == 0 {
 		w.emptyReceives++
 		w.owed = 0 // Other workers received them.
@@ -39,7 +39,7 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 	}
 	w.got, w.emptyReceives = len(w.incoming), 0
 	w.owed -= w.got
-	w.record(asked, answered)
+	w.record(asked, responded)
 	if !w.process() {
 		return 0
 	}
@@ -51,7 +51,7 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 }
 
 // record identifies the received messages and records them in the ledger.
-func (w *worker) record(asked, answered time.Time) {
+func (w *worker) record(asked, responded time.Time) {
 	o := &w.run.options
 	w.names, w.ids, w.due[0], w.due[1] = w.names[:0], w.ids[:0], w.due[0][:0], w.due[1][:0]
 	for _, m := range w.incoming {
@@ -67,12 +67,12 @@ func (w *worker) record(asked, answered time.Time) {
 		}
 		w.names = append(w.names, id)
 	}
-	w.run.ledger.Received(w.ids, asked, answered)
+	w.run.ledger.Received(w.ids, asked, responded)
 	if o.Scenario == HotKey {
-		w.meter.delivered(callColdDelivery, w.due[0], answered)
-		w.meter.delivered(callHotDelivery, w.due[1], answered)
+		w.meter.delivered(callColdDelivery, w.due[0], responded)
+		w.meter.delivered(callHotDelivery, w.due[1], responded)
 	}
-	w.meter.delivered(callDelivery, append(w.due[0], w.due[1]...), answered)
+	w.meter.delivered(callDelivery, append(w.due[0], w.due[1]...), responded)
 }
 
 // read identifies a message. It reports foreign and corrupt messages to the ledger.
@@ -119,17 +119,17 @@ func (w *worker) process() bool {
 
 func (w *worker) renew() bool {
 	asked := time.Now()
-	refused, err := w.conn.ChangeVisibilityBatch(w.queue(), w.incoming, w.run.options.Visibility)
+	rejected, err := w.conn.ChangeVisibilityBatch(w.queue(), w.incoming, w.run.options.Visibility)
 	now := time.Now()
 	if err != nil {
 		w.failed(callRenew, err, now)
 		return false
 	}
-	w.meter.done(callRenew, asked, now, len(w.incoming)-len(refused))
-	for _, r := range refused {
+	w.meter.done(callRenew, asked, now, len(w.incoming)-len(rejected))
+	for _, r := range rejected {
 		w.meter.failed(callRenew, r.Code, now)
 	}
-	if len(refused) > 0 {
+	if len(rejected) > 0 {
 		return false // The other messages will be redelivered too.
 	}
 	w.run.ledger.Renewed(w.ids, asked)
@@ -163,24 +163,24 @@ func (w *worker) delete(single bool) (deleted int) {
 		w.run.ledger.Deleting(id)
 	}
 	start := time.Now()
-	var refused []sqs.Refusal
+	var rejected []sqs.Refusal
 	var err error
 	if single {
 		err = w.conn.Delete(w.queue(), w.incoming[0].Receipt)
 	} else {
-		refused, err = w.conn.DeleteBatch(w.queue(), w.incoming)
+		rejected, err = w.conn.DeleteBatch(w.queue(), w.incoming)
 	}
 	end := time.Now()
 	if err != nil {
 		w.failed(callDelete, err, end)
 		return 0
 	}
-	for _, r := range refused {
+	for _, r := range rejected {
 		w.meter.failed(callDelete, r.Code, end)
 		w.names[r.Index] = untracked
 	}
 	w.run.deleted(w.names, end)
-	deleted = len(w.incoming) - len(refused)
+	deleted = len(w.incoming) - len(rejected)
 	w.meter.done(callDelete, start, end, deleted)
 	return deleted
 }

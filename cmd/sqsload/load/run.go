@@ -45,9 +45,9 @@ type run struct {
 	deadLetterQueues []sqs.Queue // one with MaxReceives, else none
 	collector        *worker     // drains it; nil without MaxReceives
 
-	settling atomic.Bool                        // everything is deleted from now on
-	enough   atomic.Pointer[context.CancelFunc] // ends the load; nil outside the load
-	answered atomic.Int64                       // time of the last response to a receive, in Unix nanoseconds
+	settling  atomic.Bool                        // everything is deleted from now on
+	enough    atomic.Pointer[context.CancelFunc] // ends the load; nil outside the load
+	responded atomic.Int64                       // time of the last response to a receive, in Unix nanoseconds
 }
 
 // Run runs the load and returns its report, which includes failed requests and
@@ -219,7 +219,7 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	}
 	out := r.describe(queue)
 	stopCollecting := r.collectDeadLetters(ctx)
-	trouble := r.load(ctx, queue, out)
+	problem := r.load(ctx, queue, out)
 	out.Cut = r.finish(ctx)
 	stopCollecting()
 	r.topics.close()
@@ -233,9 +233,9 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	}
 	out.Machine.LoadAfter = process.LoadAverage()
 	if out.Cut != "" {
-		return out, errors.Join(fmt.Errorf("%w: %s", ErrCut, out.Cut), trouble)
+		return out, errors.Join(fmt.Errorf("%w: %s", ErrCut, out.Cut), problem)
 	}
-	return out, trouble
+	return out, problem
 }
 
 // load runs the warm-up and the measurement.

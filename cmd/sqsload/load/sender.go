@@ -43,8 +43,8 @@ func (w *worker) send(due time.Time, n int) (tried int) {
 		w.sent(due, err, nil)
 		return n
 	}
-	refused, err := w.conn.SendBatch(w.queue(), w.outgoing)
-	w.sent(due, err, refused)
+	rejected, err := w.conn.SendBatch(w.queue(), w.outgoing)
+	w.sent(due, err, rejected)
 	return n
 }
 
@@ -86,7 +86,7 @@ func (w *worker) cut(make func([]byte) []byte) []byte {
 }
 
 // sent records the result of sending w.ids.
-func (w *worker) sent(due time.Time, err error, refused []sqs.Refusal) {
+func (w *worker) sent(due time.Time, err error, rejected []sqs.Refusal) {
 	now := time.Now()
 	if err != nil {
 		w.failed(callSend, err, now)
@@ -96,8 +96,8 @@ func (w *worker) sent(due time.Time, err error, refused []sqs.Refusal) {
 		}
 		return
 	}
-	w.answered(callSend, now)
-	for _, r := range refused {
+	w.responded(callSend, now)
+	for _, r := range rejected {
 		w.meter.failed(callSend, r.Code, now)
 		w.run.unsent(w.ids[r.Index], r.SenderFault || r.Code == throttled)
 		w.ids[r.Index] = untracked
@@ -107,7 +107,7 @@ func (w *worker) sent(due time.Time, err error, refused []sqs.Refusal) {
 			w.run.sent(id)
 		}
 	}
-	ok := len(w.ids) - len(refused)
+	ok := len(w.ids) - len(rejected)
 	w.owed += ok
 	w.meter.done(callSend, due, now, ok)
 	if o := &w.run.options; o.Scenario == HotKey && ok > 0 {

@@ -76,7 +76,7 @@ func (r *run) settle(ctx context.Context) (cut string) {
 	}
 	r.settling.Store(true)
 	r.series.Phase("settle", begin)
-	r.answered.Store(begin.UnixNano())
+	r.responded.Store(begin.UnixNano())
 	watch := r.interruptSilence()
 	end := begin.Add(max(settleLimit, o.Duration, 2*(o.Visibility+settleExtra)))
 	r.phase(ctx, window{}, pacer{}, end, func(w *worker) func(time.Time) bool {
@@ -97,7 +97,7 @@ func (r *run) settle(ctx context.Context) (cut string) {
 	})
 	watch()
 	switch {
-	case r.ledger.Owed() > 0 && r.unanswered() >= silence:
+	case r.ledger.Owed() > 0 && r.sinceLastResponse() >= silence:
 		return silent
 	case !queue.over(time.Now()):
 		return behind
@@ -132,8 +132,8 @@ func (r *run) settleReaders(ctx context.Context, end time.Time) (cut string) {
 	return ""
 }
 
-// unanswered returns the time since the last response to a receive.
-func (r *run) unanswered() time.Duration { return time.Since(time.Unix(0, r.answered.Load())) }
+// sinceLastResponse returns the time since the last response to a receive.
+func (r *run) sinceLastResponse() time.Duration { return time.Since(time.Unix(0, r.responded.Load())) }
 
 // interruptSilence interrupts the workers' calls if no receive gets a response for too long.
 func (r *run) interruptSilence() (stop func()) {
@@ -143,7 +143,7 @@ func (r *run) interruptSilence() (stop func()) {
 		defer close(done)
 		tick := time.NewTicker(time.Second)
 		defer tick.Stop()
-		for r.unanswered() < silence {
+		for r.sinceLastResponse() < silence {
 			select {
 			case <-tick.C:
 			case <-ctx.Done():

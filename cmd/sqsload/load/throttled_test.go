@@ -12,7 +12,7 @@ func TestThrottledSendIsStored(t *testing.T) {
 	for _, status := range []int{http.StatusForbidden, http.StatusServiceUnavailable} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				server := &fake{refuse: func(n int) bool { return n == 20 }, throttleStatus: status}
+				server := &fake{reject: func(n int) bool { return n == 20 }, throttleStatus: status}
 				endpoint, stop := server.start(t)
 				defer stop()
 				r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: Life, Connections: 1, Messages: 20, Duration: time.Minute})

@@ -72,7 +72,7 @@ func TestLies(t *testing.T) {
 			func(l ledger.Result) int64 { return l.Corrupt },
 		},
 		"refuses and keeps": {
-			func() *fake { return &fake{refuse: func(n int) bool { return n == 50 }} },
+			func() *fake { return &fake{reject: func(n int) bool { return n == 50 }} },
 			Options{Scenario: Life},
 			func(l ledger.Result) int64 { return l.Unsent },
 		},

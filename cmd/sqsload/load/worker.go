@@ -88,8 +88,8 @@ func (w *worker) failed(c call, err error, at time.Time) {
 	w.backoff = min(max(2*w.backoff, firstBackoff), lastBackoff)
 }
 
-// answered resets the backoff and counts the wrong MD5 digests in the response.
-func (w *worker) answered(c call, at time.Time) {
+// responded resets the backoff and counts the wrong MD5 digests in the response.
+func (w *worker) responded(c call, at time.Time) {
 	w.backoff = 0
 	for range w.conn.WrongDigests() {
 		w.meter.failed(c, sqs.WrongMD5, at)
@@ -137,7 +137,7 @@ func (w *worker) cycle(due time.Time) (more bool) {
 		start = time.Now()
 	}
 	if deleted := w.take(start, n); deleted > 0 {
-		w.meter.done(callLife, due, time.Now(), deleted)
+		w.meter.done(callCycle, due, time.Now(), deleted)
 	}
 	return true
 }

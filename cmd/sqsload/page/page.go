@@ -102,12 +102,12 @@ func charts(runs []*report.Run) (out []*chart) {
 		}
 	}
 	for i, kind := range append(kinds(), "delivery") {
-		if i < 3 || slices.ContainsFunc(all, func(t *timeline) bool { return t.made(kind) }) {
+		if i < 3 || slices.ContainsFunc(all, func(t *timeline) bool { return t.called(kind) }) {
 			add(fmt.Sprint("latency-", i), "Latency of "+kind, "ms", func(t *timeline) []line { return t.latencies(kind) }).Log = true
 		}
 	}
 	for i, call := range []string{"send", "delivery"} {
-		if slices.ContainsFunc(all, func(t *timeline) bool { return t.made("others: " + call) }) {
+		if slices.ContainsFunc(all, func(t *timeline) bool { return t.called("others: " + call) }) {
 			add(fmt.Sprint("classes-", i), "Hot group and others: "+call, "ms", classes(call)).Log = true
 		}
 	}

@@ -72,13 +72,13 @@ func kinds() []string {
 	return []string{"send", "receive", "delete", "renew", "topic write", "topic read"}
 }
 
-func (t *timeline) made(kind string) bool {
+func (t *timeline) called(kind string) bool {
 	return slices.ContainsFunc(t.points, func(p series.Point) bool { return p.Calls[kind].Calls > 0 })
 }
 
 func (t *timeline) rates() (lines []line) {
 	for i, kind := range kinds() {
-		if t.made(kind) {
+		if t.called(kind) {
 			lines = append(lines, t.line(kind, i, func(p series.Point) num {
 				return num(float64(p.Calls[kind].Messages) / (p.To - p.From))
 			}))
@@ -110,7 +110,7 @@ func classes(call string) func(*timeline) []line {
 	return func(t *timeline) (lines []line) {
 		for i, class := range []string{"hot group", "others"} {
 			kind := class + ": " + call
-			if !t.made(kind) {
+			if !t.called(kind) {
 				continue
 			}
 			lines = append(lines,

@@ -30,7 +30,7 @@ func TestUnknownProcess(t *testing.T) {
 	}
 }
 
-func TestStartTellsWhyItFailed(t *testing.T) {
+func TestStartReportsWhyItFailed(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := Start(t.Context(), "/nonexistent/binary", dir); err == nil {
 		t.Error("started a binary that is not there")

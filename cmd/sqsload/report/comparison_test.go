@@ -11,7 +11,7 @@ import (
 func TestComparison(t *testing.T) {
 	c := NewComparison([2]string{"old", "new"})
 	for _, r := range [][2]float64{{100, 200}, {1000, 2000}, {50, 110}} {
-		c.Add([2]*Run{lives(r[0], ledger.Result{}), lives(r[1], ledger.Result{})})
+		c.Add([2]*Run{cycles(r[0], ledger.Result{}), cycles(r[1], ledger.Result{})})
 	}
 	if len(c.Ratios) != 2 || c.Ratios[1].Name != "server CPU per call" { // of latencies and the client's time the runs know nothing
 		t.Fatalf("%+v", c.Ratios)
@@ -30,7 +30,7 @@ func TestComparison(t *testing.T) {
 		t.Error(out.String())
 	}
 	one := NewComparison([2]string{"a", "b"})
-	one.Add([2]*Run{lives(1, ledger.Result{}), lives(2, ledger.Result{})})
+	one.Add([2]*Run{cycles(1, ledger.Result{}), cycles(2, ledger.Result{})})
 	if one.Ratios[0].Spread != 0 {
 		t.Errorf("one round has a spread: %+v", one.Ratios)
 	}

@@ -50,7 +50,7 @@ func TestMergeOfLoadsOnTheirOwn(t *testing.T) {
 	}
 }
 
-func TestMergeRefuses(t *testing.T) {
+func TestMergeRejects(t *testing.T) {
 	shared := func(i, n int) *Run {
 		r := alone("q", time.Millisecond, 0)
 		r.Instance, r.Instances, r.Seed = i, n, 5

@@ -12,7 +12,7 @@ import (
 func TestRead(t *testing.T) {
 	dir := t.TempDir()
 	good := filepath.Join(dir, "good.json")
-	r := lives(100, ledger.Result{Sent: 7})
+	r := cycles(100, ledger.Result{Sent: 7})
 	r.Kind, r.Version = Kind, Version
 	if err := Write(good, r); err != nil {
 		t.Fatal(err)

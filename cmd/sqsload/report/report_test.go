@@ -10,7 +10,7 @@ import (
 	"sqsgate/cmd/sqsload/ledger"
 )
 
-func lives(perSecond float64, l ledger.Result) *Run {
+func cycles(perSecond float64, l ledger.Result) *Run {
 	return &Run{
 		Scenario: "life", Checked: true, Ledger: l, Server: &Usage{CPUMicrosPerCall: 35},
 		Measurement: Measurement{
@@ -21,9 +21,9 @@ func lives(perSecond float64, l ledger.Result) *Run {
 }
 
 func TestRunText(t *testing.T) {
-	fine := lives(100, ledger.Result{Sent: 7, Received: 7, Deleted: 7})
-	broken := lives(100, ledger.Result{Sent: 7, Lost: 2})
-	cut := lives(100, ledger.Result{Sent: 7, Missing: 3})
+	fine := cycles(100, ledger.Result{Sent: 7, Received: 7, Deleted: 7})
+	broken := cycles(100, ledger.Result{Sent: 7, Lost: 2})
+	cut := cycles(100, ledger.Result{Sent: 7, Missing: 3})
 	cut.Cut, cut.Notes = "interrupted", []string{"queue q is left behind"}
 	unchecked := &Run{Ledger: ledger.Result{Sent: 7, Lost: 7}}
 	for want, r := range map[string]*Run{
@@ -54,7 +54,7 @@ func TestRunText(t *testing.T) {
 func TestBench(t *testing.T) {
 	b := &Bench{
 		Figures: []Figure{{
-			Aim: Aim{Name: "lives", Scenario: "life", Want: 4000}, Runs: []*Run{lives(3000, ledger.Result{}), lives(5000, ledger.Result{}), lives(4000, ledger.Result{})},
+			Aim: Aim{Name: "lives", Scenario: "life", Want: 4000}, Runs: []*Run{cycles(3000, ledger.Result{}), cycles(5000, ledger.Result{}), cycles(4000, ledger.Result{})},
 			Limits: &Limits{Echo: Limit{PerSecond: 20000, ServerMicros: 20}, Sync: Limit{PerSecond: 777}, Group: Limit{PerSecond: 10000}},
 		}},
 		Waiting: 1000, ResidentBytes: 5 << 20, PeakBytes: 6 << 20, MemoryAim: 1 << 30,
@@ -82,7 +82,7 @@ func TestBench(t *testing.T) {
 }
 
 func TestBenchWithLatency(t *testing.T) {
-	r := lives(400, ledger.Result{})
+	r := cycles(400, ledger.Result{})
 	r.Scenario, r.Connections, r.Seconds, r.Machine.Cores = "life", 64, 2, 2
 	r.Client, r.Server = Usage{CPUSeconds: 0.25}, &Usage{CPUSeconds: 0.75}
 	b := &Bench{
@@ -104,7 +104,7 @@ func TestBenchWithLatency(t *testing.T) {
 	}
 }
 
-func TestFigureOfSends(t *testing.T) {
+func TestResultOfSends(t *testing.T) {
 	r := &Run{Measurement: Measurement{Calls: map[string]Call{"send": {MessagesPerSecond: 9}}}}
 	if r.Figure() != 9 || (&Run{}).Figure() != 0 {
 		t.Errorf("%v, %v", r.Figure(), (&Run{}).Figure())
@@ -113,7 +113,7 @@ func TestFigureOfSends(t *testing.T) {
 
 func TestWrite(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "r.json")
-	if err := Write(file, lives(100, ledger.Result{Sent: 7})); err != nil {
+	if err := Write(file, cycles(100, ledger.Result{Sent: 7})); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(file)

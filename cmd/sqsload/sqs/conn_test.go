@@ -142,7 +142,7 @@ func TestReceive(t *testing.T) {
 	}
 }
 
-func TestBatchAnswers(t *testing.T) {
+func TestBatchResponses(t *testing.T) {
 	for response, want := range map[string]string{
 		`{"Successful":[{"Id":"0"}],"Failed":[{"Id":"1","Code":"RequestThrottled","SenderFault":true}]}`: "[{1 RequestThrottled true}]",
 		`{"Successful":[{"Id":"0"},{"Id":"1"}]}`:                                                         "[]",
@@ -181,7 +181,7 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-func TestConnectionIsMadeAgain(t *testing.T) {
+func TestConnectionIsReopened(t *testing.T) {
 	x := &exchange{response: `{}`, header: map[string]string{"Connection": "close"}}
 	c := serve(t, x)
 	for range 3 {
@@ -216,7 +216,7 @@ func TestInterrupt(t *testing.T) {
 	}
 }
 
-func TestRemoteIsRefused(t *testing.T) {
+func TestRemoteIsRejected(t *testing.T) {
 	for _, raw := range []string{"http://192.0.2.1:80", "https://192.0.2.1", "http://[2001:db8::1]:80"} {
 		endpoint, err := ParseEndpoint(raw, false)
 		if err != nil {

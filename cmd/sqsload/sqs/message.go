@@ -205,7 +205,7 @@ func batch(response []byte, n int, successful func(*scanner)) (rejected []Refusa
 				successful(&in)
 			})
 		case string(key) == "Failed":
-			in.array(func() { rejected = append(rejected, refusal(&in)) })
+			in.array(func() { rejected = append(rejected, rejection(&in)) })
 		default:
 			in.skip()
 		}
@@ -221,7 +221,7 @@ func batch(response []byte, n int, successful func(*scanner)) (rejected []Refusa
 	return rejected, nil
 }
 
-func refusal(in *scanner) Refusal {
+func rejection(in *scanner) Refusal {
 	r := Refusal{Index: -1}
 	in.object(func(key []byte) {
 		switch string(key) {

@@ -55,11 +55,11 @@ func TestAnnouncedLists(t *testing.T) {
 }
 
 // A response with the wrong number of results is rejected.
-func TestAnswersThatDoNotFit(t *testing.T) {
+func TestResponsesThatDoNotFit(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		op     operation
-		answer forward.Outcome
+		op       operation
+		response forward.Outcome
 	}{
 		"an error too many":     {operation{kind: opDelete, handles: []string{"a"}}, forward.Outcome{Errs: []*forward.Error{nil, nil}}},
 		"an error too few":      {operation{kind: opDelete, handles: []string{"a", "b"}}, forward.Outcome{Errs: []*forward.Error{nil}}},
@@ -69,7 +69,7 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 		"a message of a delete": {operation{kind: opDelete, handles: []string{"a"}}, forward.Outcome{Errs: []*forward.Error{nil}, Received: make([]forward.Received, 1)}},
 		"a message without id":  {operation{kind: opSend, messages: make([]codec.Message, 1)}, forward.Outcome{Sent: make([]forward.Sent, 1)}},
 	} {
-		data, err := test.answer.MarshalMsg(nil)
+		data, err := test.response.MarshalMsg(nil)
 		if err != nil {
 			t.Fatal(err)
 		}

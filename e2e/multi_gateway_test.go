@@ -165,12 +165,12 @@ func TestGatewayIsLost(t *testing.T) {
 				name += ".fifo"
 				attributes["FifoQueue"], attributes["ContentBasedDeduplication"] = "true", "true"
 			}
-			made, err := f.at("a").CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
+			created, err := f.at("a").CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
 			if err != nil {
 				t.Fatal(err)
 			}
 			send := func(c *sqs.Client, body string) error {
-				in := &sqs.SendMessageInput{QueueUrl: made.QueueUrl, MessageBody: &body}
+				in := &sqs.SendMessageInput{QueueUrl: created.QueueUrl, MessageBody: &body}
 				if fifo {
 					in.MessageGroupId = &body
 				}
@@ -182,7 +182,7 @@ func TestGatewayIsLost(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			got, err := f.at("c").ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: made.QueueUrl, MaxNumberOfMessages: 1, WaitTimeSeconds: 5})
+			got, err := f.at("c").ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: created.QueueUrl, MaxNumberOfMessages: 1, WaitTimeSeconds: 5})
 			if err != nil || len(got.Messages) != 1 {
 				t.Fatalf("%v, %v", got, err)
 			}
@@ -198,15 +198,15 @@ func TestGatewayIsLost(t *testing.T) {
 				for what, call := range map[string]func() error{
 					"send": func() error { return send(c, fmt.Sprint("behind-", i)) },
 					"receive": func() error {
-						_, err := c.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: made.QueueUrl, VisibilityTimeout: 1})
+						_, err := c.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: created.QueueUrl, VisibilityTimeout: 1})
 						return err
 					},
 					"delete": func() error {
-						_, err := c.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: made.QueueUrl, ReceiptHandle: got.Messages[0].ReceiptHandle})
+						_, err := c.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: created.QueueUrl, ReceiptHandle: got.Messages[0].ReceiptHandle})
 						return err
 					},
 					"counts": func() error {
-						_, err := c.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: made.QueueUrl, AttributeNames: []types.QueueAttributeName{"All"}})
+						_, err := c.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: created.QueueUrl, AttributeNames: []types.QueueAttributeName{"All"}})
 						return err
 					},
 				} {
@@ -231,7 +231,7 @@ func TestGatewayIsLost(t *testing.T) {
 			left := map[string]bool{}
 			deadline := time.Now().Add(20 * time.Second)
 			for len(left) < 3 && time.Now().Before(deadline) {
-				got, err := f.at(home).ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: made.QueueUrl, MaxNumberOfMessages: 10, WaitTimeSeconds: 2})
+				got, err := f.at(home).ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: created.QueueUrl, MaxNumberOfMessages: 10, WaitTimeSeconds: 2})
 				if err != nil {
 					t.Fatalf("a receive at the gateway that came back: %v", err)
 				}
@@ -263,11 +263,11 @@ func TestRollingRestart(t *testing.T) {
 	const queues = 12
 	var urls []*string
 	for i := range queues {
-		made, err := client.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: aws.String(fmt.Sprint("rolled", i))})
+		created, err := client.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: aws.String(fmt.Sprint("rolled", i))})
 		if err != nil {
 			t.Fatal(err)
 		}
-		urls = append(urls, made.QueueUrl)
+		urls = append(urls, created.QueueUrl)
 	}
 	var sent, received atomic.Int64
 	restarting := make(chan struct{})
