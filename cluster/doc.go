@@ -1,5 +1,5 @@
 // Package cluster makes this process a member of the gateways that serve one database, and tells
-// which gateway owns a queue (docs/adr/0016-a-queue-has-one-home.md).
+// which gateway owns a queue (docs/adr/0016-a-queue-has-one-owner-among-several-gateways.md).
 //
 // Each gateway keeps a session on the coordination node <state-root>/members. The session holds a
 // shared ephemeral semaphore whose data is the gateway's registration, and watches the other

@@ -1,5 +1,5 @@
 // Package peers is the transport between the gateways of a cluster
-// (docs/adr/0016-a-queue-has-one-home.md). It multiplexes opaque requests and responses over one
+// (docs/adr/0016-a-queue-has-one-owner-among-several-gateways.md). It multiplexes opaque requests and responses over one
 // gRPC stream per peer. A gateway runs a Server with a Handler, and sends requests with Conns.Do.
 // It is not a stable API.
 //

@@ -21,7 +21,7 @@ import (
 // dropTime after the gateway began to write the announcement. If it fails, the name stays
 // reserved, and no gateway announces another attempt until takeoverTime after it read the first.
 // This relies on the rate of clocks, not on their agreement. See
-// docs/adr/0017-drops-are-announced.md.
+// docs/adr/0017-announce-drops.md.
 const (
 	dropTime     = 2 * time.Second
 	takeoverTime = 2 * dropTime

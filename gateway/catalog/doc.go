@@ -11,7 +11,7 @@
 // attributes of that record, and is dropped after its delete record. Any gateway can complete
 // either operation if the first one fails halfway. There is one exception: while the database does
 // not accept writes, Delete drops the topic first (marker.go). Every irreversible step names an
-// incarnation and confirms it; docs/adr/0017-drops-are-announced.md lists them. How long a topic
+// incarnation and confirms it; docs/adr/0017-announce-drops.md lists them. How long a topic
 // keeps messages is decided in retention.go, from the needs of all its consumers.
 //
 // A topic created by another application, including a table's changefeed, is adopted as a queue if

@@ -21,7 +21,7 @@ import (
 // Two state roots that serve one consumer keep separate journals, so each delivers what the other
 // has leased or deleted. YDB keeps no custom attributes of topics or consumers that could name an
 // owner. A gateway therefore reads the other catalogs of the database before it records its
-// settings. See docs/adr/0034-settings-are-recorded.md.
+// settings. See docs/adr/0034-record-a-deployments-settings-in-the-catalog.md.
 const (
 	// maxSearched bounds the directories that a search of the database lists.
 	maxSearched = 2000

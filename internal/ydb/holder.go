@@ -51,7 +51,7 @@ type Observation struct {
 }
 
 // Holder holds one unit of a shared ephemeral semaphore through the SDK's coordination client, and
-// watches the other owners. docs/adr/0016-a-queue-has-one-home.md lists the behavior that it relies on.
+// watches the other owners. docs/adr/0016-a-queue-has-one-owner-among-several-gateways.md lists the behavior that it relies on.
 type Holder struct {
 	opts HolderOptions
 	wake chan struct{}

@@ -34,7 +34,7 @@ var ErrBackoff = errors.New("backing off")
 
 // schemaLimiter is the rate limiter for all schema operations of a connection. It does not delay
 // anything until the server reports a limit or a spent quota; then it sends one operation per
-// backoff period until one succeeds. See docs/adr/0036-schema-operations-back-off.md.
+// backoff period until one succeeds. See docs/adr/0036-back-off-schema-operations-after-a-limit-or-a-spent-quota.md.
 type schemaLimiter struct {
 	grpc.ClientConnInterface
 
