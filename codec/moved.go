@@ -5,9 +5,13 @@ import (
 	"strconv"
 )
 
-// Past is the provenance of a message: the attributes that are preserved when it moves to
-// another queue.
-type Past struct {
+// Past is the former name of [Provenance].
+//
+// Deprecated: Use Provenance.
+type Past = Provenance
+
+// Provenance holds the attributes that are preserved when a message moves to another queue.
+type Provenance struct {
 	MessageID    string // ID in the source queue
 	SentMillis   int64  // when it was sent to the source queue, in Unix milliseconds
 	SourceARN    string // ARN of the source queue
@@ -26,7 +30,7 @@ type Past struct {
 // first message ID and timestamps, and its receive counts add up. If the metadata would
 // exceed MaxMetadataBytes, the attributes go into an envelope. If that is not possible, the
 // least important items are omitted; the message itself is never dropped.
-func Moved(r Record, p Past) Record {
+func Moved(r Record, p Provenance) Record {
 	h := Header{}
 	var m Message
 	for i := range r.Metadata {

@@ -24,7 +24,7 @@ func TestMovedStandard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := Moved(r, Past{MessageID: "id-1", SentMillis: 1000, SourceARN: "arn:q", ReceiveCount: 2, FirstReceivedMillis: 1500})
+	first := Moved(r, Provenance{MessageID: "id-1", SentMillis: 1000, SourceARN: "arn:q", ReceiveCount: 2, FirstReceivedMillis: 1500})
 	m := decoded(t, first)
 	if string(m.Body) != "body" || len(m.Attributes) != 1 || m.GroupID != "tenant" || m.TraceHeader != "trace" {
 		t.Errorf("the message changed: %+v", m)
@@ -32,7 +32,7 @@ func TestMovedStandard(t *testing.T) {
 	if m.MessageID != "id-1" || m.SentMillis != 1000 || m.DeadLetterSource != "arn:q" || m.ReceiveCount != 2 || m.FirstReceivedMillis != 1500 || m.DelaySeconds != 0 {
 		t.Errorf("its past is wrong: %+v", m)
 	}
-	m = decoded(t, Moved(first, Past{MessageID: "id-2", SentMillis: 2000, SourceARN: "arn:dlq", ReceiveCount: 3, FirstReceivedMillis: 2500}))
+	m = decoded(t, Moved(first, Provenance{MessageID: "id-2", SentMillis: 2000, SourceARN: "arn:dlq", ReceiveCount: 3, FirstReceivedMillis: 2500}))
 	if m.MessageID != "id-1" || m.SentMillis != 1000 || m.DeadLetterSource != "arn:dlq" || m.ReceiveCount != 5 || m.FirstReceivedMillis != 1500 {
 		t.Errorf("after a second move: %+v", m)
 	}
@@ -44,13 +44,13 @@ func TestMovedFIFO(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := decoded(t, Moved(r, Past{MessageID: "id-1", SentMillis: 1000, SourceARN: "arn", ReceiveCount: 1, FIFO: true}))
+	m := decoded(t, Moved(r, Provenance{MessageID: "id-1", SentMillis: 1000, SourceARN: "arn", ReceiveCount: 1, FIFO: true}))
 	if m.GroupID != "g" || m.DeduplicationID != "id-1" || m.SentMillis != 1000 {
 		t.Errorf("got %+v", m)
 	}
 	// A Topic API writer's messages are ordered by its producer ID, which the mover replaces.
 	plain := Record{Codec: Raw, Data: []byte("x"), ProducerID: "writer"}
-	if m := decoded(t, Moved(plain, Past{MessageID: "id", FIFO: true})); m.GroupID != "writer" {
+	if m := decoded(t, Moved(plain, Provenance{MessageID: "id", FIFO: true})); m.GroupID != "writer" {
 		t.Errorf("group %q", m.GroupID)
 	}
 }
@@ -61,7 +61,7 @@ func TestMovedFits(t *testing.T) {
 	if err != nil || r.Codec != Raw {
 		t.Fatal(r.Codec, err)
 	}
-	past := Past{MessageID: "id", SentMillis: 1, SourceARN: strings.Repeat("a", 100), ReceiveCount: 1}
+	past := Provenance{MessageID: "id", SentMillis: 1, SourceARN: strings.Repeat("a", 100), ReceiveCount: 1}
 	moved := Moved(r, past)
 	if moved.Codec != Envelope || metadataSize(moved.Metadata) > MaxMetadataBytes {
 		t.Errorf("codec %d, %d bytes of metadata", moved.Codec, metadataSize(moved.Metadata))
@@ -85,7 +85,7 @@ func TestRedriven(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dead := Moved(r, Past{MessageID: "id", SentMillis: 5, SourceARN: "arn:q", ReceiveCount: 3, FirstReceivedMillis: 7})
+	dead := Moved(r, Provenance{MessageID: "id", SentMillis: 5, SourceARN: "arn:q", ReceiveCount: 3, FirstReceivedMillis: 7})
 	if got := DeadLetterSource(dead); got != "arn:q" {
 		t.Errorf("source %q", got)
 	}
@@ -108,7 +108,7 @@ func TestAppliedDeduplicationIDIsOnlyShown(t *testing.T) {
 		shown, compared string
 	}{
 		"delivered":   {r, "d", ""},
-		"dead letter": {Moved(r, Past{FIFO: true, MessageID: "m", DeduplicationID: "moved"}), "moved", "moved"},
+		"dead letter": {Moved(r, Provenance{FIFO: true, MessageID: "m", DeduplicationID: "moved"}), "moved", "moved"},
 		"redriven":    {Redriven(r, "new"), "new", "new"},
 	} {
 		m, problems := Encodings{}.Decode(c.record)

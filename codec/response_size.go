@@ -9,11 +9,16 @@ const (
 	attributeOverhead = 16 << 10
 )
 
-// AnswerBytes returns an upper bound on the size of r in a ReceiveMessage response, in
+// AnswerBytes is the former name of [ResponseBytes].
+//
+// Deprecated: Use ResponseBytes.
+func AnswerBytes(r Record, small int64) int64 { return ResponseBytes(r, small) }
+
+// ResponseBytes returns an upper bound on the size of r in a ReceiveMessage response, in
 // either protocol. It counts the body after base64 encoding or escaping, and every
 // attribute that a client can request. It returns 0 without scanning the record if the
 // size cannot exceed small.
-func AnswerBytes(r Record, small int64) int64 {
+func ResponseBytes(r Record, small int64) int64 {
 	overhead := int64(responseOverhead)
 	for i := range r.Metadata {
 		item := &r.Metadata[i]

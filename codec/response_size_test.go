@@ -38,7 +38,7 @@ func TestResponseSizeBound(t *testing.T) {
 		"not so surely":         {raw("x"), overhead + 5, overhead + 1},
 		"attributes in an item": {codec.Record{Codec: codec.Raw, Metadata: []codec.Item{{Key: "__message_attributes"}}}, 10, overhead + ofAttributes + 6*20},
 	} {
-		if got := codec.AnswerBytes(test.record, test.small); got != test.want {
+		if got := codec.ResponseBytes(test.record, test.small); got != test.want {
 			t.Errorf("%s: %d bytes, want %d", name, got, test.want)
 		}
 	}

@@ -34,7 +34,7 @@ func (s *stack) deadLetter(body string, age time.Duration) {
 	s.t.Helper()
 	pool, err := partition.New(partition.Options{Topics: s.conn.Topics()})
 	s.must(err)
-	record := codec.Moved(codec.Record{Codec: codec.Raw, Data: []byte(body)}, codec.Past{SentMillis: time.Now().Add(-age).UnixMilli()})
+	record := codec.Moved(codec.Record{Codec: codec.Raw, Data: []byte(body)}, codec.Provenance{SentMillis: time.Now().Add(-age).UnixMilli()})
 	r := pool.Write(s.t.Context(), partition.Topic{Path: topic}, []partition.Message{{Record: record}})[0]
 	s.must(r.Err)
 	s.must(pool.Close(s.t.Context()))

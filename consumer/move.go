@@ -109,7 +109,7 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 	if !ok {
 		return Destination{}, codec.Record{}, fmt.Errorf("%w: the dead-letter queue or the redrive policy was removed", errNoTarget)
 	}
-	return to, codec.Moved(record(m), codec.Past{
+	return to, codec.Moved(record(m), codec.Provenance{
 		MessageID:    codec.SaltedMessageID(r.opts.Database, r.Topic, r.IDSalt, partition, m.Offset),
 		SentMillis:   m.WriteTime,
 		SourceARN:    s.SourceARN,
