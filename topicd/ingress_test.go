@@ -16,8 +16,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/fullstorydev/grpchan/inprocgrpc"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
@@ -280,7 +282,7 @@ func TestIngressPassesBytesOn(t *testing.T) {
 	}
 }
 
-// The session limit applies to network clients, but not to in-process ones.
+// The session limit applies to network clients, but not to in-process ones. Topic sessions leave room for coordination sessions.
 func TestSessionLimit(t *testing.T) {
 	ts := start(t, Options{Sessions: 2})
 	ts.createTopic(t, "t", 1)
@@ -289,6 +291,9 @@ func TestSessionLimit(t *testing.T) {
 	if _, m := ts.openWriter(t, &writeInit{Path: "t", ProducerId: "c"}); m.GetStatus() != Ydb.StatusIds_OVERLOADED {
 		t.Errorf("a third session: %v", m)
 	}
+	nodes := Ydb_Coordination_V1.NewCoordinationServiceClient(ts.conn)
+	wantStatus(t, Ydb.StatusIds_SUCCESS)(nodes.CreateNode(t.Context(), &Ydb_Coordination.CreateNodeRequest{Path: "/local/node"}))
+	connectNode(t.Context(), t, nodes, "session_start{path:'/local/node' timeout_millis:3000}").started()
 	channel := new(inprocgrpc.Channel).WithCloner(sharing{})
 	ts.Register(channel)
 	inside := &testServer{Server: ts.Server, client: Ydb_Topic_V1.NewTopicServiceClient(channel)}

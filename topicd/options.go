@@ -57,7 +57,7 @@ type Options struct {
 	// client. Default 10,000.
 	StreamsPerConnection int
 	// Sessions limits the streams of all network connections together. Further streams are rejected with
-	// OVERLOADED. Default 20,000.
+	// OVERLOADED. It applies separately to topic sessions and to coordination sessions. Default 20,000.
 	Sessions int
 	// RequestBytes limits the memory of partially received network requests and of writes that wait for the
 	// store. One connection may use half of it. Beyond the limit, reading from connections pauses, and they are

@@ -69,7 +69,8 @@ type Server struct {
 	grpc      *grpc.Server
 	ingress   *ingress
 	cookie    atomic.Uint64
-	streams   atomic.Int64    // open network streams
+	streams   atomic.Int64    // open topic sessions over the network
+	members   atomic.Int64    // open coordination sessions over the network
 	sending   atomic.Int64    // bytes of read responses in flight
 	splits    chan *partition // partitions whose load requires a split
 	noWait    context.Context // already cancelled, so Submit with it does not block
@@ -261,7 +262,7 @@ func (s *Server) stream(ctx context.Context, method string, f func(ctx context.C
 	defer s.handlers.leave()
 	err := s.opts.Control.check(ctx, method)
 	if err == nil {
-		err = s.countSession(ctx, f)
+		err = s.countSession(ctx, method, f)
 	}
 	s.finished(ctx, method, err)
 	if err == nil || ctx.Err() != nil {
@@ -273,12 +274,17 @@ func (s *Server) stream(ctx context.Context, method string, f func(ctx context.C
 }
 
 // countSession runs a stream unless the session limit is reached. In-process streams are not limited.
-func (s *Server) countSession(ctx context.Context, f func(ctx context.Context) error) error {
+// Coordination sessions are counted separately, so that topic sessions cannot cost a gateway its membership.
+func (s *Server) countSession(ctx context.Context, method string, f func(ctx context.Context) error) error {
 	if !fromNetwork(ctx) {
 		return f(ctx)
 	}
-	defer s.streams.Add(-1)
-	if n := s.streams.Add(1); n > int64(s.opts.Sessions) {
+	count := &s.streams
+	if method == "Session" {
+		count = &s.members
+	}
+	defer count.Add(-1)
+	if n := count.Add(1); n > int64(s.opts.Sessions) {
 		return statusf(Ydb.StatusIds_OVERLOADED, "the server's session limit (%d) is reached", s.opts.Sessions)
 	}
 	return f(ctx)

@@ -222,7 +222,9 @@ func (p *gatewayProcess) connect(ctx context.Context) (err error) {
 		p.conn = ydb.InProcess(p.cfg.Database, p.store.Register)
 		return nil
 	}
-	p.conn, err = dial(ctx, p.cfg, p.log)
+	if p.conn, err = dial(ctx, p.cfg, p.log); err == nil {
+		registerStreamMetrics(p.reg, p.conn)
+	}
 	return err
 }
 

@@ -70,6 +70,23 @@ func (c *Conn) Ready() error {
 	return c.link.state()
 }
 
+// Streams returns the number of open streams to a cluster. It is 0 for an in-process connection.
+func (c *Conn) Streams() int {
+	if c.link == nil {
+		return 0
+	}
+	return int(c.link.streams.streams.Load())
+}
+
+// SessionConnections returns the number of connections that carry topic sessions. Each node has one
+// more for other calls. It is 0 for an in-process connection.
+func (c *Conn) SessionConnections() int {
+	if c.link == nil {
+		return 0
+	}
+	return c.link.streams.connections()
+}
+
 // Close ends all calls and waits for the connection's goroutine, at most until
 // ctx ends. Later calls do nothing and return nil.
 func (c *Conn) Close(ctx context.Context) error {

@@ -69,11 +69,15 @@ func newLink(o Options) (*link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connecting to YDB: %w", err)
 	}
-	driver, source, err := o.driverOptions(t)
+	streams := &streamPool{}
+	driver, source, err := o.driverOptions(t, streams)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", t, err)
 	}
-	l := &link{target: t, opts: o, driver: driver, log: o.Logger.With(slog.String("cluster", t.String())), done: make(chan struct{})}
+	l := &link{
+		target: t, opts: o, driver: driver, log: o.Logger.With(slog.String("cluster", t.String())),
+		streams: streams, starting: make(chan struct{}, maxStarting), done: make(chan struct{}),
+	}
 	lastErr := ErrConnecting
 	if source != nil {
 		l.tokens = newTokenKeeper(*source, &o, l.log)
@@ -93,6 +97,9 @@ type link struct {
 	driver []sdk.Option
 	tokens *tokenKeeper // nil if the token never changes
 	log    *slog.Logger
+
+	streams  *streamPool
+	starting chan struct{} // holds a value for each call that counts against maxStarting
 
 	sdk     atomic.Pointer[sdk.Driver]               // nil until it is open
 	conn    atomic.Pointer[grpc.ClientConnInterface] // likewise
@@ -126,6 +133,7 @@ func (l *link) close(ctx context.Context) error {
 
 func (l *link) run(ctx context.Context) {
 	defer close(l.done)
+	defer l.streams.close()
 	if l.tokens != nil {
 		var refreshing sync.WaitGroup
 		defer refreshing.Wait()
@@ -254,7 +262,7 @@ func (l *link) Invoke(ctx context.Context, method string, args, reply any, opts 
 		return err
 	}
 	if destroys(method) {
-		return withStatus(ctx, invokeInTime(ctx, cc, l.target.database, method, args, reply, opts...))
+		return withStatus(ctx, l.invokeInTime(ctx, cc, method, args, reply, opts...))
 	}
 	return withStatus(ctx, cc.Invoke(ctx, method, args, reply, opts...))
 }

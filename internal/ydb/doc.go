@@ -7,6 +7,8 @@
 //   - [Conn] provides the generated gRPC stubs. It uses the SDK for discovery, balancing,
 //     credentials and TLS. Retries are left to the callers, which know what is safe to retry.
 //     Messages sent through an in-process Conn are not copied: see [InProcess].
+//   - Topic sessions have their own connections, as many per node as the server's limit of streams
+//     requires, so they never make another call wait (streams.go).
 //   - Tokens are refreshed in the background and passed to open topic sessions. Callers never
 //     wait for a token service or see its errors. A rejected password is not sent again for over an
 //     hour by any connection of the process ([ErrLoginRejected]).

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +27,10 @@ func destroys(method string) bool {
 	return method == Ydb_Topic_V1.TopicService_DropTopic_FullMethodName || method == Ydb_Topic_V1.TopicService_AlterTopic_FullMethodName
 }
 
+// maxStarting limits the calls of invokeInTime that hold one stream and need a second. Without a
+// limit, they could take all streams of the connection and wait for each other.
+const maxStarting = 32
+
 // invokeInTime is Invoke for a call that the server must not start late, no matter where and for
 // how long this process is paused.
 //
@@ -34,9 +39,16 @@ func destroys(method string) bool {
 // request follows only if the deadline has not passed one round trip later. Both use one connection,
 // so the server's timer is running by then, and the server rejects the request after at most twice
 // the timeout. See ADR 17.
-func invokeInTime(ctx context.Context, cc grpc.ClientConnInterface, database, method string, args, reply any, opts ...grpc.CallOption) error {
+func (l *link) invokeInTime(ctx context.Context, cc grpc.ClientConnInterface, method string, args, reply any, opts ...grpc.CallOption) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	select {
+	case l.starting <- struct{}{}:
+	case <-ctx.Done():
+		return status.FromContextError(ctx.Err()).Err()
+	}
+	started := sync.OnceFunc(func() { <-l.starting })
+	defer started()
 	node := new(atomic.Uint32)
 	stream, err := cc.NewStream(context.WithValue(ctx, streamNodeKey{}, node), &grpc.StreamDesc{}, method, opts...)
 	if err != nil {
@@ -46,9 +58,10 @@ func invokeInTime(ctx context.Context, cc grpc.ClientConnInterface, database, me
 	headers, _ := peer.FromContext(stream.Context())
 	var roundTrip peer.Peer
 	if _, err := Ydb_Discovery_V1.NewDiscoveryServiceClient(cc).ListEndpoints(balancers.WithNodeID(ctx, node.Load()),
-		&Ydb_Discovery.ListEndpointsRequest{Database: database}, grpc.Peer(&roundTrip)); err != nil {
+		&Ydb_Discovery.ListEndpointsRequest{Database: l.target.database}, grpc.Peer(&roundTrip)); err != nil {
 		return err
 	}
+	started()
 	if !sameConnection(headers, &roundTrip) { // the node failed in between, and the SDK chose another
 		return status.Error(codes.Unavailable, "the connection changed before the request was sent")
 	}

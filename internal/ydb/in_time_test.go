@@ -58,7 +58,7 @@ func TestLateDropIsRejected(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = client.Close() }()
-			l, cc := new(link), grpc.ClientConnInterface(client)
+			l, cc := &link{starting: make(chan struct{}, 1)}, grpc.ClientConnInterface(client)
 			l.conn.Store(&cc)
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 	ydbconfig "github.com/ydb-platform/ydb-go-sdk/v3/config"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 )
 
 // Balancer selects the nodes that receive calls.
@@ -177,8 +180,9 @@ func parseTarget(dsn string) (target, error) {
 const maxMessageBytes = 128 << 20
 
 // driverOptions returns the driver's options and the source of its tokens, if they change. It reads
-// all files, so that their errors come at once and not from a retry in the background.
-func (o *Options) driverOptions(t target) ([]sdk.Option, *tokenSource, error) {
+// all files, so that their errors come at once and not from a retry in the background. It configures
+// streams to connect as the driver does.
+func (o *Options) driverOptions(t target, streams *streamPool) ([]sdk.Option, *tokenSource, error) {
 	tlsConfig, err := o.tlsConfig(t.secure)
 	if err != nil {
 		return nil, nil, err
@@ -204,6 +208,11 @@ func (o *Options) driverOptions(t target) ([]sdk.Option, *tokenSource, error) {
 		sdk.With(transport...),
 		traceStreamNodes(),
 	}
+	streams.dial, streams.transport = ydbconfig.New(transport...).GrpcDialOptions(), insecure.NewCredentials()
+	if t.secure {
+		streams.transport = credentials.NewTLS(tlsConfig)
+	}
+	opts = append(opts, streams.options()...)
 	switch o.Balancer {
 	case BalancerRandom:
 		opts = append(opts, sdk.WithBalancer(balancers.RandomChoice()))
@@ -217,6 +226,6 @@ func (o *Options) driverOptions(t target) ([]sdk.Option, *tokenSource, error) {
 	if o.Token != "" {
 		opts = append(opts, sdk.WithAccessTokenCredentials(o.Token))
 	}
-	source, err := o.tokenSource(t.host, tlsConfig.RootCAs, ydbconfig.New(transport...).GrpcDialOptions())
+	source, err := o.tokenSource(t.host, tlsConfig.RootCAs, slices.Clone(streams.dial))
 	return opts, source, err
 }
