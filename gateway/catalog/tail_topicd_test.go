@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/gateway/catalog"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -78,4 +79,37 @@ func TestRecordsRemovedDuringAnOutage(t *testing.T) {
 			t.Errorf("queues %q, ready: %v", got, behind.Ready())
 		}
 	})
+}
+
+func TestRetentionsFindEveryKindOfConsumer(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	c, _ := s.gateway(func(*catalog.Options) {})
+	for _, test := range []struct {
+		name, seconds string
+		want          time.Duration // 0 if the catalog does not decide it
+	}{
+		{"dir/q", "60", time.Minute},
+		{"dir/q@two", "120", 2 * time.Minute},
+		{snsentry.Topic("t"), "", 0},
+		{snsentry.Subscription("t", "q"), "180", 3 * time.Minute},
+	} {
+		create, r := c.Create, catalog.CreateRequest{Name: test.name}
+		if snsentry.Is(test.name) {
+			create = func(ctx context.Context, r catalog.CreateRequest) (catalog.Queue, bool, error) {
+				return c.SNS().Create(ctx, r, "")
+			}
+		}
+		if test.seconds != "" {
+			r.Attributes = map[string]string{"MessageRetentionPeriod": test.seconds}
+		}
+		q, _, err := create(s.ctx(), r)
+		s.must(err)
+		if got, ok := c.Retentions().Retention(q.Topic, q.Consumer, q.Incarnation); ok != (test.want > 0) || ok && got != test.want {
+			t.Errorf("%s: got %v, %v; want %v", test.name, got, ok, test.want)
+		}
+		if _, ok := c.Retentions().Retention(q.Topic, q.Consumer, q.Incarnation+1); ok {
+			t.Errorf("%s: another incarnation has a period", test.name)
+		}
+	}
 }
