@@ -26,10 +26,9 @@ const (
 	// time. One that takes longer than conversionTurn, because of a backlog, makes room for the next.
 	conversionsAtOnce = 8
 	conversionTurn    = 5 * time.Second
+	// firstConversionWait and lastConversionWait bound the backoff of a conversion that cannot take its next step.
+	firstConversionWait, lastConversionWait = 100 * time.Millisecond, 5 * time.Second
 )
-
-// conversionPauses are the waits between two looks at a conversion that cannot take its next step.
-var conversionPauses = retry.Pauses{First: 100 * time.Millisecond, Last: 5 * time.Second}
 
 // converter turns the subscriptions whose own consumer is open in this gateway into cursors. The catalog
 // holds all progress, so a later owner continues at any stage.
@@ -109,7 +108,7 @@ func (c *converter) convert(ctx context.Context, g *gate) {
 			log.LogAttrs(ctx, slog.LevelWarn, "cannot convert a subscription to a cursor; retrying",
 				slog.String("stage", d.Stage.String()), slog.Any("error", err))
 		}
-		if !conversionPauses.Wait(ctx, waits) {
+		if !(retry.Pauses{First: firstConversionWait, Last: lastConversionWait}).Wait(ctx, waits) {
 			return
 		}
 	}
