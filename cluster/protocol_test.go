@@ -48,20 +48,45 @@ func TestProtocolRisesAfterTheLastOlderGateway(t *testing.T) {
 }
 
 func TestStandaloneProtocol(t *testing.T) {
-	alone := func(o *cluster.Options) { o.Standalone, o.Peer, o.Probe = true, "", nil }
 	onSite(t, func(t *testing.T, s *site) {
-		first := s.start("first", alone, newer)
+		first := s.start("first", standalone, newer)
 		s.wantLatest(true, first) // a new deployment does not wait
-		old := s.start("old", alone)
+		old := s.start("old", standalone)
 		s.wantLatest(false, first) // it has been replaced
 		first.Close()
 
-		second := s.start("second", alone, newer)
+		second := s.start("second", standalone, newer)
 		pause(time.Minute)
 		s.wantLatest(false, second) // the older gateway would take over again if this one stopped
 		must(t, old.Leave(t.Context()))
 		old.Close()
 		pause(10 * time.Second)
 		s.wantLatest(true, second)
+	})
+}
+
+func TestOutageDoesNotRaiseTheProtocol(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		old, a := s.start("old"), s.start("a", newer)
+		a.link.hold(time.Minute)
+		old.link.hold(time.Minute + 3*time.Second)
+		for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); pause(100 * time.Millisecond) {
+			s.wantLatest(false, a)
+		}
+		wantServing(t, a, old)
+	})
+}
+
+func TestRejoinBehindAnOlderGateway(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a := s.start("a", newer)
+		s.wantLatest(true, a)
+		a.link.hold(time.Minute)
+		pause(10 * time.Second)
+		s.wantLatest(false, a)
+		old := s.start("old")
+		pause(2 * time.Minute)
+		wantServing(t, a, old)
+		s.wantLatest(false, a)
 	})
 }
