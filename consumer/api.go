@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/internal/follow"
 	"sqsgate/internal/sns/relay"
 )
 
@@ -60,6 +61,9 @@ type Spec struct {
 	// Relay, if set, makes the queue an SNS subscription: while it is open, every message moves
 	// to where Relay says. It is for the server's own use.
 	Relay relay.Router
+	// Follower, if set, gets every message instead of receivers, and decides what is committed. It
+	// must be the same in every Spec of the queue. It is for the server's own use.
+	Follower follow.Follower
 }
 
 // keptOpen reports whether the queue works without requests. It is then never closed for being idle, and

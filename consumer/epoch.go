@@ -66,6 +66,7 @@ type epoch struct {
 	machine   *lease.Machine
 	source    ydb.Source
 	readahead *readahead
+	feed      *feed // nil without a follower
 	bodies    bodies
 	rereads   chan struct{}
 	average   int64 // average message size, bytes
@@ -147,6 +148,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	// Settings may have changed since the machine was created, and only serving owners are notified.
 	ep.machine.Configure(ep.now(), ep.rules.config())
 	ep.assignment.ownerChanged()
+	ep.feed.start()
 	return ep.loop(ctx)
 }
 
@@ -275,6 +277,10 @@ func (ep *epoch) want() int64 {
 
 // read grants the readahead as much as the machine wants to load.
 func (ep *epoch) read() {
+	if ep.feed != nil {
+		ep.readahead.request(ep.feed.signal())
+		return
+	}
 	want := ep.want()
 	if ep.spec.FIFO && !ep.machine.Ready() {
 		// The machine wants a whole window, but the next message may end its search for a ready

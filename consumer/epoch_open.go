@@ -62,6 +62,7 @@ func (ep *epoch) open(ctx context.Context) error {
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
 	}
 	ep.releaseUndelivered()
+	ep.skipUnfollowed()
 	if err := ep.skipUnread(ctx); err != nil {
 		return err
 	}
@@ -75,7 +76,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	}
 	ep.snapshots.begin(replay, ep.now())
 	ep.watermarks.setSize(o.partition, int64(len(replay.Snapshot)))
-	ep.commits.begin(o.partitionSession.Load(), o.committed.Load(), ep.machine.CommitOffset(), ep.now())
+	ep.commits.begin(o.partitionSession.Load(), o.committed.Load(), ep.finished(), ep.now())
 	if ep.spec.FIFO {
 		if err := ep.loadDeduplication(ctx); err != nil {
 			return err
@@ -198,9 +199,9 @@ func (ep *epoch) known(replay journal.Replay) int64 {
 			if op.Hash != (lease.Hash{}) {
 				last = max(last, op.Offset+1)
 			}
-		case lease.OpPurge:
+		case lease.OpPurge, lease.OpCursor:
 			last = max(last, op.Offset)
-		case lease.OpMoved, lease.OpInherit, lease.OpAncestorDuplicate:
+		case lease.OpMoved, lease.OpInherit, lease.OpAncestorDuplicate, lease.OpCursorEnd:
 		}
 	}
 	return last

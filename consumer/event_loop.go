@@ -176,9 +176,7 @@ func (ep *epoch) serveWaits(now int64) {
 
 // load passes messages from the readahead to the machine.
 func (ep *epoch) load(now int64, e *event) {
-	if e.start > ep.machine.Cursor() {
-		ep.input(now, lease.Input{Kind: lease.Gap, Upto: e.start})
-	}
+	ep.skipGap(now, e.start)
 	if n := int64(len(e.messages)); n > 0 {
 		ep.average = max(1, (7*ep.average+e.cost)/(7+n)) // the past weighs as much as seven messages
 	}
@@ -187,19 +185,18 @@ func (ep *epoch) load(now int64, e *event) {
 	}
 	for i := range e.messages {
 		m := &e.messages[i]
-		cursor := ep.machine.Cursor()
-		if m.Offset < cursor {
+		if m.Offset < ep.machine.Cursor() {
 			continue // finished
 		}
-		if m.Offset > cursor {
-			ep.input(now, lease.Input{Kind: lease.Gap, Upto: m.Offset})
-		}
+		ep.skipGap(now, m.Offset)
 		if m.WriteTime < ep.client.readFrom.Load() {
-			ep.input(now, lease.Input{Kind: lease.Gap, Upto: m.Offset + 1})
+			ep.skipGap(now, m.Offset+1)
 			continue
 		}
+		cursor := ep.machine.Cursor()
 		msg := ep.headers.message(ep.rules, m)
 		ep.input(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
+		ep.feed.passed(cursor, m)
 		if ep.machine.Counted() {
 			ep.window.add(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
 		} else if msg.Deduplication != (lease.Hash{}) {
@@ -208,8 +205,18 @@ func (ep *epoch) load(now int64, e *event) {
 	}
 	if n := int64(len(e.messages)); n > 0 {
 		ep.headers.release()
-		ep.bodies.put(now, e.messages, ep.machine.Outlook)
+		if ep.feed == nil {
+			ep.bodies.put(now, e.messages, ep.machine.Outlook)
+		}
 		ep.readahead.advance(ep.machine.Cursor(), e.cost/n)
+	}
+}
+
+// skipGap skips the offsets below upto, for which the log has no messages.
+func (ep *epoch) skipGap(now, upto int64) {
+	if cursor := ep.machine.Cursor(); upto > cursor {
+		ep.input(now, lease.Input{Kind: lease.Gap, Upto: upto})
+		ep.feed.passed(cursor, nil)
 	}
 }
 
@@ -230,7 +237,7 @@ func (ep *epoch) flush(now int64) error {
 		return nil
 	}
 	ep.ops = ep.machine.TakeOps(ep.ops[:0])
-	ep.commits.sealed = ep.machine.CommitOffset()
+	ep.commits.sealed = ep.finished()
 	ep.pending.sent, ep.pending.skewSent, ep.pending.finished = time.Now(), ep.skew.begin(), ep.commits.sealed
 	if err := ep.journal.Append(now, ep.ops, snapshot); err != nil {
 		return err
@@ -256,6 +263,7 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 		ep.awaitJournal(now)
 	}
 	ep.commits.acked(now, b.finished)
+	ep.machine.ReleaseDuplicates(b.finished)
 	if sent := b.skewSent; !sent.IsZero() {
 		ep.spawn(func(ctx context.Context) { ep.skew.measure(ctx, ep.client, ep.owner.partition, sent) })
 	}
@@ -272,6 +280,9 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 func (ep *epoch) publishBatch(b *batch) {
 	if b.inherited {
 		ep.noteInherited()
+	}
+	for _, durable := range b.saved {
+		close(durable)
 	}
 	for _, c := range b.calls {
 		if in := &c.inputs[0]; in.Kind == lease.Purge {

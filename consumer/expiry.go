@@ -43,7 +43,7 @@ func (c *Consumer) Configure(spec Spec) {
 // offset is committed and the server can free the space. The append also proves that this
 // owner, whose retention period decided the expiry, has not been fenced.
 func (ep *epoch) recordExpiry(now int64) {
-	e, finished := &ep.expiry, ep.machine.CommitOffset()
+	e, finished := &ep.expiry, ep.finished()
 	e.unrecorded = finished > ep.commits.sealed && !ep.pipeline.busy() && ep.machine.OpsDue() == 0
 	if !e.unrecorded || now < e.nextRecord && !ep.owner.released() {
 		return

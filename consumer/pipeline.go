@@ -25,6 +25,7 @@ type batch struct {
 	moved           uint64            // moves up to this sequence number are finished
 	asked           []asked           // children that asked which groups they must hold
 	inheritRequests []*inheritRequest // children that asked what they inherit
+	saved           []chan struct{}   // of the follower's checkpoints, to close
 	inherited       bool              // the partition has inherited
 	// owned means that a response reports a message's state without changing it. That state is
 	// valid only if this process still owns the partition, which an append proves.

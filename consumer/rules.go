@@ -45,6 +45,7 @@ func (r *rules) config() lease.Config {
 	settings := r.settings.Load()
 	return lease.Config{
 		FIFO:                r.FIFO,
+		PassThrough:         r.Follower != nil,
 		Delay:               settings.Delay.Milliseconds(),
 		Retention:           settings.Retention.Milliseconds(),
 		ExpiredBefore:       max(0, settings.ExpiredBefore.UnixMilli()),

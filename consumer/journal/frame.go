@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"sqsgate/consumer/lease"
 )
@@ -16,7 +17,10 @@ var ErrDamaged = errors.New("journal is corrupt")
 const (
 	magic0  = 0x5A
 	magic1  = 0x4A
-	version = 3
+	version = 4
+	// withoutCursors is the last version without checkpoints. It is still written for records that
+	// have none, so that older gateways can take over.
+	withoutCursors = 3
 	// withoutDelays is the last version that does not record delayed messages.
 	withoutDelays = 2
 	// withoutIDs is the last version that does not record deduplication IDs.
@@ -65,7 +69,11 @@ type record struct {
 
 func (r *record) encode() []byte {
 	b := make([]byte, 0, 64+24*len(r.ops)+len(r.chunkBytes)+len(r.owner))
-	b = append(b, magic0, magic1, version, byte(r.typ))
+	v := byte(withoutCursors)
+	if slices.ContainsFunc(r.ops, func(op lease.Op) bool { return op.Kind == lease.OpCursor || op.Kind == lease.OpCursorEnd }) {
+		v = version
+	}
+	b = append(b, magic0, magic1, v, byte(r.typ))
 	b = binary.BigEndian.AppendUint64(b, r.key.Incarnation)
 	b = binary.AppendUvarint(b, uint64(r.key.Partition))
 	b = binary.AppendUvarint(b, uint64(r.epoch))
@@ -162,6 +170,8 @@ func appendOps(b []byte, ops []lease.Op, wall int64) []byte {
 		case lease.OpDuplicate:
 			b = binary.AppendUvarint(b, uint64(op.Count))
 			b = binary.AppendVarint(b, op.Time-wall)
+		case lease.OpCursor, lease.OpCursorEnd:
+			b = binary.AppendUvarint(b, op.Target)
 		case lease.OpInherit:
 			b = binary.AppendUvarint(b, op.Target)
 			b = binary.AppendVarint(b, op.Time-wall)
@@ -272,6 +282,8 @@ func (d *decoder) ops(wall int64) []lease.Op {
 		case lease.OpDuplicate:
 			op.Count = int64(d.uvarint())
 			op.Time = wall + d.varint()
+		case lease.OpCursor, lease.OpCursorEnd:
+			op.Target = d.uvarint()
 		case lease.OpInherit:
 			op.Target = d.uvarint()
 			op.Time = wall + d.varint()

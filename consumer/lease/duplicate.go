@@ -46,11 +46,11 @@ func (d *duplicates) drop(n int) {
 	}
 }
 
-// expire drops what is a window older than the latest write time.
-func (d *duplicates) expire(writeTime, window int64) {
+// expire drops the runs below an offset that are a window older than the latest write time.
+func (d *duplicates) expire(writeTime, window, below int64) {
 	d.written = max(d.written, writeTime)
 	n := d.head
-	for n < len(d.runs) && d.runs[n].at+window <= d.written {
+	for n < len(d.runs) && d.runs[n].at+window <= d.written && d.runs[n].to <= below {
 		n++
 	}
 	d.drop(n - d.head)

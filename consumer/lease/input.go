@@ -139,6 +139,8 @@ type Config struct {
 	MaxInFlight int
 	// Window is how many undeleted messages may be loaded; default 120,000.
 	Window int
+	// PassThrough finishes each message as it is loaded; see SetCheckpoint.
+	PassThrough bool
 	// DeduplicationWindow in ms; default 300,000.
 	DeduplicationWindow int64
 }

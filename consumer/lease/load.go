@@ -30,7 +30,7 @@ func (m *Machine) load(msg Message) {
 		sent = msg.WriteTime
 	}
 	sent = min(max(sent, 0), maxTime)
-	if m.expiredOnLoad(&msg, sent) && (n == 0 || m.nodes.nodes[n].status != moving) {
+	if (m.cfg.PassThrough || m.expiredOnLoad(&msg, sent)) && (n == 0 || m.nodes.nodes[n].status != moving) {
 		if n != 0 {
 			m.unbind(n)
 			m.nodes.release(n)
@@ -151,7 +151,11 @@ func writeTime(ms int64) int64 { return min(max(ms, 0), maxTime) }
 // writeTime.
 func (m *Machine) expireIDs(writeTime int64) {
 	if m.cfg.FIFO {
-		m.dups.expire(writeTime, m.cfg.DeduplicationWindow)
+		below := int64(maxOffset)
+		if m.cfg.PassThrough {
+			below = m.released
+		}
+		m.dups.expire(writeTime, m.cfg.DeduplicationWindow, below)
 		m.ancestors.expire(writeTime)
 	}
 }

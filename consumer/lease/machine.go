@@ -71,6 +71,9 @@ type Machine struct {
 
 	unchecked uint64
 
+	checkpoint checkpoint
+	released   int64 // see ReleaseDuplicates
+
 	// reserve is set by Reserve.
 	reserve int
 	// ahead is what the journal says of messages that are not loaded.

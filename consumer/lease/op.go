@@ -47,6 +47,10 @@ const (
 	// OpBacklogID: a send stored the message Offset at Time with the deduplication ID Hash,
 	// of which IDBytes are kept. The message is not loaded, and the op does not advance Judged.
 	OpBacklogID OpKind = 16
+	// OpCursor: the checkpoint's cursor Target is at Offset. Target 0 is the head.
+	OpCursor OpKind = 17
+	// OpCursorEnd: the checkpoint no longer lists the cursor Target.
+	OpCursorEnd OpKind = 18
 )
 
 // Op is one durable state change. Replaying the ops in order from a snapshot always yields the

@@ -3,6 +3,7 @@ package lease
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 const (
@@ -167,6 +168,8 @@ func (m *Machine) Apply(op Op) error {
 		}
 	case OpBacklogID:
 		m.addBacklog(BacklogID{Hash: op.Hash, Offset: op.Offset, Time: op.Time})
+	case OpCursor, OpCursorEnd:
+		m.checkpoint.apply(op)
 	case OpDelay:
 		if op.Count <= 0 || op.Count > maxLeaseRun {
 			return fmt.Errorf("applying delay at offset %d: count %d out of range", op.Offset, op.Count)
@@ -184,7 +187,7 @@ func (m *Machine) Apply(op Op) error {
 // namesMessages reports whether Offset and Count refer to messages that were loaded when the op
 // was emitted.
 func (op *Op) namesMessages() bool {
-	return op.Kind != OpPurge && op.Kind != OpMoved && op.Kind != OpInherit && op.Kind != OpAncestorDuplicate && op.Kind != OpBacklogID
+	return !slices.Contains([]OpKind{OpPurge, OpMoved, OpInherit, OpAncestorDuplicate, OpBacklogID, OpCursor, OpCursorEnd}, op.Kind)
 }
 
 func (m *Machine) applyAncestor(op Op) error {

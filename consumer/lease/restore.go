@@ -69,6 +69,9 @@ func (m *Machine) restore(snapshot []byte) error {
 	if snapshot[0] > withoutBacklog {
 		m.restoreBacklog(&d)
 	}
+	if snapshot[0] > withoutCheckpoint {
+		m.checkpoint.restore(&d)
+	}
 	d.check(len(d.rest) == 0)
 	if d.bad {
 		return fmt.Errorf("%w: contents", ErrSnapshot)

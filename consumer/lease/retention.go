@@ -143,6 +143,9 @@ func (m *Machine) ExpiredRun() (count, before int64) {
 // JournalFinished emits an op that deletes the messages in [from, CommitOffset). It makes
 // progress durable that came without an op: expiry, and gaps in the log.
 func (m *Machine) JournalFinished(from int64) {
+	if m.cfg.PassThrough {
+		from = 0 // A replay would skip a range that follows unjournaled progress without passing it on.
+	}
 	if upto := m.CommitOffset(); from < upto {
 		m.emit(Op{Kind: OpDelete, Offset: from, Count: upto - from})
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // snapshotVersion is the first byte of a snapshot. FORMAT.md describes the rest.
-const snapshotVersion = 7
+const snapshotVersion = 8
 
 // Older snapshot versions, each named for the first section that it lacks.
 const (
@@ -17,6 +17,8 @@ const (
 	withoutDelays      = 4
 	withoutAncestorIDs = 5
 	withoutBacklog     = 6
+	// withoutCheckpoint is still written if there is no checkpoint, so that older gateways can take over.
+	withoutCheckpoint = 7
 )
 
 // The classes of a state in a snapshot, its lowest two bits.
@@ -47,7 +49,7 @@ type state struct {
 func (m *Machine) Snapshot(dst []byte) []byte {
 	start := len(dst)
 	base := m.CommitOffset()
-	dst = append(dst, snapshotVersion)
+	dst = append(dst, withoutCheckpoint)
 	dst = binary.AppendUvarint(dst, uint64(base))
 	dst = binary.AppendUvarint(dst, uint64(m.purged))
 	dst = binary.AppendUvarint(dst, m.moves.next)
@@ -78,6 +80,10 @@ func (m *Machine) Snapshot(dst []byte) []byte {
 	dst = m.appendDelays(dst, base)
 	dst = m.appendAncestorIDs(dst)
 	dst = m.appendBacklog(dst)
+	if !m.checkpoint.empty() {
+		dst[start] = snapshotVersion
+		dst = m.checkpoint.append(dst)
+	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], crcTable()))
 }
 

@@ -34,6 +34,7 @@ var layers = []layer{
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
 	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
 	{"cmd/internal/migrate", []string{"gateway/api", "internal/human", "gateway/sns"}, "translates the configuration of other servers"},
+	{"internal/follow", []string{"codec"}, "what the shared consumer knows of a reader with its own positions"},
 	{"internal/sns/entry", nil, "a leaf"},
 	{"internal/sns/relay", []string{"codec"}, "what the shared consumer knows of a subscription"},
 	{"gateway/internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},

@@ -1,0 +1,245 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/follow"
+	"sqsgate/internal/ydb"
+)
+
+// A queue with a Spec.Follower has no receivers. Its machines pass each message through, and its
+// epochs hand the messages that are not duplicates to the follower (package follow).
+
+// followCredit bounds the bytes that are read for a follower and that it has not taken yet, apart
+// from the message that exceeds the bound.
+const followCredit = 512 << 10
+
+// feed is the follow.Log of an epoch. The methods of that interface run on the follower's
+// goroutines, and the others on the owner's. They do nothing on a nil feed.
+type feed struct {
+	ep    *epoch
+	low   int64 // of the last checkpoint
+	ready chan struct{}
+
+	mu      sync.Mutex
+	batches []follow.Batch
+	bytes   int64
+	ended   bool
+}
+
+// skipUnfollowed finishes the messages that the follower does not need.
+func (ep *epoch) skipUnfollowed() {
+	if ep.spec.Follower == nil {
+		return
+	}
+	ep.feed = &feed{ep: ep, low: ep.owner.committed.Load(), ready: make(chan struct{}, 1)}
+	ep.machine.ReleaseDuplicates(ep.feed.low)
+	ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.spec.Follower.Start(ep.owner.partition, ep.checkpoint())})
+}
+
+func (ep *epoch) checkpoint() (c follow.Checkpoint) {
+	c.Head, c.Cursors = ep.machine.Checkpoint()
+	return c
+}
+
+// finished returns the offset that may be committed once the machine's state is durable.
+func (ep *epoch) finished() int64 {
+	if ep.feed != nil {
+		return min(ep.machine.CommitOffset(), ep.feed.low)
+	}
+	return ep.machine.CommitOffset()
+}
+
+// start runs the follower until the epoch ends.
+func (f *feed) start() {
+	if f == nil {
+		return
+	}
+	ep, id := f.ep, f.ep.owner.partition
+	p := follow.Partition{
+		Log: f, ID: id, Depth: len(ep.assignment.ancestors(id)), Saved: ep.checkpoint(), Committed: f.low, Next: ep.machine.Cursor(),
+		Unfinished: func() []int64 {
+			unfinished := ep.assignment.unfinishedAncestors(id)
+			if slices.Contains(slices.Collect(maps.Values(unfinished)), nil) {
+				ep.owner.session.refreshTopology() // an ancestor without an owner may be finished
+			}
+			return slices.Collect(maps.Keys(unfinished))
+		},
+	}
+	ep.spawn(func(ctx context.Context) { ep.spec.Follower.Follow(ctx, p) })
+}
+
+// passed notes that the machine's cursor has moved on from an offset, by loading the message m or,
+// if m is nil, by skipping messages that the topic does not have.
+func (f *feed) passed(from int64, m *ydb.Message) {
+	if f == nil || f.ep.machine.Cursor() <= from {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if m != nil {
+		f.bytes += int64(len(m.Data)) + 1
+	}
+	f.batches = extend(f.batches, from, f.ep.machine.Cursor(), m, m != nil && f.ep.machine.Duplicate(m.Offset))
+}
+
+// extend adds the offsets [from, to) to a list of batches. They begin with m, or were removed if m is nil.
+func extend(batches []follow.Batch, from, to int64, m *ydb.Message, duplicate bool) []follow.Batch {
+	if n := len(batches); n == 0 || batches[n-1].Removed != (m == nil) {
+		batches = append(batches, follow.Batch{From: from, Removed: m == nil})
+	}
+	b := &batches[len(batches)-1]
+	if b.To = to; m != nil && !duplicate {
+		b.Messages = append(b.Messages, follow.Message{Offset: m.Offset, Millis: m.WriteTime, Record: record(m)})
+	}
+	return batches
+}
+
+// signal wakes the follower if there is anything new, and returns the read credit that it should have.
+func (f *feed) signal() (credit int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.ended = f.ep.ended; f.ended || len(f.batches) > 0 {
+		select {
+		case f.ready <- struct{}{}:
+		default:
+		}
+	}
+	if f.bytes >= followCredit/2 || f.ep.waiting || f.ep.machine.DuplicatesFull() {
+		return 0
+	}
+	return followCredit
+}
+
+// Next implements follow.Log.
+func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
+	for {
+		f.mu.Lock()
+		batches, paused, ended := f.batches, f.bytes >= followCredit/2, f.ended
+		f.batches, f.bytes = nil, 0
+		f.mu.Unlock()
+		if paused {
+			f.ep.owner.mailbox.poke()
+		}
+		switch {
+		case len(batches) > 0:
+			return batches, nil
+		case ended:
+			return nil, io.EOF
+		}
+		select {
+		case <-f.ready:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// End implements follow.Log.
+func (f *feed) End(ctx context.Context) (int64, error) { return f.ep.source.End(ctx) }
+
+// onOwner runs do on the owner's goroutine, unless the epoch ends first.
+func (f *feed) onOwner(ctx context.Context, do func()) error {
+	ran := false
+	asked := f.ep.owner.inspect(func(serving *epoch) {
+		if ran = serving == f.ep; ran {
+			do()
+		}
+	})
+	if !asked.wait(ctx) || !ran {
+		return ErrUnavailable
+	}
+	return nil
+}
+
+// Save implements follow.Log.
+func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
+	ep, durable := f.ep, make(chan struct{})
+	err := f.onOwner(ctx, func() {
+		f.low = max(f.low, low)
+		ep.machine.SetCheckpoint(c.Head, c.Cursors)
+		ep.machine.JournalFinished(0)
+		ep.pending.saved, ep.pending.owned = append(ep.pending.saved, durable), true
+	})
+	if err != nil {
+		return err
+	}
+	select {
+	case <-durable:
+		return nil
+	case <-ctx.Done():
+		return ErrUnavailable
+	}
+}
+
+// Reread implements follow.Log.
+func (f *feed) Reread(ctx context.Context, from int64) (follow.Stream, error) {
+	reader, err := f.ep.source(ctx, ydb.ReadRequest{Offset: from})
+	if err != nil {
+		return nil, err
+	}
+	return &rereader{Reader: reader, next: from, onOwner: func(do func()) error { return f.onOwner(ctx, do) }, machine: f.ep.machine}, nil
+}
+
+// rereader is a follow.Stream.
+type rereader struct {
+	*ydb.Reader
+	onOwner func(func()) error
+	machine *lease.Machine // only within onOwner
+	next    int64
+	credit  int64
+	ahead   []ydb.Message // read, but not returned yet
+}
+
+// Read implements follow.Stream.
+func (r *rereader) Read(bytes, upto int64) ([]follow.Batch, error) {
+	present, err := r.fill(bytes)
+	if err != nil {
+		return nil, err
+	}
+	if present > r.next {
+		from := r.next
+		r.next = min(present, upto)
+		return extend(nil, from, r.next, nil, false), nil
+	}
+	var batches []follow.Batch
+	err = r.onOwner(func() {
+		for ; len(r.ahead) > 0 && r.ahead[0].Offset == r.next && r.next < upto; r.ahead = r.ahead[1:] {
+			batches = extend(batches, r.next, r.next+1, &r.ahead[0], r.machine.Duplicate(r.next))
+			r.next++
+		}
+	})
+	if err != nil {
+		return nil, err // the owner may still be filling batches
+	}
+	return batches, nil
+}
+
+// fill reads, unless it has messages left, and returns the first offset that the topic may still have.
+func (r *rereader) fill(bytes int64) (present int64, err error) {
+	if start, _ := r.Bounds(); start > r.next || r.Position() > r.next && len(r.ahead) == 0 {
+		return max(start, r.Position()), nil
+	}
+	if len(r.ahead) == 0 {
+		if r.credit < bytes {
+			r.Grant(bytes - r.credit)
+			r.credit = bytes
+		}
+		var cost int64
+		r.ahead, cost, err = r.Reader.Read()
+		if r.credit -= cost; errors.As(err, new(*ydb.PartitionEndedError)) {
+			return math.MaxInt64, nil
+		}
+	}
+	if len(r.ahead) == 0 {
+		return r.Position(), err
+	}
+	return r.ahead[0].Offset, nil
+}

@@ -1,0 +1,73 @@
+package follow
+
+import (
+	"context"
+
+	"sqsgate/codec"
+)
+
+// Follower processes the messages of one topic. It is called for several partitions at once.
+type Follower interface {
+	// Start returns an offset below which the follower needs no message of a partition. It must not block.
+	Start(partition int64, saved Checkpoint) int64
+	// Follow processes a partition until ctx ends, which it does when this process stops serving it.
+	Follow(ctx context.Context, p Partition)
+}
+
+// Checkpoint is the durable position of a follower in one partition.
+type Checkpoint struct {
+	// Head is where all cursors are that Cursors does not list; 0 = nothing was saved.
+	Head int64
+	// Cursors holds the offsets below Head, by an ID that is not 0.
+	Cursors map[uint64]int64
+}
+
+// Partition is one period of serving a partition.
+type Partition struct {
+	Log
+	ID    int64
+	Depth int // number of splits above the partition
+	Saved Checkpoint
+	// Committed is the offset below which messages and their duplicates may be forgotten.
+	Committed int64
+	// Next is where the first batch of Log.Next begins.
+	Next int64
+	// Unfinished returns the ancestors of the partition that are not committed to their ends.
+	Unfinished func() []int64
+}
+
+// Log reads a partition and saves checkpoints. Its errors are temporary.
+type Log interface {
+	// Next waits for the batches that follow those of the previous call. It returns io.EOF after the
+	// last message of a partition that was split. Reading pauses while it is not called.
+	Next(ctx context.Context) ([]Batch, error)
+	// Reread opens a stream at an offset that Next has passed. ctx bounds the life of the stream.
+	Reread(ctx context.Context, from int64) (Stream, error)
+	// End returns the offset after the last message, as the server reports it.
+	End(ctx context.Context) (int64, error)
+	// Save returns once a checkpoint is durable. The partition is then committed up to low.
+	Save(ctx context.Context, c Checkpoint, low int64) error
+}
+
+// Stream reads messages again.
+type Stream interface {
+	// Read returns the next batches, with about the given bytes of data but at least one message. They
+	// end at or below the offset upto, which Log.Next must have passed.
+	Read(bytes, upto int64) ([]Batch, error)
+	Close()
+}
+
+// Batch covers the offsets [From, To). Those that Messages lacks are duplicates, unless Removed is set.
+type Batch struct {
+	From, To int64
+	Messages []Message
+	// Removed means that the topic's retention has removed all messages of the batch.
+	Removed bool
+}
+
+// Message is a message of the topic. Its record shares memory with the whole read response.
+type Message struct {
+	Offset int64
+	Millis int64 // write time
+	Record codec.Record
+}
