@@ -18,6 +18,7 @@ type Limits struct {
 	DelayedMessages    int `name:"delayed-messages" default:"5000000" help:"Maximum number of delayed messages of standard queues in memory, at 24 bytes or more each (at least 200000). Beyond it, visible messages that follow delayed ones may be delivered late."`
 
 	DeduplicationBytes Bytes `name:"deduplication-bytes" placeholder:"SIZE" help:"Memory for the deduplication IDs of all FIFO queues (at least 16MiB). Each 1,000 messages/s need 19MiB, and faster sends are throttled. Default: 2GiB, or half of the available memory above 256MiB if that is lower."`
+	DeliveryBytes      Bytes `name:"delivery-bytes" default:"256MiB" help:"Maximum memory for all deliveries to SNS subscriptions (at least 32MiB). At the limit, deliveries wait and publications are read again. A change needs a restart."`
 
 	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of SQS client connections; further ones are closed. Default: 10000, or half the open file limit if that is lower."`
 	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Maximum number of connections from one address (IPv6: one /64). Default: half of --limits-connections."`
@@ -85,6 +86,9 @@ func (l Limits) validate() error {
 	}
 	if l.DeduplicationBytes != 0 && l.DeduplicationBytes < MinDeduplicationBytes {
 		return invalid("limits-deduplication-bytes", l.DeduplicationBytes.String(), "want at least 16MiB, or 0 for the default")
+	}
+	if l.DeliveryBytes != 0 && l.DeliveryBytes < 32<<20 {
+		return invalid("limits-delivery-bytes", l.DeliveryBytes.String(), "want at least 32MiB")
 	}
 	if l.RequestBytes < 64<<20 {
 		return invalid("limits-request-bytes", l.RequestBytes.String(), "want at least 64MiB")

@@ -86,7 +86,7 @@ func TestDefaults(t *testing.T) {
 			FIFO:           FIFO{MessagesPerSecondPerPartition: 1000, ThrottleWait: 200 * time.Millisecond},
 			Limits: Limits{
 				Queues: 20_000, PartitionsPerQueue: 100, Partitions: 40_000, NameDepth: 8,
-				DelayedMessages: 5_000_000, Requests: 20_000, RequestBytes: 256 << 20, AnswerBytes: 256 << 20, HeaderBytes: 64 << 10,
+				DelayedMessages: 5_000_000, DeliveryBytes: 256 << 20, Requests: 20_000, RequestBytes: 256 << 20, AnswerBytes: 256 << 20, HeaderBytes: 64 << 10,
 			},
 			Metrics: Metrics{MaxQueues: 1000},
 			OTLP:    OTLP{SampleRatio: 1},

@@ -48,10 +48,11 @@
 // Long polls wait in one list per queue, in arrival order. An owner that has messages takes them
 // from that list.
 //
-// # SNS subscriptions
+// # SNS topics
 //
-// A queue with a Spec.Relay has no calls. It moves every message to where the relay says
-// (own_consumer_sink.go), and is never closed for being idle.
+// A queue with a Spec.Follower has no calls. It passes its messages to the follower and journals its
+// checkpoints (follow.go). One with a Spec.Relay is a subscription from peer protocol 3, which moves
+// every message to where the relay says (own_consumer_sink.go).
 //
 // # FIFO queues
 //

@@ -77,6 +77,8 @@ type Options struct {
 	// for both; 0 disables them. In cluster mode, the queue owner enforces PurgeCooldown.
 	PurgeCooldown  time.Duration
 	DeleteCooldown time.Duration
+	// DeliveryBytes bounds the memory of all deliveries to SNS subscriptions; default 256 MiB.
+	DeliveryBytes int64
 	// AutoCreateQueues creates a missing queue when SendMessage, SendMessageBatch,
 	// ReceiveMessage or GetQueueUrl names it, provided that the name is valid.
 	AutoCreateQueues bool
@@ -143,7 +145,7 @@ func (o Options) validate() error {
 			return fmt.Errorf("gateway: public URL %q is not http[s]://host[:port][/path]", o.PublicURL)
 		}
 	}
-	if o.RequestTimeout < 0 || o.PurgeCooldown < 0 || o.DeleteCooldown < 0 || o.MaxInFlight < 0 || o.MaxAnswerBytes < 0 || o.MaxInFlightBytes < maxBody {
+	if o.RequestTimeout < 0 || o.PurgeCooldown < 0 || o.DeleteCooldown < 0 || o.DeliveryBytes < 0 || o.MaxInFlight < 0 || o.MaxAnswerBytes < 0 || o.MaxInFlightBytes < maxBody {
 		return fmt.Errorf("gateway: a timeout or limit is out of range (in-flight bytes are at least %d)", maxBody)
 	}
 	return nil

@@ -90,9 +90,9 @@ func TestConsumerLimitIsOverLimit(t *testing.T) {
 		s.create("other", nil) // the limit starts no backoff
 		s.sns("CreateTopic", newTopic("t")...)
 		s.sns("Subscribe", newSubscription("t", "q")...)
-		s.wantOutcome(s.snsRequest("Subscribe", newSubscription("t", "other")...), "403 SubscriptionLimitExceeded")
-		if got := s.sns("ListSubscriptions").texts["SubscriptionArn"]; len(got) != 1 {
-			t.Errorf("subscriptions after the rollback: %q", got)
+		s.sns("Subscribe", newSubscription("t", "other")...) // subscriptions take no consumers
+		if got := s.sns("ListSubscriptions").texts["SubscriptionArn"]; len(got) != 2 {
+			t.Errorf("subscriptions: %q", got)
 		}
 	})
 }

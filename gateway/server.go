@@ -76,7 +76,8 @@ func New(opts Options) (*Server, error) {
 		Names:     broker.Names{Database: opts.Database, QueueRoot: opts.QueueRoot, DefaultConsumer: opts.DefaultConsumer, Region: opts.Region, Account: opts.Account},
 		PublicURL: opts.PublicURL, Encodings: opts.Encodings,
 		RequestTimeout: opts.RequestTimeout, PurgeCooldown: opts.PurgeCooldown, DeleteCooldown: opts.DeleteCooldown,
-		Tracer: opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
+		DeliveryBytes: opts.DeliveryBytes,
+		Tracer:        opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
 	})
 	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics}
 	s.routes, s.snsRoutes = s.table(), s.snsTable()

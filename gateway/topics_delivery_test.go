@@ -38,7 +38,7 @@ func (s *stack) subscriptionStatus(topic, queue string) topics.Status {
 
 func (s *stack) wantOutcomes(topic, queue string, delivered, filtered, deadLettered, dropped int64) {
 	s.t.Helper()
-	want := map[string]int64{"delivered": delivered, "filtered": filtered, "dead_lettered": deadLettered, "dropped": dropped}
+	want := map[string]int64{"delivered": delivered, "filtered": filtered, "dead_lettered": deadLettered, "dropped": dropped, "expired": 0}
 	if got := s.subscriptionStatus(topic, queue); !maps.Equal(got.Outcomes, want) || *got.Lag != (topics.Lag{}) || got.Trouble != "" {
 		s.t.Errorf("%s: outcomes %v, lag %v, trouble %q; want %v", queue, got.Outcomes, got.Lag, got.Trouble, want)
 	}
@@ -301,9 +301,9 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 	})
 }
 
-// After the publication is acknowledged, a delivery takes one journal append and one write, and the
-// receive takes another append. Nothing else reaches the server.
-func TestDeliveryTakesThreeRoundTrips(t *testing.T) {
+// After the publication is acknowledged, a delivery takes one write, and the receive takes one journal
+// append. No session is opened.
+func TestDeliveryTakesTwoRoundTrips(t *testing.T) {
 	t.Parallel()
 	const roundTrip = 10 * time.Millisecond
 	inBubble(t, parts{server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *stack) {
@@ -322,7 +322,7 @@ func TestDeliveryTakesThreeRoundTrips(t *testing.T) {
 		s.writeBodies(topic, "second")
 		published := time.Now()
 		got := s.messages(s.url4("9"), nil)
-		if took := time.Since(published); len(got) != 1 || took > 3*roundTrip {
+		if took := time.Since(published); len(got) != 1 || took > 2*roundTrip {
 			t.Errorf("received %v after %v", got, took)
 		}
 		if n := calls() - before; n > 0 {

@@ -224,10 +224,11 @@ func TestSNSEntriesFollowExternalChanges(t *testing.T) {
 		s.subscribeRaw(s.fanOut("recreated", settings{"YdbTopic": "events"}), "q")
 		kept := s.fanOut("kept", nil)
 		s.subscribeRaw(kept, "q")
-		lost := s.subscribeRaw(kept, "lost")
+		lost := s.fanOut("lost", nil)
+		s.subscribeRaw(lost, "q")
 		s.dropTopic("/local/events")
 		s.makeTopic("/local/events", 1)
-		s.alter(&Ydb_Topic.AlterTopicRequest{Path: kept.Entry.Topic, DropConsumers: []string{"sqsgate-sns-" + lost.ID}})
+		s.alter(&Ydb_Topic.AlterTopicRequest{Path: lost.Entry.Topic, DropConsumers: []string{lost.Entry.Consumer}})
 		elapse(t, 4*time.Minute)
 		if _, err := s.fanOuts().Topic(t.Context(), "recreated"); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("the SNS topic of a recreated topic: %v", err)

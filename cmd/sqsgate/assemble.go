@@ -99,6 +99,7 @@ func (p *gatewayProcess) serverOptions() gateway.Options {
 		Origins:          p.cfg.CORS.Origins,
 		RequestTimeout:   p.cfg.RequestTimeout,
 		PurgeCooldown:    cooldown(p.cfg),
+		DeliveryBytes:    int64(p.cfg.Limits.DeliveryBytes),
 		DeleteCooldown:   cooldown(p.cfg),
 		AutoCreateQueues: p.cfg.AutoCreateQueues,
 		MaxInFlight:      p.cfg.Limits.Requests,

@@ -13,7 +13,7 @@ import (
 // reloadable reports whether a setting can change without a restart.
 func reloadable(name string) bool {
 	return slices.Contains([]string{"log-level", "auth-keys", "tls-cert", "tls-key"}, name) ||
-		strings.HasPrefix(name, "limits-") && name != "limits-header-bytes" // net/http reads it without synchronization.
+		strings.HasPrefix(name, "limits-") && name != "limits-header-bytes" && name != "limits-delivery-bytes" // They are fixed at startup.
 }
 
 // errStoreFiles protects the store's share of open files, which is fixed at startup.

@@ -45,6 +45,11 @@ func TestRecordRoundTrip(t *testing.T) {
 			lease.Op{Kind: lease.OpID, Offset: 1020, Time: wall - 3000, Hash: lease.Hash{7, 7: 9}},
 			lease.Op{Kind: lease.OpAncestorDuplicate, Offset: 17, Target: 4, Count: 2, Time: wall - 2000},
 		),
+		"checkpoint": opsRecord(7, 13,
+			lease.Op{Kind: lease.OpCursor, Offset: 40, Target: 1<<64 - 1},
+			lease.Op{Kind: lease.OpCursor, Offset: 1000},
+			lease.Op{Kind: lease.OpCursorEnd, Target: 5},
+		),
 		"snapshot chunk": {
 			typ: typeSnapshot, key: testKey, epoch: 1, lsn: 2, wall: wall,
 			snapshot: 1, chunk: 1, chunks: 3, chunkBytes: []byte("state"),
@@ -55,7 +60,9 @@ func TestRecordRoundTrip(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r.version = version
+			if r.version = 3; name == "checkpoint" { // older gateways must be able to read all others
+				r.version = 4
+			}
 			if diff := cmp.Diff(r, got, cmp.AllowUnexported(record{})); diff != "" {
 				t.Errorf("decoded record differs (-want +got):\n%s", diff)
 			}

@@ -43,10 +43,10 @@ groups:
           summary: "Delivery from {{ $labels.sns_topic }} to {{ $labels.queue }} is {{ $value | humanizeDuration }} behind. The topic's page in the console has the cause."
 
       - alert: SqsgatePublicationsUndelivered
-        expr: sum by (namespace, job, sns_topic, queue, outcome) (increase(sqsgate_subscription_messages_total{outcome=~"dropped|dead_lettered"}[15m])) > 0
+        expr: sum by (namespace, job, sns_topic, queue, outcome) (increase(sqsgate_subscription_messages_total{outcome=~"dropped|dead_lettered|expired"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.queue }} is missing or rejects messages from {{ $labels.sns_topic }} ({{ $labels.outcome }}). The log has the cause."
+          summary: "{{ $labels.queue }} is missing, rejects or is too slow for messages from {{ $labels.sns_topic }} ({{ $labels.outcome }}). The log has the cause."
 
       - alert: SqsgateThrottling
         expr: sum by (namespace, job, cause) (rate(sqsgate_partition_throttled_sends_total[5m])) > 0

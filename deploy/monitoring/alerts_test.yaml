@@ -39,7 +39,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning, sns_topic: t, queue: gone, outcome: dropped}
-            exp_annotations: {summary: "gone is missing or rejects messages from t (dropped). The log has the cause."}
+            exp_annotations: {summary: "gone is missing, rejects or is too slow for messages from t (dropped). The log has the cause."}
 
   - name: only dead-letter queues with messages fire
     interval: 1m

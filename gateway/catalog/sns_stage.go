@@ -13,7 +13,7 @@ import (
 
 // Upgraded reports whether subscriptions may have another stage than OwnConsumer; see Options.Upgraded.
 func (s SNS) Upgraded() bool {
-	return snsentry.CursorsEnabled && (s.c.opts.Upgraded == nil || s.c.opts.Upgraded())
+	return s.c.opts.Upgraded == nil || s.c.opts.Upgraded()
 }
 
 var errNotUpgraded = errors.New("gateways of an earlier version can still join the deployment")

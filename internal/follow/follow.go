@@ -10,6 +10,8 @@ import (
 type Follower interface {
 	// Start returns an offset below which the follower needs no message of a partition. It must not block.
 	Start(partition int64, saved Checkpoint) int64
+	// Busy reports whether the follower has work even without requests. It must not block.
+	Busy() bool
 	// Follow processes a partition until ctx ends, which it does when this process stops serving it.
 	Follow(ctx context.Context, p Partition)
 }

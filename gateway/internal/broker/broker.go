@@ -16,8 +16,9 @@ import (
 // Options configures a Broker. Package gateway documents the fields, and supplies their defaults.
 type Options struct {
 	Names
-	PublicURL string
-	Encodings codec.Encodings
+	PublicURL     string
+	Encodings     codec.Encodings
+	DeliveryBytes int64
 
 	RequestTimeout, PurgeCooldown, DeleteCooldown time.Duration
 
@@ -37,7 +38,8 @@ type Broker struct {
 	opts            Options
 	queues          queueCache
 	purged, deleted *cooldown
-	recent          recentWrites
+	recent          recentWrites // by the path of the topic
+	published       recentWrites // by the catalog name of the SNS topic
 	released        prometheus.Counter
 	waits           context.Context // canceled by EndWaits
 	endWaits        context.CancelFunc
@@ -56,7 +58,8 @@ func New(backend *Backend, o Options) *Broker {
 	b.Topics = topics.New(topics.Options{
 		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes,
 		Database: o.Database, Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings,
-		QueueName: b.NameOfARN, Depth: b.depth, Logger: o.Logger, Registerer: o.Registerer,
+		QueueName: b.NameOfARN, Depth: b.depth, Report: b.topicReport, DeliveryBytes: o.DeliveryBytes,
+		Logger: o.Logger, Registerer: o.Registerer,
 	})
 	f := promauto.With(o.Registerer) // a nil Registerer leaves them unregistered
 	f.NewGaugeFunc(prometheus.GaugeOpts{

@@ -8,6 +8,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/tracing"
 )
 
@@ -26,11 +27,12 @@ const (
 	opCatalog // read the catalog up to a position
 	opRelease // close the queue, because another gateway now owns it
 	opPeek
-	opDepth // see forward.Operation.Depth
+	opDepth  // see forward.Operation.Depth
+	opReport // on the subscriptions of an SNS topic; from protocol 4 on
 )
 
 func (k kind) String() string {
-	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek", "depth"}[k]
+	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek", "depth", "report"}[k]
 }
 
 // operation is one request to the shared consumer of a queue. kind determines which fields apply.
@@ -41,8 +43,9 @@ type operation struct {
 	changes      []consumer.VisibilityChange
 	seen         bool // see Release
 	messages     []codec.Message
-	requestBytes int    // see Send
-	target       uint64 // of a move
+	requestBytes int               // see Send
+	target       uint64            // of a move, or the subscription of a report
+	published    []forward.Written // the sender's recent publications, for a report
 	most         int
 	peek         *forward.Peek
 	// relayed means that a third gateway has relayed the operation.
@@ -59,6 +62,7 @@ type outcome struct {
 	depth    consumer.Depth // opCounts sets only its Counts
 	moved    int
 	peeked   *Page
+	report   *topics.Report
 	err      error
 	catalog  int64 // see forward.Outcome
 }
@@ -113,6 +117,8 @@ func (b *Broker) perform(ctx context.Context, q *Queue, op *operation) (o outcom
 		o.moved, o.err = c.Queue(q.spec).MoveOut(ctx, op.target, op.most)
 	case opPeek:
 		o.peeked, o.err = b.peek(ctx, q, op.peek)
+	case opReport:
+		o.report = b.Topics.Report(ctx, q.Name, op.target, offsets(op.published, b.published.of(q.Name)))
 	case opCatalog, opRelease: // see ServePeer
 	}
 	o.trace(&wait, "consumer", op.kind.String())

@@ -135,7 +135,7 @@ func (a *attempt) take(o outcome) error {
 		a.all.err = o.err
 		return nil
 	}
-	a.all.received, a.all.depth, a.all.peeked = o.received, o.depth, o.peeked
+	a.all.received, a.all.depth, a.all.peeked, a.all.report = o.received, o.depth, o.peeked, o.report
 	var last error
 	var again []int
 	for n, i := range a.which {

@@ -68,6 +68,9 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 	if op.kind == opDepth {
 		w.Kind, w.View, w.Depth = uint8(opCatalog), 0, true
 	}
+	if op.kind == opReport {
+		w.Wrote = slices.Concat(op.published, b.published.of(q.Name))
+	}
 	for _, c := range op.changes {
 		w.Handles, w.Timeouts = append(w.Handles, c.Handle), append(w.Timeouts, c.Timeout)
 	}
@@ -86,6 +89,8 @@ func operationOf(w *forward.Operation) *operation {
 		op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
 	case opDelete, opReturn:
 		op.handles = w.Handles
+	case opReport:
+		op.published = w.Wrote
 	case opSend:
 		op.messages = w.Messages
 	case opVisibility:
@@ -99,7 +104,7 @@ func operationOf(w *forward.Operation) *operation {
 // checkOperation rejects operations that a correct gateway never sends.
 func checkOperation(w *forward.Operation) error {
 	switch k := kind(w.Kind); {
-	case k < opReceive || k > opDepth:
+	case k < opReceive || k > opReport:
 		return fmt.Errorf("unknown operation %d", w.Kind)
 	case k == opVisibility && len(w.Handles) != len(w.Timeouts):
 		return errors.New("a visibility change is incomplete")
@@ -141,6 +146,9 @@ func (o *outcome) wire() *forward.Outcome {
 	if o.peeked != nil {
 		w.Peeked, _ = json.Marshal(o.peeked) // strings and numbers always encode
 	}
+	if o.report != nil {
+		w.Peeked, _ = json.Marshal(o.report)
+	}
 	for _, err := range o.errs {
 		w.Errs = append(w.Errs, encodeError(err))
 	}
@@ -172,6 +180,11 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 	if w.Err == nil && a.op.kind == opPeek {
 		if err := json.Unmarshal(w.Peeked, &o.peeked); err != nil || o.peeked == nil {
 			return o, fmt.Errorf("%w: the response of another gateway to a peek is invalid", consumer.ErrUnavailable)
+		}
+	}
+	if w.Err == nil && a.op.kind == opReport {
+		if err := json.Unmarshal(w.Peeked, &o.report); err != nil || o.report == nil {
+			return o, fmt.Errorf("%w: the report of another gateway is invalid", consumer.ErrUnavailable)
 		}
 	}
 	o.err, o.moved, o.catalog = decodeError(w.Err), w.Moved, w.Catalog

@@ -21,6 +21,9 @@ const (
 // Receive leases messages. The caller passes them to Consumer.Release once it has encoded them.
 func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) ([]consumer.Received, error) {
 	o := b.dispatch(ctx, q, &operation{kind: opReceive, receive: r})
+	if r.Wait <= 0 && o.err == nil && len(o.received) == 0 && b.published.any() && b.awaitDeliveries(ctx, q) {
+		o = b.dispatch(ctx, q, &operation{kind: opReceive, receive: r})
+	}
 	return o.received, o.err
 }
 

@@ -55,7 +55,7 @@ func (b *Broker) LookupTopic(ctx context.Context, name string) (*Queue, error) {
 	q := b.queues.cached(t.Entry.Name, &t.Entry)
 	if q == nil {
 		settings := sns.TopicSettingsOf(t.Attributes)
-		q = newQueue(t.Entry, t.Spec())
+		q = newQueue(t.Entry, b.Topics.Spec(&t))
 		q.Rules = api.SendRules{FIFO: t.FIFO, ContentBased: settings.ContentBased, MaxBytes: settings.MaxBytes}
 		b.queues.remember(q.Name, q)
 	}

@@ -1,7 +1,10 @@
 package broker
 
 import (
+	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/gateway/forward"
@@ -18,8 +21,9 @@ const (
 // recentWrites tracks the latest offsets written through this gateway. They are passed to the queue
 // owner, so that a receive through this gateway finds a message that was just sent through it.
 type recentWrites struct {
-	mu sync.Mutex
-	by map[string]*recentTopic
+	mu     sync.Mutex
+	by     map[string]*recentTopic
+	latest atomic.Int64 // time of the last write, ns since the epoch
 }
 
 type recentTopic struct {
@@ -43,6 +47,7 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 		r.by[topic] = t
 	}
 	t.at = now
+	r.latest.Store(now.UnixNano())
 	if _, known := t.ends[partition]; known || len(t.ends) < recentPartitions {
 		t.ends[partition] = max(t.ends[partition], offset)
 	}
@@ -72,4 +77,15 @@ func (r *recentWrites) of(topic string) []forward.Written {
 		list = append(list, forward.Written{Partition: p, Offset: offset})
 	}
 	return list
+}
+
+// any reports whether any write is recent.
+func (r *recentWrites) any() bool { return time.Since(time.Unix(0, r.latest.Load())) <= recentFor }
+
+// topics returns the topics with recent writes, and evicts the others.
+func (r *recentWrites) topics() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.by, func(_ string, t *recentTopic) bool { return time.Since(t.at) > recentFor })
+	return slices.Collect(maps.Keys(r.by))
 }

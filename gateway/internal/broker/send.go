@@ -9,6 +9,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
 
@@ -26,6 +27,9 @@ type Sent struct {
 func (b *Broker) Send(ctx context.Context, q *Queue, messages []codec.Message, requestBytes int) []Sent {
 	if !q.FIFO || len(messages) == 0 {
 		return b.write(ctx, q, messages, requestBytes)
+	}
+	if entry.Is(q.Name) {
+		defer b.published.note(q.Name, unknownPartition, 0) // the owner knows the offsets
 	}
 	// The copy lets the caller keep its messages on the stack.
 	return b.dispatch(ctx, q, &operation{kind: opSend, messages: slices.Clone(messages), requestBytes: requestBytes}).sent
@@ -77,7 +81,9 @@ func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, 
 // wrote notifies the shared consumer of the last message written to a partition.
 func (b *Broker) wrote(q *Queue, r *partition.Result) {
 	b.Consumer.Wrote(q.Topic, r.Partition, r.Offset)
-	if b.Clustered() {
+	if entry.Is(q.Name) {
+		b.published.note(q.Name, r.Partition, r.Offset)
+	} else if b.Clustered() {
 		b.recent.note(q.Topic, r.Partition, r.Offset)
 	}
 }

@@ -2,9 +2,6 @@ package entry
 
 import "strconv"
 
-// CursorsEnabled allows subscriptions to leave the stage OwnConsumer.
-const CursorsEnabled = false
-
 // Stage says what delivers a subscription. A subscription of the stage OwnConsumer passes through
 // the others in order when it is converted. The numbers are stored in the catalog.
 type Stage uint8

@@ -31,17 +31,48 @@ type Publication struct {
 	MessageID      string
 	SequenceNumber string // used only by FIFO topics
 	Millis         int64  // the record's write time, in Unix milliseconds
+
+	decoded *content // set by Decode
+}
+
+// keptExpansion is how many times its stored size the decompressed text of a decoded publication may have.
+const keptExpansion = 16
+
+// Decode prepares a publication for many subscriptions, which would otherwise each decode it. e must
+// be their Encodings. Decode returns about how many bytes the publication holds.
+func (p *Publication) Decode(e codec.Encodings) (bytes int) {
+	c := p.content(e)
+	p.decoded, bytes = c, len(p.Record.Data)
+	for _, item := range p.Record.Metadata {
+		bytes += 2 * (len(item.Key) + len(item.Value))
+	}
+	if c.BodyEncoding != "" {
+		c.plain = c.decompress(min(keptExpansion*(len(p.Record.Data)+64), maxDecodedBytes))
+		bytes += len(c.Body) + len(c.plain)
+	}
+	return bytes + 64*len(c.Attributes)
+}
+
+// Cheap reports whether the publication is decoded and has at most this many bytes to filter.
+func (p *Publication) Cheap(bytes int) bool {
+	c := p.decoded
+	return c != nil && (c.BodyEncoding == "" || c.plain != nil) && len(p.Record.Data)+len(c.plain) <= bytes
 }
 
 // content is a decoded publication.
 type content struct {
 	codec.Message // without the subject among its attributes
 	subject       string
+	plain         []byte // the decompressed text, if it is kept
 }
 
-func decode(e codec.Encodings, r codec.Record) content {
-	var c content
-	c.Message, _ = e.Decode(r) // invalid metadata is skipped, as in a queue
+// content returns the decoded publication, which must not be modified.
+func (p *Publication) content(e codec.Encodings) *content {
+	if p.decoded != nil {
+		return p.decoded
+	}
+	c := new(content)
+	c.Message, _ = e.Decode(p.Record) // invalid metadata is skipped, as in a queue
 	if i := attributeIndex(c.Attributes, SubjectAttribute); i >= 0 && !c.Attributes[i].Binary() {
 		c.subject = string(c.Attributes[i].Value)
 		c.Attributes = slices.Delete(c.Attributes, i, i+1)
@@ -59,11 +90,22 @@ func (c *content) text() (body []byte, attributes []codec.Attribute) {
 	if c.BodyEncoding == "" {
 		return c.Body, c.Attributes
 	}
-	if d, err := codec.NewDecoder(codec.DecoderOptions{MaxBytes: maxDecodedBytes}); err == nil {
-		if plain, err := d.Decode(string(c.Body), c.BodyEncoding); err == nil && codec.ValidBody(plain) {
-			return plain, c.Attributes
-		}
+	if body = c.plain; body == nil {
+		body = c.decompress(maxDecodedBytes)
+	}
+	if body != nil {
+		return body, c.Attributes
 	}
 	attributes = slices.DeleteFunc(slices.Clone(c.Attributes), func(a codec.Attribute) bool { return a.Name == encodingAttribute })
 	return c.Body, append(attributes, codec.Attribute{Name: encodingAttribute, DataType: "String", Value: []byte(c.BodyEncoding)})
+}
+
+// decompress returns the valid text of an encoded body, or nil if it has none within the limit.
+func (c *content) decompress(limit int) []byte {
+	if d, err := codec.NewDecoder(codec.DecoderOptions{MaxBytes: limit}); err == nil {
+		if plain, err := d.Decode(string(c.Body), c.BodyEncoding); err == nil && codec.ValidBody(plain) {
+			return plain
+		}
+	}
+	return nil
 }

@@ -43,11 +43,11 @@ type Queue struct {
 }
 
 // Matches reports whether the filter policy accepts a publication.
-func (s *Subscription) Matches(r codec.Record) bool {
+func (s *Subscription) Matches(p *Publication) bool {
 	if s.Filter == nil {
 		return true
 	}
-	c := decode(s.Encodings, r)
+	c := p.content(s.Encodings)
 	body := c.Body
 	if s.Filter.Scope() == filter.Body {
 		body, _ = c.text()
@@ -78,12 +78,17 @@ func (s *Subscription) DeadLetter(p Publication, q Queue) codec.Record {
 	return r
 }
 
+// Group returns the message group of the record for q, or "" if it has none.
+func (s *Subscription) Group(p *Publication, q Queue) string {
+	return s.header(p, p.content(s.Encodings), q).GroupID
+}
+
 // convert returns the record for q, and the message that it stores.
 func (s *Subscription) convert(p *Publication, q Queue) (codec.Record, codec.Message) {
-	c := decode(s.Encodings, p.Record)
-	m := s.header(p, &c, q)
+	c := p.content(s.Encodings)
+	m := s.header(p, c, q)
 	if !s.Raw {
-		m.Body = s.envelope(p, &c)
+		m.Body = s.envelope(p, c)
 		return encode(&m), m
 	}
 	m.Body, m.Attributes = c.Body, c.Attributes

@@ -219,7 +219,7 @@ func TestMatches(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := (&Subscription{Filter: policy}).Matches(c.p.Record); got != c.want {
+		if got := (&Subscription{Filter: policy}).Matches(&c.p); got != c.want {
 			t.Errorf("%s on %s = %v", c.policy, c.scope, got)
 		}
 	}

@@ -2,13 +2,16 @@ package topics
 
 import (
 	"context"
+	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns/entry"
 )
 
 const (
@@ -21,8 +24,8 @@ const (
 // metrics collects the metrics of the subscriptions that this gateway owns, at scrape time. It exports
 // nothing if there are none.
 type metrics struct {
-	s                                         *Service
-	publications, lag, age, troubled, omitted *prometheus.Desc
+	s                                                 *Service
+	publications, lag, age, troubled, omitted, memory *prometheus.Desc
 }
 
 func newMetrics(s *Service) *metrics {
@@ -32,50 +35,77 @@ func newMetrics(s *Service) *metrics {
 	return &metrics{
 		s: s,
 		publications: desc("sqsgate_subscription_messages_total",
-			"Publications that a subscription has finished, by outcome: delivered, filtered, dead_lettered, dropped.", "outcome"),
+			"Publications that a subscription has finished, by outcome: delivered, filtered, dead_lettered, dropped, expired.", "outcome"),
 		lag:      desc("sqsgate_subscription_lag_messages", "Publications that a subscription has not finished."),
 		age:      desc("sqsgate_subscription_lag_seconds", "Age of the oldest publication that a subscription has not finished, or 0."),
 		troubled: desc("sqsgate_subscription_trouble", "1 if the last delivery failed and is being retried, or the lag is unknown."),
 		omitted: prometheus.NewDesc("sqsgate_subscription_omitted",
 			"Subscriptions without metrics because there are too many.", nil, nil),
+		memory: prometheus.NewDesc("sqsgate_subscription_delivery_bytes",
+			"Memory of the deliveries in progress, bounded by limits.delivery_bytes.", nil, nil),
 	}
 }
 
 // Describe implements prometheus.Collector.
 func (m *metrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.publications, m.lag, m.age, m.troubled, m.omitted} {
+	for _, d := range []*prometheus.Desc{m.publications, m.lag, m.age, m.troubled, m.omitted, m.memory} {
 		out <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(out chan<- prometheus.Metric) {
-	var owned []catalog.Queue
-	for _, r := range m.s.routers() {
-		if q, ok := r.entry(); ok {
-			owned = append(owned, q)
-		}
-	}
+	owned := m.s.owned()
 	if len(owned) == 0 {
 		return
 	}
-	slices.SortFunc(owned, func(a, b catalog.Queue) int { return strings.Compare(a.Name, b.Name) })
 	shown := owned[:min(len(owned), shownSubscriptions)]
 	out <- prometheus.MustNewConstMetric(m.omitted, prometheus.GaugeValue, float64(len(owned)-len(shown)))
+	out <- prometheus.MustNewConstMetric(m.memory, prometheus.GaugeValue, float64(m.s.budget.Used()))
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
-	for i, status := range m.s.statuses(ctx, shown) {
-		sub := subscriptionOf(shown[i])
-		gauge := func(d *prometheus.Desc, value float64) {
-			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, sub.Topic, sub.Queue)
-		}
-		for outcome, n := range status.Outcomes {
-			out <- prometheus.MustNewConstMetric(m.publications, prometheus.CounterValue, float64(n), sub.Topic, sub.Queue, outcome)
-		}
-		if status.Lag != nil {
-			gauge(m.lag, float64(status.Lag.Messages))
-			gauge(m.age, status.Lag.Seconds)
-		}
-		gauge(m.troubled, float64(min(1, len(status.Trouble))))
+	byTopic := make(map[string][]catalog.Queue)
+	for _, q := range shown {
+		topic := subscriptionOf(q).Topic
+		byTopic[topic] = append(byTopic[topic], q)
 	}
+	var topics errgroup.Group
+	topics.SetLimit(countsAtOnce)
+	for topic, subs := range byTopic {
+		topics.Go(func() error {
+			report := func() (*Report, error) { return m.s.Report(ctx, entry.Topic(topic), 0, nil), nil }
+			for _, status := range m.s.statuses(ctx, subs, report) {
+				m.collect(out, topic, &status)
+			}
+			return nil
+		})
+	}
+	_ = topics.Wait() // there are no errors
+}
+
+func (m *metrics) collect(out chan<- prometheus.Metric, topic string, status *Status) {
+	gauge := func(d *prometheus.Desc, value float64) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, topic, status.Queue)
+	}
+	for outcome, n := range status.Outcomes {
+		out <- prometheus.MustNewConstMetric(m.publications, prometheus.CounterValue, float64(n), topic, status.Queue, outcome)
+	}
+	if status.Lag != nil {
+		gauge(m.lag, float64(status.Lag.Messages))
+		gauge(m.age, status.Lag.Seconds)
+	}
+	gauge(m.troubled, float64(min(1, len(status.Trouble))))
+}
+
+// owned returns the subscriptions that this gateway delivers, in order of topic and queue.
+func (s *Service) owned() []catalog.Queue {
+	routers := s.routers()
+	return slices.DeleteFunc(s.entries.List(entry.Subscriptions, "", math.MaxInt), func(q catalog.Queue) bool {
+		sub := subscriptionOf(q)
+		if _, isCursor := s.CursorOf(sub.Topic, sub.Queue); !isCursor {
+			return routers[q.Incarnation] == nil
+		}
+		topic, _, ok := s.entries.Look(entry.Topic(sub.Topic))
+		return !ok || s.opts.Homes != nil && !s.opts.Homes.Here(new(specOf(&topic, consumer.Settings{})).Key())
+	})
 }

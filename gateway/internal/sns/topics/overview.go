@@ -1,14 +1,17 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"math"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/entry"
 )
@@ -47,8 +50,8 @@ type Status struct {
 	Home string `json:"home"`
 	// Lag is nil if it could not be counted.
 	Lag *Lag `json:"lag"`
-	// Outcomes counts the publications by outcome since the owner opened the subscription, and
-	// LastRejection is why the queue last did not get one. Only the owner knows them.
+	// Outcomes counts the publications by outcome since the owner began to deliver the subscription,
+	// and LastRejection is why the queue last did not get one.
 	Outcomes      map[string]int64 `json:"outcomes"`
 	LastRejection string           `json:"last_rejection"`
 	// Trouble is why delivery is stalled or the lag is unknown.
@@ -93,7 +96,8 @@ func (s *Service) Overview(ctx context.Context, name string) (*Overview, error) 
 		return nil, catalog.ErrNotFound
 	}
 	t, subs := topicOf(q), s.subscriptionEntries(name)
-	return &Overview{Summary: s.summary(&t, len(subs)), Attributes: orEmpty(t.Attributes), Tags: orEmpty(t.Tags), List: s.statuses(ctx, subs)}, nil
+	list := s.statuses(ctx, subs, func() (*Report, error) { return s.opts.Report(ctx, name) })
+	return &Overview{Summary: s.summary(&t, len(subs)), Attributes: orEmpty(t.Attributes), Tags: orEmpty(t.Tags), List: list}, nil
 }
 
 func orEmpty(m map[string]string) map[string]string {
@@ -103,50 +107,79 @@ func orEmpty(m map[string]string) map[string]string {
 	return m
 }
 
-func (s *Service) statuses(ctx context.Context, subs []catalog.Queue) []Status {
+// statuses describes subscriptions of one topic. report returns the Report of the topic's owner.
+func (s *Service) statuses(ctx context.Context, subs []catalog.Queue, report func() (*Report, error)) []Status {
 	list := make([]Status, len(subs))
+	report = sync.OnceValues(report)
 	var counting errgroup.Group
 	counting.SetLimit(countsAtOnce)
 	for i := range subs {
-		counting.Go(func() error {
-			list[i] = s.status(ctx, &subs[i])
-			return nil
-		})
+		q, out := &subs[i], &list[i]
+		sub := subscriptionOf(*q)
+		*out = Status{
+			ARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic) + ":" + sub.ID, Consumer: q.Consumer,
+			Queue: sub.Queue, QueueExists: s.opts.Catalog.Has(sub.Queue), Attributes: orEmpty(q.Attributes),
+			DeadLetterQueue: s.deadLetterQueue(q.Attributes),
+		}
+		if _, isCursor := s.CursorOf(sub.Topic, sub.Queue); !isCursor {
+			counting.Go(func() error {
+				s.describeOwnConsumer(ctx, q, out)
+				return nil
+			})
+			continue
+		}
+		topic, _, _ := s.entries.Look(entry.Topic(sub.Topic))
+		out.Consumer, out.Home = topic.Consumer, s.owner(&topic)
+		r, err := report()
+		out.describe(r, q.Incarnation, err)
 	}
 	_ = counting.Wait() // there are no errors
 	return list
 }
 
-func (s *Service) status(ctx context.Context, q *catalog.Queue) Status {
-	sub, spec := subscriptionOf(*q), s.subscriptionSpec(q)
-	out := Status{
-		ARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic) + ":" + sub.ID, Consumer: q.Consumer,
-		Queue: sub.Queue, QueueExists: s.opts.Catalog.Has(sub.Queue), Attributes: orEmpty(q.Attributes),
-		DeadLetterQueue: s.deadLetterQueue(q.Attributes),
+// owner returns the gateway that owns the shared consumer of an entry, in cluster mode.
+func (s *Service) owner(q *catalog.Queue) string {
+	if s.opts.Homes == nil {
+		return ""
 	}
-	if s.opts.Homes != nil {
-		out.Home = s.opts.Homes.Home(spec.Key())
+	return s.opts.Homes.Home(new(specOf(q, consumer.Settings{})).Key())
+}
+
+// describe fills in what the topic's owner has reported of a subscription, or why it has not.
+func (out *Status) describe(r *Report, incarnation uint64, err error) {
+	if err != nil {
+		r = &Report{LagError: err.Error()}
 	}
-	if lag, err := s.lag(ctx, q, spec); err != nil {
+	status := r.Statuses[incarnation]
+	switch {
+	case r.LagError != "":
+		out.Trouble = "cannot count the backlog: " + r.LagError
+	case status != nil:
+		out.Lag = &Lag{Messages: status.Lag}
+		if !status.Oldest.IsZero() {
+			out.Lag.Seconds = max(0, time.Since(status.Oldest).Seconds())
+		}
+	}
+	if status != nil {
+		out.addOutcomes(status)
+	}
+}
+
+func (out *Status) addOutcomes(status *fanout.Status) {
+	out.Outcomes, out.LastRejection, out.Trouble = status.Outcomes, status.LastRejection, cmp.Or(status.Failure, out.Trouble)
+}
+
+// describeOwnConsumer fills in the state of a subscription that still has a consumer of its own.
+func (s *Service) describeOwnConsumer(ctx context.Context, q *catalog.Queue, out *Status) {
+	out.Home = s.owner(q)
+	if lag, err := s.lag(ctx, q, s.subscriptionSpec(q)); err != nil {
 		out.Trouble = "cannot count the backlog: " + err.Error()
 	} else {
 		out.Lag = &lag
 	}
-	r := s.routers()[q.Incarnation]
-	if r == nil {
-		return out
+	if r := s.routers()[q.Incarnation]; r != nil {
+		out.addOutcomes(new(r.delivery.Status()))
 	}
-	out.Outcomes = make(map[string]int64, outcomes)
-	for o := range outcomes {
-		out.Outcomes[o.String()] = r.tally.counts[o].Load()
-	}
-	if reason := r.tally.reason.Load(); reason != nil {
-		out.LastRejection = (*reason).Error()
-	}
-	if err := r.failure.Load(); err != nil {
-		out.Trouble = (*err).Error()
-	}
-	return out
 }
 
 // SubscriptionEntry returns the subscription with the given name in the catalog, and its shared

@@ -1,7 +1,6 @@
 package topics
 
 import (
-	"context"
 	"math"
 	"slices"
 	"time"
@@ -68,11 +67,7 @@ func (s *Service) reviewOwnConsumers() int {
 			s.opts.Consumer.Forget(g.sub.Topic, g.sub.Consumer, incarnation)
 		}
 	}
-	ctx, cancel := context.WithTimeout(s.life, lookupTimeout)
-	defer cancel()
-	for _, name := range lost {
-		_ = s.entries.Check(ctx, name) // it logs a loss, and removes the subscription once that is confirmed
-	}
+	s.checkLost(lost)
 	return len(all)
 }
 

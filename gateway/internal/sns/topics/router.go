@@ -3,39 +3,35 @@ package topics
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"sync/atomic"
 
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/gateway/internal/sns/notification"
-	"sqsgate/gateway/sns"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/sns/relay"
 )
 
-// router implements relay.Router for one subscription.
+// router implements relay.Router for a subscription that still has a consumer of its own.
 type router struct {
-	s       *Service
-	created catalog.Queue // the entry as it was when the router was made
-	sub     Subscription  // its Attributes may be stale; use settings
-	start   map[int64]int64
-	idSalt  uint64 // of the topic's entry, which Publish uses
-	log     *slog.Logger
-
-	parsed  atomic.Pointer[settings]
-	tally   tally
-	failure atomic.Pointer[error] // of the last batch, or nil if it succeeded
+	s        *Service
+	created  catalog.Queue // the entry as it was when the router was made
+	sub      Subscription  // its Attributes may be stale; use settings
+	start    map[int64]int64
+	idSalt   uint64 // of the topic's entry, which Publish uses
+	log      *slog.Logger
+	delivery *fanout.Subscription
+	parsed   atomic.Pointer[parsedSettings]
 }
 
-// settings are the parsed attributes of a subscription.
-type settings struct {
+// parsedSettings are settings with the attributes that they were parsed from.
+type parsedSettings struct {
+	*fanout.Settings
 	attributes map[string]string
-	notification.Subscription
-	deadLetters string // name of the dead-letter queue, or ""
 }
 
 // newRouter returns nil if the subscription has been deleted.
@@ -47,7 +43,7 @@ func (s *Service) newRouter(q *catalog.Queue) *router {
 		return nil
 	}
 	return &router{
-		s: s, created: *q, sub: sub, start: start, idSalt: topic.IDSalt,
+		s: s, created: *q, sub: sub, start: start, idSalt: topic.IDSalt, delivery: s.newSubscription(q),
 		log: s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue)),
 	}
 }
@@ -68,44 +64,26 @@ func (r *router) Deliver(ctx context.Context, batch []relay.Message, w relay.Wri
 		retry.Wait(ctx, lookupTimeout, nil) // the shared consumer is being stopped
 		return 0, errors.New("the subscription has been deleted")
 	}
-	current, err := r.settings(q.Attributes)
-	if err == nil {
-		d := delivery{router: r, settings: current, batch: batch, writer: w}
-		done, err = d.run(ctx)
+	publications := make([]*fanout.Publication, len(batch))
+	for i := range batch {
+		publications[i] = r.publication(&batch[i])
 	}
-	if err != nil {
-		err = fmt.Errorf("delivering from SNS topic %s to queue %s: %w", r.sub.Topic, r.sub.Queue, err)
-		r.failure.Store(&err)
-		return done, err
-	}
-	r.failure.Store(nil)
-	return done, nil
+	return r.delivery.Deliver(ctx, r.settings(&q), publications, w)
 }
 
 // settings parses the attributes, unless they are the same as in the last call.
-func (r *router) settings(attributes map[string]string) (*settings, error) {
-	if last := r.parsed.Load(); last != nil && maps.Equal(last.attributes, attributes) {
-		return last, nil
+func (r *router) settings(q *catalog.Queue) *fanout.Settings {
+	last := r.parsed.Load()
+	if last == nil || !maps.Equal(last.attributes, q.Attributes) {
+		last = &parsedSettings{r.s.settingsOf(q), q.Attributes}
+		last.Retention = 0 // the shared consumer expires the publications
+		r.parsed.Store(last)
 	}
-	parsed, err := sns.SubscriptionSettingsOf(attributes)
-	if err != nil {
-		return nil, err
-	}
-	opts := &r.s.opts
-	arn := sns.TopicARN(opts.Region, opts.Account, r.sub.Topic)
-	now := &settings{
-		attributes: attributes, deadLetters: opts.QueueName(parsed.DeadLetterARN),
-		Subscription: notification.Subscription{
-			ARN: arn + ":" + r.sub.ID, TopicARN: arn, FIFO: r.created.FIFO, Raw: parsed.Raw, Filter: parsed.Filter,
-			Endpoint: opts.PublicURL, Encodings: opts.Encodings,
-		},
-	}
-	r.parsed.Store(now)
-	return now, nil
+	return last.Settings
 }
 
 // publication adds the IDs that Publish returned for a message.
-func (r *router) publication(m *relay.Message) notification.Publication {
+func (r *router) publication(m *relay.Message) *fanout.Publication {
 	p := notification.Publication{
 		Record: m.Record, Millis: m.Millis,
 		MessageID: codec.SaltedMessageID(r.s.opts.Database, r.created.Topic, r.idSalt, m.Partition, m.Offset),
@@ -113,5 +91,5 @@ func (r *router) publication(m *relay.Message) notification.Publication {
 	if r.created.FIFO {
 		p.SequenceNumber = codec.SequenceNumber(m.Depth, m.Offset)
 	}
-	return p
+	return &fanout.Publication{Publication: p, Offset: m.Offset}
 }

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
+	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/internal/ondemand"
 	"sqsgate/partition"
 )
@@ -41,6 +43,11 @@ type Options struct {
 	// Depth counts the backlog of a subscription, at its owner if possible.
 	Depth func(context.Context, *catalog.Queue, consumer.Spec) (consumer.Depth, error)
 
+	// Report returns the statuses of a topic's subscriptions from its owner.
+	Report func(ctx context.Context, topic string) (*Report, error)
+	// DeliveryBytes bounds the memory of all deliveries; 0 = fanout.DefaultBytes.
+	DeliveryBytes int64
+
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -56,15 +63,18 @@ type Service struct {
 
 	targets   *semaphore.Weighted // see lockTargets
 	converter *converter
+	budget    *fanout.Budget
 
-	mu   sync.Mutex
-	open map[uint64]*router // the subscriptions whose own consumer is open here, by incarnation
+	mu      sync.Mutex
+	fanOuts map[uint64]*fanout.Topic // by the incarnation of the topic
+	open    map[uint64]*router       // the subscriptions whose own consumer is open here, by incarnation
 }
 
 // New returns a Service that delivers the subscriptions in the catalog. Its goroutine ends with
 // Catalog.Run, and the deliveries end when the Consumer is closed.
 func New(o Options) *Service {
 	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
+	s.budget, s.fanOuts = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes)), make(map[uint64]*fanout.Topic)
 	s.task, s.converter = ondemand.New(s.run), newConverter(s)
 	if o.Registerer != nil {
 		o.Registerer.MustRegister(newMetrics(s))
@@ -80,6 +90,7 @@ func New(o Options) *Service {
 func (s *Service) changed(q catalog.Queue, deleted bool) {
 	name, isTopic := NameOf(q.Name)
 	if isTopic && q.FIFO && !deleted { // a new deduplication scope must apply to the next publication
+		s.opts.Consumer.Configure(s.Spec(new(topicOf(q))))
 		s.configureOwnConsumers(name)
 	}
 	if deleted {
@@ -107,7 +118,7 @@ func (s *Service) run() {
 		if s.opts.Homes != nil {
 			owners = s.opts.Homes.Changed()
 		}
-		if s.reviewOwnConsumers() == 0 {
+		if s.reviewTopics()+s.reviewOwnConsumers() == 0 {
 			return
 		}
 		select {

@@ -2,17 +2,12 @@ package topics
 
 import (
 	"context"
-	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/entry"
 )
-
-// windowRetention is the retention period of a FIFO topic's own shared consumer. Nothing
-// receives from it; it exists for the deduplication window, which outlasts the messages.
-const windowRetention = time.Minute
 
 // Topic is an SNS topic at one point in time. Its maps are shared and must not be modified.
 type Topic struct {
@@ -33,11 +28,6 @@ func topicOf(q catalog.Queue) Topic {
 func NameOf(entryName string) (string, bool) {
 	topic, queue := entry.Split(entryName)
 	return topic, topic != "" && queue == ""
-}
-
-// Spec returns the shared consumer that deduplicates the publications of a FIFO topic.
-func (t *Topic) Spec() consumer.Spec {
-	return specOf(&t.Entry, consumer.Settings{Retention: windowRetention, DeduplicationPerGroup: t.perGroup()})
 }
 
 func (t *Topic) perGroup() bool { return sns.TopicSettingsOf(t.Attributes).DeduplicationPerGroup }

@@ -1,4 +1,4 @@
-package topics
+package fanout
 
 import (
 	"sync/atomic"
@@ -13,11 +13,12 @@ const (
 	filtered
 	deadLettered
 	dropped
+	expired
 	outcomes // the number of outcomes
 )
 
 func (o outcome) String() string {
-	return [outcomes]string{"delivered", "filtered", "dead_lettered", "dropped"}[o]
+	return [outcomes]string{"delivered", "filtered", "dead_lettered", "dropped", "expired"}[o]
 }
 
 // logInterval is the shortest time between two log lines about a subscription's messages with the
@@ -31,10 +32,10 @@ type tally struct {
 	reason atomic.Pointer[error]  // why the queue last did not get a message
 }
 
-// add counts a message. reason is why it did not reach its queue, or nil; news reports that it is time
-// to log one.
-func (t *tally) add(o outcome, reason error) (count int64, news bool) {
-	count = t.counts[o].Add(1)
+// add counts n messages. reason is why they did not reach their queue, or nil; due reports that it is
+// time to log one.
+func (t *tally) add(o outcome, n int64, reason error) (count int64, due bool) {
+	count = t.counts[o].Add(n)
 	if reason == nil {
 		return count, false
 	}

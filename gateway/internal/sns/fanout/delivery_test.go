@@ -1,4 +1,4 @@
-package topics
+package fanout
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 
 	"sqsgate/gateway/internal/sns/filter"
 	"sqsgate/gateway/internal/sns/notification"
-	"sqsgate/internal/sns/relay"
 )
 
 // Filtering a batch of large messages can take long, and a shutdown waits for it.
@@ -16,10 +15,10 @@ func TestFilteringEndsWithItsContext(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := delivery{router: new(router), settings: &settings{Subscription: notification.Subscription{Filter: policy}}, batch: make([]relay.Message, 3)}
+	settings := &Settings{Subscription: notification.Subscription{Filter: policy}}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if done, err := d.run(ctx); done != 0 || !errors.Is(err, context.Canceled) {
+	if done, err := new(Subscription).Deliver(ctx, settings, []*Publication{{}, {}, {}}, nil); done != 0 || !errors.Is(err, context.Canceled) {
 		t.Errorf("%d messages were filtered, with the error %v", done, err)
 	}
 }

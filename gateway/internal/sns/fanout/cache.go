@@ -1,0 +1,166 @@
+package fanout
+
+import (
+	"cmp"
+	"container/list"
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/internal/retry"
+)
+
+const (
+	// A chunk is not evicted for minAge after it was added, so that the workers for which it was read
+	// find it. It is dropped when it has not been used for maxIdle.
+	minAge, maxIdle = time.Second, 30 * time.Second
+	// roomRetry is how often a reader checks for room in a full cache.
+	roomRetry = 20 * time.Millisecond
+	// windowPublications and windowBytes bound what a worker takes from the cache at once.
+	windowPublications, windowBytes = 2000, 2 << 20
+)
+
+// chunk holds the publications of the offsets [from, to). Other offsets in it are duplicates, unless
+// removed is set. These fields are immutable.
+type chunk struct {
+	from, to     int64
+	publications []Publication
+	removed      bool // retention has removed all of them
+	cheap        bool // each publication is quick to filter
+	bytes        int64
+
+	// cache.mu guards the rest.
+	shelf       *shelf
+	element     *list.Element
+	added, used time.Time
+}
+
+// shelf holds the cached chunks of one partition, in offset order and without overlaps. cache.mu guards it.
+type shelf struct{ chunks []*chunk }
+
+// find returns the index of the first chunk that ends above an offset.
+func (s *shelf) find(offset int64) int {
+	i, _ := slices.BinarySearchFunc(s.chunks, offset, func(c *chunk, offset int64) int { return cmp.Compare(c.to-1, offset) })
+	return i
+}
+
+// cache holds publications that subscriptions still need, for all topics. What it evicts is read again.
+type cache struct {
+	limit int64
+
+	mu    sync.Mutex
+	bytes int64
+	order list.List // of *chunk, the least recently used first
+}
+
+func (c *cache) size() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.bytes
+}
+
+// awaitRoom waits until the cache holds less than limit bytes. A reader calls it before it reads.
+func (c *cache) awaitRoom(ctx context.Context, limit int64) error {
+	for !c.evict(limit) {
+		if !retry.Wait(ctx, roomRetry, nil) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// evict reports whether it could reduce the cache to less than limit bytes.
+func (c *cache) evict(limit int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	for e := c.order.Front(); e != nil && c.bytes >= limit; {
+		oldest := e.Value.(*chunk) //nolint:forcetypeassert // the list holds only chunks
+		if e = e.Next(); now.Sub(oldest.added) >= minAge {
+			c.remove(oldest)
+		}
+	}
+	return c.bytes < limit
+}
+
+// remove removes a chunk. c.mu is held.
+func (c *cache) remove(k *chunk) {
+	i := k.shelf.find(k.from)
+	if i == 0 {
+		k.shelf.chunks[0], k.shelf.chunks = nil, k.shelf.chunks[1:]
+	} else {
+		k.shelf.chunks = slices.Delete(k.shelf.chunks, i, i+1)
+	}
+	c.order.Remove(k.element)
+	c.bytes -= k.bytes
+}
+
+// add adds a chunk that overlaps none on the shelf.
+func (c *cache) add(s *shelf, k *chunk) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	k.shelf, k.element, k.added, k.used = s, c.order.PushBack(k), now, now
+	s.chunks = slices.Insert(s.chunks, s.find(k.from), k)
+	c.bytes += k.bytes
+}
+
+// dropBelow removes the chunks that end at or below an offset.
+func (c *cache) dropBelow(s *shelf, offset int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for len(s.chunks) > 0 && s.chunks[0].to <= offset {
+		c.remove(s.chunks[0])
+	}
+}
+
+// nextCached returns the lowest offset from the given one on that is cached, or math.MaxInt64.
+func (c *cache) nextCached(s *shelf, offset int64) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := s.find(offset); i < len(s.chunks) {
+		return max(offset, s.chunks[i].from)
+	}
+	return math.MaxInt64
+}
+
+// window is what a worker takes from the cache: the publications from its cursor up to an offset.
+type window struct {
+	publications   []*Publication
+	to             int64
+	removed, cheap bool
+}
+
+// get returns a window that begins at an offset, or false if that is not cached.
+func (c *cache) get(s *shelf, offset int64) (w window, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now, bytes := time.Now(), int64(0)
+	w.to, w.cheap = offset, true
+	for _, k := range s.chunks[s.find(offset):] {
+		if k.from > w.to || ok && (k.removed || w.removed) || bytes >= windowBytes || len(w.publications) == windowPublications {
+			break
+		}
+		k.used = now
+		c.order.MoveToBack(k.element)
+		first, _ := slices.BinarySearchFunc(k.publications, offset, func(p Publication, offset int64) int { return cmp.Compare(p.Offset, offset) })
+		last := min(len(k.publications), first+windowPublications-len(w.publications))
+		for i := first; i < last; i++ {
+			w.publications = append(w.publications, &k.publications[i])
+		}
+		if w.to = k.to; last < len(k.publications) {
+			w.to = k.publications[last].Offset
+		}
+		ok, w.removed, w.cheap, bytes = true, k.removed, w.cheap && k.cheap, bytes+k.bytes
+	}
+	for e := c.order.Front(); e != nil; e = c.order.Front() {
+		oldest := e.Value.(*chunk) //nolint:forcetypeassert // the list holds only chunks
+		if now.Sub(oldest.used) < maxIdle {
+			break
+		}
+		c.remove(oldest)
+	}
+	return w, ok
+}

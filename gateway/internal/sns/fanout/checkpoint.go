@@ -1,0 +1,138 @@
+package fanout
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"sqsgate/internal/follow"
+	"sqsgate/internal/retry"
+)
+
+const (
+	// checkpointInterval is the shortest time between two checkpoints. It bounds what is repeated
+	// after a restart. At the end of a split partition, where its children wait, it is lastInterval.
+	checkpointInterval, lastInterval = time.Second, 50 * time.Millisecond
+)
+
+// confirm makes sure that the cursors have the settings that applied to the publications that were
+// read so far.
+func (d *dispatcher) confirm(ctx context.Context) error {
+	d.mu.Lock()
+	c := confirmation{d.head, time.Now()}
+	d.mu.Unlock()
+	if err := d.topic.opts.Source.Confirm(ctx); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.refresh()
+	if c.offset > d.confirmed.offset {
+		d.confirmed.mark = c.mark
+	}
+	if c.at.After(d.confirmed.at) {
+		d.confirmed.at = c.at
+	}
+	return nil
+}
+
+// finishSkipped gives the skipped publications of a cursor their outcome, as far as its filter is
+// confirmed. d.mu is held.
+func (d *dispatcher) finishSkipped(ctx context.Context, c *cursor) {
+	upto := d.confirmed.mark
+	if c.skipped.offset < upto.offset {
+		upto = c.skipped
+	}
+	if upto.offset > c.offset {
+		c.count(ctx, filtered, upto.count-c.base, nil)
+		c.offset, c.base = upto.offset, upto.count
+	}
+}
+
+// saveCheckpoints saves a checkpoint after each change, until ctx ends.
+func (d *dispatcher) saveCheckpoints(ctx context.Context) {
+	last := d.Saved
+	low := d.Committed
+	for interval := lastInterval; d.dirty.wait(ctx) && retry.Wait(ctx, interval, nil); {
+		select {
+		case <-d.dirty: // this checkpoint includes the changes so far
+		default:
+		}
+		if d.confirm(ctx) != nil { // the catalog logs why it cannot be read
+			d.dirty.send()
+			interval = checkpointInterval
+			continue
+		}
+		next, lowest, ended := d.checkpoint(ctx, last.Head > 0)
+		if lowest != low || next.Head != last.Head || !maps.Equal(next.Cursors, last.Cursors) {
+			if d.Save(ctx, next, lowest) != nil {
+				return // the partition is opened again
+			}
+		}
+		last, low, interval = next, lowest, checkpointInterval
+		if d.saved(next, lowest); ended {
+			interval = lastInterval
+		}
+	}
+}
+
+// checkpoint returns the confirmed positions and the lowest of them. A topic without subscriptions has
+// an empty checkpoint unless it had one before, because gateways of peer protocol 3 cannot read any other.
+func (d *dispatcher) checkpoint(ctx context.Context, had bool) (_ follow.Checkpoint, lowest int64, ended bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.floor = max(d.floor, d.confirmed.offset)
+	next, lowest := follow.Checkpoint{Cursors: make(map[uint64]int64)}, d.floor
+	if had || len(d.cursors) > 0 {
+		next.Head = d.floor
+	}
+	for id, c := range d.cursors {
+		if c.stop == nil {
+			d.finishSkipped(ctx, c)
+		}
+		if c.offset < d.floor {
+			next.Cursors[id], lowest = c.offset, min(lowest, c.offset)
+		}
+	}
+	return next, lowest, d.ended
+}
+
+// saved notes that a checkpoint is durable.
+func (d *dispatcher) saved(checkpoint follow.Checkpoint, lowest int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.durable = checkpoint
+	if !d.ended {
+		return
+	}
+	if lowest >= d.head.offset {
+		d.topic.mu.Lock()
+		d.topic.finished[d.ID] = true
+		d.topic.mu.Unlock()
+	}
+	d.topic.moved()
+}
+
+// left reports whether a subscription is durably at the end of a split partition.
+func (d *dispatcher) left(e *Entry) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	offset, listed := d.durable.Cursors[e.ID]
+	if !listed {
+		offset = d.durable.Head
+	}
+	return d.ended && max(offset, e.Start(d.ID)) >= d.head.offset
+}
+
+// awaitAncestors waits until a subscription has left every ancestor of the partition.
+func (d *dispatcher) awaitAncestors(ctx context.Context, e *Entry) bool {
+	const recheck = time.Second // for an ancestor that an earlier owner has finished
+	return d.topic.await(ctx, recheck, func() bool {
+		for _, id := range d.Unfinished() {
+			if ancestor, finished := d.topic.dispatcher(id); !finished && (ancestor == nil || !ancestor.left(e)) {
+				return false
+			}
+		}
+		return true
+	})
+}

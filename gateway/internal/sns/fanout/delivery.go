@@ -1,0 +1,234 @@
+package fanout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/internal/sns/notification"
+	"sqsgate/internal/sns/relay"
+	"sqsgate/partition"
+)
+
+// maxRunBytes bounds the converted records of one write, apart from the record that exceeds it.
+const maxRunBytes = 1 << 20
+
+// The reasons why a publication does not reach its queue.
+var (
+	errNoQueue = errors.New("the queue does not exist")
+	errExpired = errors.New("it has expired by the subscription's MessageRetentionPeriod")
+	errRemoved = errors.New("it has expired, and the topic's retention has removed it")
+)
+
+// errUnconfirmed means that the next publication is not to be delivered according to settings that may
+// be older than it.
+var errUnconfirmed = errors.New("the settings are not confirmed")
+
+// unknownQueueError names a queue that must be looked up before the next publication can be planned.
+type unknownQueueError string
+
+func (e unknownQueueError) Error() string { return "queue " + string(e) + " is not looked up" }
+
+// confirmation says how current a delivery's settings are: they were read after a Source.Confirm that
+// began at this time, when the publications below this offset had been read.
+type confirmation struct {
+	mark
+	at time.Time
+}
+
+// mark is a position in a partition, with the number of publications that a dispatcher has read before it.
+type mark struct{ offset, count int64 }
+
+// delivery decides the outcomes of a subscription's publications and carries them out. It writes
+// consecutive publications for the same queue together, and such runs strictly one after another.
+type delivery struct {
+	*Subscription
+	settings  *Settings
+	confirmed confirmation
+	tried     int64 // an earlier attempt may have written the publications below this offset
+
+	targets  map[string]*Target   // by name; nil for a queue that does not exist
+	rejected map[int64]rejections // by offset, for the publications that a queue's topic has rejected
+
+	// The planned run. It holds no publication, so the cache can free those during the write.
+	steps []step
+	to    *Target // nil if nothing is written
+	bytes int
+}
+
+// rejections holds why the topics of the subscribed queue and the dead-letter queue rejected a publication.
+type rejections struct{ queue, deadLetters error }
+
+// step is what happens to one publication.
+type step struct {
+	offset, millis int64
+	small          bool // see smallPublication
+	outcome        outcome
+	reason         error   // why the subscribed queue does not get it
+	to             *Target // nil if nothing is written
+	record         codec.Record
+	// standardGroup and fifoGroup are its groups in either type of queue. They are set if an earlier
+	// attempt may have written it to the other one of queue and dead-letter queue.
+	standardGroup, fifoGroup string
+}
+
+// writer stores the records of steps in a queue, each at most once however often it is written.
+type writer interface {
+	// write returns how many steps at the front are durable. If that is not all, the error is a
+	// *relay.RejectedError for the next one, or means that the outcome of the rest is unknown.
+	write(ctx context.Context, to *Target, steps []*step) (int, error)
+}
+
+// plan plans the next run, which has a step for each of the first publications. It does no I/O, and
+// fails with errUnconfirmed or an unknownQueueError if the first publication needs some.
+func (d *delivery) plan(ctx context.Context, publications []*Publication) error {
+	d.steps, d.to, d.bytes = d.steps[:0], nil, 0
+	now := time.Now()
+	for _, p := range publications {
+		if err := ctx.Err(); err != nil { // a filter can take long on each large message
+			return err
+		}
+		s, err := d.decide(p, now)
+		switch {
+		case err != nil && len(d.steps) == 0:
+			return err
+		// Rejections tend to cluster, and each would discard the rest of a run.
+		case err != nil, s.to != nil && d.to != nil && (s.to != d.to || len(d.rejected) > 0):
+			return nil
+		case s.to != nil:
+			if p.Offset < d.tried && d.settings.DeadLetters != "" {
+				s.standardGroup = d.settings.Group(&p.Publication, notification.Queue{})
+				s.fifoGroup = d.settings.Group(&p.Publication, notification.Queue{FIFO: true})
+			}
+			d.to, d.bytes = s.to, d.bytes+recordBytes(&s.record)
+		}
+		if d.steps = append(d.steps, s); d.bytes >= maxRunBytes {
+			break
+		}
+	}
+	return nil
+}
+
+// recordOverhead is about what a message costs in memory besides its contents, in bytes.
+const recordOverhead = 512
+
+func recordBytes(r *codec.Record) int {
+	n := len(r.Data) + recordOverhead
+	for _, item := range r.Metadata {
+		n += len(item.Key) + len(item.Value)
+	}
+	return n
+}
+
+// decide returns what happens to a publication.
+func (d *delivery) decide(p *Publication, now time.Time) (s step, err error) {
+	s = step{offset: p.Offset, millis: p.Millis, small: len(p.Record.Data) <= smallPublication, outcome: dropped, reason: d.rejected[p.Offset].queue}
+	confirmed := p.Offset < d.confirmed.offset
+	switch {
+	case !d.settings.Matches(&p.Publication):
+		s.outcome, s.reason = filtered, nil
+	case d.settings.expired(p, now):
+		s.outcome, s.reason = expired, errExpired
+		confirmed = confirmed && d.settings.expired(p, d.confirmed.at)
+	case s.reason == nil:
+		to, known := d.targets[d.settings.Queue]
+		switch {
+		case !known:
+			return s, unknownQueueError(d.settings.Queue)
+		case to == nil:
+			s.reason = errNoQueue
+		default:
+			if s.record, s.reason = d.settings.Record(p.Publication, to.Queue); s.reason == nil {
+				s.outcome, s.to = delivered, to
+				return s, nil
+			}
+		}
+	}
+	if !confirmed {
+		return s, errUnconfirmed
+	}
+	if s.outcome == filtered || d.settings.DeadLetters == "" {
+		return s, nil
+	}
+	return s, d.deadLetter(p, &s)
+}
+
+// deadLetter directs a step to the dead-letter queue if that exists and has not rejected it.
+func (d *delivery) deadLetter(p *Publication, s *step) error {
+	to, known := d.targets[d.settings.DeadLetters]
+	switch rejection := d.rejected[p.Offset].deadLetters; {
+	case rejection != nil:
+		s.reason = fmt.Errorf("%w; the dead-letter queue rejects it too: %w", s.reason, rejection)
+	case !known:
+		return unknownQueueError(d.settings.DeadLetters)
+	case to == nil:
+		s.reason = fmt.Errorf("%w; the dead-letter queue does not exist", s.reason)
+	default:
+		s.outcome, s.to, s.record = deadLettered, to, d.settings.DeadLetter(p.Publication, to.Queue)
+	}
+	return nil
+}
+
+// lookUp returns a queue, or nil if it does not exist.
+func (d *delivery) lookUp(ctx context.Context, name string) (*Target, error) {
+	if t, known := d.targets[name]; known {
+		return t, nil
+	}
+	t, err := d.queues.Lookup(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("looking up queue %s: %w", name, err)
+	}
+	if d.targets == nil {
+		d.targets = make(map[string]*Target, 1)
+	}
+	d.targets[name] = t
+	return t, nil
+}
+
+// write carries out the planned steps up to the first record that its topic rejects, and returns how
+// many are finished.
+func (d *delivery) write(ctx context.Context, w writer) (done int, err error) {
+	var records []*step
+	for i := range d.steps {
+		if d.steps[i].to != nil {
+			records = append(records, &d.steps[i])
+		}
+	}
+	written := 0
+	if len(records) > 0 {
+		written, err = w.write(ctx, d.to, records)
+	}
+	rejection, isRejection := errors.AsType[*relay.RejectedError](err)
+	if err != nil && !isRejection {
+		if errors.Is(err, partition.ErrTopicGone) {
+			d.queues.Missing(ctx, d.to.Name)
+		}
+		return 0, err
+	}
+	for ; done < len(d.steps); done++ {
+		s := &d.steps[done]
+		if isRejection && s == records[written] {
+			d.reject(s, rejection)
+			break
+		}
+		d.count(ctx, s.outcome, 1, s.reason)
+		delete(d.rejected, s.offset)
+	}
+	return done, nil
+}
+
+// reject notes that the record of a step was rejected.
+func (d *delivery) reject(s *step, reason error) {
+	if d.rejected == nil {
+		d.rejected = make(map[int64]rejections)
+	}
+	r := d.rejected[s.offset]
+	if s.outcome == delivered {
+		r.queue = reason
+	} else {
+		r.deadLetters = reason
+	}
+	d.rejected[s.offset] = r
+}

@@ -1,0 +1,363 @@
+package fanout
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"strings"
+	"sync"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/internal/follow"
+	"sqsgate/internal/retry"
+)
+
+const (
+	// The head pauses when it is aheadChunks or aheadBytes ahead of every subscription, because what
+	// it read then would only be evicted and read again.
+	aheadChunks, aheadBytes = 256, 2 << 20
+	// The dispatcher itself applies policies of up to cheapPolicy bytes to publications of up to
+	// cheapPublication bytes. Anything costlier is left to the workers.
+	cheapPolicy, cheapPublication = 2 << 10, 8 << 10
+	// endTimeout bounds a request for the end of a partition.
+	endTimeout = 10 * time.Second
+)
+
+// backoff spaces the retries of a dispatcher and its workers.
+var backoff = retry.Pauses{First: 50 * time.Millisecond, Last: 2 * time.Second}
+
+// dispatcher delivers one partition of a topic while this gateway serves it.
+type dispatcher struct {
+	follow.Partition
+	topic   *Topic
+	cache   *cache
+	shelf   shelf
+	child   func() (context.Context, context.CancelFunc) // returns a context that ends with Follow's
+	running sync.WaitGroup                               // the goroutines that Follow waits for
+	resume  signal                                       // a cursor may have come near the head
+	dirty   signal                                       // a checkpoint is due
+
+	mu      sync.Mutex
+	started bool // workers may be started
+	// tried is the end of the partition when the dispatcher started. An earlier owner may have written
+	// the publications below it.
+	tried     int64
+	head      mark
+	recent    []chunkSize // the chunks that the head may be ahead by, oldest first
+	reading   bool        // the head is waiting for publications
+	lateAt    time.Time   // when the head last read a publication long after it was written
+	ended     bool        // the partition was split, and the head is at its end
+	confirmed confirmation
+	listed    *listing
+	cursors   map[uint64]*cursor
+	// floor is where a subscription starts that has no cursor in Saved. The settings were confirmed
+	// after the publications below it were read, so no subscription that is still unknown needs them.
+	floor   int64
+	durable follow.Checkpoint
+	workers int
+	catchUp catchUp
+}
+
+// chunkSize is the start and the size of a chunk.
+type chunkSize struct{ from, bytes int64 }
+
+// cursor is the position of a subscription in a partition. dispatcher.mu guards it.
+type cursor struct {
+	*Entry
+	offset int64 // every publication below it has an outcome
+	// The publications from offset up to skipped do not match the filter, which is not confirmed for
+	// them yet. base is the count of the mark at offset.
+	skipped mark
+	base    int64
+
+	worker  *worker            // nil until it is needed
+	stop    context.CancelFunc // of the worker's goroutine; nil if there is none
+	stalled bool
+	wrote   map[int64]int64 // the last offsets written to the queue, by its partitions
+}
+
+// position returns the first offset that the cursor has not looked at.
+func (c *cursor) position() int64 { return max(c.offset, c.skipped.offset) }
+
+// signal wakes a goroutine, now or when it next waits.
+type signal chan struct{}
+
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+func (s signal) wait(ctx context.Context) bool {
+	select {
+	case <-s:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+func newDispatcher(ctx context.Context, t *Topic, p follow.Partition) *dispatcher {
+	return &dispatcher{
+		Partition: p, topic: t, cache: &t.opts.Budget.cache, resume: make(signal, 1), dirty: make(signal, 1),
+		head: mark{offset: p.Next}, cursors: make(map[uint64]*cursor), floor: max(p.Saved.Head, p.Committed), durable: p.Saved,
+		child: func() (context.Context, context.CancelFunc) { return context.WithCancel(ctx) },
+	}
+}
+
+// spawn starts a goroutine, and returns the function that cancels its context.
+func (d *dispatcher) spawn(run func(context.Context)) context.CancelFunc {
+	ctx, cancel := d.child()
+	d.running.Go(func() {
+		defer cancel()
+		run(ctx)
+	})
+	return cancel
+}
+
+// run reads at the head until ctx ends.
+func (d *dispatcher) run(ctx context.Context) {
+	defer d.close()
+	tried, err := d.end(ctx)
+	for failures := 0; err != nil; failures++ { // the shared consumer logs what keeps it from reading
+		if !backoff.Wait(ctx, failures) {
+			return
+		}
+		tried, err = d.end(ctx)
+	}
+	d.mu.Lock()
+	d.tried, d.started = tried, true
+	d.refresh()
+	d.spawn(d.saveCheckpoints)
+	d.mu.Unlock()
+	d.dirty.send()
+	for d.awaitTurn(ctx) {
+		batches, err := d.Log.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			d.mu.Lock()
+			d.ended = true
+			d.mu.Unlock()
+			d.dirty.send()
+			<-ctx.Done()
+		}
+		for i := range batches {
+			d.dispatch(&batches[i])
+		}
+	}
+}
+
+func (d *dispatcher) end(ctx context.Context) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	return d.End(ctx)
+}
+
+// close waits for the dispatcher's goroutines and frees what it holds.
+func (d *dispatcher) close() {
+	d.mu.Lock()
+	d.started = false
+	d.mu.Unlock()
+	d.running.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.cursors {
+		c.worker.close()
+	}
+	d.cache.dropBelow(&d.shelf, math.MaxInt64)
+}
+
+// awaitTurn waits until a subscription is near the head and the cache has room.
+func (d *dispatcher) awaitTurn(ctx context.Context) bool {
+	for !d.mayRead() {
+		if !d.resume.wait(ctx) {
+			return false
+		}
+	}
+	return d.cache.awaitRoom(ctx, d.cache.limit) == nil && ctx.Err() == nil
+}
+
+func (d *dispatcher) mayRead() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	near := d.head.offset
+	if len(d.recent) > 0 {
+		near = d.recent[0].from
+	}
+	d.reading = len(d.cursors) == 0 // a FIFO topic without subscriptions still deduplicates
+	for _, c := range d.cursors {
+		if d.reading = !c.Held && c.position() >= near; d.reading {
+			break
+		}
+	}
+	return d.reading
+}
+
+// dispatch advances the head over a batch, and starts the workers of the subscriptions that may want
+// any of it.
+func (d *dispatcher) dispatch(b *follow.Batch) {
+	k := &chunk{from: b.From, to: b.To}
+	wanted := len(d.topic.list().entries) > 0
+	if wanted {
+		k = d.newChunk(b)
+		d.cache.add(&d.shelf, k)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.refresh()
+	before := d.head
+	d.head, d.reading = mark{b.To, before.count + int64(len(b.Messages))}, false
+	d.noteRead(k)
+	lowest := b.To
+	for _, c := range d.cursors {
+		if wanted && c.stop == nil && !c.Held && c.position() == b.From && skips(c.Settings, k) {
+			if c.skipped.offset <= c.offset {
+				c.base = before.count
+			}
+			c.skipped = d.head
+		}
+		if d.wake(c); !c.Held {
+			lowest = min(lowest, c.position())
+		}
+	}
+	d.cache.dropBelow(&d.shelf, lowest)
+	d.dirty.send()
+	d.topic.moved()
+}
+
+// noteRead records the size and the age of the head's latest chunk. d.mu is held.
+func (d *dispatcher) noteRead(k *chunk) {
+	if n := len(k.publications); n > 0 && time.Since(time.UnixMilli(k.publications[n-1].Millis)) > lateAfter {
+		d.lateAt = time.Now()
+	}
+	d.recent = append(d.recent, chunkSize{k.from, k.bytes})
+	first, total := len(d.recent), int64(0)
+	for ; first > 0 && len(d.recent)-first < aheadChunks && total < aheadBytes; first-- {
+		total += d.recent[first-1].bytes
+	}
+	d.recent = d.recent[first:]
+}
+
+// skips reports whether it is quick to tell that a filter matches no publication of a chunk.
+func skips(s *Settings, k *chunk) bool {
+	if s.Filter == nil || s.Err != nil || s.PolicyBytes > cheapPolicy || !k.cheap || k.removed {
+		return false
+	}
+	for i := range k.publications {
+		if s.Matches(&k.publications[i].Publication) {
+			return false
+		}
+	}
+	return true
+}
+
+// newChunk copies and decodes the publications of a batch.
+func (d *dispatcher) newChunk(b *follow.Batch) *chunk {
+	o := &d.topic.opts
+	k := &chunk{from: b.From, to: b.To, removed: b.Removed, cheap: true, bytes: recordOverhead, publications: make([]Publication, len(b.Messages))}
+	for i, m := range b.Messages {
+		// Without the copies, the record of a raw delivery would keep the whole read response alive.
+		m.Record.Data, m.Record.ProducerID = bytes.Clone(m.Record.Data), strings.Clone(m.Record.ProducerID)
+		for j := range m.Record.Metadata {
+			m.Record.Metadata[j].Value = bytes.Clone(m.Record.Metadata[j].Value)
+		}
+		p := &k.publications[i]
+		p.Offset, p.Record, p.Millis, p.MessageID = m.Offset, m.Record, m.Millis, o.MessageID(d.ID, m.Offset)
+		if o.FIFO {
+			p.SequenceNumber = codec.SequenceNumber(d.Depth, m.Offset)
+		}
+		k.bytes += int64(p.Decode(o.Encodings) + recordOverhead)
+		k.cheap = k.cheap && p.Cheap(cheapPublication)
+	}
+	return k
+}
+
+// refresh applies the current subscriptions to the cursors. d.mu is held.
+func (d *dispatcher) refresh() {
+	if !d.started {
+		return
+	}
+	l := d.topic.list()
+	if l == d.listed {
+		return
+	}
+	before := d.cursors
+	d.listed, d.cursors = l, make(map[uint64]*cursor, len(l.entries))
+	for _, e := range l.entries {
+		c := before[e.ID]
+		delete(before, e.ID)
+		if c == nil {
+			offset, listed := d.Saved.Cursors[e.ID]
+			if !listed {
+				offset = d.floor
+			}
+			c = &cursor{Entry: e, offset: offset}
+		}
+		if c.Settings != e.Settings {
+			c.skipped = mark{}
+		}
+		if start := e.Start(d.ID); start > c.offset {
+			c.offset = start
+			d.dirty.send()
+		}
+		c.Entry, d.cursors[e.ID] = e, c
+		d.wake(c)
+	}
+	for _, c := range before {
+		if c.stop != nil {
+			c.stop() // the worker closes its writer
+		} else {
+			c.worker.close()
+		}
+		d.dirty.send()
+	}
+	d.resume.send()
+	d.topic.moved()
+}
+
+// passed reports whether a subscription has finished the publication at an offset, or is not about to.
+// It adds the last offsets that the subscription has written to its queue to wrote.
+func (d *dispatcher) passed(id uint64, offset int64, wrote map[int64]int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.refresh()
+	c := d.cursors[id]
+	if c == nil {
+		return d.started
+	}
+	for partition, last := range c.wrote {
+		wrote[partition] = max(wrote[partition], last)
+	}
+	return c.position() > offset || c.stalled || c.Held
+}
+
+// addLags adds the partition's part to the lags of the subscriptions.
+func (d *dispatcher) addLags(ctx context.Context, statuses map[uint64]*Status) (err error) {
+	waits := d.topic.opts.FIFO && len(d.Unfinished()) > 0 // a child is not read before its ancestors
+	d.mu.Lock()
+	atEnd := d.ended || d.reading && d.head.offset >= d.tried && !waits
+	d.mu.Unlock()
+	var end int64
+	if !atEnd {
+		if end, err = d.end(ctx); err != nil {
+			return err
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for id, c := range d.cursors {
+		s, lag := statuses[id], max(end, d.head.offset)-c.position()
+		if s == nil || lag <= 0 {
+			continue
+		}
+		if s.Lag += lag; c.worker == nil {
+			continue
+		}
+		if oldest := c.worker.oldest.Load(); oldest > 0 && (s.Oldest.IsZero() || oldest < s.Oldest.UnixMilli()) {
+			s.Oldest = time.UnixMilli(oldest)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package fanout
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"sqsgate/internal/sns/relay"
+)
+
+// Deliver implements relay.Router.Deliver for a subscription that still has a consumer of its own.
+// The caller has confirmed the settings, and that consumer expires the publications.
+func (s *Subscription) Deliver(ctx context.Context, settings *Settings, batch []*Publication, w relay.Writer) (done int, err error) {
+	d := delivery{Subscription: s, settings: settings, confirmed: confirmation{mark: mark{offset: math.MaxInt64}}}
+	for err = settings.Err; err == nil && done < len(batch); {
+		err = d.plan(ctx, batch[done:])
+		if name, unknown := errors.AsType[unknownQueueError](err); unknown {
+			_, err = d.lookUp(ctx, string(name))
+		} else if err == nil {
+			var n int
+			n, err = d.write(ctx, relayWriter{w, batch})
+			done += n
+		}
+	}
+	if err != nil {
+		err = settings.describe(err)
+		s.failure.Store(&err)
+		return done, err
+	}
+	s.failure.Store(nil)
+	return done, nil
+}
+
+// relayWriter is the writer of a batch of a subscription's own consumer.
+type relayWriter struct {
+	relay.Writer
+	batch []*Publication
+}
+
+func (w relayWriter) write(ctx context.Context, to *Target, steps []*step) (int, error) {
+	records := make([]relay.Outgoing, len(steps))
+	for i, s := range steps {
+		records[i] = relay.Outgoing{Index: slices.IndexFunc(w.batch, func(p *Publication) bool { return p.Offset == s.offset }), Record: s.record}
+	}
+	return w.Write(ctx, to.Topic, records)
+}

@@ -1,0 +1,107 @@
+package fanout
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"sqsgate/gateway/internal/sns/notification"
+)
+
+// Subscription is what a gateway knows about the deliveries of one subscription, in all partitions.
+// It is safe for concurrent use.
+type Subscription struct {
+	queues  Queues
+	log     *slog.Logger
+	tally   tally
+	failure atomic.Pointer[error] // of the last attempt, or nil if it succeeded
+}
+
+// NewSubscription returns a Subscription without outcomes.
+func NewSubscription(queues Queues, log *slog.Logger) *Subscription {
+	return &Subscription{queues: queues, log: log}
+}
+
+// Queues finds the queues that publications are written to.
+type Queues interface {
+	// Lookup returns a queue, or nil if no gateway has acknowledged its creation.
+	Lookup(ctx context.Context, name string) (*Target, error)
+	// Missing reports that a write did not find the topic of a queue.
+	Missing(ctx context.Context, name string)
+}
+
+// Target is a queue that records are written to.
+type Target struct {
+	notification.Queue
+	Name, Topic string
+}
+
+// Settings decide what becomes of a subscription's publications. They are immutable.
+type Settings struct {
+	notification.Subscription
+	// These are names. DeadLetters is "" without a redrive policy.
+	Topic, Queue, DeadLetters string
+	// Retention is how long a publication may wait; 0 = for ever. Those that were written before
+	// ExpiredBefore have expired under an earlier setting.
+	Retention     time.Duration
+	ExpiredBefore time.Time
+	// PolicyBytes is the length of the filter policy, which bounds its CPU time.
+	PolicyBytes int
+	// Err is why the stored attributes cannot be used. Nothing is delivered until they change.
+	Err error
+}
+
+// expired reports whether a publication has expired by the given time.
+func (s *Settings) expired(p *Publication, at time.Time) bool {
+	written := time.UnixMilli(p.Millis)
+	return s.Retention > 0 && (at.Sub(written) >= s.Retention || written.Before(s.ExpiredBefore))
+}
+
+// describe names the subscription in the error of a delivery.
+func (s *Settings) describe(err error) error {
+	return fmt.Errorf("delivering from SNS topic %s to queue %s: %w", s.Topic, s.Queue, err)
+}
+
+// Publication is a message of an SNS topic.
+type Publication struct {
+	notification.Publication
+	Offset int64
+}
+
+// Status is the state of a subscription at the gateway that delivers it.
+type Status struct {
+	// Outcomes counts the publications by outcome since the gateway began to deliver the subscription.
+	Outcomes map[string]int64 `json:"outcomes"`
+	// LastRejection is why the queue last did not get a publication.
+	LastRejection string `json:"last_rejection,omitempty"`
+	// Failure is why delivery is stalled.
+	Failure string `json:"failure,omitempty"`
+	// Lag counts the publications without an outcome, and Oldest is when the first of them was written.
+	Lag    int64     `json:"lag"`
+	Oldest time.Time `json:"oldest,omitzero"`
+}
+
+// Status returns the status without the lag.
+func (s *Subscription) Status() Status {
+	status := Status{Outcomes: make(map[string]int64, outcomes)}
+	for o := range outcomes {
+		status.Outcomes[o.String()] = s.tally.counts[o].Load()
+	}
+	if reason := s.tally.reason.Load(); reason != nil {
+		status.LastRejection = (*reason).Error()
+	}
+	if err := s.failure.Load(); err != nil {
+		status.Failure = (*err).Error()
+	}
+	return status
+}
+
+// count gives n publications an outcome. reason is why they did not reach their queue, or nil.
+func (s *Subscription) count(ctx context.Context, o outcome, n int64, reason error) {
+	if total, due := s.tally.add(o, n, reason); due {
+		s.log.LogAttrs(ctx, slog.LevelWarn, "cannot deliver a publication to its queue",
+			slog.String("outcome", o.String()), slog.Int64("so_far", total), slog.Any("error", reason))
+	}
+}

@@ -1,0 +1,217 @@
+package fanout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/internal/follow"
+	"sqsgate/partition"
+)
+
+// Source provides the subscriptions of one topic.
+type Source interface {
+	// Version changes whenever Entries may have changed.
+	Version() int64
+	// Entries returns the subscriptions from memory. Calls do not overlap. An unchanged subscription
+	// keeps its Subscription and its Settings.
+	Entries() []*Entry
+	// Confirm waits until Entries and the queues reflect every change that any gateway had acknowledged
+	// when it was called. Its wait is bounded.
+	Confirm(ctx context.Context) error
+}
+
+// Entry is a subscription at one point in time. It is immutable.
+type Entry struct {
+	*Subscription
+	ID       uint64 // not 0, and never reused
+	Settings *Settings
+	// Start returns the subscription's first offset in a partition. It can grow while Held is set.
+	Start func(partition int64) int64
+	// Held means that the cursor is kept, but nothing is delivered.
+	Held bool
+}
+
+// Options configures a Topic. All fields are required.
+type Options struct {
+	Source    Source
+	Budget    *Budget
+	Pool      *partition.Pool
+	FIFO      bool
+	Encodings codec.Encodings
+	// MessageID returns the ID that Publish returned for the publication at a position.
+	MessageID func(partition, offset int64) string
+	// Wrote is told of the last record that a write has stored in a partition of a queue's topic.
+	Wrote func(topic string, partition, offset int64)
+}
+
+// Topic delivers the publications of one SNS topic. It is safe for concurrent use.
+type Topic struct {
+	opts     Options
+	listing  sync.Mutex // held while the source lists
+	listed   atomic.Pointer[listing]
+	progress atomic.Pointer[chan struct{}] // closed when a cursor moves; nil unless somebody waits
+
+	mu          sync.Mutex
+	dispatchers map[int64]*dispatcher
+	finished    map[int64]bool // split partitions in which every cursor is durably at the end
+}
+
+// listing is the result of Source.Entries.
+type listing struct {
+	version int64
+	entries []*Entry
+}
+
+// New returns a Topic, which does nothing until a shared consumer calls Follow.
+func New(o Options) *Topic {
+	return &Topic{opts: o, dispatchers: make(map[int64]*dispatcher), finished: make(map[int64]bool)}
+}
+
+// list returns the current subscriptions.
+func (t *Topic) list() *listing {
+	if l := t.listed.Load(); l != nil && l.version == t.opts.Source.Version() {
+		return l
+	}
+	t.listing.Lock()
+	defer t.listing.Unlock()
+	l, version := t.listed.Load(), t.opts.Source.Version()
+	if l == nil || l.version != version {
+		l = &listing{version, t.opts.Source.Entries()}
+		t.listed.Store(l)
+	}
+	return l
+}
+
+// Changed applies changed subscriptions. Otherwise they apply with the next publication.
+func (t *Topic) Changed() {
+	t.list()
+	for _, d := range t.all() {
+		d.mu.Lock()
+		d.refresh()
+		d.mu.Unlock()
+	}
+}
+
+// Busy implements follow.Follower.
+func (t *Topic) Busy() bool {
+	l := t.listed.Load()
+	return l != nil && len(l.entries) > 0
+}
+
+// Start implements follow.Follower.
+func (t *Topic) Start(partition int64, saved follow.Checkpoint) int64 {
+	starts := slices.Collect(maps.Values(saved.Cursors))
+	entries := t.list().entries
+	for _, e := range entries {
+		if _, listed := saved.Cursors[e.ID]; !listed {
+			starts = append(starts, max(saved.Head, e.Start(partition)))
+		}
+	}
+	if len(entries) == 0 {
+		return 0
+	}
+	return slices.Min(starts)
+}
+
+// Follow implements follow.Follower.
+func (t *Topic) Follow(ctx context.Context, p follow.Partition) {
+	d := newDispatcher(ctx, t, p)
+	defer func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if t.dispatchers[p.ID] == d {
+			delete(t.dispatchers, p.ID)
+		}
+	}()
+	t.mu.Lock()
+	t.dispatchers[p.ID] = d
+	t.mu.Unlock()
+	d.run(ctx)
+}
+
+func (t *Topic) all() []*dispatcher {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Values(t.dispatchers))
+}
+
+// dispatcher returns the dispatcher of a partition, or nil, and whether the partition is finished.
+func (t *Topic) dispatcher(partition int64) (d *dispatcher, finished bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.dispatchers[partition], t.finished[partition]
+}
+
+// moved wakes the callers of await.
+func (t *Topic) moved() {
+	if t.progress.Load() != nil {
+		if c := t.progress.Swap(nil); c != nil {
+			close(*c)
+		}
+	}
+}
+
+// await waits until done returns true, and calls it whenever a cursor may have moved or recheck has
+// passed. It returns false if ctx ends first.
+func (t *Topic) await(ctx context.Context, recheck time.Duration, done func() bool) bool {
+	for {
+		c := t.progress.Load()
+		if c == nil {
+			t.progress.CompareAndSwap(nil, new(make(chan struct{})))
+			continue
+		}
+		if done() {
+			return true
+		}
+		timer := time.NewTimer(recheck)
+		select {
+		case <-*c:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+		if timer.Stop(); ctx.Err() != nil {
+			return false
+		}
+	}
+}
+
+// Await waits until a subscription has finished the publications up to the given offsets, by partition,
+// unless it is stalled or ctx ends. It returns the last offsets that it has written to its queue.
+func (t *Topic) Await(ctx context.Context, id uint64, published map[int64]int64) (wrote map[int64]int64) {
+	wrote = make(map[int64]int64)
+	for partition, offset := range published {
+		t.await(ctx, time.Second, func() bool {
+			d, finished := t.dispatcher(partition)
+			return finished || d != nil && d.passed(id, offset, wrote)
+		})
+	}
+	return wrote
+}
+
+// Statuses returns the status of each subscription by ID. It asks the server for the end of a
+// partition only if that is not being read at its end.
+func (t *Topic) Statuses(ctx context.Context) (map[uint64]*Status, error) {
+	statuses := make(map[uint64]*Status)
+	for _, e := range t.list().entries {
+		statuses[e.ID] = new(e.Status())
+	}
+	dispatchers := t.all()
+	if len(dispatchers) == 0 {
+		return statuses, errNotServed
+	}
+	for _, d := range dispatchers {
+		if err := d.addLags(ctx, statuses); err != nil {
+			return statuses, fmt.Errorf("partition %d: %w", d.ID, err)
+		}
+	}
+	return statuses, nil
+}
+
+var errNotServed = errors.New("no partition of the topic is being delivered")

@@ -1,0 +1,235 @@
+package fanout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"sqsgate/internal/repeats"
+)
+
+// slowWrite is how long a write may take before its queue counts as slow.
+const slowWrite = time.Second
+
+// These end an attempt so that its worker can wait without holding publications.
+var (
+	errNotCached = errors.New("the publications are not cached")
+	errNoMemory  = errors.New("there is no memory for the write")
+)
+
+// worker delivers the publications of one subscription from one partition. Its goroutine runs only
+// while the cursor is behind the head.
+type worker struct {
+	delivery
+	dispatcher *dispatcher
+	cursor     *cursor
+	writer     laneWriter
+	memory     reservation
+	entered    bool // the subscription has left the partition's ancestors
+	costly     bool // its filter was last applied to large publications
+	failures   int
+	oldest     atomic.Int64 // write time of the publication at the cursor, ms; 0 = not known
+	check      check
+	logged     repeats.Line
+}
+
+// wake starts the worker of a cursor that has work. d.mu is held.
+func (d *dispatcher) wake(c *cursor) {
+	if c.stop != nil || c.Held || !d.started || c.position() >= d.head.offset {
+		return
+	}
+	if c.worker == nil {
+		o := &d.topic.opts
+		c.worker = &worker{
+			delivery: delivery{Subscription: c.Subscription, tried: d.tried}, dispatcher: d, cursor: c, entered: !o.FIFO,
+			writer: laneWriter{pool: o.Pool, producer: fmt.Sprintf("sns/%016x/%d", c.ID, d.ID), partition: d.ID, wrote: o.Wrote},
+			memory: reservation{pool: &o.Budget.fast},
+		}
+	}
+	d.workers++
+	c.stop = d.spawn(c.worker.run)
+}
+
+// close closes the sessions of a worker whose goroutine is not running. w may be nil.
+func (w *worker) close() {
+	if w != nil {
+		w.writer.close()
+	}
+}
+
+func (w *worker) run(ctx context.Context) {
+	for {
+		entry, offset, skipping := w.next(ctx)
+		switch {
+		case entry == nil:
+			return
+		case !w.entered:
+			w.entered = w.dispatcher.awaitAncestors(ctx, entry)
+		case skipping:
+			w.finish(ctx, offset, w.dispatcher.confirm(ctx))
+		default:
+			offset, err := w.attempt(ctx, offset)
+			w.finish(ctx, offset, err)
+		}
+	}
+}
+
+// next takes the current settings and returns the offset to deliver from. skipping means that skipped
+// publications come first, whose filter is not confirmed. If the goroutine is to end, entry is nil.
+func (w *worker) next(ctx context.Context) (entry *Entry, offset int64, skipping bool) {
+	d, c := w.dispatcher, w.cursor
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.refresh()
+	d.finishSkipped(ctx, c)
+	if ctx.Err() == nil && c.position() < d.head.offset {
+		w.settings, w.confirmed = c.Settings, d.confirmed
+		clear(w.targets)
+		return c.Entry, c.offset, c.skipped.offset > c.offset
+	}
+	w.memory.release()
+	if ctx.Err() != nil {
+		w.close()
+		if w.failures > 0 {
+			w.failure.Store(nil)
+		}
+	}
+	c.stop, w.steps = nil, nil
+	w.oldest.Store(0)
+	if d.workers--; d.workers == 0 {
+		d.cache.dropBelow(&d.shelf, d.head.offset)
+	}
+	return nil, 0, false
+}
+
+// attempt finishes some publications from an offset on, or does what that needs first. It returns the
+// new offset of the cursor.
+func (w *worker) attempt(ctx context.Context, offset int64) (int64, error) {
+	if w.settings.Err != nil {
+		return offset, w.settings.Err
+	}
+	defer func() { clear(w.steps) }()
+	for {
+		upto, err := w.planFrom(ctx, offset)
+		name, unknown := errors.AsType[unknownQueueError](err)
+		switch {
+		case unknown:
+			if _, err := w.lookUp(ctx, string(name)); err != nil {
+				return offset, err
+			}
+		case errors.Is(err, errUnconfirmed):
+			return offset, w.dispatcher.confirm(ctx)
+		case errors.Is(err, errNotCached):
+			return offset, w.dispatcher.reread(ctx, offset, w.failures > 0)
+		case errors.Is(err, errNoMemory):
+			return offset, w.memory.await(ctx, w.bytes)
+		case err != nil:
+			return offset, err
+		default:
+			return w.carryOut(ctx, offset, upto)
+		}
+	}
+}
+
+// planFrom plans a run and reserves its memory. It returns the offset that the run reaches.
+func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err error) {
+	budget := w.dispatcher.topic.opts.Budget
+	slots := budget.converting
+	if w.costly {
+		slots = budget.filtering
+	}
+	if err := slots.Acquire(ctx, 1); err != nil {
+		return 0, err
+	}
+	window, cached := budget.cache.get(&w.dispatcher.shelf, offset)
+	wasCostly := w.costly
+	if w.costly = w.settings.Filter != nil && (!window.cheap || w.settings.PolicyBytes > cheapPolicy); w.costly && !wasCostly {
+		slots.Release(1)
+		return w.planFrom(ctx, offset)
+	}
+	defer slots.Release(1)
+	w.steps, w.to = w.steps[:0], nil
+	switch {
+	case !cached:
+		return 0, errNotCached
+	case window.removed:
+		w.count(ctx, expired, window.to-offset, errRemoved)
+		return window.to, nil
+	case len(window.publications) > 0:
+		w.oldest.Store(window.publications[0].Millis)
+	}
+	if err := w.plan(ctx, window.publications); err != nil {
+		return 0, err
+	}
+	if w.to != nil && !w.memory.tryCover(w.bytes) {
+		clear(w.steps)
+		return 0, errNoMemory
+	}
+	if n := len(w.steps); n < len(window.publications) {
+		return window.publications[n].Offset, nil
+	}
+	return window.to, nil
+}
+
+// carryOut writes the planned run, which reaches upto, and returns the new offset of the cursor.
+func (w *worker) carryOut(ctx context.Context, offset, upto int64) (int64, error) {
+	began := time.Now()
+	w.writer.tried = w.tried
+	done, err := 0, w.skipSettled(ctx)
+	if err == nil {
+		done, err = w.write(ctx, &w.writer)
+	}
+	w.memory.release()
+	if budget := w.dispatcher.topic.opts.Budget; err != nil || time.Since(began) >= slowWrite {
+		w.memory.pool = &budget.slow
+	} else if w.to != nil {
+		w.memory.pool = &budget.fast
+	}
+	if done == len(w.steps) && err == nil {
+		return upto, nil
+	}
+	w.tried = max(w.tried, upto)
+	if err != nil {
+		return offset, err
+	}
+	return w.steps[done].offset, nil
+}
+
+// finish records the result of an attempt, and waits after a failure.
+func (w *worker) finish(ctx context.Context, offset int64, err error) {
+	d, c := w.dispatcher, w.cursor
+	d.mu.Lock()
+	advanced := offset > c.offset
+	c.offset, c.stalled = max(c.offset, offset), err != nil || c.stalled && !advanced
+	if last := w.writer.takeLast(); last != nil && w.to.Name == w.settings.Queue {
+		if c.wrote == nil {
+			c.wrote = make(map[int64]int64)
+		}
+		maps.Insert(c.wrote, last.Last())
+	}
+	d.mu.Unlock()
+	d.topic.moved()
+	switch {
+	case ctx.Err() != nil:
+	case advanced:
+		d.dirty.send()
+		d.resume.send()
+		if w.failures > 0 {
+			w.failures = 0
+			w.logged.Over()
+			w.failure.Store(nil)
+		}
+	case err != nil:
+		err = w.settings.describe(err)
+		if w.failure.Store(&err); w.logged.News(err) {
+			w.log.LogAttrs(ctx, slog.LevelWarn, "failed to deliver publications; retrying", slog.Any("error", err), slog.Int64("source_partition", d.ID), slog.Int("attempt", w.failures))
+		}
+		w.memory.release()
+		backoff.Wait(ctx, w.failures)
+		w.failures++
+	}
+}

@@ -1,0 +1,161 @@
+package fanout
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/internal/sns/relay"
+	"sqsgate/internal/ydb"
+	"sqsgate/partition"
+)
+
+const (
+	// A write may take writeTimeout, and a second more for each writeSpeed bytes.
+	writeTimeout, writeSpeed = 10 * time.Second, 64 << 10
+	// Publications without a group and of up to smallPublication bytes choose their lane in blocks. A
+	// block takes one request and stays in order. Both numbers are part of the stored format.
+	smallPublication, blockPublications = 4 << 10, 128
+	// keptTargets bounds the queues whose sessions a writer keeps.
+	keptTargets = 2
+	// checkPatience is how long a check of the other queue is retried, and how long it is omitted after that.
+	checkPatience = time.Minute
+)
+
+// laneWriter is the writer of a subscription in one partition of its topic.
+type laneWriter struct {
+	pool      *partition.Pool
+	producer  string
+	partition int64
+	wrote     func(topic string, partition, offset int64)
+	tried     int64 // see delivery.tried
+
+	lanes map[string]*partition.Lanes // by topic
+	last  *partition.Lanes            // of the last successful write
+}
+
+func (w *laneWriter) open(topic string) *partition.Lanes {
+	if w.lanes[topic] == nil {
+		if len(w.lanes) == keptTargets || w.lanes == nil {
+			w.close()
+			w.lanes = make(map[string]*partition.Lanes, 1)
+		}
+		w.lanes[topic] = w.pool.Lanes(topic, w.producer)
+	}
+	return w.lanes[topic]
+}
+
+func (w *laneWriter) close() {
+	for _, l := range w.lanes {
+		l.Close()
+	}
+	w.lanes = nil
+}
+
+// takeLast returns the lanes that were written to since the last call, or nil.
+func (w *laneWriter) takeLast() (last *partition.Lanes) {
+	last, w.last = w.last, nil
+	return last
+}
+
+// numbered returns a step as a message of a lane. Neither its number nor its lane depends on the settings.
+func (w *laneWriter) numbered(s *step, group string) partition.Numbered {
+	n := partition.Numbered{Number: s.offset + 1, Group: group, Record: s.record, Tried: s.offset < w.tried, Since: s.millis}
+	if group == "" {
+		first := s.offset
+		if s.small {
+			first -= first % blockPublications
+		}
+		n.Key = strconv.FormatInt(w.partition, 10) + "/" + strconv.FormatInt(first, 10)
+	}
+	return n
+}
+
+func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int, error) {
+	list, bytes := make([]partition.Numbered, len(steps)), 0
+	for i, s := range steps {
+		header := codec.Peek(s.record)
+		list[i], bytes = w.numbered(s, header.Group(&s.record, to.FIFO)), bytes+len(s.record.Data)
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout+time.Duration(bytes/writeSpeed)*time.Second)
+	defer cancel()
+	lanes := w.open(to.Topic)
+	err := lanes.Write(ctx, list)
+	// A permission may be granted later, so only the verdict on a record or on the topic is final.
+	if no, ok := errors.AsType[*partition.RefusedError](err); ok && (ydb.SettingsRefused(no.Err) || errors.Is(no.Err, partition.ErrRefused)) {
+		return slices.IndexFunc(list, func(n partition.Numbered) bool { return n.Number == no.Number }), &relay.RejectedError{Reason: no.Err}
+	}
+	if err != nil {
+		if errors.Is(err, partition.ErrTopicGone) {
+			w.close() // what they know of its partitions does not apply to a later topic
+		}
+		return 0, err
+	}
+	w.last = lanes
+	for id, offset := range lanes.Last() {
+		w.wrote(to.Topic, id, offset)
+	}
+	return len(list), nil
+}
+
+// check paces the checks of skipSettled while they fail.
+type check struct{ failingSince, omittedUntil time.Time }
+
+// skipSettled keeps a retry from writing a publication to the queue if an earlier attempt has written it
+// to the dead-letter queue, and the other way round. A broken queue must not stop the deliveries to
+// the other one for ever, so a check that keeps failing is omitted, at the risk of a second copy.
+func (w *worker) skipSettled(ctx context.Context) error {
+	now := time.Now()
+	if w.to == nil || w.settings.DeadLetters == "" || w.steps[0].offset >= w.tried || now.Before(w.check.omittedUntil) {
+		return nil
+	}
+	err := w.markSettled(ctx)
+	switch {
+	case err == nil:
+		w.check = check{}
+	case w.check.failingSince.IsZero():
+		w.check.failingSince = now
+	case now.Sub(w.check.failingSince) >= checkPatience && ctx.Err() == nil:
+		w.check.omittedUntil = time.Now().Add(checkPatience)
+		return nil
+	}
+	return err
+}
+
+// markSettled turns the steps whose publications are in the other queue into steps that write nothing.
+func (w *worker) markSettled(ctx context.Context) error {
+	name, outcome := w.settings.DeadLetters, deadLettered
+	if w.to.Name == name {
+		name, outcome = w.settings.Queue, delivered
+	}
+	other, err := w.lookUp(ctx, name)
+	if other == nil || other.Topic == w.to.Topic {
+		return err
+	}
+	var steps []*step
+	var list []partition.Numbered
+	for i := range w.steps {
+		if s := &w.steps[i]; s.to != nil && s.offset < w.tried {
+			group := s.standardGroup
+			if other.FIFO {
+				group = s.fifoGroup
+			}
+			steps, list = append(steps, s), append(list, w.writer.numbered(s, group))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	settled, err := w.writer.open(other.Topic).Settled(ctx, list)
+	if errors.Is(err, partition.ErrTopicGone) || errors.As(err, new(*partition.RefusedError)) {
+		return nil // it holds no copy
+	}
+	for i, is := range settled {
+		if is {
+			*steps[i] = step{offset: steps[i].offset, outcome: outcome}
+		}
+	}
+	return err
+}

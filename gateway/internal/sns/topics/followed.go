@@ -1,0 +1,144 @@
+package topics
+
+import (
+	"context"
+	"maps"
+	"math"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/fanout"
+	"sqsgate/internal/sns/entry"
+)
+
+// Spec returns the shared consumer of a topic. It deduplicates the publications of a FIFO topic, and
+// passes all publications to the subscriptions.
+func (s *Service) Spec(t *Topic) consumer.Spec {
+	spec := specOf(&t.Entry, consumer.Settings{DeduplicationPerGroup: t.perGroup()})
+	spec.Follower = s.fanOut(&t.Entry)
+	return spec
+}
+
+// fanOut returns the fan-out of a topic, which is the same for every call.
+func (s *Service) fanOut(topic *catalog.Queue) *fanout.Topic {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.fanOuts[topic.Incarnation]
+	if f == nil {
+		q := *topic
+		f = fanout.New(fanout.Options{
+			Source: &source{s: s, topic: q}, Budget: s.budget, Pool: s.opts.Pool, FIFO: q.FIFO, Encodings: s.opts.Encodings,
+			MessageID: func(partition, offset int64) string {
+				return codec.SaltedMessageID(s.opts.Database, q.Topic, q.IDSalt, partition, offset)
+			},
+			Wrote: s.opts.Consumer.Wrote,
+		})
+		s.fanOuts[q.Incarnation] = f
+	}
+	return f
+}
+
+// reviewTopics opens the topics with subscriptions that this gateway owns, and returns how many topics
+// have subscriptions in all. The Consumer itself closes those that another gateway comes to own.
+func (s *Service) reviewTopics() (subscribed int) {
+	s.mu.Lock()
+	gone := maps.Clone(s.fanOuts)
+	s.mu.Unlock()
+	var lost []string
+	for _, q := range s.entries.List(entry.Topics, "", math.MaxInt) {
+		t, f := topicOf(q), gone[q.Incarnation]
+		delete(gone, q.Incarnation)
+		if len(s.entries.List(entry.SubscriptionsOf(t.Name), "", 1)) > 0 {
+			subscribed++
+		} else if f == nil {
+			continue
+		}
+		spec, wasBusy := s.Spec(&t), f != nil && f.Busy()
+		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
+			continue
+		}
+		if f = s.fanOut(&q); wasBusy && !s.opts.Consumer.Open(spec) {
+			lost = append(lost, q.Name)
+		}
+		if f.Changed(); f.Busy() {
+			s.opts.Consumer.Queue(spec)
+			if now, _, _ := s.entries.Look(q.Name); now.Incarnation != q.Incarnation { // it was deleted meanwhile
+				s.opts.Consumer.Forget(q.Topic, q.Consumer, q.Incarnation)
+			}
+		}
+	}
+	s.mu.Lock()
+	maps.DeleteFunc(s.fanOuts, func(incarnation uint64, _ *fanout.Topic) bool { return gone[incarnation] != nil })
+	s.mu.Unlock()
+	s.checkLost(lost)
+	return subscribed
+}
+
+// checkLost checks the entries whose shared consumers have closed themselves. The catalog logs a loss,
+// and removes the entry once that is confirmed.
+func (s *Service) checkLost(names []string) {
+	ctx, cancel := context.WithTimeout(s.life, lookupTimeout)
+	defer cancel()
+	for _, name := range names {
+		_ = s.entries.Check(ctx, name)
+	}
+}
+
+// source is the fanout.Source of one topic.
+type source struct {
+	s      *Service
+	topic  catalog.Queue
+	parsed map[uint64]parsedEntry // the result of the last Entries, by incarnation
+}
+
+// parsedEntry is a subscription with the stored values that its settings were parsed from.
+type parsedEntry struct {
+	*fanout.Entry
+	attributes    map[string]string
+	expiredBefore time.Time
+}
+
+// Version implements fanout.Source.
+func (o *source) Version() int64 { return o.s.opts.Catalog.Position() }
+
+// Confirm implements fanout.Source.
+func (o *source) Confirm(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	return o.s.entries.CatchUp(ctx)
+}
+
+// Entries implements fanout.Source.
+func (o *source) Entries() (list []*fanout.Entry) {
+	name, _ := NameOf(o.topic.Name)
+	subscriptions := o.s.subscriptionEntries(name)
+	before := o.parsed
+	o.parsed = make(map[uint64]parsedEntry, len(subscriptions))
+	for i := range subscriptions {
+		q, d, ok := o.s.entries.Delivery(subscriptions[i].Name)
+		if !ok || d.Stage == entry.OwnConsumer {
+			continue
+		}
+		e := &fanout.Entry{
+			ID: q.Incarnation, Held: d.Stage != entry.Cursor,
+			Start: func(partition int64) int64 { return max(d.Start[partition], d.Cut[partition]) },
+		}
+		last, known := before[e.ID]
+		if known {
+			e.Subscription, e.Settings = last.Subscription, last.Settings
+		} else {
+			e.Subscription = o.s.newSubscription(&q)
+		}
+		if !known || !maps.Equal(last.attributes, q.Attributes) || !last.expiredBefore.Equal(q.ExpiredBefore) {
+			e.Settings = o.s.settingsOf(&q)
+		}
+		o.parsed[e.ID], list = parsedEntry{e, q.Attributes, q.ExpiredBefore}, append(list, e)
+	}
+	// Checked last: the subscriptions may be those of a later topic of the same name.
+	if now, _, _ := o.s.entries.Look(o.topic.Name); now.Incarnation != o.topic.Incarnation {
+		return nil
+	}
+	return list
+}

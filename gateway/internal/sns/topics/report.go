@@ -1,0 +1,47 @@
+package topics
+
+import (
+	"context"
+	"time"
+
+	"sqsgate/gateway/internal/sns/fanout"
+	"sqsgate/internal/sns/entry"
+)
+
+// deliveryWait bounds how long a short poll waits for publications to reach its queue.
+const deliveryWait = 200 * time.Millisecond
+
+// Report is what the owner of a topic tells about its subscriptions. It is part of the peer protocol.
+type Report struct {
+	// Statuses is by the incarnation of the subscription. LagError is why their lags are not known.
+	Statuses map[uint64]*fanout.Status `json:"statuses,omitempty"`
+	LagError string                    `json:"lag_error,omitempty"`
+	// Wrote holds the last offsets that one subscription has written to its queue, by partition.
+	Wrote map[int64]int64 `json:"wrote,omitempty"`
+}
+
+// Report reports on a topic that this gateway owns. If subscription is 0, it returns the status of all
+// subscriptions. Otherwise it waits briefly until that one has finished the publications up to the given
+// offsets, by partition.
+func (s *Service) Report(ctx context.Context, name string, subscription uint64, published map[int64]int64) *Report {
+	q, _, ok := s.entries.Look(name)
+	if !ok {
+		return new(Report)
+	}
+	if subscription != 0 {
+		ctx, cancel := context.WithTimeout(ctx, deliveryWait)
+		defer cancel()
+		return &Report{Wrote: s.fanOut(&q).Await(ctx, subscription, published)}
+	}
+	statuses, err := s.fanOut(&q).Statuses(ctx)
+	if err != nil {
+		return &Report{Statuses: statuses, LagError: err.Error()}
+	}
+	return &Report{Statuses: statuses}
+}
+
+// CursorOf returns the incarnation of a queue's subscription to a topic, if the topic's owner delivers it.
+func (s *Service) CursorOf(topic, queue string) (subscription uint64, ok bool) {
+	q, d, ok := s.entries.Delivery(entry.Subscription(topic, queue))
+	return q.Incarnation, ok && d.Stage == entry.Cursor
+}
