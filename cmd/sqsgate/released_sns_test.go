@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"maps"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -11,6 +12,10 @@ import (
 	"strings"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
 )
 
 type (
@@ -91,4 +96,24 @@ func xmlFields(response string) map[string][]string {
 	}
 	delete(fields, "RequestId")
 	return fields
+}
+
+// checkCursors checks that all subscriptions have been converted, and that each topic has only its own consumer.
+func (g *embeddedGateway) checkCursors(want releasedTopics) {
+	g.t.Helper()
+	entries := g.process.catalog.SNS()
+	subscriptions := entries.List(entry.Subscriptions, "", math.MaxInt)
+	if len(subscriptions) == 0 && len(want.Deliveries) > 0 {
+		g.t.Error("there are no subscriptions")
+	}
+	for _, q := range subscriptions {
+		var topic Ydb_Topic.DescribeTopicResult
+		response, err := g.process.conn.Topics().DescribeTopic(g.t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: q.Topic})
+		if err := ydb.Operation(response.GetOperation(), err, &topic); err != nil {
+			g.t.Fatal(err)
+		}
+		if _, d, _ := entries.Delivery(q.Name); d.Stage != entry.Cursor || len(topic.GetConsumers()) != 1 {
+			g.t.Errorf("%s has the stage %v, and its topic has the consumers %v", q.Name, d.Stage, topic.GetConsumers())
+		}
+	}
 }

@@ -87,6 +87,7 @@ func TestReleasedData(t *testing.T) {
 				<-time.After(time.Until(want.Written.Add(600 * time.Second)))
 				g.checkReceives(want, returning...)
 				g.checkNewMessages(want)
+				g.checkCursors(want.SNS)
 				g.checkNewPublications(want.SNS)
 			})
 		})

@@ -1,0 +1,202 @@
+package gateway_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
+	"sqsgate/partition"
+	"sqsgate/topicd"
+)
+
+// conversion is a topic server with a FIFO and a standard SNS topic, whose subscriptions were created
+// before the upgrade.
+type conversion struct {
+	t        *testing.T
+	server   *topicd.Server
+	control  *topicd.Control
+	upgraded atomic.Bool
+
+	publisher      *stack // has only a pool, so that it outlasts the gateways
+	fifo, standard topics.Topic
+	published      []string // "GROUP/NUMBER"
+}
+
+func newConversion(t *testing.T) *conversion {
+	c := &conversion{t: t, control: topicd.NewControl()}
+	var err error
+	// A later version would remove the duplicates itself.
+	c.server, err = topicd.New(topicd.Options{FS: vfs.NewMem(), Control: c.control, Latency: time.Millisecond, Profile: topicd.Profile253})
+	must(t, err)
+	pool, err := partition.New(partition.Options{Topics: ydb.InProcess("/local", c.server.Register).Topics()})
+	must(t, err)
+	c.publisher = &stack{t: t, pool: pool}
+	t.Cleanup(func() {
+		must(t, pool.Close(context.WithoutCancel(t.Context())))
+		must(t, c.server.Close())
+	})
+	return c
+}
+
+// start starts a gateway behind a gate.
+func (c *conversion) start() (*stack, *gate) {
+	g := newGate()
+	s := parts{
+		on: c.server, catalog: func(o *catalog.Options) { o.Upgraded = c.upgraded.Load },
+		between: func(r grpc.ServiceRegistrar) grpc.ServiceRegistrar { return behindGate{r, g, func() {}} },
+	}.assemble(c.t)
+	s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
+	return s, g
+}
+
+// publish writes n publications to both topics, 50 ms apart. The FIFO topic also gets duplicates of new
+// and of much older ones, as it does from retries during a failover.
+func (c *conversion) publish(n int) {
+	message := func(i int) codec.Message {
+		return codec.Message{Body: []byte(c.published[i]), GroupID: c.published[i][:1], DeduplicationID: c.published[i]}
+	}
+	for range n {
+		i := len(c.published)
+		c.published = append(c.published, fmt.Sprintf("%d/%03d", i%5, i))
+		c.publisher.writeTo(c.fifo, message(i), message(i), message(i/2))
+		c.publisher.writeBodies(c.standard, c.published[i])
+		elapse(c.t, 50*time.Millisecond)
+	}
+}
+
+// wantPublished checks that a queue has each publication once, and in the order of its group if ordered is set.
+func (c *conversion) wantPublished(s *stack, queue string, ordered bool) {
+	c.t.Helper()
+	got := s.drain(s.url4(queue))
+	if slices.SortStableFunc(got, func(a, b string) int { return strings.Compare(a[:1], b[:1]) }); !ordered {
+		slices.Sort(got)
+	}
+	if want := slices.Sorted(slices.Values(c.published)); !slices.Equal(got, want) {
+		c.t.Errorf("%s received\n%q, want\n%q", queue, got, want)
+	}
+}
+
+// writesRecord matches the write request of a catalog record that contains the text.
+func writesRecord(text string) func(any) bool {
+	return func(m any) bool {
+		request, _ := m.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		return slices.ContainsFunc(request.GetWriteRequest().GetMessages(), func(m *Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData) bool {
+			return bytes.Contains(m.GetData(), []byte(text))
+		})
+	}
+}
+
+// A gateway is killed before each step of the conversion, while publications arrive, both topics split, and
+// queues accept no writes.
+func TestConversionSurvivesAKill(t *testing.T) {
+	t.Parallel()
+	for step, begins := range map[string]func(any) bool{
+		"none":   nil,
+		"freeze": writesRecord(`"stage":1`),
+		"cut":    writesRecord(`"stage":2`),
+		"cursor": writesRecord(`"stage":3`),
+		"drop the consumer": func(m any) bool {
+			request, _ := m.(*Ydb_Topic.AlterTopicRequest)
+			return len(request.GetDropConsumers()) > 0
+		},
+		"drop the journal": func(m any) bool { _, is := m.(*Ydb_Topic.DropTopicRequest); return is },
+		"retire":           writesRecord(`"op":"retired"`),
+	} {
+		t.Run(step, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { convertWithKill(t, begins) })
+		})
+	}
+}
+
+func convertWithKill(t *testing.T, begins func(any) bool) {
+	c := newConversion(t)
+	s, link := c.start()
+	s.create("ordered.fifo", object{"FifoQueue": "true"})
+	for _, queue := range []string{"plain", "events", "undeliverable", "leaving"} {
+		s.create(queue, nil)
+	}
+	c.fifo, c.standard = s.fanOut("ledger.fifo", nil), s.fanOut("events", nil)
+	s.subscribeRaw(c.fifo, "ordered.fifo")
+	s.subscribeRaw(c.fifo, "plain") // a standard queue would show a repeated delivery
+	s.subscribeRaw(c.standard, "events")
+	s.subscribeRaw(c.standard, "missing", "RedrivePolicy", deadLettersTo("undeliverable"))
+	leaving := s.subscribeRaw(c.standard, "leaving")
+	c.publish(10)
+	defer c.control.ThrottleWrites("/local/leaving", time.Second)()
+	var unblock []func()
+	for _, queue := range []string{"ordered.fifo", "plain", "events"} {
+		unblock = append(unblock, c.control.ThrottleWrites("/local/"+queue, time.Second))
+	}
+	c.publish(10)
+	must(t, c.control.Split(c.fifo.Entry.Topic, 0))
+	c.publish(10)
+
+	var killed atomic.Bool
+	var slowCut sync.Once
+	link.intercept(func(ctx context.Context, _ string, m any) error {
+		if writesRecord(`"stage":2`)(m) { // batches arrive while the ends have been read and are not recorded
+			slowCut.Do(func() { rest(ctx, 1500*time.Millisecond) })
+		}
+		if begins != nil && begins(m) {
+			killed.Store(true)
+			link.cut()
+		}
+		return nil
+	})
+	c.upgraded.Store(true)
+	c.publish(30)
+	must(t, c.control.Split(c.standard.Entry.Topic, 0))
+	must(t, c.control.Split(c.fifo.Entry.Topic, 1))
+	c.publish(40)
+	if killed.Load() != (begins != nil) {
+		elapse(t, 10*time.Second)
+		if !killed.Load() {
+			t.Fatal("the conversion did not reach the step")
+		}
+	}
+	if killed.Load() {
+		s.stopCatalog()
+		s, _ = c.start()
+	}
+	must(t, s.fanOuts().Unsubscribe(t.Context(), leaving.Topic, leaving.ID))
+	c.publish(40)
+	for _, release := range unblock {
+		release()
+	}
+	c.publish(100)
+	elapse(t, time.Minute) // two scans
+	c.publish(5)
+
+	c.wantPublished(s, "ordered.fifo", true)
+	for _, queue := range []string{"plain", "events", "undeliverable"} {
+		c.wantPublished(s, queue, false)
+	}
+	subscriptions := s.catalog.SNS().List(entry.Subscriptions, "", 10)
+	for _, q := range subscriptions {
+		if _, d, _ := s.catalog.SNS().Delivery(q.Name); d.Stage != entry.Cursor {
+			t.Errorf("%s has the stage %v", q.Name, d.Stage)
+		}
+	}
+	consumers := len(s.describe(c.fifo.Entry.Topic).GetConsumers()) + len(s.describe(c.standard.Entry.Topic).GetConsumers())
+	if journals := s.journalCount(); len(subscriptions) != 4 || consumers != 2 || journals != 5+2 {
+		t.Errorf("%d subscriptions, %d consumers on two topics, %d journals for five queues and two topics", len(subscriptions), consumers, journals)
+	}
+}
