@@ -164,7 +164,7 @@ func (p parts) assemble(t testing.TB) *stack {
 	return s
 }
 
-// counted returns the value of a counter of the front end.
+// counted returns the value of a counter or gauge of the front end.
 func (s *stack) counted(name string) int {
 	s.t.Helper()
 	reg, ok := s.metrics.(*prometheus.Registry)
@@ -175,7 +175,7 @@ func (s *stack) counted(name string) int {
 	must(s.t, err)
 	for _, f := range families {
 		if f.GetName() == name {
-			return int(f.GetMetric()[0].GetCounter().GetValue())
+			return int(f.GetMetric()[0].GetCounter().GetValue() + f.GetMetric()[0].GetGauge().GetValue())
 		}
 	}
 	return 0

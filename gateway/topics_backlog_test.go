@@ -48,9 +48,9 @@ func TestConsoleShowsTheLagOfASubscription(t *testing.T) {
 		s.writeBodies(topic, numbers(0, 7)...)
 		elapse(t, 40*time.Second)
 		v := s.visit(console.Options{})
-		v.see(http.StatusOK, "/ui/topics/t", "delivering from SNS topic t to queue q", " 7 40 s 0 0 0 0 ")
+		v.see(http.StatusOK, "/ui/topics/t", "delivering from SNS topic t to queue q", " 7 40 s 0 0 0 0 0 ")
 		release()
 		elapse(t, time.Minute)
-		v.see(http.StatusOK, "/ui/topics/t", " 7 0 0 0 ")
+		v.see(http.StatusOK, "/ui/topics/t", " 7 0 0 0 0 ")
 	})
 }

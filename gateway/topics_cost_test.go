@@ -1,0 +1,149 @@
+package gateway_test
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway"
+	"sqsgate/internal/testsize"
+	"sqsgate/topicd"
+)
+
+// countPublicationReads counts the messages with this prefix that the server sends to readers.
+func (s *stack) countPublicationReads(prefix string) *atomic.Int64 {
+	read := new(atomic.Int64)
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		for _, d := range m.GetReadResponse().GetPartitionData() {
+			for _, b := range d.GetBatches() {
+				for _, data := range b.GetMessageData() {
+					if strings.HasPrefix(string(data.GetData()), prefix) {
+						read.Add(1)
+					}
+				}
+			}
+		}
+		return topicd.Fault{}
+	})
+	return read
+}
+
+func TestCostOfAPublicationIgnoresSubscriptionsThatFilterIt(t *testing.T) {
+	t.Parallel()
+	type cost struct{ reads, appends, streams int }
+	costs := map[int]cost{}
+	for _, subscriptions := range []int{2, 200} {
+		registry := prometheus.NewRegistry()
+		inBubble(t, parts{consumer: func(o *consumer.Options) { o.Registerer = registry }}, func(t *testing.T, s *stack) {
+			s.metrics = registry
+			s.create("0", nil)
+			topic, read := s.fanOut("t", nil), s.countPublicationReads(`{"k"`)
+			for _, n := range numbers(0, subscriptions) {
+				s.subscribeRaw(topic, n, "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"k":[`+n+`]}`)
+			}
+			for range 20 {
+				s.writeBodies(topic, `{"k":0}`)
+				elapse(t, 210*time.Millisecond)
+			}
+			elapse(t, 2*time.Second)
+			costs[subscriptions] = cost{
+				int(read.Load()), s.counted("sqsgate_journal_appends_total"), s.control.Calls("StreamRead") + s.control.Calls("StreamWrite"),
+			}
+			s.wantOutcomes("t", "0", 20, 0, 0, 0)
+			s.wantOutcomes("t", "1", 0, 20, 0, 0)
+		})
+	}
+	if few, many := costs[2], costs[200]; many.reads != 20 || many.appends > few.appends+1 || many.streams > few.streams+2 {
+		t.Errorf("20 publications cost %+v with 2 subscriptions and %+v with 200", few, many)
+	}
+}
+
+// Thirty queues accept nothing, and what they wait for is twenty times the budget.
+func TestStalledQueuesStayWithinTheDeliveryBudget(t *testing.T) {
+	testsize.Large(t)
+	const budget, queues, publications = 16 << 20, 30, 48
+	registry := prometheus.NewRegistry()
+	p := parts{log: new(logLines), gateway: func(o *gateway.Options) { o.Registerer, o.DeliveryBytes = registry, budget }}
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		topic := s.fanOut("t", nil)
+		for _, n := range append(numbers(0, queues), "fast") {
+			name := strings.Replace("slow/"+n, "slow/fast", "fast", 1)
+			s.create(name, nil)
+			s.subscribeRaw(topic, name)
+		}
+		release := s.control.ThrottleWrites("/local/slow", time.Hour)
+		watch := func(d time.Duration) {
+			for range d / (250 * time.Millisecond) {
+				elapse(t, 250*time.Millisecond)
+				if used := s.counted("sqsgate_subscription_delivery_bytes"); used > budget {
+					t.Fatalf("deliveries use %d bytes", used)
+				}
+			}
+		}
+		publish := func(n int) { s.writeBodies(topic, fmt.Sprintf("%0250000d", n)) }
+		publish(0)
+		watch(2 * time.Minute) // each queue fails once, and is then known to be slow
+		for n := 1; n < publications; n++ {
+			publish(n)
+			watch(250 * time.Millisecond)
+			if got := s.subscriptionStatus("t", "fast").Outcomes["delivered"]; got != int64(n)+1 {
+				t.Fatalf("the fast queue has %d of %d publications", got, n+1)
+			}
+		}
+		release()
+		watch(2 * time.Minute)
+		for _, n := range numbers(0, queues) {
+			s.wantOutcomes("t", "slow/"+n, publications, 0, 0, 0)
+		}
+		if used := s.counted("sqsgate_subscription_delivery_bytes"); used > 0 {
+			t.Errorf("%d bytes are in use after all deliveries", used)
+		}
+	})
+}
+
+// A cloud allows all readers without a consumer 2 MiB/s of a partition together.
+func TestSubscriptionsShareOneRead(t *testing.T) {
+	testsize.Large(t)
+	p := parts{profile: topicd.ProfileCloud, server: func(o *topicd.Options) { o.EnforceQuota = true }}
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		topic := s.fanOut("t", nil)
+		for _, n := range numbers(0, 10) {
+			s.create(n, nil)
+			s.subscribeRaw(topic, n)
+		}
+		for range 100 { // 0.5 MiB/s
+			s.writeBodies(topic, strings.Repeat("x", 100<<10))
+			elapse(t, 200*time.Millisecond)
+		}
+		for _, n := range numbers(0, 10) {
+			s.wantOutcomes("t", n, 100, 0, 0, 0)
+		}
+	})
+}
+
+// The envelopes exceed the queue's write speed, although the topic is far from busy.
+func TestQueueOfASubscriptionSplits(t *testing.T) {
+	testsize.Large(t)
+	inBubble(t, parts{log: new(logLines), server: func(o *topicd.Options) { o.EnforceQuota = true }}, func(t *testing.T, s *stack) {
+		s.create("q", object{"YdbPartitionWriteSpeedBytes": "131072"})
+		topic := s.fanOut("t", nil)
+		_, _, err := s.fanOuts().Subscribe(t.Context(), "t", "q", nil)
+		must(t, err)
+		for range 1200 {
+			s.writeBodies(topic, numbers(0, 40)...)
+			elapse(t, 100*time.Millisecond)
+		}
+		m, err := s.pool.Map(t.Context(), "/local/q")
+		must(t, err)
+		if lag := s.subscriptionStatus("t", "q").Lag; len(m.Active()) < 2 || lag.Messages > 400 {
+			t.Errorf("the queue has the partitions %v, and the lag is %+v", m.Active(), lag)
+		}
+	})
+}
