@@ -63,6 +63,10 @@ type Options struct {
 	// Retention, if set, confirms a queue's retention period before messages expire by it. While it
 	// cannot, none expire. If it is nil, the period in the latest Settings applies immediately.
 	Retention RetentionSource
+	// Upgraded, if set, reports whether gateways of peer protocol 3 can no longer join the deployment.
+	// Until then, moves use the producer IDs that those gateways know, and their targets do not split.
+	// It must not block.
+	Upgraded func() bool
 	// CheckClock compares the local clock with the server's write times once a minute while
 	// journals are written, and logs a warning if they differ by more than a second.
 	CheckClock bool

@@ -146,6 +146,7 @@ func (ep *epoch) restore(replay journal.Replay) error {
 	}
 	ep.machine.Replayed(ep.now())
 	ep.machine.MovesFrom(uint64(ep.now()) << movesPerMilli)
+	ep.switchToLanes()
 	return nil
 }
 

@@ -153,6 +153,13 @@ func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen
 	}
 	ep.machine.Replayed(f.now)
 	ep.machine.MovesFrom(f.lastMove + 1)
+	// The switch to lanes reaches the journal only with the next move.
+	if next := f.lastMove + 1; next > firstLaneMove && next%(1<<movesPerMilli) == 0 && ep.machine.LastMove() < firstLaneMove {
+		ep.machine.SkipMovesTo(next)
+	}
+	opts := *ep.opts
+	opts.Upgraded = func() bool { return false }
+	ep.opts = &opts
 	if f.committed > ep.machine.Cursor() {
 		ep.input(f.now, lease.Input{Kind: lease.Committed, Upto: f.committed})
 	}

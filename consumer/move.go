@@ -81,6 +81,7 @@ type move struct {
 	receives   uint32
 	first      int64 // time of the first receive, ms; 0 = never
 	size       int64 // bytes, 0 = small
+	queued     int64 // when this epoch learned of the move, ms by the local clock
 	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
 	// if the target does not exist.
 	rejection error
@@ -139,7 +140,17 @@ func (ep *epoch) moveStarted(e *lease.Effect) {
 	ep.mover.sink.began(e)
 	ep.pending.moves = append(ep.pending.moves, move{
 		offset: e.Offset, sequence: e.Sequence, target: e.Target, deadLetter: e.DeadLetter, receives: e.Receives, first: e.FirstReceived, size: e.Size,
+		queued: ep.now(),
 	})
+	ep.switchToLanes()
+}
+
+// switchToLanes numbers the further moves from firstLaneMove on, once no gateway can take over that
+// would repeat them under other producer IDs. A subscription's own consumer never switches.
+func (ep *epoch) switchToLanes() {
+	if ep.machine.LastMove() < firstLaneMove && ep.spec.Relay == nil && (ep.opts.Upgraded == nil || ep.opts.Upgraded()) {
+		ep.machine.SkipMovesTo(firstLaneMove + uint64(ep.now())<<movesPerMilli)
+	}
 }
 
 // oversized counts and logs a message that fits in no response.

@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -54,12 +58,8 @@ func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bo
 		return nil, err
 	}
 	m.writers.close()
-	for _, p := range result.GetPartitions() {
-		if p.GetActive() {
-			if err := m.stopWrites(ctx, topic, p.GetPartitionId()); err != nil {
-				return nil, err
-			}
-		}
+	if err := m.stopWrites(ctx, topic, result, numbers); err != nil {
+		return nil, err
 	}
 	// Writes that arrived before they were stopped count too.
 	if result, err = m.client.describeTopic(ctx, topic, true); err != nil {
@@ -70,9 +70,8 @@ func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bo
 		if end == 0 {
 			continue
 		}
-		producer := partition.ProducerOf(m.writers.producer, p.GetPartitionId())
 		err := ydb.SourceOf(m.client.topics, topic, p.GetPartitionId()).Since(ctx, 0, millis(since), end, func(msg *ydb.Message) {
-			if msg.ProducerID == producer && numbers[msg.SeqNo] {
+			if numbers[msg.SeqNo] && strings.HasPrefix(msg.ProducerID, m.writers.producer+"/") {
 				there[msg.SeqNo] = true
 			}
 		})
@@ -83,11 +82,24 @@ func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bo
 	return there, nil
 }
 
-// stopWrites fences the writes that an earlier session of the producer may have in flight. The
-// server rejects them once there is a newer session.
-func (m *queueSink) stopWrites(ctx context.Context, topic string, id int64) error {
-	ctx, cancel := context.WithCancel(ctx)
+// stopWrites fences the writes of the numbers that earlier sessions may have in flight. The server
+// rejects them once their producer has a newer session. The numbers are all on one side of firstLaneMove.
+func (m *queueSink) stopWrites(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult, numbers map[int64]bool) error {
+	partitions := described.GetPartitions()
+	ctx, cancel := context.WithTimeout(ctx, moveTimeout*time.Duration(1+len(partitions)))
 	defer cancel()
-	_, _, err := ydb.OpenWriter(ctx, m.client.topics, topic, id, partition.ProducerOf(m.writers.producer, id))
-	return err
+	if slices.Max(slices.Collect(maps.Keys(numbers))) >= firstLaneMove {
+		return m.pool.Lanes(topic, m.writers.producer).Fence(ctx)
+	}
+	for _, p := range partitions {
+		if !p.GetActive() {
+			continue
+		}
+		session, end := context.WithCancel(ctx)
+		_, _, err := ydb.OpenWriter(session, m.client.topics, topic, p.GetPartitionId(), partition.ProducerOf(m.writers.producer, p.GetPartitionId()))
+		if end(); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -14,7 +14,11 @@ import (
 // If the dead-letter queue is deleted before a move is acknowledged, a message that reached its topic
 // does not return to the source queue. A message that did not reach it does.
 func TestDeadLetterQueueGoneInBetween(t *testing.T) {
-	for name, arrived := range map[string]bool{"written": true, "not written": false} {
+	for name, tt := range map[string]struct{ arrived, upgraded bool }{
+		"written": {true, true}, "not written": {false, true},
+		"written before the upgrade": {true, false}, "not written before the upgrade": {false, false},
+	} {
+		arrived := tt.arrived
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				const dead = "/local/dead"
@@ -23,7 +27,7 @@ func TestDeadLetterQueueGoneInBetween(t *testing.T) {
 				s.must(err)
 				defer func() { s.must(pool.Close(context.Background())) }()
 				s.closeConsumer(s.c)
-				s.options.Writers = pool
+				s.options.Writers, s.options.Upgraded = pool, func() bool { return tt.upgraded }
 				s.c = s.another("moving")
 				withPolicy := spec(false)
 				withPolicy.Settings.MaxReceiveCount = 1

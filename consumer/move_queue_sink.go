@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -31,8 +32,15 @@ func (m *queueSink) ended(last uint64, written int) {
 
 func (m *queueSink) close(bool) { m.writers.close() }
 
-// write finishes the whole batch, unless a target rejects a message.
+// maxClockLead is how far this gateway's clock may be ahead of the server's without risk of a
+// duplicate move. A higher value makes lanes read more of a target's ancestors.
+const maxClockLead = time.Hour
+
+// write finishes the whole batch, unless a target rejects a message or the batch spans the switch to lanes.
 func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]ydb.Message, size int64) (done int, rejected []move, err error) {
+	if first := slices.IndexFunc(batch, func(v move) bool { return v.sequence >= firstLaneMove }); first > 0 {
+		batch = batch[:first]
+	}
 	plan, err := m.plan(ctx, batch, records)
 	if err != nil {
 		return 0, nil, err
@@ -105,7 +113,11 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 		if p.messages[to.Topic] == nil {
 			p.topics = append(p.topics, to.Topic)
 		}
-		p.messages[to.Topic] = append(p.messages[to.Topic], m.numbered(v, record, original.WriteTime))
+		since := original.WriteTime
+		if v.sequence >= firstLaneMove && v.sequence > m.begun { // nobody wrote it before this epoch began the move
+			since = max(since, v.queued-maxClockLead.Milliseconds())
+		}
+		p.messages[to.Topic] = append(p.messages[to.Topic], m.numbered(v, record, since))
 	}
 	return p, nil
 }

@@ -11,12 +11,32 @@ import (
 // maxWriters bounds the target topics whose writer state is cached.
 const maxWriters = 64
 
-// sequences writes the moves of one partition with one producer per target partition. Only the mover's
-// goroutine uses it.
+// firstLaneMove is the sequence number from which moves are written through partition.Lanes. Lower ones
+// use a partition.Sequence, as in earlier versions, whose numbers stay below it until the year 2248.
+// This is a stored format; see ADR 5.
+const firstLaneMove = 1 << 59
+
+// laneRun is how many consecutive messages without a group share a lane, so that a few moves need one
+// session and keep their order. It is a stored format too.
+const laneRun = 16
+
+// numberedWriter is a partition.Sequence or a partition.Lanes.
+type numberedWriter interface {
+	Write(ctx context.Context, messages []partition.Numbered) error
+	Close()
+}
+
+type writerKey struct {
+	topic string
+	lanes bool
+}
+
+// sequences writes the moves of one partition under their sequence numbers. Only the mover's goroutine
+// uses it.
 type sequences struct {
 	pool     *partition.Pool
-	producer string                         // prefix of the producer IDs
-	open     map[string]*partition.Sequence // by topic
+	producer string // prefix of the producer IDs
+	open     map[writerKey]numberedWriter
 }
 
 // newSequences returns the writers of a mover. The producer IDs are a stored format: a gateway of any
@@ -25,20 +45,26 @@ func newSequences(m *mover) sequences {
 	return sequences{pool: m.pool, producer: fmt.Sprintf("dlq/%016x/%d", m.spec.Incarnation, m.partition)}
 }
 
-// write is Sequence.Write with a timeout that allows for size bytes.
+// write is Sequence.Write with a timeout that allows for size bytes. The numbers must all be on one
+// side of firstLaneMove.
 func (s *sequences) write(ctx context.Context, topic string, list []partition.Numbered, size int64) error {
 	if len(list) == 0 {
 		return nil
 	}
 	if s.open == nil {
-		s.open = make(map[string]*partition.Sequence)
+		s.open = make(map[writerKey]numberedWriter)
 	}
-	if s.open[topic] == nil {
-		s.open[topic] = s.pool.Sequence(topic, s.producer)
+	key := writerKey{topic, list[0].Number >= firstLaneMove}
+	switch {
+	case s.open[key] != nil:
+	case key.lanes:
+		s.open[key] = s.pool.Lanes(topic, s.producer)
+	default:
+		s.open[key] = s.pool.Sequence(topic, s.producer)
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout+time.Duration(size/moveSpeed)*time.Second)
 	defer cancel()
-	return s.open[topic].Write(ctx, list)
+	return s.open[key].Write(ctx, list)
 }
 
 func (s *sequences) close() {

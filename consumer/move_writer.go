@@ -238,11 +238,14 @@ func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, 
 }
 
 func (m *mover) numbered(v move, r codec.Record, written int64) partition.Numbered {
-	h := codec.Peek(r)
+	h, run := codec.Peek(r), v.offset
+	if v.sequence >= firstLaneMove {
+		run /= laneRun
+	}
 	return partition.Numbered{
 		Number: int64(v.sequence), // counts from 1
 		Group:  h.Group(&r, m.spec.FIFO),
-		Key:    strconv.FormatInt(m.partition, 10) + "/" + strconv.FormatInt(v.offset, 10),
+		Key:    strconv.FormatInt(m.partition, 10) + "/" + strconv.FormatInt(run, 10),
 		Record: r,
 		Since:  written, // it cannot have been moved earlier
 	}

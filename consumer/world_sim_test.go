@@ -41,6 +41,8 @@ type world struct {
 	profile topicd.Profile
 	conn    atomic.Pointer[ydb.Conn]
 
+	upgradeAt time.Time // when moves may switch to lanes
+
 	queues   []*simQueue
 	mu       sync.Mutex
 	gateways []*gateway
@@ -253,6 +255,7 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
 	profiles := []topicd.Profile{topicd.ProfileNewest, topicd.ProfileNewest, topicd.Profile253, topicd.Profile251, topicd.ProfileStrict}
 	w.profile = profiles[seed%uint64(len(profiles))]
 	w.h.note("profile %s", w.profile)
+	w.upgradeAt = time.Now().Add(w.plan.duration * time.Duration(seed%3) / 3)
 	w.boot()
 	w.queues = []*simQueue{w.newQueue("std", false, rnd), w.newQueue("fifo", true, rnd)}
 	for _, q := range w.queues {
@@ -296,6 +299,7 @@ func (w *world) addGateway() {
 		Topics: g.wire.topics(), Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
 		Address: g.name, BodyCacheBytes: w.plan.bodyCache, Logger: w.logger(g.name), Resolve: w.resolve,
 		Writers: g.pool, Home: w.join(g),
+		Upgraded: func() bool { return !time.Now().Before(w.upgradeAt) },
 	})
 	if err != nil {
 		w.t.Fatal(err)

@@ -85,7 +85,7 @@ type lane struct {
 func newLane(id laneID) *lane { return &lane{laneID: id, beyondAncestors: math.MaxInt64} }
 
 // run brings the mark up to date and, if write is set, writes the messages of the batch above it.
-// tried says that all of them count as Tried.
+// tried says that all of them count as Tried. Without a batch, it only opens the session.
 func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err error) {
 	session := d.pool.lanes.take(&n.slot)
 	if session == nil {
@@ -94,6 +94,9 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 		}
 	}
 	defer func() { d.pool.lanes.put(&n.slot, err == nil) }()
+	if len(n.batch) == 0 {
+		return nil
+	}
 	if session.last == 0 && (tried || n.evicted || slices.ContainsFunc(n.batch, func(m Numbered) bool { return m.Tried })) {
 		// The server evicts sequence numbers when it has too many. This session keeps other writers out.
 		if n.search == nil {

@@ -102,6 +102,25 @@ func (l *Lanes) Settled(ctx context.Context, messages []Numbered) ([]bool, error
 	return settled, nil
 }
 
+// Fence ends the sessions that any writer with this producer prefix has on the topic, so that none
+// of their requests is stored after it returns. Its errors are those of Settled.
+func (l *Lanes) Fence(ctx context.Context) error {
+	defer l.Close()
+	err := l.call(ctx, []Numbered{{}}, func(bool) error {
+		defer l.release()
+		l.Close()
+		for k, id := range l.current.targets {
+			keys := l.current.rangeAt(k)
+			l.busy = append(l.busy, l.lane(laneID{id, keys, 0}), l.lane(laneID{id, keys, 1}))
+		}
+		return l.run(ctx, false, false)
+	})
+	if errors.Is(err, ErrReadOnly) {
+		return nil
+	}
+	return err
+}
+
 // Last yields each partition in which the latest Write stored messages, with the highest offset. It
 // omits messages whose acknowledgement was lost.
 func (l *Lanes) Last() iter.Seq2[int64, int64] {
@@ -158,8 +177,7 @@ func (l *Lanes) install(m *Map) {
 	}
 }
 
-func (l *Lanes) lane(msg *Numbered) *lane {
-	id := l.current.laneOf(msg.key())
+func (l *Lanes) lane(id laneID) *lane {
 	n := l.lanes[id]
 	if n == nil {
 		if l.lanes == nil {
@@ -183,7 +201,7 @@ func (l *Lanes) write(ctx context.Context, messages []Numbered, tried bool) erro
 // assign gives each lane its messages, except those that are known to be settled.
 func (l *Lanes) assign(ctx context.Context, messages []Numbered) error {
 	for i := range messages {
-		n := l.lane(&messages[i])
+		n := l.lane(l.current.laneOf(messages[i].key()))
 		if messages[i].Number <= n.mark {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sqsgate/topicd"
@@ -77,4 +78,21 @@ func writeWithRestarts(t *testing.T, pool *Pool, all []Numbered, random *rand.Ra
 		}
 	}
 	t.Errorf("the writer is stuck at message %d", next)
+}
+
+// Fence ends the sessions of every lane, and leaves none of its own.
+func TestLanesFence(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		r.must(r.control.Split(standard.Path, 0))
+		l, batch := r.pool.Lanes(standard.Path, "p"), batchOf(1, 40, false)
+		r.must(l.Write(r.Context(), batch))
+		if len(l.lanes) != 4 {
+			r.Fatalf("%d lanes are in use", len(l.lanes))
+		}
+		r.must(r.pool.Lanes(standard.Path, "p").Fence(r.Context()))
+		synctest.Wait()
+		if n := r.control.KillSessions(standard.Path); n != 0 {
+			r.Errorf("%d sessions are still open", n)
+		}
+	})
 }

@@ -73,5 +73,5 @@
 //   - Every message of a known attempt is leased by that attempt.
 //   - At most eighteen tenants are noisy, and their parked messages are visible.
 //   - Time never goes back: a Step with an earlier now runs at the latest time seen.
-//   - Move sequence numbers are consecutive and announced in order.
+//   - Move sequence numbers increase, are consecutive within a step, and are announced in order.
 package lease

@@ -193,6 +193,12 @@ func (m *Machine) MovesFrom(sequence uint64) {
 	}
 }
 
+// SkipMovesTo raises the sequence number of the next move. Call it between steps. Unfinished moves
+// keep their numbers.
+func (m *Machine) SkipMovesTo(sequence uint64) {
+	m.moves.next = max(m.moves.next, min(sequence, maxOffset))
+}
+
 // moved ends the moves up to sequence.
 func (m *Machine) moved(sequence uint64) {
 	if v, ok := m.moves.first(); !ok || v.sequence > sequence {

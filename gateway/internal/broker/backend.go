@@ -77,6 +77,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	if b.Pool, err = partition.New(p); err != nil {
 		return nil, fmt.Errorf("writers: %w", err)
 	}
+	s.Upgraded = c.Upgraded
 	s.Topics, s.Scheme, s.Database, s.StateRoot = c.Topics, c.Scheme, c.Database, cmp.Or(c.StateRoot, api.DefaultStateRoot)
 	s.Writers, s.Resolve, s.Logger, s.Registerer = b.Pool, b.Catalog.Target, cmp.Or(s.Logger, log), cmp.Or(s.Registerer, reg)
 	if b.Consumer, err = consumer.New(s); err != nil {

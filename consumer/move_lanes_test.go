@@ -1,0 +1,100 @@
+package consumer_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/consumer"
+	"sqsgate/internal/ydb"
+)
+
+// A move that began before the upgrade is retried under its old producer ID, and later moves use lanes.
+func TestMovesSwitchToLanes(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		var upgraded atomic.Bool
+		s.options.Upgraded = upgraded.Load
+		s.moving(t)
+		kill := func(body string) {
+			q := s.c.Queue(oneReceive())
+			s.write(0, plain(body)...)
+			s.hide(q, s.want(q, body)[body], 0)
+			s.wantNone(q, time.Second)
+		}
+		release := s.control.HoldAcks(dead)
+		kill("old")
+		upgraded.Store(true)
+		s.restart()
+		kill("new")
+		release()
+		after(t, time.Minute)
+
+		// An owner that has not learned of the upgrade yet follows the journal.
+		upgraded.Store(false)
+		s.restart()
+		kill("newer")
+
+		var got []string
+		s.must(ydb.SourceOf(s.conn.Topics(), dead, 0).Tail(t.Context(), 0, time.Time{}, func(m *ydb.Message) {
+			got = append(got, fmt.Sprintf("%s lane=%v", m.Data, strings.Contains(m.ProducerID, "/0/0/7fffffff/")))
+		}))
+		if want := []string{"old lane=false", "new lane=true", "newer lane=true"}; !slices.Equal(got, want) {
+			t.Errorf("the dead-letter queue holds %q, want %q", got, want)
+		}
+	})
+}
+
+func TestMovesSplitTheirTarget(t *testing.T) {
+	const target = "/local/target"
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.options.Resolve = func(uint64, string) (consumer.Destination, bool) {
+			return consumer.Destination{Topic: target, Consumer: shared}, true
+		}
+		s.moving(t)
+		created, err := s.conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
+			Path: target, Consumers: []*Ydb_Topic.Consumer{{Name: shared}},
+			PartitionWriteSpeedBytesPerSecond: 8 << 10, PartitionWriteBurstBytes: 8 << 10,
+			PartitioningSettings: &Ydb_Topic.PartitioningSettings{
+				MinActivePartitions: 1, MaxActivePartitions: 4,
+				AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{
+					Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP,
+					PartitionWriteSpeed: &Ydb_Topic.AutoPartitioningWriteSpeedStrategy{
+						StabilizationWindow: durationpb.New(5 * time.Second), UpUtilizationPercent: 50, DownUtilizationPercent: 10,
+					},
+				},
+			},
+		})
+		s.must(ydb.Operation(created.GetOperation(), err, nil))
+		const rounds, perRound = 30, 160
+		q := s.c.Queue(spec(false))
+		for range rounds {
+			s.write(0, plain(slices.Repeat([]string{strings.Repeat("x", 250)}, perRound)...)...)
+			for left := perRound; left > 0; {
+				moved, err := q.MoveOut(t.Context(), consumer.TargetOf("target"), left)
+				if err != nil || moved == 0 {
+					t.Fatalf("moved %d of %d: %v", moved, left, err)
+				}
+				left -= moved
+			}
+			after(t, time.Second)
+		}
+		described, err := s.conn.Topics().DescribeTopic(t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: target, IncludeStats: true})
+		var result Ydb_Topic.DescribeTopicResult
+		s.must(ydb.Operation(described.GetOperation(), err, &result))
+		active, stored := 0, int64(0)
+		for _, p := range result.GetPartitions() {
+			if stored += p.GetPartitionStats().GetPartitionOffsets().GetEnd(); p.GetActive() {
+				active++
+			}
+		}
+		if active != 4 || stored != rounds*perRound {
+			t.Errorf("%d messages in %d active partitions, want %d in 4", stored, active, rounds*perRound)
+		}
+	})
+}
