@@ -36,9 +36,9 @@ func TestLanesWithFaults(t *testing.T) {
 				}
 				random := rand.New(rand.NewPCG(seed, 2))
 				for range 12 {
-					time.Sleep(time.Duration(random.IntN(40)) * time.Millisecond)
+					<-time.After(time.Duration(random.IntN(40)) * time.Millisecond)
 					release := r.control.HoldAcks(standard.Path)
-					time.Sleep(5 * time.Millisecond)
+					<-time.After(5 * time.Millisecond)
 					active := r.described().Active()
 					switch id := active[random.IntN(len(active))]; {
 					case random.IntN(2) == 0 && len(active) < 8:

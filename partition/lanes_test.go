@@ -178,7 +178,7 @@ func TestLanesApplyTheMarksOfAncestors(t *testing.T) {
 				r.must(r.control.Split(standard.Path, id))
 			}
 		}
-		time.Sleep(time.Hour)
+		<-time.After(time.Hour)
 		l := r.newPool(Options{}).Lanes(standard.Path, "p")
 		settled, err := l.Settled(r.Context(), all)
 		if want := []bool{true, true, false, true, false}; err != nil || !slices.Equal(settled, want) {
@@ -267,11 +267,11 @@ func TestPoolClosesIdleLaneSessions(t *testing.T) {
 		if first, second := opens("abaca"), opens("b"); first != 3 || second != 1 {
 			r.Errorf("%d and %d sessions opened, want 3 and 1", first, second)
 		}
-		time.Sleep(4 * time.Minute)
+		<-time.After(4 * time.Minute)
 		if n := opens("a"); n != 0 {
 			r.Error("a session was closed early")
 		}
-		time.Sleep(time.Minute + time.Second)
+		<-time.After(time.Minute + time.Second)
 		if n := r.control.KillSessions(standard.Path); n != 1 {
 			r.Errorf("%d sessions are open, want 1", n)
 		}

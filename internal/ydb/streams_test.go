@@ -100,7 +100,7 @@ func TestConnectionsFollowTheStreamLimit(t *testing.T) {
 				cancel()
 				want(0, connections)
 				concurrently(t, 1, func() error { return exchange(t.Context(), c) })
-				time.Sleep(sessionConnIdle + time.Second)
+				<-time.After(sessionConnIdle + time.Second)
 				want(1, 1)
 			})
 		})
