@@ -1,0 +1,208 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+)
+
+// TestRollingUpgrade replaces three gateways of the release one at a time, while topics fan out, one
+// subscription lags, and dead letters move. Every subscription must end as a cursor, and every queue must
+// get each publication once.
+func TestRollingUpgrade(t *testing.T) {
+	if cluster() != "" {
+		t.Skip("the test needs a topic server of its own")
+	}
+	released := releasedBinary(t)
+	t.Parallel()
+	d := newGatewaysOf(t, released)
+	a, hidden, raw := d.Actions(t, jsonProtocol), attributes{"VisibilityTimeout": "600"}, attributes{"RawMessageDelivery": "true"}
+	redriveTo := func(q *Queue, more string) string {
+		return `{"deadLetterTargetArn":"` + q.Attributes()["QueueArn"] + `"` + more + `}`
+	}
+
+	// Standard queues do not deduplicate, so they would show a repeated delivery.
+	ledger := createSNSTopic(t, d.SNS(t), "ledger.fifo", nil)
+	ordered, all, even := a.Create(t, "ordered.fifo", hidden), a.Create(t, "all", hidden), a.Create(t, "even", hidden)
+	unprocessed, undeliverable := a.Create(t, "unprocessed", hidden), a.Create(t, "undeliverable", hidden)
+	failing := a.Create(t, "failing", attributes{"VisibilityTimeout": "0", "RedrivePolicy": redriveTo(unprocessed, `,"maxReceiveCount":1`)})
+	deleted := a.Create(t, "deleted")
+	for _, q := range []*Queue{ordered, all, failing} {
+		ledger.subscribe(q, raw)
+	}
+	ledger.subscribe(even, attributes{"RawMessageDelivery": "true", "FilterPolicy": `{"kind":["0"]}`})
+	ledger.subscribe(deleted, attributes{"RawMessageDelivery": "true", "RedrivePolicy": redriveTo(undeliverable, "")})
+	succeed(a.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: deleted.URL}))(t)
+
+	events := createSNSTopic(t, d.SNS(t), "events", nil)
+	fast := a.Create(t, "fast", hidden)
+	slow := a.Create(t, "slow", hidden, attributes{"YdbPartitionWriteSpeedBytes": "32768", "YdbMaxActivePartitions": "1"})
+	events.subscribe(fast, raw)
+	events.subscribe(slow, raw)
+
+	stopLedger, stopEvents := publishGroups(ledger, 2), publishEvents(events)
+	var receiver sync.WaitGroup
+	t.Cleanup(receiver.Wait)
+	receiver.Go(func() { // never deletes a message, so each becomes a dead letter
+		for t.Context().Err() == nil {
+			if _, err := a.ReceiveMessage(t.Context(), failing.receiving(10, 1)); err != nil {
+				rest(t.Context(), 20*time.Millisecond)
+			}
+		}
+	})
+
+	for i := range 3 {
+		pass(t, 1500*time.Millisecond)
+		wantEqual(t, "consumers while a gateway of the release runs", consumersOf(t, d, "ledger.fifo")+consumersOf(t, d, "events"), 2+7)
+		if old := d.member(i); i == 1 {
+			old.kill()
+		} else if err := old.stop(); err != nil {
+			t.Fatal(err)
+		}
+		d.setMember(i, succeed(d.launchMember(binary, i))(t))
+	}
+	eventually(t, time.Minute, "the subscriptions without a backlog are cursors", func() bool {
+		return consumersOf(t, d, "ledger.fifo") == 1 && consumersOf(t, d, "events") <= 2
+	})
+	wantEqual(t, "consumers while the backlog of slow is being delivered", consumersOf(t, d, "events"), 2)
+	succeed(a.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{
+		QueueUrl: slow.URL, Attributes: attributes{"YdbPartitionWriteSpeedBytes": "4194304"},
+	}))(t)
+	eventually(t, time.Minute, "the subscription with a backlog is a cursor", func() bool { return consumersOf(t, d, "events") == 1 })
+	pass(t, 500*time.Millisecond)
+
+	published, acknowledged := stopLedger(), stopEvents()
+	t.Logf("published %v to the FIFO topic and %d to the standard topic", published, len(acknowledged))
+	for _, q := range []*Queue{ordered, all, unprocessed, undeliverable} {
+		wantPublished(t, q, published, 1)
+	}
+	wantPublished(t, even, published, 2)
+	wantEvents(t, fast, acknowledged)
+	wantEvents(t, slow, acknowledged)
+	for _, q := range []*Queue{ordered, all, even, unprocessed, undeliverable} {
+		q.WantNone(0)
+	}
+
+	wantRejected := func(when string) {
+		t.Helper()
+		before := strings.Count(d.GatewayLog(), "NEEDS-A-NEWER-SQSGATE")
+		if p, err := d.launchMember(released, 0); err == nil {
+			p.kill()
+			t.Errorf("a gateway of the release has started %s", when)
+		} else if strings.Count(d.GatewayLog(), "NEEDS-A-NEWER-SQSGATE") == before {
+			t.Errorf("a gateway of the release has failed %s without naming the upgrade: %v", when, err)
+		}
+	}
+	wantRejected("beside the new ones")
+	d.KillGateway()
+	wantRejected("alone")
+}
+
+// newGatewaysOf starts a topic server, and three gateways of the given binary.
+func newGatewaysOf(t *testing.T, binary string) *Deployment {
+	t.Helper()
+	d := &Deployment{t: t, split: true, dataDir: filepath.Join(t.TempDir(), "data")}
+	t.Cleanup(func() {
+		if d.Kill(); t.Failed() {
+			t.Logf("gateway logs:\n%s\ntopicd log:\n%s", &d.gatewayLog, &d.topicdLog)
+		}
+	})
+	d.StartTopicd()
+	for i := range 3 {
+		d.setMember(i, succeed(d.launchMember(binary, i))(t))
+	}
+	return d
+}
+
+func (d *Deployment) launchMember(binary string, i int) (*proc, error) {
+	name := fmt.Sprint("gateway-", i)
+	return launchCommand(d.t, name, &d.gatewayLog, binary, "serve", "--ydb", d.TopicDSN(), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0",
+		"--peer-listen", "127.0.0.1:0", "--peer-name", name, "--peer-secret", "a secret of gateways")
+}
+
+func (d *Deployment) member(i int) *proc {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return append([]*proc{d.gateway}, d.others...)[i]
+}
+
+func (d *Deployment) setMember(i int, p *proc) {
+	if i == 0 {
+		d.set(&d.gateway, p)
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if i > len(d.others) {
+		d.others = append(d.others, nil)
+	}
+	d.others[i-1] = p
+}
+
+// consumersOf counts the YDB consumers of an SNS topic.
+func consumersOf(t *testing.T, d *Deployment, topic string) int {
+	t.Helper()
+	db := d.YDB(t)
+	defer func() { _ = db.Close(t.Context()) }() // this function is polled
+	return len(succeed(db.Topic().Describe(t.Context(), "sqsgate/sns/"+topic))(t).Consumers)
+}
+
+// publishEvents publishes numbered messages of 8 KiB to a standard topic, each in one attempt. stop returns
+// for each number whether its publication was acknowledged.
+func publishEvents(topic *snsTopic) (stop func() []bool) {
+	running, cancel := context.WithCancel(topic.t.Context())
+	var acknowledged []bool
+	var publisher sync.WaitGroup
+	topic.t.Cleanup(publisher.Wait)
+	publisher.Go(func() {
+		for ; running.Err() == nil; rest(running, 20*time.Millisecond) {
+			body := fmt.Sprintf("%-8192d", len(acknowledged))
+			_, err := topic.client.Publish(topic.t.Context(), &sns.PublishInput{TopicArn: topic.ARN, Message: &body},
+				func(o *sns.Options) { o.Retryer = aws.NopRetryer{} })
+			acknowledged = append(acknowledged, err == nil)
+		}
+	})
+	return func() []bool {
+		cancel()
+		publisher.Wait()
+		return acknowledged
+	}
+}
+
+// wantEvents checks that a queue has each acknowledged event once, and every other one at most once.
+func wantEvents(t *testing.T, q *Queue, acknowledged []bool) {
+	t.Helper()
+	copies := make([]int, len(acknowledged))
+	missing := func() (numbers []int) {
+		for n, must := range acknowledged {
+			if must && copies[n] == 0 {
+				numbers = append(numbers, n)
+			}
+		}
+		return numbers
+	}
+	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
+		received := q.Receive(10, 1)
+		for _, m := range received {
+			n := succeed(strconv.Atoi(strings.TrimSpace(*m.Body)))(t)
+			if copies[n]++; copies[n] > 1 {
+				t.Errorf("%s has event %d twice", *q.URL, n)
+			}
+		}
+		if len(received) == 0 && len(missing()) == 0 {
+			return
+		}
+	}
+	t.Errorf("%s lacks the events %v", *q.URL, missing())
+}
