@@ -56,6 +56,7 @@ type fanOutRun struct {
 	row      *report.FanOut
 	server   *process.Server
 	endpoint sqs.Endpoint
+	topic    sqs.Topic
 	queues   []sqs.Queue
 	send     func(conn *sqs.Conn, body []byte) error
 	text     []byte // random letters and digits, which bodies are cut from
@@ -100,6 +101,7 @@ func (r *fanOutRun) create(conn *sqs.Conn) error {
 	for i := 0; err == nil && i < len(r.queues); i++ {
 		err = conn.Subscribe(topic, r.queues[i])
 	}
+	r.topic = topic
 	r.send = func(conn *sqs.Conn, body []byte) error { return conn.Publish(topic, body) }
 	return err
 }

@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -138,32 +136,6 @@ func (s *Server) PID() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.cmd.Process.Pid
-}
-
-// Profile writes a profile of the server into a file: name is a page below
-// /debug/pprof/, with its query.
-func (s *Server) Profile(ctx context.Context, name, file string) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.ready.Admin+"/debug/pprof/"+name, http.NoBody)
-	if err != nil {
-		return fmt.Errorf("fetching profile %s: %w", name, err)
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return fmt.Errorf("fetching profile %s: %w", name, err)
-	}
-	defer func() { _ = response.Body.Close() }() // The body has been read or abandoned.
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("fetching profile %s: status %s", name, response.Status)
-	}
-	out, err := os.Create(file)
-	if err != nil {
-		return fmt.Errorf("saving profile %s: %w", name, err)
-	}
-	_, err = io.Copy(out, response.Body)
-	if err := errors.Join(err, out.Close()); err != nil {
-		return fmt.Errorf("saving profile %s: %w", name, err)
-	}
-	return nil
 }
 
 // Close stops the server, gracefully if possible, and removes its data. It returns an error if the

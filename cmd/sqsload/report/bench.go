@@ -59,6 +59,7 @@ type Bench struct {
 	RoundTrips []RoundTrips `json:"round_trips,omitempty"`
 	Distant    []Distant    `json:"distant,omitempty"`
 	FanOut     []FanOut     `json:"fan_out,omitempty"`
+	Filters    *Filters     `json:"filters,omitempty"`
 }
 
 // Broken counts the violations in all runs.
@@ -87,7 +88,7 @@ func (b *Bench) broken() (total int64, checked bool) {
 // Text prints the tables.
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
-	if err := errors.Join(b.throughput(&text), b.roundTrips(&text), b.distant(&text), b.fanOut(&text)); err != nil {
+	if err := errors.Join(b.throughput(&text), b.roundTrips(&text), b.distant(&text), b.fanOut(&text), b.filters(&text)); err != nil {
 		return err
 	}
 	if b.Waiting > 0 {

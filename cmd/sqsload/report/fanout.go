@@ -9,7 +9,11 @@ import (
 // The targets of the fan-out benchmark.
 const (
 	publishCPUTarget = 1.2 // Publish without subscriptions, relative to SendMessage
-	deliveryTarget   = 3   // round trips that delivery adds
+	fanOutQueues     = 10  // the row that fanOutCPUTarget applies to
+	fanOutCPUTarget  = 3   // Publish and delivery, relative to SendMessage
+	deliveryTarget   = 2   // round trips that delivery adds
+	filteredMSTarget = 1   // CPU time of a publication that matches one filter
+	idleMiBTarget    = 20  // extra memory of the idle subscriptions
 )
 
 // FanOut is one row of the fan-out benchmark. The first row is SendMessage, which the others are
@@ -41,6 +45,9 @@ func (b *Bench) fanOut(w io.Writer) error {
 		} else {
 			trips = fmt.Sprintf("%.2f", f.RoundTrips)
 		}
+		if f.Queues == fanOutQueues {
+			cpuTarget = fmt.Sprint(fanOutCPUTarget)
+		}
 		if i > 0 && f.Queues > 0 {
 			added, addedTarget = fmt.Sprintf("%.2f", f.RoundTrips-send.RoundTrips), fmt.Sprint(deliveryTarget)
 		}
@@ -49,6 +56,40 @@ func (b *Bench) fanOut(w io.Writer) error {
 	}
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("printing the fan-out results: %w", err)
+	}
+	return nil
+}
+
+// Filters is the cost of a topic with many subscriptions, of which one matches the publications.
+type Filters struct {
+	Subscriptions int `json:"subscriptions"`
+	// ExtraBytes and ExtraStreams compare the idle server with the same server at one subscription.
+	ExtraBytes   int64          `json:"extra_resident_bytes"`
+	ExtraStreams int64          `json:"extra_streams"`
+	Loads        []FilteredLoad `json:"loads"`
+}
+
+// FilteredLoad is the server's CPU time per publication at one rate.
+type FilteredLoad struct {
+	PerSecond    int     `json:"per_second"`
+	ServerMicros float64 `json:"server_cpu_us_per_call"`
+}
+
+// filters prints the filter benchmark, if it has run.
+func (b *Bench) filters(w io.Writer) error {
+	f := b.Filters
+	if f == nil {
+		return nil
+	}
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
+	_, _ = fmt.Fprintf(t, "\n%d subscriptions with attribute filters\tmeasured\ttarget\t\n", f.Subscriptions)
+	_, _ = fmt.Fprintf(t, "idle: extra memory, MiB\t%.1f\t%d\t\n", float64(f.ExtraBytes)/(1<<20), idleMiBTarget)
+	_, _ = fmt.Fprintf(t, "idle: extra streams\t%d\t0\t\n", f.ExtraStreams)
+	for _, l := range f.Loads {
+		_, _ = fmt.Fprintf(t, "one matches, %d/s: server ms/publication\t%.2f\t%d\t\n", l.PerSecond, l.ServerMicros/1000, filteredMSTarget)
+	}
+	if err := t.Flush(); err != nil {
+		return fmt.Errorf("printing the filter results: %w", err)
 	}
 	return nil
 }

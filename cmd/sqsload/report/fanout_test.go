@@ -15,7 +15,19 @@ func TestFanOutIsComparedWithSendMessage(t *testing.T) {
 	if err := b.Text(&out); err != nil {
 		t.Fatal(err)
 	}
-	const want = "SendMessage 1 900 80.0 1.00 3.00 Publish 0 800 88.0 1.10 1.2 Publish 10 200 400.0 5.00 5.50 2.50 3"
+	const want = "SendMessage 1 900 80.0 1.00 3.00 Publish 0 800 88.0 1.10 1.2 Publish 10 200 400.0 5.00 3 5.50 2.50 2"
+	if got := strings.Join(strings.Fields(out.String()), " "); !strings.HasSuffix(got, want) {
+		t.Errorf("the table is\n%s\nwant the rows %s", out.String(), want)
+	}
+}
+
+func TestFiltersAreShownWithTheirTargets(t *testing.T) {
+	b := Bench{Filters: &Filters{Subscriptions: 1000, ExtraBytes: 3 << 19, ExtraStreams: 4, Loads: []FilteredLoad{{PerSecond: 5, ServerMicros: 750}}}}
+	var out strings.Builder
+	if err := b.Text(&out); err != nil {
+		t.Fatal(err)
+	}
+	const want = "memory, MiB 1.5 20 idle: extra streams 4 0 one matches, 5/s: server ms/publication 0.75 1"
 	if got := strings.Join(strings.Fields(out.String()), " "); !strings.HasSuffix(got, want) {
 		t.Errorf("the table is\n%s\nwant the rows %s", out.String(), want)
 	}

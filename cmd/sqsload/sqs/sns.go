@@ -14,6 +14,15 @@ type Topic struct {
 	prefix string // of a Publish request, up to the message
 }
 
+// WithAttribute returns the same topic, for publications with one message attribute of type String.
+func (t Topic) WithAttribute(name, value string) Topic {
+	const entry = "MessageAttributes.entry.1."
+	t.prefix = snsForm("Publish", url.Values{
+		"TopicArn": {t.ARN}, entry + "Name": {name}, entry + "Value.DataType": {"String"}, entry + "Value.StringValue": {value},
+	}) + "&Message="
+	return t
+}
+
 // CreateTopic creates an SNS topic, or returns an existing one.
 func (c *Conn) CreateTopic(name string) (Topic, error) {
 	response, err := c.callSNS("CreateTopic", url.Values{"Name": {name}})
@@ -30,12 +39,20 @@ func (c *Conn) CreateTopic(name string) (Topic, error) {
 }
 
 // Subscribe subscribes a queue to a topic, without a filter and with the JSON envelope.
-func (c *Conn) Subscribe(t Topic, q Queue) error {
+func (c *Conn) Subscribe(t Topic, q Queue) error { return c.SubscribeFiltered(t, q, "") }
+
+// SubscribeFiltered is like Subscribe, with a filter policy on message attributes unless policy is empty.
+func (c *Conn) SubscribeFiltered(t Topic, q Queue, policy string) error {
 	arn, err := c.attribute(q, "QueueArn")
 	if err != nil {
 		return err
 	}
-	if _, err := c.callSNS("Subscribe", url.Values{"TopicArn": {t.ARN}, "Protocol": {"sqs"}, "Endpoint": {arn}}); err != nil {
+	parameters := url.Values{"TopicArn": {t.ARN}, "Protocol": {"sqs"}, "Endpoint": {arn}}
+	if policy != "" {
+		parameters.Set("Attributes.entry.1.key", "FilterPolicy")
+		parameters.Set("Attributes.entry.1.value", policy)
+	}
+	if _, err := c.callSNS("Subscribe", parameters); err != nil {
 		return fmt.Errorf("subscribing %s to %s: %w", arn, t.ARN, err)
 	}
 	return nil
