@@ -41,6 +41,8 @@ type fleet struct {
 	before func()
 	log    *logLines // the gateways' log; nil means the test's output
 	tracer *tracing.Tracer
+	// deliveryBytes is each gateway's Options.DeliveryBytes.
+	deliveryBytes int64
 }
 
 // fleetMember is one gateway of a fleet.
@@ -148,6 +150,7 @@ func (f *fleet) begin(name string) *fleetMember {
 		return h
 	}, gateway: func(o *gateway.Options) {
 		o.RequestTimeout, o.PurgeCooldown, o.Tracer = 10*time.Second, time.Minute, f.tracer
+		o.DeliveryBytes = f.deliveryBytes
 	}}
 	if f.net == nil {
 		m.stack = p.serve(t)

@@ -36,7 +36,6 @@ type simFault struct {
 // disturb injects every kind of fault in random order, repeats those that did not hit, and repairs all of them.
 func (w *simulation) disturb() {
 	w.control.OnOverdue(simOverdue, func(what string) { w.t.Error(what) })
-	w.control.OnHit(w.serverHit)
 	deck := slices.Concat(w.processFaults(), w.processFaults(), w.networkFaults(), w.topicFaults(), w.callFaults(), w.membershipFaults(), w.staleFaults())
 	pace := time.Duration(1+w.faults.IntN(4)) * time.Second
 	for round := range simRounds {
@@ -163,7 +162,7 @@ func (w *simulation) networkFaults() []simFault {
 }
 
 // simTargets are the kinds of topics that faults aim at.
-var simTargets = []string{"queue", "queue journal", "SNS topic", "subscription journal", "catalog"}
+var simTargets = []string{"queue", "queue journal", "SNS topic", "SNS topic journal", "subscribed queue", "catalog"}
 
 // aimAt adds the topic and the journal of a catalog entry to the paths that faults aim at.
 func (w *simulation) aimAt(name, topicTarget, journalTarget string) {
@@ -205,7 +204,7 @@ func (w *simulation) topicFaults() (list []simFault) {
 			w.later(3*time.Second, "no acknowledgements", w.control.HoldAcks(path))
 		})
 		add("Silence StreamWrite", func(path string, hit func(int)) { hit(w.control.Silence("StreamWrite", path)) })
-		if strings.HasSuffix(target, "journal") { // it is read only for an instant, which is left to SilenceAfter
+		if strings.HasSuffix(target, "journal") || target == "subscribed queue" { // it is read only for an instant, which is left to SilenceAfter
 			add("RejectWrite", func(path string, _ func(int)) {
 				w.later(3*time.Second, "a write is rejected", w.control.RejectWrite(path))
 			})
@@ -235,7 +234,14 @@ func (w *simulation) callFaults() (list []simFault) {
 			w.later(6*time.Second, fmt.Sprintf("silence after %d messages", n), w.control.SilenceAfter(stream, "", n))
 		}})
 	}
-	return list
+	return append(list, simFault{"slow alters", func(hit func(int)) {
+		before := w.control.Calls("AlterTopic")
+		w.control.SlowAlters(time.Second)
+		w.later(6*time.Second, "alters are slow", sync.OnceFunc(func() {
+			w.control.SlowAlters(0)
+			hit(w.control.Calls("AlterTopic") - before)
+		}))
+	}})
 }
 
 // silenceAll makes every session go silent, as the last fault, and gives the gateways time to recover.

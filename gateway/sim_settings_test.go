@@ -115,13 +115,11 @@ func (w *simulation) setAttribute(m *fleetMember, q simulated, name string, valu
 func (w *simulation) checkRetention() {
 	for name, p := range w.promises {
 		q := w.entry(name)
-		var err error
-		var topic Ydb_Topic.DescribeTopicResult
-		for tries := 0; tries == 0 || err != nil && tries <= 2*simRounds; tries++ { // an injected failure may be pending
-			resp, failed := w.all[0].conn.Topics().DescribeTopic(w.t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: q.Topic})
-			err = ydb.Operation(resp.GetOperation(), failed, &topic)
+		if entry.Is(name) { // the topic's consumer keeps a subscription's messages
+			topic, _ := entry.Split(name)
+			q = w.entry(entry.Topic(topic))
 		}
-		must(w.t, err)
+		topic := w.describe(q.Topic)
 		kept := topic.GetRetentionPeriod().AsDuration()
 		for _, c := range topic.GetConsumers() {
 			if c.GetName() == q.Consumer {
@@ -132,4 +130,22 @@ func (w *simulation) checkRetention() {
 			w.t.Errorf("%s keeps unread messages for %v, but %s promises %v%s", q.Topic, kept, name, want, w.h.story(&message{}))
 		}
 	}
+}
+
+func (w *simulation) describe(path string) *Ydb_Topic.DescribeTopicResult {
+	var topic Ydb_Topic.DescribeTopicResult
+	w.persist(func(ctx context.Context) error {
+		resp, err := w.all[0].conn.Topics().DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: path})
+		return ydb.Operation(resp.GetOperation(), err, &topic)
+	})
+	return &topic
+}
+
+// persist retries a call to the topic server, because an injected failure may still be pending.
+func (w *simulation) persist(call func(context.Context) error) {
+	err := call(w.t.Context())
+	for tries := 0; err != nil && tries < 2*simRounds; tries++ {
+		err = call(w.t.Context())
+	}
+	must(w.t, err)
 }

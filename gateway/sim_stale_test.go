@@ -26,6 +26,8 @@ func (w *simulation) staleFaults() []simFault {
 		{"stale catalog: recreate a queue", w.recreateBehind},
 		{"stale catalog: change the retention", w.retainBehind},
 		{"stale catalog: unsubscribe twice", w.unsubscribeBehind},
+		{"stale catalog: widen a filter", func(hit func(int)) { w.behindOwner(hit, w.widen) }},
+		{"stale catalog: subscribe", func(hit func(int)) { w.behindOwner(hit, w.subscribeNew) }},
 		{"blocked catalog: delete a queue twice", w.deleteBlocked},
 	}
 }

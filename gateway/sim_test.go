@@ -42,7 +42,8 @@ func TestSimulation(t *testing.T) {
 		})
 	}
 	if ran >= 2 {
-		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load")
+		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load", "subscribe under load",
+			"change a filter under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite")
 	}
 }
 
@@ -58,9 +59,10 @@ type simulation struct {
 	firstID bool
 	queues  []simulated // with producers and consumers
 	tuned   []simulated // whose settings change
-	topics  []simTopic
+	topics  []*simTopic
 	paths   map[string][]string // by element of simTargets
-	hits    testfault.Hits      // of this seed
+	commits commitLog
+	hits    testfault.Hits // of this seed
 	allHits *testfault.Hits
 
 	// The goroutine that injects faults owns these fields.
@@ -101,7 +103,10 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 	}
 	w.firstID = w.graceful || profile == topicd.ProfileNewest
 	w.h.note("profile %s", profile)
-	w.before = w.hesitate
+	w.before, w.deliveryBytes = w.hesitate, simDeliveryBytes
+	w.commits.partitions = make(map[partitionSession]int64)
+	control.Intercept(w.commits.observe)
+	control.OnHit(w.serverHit)
 	for range 2 + w.faults.IntN(3) {
 		w.join()
 	}
@@ -229,7 +234,15 @@ func (w *simulation) run() {
 	}
 	remaker := &simClient{w: w, rnd: source(9, uint64(w.names))}
 	clients.Go(func() { remaker.remake(ctx) })
+	watching, stopWatching := context.WithCancel(context.Background())
+	var watcher sync.WaitGroup
+	watcher.Go(func() { w.watchBudgets(watching) })
+	var releases []func()
+	expired := time.Now().Add(simExpiry + simOverdue) // by then, the first blocked publications have expired
 	for i, topic := range w.topics {
+		releases = append(releases, w.blockQueues(topic))
+		changes := source(uint64(30+i), w.faults.Uint64())
+		clients.Go(func() { w.changeSubscriptions(ctx, changes, topic) })
 		c := &simClient{w: w, rnd: source(uint64(10+i), uint64(w.names))}
 		clients.Go(func() { c.publish(ctx, topic) })
 	}
@@ -251,8 +264,17 @@ func (w *simulation) run() {
 	w.h.note("all is well again")
 	rest(context.Background(), 5*time.Second)
 	w.served()
+	w.probeDelivery()
+	rest(context.Background(), time.Until(expired))
+	for _, release := range releases {
+		release()
+	}
 	w.drain()
+	stopWatching()
+	watcher.Wait()
 	w.h.check(w.t)
+	w.audit()
+	w.checkMemoryFreed()
 	w.checkRetention()
 	w.agreed()
 	if w.graceful && w.failed > 0 {

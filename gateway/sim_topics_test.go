@@ -6,19 +6,21 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
-	"sync/atomic"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/sns/entry"
-	"sqsgate/topicd"
+	"sqsgate/partition"
 )
 
 // simTopic is an SNS topic and its subscribed queues.
 type simTopic struct {
 	topics.Topic
-	queues        []simulated
-	subscriptions []string // the ARN for each queue
+	simAudits
+	queues        []simulated    // with consumers
+	subscriptions []string       // the ARN for each queue
+	published     []*publication // guarded by simulation.mu
 }
 
 const simQueuePrefix = "arn:aws:sqs:us-east-1:000000000000:"
@@ -30,46 +32,96 @@ func (w *simulation) subscribeQueues() {
 		name   string
 		queues []simulated
 	}{{"fan", w.queues[:2]}, {"fan.fifo", w.queues[1:]}} {
-		created := simTopic{Topic: w.all[0].fanOut(topic.name, nil), queues: topic.queues}
+		created := &simTopic{Topic: w.all[0].fanOut(topic.name, nil), queues: topic.queues}
 		for _, q := range topic.queues {
 			created.subscriptions = append(created.subscriptions, topicPrefix+topic.name+":"+w.all[0].subscribeRaw(created.Topic, q.name).ID)
-			w.aimAt(entry.Subscription(topic.name, q.name), "SNS topic", "subscription journal")
 			w.promised(entry.Subscription(topic.name, q.name), defaultPeriod, done)
 		}
+		w.aimAt(entry.Topic(topic.name), "SNS topic", "SNS topic journal")
+		w.subscribeAudited(created)
 		w.topics = append(w.topics, created)
 	}
 }
 
-// publish publishes messages one after another, and expects each in every subscribed queue. It retries
-// FIFO messages until it gets a response, and sometimes once more.
-func (c *simClient) publish(ctx context.Context, topic simTopic) {
+// publication is a message of an SNS topic.
+type publication struct {
+	message
+	kind    string
+	padding int
+	within  time.Duration // if set, how long its delivery may take
+	copies  []*message    // in the queues that have consumers
+}
+
+// expectPublication registers a message that is about to be published, and returns the parameters of its request.
+func (w *simulation) expectPublication(t *simTopic, body, group, kind string, pad int) (*publication, []string) {
+	p := &publication{message: message{group: group, body: body}, kind: kind, padding: pad}
+	for _, q := range t.queues {
+		m := &message{queue: q.name, fifo: q.fifo, group: group, body: body}
+		w.h.expect(m)
+		p.copies = append(p.copies, m)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	t.published = append(t.published, p)
+	in := slices.Concat([]string{"TopicArn", topicPrefix + t.Name, "Message", body}, stringAttribute(1, "kind", kind), padding(pad))
+	if t.FIFO {
+		in = append(in, "MessageGroupId", group, "MessageDeduplicationId", body)
+	}
+	return p, in
+}
+
+// sent records the result of a publication's requests for its copies.
+func (w *simulation) sent(p *publication) {
+	w.h.mu.Lock()
+	defer w.h.mu.Unlock()
+	for _, m := range p.copies {
+		m.send = p.send
+	}
+}
+
+// publishOnce publishes a message in a group of its own, and reports whether it was acknowledged.
+func (w *simulation) publishOnce(m *fleetMember, t *simTopic, body, kind string, pad int) bool {
+	p, in := w.expectPublication(t, body, body, kind, pad)
+	w.exchangeAt(context.Background(), m, &p.send, "Publish", m.clientSNS("Publish", in...))
+	w.sent(p)
+	return p.send.verdict == done
+}
+
+// publish publishes messages one after another. It retries FIFO messages until it gets a response, and
+// sometimes repeats them through SNS or the Topic API.
+func (c *simClient) publish(ctx context.Context, t *simTopic) {
+	// The sizes are below and above simSmall, and the last one is too large for the dispatcher to filter.
+	pads := []int{0, 0, 0, 2 * simSmall, 9 * simSmall}
 	for n := 0; rest(ctx, time.Duration(c.rnd.IntN(1200))*time.Millisecond); n++ {
-		body, group := fmt.Sprintf("%s-%d", topic.Name, n), fmt.Sprint(topic.Name, n%3)
-		in := []string{"TopicArn", topicPrefix + topic.Name, "Message", body}
-		if topic.FIFO {
-			in = append(in, "MessageGroupId", group, "MessageDeduplicationId", body)
-		}
-		copies := make([]*message, len(topic.queues))
-		for i, q := range topic.queues {
-			copies[i] = &message{queue: q.name, fifo: q.fifo, group: group, body: body}
-			c.w.h.expect(copies[i])
-		}
-		var sent ask
-		id := c.w.publish(c.rnd, &sent, in)
-		for tries := 0; topic.FIFO && (id == "" && tries < 20 || tries == 0 && c.rnd.IntN(4) == 0); tries++ {
+		p, in := c.w.expectPublication(t, fmt.Sprintf("%s-%d", t.Name, n), fmt.Sprint(t.Name, n%3), simKinds[c.rnd.IntN(len(simKinds))], pads[c.rnd.IntN(len(pads))])
+		id := c.w.publish(c.rnd, &p.send, in)
+		for tries := 0; t.FIFO && (id == "" && tries < 20 || tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
 			switch repeated := c.w.publish(c.rnd, &again, in); {
 			case id == "":
-				id, sent.to, sent.verdict = repeated, again.to, again.verdict
+				id, p.send.to, p.send.verdict = repeated, again.to, again.verdict
 			case c.w.firstID && repeated != "" && repeated != id:
-				c.w.t.Errorf("%s was published twice, as %s and %s%s", body, id, repeated, c.w.h.story(copies[0]))
+				c.w.t.Errorf("%s was published twice, as %s and %s%s", p.body, id, repeated, c.w.h.story(&p.message))
 			}
 		}
-		c.w.h.mu.Lock()
-		for _, m := range copies {
-			m.send = sent
+		c.w.sent(p)
+		if t.FIFO && id != "" && c.rnd.IntN(4) == 0 {
+			c.w.writeDuplicate(c.rnd, t, p)
 		}
-		c.w.h.mu.Unlock()
+	}
+}
+
+// writeDuplicate repeats the deduplication ID of a publication through the Topic API, where only the
+// topic's consumer can detect it. No queue expects its body.
+func (w *simulation) writeDuplicate(rnd *rand.Rand, t *simTopic, p *publication) {
+	record, err := codec.Encode(&codec.Message{Body: []byte(p.body + " again"), GroupID: p.group, DeduplicationID: p.body, PrivateDeduplication: true})
+	must(w.t, err)
+	m, over := w.pick(rnd)
+	defer over()
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	if m.pool.Write(ctx, partition.Topic{Path: t.Entry.Topic, FIFO: true}, []partition.Message{{Group: p.group, Record: record}})[0].Err == nil {
+		w.hit("write a duplicate through the Topic API", 1)
 	}
 }
 
@@ -89,37 +141,48 @@ func (w *simulation) publish(rnd *rand.Rand, a *ask, in []string) (id string) {
 	return ""
 }
 
-// split splits the first partition of each SNS topic and of two subscribed queues, at random times.
+// split splits the first partition of each SNS topic and of some subscribed queues, at random times.
 func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
 	w.hit("Split", 0)
-	paths := []string{w.topics[0].Entry.Topic, w.topics[1].Entry.Topic, "/local/" + w.queues[1].name, "/local/" + w.queues[2].name}
+	t := w.topics[rnd.IntN(len(w.topics))]
+	paths := []string{
+		w.topics[0].Entry.Topic, w.topics[1].Entry.Topic,
+		"/local/" + w.queues[1].name, "/local/" + w.queues[2].name, "/local/" + t.small.queue, "/local/" + t.blocked.queue,
+	}
 	for _, i := range rnd.Perm(len(paths)) {
-		if !rest(ctx, time.Duration(rnd.IntN(20_000))*time.Millisecond) {
+		if !rest(ctx, time.Duration(rnd.IntN(14_000))*time.Millisecond) {
 			return
 		}
-		err := w.control.Split(paths[i], 0)
-		w.h.note("%s is split: %v", paths[i], err)
-		if err == nil {
-			w.hit("Split", 1)
+		release := func() {}
+		if !w.graceful {
+			var err error
+			release, err = w.control.LagWriters(paths[i])
+			must(w.t, err)
 		}
+		w.splitTopic(paths[i])
+		rest(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
+		release()
 	}
 }
 
-// interruptDelivery kills the owner of a subscription whose messages are in the queue, but not yet
-// acknowledged. Random faults rarely hit that moment.
-func (w *simulation) interruptDelivery() {
-	topic, q := w.topics[w.faults.IntN(len(w.topics))], w.queues[1]
-	w.join()
-	w.agree()
-	rest(context.Background(), 2*time.Second)
-	home := w.all[0].subscriptionStatus(topic.Name, q.name).Home
-	var held atomic.Int64
-	w.control.OnHit(func(topicd.Hit) { held.Store(1) })
-	defer w.control.HoldAcks("/local/" + q.name)()
-	rest(context.Background(), 2*time.Second)
-	w.hit("interrupt a delivery", 0)
-	if i := slices.IndexFunc(w.all, func(m *fleetMember) bool { return m.name == home }); i >= 0 { // a stall may have evicted it
-		w.kill(w.all[i])
-		w.hit("interrupt a delivery", int(held.Load()))
+func (w *simulation) splitTopic(path string) {
+	err := w.control.Split(path, 0)
+	w.h.note("%s is split: %v", path, err)
+	if err == nil {
+		w.hit("Split", 1)
 	}
+}
+
+// probeDelivery publishes messages that must arrive promptly, although other queues are blocked.
+func (w *simulation) probeDelivery() {
+	within := simOverdue // a silent write session is found only when it is used
+	if w.graceful {
+		within = time.Second
+	}
+	for _, t := range w.topics {
+		if w.publishOnce(w.all[0], t, w.fresh("probe"), simKinds[0], 0) {
+			t.published[len(t.published)-1].within = within
+		}
+	}
+	rest(context.Background(), within+time.Second)
 }

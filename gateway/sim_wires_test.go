@@ -30,10 +30,11 @@ type gate struct {
 	hit  func()        // called for each message that waits for shut
 	life context.Context
 	kill context.CancelFunc
+	open map[*gatedStream]string // the method of each stream to the topic server
 }
 
 func newGate() *gate {
-	g := &gate{}
+	g := &gate{open: make(map[*gatedStream]string)}
 	g.life, g.kill = context.WithCancel(context.Background())
 	return g
 }
@@ -76,6 +77,31 @@ func (g *gate) now() context.Context {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.life
+}
+
+// track lists a stream as open until the returned function is called.
+func (g *gate) track(s *gatedStream, method string) (remove func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.open[s] = method
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.open, s)
+	}
+}
+
+// sessions counts the streams of a method that the gateway keeps open, by topic.
+func (g *gate) sessions(method string) map[string]int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	counts := make(map[string]int)
+	for s, m := range g.open {
+		if path := s.path.Load(); m == method && path != nil && s.ctx.Err() == nil {
+			counts[*path]++
+		}
+	}
+	return counts
 }
 
 var errGateCut = status.Error(codes.Unavailable, "the wire is cut")
@@ -141,6 +167,7 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 			ctx, cancel := context.WithCancel(stream.Context())
 			defer cancel()
 			gated := &gatedStream{ServerStream: stream, g: b.g, ctx: ctx, life: life, sending: make(chan struct{}, 1)}
+			defer b.g.track(gated, of.Streams[i].StreamName)()
 			go func() { served <- serve(srv, gated) }()
 			select {
 			case err := <-served:

@@ -61,7 +61,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	}
 	shown := owned[:min(len(owned), shownSubscriptions)]
 	out <- prometheus.MustNewConstMetric(m.omitted, prometheus.GaugeValue, float64(len(owned)-len(shown)))
-	out <- prometheus.MustNewConstMetric(m.memory, prometheus.GaugeValue, float64(m.s.budget.Used()))
+	out <- prometheus.MustNewConstMetric(m.memory, prometheus.GaugeValue, float64(m.s.DeliveryBytes()))
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
 	byTopic := make(map[string][]catalog.Queue)
@@ -96,6 +96,9 @@ func (m *metrics) collect(out chan<- prometheus.Metric, topic string, status *St
 	}
 	gauge(m.troubled, float64(min(1, len(status.Trouble))))
 }
+
+// DeliveryBytes returns the memory that the deliveries of this gateway hold.
+func (s *Service) DeliveryBytes() int64 { return s.budget.Used() }
 
 // owned returns the subscriptions that this gateway delivers, in order of topic and queue.
 func (s *Service) owned() []catalog.Queue {

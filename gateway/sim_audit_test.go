@@ -1,0 +1,151 @@
+package gateway_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/internal/ydb"
+)
+
+// simCopy is a publication in the topic of a queue.
+type simCopy struct {
+	queue   string
+	written time.Time
+	// partition and offset are its position in the SNS topic.
+	partition, offset int64
+}
+
+// audit checks the copies of every publication in the queues of the audited subscriptions.
+func (w *simulation) audit() {
+	const most = 5
+	violations := 0
+	for _, t := range w.topics {
+		byBody := make(map[string]*publication, len(t.published))
+		for _, p := range t.published {
+			byBody[p.body] = p
+		}
+		for _, s := range t.all {
+			wrong := func(p *publication, format string, args ...any) {
+				if violations++; violations <= most {
+					w.t.Errorf("%s for %s: %s%s", p.body, s.queue, fmt.Sprintf(format, args...), w.h.story(&p.message))
+				}
+			}
+			copies := make(map[*publication][]simCopy)
+			for _, queue := range []string{s.queue, s.deadLetters} {
+				if queue != "" && s.uncopied != "dropped" {
+					w.readCopies(t, queue, byBody, copies, wrong)
+				}
+			}
+			w.checkCopies(t, s, copies, wrong)
+		}
+	}
+}
+
+// readCopies adds the copies in a queue, and checks that they are no duplicates and in the order of their groups.
+func (w *simulation) readCopies(t *simTopic, queue string, byBody map[string]*publication, copies map[*publication][]simCopy, wrong func(*publication, string, ...any)) {
+	latest := make(map[string]*publication) // by group
+	for _, m := range w.readTopic("/local/" + queue) {
+		record := codec.Record{Codec: m.Codec, Data: m.Data}
+		decoded, _ := codec.Encodings{}.Decode(record)
+		p := byBody[string(decoded.Body)]
+		if p == nil {
+			wrong(&publication{message: message{body: string(decoded.Body)}}, "it is a duplicate, or was never published")
+			continue
+		}
+		partition, err := strconv.ParseInt(strings.Split(m.ProducerID, "/")[2], 10, 64)
+		must(w.t, err)
+		copies[p] = append(copies[p], simCopy{queue, time.UnixMilli(m.WriteTime), partition, m.SeqNo - 1})
+		switch before := latest[p.group]; {
+		case !t.FIFO:
+		case before != nil && p.send.verdict == done && p.send.over(before.send.from):
+			wrong(p, "it follows %s in %s", before.body, queue)
+		case before == nil || p.send.from.n > before.send.from.n:
+			latest[p.group] = p
+		}
+	}
+}
+
+// readTopic returns the messages of a topic, with those of a partition before those of its children.
+func (w *simulation) readTopic(path string) (all []ydb.Message) {
+	for id := range w.describe(path).GetPartitions() {
+		var part []ydb.Message
+		w.persist(func(ctx context.Context) error {
+			part = nil
+			return ydb.SourceOf(w.all[0].conn.Topics(), path, int64(id)).Tail(ctx, 0, time.UnixMilli(0), func(m *ydb.Message) { part = append(part, *m) })
+		})
+		all = append(all, part...)
+	}
+	return all
+}
+
+// checkCopies checks how many copies a subscription has made of each publication, where and when.
+func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publication][]simCopy, wrong func(*publication, string, ...any)) {
+	var uncopied int64
+	for _, p := range t.published {
+		list := copies[p]
+		mayHave, mustHave := s.wants(p)
+		mayExpire := s.blockedUntil.Add(simOverdue).Sub(p.send.from.at) >= simExpiry
+		switch {
+		case len(list) > 1:
+			wrong(p, "it has %d copies: %v", len(list), list)
+		case len(list) == 1 && !mayHave:
+			wrong(p, "it was delivered, although it matches no filter or precedes the subscription")
+		case len(list) == 1:
+			w.checkCopy(t, s, p, list[0], mustHave, wrong)
+		case !mustHave:
+		case s.uncopied == "dropped", s.uncopied == "expired" && mayExpire:
+			uncopied++
+		default:
+			wrong(p, "it is lost")
+		}
+	}
+	if s.uncopied == "" {
+		return
+	}
+	if n := w.counted(t.Topic, s, s.uncopied); n < uncopied {
+		w.t.Errorf("%d publications did not reach %s, but only %d are counted as %s", uncopied, s.queue, n, s.uncopied)
+	}
+	w.hit("leave a publication "+s.uncopied, int(uncopied))
+}
+
+// checkCopy checks the only copy of a publication.
+func (w *simulation) checkCopy(t *simTopic, s *audited, p *publication, c simCopy, mustHave bool, wrong func(*publication, string, ...any)) {
+	age, dead := c.written.Sub(p.send.from.at)+time.Millisecond, c.queue == s.deadLetters
+	switch {
+	case dead && s == t.expiring && age < simExpiry:
+		wrong(p, "it has expired after %v", age)
+	case dead && s == t.small && p.padding < simSmall:
+		wrong(p, "it is a dead letter, although it fits into the queue")
+	case p.within > 0 && s != t.blocked && s != t.expiring && c.written.Sub(p.send.to.at) > p.within:
+		wrong(p, "it was delivered after %v, while other queues were blocked", c.written.Sub(p.send.to.at))
+	}
+	if dead && s == t.expiring {
+		w.hit("leave a publication expired", 1)
+	}
+	// A cursor is durable only after its copies are, so no commit may precede them.
+	if at, ok := w.commits.passed(t.Entry.Topic, c.partition, c.offset); mustHave && ok && at.Before(c.written) {
+		wrong(p, "its offset %d in partition %d was committed %v before it was delivered", c.offset, c.partition, c.written.Sub(at))
+	}
+}
+
+// wants reports whether a subscription may have a copy of a publication, and whether it must have one.
+func (s *audited) wants(p *publication) (mayHave, mustHave bool) {
+	if s.subscribe.at == "" || p.send.verdict == done && p.send.over(s.subscribe.from) {
+		return false, false
+	}
+	mayHave, mustHave = len(s.filters) == 0, p.send.verdict == done && s.subscribe.over(p.send.from)
+	for i, f := range s.filters {
+		matches := slices.Contains(f.kinds, p.kind)
+		// A request without a response may take effect at any time, so nothing replaces it for certain.
+		replaced := f.verdict == done && slices.ContainsFunc(s.filters[i+1:], func(next *simFilter) bool {
+			return next.verdict == done && next.over(p.send.from)
+		})
+		mayHave, mustHave = mayHave || matches, mustHave && (matches || replaced)
+	}
+	return mayHave, mustHave
+}
