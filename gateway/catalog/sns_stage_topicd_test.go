@@ -79,7 +79,7 @@ func TestCursorsNeedNoSchemaOperations(t *testing.T) {
 		s.wantConsumers(topic.Topic, 1)
 		s.wantKept(topic, fourDays)
 
-		time.Sleep(time.Second) // for the snapshot
+		elapse(time.Second) // for the snapshot
 		later, _ := s.gateway(nil)
 		s.wantStage(later, again, snsentry.Cursor)
 		s.must(c.SNS().Delete(s.ctx(), topic.Name))
@@ -168,7 +168,7 @@ func TestConversionRecords(t *testing.T) {
 			t.Error("EndConversion did not report that the journal is left")
 		}
 		journalStays.Store(false)
-		time.Sleep(5 * time.Minute)
+		elapse(5 * time.Minute)
 		d := s.wantStage(c, sub, snsentry.Cursor)
 		if !maps.Equal(d.Start, map[int64]int64{0: 1}) || !maps.Equal(d.Cut, map[int64]int64{0: 2}) || removed.Load() != 1 {
 			t.Errorf("delivery %+v; the journal was removed %d times", d, removed.Load())
