@@ -34,7 +34,7 @@ func (h *snsHandler) publish(ctx context.Context, c *call, r *sns.PublishRequest
 		return nil, h.recheckTopic(ctx, c, sent.Err)
 	}
 	c.event.messages = 1
-	return &api.SendResult{ID: r.Entry.ID, MessageID: sent.MessageID, SequenceNumber: sent.SequenceNumber}, nil
+	return &api.SendResult{ID: r.ID, MessageID: sent.MessageID, SequenceNumber: sent.SequenceNumber}, nil
 }
 
 // publishBatch serves PublishBatch.

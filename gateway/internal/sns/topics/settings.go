@@ -40,10 +40,9 @@ type queues struct{ catalog *catalog.Catalog }
 // Lookup returns a queue, or nil if it does not exist. A message may be dropped for that reason, so
 // the result reflects every creation that any gateway has acknowledged.
 func (c queues) Lookup(ctx context.Context, name string) (*fanout.Target, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
 	if !c.catalog.Has(name) {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, lookupTimeout)
-		defer cancel()
 		if err := c.catalog.SNS().CatchUp(ctx); err != nil {
 			return nil, err
 		}
