@@ -60,7 +60,7 @@ func (c *Cluster) until(ctx context.Context, check func(context.Context) error) 
 		if !errors.Is(err, ydb.ErrConnecting) && line.News(err) {
 			c.log.LogAttrs(ctx, slog.LevelWarn, "gateway cannot join yet", slog.Any("error", err))
 		}
-		if !(retry.Pauses{First: firstBackoff, Last: time.Second}).Wait(ctx, failures) {
+		if !(retry.Backoff{First: firstBackoff, Last: time.Second}).Wait(ctx, failures) {
 			return false
 		}
 	}
@@ -91,7 +91,7 @@ func (c *Cluster) keepSession(ctx context.Context) {
 		if line.News(err) {
 			c.log.LogAttrs(ctx, slog.LevelWarn, "gateway has no coordination session", slog.String("node", c.node), slog.Any("error", err))
 		}
-		if !(retry.Pauses{First: firstBackoff, Last: lastBackoff}).Wait(ctx, failures) {
+		if !(retry.Backoff{First: firstBackoff, Last: lastBackoff}).Wait(ctx, failures) {
 			return
 		}
 	}
@@ -113,7 +113,7 @@ func (n *nodeCreator) create(ctx context.Context, c *Cluster, missing error) err
 		return missing
 	}
 	n.err = ydb.CreateNode(ctx, c.opts.Coordination, c.opts.Scheme, c.opts.Database, c.node)
-	backoff := retry.Pauses{First: firstCreateBackoff, Last: lastCreateBackoff}
+	backoff := retry.Backoff{First: firstCreateBackoff, Last: lastCreateBackoff}
 	if ydb.Retryable(n.err) || errors.Is(n.err, ydb.ErrBackoff) { // the connection limits these itself
 		backoff.Last = firstCreateBackoff
 	}

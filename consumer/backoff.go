@@ -11,7 +11,7 @@ import (
 
 // backOff returns the delay after the n-th failed attempt, counted from 0.
 func backOff(n int) time.Duration {
-	return retry.Pauses{First: 50 * time.Millisecond, Last: 2 * time.Second}.After(n)
+	return retry.Backoff{First: 50 * time.Millisecond, Last: 2 * time.Second}.After(n)
 }
 
 // retrier holds the backoff of a retry loop and keeps it from logging an error repeatedly.

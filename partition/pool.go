@@ -262,7 +262,7 @@ func (p *Pool) aborted() bool {
 
 // backOff sleeps before a retry. It returns early if ctx ends or the pool is aborted.
 func (p *Pool) backOff(ctx context.Context, failures int) {
-	retry.Wait(ctx, retry.Pauses{First: 10 * time.Millisecond, Last: time.Second}.After(failures), p.abort)
+	retry.Wait(ctx, retry.Backoff{First: 10 * time.Millisecond, Last: time.Second}.After(failures), p.abort)
 }
 
 // sweep drops writers and topics that have not been used for IdleTimeout.

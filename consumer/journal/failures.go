@@ -67,6 +67,6 @@ func (f *failures) record(topic string, err error) {
 	if !known && len(byPath) >= maxFailures {
 		return
 	}
-	pause := retry.Pauses{First: firstFailureBackoff, Last: lastFailureBackoff}.Whole(last.count)
+	pause := retry.Backoff{First: firstFailureBackoff, Last: lastFailureBackoff}.Whole(last.count)
 	byPath[topic] = failure{err: err, count: last.count + 1, until: now.Add(pause)}
 }

@@ -223,7 +223,7 @@ func withRetry(ctx context.Context, f func() error) error {
 
 // backoff waits before retry n, counted from 0. It returns false if ctx ends first.
 func backoff(ctx context.Context, n int) bool {
-	return retry.Pauses{First: 20 * time.Millisecond, Last: time.Second}.Wait(ctx, n)
+	return retry.Backoff{First: 20 * time.Millisecond, Last: time.Second}.Wait(ctx, n)
 }
 
 func unavailable(cause error) error { return fmt.Errorf("%w: %w", ErrUnavailable, cause) }

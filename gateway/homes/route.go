@@ -65,7 +65,7 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 		default:
 			return err
 		}
-		pauses := retry.Pauses{First: retryFirst, Last: retryLast}
+		pauses := retry.Backoff{First: retryFirst, Last: retryLast}
 		if !retry.Wait(ctx, pauses.After(attempt), changed) {
 			return fmt.Errorf("%w: %w", consumer.ErrUnavailable, errors.Join(ctx.Err(), err))
 		}

@@ -72,7 +72,9 @@ func decide(rate int, r round) decision {
 	return next
 }
 
-func pauses() retry.Pauses { return retry.Pauses{First: 100 * time.Millisecond, Last: 5 * time.Second} }
+func pauses() retry.Backoff {
+	return retry.Backoff{First: 100 * time.Millisecond, Last: 5 * time.Second}
+}
 
 // maxReason bounds the reason of a failure, in bytes.
 const maxReason = 512

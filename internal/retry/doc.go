@@ -1,3 +1,3 @@
-// Package retry provides exponential backoff with jitter. Declare a Pauses and call its Wait
+// Package retry provides exponential backoff with jitter. Declare a Backoff and call its Wait
 // method with the number of failures so far. The package has no state and starts no goroutines.
 package retry

@@ -166,7 +166,7 @@ func (l *link) closeDriver(ctx context.Context, driver *sdk.Driver) {
 
 // open retries until the driver is open. It returns nil if ctx ends first.
 func (l *link) open(ctx context.Context) *sdk.Driver {
-	pauses := retry.Pauses{First: 100 * time.Millisecond, Last: l.opts.MaxBackoff}
+	pauses := retry.Backoff{First: 100 * time.Millisecond, Last: l.opts.MaxBackoff}
 	var line repeats.Line
 	for failures := 0; ; failures++ {
 		driver, err := l.openOnce(ctx)

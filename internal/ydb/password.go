@@ -77,7 +77,7 @@ func (a *account) login(ctx context.Context, password string, send func() error)
 		delete(a.rejected, key)
 	// A database that has just started has no signing key yet, and does not look at the password.
 	case Is(err, Ydb.StatusIds_UNAUTHORIZED) && !hasIssue(err, Ydb.StatusIds_UNAUTHORIZED, "No key to generate token"):
-		last.reject(now, err, retry.Pauses{First: firstLoginPause, Last: lastLoginPause})
+		last.reject(now, err, retry.Backoff{First: firstLoginPause, Last: lastLoginPause})
 		a.rejected[key] = last
 		return &loginError{cause: err}
 	}

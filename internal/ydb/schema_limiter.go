@@ -135,7 +135,7 @@ func (l *schemaLimiter) observe(op schemaOperation, sent time.Time, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if OverSchemaQuota(err) {
-		l.quotaOf(op).reject(sent, err, retry.Pauses{First: firstQuotaBackoff, Last: lastQuotaBackoff})
+		l.quotaOf(op).reject(sent, err, retry.Backoff{First: firstQuotaBackoff, Last: lastQuotaBackoff})
 		return
 	}
 	if quota := l.quotaOf(op); sent.After(quota.rejected) {
@@ -153,7 +153,7 @@ func (l *schemaLimiter) observe(op schemaOperation, sent time.Time, err error) {
 	if !l.limit.active(now) || op.size < l.limitSize {
 		l.limitSize = op.size
 	}
-	l.limit.reject(sent, err, retry.Pauses{First: firstLimitBackoff, Last: lastLimitBackoff})
+	l.limit.reject(sent, err, retry.Backoff{First: firstLimitBackoff, Last: lastLimitBackoff})
 }
 
 func (l *schemaLimiter) resumeCreates() {
@@ -180,7 +180,7 @@ func (b *rejection) active(now time.Time) bool { return now.Before(b.until) }
 func (b *rejection) probe(now time.Time) { b.until = now.Add(b.period) }
 
 // reject starts the next, longer period. Operations that were in flight together count once.
-func (b *rejection) reject(sent time.Time, cause error, pauses retry.Pauses) {
+func (b *rejection) reject(sent time.Time, cause error, pauses retry.Backoff) {
 	if b.cause != nil && !sent.After(b.rejected) {
 		return
 	}

@@ -35,7 +35,7 @@ type tokenSource struct {
 type tokenKeeper struct {
 	source  tokenSource
 	timeout time.Duration // of one refresh
-	pauses  retry.Pauses
+	pauses  retry.Backoff
 	log     *slog.Logger
 
 	token    atomic.Pointer[string] // replaced only by a different token; nil before the first
@@ -51,7 +51,7 @@ type tokenKeeper struct {
 func newTokenKeeper(source tokenSource, o *Options, log *slog.Logger) *tokenKeeper {
 	return &tokenKeeper{
 		source: source, timeout: o.ConnectTimeout, log: log, tried: make(chan struct{}), firstRejection: make(chan error, 1),
-		pauses: retry.Pauses{First: 100 * time.Millisecond, Last: o.MaxBackoff},
+		pauses: retry.Backoff{First: 100 * time.Millisecond, Last: o.MaxBackoff},
 	}
 }
 

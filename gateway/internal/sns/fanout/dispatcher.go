@@ -27,7 +27,7 @@ const (
 )
 
 // backoff spaces the retries of a dispatcher and its workers.
-var backoff = retry.Pauses{First: 50 * time.Millisecond, Last: 2 * time.Second}
+var backoff = retry.Backoff{First: 50 * time.Millisecond, Last: 2 * time.Second}
 
 // dispatcher delivers one partition of a topic while this gateway serves it.
 type dispatcher struct {

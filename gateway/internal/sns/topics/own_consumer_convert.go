@@ -108,7 +108,7 @@ func (c *converter) convert(ctx context.Context, g *gate) {
 			log.LogAttrs(ctx, slog.LevelWarn, "cannot convert a subscription to a cursor; retrying",
 				slog.String("stage", d.Stage.String()), slog.Any("error", err))
 		}
-		if !(retry.Pauses{First: firstConversionWait, Last: lastConversionWait}).Wait(ctx, waits) {
+		if !(retry.Backoff{First: firstConversionWait, Last: lastConversionWait}).Wait(ctx, waits) {
 			return
 		}
 	}

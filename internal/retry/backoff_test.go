@@ -9,7 +9,7 @@ import (
 
 func TestBackoffDoubles(t *testing.T) {
 	t.Parallel()
-	p := Pauses{First: 50 * time.Millisecond, Last: 2 * time.Second}
+	p := Backoff{First: 50 * time.Millisecond, Last: 2 * time.Second}
 	for failures, whole := range map[int]time.Duration{
 		0: 50 * time.Millisecond, 1: 100 * time.Millisecond, 5: 1600 * time.Millisecond, 6: 2 * time.Second, 1 << 40: 2 * time.Second,
 	} {
@@ -35,7 +35,7 @@ func TestWait(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if (Pauses{First: time.Hour, Last: time.Hour}).Wait(ctx, 3) {
+		if (Backoff{First: time.Hour, Last: time.Hour}).Wait(ctx, 3) {
 			t.Error("the context had ended")
 		}
 	})

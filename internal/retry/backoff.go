@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Pauses is an exponential backoff: the interval starts at First and doubles up to Last.
-type Pauses struct{ First, Last time.Duration }
+// Backoff is an exponential backoff: the interval starts at First and doubles up to Last.
+type Backoff struct{ First, Last time.Duration }
 
 // Whole returns the interval without jitter. failures counts from 0.
-func (p Pauses) Whole(failures int) time.Duration {
+func (p Backoff) Whole(failures int) time.Duration {
 	d := p.First
 	for range failures {
 		if d >= p.Last {
@@ -23,13 +23,13 @@ func (p Pauses) Whole(failures int) time.Duration {
 
 // After returns a random duration between half of the interval and all of it, so that
 // callers that failed together do not retry together.
-func (p Pauses) After(failures int) time.Duration {
+func (p Backoff) After(failures int) time.Duration {
 	d := p.Whole(failures)
 	return d/2 + rand.N(d/2+1)
 }
 
 // Wait sleeps for After(failures). It returns false if ctx ended first.
-func (p Pauses) Wait(ctx context.Context, failures int) bool {
+func (p Backoff) Wait(ctx context.Context, failures int) bool {
 	return Wait(ctx, p.After(failures), nil)
 }
 
