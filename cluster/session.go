@@ -57,7 +57,7 @@ func (c *Cluster) until(ctx context.Context, check func(context.Context) error) 
 			return ctx.Err() == nil
 		}
 		c.setDown(err)
-		if !errors.Is(err, ydb.ErrConnecting) && line.News(err) {
+		if !errors.Is(err, ydb.ErrConnecting) && line.ShouldLog(err) {
 			c.log.LogAttrs(ctx, slog.LevelWarn, "gateway cannot join yet", slog.Any("error", err))
 		}
 		if !(retry.Backoff{First: firstBackoff, Last: time.Second}).Wait(ctx, failures) {
@@ -88,7 +88,7 @@ func (c *Cluster) keepSession(ctx context.Context) {
 			}
 		}
 		c.sessionFailed(ctx, fmt.Errorf("no session on coordination node %s: %w", c.node, err))
-		if line.News(err) {
+		if line.ShouldLog(err) {
 			c.log.LogAttrs(ctx, slog.LevelWarn, "gateway has no coordination session", slog.String("node", c.node), slog.Any("error", err))
 		}
 		if !(retry.Backoff{First: firstBackoff, Last: lastBackoff}).Wait(ctx, failures) {

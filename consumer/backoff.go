@@ -30,7 +30,7 @@ func (r *retrier) succeeded() {
 // failed logs err, unless it is nil or was logged recently, and waits for the backoff or until cut is
 // closed. cut may be nil. It returns false if ctx has ended.
 func (r *retrier) failed(ctx context.Context, err error, cut <-chan struct{}, attrs ...slog.Attr) bool {
-	if err != nil && ctx.Err() == nil && r.logged.News(err) {
+	if err != nil && ctx.Err() == nil && r.logged.ShouldLog(err) {
 		attrs = append(attrs, slog.Any("error", err), slog.Int("attempt", r.attempt))
 		r.log.LogAttrs(ctx, slog.LevelWarn, r.message, attrs...) //nolint:sloglint // each loop sets a constant message
 	}

@@ -122,7 +122,7 @@ func (o *owner) run(ctx context.Context) {
 		if !retry.Wait(ctx, backOff(attempt), nil) {
 			break // the queue was deleted, and its journal was removed first
 		}
-		if line.News(err) {
+		if line.ShouldLog(err) {
 			o.log.Error("partition is not served", slog.Any("error", err), slog.Int("attempt", attempt))
 		}
 		if time.Since(began) > time.Minute {

@@ -76,7 +76,7 @@ func (f *readahead) run(ctx context.Context) {
 		if !retry.Wait(ctx, backOff(attempt), nil) { // wait before logging: the queue may be being deleted
 			return
 		}
-		if line.News(err) {
+		if line.ShouldLog(err) {
 			f.log.Warn("readahead session failed; reconnecting", slog.Any("error", err), slog.Int("attempt", attempt))
 		}
 	}

@@ -122,7 +122,7 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 	switch {
 	case err == nil:
 		t.line.Over()
-	case !gone && t.line.News(err):
+	case !gone && t.line.ShouldLog(err):
 		t.pool.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "describe failed",
 			slog.String("topic", t.path), slog.Any("error", err))
 	}

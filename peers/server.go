@@ -79,7 +79,7 @@ func NewServer(o Options, h Handler) (*Server, error) {
 			return
 		}
 		s.metrics.rejected.WithLabelValues(rejected.Reason).Inc()
-		if line.News(err) {
+		if line.ShouldLog(err) {
 			log.Warn("rejected a peer connection", slog.String("from", from.String()), slog.Any("error", err))
 		}
 	}

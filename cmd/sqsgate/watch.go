@@ -57,7 +57,7 @@ func (w *watcher) watch(file, action, consequence string, check func() error) {
 				if line.Over() {
 					w.log.Info("file is usable again", slog.String("file", file))
 				}
-			case failedBefore && line.News(err):
+			case failedBefore && line.ShouldLog(err):
 				failing.Set(1)
 				w.log.Error("file cannot be used", slog.String("file", file), slog.Any("error", err), slog.String("consequence", consequence))
 				if action != "" {

@@ -73,7 +73,7 @@ func (c *Catalog) admit(ctx context.Context) error {
 		if wrong := new(SettingsError); errors.As(err, &wrong) {
 			return err
 		}
-		if ctx.Err() == nil && line.News(err) {
+		if ctx.Err() == nil && line.ShouldLog(err) {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the settings against the catalog; retrying", slog.Any("error", err))
 		}
 		if !backoff(ctx, failures) {

@@ -137,7 +137,7 @@ func (a *appender) run(ctx context.Context) {
 			failures = 0
 			line.Over()
 		}
-		if line.News(err) {
+		if line.ShouldLog(err) {
 			a.logger.LogAttrs(ctx, slog.LevelWarn, "catalog write session failed; reconnecting",
 				slog.String("topic", a.topic), slog.Any("error", err))
 		}

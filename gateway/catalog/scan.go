@@ -76,7 +76,7 @@ func (c *Catalog) refresh(ctx context.Context) {
 		case ctx.Err() == nil:
 			c.metrics.failures.Inc()
 			for _, err := range failed {
-				if line.News(err) {
+				if line.ShouldLog(err) {
 					c.logger.LogAttrs(ctx, slog.LevelWarn, "topic scan failed", slog.Any("error", err))
 				}
 			}

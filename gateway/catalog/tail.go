@@ -40,7 +40,7 @@ func (c *Catalog) tail(ctx context.Context) {
 			continue
 		}
 		c.metrics.reconnects.Inc()
-		if c.tailLine.News(err) {
+		if c.tailLine.ShouldLog(err) {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot read the catalog log; retrying",
 				slog.String("topic", c.log), slog.Any("error", err))
 		}

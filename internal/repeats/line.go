@@ -20,14 +20,14 @@ type Line struct {
 	logged map[string]time.Time // by error text
 }
 
-// News reports whether err should be logged: no error with the same text was logged in the last
+// ShouldLog reports whether err should be logged: no error with the same text was logged in the last
 // ten minutes, or Over was called since.
-func (l *Line) News(err error) bool { return l.news(err.Error()) }
+func (l *Line) ShouldLog(err error) bool { return l.shouldLog(err.Error()) }
 
-// Due is like News for a single condition whose description may change.
-func (l *Line) Due() bool { return l.news("") }
+// Due is like ShouldLog for a single condition whose description may change.
+func (l *Line) Due() bool { return l.shouldLog("") }
 
-func (l *Line) news(text string) bool {
+func (l *Line) shouldLog(text string) bool {
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,9 +18,9 @@ func TestLine(t *testing.T) {
 			t.Error("it works, and failed before")
 		}
 		for i, step := range []struct {
-			err  error
-			wait time.Duration
-			news bool
+			err       error
+			wait      time.Duration
+			shouldLog bool
 		}{
 			{a, 0, true},
 			{a, time.Second, false},
@@ -32,15 +32,15 @@ func TestLine(t *testing.T) {
 			{a, time.Minute, false},
 		} {
 			<-time.After(step.wait)
-			if got := l.News(step.err); got != step.news {
-				t.Errorf("step %d: news %v", i, got)
+			if got := l.ShouldLog(step.err); got != step.shouldLog {
+				t.Errorf("step %d: shouldLog %v", i, got)
 			}
 		}
 		if !l.Over() || l.Over() {
 			t.Error("the end of a failure is told other than once")
 		}
-		if !l.News(a) {
-			t.Error("a failure after a success is no news")
+		if !l.ShouldLog(a) {
+			t.Error("a failure after a success is not logged")
 		}
 	})
 }
@@ -51,7 +51,7 @@ func TestLineIsBounded(t *testing.T) {
 		var l repeats.Line
 		reported := 0
 		for i := range 1000 {
-			if l.News(errors.New(strconv.Itoa(i))) {
+			if l.ShouldLog(errors.New(strconv.Itoa(i))) {
 				reported++
 			}
 		}
@@ -59,8 +59,8 @@ func TestLineIsBounded(t *testing.T) {
 			t.Errorf("%d were told", reported)
 		}
 		<-time.After(10 * time.Minute)
-		if !l.News(errors.New("another")) {
-			t.Error("a failure is no news ten minutes after all others")
+		if !l.ShouldLog(errors.New("another")) {
+			t.Error("a failure is not logged ten minutes after all others")
 		}
 	})
 }

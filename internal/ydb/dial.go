@@ -179,7 +179,7 @@ func (l *link) open(ctx context.Context) *sdk.Driver {
 		}
 		l.lastErr.Store(&err)
 		// The error for an expired certificate differs every second.
-		if cause, _, _ := strings.Cut(err.Error(), ": current time "); line.News(errors.New(cause)) {
+		if cause, _, _ := strings.Cut(err.Error(), ": current time "); line.ShouldLog(errors.New(cause)) {
 			l.log.Warn("cannot connect to the YDB cluster; retrying", slog.Any("error", err))
 		}
 		if !pauses.Wait(ctx, failures) {

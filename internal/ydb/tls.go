@@ -72,7 +72,7 @@ func (c *clientCertificate) load() error {
 func (c *clientCertificate) get(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	if err := c.load(); err == nil {
 		c.line.Over()
-	} else if c.line.News(err) {
+	} else if c.line.ShouldLog(err) {
 		c.log.Warn("cannot reload the client certificate; using the last one", slog.Any("error", err))
 	}
 	return c.last.Load(), nil

@@ -225,7 +225,7 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 		}
 	case err != nil:
 		err = w.settings.describe(err)
-		if w.failure.Store(&err); w.logged.News(err) {
+		if w.failure.Store(&err); w.logged.ShouldLog(err) {
 			w.log.LogAttrs(ctx, slog.LevelWarn, "failed to deliver publications; retrying", slog.Any("error", err), slog.Int64("source_partition", d.ID), slog.Int("attempt", w.failures))
 		}
 		w.memory.release()

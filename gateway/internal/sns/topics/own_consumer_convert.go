@@ -104,7 +104,7 @@ func (c *converter) convert(ctx context.Context, g *gate) {
 		case d.Stage == entry.Cursor: // after an error, a scan of the catalog drops the consumer and the journal
 			log.LogAttrs(ctx, slog.LevelInfo, "subscription converted to a cursor")
 			return
-		case err != nil && line.News(err):
+		case err != nil && line.ShouldLog(err):
 			log.LogAttrs(ctx, slog.LevelWarn, "cannot convert a subscription to a cursor; retrying",
 				slog.String("stage", d.Stage.String()), slog.Any("error", err))
 		}
