@@ -81,7 +81,7 @@ func (c *Cluster) keepSession(ctx context.Context) {
 		}
 		if held {
 			failures, creator = 0, nodeCreator{}
-			line.Over()
+			line.Reset()
 		} else if ydb.Missing(err) {
 			if err = creator.create(ctx, c, err); err == nil {
 				continue

@@ -24,7 +24,7 @@ type retrier struct {
 
 func (r *retrier) succeeded() {
 	r.attempt = 0
-	r.logged.Over()
+	r.logged.Reset()
 }
 
 // failed logs err, unless it is nil or was logged recently, and waits for the backoff or until cut is

@@ -83,7 +83,7 @@ func (m *skewMonitor) measure(ctx context.Context, r *topicClient, partition int
 	skew := (max(sent.Sub(written), 0) + min(time.Since(written), 0)).Truncate(time.Millisecond)
 	m.gauge.Set(skew.Seconds())
 	if skew.Abs() <= toleratedSkew {
-		if m.warned.Over() {
+		if m.warned.Reset() {
 			m.log.Info("clock agrees with the cluster again")
 		}
 	} else if m.warned.Due() {

@@ -56,7 +56,7 @@ func (f *readahead) run(ctx context.Context) {
 		}
 		if read {
 			attempt = 0
-			line.Over()
+			line.Reset()
 		}
 		var ended *ydb.PartitionEndedError
 		switch {

@@ -121,7 +121,7 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 	t.mu.Unlock()
 	switch {
 	case err == nil:
-		t.line.Over()
+		t.line.Reset()
 	case !gone && t.line.ShouldLog(err):
 		t.pool.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "describe failed",
 			slog.String("topic", t.path), slog.Any("error", err))

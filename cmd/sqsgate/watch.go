@@ -54,7 +54,7 @@ func (w *watcher) watch(file, action, consequence string, check func() error) {
 			switch {
 			case err == nil:
 				failing.Set(0)
-				if line.Over() {
+				if line.Reset() {
 					w.log.Info("file is usable again", slog.String("file", file))
 				}
 			case failedBefore && line.ShouldLog(err):

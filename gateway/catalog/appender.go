@@ -135,7 +135,7 @@ func (a *appender) run(ctx context.Context) {
 		a.mu.Unlock()
 		if progress {
 			failures = 0
-			line.Over()
+			line.Reset()
 		}
 		if line.ShouldLog(err) {
 			a.logger.LogAttrs(ctx, slog.LevelWarn, "catalog write session failed; reconnecting",

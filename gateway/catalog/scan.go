@@ -72,7 +72,7 @@ func (c *Catalog) refresh(ctx context.Context) {
 		failed := w.scan(ctx)
 		switch {
 		case len(failed) == 0:
-			line.Over()
+			line.Reset()
 		case ctx.Err() == nil:
 			c.metrics.failures.Inc()
 			for _, err := range failed {

@@ -284,7 +284,7 @@ func (c *Catalog) setPosition(offset int64) {
 
 // setUp notes that the tail has reached the end of the log.
 func (c *Catalog) setUp(ctx context.Context) {
-	if c.tailLine.Over() {
+	if c.tailLine.Reset() {
 		c.logger.LogAttrs(ctx, slog.LevelInfo, "reading the catalog log again", slog.String("topic", c.log))
 	}
 	c.mu.Lock()

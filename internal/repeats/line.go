@@ -21,7 +21,7 @@ type Line struct {
 }
 
 // ShouldLog reports whether err should be logged: no error with the same text was logged in the last
-// ten minutes, or Over was called since.
+// ten minutes, or Reset was called since.
 func (l *Line) ShouldLog(err error) bool { return l.shouldLog(err.Error()) }
 
 // Due is like ShouldLog for a single condition whose description may change.
@@ -47,8 +47,8 @@ func (l *Line) shouldLog(text string) bool {
 	return true
 }
 
-// Over records a success and reports whether an error was logged since the previous one.
-func (l *Line) Over() bool {
+// Reset records a success and reports whether an error was logged since the previous one.
+func (l *Line) Reset() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	failed := len(l.logged) > 0

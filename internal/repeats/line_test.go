@@ -14,7 +14,7 @@ func TestLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l repeats.Line
 		a, b := errors.New("a"), errors.New("b")
-		if l.Over() {
+		if l.Reset() {
 			t.Error("it works, and failed before")
 		}
 		for i, step := range []struct {
@@ -36,7 +36,7 @@ func TestLine(t *testing.T) {
 				t.Errorf("step %d: shouldLog %v", i, got)
 			}
 		}
-		if !l.Over() || l.Over() {
+		if !l.Reset() || l.Reset() {
 			t.Error("the end of a failure is told other than once")
 		}
 		if !l.ShouldLog(a) {

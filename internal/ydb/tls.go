@@ -71,7 +71,7 @@ func (c *clientCertificate) load() error {
 
 func (c *clientCertificate) get(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	if err := c.load(); err == nil {
-		c.line.Over()
+		c.line.Reset()
 	} else if c.line.ShouldLog(err) {
 		c.log.Warn("cannot reload the client certificate; using the last one", slog.Any("error", err))
 	}

@@ -83,7 +83,7 @@ func (k *tokenKeeper) run(ctx context.Context) {
 		pause := tokenPoll
 		if err == nil {
 			failures = 0
-			if line.Over() {
+			if line.Reset() {
 				k.log.Info("token refresh succeeded", slog.String("source", k.source.name))
 			}
 		} else {

@@ -220,7 +220,7 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 		d.resume.send()
 		if w.failures > 0 {
 			w.failures = 0
-			w.logged.Over()
+			w.logged.Reset()
 			w.failure.Store(nil)
 		}
 	case err != nil:
