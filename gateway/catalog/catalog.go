@@ -167,7 +167,7 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 	}
 	if ok {
 		// The gateway that created it has not finished.
-		if e, err = c.materialize(ctx, e); errors.Is(err, ErrDatabaseLimit) {
+		if e, err = c.provision(ctx, e); errors.Is(err, ErrDatabaseLimit) {
 			err = ErrNotFound // it was rolled back
 		}
 	} else if err = c.autoCreateConsumer(ctx, name, topic, consumer); err == nil {

@@ -125,7 +125,7 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	}
 	switch o.verdict {
 	case applied:
-		e, err = c.materializeFrom(ctx, o.entry, true)
+		e, err = c.provisionFrom(ctx, o.entry, true)
 		return e, true, true, err
 	case exists, busy, absent, outdated:
 	}
@@ -142,7 +142,7 @@ func (c *Catalog) settleName(ctx context.Context, name string) (e entry, taken, 
 		return entry{}, false, false, nil
 	}
 	if !e.bound {
-		e, err = c.materialize(ctx, e)
+		e, err = c.provision(ctx, e)
 		return e, true, true, err
 	}
 	alive, err := c.verify(ctx, e)
@@ -210,7 +210,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 		return o.entry, true, err
 	case exists:
 		if !o.entry.bound {
-			e, err = c.materialize(ctx, o.entry)
+			e, err = c.provision(ctx, o.entry)
 			return e, true, err
 		}
 		return o.entry, true, nil

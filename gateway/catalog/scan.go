@@ -227,7 +227,7 @@ func (w *scanner) checkKnown(ctx context.Context, topics map[string]string) (fai
 			case time.Since(time.Unix(e.Created, 0)) < creationGrace:
 				return nil
 			default:
-				_, err := w.c.materialize(ctx, e)
+				_, err := w.c.provision(ctx, e)
 				return err
 			}
 		})

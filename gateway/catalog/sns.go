@@ -52,7 +52,7 @@ func (c *Catalog) getSNS(ctx context.Context, name string) (entry, error) {
 	case e.bound:
 		return e, nil
 	default: // the gateway that created it has not finished
-		return c.materialize(ctx, e)
+		return c.provision(ctx, e)
 	}
 }
 

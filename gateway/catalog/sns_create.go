@@ -86,7 +86,7 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 	if err != nil || o.verdict != applied {
 		return entry{}, false, err
 	}
-	e, err = c.materialize(ctx, o.entry)
+	e, err = c.provision(ctx, o.entry)
 	return e, err == nil, err
 }
 

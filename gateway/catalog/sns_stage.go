@@ -142,7 +142,7 @@ func partitionEnds(t *Ydb_Topic.DescribeTopicResult) (map[int64]int64, error) {
 	return ends, nil
 }
 
-// bindCursor is materialize for a subscription of the stage Cursor, which only needs retention.
+// bindCursor is provision for a subscription of the stage Cursor, which only needs retention.
 func (c *Catalog) bindCursor(ctx context.Context, e entry) (entry, error) {
 	if err := c.retainFor(ctx, &e); rejected(err) {
 		return c.rollBack(ctx, e, err, madeNothing)

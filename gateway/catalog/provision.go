@@ -10,17 +10,17 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// materialize creates the journal, the topic and the consumer of a queue that is in the log, and
+// provision creates the journal, the topic and the consumer of a queue that is in the log, and
 // records that they exist. It is idempotent and may run on any gateway. If the server rejects the
 // settings or a database limit is reached, the queue is rolled back. After any other error it stays
 // in the log, and the next request or scan continues the work.
-func (c *Catalog) materialize(ctx context.Context, e entry) (entry, error) {
-	return c.materializeFrom(ctx, e, false)
+func (c *Catalog) provision(ctx context.Context, e entry) (entry, error) {
+	return c.provisionFrom(ctx, e, false)
 }
 
-// materializeFrom is materialize. isNew means that the caller has just written the queue's create
+// provisionFrom is provision. isNew means that the caller has just written the queue's create
 // record, so that the describe calls that would find nothing can be skipped.
-func (c *Catalog) materializeFrom(ctx context.Context, e entry, isNew bool) (entry, error) {
+func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry, error) {
 	if e.onlyCursor() {
 		return c.bindCursor(ctx, e)
 	}
