@@ -88,7 +88,7 @@ func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (n
 // tryCreate takes one step toward creating the queue of the record r. done reports whether it was
 // the last step. noTopic means that the topic has just been found not to exist.
 func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic, consumer string, noTopic bool) (e entry, created, done bool, err error) {
-	if e, taken, done, err := c.settleName(ctx, r.Name); taken {
+	if e, taken, done, err := c.finishPending(ctx, r.Name); taken {
 		return e, false, done, err
 	}
 	var t *Ydb_Topic.DescribeTopicResult
@@ -132,9 +132,9 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	return entry{}, false, false, nil
 }
 
-// settleName takes one step toward completing an earlier creation or deletion under the name. taken
+// finishPending takes one step toward completing an earlier creation or deletion under the name. taken
 // reports whether there was one, and done whether e is the complete entry of that name.
-func (c *Catalog) settleName(ctx context.Context, name string) (e entry, taken, done bool, err error) {
+func (c *Catalog) finishPending(ctx context.Context, name string) (e entry, taken, done bool, err error) {
 	if e, ok := c.deleting(name); ok {
 		return entry{}, true, false, c.finishDelete(ctx, e, true)
 	}

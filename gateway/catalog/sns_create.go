@@ -36,7 +36,7 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 	}
 	defer unlock()
 	for {
-		e, taken, done, err := c.settleName(ctx, req.Name)
+		e, taken, done, err := c.finishPending(ctx, req.Name)
 		if err != nil || done {
 			return e.Queue, false, err
 		}
