@@ -30,7 +30,7 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	// The journal comes first, so that a database without room for it never gets the topic.
 	awaitState, err := c.beginState(ctx, e, isNew)
 	if ydb.OverLimit(err) {
-		return c.rollBack(ctx, e, err, madeNothing)
+		return c.rollBack(ctx, e, err, createdNothing)
 	} else if err != nil {
 		return entry{}, err
 	}
@@ -38,9 +38,9 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	stateErr := awaitState()
 	switch {
 	case rejected(err) && created:
-		return c.rollBack(ctx, e, err, madeTopic)
+		return c.rollBack(ctx, e, err, createdTopic)
 	case rejected(err):
-		return c.rollBack(ctx, e, err, madeJournal)
+		return c.rollBack(ctx, e, err, createdJournal)
 	case err != nil:
 		return entry{}, err
 	}

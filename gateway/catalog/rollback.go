@@ -12,18 +12,18 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// made tells how far the creation of a queue had come when it failed.
-type made uint8
+// creation tells how far the creation of a queue had come when it failed.
+type creation uint8
 
 const (
-	madeNothing made = iota
-	madeJournal      // the topic may have the consumer too
-	madeTopic
+	createdNothing creation = iota
+	createdJournal          // the topic may have the consumer too
+	createdTopic
 )
 
 // rollBack removes a queue that cannot be completed, and returns the error for its creator. If
 // another gateway has completed the queue meanwhile, rollBack returns the queue instead.
-func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress made) (entry, error) {
+func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress creation) (entry, error) {
 	switch now, err := c.confirm(ctx, e); {
 	case errors.Is(err, ErrNotFound):
 	case err != nil:
@@ -42,9 +42,9 @@ func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress m
 }
 
 // undo takes the incomplete queue e out of the catalog, and removes what was created for it.
-func (c *Catalog) undo(ctx context.Context, e entry, progress made) error {
+func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	var t *Ydb_Topic.DescribeTopicResult
-	if progress != madeNothing {
+	if progress != createdNothing {
 		var err error
 		if t, err = c.server.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: e.Topic, IncludeStats: true}); err != nil {
 			return err
@@ -62,10 +62,10 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress made) error {
 	// A consumer that stayed would be adopted as a queue. The topic goes with it only if it was
 	// created for the queue and nobody has written to it.
 	if consumer := consumerOf(t, e.Consumer); consumer != nil && !shared(consumer) {
-		c.discard(ctx, e, ydb.TopicID(t.GetSelf()), progress != madeTopic && e.IDSalt == 0 || wasWritten(t))
+		c.discard(ctx, e, ydb.TopicID(t.GetSelf()), progress != createdTopic && e.IDSalt == 0 || wasWritten(t))
 	}
 	if left {
-		c.release(ctx, e, progress != madeNothing)
+		c.release(ctx, e, progress != createdNothing)
 	}
 	return nil
 }

@@ -145,7 +145,7 @@ func partitionEnds(t *Ydb_Topic.DescribeTopicResult) (map[int64]int64, error) {
 // bindCursor is provision for a subscription of the stage Cursor, which only needs retention.
 func (c *Catalog) bindCursor(ctx context.Context, e entry) (entry, error) {
 	if err := c.retainFor(ctx, &e); rejected(err) {
-		return c.rollBack(ctx, e, err, madeNothing)
+		return c.rollBack(ctx, e, err, createdNothing)
 	} else if err != nil {
 		return entry{}, err
 	}
