@@ -93,14 +93,14 @@ func (c *Catalog) raiseRetention(ctx context.Context, e *entry, own need, first 
 // raisePeriod gives the topic of e the longest retention period that an entry needs and the server
 // accepts. It returns the server's rejection if that leaves own unsatisfied.
 func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need) error {
-	var refusal error
-	var period, refused time.Duration
+	var rejectionErr error
+	var period, rejectedPeriod time.Duration
 	for {
 		var last retentionPlan
 		err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
 			last = p
 			for _, period = range p.longerPeriods() {
-				if refusal == nil || period < refused {
+				if rejectionErr == nil || period < rejectedPeriod {
 					return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, SetRetentionPeriod: durationpb.New(period)}
 				}
 			}
@@ -109,7 +109,7 @@ func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need) error {
 		})
 		switch {
 		case ydb.SettingsRefused(err):
-			refusal, refused = err, period
+			rejectionErr, rejectedPeriod = err, period
 			continue
 		case err != nil:
 			return err
@@ -117,8 +117,8 @@ func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need) error {
 			c.logger.LogAttrs(ctx, slog.LevelDebug, "topic retention raised", slog.String("topic", e.Topic), slog.Duration("retention", period))
 			last.topic.RetentionPeriod = durationpb.New(period)
 		}
-		if refusal != nil && !last.satisfies(e.Consumer) {
-			return fmt.Errorf("cannot retain the messages of %s for as long as requested: %w", e.Topic, refusal)
+		if rejectionErr != nil && !last.satisfies(e.Consumer) {
+			return fmt.Errorf("cannot retain the messages of %s for as long as requested: %w", e.Topic, rejectionErr)
 		}
 		c.noteFallback(ctx, last, e)
 		return nil
