@@ -70,14 +70,14 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 	t.Helper()
 	fsys := disk(t, files)
 	s, err := Open(memOptions(fsys))
-	var damaged *DamagedError
-	if errors.As(err, &damaged) {
-		if !strings.HasSuffix(damaged.File, log) {
-			t.Errorf("%s: blames %s: %v", what, damaged.File, err)
+	var corrupt *DamagedError
+	if errors.As(err, &corrupt) {
+		if !strings.HasSuffix(corrupt.File, log) {
+			t.Errorf("%s: blames %s: %v", what, corrupt.File, err)
 		}
 		// A second Open fails too, and the log still exists.
 		again, err := Open(memOptions(fsys))
-		if !errors.As(err, &damaged) {
+		if !errors.As(err, &corrupt) {
 			t.Errorf("%s: opened again: %v, %v", what, again, err)
 		}
 		if _, err := fsys.Stat("data/" + log); err != nil && files[log] != nil {

@@ -41,7 +41,7 @@ func TestBlobCorruptionWhileRunning(t *testing.T) {
 	if apart(t) {
 		return
 	}
-	for name, damage := range map[string]func(path string) error{
+	for name, corruption := range map[string]func(path string) error{
 		"block": flip(150_000), "index": flip(-blobFooterBytes - 8), "footer": flip(-1),
 		"truncated": truncate(100_000), "empty": truncate(0), "missing": os.Remove,
 	} {
@@ -56,10 +56,10 @@ func TestBlobCorruptionWhileRunning(t *testing.T) {
 		} {
 			t.Run(name+"/"+reader, func(t *testing.T) {
 				s, blob := sharedStore(t)
-				must(t, damage(blob))
+				must(t, corruption(blob))
 				read(t, s)
-				var damaged *DamagedError
-				if err := awaitFailure(t, s); !errors.As(err, &damaged) || damaged.File != blob {
+				var corrupt *DamagedError
+				if err := awaitFailure(t, s); !errors.As(err, &corrupt) || corrupt.File != blob {
 					t.Errorf("the store failed with %v, want a DamagedError for %s", err, blob)
 				}
 			})
@@ -101,10 +101,10 @@ func awaitFailure(t *testing.T, s *Store) error {
 func TestBlobSizeIsAlwaysChecked(t *testing.T) {
 	s, blob := sharedStore(t)
 	must(t, s.Close())
-	for _, damage := range []func(string) error{truncate(100_000), os.Remove} {
-		must(t, damage(blob))
-		var damaged *DamagedError
-		if err := assertRejected(t, s.opts); !errors.As(err, &damaged) || damaged.File != blob {
+	for _, corruption := range []func(string) error{truncate(100_000), os.Remove} {
+		must(t, corruption(blob))
+		var corrupt *DamagedError
+		if err := assertRejected(t, s.opts); !errors.As(err, &corrupt) || corrupt.File != blob {
 			t.Errorf("got %v, want a DamagedError for %s", err, blob)
 		}
 	}

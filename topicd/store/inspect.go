@@ -25,9 +25,9 @@ func (s *Store) inspect(then func() error) (err error) {
 	}
 	defer func() {
 		// A torn MANIFEST is normal after a crash. If data is missing too, it is the likely cause.
-		var damaged *DamagedError
-		if torn != "" && errors.As(err, &damaged) {
-			err = &DamagedError{File: torn, Err: fmt.Errorf("the file ends in the middle of a record, which may be the cause of: %s: %w", damaged.File, damaged.Err)}
+		var corrupt *DamagedError
+		if torn != "" && errors.As(err, &corrupt) {
+			err = &DamagedError{File: torn, Err: fmt.Errorf("the file ends in the middle of a record, which may be the cause of: %s: %w", corrupt.File, corrupt.Err)}
 		}
 	}()
 	acked, err := s.readAcked()

@@ -99,40 +99,40 @@ func TestRestoringTheCorruptFile(t *testing.T) {
 	healthy := filled(t)
 	for _, tc := range []struct {
 		name, file string
-		damage     func(path string) error
+		corruption func(path string) error
 		pattern    bool // the error names the pattern, because the file's exact name is not known
 	}{
-		{name: "table corrupt", file: "*.sst", damage: flip(100)},
-		{name: "table truncated", file: "*.sst", damage: truncate(100)},
-		{name: "table missing", file: "*.sst", damage: os.Remove},
-		{name: "blob file corrupt", file: "*.blob", damage: flip(100)},
-		{name: "blob index corrupt", file: "*.blob", damage: flip(-blobFooterBytes - 8)},
-		{name: "blob footer corrupt", file: "*.blob", damage: flip(-1)},
-		{name: "blob file truncated", file: "*.blob", damage: truncate(100)},
-		{name: "blob file empty", file: "*.blob", damage: truncate(0)},
-		{name: "blob file missing", file: "*.blob", damage: os.Remove},
-		{name: "manifest corrupt", file: "MANIFEST-*", damage: flip(40)},
-		{name: "manifest truncated", file: "MANIFEST-*", damage: rewrite(func(data []byte) []byte { return data[:len(data)/2] })},
-		{name: "manifest missing", file: "MANIFEST-*", damage: os.Remove},
-		{name: "manifest marker missing", file: "marker.manifest.*", damage: os.Remove, pattern: true},
-		{name: "format marker missing", file: "marker.format-version.*", damage: os.Remove, pattern: true},
-		{name: "log corrupt", file: "*.log", damage: flip(40_000)},
-		{name: "log truncated", file: "*.log", damage: truncate(40_000)},
-		{name: "log empty", file: "*.log", damage: truncate(0)},
-		{name: "log missing", file: "*.log", damage: os.Remove, pattern: true},
+		{name: "table corrupt", file: "*.sst", corruption: flip(100)},
+		{name: "table truncated", file: "*.sst", corruption: truncate(100)},
+		{name: "table missing", file: "*.sst", corruption: os.Remove},
+		{name: "blob file corrupt", file: "*.blob", corruption: flip(100)},
+		{name: "blob index corrupt", file: "*.blob", corruption: flip(-blobFooterBytes - 8)},
+		{name: "blob footer corrupt", file: "*.blob", corruption: flip(-1)},
+		{name: "blob file truncated", file: "*.blob", corruption: truncate(100)},
+		{name: "blob file empty", file: "*.blob", corruption: truncate(0)},
+		{name: "blob file missing", file: "*.blob", corruption: os.Remove},
+		{name: "manifest corrupt", file: "MANIFEST-*", corruption: flip(40)},
+		{name: "manifest truncated", file: "MANIFEST-*", corruption: rewrite(func(data []byte) []byte { return data[:len(data)/2] })},
+		{name: "manifest missing", file: "MANIFEST-*", corruption: os.Remove},
+		{name: "manifest marker missing", file: "marker.manifest.*", corruption: os.Remove, pattern: true},
+		{name: "format marker missing", file: "marker.format-version.*", corruption: os.Remove, pattern: true},
+		{name: "log corrupt", file: "*.log", corruption: flip(40_000)},
+		{name: "log truncated", file: "*.log", corruption: truncate(40_000)},
+		{name: "log empty", file: "*.log", corruption: truncate(0)},
+		{name: "log missing", file: "*.log", corruption: os.Remove, pattern: true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			dir := copyStore(t, healthy)
 			path := newest(t, dir, tc.file)
 			original, err := os.ReadFile(path)
-			must(t, errors.Join(err, tc.damage(path)))
+			must(t, errors.Join(err, tc.corruption(path)))
 
 			want := path
 			if tc.pattern {
 				want = filepath.Join(dir, tc.file)
 			}
-			var damaged *DamagedError
-			if err := assertRejected(t, Options{Dir: dir}); !errors.As(err, &damaged) || damaged.File != want {
+			var corrupt *DamagedError
+			if err := assertRejected(t, Options{Dir: dir}); !errors.As(err, &corrupt) || corrupt.File != want {
 				t.Errorf("got %v, want a DamagedError for %s", err, want)
 			}
 
@@ -164,7 +164,7 @@ func TestGapsAreRejected(t *testing.T) {
 
 	for _, tc := range []struct {
 		name, from, file, named string
-		damage                  func(path string) error
+		corruption              func(path string) error
 	}{
 		{"older log missing", unflushed, olderLog, "*.log", os.Remove},
 		{"older log empty", unflushed, olderLog, olderLog, func(path string) error { return os.Truncate(path, 0) }},
@@ -174,10 +174,10 @@ func TestGapsAreRejected(t *testing.T) {
 			dir := copyStore(t, tc.from)
 			path := filepath.Join(dir, tc.file)
 			original, err := os.ReadFile(path)
-			must(t, errors.Join(err, tc.damage(path)))
-			var damaged *DamagedError
+			must(t, errors.Join(err, tc.corruption(path)))
+			var corrupt *DamagedError
 			err = assertRejected(t, Options{Dir: dir})
-			if !errors.As(err, &damaged) || damaged.File != filepath.Join(dir, tc.named) || !strings.Contains(err.Error(), "batches 1 to 1 are missing") {
+			if !errors.As(err, &corrupt) || corrupt.File != filepath.Join(dir, tc.named) || !strings.Contains(err.Error(), "batches 1 to 1 are missing") {
 				t.Errorf("got %v, want a gap that names %s", err, tc.named)
 			}
 			must(t, os.WriteFile(path, original, 0o600))

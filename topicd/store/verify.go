@@ -238,14 +238,14 @@ func (s *Store) verifyTopic(topic uint64) error {
 	if err != nil {
 		return openError(s.opts.FS, s.opts.Dir, err)
 	}
-	var damage error
+	var corruption error
 	for _, part := range slices.Sorted(maps.Keys(states)) { // so that every run reports the same error
 		st, last := states[part], int64(-1)
 		if it.SeekLT(partitionKey(topic, kindMessage, part+1, "")) && binary.BigEndian.Uint32(it.Key()[topicPrefixLen:]) == part {
 			last = messageOffset(it.Key())
 		}
 		if st.End > st.Start && last != st.End-1 {
-			damage = &DamagedError{
+			corruption = &DamagedError{
 				File: s.opts.Dir,
 				Err:  fmt.Errorf("topic %d partition %d ends at %d but its last message is %d", topic, part, st.End, last),
 			}
@@ -254,5 +254,5 @@ func (s *Store) verifyTopic(topic uint64) error {
 	if err := errors.Join(it.Error(), it.Close()); err != nil {
 		return openError(s.opts.FS, s.opts.Dir, err)
 	}
-	return damage
+	return corruption
 }
