@@ -35,8 +35,8 @@ func TimeoutsOf(stream grpc.ClientStream) *Timeouts {
 }
 
 // Limit returns how long the session's next response may take, apart from quotas.
-func (t *Timeouts) Limit(heard time.Time) time.Duration {
-	if t.suspect(heard) {
+func (t *Timeouts) Limit(lastResponse time.Time) time.Duration {
+	if t.suspect(lastResponse) {
 		return SuspectTimeout
 	}
 	return ResponseTimeout
@@ -44,19 +44,19 @@ func (t *Timeouts) Limit(heard time.Time) time.Duration {
 
 // Note records that a session has timed out. A suspect one does not count, or the short limit
 // would sustain itself on a cluster that is merely slow.
-func (t *Timeouts) Note(heard time.Time) {
-	if t != nil && !t.suspect(heard) {
+func (t *Timeouts) Note(lastResponse time.Time) {
+	if t != nil && !t.suspect(lastResponse) {
 		now := time.Now()
 		t.last.Store(&now)
 	}
 }
 
-func (t *Timeouts) suspect(heard time.Time) bool {
+func (t *Timeouts) suspect(lastResponse time.Time) bool {
 	if t == nil {
 		return false
 	}
 	last := t.last.Load()
-	return last != nil && last.Sub(heard) >= suspectSilence && time.Since(*last) < suspectFor
+	return last != nil && last.Sub(lastResponse) >= suspectSilence && time.Since(*last) < suspectFor
 }
 
 // NewStream puts the connection's Timeouts into the context of the stream.

@@ -77,20 +77,20 @@ func (w *Watchdog) check() {
 		w.timer.Reset(probeAfter)
 		return
 	}
-	now, heard := time.Now(), w.began.Add(time.Duration(since))
+	now, lastResponse := time.Now(), w.began.Add(time.Duration(since))
 	next := probeAfter
 	switch {
-	case w.probed.After(heard):
-		if next = w.timeouts.Limit(heard) - now.Sub(w.probed); next <= 0 {
-			w.timeouts.Note(heard)
+	case w.probed.After(lastResponse):
+		if next = w.timeouts.Limit(lastResponse) - now.Sub(w.probed); next <= 0 {
+			w.timeouts.Note(lastResponse)
 			w.expired.Store(true)
 			w.cancel()
 			return
 		}
-	case now.Sub(heard) < probeAfter:
-		next -= now.Sub(heard)
+	case now.Sub(lastResponse) < probeAfter:
+		next -= now.Sub(lastResponse)
 	case w.probe():
-		w.probed, next = now, w.timeouts.Limit(heard)
+		w.probed, next = now, w.timeouts.Limit(lastResponse)
 	}
 	w.timer.Reset(next)
 }
