@@ -107,7 +107,7 @@ func (w *relayWriter) Write(ctx context.Context, topic string, records []relay.O
 	w.tried = w.m.begun
 	// A permission may be granted later, so only the verdict on a record or on the topic is final.
 	var no *partition.RefusedError
-	if errors.As(err, &no) && (ydb.SettingsRefused(no.Err) || errors.Is(no.Err, partition.ErrRefused)) {
+	if errors.As(err, &no) && (ydb.SettingsRefused(no.Err) || errors.Is(no.Err, partition.ErrRejected)) {
 		return slices.IndexFunc(list, func(n partition.Numbered) bool { return n.Number == no.Number }), &relay.RejectedError{Reason: no.Err}
 	}
 	return 0, err

@@ -235,7 +235,7 @@ func TestToAPIError(t *testing.T) {
 		{context.DeadlineExceeded, api.ServiceUnavailable},
 		{consumer.ErrOverLimit, api.OverLimit},
 		{codec.ErrMetadataTooLarge, api.InvalidParameterValue},
-		{catalog.ErrRefused, api.InvalidParameterValue},
+		{catalog.ErrRejected, api.InvalidParameterValue},
 		{errors.New("secret cause"), api.InternalFailure},
 	}
 	for _, tt := range tests {

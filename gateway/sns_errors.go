@@ -34,8 +34,8 @@ func snsFault(err error, action string) wire.Fault {
 	if e, ok := errors.AsType[*sns.Error](err); ok {
 		return sender(e.Code, e.Message)
 	}
-	if errors.Is(err, catalog.ErrRefused) && !errors.As(err, new(*ydb.Error)) { // the catalog's own text names the cause
-		return sender(sns.InvalidParameter, sns.Invalid("%s", strings.TrimPrefix(err.Error(), catalog.ErrRefused.Error()+": ")).Message)
+	if errors.Is(err, catalog.ErrRejected) && !errors.As(err, new(*ydb.Error)) { // the catalog's own text names the cause
+		return sender(sns.InvalidParameter, sns.Invalid("%s", strings.TrimPrefix(err.Error(), catalog.ErrRejected.Error()+": ")).Message)
 	}
 	e := worded(err, snsWording)
 	switch kind, message := e.Kind, e.Message; {

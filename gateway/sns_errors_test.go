@@ -32,7 +32,7 @@ func TestSNSFaults(t *testing.T) {
 		partition.ErrOverloaded: "503 ServiceUnavailable The topic is overloaded. Try again later.",
 		partition.ErrThrottled:  "400 Throttling The topic's partition cannot accept the message in time, and it was not stored. Try again later.",
 		consumer.ErrThrottled:   "400 Throttling The gateway has no memory for the deduplication IDs of this rate (limits.deduplication_bytes), and the message was not stored. Try again later.",
-		partition.ErrRefused:    "400 InvalidParameter Invalid parameter: The YDB topic rejected the message: the topic's codecs or limits do not allow it.",
+		partition.ErrRejected:   "400 InvalidParameter Invalid parameter: The YDB topic rejected the message: the topic's codecs or limits do not allow it.",
 		partition.ErrTopicGone:  "404 NotFound Topic does not exist",
 		errors.New("secret"):    "500 InternalError The request processing has failed because of an unknown error.",
 	} {

@@ -196,12 +196,12 @@ func TestSNSTopicNeverDropsAnExistingTopic(t *testing.T) {
 			t.Errorf("the existing topic is now %v", left)
 		}
 		for _, source := range []string{"missing", "sqsgate/catalog", "events@c", "../other"} {
-			if _, _, err := s.fanOuts().CreateTopic(t.Context(), "t", false, settings{"YdbTopic": source}, nil); !errors.Is(err, catalog.ErrRefused) {
+			if _, _, err := s.fanOuts().CreateTopic(t.Context(), "t", false, settings{"YdbTopic": source}, nil); !errors.Is(err, catalog.ErrRejected) {
 				t.Errorf("a topic on %s: %v", source, err)
 			}
 		}
 		s.fanOut("loop", settings{"YdbTopic": "q"})
-		if _, _, err := s.fanOuts().Subscribe(t.Context(), "loop", "q", nil); !errors.Is(err, catalog.ErrRefused) {
+		if _, _, err := s.fanOuts().Subscribe(t.Context(), "loop", "q", nil); !errors.Is(err, catalog.ErrRejected) {
 			t.Errorf("subscribing a queue to its own topic: %v", err)
 		}
 	})

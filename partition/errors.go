@@ -27,12 +27,16 @@ var (
 	ErrDenied = errors.New("permission denied on the topic")
 	// ErrTopicGone means that the topic does not exist.
 	ErrTopicGone = errors.New("topic does not exist")
-	// ErrRefused means that the topic rejects this message, because of its codec or its size.
+	// ErrRejected means that the topic rejects this message, because of its codec or its size.
 	// The error also wraps the server's reason.
-	ErrRefused = errors.New("topic rejected the message")
+	ErrRejected = errors.New("topic rejected the message")
+	// ErrRefused is the former name of ErrRejected.
+	//
+	// Deprecated: Use ErrRejected.
+	ErrRefused = ErrRejected
 	// ErrReadOnly means that the topic accepts no writes at all, like a changefeed. It wraps
-	// ErrRefused.
-	ErrReadOnly = fmt.Errorf("%w: it is read-only, such as a changefeed", ErrRefused)
+	// ErrRejected.
+	ErrReadOnly = fmt.Errorf("%w: it is read-only, such as a changefeed", ErrRejected)
 )
 
 var (

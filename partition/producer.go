@@ -241,7 +241,7 @@ func (pr *producer) handleRejection(err error) bool {
 	defer pr.mu.Unlock()
 	if pr.inFlight.len() == 1 {
 		if classify(err) == failureBad {
-			err = fmt.Errorf("%w: %w", ErrRefused, err)
+			err = fmt.Errorf("%w: %w", ErrRejected, err)
 		}
 		pr.finishLocked(pr.inFlight.pop(), Result{Err: err})
 		return true

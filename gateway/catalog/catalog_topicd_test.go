@@ -234,7 +234,7 @@ func TestCreateRejected(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.gateway(nil)
 	s.control.Fail("CreateTopic", 8, Ydb.StatusIds_BAD_REQUEST) // in every way
-	if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"}); !errors.Is(err, catalog.ErrRefused) {
+	if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"}); !errors.Is(err, catalog.ErrRejected) {
 		t.Errorf("refused by the server: %v", err)
 	}
 	if len(names(c)) != 0 {
@@ -354,7 +354,7 @@ func TestSetAttributesAndTags(t *testing.T) {
 		"fewer partitions than now": {"YdbMinActivePartitions": "30"}, // above the maximum of 20
 		"no number":                 {"YdbPartitionWriteSpeedBytes": "fast"},
 	} {
-		if _, err := c.SetAttributes(s.ctx(), "q", bad); !errors.Is(err, catalog.ErrRefused) {
+		if _, err := c.SetAttributes(s.ctx(), "q", bad); !errors.Is(err, catalog.ErrRejected) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -31,7 +31,7 @@ type CreateRequest struct {
 
 // Create creates the queue. If it already exists, Create returns it with created set to false, and
 // the caller compares the attributes. Among concurrent requests for one name, on any gateways, one
-// creates the queue and all return it. Create returns ErrInvalidName, ErrRefused, ErrDatabaseLimit,
+// creates the queue and all return it. Create returns ErrInvalidName, ErrRejected, ErrDatabaseLimit,
 // *LimitError, ErrUnavailable, or an error from the server.
 func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, created bool, err error) {
 	name, topic, consumer, err := c.names.parse(req.Name)

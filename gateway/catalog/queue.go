@@ -13,9 +13,13 @@ var (
 	ErrUnavailable = errors.New("catalog is not available")
 	// ErrInvalidName means that the name does not map to a valid topic path and consumer name.
 	ErrInvalidName = errors.New("queue name is not valid")
-	// ErrRefused means that the topic server rejects the settings that the attributes
+	// ErrRejected means that the topic server rejects the settings that the attributes
 	// specify, or that the path exists and is not a topic.
-	ErrRefused = errors.New("topic settings are rejected")
+	ErrRejected = errors.New("topic settings are rejected")
+	// ErrRefused is the former name of ErrRejected.
+	//
+	// Deprecated: Use ErrRejected.
+	ErrRefused = ErrRejected
 )
 
 // Queue is the state of a queue at one point in time. Its maps are shared and must not be modified.

@@ -199,7 +199,7 @@ func TestRetentionBeyondTheServersLimitIsRejected(t *testing.T) {
 		c, _ := s.gateway(nil)
 		q := s.createWith(c, "q", nil)
 		for _, attribute := range []string{unread, all} {
-			if _, err := c.SetAttributes(s.ctx(), "q", attributes{attribute: "172800"}); !errors.Is(err, catalog.ErrRefused) {
+			if _, err := c.SetAttributes(s.ctx(), "q", attributes{attribute: "172800"}); !errors.Is(err, catalog.ErrRejected) {
 				t.Errorf("%s of two days: %v", attribute, err)
 			}
 		}

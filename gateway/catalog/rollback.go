@@ -35,7 +35,7 @@ func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress c
 			return entry{}, err
 		}
 	}
-	if errors.Is(cause, ErrRefused) {
+	if errors.Is(cause, ErrRejected) {
 		return entry{}, cause
 	}
 	return entry{}, rejection(cause)

@@ -176,7 +176,7 @@ func (s server) removeEmpty(ctx context.Context, dir, owner string) error {
 
 // rejected reports whether the server has rejected the request permanently.
 func rejected(err error) bool {
-	if errors.Is(err, ErrRefused) {
+	if errors.Is(err, ErrRejected) {
 		return true
 	}
 	for _, code := range []Ydb.StatusIds_StatusCode{
@@ -190,12 +190,12 @@ func rejected(err error) bool {
 	return false
 }
 
-// rejection turns an error for which rejected is true into ErrDatabaseLimit or ErrRefused.
+// rejection turns an error for which rejected is true into ErrDatabaseLimit or ErrRejected.
 func rejection(err error) error {
 	if ydb.OverLimit(err) || ydb.OverConsumerLimit(err) {
 		return fmt.Errorf("%w: %w", ErrDatabaseLimit, err)
 	}
-	return fmt.Errorf("%w: %w", ErrRefused, err)
+	return fmt.Errorf("%w: %w", ErrRejected, err)
 }
 
 // withRetry calls f until it succeeds, fails permanently, or ctx ends. It returns ErrUnavailable

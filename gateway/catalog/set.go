@@ -15,7 +15,7 @@ import (
 
 // SetAttributes changes attributes of the queue; an empty value removes an attribute. If the change
 // affects the topic, the topic is altered first, so that settings that the server rejects are not
-// recorded. Only a shorter retention follows the record. It returns the errors of Get, or ErrRefused.
+// recorded. Only a shorter retention follows the record. It returns the errors of Get, or ErrRejected.
 func (c *Catalog) SetAttributes(ctx context.Context, name string, set map[string]string) (Queue, error) {
 	return c.Update(ctx, name, func(Queue) (map[string]string, error) { return set, nil })
 }

@@ -18,8 +18,8 @@ func (e *SharedConsumerError) Error() string {
 	return fmt.Sprintf("consumer %s of topic %s is a shared consumer, which YDB serves itself: choose another with --consumer, or name the queue TOPIC@CONSUMER", e.Consumer, e.Topic)
 }
 
-// Is matches ErrRefused, so that a partly created queue with this consumer is rolled back.
-func (e *SharedConsumerError) Is(target error) bool { return target == ErrRefused }
+// Is matches ErrRejected, so that a partly created queue with this consumer is rolled back.
+func (e *SharedConsumerError) Is(target error) bool { return target == ErrRejected }
 
 // These are the field numbers of the consumer type in newer versions of Consumer. The published
 // protocol does not have them yet, so they arrive as unknown fields.

@@ -148,5 +148,5 @@ func (s SNS) Delete(ctx context.Context, name string) error {
 
 // errNoTopic is the error for an entry that needs an existing topic and does not find it.
 func errNoTopic(topic string) error {
-	return fmt.Errorf("%w: the YDB topic %s does not exist", ErrRefused, topic)
+	return fmt.Errorf("%w: the YDB topic %s does not exist", ErrRejected, topic)
 }

@@ -104,7 +104,7 @@ func snsTopicPart(topic string) string {
 func (c *Catalog) placeOnSource(ctx context.Context, r *record, source string) error {
 	_, topic, _, err := c.names.parse(source)
 	if err != nil || strings.Contains(source, "@") {
-		return fmt.Errorf("%w: %q is not the path of a topic below the queue root", ErrRefused, source)
+		return fmt.Errorf("%w: %q is not the path of a topic below the queue root", ErrRejected, source)
 	}
 	t, err := c.server.describe(ctx, topic)
 	if err != nil {

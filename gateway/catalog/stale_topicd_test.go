@@ -325,14 +325,14 @@ func TestRejectedCreateLeavesNothing(t *testing.T) {
 		s.control.Intercept(rejectRetention)
 		long := attributes{unread: "1209600"}
 		for _, name := range []string{"q", "theirs", "theirs@two"} {
-			if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: name, Attributes: long}); !errors.Is(err, catalog.ErrRefused) {
+			if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: name, Attributes: long}); !errors.Is(err, catalog.ErrRejected) {
 				t.Errorf("creating %s: %v", name, err)
 			}
 			if _, err := c.Get(s.ctx(), name); !errors.Is(err, catalog.ErrNotFound) {
 				t.Errorf("getting %s: %v", name, err)
 			}
 		}
-		if _, _, err := c.SNS().Create(s.ctx(), catalog.CreateRequest{Name: snsentry.Subscription("t", "q"), Attributes: long}, ""); !errors.Is(err, catalog.ErrRefused) {
+		if _, _, err := c.SNS().Create(s.ctx(), catalog.CreateRequest{Name: snsentry.Subscription("t", "q"), Attributes: long}, ""); !errors.Is(err, catalog.ErrRejected) {
 			t.Errorf("subscribing: %v", err)
 		}
 		if theirs := s.describe("/local/theirs"); s.describe("/local/q") != nil || theirs == nil || len(theirs.GetConsumers()) > 0 {

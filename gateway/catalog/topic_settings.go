@@ -59,7 +59,7 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 		}
 		v, err := strconv.ParseInt(text, 10, 32)
 		if (err != nil || v < 1) && firstErr == nil {
-			firstErr = fmt.Errorf("%w: %s must be a positive number", ErrRefused, name)
+			firstErr = fmt.Errorf("%w: %s must be a positive number", ErrRejected, name)
 		}
 		return v
 	}
@@ -76,7 +76,7 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 	_, s.retentionAsked = attributes[attrRetention]
 	s.maxPartitions = number(attrMaxPartitions, max(defaultMaxPartitions, s.minPartitions))
 	if s.maxPartitions < s.minPartitions && firstErr == nil {
-		firstErr = fmt.Errorf("%w: %s is below %s", ErrRefused, attrMaxPartitions, attrMinPartitions)
+		firstErr = fmt.Errorf("%w: %s is below %s", ErrRejected, attrMaxPartitions, attrMinPartitions)
 	}
 	return s, firstErr
 }

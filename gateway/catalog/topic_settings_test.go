@@ -38,7 +38,7 @@ func TestSettingsOf(t *testing.T) {
 		{"YdbTopicRetentionSeconds": "-1"},
 		{"MessageRetentionPeriod": "99999999999999999999"},
 	} {
-		if _, err := settingsOf(bad, time.Hour); !errors.Is(err, ErrRefused) {
+		if _, err := settingsOf(bad, time.Hour); !errors.Is(err, ErrRejected) {
 			t.Errorf("%v: %v", bad, err)
 		}
 	}

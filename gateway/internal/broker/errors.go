@@ -74,15 +74,15 @@ func Classify(err error) (class Class, details []any) {
 		return InFlightLimit, nil
 	case is(partition.ErrReadOnly):
 		return ReadOnly, nil
-	case is(partition.ErrRefused):
+	case is(partition.ErrRejected):
 		return MessageRejected, []any{rejectionReason(err)}
 	case is(codec.ErrMetadataTooLarge):
 		return MetadataTooLarge, nil
-	case is(catalog.ErrRefused) && ydb.SettingsRefused(err):
+	case is(catalog.ErrRejected) && ydb.SettingsRefused(err):
 		return SettingsRejected, []any{rejectionReason(err)}
-	case is(catalog.ErrRefused) && ydb.Missing(err):
+	case is(catalog.ErrRejected) && ydb.Missing(err):
 		return PathRejected, []any{rejectionReason(err)}
-	case is(catalog.ErrRefused):
+	case is(catalog.ErrRejected):
 		return EntryRejected, nil
 	case is(catalog.ErrInvalidName):
 		return InvalidName, nil

@@ -23,7 +23,7 @@ func sentinels() []error {
 		consumer.ErrUnavailable, // also stands for every unlisted error
 		consumer.ErrHandle, consumer.ErrExpired, consumer.ErrGone, consumer.ErrTooLong, consumer.ErrOverLimit,
 		consumer.ErrThrottled, consumer.ErrBusy, consumer.ErrQueueGone, consumer.ErrMoved,
-		partition.ErrUnavailable, partition.ErrThrottled, partition.ErrOverloaded, partition.ErrDenied, partition.ErrTopicGone, partition.ErrRefused,
+		partition.ErrUnavailable, partition.ErrThrottled, partition.ErrOverloaded, partition.ErrDenied, partition.ErrTopicGone, partition.ErrRejected,
 		codec.ErrMetadataTooLarge, ErrPurged, consumer.ErrOtherQueue, consumer.ErrInDoubt, consumer.ErrNoPartition,
 	}
 }

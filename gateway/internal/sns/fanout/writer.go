@@ -85,7 +85,7 @@ func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int,
 	lanes := w.open(to.Topic)
 	err := lanes.Write(ctx, list)
 	// A permission may be granted later, so only the verdict on a record or on the topic is final.
-	if no, ok := errors.AsType[*partition.RefusedError](err); ok && (ydb.SettingsRefused(no.Err) || errors.Is(no.Err, partition.ErrRefused)) {
+	if no, ok := errors.AsType[*partition.RefusedError](err); ok && (ydb.SettingsRefused(no.Err) || errors.Is(no.Err, partition.ErrRejected)) {
 		return slices.IndexFunc(list, func(n partition.Numbered) bool { return n.Number == no.Number }), &relay.RejectedError{Reason: no.Err}
 	}
 	if err != nil {

@@ -48,7 +48,7 @@ func (c queues) Lookup(ctx context.Context, name string) (*fanout.Target, error)
 		}
 	}
 	q, err := c.catalog.Get(ctx, name)
-	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) || errors.Is(err, catalog.ErrRefused) {
+	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) || errors.Is(err, catalog.ErrRejected) {
 		return nil, nil
 	}
 	if err != nil {

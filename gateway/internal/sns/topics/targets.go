@@ -34,7 +34,7 @@ func (s *Service) checkTargets(ctx context.Context, topic, queue string, attribu
 	deadLetters := s.deadLetterQueue(attributes)
 	if deadLetters != "" {
 		if _, err := s.opts.Catalog.Get(ctx, deadLetters); errors.Is(err, catalog.ErrInvalidName) {
-			return fmt.Errorf("%w: RedrivePolicy: no queue can have the name %s", catalog.ErrRefused, deadLetters)
+			return fmt.Errorf("%w: RedrivePolicy: no queue can have the name %s", catalog.ErrRejected, deadLetters)
 		}
 	}
 	t, err := s.Topic(ctx, topic)
@@ -47,7 +47,7 @@ func (s *Service) checkTargets(ctx context.Context, topic, queue string, attribu
 	}
 	for _, name := range []string{queue, deadLetters} {
 		if name != "" && s.feeds(name, source) {
-			return fmt.Errorf("%w: the messages of queue %s are published to this topic, so every delivery would be published again", catalog.ErrRefused, name)
+			return fmt.Errorf("%w: the messages of queue %s are published to this topic, so every delivery would be published again", catalog.ErrRejected, name)
 		}
 	}
 	return nil
@@ -99,7 +99,7 @@ func (s *Service) checkSharedTopics(topic, queue string, attributes map[string]s
 	for _, name := range own {
 		for _, other := range all {
 			if name != "" && pathOf(name) == pathOf(other) && !s.entries.SameQueue(name, other) {
-				return fmt.Errorf("%w: the queues %s and %s share a YDB topic, so each would also receive the deliveries of the other", catalog.ErrRefused, name, other)
+				return fmt.Errorf("%w: the queues %s and %s share a YDB topic, so each would also receive the deliveries of the other", catalog.ErrRejected, name, other)
 			}
 		}
 	}
