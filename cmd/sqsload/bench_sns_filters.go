@@ -64,7 +64,7 @@ func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, f *report.Filters)
 	matching := r.topic.WithAttribute("queue", "0")
 	r.queues, r.send = queues[:1], func(conn *sqs.Conn, body []byte) error { return conn.Publish(matching, body) }
 
-	var memory, sessions [2]int64
+	var memory, live, sessions [2]int64
 	for step := range memory {
 		err := forAll(func(conn *sqs.Conn, i int) error {
 			if min(i, 1) != step {
@@ -79,11 +79,14 @@ func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, f *report.Filters)
 			return err
 		}
 		memory[step], _ = process.Resident(r.server.PID())
+		if live[step], err = r.server.LiveBytes(ctx); err != nil {
+			return err
+		}
 		if sessions[step], err = r.server.Sessions(ctx); err != nil {
 			return err
 		}
 	}
-	f.ExtraBytes, f.ExtraStreams = memory[1]-memory[0], sessions[1]-sessions[0]
+	f.ExtraBytes, f.ExtraLiveBytes, f.ExtraStreams = memory[1]-memory[0], live[1]-live[0], sessions[1]-sessions[0]
 	return nil
 }
 

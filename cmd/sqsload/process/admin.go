@@ -46,6 +46,24 @@ func (s *Server) Sessions(ctx context.Context) (int64, error) {
 	return int64(total), nil
 }
 
+// LiveBytes runs the server's garbage collector, and returns the size of its heap and stacks.
+func (s *Server) LiveBytes(ctx context.Context) (int64, error) {
+	profile, err := s.get(ctx, "/debug/pprof/heap?gc=1&debug=1")
+	if err != nil {
+		return 0, err
+	}
+	var total int64
+	for _, label := range []string{"\n# HeapAlloc = ", "\n# Stack = "} {
+		_, rest, _ := strings.Cut(string(profile), label)
+		var n int64
+		if _, err := fmt.Sscan(rest, &n); err != nil {
+			return 0, fmt.Errorf("reading the heap profile: %w", err)
+		}
+		total += n
+	}
+	return total, nil
+}
+
 // get returns a page of the admin port.
 func (s *Server) get(ctx context.Context, path string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.ready.Admin+path, http.NoBody)

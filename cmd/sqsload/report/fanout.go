@@ -63,10 +63,11 @@ func (b *Bench) fanOut(w io.Writer) error {
 // Filters is the cost of a topic with many subscriptions, of which one matches the publications.
 type Filters struct {
 	Subscriptions int `json:"subscriptions"`
-	// ExtraBytes and ExtraStreams compare the idle server with the same server at one subscription.
-	ExtraBytes   int64          `json:"extra_resident_bytes"`
-	ExtraStreams int64          `json:"extra_streams"`
-	Loads        []FilteredLoad `json:"loads"`
+	// The extra amounts compare the idle server with the same server at one subscription.
+	ExtraBytes     int64          `json:"extra_resident_bytes"`
+	ExtraLiveBytes int64          `json:"extra_live_bytes"` // heap and stacks after a garbage collection
+	ExtraStreams   int64          `json:"extra_streams"`
+	Loads          []FilteredLoad `json:"loads"`
 }
 
 // FilteredLoad is the server's CPU time per publication at one rate.
@@ -83,7 +84,8 @@ func (b *Bench) filters(w io.Writer) error {
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
 	_, _ = fmt.Fprintf(t, "\n%d subscriptions with attribute filters\tmeasured\ttarget\t\n", f.Subscriptions)
-	_, _ = fmt.Fprintf(t, "idle: extra memory, MiB\t%.1f\t%d\t\n", float64(f.ExtraBytes)/(1<<20), idleMiBTarget)
+	_, _ = fmt.Fprintf(t, "idle: extra resident memory, MiB\t%.1f\t%d\t\n", float64(f.ExtraBytes)/(1<<20), idleMiBTarget)
+	_, _ = fmt.Fprintf(t, "idle: extra live heap and stacks, MiB\t%.1f\t%d\t\n", float64(f.ExtraLiveBytes)/(1<<20), idleMiBTarget)
 	_, _ = fmt.Fprintf(t, "idle: extra streams\t%d\t0\t\n", f.ExtraStreams)
 	for _, l := range f.Loads {
 		_, _ = fmt.Fprintf(t, "one matches, %d/s: server ms/publication\t%.2f\t%d\t\n", l.PerSecond, l.ServerMicros/1000, filteredMSTarget)
