@@ -105,6 +105,10 @@ ui-test: build ## test the web console in headless Chromium; SCREENSHOTS=dir sav
 faults: build ## run a load through stalled, throttled and cut sessions for DURATION (2m), chosen by SEED (1)
 	SQSGATE_E2E_FAULTS=$(or $(DURATION),2m) SQSGATE_E2E_SEED=$(or $(SEED),1) SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 0 -run '^TestClusterFaults$$' -v ./e2e/
 
+.PHONY: limits
+limits: build ## run each count in docs/limits.md at its stated value; ONLY=regexp selects subtests
+	SQSGATE_E2E_LIMITS=1 SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 60m -run '^TestCounts$$/^($(or $(ONLY),.*))$$' -v ./e2e/
+
 .PHONY: cluster-test
 cluster-test: build ## test the cluster YDB=grpc://host:port/database, with a load of DURATION (10m); report in bin/cluster-report.txt
 	YDB="$(YDB)" DURATION="$(or $(DURATION),10m)" e2e/cluster.sh

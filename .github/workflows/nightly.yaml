@@ -21,6 +21,7 @@ jobs:
           - fuzz-short FUZZTIME=1m
           - sim SIM_FIRST=${{ github.run_number }}000 # new seeds in every run
           - e2e GATEWAYS=3
+          - limits
           - test-race
           - vulncheck
     steps:
