@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"iter"
 	"log/slog"
 	"maps"
 	"slices"
@@ -73,6 +74,22 @@ func (s SNS) Delivery(name string) (q Queue, d snsentry.Delivery, ok bool) {
 		return Queue{}, snsentry.Delivery{}, false
 	}
 	return e.Queue, e.sns.delivery(), true
+}
+
+// Subscriptions iterates, in order, over the complete subscriptions whose names have the prefix. Unlike
+// List it allocates nothing for them. It holds the catalog's lock, so the loop must not call the Catalog.
+func (s SNS) Subscriptions(prefix string) iter.Seq2[Queue, snsentry.Delivery] {
+	return func(yield func(Queue, snsentry.Delivery) bool) {
+		s.c.mu.RLock()
+		defer s.c.mu.RUnlock()
+		names := s.c.state.sns
+		first, _ := slices.BinarySearch(names, prefix)
+		for _, name := range names[first:] {
+			if e := s.c.state.queues[name]; !strings.HasPrefix(name, prefix) || e.bound && e.isSubscription() && !yield(e.Queue, e.sns.delivery()) {
+				return
+			}
+		}
+	}
 }
 
 // List returns, in order, up to most complete entries whose names have the prefix and sort after

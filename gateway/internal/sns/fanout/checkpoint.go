@@ -86,12 +86,12 @@ func (d *dispatcher) checkpoint(ctx context.Context, had bool) (_ follow.Checkpo
 	if had || len(d.cursors) > 0 {
 		next.Head = d.floor
 	}
-	for id, c := range d.cursors {
+	for _, c := range d.ordered {
 		if c.stop == nil {
 			d.finishSkipped(ctx, c)
 		}
 		if c.offset < d.floor {
-			next.Cursors[id], lowest = c.offset, min(lowest, c.offset)
+			next.Cursors[c.ID], lowest = c.offset, min(lowest, c.offset)
 		}
 	}
 	return next, lowest, d.ended

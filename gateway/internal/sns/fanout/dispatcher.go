@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/internal/sns/filter"
 	"sqsgate/internal/follow"
 	"sqsgate/internal/retry"
 )
@@ -53,6 +54,7 @@ type dispatcher struct {
 	confirmed confirmation
 	listed    *listing
 	cursors   map[uint64]*cursor
+	ordered   []*cursor // the same, for the loops that run for each batch
 	// floor is where a subscription starts that has no cursor in Saved. The settings were confirmed
 	// after the publications below it were read, so no subscription that is still unknown needs them.
 	floor   int64
@@ -67,6 +69,11 @@ type chunkSize struct{ from, bytes int64 }
 // cursor is the position of a subscription in a partition. dispatcher.mu guards it.
 type cursor struct {
 	*Entry
+	// passes and signature come from Entry. Reading it for each batch would take most of the CPU time of a
+	// subscription that matches nothing.
+	passes    bool // the dispatcher may apply the filter
+	signature filter.Signature
+
 	offset int64 // every publication below it has an outcome
 	// The publications from offset up to skipped do not match the filter, which is not confirmed for
 	// them yet. base is the count of the mark at offset.
@@ -187,7 +194,7 @@ func (d *dispatcher) mayRead() bool {
 		near = d.recent[0].from
 	}
 	d.reading = len(d.cursors) == 0 // a FIFO topic without subscriptions still deduplicates
-	for _, c := range d.cursors {
+	for _, c := range d.ordered {
 		if d.reading = !c.Held && c.position() >= near; d.reading {
 			break
 		}
@@ -211,12 +218,13 @@ func (d *dispatcher) dispatch(b *follow.Batch) {
 	d.head, d.reading = mark{b.To, before.count + int64(len(b.Messages))}, false
 	d.noteRead(k)
 	lowest := b.To
-	for _, c := range d.cursors {
-		if wanted && c.stop == nil && !c.Held && c.position() == b.From && skips(c.Settings, k) {
+	for _, c := range d.ordered {
+		if wanted && c.stop == nil && c.position() == b.From && c.skips(k) {
 			if c.skipped.offset <= c.offset {
 				c.base = before.count
 			}
 			c.skipped = d.head
+			continue
 		}
 		if d.wake(c); !c.Held {
 			lowest = min(lowest, c.position())
@@ -240,13 +248,13 @@ func (d *dispatcher) noteRead(k *chunk) {
 	d.recent = d.recent[first:]
 }
 
-// skips reports whether it is quick to tell that a filter matches no publication of a chunk.
-func skips(s *Settings, k *chunk) bool {
-	if s.Filter == nil || s.Err != nil || s.PolicyBytes > cheapPolicy || !k.cheap || k.removed {
+// skips reports whether it is quick to tell that the filter matches no publication of a chunk.
+func (c *cursor) skips(k *chunk) bool {
+	if !c.passes || k.removed {
 		return false
 	}
 	for i := range k.publications {
-		if s.Matches(&k.publications[i].Publication) {
+		if p := &k.publications[i]; p.signature&c.signature != 0 && (!k.cheap || c.Settings.Matches(&p.Publication)) {
 			return false
 		}
 	}
@@ -269,6 +277,7 @@ func (d *dispatcher) newChunk(b *follow.Batch) *chunk {
 			p.SequenceNumber = codec.SequenceNumber(d.Depth, m.Offset)
 		}
 		k.bytes += int64(p.Decode(o.Encodings) + recordOverhead)
+		p.signature = p.Signature()
 		k.cheap = k.cheap && p.Cheap(cheapPublication)
 	}
 	return k
@@ -285,6 +294,7 @@ func (d *dispatcher) refresh() {
 	}
 	before := d.cursors
 	d.listed, d.cursors = l, make(map[uint64]*cursor, len(l.entries))
+	d.ordered = make([]*cursor, 0, len(l.entries))
 	for _, e := range l.entries {
 		c := before[e.ID]
 		delete(before, e.ID)
@@ -302,7 +312,9 @@ func (d *dispatcher) refresh() {
 			c.offset = start
 			d.dirty.send()
 		}
-		c.Entry, d.cursors[e.ID] = e, c
+		c.Entry, d.cursors[e.ID], d.ordered = e, c, append(d.ordered, c)
+		c.passes = !e.Held && e.Settings.Filter != nil && e.Settings.Err == nil && e.Settings.PolicyBytes <= cheapPolicy
+		c.signature = e.Settings.Filter.Signature()
 		d.wake(c)
 	}
 	for _, c := range before {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/gateway/internal/sns/filter"
 	"sqsgate/gateway/internal/sns/notification"
 )
 
@@ -68,6 +69,8 @@ func (s *Settings) describe(err error) error {
 type Publication struct {
 	notification.Publication
 	Offset int64
+
+	signature filter.Signature // set for those in the cache
 }
 
 // Status is the state of a subscription at the gateway that delivers it.

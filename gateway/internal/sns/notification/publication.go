@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/internal/sns/filter"
 )
 
 // SubjectAttribute is the message attribute that stores the Subject of a publication. Subscribers
@@ -52,6 +53,9 @@ func (p *Publication) Decode(e codec.Encodings) (bytes int) {
 	}
 	return bytes + 64*len(c.Attributes)
 }
+
+// Signature returns the filter signature of a decoded publication.
+func (p *Publication) Signature() filter.Signature { return filter.SignatureOf(p.decoded.Attributes) }
 
 // Cheap reports whether the publication is decoded and has at most this many bytes to filter.
 func (p *Publication) Cheap(bytes int) bool {

@@ -96,6 +96,7 @@ type source struct {
 // parsedEntry is a subscription with the stored values that its settings were parsed from.
 type parsedEntry struct {
 	*fanout.Entry
+	stage         entry.Stage
 	attributes    map[string]string
 	expiredBefore time.Time
 }
@@ -113,32 +114,41 @@ func (o *source) Confirm(ctx context.Context) error {
 // Entries implements fanout.Source.
 func (o *source) Entries() (list []*fanout.Entry) {
 	name, _ := NameOf(o.topic.Name)
-	subscriptions := o.s.subscriptionEntries(name)
 	before := o.parsed
-	o.parsed = make(map[uint64]parsedEntry, len(subscriptions))
-	for i := range subscriptions {
-		q, d, ok := o.s.entries.Delivery(subscriptions[i].Name)
-		if !ok || d.Stage == entry.OwnConsumer {
+	o.parsed, list = make(map[uint64]parsedEntry, len(before)), make([]*fanout.Entry, 0, len(before))
+	var changed []catalog.Queue // parsed after the loop, which holds the catalog's lock
+	for q, d := range o.s.entries.Subscriptions(entry.SubscriptionsOf(name)) {
+		if d.Stage == entry.OwnConsumer {
 			continue
 		}
-		e := &fanout.Entry{
-			ID: q.Incarnation, Held: d.Stage != entry.Cursor,
-			Start: func(partition int64) int64 { return max(d.Start[partition], d.Cut[partition]) },
+		p, known := before[q.Incarnation]
+		same := known && maps.Equal(p.attributes, q.Attributes) && p.expiredBefore.Equal(q.ExpiredBefore)
+		if !same || p.stage != d.Stage {
+			e := &fanout.Entry{ID: q.Incarnation, Held: d.Stage != entry.Cursor, Start: startOf(d)}
+			if known {
+				e.Subscription, e.Settings = p.Subscription, p.Settings
+			}
+			p = parsedEntry{e, d.Stage, q.Attributes, q.ExpiredBefore}
 		}
-		last, known := before[e.ID]
-		if known {
-			e.Subscription, e.Settings = last.Subscription, last.Settings
-		} else {
-			e.Subscription = o.s.newSubscription(&q)
+		if !same {
+			changed = append(changed, q)
 		}
-		if !known || !maps.Equal(last.attributes, q.Attributes) || !last.expiredBefore.Equal(q.ExpiredBefore) {
-			e.Settings = o.s.settingsOf(&q)
+		o.parsed[p.ID], list = p, append(list, p.Entry)
+	}
+	for i := range changed {
+		e := o.parsed[changed[i].Incarnation]
+		if e.Settings = o.s.settingsOf(&changed[i]); e.Subscription == nil {
+			e.Subscription = o.s.newSubscription(&changed[i])
 		}
-		o.parsed[e.ID], list = parsedEntry{e, q.Attributes, q.ExpiredBefore}, append(list, e)
 	}
 	// Checked last: the subscriptions may be those of a later topic of the same name.
 	if now, _, _ := o.s.entries.Look(o.topic.Name); now.Incarnation != o.topic.Incarnation {
 		return nil
 	}
 	return list
+}
+
+// startOf returns the first offsets of a subscription's cursor.
+func startOf(d entry.Delivery) func(partition int64) int64 {
+	return func(partition int64) int64 { return max(d.Start[partition], d.Cut[partition]) }
 }

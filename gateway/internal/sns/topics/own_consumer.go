@@ -1,8 +1,6 @@
 package topics
 
 import (
-	"math"
-	"slices"
 	"time"
 
 	"sqsgate/consumer"
@@ -15,11 +13,13 @@ import (
 // of its own until it is converted to a cursor.
 
 // ownConsumers returns the subscriptions whose names have the prefix and that are not cursors yet.
-func (s *Service) ownConsumers(prefix string) []catalog.Queue {
-	return slices.DeleteFunc(s.entries.List(prefix, "", math.MaxInt), func(q catalog.Queue) bool {
-		_, d, ok := s.entries.Delivery(q.Name)
-		return !ok || d.Stage == entry.Cursor
-	})
+func (s *Service) ownConsumers(prefix string) (list []catalog.Queue) {
+	for q, d := range s.entries.Subscriptions(prefix) {
+		if d.Stage != entry.Cursor {
+			list = append(list, q)
+		}
+	}
+	return list
 }
 
 // configureOwnConsumers applies the settings of a topic to the own consumers of its subscriptions.

@@ -16,6 +16,7 @@ import (
 	"sqsgate/gateway/homes"
 	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/internal/ondemand"
+	"sqsgate/internal/retry"
 	"sqsgate/partition"
 )
 
@@ -23,6 +24,8 @@ const (
 	// reviewInterval is how often the open subscriptions are compared with the catalog, in memory.
 	// That reopens a shared consumer that has closed itself because its topic or consumer was missing.
 	reviewInterval = 30 * time.Second
+	// reviewPause lets a burst of changes share a review, which takes time for each subscription.
+	reviewPause = 20 * time.Millisecond
 	// lookupTimeout bounds a question to the catalog that needs the server.
 	lookupTimeout = 10 * time.Second
 )
@@ -121,6 +124,7 @@ func (s *Service) run() {
 		if s.reviewTopics()+s.reviewOwnConsumers() == 0 {
 			return
 		}
+		retry.Wait(s.life, reviewPause, nil)
 		select {
 		case <-s.changes:
 		case <-owners:

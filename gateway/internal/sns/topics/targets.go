@@ -91,9 +91,12 @@ func (s *Service) deadLetterQueue(attributes map[string]string) string {
 func (s *Service) checkSharedTopics(topic, queue string, attributes map[string]string) error {
 	own := []string{queue, s.deadLetterQueue(attributes)}
 	all := slices.Clone(own)
-	for _, q := range s.subscriptionEntries(topic) {
-		if _, other := entry.Split(q.Name); other != queue {
-			all = append(all, other, s.deadLetterQueue(q.Attributes))
+	for q := range s.entries.Subscriptions(entry.SubscriptionsOf(topic)) {
+		_, other := entry.Split(q.Name)
+		for _, name := range []string{other, s.deadLetterQueue(q.Attributes)} {
+			if other != queue && name != "" && (pathOf(name) == pathOf(own[0]) || pathOf(name) == pathOf(own[1])) {
+				all = append(all, name)
+			}
 		}
 	}
 	for _, name := range own {
