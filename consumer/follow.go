@@ -85,7 +85,7 @@ func (f *feed) passed(from int64, m *ydb.Message) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if m != nil {
-		f.bytes += int64(len(m.Data)) + 1
+		f.bytes += bodySize(m)
 	}
 	f.batches = extend(f.batches, from, f.ep.machine.Cursor(), m, m != nil && f.ep.machine.Duplicate(m.Offset))
 }
