@@ -14,6 +14,8 @@ const (
 	// A write holds its records twice, because they are encoded, and writeOverhead bytes for its
 	// goroutines and sessions.
 	writeCopies, writeOverhead = 2, 32 << 10
+	// The largest writes are sized so that about poolWrites of them fit into a pool.
+	poolWrites = 32
 )
 
 // Budget bounds the memory and the CPUs that all deliveries of a gateway use. Half of the memory is
@@ -40,6 +42,11 @@ func NewBudget(bytes int64) *Budget {
 
 // Used returns the bytes in use.
 func (b *Budget) Used() int64 { return b.cache.size() + b.fast.used.Load() + b.slow.used.Load() }
+
+// runBytes returns how many bytes of records one write may have. A few blocked queues must not fill a pool.
+func (b *Budget) runBytes() int {
+	return int(min(maxRunBytes, max(1, b.fast.size/poolWrites/writeCopies)))
+}
 
 // pool is memory that is handed out in the order of the requests.
 type pool struct {

@@ -51,7 +51,7 @@ type cache struct {
 	limit int64
 
 	mu    sync.Mutex
-	bytes int64
+	bytes int64     // of the chunks and the reservations
 	order list.List // of *chunk, the least recently used first
 }
 
@@ -61,9 +61,10 @@ func (c *cache) size() int64 {
 	return c.bytes
 }
 
-// awaitRoom waits until the cache holds less than limit bytes. A reader calls it before it reads.
-func (c *cache) awaitRoom(ctx context.Context, limit int64) error {
-	for !c.evict(limit) {
+// reserve waits until the cache holds less than limit bytes with the given ones, and counts those until
+// they are released. A reader calls it before it reads.
+func (c *cache) reserve(ctx context.Context, bytes, limit int64) error {
+	for !c.tryReserve(bytes, limit-bytes) {
 		if !retry.Wait(ctx, roomRetry, nil) {
 			return ctx.Err()
 		}
@@ -71,8 +72,14 @@ func (c *cache) awaitRoom(ctx context.Context, limit int64) error {
 	return nil
 }
 
-// evict reports whether it could reduce the cache to less than limit bytes.
-func (c *cache) evict(limit int64) bool {
+func (c *cache) release(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.bytes -= bytes
+}
+
+// tryReserve counts the given bytes if it can first reduce the cache to less than limit bytes.
+func (c *cache) tryReserve(bytes, limit int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -82,7 +89,11 @@ func (c *cache) evict(limit int64) bool {
 			c.remove(oldest)
 		}
 	}
-	return c.bytes < limit
+	if c.bytes >= limit {
+		return false
+	}
+	c.bytes += bytes
+	return true
 }
 
 // remove removes a chunk. c.mu is held.

@@ -14,6 +14,8 @@ const (
 	// turnBytes is how much one turn reads. A subscription whose queue fails gets one publication, and
 	// only every failingTurn-th turn while others wait.
 	turnBytes, failingTurn = 1 << 20, 4
+	// A turn also reads at most one part in cacheTurns of the cache.
+	cacheTurns = 16
 	// streamLinger is how long an unused read session stays open.
 	streamLinger = 5 * time.Second
 	// A head that reads publications lateAfter after they were written may lack read quota. Catching
@@ -124,10 +126,12 @@ func (s *stream) close() {
 
 // readTurn adds the publications from the offset of a request on to the cache.
 func (d *dispatcher) readTurn(ctx context.Context, s *stream, r *reread) (err error) {
-	// The rest of the cache stays for the heads.
-	if err := d.cache.awaitRoom(ctx, d.cache.limit/4*3); err != nil {
+	bytes := min(turnBytes, d.cache.limit/cacheTurns+1)
+	// The response and its copy are reserved. The rest of the cache stays for the heads.
+	if err := d.cache.reserve(ctx, 2*bytes, d.cache.limit/4*3); err != nil {
 		return err
 	}
+	defer d.cache.release(2 * bytes)
 	if s.Stream == nil || s.next != r.offset {
 		s.close()
 		if s.Stream, err = d.Reread(ctx, r.offset); err != nil {
@@ -137,7 +141,6 @@ func (d *dispatcher) readTurn(ctx context.Context, s *stream, r *reread) (err er
 	d.mu.Lock()
 	upto := min(d.head.offset, d.cache.nextCached(&d.shelf, r.offset))
 	d.mu.Unlock()
-	bytes := int64(turnBytes)
 	if r.failing {
 		bytes = 1
 	}

@@ -12,7 +12,7 @@ import (
 	"sqsgate/partition"
 )
 
-// maxRunBytes bounds the converted records of one write, apart from the record that exceeds it.
+// maxRunBytes is the largest value of delivery.runBytes.
 const maxRunBytes = 1 << 20
 
 // The reasons why a publication does not reach its queue.
@@ -48,6 +48,10 @@ type delivery struct {
 	settings  *Settings
 	confirmed confirmation
 	tried     int64 // an earlier attempt may have written the publications below this offset
+	runBytes  int   // bounds the converted records of one write, apart from the record that exceeds it
+	// failing names the queue whose last write failed. It gets one record at a time until that succeeds,
+	// which leaves the memory to other queues.
+	failing string
 
 	targets  map[string]*Target   // by name; nil for a queue that does not exist
 	rejected map[int64]rejections // by offset, for the publications that a queue's topic has rejected
@@ -104,7 +108,7 @@ func (d *delivery) plan(ctx context.Context, publications []*Publication) error 
 			}
 			d.to, d.bytes = s.to, d.bytes+recordBytes(&s.record)
 		}
-		if d.steps = append(d.steps, s); d.bytes >= maxRunBytes {
+		if d.steps = append(d.steps, s); d.bytes >= d.runBytes || d.to != nil && d.to.Name == d.failing {
 			break
 		}
 	}

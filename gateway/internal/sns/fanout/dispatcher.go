@@ -176,14 +176,15 @@ func (d *dispatcher) close() {
 	d.cache.dropBelow(&d.shelf, math.MaxInt64)
 }
 
-// awaitTurn waits until a subscription is near the head and the cache has room.
+// awaitTurn waits until a subscription is near the head and the cache has room. It reserves none,
+// because the head may wait for ever for its next batch.
 func (d *dispatcher) awaitTurn(ctx context.Context) bool {
 	for !d.mayRead() {
 		if !d.resume.wait(ctx) {
 			return false
 		}
 	}
-	return d.cache.awaitRoom(ctx, d.cache.limit) == nil && ctx.Err() == nil
+	return d.cache.reserve(ctx, 0, d.cache.limit) == nil && ctx.Err() == nil
 }
 
 func (d *dispatcher) mayRead() bool {

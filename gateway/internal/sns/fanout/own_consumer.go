@@ -12,7 +12,7 @@ import (
 // Deliver implements relay.Router.Deliver for a subscription that still has a consumer of its own.
 // The caller has confirmed the settings, and that consumer expires the publications.
 func (s *Subscription) Deliver(ctx context.Context, settings *Settings, batch []*Publication, w relay.Writer) (done int, err error) {
-	d := delivery{Subscription: s, settings: settings, confirmed: confirmation{mark: mark{offset: math.MaxInt64}}}
+	d := delivery{Subscription: s, settings: settings, runBytes: maxRunBytes, confirmed: confirmation{mark: mark{offset: math.MaxInt64}}}
 	for err = settings.Err; err == nil && done < len(batch); {
 		err = d.plan(ctx, batch[done:])
 		if name, unknown := errors.AsType[unknownQueueError](err); unknown {

@@ -29,9 +29,10 @@ type worker struct {
 	cursor     *cursor
 	writer     laneWriter
 	memory     reservation
-	entered    bool // the subscription has left the partition's ancestors
-	costly     bool // its filter was last applied to large publications
-	failures   int
+	entered    bool         // the subscription has left the partition's ancestors
+	costly     bool         // its filter was last applied to large publications
+	failures   int          // since the cursor last advanced
+	reported   bool         // it has stored a failure in the Subscription
 	oldest     atomic.Int64 // write time of the publication at the cursor, ms; 0 = not known
 	check      check
 	logged     repeats.Line
@@ -45,7 +46,7 @@ func (d *dispatcher) wake(c *cursor) {
 	if c.worker == nil {
 		o := &d.topic.opts
 		c.worker = &worker{
-			delivery: delivery{Subscription: c.Subscription, tried: d.tried}, dispatcher: d, cursor: c, entered: !o.FIFO,
+			delivery: delivery{Subscription: c.Subscription, tried: d.tried, runBytes: o.Budget.runBytes()}, dispatcher: d, cursor: c, entered: !o.FIFO,
 			writer: laneWriter{pool: o.Pool, producer: fmt.Sprintf("sns/%016x/%d", c.ID, d.ID), partition: d.ID, wrote: o.Wrote},
 			memory: reservation{pool: &o.Budget.fast},
 		}
@@ -94,10 +95,8 @@ func (w *worker) next(ctx context.Context) (entry *Entry, offset int64, skipping
 	w.memory.release()
 	if ctx.Err() != nil {
 		w.close()
-		if w.failures > 0 {
-			w.failure.Store(nil)
-		}
 	}
+	w.clearFailure()
 	c.stop, w.steps = nil, nil
 	w.oldest.Store(0)
 	if d.workers--; d.workers == 0 {
@@ -189,6 +188,11 @@ func (w *worker) carryOut(ctx context.Context, offset, upto int64) (int64, error
 	} else if w.to != nil {
 		w.memory.pool = &budget.fast
 	}
+	if err != nil {
+		w.failing = w.to.Name
+	} else if w.to != nil && (w.to.Name == w.failing || w.to.Name == w.settings.Queue) {
+		w.failing = ""
+	}
 	if done == len(w.steps) && err == nil {
 		return upto, nil
 	}
@@ -218,18 +222,26 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 	case advanced:
 		d.dirty.send()
 		d.resume.send()
-		if w.failures > 0 {
-			w.failures = 0
-			w.logged.Reset()
-			w.failure.Store(nil)
+		// Expiry also advances the cursor of a queue that still fails.
+		if w.failures = 0; w.failing == "" {
+			w.clearFailure()
 		}
 	case err != nil:
-		err = w.settings.describe(err)
+		err, w.reported = w.settings.describe(err), true
 		if w.failure.Store(&err); w.logged.ShouldLog(err) {
 			w.log.LogAttrs(ctx, slog.LevelWarn, "failed to deliver publications; retrying", slog.Any("error", err), slog.Int64("source_partition", d.ID), slog.Int("attempt", w.failures))
 		}
 		w.memory.release()
 		backoff.Wait(ctx, w.failures)
 		w.failures++
+	}
+}
+
+// clearFailure withdraws the failure that the worker has reported, if any.
+func (w *worker) clearFailure() {
+	if w.reported {
+		w.reported = false
+		w.logged.Reset()
+		w.failure.Store(nil)
 	}
 }

@@ -109,7 +109,13 @@ type check struct{ failingSince, omittedUntil time.Time }
 // the other one for ever, so a check that keeps failing is omitted, at the risk of a second copy.
 func (w *worker) skipSettled(ctx context.Context) error {
 	now := time.Now()
-	if w.to == nil || w.settings.DeadLetters == "" || w.steps[0].offset >= w.tried || now.Before(w.check.omittedUntil) {
+	switch {
+	case w.to == nil || w.settings.DeadLetters == "":
+		return nil
+	case w.steps[0].offset >= w.tried:
+		w.check = check{} // a later retry gets the full patience again
+		return nil
+	case now.Before(w.check.omittedUntil):
 		return nil
 	}
 	err := w.markSettled(ctx)
