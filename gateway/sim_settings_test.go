@@ -64,7 +64,8 @@ func (c *simClient) tune(ctx context.Context) {
 		name, value := randomSetting(c.rnd)
 		q, topic := w.tuned[c.rnd.IntN(len(w.tuned))], w.topics[c.rnd.IntN(len(w.topics))]
 		m, over := w.pick(c.rnd)
-		target, v := q.name, unknown
+		target := q.name
+		var v verdict
 		switch {
 		case c.rnd.IntN(3) > 0:
 			v = w.setAttribute(m, q, name, value)

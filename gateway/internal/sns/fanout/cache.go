@@ -84,7 +84,7 @@ func (c *cache) tryReserve(bytes, limit int64) bool {
 	defer c.mu.Unlock()
 	now := time.Now()
 	for e := c.order.Front(); e != nil && c.bytes >= limit; {
-		oldest := e.Value.(*chunk) //nolint:forcetypeassert // the list holds only chunks
+		oldest, _ := e.Value.(*chunk)
 		if e = e.Next(); now.Sub(oldest.added) >= minAge {
 			c.remove(oldest)
 		}
@@ -167,7 +167,7 @@ func (c *cache) get(s *shelf, offset int64) (w window, ok bool) {
 		ok, w.removed, w.cheap, bytes = true, k.removed, w.cheap && k.cheap, bytes+k.bytes
 	}
 	for e := c.order.Front(); e != nil; e = c.order.Front() {
-		oldest := e.Value.(*chunk) //nolint:forcetypeassert // the list holds only chunks
+		oldest, _ := e.Value.(*chunk)
 		if now.Sub(oldest.used) < maxIdle {
 			break
 		}

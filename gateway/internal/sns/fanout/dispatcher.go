@@ -27,8 +27,10 @@ const (
 	endTimeout = 10 * time.Second
 )
 
-// backoff spaces the retries of a dispatcher and its workers.
-var backoff = retry.Backoff{First: 50 * time.Millisecond, Last: 2 * time.Second}
+// backoff returns the waits between the retries of a dispatcher and its workers.
+func backoff() retry.Backoff {
+	return retry.Backoff{First: 50 * time.Millisecond, Last: 2 * time.Second}
+}
 
 // dispatcher delivers one partition of a topic while this gateway serves it.
 type dispatcher struct {
@@ -130,7 +132,7 @@ func (d *dispatcher) run(ctx context.Context) {
 	defer d.close()
 	tried, err := d.end(ctx)
 	for failures := 0; err != nil; failures++ { // the shared consumer logs what keeps it from reading
-		if !backoff.Wait(ctx, failures) {
+		if !backoff().Wait(ctx, failures) {
 			return
 		}
 		tried, err = d.end(ctx)

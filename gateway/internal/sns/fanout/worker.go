@@ -232,7 +232,7 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 			w.log.LogAttrs(ctx, slog.LevelWarn, "failed to deliver publications; retrying", slog.Any("error", err), slog.Int64("source_partition", d.ID), slog.Int("attempt", w.failures))
 		}
 		w.memory.release()
-		backoff.Wait(ctx, w.failures)
+		backoff().Wait(ctx, w.failures)
 		w.failures++
 	}
 }
