@@ -29,7 +29,7 @@ func (ep *epoch) handle(now int64, e *event) error {
 		ep.inspect(e.inspection)
 	case eventCatchUp:
 		ep.catchUps = append(ep.catchUps, e.catchUp)
-	case eventReadaheadLost:
+	case eventAbort:
 		return e.err
 	case eventEnded:
 		ep.owner.ended.Store(true)

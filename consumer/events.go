@@ -18,7 +18,7 @@ const (
 	eventConfigure                           // the queue's settings changed
 	eventInspect                             // a function to run: inspection
 	eventCatchUp                             // signal when the cursor has passed an offset: catchUp
-	eventReadaheadLost                       // the readahead has failed permanently: err
+	eventAbort                               // the epoch must end: err
 	eventGroupsRequest                       // a child wants to know which groups it must hold
 	eventHeld                                // the groups to hold for an ancestor
 	eventFreed                               // groups to hold no longer

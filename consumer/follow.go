@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/follow"
@@ -21,14 +22,28 @@ import (
 // from the message that exceeds the bound.
 const followCredit = 512 << 10
 
+const (
+	// A partition is opened again, at the follower's start, if that is skipDistance messages ahead.
+	// Next checks that at most every skipInterval.
+	skipDistance = 10_000
+	skipInterval = time.Second
+)
+
+// errSkipping ends an epoch whose follower needs none of the next messages. The next epoch skips them,
+// and reads only the deduplication IDs that still matter.
+var errSkipping = errors.New("the follower is far ahead")
+
 // feed is the follow.Log of an epoch. The methods of that interface run on the follower's
 // goroutines, and the others on the owner's. They do nothing on a nil feed.
 type feed struct {
 	ep    *epoch
 	low   int64 // of the last checkpoint
 	ready chan struct{}
+	// nextSkip is when Next checks the follower's start again. Only Next uses it.
+	nextSkip time.Time
 
 	mu      sync.Mutex
+	saved   follow.Checkpoint
 	batches []follow.Batch
 	bytes   int64
 	ended   bool
@@ -39,9 +54,9 @@ func (ep *epoch) skipUnfollowed() {
 	if ep.spec.Follower == nil {
 		return
 	}
-	ep.feed = &feed{ep: ep, low: ep.owner.committed.Load(), ready: make(chan struct{}, 1)}
+	ep.feed = &feed{ep: ep, low: ep.owner.committed.Load(), ready: make(chan struct{}, 1), saved: ep.checkpoint()}
 	ep.machine.ReleaseDuplicates(ep.feed.low)
-	ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.spec.Follower.Start(ep.owner.partition, ep.checkpoint())})
+	ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.spec.Follower.Start(ep.owner.partition, ep.feed.saved)})
 }
 
 func (ep *epoch) checkpoint() (c follow.Checkpoint) {
@@ -64,7 +79,7 @@ func (f *feed) start() {
 	}
 	ep, id := f.ep, f.ep.owner.partition
 	p := follow.Partition{
-		Log: f, ID: id, Depth: len(ep.assignment.ancestors(id)), Saved: ep.checkpoint(), Committed: f.low, Next: ep.machine.Cursor(),
+		Log: f, ID: id, Depth: len(ep.assignment.ancestors(id)), Saved: f.saved, Committed: f.low, Next: ep.machine.Cursor(),
 		Unfinished: func() []int64 {
 			unfinished := ep.assignment.unfinishedAncestors(id)
 			if slices.Contains(slices.Collect(maps.Values(unfinished)), nil) {
@@ -120,6 +135,11 @@ func (f *feed) signal() (credit int64) {
 
 // Next implements follow.Log.
 func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
+	if f.farBehind() {
+		f.ep.post(event{kind: eventAbort, err: errSkipping})
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	for {
 		f.mu.Lock()
 		batches, paused, ended := f.batches, f.bytes >= followCredit/2, f.ended
@@ -140,6 +160,20 @@ func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// farBehind reports whether the follower starts far above what has been read. That happens when
+// subscriptions are converted on a topic whose consumer has not read its backlog.
+func (f *feed) farBehind() bool {
+	if time.Now().Before(f.nextSkip) {
+		return false
+	}
+	f.nextSkip = time.Now().Add(skipInterval)
+	f.mu.Lock()
+	saved := f.saved
+	f.mu.Unlock()
+	o := f.ep.owner
+	return f.ep.spec.Follower.Start(o.partition, saved) > o.cursor.Load()+skipDistance
 }
 
 // End implements follow.Log.
@@ -173,6 +207,9 @@ func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
 	}
 	select {
 	case <-durable:
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.saved = c
 		return nil
 	case <-ctx.Done():
 		return ErrUnavailable

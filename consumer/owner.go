@@ -108,6 +108,9 @@ func (o *owner) run(ctx context.Context) {
 		if err == nil || ctx.Err() != nil || o.released() {
 			break
 		}
+		if errors.Is(err, errSkipping) {
+			continue
+		}
 		if errors.Is(err, ErrMoved) { // the queue is about to be closed on this gateway
 			o.assignment.ownerChanged()
 			if !retry.Wait(ctx, backOff(attempt), o.releasing) {

@@ -67,7 +67,7 @@ func (f *readahead) run(ctx context.Context) {
 			<-ctx.Done()
 			return
 		case ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR):
-			f.post(event{kind: eventReadaheadLost, err: err})
+			f.post(event{kind: eventAbort, err: err})
 			return
 		case f.moved():
 			attempt = 0

@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -199,4 +200,30 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 	if journals := s.journalCount(); len(subscriptions) != 4 || consumers != 2 || journals != 5+2 {
 		t.Errorf("%d subscriptions, %d consumers on two topics, %d journals for five queues and two topics", len(subscriptions), consumers, journals)
 	}
+}
+
+// Before its conversion, nothing reads a standard topic with the topic's own consumer. The publications
+// that the subscription has long delivered must not be read again before it gets new ones.
+func TestConversionSkipsWhatWasDelivered(t *testing.T) {
+	testsize.Slow(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := newConversion(t)
+		s, _ := c.start()
+		s.create("q", nil)
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"new":[true]}`)
+		for range 15 {
+			s.writeBodies(topic, slices.Repeat([]string{"old" + strings.Repeat(" ", 500)}, 1000)...)
+		}
+		elapse(t, time.Minute)
+		s.control = c.control
+		read := s.countPublicationReads("old")
+		c.upgraded.Store(true)
+		elapse(t, time.Minute)
+		s.writeBodies(topic, `{"new":true}`)
+		s.wantBodies("q", `{"new":true}`)
+		if _, isCursor := s.fanOuts().CursorOf("t", "q"); !isCursor || read.Load() > 5000 {
+			t.Errorf("converted: %v; %d old publications were read again", isCursor, read.Load())
+		}
+	})
 }

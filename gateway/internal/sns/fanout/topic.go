@@ -107,17 +107,20 @@ func (t *Topic) Busy() bool {
 
 // Start implements follow.Follower.
 func (t *Topic) Start(partition int64, saved follow.Checkpoint) int64 {
-	starts := slices.Collect(maps.Values(saved.Cursors))
 	entries := t.list().entries
-	for _, e := range entries {
-		if _, listed := saved.Cursors[e.ID]; !listed {
-			starts = append(starts, max(saved.Head, e.Start(partition)))
-		}
-	}
 	if len(entries) == 0 {
 		return 0
 	}
-	return slices.Min(starts)
+	starts := make(map[uint64]int64, len(entries))
+	maps.Copy(starts, saved.Cursors) // the catalog may not have all of these subscriptions yet
+	for _, e := range entries {
+		offset, listed := starts[e.ID]
+		if !listed {
+			offset = saved.Head
+		}
+		starts[e.ID] = max(offset, e.Start(partition))
+	}
+	return slices.Min(slices.Collect(maps.Values(starts)))
 }
 
 // Follow implements follow.Follower.
