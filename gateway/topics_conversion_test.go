@@ -208,7 +208,13 @@ func TestConversionSkipsWhatWasDelivered(t *testing.T) {
 	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newConversion(t)
-		s, _ := c.start()
+		s, link := c.start()
+		link.intercept(func(ctx context.Context, _ string, m any) error {
+			if writesRecord(`"stage":2`)(m) { // the topic's consumer opens before the cut is known
+				rest(ctx, time.Second)
+			}
+			return nil
+		})
 		s.create("q", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"new":[true]}`)
