@@ -55,6 +55,13 @@ groups:
         annotations:
           summary: "Sends are being throttled ({{ $labels.cause }}). The dashboard shows the topics."
 
+      - alert: SqsgateDeduplicationBudget
+        expr: rate(sqsgate_consumer_deduplication_throttled_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} throttles FIFO sends for lack of memory. Raise limits.deduplication_bytes."
+
       - alert: SqsgateQueuesUnserved
         expr: sqsgate_gateway_queues_unserved > 0
         for: 5m

@@ -78,6 +78,18 @@ tests:
           - exp_labels: {severity: warning, cause: fifo_rate}
             exp_annotations: {summary: "Sends are being throttled (fifo_rate). The dashboard shows the topics."}
 
+  - name: a lasting lack of memory for deduplication IDs fires
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_consumer_deduplication_throttled_total{instance="1"}', values: 0+100x15}
+      - {series: 'sqsgate_consumer_deduplication_throttled_total{instance="2"}', values: 0 500x15}
+    alert_rule_test:
+      - alertname: SqsgateDeduplicationBudget
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "1"}
+            exp_annotations: {summary: "1 throttles FIFO sends for lack of memory. Raise limits.deduplication_bytes."}
+
   - name: server errors fire, client errors do not
     interval: 1m
     input_series:
