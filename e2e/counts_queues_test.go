@@ -17,11 +17,14 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// sessionsPerQueue is what docs/limits.md states for an open queue with one partition.
-const sessionsPerQueue = 4
+// openQueues returns how many queues with this many partitions the topic server has sessions for, by the rule
+// in docs/limits.md. It leaves room for the catalog and the small queue.
+func (r *countRun) openQueues(partitions int) int {
+	const reserved = 8
+	return (statedValues(r, "topicd.limits.sessions:")[0] - reserved) / (3*partitions + 1)
+}
 
-// countQueues creates all queues, and uses as many as the topic server has sessions for. The catalog's
-// sessions take the place of one queue.
+// countQueues creates all queues, and uses as many as can be open.
 func countQueues(r *countRun, values []int) {
 	queues := make([]sqs.Queue, values[0]-1)
 	r.each("queues created", len(queues), func(conn *sqs.Conn, i int) (err error) {
@@ -30,7 +33,7 @@ func countQueues(r *countRun, values []int) {
 	})
 	_, err := r.conn.CreateQueue("one-more", nil)
 	r.rejected(err, "OverLimit")
-	open := min(len(queues), statedValues(r, "topicd.limits.sessions:")[0]/sessionsPerQueue-2)
+	open := min(len(queues), r.openQueues(1))
 	r.each("queues used", open, func(conn *sqs.Conn, i int) error { return cycle(conn, queues[len(queues)-1-i], "m") })
 }
 
@@ -55,6 +58,7 @@ func (r *countRun) useAllPartitions(name string, q sqs.Queue, partitions int) {
 	r.each("queues drained", 1, func(conn *sqs.Conn, _ int) error { return drain(conn, q, sent) })
 }
 
+// countPartitions creates all partitions, and uses as many queues as can be open.
 func countPartitions(r *countRun, values []int) {
 	total, width := values[0]-1, statedValues(r, "limits.partitions_per_queue:")[0]
 	queues := make([]sqs.Queue, (total+width-1)/width)
@@ -65,7 +69,7 @@ func countPartitions(r *countRun, values []int) {
 	_, err := r.conn.CreateQueue("one-more", nil)
 	r.rejected(err, "OverLimit")
 	r.useAllPartitions("q0", queues[0], width)
-	r.each("queues used", len(queues), func(conn *sqs.Conn, i int) error { return cycle(conn, queues[i], "m") })
+	r.each("queues used", min(len(queues), r.openQueues(width)), func(conn *sqs.Conn, i int) error { return cycle(conn, queues[i], "m") })
 }
 
 func countNameDepth(r *countRun, values []int) {

@@ -38,7 +38,7 @@ func countChecks() []countCheck {
 		{row: "Message attributes: A message |", subtest: "message_attributes", run: countAttributes},
 		{row: "Message attributes: A message with raw", subtest: "raw_message_attributes", run: countRawAttributes},
 		{row: "Subscriptions:", subtest: "subscriptions", run: countSubscriptions},
-		{row: "limits.delivery_bytes:", reason: budget + "TestSimulation of package gateway"},
+		{row: "limits.delivery_bytes:", reason: budget + "TestStalledQueuesStayWithinTheDeliveryBudget"},
 		{row: "Filter policy:", subtest: "filter_policy", run: countFilterPolicy},
 		{row: "Tags:", subtest: "tags", run: countTags},
 
