@@ -72,9 +72,9 @@ func countRawAttributes(r *countRun, values []int) {
 	q.WantNone(0)
 }
 
-// countSubscriptions delivers from every partition of a topic to every subscription.
+// countSubscriptions delivers from every partition of the widest topic to every subscription.
 func countSubscriptions(r *countRun, values []int) {
-	const partitions = 16
+	partitions := statedValues(r, "limits.partitions_per_queue:")[0]
 	p := createSNSTopic(r, r.d.SNS(r), "wide", withPartitions(partitions))
 	prefix := strings.TrimSuffix(r.attribute(r.create("one-more", nil), "QueueArn"), "one-more")
 	subscribe := func(name string) error {
