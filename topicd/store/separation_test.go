@@ -150,9 +150,9 @@ func TestSharedBlobFilesAreRewritten(t *testing.T) {
 
 // A crash before any sync of a rewrite, also of a file that was rewritten before, loses no retained message.
 func TestCrashWhileRewritingBlobFiles(t *testing.T) {
-	mem, rng := vfs.NewCrashableMem(), rand.New(rand.NewPCG(1, 2))
+	mem, rng, cuts := vfs.NewCrashableMem(), rand.New(rand.NewPCG(1, 2)), rand.New(rand.NewPCG(3, 4))
 	var (
-		mu        sync.Mutex
+		mu        sync.Mutex // also guards rng
 		recording bool
 		crashes   []*vfs.MemFS
 	)
@@ -174,7 +174,7 @@ func TestCrashWhileRewritingBlobFiles(t *testing.T) {
 			apply(t, s, func(b *Batch) {
 				for topic := range uint64(sharedTopics) {
 					from := starts[topic]
-					starts[topic] += 1 + rng.Int64N((runs*sharedRun-from)*2/3+1)
+					starts[topic] += 1 + cuts.Int64N((runs*sharedRun-from)*2/3+1)
 					b.DeleteMessages(topic, 0, from, starts[topic], 1)
 					b.PutState(topic, 0, State{Start: starts[topic], End: runs * sharedRun})
 				}
