@@ -37,7 +37,7 @@ func (m readerOwnership) serve(ctx context.Context, s *session) (opened bool, er
 		}
 		s.accept()
 	})
-	err = s.serve(ctx, func() {}, func() bool { return !m.unused() && requestStatus(s, stream) })
+	err = s.serve(ctx, func() {}, func() bool { return m.requestStatus(s, stream) })
 	select {
 	case <-s.accepted:
 		return true, err
@@ -47,15 +47,16 @@ func (m readerOwnership) serve(ctx context.Context, s *session) (opened bool, er
 	return false, err
 }
 
-// requestStatus reports whether the server may owe a silent read session a partition. Another gateway
-// may hold that partition, so a session that has one requests its status, and a session that has none
-// is simply replaced. Otherwise silence is harmless.
-func requestStatus(s *session, stream *readStream) bool {
+// requestStatus reports whether the server may owe a silent read session a partition or a revocation.
+// Another gateway may hold that partition, so a session that has one requests its status, and a session
+// that has none is simply replaced. Otherwise silence is harmless.
+func (m readerOwnership) requestStatus(s *session, stream *readStream) bool {
 	lacks, other := s.assignment.lacksPartitionSession()
-	if lacks && other != noSession {
+	owed := stream.suspect.Swap(false) || lacks && !m.unused()
+	if owed && other != noSession {
 		stream.queue(outgoing{msg: ydb.StatusRequest(other)})
 	}
-	return lacks
+	return owed
 }
 
 // claims adopts the children of split partitions. The server assigns children only after the read
@@ -109,7 +110,11 @@ func (readerOwnership) partitionStopped(s *session, partitionSession int64, grac
 }
 
 // mayRetry stops the owner of an adopted partition once the claim is gone, or it and the new owner would
-// keep fencing each other.
+// keep fencing each other. The same would happen to an owner whose read session has gone silent, so that
+// session is probed.
 func (m readerOwnership) mayRetry(ctx context.Context, o *owner) bool {
+	if stream := o.session.stream.Load(); stream != nil {
+		stream.suspect.Store(true)
+	}
 	return o.partitionSession.Load() != noSession || o.session.refresh(ctx) != nil || o.assignment.retain(o, m.claims)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -31,6 +32,10 @@ type readStream struct {
 	sender *ondemand.Task
 	// commits holds the end of the last commit of each partition session. outMu guards it.
 	commits map[int64]int64
+
+	// suspect is set when an owner has failed, until the session is next probed. If another gateway has
+	// fenced that owner, the session may have lost the message that revoked the partition.
+	suspect atomic.Bool
 }
 
 // outgoing is a message to send or, if msg is nil, a marker whose reached channel is closed once all

@@ -168,3 +168,24 @@ func TestTimeoutsDoNotAddUp(t *testing.T) {
 		}
 	})
 }
+
+// A silent read session does not learn that the server has assigned its partition to another gateway.
+func TestFencedOwnerProbesItsReadSession(t *testing.T) {
+	bubbleIn(t, readerMode, 1, func(t *testing.T, s *stack) {
+		s.serves(s.standard, "a")
+		after(t, 5*time.Minute)
+		s.control.Silence("StreamRead", "")
+		s.control.KillSessions(topic)
+		other := s.another("other:1")
+		defer s.closeConsumer(other)
+		other.Queue(spec(false))
+		after(t, 2*recovery)
+		sessions := s.control.Calls("StreamWrite")
+		after(t, time.Minute)
+		if n := s.control.Calls("StreamWrite") - sessions; n != 0 {
+			t.Errorf("the gateways took the journal from each other %d times in a minute", n)
+		}
+		s.must(s.c.Ready())
+		s.must(other.Ready())
+	})
+}
