@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -267,6 +268,7 @@ type simClient struct {
 	w       *simulation
 	name    string
 	pending sync.WaitGroup
+	deleted []catalog.Queue
 }
 
 func (c *simClient) run() {
@@ -282,6 +284,7 @@ func (c *simClient) run() {
 		}
 		c.check(q)
 		c.delete(q)
+		c.deleted = append(c.deleted, q)
 	}
 	c.pending.Wait()
 }
@@ -336,11 +339,18 @@ func (c *simClient) await(done chan catalog.Queue) (catalog.Queue, bool) {
 			ctx, cancel := context.WithTimeout(life, time.Second)
 			q, err := other.Get(ctx, c.name)
 			cancel()
-			if err == nil {
+			if err == nil && !c.hadTopicOf(q) {
 				return q, true
 			}
 		}
 	}
+}
+
+// hadTopicOf reports whether q is bound to the topic of a deleted queue. A stalled Create can adopt a
+// topic that was dropped after it was described. Other gateways list that queue until the Create has
+// checked the topic again and withdrawn it.
+func (c *simClient) hadTopicOf(q catalog.Queue) bool {
+	return slices.ContainsFunc(c.deleted, func(old catalog.Queue) bool { return old.TopicCreated == q.TopicCreated })
 }
 
 // supplyState creates the topic that stands for the journal.
@@ -365,11 +375,12 @@ func (c *simClient) check(q catalog.Queue) {
 }
 
 // delete returns as soon as a gateway that had the queue no longer has it. The Delete call may
-// still be in flight.
+// still be in flight. A retry is awaited: the failed attempt may have deleted the queue, and the retry
+// would then delete the next queue of the name.
 func (c *simClient) delete(q catalog.Queue) {
 	witness, _ := c.w.any().now()
 	saw := c.has(witness, q)
-	for range 1000 {
+	for attempt := range 1000 {
 		g := c.w.any()
 		done := make(chan error, 1)
 		c.pending.Go(func() {
@@ -390,7 +401,7 @@ func (c *simClient) delete(q catalog.Queue) {
 				ended = true
 			default:
 			}
-			if saw && witness.Ready() == nil && !c.has(witness, q) {
+			if attempt == 0 && saw && witness.Ready() == nil && !c.has(witness, q) {
 				c.w.note("%s %x is gone for another gateway", q.Name, q.Incarnation)
 				return
 			}
