@@ -46,7 +46,7 @@ func TestTopics(t *testing.T) {
 	b.see("tbody", markup)
 	b.see(".tag", "team shop")
 	s.sns("Publish", "TopicArn", topic, "Message", "hello")
-	b.see("tbody td", "0 – 1 0 0 0 0 – 0 1 0 0") // One subscription has delivered it, and one has filtered it.
+	b.see("tbody td", "0 – 1 0 0 0 0 0 – 0 1 0 0 0") // One subscription has delivered it, and one has filtered it.
 	b.inspect("topic")
 	b.follow(200, "tbody a")
 	b.see("#live", "Visible 1")
