@@ -266,8 +266,9 @@ func (f *faults) reject() {
 	w, path, n := f.w, f.topic(), 1+f.rnd.IntN(4)
 	switch f.rnd.IntN(3) {
 	case 0:
-		partition := f.partition(path)
-		w.h.note("forget %d producers of partition %d of %s", w.hit("ForgetProducers", path, w.control.ForgetProducers(path, partition)), partition, path)
+		for partition := range f.partition(path) + 1 { // a single partition seldom exists and has a writer
+			w.h.note("forget %d producers of partition %d of %s", w.hit("ForgetProducers", path, w.control.ForgetProducers(path, partition)), partition, path)
+		}
 	case 1:
 		w.h.note("no throughput for %d sessions", 2*n)
 		w.control.LimitThroughput("StreamWrite", n)
