@@ -125,7 +125,7 @@ SIM = $(if $(RACE),$(RACE_TEST) -cpu 1,go test) -run '^TestSimulation$$' -timeou
 # sim runs $(2) seeds of the packages $(1), at most $(3) in a process and two processes at a time. A test
 # process keeps 20 to 60 MB of every seed that it has run.
 sim = awk 'BEGIN { for (n = 0; n < $(2); n += $(3)) print "-sim.first=" $(SIM_FIRST) + n, "-sim.seeds=" ($(2) - n < $(3) ? $(2) - n : $(3)) }' | \
-	$(if $(RACE),CGO_ENABLED=1) xargs -r -P 2 -n 2 $(subst CGO_ENABLED=1,,$(SIM)) $(1)
+	xargs -r -P 2 -n 2 env $(SIM) $(1)
 sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer, SIM_FLEETS of catalogs and whole gateways; RACE=1
 	$(call sim,./consumer,$(SIM_SEEDS),100)
 	$(call sim,./gateway/catalog ./gateway,$(SIM_FLEETS),25)
