@@ -9,7 +9,7 @@ import (
 // state and then calls notify, and a waiter calls next before it reads the state, so no change is missed.
 type broadcast struct {
 	mu      sync.Mutex
-	changed chan struct{} // nil while nobody waits
+	changed chan struct{} // nil while there are no waiters
 }
 
 // next returns a channel that the next notify closes.
