@@ -170,7 +170,7 @@ func TestConsoleSessions(t *testing.T) {
 		v := s.visit(console.Options{Token: consoleToken})
 		v.request(http.StatusOK, "/ui/", nil, "Authorization", "Bearer "+consoleToken)
 		v.request(http.StatusUnauthorized, "/ui/sign-in", url.Values{"token": {"wrong"}})
-		for next, want := range map[string]string{"/ui/health?page=2": "/ui/health?page=2", "//example.test/ui/": "/ui/", `/ui/../\example.test`: "/ui/"} {
+		for next, want := range map[string]string{"./health?page=2": "./health?page=2", "//example.test/ui/": "./", `./../\example.test`: "./"} {
 			h := v.signIn(consoleToken, next).Header()
 			if cookie := h.Get("Set-Cookie"); h.Get("Location") != want || strings.Contains(cookie, "hush") || !strings.Contains(cookie, "HttpOnly") {
 				t.Errorf("signing in for %s responds with %v", next, h)
@@ -208,8 +208,8 @@ func TestConsoleShowsHostileMessagesHarmlessly(t *testing.T) {
 	v.see(http.StatusBadRequest, path+"/messages?state=lost", "lost")
 	v.see(http.StatusBadRequest, path+"/messages?after=x", "token")
 	for _, rest := range []string{"", "/partitions", "/messages?state=delayed"} {
-		if got := v.request(http.StatusFound, "/ui/queues/dir/messages"+rest, nil).Header().Get("Location"); got != path+rest {
-			t.Errorf("a name with an unescaped slash leads to %s, want %s", got, path+rest)
+		if got := v.request(http.StatusFound, "/ui/queues/dir/messages"+rest, nil).Header().Get("Location"); !strings.HasSuffix(got, "../queues/dir~messages"+rest) {
+			t.Errorf("a name with an unescaped slash and %q leads to %s", rest, got)
 		}
 	}
 }

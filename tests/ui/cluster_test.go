@@ -28,7 +28,7 @@ func TestCluster(t *testing.T) {
 	b.see("header", "Read-only")
 	b.await(`!document.querySelector("main :is(button, input:not([type=hidden]), select, textarea):enabled")`)
 	b.inspect("read-only")
-	b.follow(200, "[href='/ui/health']")
+	b.follow(200, "header [href$=health]")
 	b.see("#gateways tbody th", "first this gateway second")
 	b.see("#checks", "connection passing")
 	b.inspect("health")

@@ -38,7 +38,7 @@ func TestTopics(t *testing.T) {
 
 	b := s.browse()
 	b.open(200, "/ui/")
-	b.follow(200, "[href='/ui/topics']")
+	b.follow(200, "header [href$=topics]")
 	b.see("tbody", "events 2")
 	b.see("tbody", "ordered.fifo FIFO 0")
 	b.inspect("topics")

@@ -19,7 +19,7 @@ func (c *Console) queueActions() map[string]action {
 
 // call runs an SQS action on the queue that the path names.
 func (c *Console) call(r *http.Request, action string, params map[string]any) error {
-	name := r.PathValue("name")
+	name := queueName(r)
 	// Unlike a URL or a name with slashes, an ARN has only one reading.
 	params["QueueUrl"] = c.opts.Gateway.ARN(name)
 	return c.opts.Gateway.Call(r, c.event(r, action, name), params)
@@ -128,23 +128,23 @@ func (c *Console) sendMessage(r *http.Request, form url.Values) (string, error) 
 }
 
 func (c *Console) purgeQueue(r *http.Request, form url.Values) (string, error) {
-	return queuePath(r.PathValue("name")), c.callConfirmed(r, form, "PurgeQueue")
+	return queuePath(queueName(r)), c.callConfirmed(r, form, "PurgeQueue")
 }
 
 func (c *Console) deleteQueue(r *http.Request, form url.Values) (string, error) {
-	return root, c.callConfirmed(r, form, "DeleteQueue")
+	return homeLink, c.callConfirmed(r, form, "DeleteQueue")
 }
 
 // callConfirmed runs an SQS action only if the user has typed the queue's name.
 func (c *Console) callConfirmed(r *http.Request, form url.Values, action string) error {
-	if strings.TrimSpace(form.Get("confirm")) != r.PathValue("name") {
+	if strings.TrimSpace(form.Get("confirm")) != queueName(r) {
 		return invalid("This is not the queue's name, so nothing was changed.")
 	}
 	return c.call(r, action, map[string]any{})
 }
 
 func (c *Console) startRedrive(r *http.Request, form url.Values) (string, error) {
-	name := r.PathValue("name")
+	name := queueName(r)
 	params := map[string]any{"SourceArn": c.opts.Gateway.ARN(name)}
 	if destination := strings.TrimSpace(form.Get("destination")); destination != "" {
 		params["DestinationArn"] = c.opts.Gateway.ARN(destination)
@@ -156,7 +156,7 @@ func (c *Console) startRedrive(r *http.Request, form url.Values) (string, error)
 }
 
 func (c *Console) cancelRedrive(r *http.Request, form url.Values) (string, error) {
-	name := r.PathValue("name")
+	name := queueName(r)
 	handle := api.TaskHandle{TaskID: form.Get("task"), SourceARN: c.opts.Gateway.ARN(name)}
 	return "", c.opts.Gateway.Call(r, c.event(r, "CancelMessageMoveTask", name), map[string]any{"TaskHandle": handle.String()})
 }

@@ -46,7 +46,7 @@ func newAssets() (*assets, error) {
 	return a, nil
 }
 
-func (a *assets) url(name string) string { return assetPath + name + "?v=" + a.version }
+func (a *assets) url(name string) string { return "static/" + name + "?v=" + a.version }
 
 func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, assetPath)

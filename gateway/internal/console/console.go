@@ -7,7 +7,6 @@ import (
 	"html/template"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 )
 
 const (
-	root = "/ui/"
 	// maxInFlight bounds concurrent pages, because each may query the topic server and hold message bodies.
 	maxInFlight = 4
 	// viewTimeout bounds a view, and the wait for a slot. Actions have the gateway's request timeout.
@@ -24,7 +22,7 @@ const (
 	catalogWait = time.Second
 
 	contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
-		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+		"form-action 'self'; base-uri 'self'; frame-ancestors 'none'"
 )
 
 // Console serves the web console. It implements admin.Console.
@@ -62,7 +60,7 @@ func (c *Console) Close() { c.sampler.close() }
 
 func (c *Console) route() {
 	for _, path := range []string{"/{$}", "/ui", "/ui/queues", "/ui/queues/{$}"} {
-		c.mux.Handle(path, http.RedirectHandler(root, http.StatusFound))
+		c.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { redirect(w, r, homeLink, http.StatusFound) })
 	}
 	c.mux.Handle(assetPath, c.assets)
 	c.mux.HandleFunc("/ui/sign-in", c.signIn)
@@ -111,7 +109,7 @@ func (c *Console) page(show view, actions map[string]action) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		session, ok := c.sessions.check(r)
 		if !ok {
-			c.askForToken(w, r, r.URL.RequestURI(), "")
+			c.askForToken(w, r, with(r.URL), "")
 			return
 		}
 		p := &page{
@@ -144,7 +142,7 @@ func (c *Console) page(show view, actions map[string]action) http.HandlerFunc {
 			c.fail(w, r, p, err)
 			return
 		}
-		c.render(w, p)
+		c.render(w, r, p)
 	}
 }
 
@@ -178,21 +176,4 @@ func (c *Console) recordDenial(r *http.Request, reason string) {
 func (c *Console) deny(w http.ResponseWriter, r *http.Request, reason, text string) {
 	c.recordDenial(r, reason)
 	c.fail(w, r, &page{}, &failure{http.StatusForbidden, "The request was rejected", text})
-}
-
-// queuePath returns the path of a queue's page. The name is one segment, so that it cannot be
-// confused with the pages below it.
-func queuePath(name string) string { return "/ui/queues/" + url.PathEscape(name) }
-
-// with returns the path and query of u with the given pairs of parameter and value. An empty value
-// removes the parameter. The result never repeats the notice of an action.
-func with(u *url.URL, pairs ...string) string {
-	query := u.Query()
-	query.Del("done")
-	for i := 0; i < len(pairs); i += 2 {
-		if query.Del(pairs[i]); pairs[i+1] != "" {
-			query.Set(pairs[i], pairs[i+1])
-		}
-	}
-	return strings.TrimSuffix(u.EscapedPath()+"?"+query.Encode(), "?")
 }

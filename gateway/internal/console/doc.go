@@ -3,7 +3,7 @@
 // Every page is a view, which fills a page from the Gateway, and a template. A form posts to the
 // page that shows it, and names an action, which becomes one SQS action. htmx polls the page and
 // replaces its live parts. The Content-Security-Policy allows no inline script or style, and
-// templates pass every text of a client through the functions line or lines.
+// templates pass every text of a client through the functions line or lines. All links are relative.
 //
 // static/htmx.min.js is dist/htmx.min.js of the npm package htmx.org 2.0.11, unchanged.
 //

@@ -15,7 +15,7 @@ import (
 // maxFormBytes fits the largest message, even if every byte is a line break, which takes six.
 const maxFormBytes = 6*api.MaxMessageBytes + 64<<10
 
-// An action makes the change that a form asks for. It returns the path to show next; "" means the
+// An action makes the change that a form asks for. It returns the link to show next, without a query; "" means the
 // page of the form.
 type action func(r *http.Request, form url.Values) (next string, err error)
 
@@ -34,7 +34,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		return true
 	case name == "sign-out":
 		setCookie(w, r, "")
-		http.Redirect(w, r, root, http.StatusSeeOther)
+		redirect(w, r, homeLink, http.StatusSeeOther)
 		return true
 	case c.opts.ReadOnly:
 		c.deny(w, r, "the console is read-only", "The console is read-only, because the gateway runs with --console-read-only.")
@@ -45,12 +45,11 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 	}
 	next, err := actions[name](r, form)
 	if err == nil {
-		u := r.URL
+		link := with(r.URL, "done", name)
 		if next != "" {
-			u = &url.URL{RawPath: next}
-			u.Path, _ = url.PathUnescape(next) // Actions return valid paths.
+			link = next + "?done=" + name
 		}
-		http.Redirect(w, r, with(u, "done", name), http.StatusSeeOther)
+		redirect(w, r, link, http.StatusSeeOther)
 		return true
 	}
 	p.status, p.Error, p.Failed, p.form, p.Notice = http.StatusBadRequest, err.Error(), name, form, ""

@@ -20,13 +20,14 @@ type page struct {
 	status   int
 
 	Title string
+	Base  string // the URL that links are relative to
 	// Navigation is false for a request that is not admitted. Section and Tab name the current links.
 	Navigation   bool
 	Section, Tab string
 	SignedIn     bool
 	ReadOnly     bool
 	CSRF         string
-	Self         string // the URL that live updates poll
+	Self         string // the link that live updates poll
 	Checks       []check
 
 	// Notice reports a successful action. After a failed one, Error has the reason, Failed the
@@ -81,7 +82,8 @@ func parseTemplates(a *assets) (map[string]*template.Template, error) {
 	return pages, nil
 }
 
-func (c *Console) render(w http.ResponseWriter, p *page) {
+func (c *Console) render(w http.ResponseWriter, r *http.Request, p *page) {
+	p.Base = baseOf(r)
 	var out bytes.Buffer
 	if err := c.templates[p.template].Execute(&out, p); err != nil {
 		c.opts.Logger.Error("cannot render a page of the console", slog.String("page", p.template), slog.Any("error", err))
@@ -112,7 +114,7 @@ func unavailable(cause error) error {
 	return &failure{http.StatusServiceUnavailable, "The database is unavailable", cause.Error()}
 }
 
-// moved is returned by a view to redirect to another path.
+// moved is returned by a view to redirect to a link.
 type moved string
 
 func (m moved) Error() string { return "moved to " + string(m) }
@@ -121,7 +123,7 @@ func (m moved) Error() string { return "moved to " + string(m) }
 func explain(r *http.Request, err error) *failure {
 	switch {
 	case errors.Is(err, admin.ErrNoQueue):
-		return &failure{http.StatusNotFound, "The queue does not exist", fmt.Sprintf("There is no queue named %.512s. It may have been deleted.", r.PathValue("name"))}
+		return &failure{http.StatusNotFound, "The queue does not exist", fmt.Sprintf("There is no queue named %.512s. It may have been deleted.", queueName(r))}
 	case errors.Is(err, admin.ErrInvalidQuery):
 		err = invalid("%v", err)
 	case errors.Is(err, admin.ErrNotReady), errors.Is(err, admin.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
@@ -135,8 +137,8 @@ func explain(r *http.Request, err error) *failure {
 
 // fail responds with the page of an error.
 func (c *Console) fail(w http.ResponseWriter, r *http.Request, p *page, err error) {
-	if path, ok := errors.AsType[moved](err); ok {
-		http.Redirect(w, r, string(path), http.StatusFound)
+	if link, ok := errors.AsType[moved](err); ok {
+		redirect(w, r, string(link), http.StatusFound)
 		return
 	}
 	f := explain(r, err)
@@ -149,7 +151,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, p *page, err erro
 	if errors.Is(err, admin.ErrNoQueue) {
 		p.Queue, p.Notice = nil, ""
 	}
-	c.render(w, p)
+	c.render(w, r, p)
 }
 
 // Unavailable reports whether the page only says why it cannot be shown now. Alerts would repeat that.

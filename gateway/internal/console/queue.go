@@ -42,14 +42,14 @@ func (c *Console) ofQueue(show view) view {
 		if err := c.awaitCatalog(ctx); err != nil {
 			return err
 		}
-		p.Queue, err = c.opts.Gateway.Describe(ctx, r.PathValue("name"))
+		p.Queue, err = c.opts.Gateway.Describe(ctx, queueName(r))
 		if errors.Is(err, admin.ErrNoQueue) { // The tab may be the end of a name, as in dir/messages.
 			return c.findUnescaped(r, err)
 		}
 		if err != nil {
 			return err
 		}
-		if p.Queue.Name != r.PathValue("name") { // The name spells out the default consumer.
+		if p.Queue.Name != queueName(r) { // The name spells out the default consumer.
 			return moved(queuePath(p.Queue.Name))
 		}
 		p.Title = p.Queue.Name

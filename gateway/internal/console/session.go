@@ -80,26 +80,30 @@ func cookieName(r *http.Request) string {
 	return "sqsgate-session" + port
 }
 
-// setCookie sets the session cookie, or removes it if session is "".
+// setCookie sets the session cookie, or removes it if session is "". The cookie names no path, so
+// it applies to the directory of the request as the browser sees it, which includes a proxy's prefix.
 func setCookie(w http.ResponseWriter, r *http.Request, session string) {
 	cookie := &http.Cookie{
-		Name: cookieName(r), Value: session, Path: root, HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Name: cookieName(r), Value: session, HttpOnly: true, SameSite: http.SameSiteLaxMode,
 		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:"),
 	}
 	if session == "" {
 		cookie.MaxAge = -1
+		earlier := *cookie // Earlier versions named the path.
+		earlier.Path = root
+		http.SetCookie(w, &earlier)
 	}
 	http.SetCookie(w, cookie)
 }
 
-// askForToken responds with the sign-in form, which leads to the path next.
+// askForToken responds with the sign-in form, which leads to the link next.
 func (c *Console) askForToken(w http.ResponseWriter, r *http.Request, next, problem string) {
 	c.recordDenial(r, "missing or wrong token")
 	w.Header().Set("WWW-Authenticate", `Bearer realm="sqsgate"`)
 	if polling(r) {
 		w.Header().Set("HX-Redirect", next)
 	}
-	c.render(w, &page{template: "sign-in", status: http.StatusUnauthorized, Title: "Sign in", Error: problem, Data: next})
+	c.render(w, r, &page{template: "sign-in", status: http.StatusUnauthorized, Title: "Sign in", Error: problem, Data: next})
 }
 
 // signIn exchanges the admin token for a session. The form needs no CSRF token, because it holds
@@ -108,8 +112,8 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxSignInBytes)
 	next := r.PostFormValue("next")
 	// A redirect resolves dots, and browsers read a backslash as a slash.
-	if !strings.HasPrefix(next, root) || strings.Contains(next, `\`) || strings.Contains(next, "/..") {
-		next = root
+	if !strings.HasPrefix(next, homeLink) || strings.Contains(next, `\`) || strings.Contains(next, "/..") {
+		next = homeLink
 	}
 	if r.Method == http.MethodPost && c.sessions.required {
 		if !c.sessions.isToken(strings.TrimSpace(r.PostFormValue("token"))) {
@@ -119,5 +123,5 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {
 		c.opts.Audit.Record(c.event(r, "SignIn", ""))
 		setCookie(w, r, c.sessions.begin())
 	}
-	http.Redirect(w, r, next, http.StatusSeeOther)
+	redirect(w, r, next, http.StatusSeeOther)
 }

@@ -1,0 +1,54 @@
+package console
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// A link is a URL that is relative to root. Pages resolve links with a base element that is itself
+// relative, so the console works under any path prefix that a proxy removes.
+const (
+	root     = "/ui/"
+	homeLink = "./"
+)
+
+// baseOf returns the URL of root, relative to that of a request.
+func baseOf(r *http.Request) string {
+	rest, ok := strings.CutPrefix(r.URL.EscapedPath(), root)
+	if !ok {
+		return "ui/"
+	}
+	return cmp.Or(strings.Repeat("../", strings.Count(rest, "/")), "./")
+}
+
+// redirect sends the browser to a link. http.Redirect would make it an absolute path.
+func redirect(w http.ResponseWriter, r *http.Request, link string, status int) {
+	w.Header().Set("Location", baseOf(r)+strings.TrimPrefix(link, "./"))
+	w.WriteHeader(status)
+}
+
+// queuePath returns the link to a queue's page. The name is one segment, so that it cannot be
+// confused with the pages below it. Its slashes become tildes, because proxies may decode %2F.
+func queuePath(name string) string {
+	return "./queues/" + url.PathEscape(strings.ReplaceAll(name, "/", "~"))
+}
+
+// queueName returns the name of the queue in a request's path.
+func queueName(r *http.Request) string { return strings.ReplaceAll(r.PathValue("name"), "~", "/") }
+
+func topicPath(name string) string { return "./topics/" + url.PathEscape(name) }
+
+// with returns the link to u with the given pairs of parameter and value. An empty value removes the
+// parameter. The result never repeats the notice of an action.
+func with(u *url.URL, pairs ...string) string {
+	query := u.Query()
+	query.Del("done")
+	for i := 0; i < len(pairs); i += 2 {
+		if query.Del(pairs[i]); pairs[i+1] != "" {
+			query.Set(pairs[i], pairs[i+1])
+		}
+	}
+	return strings.TrimSuffix("./"+strings.TrimPrefix(u.EscapedPath(), root)+"?"+query.Encode(), "?")
+}

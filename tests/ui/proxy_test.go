@@ -1,0 +1,45 @@
+package ui
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+// The proxy removes the prefix, decodes the path as nginx does, and says nothing about either.
+func TestPathPrefix(t *testing.T) {
+	t.Parallel()
+	const prefix, token = "/tools/sqs", "0123456789abcdef-token"
+	s := serve(t, append(storage(t), "--admin-token="+token)...)
+	mux := http.NewServeMux()
+	mux.Handle(prefix+"/", &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL = &url.URL{Scheme: "http", Host: s.Admin, Path: strings.TrimPrefix(r.In.URL.Path, prefix), RawQuery: r.In.URL.RawQuery}
+			r.SetXForwarded()
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
+	})
+	proxy := httptest.NewServer(mux)
+	t.Cleanup(proxy.Close)
+
+	b := newBrowser(t, proxy.URL+prefix)
+	b.open(401, "/")
+	b.fill("form", "token", token)
+	b.follow(200, "form button")
+	b.submit(200, "create", "name", "shop/orders")
+	s.send("shop/orders", "hello")
+	b.see("#live", "Visible 1") // without a reload
+	b.follow(200, ".tabs [href$=messages]")
+	b.click(".message summary")
+	b.follow(200, ".message dd a")
+	b.await(`location.pathname === "` + prefix + `/ui/queues/shop~orders/messages/0/0"`)
+	b.await(`[...document.links].every((a) => a.pathname.startsWith("` + prefix + `/ui/"))`)
+	b.follow(401, "header form button")
+	b.open(401, "/ui/queues/shop~orders/partitions")
+	b.fill("form", "token", token)
+	b.follow(200, "form button")
+	b.see("h2", "Partitions")
+}
