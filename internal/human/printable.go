@@ -12,13 +12,14 @@ import (
 
 // Line makes a client's text safe to show on one line of a terminal or a page. It replaces control
 // characters, invisible characters such as bidirectional overrides, and invalid UTF-8 with Go's
-// escape sequences. It does not escape HTML.
+// escape sequences. It keeps a zero-width joiner or non-joiner between two visible characters beyond
+// ASCII, as in Persian words and emoji. It does not escape HTML.
 func Line(s string) string { return escape(s, "") }
 
 // Lines is like Line, but keeps line feeds and tabs.
 func Lines(s string) string { return escape(s, "\n\t") }
 
-// JSON replaces the characters in encoded JSON that Line would replace, with JSON's escape sequences.
+// JSON replaces the characters in encoded JSON that are not graphic with JSON's escape sequences.
 // The encoder has already replaced invalid UTF-8 and the control characters below U+0020.
 func JSON(encoded []byte) []byte {
 	out := make([]byte, 0, len(encoded)+1)
@@ -39,14 +40,24 @@ func JSON(encoded []byte) []byte {
 func escape(s, kept string) string {
 	var b strings.Builder
 	b.Grow(len(s))
-	for s != "" {
+	for previous := rune(0); s != ""; {
 		r, n := utf8.DecodeRuneInString(s)
-		if invalid := r == utf8.RuneError && n == 1; !invalid && (unicode.IsGraphic(r) || strings.ContainsRune(kept, r)) {
+		if invalid := r == utf8.RuneError && n == 1; !invalid && (unicode.IsGraphic(r) || strings.ContainsRune(kept, r) || joins(previous, r, s[n:])) {
 			b.WriteString(s[:n])
 		} else {
 			b.WriteString(strings.Trim(strconv.Quote(s[:n]), `"`))
 		}
-		s = s[n:]
+		previous, s = r, s[n:]
 	}
 	return b.String()
+}
+
+// joins reports whether r is a zero-width joiner or non-joiner that shapes its neighbors.
+func joins(previous, r rune, rest string) bool {
+	if r != '\u200c' && r != '\u200d' {
+		return false
+	}
+	next, _ := utf8.DecodeRuneInString(rest)
+	shaped := func(r rune) bool { return r > unicode.MaxASCII && r != utf8.RuneError && unicode.IsPrint(r) }
+	return shaped(previous) && shaped(next)
 }

@@ -8,6 +8,8 @@ func TestUnprintableTextIsEscaped(t *testing.T) {
 		{"a\n\tb\r", `a\n\tb\r`, "a\n\tb\\r"},
 		{"\x1b[2J\a\x7f\u009b", `\x1b[2J\a\x7f\u009b`, `\x1b[2J\a\x7f\u009b`},
 		{"\u202egpj\u2028", `\u202egpj\u2028`, `\u202egpj\u2028`},
+		{"می\u200cروم 👩\u200d💻", "می\u200cروم 👩\u200d💻", "می\u200cروم 👩\u200d💻"},
+		{"a\u200cb é\u200d\u200dé\u200c", `a\u200cb é\u200d\u200dé\u200c`, `a\u200cb é\u200d\u200dé\u200c`},
 		{"\xff\xc3 \ufffd", "\\xff\\xc3 \ufffd", "\\xff\\xc3 \ufffd"},
 	} {
 		if got := Line(c.in); got != c.line {
