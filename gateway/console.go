@@ -5,11 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
+	"strings"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/sns"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/audit"
 )
@@ -17,12 +20,14 @@ import (
 // Console is the web console, which the admin port serves.
 type Console = console.Console
 
-// ConsoleOptions configures NewConsole, which sets Gateway and Catalog.
+// ConsoleOptions configures NewConsole, which sets Gateway, Catalog and Account. The server's
+// PublicURL replaces Endpoint.
 type ConsoleOptions = console.Options
 
 // NewConsole returns the server's web console. The caller closes it.
 func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
 	opts.Gateway, opts.Catalog = s.Console(), s.opts.Catalog
+	opts.Endpoint, opts.Account = cmp.Or(s.opts.PublicURL, opts.Endpoint), s.opts.Account
 	return console.New(opts)
 }
 
@@ -40,6 +45,8 @@ func (v consoleView) InUse(q *catalog.Queue) bool {
 	return v.IsOpen(q) || v.Pool.Figures(q.Topic) != nil
 }
 
+func (v consoleView) TopicARN(name string) string { return v.server.sns.topicARN(name) }
+
 // Call runs an action from the route table, as serve does for a JSON request without an access key.
 func (v consoleView) Call(r *http.Request, record audit.Event, params map[string]any) error {
 	s := v.server
@@ -55,21 +62,40 @@ func (v consoleView) Call(r *http.Request, record audit.Event, params map[string
 	c := &call{request: r, event: e, input: in}
 	out := new(wire.Encoder)
 	out.Reset(wire.JSON, in.Action, e.requestID)
-	err = s.routes[in.Action].run(r.Context(), c, in, out)
+	if err = s.routes[in.Action].run(r.Context(), c, in, out); err != nil {
+		err = s.recheckQueue(c, err)
+		return v.finish(record, e, fault(toAPIError(err), wire.JSON), err)
+	}
+	return v.finish(record, e, wire.Fault{}, nil)
+}
 
-	record.RequestID, record.Resource, record.Detail = e.requestID, cmp.Or(e.queue, e.target, record.Resource), detailOf(e.change)
-	if err == nil {
-		record.Outcome = audit.Success
-		s.opts.Audit.Record(record)
+// CallSNS is Call for an action of SNS.
+func (v consoleView) CallSNS(r *http.Request, record audit.Event, params url.Values) error {
+	s := v.server
+	in, err := wire.NewQuery("", []byte(params.Encode()))
+	if err != nil {
+		return err
+	}
+	e := &event{start: s.opts.Now(), requestID: newRequestID(), format: wire.XML, action: record.Action, sns: true}
+	if _, err = s.snsRoutes[strings.TrimPrefix(record.Action, sns.ActionPrefix)].run(&call{request: r, event: e, input: in}); err != nil {
+		return v.finish(record, e, snsFault(err, e.action), err)
+	}
+	return v.finish(record, e, wire.Fault{}, nil)
+}
+
+// finish writes the audit record of an action, and returns its error as the console shows it. f is
+// what a client would get for err.
+func (v consoleView) finish(record audit.Event, e *event, f wire.Fault, err error) error {
+	record.RequestID, record.Resource, record.Detail = e.requestID, cmp.Or(e.topic, e.queue, e.target, record.Resource), detailOf(e.change)
+	if err != nil {
+		record.Outcome, record.Reason = audit.Failure, f.Code
+	}
+	v.server.opts.Audit.Record(record)
+	switch {
+	case err == nil:
 		return nil
+	case f.Sender:
+		return api.Errorf(api.InvalidParameterValue, "%s", f.Message)
 	}
-	err = s.recheckQueue(c, err)
-	shown := toAPIError(err)
-	f := faultOf(shown.Kind)
-	record.Outcome, record.Reason = audit.Failure, f.Code
-	s.opts.Audit.Record(record)
-	if !f.Sender { // Operators may see the cause.
-		return api.Errorf(shown.Kind, "%s Cause: %v", shown.Message, err)
-	}
-	return shown
+	return api.Errorf(api.ServiceUnavailable, "%s Cause: %v", f.Message, err) // Operators may see the cause.
 }

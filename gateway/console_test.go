@@ -131,6 +131,9 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 	v.request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"send"}, "body": {"\xff"}, "csrf": create["csrf"]})
 	v.request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"attributes"}, "DelaySeconds": {"hush"}, "csrf": create["csrf"]})
 	v.see(http.StatusOK, "/ui/queues/q/messages", "hush")
+	v.request(http.StatusSeeOther, "/ui/topics", url.Values{"do": {"create-topic"}, "name": {"t"}, "csrf": create["csrf"]})
+	v.request(http.StatusSeeOther, "/ui/topics/t", url.Values{"do": {"publish"}, "body": {"hush"}, "csrf": create["csrf"]})
+	v.request(http.StatusBadRequest, "/ui/topics/t", url.Values{"do": {"policy"}, "Policy": {"hush"}, "csrf": create["csrf"]})
 
 	records := auditRecords(t, log, path)
 	var got []string
@@ -149,6 +152,9 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 		"admin admin-token SendMessage q success",
 		"admin admin-token SetQueueAttributes q DelaySeconds failure InvalidAttributeValue",
 		"admin admin-token PeekMessages q success",
+		"admin admin-token sns:CreateTopic t success",
+		"admin admin-token sns:Publish t success",
+		"admin admin-token sns:SetTopicAttributes t arn:aws:sns:us-east-1:000000000000:t Policy failure InvalidParameter",
 	}, got); diff != "" || strings.Contains(fmt.Sprint(records), "hush") {
 		t.Errorf("the audit log (-want +got):\n%s\n%v", diff, records)
 	}
@@ -212,6 +218,18 @@ func TestConsoleShowsHostileMessagesHarmlessly(t *testing.T) {
 			t.Errorf("a name with an unescaped slash and %q leads to %s", rest, got)
 		}
 	}
+}
+
+func TestConsoleShowsTheURLOfAQueue(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, nil)
+	s.create("dir/q", nil)
+	for endpoint, want := range map[string]string{"http://192.0.2.1:9324": "http://192.0.2.1:9324", "https://[::]:9324": "https://localhost:9324"} {
+		s.visit(console.Options{Endpoint: endpoint}).see(http.StatusOK, "/ui/queues/dir~q", "URL "+want+"/000000000000/dir/q ")
+	}
+	public := newStack(t, func(o *gateway.Options) { o.PublicURL = "https://sqs.example.test/eu" })
+	public.create("q", nil)
+	public.visit(console.Options{Endpoint: "http://192.0.2.1:9324"}).see(http.StatusOK, "/ui/queues/q", "URL https://sqs.example.test/eu/000000000000/q ")
 }
 
 func TestConsoleLosesNoInput(t *testing.T) {

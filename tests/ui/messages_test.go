@@ -31,7 +31,7 @@ func TestMessages(t *testing.T) {
 		b.click(fmt.Sprintf(".message:nth-of-type(%d) summary", i))
 	}
 	b.see(".message[open]", `{ "order": 17, "items": [ "tea" ] }`)
-	b.see(".message[open]", "note String "+markup)
+	b.see(".message[open]", "Message attributes note String "+markup)
 	b.see(".message[open]", markup+`\u202e\u009b</pre><script>`)
 	b.inspect("messages")
 	b.click("[value=Hex]")

@@ -95,6 +95,7 @@ func TestList(t *testing.T) {
 	b := s.browse()
 	b.open(200, "/ui/")
 	b.see(".pager", "1–50 of 53")
+	b.see("#totals", "Visible 4 In flight 0 Delayed 0 Dead letters 0") // with a queue of the next page
 	b.follow(200, "[rel=next]")
 	b.see("tbody", "queue-51 3 0 0")
 	b.inspect("queues")

@@ -24,32 +24,45 @@ func (s *server) sns(action string, pairs ...string) {
 
 func TestTopics(t *testing.T) {
 	t.Parallel()
-	const topic = "arn:aws:sns:us-east-1:000000000000:events"
 	s := serve(t, storage(t)...)
 	s.sns("CreateTopic", "Name", "events", "Tags.member.1.Key", "team", "Tags.member.1.Value", "shop")
-	s.sns("CreateTopic", "Name", "ordered.fifo", "Attributes.entry.1.key", "FifoTopic", "Attributes.entry.1.value", "true")
-	subscribe := func(queue, attribute, value string) {
-		s.create(queue, nil)
-		s.sns("Subscribe", "TopicArn", topic, "Protocol", "sqs", "Endpoint", "arn:aws:sqs:us-east-1:000000000000:"+queue,
-			"Attributes.entry.1.key", attribute, "Attributes.entry.1.value", value)
-	}
-	subscribe("audit", "RawMessageDelivery", "true")
-	subscribe("billing", "FilterPolicy", `{"kind": ["`+markup+`"]}`)
+	s.create("audit", nil)
+	s.create("billing", nil)
 
 	b := s.browse()
-	b.open(200, "/ui/")
-	b.follow(200, "header [href$=topics]")
+	b.open(200, "/ui/topics")
+	b.submit(400, "create-topic", "name", "events")
+	b.see("#create-topic [role=alert]", "exists already")
+	b.submit(200, "create-topic", "name", "ordered", "type", "fifo")
+	b.see("h1", "ordered.fifo FIFO")
+	b.open(200, "/ui/topics/events")
+	b.submit(400, "subscribe", "queue", "audti", "RawMessageDelivery", "true")
+	b.see("#subscribe [role=alert]", "There is no queue named audti")
+	b.inspect("subscribe")
+	b.submit(200, "subscribe", "queue", "audit")
+	b.submit(400, "subscribe", "queue", "billing", "FilterPolicy", `{"kind": 1`)
+	b.see("#subscribe [role=alert]", "FilterPolicy")
+	b.submit(200, "subscribe", "FilterPolicy", `{"kind": ["`+markup+`"]}`)
+	b.follow(200, ".crumb")
 	b.see("tbody", "events 2")
 	b.see("tbody", "ordered.fifo FIFO 0")
 	b.inspect("topics")
 	b.follow(200, "tbody a")
 	b.see("tbody", markup)
 	b.see(".tag", "team shop")
-	s.sns("Publish", "TopicArn", topic, "Message", "hello")
+	b.submit(200, "publish", "body", "hello", "attributes", "kind=test")
 	b.see("tbody td", "0 – 1 0 0 0 0 0 – 0 1 0 0 0") // One subscription has delivered it, and one has filtered it.
 	b.inspect("topic")
 	b.follow(200, "tbody a")
 	b.see("#live", "Visible 1")
-	b.open(404, "/ui/topics/missing")
+	s.expect("ReceiveMessage", object{"QueueUrl": "audit", "MessageAttributeNames": []string{"All"}}, `"StringValue":"test"`)
+
+	b.open(200, "/ui/topics/events")
+	b.click("tbody tr:last-child button")
+	b.submit(200, "unsubscribe")
+	b.await(textOf("tbody th > a") + ` === "audit"`)
+	b.submit(400, "delete-topic", "confirm", "event")
+	b.submit(200, "delete-topic", "confirm", "events")
+	b.open(404, "/ui/topics/events")
 	b.see("h1", "The topic does not exist")
 }

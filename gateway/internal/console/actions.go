@@ -113,15 +113,13 @@ func (c *Console) sendMessage(r *http.Request, form url.Values) (string, error) 
 	if err := setNumber(params, form, "DelaySeconds"); err != nil {
 		return "", err
 	}
+	entered, err := messageAttributes(form.Get("attributes"))
+	if err != nil {
+		return "", err
+	}
 	attributes := map[string]any{}
-	for line := range strings.Lines(form.Get("attributes")) {
-		name, value, ok := strings.Cut(strings.TrimSpace(line), "=")
-		switch {
-		case ok:
-			attributes[name] = map[string]string{"DataType": "String", "StringValue": value}
-		case name != "":
-			return "", invalid("The attribute %.64q has no value. Write one name=value on each line.", name)
-		}
+	for name, value := range entered {
+		attributes[name] = map[string]string{"DataType": "String", "StringValue": value}
 	}
 	params["MessageAttributes"] = attributes
 	return "", c.call(r, "SendMessage", params)
@@ -137,8 +135,8 @@ func (c *Console) deleteQueue(r *http.Request, form url.Values) (string, error) 
 
 // callConfirmed runs an SQS action only if the user has typed the queue's name.
 func (c *Console) callConfirmed(r *http.Request, form url.Values, action string) error {
-	if strings.TrimSpace(form.Get("confirm")) != queueName(r) {
-		return invalid("This is not the queue's name, so nothing was changed.")
+	if err := confirmed(form, "queue", queueName(r)); err != nil {
+		return err
 	}
 	return c.call(r, action, map[string]any{})
 }

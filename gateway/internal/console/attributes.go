@@ -71,7 +71,7 @@ func editableAttributes(fifo bool) []attributeGroup {
 		field(api.AttrTopicRetention, "seconds", "How long deleted messages stay in the topic for Topic API readers. Default: the gateway's --topic-retention."),
 	}}, attributeGroup{Title: "Policies and encryption", Folded: true, Attributes: []attribute{
 		field(api.AttrRedriveAllowPolicy, "json", "Which queues may use this one as their dead-letter queue. Empty allows all."),
-		field(api.AttrPolicy, "json", "The access policy. It is stored but not enforced."),
+		field(api.AttrPolicy, "json", "Who may use the queue, if the gateway runs with --auth-policies enforce. It never applies to the console."),
 		field(api.AttrManagedSSE, "choice", "Stored for compatibility. The gateway does not encrypt messages.", "false", "true"),
 		field(api.AttrKmsKey, "text", "Stored for compatibility. The gateway does not call KMS."),
 		field(api.AttrKmsReuse, "seconds", "Stored for compatibility, and shown only with a KMS key. 60 to 86,400 seconds."),

@@ -66,8 +66,8 @@ func (c *Console) route() {
 	c.mux.HandleFunc("/ui/sign-in", c.signIn)
 	c.mux.Handle("/ui/{$}", c.page(c.queuesView, map[string]action{"create": c.createQueue}))
 	c.mux.Handle("/ui/health", c.page(c.healthView, nil))
-	c.mux.Handle("/ui/topics", c.page(c.topicsView, nil))
-	c.mux.Handle("/ui/topics/{name}", c.page(c.topicView, nil))
+	c.mux.Handle("/ui/topics", c.page(c.topicsView, map[string]action{"create-topic": c.createTopic}))
+	c.mux.Handle("/ui/topics/{name}", c.page(c.topicView, c.topicActions()))
 	actions := c.queueActions()
 	for tab, show := range c.tabs() {
 		c.mux.Handle("/ui/queues/{name}"+tab, c.page(c.ofQueue(show), actions))

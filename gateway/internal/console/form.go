@@ -53,7 +53,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		return true
 	}
 	p.status, p.Error, p.Failed, p.form, p.Notice = http.StatusBadRequest, err.Error(), name, form, ""
-	if e, ok := errors.AsType[*api.Error](err); ok && (e.Kind == api.ServiceUnavailable || e.Kind == api.InternalFailure) {
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Kind == api.ServiceUnavailable {
 		p.status = http.StatusServiceUnavailable
 	}
 	return false
@@ -90,6 +90,29 @@ func setNumber(params map[string]any, form url.Values, name string) error {
 	return nil
 }
 
+// messageAttributes parses a field that has one name=value on each line.
+func messageAttributes(text string) (map[string]string, error) {
+	attributes := map[string]string{}
+	for line := range strings.Lines(text) {
+		name, value, ok := strings.Cut(strings.TrimSpace(line), "=")
+		switch {
+		case ok:
+			attributes[name] = value
+		case name != "":
+			return nil, invalid("The attribute %.64q has no value. Write one name=value on each line.", name)
+		}
+	}
+	return attributes, nil
+}
+
+// confirmed returns an error unless the user has typed the name of the queue or topic.
+func confirmed(form url.Values, kind, name string) error {
+	if strings.TrimSpace(form.Get("confirm")) != name {
+		return invalid("This is not the %s's name, so nothing was changed.", kind)
+	}
+	return nil
+}
+
 // notice returns the text that follows a successful action. The URL only names the action, so that
 // a link cannot put words into the page.
 func notice(action string) string {
@@ -103,5 +126,12 @@ func notice(action string) string {
 		"untag":      "The tag was removed.",
 		"redrive":    "The redrive has started.",
 		"cancel":     "The redrive was asked to stop.",
+
+		"create-topic": "The topic was created.",
+		"delete-topic": "The topic was deleted.",
+		"subscribe":    "The queue is subscribed.",
+		"unsubscribe":  "The subscription was removed.",
+		"publish":      "The message was published.",
+		"policy":       "The policy was saved.",
 	}[action]
 }

@@ -22,7 +22,7 @@ func formats() template.FuncMap {
 		"relative":  func(ms int64) string { return formatRelative(time.Until(time.UnixMilli(ms))) },
 		"words":     func(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_", " ")) },
 		"compact":   compact,
-		"queuePath": queuePath,
+		"queuePath": queuePath, "topicPath": topicPath,
 		"groupPath": func(queue, group string) string {
 			return queuePath(queue) + "/messages?group=" + url.QueryEscape(group)
 		},

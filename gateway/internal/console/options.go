@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"net/url"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
@@ -24,6 +25,9 @@ type Options struct {
 	Token string
 	// ReadOnly rejects all changes.
 	ReadOnly bool
+	// Endpoint is the URL of the SQS port, and Account the account in queue URLs. If the host is an
+	// unspecified address, the console's own host name is shown instead. "" shows no queue URLs.
+	Endpoint, Account string
 	// Version is shown on the health page.
 	Version string
 	Audit   *audit.Log   // nil discards
@@ -41,9 +45,12 @@ type Gateway interface {
 	// ARN returns the ARN of a queue, and NameOfARN the queue's name in an ARN, or "".
 	ARN(name string) string
 	NameOfARN(arn string) string
+	TopicARN(name string) string
 	// Call runs the SQS action record.Action with the parameters of the JSON protocol. It completes
 	// the record and writes it to the audit log. A failed action returns an *api.Error.
 	Call(r *http.Request, record audit.Event, params map[string]any) error
+	// CallSNS is Call for an SNS action, whose name begins with "sns:".
+	CallSNS(r *http.Request, record audit.Event, params url.Values) error
 }
 
 // counter counts the messages of queues without opening them or keeping them open.

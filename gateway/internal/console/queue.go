@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -62,9 +64,10 @@ type queueOverview struct {
 	figures
 	Series     string // JSON for the charts
 	Attributes []attributeGroup
+	URL        string
 }
 
-func (c *Console) queueView(_ context.Context, _ *http.Request, p *page) error {
+func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	p.template, p.Tab = "queue", "overview"
 	q, found := c.opts.Catalog.Look(p.Queue.Name)
 	if !found {
@@ -74,8 +77,20 @@ func (c *Console) queueView(_ context.Context, _ *http.Request, p *page) error {
 	c.sampler.view(key)
 	c.sampler.refresh(c.sampler.batches, []*catalog.Queue{&q}, 0, queueCountWait)
 	series, err := json.Marshal(seriesOf(c.sampler.points(key)))
-	p.Data = queueOverview{c.sampler.figures(key), string(series), attributeGroups(p)}
+	p.Data = queueOverview{c.sampler.figures(key), string(series), attributeGroups(p), c.queueURL(r, q.Name)}
 	return err
+}
+
+// queueURL returns the URL that clients use for a queue, or "" if the SQS port is not known.
+func (c *Console) queueURL(r *http.Request, name string) string {
+	u, err := url.Parse(c.opts.Endpoint)
+	if err != nil || u.Host == "" {
+		return ""
+	}
+	if net.ParseIP(u.Hostname()).IsUnspecified() {
+		u.Host = net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), u.Port())
+	}
+	return u.String() + "/" + c.opts.Account + "/" + name
 }
 
 // seriesOf returns the lines of the charts by name. A nil value is a gap.

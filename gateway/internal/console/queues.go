@@ -14,10 +14,11 @@ import (
 )
 
 const (
-	// The rows of a page are counted again after rowMaxAge. The other queues are counted only for
-	// a list that is sorted by a figure, after sweepMaxAge.
-	rowMaxAge   = 2500 * time.Millisecond
-	sweepMaxAge = time.Minute
+	// The rows of a page are counted again after rowMaxAge, and the other queues after sweepMaxAge.
+	// Unless the list is sorted by a figure, each queue adds sweepPerQueue to that interval.
+	rowMaxAge     = 2500 * time.Millisecond
+	sweepMaxAge   = time.Minute
+	sweepPerQueue = 10 * time.Millisecond
 	// countWait is how long the list waits for counts.
 	countWait = 100 * time.Millisecond
 )
@@ -27,10 +28,29 @@ type queueList struct {
 	Search, Sort, Order string
 	Columns             []heading
 	Rows                []queueRow
-	Total               int64 // without the search
+	Totals              totals // without the search
 	// Uncounted is how many queues are sorted last because their figures are not known yet.
 	Uncounted int64
 	Pager     pager
+}
+
+// totals is the sum of the figures of all queues that have been counted.
+type totals struct {
+	figures
+	Queues, Uncounted int64
+	DeadLetters       int64 // the messages of dead-letter queues
+}
+
+func (t *totals) add(f figures, isDeadLetter bool) {
+	t.Queues++
+	if !f.Counted {
+		t.Uncounted++
+	}
+	t.Visible, t.InFlight, t.Delayed = t.Visible+f.Visible, t.InFlight+f.InFlight, t.Delayed+f.Delayed
+	t.In, t.Out = t.In+f.In, t.Out+f.Out
+	if isDeadLetter {
+		t.DeadLetters += f.Visible + f.InFlight + f.Delayed
+	}
 }
 
 type queueRow struct {
@@ -70,11 +90,11 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 	}
 	query := r.URL.Query()
 	list := &queueList{Search: strings.TrimSpace(query.Get("q")), Sort: query.Get("sort"), Order: query.Get("order")}
-	var found []*catalog.Queue
+	var all, found []*catalog.Queue
 	targets := make(map[string]string) // by redrive policy
 	isTarget := make(map[string]bool)
 	for q := range c.opts.Gateway.All {
-		list.Total++
+		all = append(all, q)
 		if matches(q.Name, list.Search) {
 			found = append(found, q)
 		}
@@ -93,6 +113,10 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 			row.Trouble = err.Error()
 		}
 		list.Rows = append(list.Rows, row)
+	}
+	c.sampler.refresh(c.sampler.sweeps, all, sweepMaxAge+time.Duration(len(all))*sweepPerQueue, 0)
+	for _, q := range all {
+		list.Totals.add(c.sampler.figures(keyOfQueue(q)), isTarget[q.Name])
 	}
 	p.Data = list
 	return nil

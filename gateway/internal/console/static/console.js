@@ -3,7 +3,13 @@
 (() => {
   document.addEventListener("click", ({ target }) => {
     const opener = target.closest("[data-dialog]");
-    if (opener) document.getElementById(opener.dataset.dialog).showModal();
+    if (opener) {
+      // The other data attributes of the button fill in the fields of the same names.
+      const { dialog: id, ...fields } = opener.dataset;
+      const dialog = document.getElementById(id);
+      for (const [name, value] of Object.entries(fields)) dialog.querySelector(`[name=${name}]`).value = value;
+      dialog.showModal();
+    }
     target.closest("[data-close]")?.closest("dialog").close();
   });
   document.querySelector("dialog[data-open]")?.showModal();
