@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"strings"
 )
 
 // readSecret reads a secret from the file of a setting, ignoring a trailing newline.
@@ -13,11 +12,22 @@ func readSecret(key, file string) (Secret, error) {
 	if err != nil {
 		return "", &Error{Key: key, Value: file, Err: err}
 	}
-	secret := Secret(strings.TrimRight(string(raw), "\r\n"))
+	secret := trimSecret(string(raw))
 	if secret == "" {
 		return "", invalid(key, file, "the file is empty")
 	}
 	return secret, nil
+}
+
+// AdminToken returns the token that the settings admin-token and admin-token-file define.
+func AdminToken(token Secret, file string) (Secret, error) {
+	switch {
+	case file == "":
+		return token, nil
+	case token != "":
+		return "", invalid("admin-token", "", "cannot be combined with --admin-token-file")
+	}
+	return readSecret("admin-token-file", file)
 }
 
 // validateAdminToken checks the token after its file has been read.

@@ -61,7 +61,7 @@ func decodeKey(node *yaml.Node) (key Key, err error) {
 		case "secret":
 			var secret string
 			secret, err = text(value)
-			key.Secret = Secret(secret)
+			key.Secret = trimSecret(secret)
 		case "secret_file":
 			key.SecretFile, err = text(value)
 		case "secret_env":
@@ -348,12 +348,12 @@ func (a Auth) resolved() (Auth, error) {
 			if err != nil {
 				return a, &Error{Key: keysPath, Value: k.AccessKeyID, Err: fmt.Errorf("secret_file: %w", err)}
 			}
-			k.Secret = Secret(strings.TrimRight(string(raw), "\r\n"))
+			k.Secret = trimSecret(string(raw))
 			if k.Secret == "" {
 				return a, invalid(keysPath, k.AccessKeyID, "secret_file %s is empty", k.SecretFile)
 			}
 		case k.SecretEnv != "":
-			if k.Secret = Secret(os.Getenv(k.SecretEnv)); k.Secret == "" {
+			if k.Secret = trimSecret(os.Getenv(k.SecretEnv)); k.Secret == "" {
 				return a, invalid(keysPath, k.AccessKeyID, "the variable %s of secret_env is not set", k.SecretEnv)
 			}
 		}

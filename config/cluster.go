@@ -117,7 +117,7 @@ func clusterPassword(file string) (Secret, error) {
 	if err != nil {
 		return "", &Error{Key: "ydb-password-file", Value: file, Err: err}
 	}
-	return Secret(strings.TrimRight(string(raw), "\r\n")), nil
+	return trimSecret(string(raw)), nil
 }
 
 // rejectEmbeddedSecurity rejects the TLS and login settings of the embedded server. An operator who

@@ -34,9 +34,9 @@ func (g Gateway) withClusterDefaults() Gateway {
 	case os.Getenv("YDB_METADATA_CREDENTIALS") == "1":
 		g.YDBMetadataCredentials = true
 	case token != "":
-		g.YDBToken = Secret(token)
+		g.YDBToken = trimSecret(token)
 	case user != "":
-		g.YDBUser, g.YDBPassword = user, Secret(os.Getenv("YDB_STATIC_CREDENTIALS_PASSWORD"))
+		g.YDBUser, g.YDBPassword = user, trimSecret(os.Getenv("YDB_STATIC_CREDENTIALS_PASSWORD"))
 	default:
 		g.YDBOAuth2KeyFile = os.Getenv("YDB_OAUTH2_KEY_FILE")
 	}

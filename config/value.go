@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math/big"
@@ -13,6 +14,17 @@ import (
 type Secret string
 
 const mask = "********"
+
+// trimSecret drops the line break that editors, echo and Kubernetes Secrets made from files leave
+// at the end of a secret.
+func trimSecret(text string) Secret { return Secret(strings.TrimRight(text, "\r\n")) }
+
+// UnmarshalText reads a secret without its trailing newline. A newline alone is kept, because an
+// empty secret would turn authentication off.
+func (s *Secret) UnmarshalText(text []byte) error {
+	*s = cmp.Or(trimSecret(string(text)), Secret(text))
+	return nil
+}
 
 // String hides the secret.
 func (s Secret) String() string {

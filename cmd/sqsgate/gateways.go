@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"text/tabwriter"
+
+	"sqsgate/gateway/admin"
 )
 
 // gatewaysCommand prints the gateways that serve a database, as a table.
@@ -13,7 +15,8 @@ type gatewaysCommand struct {
 
 // Run prints the table.
 func (c *gatewaysCommand) Run(ctx context.Context, p *process) error {
-	list, err := c.get(ctx, "/api/gateways")
+	var list admin.GatewayList
+	err := c.fetch(ctx, "/api/gateways", &list)
 	if err != nil {
 		return err
 	}
@@ -22,7 +25,7 @@ func (c *gatewaysCommand) Run(ctx context.Context, p *process) error {
 		return err
 	}
 	out := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(out, "GATEWAY\tADDRESS\tQUEUES\tTROUBLE")
+	_, _ = fmt.Fprintln(out, "GATEWAY\tADDRESS\tQUEUES\tERROR")
 	for _, g := range list.Gateways {
 		name := quoted(g.Name)
 		if g.Self {

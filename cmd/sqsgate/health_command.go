@@ -57,18 +57,27 @@ func healthURL(cfg config.Config) (string, error) {
 	if cfg.SQSTLS.ClientCA != "" {
 		flag, address, cert, path = "admin-listen", cfg.AdminListen, cfg.AdminTLS.Cert, "/readyz"
 	}
-	host, port, err := net.SplitHostPort(address)
-	if err == nil && port == "0" {
-		err = errors.New("the server picks this port at random; pass the address from its log")
-	}
+	base, err := localURL(address, cert != "")
 	if err != nil {
 		return "", &config.Error{Key: flag, Value: address, Err: err}
+	}
+	return base + path, nil
+}
+
+// localURL returns the URL at which a process on the same machine reaches a listen address.
+func localURL(address string, secure bool) (string, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return "", err
+	}
+	if port == "0" {
+		return "", errors.New("the server picks this port at random; pass the address from its log")
 	}
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1" // A wildcard listener accepts both IPv4 and IPv6.
 	}
-	target := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: path}
-	if cert != "" {
+	target := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port)}
+	if secure {
 		target.Scheme = "https"
 	}
 	return target.String(), nil

@@ -22,9 +22,9 @@ func TestQueuesPrintsDepth(t *testing.T) {
 	if err := (&queuesCommand{adminPort: adminPort{Admin: web.URL}}).Run(t.Context(), &process{stdout: &out}); err != nil {
 		t.Fatal(err)
 	}
-	const want = `QUEUE  TOPIC     HOME  OPEN   WAITING  IN FLIGHT  DELAYED  OLDEST  TROUBLE
-a      /local/a  -     false  5        1          2        1m1s    none
-b      /local/b  -     false  -        -          -        -       timeout
+	const want = `QUEUE  TOPIC     OWNER  OPEN   VISIBLE  IN FLIGHT  DELAYED  OLDEST  ERROR
+a      /local/a  -      false  5        1          2        1m1s    none
+b      /local/b  -      false  -        -          -        -       timeout
 `
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", &out, want)

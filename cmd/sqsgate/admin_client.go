@@ -1,0 +1,132 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"sqsgate/config"
+	"sqsgate/gateway/admin"
+	"sqsgate/internal/certs"
+	"sqsgate/internal/human"
+)
+
+const (
+	adminTimeout     = 15 * time.Second
+	maxAdminResponse = 32 << 20 // bytes
+	defaultAdminURL  = "http://127.0.0.1:9325"
+)
+
+// adminPort holds the flags of the commands that call the admin API.
+type adminPort struct {
+	Admin     string `name:"admin" placeholder:"URL" help:"URL of the gateway's admin port. Default: the server's admin_listen setting, or http://127.0.0.1:9325."`
+	TokenFile string `name:"token-file" placeholder:"FILE" help:"File that contains the admin token. Default: the server's admin_token or admin_token_file setting."`
+	CAFile    string `name:"ca-file" placeholder:"FILE" help:"PEM CA certificates to trust for an https:// address. Default: the system's certificates."`
+	CertFile  string `name:"cert-file" placeholder:"FILE" help:"PEM client certificate, for an admin port that requires one."`
+	KeyFile   string `name:"key-file" placeholder:"FILE" help:"PEM private key of --cert-file."`
+	Config    string `name:"config" placeholder:"FILE" help:"The server's configuration file. Its settings are also read from their variables, such as SQSGATE_ADMIN_TOKEN."`
+
+	// These have the names of the server's settings, so they are resolved in the same way.
+	AdminListen    string        `name:"admin-listen" form:"address" hidden:""`
+	AdminTLSCert   string        `name:"admin-tls-cert" hidden:""`
+	AdminToken     config.Secret `name:"admin-token" hidden:""`
+	AdminTokenFile string        `name:"admin-token-file" hidden:""`
+}
+
+// url returns the base URL of the admin port.
+func (c *adminPort) url() string {
+	local, _ := localURL(c.AdminListen, c.AdminTLSCert != "") // empty if the server's address is unknown
+	return strings.TrimRight(cmp.Or(c.Admin, local, defaultAdminURL), "/")
+}
+
+// token returns the admin token, or "" if none is set.
+func (c *adminPort) token() (string, error) {
+	if c.TokenFile == "" {
+		token, err := config.AdminToken(c.AdminToken, c.AdminTokenFile)
+		return string(token), err
+	}
+	raw, err := os.ReadFile(c.TokenFile)
+	if err != nil {
+		return "", fmt.Errorf("--token-file: %w", err)
+	}
+	return strings.TrimSpace(string(raw)), nil
+}
+
+// open sends a request, with body as JSON unless it is nil, and returns an error for any status
+// but 200. Only ctx limits its time. The caller closes the body of the response.
+func (c *adminPort) open(ctx context.Context, method, path string, body any) (*http.Response, error) {
+	var content bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&content).Encode(body); err != nil {
+			return nil, err
+		}
+	}
+	r, err := http.NewRequestWithContext(ctx, method, c.url()+path, &content)
+	if err != nil {
+		return nil, fmt.Errorf("--admin: %w", err)
+	}
+	if body != nil {
+		r.Header.Set("Content-Type", "application/json")
+	}
+	token, err := c.token()
+	if err != nil {
+		return nil, err
+	}
+	if token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
+	trust, err := certs.Client(certs.Files{CA: c.CAFile, Cert: c.CertFile, Key: c.KeyFile})
+	if err != nil {
+		return nil, err
+	}
+	client := http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust, DisableKeepAlives: true}}
+	res, err := client.Do(r)
+	if err != nil || res.StatusCode == http.StatusOK {
+		return res, err
+	}
+	raw, _ := readResponse(res) // The status is reported even without a body.
+	var failure admin.Failure
+	switch {
+	case res.StatusCode == http.StatusUnauthorized && token == "":
+		failure.Error = "the admin token is required; set SQSGATE_ADMIN_TOKEN, or pass --token-file or the server's --config"
+	case json.Unmarshal(raw, &failure) != nil && strings.HasPrefix(res.Header.Get("Content-Type"), "text/plain"):
+		failure.Error = fmt.Sprintf("%.300s", bytes.TrimSpace(raw))
+	}
+	return nil, fmt.Errorf("%s returned %s: %s", c.url(), human.Line(res.Status), human.Line(failure.Error))
+}
+
+func readResponse(res *http.Response) ([]byte, error) {
+	defer func() { _ = res.Body.Close() }() // It was only read.
+	return io.ReadAll(io.LimitReader(res.Body, maxAdminResponse))
+}
+
+// call sends a request as open does, and decodes the JSON response within adminTimeout.
+func (c *adminPort) call(ctx context.Context, method, path string, body, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	defer cancel()
+	res, err := c.open(ctx, method, path, body) //nolint:bodyclose // readResponse closes it
+	if err != nil {
+		return err
+	}
+	raw, err := readResponse(res)
+	if err != nil {
+		return fmt.Errorf("reading the response from %s: %w", c.url(), err)
+	}
+	var head admin.Failure // Every JSON response has its version.
+	if json.Unmarshal(raw, &head) != nil || head.Version != admin.APIVersion || json.Unmarshal(raw, into) != nil {
+		return fmt.Errorf("the response from %s is not version 1 of the admin API", c.url())
+	}
+	return nil
+}
+
+// fetch decodes the response to a GET request.
+func (c *adminPort) fetch(ctx context.Context, path string, into any) error {
+	return c.call(ctx, http.MethodGet, path, nil, into)
+}
