@@ -7,7 +7,7 @@ import (
 
 // Metrics selects the queues whose depth and age are exported.
 type Metrics struct {
-	MaxQueues int    `name:"max-queues" default:"1000" help:"Maximum number of queues whose depth and age this gateway exports on /metrics, in order of name. 0 exports none."`
+	MaxQueues int    `name:"max-queues" default:"1000" help:"Maximum number of queues whose depth and age this gateway exports on /metrics. Queues with messages and dead-letter queues come first."`
 	Queues    string `name:"queues" placeholder:"REGEXP" help:"Export depth and age only for queues whose whole name matches this regular expression, such as 'orders-.*|billing'. Default: all queues."`
 }
 

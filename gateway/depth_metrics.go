@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer"
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 )
@@ -32,11 +31,15 @@ const (
 	// that frequent scrapes do not keep the cluster busy.
 	pauseFactor = 4
 	maxPause    = 10 * time.Second
+	// omittedPerRefresh is how many of the queues beyond MaxQueues a refresh counts, in rotation,
+	// to find those that have messages.
+	omittedPerRefresh = 250
 )
 
 // DepthOptions configures DepthMetrics.
 type DepthOptions struct {
-	// MaxQueues bounds the exported queues, which are taken in order of name. 0 exports none.
+	// MaxQueues bounds the exported queues. 0 exports none. Queues with messages come first, then
+	// dead-letter queues, then queues in use.
 	MaxQueues int
 	// Filter selects queues by name. Nil selects all.
 	Filter *regexp.Regexp
@@ -46,7 +49,7 @@ type DepthOptions struct {
 }
 
 // DepthMetrics is a prometheus.Collector of the depth and age of the queues that this gateway owns.
-// A scrape counts open queues in memory and starts a refresh in the background, which counts all
+// A scrape counts open queues in memory and starts a refresh in the background, which counts the
 // queues with the server's help. Nothing runs without scrapes.
 type DepthMetrics struct {
 	broker *broker.Broker
@@ -56,7 +59,7 @@ type DepthMetrics struct {
 	messages, age, info, omitted, unknown *prometheus.Desc
 
 	mu      sync.Mutex
-	samples map[depthKey]depthSample // of the exported queues
+	samples map[depthKey]depthSample
 	// done is closed when the latest refresh has ended, and cancel ends it. Both are nil before the first.
 	done        chan struct{}
 	cancel      context.CancelFunc
@@ -86,10 +89,10 @@ func (s *Server) NewDepthMetrics(opts DepthOptions) *DepthMetrics {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	return &DepthMetrics{
-		broker: s.broker, log: s.opts.Logger, opts: opts,
+		broker: s.broker, log: s.opts.Logger, opts: opts, samples: make(map[depthKey]depthSample),
 		messages: desc("sqsgate_queue_messages", "Messages in a queue, by state: visible, in_flight, delayed.", "queue", "state"),
 		age:      desc("sqsgate_queue_oldest_message_age_seconds", "Age of the oldest message in a queue, or 0 if it is empty.", "queue"),
-		info:     desc("sqsgate_queue_info", "Always 1. dead_letter is true if a redrive policy names the queue.", "queue", "fifo", "dead_letter"),
+		info:     desc("sqsgate_queue_info", "Always 1. dead_letter is true if the redrive policy of a queue or subscription names the queue.", "queue", "fifo", "dead_letter"),
 		omitted:  desc("sqsgate_queue_depth_omitted", "Queues whose depth is not exported because there are too many."),
 		unknown:  desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because no current value is known."),
 	}
@@ -107,8 +110,10 @@ func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	queues, targets, omitted := m.selectQueues()
-	if done := m.startRefresh(queues); done != nil && m.opts.Wait > 0 {
+	deadLetters := m.broker.DeadLetterQueues()
+	queues := m.selectQueues(deadLetters)
+	exported := min(len(queues), m.opts.MaxQueues)
+	if done := m.startRefresh(queues[:exported], queues[exported:]); done != nil && m.opts.Wait > 0 {
 		select {
 		case <-done:
 		case <-time.After(m.opts.Wait):
@@ -117,9 +122,8 @@ func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), loadedTimeout)
 	defer cancel()
 	unknown := 0
-	for i := range queues {
-		q := &queues[i]
-		gauge(m.info, 1, q.Name, strconv.FormatBool(q.FIFO), strconv.FormatBool(targets[q.Name]))
+	for _, q := range queues[:exported] {
+		gauge(m.info, 1, q.Name, strconv.FormatBool(q.FIFO), strconv.FormatBool(deadLetters[q.Name]))
 		d, at, ok := m.current(ctx, q)
 		if !ok {
 			unknown++
@@ -130,7 +134,7 @@ func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
 		gauge(m.messages, float64(d.Delayed), q.Name, "delayed")
 		gauge(m.age, d.Age(at).Seconds(), q.Name)
 	}
-	gauge(m.omitted, float64(omitted))
+	gauge(m.omitted, float64(len(queues)-exported))
 	gauge(m.unknown, float64(unknown))
 }
 
@@ -146,27 +150,38 @@ func (m *DepthMetrics) Close() {
 	}
 }
 
-// selectQueues returns the queues to export, the names of all dead-letter queues, and how many
-// queues exceed the bound.
-func (m *DepthMetrics) selectQueues() (queues []catalog.Queue, targets map[string]bool, omitted int) {
-	policies := make(map[string]bool)
+// selectQueues returns the queues that this gateway owns and the filter selects, ordered by their
+// importance to alerts and then by name. It drops the samples of all other queues.
+func (m *DepthMetrics) selectQueues(deadLetters map[string]bool) []*catalog.Queue {
+	m.mu.Lock()
+	known := maps.Clone(m.samples)
+	m.mu.Unlock()
+	var withDeadLetters, withMessages, emptyDeadLetters, inUse, idle []*catalog.Queue
 	for q := range m.broker.All {
-		policies[q.Attributes[api.AttrRedrivePolicy]] = true
+		if m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name) || !m.broker.Owns(q) {
+			continue
+		}
+		empty := known[depthKeyOf(q)].depth.Counts == consumer.Counts{}
+		delete(known, depthKeyOf(q))
 		switch {
-		case m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name), !m.broker.Owns(q):
-		case len(queues) < m.opts.MaxQueues:
-			queues = append(queues, *q)
+		case !empty && deadLetters[q.Name]:
+			withDeadLetters = append(withDeadLetters, q)
+		case !empty:
+			withMessages = append(withMessages, q)
+		case deadLetters[q.Name]:
+			emptyDeadLetters = append(emptyDeadLetters, q)
+		case m.broker.InUse(q):
+			inUse = append(inUse, q)
 		default:
-			omitted++
+			idle = append(idle, q)
 		}
 	}
-	targets = make(map[string]bool)
-	for text := range policies {
-		if policy, err := api.ParseRedrive(text); err == nil && policy.MaxReceive > 0 {
-			targets[m.broker.NameOfARN(policy.TargetARN)] = true
-		}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for key := range known {
+		delete(m.samples, key)
 	}
-	return queues, targets, omitted
+	return slices.Concat(withDeadLetters, withMessages, emptyDeadLetters, inUse, idle)
 }
 
 // current returns the depth of a queue and the time at which it held.
@@ -184,41 +199,41 @@ func (m *DepthMetrics) current(ctx context.Context, q *catalog.Queue) (consumer.
 	return sample.depth, sample.counted, now.Sub(sample.counted) < depthMaxAge
 }
 
-// startRefresh drops the samples of other queues and starts a refresh, unless one is running or
-// has just ended. It returns a channel that is closed when the latest refresh has ended, or nil.
-func (m *DepthMetrics) startRefresh(queues []catalog.Queue) <-chan struct{} {
+// startRefresh starts to count the exported queues and some of the omitted ones, unless a refresh
+// is running or has just ended. It returns a channel that is closed when the latest refresh has
+// ended, or nil.
+func (m *DepthMetrics) startRefresh(exported, omitted []*catalog.Queue) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	samples := make(map[depthKey]depthSample, len(queues))
-	for i := range queues {
-		key := depthKeyOf(&queues[i])
-		samples[key] = m.samples[key]
-	}
-	m.samples = samples
-	if m.closed || m.running || len(queues) == 0 || time.Now().Before(m.pausedUntil) {
+	if m.closed || m.running || len(exported) == 0 || time.Now().Before(m.pausedUntil) {
 		return m.done
 	}
-	keys := slices.SortedFunc(maps.Keys(samples), func(a, b depthKey) int { return samples[a].tried.Compare(samples[b].tried) })
+	stalestFirst := func(a, b *catalog.Queue) int {
+		return m.samples[depthKeyOf(a)].tried.Compare(m.samples[depthKeyOf(b)].tried)
+	}
+	slices.SortStableFunc(omitted, stalestFirst)
+	queues := slices.Concat(exported, omitted[:min(len(omitted), omittedPerRefresh)])
+	slices.SortStableFunc(queues, stalestFirst)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	m.running, m.done, m.cancel = true, done, cancel
 	go func() {
 		defer close(done)
 		defer cancel()
-		m.refresh(ctx, keys)
+		m.refresh(ctx, queues)
 	}()
 	return done
 }
 
-func (m *DepthMetrics) refresh(ctx context.Context, keys []depthKey) {
+func (m *DepthMetrics) refresh(ctx context.Context, queues []*catalog.Queue) {
 	began := time.Now()
 	var g errgroup.Group
 	g.SetLimit(depthWorkers)
-	for _, key := range keys {
+	for _, q := range queues {
 		if ctx.Err() != nil || time.Since(began) >= refreshBudget {
 			break
 		}
-		g.Go(func() error { return m.refreshQueue(ctx, key) })
+		g.Go(func() error { return m.refreshQueue(ctx, depthKeyOf(q)) })
 	}
 	if err := g.Wait(); err != nil && ctx.Err() == nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot refresh the depth metrics of some queues", slog.Any("error", err))
@@ -237,10 +252,7 @@ func (m *DepthMetrics) refreshQueue(ctx context.Context, key depthKey) error {
 	d, err := m.broker.Depth(ctx, &q)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	sample, exported := m.samples[key]
-	if !exported {
-		return nil
-	}
+	sample := m.samples[key]
 	sample.tried = time.Now()
 	switch {
 	case err == nil:

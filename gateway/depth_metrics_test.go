@@ -242,6 +242,66 @@ func TestDepthBoundAndFilter(t *testing.T) {
 	})
 }
 
+func TestDepthExportsImportantQueuesFirst(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.create("a-idle", nil)
+		s.messages(s.create("v-open", nil), object{"WaitTimeSeconds": 0})
+		s.create("w-empty-dlq", nil)
+		s.call("SendMessage", object{"QueueUrl": s.create("x-backlog", redriveTo("w-empty-dlq")), "MessageBody": "m"})
+		s.call("SendMessage", object{"QueueUrl": s.create("y-dlq", nil), "MessageBody": "m"})
+		s.create("z-idle", redriveTo("y-dlq"))
+		order := []string{"y-dlq", "x-backlog", "w-empty-dlq", "v-open", "a-idle"}
+		for most := 1; most <= len(order); most++ {
+			values := newScraper(t, s, gateway.DepthOptions{MaxQueues: most}).refreshed()
+			for i, name := range order {
+				if _, exported := values["messages "+name+" visible"]; exported != (i < most) {
+					t.Errorf("with room for %d queues, %s is exported: %t", most, name, exported)
+				}
+			}
+			if got := values["depth_omitted"]; got != float64(6-most) {
+				t.Errorf("with room for %d queues, %v are omitted", most, got)
+			}
+		}
+	})
+}
+
+// More queues are omitted than one refresh counts, and the last of them has the only message.
+func TestDepthFindsBacklogAmongOmittedQueues(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		for i := range 260 {
+			s.messages(s.create(fmt.Sprint("q", i), nil), object{"WaitTimeSeconds": 0})
+		}
+		s.call("SendMessage", object{"QueueUrl": s.create("z", nil), "MessageBody": "m"})
+		metrics := newScraper(t, s, gateway.DepthOptions{MaxQueues: 1})
+		if _, exported := metrics.refreshed()["messages z visible"]; exported {
+			t.Error("one refresh counted all omitted queues")
+		}
+		wantDepth(t, metrics.refreshed(), "z", admin.QueueDepth{Waiting: 1})
+	})
+}
+
+func TestDeadLetterQueueOfSubscription(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.create("undelivered", nil)
+		s.create("orders", nil)
+		s.sns("CreateTopic", newTopic("events")...)
+		s.sns("Subscribe", newSubscription("events", "orders", "RedrivePolicy", deadLettersTo("undelivered"))...)
+		values := newScraper(t, s, allDepths()).refreshed()
+		if values["info true false undelivered"] != 1 || values["info false false orders"] != 1 {
+			t.Errorf("metrics: %v", values)
+		}
+		q, err := s.server.Overview().Describe(t.Context(), "undelivered")
+		must(t, err)
+		want := admin.DeadLetter{Sources: []string{}, Subscriptions: []admin.Subscription{{Topic: "events", Queue: "orders"}}}
+		if diff := cmp.Diff(want, q.DeadLetter); diff != "" {
+			t.Errorf("dead_letter (-want +got):\n%s", diff)
+		}
+	})
+}
+
 // Scrapes keep no queue open. Each costs an idle queue one DescribeConsumer call and nothing else.
 func TestDepthCostWhenIdle(t *testing.T) {
 	t.Parallel()

@@ -14,6 +14,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
 
@@ -139,17 +140,20 @@ func shownAttributes(q *catalog.Queue) map[string]string {
 }
 
 func (o *Overview) deadLetter(q *catalog.Queue) admin.DeadLetter {
-	out := admin.DeadLetter{Sources: []string{}}
+	out := admin.DeadLetter{Sources: []string{}, Subscriptions: []admin.Subscription{}}
 	if policy, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]); err == nil && policy.MaxReceive > 0 {
 		out.MaxReceiveCount = policy.MaxReceive
 		out.Target = cmp.Or(o.broker.NameOfARN(policy.TargetARN), policy.TargetARN)
 		out.TargetExists = o.broker.Catalog.Has(out.Target)
 	}
 	sources := o.broker.Catalog.Select("", shownSources+1, o.broker.RedrivesTo(q.Name))
-	if out.SourcesOmitted = len(sources) > shownSources; out.SourcesOmitted {
-		sources = sources[:shownSources]
+	subscriptions := o.broker.Topics.DeadLetterSources()[q.Name]
+	out.SourcesOmitted = max(len(sources), len(subscriptions)) > shownSources
+	out.Sources = append(out.Sources, sources[:min(len(sources), shownSources)]...)
+	for _, name := range subscriptions[:min(len(subscriptions), shownSources)] {
+		topic, queue := entry.Split(name)
+		out.Subscriptions = append(out.Subscriptions, admin.Subscription{Topic: topic, Queue: queue})
 	}
-	out.Sources = append(out.Sources, sources...)
 	return out
 }
 

@@ -206,7 +206,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 				time.Since(time.UnixMilli(got.Time)) > time.Minute {
 				t.Errorf("%+v", got)
 			}
-			if want := (admin.DeadLetter{Target: dead, TargetExists: true, MaxReceiveCount: 3, Sources: []string{}}); !cmp.Equal(got.DeadLetter, want) {
+			if want := (admin.DeadLetter{Target: dead, TargetExists: true, MaxReceiveCount: 3, Sources: []string{}, Subscriptions: []admin.Subscription{}}); !cmp.Equal(got.DeadLetter, want) {
 				t.Errorf("dead letters: %+v", got.DeadLetter)
 			}
 			if from := describeQueue(t, web, dead).DeadLetter; !cmp.Equal(from.Sources, []string{name}) || from.Target != "" {

@@ -116,7 +116,15 @@ type DeadLetter struct {
 	MaxReceiveCount int    `json:"max_receive_count"` // 0 = no policy
 	// Sources are the queues that use this queue as their dead-letter queue.
 	Sources        []string `json:"sources"`
-	SourcesOmitted bool     `json:"sources_omitted"` // the list is truncated
+	SourcesOmitted bool     `json:"sources_omitted"` // Sources or Subscriptions is truncated
+	// Subscriptions are the SNS subscriptions that use this queue as their dead-letter queue.
+	Subscriptions []Subscription `json:"subscriptions"`
+}
+
+// Subscription identifies the subscription of a queue to an SNS topic.
+type Subscription struct {
+	Topic string `json:"topic"`
+	Queue string `json:"queue"`
 }
 
 // Partition is one partition of a queue's topic.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 )
 
@@ -50,6 +51,26 @@ func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Over
 
 // IsOpen reports whether a queue is open on this gateway.
 func (b *Broker) IsOpen(q *catalog.Queue) bool { return b.Consumer.Open(identity(q)) }
+
+// InUse reports whether this gateway has a queue open or is writing to it.
+func (b *Broker) InUse(q *catalog.Queue) bool { return b.IsOpen(q) || b.Pool.Figures(q.Topic) != nil }
+
+// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
+func (b *Broker) DeadLetterQueues() map[string]bool {
+	policies, targets := make(map[string]bool), make(map[string]bool)
+	for q := range b.All {
+		policies[q.Attributes[api.AttrRedrivePolicy]] = true
+	}
+	for text := range policies {
+		if policy, err := api.ParseRedrive(text); err == nil && policy.MaxReceive > 0 {
+			targets[b.NameOfARN(policy.TargetARN)] = true
+		}
+	}
+	for name := range b.Topics.DeadLetterSources() {
+		targets[name] = true
+	}
+	return targets
+}
 
 // Owner returns the name of the queue owner, or "" in standalone mode.
 func (b *Broker) Owner(q *catalog.Queue) string {

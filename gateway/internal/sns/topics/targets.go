@@ -85,6 +85,21 @@ func (s *Service) deadLetterQueue(attributes map[string]string) string {
 	return s.opts.QueueName(sns.DeadLetterARN(attributes))
 }
 
+// DeadLetterSources returns the subscriptions that have a RedrivePolicy, by the name of its target.
+// Each is identified by the name of its entry, which entry.Split divides into topic and queue.
+func (s *Service) DeadLetterSources() map[string][]string {
+	sources, targets := make(map[string][]string), make(map[string]string)
+	for q := range s.entries.Subscriptions(entry.Subscriptions) {
+		if policy := q.Attributes[sns.AttrRedrivePolicy]; policy != "" {
+			if targets[policy] == "" { // Many subscriptions share a policy, so each is parsed once.
+				targets[policy] = s.deadLetterQueue(q.Attributes)
+			}
+			sources[targets[policy]] = append(sources[targets[policy]], q.Name)
+		}
+	}
+	return sources
+}
+
 // checkSharedTopics rejects a subscription whose queue or dead-letter queue is on the same YDB topic
 // as a different queue that the SNS topic delivers to. Each would receive what is written for the other.
 // It uses the entries in memory.
