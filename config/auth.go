@@ -225,6 +225,9 @@ func (k *Key) scopeComment() string {
 const keysPath = "auth.keys"
 
 func (a Auth) validate() error {
+	if !slices.Contains([]string{"", "off", "audit", "enforce"}, a.Policies) {
+		return invalid("auth-policies", a.Policies, "want off, audit or enforce")
+	}
 	switch a.Mode {
 	case AuthNone:
 	case "":

@@ -26,6 +26,13 @@ import (
 	"sqsgate/partition"
 )
 
+// The values of Options.Policies.
+const (
+	policiesOff     = "off"
+	policiesAudit   = "audit"
+	policiesEnforce = "enforce"
+)
+
 // Options configures a Server. Catalog, Consumer and Pool are required; Connect creates them.
 type Options struct {
 	Catalog  *catalog.Catalog
@@ -37,6 +44,8 @@ type Options struct {
 	Auth *sigv4.Verifier
 	// KeyLimits holds the limits of access keys, by access key ID.
 	KeyLimits map[string]KeyLimits
+	// Policies is the effect of queue and topic policies: "off" (the default), "audit" or "enforce".
+	Policies string
 	// Encodings names the codecs of message bodies.
 	Encodings codec.Encodings
 
@@ -115,6 +124,7 @@ func (o Options) withDefaults() Options {
 	o.DefaultConsumer = cmp.Or(o.DefaultConsumer, api.DefaultConsumer)
 	o.Region = cmp.Or(o.Region, api.DefaultRegion)
 	o.Account = cmp.Or(o.Account, api.DefaultAccount)
+	o.Policies = cmp.Or(o.Policies, policiesOff)
 	o.QueueRoot = strings.Trim(o.QueueRoot, "/")
 	o.PublicURL = strings.TrimRight(o.PublicURL, "/")
 	o.RequestTimeout = cmp.Or(o.RequestTimeout, 20*time.Second)
@@ -138,6 +148,9 @@ func (o Options) validate() error {
 	}
 	if !isAccount(o.Account) {
 		return fmt.Errorf("gateway: account %q is not 12 digits", o.Account)
+	}
+	if o.Policies != policiesOff && o.Policies != policiesAudit && o.Policies != policiesEnforce {
+		return fmt.Errorf("gateway: policies %q is not off, audit or enforce", o.Policies)
 	}
 	if o.PublicURL != "" {
 		u, err := url.Parse(o.PublicURL)

@@ -88,6 +88,7 @@ func (p *gatewayProcess) serverOptions() gateway.Options {
 	return gateway.Options{
 		Auth:             p.keys.current.verifier,
 		KeyLimits:        p.keys.current.limits,
+		Policies:         p.cfg.Auth.Policies,
 		Audit:            p.audit,
 		Tracer:           p.tracer,
 		Region:           p.cfg.Region,
