@@ -26,7 +26,18 @@ const (
 	batchBudget  = 10 * time.Second
 )
 
-// sampler counts queues and records the results in its history.
+// sampler counts queues and records the results in its history. It counts a queue:
+//
+//   - every sampleInterval from memory, if the queue is in use on this gateway or was viewed within
+//     chartSpan;
+//   - at its owner, within the limits above, if memory is not enough for such a queue, because it
+//     has a long backlog or no receiver on this gateway;
+//   - with each live update of a page that shows it;
+//   - otherwise only while the list of queues is shown, as sweepMaxAge describes.
+//
+// The owner counts an open queue from memory and the topic's offsets. It reads the first messages of
+// a closed queue, and reuses that count for up to five minutes. Another gateway reads messages only
+// if it cannot ask the owner.
 type sampler struct {
 	*history
 	counter counter
