@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/sns"
@@ -40,10 +39,6 @@ type consoleView struct {
 
 // Console returns the server's interface for the web console.
 func (s *Server) Console() console.Gateway { return consoleView{s.Overview(), s.broker, s} }
-
-func (v consoleView) InUse(q *catalog.Queue) bool {
-	return v.IsOpen(q) || v.Pool.Figures(q.Topic) != nil
-}
 
 func (v consoleView) TopicARN(name string) string { return v.server.sns.topicARN(name) }
 

@@ -94,6 +94,24 @@ func (v *visitor) attribute(path, before string) string {
 
 func (v *visitor) csrf() string { return v.attribute("/ui/", `name="csrf" value`) }
 
+// post submits a form with the given pairs of field and value, and returns the path that it leads to.
+func (v *visitor) post(path string, pairs ...string) string {
+	v.t.Helper()
+	form := url.Values{"csrf": {v.csrf()}}
+	for i := 0; i < len(pairs); i += 2 {
+		form.Set(pairs[i], pairs[i+1])
+	}
+	return v.location(path, v.request(http.StatusSeeOther, path, form))
+}
+
+// location returns the path and query that a response for the given path redirects to.
+func (v *visitor) location(path string, w *httptest.ResponseRecorder) string {
+	v.t.Helper()
+	to, err := httptest.NewRequest(http.MethodGet, path, nil).URL.Parse(w.Header().Get("Location"))
+	must(v.t, err)
+	return to.RequestURI()
+}
+
 // signIn adds a session's cookie to later requests.
 func (v *visitor) signIn(token, next string) *httptest.ResponseRecorder {
 	w := v.request(http.StatusSeeOther, "/ui/sign-in", url.Values{"token": {token}, "next": {next}})
@@ -214,7 +232,8 @@ func TestConsoleShowsHostileMessagesHarmlessly(t *testing.T) {
 	v.see(http.StatusBadRequest, path+"/messages?state=lost", "lost")
 	v.see(http.StatusBadRequest, path+"/messages?after=x", "token")
 	for _, rest := range []string{"", "/partitions", "/messages?state=delayed"} {
-		if got := v.request(http.StatusFound, "/ui/queues/dir/messages"+rest, nil).Header().Get("Location"); !strings.HasSuffix(got, "../queues/dir~messages"+rest) {
+		unescaped := "/ui/queues/dir/messages" + rest
+		if got := v.location(unescaped, v.request(http.StatusFound, unescaped, nil)); got != "/ui/queues/dir~messages"+rest {
 			t.Errorf("a name with an unescaped slash and %q leads to %s", rest, got)
 		}
 	}
@@ -230,6 +249,33 @@ func TestConsoleShowsTheURLOfAQueue(t *testing.T) {
 	public := newStack(t, func(o *gateway.Options) { o.PublicURL = "https://sqs.example.test/eu" })
 	public.create("q", nil)
 	public.visit(console.Options{Endpoint: "http://192.0.2.1:9324"}).see(http.StatusOK, "/ui/queues/q", "URL https://sqs.example.test/eu/000000000000/q ")
+}
+
+func TestConsoleWarnsOfAFullDisk(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, nil)
+	s.create("q", nil)
+	disk := admin.Disk{Size: 10 << 30, Free: 6 << 30, Used: 3 << 30, Available: 7 << 30}
+	v := s.visit(console.Options{Disk: func() admin.Disk { return disk }})
+	if page := v.see(http.StatusOK, "/ui/", "Disk 3 GiB 6 GiB free"); strings.Contains(page, "The disk is") {
+		t.Error("a disk with room has a banner")
+	}
+	disk.Low, disk.Available = true, 5<<20
+	v.see(http.StatusOK, "/ui/queues/q", "The disk is nearly full", "grows by 5 MiB")
+	disk.Full = true
+	v.see(http.StatusOK, "/ui/health", "The disk is full, so sends are rejected", "Disk full", "Free 6 GiB of 10 GiB")
+}
+
+func TestConsoleRecognizesTheDeadLetterQueueOfASubscription(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, nil)
+	s.create("q", nil)
+	s.create("undelivered", nil)
+	v := s.visit(console.Options{})
+	v.post("/ui/topics", "do", "create-topic", "name", "t")
+	v.post("/ui/topics/t", "do", "subscribe", "queue", "q", "deadLetterQueue", "undelivered")
+	v.see(http.StatusOK, "/ui/", "undelivered DLQ")
+	v.see(http.StatusOK, "/ui/queues/undelivered/dead-letters", "Standard Dead-letter queue", "from the topic t to q.")
 }
 
 func TestConsoleLosesNoInput(t *testing.T) {

@@ -138,6 +138,9 @@ func (c *Console) page(show view, actions map[string]action) http.HandlerFunc {
 		defer cancel()
 		c.sampler.visit()
 		p.Checks = c.runChecks(ctx)
+		if c.opts.Disk != nil {
+			p.Disk = new(c.opts.Disk())
+		}
 		if err := show(ctx, r, p); err != nil {
 			c.fail(w, r, p, err)
 			return

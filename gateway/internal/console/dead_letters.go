@@ -19,7 +19,7 @@ type deadLetters struct {
 func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page) (err error) {
 	p.template, p.Tab = "dead-letters", "dead-letters"
 	d := deadLetters{Tasks: c.opts.Catalog.Tasks(p.Queue.Name)}
-	d.IsTarget = len(p.Queue.DeadLetter.Sources) > 0 || len(d.Tasks) > 0
+	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
 	if d.IsTarget && !polling(r) {
 		d.List, _, err = c.listMessages(ctx, r, p.Queue.Name)
 	}

@@ -17,6 +17,7 @@ func formats() template.FuncMap {
 		"line": human.Line, "lines": human.Lines,
 		"count": formatCount, "rate": formatRate, "size": formatSize, "age": formatAge,
 		"int64":     func(n int) int64 { return int64(n) },
+		"minus":     func(a, b int64) int64 { return a - b },
 		"millis":    func(seconds int64) int64 { return seconds * 1000 },
 		"utc":       func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
 		"relative":  func(ms int64) string { return formatRelative(time.Until(time.UnixMilli(ms))) },

@@ -21,6 +21,8 @@ type Options struct {
 	// Checks and Unserved are the admin port's Checks and Queues. They may be nil.
 	Checks   map[string]admin.Check
 	Unserved func() error
+	// Disk describes the disk of the embedded server. It is called for every page, and is nil with a YDB cluster.
+	Disk func() admin.Disk
 	// Token is the admin token. "" requires no sign-in.
 	Token string
 	// ReadOnly rejects all changes.
@@ -42,6 +44,8 @@ type Gateway interface {
 	counter
 	// SNS is only read.
 	SNS() *topics.Service
+	// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
+	DeadLetterQueues() map[string]bool
 	// ARN returns the ARN of a queue, and NameOfARN the queue's name in an ARN, or "".
 	ARN(name string) string
 	NameOfARN(arn string) string

@@ -29,6 +29,7 @@ type page struct {
 	CSRF         string
 	Self         string // the link that live updates poll
 	Checks       []check
+	Disk         *admin.Disk // nil with a YDB cluster
 
 	// Notice reports a successful action. After a failed one, Error has the reason, Failed the
 	// action's name, and form what the user entered.

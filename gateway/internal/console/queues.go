@@ -91,24 +91,19 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 	query := r.URL.Query()
 	list := &queueList{Search: strings.TrimSpace(query.Get("q")), Sort: query.Get("sort"), Order: query.Get("order")}
 	var all, found []*catalog.Queue
-	targets := make(map[string]string) // by redrive policy
-	isTarget := make(map[string]bool)
+	isTarget := c.opts.Gateway.DeadLetterQueues()
 	for q := range c.opts.Gateway.All {
 		all = append(all, q)
 		if matches(q.Name, list.Search) {
 			found = append(found, q)
-		}
-		if text := q.Attributes[api.AttrRedrivePolicy]; text != "" && targets[text] == "" {
-			policy, _ := api.ParseRedrive(text) // An invalid policy has no target.
-			targets[text] = c.opts.Gateway.NameOfARN(policy.TargetARN)
-			isTarget[targets[text]] = true
 		}
 	}
 	found = c.sortQueues(r, list, found)
 	found, list.Pager = paginate(r, found)
 	c.sampler.refresh(c.sampler.batches, found, rowMaxAge, countWait)
 	for _, q := range found {
-		row := queueRow{q, c.sampler.figures(keyOfQueue(q)), targets[q.Attributes[api.AttrRedrivePolicy]], isTarget[q.Name]}
+		policy, _ := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]) // An invalid policy has no target.
+		row := queueRow{q, c.sampler.figures(keyOfQueue(q)), c.opts.Gateway.NameOfARN(policy.TargetARN), isTarget[q.Name]}
 		if err := c.opts.Catalog.Trouble(q.Name); err != nil {
 			row.Trouble = err.Error()
 		}
