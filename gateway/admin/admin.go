@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/pprof"
+	"net/netip"
 	"time"
 
 	"github.com/gorilla/mux"
@@ -29,6 +30,8 @@ type Options struct {
 	API Queues
 	// Console serves /ui/; nil disables it.
 	Console Console
+	// ReadOnly rejects the API's requests that change messages.
+	ReadOnly bool
 	// CheckTimeout bounds all checks of one request together. Default 2 s.
 	CheckTimeout time.Duration
 	// Profiles enables /debug/pprof/. It is off by default, because profiling costs CPU time.
@@ -41,6 +44,11 @@ type Options struct {
 	ClientCertificate bool
 	// Audit receives denials and requests that can change something; nil discards them.
 	Audit *audit.Log
+	// Forwarders are the networks whose X-Forwarded-For header appears in audit records.
+	Forwarders []netip.Prefix
+	// Proxies are the networks whose X-Forwarded-For header names the client that a wrong token
+	// counts against. Each must append to that header, or a client could evade the limit.
+	Proxies []netip.Prefix
 	// Local indicates that the port listens only on loopback. If no credentials are required,
 	// requests must then have a local Host header.
 	Local  bool
