@@ -19,6 +19,9 @@ const (
 	keyDeadLetterSource     = "__sqs_dlq_source"
 	keyReceiveCount         = "__sqs_receive_count"
 	keyFirstReceivedMillis  = "__sqs_first_received_ms"
+	keyOriginSubscription   = "__sqs_dlq_subscription"
+	keyOriginQueue          = "__sqs_dlq_queue"
+	keyOriginReason         = "__sqs_dlq_reason"
 )
 
 const (

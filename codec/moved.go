@@ -42,7 +42,8 @@ func Moved(r Record, p Provenance) Record {
 	out := Record{Codec: r.Codec, Data: r.Data, ProducerID: r.ProducerID}
 	for _, item := range r.Metadata {
 		switch item.Key {
-		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis, keyDelay:
+		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis, keyDelay,
+			keyOriginSubscription, keyOriginQueue, keyOriginReason:
 			continue
 		case keyDeduplication, keyPrivateDeduplication, keyAppliedDeduplication:
 			// A server that deduplicates by keyDeduplication would drop a different
@@ -91,7 +92,10 @@ func fit(r Record) Record {
 			break
 		}
 	}
-	for _, key := range []string{keyFirstReceivedMillis, keyReceiveCount, keyDelay, keyDeadLetterSource, keySentMillis, keyMessageID} {
+	for _, key := range []string{
+		keyOriginReason, keyOriginSubscription, keyOriginQueue,
+		keyFirstReceivedMillis, keyReceiveCount, keyDelay, keyDeadLetterSource, keySentMillis, keyMessageID,
+	} {
 		if metadataSize(r.Metadata) <= MaxMetadataBytes {
 			break
 		}
@@ -114,9 +118,12 @@ func metadataSize(items []Item) int {
 }
 
 // DeadLetterSource returns the ARN of the queue that a dead letter came from, or "".
-func DeadLetterSource(r Record) string {
+func DeadLetterSource(r Record) string { return r.text(keyDeadLetterSource) }
+
+// text returns the value of the first metadata item with the key, or "".
+func (r *Record) text(key string) string {
 	for _, item := range r.Metadata {
-		if item.Key == keyDeadLetterSource {
+		if item.Key == key {
 			return string(item.Value)
 		}
 	}
@@ -131,7 +138,8 @@ func Redriven(r Record, deduplicationID string) Record {
 	out := Record{Codec: r.Codec, Data: r.Data, ProducerID: r.ProducerID}
 	for _, item := range r.Metadata {
 		switch item.Key {
-		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis:
+		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis,
+			keyOriginSubscription, keyOriginQueue, keyOriginReason:
 			continue
 		case keyDeduplication, keyPrivateDeduplication, keyAppliedDeduplication:
 			if deduplicationID != "" {
@@ -143,6 +151,9 @@ func Redriven(r Record, deduplicationID string) Record {
 	}
 	if deduplicationID != "" {
 		out.Metadata = append(out.Metadata, Item{Key: keyPrivateDeduplication, Value: []byte(deduplicationID)})
+		if r.text(keyGroup) == "" && r.ProducerID != "" { // The copy is written with another producer ID.
+			out.Metadata = append(out.Metadata, Item{Key: keyGroup, Value: []byte(r.ProducerID)})
+		}
 	}
 	return fit(out)
 }
