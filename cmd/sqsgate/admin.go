@@ -10,7 +10,11 @@ import (
 )
 
 // assembleAdmin creates the server of the admin port, with the console unless it is turned off.
-func (p *gatewayProcess) assembleAdmin() (err error) {
+func (p *gatewayProcess) assembleAdmin() error {
+	proxies, err := p.cfg.TrustedProxies.Prefixes()
+	if err != nil {
+		return err
+	}
 	opts := admin.Options{
 		Gatherer: p.reg,
 		Checks:   p.checks(),
@@ -21,6 +25,8 @@ func (p *gatewayProcess) assembleAdmin() (err error) {
 		Profiles:          p.cfg.AdminProfiles,
 		Token:             string(p.cfg.AdminToken),
 		Local:             onLoopback(p.admin),
+		Forwarders:        p.forwarders,
+		Proxies:           proxies,
 		Audit:             p.audit,
 		Logger:            p.log,
 		ClientCertificate: p.cfg.AdminTLS.ClientCA != "",

@@ -1,12 +1,16 @@
 package admin
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
+	"errors"
 	"net/http"
+	"net/netip"
 	"strings"
 
 	"sqsgate/gateway/browser"
+	"sqsgate/gateway/peer"
 	"sqsgate/internal/audit"
 )
 
@@ -19,16 +23,22 @@ type access struct {
 	audit       *audit.Log
 	next        http.Handler
 	opts        *Options
+	attempts    attempts
 }
 
 func newAccess(o *Options, next http.Handler) *access {
 	return &access{
 		token: sha256.Sum256([]byte(o.Token)), needsToken: o.Token != "", local: o.Local && o.Token == "" && !o.ClientCertificate,
 		certificate: o.ClientCertificate, audit: o.Audit, next: next, opts: o,
+		attempts: attempts{clients: make(map[netip.Addr]*failures)},
 	}
 }
 
+// accessKey is the key under which the context of a request holds its *access.
+type accessKey struct{}
+
 func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = r.WithContext(context.WithValue(r.Context(), accessKey{}, a))
 	console := a.opts.Console != nil && isConsolePath(r.URL.Path)
 	// Reject cross-site requests, and non-local host names, which may indicate DNS rebinding.
 	if browser.CrossSite(r) && (!console || !followsLink(r)) || a.local && !browser.LocalHost(r.Host) {
@@ -46,10 +56,7 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.serveConsole(w, r)
 		return
 	}
-	if !probe && !a.hasToken(r) {
-		a.audit.Record(auditEvent(r, audit.Denied, "missing or wrong token"))
-		w.Header().Set("WWW-Authenticate", `Bearer realm="sqsgate"`)
-		http.Error(w, "the admin token is missing or wrong: Authorization: Bearer <token>", http.StatusUnauthorized)
+	if !probe && !a.admitToken(w, r) {
 		return
 	}
 	if a.audit != nil && r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -60,21 +67,52 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // authenticated reports whether a request has all the credentials that the port requires.
-func (a *access) authenticated(r *http.Request) bool { return a.hasCertificate(r) && a.hasToken(r) }
+func (a *access) authenticated(r *http.Request) bool {
+	return a.hasCertificate(r) && a.checkToken(r) == nil
+}
 
 func (a *access) hasCertificate(r *http.Request) bool {
 	return !a.certificate || r.TLS != nil && len(r.TLS.VerifiedChains) > 0
 }
 
-func (a *access) hasToken(r *http.Request) bool {
+// admitToken rejects a request that lacks the token, and reports whether it may proceed.
+func (a *access) admitToken(w http.ResponseWriter, r *http.Request) bool {
+	err := a.checkToken(r)
+	switch {
+	case errors.Is(err, ErrTooManyAttempts):
+		a.audit.Record(auditEvent(r, audit.Denied, "too many wrong tokens"))
+		w.Header().Set("Retry-After", "1")
+		http.Error(w, err.Error(), http.StatusTooManyRequests)
+	case err != nil:
+		a.audit.Record(auditEvent(r, audit.Denied, "missing or wrong token"))
+		w.Header().Set("WWW-Authenticate", `Bearer realm="sqsgate"`)
+		http.Error(w, err.Error(), http.StatusUnauthorized)
+	}
+	return err == nil
+}
+
+func (a *access) checkToken(r *http.Request) error {
 	if !a.needsToken {
-		return true
+		return nil
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
-		return false
+		return errWrongToken
 	}
 	// Compare digests, so that timing reveals nothing about the token.
 	sum := sha256.Sum256([]byte(token))
-	return subtle.ConstantTimeCompare(sum[:], a.token[:]) == 1
+	return Authenticate(r, func() bool { return subtle.ConstantTimeCompare(sum[:], a.token[:]) == 1 })
+}
+
+// Authenticate checks a credential that is the admin token or is derived from it, under the port's
+// limit on wrong tokens. It returns nil if matches returns true. It may wait for a second, and may
+// return ErrTooManyAttempts. A request that has not passed through the admin port has no limit.
+func Authenticate(r *http.Request, matches func() bool) error {
+	if a, ok := r.Context().Value(accessKey{}).(*access); ok {
+		return a.attempts.try(r.Context(), peer.Client(r, a.opts.Proxies), matches)
+	}
+	if !matches() {
+		return errWrongToken
+	}
+	return nil
 }

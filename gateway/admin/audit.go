@@ -4,12 +4,24 @@ import (
 	"net/http"
 	"strconv"
 
+	"sqsgate/gateway/peer"
 	"sqsgate/internal/audit"
 )
 
+// AuditEvent returns a record that identifies the client of a request to the admin port.
+func AuditEvent(r *http.Request) audit.Event {
+	e := audit.FromRequest("admin", r)
+	if a, ok := r.Context().Value(accessKey{}).(*access); ok {
+		if client, ok := peer.ForwardedFor(r, a.opts.Forwarders); ok {
+			e.ForwardedFor = client.String()
+		}
+	}
+	return e
+}
+
 // auditEvent describes a request. The query is left out, because a client may put a token there.
 func auditEvent(r *http.Request, outcome audit.Outcome, reason string) audit.Event {
-	e := audit.FromRequest("admin", r)
+	e := AuditEvent(r)
 	e.Action, e.Resource, e.Outcome, e.Reason = r.Method, r.URL.Path, outcome, reason
 	return e
 }
@@ -25,7 +37,7 @@ func (a *access) serveAudited(w http.ResponseWriter, r *http.Request) {
 	if recorder.status == http.StatusUnauthorized || recorder.status == http.StatusForbidden {
 		e.Outcome = audit.Denied
 	}
-	if a.needsToken && a.hasToken(r) {
+	if a.needsToken && r.URL.Path != healthPath && r.URL.Path != readyPath { // The probes check no token.
 		e.Principal = "admin-token"
 	}
 	a.audit.Record(e)

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,18 +33,22 @@ func TestCredentialsAndAudit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h, err := New(Options{Token: token, ClientCertificate: true, Audit: log})
+		h, err := New(Options{Token: token, ClientCertificate: true, Audit: log, Forwarders: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		w, r := httptest.NewRecorder(), httptest.NewRequest(c.method, "/metrics?token=hush", nil)
 		r.TLS = c.tls
+		r.Header.Set("X-Forwarded-For", "203.0.113.1, 198.51.100.7")
 		r.Header.Set("Authorization", "Bearer "+c.token)
 		h.ServeHTTP(w, r)
 		if err := log.Close(); err != nil {
 			t.Fatal(err)
 		}
 		raw, _ := os.ReadFile(path)
+		if c.record != "" && !strings.Contains(string(raw), `"forwarded_for":"198.51.100.7"`) {
+			t.Errorf("the record %s does not name the client behind the proxy", raw)
+		}
 		if got := string(raw); w.Code != c.status || !strings.Contains(got, c.record) || (got == "") != (c.record == "") || strings.Contains(got, "hush") {
 			t.Errorf("status %d and log %q, want %d and %q", w.Code, got, c.status, c.record)
 		}

@@ -11,5 +11,6 @@
 //	/ui/           the web console, if there is one; / redirects to it
 //	/debug/pprof/  Go runtime profiles, if enabled
 //
-// The package has no goroutine that outlives a request and keeps no state.
+// The package has no goroutine that outlives a request. Its only state is the count of
+// wrong tokens by client, which a mutex guards.
 package admin
