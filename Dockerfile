@@ -17,9 +17,10 @@ WORKDIR /data
 VOLUME /data
 
 # Variables instead of flags, so that `sqsgate health` sees them too and users can replace them.
+# auto is all interfaces, or loopback if the Topic API would bypass the access keys.
 ENV SQSGATE_LISTEN=0.0.0.0:9324 \
     SQSGATE_ADMIN_LISTEN=0.0.0.0:9325 \
-    SQSGATE_TOPIC_LISTEN=0.0.0.0:2136
+    SQSGATE_TOPIC_LISTEN=auto:2136
 EXPOSE 9324 9325 2136
 
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["/usr/local/bin/sqsgate", "health"]

@@ -34,15 +34,13 @@ func (c Config) Warnings() []Warning {
 	if secret := c.sentSecret(); secret != "" && plaintextRemote(c.YDB) {
 		warn(secret, "is sent over the network in plain text: the address in --ydb is grpc://, not grpcs://")
 	}
-	if c.Topics.User != "" && c.TLSCert == "" && !loopback(c.TopicListen) {
+	if c.Topics.User != "" && c.TLSCert == "" && !loopback(c.TopicAddress()) {
 		warn("topicd-password", "is sent over the network in plain text: --tls-cert is not set")
 	}
 	if p := c.Peer; c.Several() && p.TLSCert == "" && !loopback(p.Listen) {
 		warn("peer-listen", "carries messages between gateways over the network in plain text: --peer-tls-cert is not set")
 	}
-	if p := c.Peer; c.Several() && c.Auth.Mode == AuthSigV4 && p.Secret == "" && p.TLSCA == "" {
-		warn("peer-listen", "lets every local process use the queues without a signature: set --peer-secret-file or --peer-tls-ca")
-	}
+	all = append(all, c.bypassedKeys()...)
 	if slices.Contains(c.CORS.Origins, "*") && c.Auth.Mode == AuthNone {
 		warn("cors-origins", "lets any web page use the queues: list the origins, or set --auth-mode sigv4")
 	}
@@ -68,6 +66,38 @@ func (c Config) Warnings() []Warning {
 		warn("limits-partitions-per-queue", "has no effect: it exceeds --limits-partitions (%d)", l.Partitions)
 	}
 	return append(append(all, c.declaredOverLimits()...), c.readableSecrets()...)
+}
+
+// bypassedKeys warns of the ports that give access to queues without an access key or a credential
+// of their own.
+func (c Config) bypassedKeys() (all []Warning) {
+	if c.Auth.Mode != AuthSigV4 {
+		return nil
+	}
+	warn := func(key, who, access, remedy string) {
+		all = append(all, Warning{Key: key, Text: fmt.Sprintf("lets %s %s without an access key: set %s", who, access, remedy)})
+	}
+	const local, remote, login = "every local process", "every client that reaches it", "--topicd-user and --topicd-password"
+	switch {
+	case !c.Embedded() || c.Topics.User != "":
+	case strings.HasPrefix(c.TopicListen, autoHost):
+		warn("topic-listen", local, "use the queues", login+". Until then, the Topic API listens only on loopback")
+	case loopback(c.TopicListen):
+		warn("topic-listen", local, "use the queues", login)
+	default:
+		warn("topic-listen", remote, "use the queues", login)
+	}
+	switch {
+	case c.AdminToken != "" || c.AdminTLS.ClientCA != "":
+	case loopback(c.AdminListen):
+		warn("admin-listen", local, "use the queues", "--admin-token-file")
+	default: // Messages and the console need a token there.
+		warn("admin-listen", remote, "list the queues and their attributes", "--admin-token-file")
+	}
+	if c.Several() && c.Peer.Secret == "" && c.Peer.TLSCA == "" {
+		warn("peer-listen", local, "use the queues", "--peer-secret-file or --peer-tls-ca")
+	}
+	return all
 }
 
 // given returns the settings of a part that differ from their defaults.

@@ -8,6 +8,7 @@ import (
 
 func TestWarningsNameWhatHasNoEffect(t *testing.T) {
 	cluster := func(c *Config) { c.YDB, c.Database = "grpc://h:2136/local", "" }
+	signatures := func(c *Config) { c.Auth = Auth{Mode: AuthSigV4, Keys: Keys{{AccessKeyID: "id", Secret: "secret"}}} }
 	for name, tt := range map[string]struct {
 		change func(*Config)
 		want   []string
@@ -39,7 +40,16 @@ func TestWarningsNameWhatHasNoEffect(t *testing.T) {
 		"signatures, but an open peer port": {func(c *Config) {
 			cluster(c)
 			c.Peer.Listen, c.Auth.Mode, c.Auth.Keys = "127.0.0.1:1", AuthSigV4, []Key{{AccessKeyID: "id", Secret: "secret"}}
-		}, []string{"--peer-listen"}},
+		}, []string{"--admin-listen", "--peer-listen"}},
+		"signatures alone": {signatures, []string{"--topic-listen", "--admin-listen"}},
+		"signatures, and ports on all interfaces": {func(c *Config) {
+			signatures(c)
+			c.TopicListen, c.AdminListen = ":1", ":2"
+		}, []string{"--topic-listen", "--admin-listen"}},
+		"signatures and a login on every port": {func(c *Config) {
+			signatures(c)
+			c.Topics.User, c.Topics.Password, c.AdminToken = "u", "secret", someSecret
+		}, nil},
 		"pages of everybody": {func(c *Config) { c.CORS.Origins = List{"*"} }, []string{"--cors-origins"}},
 		"pages of one":       {func(c *Config) { c.CORS.Origins = List{"https://a.example"} }, nil},
 		"long throttle":      {func(c *Config) { c.FIFO.ThrottleWait = 10 * time.Second }, []string{"--fifo-throttle-wait"}},
@@ -73,5 +83,20 @@ func TestWarningsNameWhatHasNoEffect(t *testing.T) {
 	topicd, err := Config{Topicd: Topicd{TopicListen: ":0", DataDir: "d"}}.ResolvedTopicd()
 	if warnings := topicd.Warnings(); err != nil || len(warnings) > 0 {
 		t.Errorf("of topicd: %v, %v", warnings, err)
+	}
+}
+
+func TestAutomaticTopicAddress(t *testing.T) {
+	for _, tt := range []struct{ listen, mode, user, want string }{
+		{"auto:2136", AuthNone, "", "0.0.0.0:2136"},
+		{"auto:2136", AuthSigV4, "", "127.0.0.1:2136"},
+		{"auto:2136", AuthSigV4, "u", "0.0.0.0:2136"},
+		{":2136", AuthSigV4, "", ":2136"},
+	} {
+		var c Config
+		c.TopicListen, c.Auth.Mode, c.Topics.User = tt.listen, tt.mode, tt.user
+		if got := c.TopicAddress(); got != tt.want {
+			t.Errorf("%+v: got %s", tt, got)
+		}
 	}
 }

@@ -48,7 +48,7 @@ func checkMachine(ctx context.Context, cfg config.Config) error {
 // another setting has its port, because the server may already be running.
 func checkAddresses(ctx context.Context, cfg config.Config) error {
 	addresses := []struct{ flag, address string }{
-		{"listen", cfg.Listen}, {"admin-listen", cfg.AdminListen}, {"topic-listen", cfg.TopicListen}, {"peer-listen", cfg.Peer.Listen},
+		{"listen", cfg.Listen}, {"admin-listen", cfg.AdminListen}, {"topic-listen", cfg.TopicAddress()}, {"peer-listen", cfg.Peer.Listen},
 	}
 	opened := make(map[string]string) // flags by port
 	for _, one := range addresses {

@@ -60,7 +60,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 
 // listenTopic opens the Topic API listener with its connection limits.
 func listenTopic(ctx context.Context, cfg config.Config, shares fileShares, reg prometheus.Registerer) (net.Listener, error) {
-	lis, err := listen(ctx, "topic-listen", cfg.TopicListen)
+	lis, err := listen(ctx, "topic-listen", cfg.TopicAddress())
 	if err != nil {
 		return nil, err
 	}
