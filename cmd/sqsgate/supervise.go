@@ -49,6 +49,7 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	level := new(slog.LevelVar)
 	level.Set(logLevel(cfg.Process))
 	log := newLogger(cfg.Process, level, lines)
+	logStart(log, cfg)
 	for _, name := range p.lookalikes {
 		log.Warn("unknown environment variable is ignored", slog.String("variable", name))
 	}
