@@ -1,5 +1,6 @@
 # Prometheus alert rules for sqsgate. A deployment is identified by its job and, in Kubernetes, its namespace.
 # Queue metrics are aggregated with max, so that an alert survives its queue's move to another gateway.
+# increase() misses what a counter counted before its first scrape, so rules for single events also match new series above zero.
 groups:
   - name: sqsgate
     rules:
@@ -30,10 +31,36 @@ groups:
           summary: "The dead-letter queue {{ $labels.queue }} holds {{ $value }} messages."
 
       - alert: SqsgateDeadLettersNotMoved
-        expr: sum by (namespace, job) (increase(sqsgate_deadletter_unmovable_total[15m])) > 0
+        expr: |
+          sum by (namespace, job) (
+            increase(sqsgate_deadletter_unmovable_total[15m]) > 0
+            or last_over_time(sqsgate_deadletter_unmovable_total[15m]) > 0
+            unless last_over_time(sqsgate_deadletter_unmovable_total[1h] offset 15m)
+          )
         labels: {severity: warning}
         annotations:
           summary: A dead-letter queue is missing or rejects messages. The log names it.
+
+      - alert: SqsgateQueuesOmitted
+        expr: sqsgate_queue_depth_omitted > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} omits {{ $value }} queues from its metrics, so their alerts can be late or missing. Raise metrics.max_queues or set metrics.queues."
+
+      - alert: SqsgateQueueDepthUnknown
+        expr: sqsgate_queue_depth_unknown > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot count the messages of {{ $value }} queues, so their alerts cannot fire. The log has the cause."
+
+      - alert: SqsgateSubscriptionsOmitted
+        expr: sqsgate_subscription_omitted > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} omits {{ $value }} subscriptions from its metrics, so their alerts cannot fire. The console shows their state."
 
       - alert: SqsgateSubscriptionLagging
         expr: max by (namespace, job, sns_topic, queue) (sqsgate_subscription_lag_seconds) > 900
@@ -43,7 +70,12 @@ groups:
           summary: "Delivery from {{ $labels.sns_topic }} to {{ $labels.queue }} is {{ $value | humanizeDuration }} behind. The topic's page in the console has the cause."
 
       - alert: SqsgatePublicationsUndelivered
-        expr: sum by (namespace, job, sns_topic, queue, outcome) (increase(sqsgate_subscription_messages_total{outcome=~"dropped|dead_lettered|expired"}[15m])) > 0
+        expr: |
+          sum by (namespace, job, sns_topic, queue, outcome) (
+            increase(sqsgate_subscription_messages_total{outcome=~"dropped|dead_lettered|expired"}[15m]) > 0
+            or last_over_time(sqsgate_subscription_messages_total{outcome=~"dropped|dead_lettered|expired"}[15m]) > 0
+            unless last_over_time(sqsgate_subscription_messages_total[1h] offset 15m)
+          )
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.queue }} is missing, rejects or is too slow for messages from {{ $labels.sns_topic }} ({{ $labels.outcome }}). The log has the cause."

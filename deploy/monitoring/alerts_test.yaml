@@ -41,6 +41,54 @@ tests:
           - exp_labels: {severity: warning, sns_topic: t, queue: gone, outcome: dropped}
             exp_annotations: {summary: "gone is missing, rejects or is too slow for messages from t (dropped). The log has the cause."}
 
+  - name: a counter that starts above zero fires once, and not again after a gap in the scrapes
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_subscription_messages_total{sns_topic="t",queue="gone",outcome="dropped"}', values: _x5 20x20 _x10 20x30}
+      - {series: 'sqsgate_subscription_messages_total{sns_topic="t",queue="gone",outcome="expired"}', values: _x5 0x60}
+      - {series: 'sqsgate_deadletter_unmovable_total', values: _x5 3x60}
+    alert_rule_test:
+      - {alertname: SqsgatePublicationsUndelivered, eval_time: 4m, exp_alerts: []}
+      - alertname: SqsgatePublicationsUndelivered
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, sns_topic: t, queue: gone, outcome: dropped}
+            exp_annotations: {summary: "gone is missing, rejects or is too slow for messages from t (dropped). The log has the cause."}
+      - {alertname: SqsgatePublicationsUndelivered, eval_time: 21m, exp_alerts: []}
+      - {alertname: SqsgatePublicationsUndelivered, eval_time: 49m, exp_alerts: []}
+      - alertname: SqsgateDeadLettersNotMoved
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "A dead-letter queue is missing or rejects messages. The log names it."}
+      - {alertname: SqsgateDeadLettersNotMoved, eval_time: 21m, exp_alerts: []}
+
+  - name: queues and subscriptions without metrics fire
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_queue_depth_omitted{instance="gw"}', values: 0 1009x20}
+      - {series: 'sqsgate_queue_depth_unknown{instance="gw"}', values: 0 2x20}
+      - {series: 'sqsgate_subscription_omitted{instance="gw"}', values: 0 7x20}
+    alert_rule_test:
+      - {alertname: SqsgateQueuesOmitted, eval_time: 15m, exp_alerts: []}
+      - alertname: SqsgateQueuesOmitted
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: gw}
+            exp_annotations: {summary: "gw omits 1009 queues from its metrics, so their alerts can be late or missing. Raise metrics.max_queues or set metrics.queues."}
+      - {alertname: SqsgateQueueDepthUnknown, eval_time: 15m, exp_alerts: []}
+      - alertname: SqsgateQueueDepthUnknown
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: gw}
+            exp_annotations: {summary: "gw cannot count the messages of 2 queues, so their alerts cannot fire. The log has the cause."}
+      - {alertname: SqsgateSubscriptionsOmitted, eval_time: 15m, exp_alerts: []}
+      - alertname: SqsgateSubscriptionsOmitted
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: gw}
+            exp_annotations: {summary: "gw omits 7 subscriptions from its metrics, so their alerts cannot fire. The console shows their state."}
+
   - name: only dead-letter queues with messages fire
     interval: 1m
     input_series:
@@ -50,7 +98,7 @@ tests:
       - {series: 'sqsgate_queue_info{queue="dead",dead_letter="true"}', values: 1x10}
       - {series: 'sqsgate_queue_info{queue="empty",dead_letter="true"}', values: 1x10}
       - {series: 'sqsgate_queue_info{queue="orders",dead_letter="false"}', values: 1x10}
-      - {series: 'sqsgate_deadletter_unmovable_total', values: 4x5 5x5}
+      - {series: 'sqsgate_deadletter_unmovable_total', values: 0x5 1x5}
     alert_rule_test:
       - {alertname: SqsgateDeadLetters, eval_time: 5m, exp_alerts: []}
       - alertname: SqsgateDeadLetters
