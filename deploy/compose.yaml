@@ -19,6 +19,8 @@ services:
       # Discovery returns localhost, which is right for clients on the host but not for this container.
       SQSGATE_YDB_BALANCER: single
       SQSGATE_TOPIC_LISTEN: "" # There is no embedded server.
+      # The web console and sqsgate peek need a token. It is taken from your shell.
+      SQSGATE_ADMIN_TOKEN: ${SQSGATE_ADMIN_TOKEN:-}
     ports: ["127.0.0.1:9324:9324", "127.0.0.1:9325:9325"]
     # sqsgate retries until YDB is up, and becomes healthy then.
     depends_on: [ydb]

@@ -38,7 +38,7 @@ func TestDeployChartGateways(t *testing.T) {
 	topics := startProcess(t, "--data-dir", filepath.Join(dir, "data"), "--state-root", "other")
 	cert, key := writeCertificate(t, dir)
 	keys, token, peer := filepath.Join(dir, "keys.yaml"), filepath.Join(dir, "token"), filepath.Join(dir, "peer")
-	writeFile(t, token, "the-token-of-the-admin-port")
+	writeFile(t, token, "the-token-of-the-admin-port\n")
 	writeFile(t, peer, "the secret of the gateways")
 	if status, text := command(t, "keys", "add", "--auth-keys-file", keys); status != exitOK {
 		t.Fatal(text)
@@ -55,7 +55,7 @@ serviceMonitor: {enabled: true, tlsConfig: {serverName: localhost}}
 	startPod(t, objects, "pod-a", secrets)
 	pod := startPod(t, objects, "pod-b", secrets)
 	eventually(t, "both pods are members", func() bool {
-		out := pod.sqsgate(t, "gateways", "--admin", "https://"+pod.admin, "--ca-file", cert, "--token-file", token)
+		out := pod.sqsgate(t, "gateways", "--admin", "https://"+pod.admin, "--ca-file", cert)
 		return strings.Contains(out, "pod-a") && strings.Contains(out, "pod-b (this one)")
 	})
 }
@@ -63,6 +63,9 @@ serviceMonitor: {enabled: true, tlsConfig: {serverName: localhost}}
 func TestDeployChartRejectsBadValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"ydb=grpc://ydb:2136/local":                      "gateways.peerSecret must name",
+		"secret.authKeys=k":                              "secret",
+		"secrets.authkeys=k":                             "authkeys",
+		"embedded.storage=20GB":                          "storage",
 		"config.listen=:80":                              "config.listen is set by the chart",
 		"serviceMonitor.enabled=true,secrets.adminTLS=x": "serviceMonitor.tlsConfig must be set",
 	} {

@@ -20,6 +20,7 @@ gateways:
 
 # One server that stores its queues on a volume. The volume outlives the release.
 embedded:
+  # Kubernetes rejects a change of this value. To grow the volume, see docs/operations.md#resize-the-volume.
   storage: 10Gi
   storageClass: ""
   # Serve the Topic API on port 2136 of the Service. It has its own login: config.topicd.user.
@@ -35,6 +36,7 @@ secrets:
   # Key `keys.yaml`, written by `sqsgate keys add`. Requires signatures on the SQS port.
   authKeys: ""
   # Key `token`. Requires that bearer token on the admin port; the ServiceMonitor sends it.
+  # The web console and sqsgate peek work only with a token.
   adminToken: ""
   # Secrets of type kubernetes.io/tls. The port then serves only HTTPS.
   sqsTLS: ""
