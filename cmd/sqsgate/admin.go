@@ -25,6 +25,7 @@ func (p *gatewayProcess) assembleAdmin() error {
 		Profiles:          p.cfg.AdminProfiles,
 		Token:             string(p.cfg.AdminToken),
 		Local:             onLoopback(p.admin),
+		ReadOnly:          p.cfg.Console.ReadOnly,
 		Forwarders:        p.forwarders,
 		Proxies:           proxies,
 		Audit:             p.audit,
