@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"sqsgate/consumer"
@@ -23,7 +24,9 @@ func (s *Server) changeMessageVisibilityBatch(ctx context.Context, c *call, r *a
 	changes := make([]consumer.VisibilityChange, 0, len(r.Entries))
 	for i := range r.Entries {
 		e := &r.Entries[i]
-		if b.admit(i, cmp.Or(checkVisibility(e.Visibility), checkHandle(e.ReceiptHandle))) {
+		if !e.Visibility.Set {
+			b.admit(i, api.Missing(fmt.Sprintf("ChangeMessageVisibilityBatchRequestEntry.%d.VisibilityTimeout", i+1)))
+		} else if b.admit(i, cmp.Or(checkVisibility(e.Visibility), checkHandle(e.ReceiptHandle))) {
 			changes = append(changes, consumer.VisibilityChange{Handle: e.ReceiptHandle, Timeout: time.Duration(e.Visibility.Value) * time.Second})
 		}
 	}

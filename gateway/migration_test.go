@@ -34,6 +34,8 @@ func TestURLsOfOtherServers(t *testing.T) {
 	for _, queueURL := range []string{
 		"http://localhost:9324/queue/jobs", // creates the queue
 		"/queue/jobs",
+		"http://localhost:9324/queue/jobs/",
+		"http://localhost:9324/000000000000/jobs/",
 		"http://localhost:4566/queue/us-east-1/000000000000/jobs",
 		"http://sqs.eu-west-2.localhost.localstack.cloud:4566/000000000000/jobs",
 		"http://localhost:9324/elastic/mq/000000000000/jobs",

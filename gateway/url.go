@@ -91,6 +91,8 @@ func (s *Server) nameOf(r *http.Request, queueURL string) (string, error) {
 		}
 	}
 	switch name, _ := s.nameOfPath(path); {
+	case strings.HasPrefix(path, "/") && strings.Count(path, "/") > 2 && len(name) > 1:
+		return strings.TrimSuffix(name, "/"), nil // other servers ignore a slash after the name
 	case name != "":
 		return name, nil
 	case queueURL == "":
