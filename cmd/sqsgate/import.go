@@ -16,7 +16,7 @@ type importCommand struct {
 	migrate.Flags
 }
 
-// Run prints the configuration, and on standard error what it could not translate.
+// Run prints the configuration, and its notes on standard error.
 func (c *importCommand) Run(p *process) error {
 	if !c.IsEndpoint() {
 		plan, err := migrate.ReadFile(c.Source, c.Environment)

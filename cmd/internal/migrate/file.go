@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -8,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 )
 
 // maxFileBytes bounds a file that is read.
@@ -37,11 +37,12 @@ func readFile(path, environment string) (*Plan, error) {
 		return nil, err
 	case len(raw) > maxFileBytes:
 		return nil, fmt.Errorf("the file is larger than %d MiB", maxFileBytes>>20)
-	case !utf8.Valid(raw):
+	case bytes.IndexByte(raw, 0) >= 0: // UTF-16 or binary
 		return nil, errors.New("the file is not UTF-8 text")
 	}
-	text := strings.TrimPrefix(string(raw), "\ufeff")
-	if ext := strings.ToLower(filepath.Ext(path)); ext == ".yaml" || ext == ".yml" || regexp.MustCompile(`(?m)^\s+(Queues|Topics):`).MatchString(text) {
+	// ElasticMQ replaces invalid UTF-8 too, such as that of a comment in Latin-1.
+	text := strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(strings.ToValidUTF8(string(raw), "\ufffd"))
+	if ext := strings.ToLower(filepath.Ext(path)); ext == ".yaml" || ext == ".yml" || regexp.MustCompile(`(?m)^\s+"?(Queues|Topics)"?:`).MatchString(text) {
 		return readGoAWS(text, environment)
 	}
 	return readElasticMQ(text)

@@ -10,7 +10,7 @@ import (
 func FuzzElasticMQ(f *testing.F) {
 	for _, text := range []string{
 		`queues { a { delay = 1s, tags { b = "c" } } }`, "queues.\"a\\u001b[2J\" {}", `{ queues { a { deadLettersQueue {} } } }`,
-		"a = [[", "a = ${", `a = "`, "}", "queues {} ]", strings.Repeat("a.", 1000), strings.Repeat("a {", 1000),
+		"a = [[", "a { b = ${a} }", `a = """`, "a = ${", `a = "`, "}", "queues {} ]", strings.Repeat("a.", 1000), strings.Repeat("a {", 1000),
 	} {
 		f.Add(text)
 	}

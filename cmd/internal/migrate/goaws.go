@@ -9,18 +9,19 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
 )
 
 // goAWSEnvironment is one top-level section of a GoAWS file.
 type goAWSEnvironment struct {
-	Region   string              `yaml:"Region"`
-	Account  string              `yaml:"AccountId"`
-	Defaults map[string]string   `yaml:"QueueAttributeDefaults"`
-	Queues   []map[string]string `yaml:"Queues"`
-	Topics   []goAWSTopic        `yaml:"Topics"`
-	Other    map[string]any      `yaml:",inline"`
+	Region   string                 `yaml:"Region"`
+	Account  string                 `yaml:"AccountId"`
+	Defaults map[string]yaml.Node   `yaml:"QueueAttributeDefaults"`
+	Queues   []map[string]yaml.Node `yaml:"Queues"`
+	Topics   []goAWSTopic           `yaml:"Topics"`
+	Other    map[string]any         `yaml:",inline"`
 }
 
 type goAWSTopic struct {
@@ -41,8 +42,9 @@ type goAWSSubscription struct {
 }
 
 // normalizeKeys gives the keys that are translated their usual spelling, because GoAWS ignores
-// their case. The top level is left alone: it has the names of the environments.
-func normalizeKeys(n *yaml.Node, depth int) {
+// their case. The top level keeps its case: it has the names of the environments. Of keys that are
+// repeated, the last is kept, as in GoAWS.
+func (p *Plan) normalizeKeys(n *yaml.Node, depth int) {
 	const keys = "Region AccountId QueueAttributeDefaults Queues Topics Name Subscriptions Protocol QueueName Raw FilterPolicy EndPoint TopicArn " +
 		"VisibilityTimeout ReceiveMessageWaitTimeSeconds MaximumMessageSize MessageRetentionPeriod RedrivePolicy"
 	for i, child := range n.Content {
@@ -53,17 +55,27 @@ func normalizeKeys(n *yaml.Node, depth int) {
 				}
 			}
 		}
-		normalizeKeys(child, depth+1)
+		p.normalizeKeys(child, depth+1)
+	}
+	seen := map[string]bool{}
+	for i := len(n.Content) - 2; n.Kind == yaml.MappingNode && i >= 0; i -= 2 {
+		key := n.Content[i].Value
+		if seen[key] {
+			p.Notef("line %d: %q is left out: a later line sets it again", n.Content[i].Line, key)
+			n.Content = slices.Delete(n.Content, i, i+2)
+		}
+		seen[key] = true
 	}
 }
 
 // readGoAWS translates a GoAWS file, whose queue keys are the names of SQS attributes.
 func readGoAWS(text, environment string) (*Plan, error) {
+	p := new(Plan)
 	var all map[string]goAWSEnvironment
 	var document yaml.Node
 	err := yaml.Unmarshal([]byte(text), &document)
 	if err == nil && !document.IsZero() {
-		normalizeKeys(&document, 0)
+		p.normalizeKeys(&document, 0)
 		err = document.Decode(&all)
 	}
 	if err != nil {
@@ -82,47 +94,75 @@ func readGoAWS(text, environment string) (*Plan, error) {
 	if !ok {
 		return nil, fmt.Errorf("there is no environment %q: choose one of %q with --environment", environment, names)
 	}
-	p := new(Plan)
 	p.SetLocation(env.Region, env.Account)
+	if env.Account == "" || env.Region == "" {
+		p.Notef("Region or AccountId is not set: ARNs become %s", p.arn("NAME"))
+	}
+	defaults := p.goAWSAttributes("QueueAttributeDefaults", env.Defaults, nil)
+	if defaults[api.AttrMaximumMessageSize] == "" {
+		p.Notef("QueueAttributeDefaults has no MaximumMessageSize: the default is 1 MiB instead of 256 KiB")
+	}
 	for _, keys := range env.Queues {
-		p.Add(keys["Name"], env.attributes(keys), nil)
+		name := scalar(keys["Name"])
+		p.Add(name, p.goAWSAttributes(fmt.Sprintf("queue %q", name), keys, defaults), nil)
 	}
 	for _, topic := range env.Topics {
-		env.addTopic(p, topic)
+		p.addGoAWSTopic(topic, defaults)
+	}
+	if slices.ContainsFunc(p.Queues, func(q *Queue) bool { return api.IsFIFOName(q.Name) }) {
+		p.Notef("FIFO queues always deduplicate, whatever EnableDuplicates says, and need a MessageDeduplicationId or ContentBasedDeduplication")
 	}
 	if len(env.Other) > 0 {
-		p.Notef("server settings %q: see --listen, --public-url and --log-level", slices.Sorted(maps.Keys(env.Other)))
+		p.Notef("the settings %q are left out; for addresses, see --listen and --public-url", slices.Sorted(maps.Keys(env.Other)))
 	}
 	if others := slices.DeleteFunc(names, func(name string) bool { return name == environment }); len(others) > 0 {
-		p.Notef("environments %q: choose one with --environment", others)
+		p.Notef("the environments %q are left out; choose one with --environment", others)
 	}
 	return p, nil
 }
 
-// attributes returns the attributes of a queue that has these keys.
-func (env *goAWSEnvironment) attributes(keys map[string]string) map[string]string {
+// scalar returns the text of a node, or "" if it is a section or a list.
+func scalar(n yaml.Node) string {
+	var text string
+	_ = n.Decode(&text) // text stays empty
+	return text
+}
+
+// goAWSAttributes returns the defaults together with the attributes in keys. where names the keys in notes.
+func (p *Plan) goAWSAttributes(where string, keys map[string]yaml.Node, defaults map[string]string) map[string]string {
+	known := []string{api.AttrVisibilityTimeout, api.AttrWait, api.AttrMaximumMessageSize, api.AttrRetention, api.AttrRedrivePolicy}
 	attributes := map[string]string{}
-	for _, from := range []map[string]string{env.Defaults, keys} {
-		for key, value := range from {
-			if key != "Name" && value != "0" { // GoAWS takes 0 for "not set"
-				attributes[key] = value
-			}
+	maps.Copy(attributes, defaults)
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		value := scalar(keys[key])
+		_, err := api.CheckQueueAttributes(map[string]string{key: value}, attributes, true)
+		switch {
+		case key == "Name" || value == "0": // GoAWS takes 0 for "not set"
+		case value == "":
+			p.Notef("%s: %q is left out: its value is not a text or a number", where, key)
+		case slices.Contains(known, key):
+			attributes[key] = value
+		case err != nil:
+			p.Notef("%s: %q is left out: GoAWS ignores it too", where, key)
+		default:
+			p.Notef("%s: %q is taken as an SQS attribute, although GoAWS ignores it", where, key)
+			attributes[key] = value
 		}
 	}
 	return attributes
 }
 
-// addTopic adds a topic and, as GoAWS does, the queues that only its subscriptions name.
-func (env *goAWSEnvironment) addTopic(p *Plan, topic goAWSTopic) {
+// addGoAWSTopic adds a topic and, as GoAWS does, the queues that only its subscriptions name.
+func (p *Plan) addGoAWSTopic(topic goAWSTopic, defaults map[string]string) {
 	unknown := slices.Collect(maps.Keys(topic.Other))
 	var subscriptions []declared.Subscription
 	for _, s := range topic.Subscriptions {
-		if s.Protocol != "" && !strings.EqualFold(s.Protocol, sns.Protocol) {
-			p.Notef("topic %q: a subscription has the protocol %q, but sqsgate delivers only to queues", topic.Name, s.Protocol)
+		if strings.Contains(s.Protocol, "http") || s.Protocol != "" && s.Queue == "" { // GoAWS takes any other protocol for sqs
+			p.Notef("topic %q: a subscription with the Protocol %q is left out: sqsgate delivers only to queues", topic.Name, s.Protocol)
 			continue
 		}
 		if s.Queue != "" && p.Find(s.Queue) == nil {
-			p.Add(s.Queue, env.attributes(nil), nil)
+			p.Add(s.Queue, defaults, nil)
 		}
 		attributes := map[string]string{}
 		if s.Raw {
@@ -135,7 +175,7 @@ func (env *goAWSEnvironment) addTopic(p *Plan, topic goAWSTopic) {
 		unknown = slices.AppendSeq(unknown, maps.Keys(s.Other))
 	}
 	if slices.Sort(unknown); len(unknown) > 0 {
-		p.Notef("topic %q: unknown keys %q", topic.Name, slices.Compact(unknown))
+		p.Notef("topic %q: %q are left out: GoAWS ignores them too", topic.Name, slices.Compact(unknown))
 	}
 	p.addTopic(topic.Name, subscriptions)
 }

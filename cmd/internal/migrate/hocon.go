@@ -3,13 +3,21 @@ package migrate
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 )
 
-// maxDepth bounds the nesting of a HOCON file.
-const maxDepth = 64
+const (
+	// maxDepth bounds the nesting of a HOCON file.
+	maxDepth = 64
+	// passes is how often a file is parsed. Each pass takes its substitutions from the result of the
+	// one before, so the first resolves none, and each further pass resolves one more level.
+	passes = 6
+)
 
 // object is a HOCON object. Its values are strings, objects, or nil for a list.
 type object map[string]any
@@ -18,6 +26,17 @@ type object map[string]any
 func (o object) text(key string) string {
 	s, _ := o[key].(string)
 	return s
+}
+
+// section returns an object value, or nil if the key has none.
+func (o object) section(key string) object {
+	inner, _ := o[key].(object)
+	return inner
+}
+
+// keysExcept returns the other keys of o in order.
+func (o object) keysExcept(known ...string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(o)), func(key string) bool { return slices.Contains(known, key) })
 }
 
 // flatten copies the strings of o and its descendants into out, with dots in their keys.
@@ -41,27 +60,36 @@ func (o object) child(key string) object {
 	return inner
 }
 
-// hoconParser reads the part of HOCON that ElasticMQ files use: objects, dotted keys, comments, and
-// quoted and unquoted values. Lists are skipped, and includes are returned but not followed.
-// Substitutions are not resolved: ${?NAME} counts as unset, and ${NAME} stays in the value.
+// hoconParser reads HOCON. Lists are skipped. Includes and environment variables get a note, because
+// they belong to the server's machine: ${?NAME} counts as unset, and ${NAME} stays in the value.
 type hoconParser struct {
 	file, rest string
-	includes   []string
-	optional   *regexp.Regexp
-	quoted     *regexp.Regexp
+	previous   object // the result of the previous pass
+	copied     int    // roughly the bytes that substitutions have copied
+	notes      []string
+
+	reference, pathKey, quoted *regexp.Regexp
 }
 
-func parseHOCON(text string) (root object, includes []string, err error) {
+func parseHOCON(text string) (root object, notes []string, err error) {
 	p := &hoconParser{
-		file: text, rest: text,
-		optional: regexp.MustCompile(`^\$\{\?[^}]*\}$`), quoted: regexp.MustCompile(`^"(?:[^"\\\n]|\\.)*"`),
+		file:      text,
+		reference: regexp.MustCompile(`^\$\{(\??)([^}\n]*)\}`),
+		pathKey:   regexp.MustCompile(`"[^"]*"|[^."\s]+`),
+		quoted:    regexp.MustCompile(`^(?:"""(?s:.*?)"{3,}|"(?:[^"\\\n]|\\.)*")`),
 	}
-	root = object{}
-	p.skipBlank()
-	if err := p.members(root, p.take("{"), 0); err != nil {
-		return nil, nil, err
+	for range passes {
+		p.rest, p.previous, p.copied, p.notes, root = text, root, 0, nil, object{}
+		p.skipBlank()
+		if err := p.members(root, p.take("{"), nil); err != nil {
+			return nil, nil, err
+		}
 	}
-	return root, p.includes, nil
+	if !reflect.DeepEqual(root, p.previous) {
+		p.notes = append(p.notes, "a substitution extends the text of its own key, or is nested too deep, and its value is wrong; write it out")
+	}
+	slices.Sort(p.notes)
+	return root, slices.Compact(p.notes), nil
 }
 
 func (p *hoconParser) errorf(format string, args ...any) error {
@@ -89,8 +117,8 @@ func (p *hoconParser) skipBlank() {
 	}
 }
 
-// members reads keys and values into o, up to the closing brace or the end of the file.
-func (p *hoconParser) members(o object, braced bool, depth int) error {
+// members reads keys and values into o, which is at a path, up to the closing brace or the end of the file.
+func (p *hoconParser) members(o object, braced bool, path []string) error {
 	for {
 		p.skipBlank()
 		switch {
@@ -103,45 +131,106 @@ func (p *hoconParser) members(o object, braced bool, depth int) error {
 			if err != nil {
 				return err
 			}
-			p.includes = append(p.includes, include)
+			if !strings.Contains(include, "application.conf") && !strings.Contains(include, "reference.conf") {
+				p.notes = append(p.notes, fmt.Sprintf("include %q is not read; copy its contents into the file", include))
+			}
 		default:
-			if err := p.member(o, depth); err != nil {
+			if err := p.member(o, path); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func (p *hoconParser) member(o object, depth int) error {
-	if depth > maxDepth {
+func (p *hoconParser) member(o object, path []string) error {
+	if len(path) > maxDepth {
 		return p.errorf("sections are nested more than %d deep", maxDepth)
 	}
-	key, err := p.text(".{}[=:,\n")
+	key, err := p.text(".{}[+=:,\n")
 	if err != nil {
 		return err
 	}
-	if p.take(".") {
-		return p.member(o.child(key), depth+1)
+	if path = append(path, key); p.take(".") {
+		return p.member(o.child(key), path)
 	}
 	p.skipBlank()
-	if key == "" || !p.take("=") && !p.take(":") && !strings.HasPrefix(p.rest, "{") {
+	if key == "" || !p.take("=") && !p.take(":") && !p.take("+=") && !strings.HasPrefix(p.rest, "{") {
 		return p.errorf("expected a key followed by =, : or {")
 	}
 	p.skipBlank()
+	// The parts of a value follow each other on one line, as in ${defaults} { delay = 1s }.
+	for {
+		if err := p.value(o, path); err != nil {
+			return err
+		}
+		if p.rest = strings.TrimLeft(p.rest, " \t"); p.rest == "" || !strings.Contains("{[$", p.rest[:1]) {
+			return nil
+		}
+	}
+}
+
+// value reads one part of the value of the last key of path into o.
+func (p *hoconParser) value(o object, path []string) error {
+	key, start := path[len(path)-1], p.rest
+	reference, target := p.lookup()
+	if section, ok := target.(object); ok {
+		p.take(reference[0])
+		if reference[2] == strings.Join(path, ".") {
+			return nil // a key that refers to itself keeps its value so far
+		}
+		return p.merge(o.child(key), section, len(path))
+	}
 	switch {
 	case p.take("{"):
-		return p.members(o.child(key), true, depth+1)
+		return p.members(o.child(key), true, path)
 	case strings.HasPrefix(p.rest, "["):
 		o[key] = nil
 		return p.skipList()
 	}
-	value, err := p.text(",}\n")
-	if value == "null" {
+	value, err := p.text(",{}[\n")
+	switch {
+	case value == "null" && start[0] != '"':
 		delete(o, key)
-	} else if !p.optional.MatchString(value) {
+	case value != "" || reference == nil || target != nil: // an unset ${?NAME} changes nothing
 		o[key] = value
 	}
 	return err
+}
+
+// lookup returns the match of the substitution that comes next, if any, and the value that it names.
+func (p *hoconParser) lookup() (reference []string, target any) {
+	if reference = p.reference.FindStringSubmatch(p.rest); reference == nil {
+		return nil, nil
+	}
+	target = p.previous
+	for _, key := range p.pathKey.FindAllString(reference[2], -1) {
+		parent, _ := target.(object)
+		target = parent[strings.Trim(key, `"`)]
+	}
+	return reference, target
+}
+
+// merge copies an object into another one, which is depth sections deep.
+func (p *hoconParser) merge(into, from object, depth int) error {
+	for key, value := range from {
+		if err := p.count(64, depth); err != nil {
+			return err
+		}
+		if inner, ok := value.(object); !ok {
+			into[key] = value
+		} else if err := p.merge(into.child(key), inner, depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// count bounds what substitutions copy, which can grow exponentially.
+func (p *hoconParser) count(bytes, depth int) error {
+	if p.copied += bytes; p.copied > maxFileBytes || depth > maxDepth {
+		return p.errorf("the substitutions make the file too large")
+	}
+	return nil
 }
 
 func (p *hoconParser) skipList() error {
@@ -170,17 +259,29 @@ func (p *hoconParser) text(stop string) (string, error) {
 		case piece == `"`:
 			piece = p.quoted.FindString(p.rest)
 			var s string
-			if strings.HasPrefix(p.rest, `"""`) || json.Unmarshal([]byte(piece), &s) != nil {
+			if strings.HasPrefix(piece, `"""`) {
+				s = piece[3 : len(piece)-3]
+			} else if json.Unmarshal([]byte(piece), &s) != nil {
 				return "", p.errorf("expected a string in double quotes that ends on the same line")
 			}
 			b.WriteString(s)
 		case strings.HasPrefix(p.rest, "${"):
-			end := strings.IndexAny(p.rest, "}\n")
-			if end < 0 || p.rest[end] != '}' {
+			reference, target := p.lookup()
+			if reference == nil {
 				return "", p.errorf("a substitution is not closed")
 			}
-			piece = p.rest[:end+1]
-			b.WriteString(piece)
+			piece = reference[0]
+			s, ok := target.(string)
+			if !ok {
+				p.notes = append(p.notes, fmt.Sprintf("%q is not resolved: the file has no such text, and environment variables are not read", piece))
+				if reference[1] == "" {
+					s = piece
+				}
+			}
+			if err := p.count(len(s), 0); err != nil {
+				return "", err
+			}
+			b.WriteString(s)
 		default:
 			b.WriteString(piece)
 		}

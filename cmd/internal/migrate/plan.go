@@ -20,12 +20,14 @@ import (
 type Plan struct {
 	// Region and Account are the source's, so that the ARNs in applications stay valid. They are
 	// empty if the source has none that sqsgate accepts.
-	Region  string   `yaml:"region,omitempty"`
-	Account string   `yaml:"account,omitempty"`
-	Queues  []*Queue `yaml:"queues"`
+	Region  string `yaml:"region,omitempty"`
+	Account string `yaml:"account,omitempty"`
+	// AutoCreate is set if the source creates queues on demand.
+	AutoCreate bool     `yaml:"auto_create_queues,omitempty"`
+	Queues     []*Queue `yaml:"queues"`
 	// Topics are the SNS topics. Their subscriptions name only queues of the plan.
 	Topics []declared.Topic `yaml:"topics,omitempty"`
-	// Notes name what was not translated. Text from the source is quoted in them.
+	// Notes name what was left out or renamed, or will behave differently. Text from the source is quoted in them.
 	Notes []string `yaml:"-"`
 }
 
@@ -56,20 +58,25 @@ func (p *Plan) SetLocation(region, account string) {
 	if regexp.MustCompile(`^[a-z0-9-]{1,64}$`).MatchString(region) {
 		p.Region = region
 	} else if region != "" {
-		p.Notef("the region %q is not a valid region name", region)
+		p.Notef("the region %q is not a valid name; ARNs get %s", region, api.DefaultRegion)
 	}
 	if regexp.MustCompile(`^[0-9]{12}$`).MatchString(account) {
 		p.Account = account
 	} else if account != "" {
-		p.Notef("the account %q does not have 12 digits", account)
+		p.Notef("the account %q does not have 12 digits; ARNs get %s", account, api.DefaultAccount)
 	}
 }
 
 // Add adds a queue with those of its SQS attributes and tags that sqsgate accepts.
 func (p *Plan) Add(name string, attributes, tags map[string]string) {
+	p.add(name, attributes, nil, tags)
+}
+
+// add is Add for a source that calls the attributes by the keys in sources.
+func (p *Plan) add(name string, attributes, sources, tags map[string]string) {
 	fifo := api.IsFIFOName(name)
 	if err := api.CheckNewName(name, fifo); err != nil {
-		p.Notef("queue %q: the name is not valid", name)
+		p.Notef("queue %q is left out: the name is not valid", name)
 		return
 	}
 	if p.Find(name) != nil {
@@ -83,7 +90,7 @@ func (p *Plan) Add(name string, attributes, tags map[string]string) {
 			continue
 		}
 		if _, err := api.CheckQueueAttributes(map[string]string{key: value}, q.Attributes, fifo); err != nil {
-			p.Notef("queue %q: attribute %q with the value %.200q is not valid here", name, key, value)
+			p.Notef("queue %q: %q is left out: sqsgate does not accept %.64q = %.200q for this queue", name, cmp.Or(sources[key], key), key, value)
 			continue
 		}
 		q.Attributes[key] = value
@@ -95,7 +102,7 @@ func (p *Plan) Add(name string, attributes, tags map[string]string) {
 		p.Notef("queue %q: its KmsMasterKeyId is stored, but sqsgate does not encrypt messages", name)
 	}
 	if err := api.CheckTags(tags, nil); err != nil {
-		p.Notef("queue %q: its tags are not valid here: %q", name, err.Error())
+		p.Notef("queue %q: its tags are left out: %q", name, err.Error())
 		q.Tags = nil
 	}
 	p.Queues = append(p.Queues, q)
@@ -120,14 +127,16 @@ func (p *Plan) Link(addMissing bool) {
 			continue
 		}
 		target := nameOfARN(policy.TargetARN)
-		if addMissing && p.Find(target) == nil {
+		usable := target != q.Name && api.IsFIFOName(target) == api.IsFIFOName(q.Name)
+		if addMissing && usable && p.Find(target) == nil && api.CheckNewName(target, api.IsFIFOName(target)) == nil {
+			p.Notef("queue %q: its dead-letter queue %q is not defined in the file, and is added", q.Name, target)
 			p.Add(target, nil, nil)
 		}
 		switch {
+		case !usable:
+			p.Notef("queue %q: its redrive policy is left out: the dead-letter queue %q must be another queue of the same type", q.Name, target)
 		case p.Find(target) == nil:
-			p.Notef("queue %q: its dead-letter queue %q is not among the imported queues", q.Name, target)
-		case target == q.Name || api.IsFIFOName(target) != api.IsFIFOName(q.Name):
-			p.Notef("queue %q: its dead-letter queue %q must be another queue of the same type", q.Name, target)
+			p.Notef("queue %q: its redrive policy is left out: the dead-letter queue %q is not among the imported queues", q.Name, target)
 		default:
 			q.DeadLetter = target
 			continue
@@ -147,7 +156,7 @@ func nameOfARN(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1
 func WithARNs(attributes map[string]string, arn func(name string) string) map[string]string {
 	out := maps.Clone(attributes)
 	if policy, _ := api.ParseRedrive(out[api.AttrRedrivePolicy]); policy.TargetARN != "" { // it is valid
-		out[api.AttrRedrivePolicy] = redrivePolicy(arn(nameOfARN(policy.TargetARN)), policy.MaxReceive)
+		out[api.AttrRedrivePolicy] = RedrivePolicy(arn(nameOfARN(policy.TargetARN)), policy.MaxReceive)
 	}
 	var allow struct {
 		Permission string   `json:"redrivePermission"`
@@ -163,7 +172,8 @@ func WithARNs(attributes map[string]string, arn func(name string) string) map[st
 	return out
 }
 
-func redrivePolicy(arn string, maxReceives any) string {
+// RedrivePolicy returns the value of that attribute.
+func RedrivePolicy(arn string, maxReceives any) string {
 	text, _ := json.Marshal(map[string]any{"deadLetterTargetArn": arn, "maxReceiveCount": maxReceives}) // strings and numbers always encode
 	return string(text)
 }
@@ -171,7 +181,7 @@ func redrivePolicy(arn string, maxReceives any) string {
 // WriteYAML prints the plan as a file for --config to out, and its notes to notes.
 func (p *Plan) WriteYAML(out, notes io.Writer) error {
 	for _, note := range p.Notes {
-		if _, err := fmt.Fprintln(notes, "not translated:", note); err != nil {
+		if _, err := fmt.Fprintln(notes, "note:", note); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // with an invalid filter policy is left out, because without the policy it would get every message.
 func (p *Plan) addTopic(name string, subscriptions []declared.Subscription) {
 	if !sns.ValidName(name) {
-		p.Notef("topic %q: the name is not valid", name)
+		p.Notef("topic %q is left out: the name is not valid", name)
 		return
 	}
 	if slices.ContainsFunc(p.Topics, func(t declared.Topic) bool { return t.Name == name }) {
@@ -23,9 +23,9 @@ func (p *Plan) addTopic(name string, subscriptions []declared.Subscription) {
 	for _, s := range subscriptions {
 		switch err := s.Check(name); {
 		case p.Find(s.Queue) == nil:
-			p.Notef("topic %q: the subscription of queue %q has no valid queue", name, s.Queue)
+			p.Notef("topic %q: the subscription of queue %q is left out: the queue is not valid", name, s.Queue)
 		case err != nil:
-			p.Notef("topic %q: the subscription of queue %q is not valid here: %q", name, s.Queue, err.Error())
+			p.Notef("topic %q: the subscription of queue %q is left out: %q", name, s.Queue, err.Error())
 		case subscribed[s.Queue]:
 			p.Notef("topic %q: queue %q is subscribed twice; the first subscription is used", name, s.Queue)
 		default:
