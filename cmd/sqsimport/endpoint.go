@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -34,10 +36,12 @@ const (
 type endpoint struct {
 	*sqs.Client
 	urls map[string]*string
+	// redrive has the redrive policies of a source, as they were before any move raised them.
+	redrive map[string]api.Redrive
 }
 
 func newEndpoint(cfg aws.Config, address string) *endpoint {
-	return &endpoint{urls: map[string]*string{}, Client: sqs.NewFromConfig(cfg, func(o *sqs.Options) {
+	return &endpoint{urls: map[string]*string{}, redrive: map[string]api.Redrive{}, Client: sqs.NewFromConfig(cfg, func(o *sqs.Options) {
 		o.BaseEndpoint, o.Region, o.RetryMaxAttempts = &address, cmp.Or(o.Region, api.DefaultRegion), 5
 		o.HTTPClient = awshttp.NewBuildableClient().WithTimeout(requestTimeout)
 		if client, ok := cfg.HTTPClient.(*awshttp.BuildableClient); ok { // it may have a CA bundle
@@ -76,14 +80,17 @@ func connectSource(ctx context.Context, flags *migrate.Flags) (*endpoint, error)
 }
 
 // connectTarget uses credentials only if a profile is named, so the source's never go to the target.
+// It trusts the system's CAs and the CA bundle of the AWS configuration, which may be meant for the source.
 func connectTarget(ctx context.Context, flags *migrate.Flags) (*endpoint, error) {
-	if flags.ToProfile == "" {
-		return newEndpoint(aws.Config{Credentials: placeholderCredentials()}, flags.To), nil
-	}
-	cfg, err := awsconfig.LoadDefaultConfig(ctx,
+	roots, _ := x509.SystemCertPool() // nil if there are none
+	client := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) { t.TLSClientConfig.RootCAs = roots })
+	cfg, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithHTTPClient(client),
 		awsconfig.WithSharedConfigProfile(flags.ToProfile), awsconfig.WithEC2IMDSClientEnableState(imds.ClientDisabled))
 	if err != nil {
 		return nil, fmt.Errorf("loading the AWS configuration of the target: %w", err)
+	}
+	if flags.ToProfile == "" {
+		cfg = aws.Config{Credentials: placeholderCredentials(), HTTPClient: cfg.HTTPClient}
 	}
 	return newEndpoint(cfg, flags.To), nil
 }
@@ -96,14 +103,14 @@ func (e *endpoint) attributes(ctx context.Context, queueURL *string) (map[string
 	return out.Attributes, nil
 }
 
-// counts returns how many messages of a queue are visible, and how many are in flight or delayed.
-func (e *endpoint) counts(ctx context.Context, name string) (visible, hidden int, err error) {
+// counts returns how many messages of a queue are visible, in flight and delayed.
+func (e *endpoint) counts(ctx context.Context, name string) (visible, inFlight, delayed int, err error) {
 	attributes, err := e.attributes(ctx, e.urls[name])
 	number := func(key string) int {
 		n, _ := strconv.Atoi(attributes[key]) // 0 if the server does not report it
 		return n
 	}
-	return number(api.AttrVisible), number(api.AttrNotVisible) + number(api.AttrDelayed), err
+	return number(api.AttrVisible), number(api.AttrNotVisible), number(api.AttrDelayed), err
 }
 
 // readQueues translates the endpoint's queues.
@@ -148,6 +155,13 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 		tags = new(sqs.ListQueueTagsOutput)
 	}
 	e.urls[name] = &queueURL
+	if policy, _ := api.ParseRedrive(attributes[api.AttrRedrivePolicy]); policy.TargetARN != "" { // Add notes an invalid one
+		if saved, err := strconv.Atoi(tags.Tags[savedCountTag]); err == nil && policy.MaxReceive == api.MaxReceiveCount {
+			policy.MaxReceive = saved
+		}
+		e.redrive[name], attributes[api.AttrRedrivePolicy] = policy, migrate.RedrivePolicy(policy.TargetARN, policy.MaxReceive)
+	}
+	delete(tags.Tags, savedCountTag)
 	plan.Add(name, attributes, tags.Tags)
 	return nil
 }

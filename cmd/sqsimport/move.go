@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/smithy-go"
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/cmd/internal/migrate"
@@ -19,12 +21,17 @@ import (
 )
 
 const (
-	// workers is how many batches of one queue are in flight. The source keeps a FIFO group with one of them.
-	workers = 8
+	// maxWorkers is how many batches of a standard queue are in flight. A FIFO queue has one, because
+	// the group locks of some servers do not withstand parallel receives.
+	maxWorkers = 8
+	// maxKept bounds how often messages are kept back, so that a move ends although they reappear.
+	maxKept = 10_000
+	// maxShown is how many rejected messages of a queue are named.
+	maxShown = 10
 	// visibility is the visibility timeout of a batch at the source. It is below five minutes, so that
 	// the target still deduplicates a FIFO message that is moved again after a crash.
 	visibility = 2 * time.Minute
-	// stepTimeout bounds sending a batch, and then settling it. Both end before its visibility timeout.
+	// stepTimeout bounds sending a batch, and then deleting it. Both end before its visibility timeout.
 	stepTimeout = 45 * time.Second
 )
 
@@ -34,18 +41,19 @@ var errInterrupted = errors.New("interrupted; no message was lost, and the same 
 func moveAll(ctx context.Context, plan *migrate.Plan, source, target *endpoint, out io.Writer) error {
 	var errs []error
 	for _, q := range sourcesFirst(plan) {
-		m := &move{name: q.Name, source: source, target: target}
-		if err := m.run(ctx, out); ctx.Err() != nil {
-			return errors.Join(append(errs, m.unsettled(err), errInterrupted)...)
-		} else if err != nil {
+		m := &move{name: q.Name, source: source, target: target, kept: map[string]*string{}, blocked: map[string]bool{}}
+		if err := withoutInterruption(m.run(ctx, out)); err != nil {
 			errs = append(errs, fmt.Errorf("queue %s: %w", q.Name, err))
+		}
+		if ctx.Err() != nil {
+			return errors.Join(append(errs, errInterrupted)...)
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// sourcesFirst orders queues before their dead-letter queues, because the receives of a move count
-// toward maxReceiveCount, and may send a message there.
+// sourcesFirst orders queues before their dead-letter queues, because a source may apply a raised
+// maxReceiveCount late, and still send a message there that had reached the old count.
 func sourcesFirst(plan *migrate.Plan) []*migrate.Queue {
 	depth := map[*migrate.Queue]int{}
 	for _, q := range plan.Queues {
@@ -62,37 +70,64 @@ type move struct {
 	name           string
 	source, target *endpoint
 	progress       *progress
+
+	mu sync.Mutex
+	// kept has the receipt handles of the messages that stay at the source, by message ID. They stay in
+	// flight until the move ends, so that it gets past them.
+	kept      map[string]*string
+	keptTimes int
+	// blocked has the FIFO groups with a message that stays, which their later messages must not overtake.
+	blocked  map[string]bool
+	rejected []error
 }
 
-// unsettled returns the error of an interrupted move, unless it is only the interruption.
-func (m *move) unsettled(err error) error {
-	if err == nil || errors.Is(err, context.Canceled) {
+func withoutInterruption(err error) error {
+	if errors.Is(err, context.Canceled) {
 		return nil
 	}
-	return fmt.Errorf("queue %s: %w", m.name, err)
+	return err
 }
 
 func (m *move) run(ctx context.Context, out io.Writer) error {
-	visible, hidden, err := m.source.counts(ctx, m.name)
+	advice := fmt.Sprintf("if an earlier run was killed, wait %.0f minutes; otherwise stop the source's consumers; then run the command again", visibility.Minutes())
+	visible, inFlight, delayed, err := m.source.counts(ctx, m.name)
 	if err != nil {
 		return err
+	}
+	workers := maxWorkers
+	if api.IsFIFOName(m.name) {
+		if workers = 1; inFlight > 0 {
+			return fmt.Errorf("nothing was moved, because %d messages are in flight at the source and could be overtaken: %s", inFlight, advice)
+		}
 	}
 	if err := m.checkDistinct(ctx); err != nil {
 		return err
 	}
-	m.progress = newProgress(out, m.name, visible+hidden)
+	restore, err := m.source.raiseMaxReceiveCount(ctx, m.name, out)
+	if err != nil {
+		return err
+	}
+	m.progress = newProgress(out, m.name, visible+inFlight+delayed)
 	defer m.progress.finish()
 	group, running := errgroup.WithContext(ctx)
 	for range workers {
 		group.Go(func() error { return m.drain(running) })
 	}
-	if err := group.Wait(); err != nil {
+	err = group.Wait()
+	if len(m.kept) > 0 {
+		return errors.Join(m.release(context.WithoutCancel(ctx)), withoutInterruption(err))
+	} else if err != nil {
 		return err
 	}
-	if visible, hidden, err = m.source.counts(ctx, m.name); err == nil && visible+hidden > 0 {
-		err = fmt.Errorf("the source still counts %d visible and %d in-flight or delayed messages; stop its consumers and run the command again", visible, hidden)
+	switch visible, inFlight, delayed, err = m.source.counts(ctx, m.name); {
+	case err != nil:
+		return err
+	case inFlight > 0:
+		return fmt.Errorf("%d messages are in flight at the source: %s", inFlight, advice)
+	case visible+delayed > 0:
+		return fmt.Errorf("the source still counts %d visible and %d delayed messages; run the command again later", visible, delayed)
 	}
-	return err
+	return restore()
 }
 
 // checkDistinct makes sure that two addresses do not lead to one queue, whose messages would
@@ -125,62 +160,110 @@ func (m *move) drain(ctx context.Context) error {
 			return err
 		}
 		sent, sendErr := m.send(context.WithoutCancel(ctx), batch.Messages)
-		if err := errors.Join(sendErr, m.settle(context.WithoutCancel(ctx), batch.Messages[:sent], batch.Messages[sent:])); err != nil {
+		if err := errors.Join(sendErr, m.delete(context.WithoutCancel(ctx), sent)); err != nil {
 			return err
 		}
 	}
 	return ctx.Err()
 }
 
-// send sends messages one after the other, and stops at the first failure, so that no message of a
-// FIFO group overtakes another. It returns how many the target has confirmed.
-func (m *move) send(ctx context.Context, messages []types.Message) (int, error) {
+// send sends messages one after the other, so that none overtakes another of its FIFO group. It
+// returns those that the target has confirmed, and keeps the others.
+func (m *move) send(ctx context.Context, messages []types.Message) (sent []types.Message, failure error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	for i, message := range messages {
-		in := &sqs.SendMessageInput{QueueUrl: m.target.urls[m.name], MessageBody: message.Body, MessageAttributes: message.MessageAttributes}
-		if group := message.Attributes["MessageGroupId"]; group != "" {
-			in.MessageGroupId = &group
+	for _, message := range messages {
+		var err error
+		// Only FIFO queues block groups, and they have one worker.
+		if failure == nil && !m.blocked[message.Attributes["MessageGroupId"]] {
+			if err = m.sendOne(ctx, message); err == nil {
+				sent = append(sent, message)
+				continue
+			}
+			if !isRejection(err) {
+				failure, err = err, nil
+			}
 		}
-		if api.IsFIFOName(m.name) {
-			// The original IDs may repeat in a backlog that is older than five minutes, and the
-			// target would drop those messages.
-			in.MessageDeduplicationId = message.MessageId
-		}
-		if trace := message.Attributes["AWSTraceHeader"]; trace != "" {
-			in.MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{"AWSTraceHeader": {DataType: aws.String("String"), StringValue: &trace}}
-		}
-		if _, err := m.target.SendMessage(ctx, in); err != nil {
-			return i, fmt.Errorf("message %q stays at the source: %w", aws.ToString(message.MessageId), err)
+		if m.keep(message, err) > maxKept && failure == nil {
+			failure = errors.New("the move stopped, because too many messages stay at the source")
 		}
 	}
-	return len(messages), nil
+	return sent, failure
 }
 
-// settle deletes the sent messages at the source, and makes the others visible again.
-func (m *move) settle(ctx context.Context, sent, unsent []types.Message) error {
+func (m *move) sendOne(ctx context.Context, message types.Message) error {
+	in := &sqs.SendMessageInput{QueueUrl: m.target.urls[m.name], MessageBody: message.Body, MessageAttributes: message.MessageAttributes}
+	if group := message.Attributes["MessageGroupId"]; group != "" {
+		in.MessageGroupId = &group
+	}
+	if api.IsFIFOName(m.name) {
+		// The original IDs may repeat in a backlog that is older than five minutes, and the
+		// target would drop those messages.
+		in.MessageDeduplicationId = message.MessageId
+	}
+	if trace := message.Attributes["AWSTraceHeader"]; trace != "" {
+		in.MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{"AWSTraceHeader": {DataType: aws.String("String"), StringValue: &trace}}
+	}
+	_, err := m.target.SendMessage(ctx, in)
+	return err
+}
+
+// isRejection reports whether the error of a send concerns only its message.
+func isRejection(err error) bool {
+	e, ok := errors.AsType[smithy.APIError](err)
+	return ok && slices.Contains([]string{"InvalidParameterValue", "InvalidMessageContents", "MissingParameter"}, e.ErrorCode())
+}
+
+// keep records that a message stays at the source, with the target's rejection if there was one.
+// It returns how often it has been called.
+func (m *move) keep(message types.Message, rejection error) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	id := aws.ToString(message.MessageId)
+	if rejection != nil && m.kept[id] == nil && len(m.rejected) < maxShown {
+		m.rejected = append(m.rejected, fmt.Errorf("  message %q was rejected: %w", id, rejection))
+	}
+	if api.IsFIFOName(m.name) {
+		m.blocked[message.Attributes["MessageGroupId"]] = true
+	}
+	m.kept[id] = message.ReceiptHandle
+	m.keptTimes++
+	return m.keptTimes
+}
+
+// release makes the kept messages visible again, and returns the error that reports them.
+func (m *move) release(ctx context.Context) error {
+	report := fmt.Sprintf("%d of the received messages stay at the source", len(m.kept))
+	if len(m.blocked) > 0 {
+		report += ", and so do the later messages of their groups"
+	}
+	errs := append([]error{errors.New(report)}, m.rejected...)
+	for _, handle := range m.kept {
+		if _, err := m.source.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{QueueUrl: m.source.urls[m.name], ReceiptHandle: handle}); err != nil {
+			return errors.Join(append(errs, fmt.Errorf("they stay in flight for up to %s: %w", visibility, err))...)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// delete deletes the sent messages at the source.
+func (m *move) delete(ctx context.Context, sent []types.Message) error {
+	if len(sent) == 0 {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	queueURL := m.source.urls[m.name]
-	if len(sent) > 0 {
-		in := &sqs.DeleteMessageBatchInput{QueueUrl: queueURL}
-		for i, message := range sent {
-			in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: aws.String(fmt.Sprint(i)), ReceiptHandle: message.ReceiptHandle})
-		}
-		out, err := m.source.DeleteMessageBatch(ctx, in)
-		if err == nil && len(out.Failed) > 0 {
-			err = errors.New(aws.ToString(out.Failed[0].Code))
-		}
-		if err != nil {
-			return fmt.Errorf("up to %d messages are at the target, but could not be deleted at the source: %w", len(sent), err)
-		}
-		m.progress.add(len(sent))
+	in := &sqs.DeleteMessageBatchInput{QueueUrl: m.source.urls[m.name]}
+	for i, message := range sent {
+		in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: aws.String(fmt.Sprint(i)), ReceiptHandle: message.ReceiptHandle})
 	}
-	// The last comes first, so that a FIFO group stays locked until all of them are visible.
-	for _, message := range slices.Backward(unsent) {
-		if _, err := m.source.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{QueueUrl: queueURL, ReceiptHandle: message.ReceiptHandle}); err != nil {
-			return fmt.Errorf("messages stay invisible at the source for %s: %w", visibility, err)
-		}
+	out, err := m.source.DeleteMessageBatch(ctx, in)
+	if err == nil && len(out.Failed) > 0 {
+		err = errors.New(aws.ToString(out.Failed[0].Code))
 	}
+	if err != nil {
+		return fmt.Errorf("up to %d messages are at the target, but could not be deleted at the source: %w", len(sent), err)
+	}
+	m.progress.add(len(sent))
 	return nil
 }

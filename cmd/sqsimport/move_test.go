@@ -3,10 +3,12 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -20,6 +22,7 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
+	"sqsgate/gateway/api"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -36,17 +39,21 @@ type server struct {
 	*endpoint
 	t   *testing.T
 	url string
-	// onSend is called before each SendMessage.
-	onSend atomic.Pointer[func()]
+	// before is called before each action. If it returns false, the action is denied.
+	before atomic.Pointer[func(action string) bool]
 }
 
-func newServer(t *testing.T, region string) *server {
-	t.Helper()
-	// The developer's AWS configuration must not take part.
+// ignoreAWSConfiguration keeps the developer's AWS configuration out of a test.
+func ignoreAWSConfiguration(t *testing.T) {
 	t.Setenv("AWS_CONFIG_FILE", filepath.Join(t.TempDir(), "none"))
 	t.Setenv("AWS_PROFILE", "")
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+}
+
+func newServer(t *testing.T, region string) *server {
+	t.Helper()
+	ignoreAWSConfiguration(t)
 	topics, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
 	must(t, err)
 	conn := ydb.InProcess("/local", topics.Register)
@@ -59,8 +66,9 @@ func newServer(t *testing.T, region string) *server {
 	go func() { done <- o.Catalog.Run(ctx) }()
 	s := &server{t: t}
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if hook := s.onSend.Load(); hook != nil && r.Header.Get("X-Amz-Target") == "AmazonSQS.SendMessage" {
-			(*hook)()
+		if hook := s.before.Load(); hook != nil && !(*hook)(strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS.")) {
+			http.Error(w, `{"__type":"AccessDenied"}`, http.StatusForbidden)
+			return
 		}
 		front.Handler().ServeHTTP(w, r)
 	}))
@@ -116,12 +124,7 @@ func TestQueuesAndMessagesMove(t *testing.T) {
 	from, to := newServer(t, "eu-west-2"), newServer(t, "")
 	from.create("dead", nil)
 	from.create("work", map[string]string{"VisibilityTimeout": "7", "RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:eu-west-2:000000000000:dead","maxReceiveCount":1}`})
-	// The receive of the move sends this message to the source's dead-letter queue.
-	from.send(sqs.SendMessageInput{QueueUrl: aws.String("work"), MessageBody: aws.String("failed once")})
-	got, err := from.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: aws.String("work"), WaitTimeSeconds: 5})
-	must(t, err)
-	_, err = from.ChangeMessageVisibility(t.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: aws.String("work"), ReceiptHandle: got.Messages[0].ReceiptHandle})
-	must(t, err)
+	from.send(sqs.SendMessageInput{QueueUrl: aws.String("dead"), MessageBody: aws.String("failed once")})
 	const trace = "Root=1-5759e988-bd862e3fe1be46a994272793"
 	from.send(sqs.SendMessageInput{
 		QueueUrl: aws.String("work"), MessageBody: aws.String("job"),
@@ -175,12 +178,17 @@ func TestInterruptedMoveKeepsFIFOOrder(t *testing.T) {
 	}
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	to.onSend.Store(new(func() { interrupt() }))
+	to.before.Store(new(func(action string) bool {
+		if action == "SendMessage" {
+			interrupt()
+		}
+		return true
+	}))
 	if _, _, err := moveMessages(ctx, from, to); !errors.Is(err, errInterrupted) {
 		t.Fatalf("an interrupted move: %v", err)
 	}
 	from.urls["q.fifo"] = aws.String("q.fifo")
-	if visible, hidden, err := from.counts(t.Context(), "q.fifo"); err != nil || visible == 0 || visible == 120 || hidden != 0 {
+	if visible, hidden, _, err := from.counts(t.Context(), "q.fifo"); err != nil || visible == 0 || visible == 120 || hidden != 0 {
 		t.Errorf("the source has %d visible and %d hidden messages, %v; want some visible and none hidden", visible, hidden, err)
 	}
 	_, _, err := moveMessages(t.Context(), from, to)
@@ -199,7 +207,7 @@ func TestRejectedMessageStaysAtTheSource(t *testing.T) {
 	from.create("q", nil)
 	to.create("q", map[string]string{"MaximumMessageSize": "1024"})
 	from.send(sqs.SendMessageInput{QueueUrl: aws.String("q"), MessageBody: aws.String(strings.Repeat("x", 2000))})
-	if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), "stays at the source") {
+	if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), "was rejected") {
 		t.Errorf("a message that is too large: %v", err)
 	}
 	if _, _, err := moveMessages(t.Context(), from, from); err == nil || !strings.Contains(err.Error(), "are the same queue") {
@@ -208,4 +216,98 @@ func TestRejectedMessageStaysAtTheSource(t *testing.T) {
 	if left := from.drain("q"); len(left) != 1 {
 		t.Errorf("the source has %d visible messages, want 1", len(left))
 	}
+}
+
+func bodies(messages []types.Message) string {
+	var all []string
+	for _, m := range messages {
+		all = append(all, (*m.Body)[:min(2, len(*m.Body))])
+	}
+	return strings.Join(all, " ")
+}
+
+func TestRejectedMessageBlocksOnlyItsGroup(t *testing.T) {
+	from, to := newServer(t, ""), newServer(t, "")
+	from.create("q.fifo", map[string]string{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+	to.create("q.fifo", map[string]string{"FifoQueue": "true", "MaximumMessageSize": "1024"})
+	for _, body := range []string{"a1", strings.Repeat("a2", 1000), "a3", "b1", "b2"} {
+		from.send(sqs.SendMessageInput{QueueUrl: aws.String("q.fifo"), MessageBody: &body, MessageGroupId: aws.String(body[:1])})
+	}
+	var receives atomic.Int32
+	from.before.Store(new(func(action string) bool {
+		if action == "ReceiveMessage" {
+			receives.Add(1)
+		}
+		return true
+	}))
+	if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), "later messages of their groups") {
+		t.Errorf("error: %v", err)
+	}
+	if n := receives.Load(); n >= maxWorkers {
+		t.Errorf("%d receives; a FIFO queue must have one worker", n)
+	}
+	if moved, left := bodies(to.drain("q.fifo")), bodies(from.drain("q.fifo")); moved != "a1 b1 b2" || left != "a2 a3" {
+		t.Errorf("the target has %q, and the source %q", moved, left)
+	}
+}
+
+func TestFIFOQueueWithMessagesInFlightIsNotMoved(t *testing.T) {
+	from, to := newServer(t, ""), newServer(t, "")
+	from.create("q.fifo", map[string]string{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+	from.send(sqs.SendMessageInput{QueueUrl: aws.String("q.fifo"), MessageBody: aws.String("a1"), MessageGroupId: aws.String("a")})
+	_, err := from.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: aws.String("q.fifo"), WaitTimeSeconds: 5})
+	must(t, err)
+	if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), "could be overtaken: if an earlier run was killed, wait 2 minutes") {
+		t.Errorf("error: %v", err)
+	}
+}
+
+func TestFailedMovesCreateNoDeadLetters(t *testing.T) {
+	from, to := newServer(t, ""), newServer(t, "")
+	policy := migrate.RedrivePolicy("arn:aws:sqs:us-east-1:000000000000:dead", 1)
+	from.create("dead", nil)
+	from.create("work", map[string]string{api.AttrRedrivePolicy: policy})
+	for range 10 {
+		from.send(sqs.SendMessageInput{QueueUrl: aws.String("work"), MessageBody: aws.String("job")})
+	}
+	for _, c := range []struct {
+		at           *server
+		denied, want string
+	}{{from, "SetQueueAttributes", "nothing was moved"}, {to, "SendMessage", "stay at the source"}} {
+		c.at.before.Store(new(func(action string) bool { return action != c.denied }))
+		if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("without %s: %v", c.denied, err)
+		}
+		c.at.before.Store(nil)
+	}
+	stdout, _, err := moveMessages(t.Context(), from, to)
+	must(t, err)
+	if !strings.Contains(stdout, policy) || strings.Contains(stdout, savedCountTag) {
+		t.Errorf("the configuration shows the raised count:\n%s", stdout)
+	}
+	if work, dead := len(to.drain("work")), len(to.drain("dead")); work != 10 || dead != 0 {
+		t.Errorf("the target has %d messages and %d dead letters, want 10 and 0", work, dead)
+	}
+	for _, s := range []*server{from, to} {
+		attributes, err := s.attributes(t.Context(), aws.String("work"))
+		must(t, err)
+		tags, err := s.ListQueueTags(t.Context(), &sqs.ListQueueTagsInput{QueueUrl: aws.String("work")})
+		must(t, err)
+		if attributes[api.AttrRedrivePolicy] != policy || len(tags.Tags) != 1 {
+			t.Errorf("after the move: policy %s, tags %v", attributes[api.AttrRedrivePolicy], tags.Tags)
+		}
+	}
+}
+
+func TestTargetTrustsTheCABundle(t *testing.T) {
+	ignoreAWSConfiguration(t)
+	web := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer web.Close()
+	bundle := filepath.Join(t.TempDir(), "ca.pem")
+	must(t, os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600))
+	t.Setenv("AWS_CA_BUNDLE", bundle)
+	target, err := connectTarget(t.Context(), &migrate.Flags{To: web.URL})
+	must(t, err)
+	_, err = target.ListQueues(t.Context(), &sqs.ListQueuesInput{})
+	must(t, err)
 }
