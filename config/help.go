@@ -19,7 +19,7 @@ func helpGroups() []kong.Group {
 		{Key: "admin", Title: "Admin port and monitoring"},
 		{Key: "ydb", Title: "YDB connection"},
 		{Key: "peer", Title: "Multiple gateways"},
-		{Key: "limits", Title: "Limits"},
+		{Key: "limits", Title: "Limits", Description: "docs/limits.md describes what happens at each limit."},
 		{Key: "topicd", Title: "Embedded topic server", Description: "Used by sqsgate topicd, and by sqsgate serve without --ydb."},
 		{Key: "topicd-limits", Title: "Limits of the embedded topic server"},
 	}

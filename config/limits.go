@@ -11,34 +11,34 @@ const MinDeduplicationBytes = 16 << 20
 // Limits bound the resources that clients can use in the process and in the database. Zero is
 // unlimited where the help says so.
 type Limits struct {
-	Queues             int `name:"queues" default:"20000" help:"Maximum number of queues; beyond it CreateQueue fails with OverLimit. 0 is unlimited."`
+	Queues             int `name:"queues" default:"20000" help:"Maximum number of queues. 0 is unlimited."`
 	PartitionsPerQueue int `name:"partitions-per-queue" default:"100" help:"Maximum value of the attributes YdbMinActivePartitions and YdbMaxActivePartitions (at least 10). 0 is unlimited."`
 	Partitions         int `name:"partitions" default:"40000" help:"Maximum sum of YdbMinActivePartitions over all queues. 0 is unlimited."`
 	NameDepth          int `name:"name-depth" default:"8" help:"Maximum number of slash-separated segments in a new queue's name. 0 is unlimited."`
-	DelayedMessages    int `name:"delayed-messages" default:"5000000" help:"Maximum number of delayed messages of standard queues in memory, at 24 bytes or more each (at least 200000). Beyond it, visible messages that follow delayed ones may be delivered late."`
+	DelayedMessages    int `name:"delayed-messages" default:"5000000" help:"Maximum number of delayed messages of standard queues in memory, at 24 bytes or more each (at least 200000)."`
 
-	DeduplicationBytes Bytes `name:"deduplication-bytes" placeholder:"SIZE" help:"Memory for the deduplication IDs of all FIFO queues (at least 16MiB). Each 1,000 messages/s need 19MiB, and faster sends are throttled. Default: 2GiB, or half of the available memory above 256MiB if that is lower."`
-	DeliveryBytes      Bytes `name:"delivery-bytes" default:"256MiB" help:"Maximum memory for all deliveries to SNS subscriptions (at least 32MiB). At the limit, deliveries wait and publications are read again. A change needs a restart."`
+	DeduplicationBytes Bytes `name:"deduplication-bytes" placeholder:"SIZE" help:"Memory for the deduplication IDs of all FIFO queues (at least 16MiB). Each 1,000 messages/s need 19MiB. Default: 2GiB, or half of the available memory above 256MiB if that is lower."`
+	DeliveryBytes      Bytes `name:"delivery-bytes" default:"256MiB" help:"Maximum memory for all deliveries to SNS subscriptions (at least 32MiB). A change needs a restart."`
 
-	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of SQS client connections; further ones are closed. Default: 10000, or half the open file limit if that is lower."`
+	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of SQS client connections. Default: 10000, or half the open file limit if that is lower."`
 	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Maximum number of connections from one address (IPv6: one /64). Default: half of --limits-connections."`
-	HeaderBytes           Bytes `name:"header-bytes" default:"64KiB" help:"Maximum size of the request line and headers (8KiB to 1MiB). Larger requests fail with status 431."`
+	HeaderBytes           Bytes `name:"header-bytes" default:"64KiB" help:"Maximum size of the request line and headers (8KiB to 1MiB)."`
 
-	Requests     int   `name:"requests" default:"20000" help:"Maximum number of requests in flight, including long polls. Further ones fail with ServiceUnavailable."`
-	RequestBytes Bytes `name:"request-bytes" default:"256MiB" help:"Maximum memory for the bodies of requests in flight (at least 64MiB). Further requests fail with ServiceUnavailable."`
+	Requests     int   `name:"requests" default:"20000" help:"Maximum number of requests in flight, including long polls."`
+	RequestBytes Bytes `name:"request-bytes" default:"256MiB" help:"Maximum memory for the bodies of requests in flight (at least 64MiB)."`
 	AnswerBytes  Bytes `name:"response-bytes" aliases:"limits-answer-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, no messages are delivered and requests fail with ServiceUnavailable."`
 }
 
 // TopicLimits bound the resources that clients of the embedded server's Topic API can use. They do
 // not apply to the in-process gateway.
 type TopicLimits struct {
-	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of Topic API connections; further ones are closed. Default: 1000, or an eighth of the open file limit if that is lower."`
+	Connections           int   `name:"connections" placeholder:"N" help:"Maximum number of Topic API connections. Default: 1000, or an eighth of the open file limit if that is lower."`
 	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Maximum number of connections from one address (IPv6: one /64). Default: half of --topicd-limits-connections."`
-	StreamsPerConnection  int   `name:"streams-per-connection" default:"10000" help:"Maximum number of concurrent calls and sessions per connection. Further ones wait in the client."`
-	Sessions              int   `name:"sessions" default:"20000" help:"Maximum total number of read and write sessions. Further ones fail with OVERLOADED."`
-	Paths                 int   `name:"paths" default:"100000" help:"Maximum number of topics and directories. Those of the in-process gateway count, but are never rejected."`
-	Partitions            int   `name:"partitions" default:"100000" help:"Maximum total number of partitions, including split ones, counted in the same way. Splitting stops at twice this number."`
-	RequestBytes          Bytes `name:"request-bytes" default:"512MiB" help:"Maximum memory for partly received requests and pending writes (at least 256MiB); one connection may use half. At the limit, reading pauses, and connections are closed after 10s without progress."`
+	StreamsPerConnection  int   `name:"streams-per-connection" default:"10000" help:"Maximum number of concurrent calls and sessions per connection."`
+	Sessions              int   `name:"sessions" default:"20000" help:"Maximum total number of read and write sessions."`
+	Paths                 int   `name:"paths" default:"100000" help:"Maximum number of topics and directories."`
+	Partitions            int   `name:"partitions" default:"100000" help:"Maximum total number of partitions, including split ones."`
+	RequestBytes          Bytes `name:"request-bytes" default:"512MiB" help:"Maximum memory for partly received requests and pending writes (at least 256MiB); one connection may use half."`
 }
 
 func (l TopicLimits) validate() error {

@@ -9,7 +9,7 @@ import (
 
 // Peer configures the connections between the gateways of a database.
 type Peer struct {
-	Listen     string `name:"listen" form:"address" placeholder:"HOST:PORT" help:"Listen address for other gateways (gRPC), not for clients. Enables multi-gateway mode, in which each gateway owns some of the queues. Requires --ydb. Port 0 picks a free port. Default: standalone."`
+	Listen     string `name:"listen" form:"address" placeholder:"HOST:PORT" help:"Listen address for other gateways (gRPC), not for clients. Enables multi-gateway mode. Requires --ydb. Default: standalone."`
 	Advertise  string `name:"advertise" placeholder:"HOST:PORT" help:"Address that other gateways connect to. Default: --peer-listen, with the host name in place of a wildcard address."`
 	Name       string `name:"name" placeholder:"NAME" help:"Unique name of this gateway. Keep it across restarts, so that the gateway gets its queues back. Default: the advertised address."`
 	Secret     Secret `name:"secret" placeholder:"SECRET" help:"Shared secret for peer authentication (at least 16 bytes). Required on a non-loopback address unless --peer-tls-ca is set."`
@@ -18,7 +18,7 @@ type Peer struct {
 	TLSKey     string `name:"tls-key" placeholder:"FILE" help:"PEM private key of --peer-tls-cert."`
 	TLSCA      string `name:"tls-ca" placeholder:"FILE" help:"PEM CA certificates that verify other gateways (mutual TLS)."`
 
-	SessionTimeout time.Duration `name:"session-timeout" default:"2.5s" help:"Timeout of the coordination session that keeps this gateway a member. A gateway that is cut off from the database loses its queues after 4/3 to 5/3 of it. Must exceed three round trips to the database. Also applies without --peer-listen."`
+	SessionTimeout time.Duration `name:"session-timeout" default:"2.5s" help:"Timeout of the coordination session that keeps this gateway a member. Must exceed three round trips to the database. Also applies without --peer-listen."`
 }
 
 const (

@@ -35,24 +35,22 @@ func TestReference(t *testing.T) {
 func reference() []byte {
 	var b bytes.Buffer
 	b.WriteString(referenceIntro)
-	cell := func(text string) string {
-		if text == "" {
-			return ""
-		}
-		return "`" + text + "`"
-	}
+	cell := func(text string) string { return "`" + text + "`" }
 	for _, group := range helpGroups() {
 		fmt.Fprintf(&b, "\n## %s\n\n", group.Title)
 		if group.Description != "" {
 			fmt.Fprintf(&b, "%s\n\n", group.Description)
 		}
-		b.WriteString("| YAML key | Default | Description |\n|---|---|---|\n")
+		b.WriteString("| YAML key | Description |\n|---|---|\n")
 		for _, s := range new(Config).settings() {
-			if s.group == group.Key {
+			if s.group == group.Key && !s.fileOnly { // The others have their own sections.
+				if s.fallback != "" {
+					s.help += " Default: " + cell(s.fallback) + "."
+				}
 				if former := formerName(s.name); former != "" {
 					s.help += " Alias: " + cell(strings.ReplaceAll(strings.Replace(former, "-", ".", 1), "-", "_")) + "."
 				}
-				fmt.Fprintf(&b, "| %s | %s | %s |\n", cell(cmp.Or(s.path, "--"+s.name)), cell(s.fallback), strings.ReplaceAll(s.help, "|", `\|`))
+				fmt.Fprintf(&b, "| %s | %s |\n", cell(cmp.Or(s.path, "--"+s.name)), strings.ReplaceAll(s.help, "|", `\|`))
 			}
 		}
 	}
@@ -66,7 +64,7 @@ const referenceIntro = `<!-- Generated from package config by make gen. Do not e
 
 Every setting is a YAML key, a flag and an environment variable: ´fifo.throttle_wait´ is also ´--fifo-throttle-wait´ and
 ´SQSGATE_FIFO_THROTTLE_WAIT´. Flags override variables, and variables override the file. In YAML, a dot stands for
-nesting, and dashes may replace underscores. Pass secrets in files or variables, because flags are visible in the process list.
+nesting, and dashes may replace underscores.
 
 An unknown flag or key, an invalid value or an address in use stops sqsgate with exit status 2. Unknown ´SQSGATE_*´
 variables are ignored. ´sqsgate check´ validates the settings and prints them with secrets masked.
@@ -75,9 +73,10 @@ variables are ignored. ´sqsgate check´ validates the settings and prints them 
 |---|---|
 | Duration | 200ms, 10s, 1h30m, 4d, 5 minutes. Only 0 needs no unit. |
 | Size | 128MiB or 128Mi (powers of 1024), 128MB or 128M (powers of 1000), 1.5GiB, or a number of bytes. Case-insensitive. |
-| Choice, such as the log level | Case-insensitive. |
+| Choice | Case-insensitive. |
+| Secret | A trailing newline is ignored. Avoid flags, which are visible in the process list. |
 | Boolean | true, false, yes, no, on, off, 1, 0 |
-| Listen address | HOST:PORT, :PORT for all interfaces, or PORT for 127.0.0.1 |
+| Listen address | HOST:PORT, :PORT for all interfaces, or PORT for 127.0.0.1. Port 0 picks a free port. |
 `
 
 const referenceEnd = `
@@ -127,7 +126,7 @@ topics:
 ´´´
 
 Topics are applied at startup, after the queues and by the same rules. Subscribed queues and dead-letter queues must be declared
-or exist already. Each topic and subscription counts toward ´limits.queues´. Whatever you remove from the file is kept: set an
+or exist already. Whatever you remove from the file is kept: set an
 attribute to ´""´ to reset it, and call Unsubscribe or DeleteTopic for the rest.
 
 ## Example
@@ -137,10 +136,7 @@ listen: 0.0.0.0:9324
 public_url: https://sqs.example.com
 ydb: grpcs://ydb.example.com:2135/eu/prod
 ydb_token_file: /run/secrets/ydb-token
-ydb_ca_file: /etc/ssl/ydb-ca.pem
 queue_root: queues
-fifo:
-  messages_per_second_per_partition: 1000
 codecs:
   10010: brotli
 queues:

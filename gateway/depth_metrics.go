@@ -51,6 +51,11 @@ type DepthOptions struct {
 // DepthMetrics is a prometheus.Collector of the depth and age of the queues that this gateway owns.
 // A scrape counts open queues in memory and starts a refresh in the background, which counts the
 // queues with the server's help. Nothing runs without scrapes.
+//
+// A refresh opens no queue and writes nothing. It costs one DescribeConsumer call per queue,
+// depthWorkers at a time. For a closed queue that has changed, it also spends up to a second reading
+// the journal and, per partition, up to 2,000 visible messages or 1 MiB, and 16 MiB of delayed
+// messages. Later messages count as visible.
 type DepthMetrics struct {
 	broker *broker.Broker
 	log    *slog.Logger
