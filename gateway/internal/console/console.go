@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/internal/audit"
 )
 
@@ -107,9 +108,9 @@ type view func(ctx context.Context, r *http.Request, p *page) error
 // page returns the handler of a view and of the actions that its forms post.
 func (c *Console) page(show view, actions map[string]action) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		session, ok := c.sessions.check(r)
-		if !ok {
-			c.askForToken(w, r, with(r.URL), "")
+		session, err := c.sessions.check(r)
+		if err != nil {
+			c.askForToken(w, r, with(r.URL), "", err)
 			return
 		}
 		p := &page{
@@ -161,7 +162,7 @@ func (c *Console) awaitCatalog(ctx context.Context) error {
 
 // event returns the audit record of a request that is signed in.
 func (c *Console) event(r *http.Request, action, resource string) audit.Event {
-	e := audit.FromRequest("admin", r)
+	e := admin.AuditEvent(r)
 	e.Action, e.Resource, e.Outcome = action, resource, audit.Success
 	if c.opts.Token != "" {
 		e.Principal = "admin-token"

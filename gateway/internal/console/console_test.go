@@ -124,8 +124,8 @@ func TestSessionsExpire(t *testing.T) {
 		time.Sleep(sessionLifetime - time.Second) //nolint:forbidigo // virtual time
 		_, before := s.check(r)
 		time.Sleep(time.Second) //nolint:forbidigo // virtual time
-		if _, after := s.check(r); !before || after {
-			t.Errorf("the session is valid before its end: %t, and at its end: %t", before, after)
+		if _, after := s.check(r); before != nil || after == nil {
+			t.Errorf("the session has the error %v before its end, and %v at its end", before, after)
 		}
 	})
 }

@@ -5,17 +5,24 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"net"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
+
+	"sqsgate/gateway/admin"
 )
 
 const (
 	sessionLifetime = 12 * time.Hour
 	maxSignInBytes  = 16 << 10
+	// maxCookies bounds the guesses in one request. A browser has one cookie for each path prefix.
+	maxCookies = 3
 )
+
+var errNotSignedIn = errors.New("the request has no token and no session")
 
 // sessions signs session cookies and CSRF tokens. It stores nothing: the key is derived from the
 // admin token, so every gateway with that token accepts a session, and a new token ends all of them.
@@ -51,24 +58,40 @@ func (s *sessions) begin() string {
 	return claim + "." + s.sign("session", claim)
 }
 
-// check reports whether a request may use the console. session is "" unless a cookie admits it.
-func (s *sessions) check(r *http.Request) (session string, ok bool) {
+// check returns an error unless a request may use the console. session is "" unless a cookie admits it.
+func (s *sessions) check(r *http.Request) (session string, err error) {
 	if !s.required {
-		return "", true
+		return "", nil
 	}
-	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") && s.isToken(token) {
-		return "", true
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	bearer, cookies := strings.EqualFold(scheme, "Bearer"), r.CookiesNamed(cookieName(r))
+	if !bearer && len(cookies) == 0 {
+		return "", errNotSignedIn
 	}
-	for _, cookie := range r.CookiesNamed(cookieName(r)) {
-		parts := strings.SplitN(cookie.Value, ".", 3)
-		if len(parts) < 3 || !hmac.Equal([]byte(parts[2]), []byte(s.sign("session", parts[0]+"."+parts[1]))) {
-			continue
+	// A cookie can be signed with a guessed token, so it counts as an attempt too.
+	err = admin.Authenticate(r, func() bool {
+		if bearer && s.isToken(token) {
+			return true
 		}
-		if expiry, err := strconv.ParseInt(parts[1], 10, 64); err == nil && time.Now().Unix() < expiry {
-			return cookie.Value, true
+		for _, cookie := range cookies[:min(len(cookies), maxCookies)] {
+			if s.isSession(cookie.Value) {
+				session = cookie.Value
+				return true
+			}
 		}
+		return false
+	})
+	return session, err
+}
+
+// isSession reports whether a cookie's value is a session that has not expired.
+func (s *sessions) isSession(value string) bool {
+	parts := strings.SplitN(value, ".", 3)
+	if len(parts) < 3 || !hmac.Equal([]byte(parts[2]), []byte(s.sign("session", parts[0]+"."+parts[1]))) {
+		return false
 	}
-	return "", false
+	expiry, err := strconv.ParseInt(parts[1], 10, 64)
+	return err == nil && time.Now().Unix() < expiry
 }
 
 // csrfToken returns the token that the forms of a session carry. Only an admitted request may see it.
@@ -97,13 +120,18 @@ func setCookie(w http.ResponseWriter, r *http.Request, session string) {
 }
 
 // askForToken responds with the sign-in form, which leads to the link next.
-func (c *Console) askForToken(w http.ResponseWriter, r *http.Request, next, problem string) {
-	c.recordDenial(r, "missing or wrong token")
+func (c *Console) askForToken(w http.ResponseWriter, r *http.Request, next, problem string, cause error) {
+	status, reason := http.StatusUnauthorized, "missing or wrong token"
+	if errors.Is(cause, admin.ErrTooManyAttempts) {
+		status, reason = http.StatusTooManyRequests, "too many wrong tokens"
+		problem = "Too many wrong tokens have come from this address. Check the token and try again."
+	}
+	c.recordDenial(r, reason)
 	w.Header().Set("WWW-Authenticate", `Bearer realm="sqsgate"`)
 	if polling(r) {
 		w.Header().Set("HX-Redirect", next)
 	}
-	c.render(w, r, &page{template: "sign-in", status: http.StatusUnauthorized, Title: "Sign in", Error: problem, Data: next})
+	c.render(w, r, &page{template: "sign-in", status: status, Title: "Sign in", Error: problem, Data: next})
 }
 
 // signIn exchanges the admin token for a session. The form needs no CSRF token, because it holds
@@ -116,8 +144,9 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {
 		next = homeLink
 	}
 	if r.Method == http.MethodPost && c.sessions.required {
-		if !c.sessions.isToken(strings.TrimSpace(r.PostFormValue("token"))) {
-			c.askForToken(w, r, next, "This is not the admin token.")
+		token := strings.TrimSpace(r.PostFormValue("token"))
+		if err := admin.Authenticate(r, func() bool { return c.sessions.isToken(token) }); err != nil {
+			c.askForToken(w, r, next, "This is not the admin token.", err)
 			return
 		}
 		c.opts.Audit.Record(c.event(r, "SignIn", ""))
