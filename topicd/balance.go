@@ -11,7 +11,9 @@ import (
 // gracefully. The partitions of a reader that has ended are free immediately.
 //
 // The children of a split partition are assigned when the parent is committed to its end. Before that, they go
-// to the parent's reader once it has read the parent to its end.
+// to the parent's reader once it has read the parent to its end. A session that names a child gets it whatever
+// the state of its parents, and never gets a child that it has not named. Source: "Explicit partitions" in
+// ydb/core/persqueue/pqrb/README.md.
 type group struct {
 	topic    *topic
 	consumer string
@@ -200,9 +202,9 @@ func (g *group) balance() {
 	for i, p := range cfg.parts {
 		m := wanted[p.id]
 		switch {
-		case places[i] != placeFree:
 		case m != nil:
 			g.assign(p, m)
+		case places[i] != placeFree:
 		case !cfg.Partitions[i].Active && p.ended(g.consumer):
 			spent = append(spent, p)
 		default:
@@ -222,11 +224,14 @@ func (g *group) balance() {
 	// have closed some partitions.
 	for i, at := range g.places(cfg) {
 		p := cfg.parts[i]
+		if wanted[p.id] != nil {
+			continue
+		}
 		switch at {
 		case placeFree:
 		case placeBound:
 			holder := g.owner[cfg.Partitions[i].Parents[0]].member
-			if m := wanted[p.id]; m != holder && (m != nil || len(holder.explicit) > 0) {
+			if len(holder.explicit) > 0 {
 				holder = nil
 			}
 			g.assign(p, holder)

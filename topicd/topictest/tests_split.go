@@ -114,6 +114,21 @@ func splitTests() []behaviour {
 				s.Errorf("init response %v (%v), want a child and %d", w.init, w.status, last)
 			}
 		}},
+		{"a session gets the partitions that it names, also a child of an unfinished parent", func(s *subject) {
+			s.split()
+			parent := s.read("c", 0)
+			id, _ := parent.accept()
+			if _, partition := s.read("c", 2).accept(); partition != 2 {
+				s.Errorf("the session that names partition 2 got %d", partition)
+			}
+			parent.credit(64 << 20)
+			for parent.recv().GetEndPartitionSession() == nil {
+				if s.ctx.Err() != nil {
+					s.Fatal("the parent does not end")
+				}
+			}
+			parent.wantNothing(id)
+		}},
 		{"the parent comes first, then its end, then the children", func(s *subject) {
 			s.split()
 			r := s.read("c")
