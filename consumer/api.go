@@ -56,8 +56,12 @@ type Spec struct {
 	// directory of its own.
 	FlatJournal bool
 	// IDSalt is the salt of the topic's message IDs; see codec.SaltedMessageID.
-	IDSalt   uint64
-	Settings Settings
+	IDSalt uint64
+	// Shard selects one of the queue's Shards key ranges. With at most one shard, the Spec names the whole queue.
+	Shard, Shards int
+	// MaxPartitions is how many active partitions the topic may get, or 0. It sizes a new journal.
+	MaxPartitions int64
+	Settings      Settings
 	// Relay, if set, makes the queue an SNS subscription: while it is open, every message moves
 	// to where Relay says. It is for the server's own use.
 	Relay relay.Router
@@ -110,6 +114,8 @@ type ReceiveRequest struct {
 	Visibility time.Duration // of these messages
 	Wait       time.Duration // how long to wait for the first one; 0 = not at all
 	AttemptID  string        // ReceiveRequestAttemptId, FIFO queues only
+	// FirstAttempt means that no earlier receive can have had the AttemptID, which saves looking for it.
+	FirstAttempt bool
 	// Gone returns a channel that is closed when the client disconnects, which ends the wait
 	// like a cancelled context. It may be nil.
 	Gone func() <-chan struct{}

@@ -22,6 +22,8 @@ type call struct {
 	place *list.Element
 	// expired means that the poll timed out while an owner had it. It is guarded like place.
 	expired bool
+	// watch marks a long poll that leases nothing; see Queue.Watch.
+	watch bool
 	// leased holds the deliveries of a receive. The owner converts them to received once they
 	// are durable.
 	leased []lease.Delivery

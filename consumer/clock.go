@@ -72,7 +72,7 @@ func (m *skewMonitor) measure(ctx context.Context, r *topicClient, partition int
 	}
 	var last *timestamppb.Timestamp
 	for _, p := range result.GetPartitions() {
-		if p.GetPartitionId() == partition%r.journalPartitions {
+		if p.GetPartitionId() == r.journalPartition(partition) {
 			last = p.GetPartitionStats().GetLastWriteTime()
 		}
 	}

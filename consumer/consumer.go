@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"maps"
 	"path"
@@ -18,6 +19,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/shard"
 	"sqsgate/partition"
 )
 
@@ -130,7 +132,21 @@ type Consumer struct {
 	closed     bool
 }
 
-type queueKey struct{ topic, consumer string }
+// queueKey identifies a shard of a queue, whatever its incarnation.
+type queueKey struct {
+	topic, consumer string
+	shard           int
+}
+
+func (s *Spec) queueKey() queueKey { return queueKey{s.Topic, s.Consumer, s.Shard} }
+
+// allShards iterates over the keys that the shards of a queue can have.
+func allShards(topic, consumer string) iter.Seq[queueKey] {
+	return func(yield func(queueKey) bool) {
+		for i := 0; i < shard.Max && yield(queueKey{topic, consumer, i}); i++ {
+		}
+	}
+}
 
 // New creates a Consumer with no open queues. The caller must Close it.
 func New(opts Options) (*Consumer, error) {
@@ -182,7 +198,7 @@ func (c *Consumer) unserved() float64 {
 // Queue returns the shared consumer of a queue, opening it on first use. Changed settings in spec
 // are applied. A different incarnation stops the old queue.
 func (c *Consumer) Queue(spec Spec) *Queue {
-	key := queueKey{spec.Topic, spec.Consumer}
+	key := spec.queueKey()
 	c.mu.RLock()
 	if q := c.inUse(&spec); q != nil {
 		q.touch()
@@ -216,6 +232,11 @@ func (c *Consumer) Queue(spec Spec) *Queue {
 		q.waits.close(nil)
 	}
 	c.forget(key)
+	for other := range allShards(spec.Topic, spec.Consumer) {
+		if earlier := c.queues[other]; earlier != nil && earlier.spec.Incarnation != spec.Incarnation {
+			c.stopGone(other, earlier)
+		}
+	}
 	c.queues[key] = q
 	c.topics[spec.Topic] = append(c.topics[spec.Topic], q)
 	q.start(c.dropping[key])
@@ -233,7 +254,7 @@ func (c *Consumer) forget(key queueKey) {
 	// A new slice: Wrote reads the old one without the lock.
 	var rest []*Queue
 	for _, q := range c.topics[key.topic] {
-		if q.spec.Consumer != key.consumer {
+		if q.spec.queueKey() != key {
 			rest = append(rest, q)
 		}
 	}
@@ -247,12 +268,19 @@ func (c *Consumer) forget(key queueKey) {
 // Forget stops the shared consumer of a deleted queue, if that incarnation is open. It does not
 // wait, and it leaves the journal for Drop to remove.
 func (c *Consumer) Forget(topic, consumer string, incarnation uint64) {
-	key := queueKey{topic, consumer}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.closedQueues, key)
-	q := c.queues[key]
-	if q == nil || q.spec.Incarnation != incarnation || c.dropping[key] != nil || c.closed {
+	for key := range allShards(topic, consumer) {
+		delete(c.closedQueues, key)
+		if q := c.queues[key]; q != nil && q.spec.Incarnation == incarnation {
+			c.stopGone(key, q)
+		}
+	}
+}
+
+// stopGone begins to stop an open shard of a queue that no longer exists. c.mu is held.
+func (c *Consumer) stopGone(key queueKey, q *Queue) {
+	if c.dropping[key] != nil || c.closed {
 		return
 	}
 	done := c.beginDrop(key)
@@ -293,9 +321,15 @@ func (c *Consumer) endDrop(key queueKey, done chan struct{}) {
 // Waiting receives fail with ErrQueueGone. Drop is idempotent and may be called on any gateway. It
 // does not affect a newer incarnation of the same name.
 func (c *Consumer) Drop(ctx context.Context, spec Spec) error {
-	key := queueKey{spec.Topic, spec.Consumer}
+	key := spec.queueKey()
+	if spec.Shards > 1 {
+		c.Forget(spec.Topic, spec.Consumer, spec.Incarnation)
+	}
 	c.mu.Lock()
-	c.awaitDrop(key)
+	for stopping := range allShards(spec.Topic, spec.Consumer) {
+		c.awaitDrop(stopping)
+	}
+	c.awaitDrop(key) // The lock may have been released since.
 	q := c.queues[key]
 	if q != nil && q.spec.Incarnation != spec.Incarnation {
 		c.mu.Unlock()
@@ -338,7 +372,9 @@ func (c *Consumer) Wrote(topic string, partition, offset int64) {
 	queues := c.topics[topic]
 	c.mu.RUnlock()
 	for _, q := range queues {
-		q.assignment.wrote(partition, offset)
+		if !q.client.inOtherShard(partition) {
+			q.assignment.wrote(partition, offset)
+		}
 	}
 }
 

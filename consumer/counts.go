@@ -66,7 +66,7 @@ func (q *Queue) summarize(ctx context.Context) (summary, error) {
 
 func newSummary(r *rules) summary {
 	return summary{
-		incarnation: r.Incarnation, settings: *r.settings.Load(), taken: time.Now(),
+		incarnation: r.Incarnation, shards: r.Shards, settings: *r.settings.Load(), taken: time.Now(),
 		until: math.MaxInt64, extents: make(map[int64]extent),
 	}
 }

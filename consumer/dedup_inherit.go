@@ -246,11 +246,11 @@ func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 	r := l.client
 	var keys []journal.Key
 	for _, id := range l.assignment.finished() {
-		if _, known := l.knownPurge(id); !known && id%r.journalPartitions == partition%r.journalPartitions {
+		if _, known := l.knownPurge(id); !known && r.journalPartition(id) == r.journalPartition(partition) {
 			keys = append(keys, r.journalKey(id))
 		}
 	}
-	all, err := journal.InspectAll(ctx, r.topics, r.journalTopic, partition%r.journalPartitions, keys)
+	all, err := journal.InspectAll(ctx, r.topics, r.journalTopic, r.journalPartition(partition), keys)
 	for i, found := range all {
 		mark := int64(0) // if the start of its journal has been trimmed
 		if m := lease.New(l.rules.config()); found.Err == nil && replayInto(m, found.Replay) == nil {

@@ -68,7 +68,7 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	if err != nil {
 		return Depth{}, err
 	}
-	key := queueKey{spec.Topic, spec.Consumer}
+	key := spec.queueKey()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if q == nil && c.queues[key] == nil && c.dropping[key] == nil && c.here(&spec) {

@@ -28,7 +28,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	log, replay, err := journal.Open(ctx, journal.Options{
 		Topics:    ep.client.topics,
 		Path:      ep.client.journalTopic,
-		Partition: o.partition % ep.client.journalPartitions,
+		Partition: ep.client.journalPartition(o.partition),
 		Key:       ep.client.journalKey(o.partition),
 		New:       ep.assignment.takeNew(o.partition),
 		Scan:      ep.opening.scan,

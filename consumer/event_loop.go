@@ -163,6 +163,10 @@ func (ep *epoch) serveWaits(now int64) {
 		if c == nil {
 			return
 		}
+		if c.watch {
+			c.respond(nil)
+			continue
+		}
 		if response := ep.input(now, c.inputs[0]); response != nil {
 			c.take(0, response)
 		}
@@ -318,14 +322,14 @@ func (ep *epoch) trim() {
 		return
 	}
 	ep.spawn(func(ctx context.Context) {
-		if err := journal.Trim(ctx, ep.client.topics, ep.client.journalTopic, o.partition%ep.client.journalPartitions, offset); err != nil && ctx.Err() == nil {
+		if err := journal.Trim(ctx, ep.client.topics, ep.client.journalTopic, ep.client.journalPartition(o.partition), offset); err != nil && ctx.Err() == nil {
 			ep.log.Warn("failed to trim the journal", slog.Any("error", err))
 		}
 	})
 }
 
-// requestSnapshots requests new snapshots from the partitions that prevent trimming. All partitions
-// of a topic share one journal partition, so an idle one would retain everything that the others write.
+// requestSnapshots requests new snapshots from the partitions that prevent trimming. Many partitions
+// share one journal partition, so an idle one would retain everything that the others write.
 func (ep *epoch) requestSnapshots(offset int64) {
 	for p, lag := range ep.watermarks.lags(ep.owner.partition, ep.client.journalPartitions, offset) {
 		switch placed, o, known := ep.assignment.lookup(p); {
@@ -348,7 +352,7 @@ func (ep *epoch) commit(now int64, force bool) {
 	if id == noSession {
 		ep.commits.session = noSession // no commit is due in a session that has ended
 		if ep.commits.durable > ep.owner.committed.Load() {
-			ep.owner.session.needStream()
+			ep.owner.session.needPartitionSession(ep.owner.partition)
 		}
 		return // a child gets no partition session until its parent is committed
 	}
@@ -367,7 +371,7 @@ func (ep *epoch) commit(now int64, force bool) {
 func (ep *epoch) received(d lease.Delivery, m *ydb.Message) Received {
 	return Received{
 		Handle: receipt{
-			partition: ep.owner.partition, offset: d.Offset, receives: d.Receives, epoch: ep.journal.Epoch(),
+			shard: ep.spec.Shard, partition: ep.owner.partition, offset: d.Offset, receives: d.Receives, epoch: ep.journal.Epoch(),
 		}.handle(ep.spec.Incarnation),
 		Partition: ep.owner.partition, Offset: d.Offset,
 		Written: millis(m.WriteTime), FirstReceived: millis(d.FirstReceived),

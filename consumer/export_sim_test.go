@@ -140,7 +140,7 @@ var ErrNotRebuilt = errors.New("not rebuilt")
 // when f was frozen. held is f in comparable form.
 func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err error) {
 	q := s.ep
-	replay, _, err := journal.Inspect(ctx, q.opts.Topics, q.client.journalTopic, s.Partition()%q.client.journalPartitions, q.client.journalKey(s.Partition()))
+	replay, _, err := journal.Inspect(ctx, q.opts.Topics, q.client.journalTopic, q.client.journalPartition(s.Partition()), q.client.journalKey(s.Partition()))
 	if err != nil {
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 	}

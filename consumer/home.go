@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"sqsgate/internal/shard"
 )
 
 // Home tells which queues this process owns. Queues are named by Spec.Key. Except for Release, its
@@ -29,11 +31,12 @@ const (
 	handOffTimeout = time.Second
 )
 
-// Key returns a name for the queue that is unique in its database.
-func (s *Spec) Key() string { return s.Topic + "@" + s.Consumer }
+// Key returns a name for the queue, or for its shard, that is unique in its database.
+func (s *Spec) Key() string { return shard.Name(s.Topic+"@"+s.Consumer, s.Shard, s.Shards) }
 
 // SplitKey returns the topic and the consumer of a Key.
 func SplitKey(key string) (topic, consumer string, ok bool) {
+	key, _, _ = shard.ParseName(key)
 	i := strings.LastIndexByte(key, '@') // the topic path may contain @ too
 	if i < 0 {
 		return "", "", false
@@ -41,13 +44,15 @@ func SplitKey(key string) (topic, consumer string, ok bool) {
 	return key[:i], key[i+1:], true
 }
 
-// Move closes a queue that another gateway now owns, if it is open here, and waits until it is closed.
+// Move closes the shards of a queue that are open here although other gateways now own them, and waits
+// until they are closed.
 func (c *Consumer) Move(topic, consumer string) {
-	key := queueKey{topic, consumer}
-	c.mu.Lock()
-	c.awaitDrop(key)
-	c.mu.Unlock()
-	c.handOff(key)
+	for key := range allShards(topic, consumer) {
+		c.mu.Lock()
+		c.awaitDrop(key)
+		c.mu.Unlock()
+		c.handOff(key)
+	}
 }
 
 // handOff closes a queue that another gateway now owns, if it is open. Its journal gets a final
@@ -90,8 +95,8 @@ func (c *Consumer) watchHome() {
 func (c *Consumer) handOffMoved() {
 	var list []queueKey
 	c.mu.Lock()
-	for key := range c.closedQueues {
-		if !c.here(&Spec{Topic: key.topic, Consumer: key.consumer}) {
+	for key, s := range c.closedQueues {
+		if !c.here(&Spec{Topic: key.topic, Consumer: key.consumer, Shard: key.shard, Shards: s.shards}) {
 			delete(c.closedQueues, key) // another gateway serves it now
 		}
 	}

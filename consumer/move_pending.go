@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/internal/retry"
+	"sqsgate/internal/shard"
 )
 
 // pendingMoves tracks the moves that began or ended a moment ago, by source and target topic, so
@@ -24,7 +25,8 @@ type recentMoves struct {
 	deadline time.Time
 	pending  map[*mover]uint64 // the last sequence that each mover has begun
 	done     chan struct{}     // closed when pending becomes empty
-	arrived  bool              // messages were written to the topic that no request has waited for
+	// arrived holds, by shard, whether messages were written to the topic that no request has waited for.
+	arrived [shard.Max]bool
 }
 
 // extend returns the entry of a topic with a new deadline. t.mu is held.
@@ -61,7 +63,10 @@ func (t *pendingMoves) begin(topic string, m *mover, sequence uint64) {
 func (t *pendingMoves) wrote(topic string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.extend(topic).arrived = true
+	r := t.extend(topic)
+	for i := range r.arrived {
+		r.arrived[i] = true
+	}
 }
 
 // end records that the moves of m up to sequence are over.
@@ -78,8 +83,8 @@ func (t *pendingMoves) end(m *mover, sequence uint64) {
 }
 
 // await waits at most readYourWrites for the recent moves of a topic. It reports whether
-// messages have arrived in the topic since the last call.
-func (t *pendingMoves) await(ctx context.Context, topic string) (arrived bool) {
+// messages have arrived in the topic since the last call for the shard.
+func (t *pendingMoves) await(ctx context.Context, topic string, shard int) (arrived bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.topics[topic]
@@ -92,14 +97,14 @@ func (t *pendingMoves) await(ctx context.Context, topic string) (arrived bool) {
 		retry.Wait(ctx, left, done)
 		t.mu.Lock()
 	}
-	arrived, r.arrived = r.arrived, false
+	arrived, r.arrived[shard] = r.arrived[shard], false
 	return arrived
 }
 
 // awaitMoves waits briefly for the moves from and to the queue that this process has just
 // begun. It reports whether messages have arrived; awaitLoad then waits for them.
 func (q *Queue) awaitMoves(ctx context.Context, owners []*owner) bool {
-	if !q.pendingMoves.await(ctx, q.spec.Topic) {
+	if !q.pendingMoves.await(ctx, q.spec.Topic, q.spec.Shard) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, readYourWrites)

@@ -37,6 +37,7 @@ type Overview struct {
 // PartitionOverview is one partition of an Overview.
 type PartitionOverview struct {
 	ID       int64
+	Shard    int
 	Active   bool
 	From, To []byte // key range, From inclusive, To exclusive; empty = no bound
 	Parents  []int64
@@ -189,7 +190,7 @@ func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview
 	for _, p := range consumed.GetPartitions() {
 		stats, own := p.GetPartitionStats(), p.GetPartitionConsumerStats()
 		known[p.GetPartitionId()] = &PartitionOverview{
-			ID: p.GetPartitionId(), Active: p.GetActive(),
+			ID: p.GetPartitionId(), Shard: r.Shard, Active: p.GetActive(),
 			Parents: p.GetParentPartitionIds(), Children: p.GetChildPartitionIds(),
 			Start: stats.GetPartitionOffsets().GetStart(), End: stats.GetPartitionOffsets().GetEnd(),
 			Committed:       own.GetCommittedOffset(),
@@ -237,7 +238,7 @@ func (c *Consumer) Open(spec Spec) bool {
 
 // inUse returns that incarnation of the queue, or nil if it is not open. c.mu is held.
 func (c *Consumer) inUse(spec *Spec) *Queue {
-	q := c.queues[queueKey{spec.Topic, spec.Consumer}]
+	q := c.queues[spec.queueKey()]
 	if q == nil || q.spec.Incarnation != spec.Incarnation {
 		return nil
 	}

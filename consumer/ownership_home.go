@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -18,6 +19,9 @@ const (
 	// homeReader is the prefix of the reader names of gateways that have a Home.
 	homeReader = "home/"
 )
+
+// errOutdatedSession ends a read session that has not named the children of a split.
+var errOutdatedSession = errors.New("the read session lacks a new partition")
 
 // homeOwnership serves all partitions of a queue that Options.Home gives to this process (ADR 16). It
 // claims a partition by fencing its journal, and fences only with a mandate, so that two gateways do not
@@ -123,6 +127,8 @@ func (m homeOwnership) commitUntilIdle(ctx context.Context, s *session) error {
 			return ctx.Err()
 		case err == nil, isGone(err):
 			return err
+		case errors.Is(err, errOutdatedSession):
+			err = nil
 		case first && opened:
 			err = nil // The topic may have been dropped, which the next attempt will show.
 		}
@@ -146,6 +152,9 @@ func (m homeOwnership) commitStream(ctx context.Context, s *session) (opened boo
 		s.assignment.revoke(func(int64) bool { return true })
 		cancel()
 		stream.close()
+		if stream.outdated.Load() {
+			err = errOutdatedSession
+		}
 	}()
 	keep := commitIdle
 	if s.spec.keptOpen() {

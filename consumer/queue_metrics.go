@@ -42,27 +42,35 @@ func (m *queueMetrics) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (m *queueMetrics) Collect(out chan<- prometheus.Metric) {
+	shards := make(map[queueKey][]*Queue) // by the key of shard 0
 	m.c.mu.RLock()
-	keys := slices.SortedFunc(maps.Keys(m.c.queues), func(a, b queueKey) int {
-		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.consumer, b.consumer))
-	})
-	keys = slices.DeleteFunc(keys, func(key queueKey) bool { return entry.IsConsumer(key.consumer) })
-	queues := make([]*Queue, 0, min(len(keys), maxQueueMetrics))
-	for _, key := range keys[:min(len(keys), maxQueueMetrics)] {
-		queues = append(queues, m.c.queues[key])
+	for key, q := range m.c.queues {
+		if key.shard = 0; !entry.IsConsumer(key.consumer) {
+			shards[key] = append(shards[key], q)
+		}
 	}
 	m.c.mu.RUnlock()
-	for _, q := range queues {
-		active, closed, split, known := q.assignment.partitionCounts()
-		if !known {
-			continue // reporting zero would look like a counter reset
-		}
-		gauge := func(state string, n int) {
-			out <- prometheus.MustNewConstMetric(m.partitions, prometheus.GaugeValue, float64(n), q.spec.Topic, q.spec.Consumer, state)
-		}
-		gauge("active", active)
-		gauge("closed", closed)
-		out <- prometheus.MustNewConstMetric(m.splits, prometheus.CounterValue, float64(split), q.spec.Topic, q.spec.Consumer)
+	keys := slices.SortedFunc(maps.Keys(shards), func(a, b queueKey) int {
+		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.consumer, b.consumer))
+	})
+	shown := min(len(keys), maxQueueMetrics)
+	for _, key := range keys[:shown] {
+		m.collectQueue(out, key, shards[key])
 	}
-	out <- prometheus.MustNewConstMetric(m.omitted, prometheus.GaugeValue, float64(len(keys)-len(queues)))
+	out <- prometheus.MustNewConstMetric(m.omitted, prometheus.GaugeValue, float64(len(keys)-shown))
+}
+
+// collectQueue reports the sums over the shards of a queue that are open here.
+func (m *queueMetrics) collectQueue(out chan<- prometheus.Metric, key queueKey, shards []*Queue) {
+	var active, closed, split int
+	for _, q := range shards {
+		a, c, s, known := q.assignment.partitionCounts()
+		if !known {
+			return // reporting zero would look like a counter reset
+		}
+		active, closed, split = active+a, closed+c, split+s
+	}
+	out <- prometheus.MustNewConstMetric(m.partitions, prometheus.GaugeValue, float64(active), key.topic, key.consumer, "active")
+	out <- prometheus.MustNewConstMetric(m.partitions, prometheus.GaugeValue, float64(closed), key.topic, key.consumer, "closed")
+	out <- prometheus.MustNewConstMetric(m.splits, prometheus.CounterValue, float64(split), key.topic, key.consumer)
 }

@@ -23,6 +23,10 @@ const drainTimeout = time.Second
 type readStream struct {
 	stream Ydb_Topic_V1.TopicService_StreamReadClient
 	cancel context.CancelFunc // ends the stream
+	// named holds the sorted partitions that a shard's session has asked for. outdated is set when it is
+	// ended for lacking a newer one.
+	named    []int64
+	outdated atomic.Bool
 
 	// outbox holds the messages to send: at most one response and one commit per partition. A
 	// separate goroutine sends them, because the receiving goroutine would deadlock if it blocked

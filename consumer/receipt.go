@@ -16,7 +16,10 @@ import (
 // queue's incarnation. Every gateway knows the incarnation from the catalog and no client does, so
 // a handle is valid for one incarnation of one queue and cannot be forged. The checksum
 // distinguishes another queue's handle from garbage.
+//
+// That is version 2, which belongs to shard 0. In version 3, the shard follows the version as a u8.
 type receipt struct {
+	shard     int
 	partition int64
 	offset    int64
 	receives  uint32
@@ -24,8 +27,9 @@ type receipt struct {
 }
 
 const (
-	receiptVersion = 2
-	macBytes       = 8
+	receiptVersion        = 2
+	shardedReceiptVersion = 3
+	macBytes              = 8
 	// receiptKey is the constant half of the MAC key. It separates this use of the incarnation
 	// from others.
 	receiptKey = 0x7371732072637074
@@ -34,7 +38,11 @@ const (
 // handle encodes the receipt for the given incarnation of a queue.
 func (r receipt) handle(incarnation uint64) string {
 	b := make([]byte, 0, 48)
-	b = append(b, receiptVersion)
+	if r.shard == 0 {
+		b = append(b, receiptVersion)
+	} else {
+		b = append(b, shardedReceiptVersion, byte(r.shard))
+	}
 	b = binary.AppendUvarint(b, uint64(r.partition))
 	b = binary.AppendUvarint(b, uint64(r.offset))
 	b = binary.AppendUvarint(b, uint64(r.receives))
@@ -46,6 +54,15 @@ func (r receipt) handle(incarnation uint64) string {
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
+// ShardOf returns the shard that a receipt handle names, without verifying the handle.
+func ShardOf(handle string) int {
+	var b [3]byte
+	if n, _ := base64.RawURLEncoding.Decode(b[:], []byte(handle[:min(len(handle), 4)])); n < 2 || b[0] != shardedReceiptVersion {
+		return 0
+	}
+	return int(b[1])
+}
+
 // parseReceipt decodes a handle issued by the given incarnation of a queue. It fails with ErrHandle
 // or ErrOtherQueue.
 func parseReceipt(handle string, incarnation uint64) (receipt, error) {
@@ -53,7 +70,7 @@ func parseReceipt(handle string, incarnation uint64) (receipt, error) {
 		return receipt{}, ErrHandle
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(handle)
-	if err != nil || len(b) < 1+4+macBytes+crc32.Size || b[0] != receiptVersion {
+	if err != nil || len(b) < 1+4+macBytes+crc32.Size || b[0] != receiptVersion && b[0] != shardedReceiptVersion {
 		return receipt{}, ErrHandle
 	}
 	b, sum := b[:len(b)-crc32.Size], binary.BigEndian.Uint32(b[len(b)-crc32.Size:])
@@ -65,7 +82,10 @@ func parseReceipt(handle string, incarnation uint64) (receipt, error) {
 		return receipt{}, ErrOtherQueue
 	}
 	var fields [4]uint64
-	rest := body[1:]
+	shard, rest := 0, body[1:]
+	if body[0] == shardedReceiptVersion {
+		shard, rest = int(rest[0]), rest[1:]
+	}
 	for i := range fields {
 		v, n := binary.Uvarint(rest)
 		if n <= 0 {
@@ -76,7 +96,7 @@ func parseReceipt(handle string, incarnation uint64) (receipt, error) {
 	if len(rest) != 0 || fields[0] > 1<<62 || fields[1] > 1<<62 || fields[2] > 1<<31 || fields[3] > 1<<62 {
 		return receipt{}, ErrHandle
 	}
-	r := receipt{partition: int64(fields[0]), offset: int64(fields[1]), receives: uint32(fields[2]), epoch: int64(fields[3])}
+	r := receipt{shard: shard, partition: int64(fields[0]), offset: int64(fields[1]), receives: uint32(fields[2]), epoch: int64(fields[3])}
 	if r.handle(incarnation) != handle { // the base64 decoder ignores line breaks
 		return receipt{}, ErrHandle
 	}

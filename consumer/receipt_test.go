@@ -18,9 +18,10 @@ func TestReceiptRoundTrip(t *testing.T) {
 	for _, r := range []receipt{
 		{partition: 0, offset: 0, receives: 1, epoch: 1},
 		{partition: 9, offset: 1 << 60, receives: 4095, epoch: 1 << 22},
+		{shard: 15, partition: 9, offset: 3, receives: 1, epoch: 1},
 	} {
 		got, err := parseReceipt(r.handle(testIncarnation), testIncarnation)
-		if err != nil || got != r {
+		if err != nil || got != r || ShardOf(r.handle(testIncarnation)) != r.shard {
 			t.Errorf("parse(%v) = %v, %v", r, got, err)
 		}
 	}

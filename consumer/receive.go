@@ -28,6 +28,24 @@ func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	return got, err
 }
 
+// Repeat is Receive for a retry: it returns only what an earlier receive with r.AttemptID has leased.
+func (q *Queue) Repeat(ctx context.Context, r ReceiveRequest) ([]Received, error) {
+	owners, err := q.assignment.ready(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return q.repeat(ctx, owners, r)
+}
+
+// Watch returns when a receive would find a message, or after wait. It leases nothing.
+func (q *Queue) Watch(ctx context.Context, wait time.Duration) error {
+	if _, err := q.assignment.ready(ctx); err != nil {
+		return err
+	}
+	_, err := q.longPoll(ctx, ReceiveRequest{Wait: wait}, &call{watch: true, done: make(chan struct{})})
+	return err
+}
+
 // deletionWait bounds how long a receive that failed waits to learn why.
 const deletionWait = time.Second
 
@@ -36,7 +54,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	if err != nil {
 		return nil, err
 	}
-	if r.AttemptID != "" {
+	if r.AttemptID != "" && !r.FirstAttempt {
 		got, err := q.repeat(ctx, owners, r)
 		if err != nil || len(got) > 0 {
 			return got, err
@@ -60,7 +78,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		}
 		return q.receiveLoaded(ctx, owners, r)
 	}
-	return q.longPoll(ctx, r)
+	return q.longPoll(ctx, r, newCall(r.input(lease.Receive, r.Max)))
 }
 
 // recoveryWait bounds how long a short poll that would be empty waits for owners that are still
@@ -176,8 +194,7 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 }
 
 // longPoll waits in the queue's list until an owner has messages.
-func (q *Queue) longPoll(ctx context.Context, r ReceiveRequest) ([]Received, error) {
-	c := newCall(r.input(lease.Receive, r.Max))
+func (q *Queue) longPoll(ctx context.Context, r ReceiveRequest, c *call) ([]Received, error) {
 	q.waits.push(c)
 	if q.assignment.missing() && q.leave(c) { // setError may have come before the push
 		return nil, ErrQueueGone

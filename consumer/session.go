@@ -84,7 +84,7 @@ func (s *session) prepare(ctx context.Context) error {
 	s.lineage.reset()
 	var described *Ydb_Topic.DescribeTopicResult
 	var describing sync.WaitGroup
-	describing.Go(func() { described, _ = s.client.journals.Describe(ctx, s.client.journalTopic) }) // EnsureDescribed tries again
+	describing.Go(func() { described, _ = s.client.journals.Describe(ctx, s.client.journalTopic) }) // EnsureSized tries again
 	err := s.loadTopology(ctx)
 	if err != nil {
 		cancel()
@@ -92,20 +92,24 @@ func (s *session) prepare(ctx context.Context) error {
 	if describing.Wait(); err != nil {
 		return err
 	}
-	info, err := s.client.journals.EnsureDescribed(ctx, s.client.journalTopic, described)
+	info, err := s.client.journals.EnsureSized(ctx, s.client.journalTopic, s.spec.newJournalPartitions(), described)
 	if err != nil {
 		return err
 	}
-	s.client.journalPartitions, s.client.journalRetention = info.Partitions, info.Kept
+	s.client.journalRetention = info.Kept
 	s.pace.setSpeed(info.Speed)
-	return nil
+	return s.client.setJournalPartitions(info.Partitions)
 }
 
 // open starts to open the read session. awaitInit waits for the response.
 func (s *session) open(ctx context.Context, readerName string) (*readStream, error) {
+	named, err := s.client.partitionsToName(ctx)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var r *readStream
-	err := ydb.Await(cancel, func() error {
+	err = ydb.Await(cancel, func() error {
 		stream, err := s.client.topics.StreamRead(ctx)
 		r = newReadStream(stream, cancel)
 		return err
@@ -114,11 +118,12 @@ func (s *session) open(ctx context.Context, readerName string) (*readStream, err
 		cancel()
 		return nil, fmt.Errorf("opening the read session: %w", err)
 	}
+	r.named = named
 	s.stream.Store(r)
 	s.send(&Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
 			InitRequest: &Ydb_Topic.StreamReadMessage_InitRequest{
-				TopicsReadSettings:      []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: s.spec.Topic}},
+				TopicsReadSettings:      []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: s.spec.Topic, PartitionIds: named}},
 				Consumer:                s.spec.Consumer,
 				ReaderName:              readerName,
 				AutoPartitioningSupport: true,
@@ -269,6 +274,16 @@ func (s *session) send(msg *Ydb_Topic.StreamReadMessage_FromClient) {
 	if r := s.stream.Load(); r != nil {
 		r.queue(outgoing{msg: msg})
 	}
+}
+
+// needPartitionSession signals that a partition has something to commit. A read session that named
+// its partitions before this one existed is ended, so that it is opened again.
+func (s *session) needPartitionSession(partition int64) {
+	if r := s.stream.Load(); r != nil && len(r.named) > 0 && partition > r.named[len(r.named)-1] {
+		r.outdated.Store(true)
+		r.cancel()
+	}
+	s.needStream()
 }
 
 // needStream signals that there is something to commit. It matters only to homeOwnership.

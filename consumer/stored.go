@@ -83,8 +83,7 @@ func (q *storedQueue) describeJournal(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("describing journal %s: %w", q.client.journalTopic, err)
 	}
-	q.client.journalPartitions = int64(len(described.GetPartitions()))
-	return nil
+	return q.client.setJournalPartitions(int64(len(described.GetPartitions())))
 }
 
 // count counts the messages of one partition.

@@ -19,6 +19,7 @@ const (
 // closed as idle leaves one, so that monitoring does not have to open it.
 type summary struct {
 	incarnation uint64
+	shards      int
 	settings    Settings
 	taken       time.Time
 	counts      Counts
@@ -68,7 +69,7 @@ func (c *Consumer) lookUpAny(spec *Spec) (*Queue, *summary) {
 	if q := c.inUse(spec); q != nil {
 		return q, nil
 	}
-	s, ok := c.closedQueues[queueKey{spec.Topic, spec.Consumer}]
+	s, ok := c.closedQueues[spec.queueKey()]
 	if !ok || s.incarnation != spec.Incarnation || !c.here(spec) {
 		return nil, nil
 	}
@@ -95,7 +96,7 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 	if arrivals > maxArrivals || s.addArrivals(ctx, r, partitions) != nil {
 		return s, false
 	}
-	key := queueKey{r.Topic, r.Consumer}
+	key := r.queueKey()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closedQueues[key].taken.Equal(s.taken) { // the queue was not opened meanwhile

@@ -20,10 +20,12 @@ type topicClient struct {
 	*Spec
 	topics   Ydb_Topic_V1.TopicServiceClient
 	readFrom atomic.Int64 // of the consumer, as last described; ms since the epoch
+	// shardOf holds the shards of the known partitions of a sharded queue. The map is immutable.
+	shardOf atomic.Pointer[map[int64]int]
 
 	journals          *journal.Topics
 	journalTopic      string
-	journalPartitions int64
+	journalPartitions int64         // of this shard
 	journalRetention  time.Duration // retention of untrimmed records; 0 = forever
 }
 
@@ -66,7 +68,7 @@ func (r *topicClient) describeTopic(ctx context.Context, path string, withStats 
 	return result, ydb.Operation(resp.GetOperation(), err, result)
 }
 
-// describeConsumer also updates readFrom.
+// describeConsumer lists only the partitions of this shard. It also updates readFrom.
 func (r *topicClient) describeConsumer(ctx context.Context) (*Ydb_Topic.DescribeConsumerResult, error) {
 	resp, err := r.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
 		Path: r.Topic, Consumer: r.Consumer, IncludeStats: true,
@@ -76,6 +78,11 @@ func (r *topicClient) describeConsumer(ctx context.Context) (*Ydb_Topic.Describe
 		return nil, fmt.Errorf("describing consumer %s of %s: %w", r.Consumer, r.Topic, err)
 	}
 	r.readFrom.Store(max(0, result.GetConsumer().GetReadFrom().AsTime().UnixMilli()))
+	if r.Shards > 1 {
+		if err := r.ownPartitions(ctx, result); err != nil {
+			return nil, err
+		}
+	}
 	return result, nil
 }
 
@@ -110,7 +117,7 @@ func (r *topicClient) journalKey(partition int64) journal.Key {
 
 // inspectJournal rebuilds a partition's machine from its journal, without fencing the owner.
 func (r *topicClient) inspectJournal(ctx context.Context, partition int64, cfg lease.Config) (*lease.Machine, error) {
-	replay, _, err := journal.Inspect(ctx, r.topics, r.journalTopic, partition%r.journalPartitions, r.journalKey(partition))
+	replay, _, err := journal.Inspect(ctx, r.topics, r.journalTopic, r.journalPartition(partition), r.journalKey(partition))
 	if err != nil {
 		return nil, err
 	}

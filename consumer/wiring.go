@@ -24,6 +24,11 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 	q.ownership = readerOwnership{c.opts.Address, q.unused}
 	if c.opts.Home != nil {
 		q.ownership = homeOwnership{c.opts.Home, spec.Key(), c.opts.Address}
+	} else if spec.Shards > 1 {
+		q.ownership = homeOwnership{soleHome{}, spec.Key(), c.opts.Address}
+	}
+	if spec.Shards > 1 {
+		q.log = q.log.With(slog.Int("shard", spec.Shard))
 	}
 	q.window = &window{
 		deduplicator: newDeduplicator(c.ids, c.metrics), rules: q.rules, client: q.client, assignment: q.assignment,

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 
 	"sqsgate/gateway/api"
@@ -58,7 +59,7 @@ func checkNew(r *api.CreateQueueRequest, fifo bool) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return stored, api.CheckTags(r.Tags, nil)
+	return stored, cmp.Or(api.CheckNewShards(stored, fifo), api.CheckTags(r.Tags, nil))
 }
 
 // checkExisting fails if an existing queue differs from the requested type or attributes.

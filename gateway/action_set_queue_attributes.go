@@ -8,7 +8,7 @@ import (
 )
 
 // setQueueAttributes serves SetQueueAttributes. An empty value removes a policy or a KMS key.
-// FifoQueue is accepted only with its current value. Divergence: new values take effect
+// FifoQueue and YdbShards are accepted only with their current values. Divergence: new values take effect
 // immediately, not within 60 s.
 func (s *Server) setQueueAttributes(ctx context.Context, c *call, r *api.SetQueueAttributesRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
@@ -26,10 +26,14 @@ func (s *Server) setAttributes(ctx context.Context, c *call, q *broker.Queue, at
 	if err != nil {
 		return err
 	}
+	if err := api.CheckSameShards(set, q.Attributes); err != nil {
+		return err
+	}
 	if err := s.checkRedrive(ctx, c, q.Name, q.FIFO, attributes[api.AttrRedrivePolicy]); err != nil {
 		return err
 	}
 	delete(set, api.AttrFifoQueue)
+	delete(set, api.AttrShards)
 	if len(set) == 0 {
 		return nil
 	}

@@ -90,6 +90,7 @@ func sqsWording(class broker.Class) wording {
 		broker.SettingsRejected:   {api.InvalidParameterValue, "The topic server rejects these settings: %s."},
 		broker.PathRejected:       {api.InvalidParameterValue, "No topic can be created under this name: %s. A changefeed must exist before its queue."},
 		broker.EntryRejected:      {api.InvalidParameterValue, "The topic server rejects these settings, or the name is in use by an object that is not a queue."},
+		broker.ShardsRejected:     {api.InvalidAttributeValue, "Invalid value for the parameter YdbShards. Reason: %s"},
 		broker.InvalidName:        {api.InvalidParameterValue, "Invalid queue name."},
 		broker.Unavailable:        {api.ServiceUnavailable, "The queue is temporarily unavailable. Try again later."},
 		broker.Internal:           {api.InternalFailure, "The request processing has failed because of an unknown error."},

@@ -45,7 +45,7 @@ func (o *Overview) List(ctx context.Context, prefix, after string, most int) (li
 	for _, q := range c.Entries(prefix, after, most) {
 		list = append(list, admin.QueueEntry{
 			Name: q.Name, FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer, Created: q.Created,
-			Home: o.broker.Owner(&q), Open: o.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
+			Home: o.broker.Owner(&q), ShardOwners: o.broker.ShardOwners(&q), Open: o.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
 		})
 	}
 	return list, problem, nil
@@ -65,7 +65,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 		Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(),
 		Name: q.Name, ARN: o.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
 		Created: q.Created, Modified: max(q.Created, q.Modified),
-		Home:  o.broker.Owner(&q),
+		Home: o.broker.Owner(&q), ShardOwners: o.broker.ShardOwners(&q),
 		State: state(&seen), Troubles: []string{},
 		Attributes: shownAttributes(&q), Tags: map[string]string{},
 		Counts: admin.QueueCounts{
@@ -87,6 +87,9 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	written := o.broker.Pool.Figures(q.Topic)
 	for i := range shown {
 		out.Partitions = append(out.Partitions, shownPartition(&shown[i], written[shown[i].ID]))
+		if out.ShardOwners != nil {
+			out.Partitions[i].Shard = &shown[i].Shard
+		}
 	}
 	return out, nil
 }
@@ -104,7 +107,11 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	list.Several, list.Trouble = true, text(o.broker.Homes.Ready())
 	problems, queues := o.broker.Homes.Troubles(), make(map[string]int)
 	for q := range o.broker.All {
-		queues[o.broker.Owner(q)]++
+		owners := append(o.broker.ShardOwners(q), o.broker.Owner(q))
+		slices.Sort(owners)
+		for _, name := range slices.Compact(owners) {
+			queues[name]++
+		}
 	}
 	for _, m := range o.broker.Homes.Members() {
 		list.Gateways = append(list.Gateways, admin.Gateway{
@@ -135,6 +142,9 @@ func shownAttributes(q *catalog.Queue) map[string]string {
 	out := make(map[string]string)
 	for _, pair := range selection.Stored(q.Attributes, q.FIFO) {
 		out[pair.Name] = pair.Value
+	}
+	if shards := q.Attributes[api.AttrShards]; shards != "" {
+		out[api.AttrShards] = shards
 	}
 	return out
 }

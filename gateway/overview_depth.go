@@ -46,7 +46,7 @@ func (o *Overview) AddDepths(ctx context.Context, list []admin.QueueEntry) {
 }
 
 // overview describes a queue, and returns the age of its oldest message in seconds if it is known.
-// A queue that is not open here gets its counts from Broker.Depth.
+// A queue whose shards are not all open here gets its counts from Broker.Depth.
 func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consumer.Overview, age *float64) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
@@ -60,7 +60,7 @@ func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consume
 		}
 		return seen, nil
 	}
-	if !seen.Open {
+	if !seen.Open || !seen.Complete && o.broker.ShardOwners(q) != nil {
 		seen.Counts, seen.Complete = d.Counts, true
 	}
 	return seen, new(d.Age(o.opts.Now()).Seconds())

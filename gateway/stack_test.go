@@ -155,6 +155,7 @@ func (p parts) assemble(t testing.TB) *stack {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 10*time.Second)
 		defer cancel()
+		front.EndWaits()
 		err := errors.Join(pool.Close(ctx), shared.Close(ctx))
 		stop()
 		if err := errors.Join(err, <-done, conn.Close(ctx), closeServer()); err != nil {

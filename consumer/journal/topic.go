@@ -110,11 +110,11 @@ type Made struct {
 
 // topicSpec returns the settings of a journal topic. It falls back to 1 MiB/s, which clusters that
 // restrict write speeds allow.
-func topicSpec(topic string) *ydb.WantedTopic {
+func topicSpec(topic string, partitions int64) *ydb.WantedTopic {
 	return &ydb.WantedTopic{
 		Request: &Ydb_Topic.CreateTopicRequest{
 			Path:                 topic,
-			PartitioningSettings: &Ydb_Topic.PartitioningSettings{MinActivePartitions: 1},
+			PartitioningSettings: &Ydb_Topic.PartitioningSettings{MinActivePartitions: partitions},
 			RetentionPeriod:      durationpb.New(retention),
 			SupportedCodecs:      &Ydb_Topic.SupportedCodecs{Codecs: []int32{int32(Ydb_Topic.Codec_CODEC_RAW)}},
 		},
@@ -164,7 +164,13 @@ func (t *Topics) Ensure(ctx context.Context, topic string) (Made, error) {
 // EnsureDescribed is Ensure for a caller that has just called Describe. If described is nil, the topic
 // is described again.
 func (t *Topics) EnsureDescribed(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult) (Made, error) {
-	described, err := t.ensure(ctx, topic, described)
+	return t.EnsureSized(ctx, topic, 1, described)
+}
+
+// EnsureSized is EnsureDescribed with the number of partitions for a journal that must be created.
+// That number never changes, because it determines where the records of a partition are.
+func (t *Topics) EnsureSized(ctx context.Context, topic string, partitions int64, described *Ydb_Topic.DescribeTopicResult) (Made, error) {
+	described, err := t.ensure(ctx, topic, partitions, described)
 	if err != nil {
 		t.failed.record(topic, err)
 		return Made{}, fmt.Errorf("journal %s: %w", topic, err)
@@ -175,13 +181,13 @@ func (t *Topics) EnsureDescribed(ctx context.Context, topic string, described *Y
 	}, nil
 }
 
-func (t *Topics) ensure(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult) (_ *Ydb_Topic.DescribeTopicResult, err error) {
+func (t *Topics) ensure(ctx context.Context, topic string, partitions int64, described *Ydb_Topic.DescribeTopicResult) (_ *Ydb_Topic.DescribeTopicResult, err error) {
 	exists := ydb.TakeExpectNew(ctx)
 	if described == nil && exists == nil {
 		described, err = t.Describe(ctx, topic)
 	}
 	if err == nil && described == nil {
-		if _, err := t.maker.Create(ctx, t, topicSpec(topic), t.Logger); err != nil {
+		if _, err := t.maker.Create(ctx, t, topicSpec(topic, partitions), t.Logger); err != nil {
 			return nil, err
 		}
 		if exists != nil {
@@ -192,7 +198,7 @@ func (t *Topics) ensure(ctx context.Context, topic string, described *Ydb_Topic.
 	if err != nil {
 		return nil, err
 	}
-	return t.maker.Protect(ctx, t, topicSpec(topic), described, t.Logger)
+	return t.maker.Protect(ctx, t, topicSpec(topic, partitions), described, t.Logger)
 }
 
 // Remove drops the journal topic of a queue that was deleted, and the directories below

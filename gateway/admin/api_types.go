@@ -47,6 +47,8 @@ type QueueEntry struct {
 	Open bool `json:"open"`
 	// Home is the name of the queue owner. It is "" on a standalone gateway or if the owner is unknown.
 	Home string `json:"home"`
+	// ShardOwners holds the name of each shard's owner if the queue has several shards. Home is the first.
+	ShardOwners []string `json:"shard_owners,omitempty"`
 	// Trouble is an error that the gateway knows without querying the server, or "".
 	Trouble string `json:"trouble"`
 	// Depth is null unless it was requested and the queue could be counted.
@@ -74,8 +76,9 @@ type Queue struct {
 	Consumer string `json:"consumer"`
 	Created  int64  `json:"created"`  // seconds since 1970
 	Modified int64  `json:"modified"` // last change of attributes; seconds since 1970
-	// Home is the name of the queue owner, as in QueueEntry.
-	Home string `json:"home"`
+	// Home and ShardOwners name the owners, as in QueueEntry.
+	Home        string   `json:"home"`
+	ShardOwners []string `json:"shard_owners,omitempty"`
 	// State is StateOpen, StateOpening or StateClosed.
 	State string `json:"state"`
 	// Troubles lists the queue's errors, excluding those of its partitions. It is never null.
@@ -130,6 +133,7 @@ type Subscription struct {
 // Partition is one partition of a queue's topic.
 type Partition struct {
 	ID       int64    `json:"id"`
+	Shard    *int     `json:"shard,omitempty"` // nil if the queue has one shard
 	KeyRange KeyRange `json:"key_range"`
 	Parents  []int64  `json:"parents"`
 	Children []int64  `json:"children"`

@@ -37,6 +37,7 @@ const (
 	AttrMaxActivePartitions      = "YdbMaxActivePartitions"
 	AttrPartitionWriteSpeedBytes = "YdbPartitionWriteSpeedBytes"
 	AttrTopicRetention           = "YdbTopicRetentionSeconds"
+	AttrShards                   = "YdbShards"
 
 	// ScopeMessageGroup is the DeduplicationScope that deduplicates within each message group.
 	ScopeMessageGroup  = "messageGroup"
@@ -102,6 +103,8 @@ func ruleOf(name string) (attrRule, bool) {
 		return attrRule{kind: attrComputed}, true
 	case AttrMinActivePartitions, AttrMaxActivePartitions:
 		return attrRule{kind: attrInt, min: 1, max: 10000, onRequest: true}, true
+	case AttrShards:
+		return attrRule{kind: attrInt, min: 1, max: MaxShards, value: "1", onRequest: true}, true
 	case AttrPartitionWriteSpeedBytes:
 		return attrRule{kind: attrInt, min: 1, max: 1 << 40, onRequest: true}, true
 	case AttrTopicRetention:
@@ -116,7 +119,7 @@ func storedNames() []string {
 		AttrVisibilityTimeout, AttrDelaySeconds, AttrRetention, AttrMaximumMessageSize, AttrWait,
 		AttrFifoQueue, AttrContentBased, AttrDeduplicationScope, AttrThroughputLimit,
 		AttrPolicy, AttrRedrivePolicy, AttrRedriveAllowPolicy, AttrKmsKey, AttrKmsReuse, AttrManagedSSE,
-		AttrMinActivePartitions, AttrMaxActivePartitions, AttrPartitionWriteSpeedBytes, AttrTopicRetention,
+		AttrMinActivePartitions, AttrMaxActivePartitions, AttrPartitionWriteSpeedBytes, AttrTopicRetention, AttrShards,
 	}
 }
 
@@ -196,6 +199,9 @@ func canonical(name, value string, rule attrRule) (string, error) {
 	case attrInt:
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil || n < rule.min || n > rule.max {
+			if name == AttrShards {
+				return "", invalidShards("It must be a number from 1 to %d.", MaxShards)
+			}
 			return "", invalid
 		}
 		return strconv.FormatInt(n, 10), nil

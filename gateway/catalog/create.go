@@ -108,7 +108,7 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 		e, done, err = c.adopt(ctx, r.Name, topic, consumer)
 		return e, false, done, err
 	}
-	if err := errors.Join(c.limits.Load().checkDepth(r.Name), c.limits.Load().checkSettings(asked)); err != nil {
+	if err := errors.Join(c.limits.Load().checkDepth(r.Name), c.limits.Load().checkSettings(asked), c.checkShards(asked, t)); err != nil {
 		return entry{}, false, false, err
 	}
 	if t == nil {

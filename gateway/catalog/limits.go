@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+
+	"sqsgate/gateway/api"
 )
 
 // ErrDatabaseLimit means that the database has no room for more paths, shards or partitions.
@@ -98,7 +100,7 @@ func minPartitions(attributes map[string]string) int64 {
 	if n, err := strconv.ParseInt(attributes[attrMinPartitions], 10, 32); err == nil && n > 0 {
 		return n
 	}
-	return defaultMinPartitions
+	return defaultMinPartitions * api.QueueInt(attributes, attrShards)
 }
 
 // SetLimits replaces Options.Limits for subsequent requests.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strconv"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -122,6 +123,9 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Yd
 			return nil, created, err
 		}
 	}
+	if err := checkRanges(s, t); err != nil {
+		return nil, created, err
+	}
 	return t, created, c.ensureConsumer(ctx, t, e, s)
 }
 
@@ -144,7 +148,7 @@ func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopic
 		return &SharedConsumerError{Topic: e.Topic, Consumer: e.Consumer}
 	case consumer == nil:
 		// The topic may belong to another application, so change only what the attributes specify.
-		plain, _ := settingsOf(nil, c.opts.TopicRetention)
+		plain, _ := settingsOf(map[string]string{attrShards: strconv.FormatInt(s.shards, 10)}, c.opts.TopicRetention)
 		if req := s.alter(plain, e.Topic); req != nil {
 			if err := c.server.alter(ctx, req); err != nil {
 				return err

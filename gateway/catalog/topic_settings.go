@@ -19,6 +19,7 @@ const (
 	attrMaxPartitions  = "YdbMaxActivePartitions"
 	attrWriteSpeed     = "YdbPartitionWriteSpeedBytes"
 	attrTopicRetention = "YdbTopicRetentionSeconds"
+	attrShards         = "YdbShards"
 
 	attrScope = "DeduplicationScope" // does not affect the topic, but is fixed at creation
 )
@@ -28,6 +29,8 @@ const (
 	defaultMinPartitions = 1
 	defaultMaxPartitions = 10
 	defaultWriteSpeed    = 1 << 20
+	// defaultMaxPerShard raises defaultMaxPartitions, so that every shard has room for splits.
+	defaultMaxPerShard = 4
 
 	// availabilityMargin is how much longer than MessageRetentionPeriod a message
 	// stays in the topic, so that the gateway, not the topic, lets it expire.
@@ -43,6 +46,7 @@ const (
 
 // settings are the topic settings that a queue's attributes specify.
 type settings struct {
+	shards                       int64
 	minPartitions, maxPartitions int64
 	writeSpeed                   int64         // bytes/s per partition, and the burst size
 	speedAsked, retentionAsked   bool          // an attribute sets the value explicitly
@@ -66,15 +70,17 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 	seconds := func(name string, absent time.Duration) time.Duration {
 		return time.Duration(number(name, int64(absent/time.Second))) * time.Second
 	}
+	shards := number(attrShards, 1)
 	s := settings{
-		minPartitions:  number(attrMinPartitions, defaultMinPartitions),
+		shards:         shards,
+		minPartitions:  number(attrMinPartitions, shards*defaultMinPartitions),
 		writeSpeed:     number(attrWriteSpeed, defaultWriteSpeed),
 		topicRetention: seconds(attrTopicRetention, topicRetention),
 		availability:   seconds(attrRetention, defaultRetention) + availabilityMargin,
 	}
 	_, s.speedAsked = attributes[attrWriteSpeed]
 	_, s.retentionAsked = attributes[attrRetention]
-	s.maxPartitions = number(attrMaxPartitions, max(defaultMaxPartitions, s.minPartitions))
+	s.maxPartitions = number(attrMaxPartitions, max(defaultMaxPartitions, shards*defaultMaxPerShard, s.minPartitions))
 	if s.maxPartitions < s.minPartitions && firstErr == nil {
 		firstErr = fmt.Errorf("%w: %s is below %s", ErrRejected, attrMaxPartitions, attrMinPartitions)
 	}

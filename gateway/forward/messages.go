@@ -13,6 +13,7 @@ type Operation struct {
 	Kind        uint8     `msg:"k"`
 	Queue       string    `msg:"q"`
 	Incarnation uint64    `msg:"i"`
+	Shard       int       `msg:"z,omitempty"`
 	View        int64     `msg:"v"`           // version of the sender's view of the members
 	Relay       bool      `msg:"r,omitempty"` // the receiver must relay it to the queue owner
 	Repeated    bool      `msg:"d,omitempty"` // an earlier attempt may have taken effect

@@ -74,68 +74,72 @@ func (z Error) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(19)
-	var zb0001Mask uint32 /* 19 bits */
+	zb0001Len := uint32(20)
+	var zb0001Mask uint32 /* 20 bits */
 	_ = zb0001Mask
-	if z.Relay == false {
+	if z.Shard == 0 {
 		zb0001Len--
-		zb0001Mask |= 0x10
+		zb0001Mask |= 0x8
 	}
-	if z.Repeated == false {
+	if z.Relay == false {
 		zb0001Len--
 		zb0001Mask |= 0x20
 	}
-	if z.Wrote == nil {
+	if z.Repeated == false {
 		zb0001Len--
 		zb0001Mask |= 0x40
 	}
-	if z.Max == 0 {
+	if z.Wrote == nil {
 		zb0001Len--
 		zb0001Mask |= 0x80
 	}
-	if z.Visibility == 0 {
+	if z.Max == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x100
 	}
-	if z.Wait == 0 {
+	if z.Visibility == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x200
 	}
-	if z.AttemptID == "" {
+	if z.Wait == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x400
 	}
-	if z.Handles == nil {
+	if z.AttemptID == "" {
 		zb0001Len--
 		zb0001Mask |= 0x800
 	}
-	if z.Timeouts == nil {
+	if z.Handles == nil {
 		zb0001Len--
 		zb0001Mask |= 0x1000
 	}
-	if z.Seen == false {
+	if z.Timeouts == nil {
 		zb0001Len--
 		zb0001Mask |= 0x2000
 	}
-	if z.Messages == nil {
+	if z.Seen == false {
 		zb0001Len--
 		zb0001Mask |= 0x4000
 	}
-	if z.Target == 0 {
+	if z.Messages == nil {
 		zb0001Len--
 		zb0001Mask |= 0x8000
 	}
-	if z.Most == 0 {
+	if z.Target == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x10000
 	}
-	if z.Peek == nil {
+	if z.Most == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x20000
 	}
-	if z.Depth == false {
+	if z.Peek == nil {
 		zb0001Len--
 		zb0001Mask |= 0x40000
+	}
+	if z.Depth == false {
+		zb0001Len--
+		zb0001Mask |= 0x80000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -151,20 +155,25 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 		// string "i"
 		o = append(o, 0xa1, 0x69)
 		o = msgp.AppendUint64(o, z.Incarnation)
+		if (zb0001Mask & 0x8) == 0 { // if not omitted
+			// string "z"
+			o = append(o, 0xa1, 0x7a)
+			o = msgp.AppendInt(o, z.Shard)
+		}
 		// string "v"
 		o = append(o, 0xa1, 0x76)
 		o = msgp.AppendInt64(o, z.View)
-		if (zb0001Mask & 0x10) == 0 { // if not omitted
+		if (zb0001Mask & 0x20) == 0 { // if not omitted
 			// string "r"
 			o = append(o, 0xa1, 0x72)
 			o = msgp.AppendBool(o, z.Relay)
 		}
-		if (zb0001Mask & 0x20) == 0 { // if not omitted
+		if (zb0001Mask & 0x40) == 0 { // if not omitted
 			// string "d"
 			o = append(o, 0xa1, 0x64)
 			o = msgp.AppendBool(o, z.Repeated)
 		}
-		if (zb0001Mask & 0x40) == 0 { // if not omitted
+		if (zb0001Mask & 0x80) == 0 { // if not omitted
 			// string "w"
 			o = append(o, 0xa1, 0x77)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Wrote)))
@@ -178,27 +187,27 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendInt64(o, z.Wrote[za0001].Offset)
 			}
 		}
-		if (zb0001Mask & 0x80) == 0 { // if not omitted
+		if (zb0001Mask & 0x100) == 0 { // if not omitted
 			// string "m"
 			o = append(o, 0xa1, 0x6d)
 			o = msgp.AppendInt(o, z.Max)
 		}
-		if (zb0001Mask & 0x100) == 0 { // if not omitted
+		if (zb0001Mask & 0x200) == 0 { // if not omitted
 			// string "t"
 			o = append(o, 0xa1, 0x74)
 			o = msgp.AppendDuration(o, z.Visibility)
 		}
-		if (zb0001Mask & 0x200) == 0 { // if not omitted
+		if (zb0001Mask & 0x400) == 0 { // if not omitted
 			// string "u"
 			o = append(o, 0xa1, 0x75)
 			o = msgp.AppendDuration(o, z.Wait)
 		}
-		if (zb0001Mask & 0x400) == 0 { // if not omitted
+		if (zb0001Mask & 0x800) == 0 { // if not omitted
 			// string "a"
 			o = append(o, 0xa1, 0x61)
 			o = msgp.AppendString(o, z.AttemptID)
 		}
-		if (zb0001Mask & 0x800) == 0 { // if not omitted
+		if (zb0001Mask & 0x1000) == 0 { // if not omitted
 			// string "h"
 			o = append(o, 0xa1, 0x68)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Handles)))
@@ -206,7 +215,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendString(o, z.Handles[za0002])
 			}
 		}
-		if (zb0001Mask & 0x1000) == 0 { // if not omitted
+		if (zb0001Mask & 0x2000) == 0 { // if not omitted
 			// string "x"
 			o = append(o, 0xa1, 0x78)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Timeouts)))
@@ -214,12 +223,12 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendDuration(o, z.Timeouts[za0003])
 			}
 		}
-		if (zb0001Mask & 0x2000) == 0 { // if not omitted
+		if (zb0001Mask & 0x4000) == 0 { // if not omitted
 			// string "s"
 			o = append(o, 0xa1, 0x73)
 			o = msgp.AppendBool(o, z.Seen)
 		}
-		if (zb0001Mask & 0x4000) == 0 { // if not omitted
+		if (zb0001Mask & 0x8000) == 0 { // if not omitted
 			// string "b"
 			o = append(o, 0xa1, 0x62)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Messages)))
@@ -231,17 +240,17 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x8000) == 0 { // if not omitted
+		if (zb0001Mask & 0x10000) == 0 { // if not omitted
 			// string "g"
 			o = append(o, 0xa1, 0x67)
 			o = msgp.AppendUint64(o, z.Target)
 		}
-		if (zb0001Mask & 0x10000) == 0 { // if not omitted
+		if (zb0001Mask & 0x20000) == 0 { // if not omitted
 			// string "n"
 			o = append(o, 0xa1, 0x6e)
 			o = msgp.AppendInt(o, z.Most)
 		}
-		if (zb0001Mask & 0x20000) == 0 { // if not omitted
+		if (zb0001Mask & 0x40000) == 0 { // if not omitted
 			// string "p"
 			o = append(o, 0xa1, 0x70)
 			if z.Peek == nil {
@@ -254,7 +263,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x40000) == 0 { // if not omitted
+		if (zb0001Mask & 0x80000) == 0 { // if not omitted
 			// string "e"
 			o = append(o, 0xa1, 0x65)
 			o = msgp.AppendBool(o, z.Depth)
@@ -297,6 +306,12 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 			z.Incarnation, bts, err = msgp.ReadUint64Bytes(bts)
 			if err != nil {
 				err = msgp.WrapError(err, "Incarnation")
+				return
+			}
+		case "z":
+			z.Shard, bts, err = msgp.ReadIntBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Shard")
 				return
 			}
 		case "v":
@@ -501,7 +516,7 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *Operation) Msgsize() (s int) {
-	s = 3 + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Queue) + 2 + msgp.Uint64Size + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.BoolSize + 2 + msgp.ArrayHeaderSize + (len(z.Wrote) * (5 + msgp.Int64Size + msgp.Int64Size)) + 2 + msgp.IntSize + 2 + msgp.DurationSize + 2 + msgp.DurationSize + 2 + msgp.StringPrefixSize + len(z.AttemptID) + 2 + msgp.ArrayHeaderSize
+	s = 3 + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Queue) + 2 + msgp.Uint64Size + 2 + msgp.IntSize + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.BoolSize + 2 + msgp.ArrayHeaderSize + (len(z.Wrote) * (5 + msgp.Int64Size + msgp.Int64Size)) + 2 + msgp.IntSize + 2 + msgp.DurationSize + 2 + msgp.DurationSize + 2 + msgp.StringPrefixSize + len(z.AttemptID) + 2 + msgp.ArrayHeaderSize
 	for za0002 := range z.Handles {
 		s += msgp.StringPrefixSize + len(z.Handles[za0002])
 	}

@@ -28,7 +28,7 @@ var layers = []layer{
 	{"consumer/lease", nil, "the pure state machine of a partition"},
 	{"partition", []string{"partition", "codec", "internal"}, "writing to the partitions of a topic"},
 	{"cluster", []string{"members", "codec", "internal"}, "this process as one of several gateways"},
-	{"members", nil, "the pure view of the gateways"},
+	{"members", []string{"internal/shard"}, "the pure view of the gateways"},
 	{"peers", []string{"internal/packed", "internal/repeats"}, "requests from gateway to gateway: bytes"},
 
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
@@ -58,6 +58,7 @@ var layers = []layer{
 	{"internal/packed", nil, "a leaf"},
 	{"internal/repeats", nil, "a leaf"},
 	{"internal/retry", nil, "a leaf"},
+	{"internal/shard", nil, "a leaf"},
 	{"internal/archtest", nil, "only tests"},
 	{"internal/rename", nil, "a tool for whoever hosts the module"},
 

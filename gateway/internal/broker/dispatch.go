@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -29,10 +30,12 @@ const (
 	opPeek
 	opDepth  // see forward.Operation.Depth
 	opReport // on the subscriptions of an SNS topic; from protocol 4 on
+	opWatch  // wait until a shard has messages
+	opRepeat // return what a shard has leased for an attempt ID
 )
 
 func (k kind) String() string {
-	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek", "depth", "report"}[k]
+	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek", "depth", "report", "watch", "repeat"}[k]
 }
 
 // operation is one request to the shared consumer of a queue. kind determines which fields apply.
@@ -48,6 +51,8 @@ type operation struct {
 	published    []forward.Written // the sender's recent publications, for a report
 	most         int
 	peek         *forward.Peek
+	// longPoll marks a receive that is part of a long poll, even if it does not wait at the owner.
+	longPoll bool
 	// relayed means that a third gateway has relayed the operation.
 	relayed bool
 	// repeated means that an earlier attempt may have taken effect.
@@ -89,7 +94,12 @@ func (b *Broker) perform(ctx context.Context, q *Queue, op *operation) (o outcom
 	c, wait := b.Consumer, b.opts.Tracer.StartWait(ctx)
 	switch op.kind {
 	case opReceive:
+		op.receive.FirstAttempt = !op.repeated && strings.HasPrefix(op.receive.AttemptID, internalAttempt)
 		o.received, o.err = c.Queue(q.spec).Receive(ctx, op.receive)
+	case opRepeat:
+		o.received, o.err = c.Queue(q.spec).Repeat(ctx, op.receive)
+	case opWatch:
+		o.err = c.Queue(q.spec).Watch(ctx, op.receive.Wait)
 	case opDelete:
 		o.errs = c.Queue(q.spec).Delete(ctx, op.handles)
 	case opVisibility:
@@ -126,19 +136,22 @@ func (b *Broker) perform(ctx context.Context, q *Queue, op *operation) (o outcom
 }
 
 // purge purges a queue unless it is in its cooldown. A retry ignores the cooldown, which its first
-// attempt may have started.
+// attempt may have started. The owner of the first shard keeps the cooldown, and purges the others.
 func (b *Broker) purge(ctx context.Context, q *Queue, repeated bool) error {
+	if q.spec.Shard > 0 {
+		return b.Consumer.Queue(q.spec).Purge(ctx)
+	}
 	if !b.purged.mark(q.Name) && !repeated {
 		return ErrPurged
 	}
-	err := b.Consumer.Queue(q.spec).Purge(ctx)
+	err := b.purgeShards(ctx, q)
 	if err != nil {
 		b.purged.clear(q.Name)
 	}
 	return err
 }
 
-// dispatch runs an operation at the gateway that owns the queue.
+// dispatch runs an operation at the gateway that owns the queue, or the shard that q is.
 func (b *Broker) dispatch(ctx context.Context, q *Queue, op *operation) outcome {
 	if b.Homes == nil {
 		return b.perform(ctx, q, op)

@@ -27,7 +27,7 @@ type attempt struct {
 // dispatchToOwner runs an operation at the queue owner, and retries it if necessary.
 func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) outcome {
 	a := attempt{b: b, q: q, op: *op}
-	if op.kind == opReceive && op.receive.Wait > 0 {
+	if op.receive.Wait > 0 {
 		a.ends = time.Now().Add(op.receive.Wait)
 	}
 	a.all.errs, a.all.sent = make([]error, len(op.handles)+len(op.changes)), make([]Sent, len(op.messages))

@@ -42,6 +42,7 @@ const (
 	SettingsRejected                // the server's reason
 	PathRejected                    // the server's reason
 	EntryRejected                   // the catalog cannot create or change the queue
+	ShardsRejected                  // the reason
 	InvalidName                     // of a queue
 	Classes                         // the number of classes
 )
@@ -53,6 +54,9 @@ func Classify(err error) (class Class, details []any) {
 	}
 	if e, ok := errors.AsType[*catalog.LimitError](err); ok {
 		return ServerLimit, []any{e.Limit, e.Value}
+	}
+	if e, ok := errors.AsType[*catalog.ShardsError](err); ok {
+		return ShardsRejected, []any{e.Reason}
 	}
 	is := func(targets ...error) bool {
 		return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })

@@ -61,9 +61,12 @@ func decodeError(e *forward.Error) error {
 // encodeOperation encodes an operation for another gateway.
 func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte, error) {
 	w := forward.Operation{
-		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: b.Homes.View(), Relay: relayed, Wrote: b.recent.of(q.Topic),
+		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: b.Homes.View(), Relay: relayed, Shard: q.spec.Shard,
 		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek,
 		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.receive.Wait, AttemptID: op.receive.AttemptID,
+	}
+	if op.readsOwnWrites() {
+		w.Wrote = b.recent.of(q.Topic)
 	}
 	if op.kind == opDepth {
 		w.Kind, w.View, w.Depth = uint8(opCatalog), 0, true
@@ -81,11 +84,17 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 	return data, nil
 }
 
+// readsOwnWrites reports whether the owner must learn of this gateway's recent sends before it runs the
+// operation. The list grows with the partitions, so frequent operations go without it.
+func (op *operation) readsOwnWrites() bool {
+	return !op.longPoll && !slices.Contains([]kind{opDelete, opVisibility, opReturn, opSend, opWatch, opRepeat}, op.kind)
+}
+
 // operationOf converts a forwarded operation to a local one, with only the entries of its kind.
 func operationOf(w *forward.Operation) *operation {
 	op := &operation{kind: kind(w.Kind), seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, relayed: w.Relay, repeated: w.Repeated}
 	switch op.kind { //nolint:exhaustive // the others have no entries
-	case opReceive:
+	case opReceive, opRepeat, opWatch:
 		op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
 	case opDelete, opReturn:
 		op.handles = w.Handles
@@ -104,13 +113,13 @@ func operationOf(w *forward.Operation) *operation {
 // checkOperation rejects operations that a correct gateway never sends.
 func checkOperation(w *forward.Operation) error {
 	switch k := kind(w.Kind); {
-	case k < opReceive || k > opReport:
+	case k < opReceive || k > opRepeat:
 		return fmt.Errorf("unknown operation %d", w.Kind)
 	case k == opVisibility && len(w.Handles) != len(w.Timeouts):
 		return errors.New("a visibility change is incomplete")
 	case len(w.Handles) > api.MaxBatchEntries || len(w.Messages) > api.MaxBatchEntries:
 		return errors.New("too many batch entries")
-	case k == opReceive && (w.Max < 1 || w.Max > api.MaxBatchEntries || w.Wait < 0 || w.Wait > api.MaxWaitSeconds*time.Second):
+	case (k == opReceive || k == opRepeat) && (w.Max < 1 || w.Max > api.MaxBatchEntries), w.Wait < 0, w.Wait > api.MaxWaitSeconds*time.Second:
 		return errors.New("a receive is out of range")
 	case w.Visibility < 0 || w.Visibility > maxVisibility || slices.ContainsFunc(w.Timeouts, func(d time.Duration) bool { return d < 0 || d > maxVisibility }):
 		return errors.New("a visibility timeout is out of range")

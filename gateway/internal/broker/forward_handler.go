@@ -53,6 +53,11 @@ func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *opera
 	if err != nil {
 		return outcome{err: err}, false
 	}
+	if w.Shard < 0 || w.Shard >= max(1, q.spec.Shards) {
+		return outcome{err: fmt.Errorf("%w: the queue has no shard %d", consumer.ErrUnavailable, w.Shard)}, false
+	} else if w.Shard > 0 {
+		q = q.Shards()[w.Shard]
+	}
 	here := b.Homes.Here(q.key)
 	if !here {
 		b.Homes.Await(ctx, w.View)

@@ -15,7 +15,10 @@ const depthTimeout = 10 * time.Second
 
 // Depth counts the messages of a queue without opening it.
 func (b *Broker) Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error) {
-	d, err := b.depth(ctx, q, b.QueueOf(q).spec)
+	d, err := total(eachShard(b.QueueOf(q), func(s *Queue) (o outcome) {
+		o.depth, o.err = b.depth(ctx, q, s.spec)
+		return o
+	}))
 	if err != nil {
 		return d, fmt.Errorf("counting messages: %w", err)
 	}
@@ -41,16 +44,32 @@ func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec
 
 // LoadedDepth returns the depth of a queue from memory, or false if that is not enough.
 func (b *Broker) LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool) {
-	return b.Consumer.LoadedDepth(ctx, identity(q))
+	var shards []outcome
+	for spec := range identities(q) {
+		d, ok := b.Consumer.LoadedDepth(ctx, *spec)
+		if !ok {
+			return consumer.Depth{}, false
+		}
+		shards = append(shards, outcome{depth: d})
+	}
+	d, err := total(shards)
+	return d, err == nil
 }
 
 // Partitions returns the partitions of a queue as this gateway sees them, without opening it.
 func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Overview {
-	return b.Consumer.Overview(ctx, b.QueueOf(q).spec)
+	return mergeOverviews(eachShard(b.QueueOf(q), func(s *Queue) consumer.Overview { return b.Consumer.Overview(ctx, s.spec) }))
 }
 
-// IsOpen reports whether a queue is open on this gateway.
-func (b *Broker) IsOpen(q *catalog.Queue) bool { return b.Consumer.Open(identity(q)) }
+// IsOpen reports whether a queue, or one of its shards, is open on this gateway.
+func (b *Broker) IsOpen(q *catalog.Queue) bool {
+	for spec := range identities(q) {
+		if b.Consumer.Open(*spec) {
+			return true
+		}
+	}
+	return false
+}
 
 // InUse reports whether this gateway has a queue open or is writing to it.
 func (b *Broker) InUse(q *catalog.Queue) bool { return b.IsOpen(q) || b.Pool.Figures(q.Topic) != nil }
@@ -80,7 +99,21 @@ func (b *Broker) Owner(q *catalog.Queue) string {
 	return b.Homes.Home(new(identity(q)).Key())
 }
 
-// Owns reports whether this gateway owns a queue. One that is cut off from the others owns none,
+// ShardOwners returns the Owner of each shard, or nil if the queue has only one.
+func (b *Broker) ShardOwners(q *catalog.Queue) (names []string) {
+	for spec := range identities(q) {
+		switch {
+		case spec.Shards == 1:
+		case b.Clustered():
+			names = append(names, b.Homes.Home(spec.Key()))
+		default:
+			names = append(names, "")
+		}
+	}
+	return names
+}
+
+// Owns reports whether this gateway owns a queue or its first shard. One that is cut off from the others owns none,
 // because they may have taken over.
 func (b *Broker) Owns(q *catalog.Queue) bool {
 	if b.Homes == nil {

@@ -20,9 +20,9 @@ const (
 
 // Receive leases messages. The caller passes them to Consumer.Release once it has encoded them.
 func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) ([]consumer.Received, error) {
-	o := b.dispatch(ctx, q, &operation{kind: opReceive, receive: r})
+	o := b.receive(ctx, q, r)
 	if r.Wait <= 0 && o.err == nil && len(o.received) == 0 && b.published.any() && b.awaitDeliveries(ctx, q) {
-		o = b.dispatch(ctx, q, &operation{kind: opReceive, receive: r})
+		o = b.receive(ctx, q, r)
 	}
 	return o.received, o.err
 }
@@ -32,7 +32,7 @@ func (b *Broker) Delete(ctx context.Context, q *Queue, handles []string) []error
 	if len(handles) == 0 {
 		return nil
 	}
-	return b.dispatch(ctx, q, &operation{kind: opDelete, handles: handles}).errs
+	return b.dispatchBatch(ctx, q, &operation{kind: opDelete, handles: handles}).errs
 }
 
 // ChangeVisibility changes visibility timeouts, and returns one error for each change.
@@ -40,7 +40,7 @@ func (b *Broker) ChangeVisibility(ctx context.Context, q *Queue, changes []consu
 	if len(changes) == 0 {
 		return nil
 	}
-	return b.dispatch(ctx, q, &operation{kind: opVisibility, changes: changes}).errs
+	return b.dispatchBatch(ctx, q, &operation{kind: opVisibility, changes: changes}).errs
 }
 
 // Release makes messages visible again after their client has disconnected. seen means that the
@@ -57,7 +57,7 @@ func (b *Broker) Release(ctx context.Context, q *Queue, received []consumer.Rece
 		handles[i] = received[i].Handle
 	}
 	b.released.Add(float64(len(handles)))
-	if err := errors.Join(b.dispatch(ctx, q, &operation{kind: opReturn, handles: handles, seen: seen}).errs...); err != nil {
+	if err := errors.Join(b.dispatchBatch(ctx, q, &operation{kind: opReturn, handles: handles, seen: seen}).errs...); err != nil {
 		// The messages become visible when their visibility timeout expires.
 		b.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot release undelivered messages",
 			slog.String("queue", q.Name), slog.Any("error", err))
@@ -71,8 +71,8 @@ func (b *Broker) Purge(ctx context.Context, q *Queue) error {
 
 // Counts returns the numbers of messages. Unlike Depth, it may open the queue.
 func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
-	o := b.dispatch(ctx, q, &operation{kind: opCounts})
-	return o.depth.Counts, o.err
+	d, err := total(eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opCounts}) }))
+	return d.Counts, err
 }
 
 // Peek returns a page of messages without leasing them or opening the queue. p must satisfy ValidPeek.
@@ -93,7 +93,7 @@ func (b *Broker) Move(ctx context.Context, source, destination string, most int)
 	if destination != "" {
 		target = consumer.TargetOf(destination)
 	}
-	o := b.dispatch(ctx, q, &operation{kind: opMove, target: target, most: most})
+	o := b.moveShards(ctx, q, &operation{kind: opMove, target: target, most: most})
 	if o.err != nil {
 		return o.moved, fmt.Errorf("moving messages of %s: %w", source, o.err)
 	}

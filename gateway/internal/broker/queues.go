@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 )
 
 // Queue is a catalog entry with its attributes parsed: a queue, or an SNS topic or subscription. It
-// is immutable.
+// is immutable. Each shard of a queue is a Queue too.
 type Queue struct {
 	catalog.Queue
 	Rules                   api.SendRules
@@ -27,6 +28,7 @@ type Queue struct {
 	// that policy, and applies while the target does not exist.
 	deadLetter     string
 	withoutRedrive *Queue
+	sharding       *sharding // nil if the queue has one shard
 }
 
 // Lookup returns the named queue. It calls the topic server only if the name is unknown.
@@ -119,20 +121,32 @@ func (b *Broker) parse(found catalog.Queue) *Queue {
 	if policy, err := api.ParseRedrive(found.Attributes[api.AttrRedrivePolicy]); err == nil && policy.MaxReceive > 0 {
 		if target := b.NameOfARN(policy.TargetARN); target != "" {
 			without := *q
+			without.divide()
 			q.deadLetter, q.withoutRedrive = target, &without
 			q.spec.Settings.MaxReceiveCount = policy.MaxReceive
 			q.spec.Settings.DeadLetterTopic, q.spec.Settings.DeadLetterConsumer = b.topicOf(target)
 			q.spec.Settings.DeadLetterTarget = consumer.TargetOf(target)
 		}
 	}
+	q.divide()
 	return q
 }
 
-// identity returns the spec of a queue without its settings.
+// identity returns the spec of a queue, or of its first shard, without its settings.
 func identity(q *catalog.Queue) consumer.Spec {
 	return consumer.Spec{
 		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO,
 		TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt,
+		Shards:        int(api.QueueInt(q.Attributes, api.AttrShards)),
+		MaxPartitions: max(api.QueueInt(q.Attributes, api.AttrMinActivePartitions), api.QueueInt(q.Attributes, api.AttrMaxActivePartitions)),
+	}
+}
+
+// identities iterates over the identity of each shard.
+func identities(q *catalog.Queue) iter.Seq[*consumer.Spec] {
+	return func(yield func(*consumer.Spec) bool) {
+		for spec := identity(q); spec.Shard < spec.Shards && yield(&spec); spec.Shard++ {
+		}
 	}
 }
 
@@ -149,8 +163,12 @@ func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]
 	if _, err := b.Catalog.SetAttributes(ctx, name, set); err != nil {
 		return err
 	}
-	if q, err := b.Lookup(ctx, name); err == nil && (b.Homes == nil || b.Homes.Here(q.key)) {
-		b.Consumer.Queue(q.spec)
+	if q, err := b.Lookup(ctx, name); err == nil {
+		for _, s := range q.Shards() {
+			if b.Homes == nil || b.Homes.Here(s.key) {
+				b.Consumer.Queue(s.spec)
+			}
+		}
 	}
 	return nil
 }
@@ -159,8 +177,10 @@ func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]
 // topic, so its writers are closed only when the last of them is deleted.
 func (b *Broker) QueueChanged(q catalog.Queue, deleted bool) {
 	if !deleted {
-		if b.Consumer.Open(identity(&q)) {
-			b.Consumer.Configure(b.QueueOf(&q).spec)
+		if b.IsOpen(&q) {
+			for _, s := range b.QueueOf(&q).Shards() {
+				b.Consumer.Configure(s.spec)
+			}
 		}
 		return
 	}

@@ -15,7 +15,7 @@ const (
 	// will load them without a notification.
 	recentFor = 5 * time.Second
 	// recentTopics and recentPartitions bound what is tracked.
-	recentTopics, recentPartitions = 10_000, 64
+	recentTopics, recentPartitions = 10_000, 1024
 )
 
 // recentWrites tracks the latest offsets written through this gateway. They are passed to the queue

@@ -32,7 +32,7 @@ func (b *Broker) Send(ctx context.Context, q *Queue, messages []codec.Message, r
 		defer b.published.note(q.Name, unknownPartition, 0) // the owner knows the offsets
 	}
 	// The copy lets the caller keep its messages on the stack.
-	return b.dispatch(ctx, q, &operation{kind: opSend, messages: slices.Clone(messages), requestBytes: requestBytes}).sent
+	return b.dispatchBatch(ctx, q, &operation{kind: opSend, messages: slices.Clone(messages), requestBytes: requestBytes}).sent
 }
 
 // write writes messages to the topic.

@@ -1,0 +1,204 @@
+package broker
+
+import (
+	"cmp"
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+	"math/bits"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/internal/retry"
+)
+
+const (
+	// stallTime is how long a receive waits for a silent shard before it also asks the next one.
+	stallTime = 100 * time.Millisecond
+	// watchTime bounds a watch. Only a receive that finds the shard empty starts another.
+	watchTime = api.MaxWaitSeconds * time.Second
+	// After freeWatches consecutive watches without a message, they begin up to maxWatchGap apart.
+	freeWatches = 3
+	maxWatchGap = 50 * time.Millisecond
+)
+
+// poll is a receive on a sharded queue. It asks one shard at a time without waiting there, and takes the
+// first response that has messages.
+type poll struct {
+	b     *Broker
+	q     *Queue
+	polls *shardPolls
+	r     consumer.ReceiveRequest
+	short bool
+
+	// pending shards have a receive in flight, answered ones had no message, and failed ones are not asked again.
+	pending, answered, failed shardSet
+	err                       error // of the first one that failed
+	results                   chan shardResult
+	woken                     chan struct{}
+	place                     *list.Element // in polls.waiting, whose lock guards it
+	waited                    bool
+}
+
+type shardResult struct {
+	shard    int
+	received []consumer.Received
+	err      error
+}
+
+// receive runs one receive at the owner of a queue, or at the owners of its shards.
+func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) (o outcome) {
+	if q.sharding == nil {
+		return b.dispatch(ctx, q, &operation{kind: opReceive, receive: r, longPoll: r.Wait > 0})
+	}
+	if r.AttemptID != "" {
+		if o = b.repeat(ctx, q, r); o.err != nil || len(o.received) > 0 {
+			return o
+		}
+	}
+	wait := b.opts.Tracer.StartWait(ctx)
+	p := &poll{
+		b: b, q: q, polls: q.sharding.polls, r: r, short: r.Wait <= 0,
+		results: make(chan shardResult, len(q.sharding.shards)), woken: make(chan struct{}, 1),
+	}
+	asking, cancel := context.WithCancel(context.Background()) // A receive at a shard may outlive the request.
+	o.received, o.err = p.run(ctx, asking)
+	p.polls.leave(p, len(o.received) > 0)
+	if p.pending == 0 {
+		cancel()
+	} else {
+		go p.releasePending(asking, cancel)
+	}
+	o.trace(&wait, "consumer", opReceive.String())
+	return o
+}
+
+// repeat returns what an earlier receive with the client's attempt ID has leased. Any shard may have
+// that, so it fails unless all of them respond.
+func (b *Broker) repeat(ctx context.Context, q *Queue, r consumer.ReceiveRequest) (found outcome) {
+	r.Wait = 0
+	var err error
+	for _, o := range eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opRepeat, receive: r}) }) {
+		if err = cmp.Or(err, o.err); len(found.received) == 0 {
+			found.received = o.received
+		} else {
+			b.Consumer.Release(o.received)
+		}
+	}
+	if len(found.received) == 0 {
+		found.err = err
+	}
+	return found
+}
+
+// run asks the shards until one has messages, or until the poll is over and none is pending.
+func (p *poll) run(ctx, asking context.Context) ([]consumer.Received, error) {
+	var gone, stopping <-chan struct{}
+	var expiry <-chan time.Time
+	if !p.short {
+		stopping, expiry = p.b.waits.Done(), time.After(p.r.Wait)
+	}
+	stall := time.NewTimer(stallTime)
+	defer stall.Stop()
+	const none = -1
+	for current, expired := none, false; ; {
+		if p.pending == 0 && (expired || p.answered|p.failed == p.polls.all() && (p.short || p.err != nil)) {
+			return nil, p.err
+		}
+		if current == none {
+			if shard, ok := p.polls.choose(p); ok {
+				current, p.pending = shard, p.pending|1<<shard
+				stall.Reset(stallTime)
+				go p.ask(asking, shard)
+			} else if p.pending == 0 && p.err != nil {
+				return nil, p.err
+			} else if gone == nil && p.r.Gone != nil {
+				gone = p.r.Gone()
+			}
+		}
+		select {
+		case r := <-p.results:
+			if p.pending &^= 1 << r.shard; r.shard == current {
+				current = none
+			}
+			if done := p.take(r); done {
+				return r.received, r.err
+			}
+		case <-stall.C:
+			// Two shards must not lease messages for one attempt ID, so such a receive keeps waiting.
+			if current == none || p.r.AttemptID != "" {
+				continue
+			}
+			if left := p.polls.stall(p, current); left > 0 {
+				stall.Reset(left)
+			} else {
+				current = none
+			}
+		case <-p.woken:
+		case <-expiry:
+			expired = true
+		case <-stopping:
+			expired, stopping = true, nil
+		case <-gone:
+			return nil, consumer.ErrUnavailable
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: a shard has not responded: %w", consumer.ErrUnavailable, cmp.Or(p.err, ctx.Err()))
+		}
+	}
+}
+
+// take records the result of a shard, and reports whether it is the result of the poll.
+func (p *poll) take(r shardResult) (done bool) {
+	switch {
+	case len(r.received) > 0, IsGone(r.err):
+		return true
+	case r.err == nil:
+		p.answered |= 1 << r.shard
+	case p.r.AttemptID != "" && retryable(r.err): // The shard may have leased messages for the ID.
+		return true
+	default:
+		p.failed, p.err = p.failed|1<<r.shard, cmp.Or(p.err, r.err)
+	}
+	return false
+}
+
+// ask runs a receive at a shard, and watches the shard if it is empty.
+func (p *poll) ask(ctx context.Context, shard int) {
+	r := p.r
+	r.Wait, r.Gone = 0, nil
+	o := p.b.dispatchToShard(ctx, p.q, shard, &operation{kind: opReceive, receive: r, longPoll: !p.short})
+	if !p.short && errors.Is(o.err, consumer.ErrOverLimit) {
+		o.err = nil // A long poll waits until messages are deleted.
+	}
+	if watch, delay := p.polls.responded(p, shardResult{shard, o.received, o.err}); watch {
+		defer p.polls.unwatch(shard)
+		if retry.Wait(p.b.waits, delay, nil) {
+			p.b.dispatchToShard(p.b.waits, p.q, shard, &operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: watchTime}})
+		}
+	}
+}
+
+// dispatchToShard looks the queue up again, because an owner applies the settings that an operation brings.
+func (b *Broker) dispatchToShard(ctx context.Context, q *Queue, shard int, op *operation) outcome {
+	ctx, cancel := context.WithTimeout(ctx, b.opts.RequestTimeout+op.receive.Wait)
+	defer cancel()
+	q, err := b.lookupIncarnation(ctx, q.Name, q.Incarnation)
+	if err != nil {
+		return outcome{err: err}
+	}
+	return b.dispatch(ctx, q.Shards()[shard], op)
+}
+
+// releasePending releases the messages that stalled shards deliver after the poll has ended. Their receives
+// are canceled only at shutdown, because only a retry recovers a FIFO group from a lost response.
+func (p *poll) releasePending(ctx context.Context, cancel context.CancelFunc) {
+	defer cancel()
+	defer context.AfterFunc(p.b.waits, cancel)()
+	for range bits.OnesCount32(uint32(p.pending)) {
+		r := <-p.results
+		p.b.Consumer.Release(r.received)
+		p.b.Release(ctx, p.q, r.received, p.r.AttemptID != "")
+	}
+}

@@ -1,0 +1,174 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/internal/shard"
+	"sqsgate/partition"
+)
+
+// Each shard of a queue has an owner of its own (ADR 46). This file routes the operations other than
+// receives, which are in shard_receive.go.
+
+// sharding is what the shards of a queue share.
+type sharding struct {
+	shards []*Queue
+	polls  *shardPolls
+	moving atomic.Int64 // the shard that a move task last found messages in
+}
+
+// The build fails if the API accepts more shards than the consumer supports.
+const _ = uint(shard.Max - api.MaxShards)
+
+// divide makes q the first shard of its queue, and creates the others.
+func (q *Queue) divide() {
+	if q.spec.Shards <= 1 {
+		return
+	}
+	q.sharding = &sharding{shards: []*Queue{q}, polls: newShardPolls(q.spec.Shards)}
+	for i := 1; i < q.spec.Shards; i++ {
+		other := *q
+		other.spec.Shard = i
+		other.key = other.spec.Key()
+		q.sharding.shards = append(q.sharding.shards, &other)
+	}
+}
+
+// Shards returns the shards of the queue, each of which can be dispatched to. The first one is the Queue
+// that Lookup returns. The list is shared.
+func (q *Queue) Shards() []*Queue {
+	if q.sharding == nil {
+		return []*Queue{q}
+	}
+	return q.sharding.shards
+}
+
+// eachShard calls f for all shards of a queue concurrently, and returns the results in order.
+func eachShard[T any](q *Queue, f func(shard *Queue) T) []T {
+	shards := q.Shards()
+	results := make([]T, len(shards))
+	var wg sync.WaitGroup
+	for i := 1; i < len(shards); i++ {
+		wg.Go(func() { results[i] = f(shards[i]) })
+	}
+	results[0] = f(shards[0])
+	wg.Wait()
+	return results
+}
+
+// total adds up the depths of all shards. It fails if one of them does.
+func total(outcomes []outcome) (sum consumer.Depth, err error) {
+	for i := range outcomes {
+		d := &outcomes[i].depth
+		if outcomes[i].err != nil {
+			return consumer.Depth{}, outcomes[i].err
+		}
+		sum.Visible, sum.InFlight, sum.Delayed, sum.Written = sum.Visible+d.Visible, sum.InFlight+d.InFlight, sum.Delayed+d.Delayed, sum.Written+d.Written
+		if sum.Oldest.IsZero() || !d.Oldest.IsZero() && d.Oldest.Before(sum.Oldest) {
+			sum.Oldest = d.Oldest
+		}
+	}
+	return sum, nil
+}
+
+// dispatchBatch runs each entry of an operation at the owner of its shard. The shards run concurrently,
+// and each gets its entries in their original order.
+func (b *Broker) dispatchBatch(ctx context.Context, q *Queue, op *operation) outcome {
+	if q.sharding == nil {
+		return b.dispatch(ctx, q, op)
+	}
+	shards := q.sharding.shards
+	entries := make([][]int, len(shards))
+	count, last := len(op.handles)+len(op.changes)+len(op.messages), 0
+	for i := range count {
+		last = op.shardOf(i, len(shards))
+		entries[last] = append(entries[last], i)
+	}
+	if len(entries[last]) == count {
+		return b.dispatch(ctx, shards[last], op)
+	}
+	all := outcome{errs: make([]error, len(op.handles)+len(op.changes)), sent: make([]Sent, len(op.messages))}
+	var wg sync.WaitGroup
+	for s, which := range entries {
+		if len(which) == 0 {
+			continue
+		}
+		part := *op
+		part.handles, part.changes, part.messages = pick(op.handles, which), pick(op.changes, which), pick(op.messages, which)
+		wg.Go(func() {
+			o := b.dispatch(ctx, shards[s], &part)
+			for n, i := range which {
+				if part.kind == opSend {
+					all.sent[i] = o.sent[n]
+				} else {
+					all.errs[i] = o.errs[n]
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return all
+}
+
+// shardOf returns which of n shards an entry belongs to. Any shard can reject an invalid handle.
+func (op *operation) shardOf(entry, n int) int {
+	switch {
+	case op.kind == opSend:
+		return shard.OfKey(partition.GroupHash(op.messages[entry].GroupID), n)
+	case op.kind == opVisibility:
+		return consumer.ShardOf(op.changes[entry].Handle) % n
+	}
+	return consumer.ShardOf(op.handles[entry]) % n
+}
+
+// purgeShards purges the whole queue at the owner of its first shard.
+func (b *Broker) purgeShards(ctx context.Context, first *Queue) error {
+	return cmp.Or(eachShard(first, func(q *Queue) error {
+		if q == first {
+			return b.Consumer.Queue(q.spec).Purge(ctx)
+		}
+		return b.dispatch(ctx, q, &operation{kind: opPurge}).err
+	})...)
+}
+
+// moveShards runs a move at one shard after another until one has moved a message or fails.
+func (b *Broker) moveShards(ctx context.Context, q *Queue, op *operation) (o outcome) {
+	if q.sharding == nil {
+		return b.dispatch(ctx, q, op)
+	}
+	shards, first := q.sharding.shards, int(q.sharding.moving.Load())
+	for _, s := range slices.Concat(shards[first:], shards[:first]) {
+		if o = b.dispatch(ctx, s, op); o.moved > 0 || o.err != nil {
+			q.sharding.moving.Store(int64(s.spec.Shard))
+			break
+		}
+	}
+	return o
+}
+
+// mergeOverviews combines the overviews of a queue's shards. The queue counts as open if a shard is.
+func mergeOverviews(shards []consumer.Overview) consumer.Overview {
+	all := consumer.Overview{AllServed: true, Complete: true}
+	for i := range shards {
+		s := &shards[i]
+		all.Open, all.AllServed, all.Complete = all.Open || s.Open, all.AllServed && (s.AllServed || !s.Open), all.Complete && s.Complete
+		all.Counts.Visible += s.Counts.Visible
+		all.Counts.InFlight += s.Counts.InFlight
+		all.Counts.Delayed += s.Counts.Delayed
+		all.Partitions = append(all.Partitions, s.Partitions...)
+		for _, err := range s.Troubles {
+			if !slices.ContainsFunc(all.Troubles, func(known error) bool { return known.Error() == err.Error() }) {
+				all.Troubles = append(all.Troubles, err)
+			}
+		}
+	}
+	all.AllServed = all.AllServed && all.Open
+	slices.SortFunc(all.Partitions, func(a, b consumer.PartitionOverview) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
