@@ -44,7 +44,7 @@ func TestKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Auth{Mode: "sigv4", StrictRegion: true, Keys: Keys{
+	want := Auth{Mode: "sigv4", Policies: "off", StrictRegion: true, Keys: Keys{
 		{AccessKeyID: "AKIAADMIN", Secret: "0123"},
 		{
 			AccessKeyID: "000456", Secret: "from a variable", SecretEnv: "TEST_SECRET", Principal: "shop",
