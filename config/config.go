@@ -23,7 +23,7 @@ type Process struct {
 // Topicd holds the settings of the embedded topic server. `sqsgate serve --ydb`
 // uses none of them.
 type Topicd struct {
-	TopicListen    string `name:"topic-listen" form:"address" default:"127.0.0.1:2136" placeholder:"HOST:PORT" group:"topicd" help:"Listen address of the Topic API (gRPC). Port 0 picks a free port."`
+	TopicListen    string `name:"topic-listen" form:"address" default:"127.0.0.1:2136" placeholder:"HOST:PORT" group:"topicd" help:"Listen address of the Topic API (gRPC). The host auto means all interfaces, or loopback if the port would bypass access keys."`
 	TopicAdvertise string `name:"topic-advertise" placeholder:"HOST:PORT" group:"topicd" help:"Address that discovery returns to Topic API clients. Default: the address that the client connected to."`
 	DataDir        string `name:"data-dir" default:"./sqsgate-data" placeholder:"DIR" group:"topicd" help:"Data directory. Only one process can use it at a time."`
 	Database       string `name:"database" placeholder:"PATH" group:"topicd" help:"Database path. Default: /local, or the database in --ydb."`
@@ -59,11 +59,11 @@ const (
 // Gateway holds the settings of `sqsgate serve`, except those of the embedded server.
 type Gateway struct {
 	Listen         string `name:"listen" form:"address" default:"127.0.0.1:9324" placeholder:"HOST:PORT" group:"sqs" help:"Listen address of the SQS and SNS APIs (HTTP). Port 0 picks a free port."`
-	AdminListen    string `name:"admin-listen" form:"address" default:"127.0.0.1:9325" placeholder:"HOST:PORT" group:"admin" help:"Listen address for metrics, health checks, the admin API and the web console (HTTP). Do not expose it publicly. Port 0 picks a free port."`
+	AdminListen    string `name:"admin-listen" form:"address" default:"127.0.0.1:9325" placeholder:"HOST:PORT" group:"admin" help:"Listen address for metrics, health checks, the admin API and the web console (HTTP). Do not expose it publicly."`
 	AdminToken     Secret `name:"admin-token" placeholder:"TOKEN" group:"admin" help:"Bearer token required on the admin port, except for /healthz and /readyz (at least 16 printable characters). Default: none."`
 	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" group:"admin" help:"File that contains the admin token."`
 	AdminProfiles  bool   `name:"admin-profiles" group:"admin" help:"Serve Go profiles at /debug/pprof/; they do not include settings. Requires an admin token on a non-loopback address."`
-	TrustedProxies List   `name:"trusted-proxies" placeholder:"ADDRESS,..." group:"sqs" help:"Addresses or networks (10.0.0.0/8) of reverse proxies. Their X-Forwarded-Host and X-Forwarded-Proto headers are trusted, the per-address connection limit does not apply, and chunked requests keep their connection. Default: none, but these headers are trusted from loopback."`
+	TrustedProxies List   `name:"trusted-proxies" placeholder:"ADDRESS,..." group:"sqs" help:"Addresses or networks (10.0.0.0/8) of reverse proxies. Their X-Forwarded headers are trusted, the per-address connection limit does not apply, and chunked requests keep their connection. Default: none, but these headers are trusted from loopback."`
 	PublicURL      string `name:"public-url" placeholder:"URL" group:"sqs" help:"Base of the queue URLs in responses. Default: the request's scheme and Host header, or the X-Forwarded headers of a trusted proxy."`
 	Region         string `name:"region" default:"us-east-1" group:"sqs" help:"AWS region in ARNs."`
 	Account        string `name:"account" default:"000000000000" group:"sqs" help:"AWS account ID in ARNs and queue URLs (12 digits)."`
@@ -95,9 +95,9 @@ type Gateway struct {
 
 	TopicRetention  time.Duration  `name:"topic-retention" placeholder:"DURATION" group:"queues" help:"Retention of new topics in addition to what the queue needs. Default: 24h with --ydb, otherwise 1h."`
 	RequestTimeout  time.Duration  `name:"request-timeout" default:"10s" group:"sqs" help:"Maximum time to process a request, excluding the wait of a long poll. Slower requests fail with ServiceUnavailable."`
-	StopDelay       *time.Duration `name:"stop-delay" placeholder:"DURATION" group:"sqs" help:"Time from SIGTERM to shutdown, for load balancers to notice (at most 10m). Meanwhile /readyz fails, requests are served and responses close their connections. Default: 1s, or 7s with --peer-listen, which covers three failed health checks 2s apart."`
+	StopDelay       *time.Duration `name:"stop-delay" placeholder:"DURATION" group:"sqs" help:"Time from SIGTERM to shutdown, for load balancers to notice (at most 10m). Meanwhile /readyz fails, requests are served and responses close their connections. Default: 1s, or 7s with --peer-listen."`
 	RefreshInterval time.Duration  `name:"refresh-interval" default:"10s" group:"queues" help:"Interval between scans for topics that other programs created or changed."`
-	QueueIdle       time.Duration  `name:"queue-idle" default:"10m" group:"queues" help:"Idle time after which a queue without in-flight messages or long polls is unloaded from memory. The next request loads it again; reading its counts usually does not. At least 1m and twice --request-timeout; 0 disables unloading."`
+	QueueIdle       time.Duration  `name:"queue-idle" default:"10m" group:"queues" help:"Idle time after which a queue without in-flight messages or long polls is unloaded from memory. Reading its counts usually does not load it. At least 1m and twice --request-timeout; 0 disables unloading."`
 	BodyCacheBytes  Bytes          `name:"body-cache-bytes" default:"128MiB" group:"limits" help:"Maximum memory for cached bodies of visible messages. Other bodies are read from the topic again when needed."`
 
 	AWSCooldowns     bool `name:"aws-cooldowns" group:"sqs" help:"Enforce AWS's 60-second cooldowns: between two PurgeQueue calls, and between DeleteQueue and CreateQueue with the same name."`
