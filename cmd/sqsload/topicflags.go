@@ -17,7 +17,7 @@ import (
 type topicFlags struct {
 	Topic        string `group:"topic" placeholder:"ADDRESS" help:"Topic API address, grpc[s]://host:port/database. Used for partition statistics and the mixed scenario."`
 	Admin        string `group:"topic" name:"admin" placeholder:"URL" help:"Admin URL of the gateway, http[s]://host:port. Used for partition statistics if --topic is not set. Without either, partitions are not shown."`
-	AdminToken   string `group:"topic" name:"admin-token-file" type:"path" placeholder:"FILE" help:"File that contains the bearer token for the admin port."`
+	AdminToken   string `group:"topic" name:"admin-token-file" env:"SQSGATE_ADMIN_TOKEN_FILE" type:"path" placeholder:"FILE" help:"File that contains the bearer token for the admin port. Default: the token in $SQSGATE_ADMIN_TOKEN."`
 	Root         string `group:"topic" name:"topic-root" placeholder:"PATH" help:"Directory of the queues' topics, relative to the database. Must match the gateway's --queue-root."`
 	Consumer     string `group:"topic" name:"topic-consumer" placeholder:"NAME" help:"Topic consumer that backs the queue. Default: the one that gateways create."`
 	User         string `group:"topic" name:"ydb-user" placeholder:"NAME" help:"User for the Topic API. Default: anonymous."`
@@ -44,11 +44,12 @@ func (f *topicFlags) connect(ctx context.Context, remote bool, secure tlsFlags) 
 		if err != nil {
 			return nil, err
 		}
-		return admin.Connect(ctx, admin.Options{URL: f.Admin, AllowRemote: remote, TokenFile: f.AdminToken, TLS: clientTLS})
+		return admin.Connect(ctx, admin.Options{URL: f.Admin, AllowRemote: remote, Token: os.Getenv("SQSGATE_ADMIN_TOKEN"), TokenFile: f.AdminToken, TLS: clientTLS})
 	}
 	o := topic.Options{
 		Connection: ydb.Options{
-			DSN: f.Topic, User: f.User, Password: f.Password, Token: f.Token, TokenFile: f.TokenFile, CAFile: f.CAFile,
+			DSN: f.Topic, User: f.User, TokenFile: f.TokenFile, CAFile: f.CAFile,
+			Password: strings.TrimRight(f.Password, "\r\n"), Token: strings.TrimSpace(f.Token),
 		},
 		AllowRemote: remote, Root: f.Root, Consumer: f.Consumer,
 	}

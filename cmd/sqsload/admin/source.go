@@ -31,7 +31,8 @@ const (
 type Options struct {
 	URL         string      // http[s]://host:port
 	AllowRemote bool        // false: it must be a loopback address
-	TokenFile   string      // file with the admin token; "" = none
+	Token       string      // the admin token; "" = none
+	TokenFile   string      // file with the admin token, which replaces Token
 	TLS         *tls.Config // for https; nil = the defaults
 }
 
@@ -50,7 +51,7 @@ func Connect(ctx context.Context, o Options) (*Connection, error) {
 		return nil, fmt.Errorf("--admin: %w", err)
 	}
 	endpoint = endpoint.WithTLS(o.TLS)
-	c := &Connection{base: endpoint.String(), client: &http.Client{
+	c := &Connection{base: endpoint.String(), token: strings.TrimSpace(o.Token), client: &http.Client{
 		Transport: &http.Transport{
 			DialContext:     func(ctx context.Context, _, _ string) (net.Conn, error) { return endpoint.Dial(ctx) },
 			DialTLSContext:  func(ctx context.Context, _, _ string) (net.Conn, error) { return endpoint.Dial(ctx) },
@@ -155,7 +156,7 @@ func (c *Connection) get(ctx context.Context, path string, into any) error {
 	case len(body) > maxResponse:
 		return c.failed("the response is larger than %d MiB", maxResponse>>20)
 	case res.StatusCode == http.StatusUnauthorized:
-		return c.failed("the token is missing or invalid; set --admin-token-file")
+		return c.failed("the token is missing or invalid; set --admin-token-file or SQSGATE_ADMIN_TOKEN")
 	case kind != "application/json":
 		return c.failed("status %d with %q instead of JSON; is it the admin port of a gateway?", res.StatusCode, kind)
 	case res.StatusCode != http.StatusOK:

@@ -176,6 +176,11 @@ func TestToken(t *testing.T) {
 	if got, err := c.Source("q").Partitions(t.Context()); err != nil || len(got) != 2 {
 		t.Errorf("%v, %v", got, err)
 	}
+	if c, err := Connect(t.Context(), Options{URL: s.URL, Token: "secret\n"}); err != nil {
+		t.Errorf("with the value of a variable: %v", err)
+	} else {
+		c.Close()
+	}
 	if _, err := Connect(t.Context(), Options{URL: s.URL, TokenFile: file + "x"}); err == nil || !strings.Contains(err.Error(), "--admin-token-file") {
 		t.Errorf("no such file: %v", err)
 	}
