@@ -34,7 +34,7 @@ func (p *gatewayProcess) assembleAdmin() error {
 	}
 	if !p.cfg.Console.Off {
 		p.console, err = p.server.NewConsole(gateway.ConsoleOptions{
-			Checks: opts.Checks, Unserved: opts.Queues,
+			Checks: opts.Checks, Unserved: opts.Queues, Endpoint: schemeOf(p.certs.sqs) + "://" + p.sqs.Addr().String(),
 			Token: opts.Token, ReadOnly: p.cfg.Console.ReadOnly, Version: versionLine(), Audit: p.audit, Logger: p.log,
 		})
 		if err != nil {
@@ -54,11 +54,15 @@ func (p *gatewayProcess) announceConsole() {
 	if p.console == nil || p.cfg.AdminToken == "" && !onLoopback(p.admin) {
 		return
 	}
-	scheme := "http"
-	if p.certs.admin.Store != nil {
-		scheme = "https"
+	p.log.Info("serving the web console", slog.String("url", schemeOf(p.certs.admin)+"://"+reachable(p.admin)+"/ui/"))
+}
+
+// schemeOf returns the URL scheme of a port with the given certificate.
+func schemeOf(c certificate) string {
+	if c.Store != nil {
+		return "https"
 	}
-	p.log.Info("serving the web console", slog.String("url", scheme+"://"+reachable(p.admin)+"/ui/"))
+	return "http"
 }
 
 // embeddedDepthWait is how long a scrape waits for new counts from the embedded server.
