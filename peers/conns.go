@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -53,7 +54,11 @@ func (c *Conns) Do(ctx context.Context, address string, request []byte, late fun
 	if err != nil {
 		return nil, err
 	}
-	return to.do(ctx, request, late)
+	s, err := to.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.do(ctx, request, late)
 }
 
 // Trouble returns the error of the last attempt to connect to an address. It returns nil if that
@@ -71,14 +76,10 @@ func (c *Conns) Trouble(address string) error {
 
 // Keep closes the connections to all but these addresses.
 func (c *Conns) Keep(addresses []string) {
-	keep := make(map[string]bool, len(addresses))
-	for _, a := range addresses {
-		keep[a] = true
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for a, to := range c.by {
-		if !keep[a] {
+		if !slices.Contains(addresses, a) {
 			delete(c.by, a)
 			// Closing can take seconds during a network partition. Do it in the background,
 			// because requests to other peers need the lock.

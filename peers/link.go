@@ -39,14 +39,6 @@ func (l *link) note(err error) {
 	}
 }
 
-func (l *link) do(ctx context.Context, request []byte, late func([]byte)) ([]byte, error) {
-	s, err := l.open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return s.do(ctx, request, late)
-}
-
 // attempt is an attempt to open a stream.
 type attempt struct {
 	done chan struct{}

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -80,8 +81,5 @@ func (o *Options) dial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 func (o *Options) logger() *slog.Logger {
-	if o.Logger == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return o.Logger
+	return cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 }

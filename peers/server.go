@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/keepalive"
@@ -51,10 +52,6 @@ type Server struct {
 	bytes    atomic.Int64
 	inFlight inFlight
 	stopped  chan struct{}
-	metrics  *serverMetrics
-}
-
-type serverMetrics struct {
 	rejected *prometheus.CounterVec
 }
 
@@ -63,14 +60,10 @@ func NewServer(o Options, h Handler) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{handler: h, stopped: make(chan struct{}), metrics: &serverMetrics{
-		rejected: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_peers_refused_total", Help: "Rejections on the peer port, by reason: database, protocol, secret, greeting (malformed handshake) or tls for connections; frame or operation for malformed input.",
-		}, []string{"reason"}),
-	}}
-	if o.Registerer != nil {
-		o.Registerer.MustRegister(s.metrics.rejected)
-	}
+	s := &Server{handler: h, stopped: make(chan struct{})}
+	s.rejected = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
+		Name: "sqsgate_peers_refused_total", Help: "Rejections on the peer port, by reason: database, protocol, secret, greeting (malformed handshake) or tls for connections; frame or operation for malformed input.",
+	}, []string{"reason"})
 	var line repeats.Line
 	log := o.logger()
 	onHandshake := func(from net.Addr, err error) {
@@ -78,7 +71,7 @@ func NewServer(o Options, h Handler) (*Server, error) {
 		if !errors.As(err, &rejected) {
 			return
 		}
-		s.metrics.rejected.WithLabelValues(rejected.Reason).Inc()
+		s.rejected.WithLabelValues(rejected.Reason).Inc()
 		if line.ShouldLog(err) {
 			log.Warn("rejected a peer connection", slog.String("from", from.String()), slog.Any("error", err))
 		}
@@ -190,7 +183,7 @@ func (in *incoming) receive(stream grpc.ServerStream) error {
 			return err
 		}
 		if err := eachEntry(frame, func(e entry) { in.take(e.detached(len(frame))) }); err != nil {
-			in.s.metrics.rejected.WithLabelValues("frame").Inc()
+			in.s.rejected.WithLabelValues("frame").Inc()
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
@@ -258,7 +251,7 @@ func (in *incoming) begin(e entry) {
 		delete(in.cancels, e.id)
 		in.mu.Unlock()
 		if err != nil && ctx.Err() == nil {
-			in.s.metrics.rejected.WithLabelValues("operation").Inc()
+			in.s.rejected.WithLabelValues("operation").Inc()
 		}
 		cancel()
 		out := entry{kind: entryResponse, id: e.id, data: response, sent: in.s.inFlight.end}
