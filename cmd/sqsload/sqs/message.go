@@ -57,20 +57,31 @@ func (c *Conn) Send(q Queue, m Outgoing) error {
 // SendBatch sends up to ten messages and returns the rejected entries. The others were acknowledged.
 // After an error, the outcome of all entries is unknown.
 func (c *Conn) SendBatch(q Queue, messages []Outgoing) ([]Refusal, error) {
+	entry := func(b []byte, i int) []byte { return appendMessage(b, messages[i]) }
+	return c.callBatch("SendMessageBatch", q, len(messages), entry, func(in *scanner) { c.digests.sent(in, messages...) })
+}
+
+// callBatch performs a batch action with n entries. entry appends the members of an entry other
+// than its ID. successful is passed to batch.
+func (c *Conn) callBatch(action string, q Queue, n int, entry func(b []byte, i int) []byte, successful func(*scanner)) ([]Refusal, error) {
 	b := append(append(c.payload[:0], q.prefix...), `,"Entries":[`...)
-	for i, m := range messages {
+	for i := range n {
 		b = append(b, `{"Id":"`...)
 		b = strconv.AppendInt(b, int64(i), 10)
 		b = append(b, `",`...)
-		b = append(appendMessage(b, m), "},"...)
+		b = append(entry(b, i), "},"...)
 	}
 	b[len(b)-1] = ']' // in place of the last comma
 	c.payload = append(b, '}')
-	response, err := c.call("SendMessageBatch", 0)
+	response, err := c.call(action, 0)
 	if err != nil {
 		return nil, err
 	}
-	return batch(response, len(messages), func(in *scanner) { c.digests.sent(in, messages...) })
+	return batch(response, n, successful)
+}
+
+func appendReceipt(b, receipt []byte) []byte {
+	return append(append(append(b, `"ReceiptHandle":"`...), receipt...), '"')
 }
 
 func appendMessage(b []byte, m Outgoing) []byte {
@@ -142,22 +153,11 @@ func message(in *scanner, d *digests) (m Incoming) {
 // ChangeVisibilityBatch sets the visibility timeout of up to ten messages, in whole seconds, and
 // returns the rejected entries. After an error, the outcome of all entries is unknown.
 func (c *Conn) ChangeVisibilityBatch(q Queue, messages []Incoming, timeout time.Duration) ([]Refusal, error) {
-	b := append(append(c.payload[:0], q.prefix...), `,"Entries":[`...)
-	for i, m := range messages {
-		b = append(b, `{"Id":"`...)
-		b = strconv.AppendInt(b, int64(i), 10)
-		b = append(b, `","VisibilityTimeout":`...)
-		b = strconv.AppendInt(b, int64(timeout/time.Second), 10)
-		b = append(b, `,"ReceiptHandle":"`...)
-		b = append(append(b, m.Receipt...), `"},`...)
+	entry := func(b []byte, i int) []byte {
+		b = strconv.AppendInt(append(b, `"VisibilityTimeout":`...), int64(timeout/time.Second), 10)
+		return appendReceipt(append(b, ','), messages[i].Receipt)
 	}
-	b[len(b)-1] = ']' // in place of the last comma
-	c.payload = append(b, '}')
-	response, err := c.call("ChangeMessageVisibilityBatch", 0)
-	if err != nil {
-		return nil, err
-	}
-	return batch(response, len(messages), (*scanner).skip)
+	return c.callBatch("ChangeMessageVisibilityBatch", q, len(messages), entry, (*scanner).skip)
 }
 
 // Delete deletes one message.
@@ -174,20 +174,8 @@ func (c *Conn) Delete(q Queue, receipt []byte) error {
 // DeleteBatch deletes up to ten messages and returns the rejected entries. After an error, the outcome
 // of all entries is unknown.
 func (c *Conn) DeleteBatch(q Queue, messages []Incoming) ([]Refusal, error) {
-	b := append(append(c.payload[:0], q.prefix...), `,"Entries":[`...)
-	for i, m := range messages {
-		b = append(b, `{"Id":"`...)
-		b = strconv.AppendInt(b, int64(i), 10)
-		b = append(b, `","ReceiptHandle":"`...)
-		b = append(append(b, m.Receipt...), `"},`...)
-	}
-	b[len(b)-1] = ']' // in place of the last comma
-	c.payload = append(b, '}')
-	response, err := c.call("DeleteMessageBatch", 0)
-	if err != nil {
-		return nil, err
-	}
-	return batch(response, len(messages), (*scanner).skip)
+	entry := func(b []byte, i int) []byte { return appendReceipt(b, messages[i].Receipt) }
+	return c.callBatch("DeleteMessageBatch", q, len(messages), entry, (*scanner).skip)
 }
 
 // batch parses the response to a batch of n entries. The response is malformed if an entry is in
