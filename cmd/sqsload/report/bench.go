@@ -1,12 +1,10 @@
 package report
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"runtime"
 	"strings"
-	"text/tabwriter"
 )
 
 // Aim is a throughput target in messages per second.
@@ -88,9 +86,7 @@ func (b *Bench) broken() (total int64, checked bool) {
 // Text prints the tables.
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
-	if err := errors.Join(b.throughput(&text), b.roundTrips(&text), b.distant(&text), b.fanOut(&text), b.filters(&text)); err != nil {
-		return err
-	}
+	text.WriteString(b.throughput() + b.roundTrips() + b.distant() + b.fanOut() + b.filters())
 	if b.Waiting > 0 {
 		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
 			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)
@@ -100,21 +96,18 @@ func (b *Bench) Text(w io.Writer) error {
 	} else if checked {
 		text.WriteString("check: nothing lost, duplicated, out of order or corrupt in the runs that receive\n")
 	}
-	if _, err := io.WriteString(w, text.String()); err != nil {
-		return fmt.Errorf("printing the results: %w", err)
-	}
-	return nil
+	return printText(w, text.String())
 }
 
-// throughput prints the results with a local topic server, if there are any.
-func (b *Bench) throughput(w io.Writer) error {
+// throughput formats the results with a local topic server, if there are any.
+func (b *Bench) throughput() string {
 	if len(b.Figures) == 0 {
-		return nil
+		return ""
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintf(t, "%d connections, %d byte bodies, durable; client and server on the same %d cores; best of %d\n\n",
+	t := new(strings.Builder)
+	fmt.Fprintf(t, "%d connections, %d byte bodies, durable; client and server on the same %d cores; best of %d\n\n",
 		b.Connections, b.Body, runtime.NumCPU(), b.Repeat)
-	_, _ = fmt.Fprintln(t, "benchmark\tmessages/s\ttarget\tall runs\tp50 ms\tp99 ms\tserver us/call\tclient us/call\terrors\tload average\t")
+	fmt.Fprintln(t, "benchmark\tmessages/s\ttarget\tall runs\tp50 ms\tp99 ms\tserver us/call\tclient us/call\terrors\tload average\t")
 	for _, f := range b.Figures {
 		best := f.Best()
 		all := make([]string, 0, len(f.Runs))
@@ -126,20 +119,17 @@ func (b *Bench) throughput(w io.Writer) error {
 			server = best.Server.CPUMicrosPerCall
 		}
 		call := best.Operation()
-		_, _ = fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%s\t%.2f\t%.2f\t%.1f\t%.1f\t%d\t%.1f\t\n",
+		fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%s\t%.2f\t%.2f\t%.1f\t%.1f\t%d\t%.1f\t\n",
 			f.label(), best.Figure(), f.Want, strings.Join(all, " "), call.P50MS, call.P99MS,
 			server, best.Client.CPUMicrosPerCall, best.TotalErrors(), best.Machine.LoadAfter)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the results: %w", err)
-	}
-	return b.ratios(w)
+	return align(t.String()) + b.ratios()
 }
 
-// ratios prints each result relative to the machine's baseline from the same minute.
-func (b *Bench) ratios(w io.Writer) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintln(t, "\nratio to this machine\tcalls / bare HTTP\tserver CPU / bare HTTP\tmessages / group commit\tbare HTTP/s\tbare HTTP us\tfdatasync/s\tgroup commit/s\t")
+// ratios formats each result relative to the machine's baseline from the same minute.
+func (b *Bench) ratios() string {
+	t := new(strings.Builder)
+	fmt.Fprintln(t, "\nratio to this machine\tcalls / bare HTTP\tserver CPU / bare HTTP\tmessages / group commit\tbare HTTP/s\tbare HTTP us\tfdatasync/s\tgroup commit/s\t")
 	for _, f := range b.Figures {
 		if f.Limits == nil {
 			continue
@@ -152,14 +142,11 @@ func (b *Bench) ratios(w io.Writer) error {
 		if best.Server != nil {
 			server = best.Server.CPUMicrosPerCall
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.0f\t%.1f\t%.0f\t%.0f\t\n", f.label(),
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.0f\t%.1f\t%.0f\t%.0f\t\n", f.label(),
 			multiple(calls, l.Echo.PerSecond), multiple(server, l.Echo.ServerMicros), multiple(best.Figure(), l.Group.PerSecond),
 			l.Echo.PerSecond, l.Echo.ServerMicros, l.Sync.PerSecond, l.Group.PerSecond)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the ratios: %w", err)
-	}
-	return nil
+	return align(t.String())
 }
 
 func multiple(of, limit float64) string {

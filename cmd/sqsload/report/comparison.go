@@ -5,7 +5,6 @@ import (
 	"io"
 	"math"
 	"strings"
-	"text/tabwriter"
 )
 
 // Comparison is the report of a load that alternates between two endpoints.
@@ -109,20 +108,15 @@ func (c *Comparison) Text(w io.Writer) error {
 	if c.Cut {
 		fmt.Fprintf(&b, "ABORTED: only the first %d rounds count.\n", len(c.Rounds))
 	}
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintf(t, "%s / %s, %d rounds\tratio\t95 %% CI low\thigh\tmin\tmax\t\n", c.Names[1], c.Names[0], len(c.Rounds))
+	t := new(strings.Builder)
+	fmt.Fprintf(t, "%s / %s, %d rounds\tratio\t95 %% CI low\thigh\tmin\tmax\t\n", c.Names[1], c.Names[0], len(c.Rounds))
 	for _, r := range c.Ratios {
 		low, high := "?", "?"
 		if r.Spread > 0 {
 			low, high = fmt.Sprintf("%.3f", r.Mean/r.Spread), fmt.Sprintf("%.3f", r.Mean*r.Spread)
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%.3f\t%s\t%s\t%.3f\t%.3f\t\n", r.Name, r.Mean, low, high, r.Least, r.Most)
+		fmt.Fprintf(t, "%s\t%.3f\t%s\t%s\t%.3f\t%.3f\t\n", r.Name, r.Mean, low, high, r.Least, r.Most)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the comparison: %w", err)
-	}
-	if _, err := io.WriteString(w, b.String()); err != nil {
-		return fmt.Errorf("printing the comparison: %w", err)
-	}
-	return nil
+	b.WriteString(align(t.String()))
+	return printText(w, b.String())
 }

@@ -2,8 +2,7 @@ package report
 
 import (
 	"fmt"
-	"io"
-	"text/tabwriter"
+	"strings"
 )
 
 // The targets of the fan-out benchmark.
@@ -30,13 +29,13 @@ type FanOut struct {
 	LatencyMS  float64 `json:"latency_ms,omitempty"` // of one round trip
 }
 
-// fanOut prints the fan-out benchmark, if it has run.
-func (b *Bench) fanOut(w io.Writer) error {
+// fanOut formats the fan-out benchmark, if it has run.
+func (b *Bench) fanOut() string {
 	if len(b.FanOut) == 0 {
-		return nil
+		return ""
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintln(t, "\nSNS fan-out\tqueues\tcalls/s\tserver us/call\tCPU / SendMessage\ttarget\tround trips until received\tadded by delivery\ttarget\t")
+	t := new(strings.Builder)
+	fmt.Fprintln(t, "\nSNS fan-out\tqueues\tcalls/s\tserver us/call\tCPU / SendMessage\ttarget\tround trips until received\tadded by delivery\ttarget\t")
 	send := b.FanOut[0]
 	for i, f := range b.FanOut {
 		var cpuTarget, trips, added, addedTarget string
@@ -51,13 +50,10 @@ func (b *Bench) fanOut(w io.Writer) error {
 		if i > 0 && f.Queues > 0 {
 			added, addedTarget = fmt.Sprintf("%.2f", f.RoundTrips-send.RoundTrips), fmt.Sprint(deliveryTarget)
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%d\t%.0f\t%.1f\t%s\t%s\t%s\t%s\t%s\t\n", f.Action, f.Queues, f.PerSecond, f.ServerMicros,
+		fmt.Fprintf(t, "%s\t%d\t%.0f\t%.1f\t%s\t%s\t%s\t%s\t%s\t\n", f.Action, f.Queues, f.PerSecond, f.ServerMicros,
 			multiple(f.ServerMicros, send.ServerMicros), cpuTarget, trips, added, addedTarget)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the fan-out results: %w", err)
-	}
-	return nil
+	return align(t.String())
 }
 
 // Filters is the cost of a topic with many subscriptions, of which one matches the publications.
@@ -76,22 +72,19 @@ type FilteredLoad struct {
 	ServerMicros float64 `json:"server_cpu_us_per_call"`
 }
 
-// filters prints the filter benchmark, if it has run.
-func (b *Bench) filters(w io.Writer) error {
+// filters formats the filter benchmark, if it has run.
+func (b *Bench) filters() string {
 	f := b.Filters
 	if f == nil {
-		return nil
+		return ""
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintf(t, "\n%d subscriptions with attribute filters\tmeasured\ttarget\t\n", f.Subscriptions)
-	_, _ = fmt.Fprintf(t, "idle: extra resident memory, MiB\t%.1f\t%d\t\n", float64(f.ExtraBytes)/(1<<20), idleMiBTarget)
-	_, _ = fmt.Fprintf(t, "idle: extra live heap and stacks, MiB\t%.1f\t%d\t\n", float64(f.ExtraLiveBytes)/(1<<20), idleMiBTarget)
-	_, _ = fmt.Fprintf(t, "idle: extra streams\t%d\t0\t\n", f.ExtraStreams)
+	t := new(strings.Builder)
+	fmt.Fprintf(t, "\n%d subscriptions with attribute filters\tmeasured\ttarget\t\n", f.Subscriptions)
+	fmt.Fprintf(t, "idle: extra resident memory, MiB\t%.1f\t%d\t\n", float64(f.ExtraBytes)/(1<<20), idleMiBTarget)
+	fmt.Fprintf(t, "idle: extra live heap and stacks, MiB\t%.1f\t%d\t\n", float64(f.ExtraLiveBytes)/(1<<20), idleMiBTarget)
+	fmt.Fprintf(t, "idle: extra streams\t%d\t0\t\n", f.ExtraStreams)
 	for _, l := range f.Loads {
-		_, _ = fmt.Fprintf(t, "one matches, %d/s: server ms/publication\t%.2f\t%d\t\n", l.PerSecond, l.ServerMicros/1000, filteredMSTarget)
+		fmt.Fprintf(t, "one matches, %d/s: server ms/publication\t%.2f\t%d\t\n", l.PerSecond, l.ServerMicros/1000, filteredMSTarget)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the filter results: %w", err)
-	}
-	return nil
+	return align(t.String())
 }

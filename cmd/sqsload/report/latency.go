@@ -2,8 +2,7 @@ package report
 
 import (
 	"fmt"
-	"io"
-	"text/tabwriter"
+	"strings"
 )
 
 // RoundTrips is the median duration of an operation, in round trips to the topic server.
@@ -22,29 +21,26 @@ type Distant struct {
 	Run     *Run    `json:"run"`
 }
 
-// roundTrips prints the table of round trips, if they were measured.
-func (b *Bench) roundTrips(w io.Writer) error {
+// roundTrips formats the table of round trips, if they were measured.
+func (b *Bench) roundTrips() string {
 	if len(b.RoundTrips) == 0 {
-		return nil
+		return ""
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintf(t, "\ntopic server %g ms away\tp50 ms\tround trips\ttarget\t\n", b.RoundTrips[0].LatencyMS)
+	t := new(strings.Builder)
+	fmt.Fprintf(t, "\ntopic server %g ms away\tp50 ms\tround trips\ttarget\t\n", b.RoundTrips[0].LatencyMS)
 	for _, r := range b.RoundTrips {
-		_, _ = fmt.Fprintf(t, "%s\t%.1f\t%.2f\t%g\t\n", r.Operation, r.Measured*r.LatencyMS, r.Measured, r.Target)
+		fmt.Fprintf(t, "%s\t%.1f\t%.2f\t%g\t\n", r.Operation, r.Measured*r.LatencyMS, r.Measured, r.Target)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the round trips: %w", err)
-	}
-	return nil
+	return align(t.String())
 }
 
-// distant prints the throughput with a distant topic server, if it was measured.
-func (b *Bench) distant(w io.Writer) error {
+// distant formats the throughput with a distant topic server, if it was measured.
+func (b *Bench) distant() string {
 	if len(b.Distant) == 0 {
-		return nil
+		return ""
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintln(t, "\none queue\tround trip ms\tconnections\tmessages/s\tceiling\tratio\tCPU used\terrors\t")
+	t := new(strings.Builder)
+	fmt.Fprintln(t, "\none queue\tround trip ms\tconnections\tmessages/s\tceiling\tratio\tCPU used\terrors\t")
 	for _, d := range b.Distant {
 		r := d.Run
 		cpu := r.Client.CPUSeconds
@@ -52,11 +48,8 @@ func (b *Bench) distant(w io.Writer) error {
 			cpu += r.Server.CPUSeconds
 		}
 		label := Figure{Aim: Aim{Name: r.Scenario, Scenario: r.Scenario}}.label()
-		_, _ = fmt.Fprintf(t, "%s\t%g\t%d\t%.0f\t%.0f\t%s\t%s\t%d\t\n", label, d.LatencyMS, r.Connections,
+		fmt.Fprintf(t, "%s\t%g\t%d\t%.0f\t%.0f\t%s\t%s\t%d\t\n", label, d.LatencyMS, r.Connections,
 			r.Figure(), d.Ceiling, multiple(r.Figure(), d.Ceiling), multiple(cpu, r.Seconds*float64(r.Machine.Cores)), r.TotalErrors())
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the throughput by latency: %w", err)
-	}
-	return nil
+	return align(t.String())
 }

@@ -3,7 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
-	"text/tabwriter"
+	"strings"
 )
 
 // Limits is the baseline performance of the machine.
@@ -24,8 +24,8 @@ type Limit struct {
 
 // Text prints the limits in human-readable form.
 func (l Limits) Text(w io.Writer) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(t, "this machine\tper second\tp50 ms\tp99 ms\tserver us/call\t") // Flush reports write errors.
+	t := new(strings.Builder)
+	fmt.Fprintln(t, "this machine\tper second\tp50 ms\tp99 ms\tserver us/call\t")
 	for _, line := range []struct {
 		name string
 		of   Limit
@@ -34,10 +34,7 @@ func (l Limits) Text(w io.Writer) error {
 		if line.of.ServerMicros > 0 {
 			server = fmt.Sprintf("%.1f", line.of.ServerMicros)
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%.0f\t%.2f\t%.2f\t%s\t\n", line.name, line.of.PerSecond, line.of.P50MS, line.of.P99MS, server)
+		fmt.Fprintf(t, "%s\t%.0f\t%.2f\t%.2f\t%s\t\n", line.name, line.of.PerSecond, line.of.P50MS, line.of.P99MS, server)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the limits: %w", err)
-	}
-	return nil
+	return printText(w, align(t.String()))
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
 )
 
 // Text prints the run in human-readable form.
@@ -30,19 +29,17 @@ func (r *Run) Text(w io.Writer) error {
 		r.Scenario, r.queues(), kind, r.Connections, r.Bodies(), pace, r.Seconds)
 	fmt.Fprintf(&b, "%s, %s\n\n", r.Machine, r.usage())
 
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight) // writes fail at Flush
-	_, _ = fmt.Fprintln(t, "\tcalls/s\tmessages/s\tmean ms\tp50\tp90\tp99\tp99.9\tmax\t")
+	t := new(strings.Builder)
+	fmt.Fprintln(t, "\tcalls/s\tmessages/s\tmean ms\tp50\tp90\tp99\tp99.9\tmax\t")
 	for _, name := range CallNames() {
 		c, ok := r.Calls[name]
 		if !ok {
 			continue
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t\n",
+		fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t\n",
 			name, c.CallsPerSecond, c.MessagesPerSecond, c.MeanMS, c.P50MS, c.P90MS, c.P99MS, c.P999MS, c.MaxMS)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the report: %w", err)
-	}
+	b.WriteString(align(t.String()))
 	if r.EmptyReceives > 0 {
 		fmt.Fprintf(&b, "empty receives: %d\n", r.EmptyReceives)
 	}
@@ -55,10 +52,7 @@ func (r *Run) Text(w io.Writer) error {
 		fmt.Fprintf(&b, "topic consumer %s: read %d, redelivered %d, committed %d, missing %d; lost %d, redelivered after commit %d, out of order %d, corrupt %d, rejected but delivered %d\n",
 			reader.Consumer, l.Received, l.Again, l.Deleted, l.Missing, l.Lost, l.CameBack, l.Disorder, l.Corrupt, l.Unsent)
 	}
-	if _, err := io.WriteString(w, b.String()); err != nil {
-		return fmt.Errorf("printing the report: %w", err)
-	}
-	return nil
+	return printText(w, b.String())
 }
 
 func (r *Run) queues() string {
