@@ -149,24 +149,14 @@ func (l *Ledger) Missing() (missing int64) {
 
 // Seen counts the deliveries, including redeliveries.
 func (l *Ledger) Seen() (seen int64) {
-	for i := range l.producers {
-		p := &l.producers[i]
-		p.mu.Lock()
-		seen += p.result.Received + p.result.Again
-		p.mu.Unlock()
-	}
-	return seen
+	r := l.Result(false)
+	return r.Received + r.Again
 }
 
 // Held counts the messages that were received and are neither deleted nor dead-lettered.
 func (l *Ledger) Held() (held int64) {
-	for i := range l.producers {
-		p := &l.producers[i]
-		p.mu.Lock()
-		held += p.result.Received - p.result.Deleted - p.result.DeadLettered
-		p.mu.Unlock()
-	}
-	return held
+	r := l.Result(false)
+	return r.Received - r.Deleted - r.DeadLettered
 }
 
 // Result returns the totals. Outstanding messages count as lost if settled is true, which means that

@@ -53,11 +53,4 @@ func line(s series.Snapshot) string {
 }
 
 // Active counts the partitions that accept writes.
-func Active(p series.Point) (active int) {
-	for _, s := range p.Partitions {
-		if s.Active {
-			active++
-		}
-	}
-	return active
-}
+func Active(p series.Point) (active int) { return p.ActivePartitions() }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"sqsgate/internal/retry"
 )
 
 const (
@@ -119,12 +121,10 @@ func (r *run) settleReaders(ctx context.Context, end time.Time) (cut string) {
 	if r.topics == nil {
 		return ""
 	}
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for _, c := range r.topics.readers {
 		left := newOutstanding(c.ledger.Missing, settleExtra, time.Now())
 		for !left.over(time.Now()) {
-			if !pause(ctx, timer, time.Now().Add(emptyPause)) || time.Now().After(end) {
+			if !retry.Wait(ctx, emptyPause, nil) || time.Now().After(end) {
 				return behind
 			}
 		}
@@ -141,12 +141,8 @@ func (r *run) interruptSilence() (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		tick := time.NewTicker(time.Second)
-		defer tick.Stop()
 		for r.sinceLastResponse() < silence {
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
+			if !retry.Wait(ctx, time.Second, nil) {
 				return
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/codec"
+	"sqsgate/internal/retry"
 )
 
 const (
@@ -207,9 +208,7 @@ func (t *topicSide) backOff(ctx context.Context, m *meter, c call, err error, at
 		code = "timeout"
 	}
 	m.failed(c, code, at)
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	pause(ctx, timer, time.Now().Add(lastBackoff))
+	retry.Wait(ctx, lastBackoff, nil)
 }
 
 // write starts the writers, which run until the end. The caller waits for t.writing.

@@ -2,7 +2,7 @@ package page
 
 import (
 	"fmt"
-	"math/big"
+	"math"
 	"slices"
 	"strconv"
 
@@ -84,14 +84,9 @@ func fraction(hex string, open float64) (float64, bool) {
 	if hex == "" {
 		return open, true
 	}
-	hex = hex[:min(len(hex), 32)]
-	digits, fine := new(big.Int).SetString(hex, 16)
-	if !fine || digits.Sign() < 0 {
-		return 0, false
-	}
-	whole := new(big.Int).Lsh(big.NewInt(1), uint(4*len(hex)))
-	out, _ := new(big.Rat).SetFrac(digits, whole).Float64()
-	return out, true
+	hex = hex[:min(len(hex), 16)]
+	digits, err := strconv.ParseUint(hex, 16, 64)
+	return math.Ldexp(float64(digits), -4*len(hex)), err == nil
 }
 
 // shares shows each partition's write rate as a stacked chart.

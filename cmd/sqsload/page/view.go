@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -122,12 +123,7 @@ func settings(r *report.Run) (out []setting) {
 		delete(fields, done)
 	}
 	flatten("", fields, &out)
-	slices.SortFunc(out, func(a, b setting) int {
-		if a.Name < b.Name {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(out, func(a, b setting) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 

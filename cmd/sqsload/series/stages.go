@@ -24,7 +24,7 @@ func (s *Series) Stages() (out []Stage) {
 	}
 	last := 0
 	for _, p := range s.Points {
-		n := active(p)
+		n := p.ActivePartitions()
 		if n == 0 || p.To > end+s.Step/2 || p.To <= p.From {
 			continue
 		}
@@ -51,7 +51,8 @@ func (s *Series) loadEnd() float64 {
 	return 0
 }
 
-func active(p Point) (n int) {
+// ActivePartitions counts the partitions that accept writes.
+func (p Point) ActivePartitions() (n int) {
 	for _, s := range p.Partitions {
 		if s.Active {
 			n++
@@ -62,7 +63,7 @@ func active(p Point) (n int) {
 
 func stage(points []Point) Stage {
 	last := points[len(points)-1]
-	out := Stage{Partitions: active(last), From: points[0].From, To: last.To}
+	out := Stage{Partitions: last.ActivePartitions(), From: points[0].From, To: last.To}
 	if len(points) > 2 {
 		points = points[1:] // The first interval overlaps the previous stage.
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"sqsgate/internal/retry"
 )
 
 // askTimeout bounds one poll of a source.
@@ -38,13 +40,7 @@ func (w *Watcher) Ask(patience time.Duration) {
 			w.look()
 		})
 	}
-	timeout := time.NewTimer(patience)
-	defer timeout.Stop()
-	select {
-	case <-w.asking:
-	case <-timeout.C:
-	case <-w.ctx.Done():
-	}
+	retry.Wait(w.ctx, patience, w.asking)
 }
 
 func ended(done <-chan struct{}) bool {

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
@@ -56,16 +57,8 @@ func Connect(ctx context.Context, o Options) (*Connection, error) {
 func (c *Connection) wait(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	tick := time.NewTicker(readyPoll)
-	defer tick.Stop()
 	for {
-		err := c.conn.Ready()
-		if err == nil || !errors.Is(err, ydb.ErrConnecting) {
-			return err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if err := c.conn.Ready(); !errors.Is(err, ydb.ErrConnecting) || !retry.Wait(ctx, readyPoll, nil) {
 			return err
 		}
 	}
