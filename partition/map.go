@@ -2,6 +2,7 @@ package partition
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -49,15 +50,7 @@ func NewMap(infos []Info) (*Map, error) {
 		i.Parents, i.Children = slices.Clone(i.Parents), slices.Clone(i.Children)
 		m.infos = append(m.infos, i)
 	}
-	slices.SortFunc(m.infos, func(a, b Info) int {
-		switch {
-		case a.ID < b.ID:
-			return -1
-		case a.ID > b.ID:
-			return 1
-		}
-		return 0
-	})
+	slices.SortFunc(m.infos, func(a, b Info) int { return cmp.Compare(a.ID, b.ID) })
 	for k, i := range m.infos {
 		if i.ID < 0 {
 			return nil, fmt.Errorf("%w: negative ID %d", ErrMap, i.ID)
@@ -129,10 +122,7 @@ func (m *Map) buildRanges() error {
 // generation without parents.
 func (m *Map) computeDepths() error {
 	const unknown, running = -1, -2
-	m.depths = make([]int, len(m.infos))
-	for k := range m.depths {
-		m.depths[k] = unknown
-	}
+	m.depths = slices.Repeat([]int{unknown}, len(m.infos))
 	var visit func(k int) error
 	visit = func(k int) error {
 		if m.depths[k] == running {
@@ -165,8 +155,7 @@ func (m *Map) computeDepths() error {
 }
 
 func (m *Map) index(id int64) (int, bool) {
-	k := sort.Search(len(m.infos), func(k int) bool { return m.infos[k].ID >= id })
-	return k, k < len(m.infos) && m.infos[k].ID == id
+	return slices.BinarySearchFunc(m.infos, id, func(i Info, id int64) int { return cmp.Compare(i.ID, id) })
 }
 
 // ForGroup returns the active partition of a message group. It is false only

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"sqsgate/internal/retry"
 )
 
 // throttle takes a token from the partition's limiter for every message, waiting at most
@@ -36,12 +38,7 @@ func (t *topic) throttle(ctx context.Context, c *call) bool {
 	if wait == 0 {
 		return true
 	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	retry.Wait(ctx, wait, nil)
 	return ctx.Err() == nil
 }
 
