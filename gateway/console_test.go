@@ -278,6 +278,18 @@ func TestConsoleRecognizesTheDeadLetterQueueOfASubscription(t *testing.T) {
 	v.see(http.StatusOK, "/ui/queues/undelivered/dead-letters", "Standard Dead-letter queue", "from the topic t to q.")
 }
 
+func TestConsoleCreatesAShardedQueue(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, nil)
+	v := s.visit(console.Options{})
+	v.see(http.StatusOK, v.post("/ui/", "do", "create", "name", "q", "type", "fifo", "YdbShards", "2"), "Owner of shard 0", "Owner of shard 1")
+	v.see(http.StatusOK, "/ui/queues/q.fifo/partitions", "active shard 0", "active shard 1")
+	page := v.request(http.StatusBadRequest, "/ui/", url.Values{"do": {"create"}, "name": {"r"}, "YdbShards": {"17"}, "csrf": {v.csrf()}})
+	if got := pageText(page.Body.String()); !strings.Contains(got, "YdbShards") {
+		t.Errorf("too many shards get no error that names the attribute: %.1500s", got)
+	}
+}
+
 func TestConsoleLosesNoInput(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)

@@ -37,6 +37,12 @@ func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) 
 	if timeout := strings.TrimSpace(form.Get(api.AttrVisibilityTimeout)); timeout != "" {
 		attributes[api.AttrVisibilityTimeout] = timeout
 	}
+	if shards := strings.TrimSpace(form.Get(api.AttrShards)); shards != "" && shards != "1" {
+		attributes[api.AttrShards] = shards
+		if api.IsFIFOName(name) {
+			attributes[api.AttrDeduplicationScope] = api.ScopeMessageGroup
+		}
+	}
 	policy, err := c.redrivePolicy(form)
 	if err != nil {
 		return "", err
