@@ -23,24 +23,24 @@ const (
 
 // Key is an access key and its permissions.
 type Key struct {
-	AccessKeyID string
-	Secret      Secret
-	SecretFile  string // file with the secret; a trailing newline is ignored
-	SecretEnv   string // environment variable with the secret
-	Principal   string
+	AccessKeyID string `yaml:"access_key_id"`
+	Secret      Secret `yaml:"secret,omitempty"`
+	SecretFile  string `yaml:"secret_file,omitempty"` // file with the secret; a trailing newline is ignored
+	SecretEnv   string `yaml:"secret_env,omitempty"`  // environment variable with the secret
+	Principal   string `yaml:"principal,omitempty"`
 	// Queues, Topics and Actions restrict the key. Nil allows all, except that a key with only one of
 	// Queues and Topics has no access to the other kind.
-	Queues  []string
-	Topics  []string
-	Actions []string
-	Limits  KeyLimits
+	Queues  []string  `yaml:"queues,flow,omitempty"`
+	Topics  []string  `yaml:"topics,flow,omitempty"`
+	Actions []string  `yaml:"actions,flow,omitempty"`
+	Limits  KeyLimits `yaml:"limits,flow,omitempty"`
 }
 
 // KeyLimits are the limits of one key. Zero is unlimited.
 type KeyLimits struct {
-	RequestsPerSecond int
-	RequestBytes      Bytes
-	Queues            int
+	RequestsPerSecond int   `yaml:"requests_per_second,omitempty"`
+	RequestBytes      Bytes `yaml:"request_bytes,omitempty"`
+	Queues            int   `yaml:"queues,omitempty"`
 }
 
 // Keys are the access keys of SQS clients. They can be set only in the file, because a command
@@ -120,11 +120,16 @@ func unknownField(name *yaml.Node) error {
 	return fmt.Errorf("line %d: unknown key", name.Line)
 }
 
-// text returns a scalar as written, so that an ID or a secret of digits is not read as a number.
+// text returns a scalar as written, so that it means the same as on the command line, where 10 is
+// not a duration and 010 is not an octal number.
 func text(n *yaml.Node) (string, error) {
-	v, err := plain(n, false)
-	s, _ := v.(string) // empty on error
-	return s, err
+	switch {
+	case n.Kind != yaml.ScalarNode:
+		return "", errors.New("want a single value")
+	case n.Tag == "!!null":
+		return "", nil
+	}
+	return n.Value, nil
 }
 
 func texts(n *yaml.Node) (all []string, err error) {
@@ -158,53 +163,14 @@ func (k Keys) yaml() *yaml.Node {
 
 // yaml prints one key with the given text as its secret.
 func (k *Key) yaml(secret string) *yaml.Node {
-	item := &yaml.Node{Kind: yaml.MappingNode}
-	add := func(name, value string) {
-		if value != "" {
-			n := scalar(value)
-			n.Tag = "!!str"
-			item.Content = append(item.Content, scalar(name), n)
-		}
+	shown := *k
+	shown.Secret = Secret(secret)
+	if k.SecretFile != "" || k.SecretEnv != "" { // The secret was read from there.
+		shown.Secret = ""
 	}
-	addAll := func(name string, values []string) {
-		if len(values) == 0 {
-			return
-		}
-		n := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
-		for _, value := range values {
-			n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value})
-		}
-		item.Content = append(item.Content, scalar(name), n)
-	}
-	add("access_key_id", k.AccessKeyID)
+	item := encoded(shown)
 	item.Content[1].LineComment = k.scopeComment()
-	if k.SecretFile == "" && k.SecretEnv == "" { // Otherwise the secret was read from there.
-		add("secret", secret)
-	}
-	add("secret_file", k.SecretFile)
-	add("secret_env", k.SecretEnv)
-	add("principal", k.Principal)
-	addAll("queues", k.Queues)
-	addAll("topics", k.Topics)
-	addAll("actions", k.Actions)
-	if k.Limits != (KeyLimits{}) {
-		item.Content = append(item.Content, scalar("limits"), k.Limits.yaml())
-	}
 	return item
-}
-
-func (l KeyLimits) yaml() *yaml.Node {
-	n := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
-	if l.RequestsPerSecond != 0 {
-		n.Content = append(n.Content, scalar("requests_per_second"), scalar(strconv.Itoa(l.RequestsPerSecond)))
-	}
-	if l.RequestBytes != 0 {
-		n.Content = append(n.Content, scalar("request_bytes"), scalar(l.RequestBytes.String()))
-	}
-	if l.Queues != 0 {
-		n.Content = append(n.Content, scalar("queues"), scalar(strconv.Itoa(l.Queues)))
-	}
-	return n
 }
 
 // scopeComment describes the restrictions that a key lacks.

@@ -78,12 +78,8 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 	if f.list == nil || f.list.Kind != yaml.SequenceNode {
 		return nil, errors.New(`want a list of keys; a file without keys has "keys: []"`)
 	}
-	for _, item := range f.list.Content {
-		key, err := decodeKey(resolveAlias(item))
-		if err != nil {
-			return nil, err
-		}
-		f.keys = append(f.keys, key)
+	if f.keys, err = decodeItems(f.list, "keys", decodeKey); err != nil {
+		return nil, err
 	}
 	if err := f.keys.validate(); err != nil {
 		return nil, withoutSetting(err)

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -15,9 +13,9 @@ import (
 
 // Queue declares a queue that must exist with at least these attributes and tags.
 type Queue struct {
-	Name       string
-	Attributes map[string]string
-	Tags       map[string]string
+	Name       string            `yaml:"name"`
+	Attributes map[string]string `yaml:"attributes,omitempty"`
+	Tags       map[string]string `yaml:"tags,omitempty"`
 }
 
 // Queues are created or updated at startup. They can be set only in the file.
@@ -119,31 +117,4 @@ func policyNodes(root *yaml.Node) iter.Seq[*yaml.Node] {
 			todo = append(todo, n.Content...)
 		}
 	}
-}
-
-// yaml prints the queues in the format of the file.
-func (q Queues) yaml() *yaml.Node {
-	list := &yaml.Node{Kind: yaml.SequenceNode}
-	if len(q) == 0 {
-		list.Style = yaml.FlowStyle
-	}
-	str := func(s string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s} }
-	for _, queue := range q {
-		item := &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalar("name"), str(queue.Name)}}
-		for _, part := range []struct {
-			name   string
-			values map[string]string
-		}{{"attributes", queue.Attributes}, {"tags", queue.Tags}} {
-			if len(part.values) == 0 {
-				continue
-			}
-			m := &yaml.Node{Kind: yaml.MappingNode}
-			for _, key := range slices.Sorted(maps.Keys(part.values)) {
-				m.Content = append(m.Content, str(key), str(part.values[key]))
-			}
-			item.Content = append(item.Content, scalar(part.name), m)
-		}
-		list.Content = append(list.Content, item)
-	}
-	return list
 }

@@ -243,10 +243,13 @@ func collect(node *yaml.Node, prefix string, byName map[string]setting, groups m
 		}
 		var v any
 		var err error
-		if isList(s.value) {
+		switch {
+		case isList(s.value):
 			v, err = listText(value)
-		} else {
-			v, err = plain(value, s.value.Kind() == reflect.Map)
+		case s.value.Kind() == reflect.Map:
+			v, err = flagMap(value)
+		default:
+			v, err = text(value)
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: key %q: %w", key.Line, path, err)
@@ -263,31 +266,12 @@ func resolveAlias(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// plain returns scalars as written, so that they mean the same as on the command line, where 10 is
-// not a duration and 010 is not an octal number.
-func plain(n *yaml.Node, wantMap bool) (any, error) {
-	if !wantMap {
-		if n.Kind != yaml.ScalarNode {
-			return nil, errors.New("want a single value")
-		}
-		if n.Tag == "!!null" {
-			return "", nil
-		}
-		return n.Value, nil
+// flagMap returns a mapping in the form that the parser takes for a map flag.
+func flagMap(n *yaml.Node) (map[string]any, error) {
+	values, err := textMap(n, text)
+	m := make(map[string]any, len(values))
+	for key, value := range values {
+		m[key] = value
 	}
-	if n.Kind != yaml.MappingNode {
-		return nil, errors.New("want a mapping")
-	}
-	m := make(map[string]any, len(n.Content)/2)
-	for i := 0; i < len(n.Content); i += 2 {
-		k, v := n.Content[i], resolveAlias(n.Content[i+1])
-		if k.Kind != yaml.ScalarNode || v.Kind != yaml.ScalarNode {
-			return nil, errors.New("want a single value for each key")
-		}
-		if _, twice := m[k.Value]; twice {
-			return nil, fmt.Errorf("%q is given twice", k.Value)
-		}
-		m[k.Value] = v.Value
-	}
-	return m, nil
+	return m, err
 }

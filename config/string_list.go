@@ -43,8 +43,7 @@ func isList(v reflect.Value) bool { return v.Type() == reflect.TypeFor[List]() }
 // listText converts a list in the file to the comma-separated form.
 func listText(n *yaml.Node) (string, error) {
 	if n.Kind != yaml.SequenceNode {
-		v, err := text(n)
-		return v, err
+		return text(n)
 	}
 	var all []string
 	for _, item := range n.Content {
@@ -58,16 +57,6 @@ func listText(n *yaml.Node) (string, error) {
 		all = append(all, one)
 	}
 	return List(all).String(), nil
-}
-
-func (l List) yaml() *yaml.Node {
-	n := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
-	for _, one := range l {
-		item := scalar(one)
-		item.Tag = "!!str"
-		n.Content = append(n.Content, item)
-	}
-	return n
 }
 
 // Prefixes parses the items as networks or single addresses.

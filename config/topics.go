@@ -87,12 +87,3 @@ func (t SNSTopics) validate() error {
 	}
 	return nil
 }
-
-// yaml prints the topics in the format of the file.
-func (t SNSTopics) yaml() *yaml.Node {
-	n := new(yaml.Node)
-	if err := n.Encode([]declared.Topic(t)); err != nil {
-		panic(fmt.Sprintf("config: topics have no YAML form: %v", err))
-	}
-	return n
-}

@@ -71,6 +71,9 @@ func (b *Bytes) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// MarshalYAML writes the size with its unit.
+func (b Bytes) MarshalYAML() (any, error) { return b.String(), nil }
+
 // String uses the largest unit that leaves a whole number.
 func (b Bytes) String() string {
 	for _, unit := range []struct {

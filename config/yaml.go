@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"reflect"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -52,31 +51,26 @@ func valueNode(v reflect.Value) *yaml.Node {
 		n := scalar(value)
 		n.Tag = "!!str" // quotes what would read as a number, such as an account
 		return n
-	case int:
-		return scalar(strconv.Itoa(value))
-	case float64:
-		return scalar(strconv.FormatFloat(value, 'g', -1, 64))
-	case bool:
-		return scalar(strconv.FormatBool(value))
-	case List:
-		return value.yaml()
-	case Queues:
-		return value.yaml()
-	case SNSTopics:
-		return value.yaml()
+	case List, map[int32]string:
+		n := encoded(value)
+		n.Style = yaml.FlowStyle
+		return n
 	case Keys:
 		return value.yaml()
-	case map[int32]string:
-		n := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
-		for _, k := range sortedKeys(value) {
-			n.Content = append(n.Content, scalar(strconv.Itoa(int(k))), scalar(value[k]))
-		}
-		return n
 	case fmt.Stringer: // durations, sizes and secrets, which mask themselves
 		return scalar(value.String())
 	default:
-		panic(fmt.Sprintf("config: setting of type %s has no YAML form", v.Type()))
+		return encoded(value)
 	}
+}
+
+// encoded returns the YAML form of plain data.
+func encoded(value any) *yaml.Node {
+	n := new(yaml.Node)
+	if err := n.Encode(value); err != nil {
+		panic(fmt.Sprintf("config: %T has no YAML form: %v", value, err))
+	}
+	return n
 }
 
 func scalar(s string) *yaml.Node {
