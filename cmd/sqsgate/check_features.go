@@ -22,7 +22,7 @@ func (p *probe) consumers(ctx context.Context) {
 			req.Consumers = append(req.Consumers, &Ydb_Topic.Consumer{Name: "c" + strconv.Itoa(n)})
 		}
 	})
-	p.row(fmt.Sprintf("%d consumers per topic", probedConsumers), has(err), fmt.Sprintf("SNS topics with more than %d subscriptions", probedConsumers-2))
+	p.row(fmt.Sprintf("%d consumers per topic", probedConsumers), has(err), "many queues on one topic")
 }
 
 // coordination creates a coordination node and holds a semaphore on it, as every gateway does.
