@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/ydb"
 )
 
 // assignment tracks a queue's partitions and which of them this process serves. Only its own methods
@@ -156,6 +157,11 @@ func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
 	})
 	if !decided {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, cmp.Or(a.failure(), ctx.Err()))
+	}
+	if errors.Is(err, ErrUnavailable) {
+		if cause := a.failure(); ydb.DiskFull(cause) {
+			err = fmt.Errorf("%w: %w", err, cause)
+		}
 	}
 	return owners, err
 }

@@ -79,6 +79,7 @@ func sqsWording(class broker.Class) wording {
 		broker.ServerLimit:        {api.OverLimit, "A limit of this server has been reached: limits.%s is %d."},
 		broker.DatabaseLimit:      {api.OverLimit, "The database has reached one of its limits: %s. Delete a queue, or have the limit raised."},
 		broker.SchemaQuota:        {api.ServiceUnavailable, "The database's quota of schema operations is used up. Try again later."},
+		broker.DiskFull:           {api.ServiceUnavailable, "The server's disk is full. Try again when space has been freed."},
 		broker.NotFound:           {api.QueueDoesNotExist, gone},
 		broker.Throttled:          {api.RequestThrottled, "The queue's partition cannot accept the message in time, and it was not stored. Try again later."},
 		broker.Overloaded:         {api.ServiceUnavailable, "The queue is overloaded. Try again later."},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -122,4 +123,16 @@ func overloaded(err error) bool {
 func hasIssue(err error, code Ydb.StatusIds_StatusCode, text string) bool {
 	var response *ydb.Error
 	return errors.As(err, &response) && response.Code == code && strings.Contains(response.Issues, text)
+}
+
+// endedLevel returns the log level for a session that has ended with err. A cause usually ends the sessions of
+// many producers again and again, so its repetitions are logged at the debug level.
+func (p *Pool) endedLevel(err error) slog.Level {
+	if response, ok := errors.AsType[*ydb.Error](err); ok {
+		err = response
+	}
+	if p.ended.ShouldLog(err) {
+		return slog.LevelInfo
+	}
+	return slog.LevelDebug
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"golang.org/x/time/rate"
 
+	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
 )
 
@@ -33,6 +34,7 @@ type Pool struct {
 	process string
 	newIDs  *rate.Limiter
 	lanes   laneSessions
+	ended   repeats.Line // the statuses with which sessions have ended
 
 	closing chan struct{} // closed when Close begins: finish what is queued
 	abort   chan struct{} // closed when the context of Close ends: give up

@@ -178,12 +178,16 @@ func (pr *producer) emptyLocked() bool {
 func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress bool, failures *int) {
 	t := pr.w.topic
 	t.pool.metrics.reconnects.Inc()
-	t.pool.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "write session ended",
+	t.pool.opts.Logger.LogAttrs(ctx, t.pool.endedLevel(err), "write session ended",
 		slog.String("topic", t.path), slog.Int64("partition", pr.w.id), slog.String("producer", pr.id), slog.Any("error", err))
 	kind := classifySession(err)
 	t.failure.Store(&timedError{err, time.Now()})
 	pr.overloaded = overloaded(err)
 	pr.w.gate.failed(pr.overloaded)
+	if isInit(err) && ydb.DiskFull(err) { // the server has decided on all earlier writes by now
+		pr.fail(fmt.Errorf("writing to %s: %w", t.path, err))
+		return
+	}
 	if pr.upgradeAfterFailure(err) {
 		if errors.Is(err, errSilent) {
 			// Without a producer ID no new session fences this one, which may still write.

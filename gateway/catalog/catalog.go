@@ -303,11 +303,19 @@ func (c *Catalog) writeEncoded(ctx context.Context, data []byte) (outcome, error
 	if err != nil {
 		return outcome{}, err
 	}
-	select {
-	case o := <-result:
-		return o, nil
-	case <-ctx.Done():
-		c.appender.abandon(seq)
-		return outcome{}, unavailable(ctx.Err())
+	for {
+		select {
+		case o := <-result:
+			return o, nil
+		case <-ctx.Done():
+		case <-time.After(blockedCheck):
+		}
+		if err = c.Writable(); !ydb.DiskFull(err) {
+			err = ctx.Err()
+		}
+		if err != nil {
+			c.appender.abandon(seq)
+			return outcome{}, unavailable(err)
+		}
 	}
 }

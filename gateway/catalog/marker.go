@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -12,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 
 	"sqsgate/internal/retry"
@@ -36,7 +34,7 @@ func (c *Catalog) dropMarked(ctx context.Context, e entry) error {
 	defer cancel()
 	marker := path.Join(c.names.state, fmt.Sprintf("%s%08x", markersOf(e.Incarnation), rand.Uint32()))
 	err := withRetry(attempt, func() error {
-		if err := ydb.MakeDirectory(attempt, c.server.scheme, c.names.database, marker); !diskFull(err) {
+		if err := ydb.MakeDirectory(attempt, c.server.scheme, c.names.database, marker); !ydb.DiskFull(err) {
 			return err
 		}
 		return nil // no gateway can create a later queue either
@@ -53,12 +51,6 @@ func (c *Catalog) dropMarked(ctx context.Context, e entry) error {
 	c.logger.LogAttrs(ctx, slog.LevelWarn, "dropped a queue while the database does not accept writes; it stays listed until writes succeed",
 		slog.String("queue", e.Name), slog.Any("journal_error", c.removeState(ctx, e)))
 	return nil
-}
-
-// diskFull reports whether the embedded topic server has rejected a request for lack of disk space.
-func diskFull(err error) bool {
-	var e *ydb.Error
-	return errors.As(err, &e) && e.Code == Ydb.StatusIds_OVERLOADED && strings.Contains(e.Issues, "Disk is full")
 }
 
 // markers returns the names of the markers that start with the prefix.

@@ -13,8 +13,8 @@ import (
 
 // provision creates the journal, the topic and the consumer of a queue that is in the log, and
 // records that they exist. It is idempotent and may run on any gateway. If the server rejects the
-// settings or a database limit is reached, the queue is rolled back. After any other error it stays
-// in the log, and the next request or scan continues the work.
+// settings, a database limit is reached or the disk is full, the queue is rolled back. After any other
+// error it stays in the log, and the next request or scan continues the work.
 func (c *Catalog) provision(ctx context.Context, e entry) (entry, error) {
 	return c.provisionFrom(ctx, e, false)
 }
@@ -30,17 +30,17 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	}
 	// The journal comes first, so that a database without room for it never gets the topic.
 	awaitState, err := c.beginState(ctx, e, isNew)
-	if ydb.OverLimit(err) {
+	if ydb.OverLimit(err) || ydb.DiskFull(err) {
 		return c.rollBack(ctx, e, err, createdNothing)
 	} else if err != nil {
 		return entry{}, err
 	}
 	t, created, err := c.ensureTopic(ctx, e, isNew && e.IDSalt != 0) // a salt means that there was no topic
 	stateErr := awaitState()
-	switch {
-	case rejected(err) && created:
+	switch final := rejected(err) || ydb.DiskFull(err); {
+	case final && created:
 		return c.rollBack(ctx, e, err, createdTopic)
-	case rejected(err):
+	case final:
 		return c.rollBack(ctx, e, err, createdJournal)
 	case err != nil:
 		return entry{}, err

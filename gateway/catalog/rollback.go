@@ -35,7 +35,7 @@ func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress c
 			return entry{}, err
 		}
 	}
-	if errors.Is(cause, ErrRejected) {
+	if errors.Is(cause, ErrRejected) || ydb.DiskFull(cause) {
 		return entry{}, cause
 	}
 	return entry{}, rejection(cause)

@@ -199,12 +199,12 @@ func rejection(err error) error {
 }
 
 // withRetry calls f until it succeeds, fails permanently, or ctx ends. It returns ErrUnavailable
-// immediately if permission is denied, or if the quota for schema operations will not recover in time.
-// Conflicts with other alters are retried only maxAlterAttempts times.
+// immediately if permission is denied, the disk is full, or the quota for schema operations will not
+// recover in time. Conflicts with other alters are retried only maxAlterAttempts times.
 func withRetry(ctx context.Context, f func() error) error {
 	for n, conflicts := 0, 0; ; n++ {
 		err := f()
-		if ydb.Denied(err) || errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err) {
+		if ydb.Denied(err) || ydb.DiskFull(err) || errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err) {
 			return unavailable(err)
 		}
 		var conflict conflictError

@@ -23,7 +23,7 @@ const (
 	heldAfter = 12 * time.Second
 	// probeInterval is the minimum time between two probes.
 	probeInterval = 2 * time.Second
-	// blockedCheck is how often a deletion that waits for its record checks the log.
+	// blockedCheck is how often a call that waits for its record checks the log.
 	blockedCheck = 250 * time.Millisecond
 )
 

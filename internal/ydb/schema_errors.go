@@ -24,6 +24,10 @@ func OverSchemaQuota(err error) bool {
 	return hasIssue(err, Ydb.StatusIds_OVERLOADED, "schema operations", " StatusQuotaExceeded")
 }
 
+// DiskFull reports whether the embedded topic server has rejected a request for lack of disk space. It does so
+// only after it has tried to free some, so an immediate retry is of no use.
+func DiskFull(err error) bool { return hasIssue(err, Ydb.StatusIds_OVERLOADED, " Disk is full") }
+
 // OverConsumerLimit reports whether err says that a topic may have no more consumers, by YDB's own limit
 // or by an administrator's (schema/validation.cpp, ValidateConsumersConfig).
 func OverConsumerLimit(err error) bool {

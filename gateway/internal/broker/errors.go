@@ -33,6 +33,7 @@ const (
 	SharedConsumer                  // consumer, topic
 	ServerLimit                     // name and value of the limit
 	DatabaseLimit                   // the server's reason
+	DiskFull                        // of the embedded server
 	SchemaQuota                     // of the database
 	DeduplicationLimit              // the window is full
 	InFlightLimit                   // of the queue
@@ -64,6 +65,8 @@ func Classify(err error) (class Class, details []any) {
 	switch {
 	case is(catalog.ErrDatabaseLimit):
 		return DatabaseLimit, []any{rejectionReason(err)}
+	case ydb.DiskFull(err):
+		return DiskFull, nil
 	case ydb.OverSchemaQuota(err):
 		return SchemaQuota, nil
 	case is(catalog.ErrNotFound), IsGone(err):

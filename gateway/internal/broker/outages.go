@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/repeats"
+	"sqsgate/internal/ydb"
 )
 
 const (
@@ -32,6 +33,7 @@ type Outages struct {
 
 	mu     sync.Mutex
 	queues map[string]*outage
+	full   repeats.Line // replaces outage.logged for a full disk, which affects all queues
 }
 
 // outage is the state of one unserved queue.
@@ -64,7 +66,11 @@ func (u *Outages) Failed(ctx context.Context, queue, action, requestID string, e
 	}
 	cause := strings.ReplaceAll(fmt.Sprint(err), "\n", "; ")
 	o.actions[strings.Clone(singleAction(action))] = failure{now, cause, disconnected}
-	if o.logged.Due() {
+	line := &o.logged
+	if ydb.DiskFull(err) {
+		line = &u.full
+	}
+	if line.Due() {
 		u.log.LogAttrs(ctx, slog.LevelWarn, "queue is unavailable", slog.String("queue", queue),
 			slog.String("action", action), slog.String("request_id", requestID), slog.String("cause", cause))
 	}
@@ -85,7 +91,9 @@ func (u *Outages) Succeeded(ctx context.Context, queue, action string) {
 	delete(o.actions, singleAction(action))
 	if len(o.actions) == 0 {
 		u.remove(queue)
-		u.log.LogAttrs(ctx, slog.LevelInfo, "queue is available again", slog.String("queue", queue))
+		if o.logged.Reset() {
+			u.log.LogAttrs(ctx, slog.LevelInfo, "queue is available again", slog.String("queue", queue))
+		}
 	}
 }
 
