@@ -16,6 +16,7 @@ type metrics struct {
 	readFromStore prometheus.Counter
 	splits        prometheus.Counter
 	removed       prometheus.Counter
+	evicted       prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -37,6 +38,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		readBytes:     counter("sqsgate_topicd_read_bytes", "Bytes sent to readers."),
 		readFromStore: counter("sqsgate_topicd_read_store_messages", "Messages sent to readers from the store rather than the in-memory tail cache."),
 		removed:       counter("sqsgate_topicd_removed_messages", "Messages removed by retention."),
+		evicted:       counter("sqsgate_topicd_evicted_messages_total", "Finished messages removed before the end of their retention period, for lack of disk space."),
 		splits:        counter("sqsgate_topicd_splits", "Partitions split."),
 	}
 }

@@ -163,6 +163,9 @@ func (o *nodeOp) Size() int { return o.size }
 
 func (o *nodeOp) Room() store.Room { return o.room }
 
+// Urgent keeps the requests of a stream in order.
+func (*nodeOp) Urgent() {}
+
 func (o *nodeOp) Apply(b *store.Batch) {
 	n := o.node
 	o.step(b)

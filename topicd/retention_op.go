@@ -13,6 +13,7 @@ type retainOp struct {
 	dropped int64
 	firstMs int64
 	force   bool // ignore important consumers
+	early   bool // an eviction, which respects all consumers
 	removed int64
 	done    chan error
 }
@@ -23,7 +24,7 @@ func (*retainOp) Room() store.Room { return store.RoomNone }
 
 func (o *retainOp) Apply(b *store.Batch) {
 	p := o.p
-	if p.topic.gone.Load() || !o.force && p.needed(o.start) {
+	if p.topic.gone.Load() || !o.force && p.needed(o.start, o.early) {
 		return
 	}
 	p.wmu.Lock()
@@ -32,16 +33,17 @@ func (o *retainOp) Apply(b *store.Batch) {
 	if o.start <= from {
 		return
 	}
-	o.removed = o.start - from
+	o.removed, o.dropped = o.start-from, max(o.dropped, p.next.Dropped) // another cut may have overtaken its planning
 	b.DeleteMessages(p.topic.id, p.id, from, o.start, o.dropped-p.next.Dropped)
 	p.next.Start, p.next.Dropped = o.start, o.dropped
 	b.PutState(p.topic.id, p.id, p.next)
 }
 
-// needed reports whether an important consumer has rewound below the offset since the offset was chosen.
-func (p *partition) needed(offset int64) bool {
+// needed reports whether an important consumer, or any if all is set, has rewound below the offset since the
+// offset was chosen.
+func (p *partition) needed(offset int64, all bool) bool {
 	return slices.ContainsFunc(p.topic.config.Load().Consumers, func(c consumerConfig) bool {
-		return c.Important && p.committed(c.Name) < offset
+		return (all || c.Important) && p.committed(c.Name) < offset
 	})
 }
 

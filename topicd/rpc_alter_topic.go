@@ -58,7 +58,11 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 	if err := s.admit(ctx, now.minus(s.tree.usage(t.entry.path))); err != nil {
 		return err
 	}
-	if err := s.commit(ctx, t.room(), func(b *store.Batch) error {
+	room := t.room()
+	if len(req.GetAddConsumers()) == 0 && len(cfg.Partitions) == len(old.Partitions) {
+		room = store.RoomReserve // a shorter retention or fewer consumers can free space
+	}
+	if err := s.commit(ctx, room, func(b *store.Batch) error {
 		b.PutEntry(t.entry.path, value)
 		for _, name := range req.GetDropConsumers() {
 			for _, p := range t.partitions() {

@@ -62,6 +62,7 @@ type Server struct {
 	metrics   *metrics
 	store     *store.Store
 	reclaimer *store.Reclaimer
+	disk      diskState
 	tree      *tree
 	tails     tailCache
 	nodePools nodePools
@@ -145,6 +146,8 @@ func New(o Options) (*Server, error) {
 	)
 	s.Register(s.grpc)
 	s.startNodes()
+	s.reclaimer.RelieveWith(s.evict)
+	s.exportDisk()
 	s.handlers.Go(s.scale)
 	s.handlers.Go(s.retain)
 	o.Control.attach(s)

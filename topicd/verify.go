@@ -2,6 +2,7 @@ package topicd
 
 import (
 	"context"
+	"io"
 	"log/slog"
 
 	"sqsgate/topicd/store"
@@ -14,6 +15,21 @@ type StoreReport = store.Report
 // nothing, so the directory may be read-only. Errors are those of New.
 func VerifyStore(ctx context.Context, dir string, log *slog.Logger) (StoreReport, error) {
 	return store.Verify(ctx, store.Options{Dir: dir, Logger: log, Check: store.CheckFunc(checkScheme)})
+}
+
+// Checkpoint returns a copy of the store that holds everything acknowledged so far. The caller closes it.
+func (s *Server) Checkpoint(ctx context.Context) (*store.Checkpoint, error) {
+	if !s.handlers.enter() {
+		return nil, store.ErrClosed
+	}
+	defer s.handlers.leave()
+	return s.store.Checkpoint(ctx)
+}
+
+// ReceiveBackup writes the archive of a Checkpoint to an empty or missing directory, and checks it as VerifyStore
+// does. New and VerifyStore reject the directory unless it has succeeded.
+func ReceiveBackup(ctx context.Context, dir string, archive io.Reader) (StoreReport, error) {
+	return store.ReceiveBackup(ctx, store.Options{Dir: dir, Check: store.CheckFunc(checkScheme)}, archive)
 }
 
 // checkScheme loads the scheme of a store into a scratch server. A scheme that cannot be loaded is

@@ -46,9 +46,14 @@ func (s *Store) commitLoop() {
 			s.rejectQueued()
 			return
 		}
+		room, hold := s.updateRoom()
+		var held func(Op) bool
+		if hold {
+			held = func(op Op) bool { _, urgent := op.(Urgent); return op.Room() < room && !urgent }
+		}
 		var closed bool
-		ops, closed = s.queue.take(ops[:0], maxRoundBytes)
-		if len(ops) > 0 && !s.commitRound(ops) {
+		ops, closed = s.queue.take(ops[:0], maxRoundBytes, held)
+		if len(ops) > 0 && !s.commitRound(ops, room) {
 			s.rejectQueued()
 			return
 		}
@@ -61,9 +66,8 @@ func (s *Store) commitLoop() {
 
 // commitRound applies the ops to one batch and passes it to the finisher. It returns false if the store has
 // failed.
-func (s *Store) commitRound(ops []Op) bool {
+func (s *Store) commitRound(ops []Op, room Room) bool {
 	r := round{start: time.Now(), ops: make([]Op, 0, len(ops))}
-	room := s.updateRoom()
 	b := Batch{b: s.db.NewBatch(), busy: &s.busy}
 	for _, op := range ops {
 		if err := roomError(op.Room(), room); err != nil {
@@ -128,7 +132,7 @@ func (s *Store) finishLoop() {
 func (s *Store) rejectQueued() {
 	s.queue.close()
 	for {
-		ops, closed := s.queue.take(nil, maxRoundBytes)
+		ops, closed := s.queue.take(nil, maxRoundBytes, nil)
 		finish(ops, s.Err())
 		if closed {
 			return

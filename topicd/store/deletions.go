@@ -48,9 +48,7 @@ func (s *Store) repeatDeletions() {
 	for {
 		select {
 		case <-time.After(repeatPollInterval):
-		case <-s.closing:
-			return
-		case <-s.failed:
+		case <-s.ctx.Done():
 			return
 		}
 		if m := s.db.Metrics(); m.Flush.NumInProgress == 0 && m.Compact.NumInProgress == 0 {

@@ -11,12 +11,13 @@
 // batch and passes the batch to pebble. The finisher waits for the sync of each batch in order and completes its
 // ops. The next batch is built while one is being synced, so a slow disk makes the batches larger rather than
 // the queue longer. Further goroutines wait for pebble while space is reclaimed (deletions.go, reclaimer.go,
-// room.go). Close waits for all of them.
+// room.go, pressure.go). Close waits for all of them.
 //
 // # Invariants
 //
 //   - Apply calls never overlap and happen in the order of Submit. State that
-//     only Apply touches needs no lock.
+//     only Apply touches needs no lock. While an op waits for disk space, ops
+//     that need less space overtake it.
 //   - Done calls never overlap and happen in the order of Apply.
 //   - Done(nil) means synced: the op survives any later crash.
 //   - After a failed sync nothing is acknowledged any more, Failed is closed

@@ -19,6 +19,9 @@ var errNoStore = fmt.Errorf("%w: no topic store found", fs.ErrNotExist)
 // Opening for writing flushes the write-ahead log to a table and starts a new log and MANIFEST. If
 // the log was truncated, that makes the loss permanent, so every check has to come first.
 func (s *Store) inspect(then func() error) (err error) {
+	if _, err := s.opts.FS.Stat(s.opts.FS.PathJoin(s.opts.Dir, incompleteFile)); err == nil && !s.opts.receiving {
+		return fmt.Errorf("%s is an incomplete backup and cannot be used", s.opts.Dir)
+	}
 	torn, err := checkManifest(s.opts.FS, s.opts.Dir)
 	if err != nil {
 		return err

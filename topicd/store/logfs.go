@@ -65,6 +65,8 @@ func (l *logFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCat
 func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (f vfs.File, err error) {
 	running := l.running.Load()
 	switch {
+	case l.PathBase(l.PathDir(path)) == checkpointDir && running: // its errors must not block or fail the store
+		return l.FS.Create(path, category)
 	case running && strings.HasSuffix(path, ".log"):
 		return l.nextLog(path, func() (vfs.File, error) { return l.FS.Create(path, category) })
 	case strings.HasSuffix(path, ".sst"):
@@ -78,6 +80,16 @@ func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (f vfs.File,
 		return nil, err
 	}
 	return newTableFile(f, running && l.shouldPace()), nil
+}
+
+// Open opens a file for reading. While the database is open, pebble reads logs only to copy them into a
+// checkpoint. Those copies would take space on a disk that may be full, and Store.Checkpoint does not need them,
+// so logs appear empty.
+func (l *logFS) Open(path string, opts ...vfs.OpenOption) (vfs.File, error) {
+	if l.running.Load() && strings.HasSuffix(path, ".log") {
+		return vfs.NewMemFile(nil), nil
+	}
+	return l.FS.Open(path, opts...)
 }
 
 // OpenDir opens a directory to sync it.

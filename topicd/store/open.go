@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"runtime"
@@ -24,6 +25,9 @@ func Open(o Options) (*Store, error) {
 	}
 	if err := s.opts.FS.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating data directory %s: %w", o.Dir, err)
+	}
+	if size := s.Usage().Size; o.MemTableBytes == 0 && size > 0 { // logs and flushes must fit a small disk
+		s.opts.MemTableBytes = min(s.opts.MemTableBytes, max(size/32, maxRoundBytes))
 	}
 	if s.lock, err = lockDir(s.opts.FS, o.Dir, syscall.LOCK_EX); err != nil {
 		return nil, err
@@ -52,12 +56,12 @@ func newStore(o Options) (*Store, error) {
 		opts: o, metrics: newMetrics(o.Registerer), errorLog: &errorLog{log: o.Logger},
 		queue:  newQueue(o.QueueOps, o.QueueBytes),
 		rounds: make(chan round, maxRoundsInFlight),
-		failed: make(chan struct{}), stuck: make(chan struct{}), closing: make(chan struct{}), reclaimed: make(chan struct{}),
+		failed: make(chan struct{}), stuck: make(chan struct{}), closing: make(chan struct{}), pressure: make(chan struct{}, 1),
 	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.checkedFS = &checkedFS{FS: o.FS, fail: s.fail}
 	s.logFS = &logFS{FS: s.checkedFS, log: o.Logger, closing: s.closing, fail: s.abort, room: s.Room}
 	s.logFS.shouldPace = func() bool { return shouldPace(runtime.GOMAXPROCS(0), s.db.Metrics()) }
-	close(s.reclaimed) // nothing is in progress
 	return s, nil
 }
 
@@ -77,6 +81,9 @@ func (s *Store) guard(open func() error) error {
 // openForWriting opens a store that has passed inspection, or creates one.
 func (s *Store) openForWriting() error {
 	if err := s.lock.lockForWriting(); err != nil {
+		return err
+	}
+	if err := s.opts.FS.RemoveAll(s.opts.FS.PathJoin(s.opts.Dir, checkpointDir)); err != nil { // left by a crash
 		return err
 	}
 	po := s.pebbleOptions()

@@ -16,7 +16,7 @@ type Options struct {
 	FS  vfs.FS // nil = the disk
 
 	CacheBytes    int64 // block cache, bytes; default 64 MiB
-	MemTableBytes int64 // size of one memtable, bytes; at most four exist at a time; default 32 MiB
+	MemTableBytes int64 // size of one memtable, bytes; at most four exist at a time; default 32 MiB, less on a disk below 1 GiB
 	OpenFiles     int   // files that pebble keeps open; default 512
 	QueueBytes    int64 // bytes of waiting ops; Submit blocks above it; default 64 MiB
 	QueueOps      int   // number of waiting ops; default 16384
@@ -40,6 +40,8 @@ type Options struct {
 
 	Logger     *slog.Logger          // nil = discard
 	Registerer prometheus.Registerer // nil = metrics are kept but not exported
+
+	receiving bool // ReceiveBackup is checking the directory
 }
 
 func (o Options) withDefaults() Options {

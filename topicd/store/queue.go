@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"slices"
 	"sync"
 )
 
@@ -30,6 +31,7 @@ type queue struct {
 	ops    []Op
 	bytes  int64
 	closed bool
+	held   func(Op) bool // as passed to the last take
 	space  chan struct{} // closed when ops were taken; nil while no call waits
 }
 
@@ -38,7 +40,7 @@ func newQueue(maxOps int, maxBytes int64) *queue {
 }
 
 // put appends op, and blocks while the queue is full. An op larger than maxBytes is accepted when the queue is
-// empty.
+// empty. Held ops do not block the others, which free the space that they wait for.
 func (q *queue) put(ctx context.Context, stop <-chan struct{}, op Op) error {
 	size := int64(op.Size())
 	for {
@@ -47,14 +49,11 @@ func (q *queue) put(ctx context.Context, stop <-chan struct{}, op Op) error {
 			q.mu.Unlock()
 			return ErrClosed
 		}
-		if len(q.ops) == 0 || (len(q.ops) < q.maxOps && q.bytes+size <= q.maxBytes) {
+		if len(q.ops) == 0 || (len(q.ops) < q.maxOps && q.bytes+size <= q.maxBytes) || q.held != nil && !q.held(op) {
 			q.ops = append(q.ops, op)
 			q.bytes += size
 			q.mu.Unlock()
-			select {
-			case q.ready <- struct{}{}:
-			default:
-			}
+			q.wake()
 			return nil
 		}
 		if q.space == nil {
@@ -72,44 +71,54 @@ func (q *queue) put(ctx context.Context, stop <-chan struct{}, op Op) error {
 	}
 }
 
-// take moves waiting ops into dst, up to about maxBytes of payload.
-func (q *queue) take(dst []Op, maxBytes int64) (ops []Op, closed bool) {
+// take moves waiting ops into dst, up to about maxBytes of payload. It leaves the ops for which held, unless it is
+// nil, returns true.
+func (q *queue) take(dst []Op, maxBytes int64, held func(Op) bool) (ops []Op, closed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n, taken := 0, int64(0)
-	for n < len(q.ops) && (n == 0 || taken < maxBytes) {
-		taken += int64(q.ops[n].Size())
-		n++
+	n, kept, taken := 0, 0, int64(0)
+	for ; n < len(q.ops) && (n == 0 || taken < maxBytes); n++ {
+		if op := q.ops[n]; held != nil && held(op) {
+			q.ops[kept] = op
+			kept++
+		} else {
+			dst, taken = append(dst, op), taken+int64(op.Size())
+		}
 	}
-	dst = append(dst, q.ops[:n]...)
-	rest := copy(q.ops, q.ops[n:])
-	clear(q.ops[rest:])
-	q.ops = q.ops[:rest]
-	q.bytes -= taken
-	if q.space != nil && n > 0 {
+	if n < len(q.ops) {
+		q.wake()
+	}
+	if n > kept || held != nil && q.held == nil {
+		q.admit()
+	}
+	q.ops, q.bytes, q.held = slices.Delete(q.ops, kept, n), q.bytes-taken, held
+	return dst, q.closed && len(q.ops) == 0
+}
+
+// admit makes the blocked calls of put try again. The caller holds mu.
+func (q *queue) admit() {
+	if q.space != nil {
 		close(q.space)
 		q.space = nil
 	}
-	if rest > 0 {
-		select {
-		case q.ready <- struct{}{}:
-		default:
-		}
-	}
-	return dst, q.closed && rest == 0
 }
 
 // close rejects further ops. Those already queued can still be taken.
 func (q *queue) close() {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.closed = true
-	if q.space != nil {
-		close(q.space)
-		q.space = nil
-	}
-	q.mu.Unlock()
+	q.admit()
+	q.wake()
+}
+
+// wake starts a round of the committer.
+func (q *queue) wake() { signal(q.ready) }
+
+// signal puts a token into c unless it holds one.
+func signal(c chan struct{}) {
 	select {
-	case q.ready <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

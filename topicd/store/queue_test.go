@@ -46,7 +46,7 @@ func TestQueueBounds(t *testing.T) {
 		want(put(1000), "in") // larger than the bound, but the queue is empty
 		waiting := put(1)
 		want(waiting, "waits")
-		if ops, _ := q.take(nil, 1<<20); len(ops) != 1 {
+		if ops, _ := q.take(nil, 1<<20, nil); len(ops) != 1 {
 			t.Errorf("took %d ops", len(ops))
 		}
 		synctest.Wait()
@@ -55,7 +55,7 @@ func TestQueueBounds(t *testing.T) {
 		want(put(49), "in")
 		fourth := put(0)
 		want(fourth, "waits") // three ops are queued
-		if ops, _ := q.take(nil, 60); len(ops) != 3 {
+		if ops, _ := q.take(nil, 60, nil); len(ops) != 3 {
 			t.Errorf("a round of 60 bytes took %d ops", len(ops))
 		}
 		synctest.Wait()

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,15 +30,17 @@ const (
 // The values in a blob file count as part of the table that refers to them. Once no table does, pebble deletes or
 // rewrites the blob file (see valueSeparation).
 type Reclaimer struct {
-	s       *Store
-	running atomic.Bool
+	s         *Store
+	running   atomic.Bool
+	relieving atomic.Bool  // relieve is running, and handles the recent deletions
+	garbage   atomic.Int64 // bytes of deleted data that pebble left in tables since the last compaction
 
 	mu     sync.Mutex
 	recent []deletion // since the last Step
 
 	// These belong to the step that is running.
 	aged    []deletion // flushed by the last step
-	garbage int64      // bytes of deleted data that pebble left in tables since the last compaction
+	resumed bool       // aged has had the deletions from before Open
 }
 
 type deletion struct {
@@ -65,18 +68,24 @@ func (r *Reclaimer) add(d deletion) {
 	r.recent = append(r.recent, d)
 }
 
+func (r *Reclaimer) takeRecent() (recent []deletion) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	recent, r.recent = r.recent, nil
+	return recent
+}
+
 // Step starts a step in the background unless one is running. A step flushes new deletions, and compacts the
-// tables if pebble has left too much of the deletions that earlier steps flushed.
+// tables if pebble has left too much of the deletions that earlier steps flushed. It also makes an idle store
+// check its free space.
 func (r *Reclaimer) Step() {
-	if r.running.Swap(true) {
+	if r.relieving.Load() || r.running.Swap(true) {
 		return
 	}
-	r.mu.Lock()
-	recent := r.recent
-	r.recent = nil
-	r.mu.Unlock()
-	if len(recent) == 0 && len(r.aged) == 0 && r.garbage == 0 {
+	recent := r.takeRecent()
+	if len(recent) == 0 && len(r.aged) == 0 && r.garbage.Load() == 0 && r.resumed {
 		r.running.Store(false)
+		r.s.queue.wake()
 		return
 	}
 	// The committer starts the goroutine, so that Close is sure to wait for it.
@@ -93,6 +102,13 @@ func (r *Reclaimer) Step() {
 func (r *Reclaimer) step(recent []deletion) error {
 	db, aged := r.s.db, r.aged
 	r.aged = recent
+	if !r.resumed {
+		earlier, err := r.s.earlierDeletions()
+		if err != nil {
+			return err
+		}
+		aged, r.resumed = earlier, true
+	}
 	if len(recent) > 0 {
 		if _, err := db.AsyncFlush(); err != nil {
 			return err
@@ -105,32 +121,48 @@ func (r *Reclaimer) step(recent []deletion) error {
 			return err
 		}
 		freed += d.bytes
-		r.garbage += min(int64(left), d.bytes)
+		r.garbage.Add(min(int64(left), d.bytes))
 	}
 	stored := r.s.storedBytes()
 	if freed >= flushFreedBytes && freed*garbageShare >= stored {
 		r.s.inCommitter(r.s.reclaim) // recycled write-ahead logs hold copies of the data
 	}
-	room := uint64(r.s.opts.MinFreeBytes + min(db.Metrics().Total().TablesSize, compactRoomBytes)) // blob files are rarely copied
-	if r.garbage == 0 || r.garbage*garbageShare < stored || r.s.available() < room {
+	room := r.s.opts.MinFreeBytes + min(db.Metrics().Total().TablesSize, compactRoomBytes) // blob files are rarely copied
+	if garbage := r.garbage.Load(); garbage == 0 || garbage*garbageShare < stored || r.s.Usage().Free < room {
 		return nil
 	}
-	r.garbage = 0
+	r.garbage.Store(0)
 	return r.s.compact()
+}
+
+// earlierDeletions returns all messages that have ever been deleted, so that their space returns after a restart
+// too. They are those before the start of each partition, and those of the missing topic numbers.
+func (s *Store) earlierDeletions() (all []deletion, err error) {
+	topics, err := s.topics()
+	if err != nil {
+		return nil, err
+	}
+	stored, next := s.storedBytes(), uint64(0)
+	for _, topic := range append(topics, math.MaxUint64) {
+		if topic > next {
+			all = append(all, deletion{keyRange{messageKey(next, 0, 0), messageKey(topic, 0, 0)}, stored})
+		}
+		states, err := s.States(topic)
+		if err = cmp.Or(err, s.ctx.Err()); err != nil {
+			return nil, err
+		}
+		for part, st := range states {
+			if st.Start > 0 {
+				all = append(all, deletion{keyRange{messageKey(topic, part, 0), messageKey(topic, part, st.Start)}, st.Dropped + st.Start*minBlobValueBytes})
+			}
+		}
+		next = topic + 1
+	}
+	return all, nil
 }
 
 // compact compacts the data of all topics, piece by piece, until the store closes or fails.
 func (s *Store) compact() error {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	s.wg.Go(func() {
-		defer cancel()
-		select {
-		case <-s.closing:
-		case <-s.failed:
-		case <-ctx.Done():
-		}
-	})
 	levels, err := s.db.SSTables()
 	if err != nil {
 		return err
@@ -145,13 +177,13 @@ func (s *Store) compact() error {
 		}
 		size, err := s.db.EstimateDiskUsage(from, to) // with the values in blob files, which may be merged
 		if err == nil && size >= compactPieceBytes {
-			err, from = cmp.Or(s.db.Compact(ctx, from, to, false), ctx.Err()), to
+			err, from = cmp.Or(s.db.Compact(s.ctx, from, to, false), s.ctx.Err()), to
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return s.db.Compact(ctx, from, []byte{spaceTopic + 1}, false)
+	return s.db.Compact(s.ctx, from, []byte{spaceTopic + 1}, false)
 }
 
 // inCommitter has the committer call f, unless the store is closed.

@@ -1,9 +1,9 @@
 package store
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"time"
 )
 
@@ -45,13 +45,16 @@ var errWritesRejected = fmt.Errorf("%w: all writes are rejected until space is f
 
 // Room returns the most demanding class that is currently accepted. It queries the file system, so the result
 // can change without a write.
-func (s *Store) Room() Room { return s.roomFor(s.available()) }
+func (s *Store) Room() Room { return s.roomFor(s.Usage().Free) }
 
 // Writable returns an error if writes of the class are currently rejected, because the store has failed or the
 // disk is full.
 func (s *Store) Writable(need Room) error {
 	if err := s.Err(); err != nil {
 		return err
+	}
+	if s.relieved.Load() && !s.Full() {
+		return nil // ops that lack space wait for it
 	}
 	return roomError(need, s.Room())
 }
@@ -68,26 +71,22 @@ func roomError(need, has Room) error {
 	}
 }
 
-// available returns the free space of the file system in bytes.
-func (s *Store) available() uint64 {
-	usage, err := s.opts.FS.GetDiskUsage(s.opts.Dir)
-	if err != nil {
-		// In-memory file systems do not report usage. If a real disk fails here, the next write reports the
-		// error.
-		return math.MaxUint64
-	}
-	return usage.AvailBytes
+// Full reports whether messages are rejected. It also has the committer check the free space, so that the result
+// follows the disk even if nothing is written.
+func (s *Store) Full() bool {
+	s.queue.wake()
+	return Room(s.declared.Load()) != RoomData
 }
 
 // roomFor returns the most demanding class that the free space allows. Once the free space is below a threshold,
 // it must exceed that by an eighth to count as above it again, because compactions make it fluctuate.
-func (s *Store) roomFor(free uint64) Room {
+func (s *Store) roomFor(free int64) Room {
 	was := Room(s.room.Load())
 	above := func(mark int64, then Room) bool {
 		if was > then {
 			mark += mark / 8
 		}
-		return free >= uint64(mark)
+		return free >= mark
 	}
 	switch {
 	case above(s.opts.MinFreeBytes, RoomData):
@@ -99,71 +98,76 @@ func (s *Store) roomFor(free uint64) Room {
 	}
 }
 
-// updateRoom checks the free disk space. The committer calls it once per round.
-func (s *Store) updateRoom() Room {
-	free := s.available()
-	now, was := s.roomFor(free), Room(s.room.Load())
-	if now == was {
-		return now
+// updateRoom checks the free disk space. The committer calls it once per round. hold means that ops of a more
+// demanding class than has stay queued, because space is being freed.
+func (s *Store) updateRoom() (has Room, hold bool) {
+	usage := s.Usage()
+	if usage.shortfall() > 0 {
+		signal(s.pressure)
 	}
-	s.room.Store(int32(now))
-	s.metrics.setFull(now)
-	attrs := []any{slog.String("dir", s.opts.Dir), slog.Uint64("available_bytes", free)}
-	if now == RoomData {
-		s.opts.Logger.Info("disk space recovered; accepting messages", attrs...)
-		return now
-	}
-	attrs = append(attrs, slog.Int64("min_free_bytes", s.opts.MinFreeBytes), slog.Int64("reserve_bytes", s.opts.ReserveBytes))
-	if now == RoomReserve {
-		s.opts.Logger.Error("disk is full; rejecting messages", attrs...)
-	} else {
-		s.opts.Logger.Error("disk is full; rejecting all writes", attrs...)
-	}
-	if now > was {
+	has = s.roomFor(usage.Free)
+	if has > Room(s.room.Swap(int32(has))) {
 		s.reclaimAt = time.Time{}
 		s.reclaim()
 	}
-	return now
+	if has != RoomData && Room(s.declared.Load()) == RoomData && s.holds() {
+		return has, true
+	}
+	s.holdUntil = time.Time{}
+	if has == Room(s.declared.Swap(int32(has))) {
+		return has, false
+	}
+	s.metrics.setFull(has)
+	log := s.opts.Logger.With(slog.String("dir", s.opts.Dir), slog.Int64("available_bytes", usage.Free),
+		slog.Int64("min_free_bytes", s.opts.MinFreeBytes), slog.Int64("reserve_bytes", s.opts.ReserveBytes))
+	switch has {
+	case RoomData:
+		log.Info("disk space recovered; accepting messages")
+	case RoomReserve:
+		log.Error("disk is full; rejecting messages")
+	case RoomNone:
+		log.Error("disk is full; rejecting all writes")
+	}
+	return has, false
 }
 
-// reclaim frees space that pebble would keep. It flushes the memtable, which lets pebble drop the tables of
-// deleted data, and removes the obsolete write-ahead logs that pebble keeps for recycling. The committer calls
-// it.
+// reclaim starts flushAndDropLogs, unless it is running or has run recently. The committer calls it.
 func (s *Store) reclaim() {
-	if now := time.Now(); now.Sub(s.reclaimAt) < reclaimInterval {
+	if time.Since(s.reclaimAt) < reclaimInterval || s.reclaiming.Swap(true) {
 		return
 	}
-	select {
-	case <-s.reclaimed:
-	default:
-		return // the previous reclaim is still in progress
-	}
-	s.reclaimAt = time.Now()
-	s.freed = 0
-	logs, err := s.logs()
-	if err != nil {
-		s.opts.Logger.Warn("cannot reclaim disk space", slog.Any("error", err))
-		return
-	}
-	flushed, err := s.db.AsyncFlush()
-	if err != nil {
-		s.opts.Logger.Warn("cannot reclaim disk space", slog.Any("error", err))
-		return
-	}
-	done := make(chan struct{})
-	s.reclaimed = done
+	s.reclaimAt, s.freed = time.Now(), 0
 	s.wg.Go(func() {
-		defer close(done)
-		select {
-		case <-flushed:
-		case <-s.closing:
-			return
-		case <-s.failed:
-			return
-		}
-		// The flush started a new log, so the contents of all older logs are now in tables.
-		if err := s.logFS.drop(s.opts.Dir, logs); err != nil {
-			s.opts.Logger.Warn("cannot remove obsolete WAL files", slog.Any("error", err))
+		defer s.reclaiming.Store(false)
+		if err := s.flushAndDropLogs(); err != nil && s.ctx.Err() == nil {
+			s.errorLog.report("cannot free disk space", err.Error())
 		}
 	})
+}
+
+// flushAndDropLogs frees space that pebble would keep. The flush lets pebble drop the tables of deleted data. It
+// also starts a new write-ahead log, so the older ones, which pebble keeps for recycling, can be removed.
+func (s *Store) flushAndDropLogs() error {
+	logs, err := s.logs()
+	if err == nil {
+		err = s.flush(s.ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return s.logFS.drop(s.opts.Dir, logs)
+}
+
+// flush returns when all earlier batches are in tables.
+func (s *Store) flush(ctx context.Context) error {
+	flushed, err := s.db.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

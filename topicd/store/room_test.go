@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"path/filepath"
+	"runtime"
 	"sync/atomic"
 	"testing"
 
@@ -111,7 +112,9 @@ func TestFullDiskDropsOldLogs(t *testing.T) {
 	if err := try(t, s, RoomData); !errors.Is(err, ErrDiskFull) {
 		t.Fatal(err)
 	}
-	<-s.reclaimed // a group commit has started the reclaim, and nothing starts another
+	for s.reclaiming.Load() { // a group commit has started the reclaim, and nothing starts another
+		runtime.Gosched()
+	}
 	if got := logs(); len(got) != 1 {
 		t.Errorf("on a full disk there are the logs %v", got)
 	}

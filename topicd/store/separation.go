@@ -67,3 +67,15 @@ func (s *Store) storedBytes() int64 {
 	m := s.db.Metrics()
 	return m.Total().TablesSize + int64(m.BlobFiles.LiveSize)
 }
+
+// UsedBytes returns the size of the store's files, apart from those that are being written or deleted.
+func (s *Store) UsedBytes() int64 {
+	used := s.storedBytes()
+	logs, _ := s.logs() // a directory that cannot be listed fails the next write
+	for _, name := range logs {
+		if info, err := s.opts.FS.Stat(s.opts.FS.PathJoin(s.opts.Dir, name)); err == nil {
+			used += info.Size()
+		}
+	}
+	return used
+}

@@ -228,3 +228,37 @@ func TestTablesWithMessagesMixWithBlobFiles(t *testing.T) {
 		t.Errorf("%+v, %v; want the %d new messages and 3 old ones", report, err, n)
 	}
 }
+
+// A new Reclaimer finds what was deleted before a restart, be it whole topics or the start of partitions.
+func TestSpaceReturnsAfterRestart(t *testing.T) {
+	const removed = 4*sharedRun - 1
+	for name, remove := range map[string]func(*Batch, uint64){
+		"dropped": func(b *Batch, topic uint64) { b.DropTopic(topic, 1) },
+		"truncated": func(b *Batch, topic uint64) {
+			b.DeleteMessages(topic, 0, 0, removed, 1)
+			b.PutState(topic, 0, State{Start: removed, End: removed + 1, Dropped: removed * 1000})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStore(t, vfs.NewMem(), func(t *testing.T, s *Store) {
+				writeShared(t, s, 4)
+				must(t, s.compact())
+				apply(t, s, func(b *Batch) {
+					for _, topic := range []uint64{1, 2, 3, 5, 6, 7} {
+						remove(b, topic)
+					}
+				})
+				must(t, s.Close())
+				s = mustOpen(t, s.opts)
+				defer func() { must(t, s.Close()) }()
+				<-time.After(time.Minute)
+				_, before := blobFiles(t, s.opts)
+				s.NewReclaimer().Step()
+				<-time.After(time.Minute)
+				if _, after := blobFiles(t, s.opts); after > before*6/10 || verifyShared(t, s) < 4*4*sharedRun {
+					t.Errorf("%d of %d bytes are left", after, before)
+				}
+			})
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,6 +25,7 @@ type Store struct {
 	rounds    chan round
 	wg        sync.WaitGroup
 	room      atomic.Int32 // the Room that the committer last observed
+	declared  atomic.Int32 // room, except while ops are held
 	round     uint64       // number of the last batch; committer only
 	checkedFS *checkedFS
 	logFS     *logFS
@@ -31,12 +33,18 @@ type Store struct {
 	acked     vfs.File // finisher only
 	// ackedFailed records that a failed write to acked has been logged; finisher only.
 	ackedFailed bool
-	freed       int64         // bytes deleted since the last flush of deletions; committer only
-	deleted     []keyRange    // deletions to repeat; committer only
-	repeating   bool          // repeatDeletions is running; committer only
-	reclaimAt   time.Time     // start of the last reclaim; committer only
-	reclaimed   chan struct{} // closed when the last reclaim has finished; committer only
+	freed       int64      // bytes deleted since the last flush of deletions; committer only
+	deleted     []keyRange // deletions to repeat; committer only
+	repeating   bool       // repeatDeletions is running; committer only
+	reclaimAt   time.Time  // start of the last reclaim; committer only
+	reclaiming  atomic.Bool
 
+	relieved   atomic.Bool   // RelieveWith was called
+	pressure   chan struct{} // holds a token when space may be short
+	holdUntil  time.Time     // when held ops are rejected; zero if none are held; committer only
+	progressAt time.Time     // start of the hold, or when space was last freed; committer only
+
+	checkpointed  atomic.Bool               // a Checkpoint is open
 	rewriteFailed atomic.Pointer[time.Time] // when the rewrite of a blob file last failed
 
 	failOnce sync.Once
@@ -49,6 +57,9 @@ type Store struct {
 	closeOnce sync.Once
 	closeErr  error
 	closing   chan struct{} // closed when Close begins
+
+	ctx    context.Context //nolint:containedctx // the lifetime of background work; ends with Close or a failure
+	cancel context.CancelFunc
 }
 
 // Failed returns a channel that is closed when the store can no longer make writes durable.
@@ -70,6 +81,7 @@ func (s *Store) fail(err error) {
 		s.failErr = fmt.Errorf("%w: %w", ErrFailed, err)
 		s.opts.Logger.Error("topic store failed", slog.String("dir", s.opts.Dir), slog.Any("error", err))
 		close(s.failed)
+		s.cancel()
 	})
 }
 
@@ -85,6 +97,7 @@ func (s *Store) abort(err error) {
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		close(s.closing)
+		s.cancel()
 		s.queue.close()
 		closed := make(chan error, 1)
 		go func() {
