@@ -11,6 +11,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/tracing"
+	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
 
@@ -106,6 +107,7 @@ func (s *Server) trackOutage(ctx context.Context, e *event, now time.Time) (repo
 	}
 	switch {
 	case e.queue == "", e.action == "CreateQueue": // there is no queue to serve yet
+		return ydb.DiskFull(e.cause) // the topic server logs it
 	case e.status == http.StatusOK:
 		s.broker.Outages.Succeeded(ctx, e.queue, e.action)
 	// The process's limits, a lost response and a client that left say nothing about the queue.

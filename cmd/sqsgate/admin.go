@@ -22,6 +22,7 @@ func (p *gatewayProcess) assembleAdmin() error {
 			return errors.Join(p.server.Unserved(), p.consumer.Ready(), p.catalog.Troubles(), p.membership.problems())
 		},
 		API:               p.server.Overview(),
+		Checkpoint:        p.checkpoints(),
 		Profiles:          p.cfg.AdminProfiles,
 		Token:             string(p.cfg.AdminToken),
 		Local:             onLoopback(p.admin),
@@ -34,7 +35,7 @@ func (p *gatewayProcess) assembleAdmin() error {
 	}
 	if !p.cfg.Console.Off {
 		p.console, err = p.server.NewConsole(gateway.ConsoleOptions{
-			Checks: opts.Checks, Unserved: opts.Queues, Endpoint: schemeOf(p.certs.sqs) + "://" + p.sqs.Addr().String(),
+			Checks: opts.Checks, Unserved: opts.Queues, Disk: p.disk(), Endpoint: schemeOf(p.certs.sqs) + "://" + p.sqs.Addr().String(),
 			Token: opts.Token, ReadOnly: p.cfg.Console.ReadOnly, Version: versionLine(), Audit: p.audit, Logger: p.log,
 		})
 		if err != nil {

@@ -31,6 +31,7 @@ func examples() map[string][]string {
 		},
 		"keys list":    {"sqsgate keys list -f keys.yaml"},
 		"keys revoke":  {"sqsgate keys revoke -f keys.yaml AKIAORDERS"},
+		"backup":       {"sqsgate backup /backups/monday", "sqsgate backup ./copy --admin http://gw1:9325 --token-file token"},
 		"store verify": {"sqsgate store verify ./sqsgate-data"},
 		"import": {
 			"sqsgate import elasticmq.conf > sqsgate.yaml",

@@ -38,6 +38,7 @@ type commandLine struct {
 	Gateways gatewaysCommand `cmd:"" help:"List the gateways that serve a database, as seen by one of them."`
 	Health   healthCommand   `cmd:"" help:"Exit with status 0 if the server that runs with these settings is ready."`
 	Keys     keysCommand     `cmd:"" help:"Add, list and revoke the access keys of a keys file."`
+	Backup   backupCommand   `cmd:"" help:"Copy the data of a running embedded server into a directory, and verify the copy."`
 	Store    storeCommand    `cmd:"" help:"Inspect the data directory of a stopped server."`
 	Import   importCommand   `cmd:"" help:"Convert the queues of an ElasticMQ or GoAWS file, or of an SQS endpoint, into a configuration file."`
 	Version  versionCommand  `cmd:"" help:"Print the version, commit and Go version."`

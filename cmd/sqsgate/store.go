@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 
 	"sqsgate/topicd"
@@ -24,6 +25,10 @@ func (c *verifyCommand) Run(ctx context.Context, p *process) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(p.stdout, "%s is intact: %d topics, %d partitions, %d messages with %d bytes\n", c.Dir, found.Topics, found.Partitions, found.Messages, found.Bytes)
+	return printStore(p.stdout, c.Dir, found)
+}
+
+func printStore(out io.Writer, dir string, found topicd.StoreReport) error {
+	_, err := fmt.Fprintf(out, "%s is intact: %d topics, %d partitions, %d messages with %d bytes\n", dir, found.Topics, found.Partitions, found.Messages, found.Bytes)
 	return err
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -28,6 +29,8 @@ type Options struct {
 	Queues func() error
 	// API provides /api/queues and /api/gateways; nil disables them.
 	API Queues
+	// Checkpoint provides /api/backup; nil means that the queues are stored in YDB.
+	Checkpoint func(context.Context) (Checkpoint, error)
 	// Console serves /ui/; nil disables it.
 	Console Console
 	// ReadOnly rejects the API's requests that change messages.
