@@ -124,6 +124,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot read the queue catalog. /readyz on its admin port has the cause."
 
+      - alert: SqsgateDiskLow
+        # Free space is no guide, because finished messages fill the disk until their space is needed.
+        expr: sqsgate_topicd_disk_available_bytes < clamp_max(sqsgate_topicd_disk_size_bytes / 5, 10 * 2^30)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has room for only {{ $value | humanize1024 }}B of further messages. Drain the backlog or grow the disk."
+
+      - alert: SqsgateDiskFilling
+        expr: |
+          predict_linear(sqsgate_topicd_disk_available_bytes[30m], 4 * 3600) < 0
+          and sqsgate_topicd_disk_available_bytes < sqsgate_topicd_disk_size_bytes / 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "At the current rate, the disk of {{ $labels.instance }} will be full within four hours."
+
       - alert: SqsgateDiskFull
         expr: sqsgate_topicd_store_disk_full > 0
         for: 1m

@@ -155,6 +155,29 @@ tests:
           - exp_labels: {severity: critical, job: a}
             exp_annotations: {summary: "10% of requests fail with a server error."}
 
+  - name: a disk fires well before it is full, but not for a steady backlog or with 10 GiB left
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_topicd_disk_size_bytes{instance="low"}', values: 10737418240x40}
+      - {series: 'sqsgate_topicd_disk_available_bytes{instance="low"}', values: 1073741824x40}
+      - {series: 'sqsgate_topicd_disk_size_bytes{instance="filling"}', values: 10000000000x40}
+      - {series: 'sqsgate_topicd_disk_available_bytes{instance="filling"}', values: 6000000000-50000000x40}
+      - {series: 'sqsgate_topicd_disk_size_bytes{instance="large"}', values: 1000000000000x40}
+      - {series: 'sqsgate_topicd_disk_available_bytes{instance="large"}', values: 50000000000x40}
+    alert_rule_test:
+      - {alertname: SqsgateDiskLow, eval_time: 4m, exp_alerts: []}
+      - alertname: SqsgateDiskLow
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: low}
+            exp_annotations: {summary: "low has room for only 1GiB of further messages. Drain the backlog or grow the disk."}
+      - {alertname: SqsgateDiskFilling, eval_time: 30m, exp_alerts: []}
+      - alertname: SqsgateDiskFilling
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: filling}
+            exp_annotations: {summary: "At the current rate, the disk of filling will be full within four hours."}
+
   - name: failures of one gateway
     interval: 1m
     input_series:
