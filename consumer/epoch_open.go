@@ -192,9 +192,9 @@ func (ep *epoch) known(replay journal.Replay) int64 {
 	last := ep.machine.Known()
 	for _, op := range replay.Ops {
 		switch op.Kind {
-		case lease.OpLease, lease.OpDelete, lease.OpAttempt, lease.OpDuplicate, lease.OpDelay:
+		case lease.OpLease, lease.OpDelete, lease.OpDeleteAhead, lease.OpAttempt, lease.OpDuplicate, lease.OpDelay:
 			last = max(last, op.Offset+op.Count)
-		case lease.OpVisible, lease.OpReturn, lease.OpMove, lease.OpDeadLetter, lease.OpUnmoved, lease.OpBacklogID:
+		case lease.OpVisible, lease.OpReturn, lease.OpMove, lease.OpDeadLetter, lease.OpUnmoved, lease.OpBacklogID, lease.OpMoveAhead, lease.OpHold:
 			last = max(last, op.Offset+1)
 		case lease.OpID:
 			if op.Hash != (lease.Hash{}) {

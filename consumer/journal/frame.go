@@ -18,8 +18,8 @@ const (
 	magic0  = 0x5A
 	magic1  = 0x4A
 	version = 4
-	// withoutCursors is the last version without checkpoints. It is still written for records that
-	// have none, so that older gateways can take over.
+	// withoutCursors is the last version without the ops from OpCursor on. It is still written for
+	// records that have none, so that older gateways can take over.
 	withoutCursors = 3
 	// withoutDelays is the last version that does not record delayed messages.
 	withoutDelays = 2
@@ -70,7 +70,7 @@ type record struct {
 func (r *record) encode() []byte {
 	b := make([]byte, 0, 64+24*len(r.ops)+len(r.chunkBytes)+len(r.owner))
 	v := byte(withoutCursors)
-	if slices.ContainsFunc(r.ops, func(op lease.Op) bool { return op.Kind == lease.OpCursor || op.Kind == lease.OpCursorEnd }) {
+	if slices.ContainsFunc(r.ops, func(op lease.Op) bool { return op.Kind >= lease.OpCursor }) {
 		v = version
 	}
 	b = append(b, magic0, magic1, v, byte(r.typ))
@@ -142,7 +142,7 @@ func appendOps(b []byte, ops []lease.Op, wall int64) []byte {
 			b = binary.AppendUvarint(b, uint64(op.Count))
 			b = binary.AppendVarint(b, op.Time-wall)
 			b = binary.AppendVarint(b, op.Deadline-wall)
-		case lease.OpDelete:
+		case lease.OpDelete, lease.OpDeleteAhead:
 			b = binary.AppendUvarint(b, uint64(op.Count))
 		case lease.OpVisible:
 			if op.Deadline == 0 {
@@ -151,12 +151,12 @@ func appendOps(b []byte, ops []lease.Op, wall int64) []byte {
 			}
 			b = append(b, 1)
 			b = binary.AppendVarint(b, op.Deadline-wall)
-		case lease.OpMove, lease.OpDeadLetter:
+		case lease.OpMove, lease.OpDeadLetter, lease.OpMoveAhead:
 			b = binary.AppendUvarint(b, op.Sequence)
 			b = binary.AppendUvarint(b, op.Target)
 		case lease.OpMoved:
 			b = binary.AppendUvarint(b, op.Sequence)
-		case lease.OpUnmoved:
+		case lease.OpUnmoved, lease.OpHold:
 			b = binary.AppendVarint(b, op.Deadline-wall)
 		case lease.OpAttempt:
 			b = binary.AppendUvarint(b, uint64(op.Count))
@@ -261,17 +261,17 @@ func (d *decoder) ops(wall int64) []lease.Op {
 			op.Count = int64(d.uvarint())
 			op.Time = wall + d.varint()
 			op.Deadline = wall + d.varint()
-		case lease.OpDelete:
+		case lease.OpDelete, lease.OpDeleteAhead:
 			op.Count = int64(d.uvarint())
 		case lease.OpVisible:
 			if d.byte() != 0 {
 				op.Deadline = wall + d.varint()
 			}
-		case lease.OpMove, lease.OpDeadLetter:
+		case lease.OpMove, lease.OpDeadLetter, lease.OpMoveAhead:
 			op.Sequence, op.Target = d.uvarint(), d.uvarint()
 		case lease.OpMoved:
 			op.Sequence = d.uvarint()
-		case lease.OpUnmoved:
+		case lease.OpUnmoved, lease.OpHold:
 			op.Deadline = wall + d.varint()
 		case lease.OpAttempt:
 			op.Count = int64(d.uvarint())

@@ -37,12 +37,14 @@ func (m *Machine) Census(end int64) Census {
 }
 
 // delayedAhead counts the unloaded messages that the journal knows to be delayed, and
-// returns when the first of them is due. Only a purge can have removed such a message.
+// returns when the first of them is due.
 func (m *Machine) delayedAhead() (count, first int64) {
 	first = maxTime
 	for _, r := range m.ahead.delays.runs[m.ahead.delays.head:] {
-		if n := r.offset + int64(r.count) - max(r.offset, m.cursor, m.purged); n > 0 && r.due > m.now {
-			count, first = count+n, min(first, r.due)
+		for offset := max(r.offset, m.cursor); r.due > m.now && offset < r.offset+int64(r.count); offset++ {
+			if !m.ahead.dead.has(offset) && m.ahead.states[offset] == 0 {
+				count, first = count+1, min(first, r.due)
+			}
 		}
 	}
 	return count, first

@@ -20,7 +20,7 @@
 //
 // A FIFO receive with an attempt ID can be retried (attempt.go). A FIFO group can be held until
 // a parent partition has no more messages of it (hold.go). A standard queue is fair among its
-// message groups (tenant.go).
+// message groups (tenant.go). An operator can delete, move or release any message (edit.go).
 //
 // # State
 //

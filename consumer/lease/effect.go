@@ -50,7 +50,7 @@ type Effect struct {
 	Sequence   uint64
 	Target     uint64 // of a Move: 0 = the current dead-letter queue
 	DeadLetter bool   // of a Move: because of the redrive policy
-	Moves      int    // of a MoveOut's Answer: how many moves began
+	Moves      int    // of an Answer: how many moves began, or how many Picks were changed
 	Group      Hash
 	Receives   uint32 // of a Move: the receive count
 	// FirstReceived of a Move is the time of the first receive, in ms since the epoch; 0 = never.

@@ -66,6 +66,14 @@ const (
 	// than their predecessors, and the messages below Upto, where the log begins. If there
 	// can be any, it walks over the loaded messages.
 	Sweep
+	// Discard deletes the Picks that are not in flight, loaded or not. Its Answer has their number
+	// in Moves, and is OverLimit if it stopped early because the machine's state would grow too large.
+	Discard
+	// Redrive is like Discard, but begins to move the Picks to their targets, in the given order.
+	// The Answer also has the last Sequence.
+	Redrive
+	// Reveal is like Discard, but ends the leases and delays of the Picks.
+	Reveal
 )
 
 // Input is the cause of one step. Only the fields that its Kind mentions are read.
@@ -90,6 +98,7 @@ type Input struct {
 	Groups    []Hash // not retained
 	Ancestors []Ancestor
 	Partition int64
+	Picks     []Pick
 }
 
 // Message is what the machine needs to know of a message of the log.

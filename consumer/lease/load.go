@@ -17,7 +17,7 @@ func (m *Machine) load(msg Message) {
 	m.counted = false
 	m.expireIDs(msg.WriteTime)
 	n := m.ahead.take(msg.Offset)
-	if m.duplicate(msg) {
+	if m.duplicate(msg) && n == 0 { // An operator may have moved or released it before this check.
 		m.emit(Op{Kind: OpDuplicate, Offset: msg.Offset, Count: 1, Time: writeTime(msg.WriteTime)})
 		if !m.dups.add(msg.Offset, msg.Offset+1, writeTime(msg.WriteTime)) {
 			m.unchecked++
@@ -140,8 +140,8 @@ func (m *Machine) duplicate(msg Message) bool {
 	return duplicate
 }
 
-// judge records that the duplicates and delayed messages below offset are known. Every op
-// except a purge and the end of a move refers to a message that was loaded.
+// judge records that the duplicates and delayed messages below offset are known. See
+// Op.namesMessages.
 func (m *Machine) judge(offset int64) { m.judged = max(m.judged, offset) }
 
 // writeTime clamps a log timestamp to the range of an op.

@@ -182,6 +182,8 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 		m.forgetAncestor(in.Partition, in.Upto)
 	case Sweep:
 		m.sweep(in.Upto)
+	case Discard, Redrive, Reveal:
+		m.edit(in)
 	default:
 		panic(fmt.Sprintf("lease: unknown input kind %d", in.Kind))
 	}
@@ -225,7 +227,7 @@ func (m *Machine) emit(op Op) {
 
 // absorb merges the next op into a run it continues at either end.
 func (op *Op) absorb(next Op) bool {
-	if op.Kind != next.Kind || (op.Kind != OpLease && op.Kind != OpDelete && op.Kind != OpDuplicate && op.Kind != OpDelay) ||
+	if op.Kind != next.Kind || (op.Kind != OpLease && op.Kind != OpDelete && op.Kind != OpDeleteAhead && op.Kind != OpDuplicate && op.Kind != OpDelay) ||
 		op.Time != next.Time || op.Deadline != next.Deadline || op.Hash != next.Hash || op.Count >= maxLeaseRun {
 		return false
 	}

@@ -51,6 +51,12 @@ const (
 	OpCursor OpKind = 17
 	// OpCursorEnd: the checkpoint no longer lists the cursor Target.
 	OpCursorEnd OpKind = 18
+	// OpDeleteAhead and OpMoveAhead are OpDelete and OpMove for messages that were not loaded.
+	OpDeleteAhead OpKind = 19
+	OpMoveAhead   OpKind = 20
+	// OpHold: Offset, which may not be loaded, is hidden until Deadline regardless of its delay.
+	// If it was moving, the move was abandoned.
+	OpHold OpKind = 21
 )
 
 // Op is one durable state change. Replaying the ops in order from a snapshot always yields the

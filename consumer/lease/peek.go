@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"iter"
 	"math/bits"
 	"sort"
@@ -13,11 +14,13 @@ import (
 // State is the count of a Census to which a message belongs.
 type State uint8
 
-// The states of an unfinished message.
+// The states of a message.
 const (
 	StateVisible State = iota + 1
 	StateInFlight
 	StateDelayed
+	// StateDeleted is the state of a message that is finished but still in the log, and has not expired.
+	StateDeleted
 )
 
 // Filter selects messages. The zero value selects all unfinished ones.
@@ -46,6 +49,14 @@ const candidateSteps = 1 << 16
 // Candidates returns up to most offsets in [from, end) whose messages may pass the filter, and the
 // offset at which the search continues. It may stop early, even without a result.
 func (m *Machine) Candidates(now, from, end int64, most int, f Filter) (offsets []int64, next int64) {
+	if f.State == StateDeleted {
+		for next = from; next < min(end, from+candidateSteps) && len(offsets) < most; next++ {
+			if m.gone(next) && !m.dups.has(next) {
+				offsets = append(offsets, next)
+			}
+		}
+		return offsets, next
+	}
 	steps := 0
 	for offset := range m.window.from(from) {
 		if steps++; offset >= end || len(offsets) == most || steps > candidateSteps {
@@ -83,11 +94,14 @@ func (f Filter) passes(s Status) bool {
 	return (f.State == 0 || f.State == s.State) && (!f.Blocking || s.VisibleAt != 0)
 }
 
-// Peek returns the status of a message of the log. It returns false if the message is gone or does
+// Peek returns the status of a message of the log. It returns false if the message does
 // not pass the filter. Two cases are beyond its knowledge, because they involve an earlier message
 // that is not loaded either: it reports a duplicate of such a message as unfinished, and every
 // in-flight message of such a group as blocking.
 func (m *Machine) Peek(now int64, msg Message, f Filter) (Status, bool) {
+	if f.State == StateDeleted {
+		return Status{State: StateDeleted}, m.gone(msg.Offset) && !m.outlived(now, &msg)
+	}
 	if msg.Offset >= m.cursor {
 		return m.peekAhead(now, &msg, f)
 	}
@@ -131,18 +145,19 @@ func (m *Machine) peekAhead(now int64, msg *Message, f Filter) (Status, bool) {
 	if n := m.ahead.states[msg.Offset]; n != 0 {
 		s = m.nodeStatus(now, n, m.nodes.nodes[n].status)
 	}
-	sent := msg.SentTime
-	if sent == 0 {
-		sent = msg.WriteTime
-	}
-	expiredEarlier := sent < m.cfg.ExpiredBefore && msg.WriteTime <= m.cfg.RetentionRaised
-	if !s.Moving && (expiredEarlier || m.pastRetention(now, msg.Offset, sent)) {
+	if !s.Moving && m.outlived(now, msg) {
 		return Status{}, false
 	}
 	if g := m.groups.byHash[msg.Group]; f.Blocking && (!m.cfg.FIFO || g != 0 && m.groups.all[g].messages.first() != 0) {
 		return Status{}, false
 	}
 	return s, f.passes(s)
+}
+
+// outlived reports whether a message that is not loaded has expired at now.
+func (m *Machine) outlived(now int64, msg *Message) bool {
+	sent := cmp.Or(msg.SentTime, msg.WriteTime)
+	return sent < m.cfg.ExpiredBefore && msg.WriteTime <= m.cfg.RetentionRaised || m.pastRetention(now, msg.Offset, sent)
 }
 
 // pastRetention reports whether a message has expired at now, which may be after the last Step.

@@ -166,10 +166,13 @@ func (m *Machine) announce() {
 		if v.offset < 0 {
 			continue
 		}
-		if v.ref == 0 {
-			return
+		n := m.ahead.states[v.offset]
+		if v.ref != 0 {
+			n = m.window.at(v.ref).node
+		} else if v.offset < m.judged {
+			return // It is loaded again soon, whereas a message that never was may be far ahead.
 		}
-		x := &m.nodes.nodes[m.window.at(v.ref).node]
+		x := &m.nodes.nodes[n]
 		first := int64(0)
 		if x.receives > 0 {
 			first = x.first
@@ -241,7 +244,11 @@ func (m *Machine) unmovable(offset, ms int64) {
 		return
 	}
 	deadline := min(m.now+max(ms, 0), maxTime)
-	m.emit(Op{Kind: OpUnmoved, Offset: offset, Deadline: deadline})
+	kind := OpUnmoved
+	if ref == 0 && offset >= m.judged {
+		kind = OpHold
+	}
+	m.emit(Op{Kind: kind, Offset: offset, Deadline: deadline})
 	m.moves.end(x.at)
 	x.at, x.status = deadline, held
 	x.flags |= nodeForced

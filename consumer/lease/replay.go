@@ -113,7 +113,7 @@ func (m *Machine) Apply(op Op) error {
 			return fmt.Errorf("applying lease at offset %d: count %d out of range", op.Offset, op.Count)
 		}
 		m.applyLease(op)
-	case OpDelete:
+	case OpDelete, OpDeleteAhead:
 		if op.Count <= 0 || op.Count > maxOffset {
 			return fmt.Errorf("applying delete at offset %d: count %d out of range", op.Offset, op.Count)
 		}
@@ -125,7 +125,7 @@ func (m *Machine) Apply(op Op) error {
 		}
 	case OpReturn:
 		m.applyReturn(op.Offset)
-	case OpMove, OpDeadLetter:
+	case OpMove, OpDeadLetter, OpMoveAhead:
 		if op.Sequence < m.moves.next || op.Sequence > maxOffset {
 			return fmt.Errorf("applying move of offset %d: sequence %d out of order", op.Offset, op.Sequence)
 		}
@@ -146,11 +146,10 @@ func (m *Machine) Apply(op Op) error {
 		}
 	case OpUnmoved:
 		if n := m.ahead.states[op.Offset]; n != 0 && m.nodes.nodes[n].status == moving {
-			x := &m.nodes.nodes[n]
-			m.moves.end(x.at)
-			x.status, x.at = held, op.Deadline
-			x.flags |= nodeForced
+			m.applyHold(op)
 		}
+	case OpHold:
+		m.applyHold(op)
 	case OpAttempt:
 		if op.Count <= 0 || op.Count > maxLeaseRun {
 			return fmt.Errorf("applying attempt at offset %d: count %d out of range", op.Offset, op.Count)
@@ -187,7 +186,9 @@ func (m *Machine) Apply(op Op) error {
 // namesMessages reports whether Offset and Count refer to messages that were loaded when the op
 // was emitted.
 func (op *Op) namesMessages() bool {
-	return !slices.Contains([]OpKind{OpPurge, OpMoved, OpInherit, OpAncestorDuplicate, OpBacklogID, OpCursor, OpCursorEnd}, op.Kind)
+	return !slices.Contains([]OpKind{
+		OpPurge, OpMoved, OpInherit, OpAncestorDuplicate, OpBacklogID, OpCursor, OpCursorEnd, OpDeleteAhead, OpMoveAhead, OpHold,
+	}, op.Kind)
 }
 
 func (m *Machine) applyAncestor(op Op) error {

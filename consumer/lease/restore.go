@@ -98,7 +98,9 @@ func (m *Machine) restoreStates(d *decoder, base int64) {
 	for n := d.count(); n > 0 && !d.bad; n-- {
 		s := d.state(end, first)
 		end, first = s.offset+s.count, s.first
-		m.judge(end)
+		if s.receives > 0 { // An operator can give a state to a message that was never loaded.
+			m.judge(end)
+		}
 		if d.bad || !d.check(int64(len(m.ahead.states))+s.count <= maxStates) {
 			return
 		}

@@ -1,0 +1,36 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"sqsgate/consumer/lease"
+)
+
+// Edit applies lease.Discard, lease.Redrive or lease.Reveal to messages that Search has found in a
+// partition, and returns how many it has durably changed. It can be retried. Gateways of peer protocol 3
+// cannot read the journal afterwards.
+//
+// The errors are ErrOverLimit, *UnmovableError if a target rejects a message or does not exist,
+// ErrQueueGone and ErrUnavailable.
+func (q *Queue) Edit(ctx context.Context, kind lease.Kind, partition int64, picks []lease.Pick) (changed int, err error) {
+	c := newCall(lease.Input{Kind: kind, Picks: picks})
+	o, err := q.assignment.owner(ctx, partition)
+	if err == nil {
+		err = o.do(ctx, c)
+	}
+	switch {
+	case errors.Is(err, ErrGone): // The partition has no messages left.
+		return 0, nil
+	case errors.Is(err, ErrHandle):
+		return 0, fmt.Errorf("%w: partition %d is not known yet", ErrUnavailable, partition)
+	case err != nil:
+		return 0, err
+	case c.rejected > 0:
+		err = &UnmovableError{c.rejection}
+	case c.outcomes[0] == lease.OverLimit:
+		err = ErrOverLimit
+	}
+	return c.moves - c.rejected, err
+}

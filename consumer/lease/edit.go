@@ -1,0 +1,113 @@
+package lease
+
+// An operator can delete, move or release any message that a peek has found, loaded or not. Ops on
+// unloaded messages have kinds of their own, because they must not mark the earlier messages as
+// checked for duplicates and delays. A message that leaves before it is loaded does not contribute
+// its deduplication ID to that check.
+
+// maxDeadChunks bounds the chunks in which only some unloaded messages are gone, and with that the
+// size of a snapshot.
+const maxDeadChunks = 1 << 16
+
+// Pick is a message that a Discard, Redrive or Reveal applies to.
+type Pick struct {
+	Offset int64
+	// Receives is the receive count that the operator saw. A Reveal leaves a later lease alone, so it
+	// can be retried.
+	Receives uint32
+	Target   uint64 // of a Redrive; above 0
+}
+
+// edit applies a Discard, Redrive or Reveal, and skips the messages whose state does not allow it.
+func (m *Machine) edit(in Input) {
+	response := Effect{Kind: Answer, Outcome: Done}
+	for _, p := range in.Picks {
+		n, s, ref := m.lookup(p.Offset)
+		if s == moving || s == 0 && m.gone(p.Offset) {
+			continue
+		}
+		if ref == 0 && len(m.ahead.dead.part) >= maxDeadChunks || m.nodes.free == 0 && len(m.nodes.nodes) >= maxStates/2 {
+			response.Outcome = OverLimit
+			break
+		}
+		switch {
+		case in.Kind == Reveal:
+			if s == visible || s == parked || uint32(m.nodes.nodes[n].receives) != p.Receives {
+				continue
+			}
+			m.reveal(p, s, ref)
+		case s == leased || s == held:
+			continue
+		case in.Kind == Redrive:
+			response.Sequence = m.redrive(p, s, ref)
+		case ref != 0:
+			m.emit(Op{Kind: OpDelete, Offset: p.Offset, Count: 1})
+			m.remove(ref)
+		default:
+			m.emit(Op{Kind: OpDeleteAhead, Offset: p.Offset, Count: 1})
+			m.ahead.kill(m, p.Offset, p.Offset+1)
+			m.skip(m.cursor)
+		}
+		response.Moves++
+	}
+	m.effects = append(m.effects, response)
+}
+
+// gone reports whether a message is known to be finished.
+func (m *Machine) gone(offset int64) bool {
+	if offset < m.cursor {
+		return m.window.find(offset) == 0
+	}
+	return m.ahead.dead.has(offset)
+}
+
+// redrive starts the move of a message that is not in flight, and returns its sequence.
+func (m *Machine) redrive(p Pick, s status, ref uint32) uint64 {
+	if ref == 0 {
+		op := Op{Kind: OpMoveAhead, Offset: p.Offset, Sequence: m.moves.next, Target: p.Target}
+		m.emit(op)
+		m.applyMove(op)
+		return op.Sequence
+	}
+	if s == delayed && !m.cfg.FIFO {
+		m.undelay(ref)
+	}
+	m.ensure(ref)
+	return m.startMove(ref, destination{target: p.Target})
+}
+
+// reveal ends the lease, delay or hold of a message.
+func (m *Machine) reveal(p Pick, s status, ref uint32) {
+	if s == leased {
+		m.visibility(p.Offset, p.Receives, 0)
+		return
+	}
+	op := Op{Kind: OpHold, Offset: p.Offset}
+	m.emit(op)
+	if ref == 0 {
+		m.applyHold(op)
+		return
+	}
+	if s == delayed && !m.cfg.FIFO {
+		m.undelay(ref)
+	}
+	n := m.ensure(ref)
+	m.detach(n)
+	m.nodes.nodes[n].at = 0
+	m.nodes.nodes[n].flags |= nodeForced // Snapshots keep such a node, and it overrides the delay.
+	m.surface(ref)
+}
+
+// applyHold hides an unloaded message until op.Deadline, and abandons its move if it has one.
+func (m *Machine) applyHold(op Op) {
+	n := m.state(op.Offset)
+	if n == 0 {
+		return
+	}
+	x := &m.nodes.nodes[n]
+	if x.status == moving {
+		m.moves.end(x.at)
+	}
+	x.status, x.at = held, op.Deadline
+	x.flags |= nodeForced
+}
