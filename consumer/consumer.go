@@ -72,6 +72,9 @@ type Options struct {
 	// CheckClock compares the local clock with the server's write times once a minute while
 	// journals are written, and logs a warning if they differ by more than a second.
 	CheckClock bool
+	// ReadQuota means that the server limits reads to twice a partition's write speed, as YDB does.
+	// Searches of an open queue then use at most half of that.
+	ReadQuota bool
 	// Logger; nil discards.
 	Logger *slog.Logger
 	// Registerer of the metrics; nil keeps them unregistered.

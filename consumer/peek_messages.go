@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -19,6 +20,8 @@ const (
 	peekMessages = 20_000
 	peekBytes    = 16 << 20
 	peekTime     = 2 * time.Second
+	// ConcurrentSearches is how many of the searches with a common Share should run at a time.
+	ConcurrentSearches = 8
 )
 
 // ErrNoPartition means that the topic does not have the partition of a PeekRequest.
@@ -38,9 +41,33 @@ type PeekRequest struct {
 	// Blocking selects the first message of each FIFO group that cannot deliver one.
 	Blocking bool
 	Max      int
+	// Since and Until bound the write time, in ms since the epoch; 0 = no bound.
+	Since, Until int64
+	Matcher      Matcher // nil = any
+	// Newest searches From.Partition backwards, starting below From.Offset. It requires OnePartition.
+	Newest bool
+	// Share divides the bounds of the search, which is one of that many; 0 = 1.
+	Share int
 }
 
-// Peeked is an unfinished message.
+// Matcher selects messages by their contents.
+type Matcher interface {
+	// Match must not keep the record. cost is how many bytes it has decompressed.
+	Match(at Position, r codec.Record) (ok bool, cost int)
+}
+
+// Found is the result of a Search.
+type Found struct {
+	Messages []Peeked
+	// Next is the position at which the search continues, or nil after the last message.
+	Next    *Position
+	Scanned int // messages that were read
+	// Horizon is set by a search for the newest messages: what is left was written no later, and
+	// Messages no earlier. It is in ms since the epoch, and math.MaxInt64 if nothing was read.
+	Horizon int64
+}
+
+// Peeked is a message that a search has found.
 type Peeked struct {
 	Position
 	lease.Status
@@ -48,30 +75,44 @@ type Peeked struct {
 	Record  codec.Record
 }
 
-// Peek returns unfinished messages in order of position, and the position at which the search
-// continues, or nil after the last message. The search is bounded, so it may find few messages or
-// none before the end. Like Counts, it may show a change whose journal append is still in flight.
+// Peek is Search with only the messages and the next position.
+func (c *Consumer) Peek(ctx context.Context, spec Spec, r PeekRequest) ([]Peeked, *Position, error) {
+	found, err := c.Search(ctx, spec, r)
+	return found.Messages, found.Next, err
+}
+
+// Search returns messages in order of position. It is bounded, so it may find few messages or none
+// before the end. Like Counts, it may show a change whose journal append is still in flight.
 //
-// Peek changes nothing, and neither opens the queue nor keeps it open. It asks the owners of the
+// Search changes nothing, and neither opens the queue nor keeps it open. It asks the owners of the
 // partitions that are served here, and replays the journals of the others. The errors are
 // ErrNoPartition, ErrQueueGone and ErrUnavailable.
-func (c *Consumer) Peek(ctx context.Context, spec Spec, r PeekRequest) ([]Peeked, *Position, error) {
-	s := &search{PeekRequest: r, stored: c.newStoredQueue(&spec), ends: time.Now().Add(peekTime)}
+func (c *Consumer) Search(ctx context.Context, spec Spec, r PeekRequest) (Found, error) {
+	r.Share = max(r.Share, 1)
+	s := &search{PeekRequest: r, stored: c.newStoredQueue(&spec), horizon: math.MaxInt64}
+	s.period = peekTime / time.Duration(max(1, r.Share/ConcurrentSearches))
+	s.ends = time.Now().Add(s.period)
 	s.open, _ = c.lookUp(&spec)
 	s.filter = lease.Filter{State: r.State, Blocking: r.Blocking}
 	if r.Group != "" {
 		s.filter.Group = md5.Sum([]byte(r.Group))
 	}
 	next, err := s.run(ctx)
-	switch {
-	case err == nil:
-		return s.found, next, nil
-	case isGone(err):
-		return nil, nil, ErrQueueGone
-	case errors.Is(err, ErrNoPartition):
-		return nil, nil, err
+	if err != nil {
+		return Found{}, searchError(err)
 	}
-	return nil, nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	return Found{Messages: s.found, Next: next, Scanned: s.messages, Horizon: s.horizon}, nil
+}
+
+// searchError converts an error of the topic server to those of Search.
+func searchError(err error) error {
+	switch {
+	case err == nil, errors.Is(err, ErrNoPartition):
+		return err
+	case isGone(err):
+		return ErrQueueGone
+	}
+	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
 // search is the state of one Peek.
@@ -84,21 +125,32 @@ type search struct {
 	full   bool // there is a match beyond Max
 	// messages and bytes count what was read.
 	messages, bytes int
+	period          time.Duration // its share of peekTime
 	ends            time.Time
+	horizon         int64     // see Found
+	pace            *readPace // of the current partition; nil if it has no consumers to protect
+	speed           int64     // bytes per second that pace allows
 }
 
 // exhausted reports whether the search has reached one of its bounds.
 func (s *search) exhausted() bool {
-	return s.full || s.messages >= peekMessages || s.bytes >= peekBytes || time.Now().After(s.ends)
+	return s.full || s.messages*s.Share >= peekMessages || s.bytes*s.Share >= peekBytes || time.Now().After(s.ends)
 }
 
 func (s *search) run(ctx context.Context) (*Position, error) {
-	partitions, err := s.stored.client.offsets(ctx)
+	describe := s.stored.client.offsets
+	if s.open != nil && s.stored.rules.opts.ReadQuota {
+		describe = s.stored.client.describePartitions // with the write speed
+	}
+	partitions, err := describe(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if s.OnePartition && partitions[s.From.Partition] == nil {
 		return nil, ErrNoPartition
+	}
+	if s.Newest {
+		return s.backwards(ctx, partitions[s.From.Partition])
 	}
 	begun := false
 	for _, id := range slices.Sorted(maps.Keys(partitions)) {
@@ -106,14 +158,18 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 		if id == s.From.Partition {
 			at = s.From
 		}
-		if id < s.From.Partition || s.OnePartition && id > s.From.Partition || p.uncommitted() == 0 || at.Offset >= p.End {
+		if id < s.From.Partition || s.OnePartition && id > s.From.Partition || max(at.Offset, p.first(s.State)) >= p.End {
 			continue
 		}
 		if begun && s.exhausted() {
 			return &at, nil
 		}
 		begun = true
-		if at.Offset, err = s.partition(ctx, p, max(at.Offset, p.Start)); err != nil {
+		with, err := s.machineOf(ctx, p, max(at.Offset, p.Start))
+		if err == nil {
+			at.Offset, err = s.scan(ctx, with, id, max(at.Offset, p.Start), p.End)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("reading partition %d of %s: %w", id, s.stored.rules.Topic, err)
 		}
 		if at.Offset < p.End {
@@ -123,31 +179,34 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 	return nil, nil
 }
 
-// partition searches a partition from an offset, and returns the offset at which it stopped.
-func (s *search) partition(ctx context.Context, p *PartitionOverview, from int64) (int64, error) {
-	with, err := s.machineOf(ctx, p, from)
-	if err != nil {
-		return 0, err
+// first returns the lowest offset at which a message can have the state.
+func (p *PartitionOverview) first(state lease.State) int64 {
+	if state == lease.StateDeleted {
+		return p.Start
 	}
-	if ends := time.Now().Add(peekTime / 2); ends.After(s.ends) {
-		s.ends = ends // Otherwise a slow replay would leave time for only one message in each page.
-	}
+	return max(p.Start, p.Committed)
+}
+
+// scan searches the offsets [from, end) of a partition, and returns the offset at which it stopped.
+func (s *search) scan(ctx context.Context, with withMachine, partition, from, end int64) (int64, error) {
 	listed := make(map[lease.Hash]bool) // blocked groups
 	for batch := s.Max - len(s.found) + 1; ; batch = min(4*batch, peekMessages) {
 		var offsets []int64
 		var next int64
-		err := with(func(m *lease.Machine, now int64) { offsets, next = m.Candidates(now, from, p.End, batch, s.filter) })
+		err := with(func(m *lease.Machine, now int64) { offsets, next = m.Candidates(now, from, end, batch, s.filter) })
 		if err != nil {
 			return 0, err
 		}
-		read, err := s.read(ctx, p.ID, offsets, next)
+		read, err := s.read(ctx, partition, offsets, next)
 		if err != nil {
 			return 0, err
 		}
 		from = read.next
-		var cursor, since int64
+		since := s.Since
 		err = with(func(m *lease.Machine, now int64) {
-			cursor, since = m.Cursor(), s.stored.liveSince(now)
+			if from >= m.Cursor() || s.State == lease.StateDeleted {
+				since = max(since, s.stored.liveSince(now))
+			}
 			for _, c := range read.candidates {
 				status, ok := m.Peek(now, c.message, s.filter)
 				if !ok || s.Blocking && listed[c.message.Group] {
@@ -164,13 +223,16 @@ func (s *search) partition(ctx context.Context, p *PartitionOverview, from int64
 		if err != nil {
 			return 0, err
 		}
-		if !s.full && from >= cursor && from < p.End && read.lastWritten != 0 && read.lastWritten < since {
-			// Skip the rest of an expired backlog instead of reading it.
-			if from, err = firstSince(ctx, s.stored.client.source(p.ID), from, since); err != nil {
+		switch {
+		case s.full || s.Newest || from >= end || read.lastWritten == 0:
+		case s.Until != 0 && read.lastWritten > s.Until:
+			return end, nil
+		case read.lastWritten < since: // Skip the earlier and the expired messages instead of reading them.
+			if from, err = firstSince(ctx, s.stored.client.source(partition), from, since); err != nil {
 				return 0, err
 			}
 		}
-		if from >= p.End || s.exhausted() {
+		if from >= end || s.exhausted() || s.Matcher != nil && len(s.found) == s.Max {
 			return from, nil
 		}
 	}
@@ -181,13 +243,30 @@ type withMachine func(ask func(m *lease.Machine, now int64)) error
 
 // machineOf gives access to the machine of the partition's owner, or else to a temporary one.
 func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64) (withMachine, error) {
+	defer func() {
+		if ends := time.Now().Add(s.period / 2); ends.After(s.ends) {
+			s.ends = ends // Otherwise a slow replay would leave time for only one message in each page.
+		}
+	}()
+	s.pace = nil
 	if s.open != nil {
 		for _, o := range s.open.assignment.serving() {
 			if o.partition == p.ID {
+				if s.speed = p.WriteLimit; s.speed > 0 {
+					s.pace = &o.searches
+				}
 				awaitLoad(ctx, []*owner{o})
 				return func(ask func(*lease.Machine, int64)) error { return o.ask(ctx, ask) }, nil
 			}
 		}
+	}
+	if p.uncommitted() == 0 { // Every message is finished, and the journal may have forgotten the partition.
+		m, now := lease.New(s.stored.rules.config()), time.Now().UnixMilli()
+		m.Step(now, lease.Input{Kind: lease.Gap, Upto: p.End})
+		return func(ask func(*lease.Machine, int64)) error {
+			ask(m, now)
+			return nil
+		}, nil
 	}
 	if s.stored.client.journalPartitions == 0 {
 		if err := s.stored.describeJournal(ctx); err != nil {
@@ -200,7 +279,7 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 	}
 	// Only loading finds the duplicates of a FIFO queue and links its groups. It starts at the
 	// cursor, so it is of no use to a page that is far from there.
-	if cursor := head.machine.Cursor(); s.stored.rules.FIFO && (s.Blocking || from < cursor+headMessages) {
+	if cursor := head.machine.Cursor(); s.stored.rules.FIFO && s.State != lease.StateDeleted && (s.Blocking || from < cursor+headMessages) {
 		if !s.Blocking {
 			head.end = min(head.end, max(from, cursor)+2*int64(s.Max))
 		}

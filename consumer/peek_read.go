@@ -3,8 +3,11 @@ package consumer
 import (
 	"context"
 	"slices"
+	"sync"
+	"time"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
@@ -30,8 +33,8 @@ type reading struct {
 	lastWritten int64 // write time of the last message that was read, ms; 0 = none
 }
 
-// read reads the messages at the ascending offsets until the search is exhausted, and keeps those of
-// the requested group. next is where the search continues after the last offset.
+// read reads the messages at the ascending offsets until the search is exhausted, and keeps those whose
+// contents match. next is where the search continues after the last offset.
 func (s *search) read(ctx context.Context, partition int64, offsets []int64, next int64) (reading, error) {
 	var out reading
 	for len(offsets) > 0 {
@@ -56,30 +59,77 @@ func (s *search) readRun(ctx context.Context, partition int64, offsets []int64, 
 		return err
 	}
 	defer reader.Close()
-	end, granted := offsets[len(offsets)-1]+1, false
+	end, granted, credit := offsets[len(offsets)-1]+1, false, int64(peekCredit)
+	if s.pace != nil {
+		credit = min(credit, s.speed/8) // What is in flight when the search stops is not paced.
+	}
 	out.next = end
 	var headers headerReader
 	return reader.Upto(end, func(m *ydb.Message) bool {
 		size := storedSize(m)
 		if rest := end - reader.Position(); !granted && rest > 0 {
-			reader.Grant(min(peekCredit, rest*int64(size+peekOverhead)))
+			reader.Grant(min(credit, rest*int64(size+peekOverhead)))
 		}
 		granted = true
 		_, wanted := slices.BinarySearch(offsets, m.Offset)
 		msg := headers.message(s.stored.rules, m)
-		if wanted && m.WriteTime >= s.stored.client.readFrom.Load() && (s.Group == "" || msg.Group == s.filter.Group) {
+		if wanted && (s.Group == "" || msg.Group == s.filter.Group) && s.matches(partition, m, &headers) {
 			own := detach(m) // The response that it came in may be much larger.
 			out.candidates = append(out.candidates, candidate{
 				Peeked{Position: Position{partition, m.Offset}, Written: millis(m.WriteTime), Record: record(&own)}, msg,
 			})
 		}
 		s.messages, s.bytes, out.lastWritten = s.messages+1, s.bytes+size, m.WriteTime
+		s.horizon = min(s.horizon, m.WriteTime)
+		s.throttle(ctx, size)
 		if s.exhausted() {
 			out.next = m.Offset + 1
 			return false
 		}
 		return true
 	})
+}
+
+// matches checks the write time and the contents of a message.
+func (s *search) matches(partition int64, m *ydb.Message, headers *headerReader) bool {
+	if m.WriteTime < max(s.Since, s.stored.client.readFrom.Load()) || s.Until != 0 && m.WriteTime > s.Until {
+		return false
+	}
+	if s.Matcher == nil {
+		return true
+	}
+	r, _, _ := headers.peek(m, false)
+	ok, cost := s.Matcher.Match(Position{partition, m.Offset}, r)
+	s.bytes += cost
+	return ok
+}
+
+// readPace limits the rate at which all searches together read a partition. It allows a burst of
+// one second.
+type readPace struct {
+	mu   sync.Mutex
+	paid time.Time // when the rate will have covered what was read
+}
+
+// throttle accounts for a message that was read, and waits while the searches are ahead of their rate.
+func (s *search) throttle(ctx context.Context, size int) {
+	if s.pace == nil {
+		return
+	}
+	cost := time.Duration(size+peekOverhead) * time.Second / time.Duration(s.speed)
+	if s.State == lease.StateDeleted {
+		cost *= 2 // A replay reads the message again.
+	}
+	s.pace.mu.Lock()
+	if earliest := time.Now().Add(-time.Second); s.pace.paid.Before(earliest) {
+		s.pace.paid = earliest
+	}
+	s.pace.paid = s.pace.paid.Add(cost)
+	wait := time.Until(s.pace.paid)
+	s.pace.mu.Unlock()
+	if wait > 0 {
+		retry.Wait(ctx, min(wait, time.Until(s.ends)+time.Millisecond), nil)
+	}
 }
 
 // storedSize returns the bytes of a message's data and metadata.

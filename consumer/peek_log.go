@@ -1,0 +1,63 @@
+package consumer
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/ydb"
+)
+
+// These methods read only the topic, so they work at any gateway. Their errors are those of Search.
+
+// Span is the offsets [From, End) of a partition.
+type Span struct{ Partition, From, End int64 }
+
+// Spans returns, in order of partition, the offsets at which messages can have a state; 0 = unfinished.
+func (c *Consumer) Spans(ctx context.Context, spec Spec, state lease.State) ([]Span, error) {
+	partitions, err := c.newTopicClient(&spec).offsets(ctx)
+	var spans []Span
+	for _, id := range slices.Sorted(maps.Keys(partitions)) {
+		spans = append(spans, Span{id, partitions[id].first(state), partitions[id].End})
+	}
+	return spans, searchError(err)
+}
+
+// Reach returns the write time from which finished messages can be found, in ms since the epoch. It
+// returns 0 if the topic is empty.
+func (c *Consumer) Reach(ctx context.Context, spec Spec) (int64, error) {
+	q := c.newStoredQueue(&spec)
+	partitions, err := q.client.offsets(ctx)
+	if err != nil {
+		return 0, searchError(err)
+	}
+	stored := func(id int64) bool { return partitions[id] != nil && partitions[id].Start < partitions[id].End }
+	var times []int64
+	for id, p := range partitions {
+		if !stored(id) || slices.ContainsFunc(p.Parents, stored) { // A parent's messages are older.
+			continue
+		}
+		m, ok, err := q.client.source(id).At(ctx, p.Start)
+		if err != nil {
+			return 0, searchError(err)
+		}
+		if ok {
+			times = append(times, m.WriteTime)
+		}
+	}
+	if len(times) == 0 {
+		return 0, nil
+	}
+	return max(slices.Min(times), q.liveSince(time.Now().UnixMilli())), nil
+}
+
+// Records calls visit for the records at the ascending offsets of a partition that the topic still has.
+func (c *Consumer) Records(ctx context.Context, spec Spec, partition int64, offsets []int64, visit func(offset int64, r codec.Record)) error {
+	return searchError(c.newTopicClient(&spec).source(partition).Each(ctx, offsets, func(m *ydb.Message) {
+		own := detach(m)
+		visit(m.Offset, record(&own))
+	}))
+}

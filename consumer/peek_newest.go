@@ -1,0 +1,71 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+
+	"sqsgate/consumer/lease"
+)
+
+// strideMessages is about the most messages that one stride of a backward search reads.
+const strideMessages = 1024
+
+// backwards searches a partition from its newest messages on. A log can only be read forwards, so it
+// scans ever earlier strides. A stride that exceeds the bounds of the search is discarded. The first one
+// has a single message, so every search makes progress.
+func (s *search) backwards(ctx context.Context, p *PartitionOverview) (*Position, error) {
+	first, end, most := p.first(s.State), min(s.From.Offset, p.End), s.Max
+	if end <= first {
+		return nil, nil
+	}
+	with, err := s.machineOf(ctx, p, end)
+	if err != nil {
+		return nil, fmt.Errorf("reading partition %d of %s: %w", p.ID, s.stored.rules.Topic, err)
+	}
+	var since int64
+	if err := with(func(_ *lease.Machine, now int64) { since = max(s.Since, s.stored.liveSince(now)) }); err != nil {
+		return nil, err
+	}
+	var found []Peeked
+	s.Max = peekMessages
+	for stride := int64(1); end > first && len(found) < most && s.horizon >= since && (stride == 1 || !s.exhausted()); {
+		from, horizon, messages := max(first, end-stride), s.horizon, s.messages
+		s.found = nil
+		stopped, err := s.scan(ctx, with, p.ID, from, end)
+		if err != nil {
+			return nil, fmt.Errorf("reading partition %d of %s: %w", p.ID, s.stored.rules.Topic, err)
+		}
+		if stopped < end {
+			s.horizon = horizon
+			break
+		}
+		slices.Reverse(s.found)
+		found, end = append(found, s.found...), from
+		if horizon == math.MaxInt64 && s.horizon != horizon && s.Until != 0 && s.horizon > s.Until {
+			end = s.endAt(ctx, p.ID, first, end)
+		}
+		if s.messages-messages < strideMessages/2 {
+			stride *= 2
+		}
+	}
+	if s.found = found; len(found) > most {
+		s.found, end = found[:most], found[most].Offset+1
+		s.horizon = slices.MinFunc(s.found, func(a, b Peeked) int { return a.Written.Compare(b.Written) }).Written.UnixMilli()
+	}
+	if end <= first || s.horizon < since {
+		return nil, nil
+	}
+	return &Position{p.ID, end}, nil
+}
+
+// endAt returns the offset in [first, end] from which messages were written after Until. A failed read
+// only makes the result higher.
+func (s *search) endAt(ctx context.Context, partition, first, end int64) int64 {
+	return first + int64(sort.Search(int(end-first), func(i int) bool {
+		m, ok, err := s.stored.client.source(partition).At(ctx, first+int64(i))
+		return err == nil && ok && m.WriteTime > s.Until
+	}))
+}
