@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"slices"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
@@ -21,7 +22,7 @@ func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListM
 	}
 	c.event.queue = source.Name
 	res := &api.ListMoveTasksResult{}
-	tasks := s.opts.Catalog.Tasks(source.Name)
+	tasks := slices.DeleteFunc(slices.Clone(s.opts.Catalog.Tasks(source.Name)), func(t catalog.Task) bool { return t.Replay != "" })
 	for _, t := range tasks[:min(most, len(tasks))] {
 		shown := api.MoveTask{
 			Status: string(t.Status), SourceARN: s.broker.ARN(t.Source), Rate: int64(t.Rate),

@@ -7,41 +7,63 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/sns/filter"
 )
 
 // peekTimeout bounds a peek, including the retries while the queue changes its owner.
 const peekTimeout = 8 * time.Second
 
+// maxSelectionBytes bounds the texts of a selection, which a replay stores in the catalog.
+const maxSelectionBytes = 4096
+
 // Messages implements admin.Peeker.
 func (o *Overview) Messages(ctx context.Context, name string, query admin.MessageQuery) (*admin.MessageList, error) {
-	entries, token, err := o.peek(ctx, name, &query, false)
+	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
+	defer cancel()
+	list := &admin.MessageList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Messages: []admin.Message{}}
+	q, err := o.queue(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	list := &admin.MessageList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Messages: []admin.Message{}, NextPageToken: token}
-	for i := range entries {
-		list.Messages = append(list.Messages, entries[i].Message)
+	page, err := o.peek(ctx, q, &query, forward.Peek{})
+	if err == nil && query.State == admin.MessageDeleted && query.PageToken == "" {
+		list.Reach, err = o.broker.Reach(ctx, q)
+	}
+	if err != nil {
+		return nil, adminError(err)
+	}
+	list.Scanned, list.Remaining, list.NextPageToken = page.Scanned, page.Remaining, pageToken(q, &query, page)
+	for i := range page.Entries {
+		list.Messages = append(list.Messages, page.Entries[i].Message)
 	}
 	return list, nil
 }
 
 // BlockedGroups implements admin.Peeker.
 func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.MessageQuery) (*admin.BlockedGroupList, error) {
-	entries, token, err := o.peek(ctx, name, &query, true)
+	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
+	defer cancel()
+	q, err := o.queue(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	list := &admin.BlockedGroupList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Groups: []admin.BlockedGroup{}, NextPageToken: token}
-	for i := range entries {
-		e, reason := &entries[i], admin.BlockedByParent // Nothing else stops a visible first message.
+	page, err := o.peek(ctx, q, &query, forward.Peek{Blocking: true})
+	if err != nil {
+		return nil, adminError(err)
+	}
+	list := &admin.BlockedGroupList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Groups: []admin.BlockedGroup{}, NextPageToken: pageToken(q, &query, page)}
+	for i := range page.Entries {
+		e, reason := &page.Entries[i], admin.BlockedByParent // Nothing else stops a visible first message.
 		switch e.Message.State {
 		case admin.MessageInFlight:
 			reason = admin.BlockedInFlight
@@ -53,80 +75,129 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 	return list, nil
 }
 
-// peek gets a page from the queue owner, and returns it with the token of the next one.
-func (o *Overview) peek(ctx context.Context, name string, query *admin.MessageQuery, blocking bool) ([]broker.PageEntry, string, error) {
-	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
-	defer cancel()
-	c := o.broker.Catalog
-	if err := c.Await(ctx); err != nil {
-		return nil, "", errors.Join(admin.ErrNotReady, err)
+// queue returns a queue of the catalog, even if it cannot be served.
+func (o *Overview) queue(ctx context.Context, name string) (*broker.Queue, error) {
+	if err := o.broker.Catalog.Await(ctx); err != nil {
+		return nil, errors.Join(admin.ErrNotReady, err)
 	}
-	found, ok := c.Look(name)
+	found, ok := o.broker.Catalog.Look(name)
 	if !ok {
-		return nil, "", admin.ErrNoQueue
+		return nil, admin.ErrNoQueue
 	}
-	q := o.broker.QueueOf(&found)
-	request, err := peekRequest(q, query, blocking)
-	if err != nil {
-		return nil, "", fmt.Errorf("%w: %w", admin.ErrInvalidQuery, err)
-	}
-	page, err := o.broker.Peek(ctx, q, request)
-	switch {
-	case errors.Is(err, consumer.ErrNoPartition):
-		return nil, "", fmt.Errorf("%w: the queue has no partition %d", admin.ErrInvalidQuery, request.Partition)
-	case broker.IsGone(err):
-		return nil, "", admin.ErrNoQueue
-	case err != nil:
-		return nil, "", fmt.Errorf("%w: %s", admin.ErrUnavailable, strings.ReplaceAll(err.Error(), "\n", "; "))
-	case page.Next == nil:
-		return page.Entries, "", nil
-	}
-	token := fmt.Appendf(nil, peekToken, q.Incarnation, page.Next.Partition, page.Next.Offset)
-	return page.Entries, base64.RawURLEncoding.EncodeToString(token), nil
+	return o.broker.QueueOf(&found), nil
 }
 
-// peekToken is the format of a decoded page token: incarnation, partition and offset.
-const peekToken = "%x.%d.%d\n"
+// peek gets a page from the queue's owners. p has the settings that are not part of a query. The errors
+// are the broker's, or wrap admin.ErrInvalidQuery.
+func (o *Overview) peek(ctx context.Context, q *broker.Queue, query *admin.MessageQuery, p forward.Peek) (*broker.Peeked, error) {
+	if err := completePeek(&p, q, query); err != nil {
+		return nil, err
+	}
+	cursor, err := parsePageToken(q, query)
+	if err != nil {
+		return nil, err
+	}
+	page, err := o.broker.Peek(ctx, q, p, cursor)
+	if errors.Is(err, consumer.ErrNoPartition) {
+		return nil, invalidQuery("the queue has no partition %d", p.Partition)
+	}
+	return page, err
+}
 
-// peekRequest checks a query and converts it. Its errors are meant for the user.
-func peekRequest(q *broker.Queue, query *admin.MessageQuery, blocking bool) (*forward.Peek, error) {
+func invalidQuery(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", admin.ErrInvalidQuery, fmt.Sprintf(format, args...))
+}
+
+// adminError converts an error of the broker or the catalog to one of the admin API.
+func adminError(err error) error {
+	switch {
+	case err == nil, errors.Is(err, admin.ErrInvalidQuery):
+		return err
+	case broker.IsGone(err), errors.Is(err, catalog.ErrNotFound):
+		return admin.ErrNoQueue
+	case errors.Is(err, consumer.ErrOverLimit):
+		return fmt.Errorf("%w: a partition has too many changed messages that consumers have not reached yet", admin.ErrConflict)
+	case errors.Is(err, broker.ErrNotUpgraded), errors.Is(err, catalog.ErrTaskActive), errors.Is(err, catalog.ErrTooManyTasks),
+		errors.As(err, new(*consumer.UnmovableError)):
+		return fmt.Errorf("%w: %w", admin.ErrConflict, err)
+	}
+	return fmt.Errorf("%w: %s", admin.ErrUnavailable, strings.ReplaceAll(err.Error(), "\n", "; "))
+}
+
+// completePeek checks a query and adds it to p.
+func completePeek(p *forward.Peek, q *broker.Queue, query *admin.MessageQuery) error {
 	state := slices.Index(broker.StateNames(), query.State)
 	switch {
 	case state < 0:
-		return nil, fmt.Errorf("state is %.64q and must be visible, in_flight or delayed", query.State)
-	case blocking && !q.FIFO:
-		return nil, errors.New("only FIFO queues have blocked groups")
-	case blocking && query.State != "":
-		return nil, errors.New("blocked groups cannot be filtered by state")
+		return invalidQuery("state is %.64q and must be visible, in_flight, delayed or deleted", query.State)
+	case p.Blocking && !q.FIFO:
+		return invalidQuery("only FIFO queues have blocked groups")
+	case p.Blocking && (query.State != "" || query.Newest):
+		return invalidQuery("blocked groups cannot be filtered by state, or listed newest first")
 	case query.Offset != 0 && query.Partition == nil:
-		return nil, errors.New("offset requires partition")
+		return invalidQuery("offset requires partition")
 	case len(query.Group) > codec.MaxMetadataBytes:
-		return nil, fmt.Errorf("group is longer than %d bytes", codec.MaxMetadataBytes)
+		return invalidQuery("group is longer than %d bytes", codec.MaxMetadataBytes)
+	case len(query.Contains)+len(query.Filter)+len(query.ID)+len(query.Attributes) > maxSelectionBytes:
+		return invalidQuery("contains, filter, id and attribute together are longer than %d bytes", maxSelectionBytes)
 	}
-	p := &forward.Peek{
-		Offset: query.Offset, State: uint8(state), Group: query.Group, Blocking: blocking,
-		Max: cmp.Or(query.Limit, admin.DefaultMessageLimit), BodyLimit: cmp.Or(query.BodyLimit, admin.DefaultBodyLimit),
+	if _, err := filter.Parse(query.Filter, filter.Body); err != nil {
+		return invalidQuery("filter is not a valid filter policy: %v", err)
 	}
+	p.Offset, p.State, p.Group, p.Selection = query.Offset, uint8(state), query.Group, forward.Selection(query.Selection)
+	p.Max, p.BodyLimit = cmp.Or(query.Limit, admin.DefaultMessageLimit), cmp.Or(query.BodyLimit, admin.DefaultBodyLimit)
 	if query.Partition != nil {
 		p.Partition, p.OnePartition = *query.Partition, true
 	}
-	if query.PageToken != "" {
-		var incarnation uint64
-		raw, err := base64.RawURLEncoding.DecodeString(query.PageToken)
-		if err == nil {
-			_, err = fmt.Sscanf(string(raw), peekToken, &incarnation, &p.Partition, &p.Offset)
-		}
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("page_token is %.64q, which is not a valid page token", query.PageToken)
-		case incarnation != q.Incarnation:
-			return nil, errors.New("page_token belongs to another queue, or to an earlier queue of this name")
-		case p.OnePartition && p.Partition != *query.Partition:
-			return nil, errors.New("page_token belongs to a list of another partition")
-		}
-	}
 	if !broker.ValidPeek(p) {
-		return nil, errors.New("a position or a limit is out of range")
+		return invalidQuery("a position or a limit is out of range")
 	}
-	return p, nil
+	p.Newest = query.Newest
+	return nil
+}
+
+// A page token is the base64 of the queue's incarnation in hex, ".<partition>.<offset>" for each
+// position of the cursor, newestSuffix if the list is newest first, and a line feed.
+const newestSuffix = "<"
+
+// pageToken returns the token of the page that follows, or "".
+func pageToken(q *broker.Queue, query *admin.MessageQuery, page *broker.Peeked) string {
+	if len(page.Cursor) == 0 {
+		return ""
+	}
+	token := fmt.Appendf(nil, "%x", q.Incarnation)
+	for _, at := range page.Cursor {
+		token = fmt.Appendf(token, ".%d.%d", at.Partition, at.Offset)
+	}
+	if query.Newest {
+		token = append(token, newestSuffix...)
+	}
+	return base64.RawURLEncoding.EncodeToString(append(token, '\n'))
+}
+
+// parsePageToken returns the cursor of a query, or nil for its first page.
+func parsePageToken(q *broker.Queue, query *admin.MessageQuery) (cursor []consumer.Position, err error) {
+	if query.PageToken == "" {
+		return nil, nil
+	}
+	raw, err := base64.RawURLEncoding.DecodeString(query.PageToken)
+	text, whole := strings.CutSuffix(string(raw), "\n")
+	text, newest := strings.CutSuffix(text, newestSuffix)
+	fields := strings.Split(text, ".")
+	for i := 1; i+1 < len(fields) && err == nil; i += 2 {
+		partition, partitionErr := strconv.ParseUint(fields[i], 10, 63)
+		offset, offsetErr := strconv.ParseUint(fields[i+1], 10, 63)
+		cursor, err = append(cursor, consumer.Position{Partition: int64(partition), Offset: int64(offset)}), cmp.Or(partitionErr, offsetErr)
+	}
+	switch {
+	case err != nil || !whole || cursor == nil:
+		return nil, invalidQuery("page_token is %.64q, which is not a valid page token", query.PageToken)
+	case fields[0] != strconv.FormatUint(q.Incarnation, 16):
+		return nil, invalidQuery("page_token belongs to another queue, or to an earlier queue of this name")
+	case query.Partition != nil && cursor[0].Partition != *query.Partition:
+		return nil, invalidQuery("page_token belongs to a list of another partition")
+	case newest != query.Newest:
+		return nil, invalidQuery("page_token belongs to a list in another order")
+	}
+	return cursor, nil
 }

@@ -59,6 +59,7 @@ func TestPeekAtAnyGateway(t *testing.T) {
 		first := admin.Message{
 			ID: text(sent["MessageId"]), State: "in_flight", ReceiveCount: 1, Group: "g", DeduplicationID: "1", SenderID: text(attributes["SenderId"]),
 			Sent: millis("SentTimestamp"), FirstReceived: millis("ApproximateFirstReceiveTimestamp"),
+			Arrived:    millis("SentTimestamp"),
 			VisibleAt:  millis("ApproximateFirstReceiveTimestamp") + time.Minute.Milliseconds(),
 			Attributes: []admin.MessageAttribute{{Name: "key", Type: "Binary", Value: "AP8="}},
 			Body:       admin.Body{Text: "one", Size: 3, StoredSize: 3},
@@ -174,7 +175,7 @@ func TestPeekRejectsInvalidQueries(t *testing.T) {
 	s.write("/local/dir/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("x")}}, 2)...)
 	token := s.peekMessages("dir/q/messages?limit=1").NextPageToken
 	for path, want := range map[string]string{
-		"q.fifo/messages?state=gone":                       "must be visible, in_flight or delayed",
+		"q.fifo/messages?state=gone":                       "must be visible, in_flight, delayed or deleted",
 		"q.fifo/messages?limit=1001":                       "from 1 to 1000",
 		"q.fifo/messages?body_limit=0":                     "from 1 to 2097152",
 		"q.fifo/messages?partition=-1":                     "partition is",

@@ -69,6 +69,9 @@ func (a *queueAPI) register(r *mux.Router) {
 	if peeker, ok := a.queues.(Peeker); ok {
 		r.HandleFunc("/api/queues/{name:.+}/{list:messages|blocked-groups}", a.serve(a.peek(peeker)))
 	}
+	if editor, ok := a.queues.(Editor); ok {
+		a.registerEdits(r, editor)
+	}
 	r.HandleFunc("/api/queues/{name:.*}", a.serve(a.describe))
 	r.HandleFunc("/api/gateways", a.serve(a.gateways))
 	r.HandleFunc("/api/backup", a.backup).Methods(http.MethodPost)
@@ -85,6 +88,10 @@ type statusError struct {
 }
 
 func (e *statusError) Error() string { return e.text }
+
+func (e *statusError) Is(target error) bool {
+	return target == ErrInvalidQuery && e.status == http.StatusBadRequest
+}
 
 func badRequest(format string, args ...any) error {
 	return &statusError{http.StatusBadRequest, fmt.Sprintf(format, args...)}
@@ -115,7 +122,8 @@ func (a *queueAPI) serve(handle func(context.Context, *http.Request) (any, error
 }
 
 func (a *queueAPI) call(ctx context.Context, r *http.Request, handle func(context.Context, *http.Request) (any, error)) (any, error) {
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+	// A route that changes something names its method.
+	if methods, _ := mux.CurrentRoute(r).GetMethods(); methods == nil && r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return nil, &statusError{http.StatusMethodNotAllowed, "only GET and HEAD are allowed"}
 	}
 	select {
@@ -136,6 +144,8 @@ func (a *queueAPI) failure(err error) (int, Failure) {
 		status, text = rejected.status, rejected.text
 	case errors.Is(err, ErrInvalidQuery):
 		status, text = http.StatusBadRequest, err.Error()
+	case errors.Is(err, ErrConflict):
+		status, text = http.StatusConflict, err.Error()
 	case errors.Is(err, ErrNotReady), errors.Is(err, ErrUnavailable):
 		status, text = http.StatusServiceUnavailable, err.Error()
 	default:
@@ -245,7 +255,8 @@ func integer[T int | int64](query url.Values, name string, least, most, fallback
 	return T(n), nil
 }
 
-// parameters parses the query string. It allows only the known parameters, at most once each.
+// parameters parses the query string. It allows only the known parameters, at most once each
+// except for "attribute".
 func parameters(r *http.Request, known ...string) (url.Values, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -258,7 +269,7 @@ func parameters(r *http.Request, known ...string) (url.Values, error) {
 			}
 			return nil, badRequest("parameter %s is not known: the valid parameters are %s", quoted(name), strings.Join(known, ", "))
 		}
-		if len(values) > 1 {
+		if len(values) > 1 && name != "attribute" {
 			return nil, badRequest("parameter %s is given %d times", name, len(values))
 		}
 	}

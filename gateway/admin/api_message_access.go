@@ -32,12 +32,12 @@ func proxied(r *http.Request) bool {
 	return slices.ContainsFunc(added, func(name string) bool { return r.Header[name] != nil })
 }
 
-// auditRead records that a request has read messages of a queue.
-func (o *Options) auditRead(r *http.Request, queue string) {
-	e := auditEvent(r, audit.Success, "")
-	e.Action, e.Resource = "PeekMessages", queue
-	if o.Token != "" {
+// queueEvent returns the audit record of an admitted request for the messages of a queue, without
+// its action and outcome.
+func (o *Options) queueEvent(r *http.Request, queue string) audit.Event {
+	e := AuditEvent(r)
+	if e.Resource = queue; o.Token != "" {
 		e.Principal = "admin-token"
 	}
-	o.Audit.Record(e)
+	return e
 }

@@ -29,6 +29,8 @@ const (
 	MessageVisible  = "visible"   // includes messages whose group is blocked
 	MessageInFlight = "in_flight" // includes messages that are being moved to another queue
 	MessageDelayed  = "delayed"
+	// MessageDeleted is a finished message that a replay can send again. Only a query for this state lists it.
+	MessageDeleted = "deleted"
 )
 
 // The defaults and limits of a MessageQuery.
@@ -41,7 +43,9 @@ const (
 
 // MessageQuery selects messages. The zero value selects the first page of all messages.
 type MessageQuery struct {
-	State     string // MessageVisible, MessageInFlight or MessageDelayed; "" = any
+	Selection
+	Newest    bool   // list the latest arrivals first
+	State     string // "" = any except MessageDeleted
 	Group     string // "" = any
 	Partition *int64 // nil = any
 	// Offset skips the earlier messages of Partition, which must be set.
@@ -52,24 +56,41 @@ type MessageQuery struct {
 	PageToken        string // NextPageToken of the previous page
 }
 
+// Selection selects messages by their contents and their time of arrival. Empty fields select all.
+type Selection struct {
+	Contains string // text in the decompressed body
+	Filter   string // an SNS filter policy on the body
+	ID       string
+	// Attributes is a URL query. A message must have each of its names, with one of the values.
+	Attributes string
+	// Since and Until are inclusive bounds of Message.Arrived.
+	Since, Until int64
+}
+
 // MessageList is the response to GET /api/queues/<name>/messages.
 type MessageList struct {
 	Version int `json:"version"`
 	// Time is the time of the response, in milliseconds since 1970.
 	Time int64 `json:"time_ms"`
-	// Messages is ordered by partition and offset, and is never null.
+	// Scanned counts the messages that were read for this page, and Remaining the offsets that are left.
+	Scanned   int64 `json:"scanned"`
+	Remaining int64 `json:"remaining"`
+	// Reach is the arrival of the oldest message that a replay can send, or 0 if there is none. It is
+	// set on the first page of a query for MessageDeleted.
+	Reach int64 `json:"reach_ms"`
+	// Messages is ordered by partition and offset, or by arrival if Newest is set. It is never null.
 	Messages []Message `json:"messages"`
 	// NextPageToken requests the next page. It is "" on the last page. The size of a page and the
 	// search for it are bounded, so a page before the last may be short or empty.
 	NextPageToken string `json:"next_page_token"`
 }
 
-// Message is an unfinished message. Its texts come from clients, and may contain any character.
+// Message is a message of a queue. Its texts come from clients, and may contain any character.
 type Message struct {
 	ID        string `json:"id"`
 	Partition int64  `json:"partition"`
 	Offset    int64  `json:"offset"`
-	// State is MessageVisible, MessageInFlight or MessageDelayed.
+	// State is MessageVisible, MessageInFlight, MessageDelayed or MessageDeleted.
 	State string `json:"state"`
 	// Moving reports that the message is in flight because it is being moved to another queue.
 	Moving bool `json:"moving"`
@@ -78,14 +99,19 @@ type Message struct {
 	Sent          int64 `json:"sent_ms"`
 	FirstReceived int64 `json:"first_received_ms"`
 	VisibleAt     int64 `json:"visible_at_ms"`
+	// Arrived is when it was written to this queue. For a dead letter, that is when it was moved.
+	Arrived int64 `json:"arrived_ms"`
 	// ReceiveCount includes the receives in the source queue of a dead letter.
 	ReceiveCount    int    `json:"receive_count"`
 	Group           string `json:"group"`
 	DeduplicationID string `json:"deduplication_id"`
 	SenderID        string `json:"sender_id"`
 	TraceHeader     string `json:"trace_header"`
-	// DeadLetterSource is the name of the queue that a dead letter came from, or "".
-	DeadLetterSource string `json:"dead_letter_source"`
+	// DeadLetterSource is the name of the queue that a dead letter came from, or "". If
+	// DeadLetterSubscription is set, it is the queue to which that subscription could not deliver.
+	DeadLetterSource       string `json:"dead_letter_source"`
+	DeadLetterSubscription string `json:"dead_letter_subscription"` // ARN
+	DeadLetterReason       string `json:"dead_letter_reason"`
 	// Attributes is never null.
 	Attributes []MessageAttribute `json:"attributes"`
 	Body       Body               `json:"body"`

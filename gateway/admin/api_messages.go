@@ -2,8 +2,8 @@ package admin
 
 import (
 	"context"
-	"math"
 	"net/http"
+	"time"
 
 	"github.com/gorilla/mux"
 
@@ -12,41 +12,56 @@ import (
 
 // peek serves /api/queues/NAME/messages and /api/queues/NAME/blocked-groups.
 func (a *queueAPI) peek(peeker Peeker) func(context.Context, *http.Request) (any, error) {
+	return a.read(func(ctx context.Context, r *http.Request, name string) (page any, err error) {
+		query, p := messageQuery(r)
+		switch {
+		case p.err != nil:
+			return nil, p.err
+		case mux.Vars(r)["list"] == "messages":
+			page, err = peeker.Messages(ctx, name, query)
+		default:
+			page, err = peeker.BlockedGroups(ctx, name, query)
+		}
+		if err == nil {
+			record := a.opts.queueEvent(r, name)
+			record.Action, record.Outcome = "PeekMessages", audit.Success
+			a.opts.Audit.Record(record)
+		}
+		return page, err
+	})
+}
+
+// read serves a list below /api/queues/NAME that may show the contents of messages.
+func (a *queueAPI) read(list func(ctx context.Context, r *http.Request, name string) (any, error)) func(context.Context, *http.Request) (any, error) {
 	return func(ctx context.Context, r *http.Request) (any, error) {
 		name, err := pathName(r)
 		if err != nil {
 			return nil, err
 		}
-		list := mux.Vars(r)["list"]
 		// The path may instead name a queue in a directory. A directory is not a queue, so only
 		// one of the two exists.
-		nested := name + "/" + list
+		nested := name + "/" + mux.Vars(r)["list"]
 		if found, _, err := a.queues.List(ctx, nested, "", 1); err == nil && len(found) > 0 && found[0].Name == nested {
 			return a.describe(ctx, mux.SetURLVars(r, map[string]string{"name": nested}))
 		}
-		if err := a.opts.requireTokenBeyondLoopback(r); err != nil {
-			return nil, &statusError{http.StatusForbidden, err.Error()}
-		}
-		if foreignOrigin(r) {
-			a.opts.Audit.Record(auditEvent(r, audit.Denied, "foreign origin"))
-			return nil, &statusError{http.StatusForbidden, "requests with a foreign Origin header are rejected"}
-		}
-		query, err := messageQuery(r)
-		if err != nil {
+		if err := a.mayUseMessages(r); err != nil {
 			return nil, err
 		}
-		var page any
-		if list == "messages" {
-			page, err = peeker.Messages(ctx, name, query)
-		} else {
-			page, err = peeker.BlockedGroups(ctx, name, query)
-		}
-		if err != nil {
-			return nil, withName(err, name)
-		}
-		a.opts.auditRead(r, name)
-		return page, nil
+		page, err := list(ctx, r, name)
+		return page, withName(err, name)
 	}
+}
+
+// mayUseMessages rejects a request that must not read or change messages.
+func (a *queueAPI) mayUseMessages(r *http.Request) error {
+	if err := a.opts.requireTokenBeyondLoopback(r); err != nil {
+		return &statusError{http.StatusForbidden, err.Error()}
+	}
+	if foreignOrigin(r) {
+		a.opts.Audit.Record(auditEvent(r, audit.Denied, "foreign origin"))
+		return &statusError{http.StatusForbidden, "requests with a foreign Origin header are rejected"}
+	}
+	return nil
 }
 
 // foreignOrigin reports whether a page of another origin sent the request. Browsers send no
@@ -56,25 +71,11 @@ func foreignOrigin(r *http.Request) bool {
 	return origin != "" && origin != "http://"+r.Host && origin != "https://"+r.Host
 }
 
-// messageQuery parses the parameters of a peek.
-func messageQuery(r *http.Request) (MessageQuery, error) {
-	values, err := parameters(r, "state", "group", "partition", "offset", "limit", "body_limit", "page_token")
-	if err != nil {
-		return MessageQuery{}, err
+// messageQuery parses the query of a request that may have other parameters too. The parser has the error.
+func messageQuery(r *http.Request, others ...string) (q MessageQuery, p *parser) {
+	p = new(parser)
+	if p.values, p.err = parameters(r, queryParameters(others...)...); p.err == nil {
+		q, p.err = ParseMessageQuery(p.values, time.Now().UTC())
 	}
-	q := MessageQuery{State: values.Get("state"), Group: values.Get("group"), PageToken: values.Get("page_token")}
-	if values.Has("partition") {
-		q.Partition = new(int64)
-		if *q.Partition, err = integer[int64](values, "partition", 0, math.MaxInt32, 0); err != nil {
-			return q, err
-		}
-	}
-	if q.Offset, err = integer[int64](values, "offset", 0, math.MaxInt64, 0); err != nil {
-		return q, err
-	}
-	if q.Limit, err = integer(values, "limit", 1, MaxMessageLimit, 0); err != nil {
-		return q, err
-	}
-	q.BodyLimit, err = integer(values, "body_limit", 1, MaxBodyLimit, 0)
-	return q, err
+	return q, p
 }

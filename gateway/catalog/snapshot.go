@@ -174,5 +174,5 @@ func (q *storedQueue) size() int {
 }
 
 func (t *Task) size() int {
-	return storedOverhead + len(t.ID) + len(t.Source) + len(t.Destination) + len(t.Reason) + len(t.Owner)
+	return storedOverhead + len(t.ID) + len(t.Source) + len(t.Destination) + len(t.Reason) + len(t.Replay) + len(t.Cursor) + len(t.Owner)
 }

@@ -66,6 +66,10 @@ type Task struct {
 	// record; it keeps growing while the owner is alive.
 	Owner   string `json:"owner,omitempty"`
 	Version int64  `json:"version"`
+	// Replay is set if the task sends deleted messages again instead of moving any. It selects them
+	// with the query parameters of the admin API, and Cursor is the token of the next page.
+	Replay string `json:"replay,omitempty"`
+	Cursor string `json:"cursor,omitempty"`
 }
 
 // Progress is what the owner of a task reports.
@@ -73,6 +77,7 @@ type Progress struct {
 	Status TaskStatus
 	Moved  int64
 	Reason string
+	Cursor string
 	Owner  string
 	// Was is the previous owner if Owner is taking over the task, and "" otherwise.
 	Was string
@@ -90,6 +95,8 @@ type taskRecord struct {
 	Reason      string     `json:"reason,omitempty"`
 	Owner       string     `json:"owner,omitempty"`
 	Was         string     `json:"was,omitempty"`
+	Replay      string     `json:"replay,omitempty"`
+	Cursor      string     `json:"cursor,omitempty"`
 }
 
 // task applies a task, progress or cancel record to the queue e.
@@ -104,7 +111,7 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		}
 		t := Task{
 			ID: r.Task.ID, Source: r.Name, Incarnation: e.Incarnation, Destination: r.Task.Destination, Rate: r.Task.Rate,
-			Started: r.Task.Started, Status: TaskRunning, ToMove: r.Task.ToMove, Owner: r.Task.Owner, Version: offset,
+			Started: r.Task.Started, Status: TaskRunning, ToMove: r.Task.ToMove, Owner: r.Task.Owner, Version: offset, Replay: r.Task.Replay,
 		}
 		s.tasks[r.Name] = append([]Task{t}, tasks[:min(len(tasks), maxTasks-1)]...)
 		return outcome{verdict: applied, task: t}
@@ -124,6 +131,9 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 			return outcome{verdict: outdated}
 		}
 		t.Owner, t.Moved, t.Reason = r.Task.Owner, max(t.Moved, r.Task.Moved), r.Task.Reason
+		if r.Task.Cursor != "" { // A takeover has none, and continues from the last report.
+			t.Cursor = r.Task.Cursor
+		}
 		// A progress report that races with a cancellation does not undo it.
 		if r.Task.Status != TaskRunning {
 			t.Status = r.Task.Status
@@ -164,14 +174,14 @@ func (s *state) storedTasks() (all []Task) {
 }
 
 // StartTask creates a RUNNING task for the queue t.Source, with t's ID, Destination, Rate,
-// Started, ToMove and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
+// Started, ToMove, Replay and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
 func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 	e, err := c.get(ctx, t.Source)
 	if err != nil {
 		return Task{}, err
 	}
 	return c.writeTask(ctx, record{Op: opTask, Name: e.Name, Incarnation: e.Incarnation, Task: &taskRecord{
-		ID: t.ID, Destination: t.Destination, Rate: t.Rate, Started: t.Started, ToMove: t.ToMove, Owner: t.Owner,
+		ID: t.ID, Destination: t.Destination, Rate: t.Rate, Started: t.Started, ToMove: t.ToMove, Owner: t.Owner, Replay: t.Replay,
 	}})
 }
 
@@ -179,7 +189,7 @@ func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 // finished or has another owner.
 func (c *Catalog) ReportTask(ctx context.Context, t Task, p Progress) (Task, error) {
 	return c.writeTask(ctx, record{Op: opProgress, Name: t.Source, Incarnation: t.Incarnation, Task: &taskRecord{
-		ID: t.ID, Status: p.Status, Moved: p.Moved, Reason: p.Reason, Owner: p.Owner, Was: p.Was,
+		ID: t.ID, Status: p.Status, Moved: p.Moved, Reason: p.Reason, Owner: p.Owner, Was: p.Was, Cursor: p.Cursor,
 	}})
 }
 

@@ -30,6 +30,7 @@ type Operation struct {
 	Target     uint64          `msg:"g,omitempty"`
 	Most       int             `msg:"n,omitempty"`
 	Peek       *Peek           `msg:"p,omitempty"`
+	Edit       *Edit           `msg:"ed,omitempty"`
 
 	// Depth asks for the depth of the queue. Kind and View then request position 0 of the catalog,
 	// so a gateway that does not know this field returns an empty response and raises no alert.
@@ -46,6 +47,35 @@ type Peek struct {
 	Blocking     bool   `msg:"b"`
 	Max          int    `msg:"m"`
 	BodyLimit    int    `msg:"l"`
+
+	// Gateways of protocol 3 ignore these fields.
+	Selection Selection `msg:"e"`
+	Newest    bool      `msg:"w,omitempty"`
+	Share     int       `msg:"h,omitempty"`
+}
+
+// Selection is the wire form of admin.Selection.
+type Selection struct {
+	Contains   string `msg:"c,omitempty"`
+	Filter     string `msg:"f,omitempty"`
+	ID         string `msg:"i,omitempty"`
+	Attributes string `msg:"a,omitempty"`
+	Since      int64  `msg:"s,omitempty"`
+	Until      int64  `msg:"u,omitempty"`
+}
+
+// Edit holds the arguments of consumer.Queue.Edit.
+type Edit struct {
+	Action    string `msg:"a"` // as in the admin API
+	Partition int64  `msg:"p"`
+	Picks     []Pick `msg:"m"`
+}
+
+// Pick is the wire form of lease.Pick.
+type Pick struct {
+	Offset   int64  `msg:"o"`
+	Receives uint32 `msg:"r,omitempty"`
+	Target   uint64 `msg:"t,omitempty"`
 }
 
 // Written is the last message of a partition that was acknowledged to the sender.

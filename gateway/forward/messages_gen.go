@@ -10,6 +10,157 @@ import (
 )
 
 // MarshalMsg implements msgp.Marshaler
+func (z *Edit) MarshalMsg(b []byte) (o []byte, err error) {
+	o = msgp.Require(b, z.Msgsize())
+	// map header, size 3
+	// string "a"
+	o = append(o, 0x83, 0xa1, 0x61)
+	o = msgp.AppendString(o, z.Action)
+	// string "p"
+	o = append(o, 0xa1, 0x70)
+	o = msgp.AppendInt64(o, z.Partition)
+	// string "m"
+	o = append(o, 0xa1, 0x6d)
+	o = msgp.AppendArrayHeader(o, uint32(len(z.Picks)))
+	for za0001 := range z.Picks {
+		// check for omitted fields
+		zb0002Len := uint32(3)
+		var zb0002Mask uint8 /* 3 bits */
+		_ = zb0002Mask
+		if z.Picks[za0001].Receives == 0 {
+			zb0002Len--
+			zb0002Mask |= 0x2
+		}
+		if z.Picks[za0001].Target == 0 {
+			zb0002Len--
+			zb0002Mask |= 0x4
+		}
+		// variable map header, size zb0002Len
+		o = append(o, 0x80|uint8(zb0002Len))
+
+		// skip if no fields are to be emitted
+		if zb0002Len != 0 {
+			// string "o"
+			o = append(o, 0xa1, 0x6f)
+			o = msgp.AppendInt64(o, z.Picks[za0001].Offset)
+			if (zb0002Mask & 0x2) == 0 { // if not omitted
+				// string "r"
+				o = append(o, 0xa1, 0x72)
+				o = msgp.AppendUint32(o, z.Picks[za0001].Receives)
+			}
+			if (zb0002Mask & 0x4) == 0 { // if not omitted
+				// string "t"
+				o = append(o, 0xa1, 0x74)
+				o = msgp.AppendUint64(o, z.Picks[za0001].Target)
+			}
+		}
+	}
+	return
+}
+
+// UnmarshalMsg implements msgp.Unmarshaler
+func (z *Edit) UnmarshalMsg(bts []byte) (o []byte, err error) {
+	var field []byte
+	_ = field
+	var zb0001 uint32
+	zb0001, bts, err = msgp.ReadMapHeaderBytes(bts)
+	if err != nil {
+		err = msgp.WrapError(err)
+		return
+	}
+	for zb0001 > 0 {
+		zb0001--
+		field, bts, err = msgp.ReadMapKeyZC(bts)
+		if err != nil {
+			err = msgp.WrapError(err)
+			return
+		}
+		switch msgp.UnsafeString(field) {
+		case "a":
+			z.Action, bts, err = msgp.ReadStringBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Action")
+				return
+			}
+		case "p":
+			z.Partition, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Partition")
+				return
+			}
+		case "m":
+			var zb0002 uint32
+			zb0002, bts, err = msgp.ReadArrayHeaderBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Picks")
+				return
+			}
+			if cap(z.Picks) >= int(zb0002) {
+				z.Picks = (z.Picks)[:zb0002]
+			} else {
+				z.Picks = make([]Pick, zb0002)
+			}
+			for za0001 := range z.Picks {
+				var zb0003 uint32
+				zb0003, bts, err = msgp.ReadMapHeaderBytes(bts)
+				if err != nil {
+					err = msgp.WrapError(err, "Picks", za0001)
+					return
+				}
+				for zb0003 > 0 {
+					zb0003--
+					field, bts, err = msgp.ReadMapKeyZC(bts)
+					if err != nil {
+						err = msgp.WrapError(err, "Picks", za0001)
+						return
+					}
+					switch msgp.UnsafeString(field) {
+					case "o":
+						z.Picks[za0001].Offset, bts, err = msgp.ReadInt64Bytes(bts)
+						if err != nil {
+							err = msgp.WrapError(err, "Picks", za0001, "Offset")
+							return
+						}
+					case "r":
+						z.Picks[za0001].Receives, bts, err = msgp.ReadUint32Bytes(bts)
+						if err != nil {
+							err = msgp.WrapError(err, "Picks", za0001, "Receives")
+							return
+						}
+					case "t":
+						z.Picks[za0001].Target, bts, err = msgp.ReadUint64Bytes(bts)
+						if err != nil {
+							err = msgp.WrapError(err, "Picks", za0001, "Target")
+							return
+						}
+					default:
+						bts, err = msgp.Skip(bts)
+						if err != nil {
+							err = msgp.WrapError(err, "Picks", za0001)
+							return
+						}
+					}
+				}
+			}
+		default:
+			bts, err = msgp.Skip(bts)
+			if err != nil {
+				err = msgp.WrapError(err)
+				return
+			}
+		}
+	}
+	o = bts
+	return
+}
+
+// Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
+func (z *Edit) Msgsize() (s int) {
+	s = 1 + 2 + msgp.StringPrefixSize + len(z.Action) + 2 + msgp.Int64Size + 2 + msgp.ArrayHeaderSize + (len(z.Picks) * (7 + msgp.Int64Size + msgp.Uint32Size + msgp.Uint64Size))
+	return
+}
+
+// MarshalMsg implements msgp.Marshaler
 func (z Error) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// map header, size 2
@@ -74,8 +225,8 @@ func (z Error) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(20)
-	var zb0001Mask uint32 /* 20 bits */
+	zb0001Len := uint32(21)
+	var zb0001Mask uint32 /* 21 bits */
 	_ = zb0001Mask
 	if z.Shard == 0 {
 		zb0001Len--
@@ -137,9 +288,13 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x40000
 	}
-	if z.Depth == false {
+	if z.Edit == nil {
 		zb0001Len--
 		zb0001Mask |= 0x80000
+	}
+	if z.Depth == false {
+		zb0001Len--
+		zb0001Mask |= 0x100000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -264,6 +419,19 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			}
 		}
 		if (zb0001Mask & 0x80000) == 0 { // if not omitted
+			// string "ed"
+			o = append(o, 0xa2, 0x65, 0x64)
+			if z.Edit == nil {
+				o = msgp.AppendNil(o)
+			} else {
+				o, err = z.Edit.MarshalMsg(o)
+				if err != nil {
+					err = msgp.WrapError(err, "Edit")
+					return
+				}
+			}
+		}
+		if (zb0001Mask & 0x100000) == 0 { // if not omitted
 			// string "e"
 			o = append(o, 0xa1, 0x65)
 			o = msgp.AppendBool(o, z.Depth)
@@ -496,6 +664,23 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 					return
 				}
 			}
+		case "ed":
+			if msgp.IsNil(bts) {
+				bts, err = msgp.ReadNilBytes(bts)
+				if err != nil {
+					return
+				}
+				z.Edit = nil
+			} else {
+				if z.Edit == nil {
+					z.Edit = new(Edit)
+				}
+				bts, err = z.Edit.UnmarshalMsg(bts)
+				if err != nil {
+					err = msgp.WrapError(err, "Edit")
+					return
+				}
+			}
 		case "e":
 			z.Depth, bts, err = msgp.ReadBoolBytes(bts)
 			if err != nil {
@@ -529,6 +714,12 @@ func (z *Operation) Msgsize() (s int) {
 		s += msgp.NilSize
 	} else {
 		s += z.Peek.Msgsize()
+	}
+	s += 3
+	if z.Edit == nil {
+		s += msgp.NilSize
+	} else {
+		s += z.Edit.Msgsize()
 	}
 	s += 2 + msgp.BoolSize
 	return
@@ -962,31 +1153,65 @@ func (z *Outcome) Msgsize() (s int) {
 // MarshalMsg implements msgp.Marshaler
 func (z *Peek) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
-	// map header, size 8
-	// string "p"
-	o = append(o, 0x88, 0xa1, 0x70)
-	o = msgp.AppendInt64(o, z.Partition)
-	// string "o"
-	o = append(o, 0xa1, 0x6f)
-	o = msgp.AppendInt64(o, z.Offset)
-	// string "n"
-	o = append(o, 0xa1, 0x6e)
-	o = msgp.AppendBool(o, z.OnePartition)
-	// string "s"
-	o = append(o, 0xa1, 0x73)
-	o = msgp.AppendUint8(o, z.State)
-	// string "g"
-	o = append(o, 0xa1, 0x67)
-	o = msgp.AppendString(o, z.Group)
-	// string "b"
-	o = append(o, 0xa1, 0x62)
-	o = msgp.AppendBool(o, z.Blocking)
-	// string "m"
-	o = append(o, 0xa1, 0x6d)
-	o = msgp.AppendInt(o, z.Max)
-	// string "l"
-	o = append(o, 0xa1, 0x6c)
-	o = msgp.AppendInt(o, z.BodyLimit)
+	// check for omitted fields
+	zb0001Len := uint32(11)
+	var zb0001Mask uint16 /* 11 bits */
+	_ = zb0001Mask
+	if z.Newest == false {
+		zb0001Len--
+		zb0001Mask |= 0x200
+	}
+	if z.Share == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x400
+	}
+	// variable map header, size zb0001Len
+	o = append(o, 0x80|uint8(zb0001Len))
+
+	// skip if no fields are to be emitted
+	if zb0001Len != 0 {
+		// string "p"
+		o = append(o, 0xa1, 0x70)
+		o = msgp.AppendInt64(o, z.Partition)
+		// string "o"
+		o = append(o, 0xa1, 0x6f)
+		o = msgp.AppendInt64(o, z.Offset)
+		// string "n"
+		o = append(o, 0xa1, 0x6e)
+		o = msgp.AppendBool(o, z.OnePartition)
+		// string "s"
+		o = append(o, 0xa1, 0x73)
+		o = msgp.AppendUint8(o, z.State)
+		// string "g"
+		o = append(o, 0xa1, 0x67)
+		o = msgp.AppendString(o, z.Group)
+		// string "b"
+		o = append(o, 0xa1, 0x62)
+		o = msgp.AppendBool(o, z.Blocking)
+		// string "m"
+		o = append(o, 0xa1, 0x6d)
+		o = msgp.AppendInt(o, z.Max)
+		// string "l"
+		o = append(o, 0xa1, 0x6c)
+		o = msgp.AppendInt(o, z.BodyLimit)
+		// string "e"
+		o = append(o, 0xa1, 0x65)
+		o, err = z.Selection.MarshalMsg(o)
+		if err != nil {
+			err = msgp.WrapError(err, "Selection")
+			return
+		}
+		if (zb0001Mask & 0x200) == 0 { // if not omitted
+			// string "w"
+			o = append(o, 0xa1, 0x77)
+			o = msgp.AppendBool(o, z.Newest)
+		}
+		if (zb0001Mask & 0x400) == 0 { // if not omitted
+			// string "h"
+			o = append(o, 0xa1, 0x68)
+			o = msgp.AppendInt(o, z.Share)
+		}
+	}
 	return
 }
 
@@ -1056,6 +1281,24 @@ func (z *Peek) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "BodyLimit")
 				return
 			}
+		case "e":
+			bts, err = z.Selection.UnmarshalMsg(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Selection")
+				return
+			}
+		case "w":
+			z.Newest, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Newest")
+				return
+			}
+		case "h":
+			z.Share, bts, err = msgp.ReadIntBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Share")
+				return
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -1070,7 +1313,98 @@ func (z *Peek) UnmarshalMsg(bts []byte) (o []byte, err error) {
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *Peek) Msgsize() (s int) {
-	s = 1 + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Group) + 2 + msgp.BoolSize + 2 + msgp.IntSize + 2 + msgp.IntSize
+	s = 1 + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Group) + 2 + msgp.BoolSize + 2 + msgp.IntSize + 2 + msgp.IntSize + 2 + z.Selection.Msgsize() + 2 + msgp.BoolSize + 2 + msgp.IntSize
+	return
+}
+
+// MarshalMsg implements msgp.Marshaler
+func (z Pick) MarshalMsg(b []byte) (o []byte, err error) {
+	o = msgp.Require(b, z.Msgsize())
+	// check for omitted fields
+	zb0001Len := uint32(3)
+	var zb0001Mask uint8 /* 3 bits */
+	_ = zb0001Mask
+	if z.Receives == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x2
+	}
+	if z.Target == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x4
+	}
+	// variable map header, size zb0001Len
+	o = append(o, 0x80|uint8(zb0001Len))
+
+	// skip if no fields are to be emitted
+	if zb0001Len != 0 {
+		// string "o"
+		o = append(o, 0xa1, 0x6f)
+		o = msgp.AppendInt64(o, z.Offset)
+		if (zb0001Mask & 0x2) == 0 { // if not omitted
+			// string "r"
+			o = append(o, 0xa1, 0x72)
+			o = msgp.AppendUint32(o, z.Receives)
+		}
+		if (zb0001Mask & 0x4) == 0 { // if not omitted
+			// string "t"
+			o = append(o, 0xa1, 0x74)
+			o = msgp.AppendUint64(o, z.Target)
+		}
+	}
+	return
+}
+
+// UnmarshalMsg implements msgp.Unmarshaler
+func (z *Pick) UnmarshalMsg(bts []byte) (o []byte, err error) {
+	var field []byte
+	_ = field
+	var zb0001 uint32
+	zb0001, bts, err = msgp.ReadMapHeaderBytes(bts)
+	if err != nil {
+		err = msgp.WrapError(err)
+		return
+	}
+	for zb0001 > 0 {
+		zb0001--
+		field, bts, err = msgp.ReadMapKeyZC(bts)
+		if err != nil {
+			err = msgp.WrapError(err)
+			return
+		}
+		switch msgp.UnsafeString(field) {
+		case "o":
+			z.Offset, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Offset")
+				return
+			}
+		case "r":
+			z.Receives, bts, err = msgp.ReadUint32Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Receives")
+				return
+			}
+		case "t":
+			z.Target, bts, err = msgp.ReadUint64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Target")
+				return
+			}
+		default:
+			bts, err = msgp.Skip(bts)
+			if err != nil {
+				err = msgp.WrapError(err)
+				return
+			}
+		}
+	}
+	o = bts
+	return
+}
+
+// Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
+func (z Pick) Msgsize() (s int) {
+	s = 1 + 2 + msgp.Int64Size + 2 + msgp.Uint32Size + 2 + msgp.Uint64Size
 	return
 }
 
@@ -1181,6 +1515,148 @@ func (z *Received) UnmarshalMsg(bts []byte) (o []byte, err error) {
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *Received) Msgsize() (s int) {
 	s = 1 + 2 + msgp.StringPrefixSize + len(z.Handle) + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.IntSize + 2 + (*record)(&z.Record).Msgsize()
+	return
+}
+
+// MarshalMsg implements msgp.Marshaler
+func (z *Selection) MarshalMsg(b []byte) (o []byte, err error) {
+	o = msgp.Require(b, z.Msgsize())
+	// check for omitted fields
+	zb0001Len := uint32(6)
+	var zb0001Mask uint8 /* 6 bits */
+	_ = zb0001Mask
+	if z.Contains == "" {
+		zb0001Len--
+		zb0001Mask |= 0x1
+	}
+	if z.Filter == "" {
+		zb0001Len--
+		zb0001Mask |= 0x2
+	}
+	if z.ID == "" {
+		zb0001Len--
+		zb0001Mask |= 0x4
+	}
+	if z.Attributes == "" {
+		zb0001Len--
+		zb0001Mask |= 0x8
+	}
+	if z.Since == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x10
+	}
+	if z.Until == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x20
+	}
+	// variable map header, size zb0001Len
+	o = append(o, 0x80|uint8(zb0001Len))
+
+	// skip if no fields are to be emitted
+	if zb0001Len != 0 {
+		if (zb0001Mask & 0x1) == 0 { // if not omitted
+			// string "c"
+			o = append(o, 0xa1, 0x63)
+			o = msgp.AppendString(o, z.Contains)
+		}
+		if (zb0001Mask & 0x2) == 0 { // if not omitted
+			// string "f"
+			o = append(o, 0xa1, 0x66)
+			o = msgp.AppendString(o, z.Filter)
+		}
+		if (zb0001Mask & 0x4) == 0 { // if not omitted
+			// string "i"
+			o = append(o, 0xa1, 0x69)
+			o = msgp.AppendString(o, z.ID)
+		}
+		if (zb0001Mask & 0x8) == 0 { // if not omitted
+			// string "a"
+			o = append(o, 0xa1, 0x61)
+			o = msgp.AppendString(o, z.Attributes)
+		}
+		if (zb0001Mask & 0x10) == 0 { // if not omitted
+			// string "s"
+			o = append(o, 0xa1, 0x73)
+			o = msgp.AppendInt64(o, z.Since)
+		}
+		if (zb0001Mask & 0x20) == 0 { // if not omitted
+			// string "u"
+			o = append(o, 0xa1, 0x75)
+			o = msgp.AppendInt64(o, z.Until)
+		}
+	}
+	return
+}
+
+// UnmarshalMsg implements msgp.Unmarshaler
+func (z *Selection) UnmarshalMsg(bts []byte) (o []byte, err error) {
+	var field []byte
+	_ = field
+	var zb0001 uint32
+	zb0001, bts, err = msgp.ReadMapHeaderBytes(bts)
+	if err != nil {
+		err = msgp.WrapError(err)
+		return
+	}
+	for zb0001 > 0 {
+		zb0001--
+		field, bts, err = msgp.ReadMapKeyZC(bts)
+		if err != nil {
+			err = msgp.WrapError(err)
+			return
+		}
+		switch msgp.UnsafeString(field) {
+		case "c":
+			z.Contains, bts, err = msgp.ReadStringBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Contains")
+				return
+			}
+		case "f":
+			z.Filter, bts, err = msgp.ReadStringBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Filter")
+				return
+			}
+		case "i":
+			z.ID, bts, err = msgp.ReadStringBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "ID")
+				return
+			}
+		case "a":
+			z.Attributes, bts, err = msgp.ReadStringBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Attributes")
+				return
+			}
+		case "s":
+			z.Since, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Since")
+				return
+			}
+		case "u":
+			z.Until, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Until")
+				return
+			}
+		default:
+			bts, err = msgp.Skip(bts)
+			if err != nil {
+				err = msgp.WrapError(err)
+				return
+			}
+		}
+	}
+	o = bts
+	return
+}
+
+// Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
+func (z *Selection) Msgsize() (s int) {
+	s = 1 + 2 + msgp.StringPrefixSize + len(z.Contains) + 2 + msgp.StringPrefixSize + len(z.Filter) + 2 + msgp.StringPrefixSize + len(z.ID) + 2 + msgp.StringPrefixSize + len(z.Attributes) + 2 + msgp.Int64Size + 2 + msgp.Int64Size
 	return
 }
 

@@ -1,5 +1,6 @@
 // Package movetask runs the tasks of StartMessageMoveTask, which move messages out of dead-letter
 // queues. Create a Runner with New, keep its Run method running, and manage tasks with Start and Cancel.
+// It also runs replays, which send deleted messages again; see Replayer.
 //
 // Tasks are catalog records, so they survive a restart. Each task has one owner, the Runner that
 // moves its messages and reports progress every second. If the reports stop, the first Runner

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// unlimited is the batch size of a task without a rate limit.
-	unlimited = 100
+	// unlimited and unlimitedReplay are the batch sizes of tasks without a rate limit.
+	unlimited, unlimitedReplay = 100, 1000
 	// roundsPerSecond is the frequency of a rate-limited task's rounds. It is lower if a round
 	// would move less than one message.
 	roundsPerSecond = 10
@@ -34,6 +34,7 @@ func batch(rate int) int {
 type round struct {
 	cancelled bool // cancellation was requested before the round, so nothing was moved
 	moved     int
+	last      bool // nothing is left, unless err is set
 	err       error
 	failures  int           // consecutive failed rounds, including this one
 	took      time.Duration // duration of the round
@@ -57,7 +58,7 @@ func decide(rate int, r round) decision {
 		return decision{status: catalog.TaskFailed, reason: reasonGone}
 	case errors.As(r.err, &unmovable):
 		return decision{status: catalog.TaskFailed, reason: clip("The destination rejected a message: " + unmovable.Reason.Error())}
-	case r.err == nil && r.moved == 0:
+	case r.err == nil && r.last:
 		return decision{status: catalog.TaskCompleted}
 	case r.age > maxAge:
 		return decision{status: catalog.TaskFailed, reason: reasonAge}

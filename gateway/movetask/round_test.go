@@ -20,8 +20,9 @@ func TestDecide(t *testing.T) {
 	}{
 		{"some moved, no rate", 0, round{moved: 100, took: time.Second}, decision{status: catalog.TaskRunning}},
 		{"one is refused", 0, round{moved: 3, err: fmt.Errorf("moving: %w", &consumer.UnmovableError{Reason: errors.New("codec")})}, decision{status: catalog.TaskFailed, reason: "The destination rejected a message: codec"}},
-		{"nothing is left", 0, round{}, decision{status: catalog.TaskCompleted}},
-		{"nothing is left, with a rate", 5, round{}, decision{status: catalog.TaskCompleted}},
+		{"nothing is left", 0, round{last: true}, decision{status: catalog.TaskCompleted}},
+		{"nothing is left, with a rate", 5, round{last: true}, decision{status: catalog.TaskCompleted}},
+		{"a replay has found nothing yet", 5, round{}, decision{status: catalog.TaskRunning}},
 		{"one a second", 1, round{moved: 1}, decision{status: catalog.TaskRunning, pause: time.Second}},
 		{"the round's own time counts", 1, round{moved: 1, took: 300 * time.Millisecond}, decision{status: catalog.TaskRunning, pause: 700 * time.Millisecond}},
 		{"slower than the rate", 10, round{moved: 1, took: time.Second}, decision{status: catalog.TaskRunning}},
@@ -35,7 +36,7 @@ func TestDecide(t *testing.T) {
 		{"failed after some, within the rate", 1, round{moved: 1, err: broken, failures: 1}, decision{status: catalog.TaskRunning, pause: time.Second}},
 		{"too old", 0, round{moved: 1, age: 36*time.Hour + 1}, decision{status: catalog.TaskFailed, reason: reasonAge}},
 		{"too old and failing", 0, round{err: broken, failures: 9, age: 37 * time.Hour}, decision{status: catalog.TaskFailed, reason: reasonAge}},
-		{"old, but done", 0, round{age: 37 * time.Hour}, decision{status: catalog.TaskCompleted}},
+		{"old, but done", 0, round{last: true, age: 37 * time.Hour}, decision{status: catalog.TaskCompleted}},
 	}
 	for _, tt := range tests {
 		if got := decide(tt.rate, tt.r); got != tt.want {

@@ -18,7 +18,12 @@ const reportTimeout = 10 * time.Second
 func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrupt <-chan struct{}) {
 	log := r.logger.With(slog.String("task", t.ID), slog.String("source", t.Source), slog.String("destination", t.Destination))
 	var moved tally
-	if t.Owner != r.owner {
+	replayer, replays := mover.(Replayer)
+	if t.Replay != "" && !replays {
+		return
+	}
+	resumed := t.Owner != r.owner
+	if resumed {
 		moved.unconfirmed = t.ToMove
 		var ok bool
 		if t, ok = r.report(ctx, log, t, catalog.Progress{Status: catalog.TaskRunning, Moved: t.Moved, Was: t.Owner}); !ok {
@@ -26,6 +31,13 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrup
 		}
 		log.LogAttrs(ctx, slog.LevelInfo, "took over move task")
 	}
+	rounds, most := Rounds(&moveRounds{mover, t}), batch(t.Rate)
+	if t.Replay != "" {
+		if rounds = replayer.OpenReplay(t, resumed); t.Rate == 0 {
+			most = unlimitedReplay
+		}
+	}
+	defer rounds.Close()
 	moved.confirmed = t.Moved
 	reported, failures := time.Now(), 0
 	for {
@@ -37,7 +49,7 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrup
 		did := round{cancelled: now.Status == catalog.TaskCancelling}
 		began := time.Now()
 		if !did.cancelled {
-			did.moved, did.err = mover.MoveMessages(ctx, t.Source, t.Destination, batch(t.Rate))
+			did.moved, did.last, did.err = rounds.Next(ctx, most)
 		}
 		if ctx.Err() != nil {
 			return
@@ -53,10 +65,10 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrup
 		next := decide(t.Rate, did)
 		if next.status.Active() {
 			if did.err != nil { // an error that ends the task comes with an exact count
-				moved.unconfirmed += int64(batch(t.Rate) - did.moved)
+				moved.unconfirmed += int64(most - did.moved)
 			}
 			if time.Since(reported) >= reportEvery-next.pause {
-				if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: moved.confirmed}); !ok {
+				if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: moved.confirmed, Cursor: rounds.Cursor()}); !ok {
 					return
 				}
 				reported = time.Now()

@@ -32,10 +32,11 @@ const (
 	opReport // on the subscriptions of an SNS topic; from protocol 4 on
 	opWatch  // wait until a shard has messages
 	opRepeat // return what a shard has leased for an attempt ID
+	opEdit   // delete, move or release selected messages
 )
 
 func (k kind) String() string {
-	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek", "depth", "report", "watch", "repeat"}[k]
+	return [...]string{"", "receive", "delete", "visibility", "return", "purge", "counts", "send", "move", "catalog", "release", "peek", "depth", "report", "watch", "repeat", "edit"}[k]
 }
 
 // operation is one request to the shared consumer of a queue. kind determines which fields apply.
@@ -51,6 +52,7 @@ type operation struct {
 	published    []forward.Written // the sender's recent publications, for a report
 	most         int
 	peek         *forward.Peek
+	edit         *forward.Edit
 	// longPoll marks a receive that is part of a long poll, even if it does not wait at the owner.
 	longPoll bool
 	// relayed means that a third gateway has relayed the operation.
@@ -127,6 +129,8 @@ func (b *Broker) perform(ctx context.Context, q *Queue, op *operation) (o outcom
 		o.moved, o.err = c.Queue(q.spec).MoveOut(ctx, op.target, op.most)
 	case opPeek:
 		o.peeked, o.err = b.peek(ctx, q, op.peek)
+	case opEdit:
+		o.moved, o.err = b.edit(ctx, q, op.edit)
 	case opReport:
 		o.report = b.Topics.Report(ctx, q.Name, op.target, offsets(op.published, b.published.of(q.Name)))
 	case opCatalog, opRelease: // see ServePeer

@@ -62,7 +62,7 @@ func decodeError(e *forward.Error) error {
 func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte, error) {
 	w := forward.Operation{
 		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: b.Homes.View(), Relay: relayed, Shard: q.spec.Shard,
-		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek,
+		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek, Edit: op.edit,
 		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.receive.Wait, AttemptID: op.receive.AttemptID,
 	}
 	if op.readsOwnWrites() {
@@ -92,7 +92,7 @@ func (op *operation) readsOwnWrites() bool {
 
 // operationOf converts a forwarded operation to a local one, with only the entries of its kind.
 func operationOf(w *forward.Operation) *operation {
-	op := &operation{kind: kind(w.Kind), seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, relayed: w.Relay, repeated: w.Repeated}
+	op := &operation{kind: kind(w.Kind), seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, edit: w.Edit, relayed: w.Relay, repeated: w.Repeated}
 	switch op.kind { //nolint:exhaustive // the others have no entries
 	case opReceive, opRepeat, opWatch:
 		op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
@@ -113,7 +113,7 @@ func operationOf(w *forward.Operation) *operation {
 // checkOperation rejects operations that a correct gateway never sends.
 func checkOperation(w *forward.Operation) error {
 	switch k := kind(w.Kind); {
-	case k < opReceive || k > opRepeat:
+	case k < opReceive || k > opEdit:
 		return fmt.Errorf("unknown operation %d", w.Kind)
 	case k == opVisibility && len(w.Handles) != len(w.Timeouts):
 		return errors.New("a visibility change is incomplete")
@@ -125,6 +125,8 @@ func checkOperation(w *forward.Operation) error {
 		return errors.New("a visibility timeout is out of range")
 	case k == opPeek && !ValidPeek(w.Peek):
 		return errors.New("a peek is out of range")
+	case k == opEdit && !validEdit(w.Edit):
+		return errors.New("an edit is out of range")
 	case w.Most < 0:
 		return errors.New("the message count is negative")
 	}

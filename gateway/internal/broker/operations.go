@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/gateway/forward"
 )
 
 const (
@@ -73,12 +72,6 @@ func (b *Broker) Purge(ctx context.Context, q *Queue) error {
 func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
 	d, err := total(eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opCounts}) }))
 	return d.Counts, err
-}
-
-// Peek returns a page of messages without leasing them or opening the queue. p must satisfy ValidPeek.
-func (b *Broker) Peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, error) {
-	o := b.dispatch(ctx, q, &operation{kind: opPeek, peek: p})
-	return o.peeked, o.err
 }
 
 // Move moves up to most visible messages to a queue or, without a destination, back to their sources.

@@ -7,6 +7,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"unicode/utf8"
 
 	"sqsgate/codec"
@@ -33,40 +35,54 @@ const (
 type Page struct {
 	Entries []PageEntry        `json:"entries"`
 	Next    *consumer.Position `json:"next"` // nil on the last page
+	Scanned int                `json:"scanned"`
+	Horizon int64              `json:"horizon"` // see consumer.Found
 }
 
 // PageEntry is one message of a Page.
 type PageEntry struct {
-	Message admin.Message `json:"message"`
-	Waiting int           `json:"waiting"` // see lease.Status
+	Message  admin.Message `json:"message"`
+	Waiting  int           `json:"waiting"`  // see lease.Status
+	Receives uint32        `json:"receives"` // in this queue
+
+	shard *Queue
 }
 
 // peek runs a peek in this process.
 func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, error) {
-	found, next, err := b.Consumer.Peek(ctx, q.spec, consumer.PeekRequest{
-		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
-		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
-	})
-	if err != nil {
-		return nil, err
-	}
 	decoder, err := codec.NewDecoder(codec.DecoderOptions{MaxBytes: peekDecodedBytes})
 	if err != nil {
 		return nil, err
 	}
-	page, size, decoded := &Page{Next: next}, 0, 0
-	for i := range found {
-		got := &found[i]
+	matcher, err := b.newMatcher(q, &p.Selection, decoder)
+	if err != nil {
+		return nil, err
+	}
+	found, err := b.Consumer.Search(ctx, q.spec, consumer.PeekRequest{
+		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
+		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
+		Since: p.Selection.Since, Until: p.Selection.Until, Matcher: matcher, Newest: p.Newest, Share: p.Share,
+	})
+	if err != nil {
+		return nil, err
+	}
+	page, size, decoded, share := &Page{Next: found.Next, Scanned: found.Scanned, Horizon: found.Horizon}, 0, 0, max(p.Share, 1)
+	for i := range found.Messages {
+		got := &found.Messages[i]
 		m, _ := b.opts.Encodings.Decode(got.Record) // A receive skips invalid metadata too.
 		shown := b.shownMessage(q, got, &m)
 		var cost int
 		shown.Body, cost = shownBody(decoder, &m, p.BodyLimit)
-		if size += clientBytes(&shown); i > 0 && (size > peekPageBytes || decoded >= peekPageDecodedBytes) {
+		if size += clientBytes(&shown); i > 0 && (size*share > peekPageBytes || decoded*share >= peekPageDecodedBytes) {
 			page.Next = &consumer.Position{Partition: got.Partition, Offset: got.Offset}
+			if p.Newest {
+				page.Next.Offset++
+				page.Horizon = slices.MinFunc(page.Entries, byArrival).Message.Arrived
+			}
 			break
 		}
 		decoded += cost
-		page.Entries = append(page.Entries, PageEntry{Message: shown, Waiting: got.Waiting})
+		page.Entries = append(page.Entries, PageEntry{Message: shown, Waiting: got.Waiting, Receives: got.Receives})
 	}
 	return page, nil
 }
@@ -75,7 +91,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) admin.Message {
 	header := codec.Peek(got.Record)
 	out := admin.Message{
-		ID:        cmp.Or(m.MessageID, codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, got.Partition, got.Offset)),
+		ID:        b.messageID(q, got.Position, m),
 		Partition: got.Partition, Offset: got.Offset,
 		State: StateNames()[got.State], Moving: got.Moving,
 		Sent:          cmp.Or(m.SentMillis, got.Written.UnixMilli()),
@@ -84,28 +100,41 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		Group:        header.Group(&got.Record, q.FIFO),
 		SenderID:     cmp.Or(m.SenderID, b.Account), TraceHeader: m.TraceHeader,
 		DeadLetterSource: cmp.Or(b.NameOfARN(m.DeadLetterSource), m.DeadLetterSource),
+		Arrived:          got.Written.UnixMilli(),
 		Attributes:       []admin.MessageAttribute{},
+	}
+	switch origin := codec.OriginOf(got.Record); {
+	case origin != codec.Origin{}:
+		out.DeadLetterSubscription, out.DeadLetterSource, out.DeadLetterReason = origin.Subscription, origin.Queue, origin.Reason
+	case m.DeadLetterSource != "" && m.ReceiveCount > 0:
+		out.DeadLetterReason = fmt.Sprintf("it was not deleted within maxReceiveCount (receives: %d)", m.ReceiveCount)
+	case m.DeadLetterSource != "": // Nothing else moves a message that was never received.
+		out.DeadLetterReason = "it is too large for a ReceiveMessage response"
 	}
 	if q.FIFO {
 		out.DeduplicationID = ShownDeduplicationID(m)
 	}
 	room := peekAttributeBytes
 	for _, a := range m.Attributes {
-		value := a.Value[:min(len(a.Value), room)]
-		room -= len(value)
-		shown := admin.MessageAttribute{Name: a.Name, Type: a.DataType, Value: string(value), Truncated: len(value) < len(a.Value)}
-		if a.Binary() {
-			shown.Value = base64.StdEncoding.EncodeToString(value)
-		}
-		out.Attributes = append(out.Attributes, shown)
+		truncated := len(a.Value) > room
+		a.Value = a.Value[:min(len(a.Value), room)]
+		room -= len(a.Value)
+		out.Attributes = append(out.Attributes, admin.MessageAttribute{Name: a.Name, Type: a.DataType, Value: shownValue(a), Truncated: truncated})
 	}
 	return out
 }
 
-// shownBody decompresses a body if possible, and keeps at most limit bytes of it. cost is how many
-// bytes the decoder may have produced.
-func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (out admin.Body, cost int) {
-	data := m.Body
+func (b *Broker) messageID(q *Queue, at consumer.Position, m *codec.Message) string {
+	if m.MessageID != "" {
+		return m.MessageID
+	}
+	return codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, at.Partition, at.Offset)
+}
+
+// plainBody decompresses a body if possible, and describes it. cost is how many bytes the decoder
+// may have produced.
+func plainBody(decoder *codec.Decoder, m *codec.Message) (data []byte, out admin.Body, cost int) {
+	data = m.Body
 	if m.BodyEncoding != "" {
 		data, _ = base64.StdEncoding.AppendDecode(nil, m.Body) // Encodings.Decode has encoded it.
 	}
@@ -120,6 +149,12 @@ func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (out admin.B
 			out.Trouble, cost = err.Error(), peekDecodedBytes
 		}
 	}
+	return data, out, cost
+}
+
+// shownBody is plainBody with at most limit bytes of the body.
+func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (admin.Body, int) {
+	data, out, cost := plainBody(decoder, m)
 	out.Size, out.Truncated = len(data), len(data) > limit
 	end := min(len(data), limit)
 	if !utf8.Valid(data) {
@@ -136,7 +171,7 @@ func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (out admin.B
 // clientBytes returns the length of those fields of a message that its sender chose.
 func clientBytes(m *admin.Message) int {
 	size := len(m.Body.Text) + len(m.Body.Binary) + len(m.ID) + len(m.Group) + len(m.DeduplicationID) +
-		len(m.SenderID) + len(m.TraceHeader) + len(m.DeadLetterSource)
+		len(m.SenderID) + len(m.TraceHeader) + len(m.DeadLetterSource) + len(m.DeadLetterSubscription) + len(m.DeadLetterReason)
 	for _, a := range m.Attributes {
 		size += len(a.Name) + len(a.Type) + len(a.Value)
 	}
@@ -145,13 +180,17 @@ func clientBytes(m *admin.Message) int {
 
 // StateNames returns the admin API's names of the message states, by lease.State.
 func StateNames() []string {
-	return []string{lease.StateVisible: admin.MessageVisible, lease.StateInFlight: admin.MessageInFlight, lease.StateDelayed: admin.MessageDelayed}
+	return []string{
+		lease.StateVisible: admin.MessageVisible, lease.StateInFlight: admin.MessageInFlight,
+		lease.StateDelayed: admin.MessageDelayed, lease.StateDeleted: admin.MessageDeleted,
+	}
 }
 
 // ValidPeek reports whether the numbers of a peek are in range.
 func ValidPeek(p *forward.Peek) bool {
 	return p != nil && p.Partition >= 0 && p.Offset >= 0 && int(p.State) < len(StateNames()) &&
-		p.Max >= 1 && p.Max <= admin.MaxMessageLimit && p.BodyLimit >= 1 && p.BodyLimit <= admin.MaxBodyLimit
+		p.Max >= 1 && p.Max <= admin.MaxMessageLimit && p.BodyLimit >= 1 && p.BodyLimit <= admin.MaxBodyLimit &&
+		(p.OnePartition || !p.Newest) && p.Share >= 0 && p.Share <= math.MaxInt32
 }
 
 // ShownDeduplicationID returns the deduplication ID that clients see.

@@ -1,0 +1,132 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"sqsgate/internal/audit"
+)
+
+// ErrConflict is wrapped by errors that say why the present state does not allow a request.
+var ErrConflict = errors.New("the request cannot be carried out")
+
+// Editor is an optional interface of Queues that changes selected messages. Its methods must return
+// when ctx ends. Their errors are those of Peeker, and ErrConflict. The caller checks that changes are
+// allowed, and writes the audit record.
+type Editor interface {
+	// EditMessages changes one page of messages. After an error, a result that is not nil counts the
+	// changes that were confirmed.
+	EditMessages(ctx context.Context, queue string, e Edit) (*EditResult, error)
+	// StartReplay starts a task that sends deleted messages again.
+	StartReplay(ctx context.Context, queue string, r ReplayRequest) (*Replay, error)
+	// Replays lists the latest replays of a queue.
+	Replays(ctx context.Context, queue string) (*ReplayList, error)
+	// CancelReplay stops a running replay after its current batch.
+	CancelReplay(ctx context.Context, queue, id string) (*Replay, error)
+}
+
+// The actions of an Edit.
+const (
+	ActionDelete  = "delete"
+	ActionRedrive = "redrive" // move to another queue
+	ActionRelease = "release" // end a visibility timeout or a delay
+)
+
+// Edit is an action on the messages of one page of a query.
+type Edit struct {
+	MessageQuery
+	Action string
+	To     string // the queue to which a redrive moves; "" = the source of each dead letter
+	All    bool   // required unless the query is Selective
+}
+
+// EditResult is the response to POST /api/queues/<name>/messages/<action>.
+type EditResult struct {
+	Version int   `json:"version"`
+	Time    int64 `json:"time_ms"` // when the search for the page began
+	// Matched counts the selected messages, and Changed those that the action applied to. InFlight and
+	// NoSource count those that were skipped for being in flight, or for having no source to return to.
+	Matched  int `json:"matched"`
+	Changed  int `json:"changed"`
+	InFlight int `json:"in_flight"`
+	NoSource int `json:"no_source"`
+	// These are as in a MessageList.
+	Scanned       int64  `json:"scanned"`
+	Remaining     int64  `json:"remaining"`
+	NextPageToken string `json:"next_page_token"`
+}
+
+// MaxReplayRate is the highest limit on the messages per second of a replay.
+const MaxReplayRate = 10_000
+
+// ReplayRequest selects deleted messages to send again. The limits of the query do not apply.
+type ReplayRequest struct {
+	MessageQuery
+	To   string // "" = the same queue
+	Rate int    // messages per second; 0 = unlimited
+	All  bool   // required unless the query is Selective
+}
+
+// Replay is a task that sends deleted messages again.
+type Replay struct {
+	Version int    `json:"version"`
+	ID      string `json:"id"`
+	// Status is RUNNING, CANCELLING, COMPLETED, CANCELLED or FAILED.
+	Status    string `json:"status"`
+	To        string `json:"to"`
+	Selection string `json:"selection"` // as a URL query
+	Rate      int    `json:"rate"`
+	Started   int64  `json:"started_ms"`
+	Sent      int64  `json:"sent"`
+	Trouble   string `json:"trouble"` // why it failed
+}
+
+// ReplayList is the response to GET /api/queues/<name>/replays.
+type ReplayList struct {
+	Version int      `json:"version"`
+	Replays []Replay `json:"replays"` // newest first; never null
+}
+
+// Audit sets the action, outcome and detail of the edit's audit record.
+func (e *Edit) Audit(record *audit.Event, result *EditResult, err error) {
+	record.Action = map[string]string{ActionDelete: "DeleteMessages", ActionRedrive: "RedriveMessages", ActionRelease: "ReleaseMessages"}[e.Action]
+	if record.Detail = e.audited(e.To); result != nil {
+		record.Detail = fmt.Sprintf("changed %d of %d; %s", result.Changed, result.Matched, record.Detail)
+	}
+	auditOutcome(record, err)
+}
+
+// Audit sets the action, outcome and detail of the request's audit record.
+func (r *ReplayRequest) Audit(record *audit.Event, started *Replay, err error) {
+	if record.Action, record.Detail = "StartReplay", r.audited(r.To); started != nil {
+		record.Detail = "replay " + started.ID + "; " + record.Detail
+	}
+	auditOutcome(record, err)
+}
+
+// audited describes a selection and its target, without the values that may quote a message.
+func (q *MessageQuery) audited(to string) string {
+	values := q.Values()
+	for _, name := range []string{"contains", "filter", "attribute"} {
+		if values.Has(name) {
+			values.Set(name, "REDACTED")
+		}
+	}
+	if to != "" {
+		values.Set("to", to)
+	}
+	values.Del("page_token")
+	return values.Encode()
+}
+
+func auditOutcome(record *audit.Event, err error) {
+	switch {
+	case err == nil:
+		record.Outcome = audit.Success
+	case errors.Is(err, ErrInvalidQuery): // Its text may quote the selection.
+		record.Outcome, record.Reason = audit.Failure, ErrInvalidQuery.Error()
+	default:
+		record.Outcome, record.Reason = audit.Failure, err.Error()
+	}
+}

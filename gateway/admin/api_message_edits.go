@@ -1,0 +1,83 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/gorilla/mux"
+
+	"sqsgate/internal/audit"
+)
+
+// registerEdits adds the routes that change messages, and the list of replays.
+func (a *queueAPI) registerEdits(r *mux.Router, editor Editor) {
+	const queue = "/api/queues/{name:.+}"
+	r.HandleFunc(queue+"/messages/{action:delete|redrive|release}", a.serve(a.change(editor, edit))).Methods(http.MethodPost)
+	r.HandleFunc(queue+"/replays", a.serve(a.change(editor, startReplay))).Methods(http.MethodPost)
+	r.HandleFunc(queue+"/replays/{id}", a.serve(a.change(editor, cancelReplay))).Methods(http.MethodDelete)
+	r.HandleFunc(queue+"/{list:replays}", a.serve(a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
+		if _, err := parameters(r); err != nil {
+			return nil, err
+		}
+		return editor.Replays(ctx, name)
+	})))
+}
+
+// changeHandler changes the queue record.Resource, and completes the audit record unless the
+// parameters are invalid.
+type changeHandler func(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error)
+
+// change checks that a request may change messages, and audits it.
+func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Context, *http.Request) (any, error) {
+	return func(ctx context.Context, r *http.Request) (any, error) {
+		name, err := pathName(r)
+		if err == nil {
+			err = a.mayUseMessages(r)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if a.opts.ReadOnly {
+			return nil, &statusError{http.StatusForbidden, "the gateway runs with --console-read-only, which rejects changes to messages"}
+		}
+		record := a.opts.queueEvent(r, name)
+		out, err := handle(ctx, editor, r, &record)
+		if record.Action != "" {
+			a.opts.Audit.Record(record)
+		}
+		return out, withName(err, name)
+	}
+}
+
+func edit(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
+	query, p := messageQuery(r, "to", "all")
+	e := Edit{MessageQuery: query, Action: mux.Vars(r)["action"], To: p.values.Get("to"), All: p.bool("all")}
+	if p.err != nil {
+		return nil, p.err
+	}
+	result, err := editor.EditMessages(ctx, record.Resource, e)
+	e.Audit(record, result, err)
+	return result, err
+}
+
+func startReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
+	query, p := messageQuery(r, "to", "all", "rate")
+	request := ReplayRequest{MessageQuery: query, To: p.values.Get("to"), Rate: int(p.integer("rate", 0, MaxReplayRate)), All: p.bool("all")}
+	if p.err != nil {
+		return nil, p.err
+	}
+	started, err := editor.StartReplay(ctx, record.Resource, request)
+	request.Audit(record, started, err)
+	return started, err
+}
+
+func cancelReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
+	if _, err := parameters(r); err != nil {
+		return nil, err
+	}
+	id := mux.Vars(r)["id"]
+	replay, err := editor.CancelReplay(ctx, record.Resource, id)
+	record.Action, record.Detail = "CancelReplay", "replay "+id
+	auditOutcome(record, err)
+	return replay, err
+}

@@ -1,0 +1,138 @@
+package admin
+
+import (
+	"math"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsgate/internal/human"
+)
+
+// queryParameters returns the parameters of a MessageQuery, followed by others.
+func queryParameters(others ...string) []string {
+	return append([]string{
+		"state", "group", "partition", "offset", "contains", "filter", "attribute", "id", "since", "until",
+		"newest", "limit", "body_limit", "page_token",
+	}, others...)
+}
+
+// ParseMessageQuery parses the parameters of a query, and ignores empty and unknown ones. Ages count
+// back from now, and times without a zone are in its location. The errors wrap ErrInvalidQuery.
+func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
+	p := parser{values: values}
+	q := MessageQuery{
+		State: values.Get("state"), Group: values.Get("group"), PageToken: values.Get("page_token"), Newest: p.bool("newest"),
+		Offset: p.integer("offset", 0, math.MaxInt64),
+		Limit:  int(p.integer("limit", 1, MaxMessageLimit)), BodyLimit: int(p.integer("body_limit", 1, MaxBodyLimit)),
+		Selection: Selection{
+			Contains: values.Get("contains"), Filter: values.Get("filter"), ID: values.Get("id"),
+			Since: p.time("since", now), Until: p.time("until", now),
+		},
+	}
+	if values.Get("partition") != "" {
+		q.Partition = new(p.integer("partition", 0, math.MaxInt32))
+	}
+	attributes := url.Values{}
+	for _, pair := range values["attribute"] {
+		if name, value, _ := strings.Cut(pair, "="); name != "" && value != "" {
+			attributes.Add(name, value)
+		} else if pair != "" {
+			p.err = badRequest("attribute is %s and must have the form NAME=VALUE", quoted(pair))
+		}
+	}
+	if q.Attributes = attributes.Encode(); p.err == nil && q.Until != 0 && q.Since > q.Until {
+		p.err = badRequest("since (%s) is later than until (%s)", formatTime(q.Since), formatTime(q.Until))
+	}
+	return q, p.err
+}
+
+// Values returns the parameters of the query, with absolute times.
+func (q *MessageQuery) Values() url.Values {
+	values := url.Values{}
+	for name, value := range map[string]string{
+		"state": q.State, "group": q.Group, "contains": q.Contains, "filter": q.Filter, "id": q.ID, "page_token": q.PageToken,
+		"since": formatTime(q.Since), "until": formatTime(q.Until),
+	} {
+		if value != "" {
+			values.Set(name, value)
+		}
+	}
+	for name, n := range map[string]int64{"offset": q.Offset, "limit": int64(q.Limit), "body_limit": int64(q.BodyLimit)} {
+		if n != 0 {
+			values.Set(name, strconv.FormatInt(n, 10))
+		}
+	}
+	if q.Partition != nil {
+		values.Set("partition", strconv.FormatInt(*q.Partition, 10))
+	}
+	if q.Newest {
+		values.Set("newest", "true")
+	}
+	for pair := range strings.SplitSeq(q.Attributes, "&") {
+		if pair, _ = url.QueryUnescape(pair); pair != "" {
+			values.Add("attribute", pair)
+		}
+	}
+	return values
+}
+
+// Selective reports whether the query leaves out any of the unfinished or the deleted messages.
+func (q *MessageQuery) Selective() bool {
+	s := q.Selection
+	if strings.Join(strings.Fields(s.Filter), "") == "{}" { // An empty policy accepts everything.
+		s.Filter = ""
+	}
+	return s != Selection{} || q.Group != "" || q.Partition != nil || q.State != "" && q.State != MessageDeleted
+}
+
+func formatTime(ms int64) string {
+	if ms == 0 {
+		return ""
+	}
+	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
+}
+
+// parser reads optional parameters. It returns zero for an empty one, and keeps the last error.
+type parser struct {
+	values url.Values
+	err    error
+}
+
+func (p *parser) integer(name string, least, most int64) int64 {
+	if p.values.Get(name) == "" {
+		return 0
+	}
+	n, err := integer(p.values, name, least, most, 0)
+	if err != nil {
+		p.err = err
+	}
+	return n
+}
+
+func (p *parser) bool(name string) bool {
+	text := p.values.Get(name)
+	if text != "" && text != "true" && text != "false" {
+		p.err = badRequest("%s is %s and must be true or false", name, quoted(text))
+	}
+	return text == "true"
+}
+
+// time returns a time or an age as milliseconds since 1970.
+func (p *parser) time(name string, now time.Time) int64 {
+	text := p.values.Get(name)
+	if text == "" {
+		return 0
+	}
+	if age, err := human.ParseDuration(text); err == nil && age >= 0 {
+		return max(now.Add(-age).UnixMilli(), 1)
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location()); err == nil {
+			return max(t.UnixMilli(), 1)
+		}
+	}
+	p.err = badRequest("%s is %s and must be an age such as 10m or 2d, or a time such as 2026-03-01T14:30:00Z", name, quoted(text))
+	return 0
+}

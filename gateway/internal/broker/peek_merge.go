@@ -1,0 +1,209 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/consumer"
+	"sqsgate/consumer/lease"
+	"sqsgate/gateway/forward"
+)
+
+// fillTime is how long a peek goes on to further partitions of a sharded queue to fill its page.
+const fillTime = time.Second
+
+// ErrNotUpgraded rejects what gateways of peer protocol 3 would misunderstand.
+var ErrNotUpgraded = errors.New("this feature is available once every gateway of the database is upgraded")
+
+// Peeked is a page of a peek at a whole queue.
+type Peeked struct {
+	Entries []PageEntry
+	// Cursor is where the peek continues; it is empty on the last page. It has one position or, for the
+	// newest messages, one for each partition that is left.
+	Cursor []consumer.Position
+	// Scanned counts the messages that were read, and Remaining the offsets that are left.
+	Scanned, Remaining int64
+}
+
+// span is the offsets that a peek has yet to search in a partition.
+type span struct {
+	consumer.Span
+	shard *Queue
+}
+
+// Peek returns a page of messages without leasing them or opening the queue. cursor is that of the
+// previous page, or nil. p must satisfy ValidPeek, except that Newest does not need OnePartition.
+func (b *Broker) Peek(ctx context.Context, q *Queue, p forward.Peek, cursor []consumer.Position) (*Peeked, error) {
+	if (p.Newest || p.Selection != forward.Selection{} || lease.State(p.State) == lease.StateDeleted) && !b.upgraded() {
+		return nil, ErrNotUpgraded
+	}
+	if !p.Newest && len(cursor) > 0 {
+		p.Partition, p.Offset = cursor[0].Partition, cursor[0].Offset
+	}
+	spans, err := b.spans(ctx, q, &p, cursor)
+	if err != nil {
+		return nil, err
+	}
+	out := new(Peeked)
+	if p.Newest {
+		err = b.peekNewest(ctx, p, spans, out)
+	} else {
+		err = b.peekInOrder(ctx, p, spans, len(q.Shards()) > 1, out)
+	}
+	for _, s := range spans {
+		if s.From >= s.End {
+			continue
+		}
+		out.Remaining += s.End - s.From
+		if p.Newest {
+			out.Cursor = append(out.Cursor, consumer.Position{Partition: s.Partition, Offset: s.End})
+		} else if out.Cursor == nil {
+			out.Cursor = []consumer.Position{{Partition: s.Partition, Offset: s.From}}
+		}
+	}
+	return out, err
+}
+
+// spans returns what a peek has yet to search, in order of partition.
+func (b *Broker) spans(ctx context.Context, q *Queue, p *forward.Peek, cursor []consumer.Position) (spans []span, err error) {
+	ends, known := make(map[int64]int64, len(cursor)), !p.OnePartition
+	for _, at := range cursor {
+		ends[at.Partition] = at.Offset
+	}
+	for _, shard := range q.Shards() {
+		list, err := b.Consumer.Spans(ctx, shard.spec, lease.State(p.State))
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range list {
+			if s.Partition == p.Partition {
+				s.From, known = max(s.From, p.Offset), true
+			}
+			if p.Newest && cursor != nil {
+				s.End = ends[s.Partition]
+			}
+			if s.From < s.End && (s.Partition == p.Partition || s.Partition > p.Partition && !p.OnePartition) {
+				spans = append(spans, span{s, shard})
+			}
+		}
+	}
+	if !known {
+		return nil, consumer.ErrNoPartition
+	}
+	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.Partition, b.Partition) })
+	return spans, nil
+}
+
+// peekShard gets a page from the owner of a shard.
+func (b *Broker) peekShard(ctx context.Context, shard *Queue, p forward.Peek) (*Page, error) {
+	o := b.dispatch(ctx, shard, &operation{kind: opPeek, peek: &p})
+	if o.err != nil {
+		return nil, o.err
+	}
+	for i := range o.peeked.Entries {
+		o.peeked.Entries[i].shard = shard
+	}
+	return o.peeked, nil
+}
+
+// peekInOrder searches by partition and offset, and removes what it has searched from the spans.
+func (b *Broker) peekInOrder(ctx context.Context, p forward.Peek, spans []span, sharded bool, out *Peeked) error {
+	p.OnePartition = p.OnePartition || sharded // The next partition may have another owner.
+	for size, ends := 0, time.Now().Add(fillTime); len(spans) > 0 && p.Max > 0 && size < peekPageBytes/4 && time.Now().Before(ends); spans = spans[1:] {
+		p.Partition, p.Offset = spans[0].Partition, spans[0].From
+		page, err := b.peekShard(ctx, spans[0].shard, p)
+		if err != nil {
+			return err
+		}
+		out.Entries, out.Scanned, p.Max = append(out.Entries, page.Entries...), out.Scanned+int64(page.Scanned), p.Max-len(page.Entries)
+		for i := range page.Entries {
+			size += clientBytes(&page.Entries[i].Message)
+		}
+		if next := page.Next; next != nil || !p.OnePartition {
+			for i := range spans {
+				if s := &spans[i]; next == nil || s.Partition < next.Partition {
+					s.From = s.End
+				} else if s.Partition == next.Partition {
+					s.From = max(s.From, next.Offset)
+				}
+			}
+			if next != nil {
+				out.Cursor = []consumer.Position{*next} // The owner may know of later messages than the spans do.
+			}
+			return nil
+		}
+		spans[0].From = spans[0].End
+	}
+	return nil
+}
+
+// peekNewest searches every partition backwards, and removes what it has searched from the spans. It
+// returns only messages that are newer than all that is left in any partition.
+func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, out *Peeked) error {
+	p.OnePartition, p.Share = true, max(p.Share, 1)*len(spans)
+	pages := make([]*Page, len(spans))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(consumer.ConcurrentSearches)
+	for i, s := range spans {
+		one := p
+		one.Partition, one.Offset = s.Partition, s.End
+		g.Go(func() (err error) {
+			pages[i], err = b.peekShard(ctx, s.shard, one)
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	var horizon int64
+	for i, page := range pages {
+		page.Entries = slices.DeleteFunc(page.Entries, func(e PageEntry) bool { return e.Message.Offset < spans[i].From })
+		if out.Scanned += int64(page.Scanned); page.Next != nil {
+			horizon = max(horizon, page.Horizon)
+		}
+	}
+	for len(out.Entries) < p.Max {
+		var newest *Page
+		for _, page := range pages {
+			if len(page.Entries) > 0 && (newest == nil || byArrival(page.Entries[0], newest.Entries[0]) >= 0) {
+				newest = page
+			}
+		}
+		if newest == nil || newest.Entries[0].Message.Arrived < horizon {
+			break
+		}
+		out.Entries, newest.Entries = append(out.Entries, newest.Entries[0]), newest.Entries[1:]
+	}
+	for i, page := range pages {
+		switch {
+		case len(page.Entries) > 0:
+			spans[i].End = page.Entries[0].Message.Offset + 1
+		case page.Next != nil:
+			spans[i].End = page.Next.Offset
+		default:
+			spans[i].End = 0
+		}
+	}
+	return nil
+}
+
+func byArrival(a, b PageEntry) int { return cmp.Compare(a.Message.Arrived, b.Message.Arrived) }
+
+// Reach returns the time of the oldest message that a replay can send, in ms since the epoch, or 0.
+func (b *Broker) Reach(ctx context.Context, q *Queue) (reach int64, err error) {
+	for _, shard := range q.Shards() {
+		at, err := b.Consumer.Reach(ctx, shard.spec)
+		if err != nil {
+			return 0, err
+		}
+		if at != 0 && (reach == 0 || at < reach) {
+			reach = at
+		}
+	}
+	return reach, nil
+}

@@ -1,0 +1,92 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/partition"
+)
+
+// A replay numbers each copy by the position of its original, and writes it through partition.Lanes
+// under producer IDs of its own. A later owner of the task can therefore repeat any part of it. The
+// numbers, keys and IDs are a stored format; see the catalog's FORMAT.md.
+const (
+	offsetBits = 44
+	// replayRun is how many consecutive messages without a group share a lane.
+	replayRun = 128
+	// replayClockLead is how far the clock that started a task may be ahead of the server's.
+	replayClockLead = time.Hour
+)
+
+// Copier writes the copies of one replay. It is not safe for concurrent use.
+type Copier struct {
+	b        *Broker
+	to       *Queue
+	lanes    *partition.Lanes
+	producer string
+	earliest int64 // no copy was written before this time, ms
+	tried    bool  // an earlier attempt may have written some of the next copies
+}
+
+// NewCopier returns the Copier of a task, which the caller closes. resumed means that the task had
+// another owner.
+func (b *Broker) NewCopier(t *catalog.Task, to *Queue, resumed bool) *Copier {
+	producer := "replay/" + t.ID
+	return &Copier{
+		b: b, to: to, lanes: b.Pool.Lanes(to.Topic, producer), producer: producer,
+		earliest: t.Started - replayClockLead.Milliseconds(), tried: resumed,
+	}
+}
+
+// Copy sends the entries of a peek again, unless they were copied already, and returns their number. They
+// must be in order of position, also across calls. A rejection is a *consumer.UnmovableError.
+func (c *Copier) Copy(ctx context.Context, entries []PageEntry) (int, error) {
+	var list []partition.Numbered
+	for _, run := range byPartition(entries) {
+		id, offsets := run[0].Message.Partition, make([]int64, len(run))
+		for i := range run {
+			offsets[i] = run[i].Message.Offset
+		}
+		err := c.b.Consumer.Records(ctx, run[0].shard.spec, id, offsets, func(offset int64, r codec.Record) {
+			if !strings.HasPrefix(r.ProducerID, c.producer+"/") { // A consumer may have deleted a copy already.
+				list = append(list, c.numbered(id, offset, r, run[0].Message.Arrived))
+			}
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+	err := c.lanes.Write(ctx, list)
+	if rejected, ok := errors.AsType[*partition.RefusedError](err); ok {
+		return 0, &consumer.UnmovableError{Reason: rejected.Err}
+	}
+	if c.tried = c.tried || err != nil; err != nil {
+		return 0, err
+	}
+	for id, offset := range c.lanes.Last() {
+		c.b.wrote(c.to, &partition.Result{Partition: id, Offset: offset})
+	}
+	return len(list), nil
+}
+
+// numbered returns the copy of a record that arrived no earlier than the given time.
+func (c *Copier) numbered(id, offset int64, r codec.Record, arrived int64) partition.Numbered {
+	deduplicationID := ""
+	if c.to.FIFO {
+		deduplicationID = fmt.Sprintf("%s/%d/%d", c.producer, id, offset)
+	}
+	r = codec.Redriven(r, deduplicationID)
+	return partition.Numbered{
+		Number: id<<offsetBits + offset + 1, Record: r, Tried: c.tried, Since: max(c.earliest, arrived),
+		Group: codec.Peek(r).GroupID, Key: fmt.Sprintf("%d/%d", id, offset/replayRun),
+	}
+}
+
+// Close ends the write sessions.
+func (c *Copier) Close() { c.lanes.Close() }

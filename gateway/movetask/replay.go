@@ -1,0 +1,37 @@
+package movetask
+
+import (
+	"context"
+
+	"sqsgate/gateway/catalog"
+)
+
+// Replayer is an optional interface of a Mover that runs the tasks with a Replay selection.
+type Replayer interface {
+	// OpenReplay prepares to continue a task at its Cursor. resumed means that it had another owner.
+	OpenReplay(t catalog.Task, resumed bool) Rounds
+}
+
+// Rounds does the work of one task.
+type Rounds interface {
+	// Next moves or sends up to most messages. last means that none are left. The errors are those
+	// of Mover.
+	Next(ctx context.Context, most int) (count int, last bool, err error)
+	// Cursor returns the position at which another owner would continue.
+	Cursor() string
+	Close()
+}
+
+// moveRounds is the Rounds of a task that moves messages. Its position is in the source's journal.
+type moveRounds struct {
+	mover Mover
+	task  catalog.Task
+}
+
+func (m *moveRounds) Next(ctx context.Context, most int) (int, bool, error) {
+	moved, err := m.mover.MoveMessages(ctx, m.task.Source, m.task.Destination, most)
+	return moved, moved == 0, err
+}
+
+func (*moveRounds) Cursor() string { return "" }
+func (*moveRounds) Close()         {}
