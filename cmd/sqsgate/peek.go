@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,14 +20,9 @@ import (
 
 // peekCommand prints the messages of a queue from a gateway's admin API.
 type peekCommand struct {
-	adminPort
-	Queue     string `arg:"" help:"Name of the queue."`
-	State     string `placeholder:"STATE" help:"Print only messages that are visible, in_flight or delayed."`
-	Group     string `placeholder:"ID" help:"Print only messages of this message group."`
-	Partition *int64 `placeholder:"ID" help:"Print only messages of this partition."`
-	Offset    int64  `placeholder:"N" help:"Start at this offset of --partition."`
+	selection
 	Blocked   bool   `help:"Print the blocked groups of a FIFO queue, each with the message that blocks it."`
-	Limit     int    `default:"10" placeholder:"N" help:"Maximum number of messages to print. Default: 10."`
+	Limit     int    `default:"10" placeholder:"N" help:"Maximum number of messages to print, or 0 for all. Default: 10."`
 	BodyLimit int    `default:"65536" placeholder:"BYTES" help:"Maximum number of bytes to print of each body, up to 2097152. Default: 65536."`
 	PageToken string `placeholder:"TOKEN" help:"Continue where an earlier call stopped."`
 	JSON      bool   `name:"json" help:"Print one JSON object per line."`
@@ -34,33 +30,28 @@ type peekCommand struct {
 
 // Validate is called by the parser. The gateway checks the other flags.
 func (c *peekCommand) Validate() error {
-	if c.Limit < 1 {
-		return errors.New("--limit must be at least 1")
+	if c.Limit < 0 {
+		return errors.New("--limit must not be negative")
 	}
-	return nil
-}
-
-// peekPage holds the response to either kind of peek.
-type peekPage struct {
-	admin.MessageList
-	Groups []admin.BlockedGroup `json:"groups"`
+	return c.parse()
 }
 
 // Run prints pages until it has reached the limit or the end of the queue.
 func (c *peekCommand) Run(ctx context.Context, p *process) error {
-	printed, token := 0, c.PageToken
-	for {
-		var page peekPage
-		if err := c.fetch(ctx, c.path(c.Limit-printed, token), &page); err != nil {
-			return err
-		}
-		if err := c.print(p.stdout, &page); err != nil {
-			return err
-		}
-		printed, token = printed+len(page.Messages)+len(page.Groups), page.NextPageToken
-		if token == "" || printed >= c.Limit {
-			break
-		}
+	how := pager{route: "messages", limit: c.Limit, extra: url.Values{"body_limit": {strconv.Itoa(c.BodyLimit)}}}
+	if c.query.PageToken = c.PageToken; c.Blocked {
+		how.route = "blocked-groups"
+	}
+	truncated := false
+	printed, token, err := c.walk(ctx, p, how, func(page *resultPage) error {
+		truncated = truncated || slices.ContainsFunc(page.Messages, func(m admin.Message) bool { return m.Body.Truncated })
+		return c.print(p.stdout, page)
+	})
+	if err != nil {
+		return err
+	}
+	if truncated && c.JSON {
+		_, _ = fmt.Fprintln(p.stderr, "Some bodies are truncated. Raise --body-limit to export them whole.")
 	}
 	switch {
 	case token != "":
@@ -73,23 +64,7 @@ func (c *peekCommand) Run(ctx context.Context, p *process) error {
 	return nil
 }
 
-// path returns the path and query of one page.
-func (c *peekCommand) path(most int, token string) string {
-	query := url.Values{
-		"state": {c.State}, "group": {c.Group}, "page_token": {token}, "offset": {strconv.FormatInt(c.Offset, 10)},
-		"limit": {strconv.Itoa(min(most, admin.MaxMessageLimit))}, "body_limit": {strconv.Itoa(c.BodyLimit)},
-	}
-	if c.Partition != nil {
-		query.Set("partition", strconv.FormatInt(*c.Partition, 10))
-	}
-	list := "/messages?"
-	if c.Blocked {
-		list = "/blocked-groups?"
-	}
-	return "/api/queues/" + url.PathEscape(c.Queue) + list + query.Encode()
-}
-
-func (c *peekCommand) print(to io.Writer, page *peekPage) error {
+func (c *peekCommand) print(to io.Writer, page *resultPage) error {
 	var out bytes.Buffer
 	if c.JSON {
 		if err := errors.Join(encodeLines(&out, page.Messages), encodeLines(&out, page.Groups)); err != nil {
@@ -146,7 +121,15 @@ func printMessage(out *bytes.Buffer, m *admin.Message) {
 	field("First received", formatMillis(m.FirstReceived))
 	field("Group", m.Group)
 	field("Deduplication ID", m.DeduplicationID)
-	field("Dead letter from", m.DeadLetterSource)
+	if m.DeadLetterReason != "" {
+		field("Dead letter since", formatMillis(m.Arrived))
+	}
+	if m.DeadLetterSubscription == "" {
+		field("Dead letter from", m.DeadLetterSource)
+	} else {
+		field("Dead letter from", "subscription "+m.DeadLetterSubscription+" to "+m.DeadLetterSource)
+	}
+	field("Reason", m.DeadLetterReason)
 	field("Trace header", m.TraceHeader)
 	for _, a := range m.Attributes {
 		field("Attribute", fmt.Sprintf("%s (%s) = %s", a.Name, a.Type, a.Value))
