@@ -55,6 +55,8 @@ type Task struct {
 	Incarnation uint64 `json:"incarnation,string"`
 	// Destination is a queue name; "" means each message's original queue.
 	Destination string `json:"destination,omitempty"`
+	// Confined lets a message return only to a queue whose dead-letter queue is still Source.
+	Confined bool `json:"confined,omitempty"`
 	// Rate is in messages per second; 0 means unlimited.
 	Rate    int        `json:"rate,omitempty"`
 	Started int64      `json:"started"` // epoch milliseconds
@@ -87,6 +89,7 @@ type Progress struct {
 type taskRecord struct {
 	ID          string     `json:"id"`
 	Destination string     `json:"destination,omitempty"`
+	Confined    bool       `json:"confined,omitempty"`
 	Rate        int        `json:"rate,omitempty"`
 	Started     int64      `json:"started,omitempty"`
 	ToMove      int64      `json:"to_move,omitempty"`
@@ -111,7 +114,8 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		}
 		t := Task{
 			ID: r.Task.ID, Source: r.Name, Incarnation: e.Incarnation, Destination: r.Task.Destination, Rate: r.Task.Rate,
-			Started: r.Task.Started, Status: TaskRunning, ToMove: r.Task.ToMove, Owner: r.Task.Owner, Version: offset, Replay: r.Task.Replay,
+			Started: r.Task.Started, Status: TaskRunning, ToMove: r.Task.ToMove, Owner: r.Task.Owner, Version: offset,
+			Confined: r.Task.Confined, Replay: r.Task.Replay,
 		}
 		s.tasks[r.Name] = append([]Task{t}, tasks[:min(len(tasks), maxTasks-1)]...)
 		return outcome{verdict: applied, task: t}
@@ -173,7 +177,7 @@ func (s *state) storedTasks() (all []Task) {
 	return all
 }
 
-// StartTask creates a RUNNING task for the queue t.Source, with t's ID, Destination, Rate,
+// StartTask creates a RUNNING task for the queue t.Source, with t's ID, Destination, Confined, Rate,
 // Started, ToMove, Replay and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
 func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 	e, err := c.get(ctx, t.Source)
@@ -181,7 +185,8 @@ func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 		return Task{}, err
 	}
 	return c.writeTask(ctx, record{Op: opTask, Name: e.Name, Incarnation: e.Incarnation, Task: &taskRecord{
-		ID: t.ID, Destination: t.Destination, Rate: t.Rate, Started: t.Started, ToMove: t.ToMove, Owner: t.Owner, Replay: t.Replay,
+		ID: t.ID, Destination: t.Destination, Rate: t.Rate, Started: t.Started, ToMove: t.ToMove, Owner: t.Owner,
+		Confined: t.Confined, Replay: t.Replay,
 	}})
 }
 
