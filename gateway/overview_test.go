@@ -364,7 +364,9 @@ func TestAPIDocument(t *testing.T) {
 		if kind == "none" || kind == "100" || kind == "65536" { // a parameter
 			continue
 		}
-		documented[section][strings.Trim(cells[1], " `")] = kind
+		for name := range strings.SplitSeq(cells[1], ",") {
+			documented[section][strings.Trim(name, " `")] = kind
+		}
 	}
 	for title, value := range map[string]any{
 		"GET /api/queues": admin.QueueList{}, "GET /api/queues/NAME": admin.Queue{}, "GET /api/gateways": admin.GatewayList{},
