@@ -43,6 +43,8 @@ type fleet struct {
 	tracer *tracing.Tracer
 	// deliveryBytes is each gateway's Options.DeliveryBytes.
 	deliveryBytes int64
+	// configure, if set, changes the options of each gateway.
+	configure func(*gateway.Options)
 }
 
 // fleetMember is one gateway of a fleet.
@@ -151,6 +153,9 @@ func (f *fleet) begin(name string) *fleetMember {
 	}, gateway: func(o *gateway.Options) {
 		o.RequestTimeout, o.PurgeCooldown, o.Tracer = 10*time.Second, time.Minute, f.tracer
 		o.DeliveryBytes = f.deliveryBytes
+		if f.configure != nil {
+			f.configure(o)
+		}
 	}}
 	if f.net == nil {
 		m.stack = p.serve(t)
