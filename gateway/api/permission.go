@@ -1,149 +1,46 @@
 package api
 
 import (
-	"bytes"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
+
+	"sqsgate/gateway/internal/policy"
 )
 
 // Limits of a queue's Policy.
 const (
 	MaxPolicyStatements = 20
-	MaxPolicyPrincipals = 50
-	MaxPolicyConditions = 10
-	MaxPolicyActions    = 7 // of one statement
+	MaxPolicyPrincipals = 50 // of one statement
+	MaxPolicyConditions = 10 // of one statement
+	MaxPolicyActions    = 7  // of one statement
 	MaxLabelLength      = 80
-
-	policyVersion = "2008-10-17"
 )
 
-// document is an access policy. Its statements are kept verbatim.
-type document struct {
-	Version    string            `json:"Version,omitempty"`
-	ID         string            `json:"Id,omitempty"`
-	Statements []json.RawMessage `json:"Statement"`
-}
-
-// statement holds the fields of a statement that are validated.
-type statement struct {
-	Sid          string                                `json:"Sid"`
-	Effect       string                                `json:"Effect"`
-	Principal    json.RawMessage                       `json:"Principal"`
-	NotPrincipal json.RawMessage                       `json:"NotPrincipal"`
-	Action       oneOrMany                             `json:"Action"`
-	NotAction    oneOrMany                             `json:"NotAction"`
-	Resource     oneOrMany                             `json:"Resource"`
-	Condition    map[string]map[string]json.RawMessage `json:"Condition"`
-}
-
-// oneOrMany is a string or a list of strings.
-type oneOrMany []string
-
-// UnmarshalJSON accepts both forms.
-func (l *oneOrMany) UnmarshalJSON(b []byte) error {
-	var one string
-	if json.Unmarshal(b, &one) == nil {
-		*l = oneOrMany{one}
-		return nil
-	}
-	return json.Unmarshal(b, (*[]string)(l))
-}
-
-// MarshalJSON writes a one-element list as a string.
-func (l oneOrMany) MarshalJSON() ([]byte, error) {
-	if len(l) == 1 {
-		return json.Marshal(l[0])
-	}
-	return json.Marshal([]string(l))
-}
-
-func parseDocument(text string) (document, error) {
-	var raw struct {
-		document
-		Statements json.RawMessage `json:"Statement"`
-	}
-	if err := json.Unmarshal([]byte(text), &raw); err != nil {
-		return document{}, err
-	}
-	d := raw.document
-	if bytes.HasPrefix(raw.Statements, []byte{'{'}) {
-		d.Statements = []json.RawMessage{raw.Statements}
-		return d, nil
-	}
-	return d, json.Unmarshal(raw.Statements, &d.Statements)
-}
-
-// checkAccessPolicy checks the syntax and the limits of a Policy. It does not evaluate the policy.
+// checkAccessPolicy checks the syntax and the limits of a Policy.
 func checkAccessPolicy(text string) error {
-	invalid := Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", AttrPolicy)
-	if len(text) > MaxPolicyBytes {
-		return invalid
+	p, err := policy.Compile("sqs", text)
+	switch n := len(p.Statements); {
+	case errors.Is(err, policy.ErrDocument):
+		return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", AttrPolicy)
+	case n > MaxPolicyStatements:
+		return Errorf(OverLimit, "%d statements were found in the submitted policy, max allowed is %d", n, MaxPolicyStatements)
+	case err != nil:
+		return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: %s.", AttrPolicy, err)
 	}
-	d, err := parseDocument(text)
-	if err != nil || len(d.Statements) == 0 || len(d.Statements) > MaxPolicyStatements {
-		return invalid
-	}
-	if d.Version != "" && d.Version != policyVersion && d.Version != "2012-10-17" {
-		return invalid
-	}
-	principals, conditions := 0, 0
-	var sids []string
-	for _, raw := range d.Statements {
-		var s statement
-		if err := json.Unmarshal(raw, &s); err != nil || !s.valid() || s.Sid != "" && slices.Contains(sids, s.Sid) {
-			return invalid
+	const over = "%d %s were found in a statement from the submitted policy, max allowed is %d"
+	for i := range p.Statements {
+		switch s := &p.Statements[i]; {
+		case s.Principals > MaxPolicyPrincipals:
+			return Errorf(OverLimit, over, s.Principals, "principals", MaxPolicyPrincipals)
+		case s.Actions > MaxPolicyActions:
+			return Errorf(OverLimit, over, s.Actions, "actions", MaxPolicyActions)
+		case s.Conditions > MaxPolicyConditions:
+			return Errorf(OverLimit, over, s.Conditions, "conditions", MaxPolicyConditions)
 		}
-		sids = append(sids, s.Sid)
-		principals += countPrincipals(s.Principal) + countPrincipals(s.NotPrincipal)
-		for _, keys := range s.Condition {
-			conditions += len(keys)
-		}
-	}
-	if principals > MaxPolicyPrincipals || conditions > MaxPolicyConditions {
-		return invalid
 	}
 	return nil
-}
-
-func (s *statement) valid() bool {
-	switch {
-	case s.Effect != "Allow" && s.Effect != "Deny":
-		return false
-	case (s.Principal == nil) == (s.NotPrincipal == nil):
-		return false
-	case (s.Action == nil) == (s.NotAction == nil):
-		return false
-	case countPrincipals(s.Principal)+countPrincipals(s.NotPrincipal) == 0:
-		return false
-	}
-	actions := slices.Concat(s.Action, s.NotAction)
-	return len(actions) <= MaxPolicyActions && !slices.ContainsFunc(actions, func(a string) bool {
-		return a != "*" && !strings.HasPrefix(strings.ToLower(a), "sqs:")
-	})
-}
-
-// countPrincipals counts the principals in "*", {"AWS": "..."} or {"Service": [...]}. It returns 0
-// for any other form.
-func countPrincipals(raw json.RawMessage) int {
-	var all string
-	if json.Unmarshal(raw, &all) == nil {
-		if all == "*" {
-			return 1
-		}
-		return 0
-	}
-	var kinds map[string]oneOrMany
-	if json.Unmarshal(raw, &kinds) != nil {
-		return 0
-	}
-	n := 0
-	for _, of := range kinds {
-		n += len(of)
-	}
-	return n
 }
 
 // CheckPermission checks the parameters of an AddPermission.
@@ -185,75 +82,43 @@ func permitted() []string {
 
 // AddStatement returns the queue's policy with the statement for r appended. An empty string
 // means no policy.
-func AddStatement(policy, queueARN string, r *AddPermissionRequest) (string, error) {
-	d := document{Version: policyVersion, ID: queueARN + "/SQSDefaultPolicy"}
-	if policy != "" {
+func AddStatement(text, queueARN string, r *AddPermissionRequest) (string, error) {
+	d := policy.Document{Version: policy.Version2008, ID: queueARN + "/SQSDefaultPolicy"}
+	if text != "" {
 		var err error
-		if d, err = parseDocument(policy); err != nil {
+		if d, err = policy.Decode(text); err != nil {
 			return "", fmt.Errorf("reading the stored policy: %w", err)
 		}
 	}
-	if d.find(r.Label) >= 0 {
+	if d.Index(r.Label) >= 0 {
 		return "", InvalidValue("Label", r.Label, "Already exists.")
 	}
 	if n := len(d.Statements) + 1; n > MaxPolicyStatements {
 		return "", Errorf(OverLimit, "%d Statements were found, maximum allowed is %d.", n, MaxPolicyStatements)
 	}
-	principals, actions := make(oneOrMany, len(r.Accounts)), make(oneOrMany, len(r.Actions))
-	for i, account := range r.Accounts {
-		principals[i] = "arn:aws:iam::" + account + ":root"
+	d.Grant(r.Label, r.Accounts, "SQS", r.Actions, queueARN)
+	if text = d.String(); len(text) > MaxPolicyBytes {
+		return "", Errorf(OverLimit, "The policy would have %d bytes, maximum allowed is %d.", len(text), MaxPolicyBytes)
 	}
-	for i, action := range r.Actions {
-		actions[i] = "SQS:" + action
-	}
-	raw, err := json.Marshal(struct {
-		Sid       string
-		Effect    string
-		Principal map[string]oneOrMany
-		Action    oneOrMany
-		Resource  string
-	}{r.Label, "Allow", map[string]oneOrMany{"AWS": principals}, actions, queueARN})
-	if err != nil {
-		return "", fmt.Errorf("writing a statement: %w", err)
-	}
-	d.Statements = append(d.Statements, raw)
-	return d.text()
+	return text, nil
 }
 
 // RemoveStatement returns the policy without the statement that has this label, or "" if
 // no statement remains.
-func RemoveStatement(policy, label string) (string, error) {
-	if policy == "" {
+func RemoveStatement(text, label string) (string, error) {
+	if text == "" {
 		return "", InvalidValue("Label", label, "can't find label.")
 	}
-	d, err := parseDocument(policy)
+	d, err := policy.Decode(text)
 	if err != nil {
 		return "", fmt.Errorf("reading the stored policy: %w", err)
 	}
-	at := d.find(label)
+	at := d.Index(label)
 	if at < 0 {
 		return "", InvalidValue("Label", label, "can't find label on existing policy.")
 	}
 	if d.Statements = slices.Delete(d.Statements, at, at+1); len(d.Statements) == 0 {
 		return "", nil
 	}
-	return d.text()
-}
-
-func (d *document) find(label string) int {
-	return slices.IndexFunc(d.Statements, func(raw json.RawMessage) bool {
-		var s statement
-		return json.Unmarshal(raw, &s) == nil && s.Sid == label
-	})
-}
-
-func (d *document) text() (string, error) {
-	b, err := json.Marshal(d)
-	if err != nil {
-		return "", fmt.Errorf("writing the policy: %w", err)
-	}
-	if len(b) > MaxPolicyBytes {
-		return "", Errorf(OverLimit, "The policy would have %d bytes, maximum allowed is %d.", len(b), MaxPolicyBytes)
-	}
-	return string(b), nil
+	return d.String(), nil
 }

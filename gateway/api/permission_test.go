@@ -118,6 +118,10 @@ func TestCheckAccessPolicy(t *testing.T) {
 		{"services and conditions", `{"Statement":[{"Sid":"a","Effect":"Deny","NotPrincipal":{"Service":["sns.amazonaws.com"]},"NotAction":["SQS:SendMessage"],"Resource":"*","Condition":{"ArnEquals":{"aws:SourceArn":"x"}}}]}`, true},
 		{"20 statements", `{"Statement":` + list(20, statement("")) + `}`, true},
 		{"21 statements", `{"Statement":` + list(21, statement("")) + `}`, false},
+		{"20 statements with a condition each", `{"Statement":` + list(20, statement(`,"Condition":{"ArnEquals":{"aws:SourceArn":"x"}}`)) + `}`, true},
+		{"11 conditions in a statement", `{"Statement":` + statement(`,"Condition":{"Null":{"a":true,"b":true,"c":true,"d":true,"e":true,"f":true,"g":true,"h":true,"i":true,"j":true,"k":true}}`) + `}`, false},
+		{"an unsupported operator", `{"Statement":` + statement(`,"Condition":{"BinaryEquals":{"a":"AA=="}}`) + `}`, false},
+		{"over 8192 bytes of white space", `{"Statement":` + strings.Repeat(" ", 8192) + statement("") + `}`, true},
 		{"no statement", `{"Statement":[]}`, false},
 		{"an empty object", `{}`, false},
 		{"no JSON", `{"Statement":`, false},
@@ -136,9 +140,17 @@ func TestCheckAccessPolicy(t *testing.T) {
 		{"over 8192 bytes", `{"Id":"` + strings.Repeat("x", 8192) + `","Statement":[` + statement("") + `]}`, false},
 	}
 	for _, tt := range tests {
-		if err := checkAccessPolicy(tt.policy); (err == nil) != tt.ok {
+		if err := checkPolicy(AttrPolicy, tt.policy); (err == nil) != tt.ok {
 			t.Errorf("%s: %v", tt.name, err)
 		}
+	}
+}
+
+func TestTooManyStatementsAreOverLimit(t *testing.T) {
+	const statement = `{"Effect":"Allow","Principal":"*","Action":"sqs:*"}`
+	err := checkPolicy(AttrPolicy, `{"Statement":[`+strings.Repeat(statement+",", 20)+statement+`]}`)
+	if e, ok := errors.AsType[*Error](err); !ok || e.Kind != OverLimit || e.Message != "21 statements were found in the submitted policy, max allowed is 20" {
+		t.Errorf("got %v", err)
 	}
 }
 

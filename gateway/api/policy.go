@@ -16,10 +16,6 @@ type Redrive struct {
 	MaxReceive int
 }
 
-func policyError(name, value, reason string) error {
-	return InvalidValue(name, value, reason)
-}
-
 // ParseRedrive parses a RedrivePolicy. maxReceiveCount may be a number or a string. An empty
 // value yields the zero Redrive.
 func ParseRedrive(value string) (Redrive, error) {
@@ -31,41 +27,41 @@ func ParseRedrive(value string) (Redrive, error) {
 		Max    json.RawMessage `json:"maxReceiveCount"`
 	}
 	if err := json.Unmarshal([]byte(value), &doc); err != nil {
-		return Redrive{}, policyError(AttrRedrivePolicy, value, "Redrive policy is not a valid JSON map.")
+		return Redrive{}, InvalidValue(AttrRedrivePolicy, value, "Redrive policy is not a valid JSON map.")
 	}
 	if doc.Target == nil || *doc.Target == "" {
-		return Redrive{}, policyError(AttrRedrivePolicy, value, "Redrive policy does not contain mandatory attribute: deadLetterTargetArn.")
+		return Redrive{}, InvalidValue(AttrRedrivePolicy, value, "Redrive policy does not contain mandatory attribute: deadLetterTargetArn.")
 	}
 	if len(doc.Max) == 0 || string(doc.Max) == "null" {
-		return Redrive{}, policyError(AttrRedrivePolicy, value, "Redrive policy does not contain mandatory attribute: maxReceiveCount.")
+		return Redrive{}, InvalidValue(AttrRedrivePolicy, value, "Redrive policy does not contain mandatory attribute: maxReceiveCount.")
 	}
 	text := strings.Trim(string(doc.Max), `"`)
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > MaxReceiveCount {
-		return Redrive{}, policyError(AttrRedrivePolicy, value, "Invalid value for maxReceiveCount: "+clip(text)+", valid values are from 1 to 1000 both inclusive.")
+		return Redrive{}, InvalidValue(AttrRedrivePolicy, value, "Invalid value for maxReceiveCount: "+clip(text)+", valid values are from 1 to 1000 both inclusive.")
 	}
 	return Redrive{TargetARN: *doc.Target, MaxReceive: n}, nil
 }
 
 // RedriveTargetMissing returns the error for a RedrivePolicy whose target does not exist.
 func RedriveTargetMissing(value string) error {
-	return policyError(AttrRedrivePolicy, value, "Dead letter target does not exist.")
+	return InvalidValue(AttrRedrivePolicy, value, "Dead letter target does not exist.")
 }
 
 // RedriveTargetType returns the error for a target whose queue type differs from the source's.
 func RedriveTargetType(value string) error {
-	return policyError(AttrRedrivePolicy, value, "Dead-letter queue must be same type of queue as the source..") // two periods: as recorded at AWS
+	return InvalidValue(AttrRedrivePolicy, value, "Dead-letter queue must be same type of queue as the source..") // two periods: as recorded at AWS
 }
 
 // RedriveRefused returns the error for a target whose RedriveAllowPolicy rejects the source.
 func RedriveRefused(p Redrive) error {
 	value := fmt.Sprintf("RedrivePolicy(maxReceiveCount=%d, deadLetterTargetArn=%s)", p.MaxReceive, p.TargetARN)
-	return policyError(AttrRedrivePolicy, value, "The value for the dead-letter queue's RedriveAllowPolicy attribute prevents you from completing this request.")
+	return InvalidValue(AttrRedrivePolicy, value, "The value for the dead-letter queue's RedriveAllowPolicy attribute prevents you from completing this request.")
 }
 
 // RedriveToItself returns the error for a queue that is its own target.
 func RedriveToItself(value string) error {
-	return policyError(AttrRedrivePolicy, value, "A queue cannot be its own dead-letter queue.")
+	return InvalidValue(AttrRedrivePolicy, value, "A queue cannot be its own dead-letter queue.")
 }
 
 type redriveAllow struct {
@@ -102,8 +98,13 @@ func checkPolicy(name, value string) error {
 	if value == "" {
 		return nil
 	}
+	if name == AttrPolicy && len(value) > MaxPolicyBytes { // white space does not count
+		if compact, err := canonicalPolicy(name, value); err == nil {
+			value = compact
+		}
+	}
 	if len(value) > MaxPolicyBytes {
-		return policyError(name, value[:64]+"...", "It has "+strconv.Itoa(len(value))+" bytes, maximum allowed is "+strconv.Itoa(MaxPolicyBytes)+".")
+		return InvalidValue(name, value[:64]+"...", "It has "+strconv.Itoa(len(value))+" bytes, maximum allowed is "+strconv.Itoa(MaxPolicyBytes)+".")
 	}
 	switch name {
 	case AttrRedrivePolicy:
@@ -146,19 +147,19 @@ func canonicalPolicy(name, value string) (string, error) {
 func checkRedriveAllow(value string) error {
 	var p redriveAllow
 	if err := json.Unmarshal([]byte(value), &p); err != nil {
-		return policyError(AttrRedriveAllowPolicy, value, "Redrive allow policy is not a valid JSON map.")
+		return InvalidValue(AttrRedriveAllowPolicy, value, "Redrive allow policy is not a valid JSON map.")
 	}
 	switch p.Permission {
 	case "allowAll", "denyAll":
 		if len(p.Sources) > 0 {
-			return policyError(AttrRedriveAllowPolicy, value, "sourceQueueArns is allowed only with the redrivePermission byQueue.")
+			return InvalidValue(AttrRedriveAllowPolicy, value, "sourceQueueArns is allowed only with the redrivePermission byQueue.")
 		}
 	case "byQueue":
 		if n := len(p.Sources); n == 0 || n > MaxRedriveSources {
-			return policyError(AttrRedriveAllowPolicy, value, "byQueue needs 1 to 10 sourceQueueArns.")
+			return InvalidValue(AttrRedriveAllowPolicy, value, "byQueue needs 1 to 10 sourceQueueArns.")
 		}
 	default:
-		return policyError(AttrRedriveAllowPolicy, value, "redrivePermission must be allowAll, denyAll or byQueue.")
+		return InvalidValue(AttrRedriveAllowPolicy, value, "redrivePermission must be allowAll, denyAll or byQueue.")
 	}
 	return nil
 }

@@ -1,11 +1,13 @@
 package sns
 
 import (
-	"bytes"
-	"encoding/json"
+	"cmp"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
+
+	"sqsgate/gateway/internal/policy"
 )
 
 // maxPolicyStatements is AWS's limit for a topic's Policy.
@@ -19,69 +21,51 @@ func (t *Topic) defaultPolicy() string {
 		`,"Condition":{"StringEquals":{"AWS:SourceOwner":` + strconv.Quote(t.Owner) + `}}}]}`
 }
 
+// checkPolicy accepts any JSON object as a topic's Policy, unless one of its conditions cannot be evaluated.
+func checkPolicy(text string) (string, error) {
+	text, err := checkDocument(AttrPolicy, text, maxPolicyBytes)
+	if _, defect := policy.Compile(Service, text); errors.Is(defect, policy.ErrCondition) {
+		return "", Invalid("Policy: %s.", defect)
+	}
+	return text, err
+}
+
 // AddPermission returns the topic's Policy with a statement for r appended.
 func (t *Topic) AddPermission(r *PermissionRequest) (string, error) {
-	if err := r.check(); err != nil {
+	d, err := t.document(r.Label)
+	switch err = cmp.Or(r.check(), err); {
+	case err != nil:
 		return "", err
+	case d.Index(r.Label) >= 0:
+		return "", Invalid("Statement already exists")
+	case len(d.Statements) >= maxPolicyStatements:
+		return "", Invalid("Policy: a policy can have at most %d statements.", maxPolicyStatements)
 	}
-	added, _ := json.Marshal(struct { // strings always encode
-		Sid, Effect string
-		Principal   map[string]any
-		Action      any
-		Resource    string
-	}{r.Label, "Allow", map[string]any{"AWS": oneOrMany("arn:aws:iam::", r.Accounts, ":root")}, oneOrMany("SNS:", r.Actions, ""), t.ARN})
-	return t.editStatements(r.Label, func(list []json.RawMessage, at int) ([]json.RawMessage, error) {
-		switch {
-		case at >= 0:
-			return nil, Invalid("Statement already exists")
-		case len(list) >= maxPolicyStatements:
-			return nil, Invalid("Policy: a policy can have at most %d statements.", maxPolicyStatements)
-		}
-		return append(list, added), nil
-	})
+	d.Grant(r.Label, r.Accounts, "SNS", r.Actions, t.ARN)
+	return checkDocument(AttrPolicy, d.String(), maxPolicyBytes)
 }
 
 // RemovePermission returns the topic's Policy without the statement that has the label, if there is one.
 func (t *Topic) RemovePermission(label string) (string, error) {
-	return t.editStatements(label, func(list []json.RawMessage, at int) ([]json.RawMessage, error) {
-		if at >= 0 {
-			list = slices.Delete(list, at, at+1)
-		}
-		return list, nil
-	})
-}
-
-// editStatements returns the Policy with the statements that edit returns. at is the index of the
-// statement with the label, or -1.
-func (t *Topic) editStatements(label string, edit func(list []json.RawMessage, at int) ([]json.RawMessage, error)) (string, error) {
-	if label == "" {
-		return "", Invalid("Label Reason: no value for required parameter")
-	}
-	text := t.Attributes[AttrPolicy]
-	if text == "" {
-		text = t.defaultPolicy()
-	}
-	var policy map[string]json.RawMessage
-	if json.Unmarshal([]byte(text), &policy) != nil || policy == nil {
-		return "", Invalid("Policy: failed to parse JSON.")
-	}
-	list := []json.RawMessage{}
-	if raw := policy["Statement"]; bytes.HasPrefix(raw, []byte("{")) {
-		list = append(list, raw)
-	} else if raw != nil && json.Unmarshal(raw, &list) != nil {
-		return "", Invalid("Policy: the Statement of the topic's policy is neither an object nor an array.")
-	}
-	before := len(list)
-	list, err := edit(list, slices.IndexFunc(list, func(raw json.RawMessage) bool {
-		var s struct{ Sid string }
-		return json.Unmarshal(raw, &s) == nil && s.Sid == label
-	}))
-	if err != nil || len(list) == before {
+	d, err := t.document(label)
+	at := d.Index(label)
+	if err != nil || at < 0 {
 		return t.Attributes[AttrPolicy], err
 	}
-	policy["Statement"], _ = json.Marshal(list) // the values are valid JSON
-	edited, _ := json.Marshal(policy)
-	return checkDocument(AttrPolicy, string(edited), maxPolicyBytes)
+	d.Statements = slices.Delete(d.Statements, at, at+1)
+	return d.String(), nil
+}
+
+// document returns the topic's Policy, in order to add or remove the statement with a label.
+func (t *Topic) document(label string) (policy.Document, error) {
+	d, err := policy.Decode(cmp.Or(t.Attributes[AttrPolicy], t.defaultPolicy()))
+	switch {
+	case label == "":
+		return d, Invalid("Label Reason: no value for required parameter")
+	case err != nil:
+		return d, Invalid("Policy: failed to parse JSON.")
+	}
+	return d, nil
 }
 
 func (r *PermissionRequest) check() error {
@@ -106,16 +90,4 @@ func (r *PermissionRequest) check() error {
 		}
 	}
 	return nil
-}
-
-// oneOrMany adds a prefix and a suffix to each value. As in AWS's policies, a single value is not a list.
-func oneOrMany(prefix string, values []string, suffix string) any {
-	list := make([]string, len(values))
-	for i, value := range values {
-		list[i] = prefix + value + suffix
-	}
-	if len(list) == 1 {
-		return list[0]
-	}
-	return list
 }

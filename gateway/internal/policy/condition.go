@@ -1,0 +1,159 @@
+package policy
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// These bound the work of a condition. No valid request has more or longer values for a key.
+const maxValues, maxValueBytes = 50, 2048
+
+// ErrCondition marks a condition with an unsupported operator, or with a value that its operator cannot take.
+var ErrCondition = errors.New("invalid condition")
+
+// test reports whether a value of the request matches one value of a condition.
+type test func(value string, r *Request) bool
+
+// condition is one key under one operator.
+type condition struct {
+	key   string // in lower case
+	tests []test
+	// negated inverts the result for each value, and every requires it of all values instead of one.
+	negated, every bool
+	ifAbsent       bool // the result if the request lacks the key
+	null           bool // the tests get "true" or "false" for the absence of the key, instead of its value
+	invalid        bool
+}
+
+func newCondition(operator, key string, values []json.RawMessage, variables bool) (condition, error) {
+	name, forAll := strings.CutPrefix(operator, "ForAllValues:")
+	name, forAny := strings.CutPrefix(name, "ForAnyValue:")
+	name, ifExists := strings.CutSuffix(name, "IfExists")
+	compile, negated := operatorOf(name)
+	if compile == nil || forAll && forAny || name == "Null" && ifExists {
+		return condition{invalid: true}, fmt.Errorf("%w: the operator %.100q is not supported", ErrCondition, operator)
+	}
+	c := condition{key: strings.ToLower(key), negated: negated, every: forAll || negated && !forAny, null: name == "Null"}
+	c.ifAbsent = c.every || ifExists && !forAny
+	for _, raw := range values {
+		want := string(raw) // a number or a Boolean
+		_ = json.Unmarshal(raw, &want)
+		t, ok := compile(want, variables)
+		if !ok || strings.ContainsRune("[{n", rune(raw[0])) {
+			return condition{invalid: true}, fmt.Errorf("%w: %s cannot take the value %.100s", ErrCondition, operator, raw)
+		}
+		c.tests = append(c.tests, t)
+	}
+	return c, nil
+}
+
+// holds evaluates the condition. It returns unknown if that is impossible.
+func (c *condition) holds(r *Request, unknown bool) bool {
+	if c.invalid || len(r.TagKeys) > maxValues && strings.Contains(c.key, "tag") {
+		return unknown
+	}
+	values := r.values(c.key, make([]string, 0, 1))
+	if c.null {
+		values = []string{strconv.FormatBool(len(values) == 0)}
+	}
+	if len(values) == 0 {
+		return c.ifAbsent
+	}
+	for _, value := range values {
+		if len(value) > maxValueBytes {
+			return unknown
+		}
+		if matches := slices.ContainsFunc(c.tests, func(t test) bool { return t(value, r) }) != c.negated; matches != c.every {
+			return matches
+		}
+	}
+	return c.every
+}
+
+// compiler compiles one value of a condition. It returns false if the operator cannot take it.
+type compiler func(want string, variables bool) (test, bool)
+
+// operatorOf returns the compiler of an operator's positive form, or nil.
+func operatorOf(name string) (compile compiler, negated bool) {
+	switch name {
+	case "StringEquals", "StringNotEquals":
+		compile = func(want string, variables bool) (test, bool) { return newPattern(want, false, variables).match, true }
+	// A wildcard cannot span the fields of an ARN, because the pattern's own colons must match all of its colons.
+	case "StringLike", "StringNotLike", "ArnEquals", "ArnNotEquals", "ArnLike", "ArnNotLike":
+		compile = func(want string, variables bool) (test, bool) { return newPattern(want, true, variables).match, true }
+	case "StringEqualsIgnoreCase", "StringNotEqualsIgnoreCase":
+		compile = equalFold
+	case "Bool", "Null":
+		compile = func(want string, _ bool) (test, bool) {
+			t, _ := equalFold(want, false)
+			return t, t("true", nil) || t("false", nil)
+		}
+	case "IpAddress", "NotIpAddress":
+		compile = inNetwork
+	default:
+		if relation, ok := strings.CutPrefix(name, "Numeric"); ok {
+			compile = ordered(relation, parseNumber)
+		} else if relation, ok := strings.CutPrefix(name, "Date"); ok {
+			compile = ordered(relation, parseDate)
+		}
+	}
+	return compile, strings.Contains(name, "Not")
+}
+
+func equalFold(want string, variables bool) (test, bool) {
+	p := newPattern(want, false, variables)
+	return func(value string, r *Request) bool {
+		want, ok := p.expand(r)
+		return ok && strings.EqualFold(value, want)
+	}, true
+}
+
+func inNetwork(want string, _ bool) (test, bool) {
+	network, err := netip.ParsePrefix(want)
+	if address, notOne := netip.ParseAddr(want); notOne == nil {
+		network, err = address.Prefix(address.BitLen())
+	}
+	return func(value string, _ *Request) bool {
+		address, err := netip.ParseAddr(value)
+		return err == nil && network.Contains(address)
+	}, err == nil
+}
+
+// ordered returns the compiler of a comparison, or nil.
+func ordered(relation string, parse func(string) (float64, bool)) compiler {
+	signs := map[string][]int{
+		"Equals": {0}, "NotEquals": {0}, "LessThan": {-1}, "LessThanEquals": {-1, 0}, "GreaterThan": {1}, "GreaterThanEquals": {1, 0},
+	}[relation]
+	if signs == nil {
+		return nil
+	}
+	return func(want string, _ bool) (test, bool) {
+		limit, ok := parse(want)
+		return func(value string, _ *Request) bool {
+			n, ok := parse(value)
+			return ok && slices.Contains(signs, cmp.Compare(n, limit))
+		}, ok
+	}
+}
+
+func parseNumber(text string) (float64, bool) {
+	n, err := strconv.ParseFloat(text, 64)
+	return n, err == nil
+}
+
+// parseDate returns the seconds since the epoch of a W3C date, or of a number of such seconds.
+func parseDate(text string) (float64, bool) {
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly, "2006-01", "2006"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return float64(t.Unix()), true
+		}
+	}
+	return parseNumber(text)
+}

@@ -1,0 +1,94 @@
+package policy
+
+import (
+	"slices"
+	"strings"
+)
+
+// A compiled pattern represents its wildcards by bytes that UTF-8 does not use, so that the values of
+// variables stay literal.
+const anyText, anyByte = "\xff", "\xfe"
+
+// pattern is a text that may have wildcards and variables.
+type pattern struct {
+	text      string
+	variables bool // text has variables to expand
+}
+
+func newPattern(text string, wildcards, variables bool) pattern {
+	if wildcards {
+		text = strings.ReplaceAll(strings.ReplaceAll(text, "*", anyText), "?", anyByte)
+	}
+	return pattern{text, variables && strings.Contains(text, "${")}
+}
+
+// expand replaces ${key} and ${key, 'default'}, and the escapes ${*}, ${?} and ${$}. It returns false
+// if a key is absent and has no default. Such a pattern matches nothing.
+func (p pattern) expand(r *Request) (string, bool) {
+	if !p.variables {
+		return p.text, true
+	}
+	var out strings.Builder
+	for rest := p.text; ; {
+		before, variable, _ := strings.Cut(rest, "${")
+		variable, after, found := strings.Cut(variable, "}")
+		if !found {
+			return out.String() + rest, true
+		}
+		key, value, hasDefault := strings.Cut(strings.NewReplacer(anyText, "*", anyByte, "?").Replace(variable), ",")
+		switch values := r.values(strings.ToLower(strings.TrimSpace(key)), nil); {
+		case key == "*" || key == "?" || key == "$":
+			value = key
+		case len(values) == 1 && len(values[0]) <= maxValueBytes:
+			value = strings.ToValidUTF8(values[0], "?")
+		case hasDefault:
+			value = strings.Trim(strings.TrimSpace(value), "'")
+		default:
+			return "", false
+		}
+		out.WriteString(before + value)
+		rest = after
+	}
+}
+
+// match takes the first occurrence of each part between two asterisks, and never backtracks. So its time
+// does not grow with their number.
+func (p pattern) match(s string, r *Request) bool {
+	text, ok := p.expand(r)
+	part, text, more := strings.Cut(text, anyText)
+	if !ok || !startsWith(s, part) {
+		return false
+	}
+	if s = s[len(part):]; !more {
+		return s == ""
+	}
+	for {
+		if part, text, more = strings.Cut(text, anyText); !more {
+			return len(s) >= len(part) && startsWith(s[len(s)-len(part):], part)
+		}
+		for ; !startsWith(s, part); s = s[1:] {
+			if len(s) <= len(part) {
+				return false
+			}
+		}
+		s = s[len(part):]
+	}
+}
+
+// startsWith reports whether s begins with a part of a pattern that has no asterisk.
+func startsWith(s, part string) bool {
+	for {
+		literal, rest, more := strings.Cut(part, anyByte)
+		if ok := len(s) >= len(part) && strings.HasPrefix(s, literal); !ok || !more {
+			return ok
+		}
+		s, part = s[len(literal)+1:], rest
+	}
+}
+
+// patterns matches what any of its elements matches.
+type patterns []pattern
+
+func (ps patterns) match(s string, r *Request) bool {
+	return slices.ContainsFunc(ps, func(p pattern) bool { return p.match(s, r) })
+}

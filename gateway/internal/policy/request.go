@@ -1,0 +1,108 @@
+package policy
+
+import (
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Request is an action on a resource, with the values of the condition keys. An empty field is an absent key.
+type Request struct {
+	Action   string // with its service, such as sqs:SendMessage; a batch counts as its single form
+	Resource string // an ARN
+	// Account and Region are those of the server, and so of every principal and resource.
+	Account, Region string
+	Time            time.Time
+	Secure          bool // it arrived over TLS
+
+	// PrincipalARN is the caller, and User is its name unless it is the account's root. Via is the
+	// service that acts for the caller.
+	PrincipalARN, User, Via string
+	SourceIP                netip.Addr
+	// Service is the principal instead if a service acts on its own, for the resource SourceARN.
+	Service, SourceARN string
+
+	Protocol, Endpoint        string // of a Subscribe
+	ResourceTags, RequestTags map[string]string
+	TagKeys                   []string // that the request sets or removes
+}
+
+// values appends the values of a condition key, given in lower case, to an empty slice.
+func (r *Request) values(key string, to []string) []string {
+	if key == "aws:tagkeys" {
+		return r.TagKeys
+	}
+	tags := r.ResourceTags
+	prefix, tag, isTag := strings.Cut(key, "/")
+	switch {
+	case !isTag:
+		if value := r.value(key); value != "" {
+			return append(to, value)
+		}
+		return nil
+	case prefix == "aws:requesttag":
+		tags = r.RequestTags
+	case prefix != "aws:resourcetag":
+		return nil
+	}
+	for name, value := range tags {
+		if strings.EqualFold(name, tag) {
+			to = append(to, value)
+		}
+	}
+	return to
+}
+
+// value returns the value of a single-valued key, or "".
+func (r *Request) value(key string) string {
+	switch byService := r.Service != ""; key {
+	case "aws:sourcearn":
+		return r.SourceARN
+	case "aws:sourceaccount", "aws:sourceowner":
+		// If callers had aws:SourceOwner, a topic's default policy would grant every key access.
+		return when(byService, r.Account)
+	case "aws:sourceip":
+		return when(r.SourceIP.IsValid(), r.SourceIP.String())
+	case "aws:principalarn":
+		return r.PrincipalARN
+	case "aws:principalaccount":
+		return when(!byService, r.Account)
+	case "aws:principaltype":
+		return when(r.User != "", "User") + when(r.User == "" && !byService, "Account")
+	case "aws:username":
+		return r.User
+	case "aws:userid":
+		return r.User + when(r.User == "" && !byService, r.Account)
+	case "aws:principalisawsservice":
+		return strconv.FormatBool(byService)
+	case "aws:principalservicename", "aws:principalservicenameslist":
+		return r.Service
+	case "aws:viaawsservice":
+		return strconv.FormatBool(r.Via != "")
+	case "aws:calledvia", "aws:calledviafirst", "aws:calledvialast":
+		return r.Via
+	case "aws:securetransport":
+		return strconv.FormatBool(r.Secure)
+	case "aws:currenttime":
+		return r.Time.UTC().Format(time.RFC3339)
+	case "aws:epochtime":
+		return strconv.FormatInt(r.Time.Unix(), 10)
+	case "aws:resourceaccount":
+		return r.Account
+	case "aws:requestedregion":
+		return r.Region
+	case "sns:protocol":
+		return r.Protocol
+	case "sns:endpoint":
+		return r.Endpoint
+	}
+	return ""
+}
+
+func when(present bool, value string) string {
+	if present {
+		return value
+	}
+	return ""
+}
