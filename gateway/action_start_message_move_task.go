@@ -3,11 +3,11 @@ package gateway
 import (
 	"context"
 	"errors"
+	"math"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/sigv4"
 )
 
 // startMessageMoveTask serves StartMessageMoveTask, which moves the messages of a dead-letter
@@ -31,7 +31,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	}
 	task := catalog.Task{ID: newRequestID(), Source: source.Name, Rate: int(r.Rate.Value)}
 	if r.DestinationARN != "" {
-		destination, err := s.taskQueue(ctx, c, r.DestinationARN, api.ErrTaskDestinationGone)
+		destination, err := s.taskDestination(ctx, c, r.DestinationARN)
 		switch {
 		case err != nil:
 			return nil, err
@@ -42,7 +42,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 		}
 		task.Destination = destination.Name
 	}
-	if err := s.mayMove(c.caller, source.Name, task.Destination); err != nil {
+	if err := s.mayMove(c, &task); err != nil {
 		return nil, err
 	}
 	if err := s.rejectChangefeedTarget(source.Name, task.Destination); err != nil {
@@ -66,37 +66,44 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	return &api.StartMoveTaskResult{TaskHandle: s.taskHandle(&task)}, nil
 }
 
-// mayMove checks that the caller may receive from and delete in the source, and send to the
-// destination. Without a destination, the caller must be allowed to send to every queue that
-// uses the source as its dead-letter queue.
-func (s *Server) mayMove(caller *sigv4.Identity, source, destination string) error {
-	if caller == nil || caller.Unlimited() {
-		return nil
+// mayMove checks that the caller may receive from and delete in the source of a task. Without a
+// destination, the caller must be allowed to send to every queue that uses the source as its dead-letter
+// queue. A caller who may not send to all queues gets a task that is confined to those.
+func (s *Server) mayMove(c *call, t *catalog.Task) error {
+	err := s.guard.authorize(c, "ReceiveMessage", t.Source)
+	if err == nil {
+		err = s.guard.authorize(c, "DeleteMessage", t.Source)
 	}
-	if !mayDo(caller, "ReceiveMessage", source) || !mayDo(caller, "DeleteMessage", source) {
-		return denied(s.broker.ARN(source))
+	if err != nil || t.Destination != "" {
+		return err
 	}
-	if destination != "" {
-		if !mayDo(caller, "SendMessage", destination) {
-			return denied(s.broker.ARN(destination))
+	for _, name := range s.opts.Catalog.Select("", math.MaxInt, s.broker.RedrivesTo(t.Source)) {
+		if err := s.guard.authorize(c, "SendMessage", name); err != nil {
+			return err
 		}
-		return nil
 	}
-	redrivesHere := s.broker.RedrivesTo(source)
-	forbidden := func(q catalog.Queue) bool { return redrivesHere(q) && !mayDo(caller, "SendMessage", q.Name) }
-	if names := s.opts.Catalog.Select("", 1, forbidden); len(names) > 0 {
-		return denied(s.broker.ARN(names[0]))
-	}
+	restricted := c.caller != nil && !c.caller.Allows("SendMessage", "") || s.guard.applies(c) && s.guard.enforced()
+	t.Confined = restricted && s.opts.Catalog.SNS().Upgraded()
 	return nil
 }
 
-// taskQueue returns the queue that an ARN names. It returns gone if there is no such queue.
+// taskQueue returns the queue that an ARN names, if the caller may use it. It returns gone if there is no
+// such queue.
 func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error) (*broker.Queue, error) {
+	return s.queueOfARN(ctx, c, arn, gone, func(name string) error { return s.mayUse(c, name) })
+}
+
+// taskDestination is taskQueue for the queue that a task sends to.
+func (s *Server) taskDestination(ctx context.Context, c *call, arn string) (*broker.Queue, error) {
+	return s.queueOfARN(ctx, c, arn, api.ErrTaskDestinationGone, func(name string) error { return s.guard.authorize(c, "SendMessage", name) })
+}
+
+func (s *Server) queueOfARN(ctx context.Context, c *call, arn string, gone error, authorize func(name string) error) (*broker.Queue, error) {
 	name := s.broker.NameOfARN(arn)
 	if name == "" {
 		return nil, gone
 	}
-	if err := s.mayUse(c, name); err != nil {
+	if err := authorize(name); err != nil {
 		return nil, err
 	}
 	q, err := s.broker.Lookup(ctx, name)

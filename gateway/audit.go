@@ -5,12 +5,12 @@ import (
 	"errors"
 	"maps"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/peer"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
@@ -47,7 +47,7 @@ func (s *Server) auditRequest(r *http.Request, e *event) {
 	record.Reason = e.code
 	switch {
 	case denied:
-		record.Outcome = audit.Denied
+		record.Outcome, record.Policy = audit.Denied, e.policy
 	case e.status != http.StatusOK:
 		record.Outcome = audit.Failure
 	}
@@ -79,12 +79,8 @@ func (s *Server) auditEvent(r *http.Request, e *event) audit.Event {
 	if s.callers.Load() != nil {
 		record.AccessKeyID = sigv4.AccessKeyID(r)
 	}
-	if values := r.Header["X-Forwarded-For"]; len(values) > 0 && s.fromTrustedProxy(r) {
-		// The proxy appends the last address. The client controls the others.
-		last := values[len(values)-1]
-		if address, err := netip.ParseAddr(strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])); err == nil {
-			record.ForwardedFor = address.WithZone("").String()
-		}
+	if client, ok := peer.ForwardedFor(r, s.opts.Forwarders); ok {
+		record.ForwardedFor = client.String()
 	}
 	return record
 }

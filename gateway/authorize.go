@@ -30,36 +30,37 @@ func checkService(signed, want string) error {
 	return nil
 }
 
-// mayCall rejects an action that the caller may not call on any queue.
-func (s *Server) mayCall(c *call) error {
-	if c.caller == nil || c.caller.AllowsAction(c.event.action) || c.event.action == getCallerIdentity {
-		return nil
+// mayCall reports whether the caller may call the action on any queue or topic. If a policy could allow
+// it, that is left to the check of the resource.
+func (s *Server) mayCall(c *call) bool {
+	switch c.event.action {
+	case getCallerIdentity:
+		return true
+	case "ListQueues", "CreateQueue", "sns:ListTopics", "sns:ListSubscriptions", "sns:CreateTopic":
+	default:
+		if s.guard.applies(c) {
+			return true
+		}
 	}
-	return denied(s.baseURL(c.request) + "/")
+	return c.caller == nil || c.caller.AllowsAction(c.event.action)
 }
 
 // mayUse rejects a queue that the caller may not use with this action. It runs before the
 // lookup, so that the response does not reveal whether the queue exists.
 func (s *Server) mayUse(c *call, name string) error {
-	allowed := c.may(name)
-	if s.opts.Audit != nil && (!allowed || isAdministrative(c.event.action)) {
+	err := s.guard.authorize(c, c.event.action, name)
+	if s.opts.Audit != nil && (err != nil || isAdministrative(c.event.action)) {
 		c.event.target = name
 	}
-	if allowed {
-		return nil
+	if isDenial(err) && !c.may(name) {
+		return denied(s.queueURL(c.request, name))
 	}
-	return denied(s.queueURL(c.request, name))
+	return err
 }
 
-// may reports whether the caller may use a queue with this action.
+// may reports whether the caller's own rights cover a queue with this action.
 func (c *call) may(name string) bool {
 	return c.caller == nil || c.caller.Allows(c.event.action, name)
-}
-
-// mayDo reports whether the caller may call another action on a queue. Work that the server does
-// on a caller's behalf needs the same permissions as a direct call. A nil caller may do everything.
-func mayDo(caller *sigv4.Identity, action, name string) bool {
-	return caller == nil || caller.Allows(action, name)
 }
 
 // sender returns the SenderId of the caller's messages. An empty string means the account.
@@ -72,6 +73,11 @@ func (c *call) sender() string {
 
 func denied(resource string) error {
 	return api.Errorf(api.AccessDenied, "Access to the resource %.256s is denied.", resource)
+}
+
+// notAuthorized is the form of a denial that names the caller.
+func (o *Options) notAuthorized(c *call, action, resource string) error {
+	return api.Errorf(api.AccessDenied, "User: %s is not authorized to perform: %s on resource: %s", o.callerARN(c), action, resource)
 }
 
 // signatureError converts a signature verification failure to an SQS error. AWS returns

@@ -50,6 +50,9 @@ func (s *Server) Unserved() error { return errors.Join(s.broker.Outages.List(s.o
 
 // MoveMessages moves up to most visible messages of a queue. It implements movetask.Mover.
 func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
+	if tasks := s.opts.Catalog.Tasks(source); destination == "" && len(tasks) > 0 && tasks[0].Confined {
+		return s.broker.MoveToCurrentSources(ctx, source, most)
+	}
 	return s.broker.Move(ctx, source, destination, most)
 }
 

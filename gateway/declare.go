@@ -101,6 +101,9 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 		}
 		delete(initial, api.AttrRedrivePolicy)
 		q, created, err := s.broker.Create(ctx, d.Name, fifo, initial, d.Tags)
+		if created {
+			s.guard.warnOfDeny("sqs", d.Name, initial[api.AttrPolicy])
+		}
 		if err != nil || created {
 			return err
 		}

@@ -31,6 +31,7 @@ type call struct {
 	// received counts against the consumer's memory until the response is encoded.
 	received []consumer.Received
 	inFlight bool // counted in Server.inFlight
+	public   bool // it arrived on the SQS port
 }
 
 // exchange wraps the ResponseWriter and carries the per-request state through the middleware,

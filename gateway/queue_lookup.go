@@ -20,17 +20,14 @@ func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*brok
 	if err != nil {
 		return nil, err
 	}
-	if !mayDo(c.caller, "CreateQueue", name) {
-		return nil, catalog.ErrNotFound
-	}
 	return s.autoCreate(ctx, c, name)
 }
 
 // autoCreate creates a queue with default attributes. It returns catalog.ErrNotFound if the name
-// is not valid for a new queue.
+// is not valid for a new queue, or if the caller may not create it.
 func (s *Server) autoCreate(ctx context.Context, c *call, name string) (*broker.Queue, error) {
 	r := (&Declaration{Name: name}).request()
-	if _, err := checkNew(&r, api.IsFIFOName(name)); err != nil {
+	if _, err := checkNew(&r, api.IsFIFOName(name)); err != nil || s.guard.authorize(c, "CreateQueue", name) != nil {
 		return nil, catalog.ErrNotFound
 	}
 	wait := s.opts.Tracer.StartWait(ctx)

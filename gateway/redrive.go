@@ -29,8 +29,8 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if reason := s.opts.foreignARN(c, policy.TargetARN); reason != "" {
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "Dead letter target does not exist. "+reason)
 	}
-	if c != nil && !mayDo(c.caller, "SendMessage", name) {
-		return denied(policy.TargetARN)
+	if err := s.guard.authorize(c, "SendMessage", name); err != nil {
+		return err
 	}
 	target, err := s.broker.Lookup(ctx, name)
 	switch {

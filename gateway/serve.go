@@ -16,7 +16,7 @@ import (
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	x := exchangeOf(w)
 	c := &x.call
-	c.request, c.event = r, &x.event
+	c.request, c.event, c.public = r, &x.event, true
 	defer s.leave(c)
 	signed, err := s.admit(x)
 	if err == nil {
@@ -95,8 +95,8 @@ func (s *Server) runAction(x *exchange, signed string) error {
 		return err
 	}
 	x.event.action = in.Action
-	if err := s.mayCall(c); err != nil {
-		return err
+	if !s.mayCall(c) {
+		return denied(s.baseURL(r) + "/")
 	}
 	out := s.encoder()
 	defer s.release(out)

@@ -24,6 +24,7 @@ type Server struct {
 	opts      Options
 	broker    *broker.Broker
 	sns       snsHandler
+	guard     *guard
 	metrics   *metrics
 	routes    map[string]route
 	snsRoutes map[string]snsRoute
@@ -72,14 +73,15 @@ func New(opts Options) (*Server, error) {
 	if s.origins, err = browser.NewOrigins(opts.Origins); err != nil {
 		return nil, fmt.Errorf("gateway: origins: %w", err)
 	}
+	s.guard = newGuard(&s.opts, &s.deadlines[0])
 	s.broker = broker.New(opts.backend, broker.Options{
 		Names:     broker.Names{Database: opts.Database, QueueRoot: opts.QueueRoot, DefaultConsumer: opts.DefaultConsumer, Region: opts.Region, Account: opts.Account},
 		PublicURL: opts.PublicURL, Encodings: opts.Encodings,
 		RequestTimeout: opts.RequestTimeout, PurgeCooldown: opts.PurgeCooldown, DeleteCooldown: opts.DeleteCooldown,
-		DeliveryBytes: opts.DeliveryBytes,
-		Tracer:        opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
+		DeliveryBytes: opts.DeliveryBytes, DeliveryAccess: s.guard.delivery,
+		Tracer: opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
 	})
-	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics}
+	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard}
 	s.routes, s.snsRoutes = s.table(), s.snsTable()
 	s.handler = s.router()
 	return s, nil

@@ -51,27 +51,7 @@ func (h *snsHandler) mayUseTopic(c *call, name string) error {
 		return nil
 	}
 	c.event.topic = name
-	return h.mayDoOnTopic(c, c.event.action, name)
-}
-
-// mayDoOnTopic rejects a caller who may not call an SNS action on a topic.
-func (h *snsHandler) mayDoOnTopic(c *call, action, name string) error {
-	if c == nil || c.caller == nil || c.caller.AllowsTopic(action, name) {
-		return nil
-	}
-	return h.denied(c, action, h.topicARN(name))
-}
-
-// mayDoOnQueue rejects a caller who may not call an SQS action on a queue.
-func (h *snsHandler) mayDoOnQueue(c *call, action, name string) error {
-	if c == nil || mayDo(c.caller, action, name) {
-		return nil
-	}
-	return h.denied(c, "sqs:"+action, h.broker.ARN(name))
-}
-
-func (h *snsHandler) denied(c *call, action, resource string) error {
-	return api.Errorf(api.AccessDenied, "User: %s is not authorized to perform: %s on resource: %s", h.opts.callerARN(c), action, resource)
+	return h.guard.authorize(c, c.event.action, name)
 }
 
 // visibleTopics returns, in order, the topics after a cursor that the caller may use with this
@@ -81,10 +61,11 @@ func (h *snsHandler) visibleTopics(ctx context.Context, c *call, after string) (
 	return slices.DeleteFunc(list, func(t topics.Topic) bool { return !c.mayTopic(t.Name) }), err
 }
 
-// visibleSubscriptions is visibleTopics for the subscriptions of a topic, or of all topics if topic is "".
+// visibleSubscriptions is visibleTopics for the subscriptions of all topics, if topic is "". Otherwise it
+// returns those of that topic, which the caller is known to be allowed.
 func (h *snsHandler) visibleSubscriptions(ctx context.Context, c *call, topic, after string) ([]topics.Subscription, error) {
 	list, err := h.topics.Subscriptions(ctx, topic, after, c.listLimit())
-	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return !c.mayTopic(sub.Topic) }), err
+	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return topic == "" && !c.mayTopic(sub.Topic) }), err
 }
 
 // listLimit returns how many items a list must fetch to fill a page and detect the next one. With

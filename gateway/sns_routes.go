@@ -14,6 +14,7 @@ type snsHandler struct {
 	opts   *Options
 	broker *broker.Broker
 	topics *topics.Service
+	guard  *guard
 }
 
 // snsRoute is one SNS action. run decodes the request, does the work and returns the response.
@@ -95,8 +96,8 @@ func (s *Server) runSNS(x *exchange, signed string) error {
 	if err := checkService(signed, sns.Service); err != nil {
 		return err
 	}
-	if c.caller != nil && !c.caller.AllowsAction(rt.name) {
-		return s.sns.denied(c, rt.name, "*")
+	if !s.mayCall(c) {
+		return s.opts.notAuthorized(c, rt.name, "*")
 	}
 	body, err := rt.run(c)
 	if err != nil {

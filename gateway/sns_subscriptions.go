@@ -64,7 +64,12 @@ func (h *snsHandler) deliveryTarget(c *call, what, arn string) (string, error) {
 	if reason := h.opts.foreignARN(c, arn); reason != "" {
 		return "", sns.Invalid("%s Reason: %s", what, reason)
 	}
-	return strings.TrimSuffix(name, "@"+h.opts.DefaultConsumer), h.mayDoOnQueue(c, "SendMessage", name)
+	// A Deny does not apply here, because a queue that accepts only its topics denies every subscriber.
+	var err error
+	if c != nil && c.caller != nil && !c.caller.Allows("SendMessage", name) {
+		err = h.guard.authorize(c, "SendMessage", name)
+	}
+	return strings.TrimSuffix(name, "@"+h.opts.DefaultConsumer), err
 }
 
 // nameInURL returns the name in what looks like a queue URL, or "".

@@ -22,6 +22,9 @@ func (h *snsHandler) createTopic(ctx context.Context, c *call, r *sns.CreateTopi
 	if err := cmp.Or(h.mayCreateTopic(c, r), sns.CheckTags(r.Tags, nil)); err != nil {
 		return nil, err
 	}
+	if err := h.guard.reviewTopic(r.Name, stored[sns.AttrPolicy]); err != nil {
+		return nil, err
+	}
 	if r.DataProtectionPolicy != "" {
 		return nil, sns.Invalid("DataProtectionPolicy Reason: This server has no message data protection.")
 	}
@@ -46,10 +49,10 @@ func (h *snsHandler) createTopic(ctx context.Context, c *call, r *sns.CreateTopi
 func (h *snsHandler) mayCreateTopic(c *call, r *sns.CreateTopicRequest) error {
 	err := h.mayUseTopic(c, r.Name)
 	if len(r.Tags) > 0 {
-		err = cmp.Or(err, h.mayDoOnTopic(c, "sns:TagResource", r.Name))
+		err = cmp.Or(err, h.guard.authorize(c, "sns:TagResource", r.Name))
 	}
 	if path := r.Attributes[sns.AttrYdbTopic]; path != "" {
-		err = cmp.Or(err, h.mayDoOnQueue(c, "ReceiveMessage", path), h.mayDoOnQueue(c, "SendMessage", path), h.mayAlterSource(c, path, r.Attributes))
+		err = cmp.Or(err, h.guard.authorize(c, "ReceiveMessage", path), h.guard.authorize(c, "SendMessage", path), h.mayAlterSource(c, path, r.Attributes))
 	}
 	return err
 }
@@ -59,7 +62,7 @@ func (h *snsHandler) mayCreateTopic(c *call, r *sns.CreateTopicRequest) error {
 func (h *snsHandler) mayAlterSource(c *call, path string, set map[string]string) error {
 	for name := range set {
 		if path != "" && sns.AltersYdbTopic(name) {
-			return h.mayDoOnQueue(c, "SetQueueAttributes", path)
+			return h.guard.authorize(c, "SetQueueAttributes", path)
 		}
 	}
 	return nil
@@ -107,6 +110,9 @@ func (h *snsHandler) setTopicAttributes(ctx context.Context, c *call, r *sns.Set
 	_, err = h.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
 		set := map[string]string{r.Name: r.Value}
 		stored, err := sns.CheckTopicAttributes(name, set, t.Attributes)
+		if err == nil {
+			err = h.guard.reviewTopic(name, set[sns.AttrPolicy])
+		}
 		return map[string]string{r.Name: stored[r.Name]}, cmp.Or(h.mayAlterSource(c, t.Attributes[sns.AttrYdbTopic], set), err)
 	})
 	return &api.Nothing{}, err

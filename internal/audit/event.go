@@ -29,6 +29,8 @@ type Event struct {
 	Resource string `json:"resource,omitempty"`
 	// Detail names what changed, such as the attributes of a queue.
 	Detail string `json:"detail,omitempty"`
+	// Policy names the statement that denied the action, or the policy that has none to allow it.
+	Policy string `json:"policy,omitempty"`
 
 	// Principal is set only for an authenticated caller.
 	Principal string `json:"principal,omitempty"`
@@ -61,7 +63,7 @@ const maxField = 512
 // line encodes the event. JSON escapes line breaks and replaces invalid UTF-8, so a client cannot
 // forge a record.
 func (e Event) line(now time.Time) []byte {
-	for _, field := range []*string{&e.Action, &e.Reason, &e.Resource, &e.Detail, &e.Principal, &e.AccessKeyID, &e.Certificate, &e.ForwardedFor} {
+	for _, field := range []*string{&e.Action, &e.Reason, &e.Resource, &e.Detail, &e.Policy, &e.Principal, &e.AccessKeyID, &e.Certificate, &e.ForwardedFor} {
 		if len(*field) > maxField {
 			*field = (*field)[:maxField] + "..."
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -79,7 +80,8 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	}
 	s.Upgraded = c.Upgraded
 	s.Topics, s.Scheme, s.Database, s.StateRoot = c.Topics, c.Scheme, c.Database, cmp.Or(c.StateRoot, api.DefaultStateRoot)
-	s.Writers, s.Resolve, s.Logger, s.Registerer = b.Pool, b.Catalog.Target, cmp.Or(s.Logger, log), cmp.Or(s.Registerer, reg)
+	names := Names{Database: c.Database, QueueRoot: strings.Trim(c.QueueRoot, "/"), DefaultConsumer: cmp.Or(c.Consumer, api.DefaultConsumer)}
+	s.Writers, s.Resolve, s.Logger, s.Registerer = b.Pool, b.resolver(names), cmp.Or(s.Logger, log), cmp.Or(s.Registerer, reg)
 	if b.Consumer, err = consumer.New(s); err != nil {
 		return nil, errors.Join(fmt.Errorf("shared consumers: %w", err), b.Pool.Close(context.Background()))
 	}

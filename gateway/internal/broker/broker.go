@@ -19,6 +19,8 @@ type Options struct {
 	PublicURL     string
 	Encodings     codec.Encodings
 	DeliveryBytes int64
+	// DeliveryAccess applies queue policies to SNS deliveries.
+	DeliveryAccess topics.Access
 
 	RequestTimeout, PurgeCooldown, DeleteCooldown time.Duration
 
@@ -58,7 +60,7 @@ func New(backend *Backend, o Options) *Broker {
 	b.Topics = topics.New(topics.Options{
 		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes,
 		Database: o.Database, Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings,
-		QueueName: b.NameOfARN, Depth: b.depth, Report: b.topicReport, DeliveryBytes: o.DeliveryBytes,
+		QueueName: b.NameOfARN, Depth: b.depth, Report: b.topicReport, DeliveryBytes: o.DeliveryBytes, Access: o.DeliveryAccess,
 		Logger: o.Logger, Registerer: o.Registerer,
 	})
 	f := promauto.With(o.Registerer) // a nil Registerer leaves them unregistered

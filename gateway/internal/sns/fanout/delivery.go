@@ -73,6 +73,7 @@ type step struct {
 	reason         error   // why the subscribed queue does not get it
 	to             *Target // nil if nothing is written
 	record         codec.Record
+	report         func() // Access.Report of the first queue whose policy denies it, or nil
 	// standardGroup and fifoGroup are its groups in either type of queue. They are set if an earlier
 	// attempt may have written it to the other one of queue and dead-letter queue.
 	standardGroup, fifoGroup string
@@ -143,7 +144,12 @@ func (d *delivery) decide(p *Publication, now time.Time) (s step, err error) {
 			return s, unknownQueueError(d.settings.Queue)
 		case to == nil:
 			s.reason = errNoQueue
+		case to.Enforced && !confirmed: // the policy may have changed through another gateway
+			return s, errUnconfirmed
+		case to.Enforced && to.Denial != nil:
+			s.reason, s.report = to.Denial, to.Report
 		default:
+			s.report = to.Report
 			if s.record, s.reason = d.settings.Record(p.Publication, to.Queue); s.reason == nil {
 				s.outcome, s.to = delivered, to
 				return s, nil
@@ -169,8 +175,14 @@ func (d *delivery) deadLetter(p *Publication, s *step) error {
 		return unknownQueueError(d.settings.DeadLetters)
 	case to == nil:
 		s.reason = fmt.Errorf("%w; the dead-letter queue does not exist", s.reason)
+	case to.Enforced && to.Denial != nil:
+		s.reason = fmt.Errorf("%w; it cannot go to the dead-letter queue, because %w", s.reason, to.Denial)
 	default:
-		s.outcome, s.to, s.record = deadLettered, to, d.settings.DeadLetter(p.Publication, to.Queue)
+		origin := codec.Origin{Subscription: d.settings.ARN, Queue: d.settings.Queue, Reason: s.reason.Error()}
+		s.outcome, s.to, s.record = deadLettered, to, codec.Undelivered(d.settings.DeadLetter(p.Publication, to.Queue), origin)
+	}
+	if to != nil && s.report == nil {
+		s.report = to.Report
 	}
 	return nil
 }
@@ -217,7 +229,9 @@ func (d *delivery) write(ctx context.Context, w writer) (done int, err error) {
 			d.reject(s, rejection)
 			break
 		}
-		d.count(ctx, s.outcome, 1, s.reason)
+		if d.count(ctx, s.outcome, 1, s.reason); s.report != nil {
+			s.report()
+		}
 		delete(d.rejected, s.offset)
 	}
 	return done, nil

@@ -20,7 +20,8 @@
 //     a cursor may be restored at any earlier offset.
 //   - A subscription writes to only one of its queue and its dead-letter queue at a time, in offset order.
 //   - A publication gets an outcome other than delivered, and a checkpoint passes it, only after a
-//     Source.Confirm that began after the publication was read.
+//     Source.Confirm that began after the publication was read. So does every outcome if queue
+//     policies are enforced.
 //   - On a FIFO topic, a subscription writes from a child partition only after its cursor is durably at
 //     the end of every ancestor.
 //   - A worker never waits for memory while it holds publications.

@@ -37,6 +37,17 @@ type Queues interface {
 type Target struct {
 	notification.Queue
 	Name, Topic string
+	Access
+}
+
+// Access is what the policy of a queue says about the deliveries of a topic.
+type Access struct {
+	// Enforced is set if the policy decides. Otherwise a Denial is only reported.
+	Enforced bool
+	// Denial is why the topic may not deliver, or nil. Report is set with it, and is called for each
+	// publication that it concerns.
+	Denial error
+	Report func()
 }
 
 // Settings decide what becomes of a subscription's publications. They are immutable.

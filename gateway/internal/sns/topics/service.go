@@ -50,6 +50,8 @@ type Options struct {
 	Report func(ctx context.Context, topic string) (*Report, error)
 	// DeliveryBytes bounds the memory of all deliveries; 0 = fanout.DefaultBytes.
 	DeliveryBytes int64
+	// Access applies the policy of a queue to the deliveries of a topic.
+	Access Access
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer

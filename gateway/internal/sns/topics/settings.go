@@ -15,7 +15,8 @@ import (
 
 func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 	sub := subscriptionOf(*q)
-	return fanout.NewSubscription(queues{s.opts.Catalog}, s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue)))
+	return fanout.NewSubscription(queues{s.opts.Catalog, s.opts.Access, sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic)},
+		s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue)))
 }
 
 // settingsOf parses the attributes of a subscription.
@@ -34,8 +35,15 @@ func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
 	}
 }
 
-// queues implements fanout.Queues.
-type queues struct{ catalog *catalog.Catalog }
+// Access decides whether a topic may deliver to a queue.
+type Access func(topicARN string, q *catalog.Queue) fanout.Access
+
+// queues implements fanout.Queues for a subscription of one topic.
+type queues struct {
+	catalog  *catalog.Catalog
+	access   Access
+	topicARN string
+}
 
 // Lookup returns a queue, or nil if it does not exist. A message may be dropped for that reason, so
 // the result reflects every creation that any gateway has acknowledged.
@@ -54,7 +62,7 @@ func (c queues) Lookup(ctx context.Context, name string) (*fanout.Target, error)
 	if err != nil {
 		return nil, err
 	}
-	return &fanout.Target{Name: q.Name, Topic: q.Topic, Queue: notification.Queue{
+	return &fanout.Target{Name: q.Name, Topic: q.Topic, Access: c.access(c.topicARN, &q), Queue: notification.Queue{
 		FIFO:            q.FIFO,
 		MaxMessageBytes: int(api.QueueInt(q.Attributes, api.AttrMaximumMessageSize)),
 		DelaySeconds:    int(api.QueueInt(q.Attributes, api.AttrDelaySeconds)),

@@ -1,0 +1,40 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+)
+
+// currentSources is appended to the name of a dead-letter queue to form the target of a confined move.
+// No queue can have such a name. Its hash is stored in journals.
+const currentSources = " sources"
+
+var errNotSource = errors.New("its source queue does not exist or no longer uses this dead-letter queue; specify a DestinationArn")
+
+// MoveToCurrentSources is Move without a destination, but a message returns only to a queue that still has
+// the source as its dead-letter queue.
+func (b *Broker) MoveToCurrentSources(ctx context.Context, source string, most int) (int, error) {
+	moved, err := b.Move(ctx, source, source+currentSources, most)
+	if errors.Is(err, consumer.ErrQueueGone) && b.Catalog.Has(source) {
+		err = &consumer.UnmovableError{Reason: errNotSource}
+	}
+	return moved, err
+}
+
+// resolver returns consumer.Options.Resolve. It adds the targets of confined moves to those of the catalog.
+func (b *Backend) resolver(names Names) func(uint64, string) (consumer.Destination, bool) {
+	return func(number uint64, sourceARN string) (consumer.Destination, bool) {
+		if to, ok := b.Catalog.Target(number, sourceARN); ok {
+			return to, true
+		}
+		q, _ := b.Catalog.Look(names.NameOfARN(sourceARN))
+		redrive, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
+		if err != nil || number != consumer.TargetOf(names.NameOfARN(redrive.TargetARN)+currentSources) {
+			return consumer.Destination{}, false
+		}
+		return consumer.Destination{Topic: q.Topic, Consumer: q.Consumer}, true
+	}
+}
