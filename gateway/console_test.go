@@ -290,6 +290,49 @@ func TestConsoleCreatesAShardedQueue(t *testing.T) {
 	}
 }
 
+func TestConsoleChangesSelectedMessages(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "audit.log")
+	log, err := audit.Open(audit.Options{Path: path})
+	must(t, err)
+	s := newStack(t, nil)
+	u := s.create("q", nil)
+	for _, body := range []string{"hush 1", "hush 2", "kept"} {
+		s.call("SendMessage", object{"QueueUrl": u, "MessageBody": body})
+	}
+	s.messages(u, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600})
+	v, readOnly := s.visit(console.Options{Token: consoleToken, Audit: log}), s.visit(console.Options{Token: consoleToken, ReadOnly: true})
+	v.request(http.StatusUnauthorized, "/ui/queues/q/messages.jsonl", nil)
+	v.signIn(consoleToken, "")
+	readOnly.header = v.header
+	confirmation := func(path string) string { return v.location(path, v.request(http.StatusFound, path, nil)) }
+
+	remove := confirmation("/ui/queues/q/messages/delete?contains=hush&since=1h&back=./%252e%252e/metrics")
+	v.see(http.StatusOK, remove, "in flight hush 1 visible hush 2 The selection has 2 messages")
+	for _, do := range []string{"change", "replay", "cancel-replay"} {
+		readOnly.request(http.StatusForbidden, remove, url.Values{"do": {do}, "csrf": {v.csrf()}})
+	}
+	for _, path := range []string{remove, "/ui/queues/q/messages?contains=hush", "/ui/queues/q/messages/0/1"} {
+		if text := pageText(readOnly.see(http.StatusOK, path, "hush 2")); regexp.MustCompile(`(Delete|Redrive|Release) (\d|message |matches)`).MatchString(text) {
+			t.Errorf("the read-only page %s offers a change: %s", path, text)
+		}
+	}
+	v.see(http.StatusOK, v.post(remove, "do", "change"), "Deleted 1 message. Skipped 1 message in flight.", "hush 1", "kept")
+	v.see(http.StatusOK, v.post(confirmation("/ui/queues/q/messages/redrive?contains=kept"), "do", "change"), "Redrove 0 messages. Skipped 1 message without")
+	v.see(http.StatusOK, "/ui/queues/q/replay", "The oldest one that the topic retains", "deleted hush 2")
+	v.see(http.StatusOK, "/ui/queues/q/messages/0/1?state=deleted", "hush 2", "Replay message")
+	v.see(http.StatusNotFound, "/ui/queues/q/messages/erase", "Page not found")
+	v.see(http.StatusBadRequest, "/ui/queues/q/messages.jsonl?filter=%7B", "filter is not a valid filter policy")
+
+	var records string
+	for _, e := range auditRecords(t, log, path) {
+		records += fmt.Sprintln(e.Action, e.Resource, e.Detail)
+	}
+	if !strings.Contains(records, "DeleteMessages q changed 1 of 2") || !strings.Contains(records, "RedriveMessages q changed 0 of 1") || strings.Contains(records, "hush") {
+		t.Errorf("the audit log has %s", records)
+	}
+}
+
 func TestConsoleLosesNoInput(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)

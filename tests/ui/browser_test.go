@@ -166,6 +166,12 @@ func (b *browser) text(selector string) string {
 	return run(b, chromedp.Evaluate[string](textOf(selector)))
 }
 
+// link returns the absolute URL of a link.
+func (b *browser) link(selector string) string {
+	b.t.Helper()
+	return run(b, chromedp.Evaluate[string](`document.querySelector(`+quote(selector)+`).href`))
+}
+
 func textOf(selector string) string {
 	return `[...document.querySelectorAll(` + quote(selector) + `)].filter((e) => e.checkVisibility()).map((e) => e.innerText).join(" ").replace(/\s+/g, " ").trim()`
 }

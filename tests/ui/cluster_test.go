@@ -11,7 +11,7 @@ func TestCluster(t *testing.T) {
 		return serve(t, "--ydb=grpc://"+database.Topic+"/local", "--peer-listen=127.0.0.1:0", "--peer-name="+name, "--admin-token="+token, "--console-read-only")
 	}
 	first, second := gateway("first"), gateway("second")
-	second.create("orders", nil)
+	second.create("orders", object{"YdbShards": "2"})
 	second.send("orders", "secret")
 
 	b := first.browse()
@@ -26,6 +26,7 @@ func TestCluster(t *testing.T) {
 
 	b.follow(200, ".tabs a")
 	b.see("header", "Read-only")
+	b.await(`/Owner of shard 0 (first Owner of shard 1 second|second Owner of shard 1 first)/.test(` + textOf("dl") + `)`)
 	b.await(`!document.querySelector("main :is(button, input:not([type=hidden]), select, textarea):enabled")`)
 	b.inspect("read-only")
 	b.follow(200, "header [href$=health]")

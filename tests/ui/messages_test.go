@@ -43,8 +43,12 @@ func TestMessages(t *testing.T) {
 	b.follow(200, ".tabs [aria-current]")
 	b.follow(200, "[rel=next]")
 	b.await(textOf(".preview") + ` === "filler 22 later"`)
-	b.fill(".filter", "state", "in_flight")
-	b.follow(200, ".filter button")
+	b.fill("#selection", "state", "in_flight", "since", "yesterday")
+	b.follow(400, "#selection button")
+	b.see("[role=alert]", "since")
+	b.inspect("invalid-search")
+	b.fill("#selection", "since", "10m")
+	b.follow(200, "#selection button")
 	b.see("#messages summary", `in flight {"order":17,"items":["tea"]} received 1× visible in 11 h`)
 	b.await(`document.querySelectorAll(".message").length === 1`)
 	s.expect("ReceiveMessage", object{"QueueUrl": "plain", "AttributeNames": []string{"All"}}, `"ApproximateReceiveCount":"1"`)
@@ -60,6 +64,11 @@ func TestMessages(t *testing.T) {
 	b.inspect("blocked")
 	b.follow(200, "#blocked tbody a")
 	b.await(textOf(".preview") + ` === "first second"`)
+	b.follow(200, "#blocked .button")
+	b.see("#change", "in flight first The selection has 1 message")
+	b.follow(200, "#change button")
+	b.see("[role=status]", "Released 1 message.")
+	b.await(`!document.getElementById("blocked") && ` + textOf("summary .badge") + ` === "visible visible"`)
 }
 
 func TestDeadLetters(t *testing.T) {

@@ -9,23 +9,33 @@ import (
 	"testing"
 )
 
-// The proxy removes the prefix, decodes the path as nginx does, and says nothing about either.
-func TestPathPrefix(t *testing.T) {
-	t.Parallel()
-	const prefix, token = "/tools/sqs", "0123456789abcdef-token"
-	s := serve(t, append(storage(t), "--admin-token="+token)...)
-	mux := http.NewServeMux()
-	mux.Handle(prefix+"/", &httputil.ReverseProxy{
+const prefix = "/tools/sqs"
+
+// browseThroughProxy returns a browser behind a proxy that removes prefix, decodes the path as nginx
+// does, and says nothing about either. The proxy passes on the requests that admit accepts.
+func (s *server) browseThroughProxy(admit func(*http.Request) bool) *browser {
+	forward := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL = &url.URL{Scheme: "http", Host: s.Admin, Path: strings.TrimPrefix(r.In.URL.Path, prefix), RawQuery: r.In.URL.RawQuery}
-			r.SetXForwarded()
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
-	})
-	proxy := httptest.NewServer(mux)
-	t.Cleanup(proxy.Close)
+	}
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, prefix+"/") && admit(r) {
+			forward.ServeHTTP(w, r)
+		} else {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	}))
+	s.t.Cleanup(proxy.Close)
+	return newBrowser(s.t, proxy.URL+prefix)
+}
 
-	b := newBrowser(t, proxy.URL+prefix)
+func TestPathPrefix(t *testing.T) {
+	t.Parallel()
+	const token = "0123456789abcdef-token"
+	s := serve(t, append(storage(t), "--admin-token="+token)...)
+	b := s.browseThroughProxy(func(*http.Request) bool { return true })
 	b.open(401, "/")
 	b.fill("form", "token", token)
 	b.follow(200, "form button")

@@ -14,6 +14,7 @@ func (c *Console) queueActions() map[string]action {
 	return map[string]action{
 		"send": c.sendMessage, "attributes": c.setAttributes, "tag": c.tagQueue, "untag": c.untagQueue,
 		"purge": c.purgeQueue, "delete": c.deleteQueue, "redrive": c.startRedrive, "cancel": c.cancelRedrive,
+		"change": c.changeMessages, "replay": c.startReplay, "cancel-replay": c.cancelReplay,
 	}
 }
 

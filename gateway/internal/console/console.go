@@ -28,13 +28,13 @@ const (
 
 // Console serves the web console. It implements admin.Console.
 type Console struct {
-	opts      Options
-	mux       *http.ServeMux
-	assets    *assets
-	templates map[string]*template.Template
-	sessions  sessions
-	sampler   *sampler
-	slots     chan struct{}
+	opts           Options
+	mux            *http.ServeMux
+	assets         *assets
+	templates      map[string]*template.Template
+	sessions       sessions
+	sampler        *sampler
+	slots, exports chan struct{}
 }
 
 // New returns a Console, which samples the queues in use until it is closed.
@@ -43,7 +43,8 @@ func New(opts Options) (*Console, error) {
 		return nil, errors.New("console: Gateway and Catalog are required")
 	}
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
-	c := &Console{opts: opts, mux: http.NewServeMux(), sessions: newSessions(opts.Token), slots: make(chan struct{}, maxInFlight)}
+	c := &Console{opts: opts, mux: http.NewServeMux(), sessions: newSessions(opts.Token)}
+	c.slots, c.exports = make(chan struct{}, maxInFlight), make(chan struct{}, maxExports)
 	var err error
 	if c.assets, err = newAssets(); err != nil {
 		return nil, err
@@ -74,8 +75,10 @@ func (c *Console) route() {
 		c.mux.Handle("/ui/queues/{name}"+tab, c.page(c.ofQueue(show), actions))
 	}
 	c.mux.Handle("/ui/queues/{name}/messages/{partition}/{offset}", c.page(c.ofQueue(c.messageView), actions))
+	c.mux.Handle("/ui/queues/{name}/messages/{change}", c.page(c.ofQueue(c.changeView), actions))
+	c.mux.HandleFunc("GET /ui/queues/{name}/messages.jsonl", c.export)
 	c.mux.Handle(root, c.page(func(_ context.Context, r *http.Request, _ *page) error {
-		return c.findUnescaped(r, &failure{http.StatusNotFound, "Page not found", "The console has no page at this address."})
+		return c.findUnescaped(r, errNoPage)
 	}, nil))
 }
 
@@ -108,22 +111,11 @@ type view func(ctx context.Context, r *http.Request, p *page) error
 // page returns the handler of a view and of the actions that its forms post.
 func (c *Console) page(show view, actions map[string]action) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		session, err := c.sessions.check(r)
-		if err != nil {
-			c.askForToken(w, r, with(r.URL), "", err)
+		p := c.admit(w, r, c.slots)
+		if p == nil {
 			return
 		}
-		p := &page{
-			Navigation: true, SignedIn: session != "", ReadOnly: c.opts.ReadOnly, CSRF: c.sessions.csrfToken(session),
-			Self: with(r.URL), Notice: notice(r.URL.Query().Get("done")), status: http.StatusOK,
-		}
-		select {
-		case c.slots <- struct{}{}:
-			defer func() { <-c.slots }()
-		case <-time.After(viewTimeout):
-			c.fail(w, r, p, &failure{http.StatusServiceUnavailable, "The console is busy", "Too many requests are in flight."})
-			return
-		}
+		defer func() { <-c.slots }()
 		switch r.Method {
 		case http.MethodGet, http.MethodHead:
 		case http.MethodPost:
@@ -147,6 +139,27 @@ func (c *Console) page(show view, actions map[string]action) http.HandlerFunc {
 			return
 		}
 		c.render(w, r, p)
+	}
+}
+
+// admit checks the session and takes one of the slots, which the caller frees. It returns nil if it
+// has responded instead.
+func (c *Console) admit(w http.ResponseWriter, r *http.Request, slots chan struct{}) *page {
+	session, err := c.sessions.check(r)
+	if err != nil {
+		c.askForToken(w, r, with(r.URL), "", err)
+		return nil
+	}
+	p := &page{
+		Navigation: true, SignedIn: session != "", ReadOnly: c.opts.ReadOnly, CSRF: c.sessions.csrfToken(session),
+		Self: with(r.URL), Params: r.URL.Query(), Notice: notice(r.URL.Query().Get("done")), status: http.StatusOK,
+	}
+	select {
+	case slots <- struct{}{}:
+		return p
+	case <-time.After(viewTimeout):
+		c.fail(w, r, p, &failure{http.StatusServiceUnavailable, "The console is busy", "Too many requests are in flight."})
+		return nil
 	}
 }
 

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"sqsgate/gateway/catalog"
 )
@@ -18,10 +19,10 @@ type deadLetters struct {
 
 func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page) (err error) {
 	p.template, p.Tab = "dead-letters", "dead-letters"
-	d := deadLetters{Tasks: c.opts.Catalog.Tasks(p.Queue.Name)}
+	d := deadLetters{Tasks: slices.DeleteFunc(c.opts.Catalog.Tasks(p.Queue.Name), func(t catalog.Task) bool { return t.Replay != "" })}
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
-	if d.IsTarget && !polling(r) {
-		d.List, _, err = c.listMessages(ctx, r, p.Queue.Name)
+	if d.IsTarget {
+		d.List, err = c.listMessages(ctx, r, p, "")
 	}
 	p.Data = d
 	return err

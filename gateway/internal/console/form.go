@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"errors"
 	"net/http"
@@ -9,18 +10,19 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
 )
 
 // maxFormBytes fits the largest message, even if every byte is a line break, which takes six.
 const maxFormBytes = 6*api.MaxMessageBytes + 64<<10
 
-// An action makes the change that a form asks for. It returns the link to show next, without a query; "" means the
+// An action makes the change that a form asks for. It returns the link to show next; "" means the
 // page of the form.
 type action func(r *http.Request, form url.Values) (next string, err error)
 
 // act runs the action that the form's field "do" names, and reports whether it has responded.
-// Otherwise the action has failed, and p shows the form again.
+// Otherwise the action has failed or is unfinished, and p shows the form again.
 func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions map[string]action) bool {
 	form, err := readForm(w, r)
 	if err != nil {
@@ -45,16 +47,18 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 	}
 	next, err := actions[name](r, form)
 	if err == nil {
-		link := with(r.URL, "done", name)
-		if next != "" {
-			link = next + "?done=" + name
+		next, separator := cmp.Or(next, p.Self), "?"
+		if strings.Contains(next, "?") {
+			separator = "&"
 		}
-		redirect(w, r, link, http.StatusSeeOther)
+		redirect(w, r, next+separator+"done="+url.QueryEscape(cmp.Or(form.Get(fieldTally), name)), http.StatusSeeOther)
 		return true
 	}
 	p.status, p.Error, p.Failed, p.form, p.Notice = http.StatusBadRequest, err.Error(), name, form, ""
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Kind == api.ServiceUnavailable {
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Kind == api.ServiceUnavailable || errors.Is(err, admin.ErrUnavailable) {
 		p.status = http.StatusServiceUnavailable
+	} else if errors.Is(err, errUnfinished) {
+		p.status, p.Error = http.StatusOK, ""
 	}
 	return false
 }
@@ -76,18 +80,21 @@ func readForm(w http.ResponseWriter, r *http.Request) (url.Values, error) {
 	return r.PostForm, nil
 }
 
-// setNumber sets a parameter to the number in the field of the same name, unless that is empty.
-func setNumber(params map[string]any, form url.Values, name string) error {
-	text := strings.TrimSpace(form.Get(name))
-	if text == "" {
-		return nil
-	}
-	n, err := strconv.ParseInt(text, 10, 32)
+// number returns the number in a field, or 0 if the field is empty.
+func number(form url.Values, name string) (int64, error) {
+	n, err := strconv.ParseInt(cmp.Or(strings.TrimSpace(form.Get(name)), "0"), 10, 32)
 	if err != nil {
-		return invalid("%s must be a whole number.", name)
+		return 0, invalid("%s must be a whole number.", name)
 	}
-	params[name] = n
-	return nil
+	return n, nil
+}
+
+// setNumber sets a parameter to the number in the field of the same name, unless that is empty.
+func setNumber(params map[string]any, form url.Values, name string) (err error) {
+	if strings.TrimSpace(form.Get(name)) != "" {
+		params[name], err = number(form, name)
+	}
+	return err
 }
 
 // messageAttributes parses a field that has one name=value on each line.
@@ -113,9 +120,12 @@ func confirmed(form url.Values, kind, name string) error {
 	return nil
 }
 
-// notice returns the text that follows a successful action. The URL only names the action, so that
+// notice returns the text that follows a successful action. The URL only names the action or has its tally, so that
 // a link cannot put words into the page.
 func notice(action string) string {
+	if t, ok := parseTally(action); ok {
+		return t.Summary()
+	}
 	return map[string]string{
 		"create":     "The queue was created.",
 		"delete":     "The queue was deleted.",
@@ -126,6 +136,9 @@ func notice(action string) string {
 		"untag":      "The tag was removed.",
 		"redrive":    "The redrive has started.",
 		"cancel":     "The redrive was asked to stop.",
+
+		"replay":        "The replay has started.",
+		"cancel-replay": "The replay was asked to stop.",
 
 		"create-topic": "The topic was created.",
 		"delete-topic": "The topic was deleted.",

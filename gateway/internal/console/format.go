@@ -15,8 +15,9 @@ import (
 func formats() template.FuncMap {
 	return template.FuncMap{
 		"line": human.Line, "lines": human.Lines,
-		"count": formatCount, "rate": formatRate, "size": formatSize, "age": formatAge,
+		"count": formatCount, "messages": formatMessages, "rate": formatRate, "size": formatSize, "age": formatAge,
 		"int64":     func(n int) int64 { return int64(n) },
+		"plus":      func(a, b int64) int64 { return a + b },
 		"minus":     func(a, b int64) int64 { return a - b },
 		"millis":    func(seconds int64) int64 { return seconds * 1000 },
 		"utc":       func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
@@ -41,6 +42,13 @@ func formatCount(n int64) string {
 		text = text[:i] + "," + text[i:]
 	}
 	return text
+}
+
+func formatMessages(n int64) string {
+	if n == 1 {
+		return "1 message"
+	}
+	return formatCount(n) + " messages"
 }
 
 func formatRate(perSecond float64) string {

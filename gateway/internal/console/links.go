@@ -52,3 +52,13 @@ func with(u *url.URL, pairs ...string) string {
 	}
 	return strings.TrimSuffix("./"+strings.TrimPrefix(u.EscapedPath(), root)+"?"+query.Encode(), "?")
 }
+
+// localLink returns a link that a request has supplied, or fallback if it could lead out of the console.
+func localLink(link, fallback string) string {
+	// Browsers resolve dots, also escaped ones, and read a backslash as a slash.
+	path, _, _ := strings.Cut(link, "?")
+	if path, err := url.PathUnescape(path); err != nil || !strings.HasPrefix(link, homeLink) || strings.Contains(path, `\`) || strings.Contains(path, "/..") {
+		return fallback
+	}
+	return link
+}

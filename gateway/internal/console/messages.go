@@ -1,7 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -19,22 +21,36 @@ const (
 
 // messageList is a page of messages, and of the blocked groups of a FIFO queue.
 type messageList struct {
-	State, Group, Partition string // the filter
-	Messages                []message
-	Links                   pageLinks
-	Blocked                 []blockedGroup
-	BlockedLinks            pageLinks
+	*search
+	queue, back  string
+	Invalid      string // why the selection was rejected
+	Links        pageLinks
+	Blocked      []blockedGroup
+	BlockedLinks pageLinks
+}
+
+// Link returns the link to the export or to a change of the selection, given the end of its path.
+func (l *messageList) Link(path string) string {
+	query := l.Query
+	query.Limit, query.BodyLimit, query.PageToken, query.Newest = 0, 0, "", false
+	return selectionLink(l.queue, path, query, l.back)
+}
+
+func selectionLink(queue, path string, query admin.MessageQuery, back string) string {
+	params := query.Values()
+	params.Set("back", back)
+	return queuePath(queue) + "/messages" + path + "?" + params.Encode()
 }
 
 // pageLinks are the links of a list that is paged by tokens. "" means no link.
 type pageLinks struct{ First, Next string }
 
 func linksOf(r *http.Request, parameter, nextToken string) (links pageLinks) {
-	if r.URL.Query().Has(parameter) {
-		links.First = with(r.URL, parameter, "")
+	if r.URL.Query().Has(parameter) && !polling(r) {
+		links.First = with(r.URL, parameter, "", "progress", "")
 	}
 	if nextToken != "" {
-		links.Next = with(r.URL, parameter, nextToken)
+		links.Next = with(r.URL, parameter, nextToken, "progress", "")
 	}
 	return links
 }
@@ -43,70 +59,78 @@ type message struct {
 	admin.Message
 	Queue string
 	Shown shownBody
+	// Back is the link to return to after a change of the message. "" offers no changes.
+	Back string
 }
 
-// Path returns the path of the message's own page.
+// Link returns the link to a change of the message, given the end of its path.
+func (m message) Link(path string) string {
+	query := admin.MessageQuery{Partition: &m.Partition, Offset: m.Offset, Selection: admin.Selection{ID: m.ID}}
+	return selectionLink(m.Queue, path, query, m.Back)
+}
+
+// Path returns the link to the message's own page.
 func (m message) Path() string {
-	return fmt.Sprintf("%s/messages/%d/%d", queuePath(m.Queue), m.Partition, m.Offset)
+	path := fmt.Sprintf("%s/messages/%d/%d", queuePath(m.Queue), m.Partition, m.Offset)
+	if m.State == admin.MessageDeleted {
+		path += "?state=" + m.State
+	}
+	return path
 }
 
 type blockedGroup struct {
 	admin.BlockedGroup
-	First message
+	First   message
+	Release string // a link
 }
 
 func (c *Console) messagesView(ctx context.Context, r *http.Request, p *page) error {
 	p.template, p.Tab = "messages", "messages"
-	list, query, err := c.listMessages(ctx, r, p.Queue.Name)
-	if err != nil {
+	list, err := c.listMessages(ctx, r, p, "")
+	p.Data = list
+	if err != nil || !p.Queue.FIFO || list.Invalid != "" || polling(r) {
 		return err
 	}
-	p.Data = list
-	if !p.Queue.FIFO {
-		return nil
+	query := admin.MessageQuery{
+		Group: list.Query.Group, Partition: list.Query.Partition, Limit: groupsPerPage, BodyLimit: listedBodyBytes, PageToken: p.Params.Get("groups_after"),
 	}
-	query.State, query.Limit, query.PageToken = "", groupsPerPage, r.URL.Query().Get("groups_after")
 	blocked, err := c.opts.Gateway.BlockedGroups(ctx, p.Queue.Name, query)
 	if err != nil {
 		return err
 	}
 	for _, g := range blocked.Groups {
-		list.Blocked = append(list.Blocked, blockedGroup{g, message{g.Message, p.Queue.Name, showBody(&g.Message.Body)}})
+		release := selectionLink(p.Queue.Name, "/"+admin.ActionRelease, admin.MessageQuery{Group: g.Group, State: g.Message.State}, p.Self)
+		list.Blocked = append(list.Blocked, blockedGroup{g, message{Message: g.Message, Queue: p.Queue.Name, Shown: showBody(&g.Message.Body)}, release})
 	}
 	list.BlockedLinks = linksOf(r, "groups_after", blocked.NextPageToken)
 	return nil
 }
 
-// listMessages returns the page of messages that the request's parameters select.
-func (c *Console) listMessages(ctx context.Context, r *http.Request, queue string) (*messageList, admin.MessageQuery, error) {
-	params := r.URL.Query()
-	list := &messageList{State: params.Get("state"), Group: params.Get("group"), Partition: params.Get("partition")}
-	query := admin.MessageQuery{State: list.State, Group: list.Group, Limit: messagesPerPage, BodyLimit: listedBodyBytes, PageToken: params.Get("after")}
-	if list.Partition != "" {
-		id, err := position("partition", list.Partition)
-		if err != nil {
-			return nil, query, err
-		}
-		query.Partition = &id
+// listMessages returns the page of messages that the request's parameters select, in the given state
+// unless that is "". It reads none for a live update, which does not replace them.
+func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, state string) (*messageList, error) {
+	list := &messageList{queue: p.Queue.Name, back: p.Self}
+	if r.Header.Get("HX-Trigger") == "live" {
+		return nil, nil
+	} else if polling(r) { // This step extends a list that began earlier.
+		list.back = with(r.URL, "after", "", "progress", "")
 	}
-	found, err := c.peek(ctx, r, queue, query)
-	if err != nil {
-		return nil, query, err
-	}
-	for _, m := range found.Messages {
-		list.Messages = append(list.Messages, message{m, queue, showBody(&m.Body)})
-	}
-	list.Links = linksOf(r, "after", found.NextPageToken)
-	return list, query, nil
-}
-
-// peek reads messages and records that in the audit log.
-func (c *Console) peek(ctx context.Context, r *http.Request, queue string, query admin.MessageQuery) (*admin.MessageList, error) {
-	found, err := c.opts.Gateway.Messages(ctx, queue, query)
+	query, err := parseQuery(r)
 	if err == nil {
-		c.opts.Audit.Record(c.event(r, "PeekMessages", queue))
+		query.State, query.BodyLimit = cmp.Or(state, query.State), listedBodyBytes
+		list.search, err = c.search(ctx, r, query, messagesPerPage, messagesPerPage)
 	}
-	return found, err
+	if errors.Is(err, admin.ErrInvalidQuery) { // The form keeps what the user has entered.
+		p.status, list.Invalid = http.StatusBadRequest, err.Error()
+		return list, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for i := 0; i < len(list.Messages) && !p.ReadOnly; i++ {
+		list.Messages[i].Back = list.back
+	}
+	list.Links = linksOf(r, "after", list.Query.PageToken)
+	return list, nil
 }
 
 func (c *Console) messageView(ctx context.Context, r *http.Request, p *page) error {
@@ -119,14 +143,18 @@ func (c *Console) messageView(ctx context.Context, r *http.Request, p *page) err
 	if err != nil {
 		return err
 	}
-	found, err := c.peek(ctx, r, p.Queue.Name, admin.MessageQuery{Partition: &partition, Offset: offset, Limit: 1, BodyLimit: singleBodyBytes})
+	query := admin.MessageQuery{State: p.Params.Get("state"), Partition: &partition, Offset: offset, BodyLimit: singleBodyBytes}
+	found, err := c.search(ctx, r, query, 1, 1)
 	if err != nil {
 		return err
 	}
 	if len(found.Messages) == 0 || found.Messages[0].Offset != offset {
 		return &failure{http.StatusNotFound, "The message is not in the queue", "It may have been deleted or moved, or it has expired."}
 	}
-	p.Data = message{found.Messages[0], p.Queue.Name, showBody(&found.Messages[0].Body)}
+	if !p.ReadOnly {
+		found.Messages[0].Back = queuePath(p.Queue.Name) + "/messages"
+	}
+	p.Data = found.Messages[0]
 	return nil
 }
 

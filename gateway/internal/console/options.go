@@ -41,6 +41,7 @@ type Options struct {
 type Gateway interface {
 	admin.Queues
 	admin.Peeker
+	admin.Editor
 	counter
 	// SNS is only read.
 	SNS() *topics.Service

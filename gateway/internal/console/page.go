@@ -27,7 +27,8 @@ type page struct {
 	SignedIn     bool
 	ReadOnly     bool
 	CSRF         string
-	Self         string // the link that live updates poll
+	Self         string     // the link that live updates poll
+	Params       url.Values // of the URL
 	Checks       []check
 	Disk         *admin.Disk // nil with a YDB cluster
 
@@ -104,6 +105,8 @@ type failure struct {
 	status      int
 	title, text string
 }
+
+var errNoPage error = &failure{http.StatusNotFound, "Page not found", "The console has no page at this address."}
 
 func (f *failure) Error() string { return f.text }
 

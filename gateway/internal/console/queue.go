@@ -19,7 +19,9 @@ const queueCountWait = 500 * time.Millisecond
 
 // tabs returns the views of a queue by the path that follows its name.
 func (c *Console) tabs() map[string]view {
-	return map[string]view{"": c.queueView, "/messages": c.messagesView, "/partitions": c.partitionsView, "/dead-letters": c.deadLettersView}
+	return map[string]view{
+		"": c.queueView, "/messages": c.messagesView, "/partitions": c.partitionsView, "/dead-letters": c.deadLettersView, "/replay": c.replayView,
+	}
 }
 
 // findUnescaped redirects to a queue's page if the path names one without escaping the slashes in

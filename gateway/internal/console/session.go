@@ -138,11 +138,7 @@ func (c *Console) askForToken(w http.ResponseWriter, r *http.Request, next, prob
 // a secret already.
 func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxSignInBytes)
-	next := r.PostFormValue("next")
-	// A redirect resolves dots, and browsers read a backslash as a slash.
-	if !strings.HasPrefix(next, homeLink) || strings.Contains(next, `\`) || strings.Contains(next, "/..") {
-		next = homeLink
-	}
+	next := localLink(r.PostFormValue("next"), homeLink)
 	if r.Method == http.MethodPost && c.sessions.required {
 		token := strings.TrimSpace(r.PostFormValue("token"))
 		if err := admin.Authenticate(r, func() bool { return c.sessions.isToken(token) }); err != nil {

@@ -1,4 +1,4 @@
-// Dialogs, and the rules for live updates.
+// Dialogs, searches and changes in steps, and the rules for live updates.
 "use strict";
 (() => {
   document.addEventListener("click", ({ target }) => {
@@ -29,6 +29,26 @@
     setTimeout(() => { submitted = false; }, 2000);
   });
 
+  document.querySelector("form[data-continue]")?.submit();
+
+  // A stopped search drops the step in flight, and repeats it when it is continued.
+  const setStopped = (more, stopped, failed = false) => {
+    more.classList.toggle("stopped", stopped);
+    more.querySelector("button").textContent = stopped ? "Continue" : "Stop";
+    more.querySelector(".trouble").hidden = !failed;
+    if (!stopped) htmx.trigger(more, "resume");
+  };
+  document.addEventListener("click", ({ target }) => {
+    const more = target.closest("#more button")?.parentElement;
+    if (more) setStopped(more, !more.matches(".stopped"));
+  });
+  document.addEventListener("htmx:beforeSwap", (event) => {
+    if (event.detail.target.matches("#more.stopped")) event.preventDefault();
+  });
+  document.addEventListener("htmx:afterRequest", ({ detail: { requestConfig: { elt }, xhr } }) => {
+    if (elt.id === "more" && xhr.status !== 200) setStopped(elt, true, true);
+  });
+
   const live = () => document.getElementById("live");
   const button = document.getElementById("updates");
   if (!live()) return;
@@ -47,10 +67,10 @@
   });
   document.addEventListener("htmx:beforeSwap", (event) => {
     // A poll and a search can overlap. The search wins, whichever response comes first.
-    if (!isPoll(event)) {
+    if (event.detail.requestConfig.elt.type === "search") {
       event.detail.target = live();
       history.replaceState(null, "", event.detail.xhr.responseURL);
-    } else if (inUse() || event.detail.requestConfig.elt !== live()) {
+    } else if (isPoll(event) && (inUse() || event.detail.requestConfig.elt !== live())) {
       event.preventDefault();
     }
   });

@@ -1,0 +1,137 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"net/url"
+	"time"
+
+	"sqsgate/gateway/admin"
+)
+
+const (
+	actionReplay = "replay"
+	sampleSize   = 5
+	// fieldTally and the field "after" carry a change from one step to the next.
+	fieldTally = "tally"
+)
+
+// errUnfinished is returned by an action that has more steps. The page posts its form again.
+var errUnfinished = errors.New("the change is unfinished")
+
+// pastTense returns the word for what an action has done, or "" for an unknown action.
+func pastTense(action string) string {
+	return map[string]string{admin.ActionDelete: "Deleted", admin.ActionRedrive: "Redrove", admin.ActionRelease: "Released"}[action]
+}
+
+// tally is what a change has done so far.
+type tally struct {
+	action                      string
+	changed, inFlight, noSource int64
+}
+
+func (t tally) String() string { return fmt.Sprint(t.action, " ", t.changed, t.inFlight, t.noSource) }
+
+func parseTally(text string) (t tally, ok bool) {
+	_, err := fmt.Sscan(text, &t.action, &t.changed, &t.inFlight, &t.noSource)
+	return t, err == nil && pastTense(t.action) != ""
+}
+
+// Summary returns the tally in sentences.
+func (t tally) Summary() string {
+	text := pastTense(t.action) + " " + formatMessages(t.changed) + "."
+	if t.inFlight > 0 {
+		text += " Skipped " + formatMessages(t.inFlight) + " in flight."
+	}
+	if t.noSource > 0 {
+		text += " Skipped " + formatMessages(t.noSource) + " without an existing source queue."
+	}
+	return text
+}
+
+// change is the data of the page that confirms a change of messages, and then shows its progress.
+type change struct {
+	Action, Back string
+	Selection    url.Values
+	Search       *search // counts the selection; nil once the change has begun
+	Shown        int64   // the size of the sample
+	Tally        tally
+}
+
+// isSingle reports whether a query is the link of one message, so that the first match ends it.
+func isSingle(query *admin.MessageQuery) bool { return query.ID != "" && query.Partition != nil }
+
+func backLink(r *http.Request) string {
+	return localLink(r.URL.Query().Get("back"), queuePath(queueName(r))+"/messages")
+}
+
+func (c *Console) changeView(ctx context.Context, r *http.Request, p *page) error {
+	p.template = "change"
+	query, err := parseQuery(r)
+	if err != nil {
+		return err
+	}
+	ch := &change{Action: r.PathValue("change"), Back: backLink(r), Shown: sampleSize}
+	if ch.Action == actionReplay {
+		query.State = admin.MessageDeleted
+	} else if pastTense(ch.Action) == "" {
+		return c.findUnescaped(r, errNoPage)
+	}
+	most := int64(math.MaxInt64)
+	if now := time.Now().UnixMilli(); isSingle(&query) {
+		most = 1
+	} else if query.Until == 0 || query.Until > now {
+		query.Until = now
+	}
+	p.Data, ch.Selection = ch, query.Values()
+	ch.Selection.Del("page_token")
+	if p.form.Has(fieldTally) {
+		ch.Tally, _ = parseTally(p.form.Get(fieldTally))
+		return nil
+	}
+	// The form posts to this URL. Fixed times keep later arrivals out of what the user has confirmed.
+	if fixed := with(r.URL, "since", ch.Selection.Get("since"), "until", ch.Selection.Get("until")); fixed != p.Self && p.Failed == "" {
+		return moved(fixed)
+	}
+	query.BodyLimit = previewRunes
+	ch.Search, err = c.search(ctx, r, query, sampleSize, most)
+	return err
+}
+
+// changeMessages runs a step of the change that the URL describes, and keeps its progress in the form.
+func (c *Console) changeMessages(r *http.Request, form url.Values) (string, error) {
+	query, err := parseQuery(r)
+	if err != nil {
+		return "", err
+	}
+	edit := admin.Edit{MessageQuery: query, Action: r.PathValue("change"), To: form.Get("to")}
+	if edit.Limit = admin.MaxMessageLimit; isSingle(&query) {
+		edit.Limit = 1
+	}
+	t, continued := parseTally(form.Get(fieldTally))
+	for began := time.Now(); ; {
+		edit.PageToken = form.Get("after")
+		result, err := c.opts.Gateway.EditMessages(r.Context(), queueName(r), edit)
+		record := c.event(r, "", queueName(r))
+		edit.Audit(&record, result, err)
+		c.opts.Audit.Record(record)
+		if err != nil {
+			if result != nil && result.Changed > 0 { // A retry repeats the page, and counts the skipped messages then.
+				form.Set(fieldTally, tally{edit.Action, t.changed + int64(result.Changed), t.inFlight, t.noSource}.String())
+			}
+			return "", err
+		}
+		t = tally{edit.Action, t.changed + int64(result.Changed), t.inFlight + int64(result.InFlight), t.noSource + int64(result.NoSource)}
+		form.Set(fieldTally, t.String())
+		form.Set("after", result.NextPageToken)
+		if result.NextPageToken == "" || isSingle(&query) && result.Matched > 0 {
+			return backLink(r), nil
+		}
+		if !continued || time.Since(began) >= stepTime {
+			return "", errUnfinished
+		}
+	}
+}
