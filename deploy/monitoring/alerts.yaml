@@ -80,6 +80,17 @@ groups:
         annotations:
           summary: "{{ $labels.queue }} is missing, rejects or is too slow for messages from {{ $labels.sns_topic }} ({{ $labels.outcome }}). The log has the cause."
 
+      - alert: SqsgateDeliveriesDenied
+        expr: |
+          sum by (namespace, job) (
+            increase(sqsgate_policy_decisions_total{mode="enforce",kind="delivery",effect="deny"}[15m]) > 0
+            or last_over_time(sqsgate_policy_decisions_total{mode="enforce",kind="delivery",effect="deny"}[15m]) > 0
+            unless last_over_time(sqsgate_policy_decisions_total[1h] offset 15m)
+          )
+        labels: {severity: warning}
+        annotations:
+          summary: A queue's policy denies deliveries from an SNS topic. SqsgatePublicationsUndelivered names the queue.
+
       - alert: SqsgateThrottling
         expr: sum by (namespace, job, cause) (rate(sqsgate_partition_throttled_sends_total[5m])) > 0
         for: 10m

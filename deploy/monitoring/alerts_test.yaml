@@ -63,6 +63,20 @@ tests:
             exp_annotations: {summary: "A dead-letter queue is missing or rejects messages. The log names it."}
       - {alertname: SqsgateDeadLettersNotMoved, eval_time: 21m, exp_alerts: []}
 
+  - name: only enforced denials of deliveries fire
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_policy_decisions_total{job="a",mode="enforce",kind="delivery",effect="deny"}', values: _x2 4x30}
+      - {series: 'sqsgate_policy_decisions_total{job="b",mode="audit",kind="delivery",effect="deny"}', values: 0+1x30}
+      - {series: 'sqsgate_policy_decisions_total{job="c",mode="enforce",kind="request",effect="deny"}', values: 0+1x30}
+    alert_rule_test:
+      - alertname: SqsgateDeliveriesDenied
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations: {summary: "A queue's policy denies deliveries from an SNS topic. SqsgatePublicationsUndelivered names the queue."}
+      - {alertname: SqsgateDeliveriesDenied, eval_time: 20m, exp_alerts: []}
+
   - name: queues and subscriptions without metrics fire
     interval: 1m
     input_series:
