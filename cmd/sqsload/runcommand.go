@@ -42,6 +42,7 @@ type loadFlags struct {
 
 	Queues     int           `group:"queue" default:"1" help:"Number of queues to create. Each connection rotates over them."`
 	FIFO       bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
+	Shards     int           `group:"queue" default:"0" help:"Number of shards of a new queue, which spread it over several gateways (sqsgate only). --partitions must be a multiple of it."`
 	Groups     int           `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
 	Skew       float64       `group:"queue" default:"0" help:"Zipf exponent, above 1, for the distribution of messages over groups; 0 means uniform."`
 	Visibility time.Duration `group:"queue" default:"30s" help:"Visibility timeout of the queue."`
@@ -72,7 +73,7 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 		Connections: f.Connections, BodyBytes: f.Body.most, BodyLeast: f.Body.least,
 		Warmup: f.Warmup, Duration: f.Duration, Rate: f.Rate, Messages: f.Messages,
 		FIFO: f.FIFO, Groups: f.Groups, Skew: f.Skew, Fail: f.Fail, Visibility: f.Visibility, Timeout: f.Timeout,
-		Queues: f.Queues, Work: f.Work, Wait: f.Wait, Seed: f.Seed, ServerPID: func() int { return f.PID },
+		Queues: f.Queues, Shards: f.Shards, Work: f.Work, Wait: f.Wait, Seed: f.Seed, ServerPID: func() int { return f.PID },
 	}
 	if f.Wait == 0 {
 		o.Wait = -1 // the zero value means the default

@@ -62,6 +62,8 @@ type Options struct {
 	Partitions int // sqsgate only: initial number of active partitions; 0 = the server's default
 	// MaxPartitions is the number of active partitions up to which the queue may split; 0 = Partitions.
 	MaxPartitions int
+	// Shards is the YdbShards of a new queue, or 0 to leave it unset. A FIFO queue then deduplicates by group.
+	Shards int
 
 	Fail float64 // fraction of received messages left undeleted, below 1; simulates a failing consumer
 	// MaxReceives gives the queue a dead-letter queue with this maxReceiveCount, which the run drains. Every
@@ -122,7 +124,7 @@ func (o Options) withDefaults() Options {
 	o.Timeout = cmp.Or(o.Timeout, 15*time.Second)
 	o.MaxPartitions = cmp.Or(o.MaxPartitions, o.Partitions)
 	if o.MaxPartitions > 0 && o.Partitions == 0 {
-		o.Partitions = 1
+		o.Partitions = max(1, o.Shards)
 	}
 	if o.Instances == 0 {
 		o.Instance, o.Instances = 1, 1

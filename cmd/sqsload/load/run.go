@@ -151,6 +151,12 @@ func (r *run) prepareQueue(conn *sqs.Conn, name string) (string, error) {
 		attributes["YdbMinActivePartitions"] = strconv.Itoa(o.Partitions)
 		attributes["YdbMaxActivePartitions"] = strconv.Itoa(o.MaxPartitions)
 	}
+	if o.Shards > 0 {
+		attributes["YdbShards"] = strconv.Itoa(o.Shards)
+		if o.FIFO {
+			attributes["DeduplicationScope"] = "messageGroup"
+		}
+	}
 	if o.MaxReceives > 0 {
 		policy, err := r.prepareDeadLetterQueue(conn, name, attributes)
 		if err != nil {
@@ -326,7 +332,7 @@ func (r *run) describe(queue string) *report.Run {
 	out := &report.Run{
 		Kind: report.Kind, Version: report.Version,
 		Scenario: string(o.Scenario), Endpoint: o.endpoints(), Queue: queue,
-		FIFO: o.FIFO, Groups: o.Groups, Skew: o.Skew, Fail: o.Fail, MaxReceives: o.MaxReceives, Partitions: o.Partitions, Most: o.MaxPartitions,
+		FIFO: o.FIFO, Groups: o.Groups, Skew: o.Skew, Fail: o.Fail, MaxReceives: o.MaxReceives, Partitions: o.Partitions, Shards: o.Shards, Most: o.MaxPartitions,
 		Connections: o.Connections, BodyBytes: o.BodyBytes, Rate: o.Rate,
 		Work: o.Work.Seconds(), Wait: max(o.Wait.Seconds(), 0), Seed: o.Seed,
 		Started: time.Now(), Checked: o.receives(),

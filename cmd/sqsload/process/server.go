@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -20,10 +21,11 @@ const (
 	logTail      = 4 << 10          // bytes of a failed server's log that are shown
 )
 
-// Server is a gateway with an embedded topic server, on free ports and an empty
-// data directory of its own.
+// Server is a gateway, a topic server or both, on free ports and an empty data directory of its own.
 type Server struct {
 	binary string
+	topicd bool   // it is only a topic server
+	ydb    string // the address of its topic server, if it is only a gateway
 	flags  []string
 	dir    string
 	ready  struct{ SQS, Admin, Topic string }
@@ -37,13 +39,25 @@ type Server struct {
 // Start runs binary and waits until it is ready. It creates a data directory in parent, which Close
 // removes. flags are appended to the serve command.
 func Start(ctx context.Context, binary, parent string, flags ...string) (*Server, error) {
-	dir, err := os.MkdirTemp(parent, "sqsload-")
-	if err != nil {
+	return (&Server{binary: binary, flags: flags}).startIn(ctx, parent)
+}
+
+// StartTopicd is Start for a topic server without a gateway.
+func StartTopicd(ctx context.Context, binary, parent string, flags ...string) (*Server, error) {
+	return (&Server{binary: binary, flags: flags, topicd: true}).startIn(ctx, parent)
+}
+
+// StartGateway starts one of several gateways in front of the topic server s. flags must set the peer secret.
+func (s *Server) StartGateway(ctx context.Context, flags ...string) (*Server, error) {
+	return (&Server{binary: s.binary, flags: flags, ydb: s.TopicDSN()}).startIn(ctx, filepath.Dir(s.dir))
+}
+
+func (s *Server) startIn(ctx context.Context, parent string) (_ *Server, err error) {
+	if s.dir, err = os.MkdirTemp(parent, "sqsload-"); err != nil {
 		return nil, fmt.Errorf("creating a data directory: %w", err)
 	}
-	s := &Server{dir: dir, binary: binary, flags: flags}
 	if err := s.start(ctx, "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"); err != nil {
-		return nil, errors.Join(fmt.Errorf("starting %s: %w", binary, err), s.Close())
+		return nil, errors.Join(fmt.Errorf("starting %s: %w", s.binary, err), s.Close())
 	}
 	return s, nil
 }
@@ -70,10 +84,14 @@ func (s *Server) start(ctx context.Context, sqs, topic, admin string) error {
 	}
 	defer func() { _ = log.Close() }() // the child has its own descriptor
 	ready := filepath.Join(s.dir, "ready.json")
-	flags := append([]string{
-		"serve", "--listen=" + sqs, "--topic-listen=" + topic, "--admin-listen=" + admin,
-		"--data-dir=" + filepath.Join(s.dir, "data"), "--ready-file=" + ready,
-	}, s.flags...)
+	command := []string{"serve", "--listen=" + sqs, "--admin-listen=" + admin}
+	storage := []string{"--topic-listen=" + topic, "--data-dir=" + filepath.Join(s.dir, "data")}
+	if s.topicd {
+		command = []string{"topicd"}
+	} else if s.ydb != "" {
+		storage = []string{"--ydb=" + s.ydb, "--peer-listen=127.0.0.1:0", "--stop-delay=0s"}
+	}
+	flags := slices.Concat(command, storage, []string{"--ready-file=" + ready}, s.flags)
 	cmd := exec.Command(s.binary, flags...) //nolint:noctx // Close stops it gracefully; a context would kill it
 	// Use an environment variable, because versions without this setting ignore it.
 	cmd.Env = append(os.Environ(), "SQSGATE_ADMIN_PROFILES=true")

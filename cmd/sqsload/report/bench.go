@@ -58,6 +58,7 @@ type Bench struct {
 	Distant    []Distant    `json:"distant,omitempty"`
 	FanOut     []FanOut     `json:"fan_out,omitempty"`
 	Filters    *Filters     `json:"filters,omitempty"`
+	Sharded    []Sharded    `json:"sharded,omitempty"`
 }
 
 // Broken counts the violations in all runs.
@@ -74,6 +75,9 @@ func (b *Bench) broken() (total int64, checked bool) {
 	for _, d := range b.Distant {
 		runs = append(runs, d.Run)
 	}
+	for _, s := range b.Sharded {
+		runs = append(runs, s.Run)
+	}
 	for _, r := range runs {
 		if r.Checked {
 			checked = true
@@ -86,7 +90,7 @@ func (b *Bench) broken() (total int64, checked bool) {
 // Text prints the tables.
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
-	text.WriteString(b.throughput() + b.roundTrips() + b.distant() + b.fanOut() + b.filters())
+	text.WriteString(b.throughput() + b.roundTrips() + b.distant() + b.fanOut() + b.filters() + b.sharded())
 	if b.Waiting > 0 {
 		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
 			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)

@@ -32,6 +32,7 @@ type Run struct {
 	MaxReceives int       `json:"max_receives,omitempty"` // of the redrive policy; 0: no dead-letter queue
 	Partitions  int       `json:"partitions,omitempty"`
 	Most        int       `json:"partitions_max,omitempty"`
+	Shards      int       `json:"shards,omitempty"`
 	Connections int       `json:"connections"`
 	BodyBytes   int       `json:"body_bytes"`
 	BodyLeast   int       `json:"body_bytes_least,omitempty"` // minimum if sizes vary; BodyBytes is then the maximum

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"time"
+
+	"sqsgate/cmd/sqsload/load"
+	"sqsgate/cmd/sqsload/process"
+	"sqsgate/cmd/sqsload/report"
+)
+
+// shards measures each gateway's CPU time on one busy queue. The rows take turns, so that a change in
+// the machine's speed affects all of them.
+func (c *benchCommand) shards(ctx context.Context, s *streams, b *report.Bench) error {
+	for _, fifo := range []bool{false, true} {
+		rows := []report.Sharded{{Gateways: 1, Shards: 1}, {Gateways: 4, Shards: 1}, {Gateways: 4, Shards: 4}}
+		for range c.Repeat {
+			for i, row := range rows {
+				row.FIFO = fifo
+				if err := c.measureGateways(ctx, s, &row); err != nil {
+					return err
+				}
+				if best := rows[i]; best.Run == nil || row.Run.Broken() > 0 || best.Run.Broken() == 0 && row.Busiest() < best.Busiest() {
+					rows[i] = row
+				}
+			}
+		}
+		b.Sharded = append(b.Sharded, rows...)
+	}
+	return nil
+}
+
+// measureGateways runs the load of a row on new gateways, which share a separate topic server.
+func (c *benchCommand) measureGateways(ctx context.Context, s *streams, row *report.Sharded) (err error) {
+	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), quotaOff)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, topics.Close()) }()
+	gateways, secret := make([]*process.Server, row.Gateways), rand.Text()
+	var o load.Options
+	for i := range gateways {
+		g, startErr := topics.StartGateway(ctx, "--peer-secret="+secret, "--fifo-messages-per-second-per-partition=1000000")
+		if startErr != nil {
+			return startErr
+		}
+		defer func() { err = errors.Join(err, g.Close()) }()
+		others := o.Others
+		if i > 0 {
+			others = append(others, o.Endpoint)
+		}
+		if o, err = c.options(g); err != nil {
+			return err
+		}
+		gateways[i], o.Others = g, others
+	}
+	o.Scenario, o.Warmup, o.Duration = load.LifeBatch, c.Warmup, c.Duration
+	o.FIFO, o.Partitions, o.Shards = row.FIFO, report.ShardedPartitions, row.Shards
+	used := make([]time.Duration, len(gateways))
+	for i, g := range gateways {
+		used[i], _ = process.CPU(g.PID()) // 0 without /proc, which the table shows
+	}
+	if row.Run, err = c.load(ctx, s, o); err != nil {
+		return err
+	}
+	row.Micros = nil
+	for i, g := range gateways {
+		now, _ := process.CPU(g.PID())
+		row.Micros = append(row.Micros, float64((now-used[i]).Microseconds())/float64(max(1, row.Run.Ledger.Sent)))
+	}
+	slices.Sort(row.Micros)
+	return nil
+}
