@@ -142,6 +142,9 @@ func newStream(l *link) (*stream, error) {
 		cancel()
 		return nil, err
 	}
+	// This disables gRPC's transparent retry, which would move the stream to a connection that is not
+	// watched, and block the sender while it connects.
+	_ = client.Context()
 	s := &stream{l: l, out: newOutbox(), waiting: make(map[uint64]waiter)}
 	go func() {
 		if err := s.out.run(ctx, func(frame []byte) error { return client.SendMsg(&frame) }); err != nil {
