@@ -60,7 +60,7 @@ func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 	}
 	wait := b.opts.Tracer.StartWait(ctx)
 	p := &poll{
-		b: b, q: q, polls: q.sharding.polls, r: r, short: r.Wait <= 0,
+		b: b, q: q, polls: q.sharding.polls, r: r, short: r.Wait <= 0 || b.waits.Err() != nil,
 		results: make(chan shardResult, len(q.sharding.shards)), woken: make(chan struct{}, 1),
 	}
 	asking, cancel := context.WithCancel(context.Background()) // A receive at a shard may outlive the request.
@@ -140,7 +140,7 @@ func (p *poll) run(ctx, asking context.Context) ([]consumer.Received, error) {
 		case <-expiry:
 			expired = true
 		case <-stopping:
-			expired, stopping = true, nil
+			return nil, nil
 		case <-gone:
 			return nil, consumer.ErrUnavailable
 		case <-ctx.Done():
@@ -173,9 +173,11 @@ func (p *poll) ask(ctx context.Context, shard int) {
 		o.err = nil // A long poll waits until messages are deleted.
 	}
 	if watch, delay := p.polls.responded(p, shardResult{shard, o.received, o.err}); watch {
-		defer p.polls.unwatch(shard)
 		if retry.Wait(p.b.waits, delay, nil) {
 			p.b.dispatchToShard(p.b.waits, p.q, shard, &operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: watchTime}})
+		}
+		if p.b.waits.Err() == nil { // At shutdown every watch ends at once, and a receive would spin.
+			p.polls.unwatch(shard)
 		}
 	}
 }
