@@ -11,6 +11,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/tinylib/msgp/msgp"
+
 	"sqsgate/internal/packed"
 )
 
@@ -142,8 +144,8 @@ func abortHandshake(conn io.Writer, err error) error {
 }
 
 // writeMessage writes a length-prefixed message and returns its encoding.
-func writeMessage(w io.Writer, m message) ([]byte, error) {
-	data, err := m.fields().MarshalMsg(nil)
+func writeMessage(w io.Writer, message msgp.Marshaler) ([]byte, error) {
+	data, err := message.MarshalMsg(nil)
 	if err != nil {
 		return nil, fmt.Errorf("encoding a handshake message: %w", err)
 	}
@@ -151,7 +153,7 @@ func writeMessage(w io.Writer, m message) ([]byte, error) {
 	return data, err
 }
 
-func readMessage(r io.Reader, m message) ([]byte, error) {
+func readMessage(r io.Reader, message msgp.Unmarshaler) ([]byte, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
 		return nil, fmt.Errorf("reading a handshake message: %w", err)
@@ -164,7 +166,7 @@ func readMessage(r io.Reader, m message) ([]byte, error) {
 	if _, err := io.ReadFull(r, data); err != nil {
 		return nil, fmt.Errorf("reading a handshake message: %w", err)
 	}
-	if err := packed.Unmarshal(data, m.fields()); err != nil {
+	if err := packed.Unmarshal(data, message); err != nil {
 		return nil, reject("greeting", "malformed handshake message: %v", err)
 	}
 	return data, nil
