@@ -29,6 +29,9 @@ func (c *simClient) produce(ctx context.Context) {
 		in := object{"QueueUrl": c.q.url, "MessageBody": m.body}
 		if c.q.fifo {
 			m.group = c.name
+			if c.q.shards > 1 {
+				m.group = fmt.Sprint(c.name, "/", c.rnd.IntN(c.q.shards))
+			}
 			in["MessageGroupId"], in["MessageDeduplicationId"] = m.group, m.body
 		}
 		response := c.w.call(context.Background(), c.rnd, &m.send, "SendMessage", in)
@@ -75,10 +78,19 @@ func (c *simClient) consume(ctx context.Context) {
 
 func (c *simClient) receive(ctx context.Context, hidden, wait time.Duration) []*delivery {
 	a := &ask{}
-	response := c.w.call(ctx, c.rnd, a, "ReceiveMessage", object{
+	in := object{
 		"QueueUrl": c.q.url, "MaxNumberOfMessages": 1 + c.rnd.IntN(10), "VisibilityTimeout": int(hidden.Seconds()), "WaitTimeSeconds": int(wait.Seconds()),
 		"AttributeNames": []string{"ApproximateReceiveCount"},
-	})
+	}
+	retries := c.q.fifo && c.rnd.IntN(3) == 0
+	if retries {
+		in["ReceiveRequestAttemptId"] = fmt.Sprint(c.rnd.Uint64())
+	}
+	response := c.w.call(ctx, c.rnd, a, "ReceiveMessage", in)
+	if from := a.from; retries && response == nil && ctx.Err() == nil { // at any gateway
+		response = c.w.call(ctx, c.rnd, a, "ReceiveMessage", in)
+		a.from = from // The first attempt may have leased the messages.
+	}
 	all, _ := response["Messages"].([]any)
 	list := make([]*delivery, 0, len(all))
 	c.w.h.mu.Lock()

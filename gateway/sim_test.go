@@ -27,7 +27,7 @@ var (
 
 // TestSimulation runs two to four complete gateways against one topic server in virtual time, with
 // catalog, shared consumers, SNS topics, membership and peer connections. Clients call random gateways
-// while settings change and partitions split. With an odd seed, processes stall and crash, networks fail in
+// while settings change and partitions split. Three queues have 2, 3 and 5 shards. With an odd seed, processes stall and crash, networks fail in
 // one or both directions, catalogs are stale, and the topic server leaves calls without a response.
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
 // A run of two or more seeds also fails if a kind of fault never took effect.
@@ -43,7 +43,8 @@ func TestSimulation(t *testing.T) {
 	}
 	if ran >= 2 {
 		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load", "subscribe under load",
-			"change a filter under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite")
+			"change a filter under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite",
+			"split a shard", "purge shards")
 	}
 }
 
@@ -52,12 +53,14 @@ type simulation struct {
 	h        *history
 	control  *topicd.Control
 	graceful bool        // gateways leave and join, without other faults
+	lopsided bool        // all clients use the oldest gateway
 	faulty   atomic.Bool // calls to the topic server are delayed at random
 	// firstID is set if a repeated FIFO send must return the first message's ID. A former owner that wakes from a
 	// stall can learn that ID only from the server's deduplication. Without it, the copy gets an ID of its own;
 	// the history still checks that it is never delivered.
 	firstID bool
 	queues  []simulated // with producers and consumers
+	purged  simulated   // see purge
 	tuned   []simulated // whose settings change
 	topics  []*simTopic
 	paths   map[string][]string // by element of simTargets
@@ -84,6 +87,7 @@ type simulation struct {
 type simulated struct {
 	name, url string
 	fifo      bool
+	shards    int
 }
 
 func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
@@ -98,7 +102,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 	t.Cleanup(func() { must(t, server.Close()) })
 	w := &simulation{
 		fleet: &fleet{t: t, server: server, net: newNetwork()}, h: newHistory(), control: control,
-		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0,
+		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
 		paths: map[string][]string{"catalog": {simCatalog}}, allHits: hits, promises: make(map[string]promise),
 	}
 	w.firstID = w.graceful || profile == topicd.ProfileNewest
@@ -111,14 +115,21 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 		w.join()
 	}
 	w.agree()
-	for _, q := range []simulated{{name: "std"}, {name: "std2"}, {name: "one.fifo", fifo: true}, {name: "two.fifo", fifo: true}} {
+	for _, q := range []simulated{{name: "std"}, {name: "std2", shards: simShards(seed, 0)}, {name: "one.fifo", fifo: true}, {name: "two.fifo", fifo: true, shards: simShards(seed, 1)}} {
 		attributes := object{}
-		if q.fifo {
+		if q.shards > 1 {
+			attributes = sharded(q.name, q.shards)
+		} else if q.fifo {
 			attributes["FifoQueue"] = "true"
 		}
 		q.url = w.all[0].create(q.name, attributes)
 		w.queues, w.tuned = append(w.queues, q), append(w.tuned, q)
 		w.aimAt(q.name, "queue", "queue journal")
+	}
+	w.purged = simulated{name: "purged", shards: simShards(seed, 2)}
+	w.purged.url = w.all[0].create(w.purged.name, sharded(w.purged.name, w.purged.shards))
+	if seed%4 == 3 {
+		control.CommitAncestors()
 	}
 	w.subscribeQueues()
 	w.keepUnread()
@@ -161,6 +172,9 @@ func (w *simulation) pick(rnd *rand.Rand) (m *fleetMember, over func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m = w.all[rnd.IntN(len(w.all))]
+	if w.lopsided {
+		m = w.all[0]
+	}
 	w.busy[m]++
 	return m, func() {
 		w.mu.Lock()
@@ -248,6 +262,9 @@ func (w *simulation) run() {
 	}
 	splits := source(20, w.faults.Uint64())
 	clients.Go(func() { w.split(ctx, splits) })
+	shardSplits, purger := source(23, w.faults.Uint64()), &simClient{w: w, q: w.purged, rnd: source(24, w.faults.Uint64())}
+	clients.Go(func() { w.splitShards(ctx, shardSplits, w.queues[3], w.purged, w.queues[1], w.queues[0]) })
+	clients.Go(func() { purger.purge(ctx) })
 	tuner := &simClient{w: w, rnd: source(21, w.faults.Uint64())}
 	clients.Go(func() { tuner.tune(ctx) })
 	if w.graceful {
@@ -273,6 +290,7 @@ func (w *simulation) run() {
 	stopWatching()
 	watcher.Wait()
 	w.h.check(w.t)
+	w.checkShardCommits()
 	w.audit()
 	w.checkMemoryFreed()
 	w.checkRetention()
