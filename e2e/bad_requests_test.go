@@ -84,7 +84,7 @@ func (d *Deployment) rawForm(t *testing.T, body string) response {
 // TestMalformedRequests checks that malformed requests are rejected and the gateway keeps serving.
 func TestMalformedRequests(t *testing.T) {
 	large := strings.Repeat("x", 7<<20)
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		q := d.Actions(t, jsonProtocol).Create(t, "target")
 		jsonCases := []struct {
 			name, action, body string
@@ -148,7 +148,7 @@ func TestMalformedRequests(t *testing.T) {
 // TestBadParameters sends well-formed requests with invalid values.
 func TestBadParameters(t *testing.T) {
 	const invalid = "InvalidParameterValue"
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			q, ordered := fresh(t, a, ""), fresh(t, a, ".fifo")
 			small := fresh(t, a, "-small", attributes{"MaximumMessageSize": "1024"})
@@ -223,7 +223,7 @@ func TestBadParameters(t *testing.T) {
 
 // TestBadHandles uses forged receipt handles, handles of another queue and handles of a deleted message.
 func TestBadHandles(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			q, other := fresh(t, a, ""), fresh(t, a, "-other")
 			q.Send("m")
@@ -270,7 +270,7 @@ func TestBadBatches(t *testing.T) {
 		{"id of 81 characters", []string{strings.Repeat("i", 81)}, prefix + "InvalidBatchEntryId"},
 		{"no entries", nil, prefix + "EmptyBatchRequest"},
 	}
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			q := fresh(t, a, "")
 			q.Send("held")

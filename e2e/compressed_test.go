@@ -18,7 +18,7 @@ import (
 // TestCompressedTopicCalls uses the Topic API with calls compressed by gzip, which
 // several drivers offer as an option: discovery, unary calls and streams.
 func TestCompressedTopicCalls(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		db, err := ydb.Open(t.Context(), d.TopicDSN(),
 			ydb.With(config.WithGrpcOptions(grpc.WithDefaultCallOptions(grpc.UseCompressor(gzip.Name)))))
 		if err != nil {

@@ -46,7 +46,7 @@ func (q *Queue) isFIFO() bool { return strings.HasSuffix(*q.URL, ".fifo") }
 
 // TestParallelReceivers checks that 32 receivers get each of 1000 messages exactly once.
 func TestParallelReceivers(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		const count, receivers = 1000, 32
 		a := d.Actions(t, jsonProtocol)
 		q := a.Create(t, "shared", attributes{"VisibilityTimeout": "600", "YdbMinActivePartitions": "3"})
@@ -90,7 +90,7 @@ func TestParallelReceivers(t *testing.T) {
 // TestParallelGroups checks that the receivers of a FIFO queue get every group in order, and that no two of
 // them hold messages of one group at the same time.
 func TestParallelGroups(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		const count, groups, consumers = 600, 12, 6
 		a := d.Actions(t, jsonProtocol)
 		q := a.Create(t, "groups.fifo", attributes{"VisibilityTimeout": "600", "YdbMinActivePartitions": "3"})

@@ -30,7 +30,7 @@ func TestFIFO(t *testing.T) {
 		"delay of one":        fifoOwnDelay,
 		"purge remembers ids": fifoPurge,
 	}
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			for name, test := range tests {
 				t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) {

@@ -24,6 +24,7 @@ type Deployment struct {
 	flags   []string // additional flags for serve
 	topics  []string // additional flags for topicd
 	split   bool     // topicd is a separate process
+	shards  int      // of the queues that Actions.Create creates; 0 = the default
 	root    string   // directory for everything created on a cluster; "" without a cluster
 
 	mu      sync.Mutex // guards what follows
@@ -38,6 +39,7 @@ type Deployment struct {
 const (
 	embedded = "embedded" // sqsgate serve
 	separate = "separate" // sqsgate serve --ydb and sqsgate topicd
+	sharded  = "sharded"  // the same, and every queue has three shards
 )
 
 // eachDeployment runs a test on both deployments, started and ready, in parallel with other tests. flags are
@@ -53,6 +55,18 @@ func eachDeployment(t *testing.T, test func(t *testing.T, d *Deployment), flags 
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, newDeployment(t, name, flags...))
+		})
+	}
+}
+
+// eachSurface is eachDeployment for a test of the SQS API. With several gateways it also runs on sharded queues.
+func eachSurface(t *testing.T, test func(t *testing.T, d *Deployment), flags ...string) {
+	t.Helper()
+	eachDeployment(t, test, flags...)
+	if gateways() > 1 {
+		t.Run(sharded, func(t *testing.T) {
+			t.Parallel()
+			test(t, startDeployment(t, &Deployment{flags: flags, split: true, shards: 3}))
 		})
 	}
 }

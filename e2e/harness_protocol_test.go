@@ -30,6 +30,8 @@ const (
 type Actions struct {
 	json  *sqs.Client
 	query *v1sqs.SQS // nil unless it is to be used
+	// shards is the default of YdbShards in Create, or 0.
+	shards int
 }
 
 // eachProtocol runs a test with both SDKs against one deployment.
@@ -47,7 +49,7 @@ func eachProtocol(t *testing.T, d *Deployment, test func(t *testing.T, a *Action
 func (d *Deployment) Actions(t testing.TB, protocol string) *Actions {
 	t.Helper()
 	if protocol == jsonProtocol {
-		return &Actions{json: d.SQS(t, NoRetries)}
+		return &Actions{json: d.SQS(t, NoRetries), shards: d.shards}
 	}
 	s, err := session.NewSession(&v1aws.Config{
 		Region:      v1aws.String("us-east-1"),
@@ -59,7 +61,7 @@ func (d *Deployment) Actions(t testing.TB, protocol string) *Actions {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Actions{query: v1sqs.New(s)}
+	return &Actions{query: v1sqs.New(s), shards: d.shards}
 }
 
 // viaQuery makes a call with the older SDK. Its structs have the same fields,

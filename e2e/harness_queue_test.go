@@ -35,6 +35,11 @@ func (a *Actions) Create(t testing.TB, name string, extra ...attributes) *Queue 
 	if strings.HasSuffix(name, ".fifo") {
 		in.Attributes["FifoQueue"] = "true"
 	}
+	if a.shards > 0 {
+		if in.Attributes["YdbShards"] = strconv.Itoa(a.shards); in.Attributes["FifoQueue"] != "" {
+			in.Attributes["DeduplicationScope"] = "messageGroup"
+		}
+	}
 	for _, e := range extra {
 		maps.Copy(in.Attributes, e)
 	}

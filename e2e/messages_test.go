@@ -38,7 +38,7 @@ func TestMessages(t *testing.T) {
 		"long poll":        longPoll,
 		"counts":           counts,
 	}
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			for name, test := range tests {
 				t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) {

@@ -58,7 +58,7 @@ func (q *Queue) ended(state string) types.ListMessageMoveTasksResultEntry {
 
 // TestDeadLetterSources lists the sources of a dead-letter queue, in pages.
 func TestDeadLetterSources(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			dead := fresh(t, a, "-dead")
 			var want []string
@@ -105,7 +105,7 @@ func TestMoveTasks(t *testing.T) {
 		"cancel":         moveCancelled,
 		"refused":        moveRejected,
 	}
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			for name, test := range tests {
 				t.Run(name, func(t *testing.T) {

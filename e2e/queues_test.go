@@ -15,7 +15,7 @@ const noQueue = "AWS.SimpleQueueService.NonExistentQueue"
 
 // TestQueues creates, finds, changes, lists and deletes queues.
 func TestQueues(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			for _, kind := range []string{"standard", "kind.fifo"} {
 				name := t.Name()[strings.LastIndex(t.Name(), "/")+1:] + "-queue-" + kind
@@ -82,7 +82,7 @@ func queueLifecycle(t *testing.T, a *Actions, name string) {
 // TestQueuesSurviveRestart checks that attributes survive a stop and a kill, including those of a queue with
 // a waiting long poll.
 func TestQueuesSurviveRestart(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		a := d.Actions(t, jsonProtocol)
 		q := a.Create(t, "kept.fifo", attributes{"VisibilityTimeout": "11", "ContentBasedDeduplication": "true"})
 		gone := a.Create(t, "gone")
@@ -110,7 +110,7 @@ func TestQueuesSurviveRestart(t *testing.T) {
 
 // TestPurge checks that a purge removes visible, in-flight and delayed messages, and none sent later.
 func TestPurge(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			q := a.Create(t, t.Name()[strings.LastIndex(t.Name(), "/")+1:]+"-purged")
 			for range 5 {

@@ -19,7 +19,7 @@ import (
 )
 
 func TestSNS(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		for name, test := range map[string]func(*testing.T, *sns.Client, *Actions){
 			"lifecycle": snsLifecycle, "fan-out": snsFanOut, "FIFO": snsFIFO, "dead letters": snsDeadLetters,
 		} {

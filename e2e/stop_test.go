@@ -13,7 +13,7 @@ import (
 // TestStopUnderLoad stops the gateway gracefully under load. The history must pass the same checks as after a
 // kill, and the process must exit in time (Stop checks the status).
 func TestStopUnderLoad(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		a := d.Actions(t, jsonProtocol)
 		loads := []*load{
 			startLoad(t, a.Create(t, "standard"), false),
@@ -53,7 +53,7 @@ func (d *Deployment) pollOverStop() int32 {
 
 // TestStopEndsPolls checks that a stop ends long polls with an empty response and no error.
 func TestStopEndsPolls(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		a := d.Actions(t, jsonProtocol)
 		q, ordered := a.Create(t, "polled"), a.Create(t, "polled.fifo")
 		var polls []*poll
@@ -82,7 +82,7 @@ func TestStateSurvives(t *testing.T) {
 		"stop": (*Deployment).Restart,
 		"kill": func(d *Deployment) { d.Kill(); d.Start() },
 	}
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		for _, name := range []string{"stop", "kill"} {
 			stateSurvives(t, d, name, restarts[name])
 		}

@@ -12,7 +12,7 @@ import (
 
 // TestTags sets, overwrites and removes tags. They survive a kill and are deleted with the queue.
 func TestTags(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			name := queueName(fresh(t, a, "")) + "-tagged"
 			created, err := a.CreateQueue(t.Context(), &sqs.CreateQueueInput{

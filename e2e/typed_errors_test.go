@@ -27,7 +27,7 @@ func as[E error](err error) bool {
 // SDK's own type, by which applications tell errors apart, and under the older
 // SDK's code.
 func TestTypedErrors(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		v2, v1 := d.SQS(t, NoRetries), d.Actions(t, queryProtocol).query
 		q := d.Actions(t, jsonProtocol).Create(t, "typed")
 		gone := d.Actions(t, jsonProtocol).Create(t, "typed-gone")

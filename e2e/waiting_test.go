@@ -66,7 +66,7 @@ func TestWaiting(t *testing.T) {
 		"delete queue":              endedByDeleteQueue,
 		"queue made anew":           queueRecreated,
 	}
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		for name, test := range tests {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

@@ -16,7 +16,7 @@ import (
 // TestWorker drains a FIFO queue with Workers while the gateway is killed and restarted. Nothing is lost,
 // each group stays in order, and the poison message reaches the dead-letter queue once.
 func TestWorker(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, d *Deployment) {
+	eachSurface(t, func(t *testing.T, d *Deployment) {
 		const groups, each = 5, 12
 		a := d.Actions(t, "json")
 		dead := a.Create(t, "dead.fifo")
