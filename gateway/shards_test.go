@@ -2,7 +2,6 @@ package gateway_test
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -179,7 +178,8 @@ func TestShardedOperations(t *testing.T) {
 			sent, _ := f.all[1].call("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})["Successful"].([]any)
 			ids := map[any]any{}
 			for _, e := range sent {
-				ids[e.(object)["Id"]] = e.(object)["MessageId"]
+				entry, _ := e.(object)
+				ids[entry["Id"]] = entry["MessageId"]
 			}
 			var handles []object
 			for range 5 {
@@ -195,7 +195,7 @@ func TestShardedOperations(t *testing.T) {
 			handles[9] = object{"Id": "bad", "ReceiptHandle": "A_8garbage", "VisibilityTimeout": 0}
 			for _, action := range []string{"ChangeMessageVisibilityBatch", "DeleteMessageBatch"} {
 				failed, _ := f.all[2].call(action, object{"QueueUrl": q, "Entries": handles})["Failed"].([]any)
-				if len(failed) != 1 || failed[0].(object)["Id"] != "bad" {
+				if len(failed) != 1 || !strings.Contains(fmt.Sprint(failed), "Id:bad") {
 					t.Errorf("%s: %s failed for %v", name, action, failed)
 				}
 			}
@@ -297,19 +297,28 @@ func TestAttemptIDAcrossShards(t *testing.T) {
 	})
 }
 
-// Every shard has a backlog, and all receives arrive at one gateway.
+// All receives arrive at one gateway, whose own shard never runs out of messages.
 func TestNoShardStarves(t *testing.T) {
 	inShardFleet(t, func(t *testing.T, f *fleet) {
-		q := f.all[0].create("q", sharded("q", 3))
-		for i := range 150 {
-			f.all[0].sendTo(q, i%3, 3, fmt.Sprint(i%3))
+		at := f.all[0]
+		q := at.create("q", sharded("q", 3))
+		for i := range 300 {
+			at.sendTo(q, i%3, 3, fmt.Sprint(i%3))
 		}
-		served := map[any]int{}
-		for range 45 {
-			served[f.all[0].messages(q, object{"MaxNumberOfMessages": 1})[0]["Body"]]++
+		shares := func(interval time.Duration) []int {
+			served := make([]int, 3)
+			for range 45 {
+				served[text(at.messages(q, object{"MaxNumberOfMessages": 1})[0]["Body"])[0]-'0']++
+				rest(t.Context(), interval)
+			}
+			return slices.Sorted(slices.Values(served))
 		}
-		if len(served) != 3 || slices.Min(slices.Collect(maps.Values(served))) < 15 {
-			t.Errorf("receives by shard: %v", served)
+		if got := shares(10 * time.Millisecond); got[0] < 4 || got[2] < 30 {
+			t.Errorf("receives of fresh messages by shard: %v; want most at the local one, and one in 100 ms at the others", got)
+		}
+		rest(t.Context(), time.Second)
+		if got := shares(0); got[0] != 15 {
+			t.Errorf("receives of a backlog by shard: %v", got)
 		}
 	})
 }
@@ -409,4 +418,3 @@ func TestShardedDeadLettersAndMoveTask(t *testing.T) {
 		}
 	})
 }
-

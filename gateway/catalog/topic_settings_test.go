@@ -11,9 +11,11 @@ import (
 )
 
 func TestSettingsOf(t *testing.T) {
-	plain := settings{minPartitions: 1, maxPartitions: 10, writeSpeed: 1 << 20, topicRetention: time.Hour, availability: 97 * time.Hour}
+	plain := settings{shards: 1, minPartitions: 1, maxPartitions: 10, writeSpeed: 1 << 20, topicRetention: time.Hour, availability: 97 * time.Hour}
 	many := plain
 	many.minPartitions, many.maxPartitions = 12, 12
+	sharded := plain
+	sharded.shards, sharded.minPartitions, sharded.maxPartitions = 5, 5, 20
 	short := plain
 	short.availability, short.retentionAsked = time.Hour+time.Minute, true
 	tests := []struct {
@@ -23,6 +25,7 @@ func TestSettingsOf(t *testing.T) {
 	}{
 		{"defaults", map[string]string{"VisibilityTimeout": "x"}, plain},
 		{"the maximum follows the minimum", map[string]string{"YdbMinActivePartitions": "12"}, many},
+		{"every shard has a partition and room for splits", map[string]string{"YdbShards": "5"}, sharded},
 		{"retention and an hour", map[string]string{"MessageRetentionPeriod": "60"}, short},
 	}
 	for _, tt := range tests {

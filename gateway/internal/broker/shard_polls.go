@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"container/list"
 	"math/rand/v2"
 	"sync"
@@ -30,6 +31,7 @@ type shardPolls struct {
 
 type shardHistory struct {
 	responded time.Time // to a receive
+	passUntil time.Time // until when it is asked only if the other shards are empty
 	watched   time.Time // when the last watch began
 	watches   int       // since a receive last found messages
 }
@@ -49,6 +51,13 @@ func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	if candidates == 0 && p.short {
 		candidates = open &^ p.answered // A watch may not have reported a recent send yet.
 	}
+	now, due := time.Now(), candidates
+	for i := range s.shards {
+		if now.Before(s.shards[i].passUntil) {
+			due &^= 1 << i
+		}
+	}
+	candidates = cmp.Or(due, candidates)
 	for i := range s.shards {
 		if shard = (s.next + i) % len(s.shards); candidates.has(shard) {
 			s.next = shard + 1
@@ -122,7 +131,8 @@ func (s *shardPolls) responded(p *poll, r shardResult) (watch bool, delay time.D
 	defer s.mu.Unlock()
 	p.results <- r // It has room for every shard.
 	h := &s.shards[r.shard]
-	if h.responded = time.Now(); len(r.received) > 0 {
+	h.responded = time.Now()
+	if h.passUntil = h.responded.Add(r.pass); len(r.received) > 0 {
 		h.watches = 0
 	} else if watch = r.err == nil && !s.watched.has(r.shard); watch {
 		// A shard that reports messages but delivers none, such as one at its in-flight limit, must not spin.

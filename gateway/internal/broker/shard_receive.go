@@ -17,6 +17,9 @@ import (
 const (
 	// stallTime is how long a receive waits for a silent shard before it also asks the next one.
 	stallTime = 100 * time.Millisecond
+	// Another gateway's shard whose messages are younger than freshAge is passed over for up to passTime
+	// while a local one has messages, which saves forwarding. A shard with a backlog keeps its full share.
+	freshAge, passTime = time.Second, 100 * time.Millisecond
 	// watchTime bounds a watch. Only a receive that finds the shard empty starts another.
 	watchTime = api.MaxWaitSeconds * time.Second
 	// After freeWatches consecutive watches without a message, they begin up to maxWatchGap apart.
@@ -46,6 +49,7 @@ type shardResult struct {
 	shard    int
 	received []consumer.Received
 	err      error
+	pass     time.Duration // for how long receives may prefer other shards
 }
 
 // receive runs one receive at the owner of a queue, or at the owners of its shards.
@@ -172,7 +176,11 @@ func (p *poll) ask(ctx context.Context, shard int) {
 	if !p.short && errors.Is(o.err, consumer.ErrOverLimit) {
 		o.err = nil // A long poll waits until messages are deleted.
 	}
-	if watch, delay := p.polls.responded(p, shardResult{shard, o.received, o.err}); watch {
+	result := shardResult{shard: shard, received: o.received, err: o.err}
+	if len(o.received) > 0 && time.Since(o.received[0].Written)-p.q.Delay < freshAge && p.b.Clustered() && !p.b.Homes.Here(p.q.Shards()[shard].key) {
+		result.pass = passTime
+	}
+	if watch, delay := p.polls.responded(p, result); watch {
 		if retry.Wait(p.b.waits, delay, nil) {
 			p.b.dispatchToShard(p.b.waits, p.q, shard, &operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: watchTime}})
 		}
