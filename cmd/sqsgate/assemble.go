@@ -77,6 +77,7 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 			IdleAfter:          p.cfg.QueueIdle,
 			MaxReceivedBytes:   receivedBytes(p.cfg.Limits),
 			DeduplicationBytes: deduplicationBytes(p.cfg.Limits, availableMemory()),
+			ReadQuota:          !p.cfg.Embedded() || p.cfg.Topics.Profile != "",
 			MaxDelayed:         int64(p.cfg.Limits.DelayedMessages),
 			SkipOversized:      p.cfg.Receive.Oversize == config.OversizeSkip,
 			CheckClock:         !p.cfg.Embedded(),

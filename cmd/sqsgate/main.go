@@ -36,6 +36,8 @@ type commandLine struct {
 	Queues   queuesCommand   `cmd:"" help:"List the queues of a running gateway, or the partitions of one queue."`
 	Peek     peekCommand     `cmd:"" help:"Print the messages of a queue without receiving them."`
 	Gateways gatewaysCommand `cmd:"" help:"List the gateways that serve a database, as seen by one of them."`
+	Messages messagesCommand `cmd:"" help:"Delete, redrive or release selected messages of a queue."`
+	Replay   replayCommand   `cmd:"" help:"Send messages again that were deleted or purged, as far as the topic still has them."`
 	Health   healthCommand   `cmd:"" help:"Exit with status 0 if the server that runs with these settings is ready."`
 	Keys     keysCommand     `cmd:"" help:"Add, list and revoke the access keys of a keys file."`
 	Backup   backupCommand   `cmd:"" help:"Copy the data of a running embedded server into a directory, and verify the copy."`
