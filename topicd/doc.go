@@ -31,6 +31,11 @@
 // get EndPartitionSession once they have read the whole parent. The balancer assigns the children to the
 // parent's reader, or to any reader once the parent is committed to its end.
 //
+// # Disk space
+//
+// When space is short, the store calls evict (evict.go), which removes the oldest messages that every consumer has
+// committed. Writes wait for that for a few seconds before they are rejected (store/pressure.go).
+//
 // # Coordination
 //
 // A coordination node (node.go) is an entry of the tree. Its rules are in package internal/coordination, whose state
@@ -49,7 +54,7 @@
 //
 // Each stream has a receiver and a handler. Only the handler sends, except on the direct path. Both are counted
 // in Server.handlers, and Close waits for them. The same holds for unary calls and for the two goroutines that
-// split partitions (scale in split.go) and apply retention (retain in retention.go). The store has two
+// split partitions (scale in split.go) and apply retention (retain in retention.go). The store has three
 // goroutines of its own, and starts others to reclaim space.
 //
 // # Lock order

@@ -10,6 +10,10 @@ import (
 // By default the heap may double between collections. Most of a large heap here is caches of
 // message bytes, which cost the collector almost nothing because they hold no pointers. Doubling
 // them would make every configured MiB of cache take two.
+//
+// So a collection starts when the heap, including the ballast of heapReserve, has doubled. Beyond
+// smallHeap, it starts when the heap has grown by a fifth, or by minHeadroom plus twice the memory
+// that holds pointers if that is more.
 const (
 	// smallHeap is the size that the heap may always reach before it is collected early, bytes.
 	smallHeap = 288 << 20

@@ -21,8 +21,7 @@ type Batch struct {
 	// treats it as a failed store.
 	err error
 	// freed is the size of the deleted data, as reported by the ops.
-	freed   int64
-	deleted []keyRange
+	freed int64
 }
 
 func (b *Batch) set(key, value []byte) {
@@ -118,7 +117,7 @@ func (b *Batch) DeleteMessages(topic uint64, part uint32, from, to, bytes int64)
 // free deletes keys that are never written again, and schedules reclaiming their space.
 func (b *Batch) free(r keyRange, bytes int64) {
 	b.keep(b.b.DeleteRange(r.from, r.to, nil))
-	b.deleted, b.freed = append(b.deleted, r), b.freed+bytes
+	b.freed += bytes
 }
 
 // DedupID is the hash of a message's deduplication id.

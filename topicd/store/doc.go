@@ -10,7 +10,7 @@
 // The committer performs group commits, called rounds in the code: it takes the queued ops, applies them to one
 // batch and passes the batch to pebble. The finisher waits for the sync of each batch in order and completes its
 // ops. The next batch is built while one is being synced, so a slow disk makes the batches larger rather than
-// the queue longer. Further goroutines wait for pebble while space is reclaimed (deletions.go, reclaimer.go,
+// the queue longer. Further goroutines wait for pebble while space is reclaimed (reclaimer.go,
 // room.go, pressure.go). Close waits for all of them.
 //
 // # Invariants

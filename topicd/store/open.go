@@ -56,11 +56,11 @@ func newStore(o Options) (*Store, error) {
 		opts: o, metrics: newMetrics(o.Registerer), errorLog: &errorLog{log: o.Logger},
 		queue:  newQueue(o.QueueOps, o.QueueBytes),
 		rounds: make(chan round, maxRoundsInFlight),
-		failed: make(chan struct{}), stuck: make(chan struct{}), closing: make(chan struct{}), pressure: make(chan struct{}, 1),
+		failed: make(chan struct{}), stuck: make(chan struct{}), pressure: make(chan struct{}, 1),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.checkedFS = &checkedFS{FS: o.FS, fail: s.fail}
-	s.logFS = &logFS{FS: s.checkedFS, log: o.Logger, closing: s.closing, fail: s.abort, room: s.Room}
+	s.logFS = &logFS{FS: s.checkedFS, log: o.Logger, closing: s.ctx.Done(), fail: s.abort, room: s.Room}
 	s.logFS.shouldPace = func() bool { return shouldPace(runtime.GOMAXPROCS(0), s.db.Metrics()) }
 	return s, nil
 }

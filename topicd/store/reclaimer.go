@@ -15,6 +15,8 @@ import (
 )
 
 const (
+	// flushFreedBytes is the amount of deleted data that triggers a flush.
+	flushFreedBytes = 8 << 20
 	// The tables are compacted when 1/garbageShare of them is deleted data. That bounds the extra writes at
 	// three bytes for each byte freed.
 	garbageShare = 4
@@ -26,7 +28,8 @@ const (
 )
 
 // Reclaimer returns to the file system the space of deleted messages that share their tables with other data.
-// Pebble drops only tables that a deletion covers, and compacts the others only under the pressure of writes.
+// Pebble drops only tables that a deletion covers, unless they are being compacted at that moment. It compacts
+// the others only under the pressure of writes.
 // The values in a blob file count as part of the table that refers to them. Once no table does, pebble deletes or
 // rewrites the blob file (see valueSeparation).
 type Reclaimer struct {
@@ -42,6 +45,9 @@ type Reclaimer struct {
 	aged    []deletion // flushed by the last step
 	resumed bool       // aged has had the deletions from before Open
 }
+
+// keyRange is the keys [from, to).
+type keyRange struct{ from, to []byte }
 
 type deletion struct {
 	keyRange

@@ -77,7 +77,12 @@ func TestDeletionDuringACompaction(t *testing.T) {
 		go func() { compacted <- s.db.Compact(t.Context(), messageKey(1, 0, 0), messageKey(1, 0, 3), false) }()
 		synctest.Wait()
 		apply(t, s, func(b *Batch) { b.DeleteMessages(1, 0, 0, 2, flushFreedBytes) })
-		<-time.After(2 * time.Minute)
+		r := s.NewReclaimer()
+		r.DeletedMessages(1, 0, 0, 2, 2*size)
+		for range 4 {
+			r.Step()
+			<-time.After(30 * time.Second)
+		}
 		kept, err := s.Read(nil, 1, 0, 0, 3, 3*size)
 		if err := errors.Join(err, <-compacted); err != nil || len(kept) != 1 || kept[0].Offset != 2 {
 			t.Errorf("%d messages are kept, want the last: %v", len(kept), err)

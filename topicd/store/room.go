@@ -131,6 +131,20 @@ func (s *Store) updateRoom() (has Room, hold bool) {
 	return has, false
 }
 
+// flushDeletions reclaims the space of deleted data. Tables are dropped only once the deletion has left the
+// memtable, which takes long on a store with few writes. On a full disk, any deletion triggers a flush.
+func (s *Store) flushDeletions(b *Batch) {
+	switch s.freed += b.freed; {
+	case s.freed > 0 && Room(s.room.Load()) != RoomData:
+		s.reclaim()
+	case s.freed >= flushFreedBytes:
+		s.freed = 0
+		if _, err := s.db.AsyncFlush(); err != nil {
+			s.opts.Logger.Warn("cannot flush deletions", slog.Any("error", err))
+		}
+	}
+}
+
 // reclaim starts flushAndDropLogs, unless it is running or has run recently. The committer calls it.
 func (s *Store) reclaim() {
 	if time.Since(s.reclaimAt) < reclaimInterval || s.reclaiming.Swap(true) {

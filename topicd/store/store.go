@@ -33,10 +33,8 @@ type Store struct {
 	acked     vfs.File // finisher only
 	// ackedFailed records that a failed write to acked has been logged; finisher only.
 	ackedFailed bool
-	freed       int64      // bytes deleted since the last flush of deletions; committer only
-	deleted     []keyRange // deletions to repeat; committer only
-	repeating   bool       // repeatDeletions is running; committer only
-	reclaimAt   time.Time  // start of the last reclaim; committer only
+	freed       int64     // bytes deleted since the last flush of deletions; committer only
+	reclaimAt   time.Time // start of the last reclaim; committer only
 	reclaiming  atomic.Bool
 
 	relieved   atomic.Bool   // RelieveWith was called
@@ -56,7 +54,6 @@ type Store struct {
 
 	closeOnce sync.Once
 	closeErr  error
-	closing   chan struct{} // closed when Close begins
 
 	ctx    context.Context //nolint:containedctx // the lifetime of background work; ends with Close or a failure
 	cancel context.CancelFunc
@@ -96,7 +93,6 @@ func (s *Store) abort(err error) {
 // abandoned instead: pebble may be stuck inside, and the process has to stop.
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
-		close(s.closing)
 		s.cancel()
 		s.queue.close()
 		closed := make(chan error, 1)
