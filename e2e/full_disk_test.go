@@ -5,6 +5,7 @@ package e2e
 import (
 	"net"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ func (f *fillable) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	return usage, err
 }
 
-// TestFullDisk fills the topic server's disk. Sends fail with ServiceUnavailable, while stored messages can
+// TestFullDisk fills the topic server's disk. Sends and CreateQueue fail with the cause, while stored messages can
 // be received and deleted, even from idle queues. Below the reserve these calls fail too. Nothing
 // acknowledged is lost, and the service recovers when space is freed.
 func TestFullDisk(t *testing.T) {
@@ -76,13 +77,32 @@ func TestFullDisk(t *testing.T) {
 	held := q.ReceiveOne(visibleAfter(600))
 
 	disk.room.Store(some)
+	eventually(t, 20*time.Second, "the server notices the full disk", func() bool { return srv.Disk().Full })
+	wantFull := func(what string, err error) {
+		t.Helper()
+		if wantCode(t, what, err, "ServiceUnavailable"); err == nil || !strings.Contains(err.Error(), "disk is full") {
+			t.Errorf("%s: %v does not name the cause", what, err)
+		}
+	}
 	for range 2 {
 		_, err := a.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: q.URL, MessageBody: aws.String("refused")})
-		wantCode(t, "sending to a full disk", err, "ServiceUnavailable")
+		wantFull("sending to a full disk", err)
 		_, err = a.SendMessage(t.Context(), &sqs.SendMessageInput{
 			QueueUrl: ordered.URL, MessageBody: aws.String("2"), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("2"),
 		})
-		wantCode(t, "sending to a FIFO queue on a full disk", err, "ServiceUnavailable")
+		wantFull("sending to a FIFO queue on a full disk", err)
+		_, err = a.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("refused")})
+		wantFull("creating a queue on a full disk", err)
+	}
+	if _, err := a.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{
+		QueueUrl: q.URL, Attributes: attributes{"MessageRetentionPeriod": "600", "YdbTopicRetentionSeconds": "1"},
+	}); err != nil {
+		t.Errorf("lowering the retention on a full disk: %v", err)
+	}
+	for _, line := range []string{"write session ended", "queue is unavailable"} {
+		if n := strings.Count(d.GatewayLog(), line); n > 1 {
+			t.Errorf("the log has %q %d times", line, n)
+		}
 	}
 	idle.Delete(idle.ReceiveOne())
 	idle.WantNone(0)
@@ -112,6 +132,8 @@ func TestFullDisk(t *testing.T) {
 		_, err := a.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: q.URL, ReceiptHandle: held.ReceiptHandle})
 		return err == nil
 	})
+	_, err = a.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: aws.String("refused")})
+	wantCode(t, "the queue whose creation failed", err, "AWS.SimpleQueueService.NonExistentQueue")
 	missing := map[string]bool{}
 	for _, id := range before {
 		missing[id] = true
