@@ -3,6 +3,7 @@ package topicd
 import (
 	"log/slog"
 	"math"
+	"path"
 	"slices"
 	"sort"
 	"strings"
@@ -33,10 +34,11 @@ func (r *finishedRun) share(ms int64) float64 {
 }
 
 // reread reports whether gateways read the topic's recent messages even after they have committed them. A FIFO
-// queue or SNS topic restores its deduplication window from its topic and its journal, whose names contain
-// ".fifo". Every gateway follows the catalog without a consumer of its own.
+// queue or SNS topic restores its deduplication window from its topic and its journal. Their names contain ".fifo",
+// unless they were cut to the maximum length. Every gateway follows the catalog without a consumer of its own.
 func (t *topic) reread() bool {
-	return strings.Contains(t.entry.path, ".fifo") || t.entry.path == t.srv.opts.State+"/catalog"
+	name := t.entry.path
+	return strings.Contains(name, ".fifo") || len(path.Base(name)) == maxNameLen || name == t.srv.opts.State+"/catalog"
 }
 
 // finished returns the messages that every consumer has committed. A topic without consumers has none, because

@@ -109,7 +109,8 @@ func TestEvictionKeepsWhatIsNeeded(t *testing.T) {
 		ts.fillTopic(t, "two", 20, "a", "b")
 		ts.commitTo(t, "two", "a", 20)
 		ts.commitTo(t, "two", "b", 12)
-		for path, offset := range map[string]int64{"done": 10, "state/journal/q__c": 4, "q.fifo": 10, "state/journal/q.fifo__c": 4, "state/catalog": 9} {
+		cut := strings.Repeat("n", 255)
+		for path, offset := range map[string]int64{cut: 10, "done": 10, "state/journal/q__c": 4, "q.fifo": 10, "state/journal/q.fifo__c": 4, "state/catalog": 9} {
 			ts.fillTopic(t, path, 10, "c")
 			ts.commitTo(t, path, "c", offset)
 		}
@@ -118,7 +119,7 @@ func TestEvictionKeepsWhatIsNeeded(t *testing.T) {
 
 		disk.size.Store(7 << 20)
 		pass(time.Minute)
-		want := map[string]int64{"no-consumer": 0, "two": 12, "done": 10, "state/journal/q__c": 4, "q.fifo": 0, "state/journal/q.fifo__c": 0, "state/catalog": 0}
+		want := map[string]int64{cut: 0, "no-consumer": 0, "two": 12, "done": 10, "state/journal/q__c": 4, "q.fifo": 0, "state/journal/q.fifo__c": 0, "state/catalog": 0}
 		ts.wantStarts(t, want)
 		if d := ts.Disk(); !d.Full || !d.Low || d.Available != 0 {
 			t.Errorf("the disk is %+v, want it full", d)
@@ -126,7 +127,7 @@ func TestEvictionKeepsWhatIsNeeded(t *testing.T) {
 		pass(3 * time.Minute) // the deduplication window ends now
 		ts.wantStarts(t, want)
 		pass(time.Minute)
-		want["q.fifo"], want["state/journal/q.fifo__c"], want["state/catalog"] = 10, 4, 9
+		want[cut], want["q.fifo"], want["state/journal/q.fifo__c"], want["state/catalog"] = 10, 10, 4, 9
 		ts.wantStarts(t, want)
 	})
 }

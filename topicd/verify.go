@@ -28,8 +28,8 @@ func (s *Server) Checkpoint(ctx context.Context) (*store.Checkpoint, error) {
 
 // ReceiveBackup writes the archive of a Checkpoint to an empty or missing directory, and checks it as VerifyStore
 // does. New and VerifyStore reject the directory unless it has succeeded.
-func ReceiveBackup(ctx context.Context, dir string, archive io.Reader) (StoreReport, error) {
-	return store.ReceiveBackup(ctx, store.Options{Dir: dir, Check: store.CheckFunc(checkScheme)}, archive)
+func ReceiveBackup(ctx context.Context, dir string, open func() (archive io.Reader, err error)) (StoreReport, error) {
+	return store.ReceiveBackup(ctx, store.Options{Dir: dir, Check: store.CheckFunc(checkScheme)}, open)
 }
 
 // checkScheme loads the scheme of a store into a scratch server. A scheme that cannot be loaded is

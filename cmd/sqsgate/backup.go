@@ -28,15 +28,16 @@ func (c *backupCommand) Run(ctx context.Context, p *process) error {
 	defer cancel(nil)
 	silence := time.AfterFunc(backupSilence, func() { cancel(fmt.Errorf("no data has arrived for %v", backupSilence)) })
 	defer silence.Stop()
-	res, err := c.open(download, http.MethodPost, "/api/backup", nil)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = res.Body.Close() }() // It was only read.
-	if res.Header.Get("Content-Type") != "application/x-tar" {
-		return fmt.Errorf("the response from %s is not a backup", c.url())
-	}
-	found, err := topicd.ReceiveBackup(ctx, c.Dir, &progress{r: res.Body, out: p.stderr, total: res.ContentLength, silence: silence})
+	found, err := topicd.ReceiveBackup(ctx, c.Dir, func() (io.Reader, error) {
+		res, err := c.open(download, http.MethodPost, "/api/backup", nil) //nolint:bodyclose // cancel closes the connection
+		if err != nil {
+			return nil, err
+		}
+		if res.Header.Get("Content-Type") != "application/x-tar" {
+			return nil, fmt.Errorf("the response from %s is not a backup", c.url())
+		}
+		return &progress{r: res.Body, out: p.stderr, total: res.ContentLength, silence: silence}, nil
+	})
 	if err != nil {
 		return err
 	}

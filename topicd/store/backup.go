@@ -97,44 +97,47 @@ func (c *Checkpoint) Close() error {
 }
 
 // ReceiveBackup writes the archive of a Checkpoint to o.Dir, which must be empty or missing, and verifies it.
-// Until both have succeeded, the directory holds a marker for which Open and Verify reject it.
-func ReceiveBackup(ctx context.Context, o Options, archive io.Reader) (Report, error) {
+// Until both have succeeded, the directory holds a marker for which Open and Verify reject it. If open fails,
+// nothing is written.
+func ReceiveBackup(ctx context.Context, o Options, open func() (archive io.Reader, err error)) (report Report, err error) {
 	o = o.withDefaults()
-	if err := o.FS.MkdirAll(o.Dir, 0o700); err != nil {
-		return Report{}, err
-	}
-	names, err := o.FS.List(o.Dir)
-	if err != nil {
-		return Report{}, err
-	}
+	names, _ := o.FS.List(o.Dir) // any problem but a missing directory fails the writes too
 	if slices.ContainsFunc(names, func(name string) bool { return name != "lost+found" }) {
 		return Report{}, fmt.Errorf("%s is not empty", o.Dir)
 	}
-	marker := o.FS.PathJoin(o.Dir, incompleteFile)
-	if err := errors.Join(writeFile(o.FS, marker, strings.NewReader("")), syncDir(o.FS, o.Dir)); err != nil {
+	archive, err := open()
+	if err != nil {
 		return Report{}, err
 	}
-	files := tar.NewReader(archive)
-	for header, err := files.Next(); !errors.Is(err, io.EOF); header, err = files.Next() {
-		if err == nil && (header.Typeflag != tar.TypeReg || header.Name != o.FS.PathBase(header.Name)) {
-			err = fmt.Errorf("unexpected entry %q", header.Name)
-		}
-		if err == nil {
-			err = writeFile(o.FS, o.FS.PathJoin(o.Dir, header.Name), files)
-		}
-		if err != nil {
-			return Report{}, fmt.Errorf("the backup in %s is incomplete: %w", o.Dir, err)
-		}
-	}
 	o.receiving = true
-	report, err := Verify(ctx, o)
-	if err == nil {
-		err = syncDir(o.FS, o.Dir)
+	if err = extract(o.FS, o.Dir, tar.NewReader(archive)); err == nil {
+		report, err = Verify(ctx, o)
 	}
 	if err != nil {
 		return Report{}, fmt.Errorf("the backup in %s is incomplete: %w", o.Dir, err)
 	}
-	return report, errors.Join(o.FS.Remove(marker), syncDir(o.FS, o.Dir))
+	return report, errors.Join(o.FS.Remove(o.FS.PathJoin(o.Dir, incompleteFile)), syncDir(o.FS, o.Dir))
+}
+
+// extract durably writes the marker of an incomplete backup to dir, and then the files.
+func extract(fsys vfs.FS, dir string, files *tar.Reader) error {
+	if err := fsys.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	err := errors.Join(writeFile(fsys, fsys.PathJoin(dir, incompleteFile), strings.NewReader("")), syncDir(fsys, dir))
+	for err == nil {
+		var header *tar.Header
+		switch header, err = files.Next(); {
+		case errors.Is(err, io.EOF):
+			return syncDir(fsys, dir)
+		case err != nil:
+		case header.Typeflag != tar.TypeReg || header.Name != fsys.PathBase(header.Name):
+			err = fmt.Errorf("unexpected entry %q", header.Name)
+		default:
+			err = writeFile(fsys, fsys.PathJoin(dir, header.Name), files)
+		}
+	}
+	return err
 }
 
 func writeFile(fsys vfs.FS, path string, content io.Reader) error {

@@ -3,6 +3,7 @@ package store
 import (
 	"archive/tar"
 	"bytes"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -56,10 +57,10 @@ func TestBackupHoldsAcknowledgedBatches(t *testing.T) {
 		t.Error("the checkpoint was left behind")
 	}
 	o := memOptions(vfs.NewMem())
-	if report, err := ReceiveBackup(t.Context(), o, bytes.NewReader(archive)); err != nil || report.Messages != 100 {
+	if report, err := ReceiveBackup(t.Context(), o, opener(archive)); err != nil || report.Messages != 100 {
 		t.Fatalf("the backup has %+v: %v", report, err)
 	}
-	if _, err := ReceiveBackup(t.Context(), o, bytes.NewReader(archive)); err == nil || !strings.Contains(err.Error(), "is not empty") {
+	if _, err := ReceiveBackup(t.Context(), o, opener(archive)); err == nil || !strings.Contains(err.Error(), "is not empty") {
 		t.Errorf("a backup into the same directory: %v", err)
 	}
 	restored := mustOpen(t, o)
@@ -84,7 +85,7 @@ func TestInterruptedBackupIsRejected(t *testing.T) {
 	}
 	for _, input := range inputs {
 		o := memOptions(vfs.NewMem())
-		_, received := ReceiveBackup(t.Context(), o, bytes.NewReader(input))
+		_, received := ReceiveBackup(t.Context(), o, opener(input))
 		_, verified := Verify(t.Context(), o)
 		_, opened := Open(o)
 		for _, err := range []error{received, verified, opened} {
@@ -106,4 +107,8 @@ func TestCheckpointOfCrashIsRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+func opener(archive []byte) func() (io.Reader, error) {
+	return func() (io.Reader, error) { return bytes.NewReader(archive), nil }
 }

@@ -215,12 +215,6 @@ func (d *decoder) decode(offset int64, value []byte) (*Message, error) {
 	return m, nil
 }
 
-// decodeMessage reads a record. The message keeps slices of value.
-func decodeMessage(m *Message, offset int64, value []byte) error {
-	d := decoder{last: new(Message)}
-	return d.read(m, offset, value)
-}
-
 func (d *decoder) read(m *Message, offset int64, value []byte) error {
 	if len(value) == 0 {
 		return fmt.Errorf("%w: empty", errRecord)

@@ -59,3 +59,9 @@ func FuzzMessageRecord(f *testing.F) {
 		}
 	})
 }
+
+// decodeMessage reads a record. The message keeps slices of value.
+func decodeMessage(m *Message, offset int64, value []byte) error {
+	d := decoder{last: new(Message)}
+	return d.read(m, offset, value)
+}

@@ -78,10 +78,10 @@ func (s *Store) Full() bool {
 	return Room(s.declared.Load()) != RoomData
 }
 
-// roomFor returns the most demanding class that the free space allows. Once the free space is below a threshold,
-// it must exceed that by an eighth to count as above it again, because compactions make it fluctuate.
+// roomFor returns the most demanding class that the free space allows. Once ops have been rejected below a
+// threshold, the free space must exceed it by an eighth to count as above it again, because compactions make it fluctuate.
 func (s *Store) roomFor(free int64) Room {
-	was := Room(s.room.Load())
+	was := Room(s.declared.Load())
 	above := func(mark int64, then Room) bool {
 		if was > then {
 			mark += mark / 8
