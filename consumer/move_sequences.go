@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"sqsgate/consumer/lease"
 	"sqsgate/partition"
 )
 
@@ -14,7 +15,7 @@ const maxWriters = 64
 // firstLaneMove is the sequence number from which moves are written through partition.Lanes. Lower ones
 // use a partition.Sequence, as in earlier versions, whose numbers stay below it until the year 2248.
 // This is a stored format; see ADR 5.
-const firstLaneMove = 1 << 59
+const firstLaneMove = lease.FirstUpgradedMove
 
 // laneRun is how many consecutive messages without a group share a lane, so that a few moves need one
 // session and keep their order. It is a stored format too.

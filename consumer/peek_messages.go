@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 )
 
@@ -260,20 +261,15 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 			}
 		}
 	}
-	if p.uncommitted() == 0 { // Every message is finished, and the journal may have forgotten the partition.
-		m, now := lease.New(s.stored.rules.config()), time.Now().UnixMilli()
-		m.Step(now, lease.Input{Kind: lease.Gap, Upto: p.End})
-		return func(ask func(*lease.Machine, int64)) error {
-			ask(m, now)
-			return nil
-		}, nil
-	}
 	if s.stored.client.journalPartitions == 0 {
 		if err := s.stored.describeJournal(ctx); err != nil {
 			return nil, err
 		}
 	}
 	head, err := s.stored.replay(ctx, p)
+	if p.Finished() && errors.Is(err, journal.ErrDamaged) { // The records of such a partition are trimmed.
+		head, err = s.stored.start(lease.New(s.stored.rules.config()), p), nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -111,12 +111,17 @@ func (q *storedQueue) replay(ctx context.Context, p *PartitionOverview) (*stored
 			return nil, err
 		}
 	}
+	return q.start(m, p), nil
+}
+
+// start ends the replay of a temporary machine.
+func (q *storedQueue) start(m *lease.Machine, p *PartitionOverview) *storedPartition {
 	now := time.Now().UnixMilli()
 	end := max(p.End, m.Known()) // The journal is newer than p.
 	m.Replayed(now)
 	m.Step(now, lease.Input{Kind: lease.Gap, Upto: max(p.Start, p.Committed)})
 	m.StartLoading()
-	return &storedPartition{queue: q, id: p.ID, machine: m, clock: clock(now), end: end}, nil
+	return &storedPartition{queue: q, id: p.ID, machine: m, clock: clock(now), end: end}
 }
 
 // liveSince returns the time before which all written messages have expired or precede the

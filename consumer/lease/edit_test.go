@@ -12,6 +12,7 @@ import (
 type edited struct {
 	lease.Message
 	gone, duplicate bool
+	moved           bool
 	until           int64 // of its lease, delay or hold
 	flying          bool  // until is that of a lease or a hold
 	receives        uint32
@@ -50,6 +51,7 @@ func TestEdits(t *testing.T) {
 			d.log = append(d.log, e)
 		}
 		d.m = lease.New(d.cfg)
+		d.m.SkipMovesTo(lease.FirstUpgradedMove)
 		d.load(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"load": d.load, "edit": d.edit, "edit2": d.edit, "receive": d.receive, "end move": d.endMove, "restart": d.restart, "": d.check,
@@ -129,7 +131,7 @@ func (d *editDriver) endMove(t *rapid.T) {
 		first.flying, first.until = true, editNow+7000
 	}
 	d.step(lease.Input{Kind: lease.Moved, Sequence: first.move})
-	first.move = 0
+	first.move, first.moved = 0, first.gone
 }
 
 func (d *editDriver) restart(t *rapid.T) {
@@ -145,6 +147,7 @@ func (d *editDriver) restart(t *rapid.T) {
 		}
 	}
 	d.m.Replayed(editNow)
+	d.m.SkipMovesTo(lease.FirstUpgradedMove)
 	d.m.StartLoading()
 	d.step(lease.Input{Kind: lease.Tick})
 }
@@ -174,11 +177,35 @@ func (d *editDriver) check(t *rapid.T) {
 		if got.FirstReceived = 0; got != want || ok != (want.State != 0) {
 			t.Fatalf("message %d is %+v, want %+v", e.Offset, got, want)
 		}
+		if _, deleted := d.m.Peek(editNow, e.Message, lease.Filter{State: lease.StateDeleted}); deleted != (e.gone && !e.moved) {
+			t.Fatalf("deleted is %v for %+v", deleted, e)
+		}
 		if ok {
 			unfinished++
 		}
 	}
 	if c := d.m.Census(int64(len(d.log))); !d.cfg.FIFO && c.Visible+c.NotVisible+c.Delayed != unfinished {
 		t.Fatalf("the counts are %+v for %d messages", c, unfinished)
+	}
+}
+
+func TestOnlyTheLatestMovesAreRemembered(t *testing.T) {
+	const runs = 4096
+	m := lease.New(lease.Config{})
+	m.SkipMovesTo(lease.FirstUpgradedMove)
+	for offset := int64(0); offset <= 2*runs; offset += 2 {
+		m.Step(editNow, lease.Input{Kind: lease.Redrive, Picks: []lease.Pick{{Offset: offset, Target: 7}}})
+		m.Step(editNow, lease.Input{Kind: lease.Moved, Sequence: m.LastMove()})
+	}
+	deleted := func(offset int64) bool {
+		_, ok := m.Peek(editNow, lease.Message{Offset: offset, WriteTime: editNow}, lease.Filter{State: lease.StateDeleted})
+		return ok
+	}
+	if !deleted(0) || deleted(2) || deleted(2*runs) {
+		t.Errorf("the first, second and last message count as deleted: %v, %v, %v", deleted(0), deleted(2), deleted(2*runs))
+	}
+	m.Step(editNow, lease.Input{Kind: lease.Sweep, Upto: 2*runs + 1})
+	if size := len(m.Snapshot(nil)); size > 100 {
+		t.Errorf("the snapshot has %d bytes after retention has removed the messages", size)
 	}
 }

@@ -55,6 +55,7 @@ type Machine struct {
 	groups    groups
 	tenants   tenants
 	moves     moves
+	departed  departed
 	expiry    expiry
 	attempts  attempts
 	seen      *Index

@@ -19,7 +19,7 @@ const (
 	StateVisible State = iota + 1
 	StateInFlight
 	StateDelayed
-	// StateDeleted is the state of a message that is finished but still in the log, and has not expired.
+	// StateDeleted is the state of a message that was deleted or purged, and has not expired.
 	StateDeleted
 )
 
@@ -51,7 +51,7 @@ const candidateSteps = 1 << 16
 func (m *Machine) Candidates(now, from, end int64, most int, f Filter) (offsets []int64, next int64) {
 	if f.State == StateDeleted {
 		for next = from; next < min(end, from+candidateSteps) && len(offsets) < most; next++ {
-			if m.gone(next) && !m.dups.has(next) {
+			if m.deleted(next) {
 				offsets = append(offsets, next)
 			}
 		}
@@ -100,7 +100,7 @@ func (f Filter) passes(s Status) bool {
 // in-flight message of such a group as blocking.
 func (m *Machine) Peek(now int64, msg Message, f Filter) (Status, bool) {
 	if f.State == StateDeleted {
-		return Status{State: StateDeleted}, m.gone(msg.Offset) && !m.outlived(now, &msg)
+		return Status{State: StateDeleted}, m.deleted(msg.Offset) && !m.outlived(now, &msg)
 	}
 	if msg.Offset >= m.cursor {
 		return m.peekAhead(now, &msg, f)
@@ -152,6 +152,11 @@ func (m *Machine) peekAhead(now int64, msg *Message, f Filter) (Status, bool) {
 		return Status{}, false
 	}
 	return s, f.passes(s)
+}
+
+// deleted reports whether a message is gone, and is not known to have been moved or a duplicate.
+func (m *Machine) deleted(offset int64) bool {
+	return m.gone(offset) && !m.departed.has(offset) && !m.dups.has(offset)
 }
 
 // outlived reports whether a message that is not loaded has expired at now.

@@ -215,6 +215,9 @@ func (m *Machine) moved(sequence uint64) {
 func (m *Machine) finishMoves(sequence uint64) {
 	for v, ok := m.moves.first(); ok && v.sequence <= sequence; v, ok = m.moves.first() {
 		m.moves.end(int64(v.sequence))
+		if v.sequence >= FirstUpgradedMove {
+			m.departed.add(v.offset)
+		}
 		if v.ref != 0 {
 			m.remove(v.ref)
 		} else {

@@ -48,7 +48,7 @@ func (m *Machine) restore(snapshot []byte) error {
 	m.purged = d.uvarint(maxOffset)
 	m.moves.next = uint64(d.uvarint(maxOffset))
 	d.check(m.moves.next > 0)
-	m.restoreRuns(&d, base)
+	d.runs(base, m.ahead.dead.add)
 	m.restoreStates(&d, base)
 	m.restoreAttempts(&d)
 	m.restoreDuplicates(&d)
@@ -72,6 +72,9 @@ func (m *Machine) restore(snapshot []byte) error {
 	if snapshot[0] > withoutCheckpoint {
 		m.checkpoint.restore(&d)
 	}
+	if snapshot[0] > withoutDeparted {
+		d.runs(0, func(from, to int64) { m.departed = append(m.departed, span{from, to}) })
+	}
 	d.check(len(d.rest) == 0)
 	if d.bad {
 		return fmt.Errorf("%w: contents", ErrSnapshot)
@@ -80,14 +83,15 @@ func (m *Machine) restore(snapshot []byte) error {
 	return nil
 }
 
-func (m *Machine) restoreRuns(d *decoder, base int64) {
+// runs decodes the output of appendRuns.
+func (d *decoder) runs(base int64, add func(from, to int64)) {
 	end := base
 	for n := d.count(); n > 0 && !d.bad; n-- {
 		from := end + d.uvarint(maxOffset)
 		count := d.uvarint(maxOffset)
 		end = from + count
 		if d.check(count > 0 && end <= maxOffset) {
-			m.ahead.dead.add(from, end)
+			add(from, end)
 		}
 	}
 }

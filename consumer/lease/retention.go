@@ -96,6 +96,7 @@ func (m *Machine) expire() {
 // sweep removes every loaded message that has expired, and the messages below start, which
 // the log no longer holds.
 func (m *Machine) sweep(start int64) {
+	m.departed.forget(start)
 	if m.expiry.unordered && m.expired(m.expiry.oldest) || m.CommitOffset() < start {
 		m.removeExpired(start)
 		m.gap(start)

@@ -8,7 +8,7 @@ import (
 )
 
 // snapshotVersion is the first byte of a snapshot. FORMAT.md describes the rest.
-const snapshotVersion = 8
+const snapshotVersion = 9
 
 // Older snapshot versions, each named for the first section that it lacks.
 const (
@@ -17,8 +17,9 @@ const (
 	withoutDelays      = 4
 	withoutAncestorIDs = 5
 	withoutBacklog     = 6
-	// withoutCheckpoint is still written if there is no checkpoint, so that older gateways can take over.
+	// withoutCheckpoint is still written if the later sections are empty, so that older gateways can take over.
 	withoutCheckpoint = 7
+	withoutDeparted   = 8
 )
 
 // The classes of a state in a snapshot, its lowest two bits.
@@ -54,18 +55,11 @@ func (m *Machine) Snapshot(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(m.purged))
 	dst = binary.AppendUvarint(dst, m.moves.next)
 
-	runs := m.deadRuns()
-	dst = binary.AppendUvarint(dst, uint64(len(runs)))
-	end := base
-	for _, r := range runs {
-		dst = binary.AppendUvarint(dst, uint64(r.from-end))
-		dst = binary.AppendUvarint(dst, uint64(r.to-r.from))
-		end = r.to
-	}
+	dst = appendRuns(dst, m.deadRuns(), base)
 
 	states := m.states()
 	dst = binary.AppendUvarint(dst, uint64(len(states)))
-	end = base
+	end := base
 	var first int64
 	for _, s := range states {
 		dst = s.append(dst, end, first)
@@ -80,9 +74,13 @@ func (m *Machine) Snapshot(dst []byte) []byte {
 	dst = m.appendDelays(dst, base)
 	dst = m.appendAncestorIDs(dst)
 	dst = m.appendBacklog(dst)
-	if !m.checkpoint.empty() {
-		dst[start] = snapshotVersion
+	if !m.checkpoint.empty() || len(m.departed) > 0 {
+		dst[start] = withoutDeparted
 		dst = m.checkpoint.append(dst)
+	}
+	if len(m.departed) > 0 {
+		dst[start] = snapshotVersion
+		dst = appendRuns(dst, m.departed, 0)
 	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], crcTable()))
 }

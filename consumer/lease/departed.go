@@ -1,0 +1,58 @@
+package lease
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+)
+
+// FirstUpgradedMove is the sequence number from which moves are remembered. The shell uses such numbers
+// only once no gateway can take over that cannot read the resulting snapshots.
+const FirstUpgradedMove = 1 << 59
+
+// maxDepartedRuns bounds departed. The lowest runs are dropped first.
+const maxDepartedRuns = 4096
+
+// departed holds the runs of messages that were moved to another queue, so that a replay can tell them
+// from deleted ones. They are sorted and do not touch.
+type departed []span
+
+// search returns the index of the first run that ends at or above an offset.
+func (d *departed) search(offset int64) int {
+	i, _ := slices.BinarySearchFunc(*d, offset, func(s span, offset int64) int { return cmp.Compare(s.to, offset) })
+	return i
+}
+
+func (d *departed) has(offset int64) bool {
+	i := d.search(offset + 1)
+	return i < len(*d) && (*d)[i].from <= offset
+}
+
+func (d *departed) add(offset int64) {
+	runs, run := *d, span{offset, offset + 1}
+	i := d.search(offset)
+	j := i
+	for ; j < len(runs) && runs[j].from <= run.to; j++ {
+		run = span{min(run.from, runs[j].from), max(run.to, runs[j].to)}
+	}
+	runs = slices.Replace(runs, i, j, run)
+	*d = runs[max(0, len(runs)-maxDepartedRuns):]
+}
+
+// forget drops the runs below the offset at which the log begins.
+func (d *departed) forget(start int64) {
+	if i := d.search(start + 1); i > 0 {
+		*d = slices.Clone((*d)[i:])
+	}
+}
+
+// appendRuns encodes ascending runs that begin at or above base.
+func appendRuns(dst []byte, runs []span, base int64) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(runs)))
+	for _, r := range runs {
+		dst = binary.AppendUvarint(dst, uint64(r.from-base))
+		dst = binary.AppendUvarint(dst, uint64(r.to-r.from))
+		base = r.to
+	}
+	return dst
+}
