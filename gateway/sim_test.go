@@ -44,7 +44,7 @@ func TestSimulation(t *testing.T) {
 	if ran >= 2 {
 		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load", "subscribe under load",
 			"change a filter under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite",
-			"split a shard", "purge shards")
+			"split a shard", "purge shards", "operator: delete", "operator: redrive", "operator: release", "operator: replay")
 	}
 }
 
@@ -160,7 +160,7 @@ func (w *simulation) join() *fleetMember {
 
 func (w *simulation) start(name string) *fleetMember {
 	w.h.note("%s starts", name)
-	m := w.begin(name)
+	m := w.withTasks(name)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.all = append(slices.Clone(w.all), m)
@@ -260,6 +260,10 @@ func (w *simulation) run() {
 		c := &simClient{w: w, rnd: source(uint64(10+i), uint64(w.names))}
 		clients.Go(func() { c.publish(ctx, topic) })
 	}
+	operators := w.newOperators()
+	for _, o := range operators {
+		clients.Go(func() { o.work(ctx) })
+	}
 	splits := source(20, w.faults.Uint64())
 	clients.Go(func() { w.split(ctx, splits) })
 	shardSplits, purger := source(23, w.faults.Uint64()), &simClient{w: w, q: w.purged, rnd: source(24, w.faults.Uint64())}
@@ -292,6 +296,9 @@ func (w *simulation) run() {
 	w.h.check(w.t)
 	w.checkShardCommits()
 	w.audit()
+	for _, o := range operators {
+		o.check()
+	}
 	w.checkMemoryFreed()
 	w.checkRetention()
 	w.agreed()
