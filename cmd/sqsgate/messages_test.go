@@ -1,0 +1,54 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestMessagesSparesLaterArrivalsAndSumsThePages(t *testing.T) {
+	requests := make(chan string, 10)
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests <- r.Method + " " + r.URL.String()
+		_, _ = io.WriteString(w, map[string]string{
+			"":     `{"version": 1, "time_ms": 1500, "matched": 3, "changed": 1, "in_flight": 1, "no_source": 1, "next_page_token": "next"}`,
+			"next": `{"version": 1, "time_ms": 9000, "matched": 2, "changed": 1}`,
+		}[r.FormValue("page_token")])
+	}))
+	defer web.Close()
+	var stdout, stderr bytes.Buffer
+	status := run(t.Context(), []string{"messages", "redrive", "q", "--admin", web.URL, "--attribute", "a=b,c", "--limit", "5", "--yes"}, nil, &stdout, &stderr)
+	const want = `Moved 2 messages.
+Skipped 1 message: in flight.
+Skipped 1 message: no source queue to return to; use --to.
+Skipped 1 message: received or removed meanwhile.
+`
+	if status != exitOK || stdout.String() != want {
+		t.Fatalf("status %d with\n%s%s", status, &stdout, &stderr)
+	}
+	const prefix = "POST /api/queues/q/messages/redrive?all=false&attribute=a%3Db%2Cc&"
+	got := []string{<-requests, <-requests}
+	if !slices.Equal(got, []string{prefix + "limit=5&to=", prefix + "limit=2&page_token=next&to=&until=1970-01-01T00%3A00%3A01.5Z"}) {
+		t.Errorf("the requests are %q", got)
+	}
+}
+
+func TestInvalidSelectionsAreUsageErrors(t *testing.T) {
+	for line, want := range map[string]string{
+		"messages delete q --yes":          "the selection is empty",
+		"messages redrive q --id= --yes":   "the selection is empty",
+		"replay q --yes":                   "the selection is empty",
+		"replay q --all --newest":          "--newest does not apply",
+		"peek q --since soon":              `--since is "soon"`,
+		"messages release q --attribute x": `--attribute is "x"`,
+	} {
+		var stderr bytes.Buffer
+		if status := run(t.Context(), strings.Fields(line), nil, io.Discard, &stderr); status != exitUsage || !strings.Contains(stderr.String(), want) {
+			t.Errorf("%s: status %d with %q, want %q", line, status, &stderr, want)
+		}
+	}
+}
