@@ -318,7 +318,7 @@ func TestConsoleChangesSelectedMessages(t *testing.T) {
 		}
 	}
 	v.see(http.StatusOK, v.post(remove, "do", "change"), "Deleted 1 message. Skipped 1 message in flight.", "hush 1", "kept")
-	v.see(http.StatusOK, v.post(confirmation("/ui/queues/q/messages/redrive?contains=kept"), "do", "change"), "Redrove 0 messages. Skipped 1 message without")
+	v.see(http.StatusOK, v.post(confirmation("/ui/queues/q/messages/redrive?contains=kept"), "do", "change"), "Moved 0 messages. Skipped 1 message without")
 	v.see(http.StatusOK, "/ui/queues/q/replay", "The oldest one that the topic retains", "deleted hush 2")
 	v.see(http.StatusOK, "/ui/queues/q/messages/0/1?state=deleted", "hush 2", "Replay message")
 	v.see(http.StatusNotFound, "/ui/queues/q/messages/erase", "Page not found")

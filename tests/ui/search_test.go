@@ -72,7 +72,7 @@ func TestOneDeadLetterAmongMany(t *testing.T) {
 	b.see("#change [role=alert]", "missing")
 	b.fill("#change", "to", "")
 	b.follow(200, "#change button")
-	b.see("[role=status]", "Redrove 1 message.")
+	b.see("[role=status]", "Moved 1 message.")
 	b.see("#messages", "No message matches")
 	s.expect("ReceiveMessage", object{"QueueUrl": "orders", "VisibilityTimeout": 600, "WaitTimeSeconds": 5}, "ORD-017342")
 

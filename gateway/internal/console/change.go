@@ -24,7 +24,7 @@ var errUnfinished = errors.New("the change is unfinished")
 
 // pastTense returns the word for what an action has done, or "" for an unknown action.
 func pastTense(action string) string {
-	return map[string]string{admin.ActionDelete: "Deleted", admin.ActionRedrive: "Redrove", admin.ActionRelease: "Released"}[action]
+	return map[string]string{admin.ActionDelete: "Deleted", admin.ActionRedrive: "Moved", admin.ActionRelease: "Released"}[action]
 }
 
 // tally is what a change has done so far.
@@ -69,7 +69,7 @@ func backLink(r *http.Request) string {
 }
 
 func (c *Console) changeView(ctx context.Context, r *http.Request, p *page) error {
-	p.template = "change"
+	p.template, p.Tab = "change", "change"
 	query, err := parseQuery(r)
 	if err != nil {
 		return err

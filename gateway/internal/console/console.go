@@ -17,8 +17,10 @@ import (
 const (
 	// maxInFlight bounds concurrent pages, because each may query the topic server and hold message bodies.
 	maxInFlight = 4
-	// viewTimeout bounds a view, and the wait for a slot. Actions have the gateway's request timeout.
+	// viewTimeout bounds a view, and the wait for a slot.
 	viewTimeout = 8 * time.Second
+	// actionTimeout bounds an action. Those of SQS and SNS also have the gateway's request timeout.
+	actionTimeout = 30 * time.Second
 	// catalogWait bounds the wait for the first reading of the catalog.
 	catalogWait = time.Second
 

@@ -21,7 +21,7 @@ func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page)
 	p.template, p.Tab = "dead-letters", "dead-letters"
 	d := deadLetters{Tasks: slices.DeleteFunc(c.opts.Catalog.Tasks(p.Queue.Name), func(t catalog.Task) bool { return t.Replay != "" })}
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
-	if d.IsTarget {
+	if d.IsTarget && !isLiveUpdate(r) {
 		d.List, err = c.listMessages(ctx, r, p, "")
 	}
 	p.Data = d

@@ -1,9 +1,12 @@
 // Package console implements the web console at /ui/ on the admin port. New returns its handler.
 //
 // Every page is a view, which fills a page from the Gateway, and a template. A form posts to the
-// page that shows it, and names an action, which becomes one SQS action. htmx polls the page and
-// replaces its live parts. The Content-Security-Policy allows no inline script or style, and
-// templates pass every text of a client through the functions line or lines. All links are relative.
+// page that shows it, and names an action, which becomes one SQS or SNS action, or a call of
+// admin.Editor. Long searches and changes run in steps, each of which is a request that carries the
+// progress. htmx requests the steps of a search, and polls a page to replace its live parts.
+//
+// The Content-Security-Policy allows no inline script or style, and templates pass every text of a
+// client through the functions line or lines. All links are relative.
 //
 // static/htmx.min.js is dist/htmx.min.js of the npm package htmx.org 2.0.11, unchanged.
 //

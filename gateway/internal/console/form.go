@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"crypto/hmac"
 	"errors"
 	"net/http"
@@ -45,7 +46,9 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		c.fail(w, r, p, invalid("This page has no action %.64q.", name))
 		return true
 	}
-	next, err := actions[name](r, form)
+	ctx, cancel := context.WithTimeout(r.Context(), actionTimeout)
+	defer cancel()
+	next, err := actions[name](r.WithContext(ctx), form)
 	if err == nil {
 		next, separator := cmp.Or(next, p.Self), "?"
 		if strings.Contains(next, "?") {

@@ -6,7 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
+	"net/url"
+	"time"
 
 	"sqsgate/gateway/admin"
 )
@@ -107,12 +108,10 @@ func (c *Console) messagesView(ctx context.Context, r *http.Request, p *page) er
 }
 
 // listMessages returns the page of messages that the request's parameters select, in the given state
-// unless that is "". It reads none for a live update, which does not replace them.
+// unless that is "".
 func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, state string) (*messageList, error) {
 	list := &messageList{queue: p.Queue.Name, back: p.Self}
-	if r.Header.Get("HX-Trigger") == "live" {
-		return nil, nil
-	} else if polling(r) { // This step extends a list that began earlier.
+	if polling(r) { // This step extends a list that began earlier.
 		list.back = with(r.URL, "after", "", "progress", "")
 	}
 	query, err := parseQuery(r)
@@ -123,11 +122,14 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	if errors.Is(err, admin.ErrInvalidQuery) { // The form keeps what the user has entered.
 		p.status, list.Invalid = http.StatusBadRequest, err.Error()
 		return list, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
-	for i := 0; i < len(list.Messages) && !p.ReadOnly; i++ {
-		list.Messages[i].Back = list.back
+	if !p.ReadOnly {
+		for i := range list.Messages {
+			list.Messages[i].Back = list.back
+		}
 	}
 	list.Links = linksOf(r, "after", list.Query.PageToken)
 	return list, nil
@@ -135,20 +137,17 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 
 func (c *Console) messageView(ctx context.Context, r *http.Request, p *page) error {
 	p.template, p.Tab = "message", "messages"
-	partition, err := position("partition", r.PathValue("partition"))
+	position := url.Values{"partition": {r.PathValue("partition")}, "offset": {r.PathValue("offset")}, "state": p.Params["state"]}
+	query, err := admin.ParseMessageQuery(position, time.Now())
 	if err != nil {
 		return err
 	}
-	offset, err := position("offset", r.PathValue("offset"))
-	if err != nil {
-		return err
-	}
-	query := admin.MessageQuery{State: p.Params.Get("state"), Partition: &partition, Offset: offset, BodyLimit: singleBodyBytes}
+	query.BodyLimit = singleBodyBytes
 	found, err := c.search(ctx, r, query, 1, 1)
 	if err != nil {
 		return err
 	}
-	if len(found.Messages) == 0 || found.Messages[0].Offset != offset {
+	if len(found.Messages) == 0 || found.Messages[0].Offset != query.Offset {
 		return &failure{http.StatusNotFound, "The message is not in the queue", "It may have been deleted or moved, or it has expired."}
 	}
 	if !p.ReadOnly {
@@ -156,13 +155,4 @@ func (c *Console) messageView(ctx context.Context, r *http.Request, p *page) err
 	}
 	p.Data = found.Messages[0]
 	return nil
-}
-
-// position parses a partition ID or an offset.
-func position(name, text string) (int64, error) {
-	n, err := strconv.ParseUint(text, 10, 63)
-	if err != nil {
-		return 0, invalid("The %s %.64q is not a number from 0 up.", name, text)
-	}
-	return int64(n), nil
 }

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"net/url"
+	"path"
 	"strings"
 
 	"sqsgate/gateway/admin"
@@ -63,19 +65,12 @@ func parseTemplates(a *assets) (map[string]*template.Template, error) {
 	if err != nil {
 		return nil, fmt.Errorf("console: %w", err)
 	}
-	entries, err := files.ReadDir("templates")
-	if err != nil {
-		return nil, fmt.Errorf("console: %w", err)
-	}
 	pages := make(map[string]*template.Template)
-	for _, e := range entries {
-		name, ok := strings.CutSuffix(e.Name(), ".html")
-		if !ok {
-			continue
-		}
+	paths, _ := fs.Glob(files, "templates/*.html") // The pattern is valid.
+	for _, file := range paths {
 		t, err := shared.Clone()
 		if err == nil {
-			pages[name], err = t.ParseFS(files, "templates/"+e.Name())
+			pages[strings.TrimSuffix(path.Base(file), ".html")], err = t.ParseFS(files, file)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("console: %w", err)
@@ -97,7 +92,10 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, p *page) {
 	_, _ = w.Write(out.Bytes()) // fails only if the client has disconnected
 }
 
-// polling reports whether a request is a live update.
+// isLiveUpdate reports whether a request replaces only the element #live, which has no messages.
+func isLiveUpdate(r *http.Request) bool { return r.Header.Get("HX-Trigger") == "live" }
+
+// polling reports whether a request updates a part of a page.
 func polling(r *http.Request) bool { return r.Header.Get("HX-Request") != "" }
 
 // failure is an error that has a page of its own.

@@ -11,7 +11,7 @@ import (
 
 // replays is the data of a queue's page of deleted messages.
 type replays struct {
-	List    *messageList
+	List    *messageList   // nil in a live update
 	Replays []admin.Replay // newest first
 }
 
@@ -21,8 +21,11 @@ func (c *Console) replayView(ctx context.Context, r *http.Request, p *page) erro
 	if err != nil {
 		return err
 	}
-	list, err := c.listMessages(ctx, r, p, admin.MessageDeleted)
-	p.Data = replays{list, started.Replays}
+	shown := replays{Replays: started.Replays}
+	if !isLiveUpdate(r) {
+		shown.List, err = c.listMessages(ctx, r, p, admin.MessageDeleted)
+	}
+	p.Data = shown
 	return err
 }
 
@@ -45,9 +48,10 @@ func (c *Console) startReplay(r *http.Request, form url.Values) (string, error) 
 
 func (c *Console) cancelReplay(r *http.Request, form url.Values) (string, error) {
 	record := c.event(r, "CancelReplay", queueName(r))
+	record.Detail = "replay " + form.Get("task")
 	_, err := c.opts.Gateway.CancelReplay(r.Context(), queueName(r), form.Get("task"))
 	if err != nil {
-		record.Outcome = audit.Failure
+		record.Outcome, record.Reason = audit.Failure, err.Error()
 	}
 	c.opts.Audit.Record(record)
 	return "", err

@@ -26,7 +26,7 @@ type search struct {
 
 // parseQuery returns the selection in a request's URL, and the position in it.
 func parseQuery(r *http.Request) (admin.MessageQuery, error) {
-	query, err := admin.ParseMessageQuery(r.URL.Query(), time.Now())
+	query, err := admin.ParseMessageQuery(r.URL.Query(), time.Now().UTC())
 	query.PageToken = r.URL.Query().Get("after")
 	return query, err
 }
