@@ -21,6 +21,9 @@ const (
 	logTail      = 4 << 10          // bytes of a failed server's log that are shown
 )
 
+// InMemory is the flag for a server without a data directory.
+const InMemory = "--in-memory"
+
 // Server is a gateway, a topic server or both, on free ports and an empty data directory of its own.
 type Server struct {
 	binary string
@@ -86,10 +89,13 @@ func (s *Server) start(ctx context.Context, sqs, topic, admin string) error {
 	ready := filepath.Join(s.dir, "ready.json")
 	command := []string{"serve", "--listen=" + sqs, "--admin-listen=" + admin}
 	storage := []string{"--topic-listen=" + topic, "--data-dir=" + filepath.Join(s.dir, "data")}
-	if s.topicd {
+	switch {
+	case s.topicd:
 		command = []string{"topicd"}
-	} else if s.ydb != "" {
+	case s.ydb != "":
 		storage = []string{"--ydb=" + s.ydb, "--peer-listen=127.0.0.1:0", "--stop-delay=0s"}
+	case slices.Contains(s.flags, InMemory):
+		storage = storage[:1]
 	}
 	flags := slices.Concat(command, storage, []string{"--ready-file=" + ready}, s.flags)
 	cmd := exec.Command(s.binary, flags...) //nolint:noctx // Close stops it gracefully; a context would kill it

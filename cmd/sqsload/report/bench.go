@@ -59,6 +59,7 @@ type Bench struct {
 	FanOut     []FanOut     `json:"fan_out,omitempty"`
 	Filters    *Filters     `json:"filters,omitempty"`
 	Sharded    []Sharded    `json:"sharded,omitempty"`
+	Single     []Single     `json:"single_connection,omitempty"`
 }
 
 // Broken counts the violations in all runs.
@@ -78,6 +79,9 @@ func (b *Bench) broken() (total int64, checked bool) {
 	for _, s := range b.Sharded {
 		runs = append(runs, s.Run)
 	}
+	for _, s := range b.Single {
+		runs = append(runs, s.Runs...)
+	}
 	for _, r := range runs {
 		if r.Checked {
 			checked = true
@@ -90,7 +94,7 @@ func (b *Bench) broken() (total int64, checked bool) {
 // Text prints the tables.
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
-	text.WriteString(b.throughput() + b.roundTrips() + b.distant() + b.fanOut() + b.filters() + b.sharded())
+	text.WriteString(b.throughput() + b.single() + b.roundTrips() + b.distant() + b.fanOut() + b.filters() + b.sharded())
 	if b.Waiting > 0 {
 		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
 			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)

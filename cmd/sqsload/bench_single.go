@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+
+	"sqsgate/cmd/sqsload/limits"
+	"sqsgate/cmd/sqsload/load"
+	"sqsgate/cmd/sqsload/process"
+	"sqsgate/cmd/sqsload/report"
+)
+
+// single measures one request at a time, as a test suite sends them. Each run directly follows a
+// measurement of the machine with one connection.
+func (c *benchCommand) single(ctx context.Context, s *streams, b *report.Bench) error {
+	for _, row := range []report.Single{
+		{Scenario: string(load.Send), InMemory: true}, {Scenario: string(load.Life), InMemory: true},
+		{Scenario: string(load.Send)}, {Scenario: string(load.Life)},
+	} {
+		var flags []string
+		if row.InMemory {
+			flags = []string{process.InMemory}
+		}
+		err := c.withServer(ctx, func(server *process.Server) error {
+			o, err := c.options(server)
+			if err != nil {
+				return err
+			}
+			o.Scenario, o.Connections, o.Warmup, o.Duration = load.Scenario(row.Scenario), 1, c.Warmup/4, c.Duration/4
+			for range c.Repeat {
+				machine, err := limits.Measure(ctx, limits.Options{Dir: c.dataRoot(), Body: int(c.Body), Connections: 1, Duration: o.Duration / 2, Echo: echo()})
+				if err != nil {
+					return err
+				}
+				run, err := c.load(ctx, s, o)
+				if err != nil {
+					return err
+				}
+				row.Add(run, machine)
+			}
+			return c.profile(ctx, s, server, o, row.Name())
+		}, flags...)
+		if err != nil {
+			return err
+		}
+		b.Single = append(b.Single, row)
+	}
+	return nil
+}
