@@ -10,6 +10,7 @@ type Config struct {
 	Process
 	Topicd
 	Gateway
+	Testing
 }
 
 // Process holds the settings of every long-running command.

@@ -21,6 +21,7 @@ func helpGroups() []kong.Group {
 		{Key: "peer", Title: "Multiple gateways"},
 		{Key: "limits", Title: "Limits", Description: "docs/limits.md describes what happens at each limit."},
 		{Key: "topicd", Title: "Embedded topic server", Description: "Used by sqsgate topicd, and by sqsgate serve without --ydb."},
+		{Key: "testing", Title: "Test suites"},
 		{Key: "topicd-limits", Title: "Limits of the embedded topic server"},
 	}
 }

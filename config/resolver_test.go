@@ -93,6 +93,7 @@ func TestDefaults(t *testing.T) {
 			Auth:    Auth{Mode: "none", Policies: "off"},
 			Peer:    Peer{SessionTimeout: 2500 * time.Millisecond},
 		},
+		Testing: Testing{InMemoryBytes: 1 << 30},
 	}
 	if diff := cmp.Diff(want, defaults(t)); diff != "" {
 		t.Errorf("defaults (-want +got):\n%s", diff)

@@ -60,7 +60,7 @@ const (
 // from their files and variables. The error is an *Error.
 func (c Config) Resolved() (_ Config, err error) {
 	c.Gateway = c.withClusterDefaults()
-	if err := c.Gateway.validate(); err != nil {
+	if err := cmp.Or(c.Gateway.validate(), c.Testing.validate(c.Embedded())); err != nil {
 		return c, err
 	}
 	if c.Embedded() {

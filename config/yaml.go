@@ -20,7 +20,7 @@ func (c Config) WriteYAML(w io.Writer) error {
 		}
 	}
 	for _, s := range c.settings() {
-		if s.path == "" || s.value.Kind() == reflect.Pointer && s.value.IsNil() {
+		if s.path == "" || s.value.Kind() == reflect.Pointer && s.value.IsNil() || s.name == "data-dir" && c.InMemory {
 			continue
 		}
 		into, key := root, s.path

@@ -84,3 +84,7 @@ func (s *Server) CreateState(ctx context.Context, q catalog.Queue) error {
 func (s *Server) RemoveState(ctx context.Context, q catalog.Queue) error {
 	return s.broker.DropJournal(ctx, q)
 }
+
+// Clear deletes all queues, topics and tasks, and ends the cooldowns of their names. It is only for a
+// database without other gateways.
+func (s *Server) Clear(ctx context.Context) error { return s.broker.Clear(ctx) }

@@ -19,6 +19,7 @@ type Disk struct {
 	// Low reports that Available is below a fifth of Size and below 10 GiB. Full reports that messages are
 	// rejected, and implies Low.
 	Low, Full bool
+	InMemory  bool // see Options.MemoryBytes
 }
 
 // diskState holds what the server remembers about its disk.
@@ -46,6 +47,7 @@ func (s *Server) Disk() Disk {
 		d.Available = 0
 	}
 	d.Low = d.Full || d.Available < min(d.Size/5, 10<<30)
+	d.InMemory = s.opts.MemoryBytes > 0
 	return d
 }
 

@@ -13,11 +13,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Options configures New. DataDir is required unless FS is set.
+// Options configures New. DataDir is required unless FS or MemoryBytes is set.
 type Options struct {
-	DataDir  string // directory of the store; default "topicd" inside a given FS
-	FS       vfs.FS // nil = the disk; tests use vfs.NewCrashableMem
-	Database string // absolute path of the database; default "/local"
+	DataDir string // directory of the store; default "topicd" inside a given FS
+	// MemoryBytes, if positive, keeps the store in memory, where it acts like a disk of that size.
+	MemoryBytes int64
+	FS          vfs.FS // nil = the disk; tests use vfs.NewCrashableMem
+	Database    string // absolute path of the database; default "/local"
 
 	// Advertise is the host:port that ListEndpoints returns. If it is empty, the host is the one that the caller
 	// requested (:authority) and the port is the one that the call arrived on.
@@ -84,7 +86,7 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.DataDir == "" && o.FS != nil {
+	if o.DataDir == "" && (o.FS != nil || o.MemoryBytes > 0) {
 		o.DataDir = "topicd"
 	}
 	o.Database = cmp.Or(o.Database, "/local")

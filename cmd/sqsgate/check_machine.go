@@ -36,7 +36,7 @@ func checkMachine(ctx context.Context, cfg config.Config) error {
 			return &config.Error{Key: "ready-file", Value: cfg.ReadyFile, Err: err}
 		}
 	}
-	if cfg.Embedded() {
+	if cfg.Embedded() && !cfg.InMemory {
 		if err := creatable(cfg.DataDir); err != nil {
 			return &config.Error{Key: "data-dir", Value: cfg.DataDir, Err: err}
 		}

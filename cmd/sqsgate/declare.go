@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"sqsgate/config"
 	"sqsgate/gateway"
 	"sqsgate/gateway/sns/declared"
@@ -55,6 +57,25 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 	}
 	p.stopDeclare = inBackground(func(ctx context.Context) { p.declareLater(ctx, err) })
 	return nil
+}
+
+// resetter returns the function that deletes everything and applies the declarations again, or nil if
+// the settings do not allow that.
+func (p *gatewayProcess) resetter() func(context.Context) error {
+	if !p.cfg.InMemory && !p.cfg.AllowReset {
+		return nil
+	}
+	turn := semaphore.NewWeighted(1)
+	return func(ctx context.Context) error {
+		if err := turn.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer turn.Release(1)
+		if err := p.server.Clear(ctx); err != nil {
+			return err
+		}
+		return p.declareOnce(ctx)
+	}
 }
 
 // declareOnce applies the queues first, because subscriptions name them.

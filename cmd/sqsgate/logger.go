@@ -36,7 +36,9 @@ func durationAsText(_ []string, a slog.Attr) slog.Attr {
 // logStart logs the version, the storage and the authentication of a server.
 func logStart(log *slog.Logger, cfg config.Config) {
 	storage := slog.String("ydb", cfg.YDB)
-	if cfg.Embedded() {
+	if cfg.InMemory {
+		storage = slog.Bool("in_memory", true)
+	} else if cfg.Embedded() {
 		dir, _ := filepath.Abs(cfg.DataDir) // empty if the working directory is gone
 		storage = slog.String("data_dir", cmp.Or(dir, cfg.DataDir))
 	}

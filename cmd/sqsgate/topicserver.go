@@ -47,6 +47,10 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 	if cfg.Topics.Profile == "" { // No cluster is emulated, so free every finished message.
 		opts.EmptyPartitions, opts.BlobBytes = true, 1
 	}
+	if cfg.InMemory {
+		opts.DataDir, opts.MemoryBytes = "memory", int64(cfg.InMemoryBytes)
+		log.Warn("the store is in memory; nothing is durable", slog.String("size", cfg.InMemoryBytes.String()))
+	}
 	if private {
 		opts.Private = opts.State
 	}

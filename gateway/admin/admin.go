@@ -31,6 +31,8 @@ type Options struct {
 	API Queues
 	// Checkpoint provides /api/backup; nil means that the queues are stored in YDB.
 	Checkpoint func(context.Context) (Checkpoint, error)
+	// Reset provides /api/reset; nil rejects it.
+	Reset func(context.Context) error
 	// Console serves /ui/; nil disables it.
 	Console Console
 	// ReadOnly rejects the API's requests that change messages.

@@ -75,6 +75,7 @@ func (a *queueAPI) register(r *mux.Router) {
 	r.HandleFunc("/api/queues/{name:.*}", a.serve(a.describe))
 	r.HandleFunc("/api/gateways", a.serve(a.gateways))
 	r.HandleFunc("/api/backup", a.backup).Methods(http.MethodPost)
+	r.HandleFunc("/api/reset", a.serve(a.reset)).Methods(http.MethodPost)
 	a.registerTopics(r)
 	r.PathPrefix("/api/").HandlerFunc(a.serve(func(_ context.Context, r *http.Request) (any, error) {
 		return nil, &statusError{http.StatusNotFound, fmt.Sprintf("unknown path %s", quoted(r.URL.Path))}

@@ -10,4 +10,5 @@ type Disk struct {
 	Available int64
 	// Low reports that Available is nearly used up, and Full that sends are rejected. Full implies Low.
 	Low, Full bool
+	InMemory  bool // the store is in memory, and nothing is durable
 }

@@ -91,6 +91,10 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 			break
 		}
 		s.metrics.batchBytes.Observe(float64(b.b.Len()))
+		if s.inMemory() {
+			err = s.db.Apply(b.b, pebble.NoSync)
+			break
+		}
 		// Pebble marks this method as experimental; TestPebbleAssumptions checks what is relied on here.
 		err = s.db.ApplyNoSyncWait(b.b, pebble.Sync)
 	}
@@ -102,31 +106,40 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 	s.flushDeletions(&b)
 	s.metrics.rounds.Inc()
 	s.metrics.ops.Add(float64(len(r.ops)))
-	s.rounds <- r
+	if s.inMemory() {
+		s.finishRound(r)
+	} else {
+		s.rounds <- r
+	}
 	return true
 }
 
 func (s *Store) finishLoop() {
 	for r := range s.rounds {
-		var err error
-		if r.batch != nil {
-			err = r.batch.SyncWait()
-			// Pebble also reports a failed write-ahead log through its logger. Both paths fail the store.
-			if err == nil {
-				err = s.Err()
-			}
-			if err != nil && !errors.Is(err, ErrFailed) {
-				s.fail(fmt.Errorf("syncing a batch: %w", err))
-				err = s.Err()
-			}
-			if err == nil {
-				s.noteAcked(r.id)
-				err = r.batch.Close()
-			}
-			s.metrics.commitSeconds.Observe(time.Since(r.start).Seconds())
-		}
-		finish(r.ops, err)
+		s.finishRound(r)
 	}
+}
+
+// finishRound waits until a round is durable, and completes its ops.
+func (s *Store) finishRound(r round) {
+	var err error
+	if r.batch != nil {
+		err = r.batch.SyncWait()
+		// Pebble also reports a failed write-ahead log through its logger. Both paths fail the store.
+		if err == nil {
+			err = s.Err()
+		}
+		if err != nil && !errors.Is(err, ErrFailed) {
+			s.fail(fmt.Errorf("syncing a batch: %w", err))
+			err = s.Err()
+		}
+		if err == nil {
+			s.noteAcked(r.id)
+			err = r.batch.Close()
+		}
+		s.metrics.commitSeconds.Observe(time.Since(r.start).Seconds())
+	}
+	finish(r.ops, err)
 }
 
 func (s *Store) rejectQueued() {

@@ -109,6 +109,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	logger := pebbleLogger{errorLog: s.errorLog, abort: s.abort}
 	po := &pebble.Options{
 		CacheSize:    s.opts.CacheBytes,
+		DisableWAL:   s.inMemory(),
 		Logger:       logger,
 		MemTableSize: uint64(s.opts.MemTableBytes),
 		// One memtable is active and three may wait for their flush. A burst then does not stall on the first
@@ -190,7 +191,7 @@ func environmental(err error) bool {
 func (s *Store) initialise() error {
 	version, err := s.get(formatKey())
 	if err == nil && version == nil {
-		err = s.db.Set(formatKey(), []byte{FormatVersion}, pebble.Sync)
+		err = s.db.Set(formatKey(), []byte{FormatVersion}, &pebble.WriteOptions{Sync: !s.inMemory()})
 	}
 	if err != nil {
 		return fmt.Errorf("writing the format version: %w", err)

@@ -14,6 +14,8 @@ import (
 type Options struct {
 	Dir string // directory of the database; created when missing
 	FS  vfs.FS // nil = the disk
+	// MemoryBytes, if positive, replaces FS by a file system in memory of that size. Nothing is durable then.
+	MemoryBytes int64
 
 	CacheBytes    int64 // block cache, bytes; default 64 MiB
 	MemTableBytes int64 // size of one memtable, bytes; at most four exist at a time; default 32 MiB, less on a disk below 1 GiB
@@ -45,6 +47,10 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
+	if o.MemoryBytes > 0 {
+		o.FS = &memoryFS{MemFS: vfs.NewMem(), size: o.MemoryBytes}
+		o.MinFreeBytes = cmp.Or(o.MinFreeBytes, min(o.MemoryBytes/4, 128<<20))
+	}
 	o.FS = cmp.Or(o.FS, vfs.Default)
 	o.CacheBytes = cmp.Or(o.CacheBytes, 64<<20)
 	o.MemTableBytes = cmp.Or(o.MemTableBytes, 32<<20)

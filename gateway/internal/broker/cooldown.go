@@ -69,3 +69,9 @@ func (c *cooldown) clear(name string) {
 	defer c.mu.Unlock()
 	delete(c.last, name)
 }
+
+func (c *cooldown) clearAll() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.last)
+}

@@ -196,6 +196,12 @@ func (b *Broker) QueueChanged(q catalog.Queue, deleted bool) {
 	}
 }
 
+// Clear runs Catalog.Clear, and lets the names be used again at once.
+func (b *Broker) Clear(ctx context.Context) error {
+	defer b.deleted.clearAll()
+	return b.Catalog.Clear(ctx)
+}
+
 // DeletedRecently reports whether a name is in its DeleteCooldown.
 func (b *Broker) DeletedRecently(name string) bool { return b.deleted.cooling(name) }
 

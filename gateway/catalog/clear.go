@@ -1,0 +1,59 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
+
+	"sqsgate/internal/ydb"
+)
+
+// clearWorkers is how many deletions of Clear run at a time, and so share their syncs.
+const clearWorkers = 32
+
+// Clear deletes every SNS topic and queue, with their subscriptions and tasks. It then drops all other
+// topics under the queue root, because a later queue would find their messages. The drops are not
+// announced, so Clear is only for a database without other gateways. It can be retried after an error.
+func (c *Catalog) Clear(ctx context.Context) error {
+	if err := c.catchUp(ctx); err != nil {
+		return err
+	}
+	c.mu.RLock()
+	entries := slices.Collect(maps.Values(c.state.queues))
+	c.mu.RUnlock()
+	// The SNS topics go first, so that nothing is delivered to a missing queue.
+	for _, selected := range []func(*entry) bool{(*entry).isSNSTopic, func(e *entry) bool { return e.sns == nil }} {
+		var deletions errgroup.Group
+		deletions.SetLimit(clearWorkers)
+		for i := range entries {
+			if e := &entries[i]; selected(e) {
+				deletions.Go(func() error {
+					if _, err := c.delete(ctx, *e); !errors.Is(err, ErrNotFound) {
+						return err
+					}
+					return nil
+				})
+			}
+		}
+		if err := deletions.Wait(); err != nil {
+			return err
+		}
+	}
+	topics, err := (&scanner{c: c, pace: rate.NewLimiter(rate.Inf, 0)}).topics(ctx)
+	if err != nil {
+		return err
+	}
+	for topic := range topics {
+		if len(c.entriesOn(topic)) > 0 {
+			continue // A client has just created a queue.
+		}
+		if err := c.server.dropOnce(ctx, topic); err != nil && !ydb.Missing(err) {
+			return asUnavailable(err)
+		}
+	}
+	return nil
+}
