@@ -15,6 +15,8 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/ydb"
+	"sqsgate/partition"
 	"sqsgate/topicd"
 )
 
@@ -217,4 +219,34 @@ func TestDeadLettersShowTheirOrigin(t *testing.T) {
 		}
 		s.wantFound("dead", "", "m1")
 	})
+}
+
+// BenchmarkSearch compares searches of 20,000 messages of 1 KiB with only reading them from the topic.
+func BenchmarkSearch(b *testing.B) {
+	const count = 20_000
+	s := assemble(b, nil)
+	s.handle("CreateQueue", `"QueueName": "q"`)
+	messages := make([]partition.Message, 100)
+	for i := range messages {
+		messages[i].Record = codec.Record{Codec: codec.Raw, Data: fmt.Appendf(nil, `{"order":"ORD-%03d","pad":"%0996d"}`, i, 0)}
+	}
+	for range count / len(messages) {
+		must(b, s.pool.Write(b.Context(), partition.Topic{Path: "/local/q"}, messages)[0].Err)
+	}
+	b.Run("read", func(b *testing.B) {
+		for b.Loop() {
+			must(b, ydb.SourceOf(s.conn.Topics(), "/local/q", 0).Tail(b.Context(), 0, time.UnixMilli(0), func(*ydb.Message) {}))
+		}
+	})
+	for name, query := range map[string]string{
+		"contains": "contains=ORD-X", "newest": "newest=true&contains=ORD-X", "filter": "filter=" + url.QueryEscape(`{"order":["ORD-X"]}`),
+	} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if _, scanned := s.search("q", query); scanned < count {
+					b.Fatalf("only %d messages were read", scanned)
+				}
+			}
+		})
+	}
 }

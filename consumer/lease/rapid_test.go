@@ -147,6 +147,7 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 	var want lease.Outcome
 	var again []*message
 	switch in.Kind {
+	case lease.Discard, lease.Redrive, lease.Reveal: // see TestEdits
 	case lease.Load:
 		d.q.load(in.Message)
 	case lease.Gap, lease.Committed:
