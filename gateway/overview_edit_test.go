@@ -322,3 +322,33 @@ func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
 		s.wantFound("dead", "", "poison")
 	})
 }
+
+// The child of a split loads nothing until its parent is loaded, which a long backlog prevents.
+func TestEditsOfAFIFOBacklogAcrossASplit(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		control := topicd.NewControl()
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}, control: control}).open([]string{"a", "b"})
+		u, other := f.all[0].create("q.fifo", sharded("q.fifo", 1)), f.all[0].create("other.fifo", sharded("other.fifo", 1))
+		home, others := f.home("q.fifo")
+		s := others[0]
+		s.write("/local/q.fifo", 0, groupIn(0, 1), numbered(0, 5000, 100)...)
+		s.sendTo(u, 0, 1, "parent moved")
+		s.sendTo(u, 0, 1, "parent deleted")
+		must(t, control.Split("/local/q.fifo", 0))
+		for _, body := range []string{"child deleted", "child kept", "child moved"} {
+			s.sendTo(u, 0, 1, body)
+		}
+		s.wantEdit("q.fifo", "delete?contains=deleted", admin.EditResult{Matched: 2, Changed: 2})
+		s.wantEdit("q.fifo", "redrive?contains=moved&to=other.fifo", admin.EditResult{Matched: 2, Changed: 2})
+		f.lose(home)
+		<-time.After(5 * time.Second)
+		s.sendTo(u, 0, 1, "child kept") // a duplicate
+		s.sendTo(u, 0, 1, "new")
+		s.wantEdit("q.fifo", "delete?contains=m&limit=1000", admin.EditResult{Matched: 5000, Changed: 5000})
+		<-time.After(time.Second)
+		if kept, moved := s.takeAll(u), s.takeAll(other); fmt.Sprint(kept, moved) != "[child kept new] [parent moved child moved]" {
+			t.Errorf("the queue has %q, and the target %q", kept, moved)
+		}
+	})
+}
