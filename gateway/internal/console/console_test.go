@@ -86,6 +86,21 @@ func TestSamplingCallsTheServerOnlyAfterAVisit(t *testing.T) {
 	})
 }
 
+func TestARefreshIsBoundedAndContinues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		counter := new(busyQueues)
+		s := newSampler(counter)
+		defer s.close()
+		queues := []*catalog.Queue{{Name: "a"}, {Name: "b"}, {Name: "c"}}
+		for _, want := range []int64{2, 1, 0} {
+			s.refresh(s.sweeps, queues, 2, time.Minute, time.Second)
+			if calls := counter.serverCalls.Swap(0); calls != want {
+				t.Errorf("%d calls to the server, want %d", calls, want)
+			}
+		}
+	})
+}
+
 func TestAChartCoversAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := &busyQueues{loaded: true}

@@ -77,7 +77,7 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	}
 	key := keyOfQueue(&q)
 	c.sampler.view(key)
-	c.sampler.refresh(c.sampler.batches, []*catalog.Queue{&q}, 0, queueCountWait)
+	c.sampler.refresh(c.sampler.batches, []*catalog.Queue{&q}, 1, 0, queueCountWait)
 	series, err := json.Marshal(seriesOf(c.sampler.points(key)))
 	p.Data = queueOverview{c.sampler.figures(key), string(series), attributeGroups(p), c.queueURL(r, q.Name)}
 	return err

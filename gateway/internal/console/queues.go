@@ -15,10 +15,11 @@ import (
 
 const (
 	// The rows of a page are counted again after rowMaxAge, and the other queues after sweepMaxAge.
-	// Unless the list is sorted by a figure, each queue adds sweepPerQueue to that interval.
-	rowMaxAge     = 2500 * time.Millisecond
-	sweepMaxAge   = time.Minute
-	sweepPerQueue = 10 * time.Millisecond
+	// Unless the list is sorted by a figure, each live update counts at most sweepPerUpdate of those,
+	// because the counts use the database's quotas.
+	rowMaxAge      = 2500 * time.Millisecond
+	sweepMaxAge    = time.Minute
+	sweepPerUpdate = 300
 	// countWait is how long the list waits for counts.
 	countWait = 100 * time.Millisecond
 )
@@ -100,7 +101,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 	}
 	found = c.sortQueues(r, list, found)
 	found, list.Pager = paginate(r, found)
-	c.sampler.refresh(c.sampler.batches, found, rowMaxAge, countWait)
+	c.sampler.refresh(c.sampler.batches, found, rowsPerPage, rowMaxAge, countWait)
 	for _, q := range found {
 		policy, _ := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]) // An invalid policy has no target.
 		row := queueRow{q, c.sampler.figures(keyOfQueue(q)), c.opts.Gateway.NameOfARN(policy.TargetARN), isTarget[q.Name]}
@@ -109,7 +110,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 		}
 		list.Rows = append(list.Rows, row)
 	}
-	c.sampler.refresh(c.sampler.sweeps, all, sweepMaxAge+time.Duration(len(all))*sweepPerQueue, 0)
+	c.sampler.refresh(c.sampler.sweeps, all, sweepPerUpdate, sweepMaxAge, 0)
 	for _, q := range all {
 		list.Totals.add(c.sampler.figures(keyOfQueue(q)), isTarget[q.Name])
 	}
@@ -141,7 +142,7 @@ func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog
 		}
 		return queues
 	}
-	c.sampler.refresh(c.sampler.sweeps, queues, sweepMaxAge, countWait/2)
+	c.sampler.refresh(c.sampler.sweeps, queues, len(queues), sweepMaxAge, countWait/2)
 	type ranked struct {
 		q    *catalog.Queue
 		rank float64

@@ -142,9 +142,9 @@ func (s *sampler) count(ctx context.Context, queues []*catalog.Queue, maxAge tim
 	_ = g.Wait() // Errors are recorded in the history.
 }
 
-// refresh counts the queues that were not counted within maxAge, if one of the slots is free. It
-// returns after wait at the latest, and the counting then goes on for the next live update.
-func (s *sampler) refresh(slots chan struct{}, queues []*catalog.Queue, maxAge, wait time.Duration) {
+// refresh counts up to most of the queues that were not counted within maxAge, if one of the slots is
+// free. It returns after wait at the latest, and the counting then goes on for the next live update.
+func (s *sampler) refresh(slots chan struct{}, queues []*catalog.Queue, most int, maxAge, wait time.Duration) {
 	select {
 	case slots <- struct{}{}:
 	default:
@@ -159,7 +159,8 @@ func (s *sampler) refresh(slots chan struct{}, queues []*catalog.Queue, maxAge, 
 	s.running.Go(func() {
 		defer close(done)
 		defer func() { <-slots }()
-		s.count(s.lifetime, s.due(queues, maxAge), maxAge)
+		due := s.due(queues, maxAge)
+		s.count(s.lifetime, due[:min(len(due), most)], maxAge)
 	})
 	s.starting.Unlock()
 	select {
