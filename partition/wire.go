@@ -79,31 +79,22 @@ func (pr *producer) trySend() {
 		pr.wakeUp()
 		return
 	}
-	for pr.offer(w) {
-	}
+	pr.offer(w) // The response to this request sends the next one.
 }
 
-// offer sends one request without blocking and reports whether it did.
-func (pr *producer) offer(w *wire) bool {
+// offer sends one request without blocking. A server in memory may respond before it returns.
+func (pr *producer) offer(w *wire) {
 	if !w.sendMu.TryLock() {
 		pr.wakeUp() // the lock holder may have checked the queue already
-		return false
+		return
 	}
 	defer w.sendMu.Unlock()
 	if w.closed {
 		pr.wakeUp()
-		return false
-	}
-	m := w.take(pr)
-	if m == nil {
-		return false
-	}
-	if !w.direct.Offer(m) {
+	} else if m := w.take(pr); m != nil && !w.direct.Offer(m) {
 		w.next = m
 		pr.wakeUp()
-		return false
 	}
-	return true
 }
 
 // onResponse handles an acknowledgement from an in-process server. It returns false for errors and
@@ -117,6 +108,8 @@ func (pr *producer) onResponse(m any) bool {
 	if response == nil || pr.acknowledge(response) != nil {
 		return false
 	}
-	pr.trySend()
+	if pr.hasQueued() {
+		pr.trySend()
+	}
 	return true
 }

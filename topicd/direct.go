@@ -49,7 +49,7 @@ func (s *writeSession) take(m any) bool {
 		return false
 	}
 	s.expectResponse()
-	if s.passQuota(int64(op.charge)) && s.topic.srv.store.Submit(s.topic.srv.noWait, op) == nil {
+	if srv := s.topic.srv; s.passQuota(int64(op.charge)) && (srv.store.CommitNow(op) || srv.store.Submit(srv.noWait, op) == nil) {
 		return true
 	}
 	s.mu.Lock()

@@ -50,11 +50,12 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 	if cfg.InMemory {
 		opts.DataDir, opts.MemoryBytes = "memory", int64(cfg.InMemoryBytes)
 		log.Warn("the store is in memory; nothing is durable", slog.String("size", cfg.InMemoryBytes.String()))
+	} else {
+		addProcessor(runtime.NumCPU())
 	}
 	if private {
 		opts.Private = opts.State
 	}
-	addProcessor(runtime.NumCPU())
 	srv, err := topicd.New(opts)
 	if err != nil {
 		return nil, &config.Error{Key: "data-dir", Value: cfg.DataDir, Err: err}

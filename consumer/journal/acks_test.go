@@ -31,6 +31,15 @@ type splitStream struct {
 	left []*Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck
 }
 
+// Context hides the stream's ydb.Direct, which would bypass Recv.
+func (s *splitStream) Context() context.Context {
+	return withoutValues{s.TopicService_StreamWriteClient.Context()}
+}
+
+type withoutValues struct{ context.Context } //nolint:containedctx // it is a context
+
+func (withoutValues) Value(any) any { return nil }
+
 func (s *splitStream) Recv() (*Ydb_Topic.StreamWriteMessage_FromServer, error) {
 	if len(s.left) == 0 {
 		m, err := s.TopicService_StreamWriteClient.Recv()

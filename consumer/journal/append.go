@@ -36,7 +36,14 @@ type appends struct {
 	// stays free to handle their acknowledgements and timeouts.
 	unsent  chan [][]byte
 	sender  *ondemand.Task
-	sending sync.Mutex // guards Log.n and the sending side of the stream
+	sending sync.Mutex  // guards Log.n and the sending side of the stream
+	direct  *ydb.Direct // nil for a remote server
+
+	// These belong to takeAcks, whose calls never overlap.
+	next   int64 // sequence number of the next acknowledgement
+	oldest pendingAppend
+	acked  int // of its records
+	ack    Ack
 }
 
 // pendingAppend is an Append that has not been acknowledged yet.
@@ -48,13 +55,22 @@ type pendingAppend struct {
 // startAppending prepares a Log whose Epoch record is acknowledged for Appends.
 func (l *Log) startAppending() {
 	a := &l.appends
-	if a.depth = maxInFlight; ydb.DirectOf(l.stream) != nil {
+	if a.depth, a.direct = maxInFlight, ydb.DirectOf(l.stream); a.direct != nil {
 		a.depth = 1
 	}
 	a.expected, a.unsent = make(chan pendingAppend, a.depth), make(chan [][]byte, a.depth)
 	a.sender = ondemand.New(l.sendQueued)
-	next := l.epoch<<epochShift + l.n
-	l.reader.Go(func() { l.opts.Acked(Ack{SnapshotOffset: -1, Err: l.receiveAcks(next)}) })
+	a.next, a.ack = l.epoch<<epochShift+l.n, Ack{SnapshotOffset: -1}
+	if a.direct != nil {
+		a.direct.Take(l.offered)
+	}
+	l.reader.Go(func() {
+		err := l.receiveAcks()
+		if a.direct != nil {
+			a.direct.Take(nil) // The error is the last report.
+		}
+		l.opts.Acked(Ack{SnapshotOffset: -1, Err: err})
+	})
 }
 
 // MaxInFlight returns how many Appends may wait for Acked at a time. It is 1 for a server in this
@@ -147,7 +163,11 @@ func (l *Log) send(records [][]byte) (rest [][]byte, err error) {
 	}
 	l.appends.sending.Lock()
 	defer l.appends.sending.Unlock()
-	return records[n:], l.stream.Send(l.request(records[:n]))
+	request := l.request(records[:n])
+	if direct := l.appends.direct; direct != nil && direct.Offer(request) {
+		return records[n:], nil
+	}
+	return records[n:], l.stream.Send(request)
 }
 
 func (l *Log) appendError(err error) error {
@@ -172,39 +192,56 @@ func (l *Log) request(records [][]byte) *Ydb_Topic.StreamWriteMessage_FromClient
 	}
 }
 
-// receiveAcks reports each Append whose records are all acknowledged, until the session fails. A server may
-// acknowledge the records together or one by one. next is the sequence number of the first one.
-func (l *Log) receiveAcks(next int64) error {
-	var of pendingAppend
-	acked := 0
-	ack := Ack{SnapshotOffset: -1}
+// receiveAcks handles the responses that are not offered directly, until the session fails.
+func (l *Log) receiveAcks() error {
 	for {
 		response, err := ydb.ReceiveWrite(l.stream)
 		if err != nil {
 			return l.appendError(err)
 		}
-		written := response.GetWriteResponse() // nil in the response to a token update
-		stats := written.GetWriteStatistics()
-		ack.Throttled += stats.GetPartitionQuotaWaitTime().AsDuration() + stats.GetTopicQuotaWaitTime().AsDuration()
-		for _, a := range written.GetAcks() {
-			if a.GetWritten() == nil {
-				return ErrFenced
-			}
-			if a.GetSeqNo() != next || l.appends.inFlight.Load() == 0 {
-				return l.appendError(fmt.Errorf("the server acknowledged sequence number %d, expected %d", a.GetSeqNo(), next))
-			}
-			next++
-			if acked == 0 {
-				of = <-l.appends.expected
-			}
-			if acked == of.snapshot {
-				ack.SnapshotOffset = a.GetWritten().GetOffset()
-			}
-			if acked++; acked == of.records {
-				l.appends.inFlight.Add(-1)
-				l.opts.Acked(ack)
-				acked, ack = 0, Ack{SnapshotOffset: -1}
-			}
+		if err := l.takeAcks(response.GetWriteResponse()); err != nil { // nil in the response to a token update
+			return err
 		}
 	}
+}
+
+// offered handles a response of a server in this process, unless it ends the session.
+func (l *Log) offered(m any) bool {
+	response, _ := m.(*Ydb_Topic.StreamWriteMessage_FromServer)
+	acks, a := response.GetWriteResponse().GetAcks(), &l.appends
+	for i, ack := range acks {
+		if ack.GetWritten() == nil || ack.GetSeqNo() != a.next+int64(i) {
+			return false
+		}
+	}
+	return len(acks) > 0 && ydb.Check(response.GetStatus(), response.GetIssues()) == nil && l.takeAcks(response.GetWriteResponse()) == nil
+}
+
+// takeAcks reports each Append whose records are all acknowledged. A server may acknowledge the records
+// together or one by one.
+func (l *Log) takeAcks(written *Ydb_Topic.StreamWriteMessage_WriteResponse) error {
+	a, stats := &l.appends, written.GetWriteStatistics()
+	a.ack.Throttled += stats.GetPartitionQuotaWaitTime().AsDuration() + stats.GetTopicQuotaWaitTime().AsDuration()
+	for _, one := range written.GetAcks() {
+		if one.GetWritten() == nil {
+			return ErrFenced
+		}
+		if one.GetSeqNo() != a.next || a.inFlight.Load() == 0 {
+			return l.appendError(fmt.Errorf("the server acknowledged sequence number %d, expected %d", one.GetSeqNo(), a.next))
+		}
+		a.next++
+		if a.acked == 0 {
+			a.oldest = <-a.expected
+		}
+		if a.acked == a.oldest.snapshot {
+			a.ack.SnapshotOffset = one.GetWritten().GetOffset()
+		}
+		if a.acked++; a.acked == a.oldest.records {
+			ack := a.ack
+			a.acked, a.ack = 0, Ack{SnapshotOffset: -1}
+			a.inFlight.Add(-1)
+			l.opts.Acked(ack)
+		}
+	}
+	return nil
 }

@@ -36,32 +36,57 @@ func (s *Store) Submit(ctx context.Context, op Op) error {
 	return s.queue.put(ctx, s.failed, op)
 }
 
+// CommitNow commits op in the caller's goroutine, which saves two goroutine switches. It returns false
+// and does nothing unless the store is in memory, idle and has room. A store on disk never does this,
+// because the caller could not give up a sync that hangs.
+func (s *Store) CommitNow(op Op) bool {
+	if !s.inMemory() || !s.committing.TryLock() {
+		return false
+	}
+	defer s.committing.Unlock()
+	if !s.queue.idle() || s.Err() != nil {
+		return false
+	}
+	room, _ := s.updateRoom()
+	if room == RoomData {
+		s.commitRound([]Op{op}, room) // After a failure, commitLoop rejects the queued ops.
+	}
+	return room == RoomData
+}
+
 func (s *Store) commitLoop() {
 	defer close(s.rounds)
 	var ops []Op
-	for {
+	for more := true; more; {
 		select {
 		case <-s.queue.ready:
 		case <-s.failed:
-			s.rejectQueued()
-			return
 		}
-		room, hold := s.updateRoom()
-		var held func(Op) bool
-		if hold {
-			held = func(op Op) bool { _, urgent := op.(Urgent); return op.Room() < room && !urgent }
-		}
-		var closed bool
-		ops, closed = s.queue.take(ops[:0], maxRoundBytes, held)
-		if len(ops) > 0 && !s.commitRound(ops, room) {
-			s.rejectQueued()
-			return
-		}
+		s.committing.Lock()
+		ops, more = s.commitQueued(ops[:0])
+		s.committing.Unlock()
 		clear(ops)
-		if closed {
-			return
-		}
 	}
+}
+
+// commitQueued commits one round of the queued ops, which it appends to ops. more is false once the
+// store has been closed or has failed.
+func (s *Store) commitQueued(ops []Op) (_ []Op, more bool) {
+	if s.Err() != nil {
+		s.rejectQueued()
+		return ops, false
+	}
+	room, hold := s.updateRoom()
+	var held func(Op) bool
+	if hold {
+		held = func(op Op) bool { _, urgent := op.(Urgent); return op.Room() < room && !urgent }
+	}
+	ops, closed := s.queue.take(ops, maxRoundBytes, held)
+	if len(ops) > 0 && !s.commitRound(ops, room) {
+		s.rejectQueued()
+		return ops, false
+	}
+	return ops, !closed
 }
 
 // commitRound applies the ops to one batch and passes it to the finisher. It returns false if the store has

@@ -13,6 +13,9 @@
 // the queue longer. Further goroutines wait for pebble while space is reclaimed (reclaimer.go,
 // room.go, pressure.go). Close waits for all of them.
 //
+// A store in memory has no syncs, so its committer also finishes each round. While it is idle, the caller of
+// CommitNow takes the committer's place.
+//
 // # Invariants
 //
 //   - Apply calls never overlap and happen in the order of Submit. State that

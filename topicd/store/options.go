@@ -50,6 +50,7 @@ func (o Options) withDefaults() Options {
 	if o.MemoryBytes > 0 {
 		o.FS = &memoryFS{MemFS: vfs.NewMem(), size: o.MemoryBytes}
 		o.MinFreeBytes = cmp.Or(o.MinFreeBytes, min(o.MemoryBytes/4, 128<<20))
+		o.MemTableBytes = cmp.Or(o.MemTableBytes, 8<<20) // A small one is reused early, which saves page faults.
 	}
 	o.FS = cmp.Or(o.FS, vfs.Default)
 	o.CacheBytes = cmp.Or(o.CacheBytes, 64<<20)
