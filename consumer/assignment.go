@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -31,6 +33,14 @@ type assignment struct {
 	cached   bool
 	complete bool     // the result of allServed
 	served   []*owner // the owners that serve, lowest partition first; the list is shared
+	// settled is set while ready would return at once, so that requests need no lock.
+	settled atomic.Pointer[settledOwners]
+}
+
+// settledOwners is an immutable copy of an assignment's owners.
+type settledOwners struct {
+	served []*owner
+	owners map[int64]*owner
 }
 
 func newAssignment(changes *broadcast) *assignment {
@@ -44,8 +54,9 @@ func newAssignment(changes *broadcast) *assignment {
 func (a *assignment) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.partitions, a.children, a.cached = nil, nil, false
+	a.partitions, a.children = nil, nil
 	clear(a.written)
+	a.notify()
 }
 
 // opened notes that the server has accepted a read session.
@@ -81,6 +92,7 @@ func (a *assignment) ownerChanged() {
 // notify wakes the callers that wait for a change of state. a.mu is held.
 func (a *assignment) notify() {
 	a.cached = false
+	a.settled.Store(nil)
 	a.changes.notify()
 }
 
@@ -138,6 +150,9 @@ func (a *assignment) stopped() error {
 // and returns those that are served. It fails with ErrQueueGone, or with
 // ErrUnavailable when ctx ends first or no partition is served.
 func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
+	if s := a.settled.Load(); s != nil {
+		return s.served, nil
+	}
 	decided := a.changes.await(ctx, func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -152,6 +167,7 @@ func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
 			err = ErrUnavailable
 		default:
 			owners = a.served
+			a.settled.Store(&settledOwners{owners, maps.Clone(a.owners)})
 		}
 		return true
 	})
@@ -192,12 +208,18 @@ func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error)
 
 // of returns the owner of a partition, or nil if it has none in this process.
 func (a *assignment) of(partition int64) *owner {
+	if s := a.settled.Load(); s != nil {
+		return s.owners[partition]
+	}
 	_, o, _ := a.lookup(partition)
 	return o
 }
 
 // serving lists the owners that serve now, lowest partition first. The list is shared.
 func (a *assignment) serving() []*owner {
+	if s := a.settled.Load(); s != nil {
+		return s.served
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.updateCache()
@@ -268,23 +290,35 @@ func (a *assignment) allServed() bool {
 
 // wrote records that a send was acknowledged at offset, with its deduplication ID on a FIFO queue.
 func (a *assignment) wrote(partition, offset int64, ids ...lease.BacklogID) {
+	var o *owner
+	if s := a.settled.Load(); s != nil {
+		o = s.owners[partition]
+	}
+	if o == nil {
+		o = a.ownerOrNote(partition, offset)
+	}
+	if o == nil {
+		return
+	}
+	o.wrote(offset)
+	if len(ids) > 0 && offset >= o.cursor.Load() {
+		o.post(event{kind: eventSent, sent: ids})
+	}
+}
+
+// ownerOrNote returns the owner of a partition. If it has none, it records the write for the next one.
+func (a *assignment) ownerOrNote(partition, offset int64) *owner {
 	a.mu.Lock()
-	o := a.owners[partition]
+	o, current := a.owners[partition], a.current
 	_, known := a.partitions[partition]
-	current := a.current
 	if o == nil {
 		a.written[partition] = max(a.written[partition], offset+1)
 	}
 	a.mu.Unlock()
-	switch {
-	case o != nil:
-		o.wrote(offset)
-		if len(ids) > 0 && offset >= o.cursor.Load() {
-			o.post(event{kind: eventSent, sent: ids})
-		}
-	case current != nil && !known:
+	if o == nil && current != nil && !known {
 		current.refreshTopology()
 	}
+	return o
 }
 
 // foreignReader returns the name of a reader that claims partitions by its read session, such as

@@ -19,16 +19,16 @@ type DeduplicationID struct {
 	Group string
 }
 
-// deduplicator is the deduplication window that the sends to one FIFO queue are checked against.
-// It holds the IDs of the last five minutes of the log, and the sends in flight.
+// deduplicator is a stripe of the deduplication window that the sends to one FIFO queue are checked
+// against. It holds its IDs of the last five minutes of the log, and their sends in flight.
 type deduplicator struct {
-	account idAccount
+	account *idAccount
+	tally   *idTally // its part of account
 	metrics *metrics
 
 	mu       sync.Mutex
 	index    idIndex
 	inFlight map[lease.Hash]sendInFlight
-	purged   int64           // time of the last purge, ms
 	marks    map[int64]int64 // by partition: the offset below which it is durably purged
 }
 
@@ -39,13 +39,6 @@ type sendInFlight struct {
 	// Recording it only at the end keeps the ID from taking two entries.
 	logged    placedID
 	hasLogged bool
-}
-
-func newDeduplicator(budget *idBudget, metrics *metrics) *deduplicator {
-	return &deduplicator{
-		account: idAccount{budget: budget}, metrics: metrics, index: newIDIndex(),
-		inFlight: make(map[lease.Hash]sendInFlight), marks: make(map[int64]int64),
-	}
 }
 
 // add records a message of the log. It cannot be throttled, and a failover must not lose the IDs
@@ -68,7 +61,7 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 		}
 		return
 	}
-	if d.account.held(now) >= max(d.account.budget.capacity.Load(), minLoggedIDs) {
+	if d.tally.held(now)*int64(len(d.account.parts)) >= max(d.account.budget.capacity.Load(), minLoggedIDs) {
 		d.metrics.idsDropped.Inc()
 		return
 	}
@@ -79,7 +72,8 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 func (d *deduplicator) record(id placedID, now int64) {
 	if id.offset >= d.marks[id.partition] {
 		d.index.add(id, now)
-		d.account.count(id.at, now)
+		d.account.list()
+		d.tally.count(id.at, now)
 	}
 }
 
@@ -98,9 +92,6 @@ func (d *deduplicator) lookup(key lease.Hash, at int64) (partition, offset int64
 	partition, offset, known = d.index.lookup(key, at)
 	return partition, offset, known && offset >= d.marks[partition]
 }
-
-// purging records the start of a purge. The server will still know IDs that no longer count.
-func (d *deduplicator) purging() { d.purgedBefore(time.Now().UnixMilli()) }
 
 // forget notes that the messages of a partition below upto are durably purged.
 func (d *deduplicator) forget(partition, upto int64) {
@@ -121,22 +112,15 @@ func (d *deduplicator) sweep() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now().UnixMilli()
-	d.account.reset()
+	d.tally.reset()
 	d.index.retain(func(at, partition, offset int64) bool {
 		if offset < d.marks[partition] {
 			return false
 		}
-		d.account.count(at, now)
+		d.tally.count(at, now)
 		return true
 	})
 	d.index.expire(now)
-}
-
-// purgedBefore records that there was a purge no later than at, in ms.
-func (d *deduplicator) purgedBefore(at int64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.purged = max(d.purged, at)
 }
 
 // PrivateDeduplication reports whether messages must hide their deduplication ID from the server's
@@ -144,13 +128,6 @@ func (d *deduplicator) purgedBefore(at int64) {
 // message group or the queue was purged recently.
 func (q *Queue) PrivateDeduplication() bool {
 	return q.rules.settings.Load().DeduplicationPerGroup || q.window.recentlyPurged()
-}
-
-// recentlyPurged reports whether the server may still know IDs that a purge has cleared.
-func (d *deduplicator) recentlyPurged() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return time.Now().UnixMilli()-d.purged < 2*deduplicationWindow.Milliseconds()
 }
 
 // Reserve checks each ID against the deduplication window of a FIFO queue. The IDs of one call must
@@ -222,19 +199,11 @@ func reservationOrder(reservations []Reservation) []int {
 	return order
 }
 
-// release ends the reservations of IDs that were not admitted.
-func (d *deduplicator) release(keys []lease.Hash) {
+// end records the first message with a reserved ID, if one is known, and wakes the sends that wait
+// for the ID.
+func (d *deduplicator) end(key lease.Hash, w Written, now int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	now := time.Now().UnixMilli()
-	for _, key := range keys {
-		d.end(key, Written{Err: ErrUnavailable}, now)
-	}
-}
-
-// end records the first message with a reserved ID, if one is known, and wakes the sends that wait
-// for the ID. d.mu is held.
-func (d *deduplicator) end(key lease.Hash, w Written, now int64) {
 	send, ok := d.inFlight[key]
 	if ok {
 		close(send.done)
@@ -254,7 +223,7 @@ func (d *deduplicator) end(key lease.Hash, w Written, now int64) {
 
 func (w *window) reserveOne(ctx context.Context, key lease.Hash) (Reservation, error) {
 	for {
-		reservation, other := w.begin(key, time.Now().UnixMilli())
+		reservation, other := w.of(key).begin(key, time.Now().UnixMilli())
 		if other == nil {
 			return reservation, nil
 		}
@@ -290,10 +259,8 @@ func (q *Queue) Complete(reservations []Reservation, written []Written) {
 }
 
 func (w *window) complete(reservations []Reservation, written []Written) {
-	d := w.deduplicator
 	now := time.Now().UnixMilli()
 	failed := 0
-	d.mu.Lock()
 	for i, c := range reservations {
 		if c.Duplicate {
 			continue
@@ -301,11 +268,10 @@ func (w *window) complete(reservations []Reservation, written []Written) {
 		if written[i].Err != nil {
 			failed++
 		}
-		d.end(c.key, written[i], now)
+		w.of(c.key).end(c.key, written[i], now)
 	}
-	d.mu.Unlock()
 	if failed > 0 {
-		d.account.refund(failed)
+		w.account.refund(failed)
 	}
 	for i, c := range reservations {
 		if to := written[i]; !c.Duplicate && to.Err == nil && to.Offset >= 0 {

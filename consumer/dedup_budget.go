@@ -81,12 +81,16 @@ type idAccount struct {
 	listed atomic.Bool  // it is in budget.accounts
 	wanted atomic.Int64 // IDs that sends have asked for since the last update
 	bucket tokenBucket  // budget.mu guards it
-
-	mu     sync.Mutex
-	counts *idCounts // nil while the queue has no IDs
+	parts  []idTally    // one for each stripe of the queue's window
 }
 
-// idBudget bounds the deduplication IDs of all queues. Its lock comes before that of an account.
+// idTally counts some of a queue's IDs.
+type idTally struct {
+	mu     sync.Mutex
+	counts *idCounts // nil while there are none
+}
+
+// idBudget bounds the deduplication IDs of all queues. Its lock comes before that of a tally.
 type idBudget struct {
 	log        *slog.Logger
 	capacity   atomic.Int64 // in IDs
@@ -140,9 +144,10 @@ func (b *idBudget) updateRates(now int64) {
 	demands := make([]float64, 0, len(b.accounts))
 	b.held = 0
 	for a := range b.accounts {
-		held, wanted := a.tally(&byAge, now), a.wanted.Swap(0)
-		b.held += held
-		if wanted > 0 {
+		for i := range a.parts {
+			b.held += a.parts[i].tally(&byAge, now)
+		}
+		if wanted := a.wanted.Swap(0); wanted > 0 {
 			demands = append(demands, float64(wanted)*1000/float64(max(now-b.updated, updateMs)))
 		}
 	}
@@ -183,7 +188,7 @@ func fairShare(demands []float64, total float64) float64 {
 	return total
 }
 
-// list makes sure that the budget includes the account. a.mu is not held.
+// list makes sure that the budget includes the account.
 func (a *idAccount) list() {
 	if !a.listed.Load() {
 		a.budget.mu.Lock()
@@ -202,16 +207,16 @@ func (a *idAccount) close() {
 	delete(a.budget.accounts, a)
 }
 
-// tally adds the account's IDs to byAge and returns their number.
-func (a *idAccount) tally(byAge *[periods]int64, now int64) int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	c := a.counts
+// tally adds the IDs to byAge and returns their number.
+func (t *idTally) tally(byAge *[periods]int64, now int64) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := t.counts
 	if c == nil {
 		return 0
 	}
 	if c.advance(now); c.total == 0 {
-		a.counts = nil
+		t.counts = nil
 		return 0
 	}
 	for age := range min(periods, c.latest+1) {
@@ -220,33 +225,32 @@ func (a *idAccount) tally(byAge *[periods]int64, now int64) int64 {
 	return c.total
 }
 
-// held returns the number of the queue's unexpired IDs.
-func (a *idAccount) held(now int64) int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.counts == nil {
+// held returns the number of unexpired IDs.
+func (t *idTally) held(now int64) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts == nil {
 		return 0
 	}
-	a.counts.advance(now)
-	return a.counts.total
+	t.counts.advance(now)
+	return t.counts.total
 }
 
 // count charges an ID that was accepted at the given time.
-func (a *idAccount) count(at, now int64) {
-	a.list()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.counts == nil {
-		a.counts = new(idCounts)
+func (t *idTally) count(at, now int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts == nil {
+		t.counts = new(idCounts)
 	}
-	a.counts.add(at, now)
+	t.counts.add(at, now)
 }
 
 // reset forgets the IDs that were charged.
-func (a *idAccount) reset() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.counts = nil
+func (t *idTally) reset() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.counts = nil
 }
 
 // admit reports whether the queue may accept n new IDs now.

@@ -18,7 +18,7 @@ type sender struct {
 func runSenders(b *idBudget, seconds int, senders ...*sender) (peak int64) {
 	const start, ticks = 1_000_000_000, 10
 	for _, s := range senders {
-		s.account, s.accepted = &idAccount{budget: b}, make([]int, seconds)
+		s.account, s.accepted = &idAccount{budget: b, parts: make([]idTally, 1)}, make([]int, seconds)
 	}
 	var held int64
 	for second := range seconds {
@@ -44,7 +44,7 @@ func runSenders(b *idBudget, seconds int, senders ...*sender) (peak int64) {
 
 func (s *sender) complete(second int, now int64) {
 	for range 10 - s.fails {
-		s.account.count(now, now)
+		s.account.parts[0].count(now, now)
 		s.accepted[second]++
 	}
 	if s.fails > 0 {
@@ -116,9 +116,9 @@ func TestRejectedSendsAreRefunded(t *testing.T) {
 func TestLoggedIDsDoNotStopOtherQueues(t *testing.T) {
 	const now = 1_000_000_000
 	b := budgetFor(1000)
-	flooded := &idAccount{budget: b}
+	flooded := &idAccount{budget: b, parts: make([]idTally, 1)}
 	for range 2 * b.capacity.Load() {
-		flooded.count(now, now)
+		flooded.parts[0].count(now, now)
 	}
 	s := &sender{rate: 400}
 	runSenders(b, 100, s)

@@ -19,7 +19,7 @@ func numberedID(n int) lease.Hash {
 
 func testDeduplicator(bytes int64) *deduplicator {
 	budget := newIDBudget(bytes, slog.New(slog.DiscardHandler))
-	return newDeduplicator(budget, newMetrics(nil, nil, nil, budget))
+	return newStripes(budget, newMetrics(nil, nil, nil, budget), 0).all[0]
 }
 
 func heapBytes() int64 {
@@ -96,7 +96,7 @@ func TestIDLoadedDuringItsSend(t *testing.T) {
 			if r, _ := d.begin(key, now); !r.Duplicate || r.Offset != c.offset {
 				t.Errorf("a later send gets %+v, want a duplicate of offset %d", r, c.offset)
 			}
-			if n := d.account.held(now); n != 1 {
+			if n := d.tally.held(now); n != 1 {
 				t.Errorf("%d IDs are charged", n)
 			}
 		})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/consumer/journal"
@@ -20,7 +21,7 @@ import (
 
 // window is the deduplication window of a FIFO queue and the means to fill it.
 type window struct {
-	*deduplicator
+	*stripes
 	rules      *rules
 	client     *topicClient
 	assignment *assignment
@@ -29,12 +30,14 @@ type window struct {
 
 	loadedMu sync.Mutex
 	loaded   map[int64]bool // by known partition: whether its last five minutes are loaded
+	filled   atomic.Bool    // all of them are, which spares each send the lock
 }
 
 func (w *window) reset() {
 	w.loadedMu.Lock()
 	defer w.loadedMu.Unlock()
 	clear(w.loaded)
+	w.filled.Store(false)
 }
 
 // expect registers the topic's partitions. An empty one has nothing to load.
@@ -44,6 +47,7 @@ func (w *window) expect(partitions topology) {
 	for id, p := range partitions {
 		if _, known := w.loaded[id]; !known {
 			w.loaded[id] = p.end == 0 || !w.rules.FIFO
+			w.filled.Store(false)
 		}
 	}
 }
@@ -62,6 +66,7 @@ func (w *window) uncover(partition int64) {
 	defer w.loadedMu.Unlock()
 	if w.loaded[partition] {
 		w.loaded[partition] = false
+		w.filled.Store(false)
 	}
 }
 
@@ -74,11 +79,16 @@ func (w *window) missing() (partitions []int64, complete bool) {
 			partitions = append(partitions, id)
 		}
 	}
-	return partitions, len(partitions) == 0 && len(w.loaded) > 0
+	complete = len(partitions) == 0 && len(w.loaded) > 0
+	w.filled.Store(complete)
+	return partitions, complete
 }
 
 // awaitComplete waits until the window is complete or the queue is stopped.
 func (w *window) awaitComplete(ctx context.Context) (err error) {
+	if w.filled.Load() {
+		return nil
+	}
 	decided := w.changes.await(ctx, func() bool {
 		if _, complete := w.missing(); complete {
 			return true

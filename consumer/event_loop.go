@@ -204,7 +204,7 @@ func (ep *epoch) load(now int64, e *event) {
 		if ep.machine.Counted() {
 			ep.window.add(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
 		} else if msg.Deduplication != (lease.Hash{}) {
-			ep.window.retract(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
+			ep.window.of(msg.Deduplication).retract(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
 		}
 	}
 	if n := int64(len(e.messages)); n > 0 {
@@ -359,12 +359,14 @@ func (ep *epoch) commit(now int64, force bool) {
 	if binding := ep.owner.bindings.Load(); ep.commits.session != id || ep.commits.binding != binding {
 		ep.commits.session, ep.commits.binding, ep.commits.sent = id, binding, ep.owner.committed.Load()
 	}
-	if _, behind := ep.commits.due(); behind && now >= ep.commits.held && !ep.assignment.ancestorsFinished(ep.owner.partition) {
+	switch {
+	case !ep.commits.ready(now, force):
+	case ep.assignment.ancestorsFinished(ep.owner.partition):
+		ep.owner.session.commit(id, ep.commits.sent, ep.commits.durable)
+		ep.commits.sent = ep.commits.durable
+	default:
 		ep.commits.held = now + heldCommit.Milliseconds()
 		ep.owner.session.refreshTopology() // they may have finished meanwhile
-	}
-	if from, to, ok := ep.commits.take(now, force); ok {
-		ep.owner.session.commit(id, from, to)
 	}
 }
 

@@ -27,9 +27,12 @@ func (q *Queue) ReceiveOwn(ctx context.Context, r ReceiveRequest) ([]Received, e
 
 // IDs counts the deduplication IDs in memory: in the deduplication window and in the machines.
 func (q *Queue) IDs() int {
-	q.window.mu.Lock()
-	n := q.window.index.size()
-	q.window.mu.Unlock()
+	n := 0
+	for _, d := range q.window.all {
+		d.mu.Lock()
+		n += d.index.size()
+		d.mu.Unlock()
+	}
 	for _, o := range q.assignment.serving() {
 		<-o.inspect(func(ep *epoch) { ep.machine.EachID(func(lease.Hash, int64, int64) { n++ }) }).done
 	}

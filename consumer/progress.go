@@ -121,15 +121,10 @@ func (c *commitProgress) due() (int64, bool) {
 	return max(c.since+commitDelay.Milliseconds(), c.held), c.durable > c.sent && c.session != noSession
 }
 
-// take returns the range to commit now, if any.
-func (c *commitProgress) take(now int64, force bool) (from, to int64, ok bool) {
+// ready reports whether there is a range to commit now.
+func (c *commitProgress) ready(now int64, force bool) bool {
 	at, behind := c.due()
-	if !behind || now < c.held || !force && now < at && c.durable-c.sent < commitBatch {
-		return 0, 0, false
-	}
-	from, to = c.sent, c.durable
-	c.sent = to
-	return from, to, true
+	return behind && now >= c.held && (force || now >= at || c.durable-c.sent >= commitBatch)
 }
 
 // watermarks tracks, for each data partition, the offset of the first journal record that it

@@ -3,6 +3,7 @@ package consumer
 import (
 	"container/list"
 	"sync"
+	"sync/atomic"
 )
 
 // waitList holds the long polls of a queue in arrival order. The owners take
@@ -10,6 +11,8 @@ import (
 type waitList struct {
 	mu    sync.Mutex
 	calls list.List
+	// occupied is false if calls is certainly empty, which spares the owners the lock.
+	occupied atomic.Bool
 	// closed means that polls no longer wait but complete with final. A nil final is an empty
 	// response.
 	closed bool
@@ -38,6 +41,7 @@ func (w *waitList) push(c *call) {
 		c.respond(w.final)
 	} else {
 		c.place = w.calls.PushBack(c)
+		w.occupied.Store(true)
 	}
 }
 
@@ -50,11 +54,15 @@ func (w *waitList) putBack(c *call) {
 		c.respond(w.final)
 	} else {
 		c.place = w.calls.PushFront(c)
+		w.occupied.Store(true)
 	}
 }
 
 // pop takes the poll that has waited longest; nil when there is none.
 func (w *waitList) pop() *call {
+	if !w.occupied.Load() {
+		return nil
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.popLocked()
@@ -68,6 +76,7 @@ func (w *waitList) popLocked() *call {
 			return c
 		}
 	}
+	w.occupied.Store(false)
 	return nil
 }
 

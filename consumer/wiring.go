@@ -31,7 +31,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		q.log = q.log.With(slog.Int("shard", spec.Shard))
 	}
 	q.window = &window{
-		deduplicator: newDeduplicator(c.ids, c.metrics), rules: q.rules, client: q.client, assignment: q.assignment,
+		stripes: newStripes(c.ids, c.metrics, spec.MaxPartitions/int64(spec.shards())), rules: q.rules, client: q.client, assignment: q.assignment,
 		log: q.log, changes: changes, loaded: make(map[int64]bool),
 	}
 	lineage := &lineage{

@@ -122,7 +122,7 @@ type simQueue struct {
 
 func (w *world) newQueue(name string, fifo bool, rnd *rand.Rand) *simQueue {
 	q := &simQueue{name: name, topic: "/local/" + name, dead: "/local/dead-" + name, fifo: fifo}
-	q.spec = consumer.Spec{Topic: q.topic, Consumer: shared, Incarnation: 7, OwnJournal: true, FIFO: fifo}
+	q.spec = consumer.Spec{Topic: q.topic, Consumer: shared, Incarnation: 7, OwnJournal: true, FIFO: fifo, MaxPartitions: 16}
 	q.retention.Store(int64(4 * 24 * time.Hour))
 	q.spec.Settings.SourceARN = "arn:aws:sqs:us-east-1:000000000000:" + name
 	if rnd.IntN(3) == 0 {
