@@ -121,6 +121,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 			attributes = sharded(q.name, q.shards)
 		} else if q.fifo {
 			attributes["FifoQueue"] = "true"
+			attributes["YdbMaxActivePartitions"] = []string{"10", "40", "40"}[seed%3] // 40 gives it several journal partitions.
 		}
 		q.url = w.all[0].create(q.name, attributes)
 		w.queues, w.tuned = append(w.queues, q), append(w.tuned, q)

@@ -21,35 +21,57 @@ const (
 // recentWrites tracks the latest offsets written through this gateway. They are passed to the queue
 // owner, so that a receive through this gateway finds a message that was just sent through it.
 type recentWrites struct {
-	mu     sync.Mutex
+	mu     sync.RWMutex
 	by     map[string]*recentTopic
 	latest atomic.Int64 // time of the last write, ns since the epoch
 }
 
 type recentTopic struct {
-	at   time.Time // of the last write
-	ends map[int64]int64
+	at   atomic.Int64 // time of the last write, ns since the epoch
+	ends map[int64]*atomic.Int64
+}
+
+func (t *recentTopic) expired(now time.Time) bool {
+	return now.UnixNano()-t.at.Load() > int64(recentFor)
+}
+
+// raise records a write to a partition, or returns false if the partition must be added first.
+func (t *recentTopic) raise(partition, offset int64, now time.Time) bool {
+	end := t.ends[partition]
+	for end != nil {
+		if old := end.Load(); old >= offset || end.CompareAndSwap(old, offset) {
+			break
+		}
+	}
+	t.at.Store(now.UnixNano())
+	return end != nil || len(t.ends) == recentPartitions
 }
 
 func (r *recentWrites) note(topic string, partition, offset int64) {
 	now := time.Now()
+	r.latest.Store(now.UnixNano())
+	r.mu.RLock()
+	t := r.by[topic]
+	done := t != nil && !t.expired(now) && t.raise(partition, offset, now)
+	r.mu.RUnlock()
+	if done {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.by == nil {
 		r.by = make(map[string]*recentTopic)
 	}
-	t := r.by[topic]
-	if t == nil || now.Sub(t.at) > recentFor {
+	if t = r.by[topic]; t == nil || t.expired(now) {
 		if t == nil && len(r.by) >= recentTopics {
 			r.evict(now)
 		}
-		t = &recentTopic{ends: make(map[int64]int64)}
+		t = &recentTopic{ends: make(map[int64]*atomic.Int64)}
 		r.by[topic] = t
 	}
-	t.at = now
-	r.latest.Store(now.UnixNano())
-	if _, known := t.ends[partition]; known || len(t.ends) < recentPartitions {
-		t.ends[partition] = max(t.ends[partition], offset)
+	if !t.raise(partition, offset, now) {
+		t.ends[partition] = new(atomic.Int64)
+		t.ends[partition].Store(offset)
 	}
 }
 
@@ -57,7 +79,7 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 func (r *recentWrites) evict(now time.Time) {
 	gone := false
 	for topic, t := range r.by {
-		if now.Sub(t.at) > recentFor || !gone {
+		if t.expired(now) || !gone {
 			delete(r.by, topic)
 			gone = true
 		}
@@ -66,15 +88,15 @@ func (r *recentWrites) evict(now time.Time) {
 
 // of returns the recently written offsets of a topic.
 func (r *recentWrites) of(topic string) []forward.Written {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.mu.RLock()
+	defer r.mu.RUnlock()
 	t := r.by[topic]
-	if t == nil || time.Since(t.at) > recentFor {
+	if t == nil || t.expired(time.Now()) {
 		return nil
 	}
 	list := make([]forward.Written, 0, len(t.ends))
 	for p, offset := range t.ends {
-		list = append(list, forward.Written{Partition: p, Offset: offset})
+		list = append(list, forward.Written{Partition: p, Offset: offset.Load()})
 	}
 	return list
 }
@@ -86,6 +108,6 @@ func (r *recentWrites) any() bool { return time.Since(time.Unix(0, r.latest.Load
 func (r *recentWrites) topics() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.by, func(_ string, t *recentTopic) bool { return time.Since(t.at) > recentFor })
+	maps.DeleteFunc(r.by, func(_ string, t *recentTopic) bool { return t.expired(time.Now()) })
 	return slices.Collect(maps.Keys(r.by))
 }
