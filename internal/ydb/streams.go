@@ -3,6 +3,7 @@ package ydb
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,9 @@ const (
 	maxSessionConns = 400
 	// sessionConnIdle is how long a connection without sessions stays open.
 	sessionConnIdle = time.Minute
+	// One goroutine writes all streams of a connection, and one reads them. A process with many CPUs
+	// therefore opens one connection for every cpusPerConn, as soon as the others have spreadStreams each.
+	cpusPerConn, spreadStreams = 4, 16
 )
 
 // streamPool carries the topic sessions. They last long, so on the driver's one connection per node
@@ -133,6 +137,9 @@ func (p *streamPool) reserve(node nodeAddress) (conn *sessionConn, limitKnown bo
 			}
 		}
 	}
+	if spread := runtime.GOMAXPROCS(0) / cpusPerConn; conn != nil && conn.streams >= spreadStreams && spread > 1 {
+		conn = leastLoaded(conn, conns, spread)
+	}
 	switch {
 	case conn != nil:
 		conn.streams++
@@ -157,6 +164,20 @@ func (p *streamPool) reserve(node nodeAddress) (conn *sessionConn, limitKnown bo
 	}
 	p.byNode[node] = append(conns, conn)
 	return conn, limit > 0, nil
+}
+
+// leastLoaded returns conn, or one of the first spread connections that is up and has fewer streams. It
+// returns nil if a further connection should be opened.
+func leastLoaded(conn *sessionConn, conns []*sessionConn, spread int) *sessionConn {
+	for _, c := range conns[:min(len(conns), spread)] {
+		if limit := c.limit.Load(); c.streams < min(conn.streams, limit) && c.GetState() != connectivity.TransientFailure {
+			conn = c
+		}
+	}
+	if conn.streams >= spreadStreams && len(conns) < spread {
+		return nil
+	}
+	return conn
 }
 
 func (p *streamPool) release(conn *sessionConn) {

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -81,6 +82,7 @@ func concurrently(t *testing.T, n int, call func() error) {
 }
 
 func TestConnectionsFollowTheStreamLimit(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // With many CPUs, sessions spread over further connections.
 	for limit, connections := range map[uint32]int{0: 1, 100: 3, 4: 75} {
 		t.Run(fmt.Sprint("limit=", limit), func(t *testing.T) {
 			withLimitedServer(t, limit, func(t *testing.T, c *Conn) {
