@@ -147,8 +147,11 @@ func TestJournalGrowsWithTheQueue(t *testing.T) {
 		attributes object
 		want       int
 	}{
-		{nil, 1}, {object{"YdbMinActivePartitions": "40"}, 3}, {object{"YdbMaxActivePartitions": "100"}, 7},
-		{sharded("", 16), 16}, {sharded("", 2, "YdbMinActivePartitions", "40"), 4},
+		{nil, 1},
+		{object{"YdbMinActivePartitions": "40"}, 3},
+		{object{"YdbMaxActivePartitions": "100"}, 7},
+		{sharded("", 16), 16},
+		{sharded("", 2, "YdbMinActivePartitions", "40"), 4},
 	} {
 		name := fmt.Sprint("q", i)
 		url := s.create(name, c.attributes)

@@ -59,21 +59,12 @@ func (c *adminPort) token() (string, error) {
 	return strings.TrimSpace(string(raw)), nil
 }
 
-// open sends a request, with body as JSON unless it is nil, and returns an error for any status
-// but 200. Only ctx limits its time. The caller closes the body of the response.
-func (c *adminPort) open(ctx context.Context, method, path string, body any) (*http.Response, error) {
-	var content bytes.Buffer
-	if body != nil {
-		if err := json.NewEncoder(&content).Encode(body); err != nil {
-			return nil, err
-		}
-	}
-	r, err := http.NewRequestWithContext(ctx, method, c.url()+path, &content)
+// open sends a request without a body, and returns an error for any status but 200. Only ctx limits
+// its time. The caller closes the body of the response.
+func (c *adminPort) open(ctx context.Context, method, path string) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, method, c.url()+path, http.NoBody)
 	if err != nil {
 		return nil, fmt.Errorf("--admin: %w", err)
-	}
-	if body != nil {
-		r.Header.Set("Content-Type", "application/json")
 	}
 	token, err := c.token()
 	if err != nil {
@@ -108,10 +99,10 @@ func readResponse(res *http.Response) ([]byte, error) {
 }
 
 // call sends a request as open does, and decodes the JSON response within adminTimeout.
-func (c *adminPort) call(ctx context.Context, method, path string, body, into any) error {
+func (c *adminPort) call(ctx context.Context, method, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	res, err := c.open(ctx, method, path, body) //nolint:bodyclose // readResponse closes it
+	res, err := c.open(ctx, method, path) //nolint:bodyclose // readResponse closes it
 	if err != nil {
 		return err
 	}
@@ -128,5 +119,5 @@ func (c *adminPort) call(ctx context.Context, method, path string, body, into an
 
 // fetch decodes the response to a GET request.
 func (c *adminPort) fetch(ctx context.Context, path string, into any) error {
-	return c.call(ctx, http.MethodGet, path, nil, into)
+	return c.call(ctx, http.MethodGet, path, into)
 }

@@ -29,7 +29,7 @@ func (c *backupCommand) Run(ctx context.Context, p *process) error {
 	silence := time.AfterFunc(backupSilence, func() { cancel(fmt.Errorf("no data has arrived for %v", backupSilence)) })
 	defer silence.Stop()
 	found, err := topicd.ReceiveBackup(ctx, c.Dir, func() (io.Reader, error) {
-		res, err := c.open(download, http.MethodPost, "/api/backup", nil) //nolint:bodyclose // cancel closes the connection
+		res, err := c.open(download, http.MethodPost, "/api/backup") //nolint:bodyclose // cancel closes the connection
 		if err != nil {
 			return nil, err
 		}

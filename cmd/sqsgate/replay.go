@@ -51,7 +51,7 @@ func (c *replayCommand) Run(ctx context.Context, p *process) (err error) {
 		r, err = c.start(ctx, p)
 	}
 	if err == nil && c.Cancel {
-		err = c.call(ctx, http.MethodDelete, c.path("replays/"+r.ID), nil, &r)
+		err = c.call(ctx, http.MethodDelete, c.path("replays/"+r.ID), &r)
 	}
 	if err != nil || r.ID == "" {
 		return err
@@ -97,7 +97,7 @@ func (c *replayCommand) start(ctx context.Context, p *process) (r admin.Replay, 
 	}
 	values := c.query.Values()
 	values["to"], values["rate"], values["all"] = []string{c.To}, []string{strconv.Itoa(c.Rate)}, []string{strconv.FormatBool(c.All)}
-	if err := c.call(ctx, http.MethodPost, c.path("replays?"+values.Encode()), nil, &r); err != nil {
+	if err := c.call(ctx, http.MethodPost, c.path("replays?"+values.Encode()), &r); err != nil {
 		return r, err
 	}
 	_, _ = fmt.Fprintln(p.stderr, "The replay has started, and continues if this command is interrupted. Use --cancel to stop it.")

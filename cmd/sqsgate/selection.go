@@ -82,7 +82,7 @@ func (c *selection) walk(ctx context.Context, p *process, how pager, visit func(
 		values := query.Values()
 		maps.Copy(values, how.extra)
 		var page resultPage
-		err := c.call(ctx, cmp.Or(how.method, http.MethodGet), c.path(how.route)+"?"+values.Encode(), nil, &page)
+		err := c.call(ctx, cmp.Or(how.method, http.MethodGet), c.path(how.route)+"?"+values.Encode(), &page)
 		if status.clear(); err == nil {
 			err = visit(&page)
 		}

@@ -13,8 +13,10 @@ import (
 // measurement of the machine with one connection.
 func (c *benchCommand) single(ctx context.Context, s *streams, b *report.Bench) error {
 	for _, row := range []report.Single{
-		{Scenario: string(load.Send), InMemory: true}, {Scenario: string(load.Life), InMemory: true},
-		{Scenario: string(load.Send)}, {Scenario: string(load.Life)},
+		{Scenario: string(load.Send), InMemory: true},
+		{Scenario: string(load.Life), InMemory: true},
+		{Scenario: string(load.Send)},
+		{Scenario: string(load.Life)},
 	} {
 		var flags []string
 		if row.InMemory {
