@@ -118,14 +118,13 @@ func (b *Broker) dispatchBatch(ctx context.Context, q *Queue, op *operation) out
 
 // shardOf returns which of n shards an entry belongs to. Any shard can reject an invalid handle.
 func (op *operation) shardOf(entry, n int) int {
-	switch op.kind {
-	case opSend:
+	if op.kind == opSend {
 		return shard.OfKey(partition.GroupHash(op.messages[entry].GroupID), n)
-	case opVisibility:
-		return consumer.ShardOf(op.changes[entry].Handle) % n
-	default:
-		return consumer.ShardOf(op.handles[entry]) % n
 	}
+	if op.kind == opVisibility {
+		return consumer.ShardOf(op.changes[entry].Handle) % n
+	}
+	return consumer.ShardOf(op.handles[entry]) % n
 }
 
 // purgeShards purges the whole queue at the owner of its first shard.
