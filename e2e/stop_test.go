@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
 // TestStopUnderLoad stops the gateway gracefully under load. The history must pass the same checks as after a
@@ -100,21 +101,16 @@ func stateSurvives(t *testing.T, d *Deployment, name string, restart func(d *Dep
 	for _, body := range []string{"deleted", "held", "extended", "given back"} {
 		q.Send(body)
 	}
-	held := map[string]string{}
-	for len(held) < 4 {
+	held := map[string]types.Message{}
+	for len(held) < 4 { // A sharded queue needs several receives, which must not find the returned message again.
 		for _, m := range q.Receive(10, 10, visibleAfter(5)) {
-			held[aws.ToString(m.Body)] = aws.ToString(m.ReceiptHandle)
-			switch aws.ToString(m.Body) {
-			case "deleted":
-				q.Delete(m)
-			case "extended":
-				q.Hide(m, 600)
-			case "given back":
-				q.Hide(m, 600)
-				q.Hide(m, 0)
-			}
+			held[aws.ToString(m.Body)] = m
 		}
 	}
+	q.Delete(held["deleted"])
+	q.Hide(held["extended"], 600)
+	q.Hide(held["given back"], 600)
+	q.Hide(held["given back"], 0)
 	delaySet := time.Now()
 	q.Send("delayed", delayed(4))
 	first := explicit.Send("a", inGroup("g", "d"))
