@@ -71,6 +71,9 @@ func (l *link) open(ctx context.Context) (*stream, error) {
 // closed.
 func (l *link) connect(a *attempt) {
 	defer close(a.done)
+	if l.failed.Load() == nil { // gRPC reports an earlier failure until a moment after a successful handshake.
+		l.leaves(connectivity.TransientFailure)
+	}
 	s, err := newStream(l)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,11 +95,16 @@ func (l *link) connect(a *attempt) {
 func (l *link) silent(conn *countingConn) {
 	l.note(errSilent)
 	_ = conn.Close() // the connection is already considered dead
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	if l.conn.WaitForStateChange(ctx, connectivity.Ready) {
+	if l.leaves(connectivity.Ready) {
 		l.conn.Connect() // reconnect now: requests may be routed elsewhere until this succeeds
 	}
+}
+
+// leaves waits up to a second until the connection is in another state, and reports whether it is.
+func (l *link) leaves(state connectivity.State) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	return l.conn.WaitForStateChange(ctx, state)
 }
 
 // drop forgets a stream that has ended.

@@ -86,6 +86,43 @@ func TestSilentConnection(t *testing.T) {
 	}
 }
 
+// slowReader is a connection whose reads take 50 ms.
+type slowReader struct{ net.Conn }
+
+// Read is io.Reader.
+func (c slowReader) Read(b []byte) (int, error) {
+	<-time.After(50 * time.Millisecond)
+	return c.Conn.Read(b)
+}
+
+// A request succeeds as soon as Trouble is nil again, although gRPC is not ready until it has read more.
+func TestRequestRightAfterReconnecting(t *testing.T) {
+	t.Parallel()
+	to := listening(t, options(), func(_ context.Context, _ string, request []byte) ([]byte, error) { return request, nil })
+	var reachable atomic.Bool
+	o := options()
+	o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+		if !reachable.Load() {
+			return nil, errors.New("unreachable")
+		}
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		return slowReader{conn}, err
+	}
+	c := dial(t, o)
+	if _, err := c.Do(t.Context(), to, []byte("x"), nil); !errors.Is(err, peers.ErrNotSent) {
+		t.Fatalf("while it is unreachable: %v", err)
+	}
+	reachable.Store(true)
+	for deadline := time.Now().Add(10 * time.Second); c.Trouble(to) != nil; <-time.After(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("it has not reconnected")
+		}
+	}
+	if _, err := c.Do(t.Context(), to, []byte("x"), nil); err != nil {
+		t.Error(err)
+	}
+}
+
 // A server that accepts a connection and never starts the handshake blocks no caller past its deadline.
 func TestHandshakeThatStalls(t *testing.T) {
 	t.Parallel()
