@@ -3,11 +3,13 @@ package consumer_test
 import (
 	"sort"
 	"strings"
+	"sync"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/ydb"
 )
 
 // tap records one gateway's appends to journals.
@@ -34,28 +36,64 @@ type journalOf struct {
 type tappedWrite struct {
 	Ydb_Topic_V1.TopicService_StreamWriteClient
 	tap     tap
+	clear   func() bool // reports whether no fault affects the session now
 	journal string
-	fenced  bool // the Epoch record is written
-	sent    chan *simAppend
+
+	mu     sync.Mutex
+	fenced bool                 // the Epoch record is written
+	sent   map[int64]*simAppend // the unacknowledged appends, by their last sequence number
 }
 
 func (s *tappedWrite) Send(m *Ydb_Topic.StreamWriteMessage_FromClient) error {
 	if id := m.GetInitRequest().GetProducerId(); strings.HasPrefix(id, "sc/") {
-		s.journal, s.sent = m.GetInitRequest().GetPath()+" "+id, make(chan *simAppend, 64) // more than are ever in flight
+		s.journal, s.sent = m.GetInitRequest().GetPath()+" "+id, map[int64]*simAppend{}
 	}
-	if list := m.GetWriteRequest().GetMessages(); s.journal != "" && len(list) > 0 {
-		s.sent <- s.tap.h.appending(s.tap.gateway, s.journal, list[len(list)-1].GetSeqNo())
-	}
+	s.note(m)
 	return s.TopicService_StreamWriteClient.Send(m)
 }
 
 func (s *tappedWrite) Recv() (*Ydb_Topic.StreamWriteMessage_FromServer, error) {
 	m, err := s.TopicService_StreamWriteClient.Recv()
-	if acks := m.GetWriteResponse().GetAcks(); err == nil && s.journal != "" && len(acks) > 0 {
-		s.tap.h.appended(s.journal, <-s.sent, acks[0].GetWritten() != nil, s.fenced)
-		s.fenced = true
+	if err != nil {
+		return m, err
 	}
-	return m, err
+	if direct := ydb.DirectOf(s); direct != nil && s.journal != "" && m.GetInitResponse() != nil {
+		direct.Filter(s.offered)
+	}
+	s.note(m)
+	return m, nil
+}
+
+// offered records a message of the direct path. During a fault, it must take the stream instead.
+func (s *tappedWrite) offered(m any) bool {
+	if !s.clear() {
+		return false
+	}
+	s.note(m)
+	return true
+}
+
+// note records an append or its acknowledgement. It sees a message twice if an offer was declined.
+func (s *tappedWrite) note(m any) {
+	if s.journal == "" {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	request, _ := m.(*Ydb_Topic.StreamWriteMessage_FromClient)
+	if list := request.GetWriteRequest().GetMessages(); len(list) > 0 {
+		if last := list[len(list)-1].GetSeqNo(); s.sent[last] == nil {
+			s.sent[last] = s.tap.h.appending(s.tap.gateway, s.journal, last)
+		}
+	}
+	response, _ := m.(*Ydb_Topic.StreamWriteMessage_FromServer)
+	for _, ack := range response.GetWriteResponse().GetAcks() {
+		if a := s.sent[ack.GetSeqNo()]; a != nil {
+			delete(s.sent, ack.GetSeqNo())
+			s.tap.h.appended(s.journal, a, ack.GetWritten() != nil, s.fenced)
+			s.fenced = true
+		}
+	}
 }
 
 // journalName returns the name of a partition's journal in the history.

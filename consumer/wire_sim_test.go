@@ -179,7 +179,11 @@ func (t *wiredTopics) StreamWrite(ctx context.Context, _ ...grpc.CallOption) (Yd
 	if err != nil {
 		return nil, err
 	}
-	return &tappedWrite{TopicService_StreamWriteClient: s, tap: t.w.tap}, nil
+	return &tappedWrite{TopicService_StreamWriteClient: s, tap: t.w.tap, clear: func() bool {
+		t.w.mu.Lock()
+		defer t.w.mu.Unlock()
+		return t.w.stalled == nil && s.life.Err() == nil
+	}}, nil
 }
 
 type stream[Q, R any] interface {

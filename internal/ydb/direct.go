@@ -35,10 +35,21 @@ func (d *Direct) Offer(m any) bool { return d.out.offer(m) }
 // returns, f is no longer running.
 func (d *Direct) Take(f func(m any) bool) { d.in.serve(f) }
 
+// Filter makes offers in both directions fail unless allow returns true. Offers bypass the wrappers of a
+// stream, so one that must see or delay every message needs this too. allow must not block.
+func (d *Direct) Filter(allow func(m any) bool) {
+	for _, l := range []*direction{d.out, d.in} {
+		l.mu.Lock()
+		l.allow = allow
+		l.mu.Unlock()
+	}
+}
+
 // direction is one half of a stream.
 type direction struct {
 	mu         sync.Mutex
 	take       func(m any) bool
+	allow      func(m any) bool // nil allows every offer
 	pending    int  // messages sent on the stream that the receiver has not finished with
 	processing bool // the receiver has taken a message and not yet asked for the next
 }
@@ -58,7 +69,7 @@ func (l *direction) served() bool {
 func (l *direction) offer(m any) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.take != nil && l.pending == 0 && l.take(m)
+	return l.take != nil && l.pending == 0 && (l.allow == nil || l.allow(m)) && l.take(m)
 }
 
 func (l *direction) send(send func(m any) error, m any) error {
