@@ -3,9 +3,11 @@ package gateway_test
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"strings"
@@ -205,11 +207,21 @@ func TestMessageOfALostClientIsNotLost(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
 	q := s.create("orders", nil)
-	gone, leave := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	gone, leave := context.WithCancel(t.Context())
 	defer leave()
-	if _, err := s.send(gone, s.request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})); err == nil {
-		t.Fatal("the poll of an empty queue was answered")
+	noticed := make(chan struct{})
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		time.AfterFunc(300*time.Millisecond, leave)
+		context.AfterFunc(r.Context(), func() { close(noticed) })
+		s.handler.ServeHTTP(w, r)
+	}))
+	defer web.Close()
+	poll := s.request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
+	poll.URL.Host = web.Listener.Addr().String()
+	if _, err := s.send(gone, poll); !errors.Is(err, context.Canceled) {
+		t.Fatalf("the poll of an empty queue ended with %v", err)
 	}
+	<-noticed // Until net/http has seen the disconnect, a response to the client seems to succeed.
 	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
 	got := s.messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}})
 	if len(got) != 1 || got[0]["Body"] != "a" {
