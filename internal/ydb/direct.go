@@ -50,8 +50,8 @@ type direction struct {
 	mu         sync.Mutex
 	take       func(m any) bool
 	allow      func(m any) bool // nil allows every offer
-	pending    int  // messages sent on the stream that the receiver has not finished with
-	processing bool // the receiver has taken a message and not yet asked for the next
+	pending    int              // messages sent on the stream that the receiver has not finished with
+	processing bool             // the receiver has taken a message and not yet asked for the next
 }
 
 func (l *direction) serve(f func(m any) bool) {
