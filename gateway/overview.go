@@ -45,7 +45,7 @@ func (o *Overview) List(ctx context.Context, prefix, after string, most int) (li
 	for _, q := range c.Entries(prefix, after, most) {
 		list = append(list, admin.QueueEntry{
 			Name: q.Name, FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer, Created: q.Created,
-			Home: o.broker.Owner(&q), ShardOwners: o.broker.ShardOwners(&q), Open: o.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
+			Home: o.broker.Owner(&q), Open: o.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
 		})
 	}
 	return list, problem, nil

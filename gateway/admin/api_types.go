@@ -45,10 +45,9 @@ type QueueEntry struct {
 	Created  int64  `json:"created"` // seconds since 1970
 	// Open reports whether the queue is in use on this gateway.
 	Open bool `json:"open"`
-	// Home is the name of the queue owner. It is "" on a standalone gateway or if the owner is unknown.
+	// Home is the name of the owner of the queue, or of its first shard. It is "" on a standalone gateway
+	// or if the owner is unknown.
 	Home string `json:"home"`
-	// ShardOwners holds the name of each shard's owner if the queue has several shards. Home is the first.
-	ShardOwners []string `json:"shard_owners,omitempty"`
 	// Trouble is an error that the gateway knows without querying the server, or "".
 	Trouble string `json:"trouble"`
 	// Depth is null unless it was requested and the queue could be counted.
@@ -76,8 +75,9 @@ type Queue struct {
 	Consumer string `json:"consumer"`
 	Created  int64  `json:"created"`  // seconds since 1970
 	Modified int64  `json:"modified"` // last change of attributes; seconds since 1970
-	// Home and ShardOwners name the owners, as in QueueEntry.
-	Home        string   `json:"home"`
+	// Home is the name of the queue owner, as in QueueEntry.
+	Home string `json:"home"`
+	// ShardOwners holds the name of each shard's owner if the queue has several shards.
 	ShardOwners []string `json:"shard_owners,omitempty"`
 	// State is StateOpen, StateOpening or StateClosed.
 	State string `json:"state"`
