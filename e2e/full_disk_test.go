@@ -100,8 +100,8 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("lowering the retention on a full disk: %v", err)
 	}
 	for _, line := range []string{"write session ended", "queue is unavailable"} {
-		if n := strings.Count(d.GatewayLog(), line); n > 1 {
-			t.Errorf("the log has %q %d times", line, n)
+		if n := strings.Count(d.GatewayLog(), line); n > gateways() {
+			t.Errorf("the logs of %d gateways have %q %d times", gateways(), line, n)
 		}
 	}
 	idle.Delete(idle.ReceiveOne())

@@ -7,12 +7,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
 	"sqsgate/internal/packed"
+	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
 
@@ -28,8 +31,11 @@ func sentinels() []error {
 	}
 }
 
-// unmovable is the error code of *consumer.UnmovableError.
-const unmovable = 1000
+// The codes of errors that are not sentinels. A gateway that does not know a code reads ErrUnavailable.
+const (
+	unmovable = 1000 // *consumer.UnmovableError
+	diskFull  = 1001 // a write that failed because of ydb.DiskFull
+)
 
 func encodeError(err error) *forward.Error {
 	if err == nil {
@@ -37,6 +43,9 @@ func encodeError(err error) *forward.Error {
 	}
 	if cannot, ok := errors.AsType[*consumer.UnmovableError](err); ok {
 		return &forward.Error{Of: unmovable, Text: cannot.Reason.Error()}
+	}
+	if rejection, ok := errors.AsType[*ydb.Error](err); ok && ydb.DiskFull(err) && !retryable(err) {
+		return &forward.Error{Of: diskFull, Text: rejection.Issues}
 	}
 	// The first sentinel applies only if no other does.
 	return &forward.Error{Of: 1 + slices.IndexFunc(sentinels()[1:], func(known error) bool { return errors.Is(err, known) }), Text: err.Error()}
@@ -50,6 +59,8 @@ func decodeError(e *forward.Error) error {
 	switch {
 	case e.Of == unmovable:
 		return &consumer.UnmovableError{Reason: errors.New(e.Text)}
+	case e.Of == diskFull:
+		return fmt.Errorf("at the queue owner: %w", &ydb.Error{Code: Ydb.StatusIds_OVERLOADED, Issues: e.Text})
 	case e.Of < 0 || e.Of >= len(list):
 		return fmt.Errorf("%w: %s", list[0], e.Text)
 	case e.Text == list[e.Of].Error():

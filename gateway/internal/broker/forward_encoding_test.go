@@ -2,14 +2,18 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"runtime"
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/forward"
+	"sqsgate/internal/ydb"
 )
 
 // Any input from another gateway decodes to a valid operation or is rejected.
@@ -90,5 +94,13 @@ func TestMessageIsForwardedWhole(t *testing.T) {
 	want := &forward.Operation{Kind: uint8(opSend), Queue: "q.fifo", Messages: []codec.Message{sent}}
 	if got, err := decodeOperation(encoded(want)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v; want %+v", got, err, want)
+	}
+}
+
+func TestFullDiskIsForwarded(t *testing.T) {
+	cause := &ydb.Error{Code: Ydb.StatusIds_OVERLOADED, Issues: "Disk is full: messages are rejected"}
+	err := decodeError(encodeError(fmt.Errorf("writing: %w", cause)))
+	if class, _ := Classify(err); class != DiskFull || retryable(err) {
+		t.Errorf("%v has class %v", err, class)
 	}
 }
