@@ -80,9 +80,12 @@ func fifoLockedGroup(t *testing.T, a *Actions) {
 		q.Send(body, inGroup("g", body))
 	}
 	q.Send("other", inGroup("h", "other"))
-	first := q.ReceiveOne()
-	if got := q.ReceiveOne(); first.Attributes["MessageGroupId"] == got.Attributes["MessageGroupId"] {
-		t.Fatalf("received %s and %s of one group", aws.ToString(first.Body), aws.ToString(got.Body))
+	first, second := q.ReceiveOne(), q.ReceiveOne()
+	if first.Attributes["MessageGroupId"] == second.Attributes["MessageGroupId"] {
+		t.Fatalf("received %s and %s of one group", aws.ToString(first.Body), aws.ToString(second.Body))
+	}
+	if a.shards > 0 && first.Attributes["MessageGroupId"] == "h" { // Groups of different partitions have no order.
+		first = second
 	}
 	q.Send("3", inGroup("g", "3"))
 	q.WantNone(0)
@@ -146,7 +149,10 @@ func fifoExplicitDuplicate(t *testing.T, a *Actions) {
 	}
 	q.Delete(got...)
 	q.Send("c", inGroup("g", "d")) // the window starts at the send, even after a delete
-	q.Send("d", inGroup("h", "d")) // the group does not matter either
+	q.Send("d", inGroup("h", "d")) // the group does not matter either, unless it is the scope
+	if a.shards > 0 {
+		wantEqual(t, "the same ID in another group", aws.ToString(q.ReceiveOne().Body), "d")
+	}
 	q.WantNone(1)
 }
 

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"net/http"
 	"testing"
 	"time"
 
@@ -125,7 +126,13 @@ func wokenByDelete(t *testing.T, d *Deployment) {
 
 // wokenInOrder checks that the poll that has waited longest is served first.
 func wokenInOrder(t *testing.T, d *Deployment) {
-	q := d.Actions(t, jsonProtocol).Create(t, "woken-in-order")
+	a := d.Actions(t, jsonProtocol)
+	if d.shards > 0 { // A sharded queue keeps that order only within a gateway.
+		a.json = d.SQS(t, NoRetries, func(o *sqs.Options) {
+			o.BaseEndpoint, o.HTTPClient = aws.String("http://"+d.anyGateway()), plainBodies{&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
+		})
+	}
+	q := a.Create(t, "woken-in-order")
 	var polls []*poll
 	for range 3 {
 		polls = append(polls, q.poll(t.Context(), 20))
