@@ -38,7 +38,8 @@ func (c *simClient) produce(ctx context.Context) {
 		for tries := 0; c.q.fifo && (response == nil && tries < 20 || response != nil && tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
 			repeated := c.w.call(context.Background(), c.rnd, &again, "SendMessage", in)
-			if c.w.firstID && response != nil && repeated != nil && response["MessageId"] != repeated["MessageId"] {
+			// The server cannot deduplicate within a group, which is the scope of a sharded queue.
+			if firstID := c.w.firstID && (c.q.shards <= 1 || c.w.graceful); firstID && response != nil && repeated != nil && response["MessageId"] != repeated["MessageId"] {
 				c.w.t.Errorf("%s was sent twice, as %v at %s and %v at %s%s", m.body, response["MessageId"], m.send.at, repeated["MessageId"], again.at, c.w.h.story(m))
 			}
 			if response == nil && repeated != nil {
