@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"slices"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
@@ -22,7 +21,7 @@ func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListM
 	}
 	c.event.queue = source.Name
 	res := &api.ListMoveTasksResult{}
-	tasks := slices.DeleteFunc(slices.Clone(s.opts.Catalog.Tasks(source.Name)), func(t catalog.Task) bool { return t.Replay != "" })
+	tasks := s.opts.Catalog.MoveTasks(source.Name)
 	for _, t := range tasks[:min(most, len(tasks))] {
 		shown := api.MoveTask{
 			Status: string(t.Status), SourceARN: s.broker.ARN(t.Source), Rate: int64(t.Rate),

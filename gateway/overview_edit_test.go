@@ -17,6 +17,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/audit"
 	"sqsgate/topicd"
@@ -349,6 +350,22 @@ func TestEditsOfAFIFOBacklogAcrossASplit(t *testing.T) {
 		<-time.After(time.Second)
 		if kept, moved := s.takeAll(u), s.takeAll(other); fmt.Sprint(kept, moved) != "[child kept new] [parent moved child moved]" {
 			t.Errorf("the queue has %q, and the target %q", kept, moved)
+		}
+	})
+}
+
+// The page leaves replays out of its list, and must not remove them from the catalog's.
+func TestDeadLetterPageKeepsReplays(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTaskFleet(t, "a").all[0]
+		s.create("q", nil)
+		var started admin.Replay
+		s.adminChange(http.MethodPost, "q/replays?all=true", &started)
+		s.awaitReplay("q")
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q/dead-letters", "This queue has no dead-letter queue")
+		if tasks := s.catalog.Tasks("q"); len(tasks) != 1 || tasks[0].ID != started.ID {
+			t.Errorf("the catalog has the tasks %+v, want the replay %s", tasks, started.ID)
 		}
 	})
 }

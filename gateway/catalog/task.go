@@ -232,6 +232,11 @@ func (c *Catalog) Tasks(source string) []Task {
 	return c.state.tasks[source]
 }
 
+// MoveTasks is Tasks without the replays. The list is a copy.
+func (c *Catalog) MoveTasks(source string) []Task {
+	return slices.DeleteFunc(slices.Clone(c.Tasks(source)), func(t Task) bool { return t.Replay != "" })
+}
+
 // ActiveTasks returns the active tasks of all queues, ordered by queue name.
 func (c *Catalog) ActiveTasks() (active []Task) {
 	c.mu.RLock()

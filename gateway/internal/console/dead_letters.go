@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"net/http"
-	"slices"
 
 	"sqsgate/gateway/catalog"
 )
@@ -19,7 +18,7 @@ type deadLetters struct {
 
 func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page) (err error) {
 	p.template, p.Tab = "dead-letters", "dead-letters"
-	d := deadLetters{Tasks: slices.DeleteFunc(c.opts.Catalog.Tasks(p.Queue.Name), func(t catalog.Task) bool { return t.Replay != "" })}
+	d := deadLetters{Tasks: c.opts.Catalog.MoveTasks(p.Queue.Name)}
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
 	if d.IsTarget && !isLiveUpdate(r) {
 		d.List, err = c.listMessages(ctx, r, p, "")
