@@ -13,8 +13,8 @@ import (
 	"sqsgate/gateway/sns"
 )
 
-// question is all that the decision on a call depends on, unless the call changes the catalog.
-type question struct {
+// decisionKey holds all that the decision on a call depends on, unless the call changes the catalog.
+type decisionKey struct {
 	action           string // the call's own, or one that it needs in addition
 	name, user       string
 	own, secure      bool
@@ -23,15 +23,15 @@ type question struct {
 }
 
 // requestOf describes a call to the policies.
-func (g *guard) requestOf(c *call, asked *question) *policy.Request {
+func (g *guard) requestOf(c *call, key *decisionKey) *policy.Request {
 	r := &policy.Request{
-		Action: asked.action, Account: g.opts.Account, Region: g.opts.Region, Time: c.event.start,
-		PrincipalARN: g.opts.callerARN(c), User: asked.user, SourceIP: asked.client, Secure: asked.secure,
+		Action: key.action, Account: g.opts.Account, Region: g.opts.Region, Time: c.event.start,
+		PrincipalARN: g.opts.callerARN(c), User: key.user, SourceIP: key.client, Secure: key.secure,
 	}
 	if !strings.HasPrefix(r.Action, sns.ActionPrefix) {
 		r.Action = "sqs:" + r.Action
 	}
-	if c.event.action == "StartMessageMoveTask" && asked.action != c.event.action {
+	if c.event.action == "StartMessageMoveTask" && key.action != c.event.action {
 		r.Via = "sqs.amazonaws.com"
 	}
 	switch change := c.event.change.(type) {
@@ -59,9 +59,8 @@ func (g *guard) requestOf(c *call, asked *question) *policy.Request {
 // clientOf returns the address of a request's client, which is invalid if it is unknown, and whether the
 // client used TLS. Of the X-Forwarded headers, only the values that a trusted proxy has appended count.
 func (o *Options) clientOf(r *http.Request) (client netip.Addr, secure bool) {
-	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
-	client, secure = remote.Addr().Unmap().WithZone(""), r.TLS != nil
-	if slices.ContainsFunc(o.Forwarders, func(p netip.Prefix) bool { return p.Contains(client) }) {
+	client, secure = peer.RemoteAddress(r), r.TLS != nil
+	if peer.FromProxy(r, o.Forwarders) {
 		if schemes := strings.Join(r.Header["X-Forwarded-Proto"], ","); schemes != "" {
 			secure = strings.EqualFold(strings.TrimSpace(schemes[strings.LastIndexByte(schemes, ',')+1:]), "https")
 		}

@@ -38,7 +38,7 @@ type guard struct {
 	logged    repeats.Line
 
 	mu       sync.RWMutex
-	granted  map[question]string       // the reasons of recent grants
+	granted  map[decisionKey]string    // the reasons of recent grants
 	compiled map[string]compiledPolicy // by the name of the catalog entry
 	pruneAt  int                       // size of compiled at which deleted entries are removed
 }
@@ -51,7 +51,7 @@ type compiledPolicy struct {
 func newGuard(o *Options, d *deadlines) *guard {
 	g := &guard{
 		opts: o, names: broker.Names{Region: o.Region, Account: o.Account}, deadlines: d,
-		regions: regexp.MustCompile(`(arn:aws:s[qn]s:)[a-z0-9-]+:`), granted: map[question]string{}, compiled: map[string]compiledPolicy{},
+		regions: regexp.MustCompile(`(arn:aws:s[qn]s:)[a-z0-9-]+:`), granted: map[decisionKey]string{}, compiled: map[string]compiledPolicy{},
 	}
 	g.decisions = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
 		Name: "sqsgate_policy_decisions_total", Help: "Requests and SNS deliveries that a policy denies, or allows beyond the access key's rights.",
@@ -78,9 +78,9 @@ func (g *guard) authorize(c *call, action, name string) error {
 	own := c == nil || c.caller == nil || onTopic && c.caller.AllowsTopic(action, name) || !onTopic && c.caller.Allows(action, name)
 	allowed := own
 	if g.applies(c) {
-		asked := question{action: action, name: name, user: c.sender(), own: own, second: c.event.start.Unix(), position: g.opts.Catalog.Position()}
-		asked.client, asked.secure = g.opts.clientOf(c.request)
-		decision, reason, err := g.answer(c, &asked, onTopic)
+		key := decisionKey{action: action, name: name, user: c.sender(), own: own, second: c.event.start.Unix(), position: g.opts.Catalog.Position()}
+		key.client, key.secure = g.opts.clientOf(c.request)
+		decision, reason, err := g.decideCached(c, &key, onTopic)
 		if err == nil && decision != own {
 			g.report("request", decision, reason)
 		}
@@ -106,27 +106,27 @@ func (g *guard) authorize(c *call, action, name string) error {
 	return denied(arn)
 }
 
-// answer is decide for a call. It remembers a grant, so that a busy queue's policy is evaluated once a second.
-func (g *guard) answer(c *call, asked *question, onTopic bool) (allowed bool, reason string, err error) {
+// decideCached is decide for a call. It caches a grant, so that a busy queue's policy is evaluated once a second.
+func (g *guard) decideCached(c *call, key *decisionKey, onTopic bool) (allowed bool, reason string, err error) {
 	g.mu.RLock()
-	reason, allowed = g.granted[*asked]
+	reason, allowed = g.granted[*key]
 	g.mu.RUnlock()
 	if allowed && c.event.change == nil {
 		return true, reason, nil
 	}
-	q, err := g.entry(asked.name, onTopic)
+	q, err := g.entry(key.name, onTopic)
 	if err != nil {
 		return false, "", err
 	}
-	allowed, reason = g.decide(g.requestOf(c, asked), &q, asked.own)
+	allowed, reason = g.decide(g.requestOf(c, key), &q, key.own)
 	if exists := q.Topic != ""; allowed && exists && c.event.change == nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		if len(g.granted) == maxGrants {
 			clear(g.granted)
 		}
-		asked.action, asked.name = strings.Clone(asked.action), strings.Clone(asked.name) // they may be part of a request body
-		g.granted[*asked] = reason
+		key.action, key.name = strings.Clone(key.action), strings.Clone(key.name) // they may be part of a request body
+		g.granted[*key] = reason
 	}
 	return allowed, reason, nil
 }

@@ -5,12 +5,12 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/peer"
 )
 
 func isAccount(s string) bool { return len(s) == 12 && strings.TrimLeft(s, "0123456789") == "" }
@@ -25,7 +25,7 @@ func (s *Server) baseURL(r *http.Request) string {
 		scheme = "https"
 	}
 	proto, forwarded := firstOf(r.Header.Get("X-Forwarded-Proto")), firstOf(r.Header.Get("X-Forwarded-Host"))
-	if (proto != "" || forwarded != "") && s.fromTrustedProxy(r) {
+	if (proto != "" || forwarded != "") && peer.FromProxy(r, s.opts.Forwarders) {
 		if proto == "http" || proto == "https" {
 			scheme = proto
 		}
@@ -39,13 +39,6 @@ func (s *Server) baseURL(r *http.Request) string {
 		}
 	}
 	return scheme + "://" + host
-}
-
-// fromTrustedProxy reports whether a request comes from one of Options.Forwarders.
-func (s *Server) fromTrustedProxy(r *http.Request) bool {
-	remote, err := netip.ParseAddrPort(r.RemoteAddr)
-	address := remote.Addr().Unmap().WithZone("")
-	return err == nil && slices.ContainsFunc(s.opts.Forwarders, func(p netip.Prefix) bool { return p.Contains(address) })
 }
 
 // isHost reports whether text is a host name or IP address with an optional port, and has no other

@@ -11,7 +11,7 @@ import (
 // false if there is none, or if the request does not come from one of the proxies.
 func ForwardedFor(r *http.Request, proxies []netip.Prefix) (netip.Addr, bool) {
 	values := r.Header["X-Forwarded-For"]
-	if len(values) == 0 || !slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(remoteAddress(r)) }) {
+	if len(values) == 0 || !FromProxy(r, proxies) {
 		return netip.Addr{}, false
 	}
 	// The proxy appends the last address. The client controls the others.
@@ -25,12 +25,19 @@ func ForwardedFor(r *http.Request, proxies []netip.Prefix) (netip.Addr, bool) {
 func Client(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	address, forwarded := ForwardedFor(r, proxies)
 	if !forwarded {
-		address = remoteAddress(r)
+		address = RemoteAddress(r)
 	}
 	return subscriber(address.Unmap())
 }
 
-func remoteAddress(r *http.Request) netip.Addr {
+// FromProxy reports whether a request comes from one of the proxies.
+func FromProxy(r *http.Request, proxies []netip.Prefix) bool {
+	address := RemoteAddress(r)
+	return slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(address) })
+}
+
+// RemoteAddress returns the address of a request's connection, which is invalid if it is unknown.
+func RemoteAddress(r *http.Request) netip.Addr {
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // The zero address is in no network.
 	return remote.Addr().Unmap().WithZone("")
 }
