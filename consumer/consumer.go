@@ -237,7 +237,7 @@ func (c *Consumer) Queue(spec Spec) *Queue {
 	c.forget(key)
 	for other := range allShards(spec.Topic, spec.Consumer) {
 		if earlier := c.queues[other]; earlier != nil && earlier.spec.Incarnation != spec.Incarnation {
-			c.stopGone(other, earlier)
+			c.stopDeleted(other, earlier)
 		}
 	}
 	c.queues[key] = q
@@ -276,13 +276,13 @@ func (c *Consumer) Forget(topic, consumer string, incarnation uint64) {
 	for key := range allShards(topic, consumer) {
 		delete(c.closedQueues, key)
 		if q := c.queues[key]; q != nil && q.spec.Incarnation == incarnation {
-			c.stopGone(key, q)
+			c.stopDeleted(key, q)
 		}
 	}
 }
 
-// stopGone begins to stop an open shard of a queue that no longer exists. c.mu is held.
-func (c *Consumer) stopGone(key queueKey, q *Queue) {
+// stopDeleted begins to stop an open shard of a queue that no longer exists. c.mu is held.
+func (c *Consumer) stopDeleted(key queueKey, q *Queue) {
 	if c.dropping[key] != nil || c.closed {
 		return
 	}

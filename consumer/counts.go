@@ -148,7 +148,7 @@ func (q *Queue) Purge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	q.window.purging()
+	q.window.notePurge()
 	calls := make([]*call, len(owners))
 	for i, o := range owners {
 		calls[i] = newCall(lease.Input{Kind: lease.Purge, Upto: partitions[o.partition].end})

@@ -64,8 +64,8 @@ func (s *stripes) release(keys []lease.Hash) {
 	}
 }
 
-// purging records the start of a purge. The server will still know IDs that no longer count.
-func (s *stripes) purging() { s.purgedBefore(time.Now().UnixMilli()) }
+// notePurge records the start of a purge. The server will still know IDs that no longer count.
+func (s *stripes) notePurge() { s.purgedBefore(time.Now().UnixMilli()) }
 
 // purgedBefore records that there was a purge no later than at, in ms.
 func (s *stripes) purgedBefore(at int64) {

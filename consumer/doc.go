@@ -83,7 +83,7 @@
 // components. Of those, only deduplicator, idBudget and idTally nest, in this order, and a broadcast
 // may be notified under any lock. The assignment, the window and the lineage each lock their own state,
 // and share one broadcast because their waiters depend on several of them. No lock is held during I/O.
-// Once a queue is open, a request takes no lock that all its partitions share, except to wait in a long poll.
+// Once a queue is open, requests read the assignment without its lock, and the window is striped.
 // The fields of an epoch belong to its owner's goroutine; what others read is in atomic fields of the owner.
 //
 // # Invariants

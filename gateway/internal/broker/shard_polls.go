@@ -49,7 +49,7 @@ func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	open := s.all() &^ (s.stalled | p.pending | p.failed)
 	candidates := open &^ s.watched
 	if candidates == 0 && p.short {
-		candidates = open &^ p.answered // A watch may not have reported a recent send yet.
+		candidates = open &^ p.empty // A watch may not have reported a recent send yet.
 	}
 	now, due := time.Now(), candidates
 	for i := range s.shards {

@@ -36,13 +36,13 @@ type poll struct {
 	r     consumer.ReceiveRequest
 	short bool
 
-	// pending shards have a receive in flight, answered ones had no message, and failed ones are not asked again.
-	pending, answered, failed shardSet
-	err                       error // of the first one that failed
-	results                   chan shardResult
-	woken                     chan struct{}
-	place                     *list.Element // in polls.waiting, whose lock guards it
-	waited                    bool
+	// pending shards have a receive in flight, empty ones had no message, and failed ones are not asked again.
+	pending, empty, failed shardSet
+	err                    error // of the first one that failed
+	results                chan shardResult
+	woken                  chan struct{}
+	place                  *list.Element // in polls.waiting, whose lock guards it
+	waited                 bool
 }
 
 type shardResult struct {
@@ -108,7 +108,7 @@ func (p *poll) run(ctx, asking context.Context) ([]consumer.Received, error) {
 	defer stall.Stop()
 	const none = -1
 	for current, expired := none, false; ; {
-		if p.pending == 0 && (expired || p.answered|p.failed == p.polls.all() && (p.short || p.err != nil)) {
+		if p.pending == 0 && (expired || p.empty|p.failed == p.polls.all() && (p.short || p.err != nil)) {
 			return nil, p.err
 		}
 		if current == none {
@@ -127,7 +127,7 @@ func (p *poll) run(ctx, asking context.Context) ([]consumer.Received, error) {
 			if p.pending &^= 1 << r.shard; r.shard == current {
 				current = none
 			}
-			if done := p.take(r); done {
+			if p.take(r) {
 				return r.received, r.err
 			}
 		case <-stall.C:
@@ -159,7 +159,7 @@ func (p *poll) take(r shardResult) (done bool) {
 	case len(r.received) > 0, IsGone(r.err):
 		return true
 	case r.err == nil:
-		p.answered |= 1 << r.shard
+		p.empty |= 1 << r.shard
 	case p.r.AttemptID != "" && retryable(r.err): // The shard may have leased messages for the ID.
 		return true
 	default:
