@@ -1,0 +1,180 @@
+package ydb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/retry"
+)
+
+// describeAttempts bounds the attempts of one Describe. Their backoff adds up to at most 1.3 s.
+const describeAttempts = 7
+
+// DescribeRequest selects what Describe returns.
+type DescribeRequest struct {
+	// Path is the absolute path of the topic.
+	Path string
+	// Stats requests the offsets of the partitions. The server then waits for every tablet of the topic.
+	Stats bool
+	// Consumer, if set, also requests the position of that consumer. It implies Stats.
+	Consumer string
+}
+
+// Description is a complete description of a topic.
+type Description struct {
+	// Topic is the server's result, for the identity, the settings and the consumers of the topic.
+	Topic *Ydb_Topic.DescribeTopicResult
+	// Partitions is sorted by ID and is never empty. It includes all children of its partitions, but may
+	// lack parents that the server has removed.
+	Partitions []Partition
+	// ReadFrom is the time before which the requested consumer skips messages. It is zero if there is none.
+	ReadFrom time.Time
+}
+
+// Partition describes one partition of a topic.
+type Partition struct {
+	ID                int64
+	Active            bool
+	Parents, Children []int64
+	// From and To bound the key range. From is inclusive, To is exclusive, and an empty bound is open.
+	From, To []byte
+
+	// Start and End are the offset of the first retained message and the offset after the last one. The End
+	// of an inactive partition is final. They are set with Stats, as are the next two fields.
+	Start, End      int64
+	LastWrite       time.Time // zero if unknown; it restarts with the partition's tablet
+	BytesLastMinute int64
+
+	// Committed and Reader are set with Consumer. Reader names the read session that holds the partition,
+	// and is empty if there is none.
+	Committed int64
+	Reader    string
+}
+
+// Describe describes a topic. All descriptions must go through it, because YDB fills each fact in only one
+// call, and a response may be incomplete (CONTRACT.md).
+//
+// It retries an incomplete description and a failed lookup for about a second, and then returns an error that
+// is [Retryable]. Other errors are those of [Operation] and are not retried. The error is [Missing] if the
+// topic or the requested consumer does not exist.
+func Describe(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req DescribeRequest) (*Description, error) {
+	backoff := retry.Backoff{First: 20 * time.Millisecond, Last: time.Second}
+	for attempt := 1; ; attempt++ {
+		d, err := describeOnce(ctx, topics, req)
+		if err == nil {
+			return d, nil
+		}
+		if !errors.Is(err, errIncomplete) && !lookupFailed(err) {
+			return nil, fmt.Errorf("describing %s: %w", req.Path, err)
+		}
+		if attempt == describeAttempts || !backoff.Wait(ctx, attempt-1) {
+			// The cause is passed as text, so that no caller takes its status for a rejection.
+			return nil, fmt.Errorf("describing %s: %w", req.Path, &Error{Code: Ydb.StatusIds_UNAVAILABLE, Issues: err.Error()})
+		}
+	}
+}
+
+// lookupFailed reports whether a describe failed because the node could not resolve the path or reach a tablet.
+// Stable releases return GENERIC_ERROR for the former, and the newest code returns INTERNAL_ERROR for both.
+func lookupFailed(err error) bool {
+	return Is(err, Ydb.StatusIds_GENERIC_ERROR) || Is(err, Ydb.StatusIds_INTERNAL_ERROR)
+}
+
+// describeOnce takes the partitions from DescribeTopic, and only afterwards the offsets from DescribeConsumer.
+// In the other order, a partition that splits between the calls would be inactive with an outdated end, and
+// could look finished.
+func describeOnce(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req DescribeRequest) (*Description, error) {
+	d, err := describeTopic(ctx, topics, req.Path, req.Stats && req.Consumer == "")
+	if err != nil {
+		return nil, err
+	}
+	if req.Consumer == "" {
+		return d, nil
+	}
+	if err := d.addConsumer(ctx, topics, req); err != nil {
+		return nil, fmt.Errorf("consumer %s: %w", req.Consumer, err)
+	}
+	return d, nil
+}
+
+func describeTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, stats bool) (*Description, error) {
+	resp, err := topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: stats})
+	result := new(Ydb_Topic.DescribeTopicResult)
+	if err := Operation(resp.GetOperation(), err, result); err != nil {
+		return nil, err
+	}
+	d := &Description{Topic: result, Partitions: make([]Partition, len(result.GetPartitions()))}
+	for i, info := range result.GetPartitions() {
+		d.Partitions[i] = Partition{
+			ID:       info.GetPartitionId(),
+			Active:   info.GetActive(),
+			Parents:  info.GetParentPartitionIds(),
+			Children: info.GetChildPartitionIds(),
+			From:     info.GetKeyRange().GetFromBound(),
+			To:       info.GetKeyRange().GetToBound(),
+		}
+		if !stats {
+			continue
+		}
+		if err := d.Partitions[i].setStats(info.GetPartitionStats()); err != nil {
+			return nil, err
+		}
+	}
+	d.sortPartitions()
+	return d, d.checkComplete()
+}
+
+// addConsumer adds the offsets of the partitions and the consumer. It reads nothing else of a partition,
+// because DescribeConsumer never reports relatives, and stable releases report every partition as active.
+func (d *Description) addConsumer(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req DescribeRequest) error {
+	resp, err := topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{Path: req.Path, Consumer: req.Consumer, IncludeStats: true})
+	result := new(Ydb_Topic.DescribeConsumerResult)
+	if err := Operation(resp.GetOperation(), err, result); err != nil {
+		return err
+	}
+	if listed := len(result.GetPartitions()); listed != len(d.Partitions) {
+		return fmt.Errorf("%w: it lists %d partitions, but the topic's lists %d", errIncomplete, listed, len(d.Partitions))
+	}
+	for _, info := range result.GetPartitions() {
+		p := d.Partition(info.GetPartitionId())
+		if p == nil {
+			return fmt.Errorf("%w: the topic's lacks partition %d", errIncomplete, info.GetPartitionId())
+		}
+		if err := p.setStats(info.GetPartitionStats()); err != nil {
+			return err
+		}
+		position := info.GetPartitionConsumerStats()
+		if position == nil {
+			return fmt.Errorf("%w: partition %d has no committed offset", errIncomplete, p.ID)
+		}
+		p.Committed = position.GetCommittedOffset()
+		p.Reader = position.GetReaderName()
+	}
+	d.ReadFrom = timeOrZero(result.GetConsumer().GetReadFrom().AsTime())
+	return nil
+}
+
+func (p *Partition) setStats(stats *Ydb_Topic.PartitionStats) error {
+	if stats.GetPartitionOffsets() == nil {
+		return fmt.Errorf("%w: partition %d has no statistics", errIncomplete, p.ID)
+	}
+	p.Start = stats.GetPartitionOffsets().GetStart()
+	p.End = stats.GetPartitionOffsets().GetEnd()
+	p.LastWrite = timeOrZero(stats.GetLastWriteTime().AsTime())
+	p.BytesLastMinute = stats.GetBytesWritten().GetPerMinute()
+	return nil
+}
+
+// timeOrZero converts the start of the Unix epoch, which the server sends for an unset time, to the zero time.
+func timeOrZero(t time.Time) time.Time {
+	if t.UnixMilli() <= 0 {
+		return time.Time{}
+	}
+	return t
+}
