@@ -17,12 +17,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/test/bufconn"
 
@@ -35,6 +35,7 @@ type (
 		Written time.Time
 		Queues  map[string]releasedQueue
 		SNS     releasedTopics
+		Replays []releasedReplay
 	}
 	releasedQueue struct {
 		Attributes, Tags map[string]string
@@ -55,7 +56,13 @@ func TestReleasedData(t *testing.T) {
 	for _, release := range []struct {
 		commit       string
 		validHandles bool // the format of its receipt handles is still accepted
-	}{{"83272d2", false}, {"14ebcc1", true}, {"42b783e", true}} {
+		cursors      bool // its SNS subscriptions need no conversion
+	}{
+		{commit: "83272d2"},
+		{commit: "14ebcc1", validHandles: true},
+		{commit: "42b783e", validHandles: true},
+		{commit: "28a8a19", validHandles: true, cursors: true},
+	} {
 		t.Run(release.commit, func(t *testing.T) {
 			dir, want := unpackRelease(t, release.commit)
 			if _, err := topicd.VerifyStore(t.Context(), dir, nil); err != nil {
@@ -64,10 +71,15 @@ func TestReleasedData(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				<-time.After(time.Until(want.Written))
 				g := startEmbedded(t, dir)
+				if release.cursors {
+					g.checkCursors(want.SNS)
+				}
 				g.checkQueues(want)
+				g.checkReplays(want.Replays)
 				g.checkTopics(want.SNS)
 				// From here on the directory has old and new records.
-				deletedByHandle, returning := []string{"in flight, to delete"}, []string{"in flight"}
+				deletedByHandle := []string{"in flight, to delete"}
+				returning := []string{"in flight", "blocked"} // a blocked message follows one in flight in its FIFO group
 				if !release.validHandles {
 					deletedByHandle, returning = nil, append(returning, deletedByHandle...)
 				}
@@ -217,7 +229,7 @@ func (g *embeddedGateway) checkQueues(want releasedData) {
 	}
 	for name, q := range want.Queues {
 		got := releasedQueue{Messages: q.Messages}
-		g.call("GetQueueAttributes", name, map[string]any{"AttributeNames": []string{"All"}}, &got)
+		g.call("GetQueueAttributes", name, map[string]any{"AttributeNames": []string{"All", "YdbShards"}}, &got)
 		g.call("ListQueueTags", name, nil, &got)
 		maps.DeleteFunc(got.Attributes, func(key, _ string) bool { _, known := q.Attributes[key]; return !known })
 		if diff := cmp.Diff(q, got); diff != "" {
@@ -275,6 +287,7 @@ func (g *embeddedGateway) drain(name string) (all []delivery) {
 }
 
 // checkReceives checks that exactly the messages that were in one of the states are visible, and deletes them.
+// The messages of a FIFO group must arrive in order.
 func (g *embeddedGateway) checkReceives(data releasedData, states ...string) {
 	g.t.Helper()
 	for name, q := range data.Queues {
@@ -284,10 +297,21 @@ func (g *embeddedGateway) checkReceives(data releasedData, states ...string) {
 			group, _ := m.Send["MessageGroupId"].(string)
 			want = append(want, delivery{m.MessageID, body, group, strconv.Itoa(m.Receives + 1), m.Send["MessageAttributes"]})
 		}
-		if diff := cmp.Diff(want, g.drain(name), cmpopts.SortSlices(func(a, b delivery) bool { return a.Body < b.Body })); diff != "" {
+		got := g.drain(name)
+		slices.SortStableFunc(want, compareUnordered)
+		slices.SortStableFunc(got, compareUnordered)
+		if diff := cmp.Diff(want, got); diff != "" {
 			g.t.Errorf("messages %q of %s (-want +got):\n%s", states, name, diff)
 		}
 	}
+}
+
+// compareUnordered compares deliveries whose order is not guaranteed. Those of one group are equal.
+func compareUnordered(a, b delivery) int {
+	if a.Group == "" && b.Group == "" {
+		return strings.Compare(a.Body, b.Body)
+	}
+	return strings.Compare(a.Group, b.Group)
 }
 
 // checkNewMessages checks that every queue delivers a new message, whose ID none of its old messages has.

@@ -2,10 +2,10 @@
 
 // Write has a released binary fill a data directory, and archives it for TestReleasedData:
 //
-//	go run write.go write_sns.go PATH/TO/sqsgate COMMIT.zip
+//	go run write*.go PATH/TO/sqsgate COMMIT.zip
 //
 // The archive holds the directory as data/, and expected.json with what the binary reported about
-// its queues, messages and SNS topics. Add an archive for each release, and never replace one.
+// its queues, messages, SNS topics and replays. Add an archive for each release, and never replace one.
 package main
 
 import (
@@ -15,11 +15,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -32,6 +34,7 @@ type (
 		Written time.Time
 		Queues  map[string]*queue
 		SNS     fanOut
+		Replays []replay
 	}
 	queue struct {
 		Attributes, Tags map[string]string
@@ -49,7 +52,7 @@ type (
 
 type writer struct {
 	release
-	address string
+	addresses struct{ SQS, Admin, Topic string } // of the running binary
 }
 
 func main() {
@@ -86,15 +89,16 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 		_ = cmd.Wait() // a kill is an error
 		must(os.RemoveAll(ready))
 	}()
-	var addresses struct{ SQS string }
 	await("the start", func() bool {
 		data, err := os.ReadFile(ready)
-		return err == nil && json.Unmarshal(data, &addresses) == nil
+		return err == nil && json.Unmarshal(data, &w.addresses) == nil
 	})
-	w.address = addresses.SQS
 
-	w.fill(prefix, "")
-	w.fill(prefix, ".fifo")
+	w.fill(prefix, "", object{}, 1)
+	w.fill(prefix, ".fifo", object{}, 1)
+	w.fillShards(prefix+"-sharded", "", object{})
+	w.fillShards(prefix+"-sharded", ".fifo", object{"DeduplicationScope": "messageGroup"})
+	w.fillSplit(prefix + "-split.fifo")
 	w.create(prefix+"-delayed.fifo", object{"DelaySeconds": "400"})
 	w.send(prefix+"-delayed.fifo", "delayed", object{})
 	w.create(prefix+"-purged", object{})
@@ -106,32 +110,34 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 	w.call("DeleteQueue", prefix+"-gone", object{}, nil)
 	delete(w.Queues, prefix+"-gone")
 	slow := []string{w.fillTopic(prefix, ""), w.fillTopic(prefix, ".fifo")}
+	w.startReplay(prefix)
 
 	time.Sleep(2 * time.Second) // the counts are approximate
 	for name, q := range w.Queues {
-		w.call("GetQueueAttributes", name, object{"AttributeNames": []string{"All"}}, q)
+		w.call("GetQueueAttributes", name, object{"AttributeNames": []string{"All", "YdbShards"}}, q)
 		w.call("ListQueueTags", name, object{}, q)
 	}
 	w.describeTopics(slow)
+	w.describeReplays()
 }
 
-// fill creates a queue and its dead-letter queue, with a message in each state.
-func (w *writer) fill(prefix, suffix string) {
+// fill creates a queue and its dead-letter queue, with messages in each state. Each round adds two
+// messages in flight and a deleted one.
+func (w *writer) fill(prefix, suffix string, attributes object, rounds int) {
 	name, dlq := prefix+suffix, prefix+"-dlq"+suffix
 	w.create(dlq, object{"MessageRetentionPeriod": "1209600"})
-	w.create(name, object{
-		"RedrivePolicy": `{"deadLetterTargetArn":"` + queueARN + dlq + `","maxReceiveCount":2}`,
-	})
+	attributes["RedrivePolicy"] = `{"deadLetterTargetArn":"` + queueARN + dlq + `","maxReceiveCount":2}`
+	w.create(name, attributes)
 	w.call("SetQueueAttributes", name, object{"Attributes": object{"VisibilityTimeout": "45", "MaximumMessageSize": "65536"}}, nil)
 	w.call("TagQueue", name, object{"Tags": object{"team": "платежи", "stage": "test", "removed": "soon"}}, nil)
 	w.call("UntagQueue", name, object{"TagKeys": []string{"removed"}}, nil)
 
-	// The first message stays unfinished, so that the committed offset does not cover the finished ones.
-	w.receive(name, w.send(name, "in flight", object{}), 600)
-	w.receive(name, w.send(name, "in flight, to delete", object{}), 600)
-	deleted := w.send(name, "deleted", object{})
-	w.receive(name, deleted, 600)
-	w.call("DeleteMessage", name, object{"ReceiptHandle": deleted.ReceiptHandle}, nil)
+	for range rounds {
+		// The first message stays unfinished, so that the committed offset does not cover the finished ones.
+		w.receive(name, w.send(name, "in flight", object{}), 600)
+		w.receive(name, w.send(name, "in flight, to delete", object{}), 600)
+		w.sendDeleted(name)
+	}
 
 	dead := w.send(name, "deleted", object{})
 	w.receive(name, dead, 0)
@@ -168,13 +174,22 @@ func (w *writer) send(name, state string, request object) *message {
 		"bytes":  object{"DataType": "Binary", "BinaryValue": []byte{0, 1, 255}},
 	}
 	if filepath.Ext(name) == ".fifo" {
-		request["MessageGroupId"], request["MessageDeduplicationId"] = "group-"+n, "id-"+n
+		request["MessageDeduplicationId"] = "id-" + n
+		if request["MessageGroupId"] == nil {
+			request["MessageGroupId"] = "group-" + n
+		}
 	}
 	var out struct{ MessageID, SequenceNumber string }
 	w.call("SendMessage", name, request, &out)
 	m := &message{State: state, Send: request, MessageID: out.MessageID, Sequence: out.SequenceNumber}
 	q.Messages = append(q.Messages, m)
 	return m
+}
+
+func (w *writer) sendDeleted(name string) {
+	m := w.send(name, "deleted", object{})
+	w.receive(name, m, 600)
+	w.call("DeleteMessage", name, object{"ReceiptHandle": m.ReceiptHandle}, nil)
 }
 
 // receive receives m, which must be the only visible message, and sets its visibility timeout in seconds.
@@ -191,14 +206,14 @@ func (w *writer) receive(name string, m *message, visibility int) {
 func (w *writer) call(action, name string, params object, out any) {
 	all := object{}
 	if name != "" {
-		all["QueueUrl"] = "http://" + w.address + "/000000000000/" + name
+		all["QueueUrl"] = "http://" + w.addresses.SQS + "/000000000000/" + name
 	}
 	for key, value := range params {
 		all[key] = value
 	}
 	body, err := json.Marshal(all)
 	must(err)
-	request, err := http.NewRequest(http.MethodPost, "http://"+w.address, bytes.NewReader(body))
+	request, err := http.NewRequest(http.MethodPost, "http://"+w.addresses.SQS, bytes.NewReader(body))
 	must(err)
 	request.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	request.Header.Set("X-Amz-Target", "AmazonSQS."+action)
@@ -207,12 +222,24 @@ func (w *writer) call(action, name string, params object, out any) {
 	}
 }
 
+// admin calls the admin API for a path below /api/queues/.
+func (w *writer) admin(method, path string, out any) {
+	request, err := http.NewRequest(method, "http://"+w.addresses.Admin+"/api/queues/"+path, nil)
+	must(err)
+	must(json.Unmarshal(send(path, request), out))
+}
+
+// forgetCounts removes the message counts of a queue that is still being written to.
+func (w *writer) forgetCounts(name string) {
+	maps.DeleteFunc(w.Queues[name].Attributes, func(key, _ string) bool { return strings.HasPrefix(key, "Approximate") })
+}
+
 func send(action string, request *http.Request) []byte {
 	response, err := http.DefaultClient.Do(request)
 	must(err)
 	body, err := io.ReadAll(response.Body)
 	must(errors.Join(err, response.Body.Close()))
-	if response.StatusCode != http.StatusOK {
+	if response.StatusCode >= http.StatusMultipleChoices {
 		panic(fmt.Sprintf("%s: %s", action, body))
 	}
 	return body

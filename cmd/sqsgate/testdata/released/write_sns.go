@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -86,7 +85,7 @@ func (w *writer) describeTopics(slow []string) {
 		}
 	}
 	for name := range w.SNS.Deliveries { // the counts change when delivery resumes
-		maps.DeleteFunc(w.Queues[name].Attributes, func(key, _ string) bool { return strings.HasPrefix(key, "Approximate") })
+		w.forgetCounts(name)
 	}
 }
 
@@ -104,7 +103,7 @@ func (w *writer) sns(action string, params ...string) exchange {
 	for pair := range slices.Chunk(params, 2) {
 		form.Set(pair[0], pair[1])
 	}
-	request, err := http.NewRequest(http.MethodPost, "http://"+w.address, strings.NewReader(form.Encode()))
+	request, err := http.NewRequest(http.MethodPost, "http://"+w.addresses.SQS, strings.NewReader(form.Encode()))
 	must(err)
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	return exchange{form.Encode(), string(send(action, request))}
