@@ -10,23 +10,23 @@ import (
 	"testing"
 )
 
-// releasedCommit is the release whose gateways this version must replace one at a time.
-const releasedCommit = "42b783e"
+// This version must replace the gateways of these releases one at a time.
+const (
+	latestRelease    = "28a8a19"
+	protocol3Release = "42b783e" // has peer protocol 3, and neither shards nor cursors
+)
 
-// releasedBinary returns the sqsgate of releasedCommit. Unless SQSGATE_RELEASED_BIN names it, it is built
-// from the git history once, and kept in bin. Call it before t.Parallel, so that the build slows no other test.
-func releasedBinary(t *testing.T) string {
+// releasedBinary returns the sqsgate of a released commit. It is built from the git history once, and kept
+// as bin/sqsgate-COMMIT. Call it before t.Parallel, so that the build slows no other test.
+func releasedBinary(t *testing.T, commit string) string {
 	t.Helper()
-	if given := os.Getenv("SQSGATE_RELEASED_BIN"); given != "" {
-		return given
-	}
 	root := succeed(filepath.Abs(".."))(t)
-	kept := filepath.Join(root, "bin", "sqsgate-"+releasedCommit)
+	kept := filepath.Join(root, "bin", "sqsgate-"+commit)
 	if _, err := os.Stat(kept); err == nil {
 		return kept
 	}
-	if out, err := exec.Command("git", "-C", root, "cat-file", "-e", releasedCommit+"^{commit}").CombinedOutput(); err != nil {
-		t.Skipf("the git history lacks the release %s; run git fetch --unshallow, or set SQSGATE_RELEASED_BIN (%v: %s)", releasedCommit, err, out)
+	if out, err := exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").CombinedOutput(); err != nil {
+		t.Skipf("the git history lacks the release %s; run git fetch --unshallow, or copy its binary to %s (%v: %s)", commit, kept, err, out)
 	}
 	source := t.TempDir()
 	archive := filepath.Join(source, "source.tar")
@@ -42,11 +42,11 @@ func releasedBinary(t *testing.T) string {
 			env = append(env, s.Key+"="+s.Value)
 		}
 	}
-	for _, args := range [][]string{{"git", "-C", root, "archive", "-o", archive, releasedCommit}, {"tar", "-xf", archive}, append(build, "./cmd/sqsgate")} {
+	for _, args := range [][]string{{"git", "-C", root, "archive", "-o", archive, commit}, {"tar", "-xf", archive}, append(build, "./cmd/sqsgate")} {
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 		cmd.Dir, cmd.Env = source, env
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("building the release: %v: %v\n%s", args, err, out)
+			t.Fatalf("building the release %s: %v: %v\n%s", commit, args, err, out)
 		}
 	}
 	return kept

@@ -17,14 +17,85 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// TestRollingUpgrade replaces three gateways of the release one at a time, while topics fan out, one
-// subscription lags, and dead letters move. Every subscription must end as a cursor, and every queue must
-// get each publication once.
+// TestRollingUpgrade replaces three gateways of the latest release one at a time, while cursors deliver to
+// sharded queues and one subscription lags. Before each replacement, FIFO queues split with a message of every
+// group in flight. Every queue must get each message once, and every FIFO group must stay in order.
 func TestRollingUpgrade(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
 	}
-	released := releasedBinary(t)
+	released := releasedBinary(t, latestRelease)
+	t.Parallel()
+	d := newGatewaysOf(t, released)
+	db := d.YDB(t)
+	a := d.Actions(t, jsonProtocol)
+	hidden := attributes{"VisibilityTimeout": "600"}
+	raw := attributes{"RawMessageDelivery": "true"}
+	shards := attributes{"YdbShards": "3"} // one at each gateway
+	groupScope := attributes{"DeduplicationScope": "messageGroup"}
+
+	// Standard queues do not deduplicate, so they would show a repeated delivery.
+	ledger := createSNSTopic(t, d.SNS(t), "ledger.fifo", nil)
+	ordered := a.Create(t, "ordered.fifo", hidden, shards, groupScope)
+	all := a.Create(t, "all", hidden, shards)
+	ledger.subscribe(ordered, raw)
+	ledger.subscribe(all, raw)
+
+	events := createSNSTopic(t, d.SNS(t), "events", nil)
+	fast := a.Create(t, "fast", hidden, shards)
+	slow := a.Create(t, "slow", hidden, attributes{"YdbPartitionWriteSpeedBytes": "32768", "YdbMaxActivePartitions": "1"})
+	events.subscribe(fast, raw)
+	events.subscribe(slow, raw)
+	wantEqual(t, "consumers of topics with cursors", consumersOf(t, d, "ledger.fifo")+consumersOf(t, d, "events"), 2)
+
+	stopLedger := publishGroups(ledger, 2)
+	stopEvents := publishEvents(events)
+	var drained []*splitQueue
+	for i := range 3 {
+		queues := []*splitQueue{
+			newSplitQueue(t, db, a, fmt.Sprintf("split-%d.fifo", i)),
+			newSplitQueue(t, db, a, fmt.Sprintf("split-sharded-%d.fifo", i), shards, groupScope),
+		}
+		splitAll(t, queues)
+		for _, q := range queues {
+			q.wantBlocked()
+		}
+		d.upgradeMember(t, i)
+		for _, q := range queues {
+			q.wantBlocked()
+			q.drain()
+		}
+		drained = append(drained, queues...)
+	}
+
+	published := stopLedger()
+	acknowledged := stopEvents()
+	t.Logf("published %v to the FIFO topic and %d to the standard topic", published, len(acknowledged))
+	if delivered := succeed(strconv.Atoi(slow.Counts()[0]))(t); delivered >= len(acknowledged) {
+		t.Errorf("slow has %d of %d events, so its subscription does not lag", delivered, len(acknowledged))
+	}
+	succeed(a.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{
+		QueueUrl: slow.URL, Attributes: attributes{"YdbPartitionWriteSpeedBytes": "4194304"},
+	}))(t)
+	for _, q := range []*Queue{ordered, all} {
+		wantPublished(t, q, published, 1)
+		q.WantNone(0)
+	}
+	wantEvents(t, fast, acknowledged)
+	wantEvents(t, slow, acknowledged)
+	for _, q := range drained {
+		eventually(t, time.Minute, "the commits of all partitions of "+q.topic, q.isCommitted)
+	}
+}
+
+// TestRollingUpgradeFromProtocol3 replaces three gateways of peer protocol 3 one at a time, while topics fan out,
+// one subscription lags, and dead letters move. Every subscription must end as a cursor, and every queue must
+// get each publication once.
+func TestRollingUpgradeFromProtocol3(t *testing.T) {
+	if cluster() != "" {
+		t.Skip("the test needs a topic server of its own")
+	}
+	released := releasedBinary(t, protocol3Release)
 	t.Parallel()
 	d := newGatewaysOf(t, released)
 	a, hidden, raw := d.Actions(t, jsonProtocol), attributes{"VisibilityTimeout": "600"}, attributes{"RawMessageDelivery": "true"}
@@ -65,12 +136,7 @@ func TestRollingUpgrade(t *testing.T) {
 	for i := range 3 {
 		pass(t, 1500*time.Millisecond)
 		wantEqual(t, "consumers while a gateway of the release runs", consumersOf(t, d, "ledger.fifo")+consumersOf(t, d, "events"), 2+7)
-		if old := d.member(i); i == 1 {
-			old.kill()
-		} else if err := old.stop(); err != nil {
-			t.Fatal(err)
-		}
-		d.setMember(i, succeed(d.launchMember(binary, i))(t))
+		d.upgradeMember(t, i)
 	}
 	eventually(t, time.Minute, "the subscriptions without a backlog are cursors", func() bool {
 		return consumersOf(t, d, "ledger.fifo") == 1 && consumersOf(t, d, "events") <= 2
@@ -109,20 +175,34 @@ func TestRollingUpgrade(t *testing.T) {
 	wantRejected("alone")
 }
 
-// newGatewaysOf starts a topic server, and three gateways of the given binary.
+// newGatewaysOf starts a topic server, and three gateways of the given binary. The topic server has no profile,
+// because released gateways take a partition's parents from DescribeConsumer, where YDB omits them.
 func newGatewaysOf(t *testing.T, binary string) *Deployment {
 	t.Helper()
 	d := &Deployment{t: t, split: true, dataDir: filepath.Join(t.TempDir(), "data")}
 	t.Cleanup(func() {
-		if d.Kill(); t.Failed() {
+		d.Kill()
+		if t.Failed() {
 			t.Logf("gateway logs:\n%s\ntopicd log:\n%s", &d.gatewayLog, &d.topicdLog)
 		}
 	})
-	d.StartTopicd()
+	d.set(&d.topicd, launch(t, "topicd", &d.topicdLog, "topicd", "--data-dir", d.dataDir, "--topic-listen", "127.0.0.1:0"))
 	for i := range 3 {
 		d.setMember(i, succeed(d.launchMember(binary, i))(t))
 	}
 	return d
+}
+
+// upgradeMember replaces a gateway with the binary under test. The second gateway is killed, and the others stop gracefully.
+func (d *Deployment) upgradeMember(t *testing.T, i int) {
+	t.Helper()
+	old := d.member(i)
+	if i == 1 {
+		old.kill()
+	} else if err := old.stop(); err != nil {
+		t.Fatal(err)
+	}
+	d.setMember(i, succeed(d.launchMember(binary, i))(t))
 }
 
 func (d *Deployment) launchMember(binary string, i int) (*proc, error) {
