@@ -68,7 +68,7 @@ SLOW_FILES  = $(shell grep -rlE --include='*_test.go' --exclude-dir=bin '$(SLOW_
 SLOW_TESTS  = $(shell awk -F '[^A-Za-z0-9_]' '/^func /{name = $$2} /$(SLOW_CALL)/{print name}' $(SLOW_FILES) | sort -u | paste -sd '|' -)
 
 .PHONY: test-bulk
-test-bulk: ## run the slow unit tests: simulations and large backlogs; then the fast consumer tests in both ownership modes
+test-bulk: ## run the slow unit tests: simulations and large backlogs; then the fast consumer tests with and without a Home
 	go test -vet=off -timeout 20m -run '^($(SLOW_TESTS))$$' $(sort $(dir $(SLOW_FILES)))
 	go test -vet=off -skip '^($(SLOW_TESTS))$$' ./consumer
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -14,7 +13,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// assignment tracks a queue's partitions and which of them this process serves. Only its own methods
+// assignment tracks a queue's partitions and their owners. Only its own methods
 // lock it.
 type assignment struct {
 	changes *broadcast // notified of every change
@@ -23,12 +22,10 @@ type assignment struct {
 	partitions topology          // of the topic; nil before the first describe
 	children   map[int64][]int64 // of the partitions that were split
 	owners     map[int64]*owner
-	sessions   map[int64]*owner // by partition session
-	granted    map[int64]int64  // partition sessions by partition, also of those without an owner; see grant
-	written    map[int64]int64  // offset after the last message acknowledged while the partition had no owner
-	current    *session         // nil while there is none
-	err        error            // why there is none
-	final      error            // set when the queue has been stopped
+	written    map[int64]int64 // offset after the last message acknowledged while the partition had no owner
+	current    *session        // nil while there is none
+	err        error           // why there is none
+	final      error           // set when the queue has been stopped
 	// Every request needs the following, and computing them scans all partitions.
 	cached   bool
 	complete bool     // the result of allServed
@@ -44,10 +41,7 @@ type settledOwners struct {
 }
 
 func newAssignment(changes *broadcast) *assignment {
-	return &assignment{
-		changes: changes, owners: make(map[int64]*owner), sessions: make(map[int64]*owner),
-		granted: make(map[int64]int64), written: make(map[int64]int64),
-	}
+	return &assignment{changes: changes, owners: make(map[int64]*owner), written: make(map[int64]int64)}
 }
 
 // reset forgets the topic's partitions, because the topic may have been recreated.
@@ -59,7 +53,7 @@ func (a *assignment) reset() {
 	a.notify()
 }
 
-// opened notes that the server has accepted a read session.
+// opened notes that a session is about to start its owners.
 func (a *assignment) opened(s *session) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -96,7 +90,7 @@ func (a *assignment) notify() {
 	a.changes.notify()
 }
 
-// missing reports whether the read session failed because the queue does not exist.
+// missing reports whether the last session failed because the queue does not exist.
 func (a *assignment) missing() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -267,7 +261,7 @@ func (a *assignment) unattended(candidates []int64) (partition int64, found bool
 	return 0, false
 }
 
-// allServed reports whether every partition that can be served now is either served or known to
+// allServed reports whether every unfinished partition is either served or known to
 // have failed. a.mu is held.
 func (a *assignment) allServed() bool {
 	if a.partitions == nil || a.current == nil {
@@ -275,13 +269,10 @@ func (a *assignment) allServed() bool {
 	}
 	for id, p := range a.partitions {
 		o := a.owners[id]
-		switch {
-		case o != nil:
-			if !o.serving.Load() && o.broken() == nil {
-				return false
-			}
-		case p.finished(), a.waitsForParent(id):
-		default:
+		if o == nil && !p.finished() {
+			return false
+		}
+		if o != nil && !o.serving.Load() && o.broken() == nil {
 			return false
 		}
 	}
@@ -321,19 +312,6 @@ func (a *assignment) ownerOrNote(partition, offset int64) *owner {
 	return o
 }
 
-// foreignReader returns the name of a reader that claims partitions by its read session, such as
-// a gateway with the embedded server, or "" if there is none.
-func (a *assignment) foreignReader() string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, p := range a.partitions {
-		if p.reader != "" && !strings.HasPrefix(p.reader, homeReader) {
-			return p.reader
-		}
-	}
-	return ""
-}
-
 // refresh waits for a topology refresh that begins after the call.
 func (a *assignment) refresh(ctx context.Context) error {
 	a.mu.Lock()
@@ -343,4 +321,14 @@ func (a *assignment) refresh(ctx context.Context) error {
 		return ErrUnavailable
 	}
 	return s.refresh(ctx)
+}
+
+// poll makes the session, if there is one, check the topic for changes. It does not wait.
+func (a *assignment) poll() {
+	a.mu.Lock()
+	s := a.current
+	a.mu.Unlock()
+	if s != nil {
+		s.polls.Wake()
+	}
 }

@@ -15,7 +15,6 @@ func owned(t topology, owners, served []int64) *assignment {
 	a.partitions, a.children, a.current = t, t.children(), new(session)
 	for _, id := range owners {
 		o := &owner{partition: id}
-		o.partitionSession.Store(noSession)
 		o.serving.Store(slices.Contains(served, id))
 		a.owners[id] = o
 	}
@@ -32,41 +31,26 @@ func split() topology {
 	}
 }
 
-func TestClaims(t *testing.T) {
-	tests := []struct {
-		name   string
-		m      ownership
-		owners []int64
-		want   []int64 // among the partitions without an owner
-	}{
-		{"children go with the parent", readerOwnership{}, []int64{0}, []int64{1, 2}},
-		{"and theirs with them", readerOwnership{}, []int64{0, 1, 2}, []int64{3}},
-		{"nothing without a claim", readerOwnership{}, nil, nil},
-		{"a home serves all", homeOwnership{}, nil, []int64{0, 1, 2, 3}},
-	}
-	for _, tt := range tests {
-		a := owned(split(), tt.owners, nil)
-		var got []int64
-		for id := range int64(4) {
-			if a.owners[id] == nil && tt.m.claims(id, a.partitions, a.owners) {
-				got = append(got, id)
-			}
+func TestFrontier(t *testing.T) {
+	for name, c := range map[string]struct{ finished, want []int64 }{
+		"only the root":                         {nil, []int64{0}},
+		"then its children":                     {[]int64{0}, []int64{1, 2}},
+		"then a grandchild":                     {[]int64{0, 1}, []int64{2, 3}},
+		"a child committed ahead of its parent": {[]int64{1}, []int64{0}},
+		"an active partition is never finished": {[]int64{0, 1, 2}, []int64{2, 3}},
+	} {
+		partitions := split()
+		for _, id := range c.finished {
+			partitions.raiseCommitted(id, partitions[id].end)
 		}
-		if !slices.Equal(got, tt.want) {
-			t.Errorf("%s: claimed are %v, want %v", tt.name, got, tt.want)
+		if got := partitions.frontier(); !slices.Equal(got, c.want) {
+			t.Errorf("%s: the frontier is %v, want %v", name, got, c.want)
 		}
 	}
-}
-
-func TestOrphans(t *testing.T) {
-	a := owned(split(), []int64{1, 2, 3}, nil) // partition 0 has been removed
-	a.owners[2].partitionSession.Store(7)      // assigned by the server
-	var got []int64
-	for _, o := range a.orphans() {
-		got = append(got, o.partition)
-	}
-	if !slices.Equal(got, []int64{1, 3}) || len(a.owners) != 1 {
-		t.Errorf("orphans are %v, want 1 and 3", got)
+	partitions := split()
+	delete(partitions, 0)
+	if got := partitions.frontier(); !slices.Equal(got, []int64{1, 2}) {
+		t.Errorf("the frontier below a removed partition is %v, want 1 and 2", got)
 	}
 }
 

@@ -355,36 +355,6 @@ func TestOrderOverSplitsWithABacklog(t *testing.T) {
 	}
 }
 
-// A send to a partition that another process serves causes no call to the server.
-// Only read sessions divide the partitions of a queue between gateways.
-func TestSendToAPartitionOfAnotherGateway(t *testing.T) {
-	bubbleIn(t, readerMode, 2, func(t *testing.T, s *stack) {
-		s.fifo()
-		second := s.another("second")
-		defer s.closeConsumer(second)
-		second.Queue(spec(true))
-		after(t, time.Second)
-		s.must(s.control.Rebalance(topic, shared))
-		after(t, 10*time.Second)
-		var asked atomic.Int32
-		defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-			if _, ok := p.Message.(*Ydb_Topic.DescribeConsumerRequest); ok {
-				asked.Add(1)
-			}
-			return topicd.Fault{}
-		})()
-		for partition := range int64(2) {
-			for i := range 20 {
-				s.write(partition, grouped(fmt.Sprint("g", partition), fmt.Sprint(i))...)
-				after(t, 100*time.Millisecond)
-			}
-		}
-		if n := asked.Load(); n > 5 {
-			t.Errorf("40 sends asked the server %d times for the partitions", n)
-		}
-	})
-}
-
 // A journal that was removed and recreated while its queue was open is trimmed.
 func TestRecreatedJournalIsTrimmed(t *testing.T) {
 	testsize.Large(t)

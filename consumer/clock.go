@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/internal/repeats"
+	"sqsgate/internal/ydb"
 )
 
 const (
@@ -66,20 +66,15 @@ func (m *skewMonitor) begin() time.Time {
 func (m *skewMonitor) measure(ctx context.Context, r *topicClient, partition int64, sent time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	result, err := r.describeTopic(ctx, r.journalTopic, true)
+	d, err := ydb.Describe(ctx, r.topics, ydb.DescribeRequest{Path: r.journalTopic, Stats: true})
 	if err != nil {
 		return // requests report an outage; the next measurement follows in a minute
 	}
-	var last *timestamppb.Timestamp
-	for _, p := range result.GetPartitions() {
-		if p.GetPartitionId() == r.journalPartition(partition) {
-			last = p.GetPartitionStats().GetLastWriteTime()
-		}
-	}
-	if last.GetSeconds() == 0 {
+	described := d.Partition(r.journalPartition(partition))
+	if described == nil || described.LastWrite.IsZero() {
 		return // the server did not report it
 	}
-	written := last.AsTime()
+	written := described.LastWrite
 	skew := (max(sent.Sub(written), 0) + min(time.Since(written), 0)).Truncate(time.Millisecond)
 	m.gauge.Set(skew.Seconds())
 	if skew.Abs() <= toleratedSkew {

@@ -31,7 +31,7 @@ type Options struct {
 	Database string
 	// StateRoot is the directory of the journals below the database, "sqsgate".
 	StateRoot string
-	// Address is this gateway's internal address: reader_name of its read sessions.
+	// Address is this gateway's internal address. It is part of the reader name of its commit sessions.
 	Address string
 	// Writers writes the messages that move to other queues. If it is nil, no message is moved,
 	// regardless of redrive policies, and MoveOut must not be called.
@@ -60,7 +60,7 @@ type Options struct {
 	// be at least a minute, which is longer than any call. 0 = never.
 	IdleAfter time.Duration
 	// Home decides which queues this process owns. If it is nil, as with the embedded server, the
-	// process serves the partitions that the server assigns to its read sessions.
+	// process serves every queue, and stands by while another such process serves it.
 	Home Home
 	// Retention, if set, confirms a queue's retention period before messages expire by it. While it
 	// cannot, none expire. If it is nil, the period in the latest Settings applies immediately.
@@ -119,7 +119,9 @@ type Consumer struct {
 	pendingMoves pendingMoves
 	skew         *skewMonitor
 	confirmer    *confirmer
-	closing      chan struct{} // closed by Close
+	readerName   string
+	frontier     func(topology) []int64 // topology.frontier, unless a simulation disables that rule
+	closing      chan struct{}          // closed by Close
 
 	mu     sync.RWMutex
 	queues map[queueKey]*Queue
@@ -158,12 +160,14 @@ func New(opts Options) (*Consumer, error) {
 		return nil, err
 	}
 	c := &Consumer{
-		opts:      opts,
-		skew:      newSkewMonitor(&opts),
-		confirmer: &confirmer{source: opts.Retention, log: opts.Logger},
-		ids:       newIDBudget(opts.DeduplicationBytes, opts.Logger),
-		journals:  journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
-		bodies:    newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
+		opts:       opts,
+		readerName: newReaderName(&opts),
+		frontier:   topology.frontier,
+		skew:       newSkewMonitor(&opts),
+		confirmer:  &confirmer{source: opts.Retention, log: opts.Logger},
+		ids:        newIDBudget(opts.DeduplicationBytes, opts.Logger),
+		journals:   journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
+		bodies:     newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
 		queues: make(map[queueKey]*Queue),
 		topics: make(map[string][]*Queue),
 
@@ -382,14 +386,15 @@ func (c *Consumer) Wrote(topic string, partition, offset int64) {
 }
 
 // Ready returns the errors of all open queues, or nil if there are none: partitions that are not
-// served, and visible messages that may be blocked by delayed ones (CrowdedError).
+// served, and visible messages that may be blocked by delayed ones (CrowdedError). Standing by for
+// another process is not an error.
 func (c *Consumer) Ready() error {
 	c.mu.RLock()
 	queues := slices.Collect(maps.Values(c.queues))
 	c.mu.RUnlock()
 	var errs []error
 	for _, q := range queues {
-		if err := q.assignment.failure(); err != nil {
+		if err := q.assignment.failure(); err != nil && !errors.Is(err, errStandby) {
 			errs = append(errs, fmt.Errorf("queue %s consumer %s: %w", q.spec.Topic, q.spec.Consumer, err))
 		}
 		if err := q.delayLimitError(); err != nil {

@@ -179,10 +179,11 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		partitions, err := q.client.describe(ctx)
+		d, err := q.client.describe(ctx)
 		if err != nil {
 			return nil, nil, ErrUnavailable
 		}
+		partitions := topologyOf(d)
 		if served(partitions, owners) {
 			return owners, partitions, nil
 		}

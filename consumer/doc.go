@@ -9,15 +9,15 @@
 //
 // # Ownership
 //
-// Each partition that this process serves has an owner (owner.go). The ownership mode (ownership.go)
-// decides which partitions those are:
+// The process that owns a queue serves all its unfinished partitions, each with an owner (owner.go).
+// Options.Home says which process that is, and the journal's fence enforces it. Without a Home, as with the
+// embedded server, a process serves every queue that no other reader holds (ownership.go).
 //
-//   - With Options.Home, the queue owner serves all partitions, and only the fence of the journal
-//     claims them (ownership_home.go). Every gateway on a YDB cluster works this way, even a single one.
-//   - Without it, which is the case only with the embedded server, the queue's read session claims the
-//     partitions that the server assigns to it, and their children (ownership_reader.go).
+// # Commits
 //
-// In both modes the read session commits offsets and reads no data.
+// Owners pass their durable offsets to the session's committer (committer.go). It commits only the
+// frontier: the unfinished partitions whose ancestors are committed to their ends. Its commit session reads
+// no data, and announces no partitions, so the session polls the topic (split_topology_watch.go).
 //
 // # Main types
 //
@@ -67,9 +67,9 @@
 // A session and an epoch start goroutines with spawn, which passes the context that ends them.
 //
 //   - Queue: run, until stop. Forget and Close start one for each queue that they stop.
-//   - session: the sender and the topology refresher while they have work (package ondemand); one
-//     that waits for the stop; one that checks the topic's identity; one that fills the window of
-//     a FIFO queue; one for each owner; and one for each partition that is being released or taken again.
+//   - session: the committer, and the receiver of its commit session; the topology refresher and the
+//     poll while they have work (package ondemand); one that fills the window of a FIFO queue; one for
+//     each owner; and one for each partition that is being released.
 //   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
 //     for each reread of bodies, of which 4 run at a time; one for a trim; and, in a child, one that
 //     waits for its inheritance.
@@ -79,7 +79,7 @@
 //
 // # Locks
 //
-// The lock order is Consumer.mu, readStream.outMu, assignment.mu, and then the locks of the other
+// The lock order is Consumer.mu, assignment.mu, and then the locks of the other
 // components. Of those, only deduplicator, idBudget and idTally nest, in this order, and a broadcast
 // may be notified under any lock. The assignment, the window and the lineage each lock their own state,
 // and share one broadcast because their waiters depend on several of them. No lock is held during I/O.
@@ -96,8 +96,8 @@
 //   - A parent reports only durable state about its groups to a child.
 //   - Which messages are duplicates depends only on the logs of a partition and its ancestors, and
 //     on the ancestors' journals at the time the partition started.
-//   - The committed offset always follows from durable state. A child's offset is committed only in
-//     its own partition session, after its parent's.
+//   - The committed offset always follows from durable state. A partition is committed only after
+//     all its ancestors, and never in a session that names one of them.
 //   - The journal is trimmed only below the snapshots of all partitions that share it, except
 //     partitions that are finished, no longer served, and whose descendants have inherited.
 //   - A machine's clock never goes back, even relative to an earlier owner's.

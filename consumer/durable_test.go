@@ -195,11 +195,10 @@ func TestFencedOwnerAcknowledgesNothing(t *testing.T) {
 	})
 }
 
-// Two consumers share one topic, as two gateways do. Each partition has one owner at a time, and every
-// lease survives a change of owner.
-// The server reassigns the partition here; TestQueueMoves covers a Home.
+// Two consumers share one topic, as two gateways do. One stands by until the other closes, and every
+// lease survives the change of owner. TestQueueMoves covers a Home.
 func TestTakeover(t *testing.T) {
-	bubbleIn(t, readerMode, 4, func(t *testing.T, s *stack) {
+	bubbleIn(t, soleMode, 4, func(t *testing.T, s *stack) {
 		for p := range int64(4) {
 			s.write(p, plain(numbered(fmt.Sprintf("%d-", p), 5)...)...)
 		}
@@ -211,7 +210,7 @@ func TestTakeover(t *testing.T) {
 		second := s.another("second")
 		defer s.closeConsumer(second)
 		take := func(q *consumer.Queue) {
-			// A receive waits for partitions that have another owner.
+			// A receive waits while the other consumer serves the queue.
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
 			got, err := q.Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: 10 * time.Minute, Wait: time.Second})

@@ -41,7 +41,7 @@ type epoch struct {
 	opts          *Options
 	rules         *rules
 	client        *topicClient
-	ownership     ownership
+	ownership     *ownership
 	assignment    *assignment
 	window        *window
 	lineage       *lineage

@@ -40,14 +40,11 @@ func (ep *epoch) open(ctx context.Context) error {
 	ep.opening.scan.Leave(ep.client.journalKey(o.partition))
 	if err != nil {
 		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
-			o.session.cancel() // the next session recreates the journal
+			o.session.end(errNoJournal)
 		}
 		return err
 	}
 	ep.journal, ep.lastResponse = log, time.Now()
-	if err := o.session.awaitAccepted(ctx); err != nil {
-		return err
-	}
 	ep.clock = clock(replay.Wallclock)
 	if err := ep.restore(replay); err != nil {
 		return err
@@ -76,7 +73,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	}
 	ep.snapshots.begin(replay, ep.now())
 	ep.watermarks.setSize(o.partition, int64(len(replay.Snapshot)))
-	ep.commits.begin(o.partitionSession.Load(), o.committed.Load(), ep.finished(), ep.now())
+	ep.commits.begin(ep.finished(), ep.now())
 	if ep.spec.FIFO {
 		if err := ep.loadDeduplication(ctx); err != nil {
 			return err

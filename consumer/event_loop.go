@@ -50,6 +50,10 @@ func (ep *epoch) handle(now int64, e *event) error {
 		ep.sent.add(now, e.sent)
 	case eventMoved:
 		ep.moved(now, e.sequence, e.moves)
+	case eventCommitted:
+		if e.offset > ep.machine.CommitOffset() {
+			return errSkipping
+		}
 	}
 	return nil
 }
@@ -342,32 +346,14 @@ func (ep *epoch) requestSnapshots(offset int64) {
 	}
 }
 
-// heldCommit is how long a partition's commits wait before its ancestors are checked again.
-const heldCommit = 5 * time.Second
-
-// commit commits the partition's finished offset when a commit is due and all ancestors are
-// finished. Some servers end a session that commits earlier.
+// commit passes the partition's finished offset to the committer when a commit is due.
 func (ep *epoch) commit(now int64, force bool) {
-	id := ep.owner.partitionSession.Load()
-	if id == noSession {
-		ep.commits.session = noSession // no commit is due in a session that has ended
-		if ep.commits.durable > ep.owner.committed.Load() {
-			ep.owner.session.needPartitionSession(ep.owner.partition)
-		}
-		return // a child gets no partition session until its parent is committed
+	if !ep.commits.ready(now, force) {
+		return
 	}
-	if binding := ep.owner.bindings.Load(); ep.commits.session != id || ep.commits.binding != binding {
-		ep.commits.session, ep.commits.binding, ep.commits.sent = id, binding, ep.owner.committed.Load()
-	}
-	switch {
-	case !ep.commits.ready(now, force):
-	case ep.assignment.ancestorsFinished(ep.owner.partition):
-		ep.owner.session.commit(id, ep.commits.sent, ep.commits.durable)
-		ep.commits.sent = ep.commits.durable
-	default:
-		ep.commits.held = now + heldCommit.Milliseconds()
-		ep.owner.session.refreshTopology() // they may have finished meanwhile
-	}
+	ep.commits.sent = ep.commits.durable
+	ep.owner.durable.Store(ep.commits.durable)
+	ep.owner.session.committer.request(ep.owner.partition, ep.commits.durable)
 }
 
 func (ep *epoch) received(d lease.Delivery, m *ydb.Message) Received {

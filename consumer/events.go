@@ -28,6 +28,7 @@ const (
 	eventAncestorPurged                      // an ancestor was purged up to offset
 	eventMoved                               // the moves up to sequence are done, those in moves rejected
 	eventSent                                // sends have stored messages with these deduplication IDs: sent
+	eventCommitted                           // the server has reported an offset that the owner did not ask for
 )
 
 type event struct {

@@ -36,6 +36,7 @@ func (e *expiry) due() (int64, bool) { return e.nextRecord, e.unrecorded }
 func (c *Consumer) Configure(spec Spec) {
 	if q, _ := c.lookUp(&spec); q != nil {
 		q.configure(spec.Settings)
+		q.assignment.poll() // The change may have added partitions.
 	}
 }
 

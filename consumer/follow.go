@@ -29,9 +29,9 @@ const (
 	skipInterval = time.Second
 )
 
-// errSkipping ends an epoch whose follower needs none of the next messages. The next epoch skips them,
-// and reads only the deduplication IDs that still matter.
-var errSkipping = errors.New("the follower is far ahead")
+// errSkipping ends an epoch whose next messages are not needed: its follower is far ahead, or another client
+// has committed them. The next epoch skips them, and reads only the deduplication IDs that still matter.
+var errSkipping = errors.New("the next messages are not needed")
 
 // feed is the follow.Log of an epoch. The methods of that interface run on the follower's
 // goroutines, and the others on the owner's. They do nothing on a nil feed.

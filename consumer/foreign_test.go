@@ -38,8 +38,8 @@ func offsets(messages []consumer.Received) []int64 {
 }
 
 // Messages that another reader commits on the queue's consumer are finished. They are no longer
-// delivered, and a client that has received one can still delete it. A read session that claims the
-// partition learns of the commit at once. With a Home, it takes effect when the queue is next opened.
+// delivered, and a client that has received one can still delete it. An open commit session learns of
+// the commit at once. With a Home there may be none, and it takes effect when the queue is next opened.
 func TestExternalCommitForward(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {

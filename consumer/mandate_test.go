@@ -21,7 +21,7 @@ func (h *delayedHome) Mandate(string) bool { return !time.Now().Before(h.from) }
 func TestMandate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &delayedHome{from: time.Now().Add(time.Second)}
-		m := homeOwnership{home: h, queue: "q"}
+		m := ownership{home: h, queue: "q"}
 		if err := m.awaitMandate(t.Context()); err != nil || time.Now().Before(h.from) {
 			t.Errorf("await returns %v before there is a mandate", err)
 		}
@@ -36,7 +36,7 @@ func TestMandate(t *testing.T) {
 		if err := m.awaitMandate(t.Context()); !errors.Is(err, ErrMoved) {
 			t.Errorf("await returns %v where another gateway is the home", err)
 		}
-		if err := (readerOwnership{}).awaitMandate(ctx); err != nil {
+		if err := (&ownership{home: soleHome{}}).awaitMandate(ctx); err != nil {
 			t.Errorf("awaitMandate returns %v without a Home", err)
 		}
 	})

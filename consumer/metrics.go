@@ -18,6 +18,8 @@ type metrics struct {
 	idle       prometheus.Counter
 	handedOff  prometheus.Counter
 
+	commitsStalled prometheus.Counter
+
 	idsThrottled prometheus.Counter
 	idsDropped   prometheus.Counter
 }
@@ -56,6 +58,9 @@ func newMetrics(r prometheus.Registerer, unserved, delayed func() float64, ids *
 		}),
 		epochsLost: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_epochs_lost_total", Help: "Times that a failure stopped a partition from being served.",
+		}),
+		commitsStalled: auto.NewCounter(prometheus.CounterOpts{
+			Name: "sqsgate_consumer_commits_stalled_total", Help: "Times that a partition had finished messages to commit and made no progress for a minute.",
 		}),
 		moved: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_deadletter_moved_total", Help: "Messages moved to other queues by redrive policies and message move tasks.",

@@ -10,12 +10,13 @@ import (
 	"sqsgate/internal/testsize"
 )
 
-// mode is an ownership mode of the consumer.
+// mode says whether the consumer has a Home. It decides when commit sessions are open, and how two consumers
+// agree on an owner.
 type mode string
 
 const (
-	readerMode mode = "reader" // read sessions claim partitions, as with the embedded server
-	homeMode   mode = "home"   // a Home assigns queues, as with a YDB cluster
+	soleMode mode = "sole" // no Home, as with the embedded server
+	homeMode mode = "home" // a Home assigns queues, as with a YDB cluster
 )
 
 // apply sets the mode in the options of a consumer that is the only gateway.
@@ -37,7 +38,7 @@ func (m mode) run(t *testing.T, test func(*testing.T, mode)) {
 // of the test selects, so that those runs cover both modes in half the time.
 func inEachMode(t *testing.T, test func(*testing.T, mode)) {
 	t.Helper()
-	for i, m := range []mode{readerMode, homeMode} {
+	for i, m := range []mode{soleMode, homeMode} {
 		if !testing.Short() && !testsize.Race || crc32.ChecksumIEEE([]byte(t.Name()))%2 == uint32(i) {
 			m.run(t, test)
 		}

@@ -8,8 +8,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/codec"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/retry"
@@ -125,10 +123,11 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 // checkTarget makes sure that the target topic is a queue: without the
 // consumer its clients would not find the messages.
 func (r *topicClient) checkTarget(ctx context.Context, to Destination) error {
-	resp, err := r.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
-		Path: to.Topic, Consumer: to.Consumer,
-	})
-	err = ydb.Operation(resp.GetOperation(), err, nil)
+	d, err := ydb.Describe(ctx, r.topics, ydb.DescribeRequest{Path: to.Topic})
+	if err == nil && !hasConsumer(d, to.Consumer) {
+		// The description may predate the consumer, so only the server's error proves that it is missing.
+		_, err = ydb.Describe(ctx, r.topics, ydb.DescribeRequest{Path: to.Topic, Consumer: to.Consumer})
+	}
 	if ydb.Missing(err) {
 		return fmt.Errorf("%w: %w", errNoTarget, err)
 	}

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -50,7 +48,7 @@ func (m *queueSink) absent(ctx context.Context, lost map[string][]move, records 
 // find returns which of the sequence numbers the topic holds. A deleted topic holds none.
 func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bool, since int64) (map[int64]bool, error) {
 	there := make(map[int64]bool)
-	result, err := m.client.describeTopic(ctx, topic, true)
+	d, err := ydb.Describe(ctx, m.client.topics, ydb.DescribeRequest{Path: topic})
 	if ydb.Missing(err) {
 		return there, nil
 	}
@@ -58,19 +56,19 @@ func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bo
 		return nil, err
 	}
 	m.writers.close()
-	if err := m.stopWrites(ctx, topic, result, numbers); err != nil {
+	if err := m.stopWrites(ctx, topic, d.Partitions, numbers); err != nil {
 		return nil, err
 	}
 	// Writes that arrived before they were stopped count too.
-	if result, err = m.client.describeTopic(ctx, topic, true); err != nil {
+	d, err = ydb.Describe(ctx, m.client.topics, ydb.DescribeRequest{Path: topic, Stats: true, AtLeast: d.Generation()})
+	if err != nil {
 		return nil, err
 	}
-	for _, p := range result.GetPartitions() {
-		end := p.GetPartitionStats().GetPartitionOffsets().GetEnd()
-		if end == 0 {
+	for _, p := range d.Partitions {
+		if p.End == 0 {
 			continue
 		}
-		err := ydb.SourceOf(m.client.topics, topic, p.GetPartitionId()).Since(ctx, 0, millis(since), end, func(msg *ydb.Message) {
+		err := ydb.SourceOf(m.client.topics, topic, p.ID).Since(ctx, 0, millis(since), p.End, func(msg *ydb.Message) {
 			if numbers[msg.SeqNo] && strings.HasPrefix(msg.ProducerID, m.writers.producer+"/") {
 				there[msg.SeqNo] = true
 			}
@@ -84,20 +82,20 @@ func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bo
 
 // stopWrites fences the writes of the numbers that earlier sessions may have in flight. The server
 // rejects them once their producer has a newer session. The numbers are all on one side of firstLaneMove.
-func (m *queueSink) stopWrites(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult, numbers map[int64]bool) error {
-	partitions := described.GetPartitions()
+func (m *queueSink) stopWrites(ctx context.Context, topic string, partitions []ydb.Partition, numbers map[int64]bool) error {
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout*time.Duration(1+len(partitions)))
 	defer cancel()
 	if slices.Max(slices.Collect(maps.Keys(numbers))) >= firstLaneMove {
 		return m.pool.Lanes(topic, m.writers.producer).Fence(ctx)
 	}
 	for _, p := range partitions {
-		if !p.GetActive() {
+		if !p.Active {
 			continue
 		}
 		session, end := context.WithCancel(ctx)
-		_, _, err := ydb.OpenWriter(session, m.client.topics, topic, p.GetPartitionId(), partition.ProducerOf(m.writers.producer, p.GetPartitionId()))
-		if end(); err != nil {
+		_, _, err := ydb.OpenWriter(session, m.client.topics, topic, p.ID, partition.ProducerOf(m.writers.producer, p.ID))
+		end()
+		if err != nil {
 			return err
 		}
 	}

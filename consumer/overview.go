@@ -2,14 +2,9 @@ package consumer
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -23,7 +18,7 @@ const (
 // Overview is the state of a queue at one moment, as known to this process and the server.
 type Overview struct {
 	// Open means that the queue is open in this process. AllServed means that, in addition, every
-	// assigned partition is served or known to have failed, and none waits for an owner.
+	// unfinished partition is served or known to have failed.
 	Open, AllServed bool
 	// Counts are the sums of what is known; Complete says that no partition is missing.
 	Counts   Counts
@@ -58,18 +53,6 @@ type PartitionOverview struct {
 // Finished reports whether the partition is closed for writes and all its messages are finished.
 func (p *PartitionOverview) Finished() bool {
 	return placement{active: p.Active, end: p.End, committed: p.Committed}.finished()
-}
-
-// ownerless reports whether a partition should be served but is not. A child of a split has no
-// owner of its own while a parent is unfinished, because the parent's owner serves it too.
-func ownerless(known map[int64]*PartitionOverview, p *PartitionOverview) bool {
-	if p.Owner != "" || p.Finished() {
-		return false
-	}
-	return !slices.ContainsFunc(p.Parents, func(id int64) bool {
-		parent := known[id]
-		return parent != nil && !parent.Finished()
-	})
 }
 
 // uncommitted is the number of stored messages from the committed offset on.
@@ -158,8 +141,9 @@ func (q *Queue) overview(ctx context.Context) Overview {
 			p.Owner, p.Served, p.Trouble = q.opts.Address, o.serving.Load(), o.broken()
 			p.Committed = max(p.Committed, o.committed.Load())
 			view.AllServed = view.AllServed && (p.Served || p.Trouble != nil)
+		} else if !p.Finished() {
+			view.AllServed = false
 		}
-		view.AllServed = view.AllServed && !ownerless(known, p)
 		if t := tallies[id]; t != nil && p.Served {
 			if t.wait(ctx) {
 				p.Counts = &t.counts
@@ -180,53 +164,31 @@ func (q *Queue) overview(ctx context.Context) Overview {
 	return view
 }
 
-// offsets describes the partitions of the queue's topic, without their key ranges.
+// offsets describes the partitions of the queue's topic.
 func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview, error) {
-	consumed, err := r.describeConsumer(ctx)
+	d, err := r.describe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	known := make(map[int64]*PartitionOverview, len(consumed.GetPartitions()))
-	for _, p := range consumed.GetPartitions() {
-		stats, own := p.GetPartitionStats(), p.GetPartitionConsumerStats()
-		known[p.GetPartitionId()] = &PartitionOverview{
-			ID: p.GetPartitionId(), Shard: r.Shard, Active: p.GetActive(),
-			Parents: p.GetParentPartitionIds(), Children: p.GetChildPartitionIds(),
-			Start: stats.GetPartitionOffsets().GetStart(), End: stats.GetPartitionOffsets().GetEnd(),
-			Committed:       own.GetCommittedOffset(),
-			BytesLastMinute: stats.GetBytesWritten().GetPerMinute(),
-			Owner:           strings.TrimPrefix(own.GetReaderName(), homeReader),
+	known := make(map[int64]*PartitionOverview, len(d.Partitions))
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		known[p.ID] = &PartitionOverview{
+			ID: p.ID, Shard: r.Shard, Active: p.Active, From: p.From, To: p.To, Parents: p.Parents, Children: p.Children,
+			Start: p.Start, End: p.End, Committed: p.Committed,
+			BytesLastMinute: p.BytesLastMinute,
+			WriteLimit:      d.Topic.GetPartitionWriteSpeedBytesPerSecond(),
+			Owner:           readerAddress(p.Reader),
 		}
 	}
 	return known, nil
 }
 
-// describePartitions is offsets with key ranges and write limits. It leaves time for the owners to count.
-func (r *topicClient) describePartitions(ctx context.Context) (known map[int64]*PartitionOverview, err error) {
+// describePartitions is offsets within a limit that leaves time for the owners to count.
+func (r *topicClient) describePartitions(ctx context.Context) (map[int64]*PartitionOverview, error) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
-	var described *Ydb_Topic.DescribeTopicResult
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() (err error) {
-		if described, err = r.describeTopic(ctx, r.Topic, false); err != nil {
-			return fmt.Errorf("describing topic %s: %w", r.Topic, err)
-		}
-		return nil
-	})
-	g.Go(func() (err error) {
-		known, err = r.offsets(ctx)
-		return err
-	})
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
-	for _, p := range described.GetPartitions() {
-		if k := known[p.GetPartitionId()]; k != nil { // otherwise a split created it between the two responses
-			k.From, k.To = p.GetKeyRange().GetFromBound(), p.GetKeyRange().GetToBound()
-			k.WriteLimit = described.GetPartitionWriteSpeedBytesPerSecond()
-		}
-	}
-	return known, nil
+	return r.offsets(ctx)
 }
 
 // Open reports whether a queue is in use in this process.

@@ -96,31 +96,6 @@ func TestOverviewOpensNothing(t *testing.T) {
 	}, idleAfter(time.Minute))
 }
 
-// A partition that another gateway serves shows its owner's address and no counts.
-// Only read sessions divide the partitions of a queue between gateways.
-func TestOverviewOfOthersPartitions(t *testing.T) {
-	bubbleIn(t, readerMode, 2, func(t *testing.T, s *stack) {
-		s.write(0, plain("a")...)
-		s.write(1, plain("b")...)
-		s.want(s.standard(), "a", "b")
-		other := s.another("second")
-		defer s.closeConsumer(other)
-		other.Queue(spec(false))
-		after(t, 10*time.Second)
-		got := s.c.Overview(t.Context(), spec(false))
-		owners := map[string]int{}
-		for _, p := range got.Partitions {
-			owners[p.Owner]++
-			if (p.Owner == "first") != p.Served || p.Served != (p.Counts != nil) {
-				t.Errorf("partition %+v", p)
-			}
-		}
-		if owners["first"] != 1 || owners["second"] != 1 || got.Complete || !got.AllServed {
-			t.Errorf("owners %v of %+v", owners, got)
-		}
-	})
-}
-
 // An unresponsive server and unserved partitions are reported within the timeout.
 func TestOverviewReportsFailures(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {

@@ -21,7 +21,7 @@ const (
 	corruptRetry = 30 * time.Second
 )
 
-// owner serves one partition for as long as this process has the claim to it. Each attempt is an
+// owner serves one partition for as long as its session lasts. Each attempt is an
 // epoch, which begins with a fence and ends with the first journal failure.
 type owner struct {
 	log        *slog.Logger
@@ -31,12 +31,8 @@ type owner struct {
 	newEpoch   func(*owner) *epoch
 	session    *session
 
-	partition        int64
-	partitionSession atomic.Int64 // noSession while the read session does not have the partition
-	// bindings counts the partition sessions bound to the owner. Their IDs do not
-	// distinguish them, because each read session numbers its own.
-	bindings atomic.Int64
-	mailbox  mailbox
+	partition int64
+	mailbox   mailbox
 
 	start       func() // call it once
 	cancel      context.CancelFunc
@@ -51,8 +47,8 @@ type owner struct {
 	readErr atomic.Pointer[error]
 	// ended: the partition was split, and the readahead has reached its end.
 	ended atomic.Bool
-	// committed is the offset the server has confirmed.
-	committed atomic.Int64
+	// committed is the offset the server has confirmed, and durable the one that the committer was last given.
+	committed, durable atomic.Int64
 	// cursor is the offset of the next message to load.
 	cursor atomic.Int64
 	// inherited: the partition needs nothing of its ancestors' journals any more.
@@ -84,7 +80,6 @@ func (s *session) newOwner(ctx context.Context, partition int64) *owner {
 		metrics: s.metrics, newEpoch: s.newEpoch, session: s, partition: partition,
 		mailbox: newMailbox(), cancel: cancel, releasing: make(chan struct{}), done: make(chan struct{}),
 	}
-	o.partitionSession.Store(noSession)
 	s.watermarks.begin(partition)
 	s.window.uncover(partition)
 	o.start = func() {
@@ -133,12 +128,24 @@ func (o *owner) run(ctx context.Context) {
 		if time.Since(began) > time.Minute {
 			attempt = 0
 		}
-		if errors.Is(err, journal.ErrDamaged) && !retry.Wait(ctx, corruptRetry, nil) || !o.session.ownership.mayRetry(ctx, o) {
+		if errors.Is(err, journal.ErrDamaged) && !retry.Wait(ctx, corruptRetry, nil) {
+			break
+		}
+		if !o.mayRetry(ctx) {
 			break
 		}
 	}
 	o.assignment.ownerChanged()
 	failCalls(o.mailbox.close(), o.assignment.rejection())
+}
+
+// mayRetry keeps a process without a Home from fencing one that has taken its queue over. The refresh ends
+// the session if it finds such a process. It returns false if the owner has been stopped.
+func (o *owner) mayRetry(ctx context.Context) bool {
+	if o.session.ownership.holdsSession() {
+		_ = o.session.refresh(ctx) // After another error, the fence still keeps the queue consistent.
+	}
+	return ctx.Err() == nil
 }
 
 // failCalls fails the calls among events with err, and wakes the other waiters.
@@ -215,6 +222,15 @@ func (o *owner) wrote(offset int64) {
 		if offset < old || o.written.CompareAndSwap(old, offset+1) {
 			return
 		}
+	}
+}
+
+// noteCommitted records the server's committed offset. One beyond what the owner has asked for comes from a
+// former owner or another client.
+func (o *owner) noteCommitted(offset int64) {
+	before := o.committed.Swap(offset)
+	if offset > max(before, o.durable.Load()) {
+		o.post(event{kind: eventCommitted, offset: offset})
 	}
 }
 

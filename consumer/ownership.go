@@ -1,22 +1,104 @@
 package consumer
 
-import "context"
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
 
-// ownership decides which partitions of a queue this process serves. It only keeps gateways from
-// competing; safety comes from the journal's fence. The modes are homeOwnership and readerOwnership.
-type ownership interface {
-	// serve runs a session until it fails or the queue stops. opened reports whether it was accepted.
-	serve(ctx context.Context, s *session) (opened bool, err error)
-	// claims is the mode's claim function.
-	claims(partition int64, partitions topology, owners map[int64]*owner) bool
-	// awaitMandate waits until the queue's journal may be fenced or served from.
-	awaitMandate(ctx context.Context) error
-	// partitionStarted and partitionStopped handle the requests of the read session, and must not block.
-	partitionStarted(ctx context.Context, s *session, p partitionStart)
-	partitionStopped(s *session, partitionSession int64, graceful bool)
-	// mayRetry reports whether an owner whose epoch has failed may start another.
-	mayRetry(ctx context.Context, o *owner) bool
+	"sqsgate/internal/retry"
+)
+
+const (
+	// mandateRetry is the polling interval while the mandate is missing.
+	mandateRetry = 20 * time.Millisecond
+	// homeReader is the prefix of the reader names of gateways that have a Home. Released gateways reject a
+	// queue whose reader has any other name.
+	homeReader = "home/"
+	// soleReader is the prefix of the reader names of processes without a Home.
+	soleReader = "sole/"
+)
+
+// errStandby means that another process without a Home serves the queue.
+var errStandby = errors.New("another process serves the queue")
+
+// ownership decides whether this process may serve a queue, always with all its partitions (ADR 16, ADR 48).
+// It only keeps processes from fencing each other in turn; safety comes from the journal's fence.
+type ownership struct {
+	home       Home
+	queue      string // Spec.Key
+	readerName string // of the queue's commit sessions
 }
 
-// partitionStart is the start of a partition session, with the server's committed offset.
-type partitionStart struct{ partition, session, committed int64 }
+// soleHome stands in for a nil Options.Home, and owns every queue.
+type soleHome struct{}
+
+func (soleHome) Here(string) bool                { return true }
+func (soleHome) Mandate(string) bool             { return true }
+func (soleHome) Release(context.Context, string) {}
+func (soleHome) Changed() <-chan struct{}        { return nil }
+
+// newReaderName returns the reader name of a Consumer. Without a Home it is unique, because addresses may not be.
+func newReaderName(opts *Options) string {
+	if opts.Home != nil {
+		return homeReader + opts.Address
+	}
+	return soleReader + opts.Address + "#" + rand.Text()[:8]
+}
+
+// readerAddress returns the address in a gateway's reader name, and any other name unchanged.
+func readerAddress(name string) string {
+	if rest, sole := strings.CutPrefix(name, soleReader); sole {
+		address, _, _ := strings.Cut(rest, "#")
+		return address
+	}
+	return strings.TrimPrefix(name, homeReader)
+}
+
+// holdsSession reports whether the commit session stays open while the queue does. Without a Home, that
+// session is all that shows other processes that the queue is served.
+func (m *ownership) holdsSession() bool { return strings.HasPrefix(m.readerName, soleReader) }
+
+// checkReaders fails if a reader of the queue's consumer may be delivering its messages. Gateways with a Home
+// ignore each other's sessions, because a former owner's session may outlast its ownership.
+func (m *ownership) checkReaders(partitions topology) error {
+	if err := m.checkStandby(partitions); err != nil {
+		return err
+	}
+	for _, p := range partitions {
+		formerOwner := !m.holdsSession() && strings.HasPrefix(p.reader, homeReader)
+		if p.reader != "" && p.reader != m.readerName && !formerOwner {
+			return fmt.Errorf("reader %q, which is another server or a Topic API client, uses the queue's consumer; stop it first", p.reader)
+		}
+	}
+	return nil
+}
+
+// checkStandby returns errStandby if this process has no Home and another such process holds a partition.
+func (m *ownership) checkStandby(partitions topology) error {
+	if !m.holdsSession() {
+		return nil
+	}
+	for _, p := range partitions {
+		if p.reader != m.readerName && strings.HasPrefix(p.reader, soleReader) {
+			return fmt.Errorf("%w: reader %q", errStandby, p.reader)
+		}
+	}
+	return nil
+}
+
+// awaitMandate waits until the queue's journal may be fenced or served from. It polls, because failing and
+// reopening the partition would add load to a process that is probably overloaded.
+func (m *ownership) awaitMandate(ctx context.Context) error {
+	for !m.home.Mandate(m.queue) {
+		if !m.home.Here(m.queue) {
+			return ErrMoved
+		}
+		if !retry.Wait(ctx, mandateRetry, nil) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}

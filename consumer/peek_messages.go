@@ -139,11 +139,7 @@ func (s *search) exhausted() bool {
 }
 
 func (s *search) run(ctx context.Context) (*Position, error) {
-	describe := s.stored.client.offsets
-	if s.open != nil && s.stored.rules.opts.ReadQuota {
-		describe = s.stored.client.describePartitions // with the write speed
-	}
-	partitions, err := describe(ctx)
+	partitions, err := s.stored.client.offsets(ctx)
 	if err != nil {
 		return nil, err
 	}

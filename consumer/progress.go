@@ -93,19 +93,15 @@ func (p *snapshotPolicy) due() (int64, bool) {
 }
 
 // commitProgress tracks the finished offset of a partition: in the newest append (sealed), in
-// the journal (durable) and as committed to the server (sent).
+// the journal (durable) and as passed to the committer (sent).
 type commitProgress struct {
-	session, binding      int64 // the partition session that sent refers to; see owner.bindings
 	sealed, durable, sent int64
 	since                 int64 // when durable went ahead of sent, ms
-	// held is the time in ms until which commits wait because an ancestor was unfinished.
-	held int64
 }
 
-// begin sets the server's committed offset and the journal's finished offset. They differ if an
-// earlier owner had no time to commit.
-func (c *commitProgress) begin(session, sent, durable, now int64) {
-	c.session, c.sent, c.sealed = session, sent, durable
+// begin sets the journal's finished offset. An earlier owner may have had no time to commit it.
+func (c *commitProgress) begin(durable, now int64) {
+	c.sealed = durable
 	c.acked(now, durable)
 }
 
@@ -118,13 +114,13 @@ func (c *commitProgress) acked(now, finished int64) {
 }
 
 func (c *commitProgress) due() (int64, bool) {
-	return max(c.since+commitDelay.Milliseconds(), c.held), c.durable > c.sent && c.session != noSession
+	return c.since + commitDelay.Milliseconds(), c.durable > c.sent
 }
 
 // ready reports whether there is a range to commit now.
 func (c *commitProgress) ready(now int64, force bool) bool {
 	at, behind := c.due()
-	return behind && now >= c.held && (force || now >= at || c.durable-c.sent >= commitBatch)
+	return behind && (force || now >= at || c.durable-c.sent >= commitBatch)
 }
 
 // watermarks tracks, for each data partition, the offset of the first journal record that it

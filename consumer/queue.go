@@ -12,7 +12,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// prepareTimeout bounds the calls that come before a read session.
+// prepareTimeout bounds the calls that come before a session starts its owners.
 const prepareTimeout = 10 * time.Second
 
 // unusedAfter is how long after its last request the silent sessions of a queue are still probed.
@@ -23,7 +23,7 @@ func (q *Queue) unused() bool {
 	return time.Since(time.Unix(0, q.used.Load())) >= unusedAfter && !q.waits.waiting() && !q.spec.keptOpen()
 }
 
-// Queue is the shared consumer of one queue: its read session, the owners of its partitions and
+// Queue is the shared consumer of one queue: its committer, the owners of its partitions and
 // its long polls.
 type Queue struct {
 	log           *slog.Logger
@@ -31,7 +31,6 @@ type Queue struct {
 	opts          *Options
 	rules         *rules
 	client        *topicClient
-	ownership     ownership
 	assignment    *assignment
 	window        *window // used by FIFO queues only
 	waits         *waitList
@@ -92,19 +91,19 @@ func (q *Queue) fail(final error) {
 // run starts one session after another until the queue is stopped.
 func (q *Queue) run(ctx context.Context) {
 	missing := 0
-	retries := retrier{log: q.log, message: "read session ended"}
+	retries := retrier{log: q.log, message: "cannot serve the queue; retrying"}
 	for {
 		var err error
-		if missing > 0 { // a session makes several calls at once, and fences journals before it knows the topic
+		if missing > 0 { // a session would also describe the journal
 			err = q.client.checkExists(ctx)
 		}
 		if err == nil {
 			s, sessionCtx := q.newSession(ctx)
 			var opened bool
-			if opened, err = q.ownership.serve(sessionCtx, s); opened {
+			opened, err = s.serve(sessionCtx)
+			if opened {
 				retries.succeeded()
 			}
-			s.cancel()
 		}
 		if isClosed(q.stopping) || ctx.Err() != nil {
 			return

@@ -1,18 +1,15 @@
 package consumer
 
 import (
-	"context"
 	"fmt"
-	"maps"
 	"slices"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/shard"
+	"sqsgate/internal/ydb"
 )
 
 // A shard is a Queue that sees only the partitions of one key range (ADR 46). Its topicClient leaves the
-// others out of every description, and it has journal partitions and a read session of its own.
+// others out of every description, and it has journal partitions and a committer of its own.
 
 const (
 	// partitionsPerJournal is how many partitions of a queue share one of its journal. The lowest
@@ -48,36 +45,22 @@ func (r *topicClient) journalPartition(partition int64) int64 {
 	return int64(r.Shard) + int64(r.shards())*(partition%r.journalPartitions)
 }
 
-// ownPartitions removes the partitions of other shards from a description. Only the topic's description
-// has key ranges, so it is requested when there is a new partition.
-func (r *topicClient) ownPartitions(ctx context.Context, result *Ydb_Topic.DescribeConsumerResult) error {
-	type described = *Ydb_Topic.DescribeConsumerResult_PartitionInfo
-	var shardOf map[int64]int
-	if known := r.shardOf.Load(); known != nil {
-		shardOf = *known
+// keepOwnPartitions removes the partitions of other shards from a description.
+func (r *topicClient) keepOwnPartitions(d *ydb.Description) error {
+	if r.Shards <= 1 {
+		return nil
 	}
-	unknown := func(p described) bool { _, ok := shardOf[p.GetPartitionId()]; return !ok }
-	if slices.ContainsFunc(result.GetPartitions(), unknown) {
-		topic, err := r.describeTopic(ctx, r.Topic, false)
-		if err != nil {
-			return fmt.Errorf("describing topic %s: %w", r.Topic, err)
+	shardOf := make(map[int64]int, len(d.Partitions))
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		owner, within := shard.OfRange(p.From, p.To, r.Shards)
+		if !within {
+			return fmt.Errorf("partition %d of %s spans several of the queue's %d shards; recreate the queue", p.ID, r.Topic, r.Shards)
 		}
-		found := make(map[int64]int, len(topic.GetPartitions()))
-		maps.Copy(found, shardOf)
-		for _, p := range topic.GetPartitions() {
-			var within bool
-			found[p.GetPartitionId()], within = shard.OfRange(p.GetKeyRange().GetFromBound(), p.GetKeyRange().GetToBound(), r.Shards)
-			if !within {
-				return fmt.Errorf("partition %d of %s spans several of the queue's %d shards; recreate the queue", p.GetPartitionId(), r.Topic, r.Shards)
-			}
-		}
-		shardOf = found
-		r.shardOf.Store(&found)
-		if slices.ContainsFunc(result.GetPartitions(), unknown) {
-			return fmt.Errorf("the description of topic %s does not include its latest split yet", r.Topic)
-		}
+		shardOf[p.ID] = owner
 	}
-	result.Partitions = slices.DeleteFunc(result.GetPartitions(), func(p described) bool { return shardOf[p.GetPartitionId()] != r.Shard })
+	r.shardOf.Store(&shardOf)
+	d.Partitions = slices.DeleteFunc(d.Partitions, func(p ydb.Partition) bool { return shardOf[p.ID] != r.Shard })
 	return nil
 }
 
@@ -90,24 +73,3 @@ func (r *topicClient) inOtherShard(partition int64) bool {
 	s, ok := (*known)[partition]
 	return ok && s != r.Shard
 }
-
-// partitionsToName returns the partitions that a shard's read session names. The server would otherwise
-// divide all partitions among the shards' sessions as it likes.
-func (r *topicClient) partitionsToName(ctx context.Context) ([]int64, error) {
-	if r.Shards <= 1 {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
-	defer cancel()
-	partitions, err := r.describe(ctx) // The server rejects a partition that it has removed.
-	return slices.Sorted(maps.Keys(partitions)), err
-}
-
-// soleHome owns every queue. The shards of a process without a Home use it, because the read session of
-// readerOwnership cannot be reopened after a split without stopping its partitions.
-type soleHome struct{}
-
-func (soleHome) Here(string) bool                { return true }
-func (soleHome) Mandate(string) bool             { return true }
-func (soleHome) Release(context.Context, string) {}
-func (soleHome) Changed() <-chan struct{}        { return nil }

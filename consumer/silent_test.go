@@ -171,7 +171,7 @@ func TestTimeoutsDoNotAddUp(t *testing.T) {
 
 // A silent read session does not learn that the server has assigned its partition to another gateway.
 func TestFencedOwnerProbesItsReadSession(t *testing.T) {
-	bubbleIn(t, readerMode, 1, func(t *testing.T, s *stack) {
+	bubbleIn(t, soleMode, 1, func(t *testing.T, s *stack) {
 		s.serves(s.standard, "a")
 		after(t, 5*time.Minute)
 		s.control.Silence("StreamRead", "")

@@ -3,6 +3,8 @@ package consumer
 import (
 	"maps"
 	"slices"
+
+	"sqsgate/internal/ydb"
 )
 
 // placement is the server's description of one partition and the consumer's position in it.
@@ -21,6 +23,38 @@ func (p placement) finished() bool { return !p.active && p.committed >= p.end }
 
 // topology holds the partitions of a queue's topic, by ID.
 type topology map[int64]placement
+
+func topologyOf(d *ydb.Description) topology {
+	t := make(topology, len(d.Partitions))
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		t[p.ID] = placement{active: p.Active, parents: p.Parents, start: p.Start, end: p.End, committed: p.Committed, reader: p.Reader}
+	}
+	return t
+}
+
+// frontier returns, in ascending order, the unfinished partitions whose ancestors are all finished. Only those
+// may be committed: depending on its version, YDB rejects or holds a commit on any other, or commits the
+// ancestors to their ends. A finished partition may still have an unfinished ancestor, because 24.4 does not check.
+func (t topology) frontier() []int64 {
+	unfinished := func(id int64) bool { return !t[id].finished() }
+	var list []int64
+	for id := range t {
+		if unfinished(id) && !slices.ContainsFunc(t.ancestors(id), unfinished) {
+			list = append(list, id)
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// raiseCommitted raises the committed offset of a partition, if the partition is known.
+func (t topology) raiseCommitted(id, offset int64) {
+	if p, known := t[id]; known && p.committed < offset {
+		p.committed = offset
+		t[id] = p
+	}
+}
 
 // ancestors returns the known partitions that a partition descends from by splits.
 func (t topology) ancestors(id int64) []int64 {
@@ -95,32 +129,55 @@ func (a *assignment) end(partition int64) int64 {
 func (a *assignment) takeNew(partition int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	p, known := a.partitions[partition]
-	if !known {
-		return a.partitions != nil // the read session reported it before any refresh did
-	}
+	p := a.partitions[partition]
 	was := p.isNew
 	p.isNew = false
 	a.partitions[partition] = p
 	return was
 }
 
-// noteEnd raises the known end offset of a partition.
-func (a *assignment) noteEnd(partition, end int64) {
+// noteCommitted records a committed offset that the server has reported.
+func (a *assignment) noteCommitted(partition, offset int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if p, known := a.partitions[partition]; known && p.end < end {
-		p.end = end
-		a.partitions[partition] = p
+	if o := a.owners[partition]; o != nil {
+		o.noteCommitted(offset)
+	}
+	a.partitions.raiseCommitted(partition, offset)
+	if a.partitions[partition].finished() {
+		a.notify()
 	}
 }
 
-// outdated reports whether the topology needs a refresh before a partition is served: the partition
-// is unknown, or an ancestor may have finished. A refresh costs O(partitions), so it is not done for
-// every partition.
+// knows reports whether the topology has all these partitions and their splits.
+func (a *assignment) knows(partitions []ydb.Partition) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i := range partitions {
+		p, known := a.partitions[partitions[i].ID]
+		if !known || p.active && !partitions[i].Active {
+			return false
+		}
+	}
+	return true
+}
+
+// lacksSplit reports whether an owner has read to the end of a partition that is still described as active.
+func (a *assignment) lacksSplit() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for id, o := range a.owners {
+		if o.ended.Load() && a.partitions[id].active {
+			return true
+		}
+	}
+	return false
+}
+
+// outdated reports whether the topology needs a refresh before a partition is served, because another
+// gateway may have finished an ancestor. A refresh costs O(partitions), so it is not done for every partition.
 func (a *assignment) outdated(partition int64) bool {
-	_, _, known := a.lookup(partition)
-	return !known || len(a.unfinishedAncestors(partition)) > 0
+	return len(a.unfinishedAncestors(partition)) > 0
 }
 
 // ancestors returns the known ancestors of a partition.
@@ -154,19 +211,8 @@ func (a *assignment) parents(partition int64) (parents []int64) {
 	return parents
 }
 
-// ancestorsFinished reports whether the server knows that all ancestors of a partition are
-// finished.
-func (a *assignment) ancestorsFinished(partition int64) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return !slices.ContainsFunc(a.partitions.ancestors(partition), func(id int64) bool {
-		p, o := a.partitions[id], a.owners[id]
-		return !p.finished() && (p.active || o == nil || o.committed.Load() < p.end)
-	})
-}
-
 // unfinishedAncestors returns the unfinished ancestors of a partition and their owners. The owner is nil
-// if this process does not serve the ancestor.
+// until the session has started it.
 func (a *assignment) unfinishedAncestors(partition int64) map[int64]*owner {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -242,17 +288,4 @@ func (a *assignment) partitionCounts() (active, closed, split int, known bool) {
 		}
 	}
 	return active, closed, split, a.partitions != nil
-}
-
-// waitsForParent reports whether a partition has a parent that is neither finished nor served here.
-// a.mu is held.
-func (a *assignment) waitsForParent(id int64) bool {
-	for _, parent := range a.partitions[id].parents {
-		p, known := a.partitions[parent]
-		o := a.owners[parent]
-		if known && !p.finished() && o == nil {
-			return true
-		}
-	}
-	return false
 }

@@ -2,29 +2,71 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"maps"
+	"time"
 
 	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
 )
 
-// loadTopology describes the topic's partitions. The assignment gets them last, because that lets
-// owners start and sends proceed.
-func (s *session) loadTopology(ctx context.Context) error {
-	partitions, err := s.client.describe(ctx)
+const (
+	// refreshRetry is the delay before a failed topology refresh is retried.
+	refreshRetry = 500 * time.Millisecond
+	// pollInterval is how often the topic of a queue in use is checked for changes.
+	pollInterval = 15 * time.Second
+)
+
+// loadFirstTopology describes the topic, and verifies that this process may serve it.
+func (s *session) loadFirstTopology(ctx context.Context) error {
+	d, err := s.client.describe(ctx)
 	if err != nil {
 		return err
 	}
+	if err := checkIdentity(s.spec.TopicCreated, d); err != nil {
+		return err
+	}
+	s.topicID = ydb.TopicID(d.Topic.GetSelf())
+	partitions := topologyOf(d)
+	if err := s.ownership.checkReaders(partitions); err != nil {
+		return err
+	}
+	s.setTopology(partitions)
+	return nil
+}
+
+// loadTopology describes the topic again.
+func (s *session) loadTopology(ctx context.Context) error {
+	d, err := s.client.describe(ctx)
+	if err != nil {
+		return err
+	}
+	if err := checkIdentity(s.topicID, d); err != nil {
+		return err
+	}
+	partitions := topologyOf(d)
+	if err := s.ownership.checkStandby(partitions); err != nil {
+		return err
+	}
+	s.setTopology(partitions)
+	return nil
+}
+
+// setTopology passes a description to the components. The assignment gets it last, because that lets
+// owners start and sends proceed.
+func (s *session) setTopology(partitions topology) {
+	s.committer.setTopology(maps.Clone(partitions))
 	s.watermarks.expect(partitions)
 	s.window.expect(partitions)
 	s.assignment.update(partitions)
-	return nil
 }
 
 // refreshTopology requests a topology refresh without waiting for it.
 func (s *session) refreshTopology() { s.refreshes.Wake() }
 
-// updateTopology refreshes the queue's partitions when there may be others: a partition has
-// ended, or a message was written to one that is not known.
+// updateTopology refreshes the queue's partitions when there may be others: a partition has ended, a message
+// was written to one that is not known, or a poll has found a change. It ends the session if the queue is gone.
 func (s *session) updateTopology(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
@@ -35,16 +77,23 @@ func (s *session) updateTopology(ctx context.Context) {
 	s.mu.Unlock()
 	err := s.loadTopology(ctx)
 	if err == nil {
+		s.refreshLine.Reset()
 		s.startOwners(ctx)
+	}
+	if isGone(err) || errors.Is(err, errStandby) {
+		s.end(err)
 	}
 	for _, result := range waiters {
 		result <- err
 	}
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && s.refreshLine.ShouldLog(err) {
 		s.log.Warn("failed to refresh the topic's partitions", slog.Any("error", err))
-		if retry.Wait(ctx, refreshRetry, nil) {
-			s.refreshTopology()
-		}
+	}
+	if err == nil && !s.assignment.lacksSplit() {
+		return
+	}
+	if retry.Wait(ctx, refreshRetry, nil) {
+		s.refreshTopology()
 	}
 }
 
@@ -62,4 +111,26 @@ func (s *session) refresh(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// poll requests a refresh if the topic or its consumer has changed. No session announces added partitions, and
+// a readahead behind a backlog learns of a split late. The poll asks for no statistics, so it involves no tablet.
+func (s *session) poll(ctx context.Context) {
+	d, err := s.client.describeLayout(ctx)
+	if err != nil && !isGone(err) {
+		return // Requests report an outage, and the next poll follows soon.
+	}
+	same := err == nil && checkIdentity(s.topicID, d) == nil && hasConsumer(d, s.spec.Consumer)
+	if !same || !s.assignment.knows(d.Partitions) {
+		s.refreshTopology()
+	}
+}
+
+// checkTopic verifies that the topic is still the one that the session began with.
+func (s *session) checkTopic(ctx context.Context) error {
+	d, err := s.client.describeLayout(ctx)
+	if err != nil {
+		return err
+	}
+	return checkIdentity(s.topicID, d)
 }

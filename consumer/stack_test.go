@@ -41,14 +41,14 @@ type stack struct {
 	c       *consumer.Consumer
 }
 
-// bubble runs test in each ownership mode, in virtual time, with a stack whose topic has some
+// bubble runs test with and without a Home, in virtual time, with a stack whose topic has some
 // partitions. Everything is closed at the end.
 func bubble(t *testing.T, partitions int64, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) {
 	t.Helper()
 	inEachMode(t, withStack(partitions, test, change...))
 }
 
-// bubbleIn is bubble for a test that is about one ownership mode.
+// bubbleIn is bubble for a test that is about one mode.
 func bubbleIn(t *testing.T, m mode, partitions int64, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) {
 	t.Helper()
 	m.run(t, withStack(partitions, test, change...))
@@ -156,8 +156,13 @@ func (s *stack) createTopic(path string, partitions int64) {
 // createSplitting creates a topic with one partition that can be split.
 func (s *stack) createSplitting(path string) {
 	s.t.Helper()
+	s.createSplittingWith(path, 1)
+}
+
+func (s *stack) createSplittingWith(path string, partitions int64) {
+	s.t.Helper()
 	s.create(path, &Ydb_Topic.PartitioningSettings{
-		MinActivePartitions: 1, MaxActivePartitions: 10,
+		MinActivePartitions: partitions, MaxActivePartitions: 10,
 		AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{
 			Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP,
 		},

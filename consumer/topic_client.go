@@ -3,7 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +20,8 @@ type topicClient struct {
 	*Spec
 	topics   Ydb_Topic_V1.TopicServiceClient
 	readFrom atomic.Int64 // of the consumer, as last described; ms since the epoch
+	// generation is that of the newest description.
+	generation atomic.Pointer[ydb.Generation]
 	// shardOf holds the shards of the known partitions of a sharded queue. The map is immutable.
 	shardOf atomic.Pointer[map[int64]int]
 
@@ -36,74 +38,59 @@ func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
 // errAnotherTopic means that the topic was recreated after the queue was opened.
 var errAnotherTopic = errors.New("the topic was deleted and recreated")
 
-// checkTopic verifies that the topic is the one that the queue was opened for. A read session that
-// is already open ends if the topic is replaced later.
-func (r *topicClient) checkTopic(ctx context.Context) error {
-	if r.TopicCreated == "" {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
-	defer cancel()
-	result, err := r.describeTopic(ctx, r.Topic, false)
-	if err != nil {
-		return fmt.Errorf("describing %s: %w", r.Topic, err)
-	}
-	if !ydb.SameTopic(r.TopicCreated, ydb.TopicID(result.GetSelf())) {
+// checkIdentity verifies that a description is of the topic with the given ydb.TopicID.
+func checkIdentity(id string, d *ydb.Description) error {
+	if !ydb.SameTopic(id, ydb.TopicID(d.Topic.GetSelf())) {
 		return errAnotherTopic
 	}
 	return nil
 }
 
+func hasConsumer(d *ydb.Description, name string) bool {
+	return slices.ContainsFunc(d.Topic.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() == name })
+}
+
 // checkExists verifies that the queue's topic and consumer exist.
 func (r *topicClient) checkExists(ctx context.Context) error {
-	if _, err := r.describeConsumer(ctx); err != nil {
+	d, err := r.describe(ctx)
+	if err != nil {
 		return err
 	}
-	return r.checkTopic(ctx)
+	return checkIdentity(r.TopicCreated, d)
 }
 
-func (r *topicClient) describeTopic(ctx context.Context, path string, withStats bool) (*Ydb_Topic.DescribeTopicResult, error) {
-	resp, err := r.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: withStats})
-	result := new(Ydb_Topic.DescribeTopicResult)
-	return result, ydb.Operation(resp.GetOperation(), err, result)
-}
-
-// describeConsumer lists only the partitions of this shard. It also updates readFrom.
-func (r *topicClient) describeConsumer(ctx context.Context) (*Ydb_Topic.DescribeConsumerResult, error) {
-	resp, err := r.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
-		Path: r.Topic, Consumer: r.Consumer, IncludeStats: true,
-	})
-	result := new(Ydb_Topic.DescribeConsumerResult)
-	if err := ydb.Operation(resp.GetOperation(), err, result); err != nil {
-		return nil, fmt.Errorf("describing consumer %s of %s: %w", r.Consumer, r.Topic, err)
-	}
-	r.readFrom.Store(max(0, result.GetConsumer().GetReadFrom().AsTime().UnixMilli()))
-	if r.Shards > 1 {
-		if err := r.ownPartitions(ctx, result); err != nil {
-			return nil, err
-		}
-	}
-	return result, nil
-}
-
-// describe asks the server for the partitions and the consumer's offsets.
-func (r *topicClient) describe(ctx context.Context) (topology, error) {
-	result, err := r.describeConsumer(ctx)
+// describe describes the partitions of this shard with their offsets. It also updates readFrom.
+func (r *topicClient) describe(ctx context.Context) (*ydb.Description, error) {
+	d, err := r.describeAs(ctx, ydb.DescribeRequest{Path: r.Topic, Consumer: r.Consumer})
 	if err != nil {
 		return nil, err
 	}
-	partitions := make(topology, len(result.GetPartitions()))
-	for _, p := range result.GetPartitions() {
-		partitions[p.GetPartitionId()] = placement{
-			active:    p.GetActive(),
-			parents:   p.GetParentPartitionIds(),
-			start:     p.GetPartitionStats().GetPartitionOffsets().GetStart(),
-			end:       p.GetPartitionStats().GetPartitionOffsets().GetEnd(),
-			committed: p.GetPartitionConsumerStats().GetCommittedOffset(),
-			reader:    p.GetPartitionConsumerStats().GetReaderName(),
-		}
+	r.readFrom.Store(max(0, d.ReadFrom.UnixMilli()))
+	return d, nil
+}
+
+// describeLayout describes the partitions of this shard without their offsets.
+func (r *topicClient) describeLayout(ctx context.Context) (*ydb.Description, error) {
+	return r.describeAs(ctx, ydb.DescribeRequest{Path: r.Topic})
+}
+
+// describeAs returns a description that is not older than those that had been returned before the call.
+func (r *topicClient) describeAs(ctx context.Context, req ydb.DescribeRequest) (*ydb.Description, error) {
+	known := r.generation.Load()
+	if known != nil {
+		req.AtLeast = *known
 	}
-	return partitions, nil
+	d, err := ydb.Describe(ctx, r.topics, req)
+	if err != nil {
+		return nil, err
+	}
+	if generation := d.Generation(); generation != req.AtLeast {
+		r.generation.CompareAndSwap(known, &generation)
+	}
+	if err := r.keepOwnPartitions(d); err != nil {
+		return nil, err
+	}
+	return d, nil
 }
 
 // source reads a partition of the queue's topic.

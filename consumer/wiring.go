@@ -21,11 +21,9 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		cancel: func() {}, stopping: make(chan struct{}), done: make(chan struct{}),
 	}
 	q.touch()
-	q.ownership = readerOwnership{c.opts.Address, q.unused}
-	if c.opts.Home != nil {
-		q.ownership = homeOwnership{c.opts.Home, spec.Key(), c.opts.Address}
-	} else if spec.Shards > 1 {
-		q.ownership = homeOwnership{soleHome{}, spec.Key(), c.opts.Address}
+	ownership := &ownership{home: c.opts.Home, queue: spec.Key(), readerName: c.readerName}
+	if ownership.home == nil {
+		ownership.home = soleHome{}
 	}
 	if spec.Shards > 1 {
 		q.log = q.log.With(slog.Int("shard", spec.Shard))
@@ -39,11 +37,12 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		reading: make(chan struct{}, 1), purged: make(map[int64]int64), ids: make(map[int64]knownIDs),
 	}
 	watermarks, pace := newWatermarks(), new(snapshotPace)
+	frontier := c.frontier
 
 	newEpoch := func(o *owner) *epoch {
 		source := q.client.source(o.partition)
 		ep := &epoch{
-			spec: q.spec, opts: q.opts, rules: q.rules, client: q.client, ownership: q.ownership, assignment: q.assignment,
+			spec: q.spec, opts: q.opts, rules: q.rules, client: q.client, ownership: ownership, assignment: q.assignment,
 			window: q.window, lineage: lineage, watermarks: watermarks, pace: pace, waits: q.waits, unused: q.unused,
 			pendingMoves: &c.pendingMoves, memory: c.memory, delayedBudget: c.delayed, skew: c.skew, metrics: c.metrics,
 			confirmer: c.confirmer, log: o.log, owner: o, source: source, bodies: newBodies(c.bodies),
@@ -61,14 +60,20 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 	}
 	q.newSession = func(ctx context.Context) (*session, context.Context) {
 		s := &session{
-			log: q.log, spec: q.spec, client: q.client, ownership: q.ownership, assignment: q.assignment, window: q.window,
+			log: q.log, spec: q.spec, client: q.client, ownership: ownership, assignment: q.assignment, window: q.window,
 			lineage: lineage, watermarks: watermarks, pace: pace, metrics: c.metrics, newEpoch: newEpoch,
-			stopping: q.stopping, accepted: make(chan struct{}), behind: make(chan struct{}, 1),
-			openings: make(chan struct{}, maxOpenings), scans: make(map[int64]*journal.Scan),
+			unused: q.unused, stopping: q.stopping, openings: make(chan struct{}, maxOpenings), scans: make(map[int64]*journal.Scan),
 		}
-		ctx, s.cancel = context.WithCancel(ctx)
+		s.committer = &committer{
+			log: q.log, topics: c.opts.Topics, spec: q.spec, ownership: ownership, assignment: q.assignment,
+			frontierOf: frontier, refresh: s.refresh, checkTopic: s.checkTopic,
+			wake: make(chan struct{}, 1), finishing: make(chan struct{}), done: make(chan struct{}),
+			requested: make(map[int64]int64), durable: make(map[int64]int64), behind: make(map[int64]bool), reported: make(map[int64]int64),
+		}
+		ctx, s.end = context.WithCancelCause(ctx)
 		s.spawn, s.wait = spawner(ctx)
 		s.refreshes = ondemand.New(func() { s.updateTopology(ctx) })
+		s.polls = ondemand.New(func() { s.poll(ctx) })
 		return s, ctx
 	}
 	return q

@@ -83,8 +83,9 @@ func TestCredentialsThatEnd(t *testing.T) {
 			<-time.After(500 * time.Millisecond) // every operation is retried meanwhile
 			restore()
 			for _, topic := range []string{"/local/orders", "/local/orders.fifo", "/local/sqsgate/catalog"} {
-				if lines := log.having("topic="+topic+" ", denial); len(lines) == 0 || len(lines) > 4 {
-					t.Errorf("%d lines say why %s is not served:\n%s", len(lines), topic, strings.Join(lines, "\n"))
+				lines := log.having("topic="+topic+" ", denial)
+				if len(lines) == 0 || len(distinctEvents(lines)) < len(lines) {
+					t.Errorf("%d lines say why %s is not served, want each failure once:\n%s", len(lines), topic, strings.Join(lines, "\n"))
 				}
 			}
 			eventually(t, "the catalogue is followed", func() bool { return s.catalog.Ready() == nil })
@@ -110,4 +111,15 @@ func TestCredentialsThatEnd(t *testing.T) {
 			})
 		})
 	}
+}
+
+// distinctEvents returns the log lines without their times and attempt numbers.
+func distinctEvents(lines []string) map[string]bool {
+	events := make(map[string]bool)
+	for _, line := range lines {
+		_, event, _ := strings.Cut(line, " level=")
+		event, _, _ = strings.Cut(event, " attempt=")
+		events[event] = true
+	}
+	return events
 }

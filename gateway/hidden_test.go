@@ -37,6 +37,7 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 	if n := s.control.KillSessions(topic); n == 0 {
 		t.Fatal("nothing reads the topic")
 	}
+	eventually(t, "the consumer finds the topic missing", func() bool { return s.consumer.Ready() != nil })
 	var hidden *catalog.HiddenError
 	eventually(t, "the queue is in trouble", func() bool {
 		got, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": q}))

@@ -99,15 +99,15 @@ func checkFirstUses(t *testing.T, control *topicd.Control, owner func(coldQueue)
 	for _, q := range []coldQueue{"new", "new.fifo"} {
 		s := owner(q)
 		s.call("TagQueue", object{"QueueUrl": s.url4(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
-		roundTrips(t, control, "CreateQueue, send and receive on "+string(q), 13, func() {
+		roundTrips(t, control, "CreateQueue, send and receive on "+string(q), 14, func() {
 			q.create(s)
 			q.send(s, "first")
 			q.receive(s, "first")
 		})
 	}
 	s := unload()
-	roundTrips(t, control, "the first receive", 6, func() { used[0].receive(s, "waiting") })
-	roundTrips(t, control, "the first FIFO receive", 6, func() { used[1].receive(s, "waiting") })
+	roundTrips(t, control, "the first receive", 7, func() { used[0].receive(s, "waiting") })
+	roundTrips(t, control, "the first FIFO receive", 7, func() { used[1].receive(s, "waiting") })
 	roundTrips(t, control, "the first FIFO send", fifoSend, func() { used[2].send(s, "next") })
 }
 
@@ -133,7 +133,7 @@ func TestRoundTripsStandalone(t *testing.T) {
 					}
 					must(t, s.consumer.Close(t.Context()))
 					return start()
-				}, [3]coldQueue{"a", "b.fifo", "c.fifo"}, 6)
+				}, [3]coldQueue{"a", "b.fifo", "c.fifo"}, 7)
 			})
 		})
 	}
@@ -151,7 +151,7 @@ func TestRoundTripsOfTenPartitions(t *testing.T) {
 		s.messages(u, nil)
 		elapse(t, 2*time.Minute)
 		q.send(s, "waiting")
-		roundTrips(t, s.control, "the first receive", 4, func() { q.receive(s, "waiting") })
+		roundTrips(t, s.control, "the first receive", 5, func() { q.receive(s, "waiting") })
 	})
 }
 
@@ -175,6 +175,6 @@ func TestRoundTripsOfATakeover(t *testing.T) {
 			f.agree()
 			elapse(t, time.Second)
 			return f.all[0].stack
-		}, used, 7)
+		}, used, 8)
 	})
 }

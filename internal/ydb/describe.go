@@ -24,6 +24,8 @@ type DescribeRequest struct {
 	Stats bool
 	// Consumer, if set, also requests the position of that consumer. It implies Stats.
 	Consumer string
+	// AtLeast is the generation of an earlier description. An older one of the same topic counts as incomplete.
+	AtLeast Generation
 }
 
 // Description is a complete description of a topic.
@@ -92,6 +94,9 @@ func lookupFailed(err error) bool {
 func describeOnce(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req DescribeRequest) (*Description, error) {
 	d, err := describeTopic(ctx, topics, req.Path, req.Stats && req.Consumer == "")
 	if err != nil {
+		return nil, err
+	}
+	if err := d.checkAtLeast(req.AtLeast); err != nil {
 		return nil, err
 	}
 	if req.Consumer == "" {

@@ -1,0 +1,50 @@
+package consumer
+
+import (
+	"log/slog"
+	"time"
+)
+
+// stallAfter is how long a commit may be due without progress before it is reported, and then reported again.
+const stallAfter = time.Minute
+
+// stall is a period in which a partition's committed offset has stayed below its durable one.
+type stall struct {
+	committed int64
+	since     time.Time
+}
+
+// reportStalls logs and counts the partitions whose commits have made no progress for stallAfter. It watches
+// the owners instead of the committer, so that it finds a stall whatever its cause. A child that waits for
+// an ancestor's messages is not stalled.
+func (s *session) reportStalls() {
+	now := time.Now()
+	stalls := make(map[int64]stall)
+	var stalled []*owner
+	for _, o := range s.assignment.all() {
+		committed := o.committed.Load()
+		if o.durable.Load() <= committed || len(s.assignment.unfinishedAncestors(o.partition)) > 0 {
+			continue
+		}
+		current, known := s.stalls[o.partition]
+		if !known || current.committed != committed {
+			current = stall{committed: committed, since: now}
+		}
+		if now.Sub(current.since) >= stallAfter {
+			current.since = now
+			stalled = append(stalled, o)
+		}
+		stalls[o.partition] = current
+	}
+	s.stalls = stalls
+	if len(stalled) == 0 {
+		return
+	}
+	sortOwners(stalled)
+	first := stalled[0]
+	s.metrics.commitsStalled.Add(float64(len(stalled)))
+	s.log.Warn("commits are stalled; the topic keeps deleted messages",
+		slog.Int("partitions", len(stalled)), slog.Int64("partition", first.partition),
+		slog.Int64("committed", first.committed.Load()), slog.Int64("finished", first.durable.Load()),
+		slog.Any("error", s.committer.lastFailure()))
+}

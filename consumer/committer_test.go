@@ -1,0 +1,237 @@
+package consumer_test
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/topicd"
+)
+
+// Some servers commit a parent to its end with the first commit on its child. The consumer must not commit on a
+// child while a message of the parent is unfinished, or that message is lost.
+func TestChildCommitKeepsParentMessages(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		s.control.CommitAncestors()
+		s.write(0, plain("parent")...)
+		s.must(s.control.Split(topic, 0))
+		s.write(1, plain("child")...)
+		q := s.standard()
+		s.delete(q, s.want(q, "parent", "child")["child"])
+		after(t, 30*time.Second)
+		if got := s.committed(topic, shared, 0); got != 0 {
+			t.Errorf("the parent is committed to %d while its message is in flight", got)
+		}
+
+		s.restart()
+		after(t, time.Minute)
+		q = s.standard()
+		s.delete(q, s.want(q, "parent")["parent"])
+		after(t, 30*time.Second)
+		if parent, child := s.committed(topic, shared, 0), s.committed(topic, shared, 1); parent != 1 || child != 1 {
+			t.Errorf("the parent is committed to %d and the child to %d, want 1 and 1", parent, child)
+		}
+	})
+}
+
+// onEveryVersion runs test with a topic that can split, under the profile of each YDB version.
+func onEveryVersion(t *testing.T, test func(t *testing.T, s *stack)) {
+	t.Helper()
+	for _, profile := range []topicd.Profile{topicd.Profile244, topicd.Profile251, topicd.Profile253, topicd.ProfileNewest, topicd.ProfileMain} {
+		t.Run(string(profile), func(t *testing.T) { splittingAs(t, profile, test) })
+	}
+}
+
+// wantCommitted checks the committed offsets of the first partitions.
+func (s *stack) wantCommitted(want ...int64) {
+	s.t.Helper()
+	got := make([]int64, len(want))
+	for partition := range got {
+		got[partition] = s.committed(topic, shared, int64(partition))
+	}
+	if !slices.Equal(got, want) {
+		s.t.Errorf("the committed offsets are %v, want %v", got, want)
+	}
+}
+
+// commitSessions records the partitions that each session of the consumer names.
+func (s *stack) commitSessions() (named func() string) {
+	var mu sync.Mutex
+	var sessions [][]int64
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+		if init := m.GetInitRequest(); init.GetConsumer() == shared {
+			mu.Lock()
+			defer mu.Unlock()
+			sessions = append(sessions, init.GetTopicsReadSettings()[0].GetPartitionIds())
+		}
+		return topicd.Fault{}
+	})
+	return func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		return fmt.Sprint(sessions)
+	}
+}
+
+func TestCommitsFollowTheFrontier(t *testing.T) {
+	onEveryVersion(t, func(t *testing.T, s *stack) {
+		s.write(0, grouped("old", "parent's")...)
+		s.must(s.control.Split(topic, 0))
+		s.write(1, grouped("g", "1")...)
+		s.write(2, grouped("h", "2")...)
+		named := s.commitSessions()
+		q := s.fifo()
+		got := s.want(q, "parent's", "1", "2")
+		s.delete(q, got["1"], got["2"])
+		after(t, 20*time.Second)
+		s.wantCommitted(0, 0, 0)
+		s.delete(q, got["parent's"])
+		after(t, 2*time.Second)
+		s.wantCommitted(1, 1, 1)
+		if got := named(); got != "[[0] [1 2]]" {
+			t.Errorf("the commit sessions named %s, want the parent and then its children", got)
+		}
+	})
+}
+
+// Commits on another partition keep the session busy while a partition that it has named splits.
+func TestChildrenAreCommittedBesideABusyPartition(t *testing.T) {
+	onEveryVersion(t, func(t *testing.T, s *stack) {
+		s.must(s.control.Split(topic, 0))
+		q := s.standard()
+		consume := func(partitions ...int64) {
+			for _, partition := range partitions {
+				s.write(partition, plain("m")...)
+				s.delete(q, s.want(q, "m")["m"])
+			}
+			after(t, 2*time.Second)
+		}
+		consume(1, 2)
+		s.write(1, plain("last")...)
+		last := s.want(q, "last")["last"]
+		s.must(s.control.Split(topic, 1))
+		consume(2, 3, 4)
+		s.delete(q, last)
+		consume(2, 3, 4)
+		s.wantCommitted(0, 2, 3, 2, 2)
+	})
+}
+
+func TestGroupInFlightBlocksItsMessagesInAChild(t *testing.T) {
+	onEveryVersion(t, func(t *testing.T, s *stack) {
+		s.write(0, grouped("g", "1")...)
+		q := s.fifo()
+		first := s.want(q, "1")["1"]
+		s.must(s.control.Split(topic, 0))
+		s.write(1, grouped("g", "2")...)
+		s.wantNone(q, 5*time.Second)
+		s.restart()
+		q = s.fifo()
+		s.wantNone(q, 5*time.Second)
+		s.delete(q, first)
+		s.want(q, "2")
+	})
+}
+
+// observed restarts the consumer with a log and a registry, and returns a function that counts the stalls in both.
+func (s *stack) observed() (stalls func() (logged, counted int)) {
+	registry := prometheus.NewRegistry()
+	log := new(stallLog)
+	s.options.Registerer = registry
+	s.options.Logger = slog.New(slog.NewTextHandler(log, nil))
+	s.restart()
+	return func() (logged, counted int) {
+		families, err := registry.Gather()
+		s.must(err)
+		for _, f := range families {
+			if f.GetName() == "sqsgate_consumer_commits_stalled_total" {
+				counted = int(f.GetMetric()[0].GetCounter().GetValue())
+			}
+		}
+		return int(log.lines.Load()), counted
+	}
+}
+
+// stallLog counts the log lines about stalled commits.
+type stallLog struct{ lines atomic.Int64 }
+
+func (l *stallLog) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("commits are stalled")) {
+		l.lines.Add(1)
+	}
+	return len(line), nil
+}
+
+func TestStalledCommitIsReported(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		stalls := s.observed()
+		repair := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+			return topicd.Fault{Drop: m.GetCommitOffsetRequest() != nil}
+		})
+		s.serves(s.standard, "a")
+		after(t, 55*time.Second)
+		if logged, counted := stalls(); logged != 0 || counted != 0 {
+			t.Errorf("within a minute, %d stalls were logged and %d counted", logged, counted)
+		}
+		s.serves(s.standard, "b")
+		after(t, 25*time.Second)
+		repair()
+		s.commits(0, 2)
+		after(t, 5*time.Minute)
+		if logged, counted := stalls(); logged != 1 || counted != 1 {
+			t.Errorf("%d stalls were logged and %d counted, want 1", logged, counted)
+		}
+	})
+}
+
+func TestChildThatWaitsForItsParentIsNotStalled(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		stalls := s.observed()
+		s.write(0, plain("parent")...)
+		s.must(s.control.Split(topic, 0))
+		s.write(1, plain("child")...)
+		q := s.standard()
+		s.delete(q, s.want(q, "parent", "child")["child"])
+		after(t, 5*time.Minute)
+		if logged, counted := stalls(); logged != 0 || counted != 0 {
+			t.Errorf("%d stalls were logged and %d counted", logged, counted)
+		}
+	})
+}
+
+// The owner of a finished parent commits it again, so that a rewind does not block the children.
+func TestRewoundParentIsCommittedAgain(t *testing.T) {
+	onEveryVersion(t, func(t *testing.T, s *stack) {
+		s.write(0, plain("parent")...)
+		s.must(s.control.Split(topic, 0))
+		s.write(1, plain("1")...)
+		q := s.standard()
+		s.delete(q, mapValues(s.want(q, "parent", "1"))...)
+		after(t, time.Minute)
+		s.commit(t, 0, 0)
+		s.write(1, plain("2")...)
+		s.delete(q, s.want(q, "2")["2"])
+		after(t, recovery)
+		if got := s.committed(topic, shared, 1); got != 2 {
+			t.Errorf("the child is committed to %d, want 2", got)
+		}
+	})
+}
+
+func TestCloseCommitsWhatIsDue(t *testing.T) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
+		s.serves(s.standard, "a")
+		s.closeConsumer(s.c)
+		s.wantCommitted(1)
+	})
+}

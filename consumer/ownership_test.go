@@ -1,0 +1,86 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/consumer"
+)
+
+// wantUnavailable checks that a receive fails with an error that contains a text.
+func wantUnavailable(t *testing.T, q *consumer.Queue, text string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	got, err := q.Receive(ctx, tenForAMinute)
+	if !errors.Is(err, consumer.ErrUnavailable) || !strings.Contains(err.Error(), text) {
+		t.Errorf("received %v and the error %v, want ErrUnavailable with %q", bodies(got), err, text)
+	}
+}
+
+// A gateway with another state root has another journal, so no fence keeps it from delivering a message again.
+func TestQueueOfAProcessWithoutHomeIsRejected(t *testing.T) {
+	for _, shards := range []int{1, 2} {
+		bubbleIn(t, soleMode, 1, func(t *testing.T, s *stack) {
+			s.dropTopic(topic)
+			s.createSplittingWith(topic, 2)
+			of := spec(false)
+			of.Shards = shards
+			s.write(0, plain("once")...)
+			s.want(s.c.Queue(of), "once")
+			after(t, 5*time.Minute)
+			s.options.StateRoot = "other"
+			s.options.Home = soleHome{}
+			other := s.another("other")
+			defer s.closeConsumer(other)
+			wantUnavailable(t, other.Queue(of), `reader "sole/first#`)
+		})
+	}
+}
+
+func TestStandbyWaitsAndTakesOver(t *testing.T) {
+	bubbleIn(t, soleMode, 2, func(t *testing.T, s *stack) {
+		s.write(0, plain("a")...)
+		got := s.want(s.standard(), "a")
+		standby := s.another("first") // The address does not tell them apart.
+		defer s.closeConsumer(standby)
+		fences := s.control.Calls("StreamWrite")
+		wantUnavailable(t, standby.Queue(spec(false)), "another process serves the queue")
+		if n := s.control.Calls("StreamWrite") - fences; n != 0 {
+			t.Errorf("the standby opened %d write sessions", n)
+		}
+		s.must(standby.Ready())
+		if owner := standby.Overview(t.Context(), spec(false)).Partitions[0].Owner; owner != "first" {
+			t.Errorf("the standby shows the owner %q, want its address", owner)
+		}
+		s.closeConsumer(s.c)
+		s.delete(standby.Queue(spec(false)), got["a"])
+	})
+}
+
+// Two processes that open a queue at the same moment both find it free.
+func TestSimultaneousOpenersSettle(t *testing.T) {
+	bubbleIn(t, soleMode, 4, func(t *testing.T, s *stack) {
+		other := s.another("other")
+		defer s.closeConsumer(other)
+		queues := []*consumer.Queue{s.standard(), other.Queue(spec(false))}
+		var served []int
+		for round := range 4 {
+			s.write(int64(round), plain("m")...)
+			served = nil
+			for i, q := range queues {
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				if _, err := q.Receive(ctx, consumer.ReceiveRequest{Max: 10, Wait: time.Second, Visibility: time.Second}); err == nil {
+					served = append(served, i)
+				}
+				cancel()
+			}
+		}
+		if len(served) != 1 {
+			t.Errorf("the queue is served by the processes %v, want one", served)
+		}
+	})
+}
