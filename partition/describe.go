@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/ydb"
 )
 
@@ -33,13 +31,14 @@ func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
 	if m != nil {
 		return m, nil
 	}
+	earlier := "" // the last failure, which explains why ctx has ended
 	for failures := 0; ; failures++ {
 		m, err := t.refresh(ctx, nil)
 		if err == nil || errors.Is(err, errEvicted) || errors.Is(err, ErrTopicGone) {
 			return m, err
 		}
 		if ctx.Err() != nil || t.pool.aborted() {
-			return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+			return nil, fmt.Errorf("%w: %w%s", ErrUnavailable, err, earlier)
 		}
 		if kind := classify(err); kind == failureBad || kind == failureFatal {
 			return nil, denied(err)
@@ -47,6 +46,7 @@ func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
 		if c != nil && overloaded(err) && c.past(time.Now(), overloadShare) {
 			return nil, errServerOverload
 		}
+		earlier = "; an earlier attempt failed: " + err.Error()
 		t.pool.backOff(ctx, failures)
 	}
 }
@@ -140,36 +140,29 @@ type described struct {
 	quota quota
 }
 
-// describeOnce calls DescribeTopic.
+// describeOnce describes the topic with its offsets.
 func (t *topic) describeOnce(ctx context.Context) (described, error) {
-	response, err := t.pool.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: t.path, IncludeStats: true})
-	result := &Ydb_Topic.DescribeTopicResult{}
-	if err := ydb.Operation(response.GetOperation(), err, result); err != nil {
-		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
+	d, err := ydb.Describe(ctx, t.pool.topics, ydb.DescribeRequest{Path: t.path, Stats: true})
+	if err != nil {
+		return described{}, err
 	}
-	ends := make(map[int64]int64, len(result.GetPartitions()))
+	ends := make(map[int64]int64, len(d.Partitions))
 	lastWrites := make(map[int64]int64)
-	infos := make([]Info, 0, len(result.GetPartitions()))
-	for _, p := range result.GetPartitions() {
-		ends[p.GetPartitionId()] = p.GetPartitionStats().GetPartitionOffsets().GetEnd()
-		if at := p.GetPartitionStats().GetLastWriteTime().AsTime().UnixMilli(); at > 0 && !p.GetActive() {
-			lastWrites[p.GetPartitionId()] = at
+	infos := make([]Info, len(d.Partitions))
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		ends[p.ID] = p.End
+		if !p.Active && !p.LastWrite.IsZero() {
+			lastWrites[p.ID] = p.LastWrite.UnixMilli()
 		}
-		infos = append(infos, Info{
-			ID:       p.GetPartitionId(),
-			Active:   p.GetActive(),
-			From:     p.GetKeyRange().GetFromBound(),
-			To:       p.GetKeyRange().GetToBound(),
-			Parents:  p.GetParentPartitionIds(),
-			Children: p.GetChildPartitionIds(),
-		})
+		infos[i] = Info{ID: p.ID, Active: p.Active, From: p.From, To: p.To, Parents: p.Parents, Children: p.Children}
 	}
 	m, err := NewMap(infos)
 	if err != nil {
 		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
 	}
 	m.lastWrites = lastWrites
-	return described{m, ends, quota{result.GetPartitionWriteSpeedBytesPerSecond(), result.GetPartitionWriteBurstBytes()}}, nil
+	return described{m, ends, quota{d.Topic.GetPartitionWriteSpeedBytesPerSecond(), d.Topic.GetPartitionWriteBurstBytes()}}, nil
 }
 
 // install makes m the map and retires the writers of partitions that are not

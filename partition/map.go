@@ -41,8 +41,9 @@ type Map struct {
 
 // NewMap builds the map of a topic. Topics with key ranges place a key in the
 // active partition whose range holds it. Topics without ranges divide the key
-// space evenly over the active partitions in the order of their ids. Errors
-// wrap ErrMap. The infos are copied.
+// space evenly over the active partitions in the order of their ids. So do topics
+// whose ranges form a chain that is not in byte order, because their bounds are
+// not hashes. Errors wrap ErrMap. The infos are copied.
 func NewMap(infos []Info) (*Map, error) {
 	m := &Map{infos: make([]Info, 0, len(infos))}
 	for _, i := range infos {
@@ -86,7 +87,7 @@ func (m *Map) buildRanges() error {
 	}
 	m.starts = make([]position, 0, len(active))
 	m.targets = make([]int64, 0, len(active))
-	if !bounded {
+	if !bounded || unorderedChain(active) {
 		slice := lastPosition().div(uint64(len(active)))
 		for k, i := range active {
 			m.starts = append(m.starts, slice.mul(uint64(k)))
@@ -116,6 +117,27 @@ func (m *Map) buildRanges() error {
 		m.targets = append(m.targets, i.ID)
 	}
 	return nil
+}
+
+// unorderedChain reports whether equal bounds link all ranges into one chain that is not in byte order.
+func unorderedChain(active []Info) bool {
+	upper := make(map[string]string, len(active)) // by lower bound
+	for _, i := range active {
+		upper[string(i.From)] = string(i.To)
+	}
+	from, unordered := "", false
+	for linked := 1; linked <= len(active); linked++ {
+		to, found := upper[from]
+		if !found {
+			return false
+		}
+		if to == "" {
+			return unordered && linked == len(active)
+		}
+		unordered = unordered || to < from
+		from = to
+	}
+	return false
 }
 
 // computeDepths fills depths. Parents that are no longer listed count as one

@@ -122,6 +122,24 @@ func TestMapErrors(t *testing.T) {
 	}
 }
 
+// The bounds of a changefeed are serialized table keys, whose numbers are little-endian.
+func TestMapIgnoresAChainThatIsNotInByteOrder(t *testing.T) {
+	thousand, twoThousand := []byte{0xE8, 0x03}, []byte{0xD0, 0x07}
+	infos := []Info{{ID: 0, Active: true, To: thousand}, {ID: 1, Active: true, From: thousand, To: twoThousand}, {ID: 2, Active: true, From: twoThousand}}
+	m, err := NewMap(infos)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for hash, want := range map[string]int64{"10": 0, "80": 1, "c0": 2} {
+		if got, _ := m.ForHash(key(hash)); got != want {
+			t.Errorf("key %s: partition %d, want %d", hash, got, want)
+		}
+	}
+	if _, err := NewMap(infos[:2]); !errors.Is(err, ErrMap) {
+		t.Errorf("a chain without its end: %v", err)
+	}
+}
+
 func TestMapDepth(t *testing.T) {
 	m, err := NewMap([]Info{
 		{ID: 0, Children: []int64{1, 2}},

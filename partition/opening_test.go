@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,9 +62,9 @@ func TestSequenceRetriesUntilRequestIsSent(t *testing.T) {
 					s := p.Sequence(standard.Path, "moves")
 					defer s.Close()
 					control.Fail(method, 30, code)
-					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // longer than the retries of one Describe
 					defer cancel()
-					if err := s.Write(ctx, batchOf(1, 3, true)); !errors.Is(err, ErrUnavailable) || !ydb.Is(err, code) {
+					if err := s.Write(ctx, batchOf(1, 3, true)); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), code.String()) {
 						t.Fatalf("while the fault lasts: %v", err)
 					}
 					if err := s.Write(t.Context(), batchOf(1, 3, true)); err != nil {

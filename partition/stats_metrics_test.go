@@ -11,7 +11,7 @@ import (
 // Writes are exported per partition, for a limited number of partitions.
 func TestStatsMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScripted(Info{ID: 7, Active: true})
+		s := newScripted(Info{ID: 7, Active: true, Parents: []int64{3}})
 		reg := prometheus.NewPedanticRegistry()
 		p := newPool(t, s, Options{FIFORate: 3, ThrottleWait: -1, Registerer: reg})
 		// values returns a metric's values, keyed by label values.

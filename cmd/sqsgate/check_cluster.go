@@ -124,7 +124,7 @@ func (p *probe) create(ctx context.Context, change func(*Ydb_Topic.CreateTopicRe
 	if err != nil {
 		return nil, err
 	}
-	t, err := p.describe(ctx, req.GetPath())
+	t, err := ydb.DescribeSettings(ctx, p.conn.Topics(), req.GetPath())
 	p.usage.serverless = p.usage.serverless || t.GetMeteringMode() != Ydb_Topic.MeteringMode_METERING_MODE_UNSPECIFIED
 	return t, err
 }
@@ -136,15 +136,6 @@ func (p *probe) noteExceeded(err error) bool {
 	}
 	p.exceeded = cmp.Or(p.exceeded, err)
 	return true
-}
-
-func (p *probe) describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
-	resp, err := p.conn.Topics().DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic})
-	result := new(Ydb_Topic.DescribeTopicResult)
-	if err := ydb.Operation(resp.GetOperation(), err, result); err != nil {
-		return nil, err
-	}
-	return result, nil
 }
 
 // speeds finds the highest write speed available for journals.
@@ -224,7 +215,11 @@ func (p *probe) queue(ctx context.Context) error {
 		return fmt.Errorf("cannot create autopartitioned topics: %w", err)
 	}
 	topic := path.Join(p.dir, "topic"+strconv.Itoa(p.count))
-	p.row("key ranges of partitions", plain(t.GetPartitions()[0].GetKeyRange() != nil), "FIFO queues; otherwise groups are hashed")
+	described, err := ydb.Describe(ctx, p.conn.Topics(), ydb.DescribeRequest{Path: topic})
+	if err != nil {
+		return err
+	}
+	p.row("key ranges of partitions", plain(len(described.Partitions[0].To) > 0), "FIFO queues; otherwise groups are hashed")
 	p.row("consumer types", plain(len(t.GetConsumers()[0].ProtoReflect().GetUnknown()) > 0), "detecting the consumers of YDB's own SQS API")
 	seqNo, err := p.write(ctx, topic, 7<<40)
 	if p.row("writing with explicit sequence numbers", has(err), "sends, journals, moves"); err != nil {

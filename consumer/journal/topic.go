@@ -142,16 +142,14 @@ func (t *Topics) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) er
 
 // Describe describes the topic; nil when there is none.
 func (t *Topics) Describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
-	resp, err := t.Topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic})
-	result := new(Ydb_Topic.DescribeTopicResult)
-	err = ydb.Operation(resp.GetOperation(), err, result)
-	if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
+	d, err := ydb.Describe(ctx, t.Topics, ydb.DescribeRequest{Path: topic})
+	if ydb.Missing(err) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return result, nil
+	return d.Topic, nil
 }
 
 // Ensure creates the journal topic if it is missing, with the best settings that the server
@@ -176,7 +174,7 @@ func (t *Topics) EnsureSized(ctx context.Context, topic string, partitions int64
 		return Made{}, fmt.Errorf("journal %s: %w", topic, err)
 	}
 	return Made{
-		Partitions: int64(len(described.GetPartitions())), Speed: described.GetPartitionWriteSpeedBytesPerSecond(),
+		Partitions: ydb.PartitionCount(described), Speed: described.GetPartitionWriteSpeedBytesPerSecond(),
 		Kept: ydb.KeptFor(described, trimConsumer),
 	}, nil
 }

@@ -108,11 +108,13 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 		e, done, err = c.adopt(ctx, r.Name, topic, consumer)
 		return e, false, done, err
 	}
-	if err := errors.Join(c.limits.Load().checkDepth(r.Name), c.limits.Load().checkSettings(asked), c.checkShards(asked, t)); err != nil {
+	if err := errors.Join(c.limits.Load().checkDepth(r.Name), c.limits.Load().checkSettings(asked), c.checkUpgraded(asked)); err != nil {
 		return entry{}, false, false, err
 	}
 	if t == nil {
 		r.IDSalt = newIncarnation()
+	} else if err := c.checkRanges(ctx, asked, topic); err != nil {
+		return entry{}, false, false, err
 	}
 	release, err := c.reserve(1, asked.minPartitions)
 	if err != nil {
@@ -237,6 +239,11 @@ func (c *Catalog) addConsumer(ctx context.Context, topic string, n need) error {
 	if ydb.SettingsRefused(err) { // the server may be too old for an availability period
 		err = c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer})
 	}
+	if err != nil {
+		return err
+	}
+	// Callers describe the topic next, and would take a stale description for the loss of the consumer.
+	_, err = c.server.awaitAlter(ctx, topic, func(t *Ydb_Topic.DescribeTopicResult) bool { return consumerOf(t, n.consumer) != nil })
 	return err
 }
 

@@ -63,8 +63,8 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 	var tail sync.WaitGroup
 	defer tail.Wait()
 	defer cancel()
-	t, err := c.server.describe(ctx, topic)
-	if err != nil || consumerOf(t, logConsumer) == nil || len(t.GetPartitions()) != 1 || path.Dir(topic) == c.names.database {
+	d, err := c.server.describePartitions(ctx, ydb.DescribeRequest{Path: topic})
+	if err != nil || consumerOf(d.Topic, logConsumer) == nil || len(d.Partitions) != 1 || path.Dir(topic) == c.names.database {
 		return err
 	}
 	other, err := New(Options{
@@ -81,7 +81,7 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 	case <-ctx.Done():
 		return other.Ready()
 	}
-	if ahead := createdAt(own).Sub(createdAt(t)); ahead > 0 && ahead < startedTogether || ahead == 0 && topic < c.log {
+	if ahead := createdAt(own).Sub(createdAt(d.Topic)); ahead > 0 && ahead < startedTogether || ahead == 0 && topic < c.log {
 		for end := time.Now().Add(neighborWait); other.at() == 0 && time.Now().Before(end); {
 			if !retry.Wait(ctx, 20*time.Millisecond, nil) {
 				return ctx.Err()

@@ -123,7 +123,7 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Yd
 			return nil, created, err
 		}
 	}
-	if err := checkRanges(s, t); err != nil {
+	if err := c.checkRanges(ctx, s, e.Topic); err != nil {
 		return nil, created, err
 	}
 	return t, created, c.ensureConsumer(ctx, t, e, s)
@@ -161,7 +161,7 @@ func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopic
 		return nil
 	}
 	e.TopicCreated = ydb.TopicID(t.GetSelf())
-	err := c.raisePeriod(ctx, &e, own)
+	err := c.raisePeriod(ctx, &e, own, nil)
 	if gone(err) {
 		return unavailable(fmt.Errorf("topic %s or its consumer was dropped while the queue was being created", e.Topic))
 	}

@@ -86,6 +86,21 @@ type retentionPlan struct {
 
 func (p retentionPlan) period() time.Duration { return p.topic.GetRetentionPeriod().AsDuration() }
 
+// hasAvailability reports whether a consumer of the topic has an availability period, which proves that
+// the server supports them.
+func hasAvailability(t *Ydb_Topic.DescribeTopicResult) bool {
+	return slices.ContainsFunc(t.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetAvailabilityPeriod().AsDuration() > 0 })
+}
+
+// assume makes the plan's topic show the availability periods that the changes have set.
+func (p retentionPlan) assume(changes []*Ydb_Topic.AlterConsumer) {
+	for _, change := range changes {
+		if c := consumerOf(p.topic, change.GetName()); c != nil {
+			c.AvailabilityPeriod = change.GetSetAvailabilityPeriod()
+		}
+	}
+}
+
 // longerAvailability returns the changes to consumers whose availability period is too short. A
 // consumer without one gets one only if the retention period is too short as well, or if it is the
 // consumer named first: the server may not support the setting, and each attempt costs a schema operation.

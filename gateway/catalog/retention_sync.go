@@ -76,28 +76,44 @@ func (c *Catalog) alterRetention(ctx context.Context, e *entry, own need, decide
 // raiseRetention makes the topic of e keep messages for as long as its entries need, and shortens
 // nothing. own is the need of e. The consumer named first gets an availability period in any case.
 func (c *Catalog) raiseRetention(ctx context.Context, e *entry, own need, first string) error {
-	done := false
+	var changes []*Ydb_Topic.AlterConsumer
+	var done, supported bool
 	err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
-		changes := p.longerAvailability(first)
-		if done = len(changes)+len(p.longerPeriods()) == 0; len(changes) == 0 {
+		changes = p.longerAvailability(first)
+		done = len(changes)+len(p.longerPeriods()) == 0
+		supported = hasAvailability(p.topic)
+		if len(changes) == 0 {
 			return nil
 		}
 		return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: changes}
 	})
-	if done || err != nil && !ydb.SettingsRefused(err) { // an older server rejects availability periods, or ignores them
+	if ydb.SettingsRefused(err) { // an older server rejects availability periods, or ignores them
+		return c.raisePeriod(ctx, e, own, nil)
+	}
+	if done || err != nil {
 		return err
 	}
-	return c.raisePeriod(ctx, e, own)
+	if len(changes) > 0 && !supported && !c.usesFallback() {
+		if supported, err = c.server.awaitAlter(ctx, e.Topic, hasAvailability); err != nil {
+			return err
+		}
+	}
+	if !supported {
+		return c.raisePeriod(ctx, e, own, nil)
+	}
+	return c.raisePeriod(ctx, e, own, changes)
 }
 
 // raisePeriod gives the topic of e the longest retention period that an entry needs and the server
-// accepts. It returns the server's rejection if that leaves own unsatisfied.
-func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need) error {
+// accepts. It returns the server's rejection if that leaves own unsatisfied. applied are availability
+// periods that the server has just stored, and that a stale description may lack.
+func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need, applied []*Ydb_Topic.AlterConsumer) error {
 	var rejectionErr error
 	var period, rejectedPeriod time.Duration
 	for {
 		var last retentionPlan
 		err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
+			p.assume(applied)
 			last = p
 			for _, period = range p.longerPeriods() {
 				if rejectionErr == nil || period < rejectedPeriod {
@@ -136,6 +152,13 @@ func (c *Catalog) noteFallback(ctx context.Context, p retentionPlan, e *entry) {
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "server does not keep the availability period; using a fallback to retain messages",
 			slog.String("topic", e.Topic), slog.String("kept_by", keep.String()))
 	}
+}
+
+// usesFallback reports whether the server has been found not to keep availability periods.
+func (c *Catalog) usesFallback() bool {
+	_, whole := c.fallbacks.Load(false)
+	_, less := c.fallbacks.Load(true)
+	return whole || less
 }
 
 // lowerRetention shortens the availability period of e to its need own, and the topic's retention

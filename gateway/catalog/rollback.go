@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/ydb"
 )
 
@@ -43,10 +41,10 @@ func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress c
 
 // undo takes the incomplete queue e out of the catalog, and removes what was created for it.
 func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
-	var t *Ydb_Topic.DescribeTopicResult
+	d := &ydb.Description{}
 	if progress != createdNothing {
 		var err error
-		if t, err = c.server.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: e.Topic, IncludeStats: true}); err != nil {
+		if d, err = c.server.describePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Stats: true}); err != nil {
 			return err
 		}
 	}
@@ -61,8 +59,8 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	}
 	// A consumer that stayed would be adopted as a queue. The topic goes with it only if it was
 	// created for the queue and nobody has written to it.
-	if consumer := consumerOf(t, e.Consumer); consumer != nil && !shared(consumer) {
-		c.discard(ctx, e, ydb.TopicID(t.GetSelf()), progress != createdTopic && e.IDSalt == 0 || wasWritten(t))
+	if consumer := consumerOf(d.Topic, e.Consumer); consumer != nil && !shared(consumer) {
+		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), progress != createdTopic && e.IDSalt == 0 || wasWritten(d))
 	}
 	if left {
 		c.release(ctx, e, progress != createdNothing)
@@ -71,10 +69,8 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 }
 
 // wasWritten reports whether a topic, described with statistics, has ever had a message.
-func wasWritten(t *Ydb_Topic.DescribeTopicResult) bool {
-	return slices.ContainsFunc(t.GetPartitions(), func(p *Ydb_Topic.DescribeTopicResult_PartitionInfo) bool {
-		return p.GetPartitionStats().GetPartitionOffsets().GetEnd() > 0
-	})
+func wasWritten(d *ydb.Description) bool {
+	return slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return p.End > 0 })
 }
 
 // release removes the journal of a queue that was rolled back.

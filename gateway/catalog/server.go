@@ -40,24 +40,29 @@ func newServer(o Options, root string) server {
 	}
 }
 
-// describe returns the topic, or nil when there is no topic at the path.
-func (s server) describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
-	return s.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic})
-}
-
-func (s server) describeAs(ctx context.Context, req *Ydb_Topic.DescribeTopicRequest) (*Ydb_Topic.DescribeTopicResult, error) {
-	var result Ydb_Topic.DescribeTopicResult
-	err := withRetry(ctx, func() error {
-		resp, err := s.topics.DescribeTopic(ctx, req)
-		return ydb.Operation(resp.GetOperation(), err, &result)
+// describe returns the identity, the settings and the consumers of the topic, or nil if there is no topic at the path.
+func (s server) describe(ctx context.Context, topic string) (t *Ydb_Topic.DescribeTopicResult, err error) {
+	err = withRetry(ctx, func() error {
+		t, err = ydb.DescribeSettings(ctx, s.topics, topic)
+		return err
 	})
 	if ydb.Missing(err) {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, fmt.Errorf("describing %s: %w", req.GetPath(), err)
+	return t, err
+}
+
+// describePartitions is describe for callers that need the partitions too. If there is no topic, the description
+// is empty.
+func (s server) describePartitions(ctx context.Context, req ydb.DescribeRequest) (d *ydb.Description, err error) {
+	err = withRetry(ctx, func() error {
+		d, err = ydb.Describe(ctx, s.topics, req)
+		return err
+	})
+	if ydb.Missing(err) {
+		return &ydb.Description{}, nil
 	}
-	return &result, nil
+	return d, err
 }
 
 // create creates the topic and its directories. If the topic already exists, it returns false
@@ -105,14 +110,12 @@ func (s server) committed(ctx context.Context, topic, consumer string) (offset i
 
 // end returns the offset after the last message of partition 0.
 func (s server) end(ctx context.Context, topic string) (int64, error) {
-	result, err := s.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: topic, IncludeStats: true})
+	d, err := s.describePartitions(ctx, ydb.DescribeRequest{Path: topic, Stats: true})
 	if err != nil {
 		return 0, err
 	}
-	for _, p := range result.GetPartitions() {
-		if p.GetPartitionId() == 0 {
-			return p.GetPartitionStats().GetPartitionOffsets().GetEnd(), nil
-		}
+	if p := d.Partition(0); p != nil {
+		return p.End, nil
 	}
 	return 0, unavailable(fmt.Errorf("%s no longer exists", topic))
 }
@@ -180,8 +183,7 @@ func rejected(err error) bool {
 		return true
 	}
 	for _, code := range []Ydb.StatusIds_StatusCode{
-		Ydb.StatusIds_BAD_REQUEST, Ydb.StatusIds_SCHEME_ERROR, Ydb.StatusIds_PRECONDITION_FAILED,
-		Ydb.StatusIds_UNSUPPORTED, Ydb.StatusIds_GENERIC_ERROR,
+		Ydb.StatusIds_BAD_REQUEST, Ydb.StatusIds_SCHEME_ERROR, Ydb.StatusIds_PRECONDITION_FAILED, Ydb.StatusIds_UNSUPPORTED,
 	} {
 		if ydb.Is(err, code) {
 			return true
@@ -200,12 +202,16 @@ func rejection(err error) error {
 
 // withRetry calls f until it succeeds, fails permanently, or ctx ends. It returns ErrUnavailable
 // immediately if permission is denied, the disk is full, or the quota for schema operations will not
-// recover in time. Conflicts with other alters are retried only maxAlterAttempts times.
+// recover in time. So it does once a description has used up its own attempts, because one topic must not
+// take all the time of a scan. Conflicts with other alters are retried only maxAlterAttempts times.
 func withRetry(ctx context.Context, f func() error) error {
 	for n, conflicts := 0, 0; ; n++ {
 		err := f()
 		if ydb.Denied(err) || ydb.DiskFull(err) || errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err) {
 			return unavailable(err)
+		}
+		if errors.Is(err, ydb.ErrNotDescribed) {
+			return asUnavailable(err)
 		}
 		var conflict conflictError
 		if errors.As(err, &conflict) && !errors.Is(err, ErrUnavailable) {

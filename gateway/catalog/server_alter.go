@@ -20,6 +20,9 @@ import (
 // database's quota of schema operations.
 const maxAlterAttempts = 10
 
+// staleAttempts bounds the descriptions of awaitAlter. Their backoff adds up to at most 0.3 s.
+const staleAttempts = 5
+
 // conflictError is an alter that may have lost a race. It does not unwrap to the server's status,
 // so that it is not taken for a rejection.
 type conflictError struct{ cause error }
@@ -61,6 +64,24 @@ func (s server) alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) err
 // alterOnce sends one request. The caller retries with withRetry.
 func (s server) alterOnce(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
 	return s.exclusively(ctx, req.GetPath(), func() error { return s.sendAlter(ctx, req) })
+}
+
+// awaitAlter describes the topic until shows reports that it has a change that the server has just accepted.
+// The first descriptions after an alter may be stale. awaitAlter returns false if none had the change.
+func (s server) awaitAlter(ctx context.Context, topic string, shows func(*Ydb_Topic.DescribeTopicResult) bool) (bool, error) {
+	for n := range staleAttempts {
+		if n > 0 && !backoff(ctx, n-1) {
+			return false, unavailable(ctx.Err())
+		}
+		t, err := s.describe(ctx, topic)
+		if t == nil || err != nil {
+			return false, err
+		}
+		if shows(t) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // exclusively runs f while no other alter of this gateway is in flight for the topic.

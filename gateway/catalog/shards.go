@@ -1,11 +1,11 @@
 package catalog
 
 import (
+	"context"
 	"fmt"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/shard"
+	"sqsgate/internal/ydb"
 )
 
 // ShardsError explains why a queue cannot be created with several shards. It wraps ErrRejected.
@@ -17,20 +17,28 @@ func (e *ShardsError) Error() string { return "the queue cannot be sharded: " + 
 
 func (e *ShardsError) Unwrap() error { return ErrRejected }
 
-// checkShards checks the shards of a new queue. t is its topic, or nil if that does not exist yet.
-func (c *Catalog) checkShards(s settings, t *Ydb_Topic.DescribeTopicResult) error {
+// checkUpgraded checks that all gateways can serve the shards of a new queue.
+func (c *Catalog) checkUpgraded(s settings) error {
 	if s.shards > 1 && !c.SNS().Upgraded() { // An earlier version would serve the whole queue from the wrong journal partitions.
 		return &ShardsError{"Gateways of an earlier version can still join this deployment. Upgrade all gateways, and then retry."}
 	}
-	return checkRanges(s, t)
+	return nil
 }
 
 // checkRanges checks that each partition of a topic lies in one shard.
-func checkRanges(s settings, t *Ydb_Topic.DescribeTopicResult) error {
-	for _, p := range t.GetPartitions() {
-		if _, ok := shard.OfRange(p.GetKeyRange().GetFromBound(), p.GetKeyRange().GetToBound(), int(s.shards)); !ok {
+func (c *Catalog) checkRanges(ctx context.Context, s settings, topic string) error {
+	if s.shards <= 1 {
+		return nil
+	}
+	d, err := c.server.describePartitions(ctx, ydb.DescribeRequest{Path: topic})
+	if err != nil {
+		return err
+	}
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		if _, ok := shard.OfRange(p.From, p.To, int(s.shards)); !ok {
 			return &ShardsError{fmt.Sprintf("The key range of the topic's partition %d spans several shards. "+
-				"Use an autopartitioned topic that was created with a multiple of %d partitions.", p.GetPartitionId(), s.shards)}
+				"Use an autopartitioned topic that was created with a multiple of %d partitions.", p.ID, s.shards)}
 		}
 	}
 	return nil

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/gateway/api"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
@@ -132,11 +130,11 @@ func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue
 	if siblings == maxSubscriptions {
 		return api.Errorf(api.OverLimit, "A topic can have at most %d subscriptions.", maxSubscriptions)
 	}
-	t, err := c.server.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: parent.Topic, IncludeStats: true})
+	d, err := c.server.describePartitions(ctx, ydb.DescribeRequest{Path: parent.Topic, Stats: true})
 	if err != nil {
 		return err
 	}
-	if !parent.isOn(t) {
+	if !parent.isOn(d.Topic) {
 		if err := c.SNS().Check(ctx, parent.Name); err != nil {
 			return err
 		}
@@ -147,6 +145,6 @@ func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue
 	if c.SNS().Upgraded() {
 		r.SNS.Stage = snsentry.Cursor
 	}
-	r.SNS.Start, err = partitionEnds(t)
-	return err
+	r.SNS.Start = partitionEnds(d)
+	return nil
 }

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
 )
 
 // Upgraded reports whether subscriptions may have another stage than OwnConsumer; see Options.Upgraded.
@@ -42,23 +41,19 @@ func (s SNS) RecordCut(ctx context.Context, q Queue, seen []int64) error {
 	if !due {
 		return err
 	}
-	t, err := s.c.server.describeAs(ctx, &Ydb_Topic.DescribeTopicRequest{Path: e.Topic, IncludeStats: true})
+	d, err := s.c.server.describePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Stats: true})
 	if err != nil {
 		return err
 	}
-	if !e.isOn(t) {
+	if !e.isOn(d.Topic) {
 		return unavailable(fmt.Errorf("topic %s or its consumer %s is missing", e.Topic, e.Consumer))
 	}
 	for _, id := range seen {
-		if !slices.ContainsFunc(t.GetPartitions(), func(p *Ydb_Topic.DescribeTopicResult_PartitionInfo) bool { return p.GetPartitionId() == id }) {
+		if d.Partition(id) == nil {
 			return unavailable(fmt.Errorf("the description of topic %s lacks partition %d", e.Topic, id))
 		}
 	}
-	cut, err := partitionEnds(t)
-	if err != nil {
-		return err
-	}
-	return s.c.advance(ctx, &e, snsentry.Cut, cut)
+	return s.c.advance(ctx, &e, snsentry.Cut, partitionEnds(d))
 }
 
 // EndConversion moves the subscription q from the stage Cut to Cursor, and drops its consumer and
@@ -129,17 +124,14 @@ func (w *scanner) retireAll(ctx context.Context) (failed []error) {
 }
 
 // partitionEnds returns the end offsets above 0 of a topic that was described with statistics.
-func partitionEnds(t *Ydb_Topic.DescribeTopicResult) (map[int64]int64, error) {
+func partitionEnds(d *ydb.Description) map[int64]int64 {
 	ends := map[int64]int64{}
-	for _, p := range t.GetPartitions() {
-		if p.GetPartitionStats() == nil {
-			return nil, unavailable(fmt.Errorf("the server did not report the offsets of partition %d", p.GetPartitionId()))
-		}
-		if end := p.GetPartitionStats().GetPartitionOffsets().GetEnd(); end > 0 {
-			ends[p.GetPartitionId()] = end
+	for i := range d.Partitions {
+		if p := &d.Partitions[i]; p.End > 0 {
+			ends[p.ID] = p.End
 		}
 	}
-	return ends, nil
+	return ends
 }
 
 // bindCursor is provision for a subscription of the stage Cursor, which only needs retention.

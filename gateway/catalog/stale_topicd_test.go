@@ -348,7 +348,7 @@ func TestRollbackSparesACompletedEntry(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		a, _ := s.gateway(nil)
 		b, link := s.linkedGateway()
-		s.once("CreateTopic", "/local/q", topicd.Fault{Delay: time.Second, Status: Ydb.StatusIds_GENERIC_ERROR})
+		s.once("CreateTopic", "/local/q", topicd.Fault{Delay: time.Second, Status: Ydb.StatusIds_SCHEME_ERROR})
 		var request sync.WaitGroup
 		var q catalog.Queue
 		request.Go(func() {

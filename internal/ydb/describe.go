@@ -16,6 +16,12 @@ import (
 // describeAttempts bounds the attempts of one Describe. Their backoff adds up to at most 1.3 s.
 const describeAttempts = 7
 
+// ErrNoPartition means that a topic does not have the partition that was asked for.
+var ErrNoPartition = errors.New("no such partition")
+
+// ErrNotDescribed means that all attempts to describe a topic met a failed lookup or an incomplete description.
+var ErrNotDescribed = errors.New("cannot get a complete description")
+
 // DescribeRequest selects what Describe returns.
 type DescribeRequest struct {
 	// Path is the absolute path of the topic.
@@ -45,6 +51,7 @@ type Partition struct {
 	Active            bool
 	Parents, Children []int64
 	// From and To bound the key range. From is inclusive, To is exclusive, and an empty bound is open.
+	// Both are empty if the topic is not partitioned by hash.
 	From, To []byte
 
 	// Start and End are the offset of the first retained message and the offset after the last one. The End
@@ -63,21 +70,66 @@ type Partition struct {
 // call, and a response may be incomplete (CONTRACT.md).
 //
 // It retries an incomplete description and a failed lookup for about a second, and then returns an error that
-// is [Retryable]. Other errors are those of [Operation] and are not retried. The error is [Missing] if the
-// topic or the requested consumer does not exist.
+// wraps [ErrNotDescribed] and is [Retryable]. Other errors are those of [Operation] and are not retried. The
+// error is [Missing] if the topic or the requested consumer does not exist.
 func Describe(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req DescribeRequest) (*Description, error) {
+	return retryDescribe(ctx, req.Path, func() (*Description, error) { return describeOnce(ctx, topics, req) })
+}
+
+// DescribeSettings is [Describe] for callers that need only the identity, the settings and the consumers of a
+// topic. It does not check the partitions, so it also succeeds during a split.
+func DescribeSettings(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string) (*Ydb_Topic.DescribeTopicResult, error) {
+	return retryDescribe(ctx, path, func() (*Ydb_Topic.DescribeTopicResult, error) { return callDescribeTopic(ctx, topics, path, false) })
+}
+
+// Committed returns a consumer's committed offset in a partition. path is absolute. It fails with
+// ErrNoPartition or an error of [Describe].
+//
+// One offset needs no list of partitions, so Committed calls Describe only if DescribeConsumer lacks the offset.
+// That saves a round trip whenever a journal is opened.
+func Committed(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path, consumer string, partition int64) (int64, error) {
+	result, err := retryDescribe(ctx, path, func() (*Ydb_Topic.DescribeConsumerResult, error) {
+		return callDescribeConsumer(ctx, topics, path, consumer)
+	})
+	if err != nil {
+		return 0, err
+	}
+	for _, info := range result.GetPartitions() {
+		if position := info.GetPartitionConsumerStats(); position != nil && info.GetPartitionId() == partition {
+			return position.GetCommittedOffset(), nil
+		}
+	}
+	d, err := Describe(ctx, topics, DescribeRequest{Path: path, Consumer: consumer})
+	if err != nil {
+		return 0, err
+	}
+	if p := d.Partition(partition); p != nil {
+		return p.Committed, nil
+	}
+	return 0, fmt.Errorf("%w: %d of %s", ErrNoPartition, partition, path)
+}
+
+// PartitionCount returns the number of partitions of a topic. topic must be the Topic of a [Description].
+func PartitionCount(topic *Ydb_Topic.DescribeTopicResult) int64 {
+	return int64(len(topic.GetPartitions()))
+}
+
+// retryDescribe repeats describe while it meets an incomplete description or a failed lookup.
+func retryDescribe[T any](ctx context.Context, path string, describe func() (T, error)) (T, error) {
+	var none T
 	backoff := retry.Backoff{First: 20 * time.Millisecond, Last: time.Second}
 	for attempt := 1; ; attempt++ {
-		d, err := describeOnce(ctx, topics, req)
+		result, err := describe()
 		if err == nil {
-			return d, nil
+			return result, nil
 		}
 		if !errors.Is(err, errIncomplete) && !lookupFailed(err) {
-			return nil, fmt.Errorf("describing %s: %w", req.Path, err)
+			return none, fmt.Errorf("describing %s: %w", path, err)
 		}
 		if attempt == describeAttempts || !backoff.Wait(ctx, attempt-1) {
 			// The cause is passed as text, so that no caller takes its status for a rejection.
-			return nil, fmt.Errorf("describing %s: %w", req.Path, &Error{Code: Ydb.StatusIds_UNAVAILABLE, Issues: err.Error()})
+			cause := &Error{Code: Ydb.StatusIds_UNAVAILABLE, Issues: err.Error()}
+			return none, fmt.Errorf("describing %s: %w: %w", path, ErrNotDescribed, cause)
 		}
 	}
 }
@@ -109,9 +161,8 @@ func describeOnce(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, r
 }
 
 func describeTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, stats bool) (*Description, error) {
-	resp, err := topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: stats})
-	result := new(Ydb_Topic.DescribeTopicResult)
-	if err := Operation(resp.GetOperation(), err, result); err != nil {
+	result, err := callDescribeTopic(ctx, topics, path, stats)
+	if err != nil {
 		return nil, err
 	}
 	d := &Description{Topic: result, Partitions: make([]Partition, len(result.GetPartitions()))}
@@ -132,24 +183,45 @@ func describeTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, 
 		}
 	}
 	d.sortPartitions()
-	return d, d.checkComplete()
+	if err := d.checkComplete(); err != nil {
+		return nil, err
+	}
+	d.clearTableKeys()
+	return d, nil
+}
+
+func callDescribeTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, stats bool) (*Ydb_Topic.DescribeTopicResult, error) {
+	resp, err := topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: stats})
+	result := new(Ydb_Topic.DescribeTopicResult)
+	if err := Operation(resp.GetOperation(), err, result); err != nil {
+		return nil, err
+	}
+	return result, nil
+}
+
+func callDescribeConsumer(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path, consumer string) (*Ydb_Topic.DescribeConsumerResult, error) {
+	resp, err := topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{Path: path, Consumer: consumer, IncludeStats: true})
+	result := new(Ydb_Topic.DescribeConsumerResult)
+	if err := Operation(resp.GetOperation(), err, result); err != nil {
+		return nil, err
+	}
+	return result, nil
 }
 
 // addConsumer adds the offsets of the partitions and the consumer. It reads nothing else of a partition,
 // because DescribeConsumer never reports relatives, and stable releases report every partition as active.
 func (d *Description) addConsumer(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req DescribeRequest) error {
-	resp, err := topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{Path: req.Path, Consumer: req.Consumer, IncludeStats: true})
-	result := new(Ydb_Topic.DescribeConsumerResult)
-	if err := Operation(resp.GetOperation(), err, result); err != nil {
+	result, err := callDescribeConsumer(ctx, topics, req.Path, req.Consumer)
+	if err != nil {
 		return err
 	}
 	if listed := len(result.GetPartitions()); listed != len(d.Partitions) {
-		return fmt.Errorf("%w: it lists %d partitions, but the topic's lists %d", errIncomplete, listed, len(d.Partitions))
+		return fmt.Errorf("%w: the consumer has %d partitions, but the topic has %d", errIncomplete, listed, len(d.Partitions))
 	}
 	for _, info := range result.GetPartitions() {
 		p := d.Partition(info.GetPartitionId())
 		if p == nil {
-			return fmt.Errorf("%w: the topic's lacks partition %d", errIncomplete, info.GetPartitionId())
+			return fmt.Errorf("%w: only the consumer has partition %d", errIncomplete, info.GetPartitionId())
 		}
 		if err := p.setStats(info.GetPartitionStats()); err != nil {
 			return err

@@ -24,14 +24,19 @@ func (d *Description) Partition(id int64) *Partition {
 	return &d.Partitions[i]
 }
 
-// checkComplete returns errIncomplete if the description shows that a partition is missing.
+// checkComplete returns errIncomplete if the description shows that a partition is missing. It rejects only
+// what an omission explains, because any other irregularity would make the topic unusable for good.
 func (d *Description) checkComplete() error {
-	var active []*Partition
+	if !slices.ContainsFunc(d.Partitions, func(p Partition) bool { return p.Active }) {
+		return fmt.Errorf("%w: it has no active partition", errIncomplete)
+	}
+	return cmp.Or(d.checkChildren(), d.checkRanges(), d.checkIDs())
+}
+
+func (d *Description) checkChildren() error {
 	for i := range d.Partitions {
 		p := &d.Partitions[i]
-		if p.Active {
-			active = append(active, p)
-		} else if len(p.Children) == 0 {
+		if !p.Active && len(p.Children) == 0 {
 			return fmt.Errorf("%w: partition %d is inactive but has no children", errIncomplete, p.ID)
 		}
 		for _, child := range p.Children {
@@ -40,35 +45,39 @@ func (d *Description) checkComplete() error {
 			}
 		}
 	}
-	if len(active) == 0 {
-		return fmt.Errorf("%w: it has no active partition", errIncomplete)
-	}
-	return checkRanges(active)
+	return nil
 }
 
-// checkRanges verifies that the key ranges of the active partitions form one chain, unless the topic has no
-// ranges. It links equal bounds instead of sorting them, because those of a changefeed are not in byte order.
-func checkRanges(active []*Partition) error {
-	next := make(map[string]string, len(active)) // upper bounds by lower bound
-	for _, p := range active {
-		if len(p.From) > 0 || len(p.To) > 0 {
-			next[string(p.From)] = string(p.To)
+// checkRanges verifies that an active partition starts wherever another one ends. It matches equal bounds
+// instead of sorting them, because those of a changefeed are not in byte order. The open bounds match each other.
+func (d *Description) checkRanges() error {
+	unmatched := map[string]int{}
+	for i := range d.Partitions {
+		if p := &d.Partitions[i]; p.Active {
+			unmatched[string(p.From)]++
+			unmatched[string(p.To)]--
 		}
 	}
-	if len(next) == 0 {
+	for _, n := range unmatched {
+		if n != 0 {
+			return fmt.Errorf("%w: the key ranges of its active partitions leave a gap", errIncomplete)
+		}
+	}
+	return nil
+}
+
+// checkIDs finds an omitted partition that has neither a parent nor bounds, unless it has the highest ID.
+// IDs count from 0 without gaps until the server removes a parent.
+func (d *Description) checkIDs() error {
+	if d.Partitions[len(d.Partitions)-1].ID < int64(len(d.Partitions)) {
 		return nil
 	}
-	bound := ""
-	for linked := 1; linked <= len(active); linked++ {
-		upper, found := next[bound]
-		if !found {
-			break
+	for i := range d.Partitions {
+		for _, parent := range d.Partitions[i].Parents {
+			if d.Partition(parent) == nil {
+				return nil
+			}
 		}
-		if upper == "" && linked == len(active) {
-			return nil
-		}
-		delete(next, bound)
-		bound = upper
 	}
-	return fmt.Errorf("%w: the key ranges of its active partitions overlap or leave a gap", errIncomplete)
+	return fmt.Errorf("%w: the IDs of its partitions have a gap", errIncomplete)
 }

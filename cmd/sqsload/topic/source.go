@@ -3,7 +3,6 @@ package topic
 import (
 	"context"
 	"encoding/hex"
-	"fmt"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -21,33 +20,32 @@ type source struct {
 
 // Partitions describes the topic, and the queue's consumer if the topic has one.
 func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
-	response, err := s.topics.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: s.path, IncludeStats: true})
-	result := &Ydb_Topic.DescribeTopicResult{}
-	if err := ydb.Operation(response.GetOperation(), err, result); err != nil {
-		return nil, fmt.Errorf("describing topic %s: %w", s.path, err)
-	}
 	if s.consumer == "" {
-		s.consumer = queueConsumer(result)
+		topic, err := ydb.DescribeSettings(ctx, s.topics, s.path)
+		if err != nil {
+			return nil, err
+		}
+		s.consumer = queueConsumer(topic)
 	}
-	committed, err := s.committed(ctx)
+	d, err := ydb.Describe(ctx, s.topics, ydb.DescribeRequest{Path: s.path, Stats: true, Consumer: s.consumer})
 	if err != nil {
 		return nil, err
 	}
-	out := make([]series.Partition, 0, len(result.GetPartitions()))
-	for _, p := range result.GetPartitions() {
-		offset, known := committed[p.GetPartitionId()]
-		if !known {
-			offset = series.Unknown
+	out := make([]series.Partition, len(d.Partitions))
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		out[i] = series.Partition{
+			ID:        p.ID,
+			From:      hex.EncodeToString(p.From),
+			To:        hex.EncodeToString(p.To),
+			Parents:   p.Parents,
+			Active:    p.Active,
+			End:       p.End,
+			Committed: p.Committed,
 		}
-		out = append(out, series.Partition{
-			ID:        p.GetPartitionId(),
-			From:      hex.EncodeToString(p.GetKeyRange().GetFromBound()),
-			To:        hex.EncodeToString(p.GetKeyRange().GetToBound()),
-			Parents:   p.GetParentPartitionIds(),
-			Active:    p.GetActive(),
-			End:       p.GetPartitionStats().GetPartitionOffsets().GetEnd(),
-			Committed: offset,
-		})
+		if s.consumer == "" {
+			out[i].Committed = series.Unknown
+		}
 	}
 	return out, nil
 }
@@ -62,22 +60,4 @@ func queueConsumer(t *Ydb_Topic.DescribeTopicResult) string {
 		}
 	}
 	return ""
-}
-
-func (s *source) committed(ctx context.Context) (map[int64]int64, error) {
-	if s.consumer == "" {
-		return nil, nil
-	}
-	response, err := s.topics.DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
-		Path: s.path, Consumer: s.consumer, IncludeStats: true,
-	})
-	result := &Ydb_Topic.DescribeConsumerResult{}
-	if err := ydb.Operation(response.GetOperation(), err, result); err != nil {
-		return nil, fmt.Errorf("describing consumer %s of topic %s: %w", s.consumer, s.path, err)
-	}
-	out := make(map[int64]int64, len(result.GetPartitions()))
-	for _, p := range result.GetPartitions() {
-		out[p.GetPartitionId()] = p.GetPartitionConsumerStats().GetCommittedOffset()
-	}
-	return out, nil
 }
