@@ -35,6 +35,9 @@ type Options struct {
 	// Private is the absolute path of a directory that only in-process callers may use. It holds the gateway's
 	// internal topics. "" = none.
 	Private string
+	// PrivateServes is the queue root and the consumer of the gateway that owns Private, as "root@consumer". The
+	// denial of a network client names it, so that another gateway can detect an overlap. "" = not named.
+	PrivateServes string
 	// State is the absolute path of a directory with the topics that a gateway needs to deliver and delete
 	// messages. They stay writable until only ReserveBytes are free. "" = none.
 	State string

@@ -42,9 +42,18 @@ func (s *Server) resolve(ctx context.Context, path string) (string, error) {
 		}
 	}
 	if s.isPrivate(trimmed) && fromNetwork(ctx) {
-		return "", statusf(Ydb.StatusIds_UNAUTHORIZED, "path %q is reserved for the gateway in this process", path)
+		return "", s.privateError(path)
 	}
 	return trimmed, nil
+}
+
+// privateError returns the denial of a path in Options.Private. Gateways parse its text.
+func (s *Server) privateError(path string) error {
+	serves := ""
+	if s.opts.PrivateServes != "" {
+		serves = ", which serves " + s.opts.PrivateServes
+	}
+	return statusf(Ydb.StatusIds_UNAUTHORIZED, "path %q is reserved for the gateway in this process%s", path, serves)
 }
 
 // isPrivate reports whether a path lies in Options.Private.

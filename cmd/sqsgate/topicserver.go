@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/config"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/peer"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/topicd"
@@ -55,6 +56,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 	}
 	if private {
 		opts.Private = opts.State
+		opts.PrivateServes = catalog.Deployment{QueueRoot: cfg.QueueRoot, Consumer: cfg.Consumer}.String()
 	}
 	srv, err := topicd.New(opts)
 	if err != nil {

@@ -1,12 +1,14 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,9 +35,13 @@ const (
 
 // checkNeighbors returns a *SettingsError if another state root serves this gateway's queues.
 func (c *Catalog) checkNeighbors(ctx context.Context) error {
-	topics, err := c.search(ctx)
+	topics, embedded, err := c.search(ctx)
 	if err != nil {
 		return err
+	}
+	if embedded != nil && c.overlapsSettings(*embedded) {
+		return c.servedError(*embedded, "it belongs to the gateway that runs this Topic API server; "+
+			"send requests to that gateway, or use another --consumer or --queue-root")
 	}
 	own, err := c.describeWithin(ctx, c.log)
 	if err != nil {
@@ -97,10 +103,31 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 			slog.String("state_root", other.names.state))
 		return nil
 	}
+	return c.servedError(other.names, "use that state root, or another --consumer or --queue-root; if it is no longer in use, drop the topic "+topic)
+}
+
+// servedError returns the error for another state root that serves this gateway's queues.
+func (c *Catalog) servedError(other names, remedy string) error {
 	return &SettingsError{Setting: "state-root", Value: c.opts.StateRoot, Err: fmt.Errorf(
-		"the consumer %s of topics in %s is already served from the state root %q, and two state roots would deliver each other's messages again; "+
-			"use that state root, or another --consumer or --queue-root; if it is no longer in use, drop the topic %s",
-		c.names.consumer, c.names.root, other.opts.StateRoot, topic)}
+		"the consumer %s of topics in %s is already served from the state root %q, and two state roots would deliver each other's messages again; %s",
+		c.names.consumer, c.names.root, other.relative(other.state), remedy)}
+}
+
+// embeddedOwner returns the names of the gateway whose embedded server has denied the listing of its state root
+// dir with err. It returns nil for any other error.
+func (c *Catalog) embeddedOwner(dir string, err error) *names {
+	denial, ok := errors.AsType[*ydb.Error](err)
+	if !ok {
+		return nil
+	}
+	_, settings, _ := strings.Cut(denial.Issues, "is reserved for the gateway in this process, which serves ")
+	d, err := ParseDeployment(settings)
+	if err != nil {
+		return nil
+	}
+	owner := c.names.with(d)
+	owner.state = dir
+	return &owner
 }
 
 func createdAt(t *Ydb_Topic.DescribeTopicResult) time.Time {
@@ -114,8 +141,13 @@ func (c *Catalog) overlaps(ctx context.Context, other *Catalog) bool {
 	if other.recorded() == nil {
 		return len(queues) > 0 && other.checkStored(ctx) == nil && slices.ContainsFunc(queues, c.wouldServe)
 	}
-	nested := within(n.root, c.names.root) || within(c.names.root, n.root)
-	return nested && n.consumer == c.names.consumer || slices.ContainsFunc(queues, c.wouldServe)
+	return c.overlapsSettings(n) || slices.ContainsFunc(queues, c.wouldServe)
+}
+
+// overlapsSettings reports whether other has this gateway's default consumer, and one queue root contains the other.
+func (c *Catalog) overlapsSettings(other names) bool {
+	nested := within(other.root, c.names.root) || within(c.names.root, other.root)
+	return nested && other.consumer == c.names.consumer
 }
 
 // wouldServe reports whether a refresh would adopt the topic and consumer of another catalog's queue.
@@ -124,20 +156,21 @@ func (c *Catalog) wouldServe(e entry) bool {
 }
 
 // search lists the topics of the database, shallow ones first. It skips journals and directories
-// that this gateway may not list.
-func (c *Catalog) search(ctx context.Context) (topics []string, err error) {
+// that this gateway may not list. If the server is embedded in another gateway, embedded has that gateway's names.
+func (c *Catalog) search(ctx context.Context) (topics []string, embedded *names, err error) {
 	pace := rate.NewLimiter(listRate, listRate)
 	dirs := []string{c.names.database}
 	for i := 0; i < len(dirs) && i < maxSearched; i++ {
 		if err := pace.Wait(ctx); err != nil {
-			return topics, unavailable(err)
+			return topics, nil, unavailable(err)
 		}
 		limited, cancel := context.WithTimeout(ctx, checkTimeout)
 		children, err := c.server.list(limited, dirs[i])
 		cancel()
 		if err != nil && !ydb.Denied(err) {
-			return topics, err
+			return topics, nil, err
 		}
+		embedded = cmp.Or(embedded, c.embeddedOwner(dirs[i], err))
 		stateRoot := slices.ContainsFunc(children, func(e *Ydb_Scheme.Entry) bool { return isTopic(e) && e.GetName() == logTopic })
 		for _, child := range children {
 			switch p := path.Join(dirs[i], child.GetName()); {
@@ -153,5 +186,5 @@ func (c *Catalog) search(ctx context.Context) (topics []string, err error) {
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "the database has too many directories to search all of them for other state roots",
 			slog.Int("searched", maxSearched))
 	}
-	return topics, nil
+	return topics, embedded, nil
 }

@@ -141,7 +141,7 @@ func consumerNames(t *Ydb_Topic.DescribeTopicResult) []string {
 // locateRoot searches the database for the topics of queues that are not under n's queue root,
 // and describes the result.
 func (c *Catalog) locateRoot(ctx context.Context, n names, queues []entry) string {
-	topics, _ := c.search(ctx) // without them the message is only less helpful
+	topics, _, _ := c.search(ctx) // without them the message is only less helpful
 	for i := range queues[:min(len(queues), sampleSize)] {
 		e := &queues[i]
 		for _, topic := range topics {
