@@ -5,7 +5,7 @@
 // no other package needs to know which kind it has.
 //
 //   - [Conn] provides the generated gRPC stubs. It uses the SDK for discovery, balancing,
-//     credentials and TLS. Retries are left to the callers, which know what is safe to retry.
+//     credentials and TLS. Most retries are left to the callers, which know what is safe to retry.
 //     Messages sent through an in-process Conn are not copied: see [InProcess].
 //   - Topic sessions have their own connections, as many per node as the server's limit of streams
 //     requires, so they never make another call wait (streams.go).
@@ -14,6 +14,10 @@
 //     hour by any connection of the process ([ErrLoginRejected]).
 //   - [Check] and [Operation] convert statuses to errors, and predicates such as [Retryable]
 //     classify them.
+//   - [Describe] returns a complete description of a topic, and retries while YDB omits a partition
+//     or fails to look up the path. [DescribeSettings] serves callers that need no partitions.
+//     CONTRACT.md lists every response field that the gateway reads, and when YDB fills it.
+//   - [CommitSession] commits a consumer's offsets in named partitions, and reads no messages.
 //   - [Reader] reads a partition from an offset, without a consumer. The caller's grants limit
 //     its bytes in flight. [Source] uses it to read single messages and ranges.
 //   - [OpenWriter], [SendWrite] and [ReceiveWrite] implement the write session of one producer
@@ -41,5 +45,6 @@
 // Each dialled Conn has one goroutine that opens the driver, with backoff, and then probes the
 // cluster every few seconds. Until the driver is open, every call fails with codes.Unavailable. A
 // second goroutine refreshes the token. A Reader has one while it sends a request and one while it
-// describes its partition. Close stops them and waits for them.
+// describes its partition. A CommitSession has one that receives. Close stops them and waits
+// for them.
 package ydb
