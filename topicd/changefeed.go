@@ -2,6 +2,7 @@ package topicd
 
 import (
 	"context"
+	"encoding/binary"
 	"maps"
 	"strings"
 
@@ -75,6 +76,32 @@ func (t *topic) checkWriter(producer string) error {
 		return schemeError("item '%s' is not a topic", t.entry.path)
 	}
 	return nil
+}
+
+// tableKeyRange returns the key range of partition i of a changefeed that has n partitions and no auto-partitioning.
+// YDB reports the bounds of the table's shards there. This table has a Uint64 key and is divided at 1000, 2000 and
+// so on. Source: ydb/core/tx/schemeshard/schemeshard__operation_create_pq.cpp, CreatePersQueueGroup.
+func tableKeyRange(i, n int) *Ydb_Topic.PartitionKeyRange {
+	const keysPerShard = 1000
+	if n == 1 {
+		return nil
+	}
+	bounds := new(Ydb_Topic.PartitionKeyRange)
+	if i > 0 {
+		bounds.FromBound = tableKey(uint64(i) * keysPerShard)
+	}
+	if i < n-1 {
+		bounds.ToBound = tableKey(uint64(i+1) * keysPerShard)
+	}
+	return bounds
+}
+
+// tableKey serializes a key of one Uint64 column as the number of cells, the size of the cell and its value. All
+// three are little-endian, so the byte order of keys is not their numeric order.
+func tableKey(value uint64) []byte {
+	key := binary.LittleEndian.AppendUint16(nil, 1)
+	key = binary.LittleEndian.AppendUint32(key, 8)
+	return binary.LittleEndian.AppendUint64(key, value)
 }
 
 // CreateChangefeed creates the changefeed "table/feed", and the table if it does not exist.

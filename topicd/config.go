@@ -191,7 +191,7 @@ func newConsumerConfig(in *Ydb_Topic.Consumer, r *rules) (consumerConfig, error)
 		c.AvailabilityMs = in.GetAvailabilityPeriod().AsDuration().Milliseconds()
 	}
 	if from := in.GetReadFrom(); from != nil {
-		c.ReadFromMs = clientMillis(from)
+		c.ReadFromMs = r.readFrom(clientMillis(from))
 	}
 	return c, nil
 }

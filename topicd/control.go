@@ -28,11 +28,14 @@ type Control struct {
 	calls          map[string]int           // by method
 	streams        map[*faultyStream]string // open streams and their paths
 
-	alters slowAlters
+	alters         slowAlters
+	describeFaults []*describeFault
 
 	commitAncestors atomic.Bool
 	overdue         atomic.Pointer[overdue]
 	onHit           atomic.Pointer[func(Hit)]
+	onCommit        atomic.Pointer[func(CommitEvent)]
+	onReadSession   atomic.Pointer[func(ReadSessionEvent)]
 	lastStream      atomic.Uint64
 	silent          atomic.Int64 // open streams that are silent
 }
@@ -159,11 +162,15 @@ func (c *Control) RestartBalancer(path, consumer string) error {
 
 // RestartPartition ends the write sessions that named a partition, as a restart of its tablet does, and returns
 // their number. They end with UNAVAILABLE. If silently is set, their streams end without a status, as happens
-// when the restart coincides with the opening of a session. Readers are not affected.
+// when the restart coincides with the opening of a session. Readers are not affected. Under a profile,
+// the partition's last_write_time becomes the current time.
 func (c *Control) RestartPartition(path string, partition int64, silently bool) int {
 	_, t, err := c.topic(path)
 	if err != nil {
 		return 0
+	}
+	if p := t.partition(partition); p != nil {
+		p.startedMs.Store(time.Now().UnixMilli())
 	}
 	var why error
 	if !silently {

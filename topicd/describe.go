@@ -53,7 +53,7 @@ func (c *consumerConfig) describe(r *rules) *Ydb_Topic.Consumer {
 		attrs["_service_type"] = "data-streams"
 	}
 	out := &Ydb_Topic.Consumer{
-		Name: c.Name, Important: c.Important, ReadFrom: millis(c.ReadFromMs),
+		Name: c.Name, Important: c.Important, ReadFrom: millis(r.readFrom(c.ReadFromMs)),
 		SupportedCodecs: supportedCodecs(c.Codecs), Attributes: attrs,
 	}
 	if !r.noConsumerTypes {
@@ -73,12 +73,21 @@ func (p *partition) location() *Ydb_Topic.PartitionLocation {
 	return &Ydb_Topic.PartitionLocation{NodeId: nodeID, Generation: generation}
 }
 
+// lastWriteMs returns last_write_time. YDB keeps it in memory and begins with the time at which the tablet started
+// (ydb/core/persqueue/pqtablet/partition/partition.cpp, WriteTimestamp). The caller holds mu.
+func (p *partition) lastWriteMs() int64 {
+	if p.topic.srv.rules.cluster {
+		return max(p.writtenMs, p.startedMs.Load())
+	}
+	return p.writtenMs
+}
+
 func (p *partition) stats() *Ydb_Topic.PartitionStats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return &Ydb_Topic.PartitionStats{
 		PartitionOffsets: &Ydb_Topic.OffsetsRange{Start: p.start, End: p.end},
-		StoreSizeBytes:   storeSize(p.bytes - p.dropped), LastWriteTime: millis(p.writtenMs), MaxWriteTimeLag: noLag(),
+		StoreSizeBytes:   storeSize(p.bytes - p.dropped), LastWriteTime: millis(p.lastWriteMs()), MaxWriteTimeLag: noLag(),
 		BytesWritten: p.written.describe(time.Now()),
 	}
 }
@@ -100,7 +109,7 @@ func (p *partition) describe(c *partitionConfig, stats, location bool) *Ydb_Topi
 }
 
 func (t *topic) describe(req *Ydb_Topic.DescribeTopicRequest) *Ydb_Topic.DescribeTopicResult {
-	c := t.described()
+	c := t.view("DescribeTopic", t.described(), nil)
 	out := &Ydb_Topic.DescribeTopicResult{
 		Self: t.entry.scheme(), PartitioningSettings: c.partitioning(),
 		RetentionPeriod:    durationpb.New(time.Duration(c.RetentionMs) * time.Millisecond),
@@ -112,13 +121,20 @@ func (t *topic) describe(req *Ydb_Topic.DescribeTopicRequest) *Ydb_Topic.Describ
 	var perMinute, perHour, perDay int64
 	now := time.Now()
 	for i, p := range c.parts {
-		out.Partitions = append(out.Partitions, p.describe(&c.Partitions[i], req.GetIncludeStats(), req.GetIncludeLocation()))
+		if c.hides(p.id) {
+			continue
+		}
+		info := p.describe(&c.Partitions[i], req.GetIncludeStats(), req.GetIncludeLocation())
+		if t.srv.rules.cluster && c.Changefeed && !c.autoPartitioned() {
+			info.KeyRange = tableKeyRange(i, len(c.parts))
+		}
+		out.Partitions = append(out.Partitions, info)
 		p.mu.Lock()
 		size += p.bytes - p.dropped
 		w := p.written.describe(now)
 		perMinute, perHour, perDay = perMinute+w.GetPerMinute(), perHour+w.GetPerHour(), perDay+w.GetPerDay()
-		if last == 0 || p.writtenMs < last {
-			last = p.writtenMs
+		if written := p.lastWriteMs(); last == 0 || written < last {
+			last = written
 		}
 		p.mu.Unlock()
 	}
@@ -136,6 +152,20 @@ func (t *topic) describe(req *Ydb_Topic.DescribeTopicRequest) *Ydb_Topic.Describ
 		}
 	}
 	return out
+}
+
+func (t *topic) describePartition(cfg *topicConfig, p *partition, req *Ydb_Topic.DescribePartitionRequest) *Ydb_Topic.DescribePartitionResult {
+	hidden := t.view("DescribePartition", cfg, p).hides(p.id)
+	shown := t.srv.rules.outsideDescribeTopic(&cfg.Partitions[p.id])
+	return &Ydb_Topic.DescribePartitionResult{Partition: p.describe(shown, req.GetIncludeStats() && !hidden, req.GetIncludeLocation())}
+}
+
+// outsideDescribeTopic returns what DescribeConsumer and DescribePartition show of a partition's configuration.
+func (r *rules) outsideDescribeTopic(c *partitionConfig) *partitionConfig {
+	if !r.cluster {
+		return c
+	}
+	return &partitionConfig{ID: c.ID, Active: c.Active || r.stableDescriptions}
 }
 
 // consumerStats sums a consumer's statistics over all partitions.
@@ -161,14 +191,19 @@ func (t *topic) describeConsumer(c *consumerConfig, req *Ydb_Topic.DescribeConsu
 	if req.GetIncludeStats() {
 		out.Consumer.ConsumerStats = t.config.Load().consumerStats(c.Name)
 	}
-	cfg := t.config.Load()
+	cfg := t.view("DescribeConsumer", t.config.Load(), nil)
 	for i, p := range cfg.parts {
-		pc := &cfg.Partitions[i]
+		hidden := cfg.hides(p.id)
+		listed := !hidden || (p == cfg.splitting && t.srv.rules.stableDescriptions)
+		if !listed {
+			continue
+		}
+		pc := t.srv.rules.outsideDescribeTopic(&cfg.Partitions[i])
 		info := &Ydb_Topic.DescribeConsumerResult_PartitionInfo{
 			PartitionId: int64(p.id), Active: pc.Active,
 			ChildPartitionIds: ids(pc.Children), ParentPartitionIds: ids(pc.Parents),
 		}
-		if req.GetIncludeStats() {
+		if req.GetIncludeStats() && !hidden {
 			info.PartitionStats = p.stats()
 			info.PartitionConsumerStats = p.consumerStats(c.Name)
 		}

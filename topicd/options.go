@@ -44,7 +44,8 @@ type Options struct {
 	// Ordinary is the absolute path of a directory that is exempt from Private and State, because it holds
 	// clients' messages. "" = none.
 	Ordinary string
-	// Profile is the kind of cluster to imitate, its Quotas included. The default is ProfileNewest without Quotas.
+	// Profile is the kind of cluster to imitate, its Quotas included. Without one, the server has the features of
+	// ProfileNewest and no Quotas, and its descriptions and commits are more lenient than those of any cluster.
 	Profile Profile
 	// EnforceQuota delays writes above the partition's write speed, as a cluster does.
 	EnforceQuota bool
@@ -93,7 +94,6 @@ func (o Options) withDefaults() Options {
 		o.DataDir = "topicd"
 	}
 	o.Database = cmp.Or(o.Database, "/local")
-	o.Profile = cmp.Or(o.Profile, ProfileNewest)
 	o.TailBytes = cmp.Or(o.TailBytes, 32<<20)
 	o.BlobBytes = cmp.Or(o.BlobBytes, 8<<20)
 	o.StreamsPerConnection = cmp.Or(o.StreamsPerConnection, 10_000)

@@ -35,6 +35,7 @@ type partSession struct {
 	finished  bool // EndPartitionSession was sent
 	next      atomic.Int64
 	lastRead  atomic.Int64 // Unix milliseconds, 0 = nothing read
+	readToEnd atomic.Bool  // the partition is split and has nothing left to deliver; other sessions read this too
 
 	committed  int64 // acknowledged to the client, or the start of the session
 	committing int64 // offset of the commit in flight; equal to committed if there is none

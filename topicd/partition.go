@@ -20,6 +20,8 @@ type partition struct {
 	id       uint32
 	inflight *gate
 	quota    quota // write quota
+	// startedMs is when the partition's tablet would have started, in Unix milliseconds.
+	startedMs atomic.Int64
 
 	// The write side belongs to the store's committer and finisher.
 	wmu    sync.Mutex
@@ -60,7 +62,7 @@ type producerOwner struct {
 }
 
 func newPartition(t *topic, c *partitionConfig) *partition {
-	return &partition{
+	p := &partition{
 		topic: t, id: c.ID, sealed: !c.Active, inflight: newGate(partitionInflightBytes),
 		written: newWindows(),
 		owners:  make(map[string]*producerOwner),
@@ -69,6 +71,8 @@ func newPartition(t *topic, c *partitionConfig) *partition {
 		direct:  make(map[*partSession]struct{}),
 		waiting: make(map[*partSession]struct{}),
 	}
+	p.startedMs.Store(time.Now().UnixMilli())
+	return p
 }
 
 func (p *partition) restore(st store.State) {

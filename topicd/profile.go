@@ -14,19 +14,23 @@ import (
 type Profile string
 
 // The profiles. Partition key ranges and OVERLOADED for inactive partitions exist since 24.4, so every profile
-// has them.
+// has them. In every profile, only DescribeTopic reports the parents and children of a partition. SKIPPED.md
+// compares their descriptions and commits.
 const (
 	// ProfileNewest imitates the newest version in use, 26.1, without limits set by an administrator.
+	// DescribeConsumer marks every partition as active, and the first description after a split is incomplete. A
+	// session's commits on a child wait until it has read and committed the ancestors that it holds.
 	ProfileNewest Profile = "26.1"
-	// ProfileMain is ProfileNewest with the error texts of YDB's main branch. When a limit, a quota or a concurrent
-	// change fails a topic call, they give only the name of a status.
+	// ProfileMain imitates YDB's main branch. When a limit, a quota or a concurrent change fails a topic call, the
+	// error text is only the name of a status. Descriptions are complete after a split. The first commit on a child
+	// also commits the ancestors whose readers reached their ends without receiving a message.
 	ProfileMain Profile = "main"
-	// Profile253 ignores message_deduplication_id and does not describe consumer types.
+	// Profile253 is ProfileNewest, but ignores message_deduplication_id and does not describe consumer types.
 	Profile253 Profile = "25.3"
 	// Profile251 also silently ignores availability_period, and ends a session that commits on a partition
 	// before its parents are finished.
 	Profile251 Profile = "25.1"
-	// Profile244 equals Profile251 in everything that the server imitates.
+	// Profile244 is Profile251, but a commit neither checks nor changes the relatives of its partition.
 	Profile244 Profile = "24.4"
 	// ProfileCloud is 25.3 with the allowed write speeds and retention settings of a public cloud. It limits
 	// reads to twice the write speed.
@@ -35,7 +39,8 @@ const (
 	// 30 schema operations a minute and 1,000 a day.
 	ProfileServerless Profile = "serverless"
 	// ProfileStrict rejects everything that another profile rejects, except for the serverless quotas. It also
-	// rejects important consumers, and has the error texts of ProfileMain.
+	// rejects important consumers, and has the error texts and commits of ProfileMain and the descriptions of
+	// ProfileNewest.
 	ProfileStrict Profile = "strict"
 )
 
@@ -46,6 +51,16 @@ func Profiles() []Profile {
 
 // rules are the behaviours that a profile selects.
 type rules struct {
+	// cluster selects what all versions of YDB do and a server without a profile does not. Descriptions lack some
+	// facts (describe.go), and CommitOffset ends the sessions that it affects.
+	cluster bool
+	// stableDescriptions selects the describe calls of stable releases, which YDB's main branch has rewritten.
+	stableDescriptions bool
+	syncedDescriptions bool // every description synchronizes the scheme cache, so none is stale
+	splitHides         bool // the first description after a split is incomplete
+	childCommits       childCommits
+	relatives          relativeCommits
+
 	writeSpeeds []int64          // allowed bytes per second, ascending; nil = any
 	retentions  []retentionLimit // a topic must fit one of them; nil = any
 
@@ -53,7 +68,6 @@ type rules struct {
 	noAvailability   bool // availability_period is ignored
 	noContentID      bool // message_deduplication_id is only metadata
 	noConsumerTypes  bool // consumers are described without their type
-	childCommitsEnd  bool // a commit on a child whose parents are unfinished ends the session instead of waiting
 	noReasons        bool // rejections by the scheme tablet give only the name of its status
 	serverless       bool // few partitions and schema operations
 	readQuotaOfWrite bool // each consumer of a partition reads at twice the write speed; those without one count as one
@@ -74,31 +88,54 @@ func profiles() map[Profile]rules {
 		{period: 24 * time.Hour},
 		{period: 7 * 24 * time.Hour, minMB: 50 << 10, maxMB: 1 << 20},
 	}
-	old := rules{noAvailability: true, noContentID: true, noConsumerTypes: true, childCommitsEnd: true}
-	cloud := rules{writeSpeeds: speeds, retentions: retentions, noContentID: true, noConsumerTypes: true, readQuotaOfWrite: true}
+	main := rules{cluster: true, childCommits: childCommitsSkipping, relatives: relativesReset, noReasons: true}
+
+	// YDB's pull request 49481 ends the incomplete descriptions in 26.3.
+	v261 := rules{
+		cluster: true, stableDescriptions: true, syncedDescriptions: true, splitHides: true,
+		childCommits: childCommitsHeld, relatives: relativesReset,
+	}
+
+	v253 := v261
+	v253.noContentID = true
+	v253.noConsumerTypes = true
+
+	v251 := v253
+	v251.noAvailability = true
+	v251.childCommits = childCommitsChecked
+
+	// Commits involve relatives since YDB's pull request 11629.
+	v244 := v251
+	v244.childCommits = childCommitsUnchecked
+	v244.relatives = relativesIgnored
+
+	// persqueue/pqtablet/quota/read_quoter.cpp GetConsumerReadSpeed with PartitionReadQuotaIsTwiceWriteQuota.
+	cloud := v253
+	cloud.writeSpeeds = speeds
+	cloud.retentions = retentions
+	cloud.readQuotaOfWrite = true
+
 	serverless := cloud
 	serverless.serverless = true
+
+	// schema/common.cpp AddConsumer rejects important consumers if EnableTopicDiskSubDomainQuota is off.
+	strict := cloud
+	strict.noImportant = true
+	strict.noAvailability = true
+	strict.noReasons = true
+	strict.syncedDescriptions = false
+	strict.childCommits = childCommitsSkipping
+
 	return map[Profile]rules{
-		ProfileNewest: {},
-		ProfileMain:   {noReasons: true},
-		// Both features appeared in 26.1; availability_period appeared in 25.2 and 25.3.
-		Profile253: {noContentID: true, noConsumerTypes: true},
-		// Versions after 25.1 defer commits on children (partition_actor.cpp, NotCommitedToFinishParents).
-		Profile251: old,
-		Profile244: old,
-		// persqueue/pqtablet/quota/read_quoter.cpp GetConsumerReadSpeed with
-		// PartitionReadQuotaIsTwiceWriteQuota.
-		ProfileCloud:      cloud,
-		ProfileServerless: serverless,
-		// schema/common.cpp AddConsumer rejects important consumers if EnableTopicDiskSubDomainQuota is off.
-		ProfileStrict: {
-			writeSpeeds: speeds, retentions: retentions, noImportant: true, noAvailability: true, noContentID: true,
-			noConsumerTypes: true, childCommitsEnd: true, readQuotaOfWrite: true, noReasons: true,
-		},
+		ProfileMain: main, ProfileNewest: v261, Profile253: v253, Profile251: v251, Profile244: v244,
+		ProfileCloud: cloud, ProfileServerless: serverless, ProfileStrict: strict,
 	}
 }
 
 func (p Profile) rules() (rules, error) {
+	if p == "" {
+		return rules{}, nil
+	}
 	if r, ok := profiles()[p]; ok {
 		return r, nil
 	}
@@ -142,6 +179,15 @@ func (r *rules) check(c *topicConfig) error {
 		}
 	}
 	return nil
+}
+
+// readFrom returns the read_from of a consumer as the server keeps it, in Unix milliseconds. YDB drops the fraction
+// of a second (ydb/services/lib/actors/pq_schema_actor.cpp, AddReadRuleToConfig).
+func (r *rules) readFrom(ms int64) int64 {
+	if r.cluster {
+		return ms - ms%1000
+	}
+	return ms
 }
 
 func joined(in []int64) string {

@@ -3,7 +3,6 @@ package topicd
 import (
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -98,6 +97,7 @@ func (s *readSession) release(ps *partSession) {
 	delete(s.parts, ps.id)
 	ps.dead.Store(true)
 	ps.group.released(ps)
+	ps.part.notifyDescendants()
 }
 
 func (s *readSession) onCommit(r *Ydb_Topic.StreamReadMessage_CommitOffsetRequest) error {
@@ -125,21 +125,18 @@ func (s *readSession) onCommit(r *Ydb_Topic.StreamReadMessage_CommitOffsetReques
 }
 
 // commitNext submits the contiguous prefix of the committed ranges to the store. One commit is in flight at a
-// time, and ranges that arrive meanwhile go into the next one. Commits on a partition wait until its parents are
-// committed to their ends.
+// time, and ranges that arrive meanwhile go into the next one. A commit on a child also depends on its ancestors
+// (commit_child.go).
 func (s *readSession) commitNext(ps *partSession) error {
 	if ps.committing != ps.committed || ps.wanted <= ps.committed {
 		return nil
 	}
-	skipped := s.skippedAncestors(ps)
-	if len(skipped) == 0 && !ps.part.parentsEnded(s.consumer) {
-		if s.srv.rules.childCommitsEnd {
-			return statusf(Ydb.StatusIds_UNAVAILABLE, "partition %d has parents that are not committed to their ends", ps.part.id)
-		}
-		return nil // retried on eventParentEnded
+	plan, err := s.planCommit(ps)
+	if err != nil || plan.wait {
+		return err
 	}
 	ps.committing = ps.wanted
-	return s.srv.store.Submit(s.stream.Context(), &sessionCommit{ps: ps, offset: ps.wanted, ancestors: skipped})
+	return s.srv.store.Submit(s.stream.Context(), &sessionCommit{ps: ps, offset: ps.wanted, ancestors: plan.ancestors})
 }
 
 func (s *readSession) onCommitted(ps *partSession, offset int64, err error) error {
@@ -203,10 +200,7 @@ func (p *partition) committedTo(consumer string) {
 		return
 	}
 	p.topic.group(consumer).rebalance()
-	cfg := p.topic.config.Load()
-	for _, id := range cfg.Partitions[p.id].Children {
-		cfg.parts[id].notify(eventParentEnded)
-	}
+	p.notifyDescendants()
 }
 
 // sessionCommit commits an offset for the session that held the partition at the time of the request. It applies
@@ -225,28 +219,34 @@ func (*sessionCommit) Room() store.Room { return store.RoomReserve }
 
 func (o *sessionCommit) Apply(b *store.Batch) {
 	p, consumer := o.ps.part, o.ps.group.consumer
-	if o.applyOwn(b, p, consumer); o.lost {
+	old := o.applyOwn(b, p, consumer)
+	if o.lost {
 		return
 	}
+	p.reportCommit(consumer, p, old, o.offset)
 	for _, a := range o.ancestors {
-		a.moveCommit(b, consumer, false, func() int64 { return a.end })
+		_, end := a.bounds()
+		a.moveCommit(b, consumer, p, end)
 	}
 }
 
-func (o *sessionCommit) applyOwn(b *store.Batch, p *partition, consumer string) {
+// applyOwn stores the offset of the session's own partition, and returns the previous one.
+func (o *sessionCommit) applyOwn(b *store.Batch, p *partition, consumer string) (old int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	old = p.commits[consumer]
 	if p.topic.gone.Load() || o.ps.interrupted {
 		o.lost = true
-		return
+		return old
 	}
-	if at := p.commits[consumer]; o.offset <= at {
-		// A CommitOffset call of the same session has already committed further.
-		o.offset = at
-		return
+	if o.offset <= old {
+		// A CommitOffset call of the same session, or a commit on a descendant, has already committed further.
+		o.offset = old
+		return old
 	}
 	p.commits[consumer] = o.offset
 	b.PutCommit(p.topic.id, p.id, consumer, o.offset)
+	return old
 }
 
 func (o *sessionCommit) Done(err error) {

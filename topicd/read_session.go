@@ -76,12 +76,12 @@ type readEvent struct {
 type eventKind int
 
 const (
-	eventStart       eventKind = iota // the partition was assigned to the session
-	eventRelease                      // release the partition gracefully
-	eventStop                         // the partition was revoked
-	eventCommitted                    // an offset is durable
-	eventEnded                        // the partition was split: nothing will be added to it
-	eventParentEnded                  // the partition's parent is committed to its end
+	eventStart           eventKind = iota // the partition was assigned to the session
+	eventRelease                          // release the partition gracefully
+	eventStop                             // the partition was revoked
+	eventCommitted                        // an offset is durable
+	eventEnded                            // the partition was split: nothing will be added to it
+	eventAncestorChanged                  // an ancestor of the partition was read or committed to its end, or released
 )
 
 func newReadSession(s *Server, consumer string) *readSession {
@@ -255,6 +255,7 @@ func (s *readSession) handleEvent(ev readEvent) error {
 		return s.sendStop(ps, true)
 	case eventStop:
 		delete(s.parts, ps.id)
+		ps.part.notifyDescendants()
 		if !ps.announced {
 			return nil
 		}
@@ -263,7 +264,7 @@ func (s *readSession) handleEvent(ev readEvent) error {
 		return s.onCommitted(ps, ev.offset, ev.err)
 	case eventEnded:
 		return s.finishEnded(ps)
-	case eventParentEnded:
+	case eventAncestorChanged:
 		if s.parts[ps.id] != ps || !ps.started {
 			return nil
 		}
@@ -276,6 +277,7 @@ func (s *readSession) handleEvent(ev readEvent) error {
 // finishEnded sends EndPartitionSession once the client has received all messages of a split partition. It needs
 // no credit.
 func (s *readSession) finishEnded(ps *partSession) error {
+	s.noteReadToEnd(ps)
 	if ps.finished || !s.splitAware || !ps.started || ps.stopping || ps.dead.Load() {
 		return nil
 	}

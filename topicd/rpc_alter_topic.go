@@ -239,7 +239,7 @@ func (c *consumerConfig) alter(in *Ydb_Topic.AlterConsumer, r *rules) {
 		c.Important = in.GetSetImportant()
 	}
 	if from := in.GetSetReadFrom(); from != nil {
-		c.ReadFromMs = clientMillis(from)
+		c.ReadFromMs = r.readFrom(clientMillis(from))
 	}
 	if set := in.GetSetSupportedCodecs(); set != nil {
 		c.Codecs = slices.Clone(set.GetCodecs())

@@ -9,13 +9,15 @@ import (
 	"google.golang.org/grpc"
 )
 
-// DescribePartition returns the information of DescribeTopic for a single partition.
+// DescribePartition returns the information of DescribeTopic for a single partition. Under a profile it reports no
+// parents, children or key range, and the profiles of stable releases mark the partition as active.
+// Source: ydb/services/persqueue_v1/actors/schema_actors.cpp, TDescribePartitionActor.
 //
 // Errors: SCHEME_ERROR when there is no such topic or partition.
 func (s *Server) DescribePartition(ctx context.Context, req *Ydb_Topic.DescribePartitionRequest) (*Ydb_Topic.DescribePartitionResponse, error) {
 	var result *Ydb_Topic.DescribePartitionResult
 	err := s.unary(ctx, "DescribePartition", func(ctx context.Context) error {
-		t, err := s.findTopic(ctx, req.GetPath())
+		t, err := s.lookUp(ctx, "DescribePartition", req.GetPath())
 		if err != nil {
 			return err
 		}
@@ -24,9 +26,7 @@ func (s *Server) DescribePartition(ctx context.Context, req *Ydb_Topic.DescribeP
 		if id < 0 || id >= int64(len(cfg.parts)) {
 			return schemeError("no partition %d in topic", id)
 		}
-		result = &Ydb_Topic.DescribePartitionResult{
-			Partition: cfg.parts[id].describe(&cfg.Partitions[id], req.GetIncludeStats(), req.GetIncludeLocation()),
-		}
+		result = t.describePartition(cfg, cfg.parts[id], req)
 		return nil
 	})
 	return &Ydb_Topic.DescribePartitionResponse{Operation: operation(result, err)}, nil

@@ -13,7 +13,7 @@ import (
 func (s *Server) DescribeTopic(ctx context.Context, req *Ydb_Topic.DescribeTopicRequest) (*Ydb_Topic.DescribeTopicResponse, error) {
 	var result *Ydb_Topic.DescribeTopicResult
 	err := s.unary(ctx, "DescribeTopic", func(ctx context.Context) error {
-		t, err := s.findTopic(ctx, req.GetPath())
+		t, err := s.lookUp(ctx, "DescribeTopic", req.GetPath())
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc/peer"
 )
 
 // StreamRead serves one read session. A session without a consumer must name its partitions.
@@ -48,7 +49,8 @@ func (s *Server) serveRead(ctx context.Context, stream readStream) error {
 		return err
 	}
 	session := newReadSession(s, init.GetConsumer())
-	session.stream, session.name = stream, init.GetReaderName()
+	session.stream = stream
+	session.name = s.readerName(ctx, init)
 	session.splitAware = init.GetAutoPartitioningSupport()
 	session.maxInflight = int64(min(init.GetPartitionMaxInFlightBytes(), math.MaxInt64))
 	for _, t := range targets {
@@ -63,6 +65,9 @@ func (s *Server) serveRead(ctx context.Context, stream readStream) error {
 	defer func() { s.sending.Add(-session.lastResponseBytes) }()
 	s.metrics.sessions.WithLabelValues("read").Inc()
 	defer s.metrics.sessions.WithLabelValues("read").Dec()
+	for _, t := range targets {
+		s.opts.Control.reportReadSession(session.consumer, init.GetReaderName(), t)
+	}
 	if err := session.send(&readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_InitResponse{
 		InitResponse: &Ydb_Topic.StreamReadMessage_InitResponse{SessionId: session.id},
 	}}); err != nil {
@@ -85,6 +90,18 @@ func (s *Server) serveRead(ctx context.Context, stream readStream) error {
 	err = session.run()
 	session.end(nil) // unblocks the receiver
 	return err
+}
+
+// readerName returns the name under which DescribeConsumer shows a session. YDB uses the client's address for one
+// that has no name (ydb/services/persqueue_v1/actors/read_session_actor.cpp, RegisterSession).
+func (s *Server) readerName(ctx context.Context, init *Ydb_Topic.StreamReadMessage_InitRequest) string {
+	if init.GetReaderName() != "" || !s.rules.cluster {
+		return init.GetReaderName()
+	}
+	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {
+		return p.Addr.String()
+	}
+	return "in-process"
 }
 
 // takeAll starts the named partitions of a session without a consumer. They are not balanced.

@@ -85,7 +85,6 @@ type Server struct {
 // New opens the store and returns a server. It fails with ErrLocked if the data directory is in use, and with a
 // *store.DamagedError that names the file if the store is corrupt.
 func New(o Options) (*Server, error) {
-	cluster := o.Profile != ""
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -113,7 +112,7 @@ func New(o Options) (*Server, error) {
 		tokens: tokens, reclaimer: st.NewReclaimer(),
 		splits: make(chan *partition, 64), noWait: cancelledContext(),
 	}
-	if cluster {
+	if rules.cluster {
 		s.quotas.set(rules.quotas())
 		tokens.lockout = new(lockout)
 	}

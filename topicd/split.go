@@ -182,6 +182,9 @@ func (o *splitOp) Done(err error) {
 		if d := t.srv.opts.Control.staleFor(); d > 0 {
 			t.stale.Store(&staleConfig{t.config.Load(), time.Now().Add(d)})
 		}
+		if t.srv.rules.splitHides {
+			t.justSplit.Store(o.part)
+		}
 		t.setConfig(o.config)
 		o.part.notify(eventEnded)
 		for _, g := range t.allGroups() {

@@ -3,7 +3,6 @@ package topicd
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
@@ -18,6 +17,8 @@ type topic struct {
 
 	config         atomic.Pointer[topicConfig] // replaced as a whole by AlterTopic and by splits
 	stale          atomic.Pointer[staleConfig] // what DescribeTopic still shows after a split; nil = config
+	previous       atomic.Pointer[topicConfig] // config before its last change; kept only for a Control
+	justSplit      atomic.Pointer[partition]   // the partition that the next description hides; see rules.splitHides
 	gone           atomic.Bool                 // set by the committer when the drop is applied
 	throttleLogged atomic.Bool                 // the first throttled write has been logged
 
@@ -25,23 +26,6 @@ type topic struct {
 	groups   map[string]*group    // by consumer
 	sessions map[session]struct{} // read and write sessions
 	choosing map[string]uint32    // partitions chosen for producers, not yet synced
-}
-
-// staleConfig is a configuration from before a split.
-type staleConfig struct {
-	config *topicConfig
-	until  time.Time
-}
-
-// described returns the configuration that DescribeTopic shows. On a YDB cluster it comes from a node's scheme
-// cache, which may still lack the children when their parent already rejects writes (rpc_describe_topic,
-// ForceSyncVersion=false). Control.StaleMaps imitates that.
-func (t *topic) described() *topicConfig {
-	if old := t.stale.Load(); old != nil && time.Now().Before(old.until) {
-		t.srv.opts.Control.hit("StaleMaps", "DescribeTopic", t.entry.path)
-		return old.config
-	}
-	return t.config.Load()
 }
 
 // session is a stream that ends when its topic does.
@@ -66,6 +50,9 @@ func (t *topic) setConfig(cfg *topicConfig) {
 	var old []*partition
 	if c := t.config.Load(); c != nil {
 		old = c.parts
+		if t.srv.opts.Control != nil {
+			t.previous.Store(c)
+		}
 	}
 	cfg.parts, cfg.active = make([]*partition, len(cfg.Partitions)), 0
 	copy(cfg.parts, old) // ids are dense and partitions are never removed

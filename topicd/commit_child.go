@@ -1,0 +1,108 @@
+package topicd
+
+import "github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+// childCommits selects what a session's commit on a child partition does while an ancestor is unfinished.
+// Source: ydb/services/persqueue_v1/actors/partition_actor.cpp, MakeCommit and SendCommit.
+type childCommits int
+
+const (
+	// childCommitsDeferred makes the commit wait until the parents are committed to their ends, by any session. No
+	// version of YDB does this.
+	childCommitsDeferred childCommits = iota
+	// childCommitsUnchecked stores the commit, and neither checks nor changes the ancestors.
+	childCommitsUnchecked
+	// childCommitsChecked ends the session at the child's first commit, unless every ancestor is committed to its end.
+	childCommitsChecked
+	// childCommitsHeld first makes the commit wait for the ancestors that the session holds, until it has both read
+	// and committed them to their ends. The check of childCommitsChecked follows.
+	// Source: read_session_actor.cpp in the same directory, IsLastOffsetCommitted.
+	childCommitsHeld
+	// childCommitsSkipping is childCommitsHeld, except for an ancestor whose reader has reached its end without
+	// receiving a message. The child's first commit commits that ancestor to its end.
+	// Source: read_session_actor.md in the same directory, SkippedParents.
+	childCommitsSkipping
+)
+
+// commitPlan says how a session's commit proceeds.
+type commitPlan struct {
+	wait      bool         // the commit is retried on eventAncestorChanged
+	ancestors []*partition // are committed to their ends with it
+}
+
+// planCommit applies the rules for ancestors to the next commit on ps. An error ends the session.
+func (s *readSession) planCommit(ps *partSession) (commitPlan, error) {
+	if forced := s.forcedAncestors(ps); len(forced) > 0 {
+		return commitPlan{ancestors: forced}, nil
+	}
+	rule := s.srv.rules.childCommits
+	if rule == childCommitsDeferred {
+		return commitPlan{wait: !ps.part.parentsEnded(s.consumer)}, nil
+	}
+	if rule == childCommitsUnchecked {
+		return commitPlan{}, nil
+	}
+	var skipped []*partition
+	unfinished := false
+	for _, ancestor := range ps.part.ancestors() {
+		holder := ancestor.reader(s.consumer)
+		ended := ancestor.ended(s.consumer)
+		awaited := rule != childCommitsChecked && holder != nil && holder.session == s
+		switch {
+		case rule == childCommitsSkipping && !ended && holder != nil && holder.skipped():
+			skipped = append(skipped, ancestor)
+		case awaited && (!ended || !holder.readToEnd.Load()):
+			return commitPlan{wait: true}, nil
+		case !ended:
+			unfinished = true
+		}
+	}
+	if ps.committed > 0 {
+		return commitPlan{}, nil // only the first commit involves the tablets of the ancestors
+	}
+	if unfinished {
+		return commitPlan{}, statusf(Ydb.StatusIds_UNAVAILABLE, "partition %d has parents that are not committed to their ends", ps.part.id)
+	}
+	return commitPlan{ancestors: skipped}, nil
+}
+
+// skipped reports whether the session has reached the end of a split partition without receiving a message.
+func (ps *partSession) skipped() bool { return ps.readToEnd.Load() && ps.lastRead.Load() == 0 }
+
+// noteReadToEnd records that a split partition has nothing left to deliver to a session with a consumer. That
+// needs neither credit nor auto_partitioning_support, and commits do not bring it about.
+// Source: ydb/core/persqueue/pqtablet/partition/partition_read.cpp, ProcessHasDataRequest.
+func (s *readSession) noteReadToEnd(ps *partSession) {
+	p := ps.part
+	if ps.group == nil || !ps.started || ps.readToEnd.Load() || p.config().Active {
+		return
+	}
+	cutoff := s.cutoff(ps)
+	p.mu.Lock()
+	remaining := max(ps.next.Load(), p.start) < p.end && p.writtenMs >= cutoff
+	p.mu.Unlock()
+	if remaining {
+		return
+	}
+	ps.readToEnd.Store(true)
+	p.notifyDescendants()
+}
+
+// ancestors returns the partition's parent, the parent of that, and so on. Partitions never merge, so each has at
+// most one parent.
+func (p *partition) ancestors() []*partition {
+	cfg := p.topic.config.Load()
+	var out []*partition
+	for ids := cfg.Partitions[p.id].Parents; len(ids) > 0; ids = cfg.Partitions[ids[0]].Parents {
+		out = append(out, cfg.parts[ids[0]])
+	}
+	return out
+}
+
+// notifyDescendants makes the readers of the partition's descendants retry their waiting commits.
+func (p *partition) notifyDescendants() {
+	cfg := p.topic.config.Load()
+	for _, id := range cfg.descendants(p.id) {
+		cfg.parts[id].notify(eventAncestorChanged)
+	}
+}
