@@ -37,7 +37,7 @@ type Topicd struct {
 // Topics configures how the embedded topic server treats its clients.
 type Topics struct {
 	WriteQuota string      `name:"write-quota" form:"choice" placeholder:"off|enforce" help:"Throttling of writes above a partition's write speed, as on a YDB cluster. Default: off for serve without --topicd-profile, otherwise enforce."`
-	Profile    string      `name:"profile" form:"choice" placeholder:"PROFILE" help:"YDB deployment to emulate, with its limits and quotas: strict, cloud, serverless, 24.4, 25.1, 25.3, 26.1 or main. Default: the features of 26.1 without quotas, and every finished message is freed."`
+	Profile    string      `name:"profile" form:"choice" placeholder:"PROFILE" help:"YDB deployment to emulate, with its limits, quotas, descriptions and commit rules: strict, cloud, serverless, 24.4, 25.1, 25.3, 26.1 or main. Default: the features of 26.1 without quotas, fuller descriptions than on any cluster, and every finished message is freed."`
 	User       string      `name:"user" help:"User name that Topic API clients must log in with. Default: anonymous access."`
 	Password   Secret      `name:"password" placeholder:"PASSWORD" help:"Password of --topicd-user."`
 	Limits     TopicLimits `embed:"" prefix:"limits-" yaml:"limits" group:"topicd-limits"`

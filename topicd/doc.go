@@ -31,6 +31,13 @@
 // get EndPartitionSession once they have read the whole parent. The balancer assigns the children to the
 // parent's reader, or to any reader once the parent is committed to its end.
 //
+// # Profiles
+//
+// A Profile selects the rules of one kind of cluster (profile.go). They decide what a description contains
+// (describe.go, describe_view.go), and how a commit treats the ancestors and descendants of its partition
+// (commit_child.go, rpc_commit_offset.go). Without a profile, the server is more lenient than any cluster. Released
+// gateways depend on that, because they take a partition's parents from DescribeConsumer.
+//
 // # Disk space
 //
 // When space is short, the store calls evict (evict.go), which removes the oldest messages that every consumer has
@@ -48,6 +55,8 @@
 // Control injects what a cluster does under stress: calls without a response and silent streams
 // (control_stall.go), throttled writes (control_throttle.go), exhausted quotas (database_quota.go),
 // restarts of coordination nodes and expired sessions (control_node.go), and any change to a single message (intercept.go).
+// It makes descriptions incomplete, stale or fail (control_describe.go), and reports commits and read sessions to
+// tests (control_events.go).
 // Options.Latency delays every response (latency.go), which takes one more goroutine for each stream.
 //
 // # Goroutines

@@ -134,7 +134,7 @@ func profiles() map[Profile]rules {
 
 func (p Profile) rules() (rules, error) {
 	if p == "" {
-		return rules{}, nil
+		return rules{childCommits: childCommitsDeferred, relatives: relativesAdjusted}, nil
 	}
 	if r, ok := profiles()[p]; ok {
 		return r, nil

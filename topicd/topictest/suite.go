@@ -50,6 +50,7 @@ func Run(t *testing.T, target Target) {
 		{"read", readTests()},
 		{"commit", commitTests()},
 		{"split", splitTests()},
+		{"lineage", lineageTests()},
 		{"rely", gatewayTests()},
 		{"coordination", append(coordinationTests(), restartTests(target.Restarter)...)},
 		{"changefeed", changefeedTests(target.Changefeed)},
@@ -131,22 +132,6 @@ func (s *subject) create(change func(*Ydb_Topic.CreateTopicRequest)) {
 // cleanupContext returns a context for calls after the test has ended.
 func (s *subject) cleanupContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(s.ctx), waitLimit)
-}
-
-func (s *subject) describe() *Ydb_Topic.DescribeTopicResult {
-	s.Helper()
-	out := new(Ydb_Topic.DescribeTopicResult)
-	res, err := s.topics.DescribeTopic(s.ctx, &Ydb_Topic.DescribeTopicRequest{Path: s.path, IncludeStats: true, IncludeLocation: true})
-	s.must(res, err, Ydb.StatusIds_SUCCESS, out)
-	return out
-}
-
-func (s *subject) committed(partition int) int64 {
-	s.Helper()
-	out := new(Ydb_Topic.DescribeConsumerResult)
-	res, err := s.topics.DescribeConsumer(s.ctx, &Ydb_Topic.DescribeConsumerRequest{Path: s.path, Consumer: "c", IncludeStats: true})
-	s.must(res, err, Ydb.StatusIds_SUCCESS, out)
-	return out.GetPartitions()[partition].GetPartitionConsumerStats().GetCommittedOffset()
 }
 
 // writer is a write session.

@@ -1,9 +1,11 @@
 package topictest
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"os"
+	"sync"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -18,12 +20,26 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestTopicd(t *testing.T) {
+	// The suite mostly waits, so all profiles run at once, whatever the limit of parallel tests.
+	var running sync.WaitGroup
+	for _, profile := range append(topicd.Profiles(), "") {
+		running.Go(func() {
+			t.Run(cmp.Or(string(profile), "none"), func(t *testing.T) { runOnTopicd(t, profile) })
+		})
+	}
+	running.Wait()
+}
+
+func runOnTopicd(t *testing.T, profile topicd.Profile) {
+	t.Helper()
 	const feed = "/local/table/feed"
 	control := topicd.NewControl()
-	s, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control})
+	s, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Profile: profile})
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The suite makes more schema operations than a serverless database allows in a minute.
+	control.SetQuotas(topicd.Quotas{})
 	if err := control.CreateChangefeed(feed, 1); err != nil {
 		t.Fatal(err)
 	}

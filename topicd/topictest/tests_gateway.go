@@ -182,42 +182,6 @@ func gatewayTests() []behaviour {
 			}
 			s.Logf("repeated ids are skipped: %v", skipped == 1)
 		}},
-		// NotCommitedToFinishParents; older versions end the session
-		{"a commit on a child waits for its parent, or ends the session", func(s *subject) {
-			s.split()
-			w := s.open(func(i *writeInit) {
-				i.ProducerId = "of the child"
-				i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: 1}
-			})
-			w.write(msg(1, "x"))
-			r := s.read("c")
-			r.accept()
-			r.credit(64 << 20)
-			for {
-				m := r.recv()
-				if m.GetStatus() != Ydb.StatusIds_SUCCESS {
-					s.Logf("it ends the session: %v", m)
-					return
-				}
-				switch {
-				case m.GetStartPartitionSessionRequest() != nil:
-					st := m.GetStartPartitionSessionRequest().GetPartitionSession()
-					r.confirm(st.GetPartitionSessionId(), nil, nil)
-					if st.GetPartitionId() == 1 {
-						child := st.GetPartitionSessionId()
-						r.commit(child, 0, 1)
-						r.send(&fromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_PartitionSessionStatusRequest{
-							PartitionSessionStatusRequest: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusRequest{PartitionSessionId: child},
-						}})
-					}
-				case m.GetCommitOffsetResponse() != nil:
-					s.Errorf("the commit is answered before the parent is finished: %v", m)
-				case m.GetPartitionSessionStatusResponse() != nil:
-					s.Log("it waits")
-					return
-				}
-			}
-		}},
 	}
 }
 

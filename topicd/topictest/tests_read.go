@@ -46,9 +46,12 @@ func readTests() []behaviour {
 		{"without a consumer the partitions must be named and nothing is committed", func(s *subject) {
 			s.create(nil)
 			s.fill(2)
-			_, m := s.tryRead(&Ydb_Topic.StreamReadMessage_InitRequest{
+			unnamed, m := s.tryRead(&Ydb_Topic.StreamReadMessage_InitRequest{
 				TopicsReadSettings: []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: s.path}},
 			})
+			if m.GetInitResponse() != nil {
+				m = unnamed.recv() // YDB checks this after the init response
+			}
 			if m.GetStatus() != Ydb.StatusIds_BAD_REQUEST {
 				s.Errorf("no partitions: %v", m)
 			}

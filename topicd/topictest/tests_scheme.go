@@ -32,6 +32,11 @@ func schemeTests() []behaviour {
 			s.must(x, err, Ydb.StatusIds_SCHEME_ERROR, nil)
 		}},
 		{"create refuses settings that make no sense", func(s *subject) {
+			// Without auto-partitioning, YDB ignores the maximum.
+			inverted := &Ydb_Topic.PartitioningSettings{
+				MinActivePartitions: 3, MaxActivePartitions: 2,
+				AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP},
+			}
 			for name, req := range map[string]*Ydb_Topic.CreateTopicRequest{
 				"unknown attribute":          {Attributes: map[string]string{"queue": "x"}},
 				"unknown codec":              {SupportedCodecs: &Ydb_Topic.SupportedCodecs{Codecs: []int32{77}}},
@@ -39,7 +44,7 @@ func schemeTests() []behaviour {
 				"consumer without a name":    {Consumers: []*Ydb_Topic.Consumer{{}}},
 				"consumer with a slash":      {Consumers: []*Ydb_Topic.Consumer{{Name: "a/b"}}},
 				"negative retention":         {RetentionPeriod: durationpb.New(-time.Second)},
-				"fewer partitions at most":   {PartitioningSettings: &Ydb_Topic.PartitioningSettings{MinActivePartitions: 3, MaxActivePartitions: 2}},
+				"fewer partitions at most":   {PartitioningSettings: inverted},
 				"important and availability": {Consumers: []*Ydb_Topic.Consumer{{Name: "c", Important: true, AvailabilityPeriod: durationpb.New(time.Hour)}}},
 			} {
 				req.Path = s.path
@@ -48,12 +53,14 @@ func schemeTests() []behaviour {
 					s.Fatal(err)
 				}
 				got := res.GetOperation().GetStatus()
-				if got == Ydb.StatusIds_SUCCESS && req.GetConsumers()[0].GetAvailabilityPeriod() != nil &&
-					s.describe().GetConsumers()[0].GetAvailabilityPeriod() == nil {
-					// Versions before 25.2 ignore the availability period.
+				if got == Ydb.StatusIds_SUCCESS {
+					// Older versions ignore the availability period.
+					ignored := name == "important and availability" && s.describe().GetConsumers()[0].GetAvailabilityPeriod() == nil
 					dropped, err := s.topics.DropTopic(s.ctx, &Ydb_Topic.DropTopicRequest{Path: s.path})
 					s.must(dropped, err, Ydb.StatusIds_SUCCESS, nil)
-					continue
+					if ignored {
+						continue
+					}
 				}
 				if got != Ydb.StatusIds_BAD_REQUEST {
 					s.Errorf("%s: status %v", name, got)

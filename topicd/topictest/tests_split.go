@@ -42,10 +42,8 @@ func (s *subject) split() (parent *Ydb_Topic.DescribeTopicResult_PartitionInfo, 
 		for _, w := range []*writer{a, b} {
 			w.request(int32(Ydb_Topic.Codec_CODEC_RAW), msg(last, data))
 			if m := w.recv(); m.GetStatus() == Ydb.StatusIds_OVERLOADED {
-				// The write was rejected, so the children must already be visible.
-				if p := s.describe().GetPartitions(); len(p) < 3 {
-					s.Fatalf("OVERLOADED with %d partitions", len(p))
-				}
+				// The parent may reject writes before a description shows its children.
+				s.await("the children", func() bool { return len(s.describe().GetPartitions()) >= 3 })
 				if w == a {
 					last--
 				}
