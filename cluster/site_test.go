@@ -21,6 +21,7 @@ import (
 
 	"sqsgate/cluster"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
 	"sqsgate/topicd"
@@ -56,7 +57,7 @@ func onSite(t *testing.T, test func(t *testing.T, s *site)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{t: t, control: topicd.NewControl(), over: make(chan struct{})}
-		server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: s.control})
+		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: s.control})
 		must(t, err)
 		s.conn = ydb.InProcess("/local", server.Register)
 		defer func() {

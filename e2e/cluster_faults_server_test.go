@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
 
@@ -44,7 +45,7 @@ func startFaultyServer(t *testing.T, seed uint64) *faultyServer {
 		t.Fatal(err)
 	}
 	s := &faultyServer{Listener: lis, t: t, control: topicd.NewControl(), chance: rand.New(rand.NewPCG(seed, 1)), topics: map[string]bool{}}
-	srv, err := topicd.New(topicd.Options{DataDir: t.TempDir(), Control: s.control})
+	srv, err := testserver.New(topicd.Options{DataDir: t.TempDir(), Control: s.control})
 	if err != nil {
 		t.Fatal(errors.Join(err, lis.Close()))
 	}

@@ -2,7 +2,9 @@
 //
 // The tests need the build tag e2e: run `make e2e` or `go test -tags e2e ./e2e/...`. The binary is built
 // once, or taken from SQSGATE_BIN. eachDeployment runs a test twice: against `sqsgate serve` with the
-// embedded topic server, and against `sqsgate serve --ydb` with a separate `sqsgate topicd`.
+// embedded topic server, and against `sqsgate serve --ydb` with a separate `sqsgate topicd`. The embedded server has
+// no profile, as users run it. The separate one imitates a cluster with the profile that SQSGATE_E2E_PROFILE names;
+// the default is 26.1, and "none" selects no profile. Released gateways get a topicd without one.
 //
 // A Deployment can be killed, stopped and restarted on its data. The operating system picks all ports, and
 // the deployment's clients reconnect to the new ones. The logs of its processes are printed when a test

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
 
@@ -38,7 +39,7 @@ func TestFullDisk(t *testing.T) {
 	const plenty, some, none = 1 << 40, 100 << 20, 10 << 20
 	disk := &fillable{FS: vfs.Default}
 	disk.room.Store(plenty)
-	srv, err := topicd.New(topicd.Options{DataDir: filepath.Join(t.TempDir(), "data"), FS: disk, State: "/local/sqsgate"})
+	srv, err := testserver.New(topicd.Options{DataDir: filepath.Join(t.TempDir(), "data"), FS: disk, State: "/local/sqsgate"})
 	if err != nil {
 		t.Fatal(err)
 	}

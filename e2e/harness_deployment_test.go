@@ -37,8 +37,8 @@ type Deployment struct {
 }
 
 const (
-	embedded = "embedded" // sqsgate serve
-	separate = "separate" // sqsgate serve --ydb and sqsgate topicd
+	embedded = "embedded" // sqsgate serve, without a profile
+	separate = "separate" // sqsgate serve --ydb and sqsgate topicd, with a profile
 	sharded  = "sharded"  // the same, and every queue has three shards
 )
 
@@ -86,8 +86,12 @@ func newCluster(t testing.TB, profile topicd.Profile) *Deployment {
 	return startDeployment(t, &Deployment{split: true, topics: []string{"--topicd-profile", string(profile)}})
 }
 
+// startDeployment starts a deployment. A separate topicd without flags of its own gets profileFlags.
 func startDeployment(t testing.TB, d *Deployment) *Deployment {
 	t.Helper()
+	if d.topics == nil {
+		d.topics = profileFlags()
+	}
 	d.t, d.dataDir = t, filepath.Join(t.TempDir(), "data")
 	t.Cleanup(func() {
 		d.Kill()

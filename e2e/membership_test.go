@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -90,7 +89,7 @@ func TestMisconfiguredGatewaysStayOut(t *testing.T) {
 func TestUpgradeWaitsForEarlierGateways(t *testing.T) {
 	t.Parallel()
 	f := &fleet{t: t, procs: map[string]*proc{}}
-	server := launch(t, "topicd", &f.log, "topicd", "--data-dir", filepath.Join(t.TempDir(), "data"), "--topic-listen", "127.0.0.1:0")
+	server := f.launchTopicd()
 	t.Cleanup(server.kill)
 	f.dsn = "grpc://" + server.addr.Topic + "/local"
 	leave := writeHeartbeats(t, f.dsn)

@@ -95,15 +95,3 @@ func splitEarly(t *testing.T, db *ydb.Driver, topic string) {
 		t.Fatalf("altering %s: %v", topic, err)
 	}
 }
-
-// partitions returns the number of a topic's partitions, including split ones.
-func partitions(ctx context.Context, t *testing.T, db *ydb.Driver, topic string) int {
-	d, err := db.Topic().Describe(ctx, topic)
-	if err != nil {
-		if ctx.Err() == nil {
-			t.Errorf("describing %s: %v", topic, err)
-		}
-		return 0
-	}
-	return len(d.Partitions)
-}

@@ -38,7 +38,7 @@ type fleet struct {
 func newFleet(t *testing.T, with ...string) *fleet {
 	t.Helper()
 	f := &fleet{t: t, with: with, procs: map[string]*proc{}}
-	topicd := launch(t, "topicd", &f.log, "topicd", "--data-dir", filepath.Join(t.TempDir(), "data"), "--topic-listen", "127.0.0.1:0")
+	topicd := f.launchTopicd()
 	f.dsn = "grpc://" + topicd.addr.Topic + "/local"
 	t.Cleanup(func() {
 		for _, name := range f.names() {
@@ -56,6 +56,12 @@ func newFleet(t *testing.T, with ...string) *fleet {
 	}
 	f.agree(3)
 	return f
+}
+
+func (f *fleet) launchTopicd() *proc {
+	f.t.Helper()
+	args := []string{"topicd", "--data-dir", filepath.Join(f.t.TempDir(), "data"), "--topic-listen", "127.0.0.1:0"}
+	return launch(f.t, "topicd", &f.log, append(args, profileFlags()...)...)
 }
 
 func (f *fleet) names() []string { return []string{"a", "b", "c"} }

@@ -4,12 +4,9 @@ package e2e
 
 import (
 	"fmt"
-	"path"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 )
 
 // TestShardedCommits loads a sharded queue until a partition has split. Every shard must then commit its
@@ -17,11 +14,9 @@ import (
 func TestShardedCommits(t *testing.T) {
 	t.Parallel()
 	d := newDeployment(t, separate, "--consumer", "shards")
-	db, topic := d.YDB(t), "sharded"
-	q := d.Actions(t, jsonProtocol).Create(t, topic, attributes{"YdbShards": "2", "VisibilityTimeout": "600"})
-	if d.root != "" {
-		topic = path.Join(d.root, "queues", topic)
-	}
+	db := d.YDB(t)
+	q := d.Actions(t, jsonProtocol).Create(t, "sharded", attributes{"YdbShards": "2", "VisibilityTimeout": "600"})
+	topic := d.topicOf("sharded")
 	splitEarly(t, db, topic)
 	round := func() {
 		const groups = 16
@@ -35,17 +30,6 @@ func TestShardedCommits(t *testing.T) {
 		return partitions(t.Context(), t, db, topic) > 2
 	})
 	round()
-	eventually(t, time.Minute, "the commits of all partitions", func() bool {
-		described, err := db.Topic().DescribeTopicConsumer(t.Context(), topic, "shards", topicoptions.IncludeConsumerStats())
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, p := range described.Partitions {
-			if p.PartitionConsumerStats.CommittedOffset != p.PartitionStats.PartitionsOffset.End {
-				return false
-			}
-		}
-		return true
-	})
+	eventually(t, time.Minute, "the commits of all partitions", func() bool { return allCommitted(t, db, topic, "shards") })
 	q.WantNone(1)
 }

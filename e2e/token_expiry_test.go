@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
 
@@ -33,7 +34,7 @@ func TestTokenExpiresUnderLoad(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			control := topicd.NewControl()
-			server, err := topicd.New(topicd.Options{Control: control, DataDir: t.TempDir(), User: "root", Password: "hush", TokenLifetime: lifetime})
+			server, err := testserver.New(topicd.Options{Control: control, DataDir: t.TempDir(), User: "root", Password: "hush", TokenLifetime: lifetime})
 			if err != nil {
 				t.Fatal(err)
 			}

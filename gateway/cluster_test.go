@@ -21,6 +21,7 @@ import (
 	"sqsgate/cluster"
 	"sqsgate/gateway"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
@@ -80,7 +81,7 @@ func newVirtualFleet(t testing.TB, names ...string) *fleet {
 func (f *fleet) open(names []string) *fleet {
 	t := f.t
 	t.Helper()
-	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: f.control, Latency: f.latency})
+	server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: f.control, Latency: f.latency})
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Close()) })
 	f.server = server

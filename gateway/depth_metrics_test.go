@@ -19,6 +19,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
 
@@ -131,7 +132,7 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"orders", "orders.fifo"} {
 		synctest.Test(t, func(t *testing.T) {
-			server, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
+			server, err := testserver.New(topicd.Options{FS: vfs.NewMem()})
 			must(t, err)
 			t.Cleanup(func() { must(t, server.Close()) })
 			s := parts{on: server}.assemble(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
 
@@ -116,7 +117,7 @@ func TestRoundTripsStandalone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				control := topicd.NewControl()
-				server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Latency: roundTrip})
+				server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control, Latency: roundTrip})
 				must(t, err)
 				t.Cleanup(func() { must(t, server.Close()) })
 				start := func() *stack {

@@ -10,8 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/shard"
@@ -64,13 +62,14 @@ func (s *stack) takeAll(queueURL string) (bodies []string) {
 
 // uncommitted returns how many messages of a queue's topic are not committed.
 func (s *stack) uncommitted(name string) (n int64, err error) {
-	resp, err := s.conn.Topics().DescribeConsumer(s.t.Context(), &Ydb_Topic.DescribeConsumerRequest{Path: "/local/" + name, Consumer: "ydb-sqs-consumer", IncludeStats: true})
-	var result Ydb_Topic.DescribeConsumerResult
-	err = ydb.Operation(resp.GetOperation(), err, &result)
-	for _, p := range result.GetPartitions() {
-		n += p.GetPartitionStats().GetPartitionOffsets().GetEnd() - p.GetPartitionConsumerStats().GetCommittedOffset()
+	described, err := ydb.Describe(s.t.Context(), s.conn.Topics(), ydb.DescribeRequest{Path: "/local/" + name, Consumer: "ydb-sqs-consumer"})
+	if err != nil {
+		return 0, err
 	}
-	return n, err
+	for _, p := range described.Partitions {
+		n += p.End - p.Committed
+	}
+	return n, nil
 }
 
 // shardOwner returns the gateway that owns a shard.

@@ -24,6 +24,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -125,7 +126,7 @@ func (p parts) assemble(t testing.TB) *stack {
 	server, closeServer := p.on, func() error { return nil }
 	if server == nil {
 		var err error
-		server, err = topicd.New(to)
+		server, err = testserver.New(to)
 		must(t, err)
 		closeServer = server.Close
 	}

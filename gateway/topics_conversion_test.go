@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -44,7 +45,7 @@ func newConversion(t *testing.T) *conversion {
 	c := &conversion{t: t, control: topicd.NewControl()}
 	var err error
 	// A later version would remove the duplicates itself.
-	c.server, err = topicd.New(topicd.Options{FS: vfs.NewMem(), Control: c.control, Latency: time.Millisecond, Profile: topicd.Profile253})
+	c.server, err = testserver.New(topicd.Options{FS: vfs.NewMem(), Control: c.control, Latency: time.Millisecond, Profile: topicd.Profile253})
 	must(t, err)
 	pool, err := partition.New(partition.Options{Topics: ydb.InProcess("/local", c.server.Register).Topics()})
 	must(t, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -25,7 +26,7 @@ import (
 // embedded starts a topic server with one topic of n partitions.
 func embedded(t testing.TB, o topicd.Options, path string, n int64) Ydb_Topic_V1.TopicServiceClient {
 	t.Helper()
-	server, err := topicd.New(o)
+	server, err := testserver.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}

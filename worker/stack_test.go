@@ -25,6 +25,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -69,7 +70,7 @@ const seldom = time.Hour
 
 // open starts the stack and returns a function that stops it.
 func open(log *slog.Logger) (*stack, func() error, error) {
-	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), RetentionEvery: seldom})
+	server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), RetentionEvery: seldom})
 	if err != nil {
 		return nil, nil, err
 	}

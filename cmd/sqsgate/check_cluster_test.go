@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -19,7 +20,7 @@ import (
 func startCluster(t *testing.T, o topicd.Options) (string, *topicd.Server) {
 	t.Helper()
 	o.FS = vfs.NewMem()
-	server, err := topicd.New(o)
+	server, err := testserver.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,6 +23,7 @@ import (
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -54,7 +55,7 @@ func ignoreAWSConfiguration(t *testing.T) {
 func newServer(t *testing.T, region string) *server {
 	t.Helper()
 	ignoreAWSConfiguration(t)
-	topics, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
+	topics, err := testserver.New(topicd.Options{FS: vfs.NewMem()})
 	must(t, err)
 	conn := ydb.InProcess("/local", topics.Register)
 	o := gateway.Options{Region: region}

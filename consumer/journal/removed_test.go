@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -26,7 +27,7 @@ func removeDuringScan(t *testing.T, fault topicd.Fault) {
 	synctest.Test(t, func(t *testing.T) {
 		const path = "/local/sqsgate/journal"
 		control := topicd.NewControl()
-		server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control})
+		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control})
 		must(t, err)
 		conn := ydb.InProcess("/local", server.Register)
 		defer func() { must(t, errors.Join(conn.Close(context.Background()), server.Close())) }()

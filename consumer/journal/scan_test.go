@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -19,7 +20,7 @@ import (
 // inProcess starts a topic server for the rest of a test in virtual time.
 func inProcess(t *testing.T) *ydb.Conn {
 	t.Helper()
-	server, err := topicd.New(topicd.Options{FS: vfs.NewCrashableMem()})
+	server, err := testserver.New(topicd.Options{FS: vfs.NewCrashableMem()})
 	must(t, err)
 	conn := ydb.InProcess("/local", server.Register)
 	t.Cleanup(func() {

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -102,7 +103,7 @@ func TestAppenderIsBounded(t *testing.T) {
 // A write that waits for a low write quota does not time out and is not resent.
 func TestAppenderWaitsForTheQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), EnforceQuota: true})
+		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), EnforceQuota: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -45,7 +46,7 @@ func newServerWith(t testing.TB, change func(*topicd.Options)) *server {
 	control := topicd.NewControl()
 	o := topicd.Options{FS: vfs.NewMem(), Control: control}
 	change(&o)
-	s, err := topicd.New(o)
+	s, err := testserver.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}

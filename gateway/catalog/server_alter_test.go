@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -26,7 +27,7 @@ func withSlowAlters(t *testing.T, test func(t *testing.T, a, b server, control *
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		control := topicd.NewControl()
-		store, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control})
+		store, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control})
 		if err != nil {
 			t.Fatal(err)
 		}

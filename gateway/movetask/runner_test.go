@@ -16,6 +16,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/movetask"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -75,7 +76,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	server, err := topicd.New(topicd.Options{FS: vfs.NewMem()})
+	server, err := testserver.New(topicd.Options{FS: vfs.NewMem()})
 	must(t, err)
 	conn := ydb.InProcess("/local", server.Register)
 	queues, err := catalog.New(catalog.Options{Topics: conn.Topics(), Scheme: conn.Scheme()})

@@ -52,6 +52,7 @@ var layers = []layer{
 	{"internal/certs", nil, "a leaf"},
 	{"internal/testca", nil, "a leaf"},
 	{"internal/testfault", nil, "a leaf"},
+	{"internal/testserver", []string{"topicd"}, "only for tests"},
 	{"internal/testsize", nil, "a leaf"},
 	{"internal/human", nil, "a leaf"},
 	{"internal/ondemand", nil, "a leaf"},

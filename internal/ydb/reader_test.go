@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -33,7 +34,7 @@ func withTopic(t *testing.T, test func(t *testing.T, f *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{t: t, control: topicd.NewControl()}
-		server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: f.control})
+		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: f.control})
 		f.must(err)
 		t.Cleanup(func() { f.must(server.Close()) })
 		f.conn = ydb.InProcess("/local", server.Register)

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/series"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -22,7 +23,7 @@ import (
 func serve(t *testing.T, o topicd.Options) string {
 	t.Helper()
 	o.FS = vfs.NewMem()
-	s, err := topicd.New(o)
+	s, err := testserver.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
