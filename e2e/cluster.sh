@@ -122,7 +122,7 @@ verdicts() {
 part check "cluster capabilities" "$bin" check --ydb "$YDB" --state-root "$root-check"
 part suite "Topic API behaviors" env SQSGATE_TEST_YDB="$YDB" SQSGATE_TEST_PREFIX="$root-" go test -count=1 -v -timeout 20m -run '^TestCluster$' ./topicd/topictest
 part e2e "end to end" env SQSGATE_E2E_YDB="$YDB" SQSGATE_E2E_ROOT="$root-" SQSGATE_BIN="$bin" go test -tags e2e -count=1 -v -timeout 20m -run \
-	'^Test(FIFO|Messages|Queues|QueuesSurviveRestart|Purge|Tags|Waiting|ParallelReceivers|ParallelGroups|MoveTasks|DeadLetterSources|BadParameters|BadHandles|BadBatches|StateSurvives|StopEndsPolls|ListQueues|TypedErrors|ShardedCommits)$' ./e2e
+	'^Test(FIFO|Messages|Queues|QueuesSurviveRestart|Purge|Tags|Waiting|ParallelReceivers|ParallelGroups|MoveTasks|DeadLetterSources|BadParameters|BadHandles|BadBatches|StateSurvives|StopEndsPolls|ListQueues|TypedErrors|ShardedCommits|OrderAcrossSplit|CommitsAcrossSplit)$' ./e2e
 part load "load with splits" loaded
 part sweep "cleanup" sweep
 mkdir -p "$(dirname "$report")"
