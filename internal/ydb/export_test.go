@@ -1,0 +1,3 @@
+package ydb
+
+var Retained = retained
