@@ -122,7 +122,7 @@ func (w *window) fill(ctx context.Context) {
 	}
 }
 
-// loadWindow reads the last five minutes of a partition without a claim to it.
+// loadWindow reads the last five minutes of a partition that has no working owner.
 func (w *window) loadWindow(ctx context.Context, partition int64) error {
 	end, err := w.client.source(partition).End(ctx)
 	if err != nil || end == 0 {
