@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -231,7 +232,26 @@ func TestRewoundParentIsCommittedAgain(t *testing.T) {
 func TestCloseCommitsWhatIsDue(t *testing.T) {
 	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.serves(s.standard, "a")
+		s.control.Intercept(func(topicd.Passing) topicd.Fault { return topicd.Fault{Delay: 20 * time.Millisecond} })
 		s.closeConsumer(s.c)
 		s.wantCommitted(1)
+	})
+}
+
+// The commit session is opened by path, so it may belong to a topic that has replaced the queue's.
+func TestNoCommitReachesARecreatedTopic(t *testing.T) {
+	bubbleIn(t, homeMode, 1, func(t *testing.T, s *stack) {
+		described, err := ydb.DescribeSettings(t.Context(), s.conn.Topics(), topic)
+		s.must(err)
+		of := spec(false)
+		of.TopicCreated = ydb.TopicID(described.GetSelf())
+		s.write(0, plain("old")...)
+		q := s.c.Queue(of)
+		s.delete(q, s.want(q, "old")["old"])
+		s.dropTopic(topic)
+		s.createTopic(topic, 1)
+		s.writeElsewhere(0, "new")
+		after(t, recovery)
+		s.wantCommitted(0)
 	})
 }

@@ -123,8 +123,8 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 // checkTarget makes sure that the target topic is a queue: without the
 // consumer its clients would not find the messages.
 func (r *topicClient) checkTarget(ctx context.Context, to Destination) error {
-	d, err := ydb.Describe(ctx, r.topics, ydb.DescribeRequest{Path: to.Topic})
-	if err == nil && !hasConsumer(d, to.Consumer) {
+	topic, err := ydb.DescribeSettings(ctx, r.topics, to.Topic)
+	if err == nil && !hasConsumer(topic, to.Consumer) {
 		// The description may predate the consumer, so only the server's error proves that it is missing.
 		_, err = ydb.Describe(ctx, r.topics, ydb.DescribeRequest{Path: to.Topic, Consumer: to.Consumer})
 	}

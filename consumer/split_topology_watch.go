@@ -24,7 +24,7 @@ func (s *session) loadFirstTopology(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := checkIdentity(s.spec.TopicCreated, d); err != nil {
+	if err := checkIdentity(s.spec.TopicCreated, d.Topic); err != nil {
 		return err
 	}
 	s.topicID = ydb.TopicID(d.Topic.GetSelf())
@@ -42,7 +42,7 @@ func (s *session) loadTopology(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := checkIdentity(s.topicID, d); err != nil {
+	if err := checkIdentity(s.topicID, d.Topic); err != nil {
 		return err
 	}
 	partitions := topologyOf(d)
@@ -120,7 +120,7 @@ func (s *session) poll(ctx context.Context) {
 	if err != nil && !isGone(err) {
 		return // Requests report an outage, and the next poll follows soon.
 	}
-	same := err == nil && checkIdentity(s.topicID, d) == nil && hasConsumer(d, s.spec.Consumer)
+	same := err == nil && checkIdentity(s.topicID, d.Topic) == nil && hasConsumer(d.Topic, s.spec.Consumer)
 	if !same || !s.assignment.knows(d.Partitions) {
 		s.refreshTopology()
 	}
@@ -128,9 +128,9 @@ func (s *session) poll(ctx context.Context) {
 
 // checkTopic verifies that the topic is still the one that the session began with.
 func (s *session) checkTopic(ctx context.Context) error {
-	d, err := s.client.describeLayout(ctx)
+	topic, err := ydb.DescribeSettings(ctx, s.client.topics, s.spec.Topic)
 	if err != nil {
 		return err
 	}
-	return checkIdentity(s.topicID, d)
+	return checkIdentity(s.topicID, topic)
 }

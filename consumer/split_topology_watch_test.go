@@ -18,15 +18,21 @@ func (s *stack) alter(req *Ydb_Topic.AlterTopicRequest) {
 	s.must(ydb.Operation(resp.GetOperation(), err, nil))
 }
 
-// addPartition adds partition 1, and writes a message to it of which the consumer is not told.
+// addPartition adds partition 1 with one message.
 func (s *stack) addPartition(body string) {
 	s.t.Helper()
 	s.alter(&Ydb_Topic.AlterTopicRequest{
 		AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(2))},
 	})
+	s.writeElsewhere(1, body)
+}
+
+// writeElsewhere writes a message of which the consumer is not told, as a Topic API client does.
+func (s *stack) writeElsewhere(partition int64, body string) {
+	s.t.Helper()
 	serving := s.c
 	s.c = s.another("writer")
-	s.write(1, plain(body)...)
+	s.write(partition, plain(body)...)
 	s.closeConsumer(s.c)
 	s.c = serving
 }

@@ -83,7 +83,7 @@ func (q *storedQueue) describeJournal(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("describing journal %s: %w", q.client.journalTopic, err)
 	}
-	return q.client.setJournalPartitions(int64(len(described.GetPartitions())))
+	return q.client.setJournalPartitions(ydb.PartitionCount(described))
 }
 
 // count counts the messages of one partition.

@@ -39,15 +39,15 @@ func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
 var errAnotherTopic = errors.New("the topic was deleted and recreated")
 
 // checkIdentity verifies that a description is of the topic with the given ydb.TopicID.
-func checkIdentity(id string, d *ydb.Description) error {
-	if !ydb.SameTopic(id, ydb.TopicID(d.Topic.GetSelf())) {
+func checkIdentity(id string, topic *Ydb_Topic.DescribeTopicResult) error {
+	if !ydb.SameTopic(id, ydb.TopicID(topic.GetSelf())) {
 		return errAnotherTopic
 	}
 	return nil
 }
 
-func hasConsumer(d *ydb.Description, name string) bool {
-	return slices.ContainsFunc(d.Topic.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() == name })
+func hasConsumer(topic *Ydb_Topic.DescribeTopicResult, name string) bool {
+	return slices.ContainsFunc(topic.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() == name })
 }
 
 // checkExists verifies that the queue's topic and consumer exist.
@@ -56,7 +56,7 @@ func (r *topicClient) checkExists(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return checkIdentity(r.TopicCreated, d)
+	return checkIdentity(r.TopicCreated, d.Topic)
 }
 
 // describe describes the partitions of this shard with their offsets. It also updates readFrom.

@@ -20,7 +20,7 @@ const (
 var onlyIn = map[string][]string{
 	"DescribeTopic":                     {describeFile},
 	"DescribeConsumer":                  {describeFile},
-	"DescribeTopicResult.partitions":    {describeFile, "consumer/stored.go"}, // it counts those of a checked description
+	"DescribeTopicResult.partitions":    {describeFile},
 	"DescribeConsumerResult.partitions": {describeFile},
 }
 
