@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"fmt"
-	"maps"
 	"time"
 
 	"sqsgate/internal/ydb"
@@ -25,20 +24,24 @@ func (w *commitWaits) progressed(partition int64) {
 	w.lastUse = time.Now()
 }
 
-// update takes the commits that are due, and returns the time until one of them fails. If none is due, it
+// update takes the commits that are due, and returns the time until a wait fails. If no partition waits, it
 // returns the time until the session is idle, which is not positive once it is.
+//
+// Only the server ends a wait. A commit may stop being due while it is in flight, for example when a new epoch
+// of an SNS topic requests a lower offset, but a session that never confirms it is still broken.
 func (w *commitWaits) update(due map[int64]int64) (time.Duration, error) {
-	maps.DeleteFunc(w.since, func(partition int64, _ time.Time) bool { return due[partition] == 0 })
 	now := time.Now()
-	if len(due) == 0 {
-		return commitIdle - now.Sub(w.lastUse), nil
-	}
-	left := commitTimeout
 	for partition := range due {
 		if _, waiting := w.since[partition]; !waiting {
 			w.since[partition] = now
 		}
-		left = min(left, commitTimeout-now.Sub(w.since[partition]))
+	}
+	if len(w.since) == 0 {
+		return commitIdle - now.Sub(w.lastUse), nil
+	}
+	left := commitTimeout
+	for partition, since := range w.since {
+		left = min(left, commitTimeout-now.Sub(since))
 		if left <= 0 {
 			return 0, fmt.Errorf("committing partition %d: %w", partition, ydb.ErrNoResponse)
 		}

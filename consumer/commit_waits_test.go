@@ -1,0 +1,29 @@
+package consumer
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/internal/ydb"
+)
+
+// A commit that the server never confirms ends its session in time, even if it stops being due meanwhile.
+func TestCommitWaitOutlastsDueCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		waits := newCommitWaits()
+		if _, err := waits.update(map[int64]int64{0: 20}); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Second)
+		left, err := waits.update(nil)
+		if want := commitTimeout - time.Second; left != want || err != nil {
+			t.Fatalf("the session has %v left, %v; want %v", left, err, want)
+		}
+		<-time.After(left)
+		if _, err := waits.update(nil); !errors.Is(err, ydb.ErrNoResponse) {
+			t.Errorf("got %v, want %v", err, ydb.ErrNoResponse)
+		}
+	})
+}
