@@ -128,8 +128,8 @@ func (a *audit) purge() {
 
 func (a *audit) split() {
 	partitions := a.w.describe(a.q.topic)
-	id := partitions[len(partitions)-1].GetPartitionId()
-	a.w.h.note("audit: split partition %d: %v", id, a.w.control.Split(a.q.topic, id))
+	id := partitions[len(partitions)-1].ID
+	a.w.h.note("audit: split partition %d: %v", id, a.w.split(a.q.topic, id))
 	a.send()
 }
 

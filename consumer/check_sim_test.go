@@ -23,7 +23,7 @@ func (c *check) violation(invariant string, messages []*simMessage, format strin
 
 func (c *check) run() {
 	for _, q := range c.w.queues {
-		q.depth = c.w.depths(q.topic)
+		q.lineage = c.w.describe(q.topic)
 	}
 	groups := make(map[string][]*simMessage)
 	ids := make(map[string][]*simMessage)
@@ -45,7 +45,6 @@ func (c *check) run() {
 	for _, list := range groups {
 		c.group(list, ids)
 	}
-	c.commits(ids)
 	for _, what := range c.h.foreign {
 		c.violation("I17 incarnation", []*simMessage{{queue: c.w.queues[0]}}, "%s", what)
 	}
@@ -266,38 +265,6 @@ func (c *check) surelyExpired(msg *simMessage, d *simDelivery) bool {
 	return last != nil && d.call.from.at.Sub(last.at) > time.Second && d.call.from.at.Sub(msg.written) > last.d+clockStep
 }
 
-// commits checks I10: every message below a committed offset is finished, and the offset does not
-// decrease while the server runs.
-func (c *check) commits(ids map[string][]*simMessage) {
-	type partition struct {
-		queue *simQueue
-		id    int64
-	}
-	last := make(map[partition]simCommit)
-	reported := make(map[*simMessage]bool)
-	for _, seen := range c.h.commits {
-		of := partition{seen.queue, seen.partition}
-		if before := last[of]; before.server == seen.server && before.offset > seen.offset {
-			c.violation("I10 commit", []*simMessage{{queue: seen.queue}}, "partition %d went from %d back to %d", seen.partition, before.offset, seen.offset)
-		}
-		last[of] = seen
-		for _, m := range c.h.order {
-			if m.queue != seen.queue || !m.placed || m.at.partition != seen.partition || m.at.offset >= seen.offset || reported[m] {
-				continue
-			}
-			if !seen.at.After(m.send.from.at) {
-				continue // sent while its queue was being recreated, so it is in the new topic
-			}
-			if m.mayBeDeleted(seen.moment) || c.mayBePurged(m, seen.moment) || c.mayBeExpired(m, seen.moment) ||
-				m.mayHaveMoved(c.h) || m.queue.fifo && m.mayBeRepeated(ids) {
-				continue
-			}
-			reported[m] = true
-			c.violation("I10 commit", []*simMessage{m}, "offset %d of partition %d is committed", seen.offset, seen.partition)
-		}
-	}
-}
-
 // mayBeDeleted reports whether a delete that began before m may have removed it.
 func (m *simMessage) mayBeDeleted(at moment) bool {
 	return slices.ContainsFunc(m.deliveries, func(d *simDelivery) bool {
@@ -356,10 +323,12 @@ func (c *check) deduplication(list []*simMessage) {
 	}
 }
 
+// depth returns how many splits led to the partition of a placed message.
+func (m *simMessage) depth() int { return len(m.queue.lineage.ancestors(m.at.partition)) }
+
 // earlier compares two messages of a group by their positions in the log.
 func (c *check) earlier(a, b *simMessage) int {
-	depth := a.queue.depth
-	if d := depth[a.at.partition] - depth[b.at.partition]; d != 0 {
+	if d := a.depth() - b.depth(); d != 0 {
 		return d
 	}
 	return int(a.at.offset - b.at.offset)
@@ -369,12 +338,15 @@ func (c *check) earlier(a, b *simMessage) int {
 // earlier one may be delivered.
 func (c *check) group(list []*simMessage, ids map[string][]*simMessage) {
 	list = slices.DeleteFunc(slices.Clone(list), func(m *simMessage) bool {
-		return !m.placed || len(m.deliveries) == 0 && m.mayBeRepeated(ids)
+		return !m.placed || !m.incarnationKnown() || len(m.deliveries) == 0 && m.mayBeRepeated(ids)
 	})
 	slices.SortFunc(list, c.earlier)
 	// All of list[:gone] may have been deleted before the moment since.
 	gone, since := 0, moment{}
 	for i, m := range list {
+		if i > 0 && c.heldAcrossSplit(list[i-1], m) {
+			c.w.hits.Add(orderAcrossSplit(c.w.profile), 1)
+		}
 		for _, d := range m.deliveries {
 			if d.call.to.before(since) {
 				gone = 0
@@ -389,6 +361,15 @@ func (c *check) group(list []*simMessage, ids map[string][]*simMessage) {
 			}
 		}
 	}
+}
+
+// heldAcrossSplit reports whether a message was in a child partition while its predecessor was certainly
+// unfinished in an ancestor. Only such a pair tests the order across a split.
+func (c *check) heldAcrossSplit(before, m *simMessage) bool {
+	if before.at.partition == m.at.partition || m.send.verdict != done || len(m.deliveries) == 0 {
+		return false
+	}
+	return !before.mayBeDeleted(m.send.to) && !c.mayBePurged(before, m.send.to) && !c.mayBeExpired(before, m.send.to) && !before.mayHaveMoved(c.h)
 }
 
 // inFront reports whether m was certainly still ahead of a later message of its group when that message

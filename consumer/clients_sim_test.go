@@ -54,9 +54,9 @@ func (p *producer) send(ctx context.Context, again *simMessage) *simMessage {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(50+p.rnd.IntN(8000))*time.Millisecond)
 	defer cancel()
-	g, _ := p.w.pick(p.rnd)
+	g := p.w.pick(p.rnd)
 	if p.q.fifo {
-		g = p.w.route(g, p.q)
+		g = p.w.pickFor(p.q, p.rnd)
 	}
 	p.w.h.sending(m, g.name)
 	out := codec.Message{Body: []byte(m.body), GroupID: m.group, DeduplicationID: m.deduplication, DelaySeconds: own}
@@ -150,22 +150,37 @@ func (r *receiver) receive(ctx context.Context) []*simDelivery {
 	if r.rnd.IntN(6) == 0 {
 		patience = time.Duration(r.rnd.IntN(1000)) * time.Millisecond // the caller may cancel early
 	}
-	g, alone := r.w.pick(r.rnd)
-	g = r.w.route(g, r.q)
+	first := r.w.pickFor(r.q, r.rnd)
+	got, err := r.receiveAt(ctx, first, request, patience)
+	if err == nil {
+		return got
+	}
+	for _, g := range r.w.alternatives(first) {
+		if ctx.Err() != nil {
+			break
+		}
+		got, err = r.receiveAt(ctx, g, request, patience)
+		if err == nil {
+			r.w.hits.Add(failover, 1)
+			return got
+		}
+	}
+	return nil
+}
+
+// receiveAt makes one attempt of a receive.
+func (r *receiver) receiveAt(ctx context.Context, g *gateway, request consumer.ReceiveRequest, patience time.Duration) ([]*simDelivery, error) {
 	call := &simReceive{queue: r.q, visibility: request.Visibility, attempt: request.AttemptID, long: request.Wait > 0, max: request.Max}
 	r.w.h.receiving(call, g.name)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	receive := g.queue(r.q).ReceiveOwn
-	if alone || r.w.plan.homes || r.rnd.IntN(4) == 0 {
-		receive = g.queue(r.q).Receive
-	}
-	got, err := receive(ctx, request)
+	got, err := g.queue(r.q).Receive(ctx, request)
 	if err != nil {
 		r.w.h.end(&call.request, unknown, err)
-		return nil
+		return nil, err
 	}
-	return r.w.h.received(call, got)
+	r.w.responded(g, r.q)
+	return r.w.h.received(call, got), nil
 }
 
 // settle applies one random action to a received message.
@@ -180,7 +195,7 @@ func (r *receiver) settle(ctx context.Context, d *simDelivery) {
 	}
 	r.w.mu.Unlock()
 	if g == nil || r.rnd.IntN(6) == 0 {
-		g, _ = r.w.pick(r.rnd)
+		g = r.w.pick(r.rnd)
 	}
 	g = r.w.route(g, r.w.life(r.q))
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(50+r.rnd.IntN(6000))*time.Millisecond)
@@ -192,8 +207,7 @@ func (r *receiver) settle(ctx context.Context, d *simDelivery) {
 		r.w.change(ctx, g, d, visibility)
 	default:
 		if r.w.delete(ctx, g, d) == unknown && r.rnd.IntN(2) == 0 && ctx.Err() == nil {
-			other, _ := r.w.pick(r.rnd)
-			r.w.delete(ctx, r.w.route(other, r.w.life(r.q)), d)
+			r.w.delete(ctx, r.w.pickFor(r.w.life(r.q), r.rnd), d)
 		}
 	}
 }
@@ -231,13 +245,9 @@ func (w *world) verdict(q *simQueue, d *simDelivery, err error) verdict {
 // moveOut moves some messages to the dead-letter queue, as a move task does.
 func (w *world) moveOut(ctx context.Context, rnd *rand.Rand) {
 	for sleep(ctx, time.Duration(rnd.Int64N(int64(4*w.plan.pace)))) {
-		g, alone := w.pick(rnd)
-		if !alone && rnd.IntN(4) > 0 {
-			continue // it would wait for partitions that other gateways own
-		}
 		all := w.all()
 		p := &simPurge{queue: all[rnd.IntN(len(all))]}
-		g = w.route(g, p.queue)
+		g := w.pickFor(p.queue, rnd)
 		w.h.movingOut(p, g.name)
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		_, err := g.queue(p.queue).MoveOut(ctx, consumer.TargetOf(p.queue.dead), 1+rnd.IntN(3))
@@ -259,10 +269,9 @@ func outcomeOf(err error) verdict {
 // purge empties a queue.
 func (w *world) purge(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	p := &simPurge{queue: q}
-	g, _ := w.pick(rnd)
+	g := w.pickFor(q, rnd)
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	g = w.route(g, q)
 	w.h.purging(p, g.name)
 	err := g.queue(q).Purge(ctx)
 	w.h.end(&p.request, outcomeOf(err), err)

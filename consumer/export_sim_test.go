@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -12,17 +13,30 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// ReceiveOwn is Receive from the partitions that this process serves. It does not wait for partitions
-// that others own. The errors are those of Receive.
-func (q *Queue) ReceiveOwn(ctx context.Context, r ReceiveRequest) ([]Received, error) {
-	owners := q.assignment.serving()
-	if r.AttemptID != "" {
-		got, err := q.repeat(ctx, owners, r)
-		if err != nil || len(got) > 0 {
-			return got, err
+// NameAllPartitions disables the frontier rule: the read sessions of queues that are opened later name
+// every unfinished partition, whatever the state of its ancestors.
+func (c *Consumer) NameAllPartitions() {
+	c.frontier = func(t topology) []int64 {
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(t)), func(id int64) bool { return t[id].finished() })
+	}
+}
+
+// DurableOffsets returns the offset below which each served partition is durably finished. It omits a
+// partition whose owner has an append in flight or does not respond before ctx ends.
+func (q *Queue) DurableOffsets(ctx context.Context) map[int64]int64 {
+	offsets := make(map[int64]int64)
+	for _, o := range q.assignment.serving() {
+		var offset int64
+		var durable bool
+		responded := o.inspect(func(ep *epoch) {
+			offset = ep.finished()
+			durable = !ep.pipeline.busy()
+		}).wait(ctx)
+		if responded && durable {
+			offsets[o.partition] = offset
 		}
 	}
-	return q.receiveNow(ctx, owners, r)
+	return offsets
 }
 
 // IDs counts the deduplication IDs in memory: in the deduplication window and in the machines.

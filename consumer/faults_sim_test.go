@@ -31,6 +31,10 @@ type faults struct {
 // of a move whose target has been silent before.
 const overdue = 25 * time.Second
 
+// fifoSplitStep is the number of faults after which the FIFO queue is split. Random splits are too rare to
+// test its order under every profile.
+const fifoSplitStep = 2
+
 type undo struct {
 	at    time.Time
 	what  string
@@ -43,10 +47,17 @@ func (f *faults) run(ctx context.Context) {
 	var using sync.WaitGroup
 	defer using.Wait()
 	using.Go(func() { f.w.keepInUse(ctx) })
-	for sleep(ctx, time.Duration(f.rnd.Int64N(int64(f.w.plan.calm)))) {
+	for step := 0; sleep(ctx, time.Duration(f.rnd.Int64N(int64(f.w.plan.calm)))); step++ {
 		f.undoDue(time.Now())
+		if step == fifoSplitStep && f.w.plan.splits {
+			fifo := f.w.queues[1]
+			f.splitTopic(fifo, fifo.topic)
+		}
 		if f.rnd.IntN(3) == 0 {
 			f.in.inspect(ctx)
+		}
+		if f.rnd.IntN(6) == 0 {
+			f.misdescribe(ctx)
 		}
 		f.one(ctx)
 	}
@@ -130,7 +141,7 @@ func (f *faults) one(ctx context.Context) {
 	}
 	methods := []string{"StreamRead", "StreamWrite", "DescribeConsumer", "DescribeTopic", "CommitOffset"}
 	if rnd.IntN(12) == 0 {
-		g, _ := w.pick(rnd)
+		g := w.pick(rnd)
 		w.h.note("close idle queues of %s", g.name)
 		w.hit("close idle queues", "", g.consumer.CloseIdle())
 		return
@@ -336,16 +347,15 @@ func (f *faults) split() {
 	if f.rnd.IntN(4) == 0 && !f.under("DropTopic "+q.dead) {
 		path = q.dead
 	}
-	var active []int64
-	for _, p := range f.w.describe(path) {
-		if p.GetActive() {
-			active = append(active, p.GetPartitionId())
-		}
-	}
-	id := active[f.rnd.IntN(len(active))]
+	f.splitTopic(q, path)
+}
+
+// splitTopic splits a partition of the topic of q or of its dead-letter queue.
+func (f *faults) splitTopic(q *simQueue, path string) {
+	id := f.activePartition(path)
 	stale := time.Duration(f.rnd.IntN(3)) * time.Second
 	f.w.control.StaleMaps(stale)
-	err := f.w.control.Split(path, id)
+	err := f.w.split(path, id)
 	f.w.h.note("split %s partition %d, seen after %v: %v", path, id, stale, err)
 	if err == nil {
 		f.w.hit("Split", path, 1)
@@ -353,6 +363,17 @@ func (f *faults) split() {
 			f.loseParents(1 + f.rnd.IntN(4))
 		}
 	}
+}
+
+// activePartition chooses a partition of a topic that has not been split.
+func (f *faults) activePartition(path string) int64 {
+	var active []int64
+	for _, p := range f.w.describe(path) {
+		if p.Active {
+			active = append(active, p.ID)
+		}
+	}
+	return active[f.rnd.IntN(len(active))]
 }
 
 // under reports whether a fault is active.

@@ -10,8 +10,8 @@ import (
 	"sqsgate/consumer"
 )
 
-// history records every request and response of a simulation's clients. The checks use only the
-// history and the final content of the dead-letter topics.
+// history records every request and response of a simulation's clients, and the commits that the server
+// applied. The checks use only the history and the final content of the dead-letter topics.
 type history struct {
 	mu       sync.Mutex
 	began    time.Time
@@ -24,6 +24,7 @@ type history struct {
 	drops    []simDrop
 	retained []simRetention
 	commits  []simCommit
+	sessions []simSession
 	journals map[string]*journalOf // by journalName
 	notes    []simNote
 	foreign  []string // messages and handles of deleted queues that were delivered or accepted
@@ -123,15 +124,6 @@ type simRetention struct {
 // simRaise is a raise of a queue's retention period, as the catalog records it.
 type simRaise struct{ at, expiredBefore time.Time }
 
-// simCommit is an observation of a partition's committed offset.
-type simCommit struct {
-	moment
-	queue     *simQueue
-	server    int // number of earlier server crashes
-	partition int64
-	offset    int64
-}
-
 // simDead is a message found in a dead-letter topic.
 type simDead struct {
 	at      place
@@ -223,12 +215,6 @@ func (h *history) retain(q *simQueue, d time.Duration) {
 	if last := q.raise.Load(); d > old && (last == nil || raise.expiredBefore.After(last.expiredBefore)) {
 		q.raise.Store(raise)
 	}
-}
-
-func (h *history) committed(q *simQueue, server int, partition, offset int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.commits = append(h.commits, simCommit{h.now(), q, server, partition, offset})
 }
 
 // end records the response to a request.

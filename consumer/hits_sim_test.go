@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"sqsgate/topicd"
 )
@@ -16,11 +17,20 @@ func simFaults() []string {
 		"Fail", "Delay", "LimitThroughput", "Rebalance queue", "RestartBalancer queue", "LoseParents queue", "Split queue", "StaleMaps queue",
 		"cut a link", "stall a gateway", "kill a gateway", "power failure", "close idle queues",
 		"recreate a queue", "DropTopic dead-letter queue", "DropConsumers dead-letter queue", "SetSupportedCodecs dead-letter queue",
+		"IncompleteDescriptions queue", "StaleDescriptions queue", splitInDescription, namedEarly, failover,
 	}
-	for _, fault := range []string{"KillSessions", "HoldAcks", "RestartPartition", "ForgetProducers", "Silence", "SilenceAfter", "Stall", "RejectWrite"} {
+	for _, profile := range simProfiles() {
+		kinds = append(kinds, orderAcrossSplit(profile))
+	}
+	for _, fault := range []string{"KillSessions", "HoldAcks", "RestartPartition", "ForgetProducers", "Silence", "SilenceAfter", "Stall", "RejectWrite", "FailLookups"} {
 		kinds = append(kinds, fault+" queue", fault+" journal")
 	}
 	return kinds
+}
+
+// orderAcrossSplit is the hit of a FIFO group that had unfinished messages on both sides of a split.
+func orderAcrossSplit(profile topicd.Profile) string {
+	return fmt.Sprint("hold a FIFO group across a split under ", profile)
 }
 
 // hit counts n calls or sessions that a fault has affected, and returns n. path is the fault's topic or
@@ -37,9 +47,13 @@ func (w *world) hit(fault, path string, n int) int {
 	}
 	if n > 0 {
 		w.hits.Add(fault, n)
+		w.lastHit.Store(time.Now().UnixNano())
 	}
 	return n
 }
+
+// sinceLastHit returns for how long no fault has taken effect.
+func (w *world) sinceLastHit() time.Duration { return time.Since(time.Unix(0, w.lastHit.Load())) }
 
 func (w *world) serverHit(h topicd.Hit) { w.hit(h.Fault, h.Path, 1) }
 

@@ -7,8 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ydb"
@@ -112,14 +110,13 @@ func (i *inspector) compare(ctx context.Context, s *seen) {
 func (i *inspector) ends(ctx context.Context, all []seen) {
 	ends := make(map[*simQueue]map[int64]int64)
 	for _, q := range i.w.all() {
-		resp, err := i.w.conn.Load().Topics().DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: q.topic, IncludeStats: true})
-		var result Ydb_Topic.DescribeTopicResult
-		if ydb.Operation(resp.GetOperation(), err, &result) != nil {
+		d, err := i.w.tryDescribe(ctx, ydb.DescribeRequest{Path: q.topic, Stats: true})
+		if err != nil {
 			continue
 		}
 		ends[q] = make(map[int64]int64)
-		for _, p := range result.GetPartitions() {
-			ends[q][p.GetPartitionId()] = p.GetPartitionStats().GetPartitionOffsets().GetEnd()
+		for _, p := range d.Partitions {
+			ends[q][p.ID] = p.End
 		}
 	}
 	for _, s := range all {
@@ -132,17 +129,16 @@ func (i *inspector) ends(ctx context.Context, all []seen) {
 // trimmed checks that every partition that has to be read still has its journal.
 func (i *inspector) trimmed(ctx context.Context) {
 	for _, q := range i.w.all() {
-		resp, err := i.w.conn.Load().Topics().DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{Path: q.topic, Consumer: shared, IncludeStats: true})
-		var result Ydb_Topic.DescribeConsumerResult
-		if ydb.Operation(resp.GetOperation(), err, &result) != nil {
+		d, err := i.w.tryDescribe(ctx, ydb.DescribeRequest{Path: q.topic, Consumer: shared})
+		if err != nil {
 			continue
 		}
-		for _, p := range result.GetPartitions() {
-			if !p.GetActive() && p.GetPartitionConsumerStats().GetCommittedOffset() >= p.GetPartitionStats().GetPartitionOffsets().GetEnd() {
+		for _, p := range d.Partitions {
+			if !p.Active && p.Committed >= p.End {
 				continue
 			}
-			key := journal.Key{Incarnation: q.spec.Incarnation, Partition: p.GetPartitionId()}
-			of := seen{queue: q, gateway: "the server", journal: q.journalName(p.GetPartitionId())}
+			key := journal.Key{Incarnation: q.spec.Incarnation, Partition: p.ID}
+			of := seen{queue: q, gateway: "the server", journal: q.journalName(p.ID)}
 			_, durable := i.w.h.lastSent(of.journal)
 			_, found, err := journal.Inspect(ctx, i.w.conn.Load().Topics(), journal.Path(stateRoot, q.name, shared, q.spec.Incarnation), 0, key)
 			if errors.Is(err, journal.ErrDamaged) || err == nil && durable && !found {

@@ -77,7 +77,6 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 			clients.Go(func() { r.run(ctx) })
 		}
 	}
-	clients.Go(func() { w.watch(ctx) })
 	if w.plan.tasks {
 		clients.Go(func() { w.moveOut(ctx, source(1<<33)) })
 	}
@@ -88,6 +87,7 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 	cancel()
 	f.heal()
 	w.h.note("healed")
+	w.awaitCommits()
 	w.settle()
 	for len(w.gateways) > 1 {
 		w.take(0).stop(true)
@@ -99,6 +99,7 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 			w.purgeAll(q)
 		}
 		w.drain(q)
+		w.checkCommittedToEnd(q)
 		w.readDead(q)
 	}
 	c := &check{w: w, h: w.h}
@@ -110,6 +111,7 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 	if err := w.shutDown(); err != nil {
 		t.Errorf("closing the topic server: %v", err)
 	}
+	c.commits()
 	return f.in.compared
 }
 
@@ -212,17 +214,16 @@ func (w *world) readDead(q *simQueue) {
 
 func (w *world) eachDead(q *simQueue, visit func(partition int64, m *ydb.Message)) error {
 	for _, p := range w.describe(q.dead) {
-		end := p.GetPartitionStats().GetPartitionOffsets().GetEnd()
-		if end == 0 {
+		if p.End == 0 {
 			continue
 		}
 		reader, err := ydb.OpenReader(context.Background(), w.conn.Load().Topics(), ydb.ReadRequest{
-			Path: q.dead, Partition: p.GetPartitionId(), Credit: 1 << 20,
+			Path: q.dead, Partition: p.ID, Credit: 1 << 20,
 		})
 		if err != nil {
 			return err
 		}
-		for read := int64(0); read < end; {
+		for read := int64(0); read < p.End; {
 			messages, cost, err := reader.Read()
 			if err != nil {
 				reader.Close()
@@ -230,7 +231,7 @@ func (w *world) eachDead(q *simQueue, visit func(partition int64, m *ydb.Message
 			}
 			for i := range messages {
 				read = messages[i].Offset + 1
-				visit(p.GetPartitionId(), &messages[i])
+				visit(p.ID, &messages[i])
 			}
 			reader.Grant(cost)
 		}

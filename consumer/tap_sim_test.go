@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -136,6 +137,16 @@ func (h *history) lastSent(name string) (seqNo int64, durable bool) {
 	defer h.mu.Unlock()
 	of := h.journal(name)
 	return of.last, of.durable
+}
+
+// appendedBetween reports whether any gateway sent an append to a journal and received its acknowledgement
+// between two moments.
+func (h *history) appendedBetween(name string, from, to moment) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.journal(name).appends, func(a *simAppend) bool {
+		return from.before(a.from) && a.to.n > 0 && a.to.before(to)
+	})
 }
 
 // durableBetween reports whether a gateway sent an append and received its acknowledgement during one

@@ -43,12 +43,14 @@ type world struct {
 
 	upgradeAt time.Time // when moves may switch to lanes
 
-	queues   []*simQueue
-	mu       sync.Mutex
-	gateways []*gateway
-	started  int
-	crashes  atomic.Int32
-	broken   sync.Map // the fault of each dead-letter topic that takes no messages
+	queues     []*simQueue
+	mu         sync.Mutex
+	gateways   []*gateway
+	active     map[string]*gateway // by queue name: the gateway that last served a receive
+	partitions map[string]int      // by path: how many partitions the topic has, including split ones
+	started    int
+	broken     sync.Map     // the fault of each dead-letter topic that takes no messages
+	lastHit    atomic.Int64 // when a fault last took effect, in Unix nanoseconds
 }
 
 // plan holds the parameters that a seed determines at the start.
@@ -65,7 +67,9 @@ type plan struct {
 	drops      bool          // the dead-letter topics are dropped and recreated
 	remakes    bool          // the queues are deleted and recreated
 	backlog    int           // messages in each queue when the clients start
-	homes      bool          // the gateways agree on queue owners; otherwise read sessions decide
+	homes      bool          // the gateways agree on queue owners; otherwise one serves a queue and the others stand by
+	namesAll   bool          // the frontier rule is disabled: read sessions name all unfinished partitions
+	keepsOrder bool          // no message leaves the FIFO queue by a move, so nothing excuses a skipped message
 	purged     bool          // in the end the queues are purged rather than drained
 	newIDs     int           // new producer IDs allowed per second
 	latency    time.Duration // of the topic server; with it, appends overlap
@@ -103,21 +107,31 @@ func newPlan(rnd, more *rand.Rand) plan {
 	return p
 }
 
+// addTraits sets the parameters that must meet every profile within the default seeds, and so are not random.
+func (p *plan) addTraits(seed uint64) {
+	p.namesAll = seed%5 == 0
+	p.keepsOrder = seed%4 == 2
+	p.splits = p.splits || p.namesAll || p.keepsOrder
+	p.tasks = p.tasks && !p.keepsOrder
+}
+
 // simQueue is one incarnation of a queue, with its dead-letter queue. A recreated queue is a new
 // simQueue.
 type simQueue struct {
-	name  string
-	topic string
-	dead  string // topic of the dead-letter queue
-	fifo  bool
-	spec  consumer.Spec // except for Retention
+	name     string
+	topic    string
+	dead     string // topic of the dead-letter queue
+	fifo     bool
+	spec     consumer.Spec        // except for Retention
+	identity topicd.TopicIdentity // of its topic
 	// retention is the current retention period in nanoseconds.
 	retention atomic.Int64
 	raise     atomic.Pointer[simRaise] // the one with the latest expiredBefore
 	born      moment
 	// deleted is set before the topic is dropped.
 	deleted atomic.Bool
-	depth   map[int64]int // splits that led to each partition; set at the end
+	dropped moment  // when deleted was set
+	lineage lineage // set after the last split
 }
 
 func (w *world) newQueue(name string, fifo bool, rnd *rand.Rand) *simQueue {
@@ -128,13 +142,13 @@ func (w *world) newQueue(name string, fifo bool, rnd *rand.Rand) *simQueue {
 	if rnd.IntN(3) == 0 {
 		q.spec.Settings.Delay = time.Duration(1+rnd.IntN(5)) * time.Second
 	}
-	if rnd.IntN(2) == 0 {
+	if rnd.IntN(2) == 0 && (!fifo || !w.plan.keepsOrder) {
 		q.spec.Settings.MaxReceiveCount = 1 + rnd.IntN(4)
 		q.spec.Settings.DeadLetterTopic, q.spec.Settings.DeadLetterConsumer = q.dead, shared
 	}
 	q.spec.Settings.DeduplicationPerGroup = fifo && rnd.IntN(3) == 0
 	w.createTopic(q.topic, w.plan.partitions)
-	q.spec.TopicCreated = w.identity(q.topic)
+	w.identify(q)
 	w.createTopic(q.dead, 1)
 	return q
 }
@@ -153,7 +167,8 @@ func (w *world) life(q *simQueue) *simQueue {
 
 // recreate deletes a queue as gateways do, and creates it again.
 func (w *world) recreate(ctx context.Context, q *simQueue, rnd *rand.Rand) {
-	q.depth = w.depths(q.topic)
+	q.lineage = w.describe(q.topic)
+	q.dropped = w.h.moment()
 	q.deleted.Store(true)
 	resp, err := w.conn.Load().Topics().DropTopic(context.Background(), &Ydb_Topic.DropTopicRequest{Path: q.topic})
 	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
@@ -180,7 +195,7 @@ func (w *world) recreate(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	next.retention.Store(q.retention.Load())
 	next.spec.Incarnation++
 	w.createTopic(q.topic, w.plan.partitions)
-	next.spec.TopicCreated = w.identity(q.topic)
+	w.identify(next)
 	w.h.retain(next, time.Duration(next.retention.Load()))
 	w.mu.Lock()
 	w.queues[slices.Index(w.queues, q)] = next
@@ -189,29 +204,6 @@ func (w *world) recreate(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 		sleep(ctx, time.Duration(rnd.IntN(5000))*time.Millisecond)
 		removeJournal()
 	}
-}
-
-// identity distinguishes the topic from a later one at the path.
-func (w *world) identity(path string) string {
-	for {
-		resp, err := w.conn.Load().Topics().DescribeTopic(context.Background(), &Ydb_Topic.DescribeTopicRequest{Path: path})
-		var result Ydb_Topic.DescribeTopicResult
-		if ydb.Operation(resp.GetOperation(), err, &result) == nil {
-			return ydb.TopicID(result.GetSelf())
-		}
-		sleep(context.Background(), time.Second)
-	}
-}
-
-// depths returns how many splits each partition of a topic came from.
-func (w *world) depths(topic string) map[int64]int {
-	depth := make(map[int64]int)
-	for _, p := range w.describe(topic) { // parents come first
-		for _, parent := range p.GetParentPartitionIds() {
-			depth[p.GetPartitionId()] = depth[parent] + 1
-		}
-	}
-	return depth
 }
 
 // resolve returns the dead-letter queue that is the target of a move.
@@ -247,14 +239,31 @@ func (q *simQueue) current() consumer.Spec {
 	return of
 }
 
+// simProfiles returns the versions of YDB that the seeds run against, and the strict profile. The cloud
+// profile rejects high write speeds, and the simulation sends little.
+func simProfiles() []topicd.Profile {
+	return []topicd.Profile{topicd.ProfileMain, topicd.ProfileNewest, topicd.Profile253, topicd.ProfileStrict, topicd.Profile251, topicd.Profile244}
+}
+
+// simProfile returns the profile of a seed. The first six seeds cover all profiles. The period is seven, so
+// that the profile is independent of the other choices that follow from a remainder of the seed.
+func simProfile(seed uint64) topicd.Profile {
+	return append([]topicd.Profile{topicd.ProfileMain}, simProfiles()...)[seed%7]
+}
+
 func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
 	rnd := rand.New(rand.NewPCG(seed, 0))                                                 //nolint:gosec // not for security
 	w := &world{t: t, seed: seed, plan: newPlan(rnd, rand.New(rand.NewPCG(seed, 1<<32))), //nolint:gosec // not for security
 		h: newHistory(), hits: hits, fs: vfs.NewCrashableMem()}
-	// The cloud profile rejects high write speeds, and the simulation sends little.
-	profiles := []topicd.Profile{topicd.ProfileNewest, topicd.ProfileNewest, topicd.Profile253, topicd.Profile251, topicd.ProfileStrict}
-	w.profile = profiles[seed%uint64(len(profiles))]
-	w.h.note("profile %s", w.profile)
+	w.partitions = make(map[string]int)
+	w.active = make(map[string]*gateway)
+	w.profile = simProfile(seed)
+	w.plan.addTraits(seed)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("seed %d ran with the profile %s and the plan %+v", seed, w.profile, w.plan)
+		}
+	})
 	w.upgradeAt = time.Now().Add(w.plan.duration * time.Duration(seed%3) / 3)
 	w.boot()
 	w.queues = []*simQueue{w.newQueue("std", false, rnd), w.newQueue("fifo", true, rnd)}
@@ -272,6 +281,7 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
 func (w *world) boot() {
 	w.control = topicd.NewControl()
 	w.control.OnHit(w.serverHit)
+	w.observeCommits()
 	server, err := topicd.New(topicd.Options{
 		FS: w.fs, Control: w.control, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
 	})
@@ -303,6 +313,9 @@ func (w *world) addGateway() {
 	})
 	if err != nil {
 		w.t.Fatal(err)
+	}
+	if w.plan.namesAll {
+		g.consumer.NameAllPartitions()
 	}
 	w.mu.Lock()
 	w.gateways = append(w.gateways, g)
@@ -343,10 +356,10 @@ func (w *world) all() []*simQueue {
 }
 
 // pick chooses a gateway for a request.
-func (w *world) pick(rnd *rand.Rand) (g *gateway, alone bool) {
+func (w *world) pick(rnd *rand.Rand) *gateway {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.gateways[rnd.IntN(len(w.gateways))], len(w.gateways) == 1
+	return w.gateways[rnd.IntN(len(w.gateways))]
 }
 
 // take removes a gateway from those that clients see.
@@ -391,7 +404,6 @@ func (w *world) crash(rnd *rand.Rand, gateways bool) {
 	disk := w.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rnd.IntN(101), RNG: rnd})
 	_ = w.shutDown() // its disk is discarded
 	w.fs = disk
-	w.crashes.Add(1)
 	w.boot()
 	if !gateways {
 		for _, g := range all {
@@ -422,39 +434,9 @@ func (w *world) createTopic(path string, partitions int64) {
 	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
 		w.t.Fatalf("creating %s: %v", path, err)
 	}
-}
-
-// describe returns the partitions of a topic, retrying after faults.
-func (w *world) describe(path string) []*Ydb_Topic.DescribeTopicResult_PartitionInfo {
-	for {
-		resp, err := w.conn.Load().Topics().DescribeTopic(context.Background(), &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: true})
-		var result Ydb_Topic.DescribeTopicResult
-		err = ydb.Operation(resp.GetOperation(), err, &result)
-		if err == nil {
-			return result.GetPartitions()
-		}
-		w.h.note("describing %s: %v", path, err)
-		sleep(context.Background(), time.Second)
-	}
-}
-
-// watch polls the committed offsets of the queues.
-func (w *world) watch(ctx context.Context) {
-	for sleep(ctx, 3*time.Second) {
-		for _, q := range w.all() {
-			server := int(w.crashes.Load())
-			resp, err := w.conn.Load().Topics().DescribeConsumer(ctx, &Ydb_Topic.DescribeConsumerRequest{
-				Path: q.topic, Consumer: shared, IncludeStats: true,
-			})
-			var result Ydb_Topic.DescribeConsumerResult
-			if ydb.Operation(resp.GetOperation(), err, &result) != nil || server != int(w.crashes.Load()) || q.deleted.Load() {
-				continue
-			}
-			for _, p := range result.GetPartitions() {
-				w.h.committed(q, server, p.GetPartitionId(), p.GetPartitionConsumerStats().GetCommittedOffset())
-			}
-		}
-	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.partitions[path] = int(partitions)
 }
 
 // sleep waits in virtual time, or returns false when ctx ends.
