@@ -25,6 +25,7 @@ import (
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
 )
 
 var (
@@ -33,7 +34,8 @@ var (
 )
 
 // TestSimulation has several gateways create and delete the same queues in virtual time. Each
-// gateway randomly stalls inside its calls, as in a process pause, or restarts. Every response must
+// gateway randomly stalls inside its calls, as in a process pause, or restarts. Each seed picks a
+// version of YDB, whose descriptions may fail or be incomplete. Every response must
 // stay true: a created queue keeps its topic and journal until it is deleted, and a deleted queue
 // loses both and does not reappear.
 func TestSimulation(t *testing.T) {
@@ -47,7 +49,8 @@ func TestSimulation(t *testing.T) {
 		})
 	}
 	if ran >= 40 {
-		hits.Require(t, "stall before a stream", "stall before a request", "stall before a response", "restart during a call")
+		hits.Require(t, "stall before a stream", "stall before a request", "stall before a response", "restart during a call",
+			"IncompleteDescriptions", "FailLookups")
 	}
 }
 
@@ -74,7 +77,11 @@ type simGateway struct {
 }
 
 func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
-	w := &simulation{server: newServer(t), hits: hits, rnd: rand.New(rand.NewPCG(seed, 1)), began: time.Now()} //nolint:gosec // not for security
+	profiles := []topicd.Profile{topicd.Profile244, topicd.Profile251, topicd.Profile253, topicd.ProfileNewest, topicd.ProfileMain}
+	profile := profiles[seed%uint64(len(profiles))]
+	s := newServerWith(t, func(o *topicd.Options) { o.Profile = profile })
+	s.control.OnHit(func(h topicd.Hit) { hits.Add(h.Fault, 1) })
+	w := &simulation{server: s, hits: hits, rnd: rand.New(rand.NewPCG(seed, 1)), began: time.Now()} //nolint:gosec // not for security
 	for i := range 2 + w.roll(2) {
 		g := &simGateway{w: w, name: fmt.Sprint("g", i)}
 		g.start()
@@ -82,7 +89,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("history:\n%s", w.log.String())
+			t.Logf("history under the profile %s:\n%s", profile, w.log.String())
 		}
 	})
 	return w
@@ -208,6 +215,7 @@ func (w *simulation) run() {
 	var clients sync.WaitGroup
 	for _, name := range []string{"a", "b", "dir/c"} {
 		clients.Go(func() { (&simClient{w: w, name: name}).run() })
+		clients.Go(func() { w.misdescribe("/local/" + name) })
 	}
 	for w.calm() {
 		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
@@ -225,6 +233,36 @@ func (w *simulation) run() {
 	for _, g := range w.gateways {
 		g.stop()
 	}
+}
+
+// misdescribe injects one fault after another into the descriptions of a topic. The topics are never altered
+// or split, so no description can be stale.
+func (w *simulation) misdescribe(topic string) {
+	for w.calm() {
+		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
+		count := 1 + w.roll(10) // it may exceed the attempts of one ydb.Describe
+		var release func()
+		if w.roll(2) == 0 {
+			w.note("%d descriptions of %s are incomplete", count, topic)
+			release = w.control.IncompleteDescriptions(topic, 0, count)
+		} else {
+			w.note("%d lookups of %s fail", count, topic)
+			release = w.control.FailLookups(topic, count)
+		}
+		elapse(time.Duration(w.roll(10000)) * time.Millisecond)
+		release()
+	}
+}
+
+// entry returns the scheme entry of a topic, or nil if there is none. The faults of descriptions do not affect it.
+func (w *simulation) entry(topic string) *Ydb_Scheme.Entry {
+	w.t.Helper()
+	resp, err := w.scheme.DescribePath(w.ctx(), &Ydb_Scheme.DescribePathRequest{Path: topic})
+	var result Ydb_Scheme.DescribePathResult
+	if err := ydb.Operation(resp.GetOperation(), err, &result); err != nil && !ydb.Missing(err) {
+		w.t.Error(err)
+	}
+	return result.GetSelf()
 }
 
 // checkTopics checks that the gateways agree with each other and with the topics on the server.
@@ -356,7 +394,7 @@ func (c *simClient) hadTopicOf(q catalog.Queue) bool {
 // supplyState creates the topic that stands for the journal.
 func (w *simulation) supplyState(q catalog.Queue) {
 	w.t.Helper()
-	if w.describe(stateOf(q)) == nil {
+	if w.entry(stateOf(q)) == nil {
 		w.createTopic(stateOf(q))
 	}
 }
@@ -364,11 +402,11 @@ func (w *simulation) supplyState(q catalog.Queue) {
 // check verifies that a queue that has not been deleted is intact.
 func (c *simClient) check(q catalog.Queue) {
 	c.w.t.Helper()
-	if t := c.w.describe(q.Topic); t == nil || !ydb.SameTopic(ydb.TopicID(t.GetSelf()), q.TopicCreated) {
-		c.w.t.Errorf("the topic of %s %x is %v", q.Name, q.Incarnation, t.GetSelf())
+	if entry := c.w.entry(q.Topic); entry == nil || ydb.TopicID(entry) != q.TopicCreated {
+		c.w.t.Errorf("the topic of %s %x is %v", q.Name, q.Incarnation, entry)
 		c.w.note("!!! topic of %s lost", q.Name)
 	}
-	if c.w.describe(stateOf(q)) == nil {
+	if c.w.entry(stateOf(q)) == nil {
 		c.w.t.Errorf("the state of %s %x is gone", q.Name, q.Incarnation)
 		c.w.note("!!! state of %s lost", q.Name)
 	}
