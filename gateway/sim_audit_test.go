@@ -72,11 +72,11 @@ func (w *simulation) readCopies(t *simTopic, queue string, byBody map[string]*pu
 
 // readTopic returns the messages of a topic, with those of a partition before those of its children.
 func (w *simulation) readTopic(path string) (all []ydb.Message) {
-	for id := range w.describe(path).GetPartitions() {
+	for _, p := range w.describe(path).Partitions {
 		var part []ydb.Message
 		w.persist(func(ctx context.Context) error {
 			part = nil
-			return ydb.SourceOf(w.all[0].conn.Topics(), path, int64(id)).Tail(ctx, 0, time.UnixMilli(0), func(m *ydb.Message) { part = append(part, *m) })
+			return ydb.SourceOf(w.all[0].conn.Topics(), path, p.ID).Tail(ctx, 0, time.UnixMilli(0), func(m *ydb.Message) { part = append(part, *m) })
 		})
 		all = append(all, part...)
 	}

@@ -101,6 +101,13 @@ func (l *commitLog) observe(p topicd.Passing) topicd.Fault {
 	return topicd.Fault{}
 }
 
+// partitionOf returns the partition of a partition session.
+func (l *commitLog) partitionOf(stream uint64, id int64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.partitions[partitionSession{stream, id}]
+}
+
 // passed returns when an offset was first committed.
 func (l *commitLog) passed(path string, partition, offset int64) (at time.Time, ok bool) {
 	l.mu.Lock()

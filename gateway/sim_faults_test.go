@@ -42,7 +42,7 @@ func (w *simulation) disturb() {
 			w.t.Error(what)
 		}
 	})
-	deck := slices.Concat(w.processFaults(), w.processFaults(), w.networkFaults(), w.topicFaults(), w.callFaults(), w.membershipFaults(), w.staleFaults())
+	deck := slices.Concat(w.processFaults(), w.processFaults(), w.networkFaults(), w.topicFaults(), w.callFaults(), w.membershipFaults(), w.staleFaults(), w.descriptionFaults())
 	pace := time.Duration(1+w.faults.IntN(4)) * time.Second
 	for round := range simRounds {
 		w.faults.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
@@ -68,13 +68,19 @@ func (w *simulation) hit(kind string, n int) {
 	w.allHits.Add(kind, n)
 }
 
-// serverHit counts a hit under the kind that topicFaults or callFaults gave its fault.
+// serverHit counts a hit under the kind that its fault has in the deck.
 func (w *simulation) serverHit(h topicd.Hit) {
-	subject := h.Method
-	if h.Fault == "HoldAcks" || h.Fault == "RejectWrite" {
-		subject = w.targetOf(h.Path)
+	switch h.Fault {
+	case "HoldAcks", "RejectWrite":
+		w.hit(h.Fault+" "+w.targetOf(h.Path), 1)
+	case "IncompleteDescriptions", "FailLookups", "StaleDescriptions":
+		w.hit(h.Fault, 1)
+	default:
+		w.hit(h.Fault+" "+h.Method, 1)
 	}
-	w.hit(h.Fault+" "+subject, 1)
+	if h.Fault != "ThrottleWrites" { // it blocks only queues without consumers, and outlasts the other faults
+		w.lastServerHit.Store(time.Now().UnixNano())
+	}
 }
 
 // pause waits for a random time.

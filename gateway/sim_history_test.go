@@ -77,6 +77,13 @@ func (h *history) now() instant {
 	return instant{h.n, time.Now()}
 }
 
+// instant returns the next instant.
+func (h *history) instant() instant {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.now()
+}
+
 // expect registers a message that is about to be sent.
 func (h *history) expect(m *message) {
 	h.mu.Lock()

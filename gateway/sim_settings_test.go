@@ -6,10 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/ydb"
 )
 
 const (
@@ -120,7 +117,7 @@ func (w *simulation) checkRetention() {
 			topic, _ := entry.Split(name)
 			q = w.entry(entry.Topic(topic))
 		}
-		topic := w.describe(q.Topic)
+		topic := w.describe(q.Topic).Topic
 		kept := topic.GetRetentionPeriod().AsDuration()
 		for _, c := range topic.GetConsumers() {
 			if c.GetName() == q.Consumer {
@@ -131,15 +128,6 @@ func (w *simulation) checkRetention() {
 			w.t.Errorf("%s keeps unread messages for %v, but %s promises %v%s", q.Topic, kept, name, want, w.h.story(&message{}))
 		}
 	}
-}
-
-func (w *simulation) describe(path string) *Ydb_Topic.DescribeTopicResult {
-	var topic Ydb_Topic.DescribeTopicResult
-	w.persist(func(ctx context.Context) error {
-		resp, err := w.all[0].conn.Topics().DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: path})
-		return ydb.Operation(resp.GetOperation(), err, &topic)
-	})
-	return &topic
 }
 
 // persist retries a call to the topic server, because an injected failure may still be pending.

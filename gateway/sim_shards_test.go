@@ -72,17 +72,3 @@ func (c *simClient) purge(ctx context.Context) {
 		}
 	}
 }
-
-// checkShardCommits checks that the shards of the drained queues have committed every partition to its end.
-func (w *simulation) checkShardCommits() {
-	for _, q := range w.queues {
-		var n int64
-		w.persist(func(context.Context) (err error) {
-			n, err = w.all[0].uncommitted(q.name)
-			return err
-		})
-		if q.shards > 1 && n != 0 {
-			w.t.Errorf("%d messages of %s are not committed in the end%s", n, q.name, w.h.story(&message{}))
-		}
-	}
-}

@@ -22,7 +22,7 @@ import (
 
 var (
 	simFirst = flag.Uint64("sim.first", 1, "first seed of the simulation")
-	simSeeds = flag.Int("sim.seeds", 2, "number of seeds of the simulation")
+	simSeeds = flag.Int("sim.seeds", 5, "number of seeds of the simulation")
 )
 
 // TestSimulation runs two to four complete gateways against one topic server in virtual time, with
@@ -30,6 +30,7 @@ var (
 // while settings change and partitions split. Three queues have 2, 3 and 5 shards. With an odd seed, processes stall and crash, networks fail in
 // one or both directions, catalogs are stale, and the topic server leaves calls without a response.
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
+// Each seed picks a version of YDB, and the commits are checked at the topic server.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 func TestSimulation(t *testing.T) {
 	testsize.Slow(t)
@@ -52,6 +53,7 @@ type simulation struct {
 	*fleet
 	h        *history
 	control  *topicd.Control
+	profile  topicd.Profile
 	graceful bool        // gateways leave and join, without other faults
 	lopsided bool        // all clients use the oldest gateway
 	faulty   atomic.Bool // calls to the topic server are delayed at random
@@ -65,8 +67,11 @@ type simulation struct {
 	topics  []*simTopic
 	paths   map[string][]string // by element of simTargets
 	commits commitLog
+	offsets *commitChecker
 	hits    testfault.Hits // of this seed
 	allHits *testfault.Hits
+	// lastServerHit is when a fault of the topic server last took effect, in Unix nanoseconds.
+	lastServerHit atomic.Int64
 
 	// The goroutine that injects faults owns these fields.
 	faults  *rand.Rand
@@ -92,24 +97,37 @@ type simulated struct {
 
 func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
 
+// simProfile returns the version of YDB that a seed runs against. The first five seeds cover all versions. Each
+// later five start two versions further, so that the version is independent of other remainders of the seed.
+// Without availability periods, as in 24.4 and 25.1, only the topic's retention keeps unread messages.
+func simProfile(seed uint64) topicd.Profile {
+	profiles := []topicd.Profile{topicd.ProfileMain, topicd.Profile253, topicd.Profile251, topicd.Profile244, topicd.ProfileNewest}
+	n := uint64(len(profiles))
+	return profiles[((seed-1)+(seed-1)/n*2)%n]
+}
+
 func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
-	control, profile := topicd.NewControl(), topicd.ProfileNewest
-	if seed%3 == 1 {
-		profile = topicd.Profile251 // without availability periods, only the topic's retention keeps unread messages
-	}
+	control := topicd.NewControl()
+	profile := simProfile(seed)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("seed %d ran with the profile %s", seed, profile)
+		}
+	})
 	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1})
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Close()) })
 	w := &simulation{
-		fleet: &fleet{t: t, server: server, net: newNetwork()}, h: newHistory(), control: control,
+		fleet: &fleet{t: t, server: server, net: newNetwork()}, h: newHistory(), control: control, profile: profile,
 		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
 		paths: map[string][]string{"catalog": {simCatalog}}, allHits: hits, promises: make(map[string]promise),
 	}
-	w.firstID = w.graceful || profile == topicd.ProfileNewest
+	w.firstID = w.graceful || profile == topicd.ProfileNewest || profile == topicd.ProfileMain
 	w.h.note("profile %s", profile)
 	w.before, w.deliveryBytes = w.hesitate, simDeliveryBytes
 	w.commits.partitions = make(map[partitionSession]int64)
 	control.Intercept(w.commits.observe)
+	w.offsets = w.newCommitChecker()
 	control.OnHit(w.serverHit)
 	for range 2 + w.faults.IntN(3) {
 		w.join()
@@ -125,6 +143,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 		}
 		q.url = w.all[0].create(q.name, attributes)
 		w.queues, w.tuned = append(w.queues, q), append(w.tuned, q)
+		w.offsets.follow(q)
 		w.aimAt(q.name, "queue", "queue journal")
 	}
 	w.purged = simulated{name: "purged", shards: simShards(seed, 2)}
@@ -284,6 +303,7 @@ func (w *simulation) run() {
 	stopClients()
 	clients.Wait()
 	w.h.note("all is well again")
+	healed := time.Now()
 	rest(context.Background(), 5*time.Second)
 	w.served()
 	w.probeDelivery()
@@ -291,11 +311,12 @@ func (w *simulation) run() {
 	for _, release := range releases {
 		release()
 	}
+	calm := w.awaitCalm(healed)
 	w.drain()
 	stopWatching()
 	watcher.Wait()
 	w.h.check(w.t)
-	w.checkShardCommits()
+	w.offsets.check(calm)
 	w.audit()
 	for _, o := range operators {
 		o.check()
