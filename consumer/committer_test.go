@@ -128,7 +128,7 @@ func TestChildrenAreCommittedBesideABusyPartition(t *testing.T) {
 }
 
 func TestGroupInFlightBlocksItsMessagesInAChild(t *testing.T) {
-	onEveryVersion(t, func(t *testing.T, s *stack) {
+	onEveryVersion(t, func(_ *testing.T, s *stack) {
 		s.write(0, grouped("g", "1")...)
 		q := s.fifo()
 		first := s.want(q, "1")["1"]

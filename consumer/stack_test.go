@@ -18,6 +18,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -80,7 +81,7 @@ func openWith(t testing.TB, options topicd.Options, change ...func(*consumer.Opt
 	t.Helper()
 	options.Control = topicd.NewControl()
 	s := &stack{t: t, fs: options.FS, profile: options.Profile, control: options.Control}
-	server, err := topicd.New(options)
+	server, err := testserver.New(options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,9 +19,6 @@ func TestTopicServersHaveAProfile(t *testing.T) {
 		if !s.test || within(s.pkg, "topicd") || !slices.Contains(s.imports, module+"/topicd") {
 			continue
 		}
-		if s.path == "consumer/stack_test.go" {
-			continue // its callers pass the profile in the options
-		}
 		text, err := os.ReadFile(filepath.Join(root, s.path))
 		if err != nil {
 			t.Fatal(err)
