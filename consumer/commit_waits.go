@@ -27,8 +27,8 @@ func (w *commitWaits) progressed(partition int64) {
 // update takes the commits that are due, and returns the time until a wait fails. If no partition waits, it
 // returns the time until the session is idle, which is not positive once it is.
 //
-// Only the server ends a wait. A commit may stop being due while it is in flight, for example when a new epoch
-// of an SNS topic requests a lower offset, but a session that never confirms it is still broken.
+// Only the server ends a wait. A commit may stop being due while it is in flight, when a description shows
+// that it has taken effect, but a session that never confirms it is still broken.
 func (w *commitWaits) update(due map[int64]int64) (time.Duration, error) {
 	now := time.Now()
 	for partition := range due {

@@ -352,6 +352,9 @@ func (ep *epoch) commit(now int64, force bool) {
 		return
 	}
 	ep.commits.sent = ep.commits.durable
+	if ep.commits.durable <= ep.owner.durable.Load() {
+		return // An earlier epoch got further. A follower's next epoch begins at the committed offset.
+	}
 	ep.owner.durable.Store(ep.commits.durable)
 	ep.owner.session.committer.request(ep.owner.partition, ep.commits.durable)
 }
