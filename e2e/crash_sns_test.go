@@ -117,6 +117,7 @@ func wantPublished(t *testing.T, q *Queue, published []int, step int) {
 			var group, n int
 			succeed(fmt.Sscanf(*m.Body, "%d/%d", &group, &n))(t)
 			got[group], left = append(got[group], n), left-1
+			deadline = time.Now().Add(30 * time.Second) // It limits a pause, because a busy machine drains slowly.
 			if q.isFIFO() {
 				q.Delete(m)
 			} else {
