@@ -46,7 +46,7 @@ SYNCTEST := {{if eq . "testing/synctest"}}{{$$.ImportPath}}{{"\n"}}{{end}}
 VIRTUAL   = go list -f '{{range .TestImports}}$(SYNCTEST){{end}}{{range .XTestImports}}$(SYNCTEST){{end}}' ./... | sort -u
 
 # These packages have no goroutines, so they are tested without the race detector.
-PURE := /(consumer/lease|members|cmd/sqsload/page)$$
+PURE := /(consumer/lease|members|cmd/sqsload/page|internal/archtest)$$
 
 # `make lint` runs vet; running it with the tests would analyze all dependencies again.
 RACE_TEST := CGO_ENABLED=1 go test -race -vet=off
