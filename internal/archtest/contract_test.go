@@ -18,6 +18,7 @@ const (
 
 // onlyIn confines calls and fields to some files. A list of partitions may be incomplete until Describe has checked it.
 var onlyIn = map[string][]string{
+	sdkDescribe:                         {describeFile},
 	"DescribeTopic":                     {describeFile},
 	"DescribeConsumer":                  {describeFile},
 	"DescribeTopicResult.partitions":    {describeFile},
@@ -54,6 +55,10 @@ func TestYDBContract(t *testing.T) {
 			"reads any.partition_location,",                                    // a method of an interface
 			"reads StreamReadMessage.FromServer.update_token_response,",        // a case of a oneof
 			"reads DescribeConsumerResult.consumer.important,",                 // the contract has it only for DescribeTopic
+			"reads DescribeConsumerResult.consumer.attributes,",                // a variable declared with var
+			"reads PartitionLocation.node_id,",                                 // a promoted field
+			"reads PartitionLocation.generation,",                              // a field of a defined type
+			"uses a describe call of the SDK outside",
 			"uses DescribeConsumer outside",
 			"uses DescribeTopicResult.partitions outside",
 			"lists DescribeTopicResult.attributes,",

@@ -10,8 +10,13 @@ import (
 	"strings"
 )
 
-// protocolModule holds the generated code of YDB's protocol.
-const protocolModule = "github.com/ydb-platform/ydb-go-genproto"
+const (
+	// protocolModule holds the generated code of YDB's protocol.
+	protocolModule  = "github.com/ydb-platform/ydb-go-genproto"
+	sdkTopicPackage = "github.com/ydb-platform/ydb-go-sdk/v3/topic"
+	// sdkDescribe names the use of any describe call in that package.
+	sdkDescribe = "a describe call of the SDK"
+)
 
 func (p *listedPackage) usesProtocol() bool {
 	return slices.ContainsFunc(p.Deps, func(dep string) bool { return within(dep, protocolModule) })
@@ -114,14 +119,33 @@ func messageOf(t types.Type) *types.Named {
 	return nil
 }
 
+// receiverOf returns the type that declares what a selector selects. That is not the selector's operand if the
+// operand embeds a message or is a type defined from one.
+func (r responses) receiverOf(s *types.Selection) types.Type {
+	switch object := s.Obj().(type) {
+	case *types.Func:
+		return object.Signature().Recv().Type()
+	case *types.Var:
+		if object.Pkg() == nil || !within(object.Pkg().Path(), protocolModule) {
+			break
+		}
+		for message := range r {
+			fields, _ := message.Underlying().(*types.Struct)
+			if slices.Contains(slices.Collect(fields.Fields()), object) {
+				return message
+			}
+		}
+	}
+	return s.Recv()
+}
+
 // selected returns the response field that a selector reads, directly or through its getter.
 func (r responses) selected(s *types.Selection) (responseField, bool) {
 	goName := s.Obj().Name()
-	receiver := s.Recv()
-	if method, ok := s.Obj().(*types.Func); ok {
+	if s.Kind() != types.FieldVal {
 		goName = strings.TrimPrefix(goName, "Get")
-		receiver = method.Signature().Recv().Type()
 	}
+	receiver := r.receiverOf(s)
 	if contract, ok := receiver.Underlying().(*types.Interface); ok {
 		for message, fields := range r {
 			if f, ok := fields[goName]; ok && types.Implements(types.NewPointer(message), contract) {
@@ -197,6 +221,12 @@ func (w *readFinder) noteAssignment(node ast.Node) bool {
 		if name, ok := n.Value.(*ast.Ident); ok {
 			w.values[w.info.Defs[name]] = n.X
 		}
+	case *ast.ValueSpec:
+		for i, name := range n.Names {
+			if len(n.Names) == len(n.Values) {
+				w.values[w.info.Defs[name]] = n.Values[i]
+			}
+		}
 	case *ast.AssignStmt:
 		for i, target := range n.Lhs {
 			w.written[target] = n.Tok == token.ASSIGN
@@ -232,12 +262,21 @@ func (w *readFinder) noteSelector(n *ast.SelectorExpr) {
 		w.reads = append(w.reads, read)
 	}
 	s := w.info.Selections[n]
+	if s != nil && describesWithSDK(s.Obj()) {
+		w.calls = append(w.calls, protocolUse{name: sdkDescribe, call: true, at: w.fset.Position(n.Sel.Pos())})
+	}
 	if s == nil || n.Sel.Name != "DescribeTopic" && n.Sel.Name != "DescribeConsumer" {
 		return
 	}
 	if call, ok := s.Type().(*types.Signature); ok && call.Results().Len() > 0 && messageOf(call.Results().At(0).Type()) != nil {
 		w.calls = append(w.calls, protocolUse{name: n.Sel.Name, call: true, at: w.fset.Position(n.Sel.Pos())})
 	}
+}
+
+// describesWithSDK reports whether a method describes a topic through the SDK, whose results are copies of
+// responses that the contract cannot follow.
+func describesWithSDK(method types.Object) bool {
+	return method.Pkg() != nil && method.Pkg().Path() == sdkTopicPackage && strings.HasPrefix(method.Name(), "Describe")
 }
 
 // noteCase records a test for one case of a oneof.
@@ -269,7 +308,7 @@ func (w *readFinder) readOf(expr ast.Expr) *fieldRead {
 		if s == nil {
 			return nil
 		}
-		read := &fieldRead{of: messageOf(s.Recv()), from: w.readOf(e.X), at: w.fset.Position(e.Sel.Pos())}
+		read := &fieldRead{of: messageOf(w.responses.receiverOf(s)), from: w.readOf(e.X), at: w.fset.Position(e.Sel.Pos())}
 		if read.of != nil && w.responses[read.of] == nil || read.from != nil && read.from.request {
 			read.request = true
 			return read

@@ -77,9 +77,14 @@ func Describe(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req D
 }
 
 // DescribeSettings is [Describe] for callers that need only the identity, the settings and the consumers of a
-// topic. It does not check the partitions, so it also succeeds during a split.
+// topic. It leaves the partitions out instead of checking them, so it also succeeds during a split.
 func DescribeSettings(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string) (*Ydb_Topic.DescribeTopicResult, error) {
-	return retryDescribe(ctx, path, func() (*Ydb_Topic.DescribeTopicResult, error) { return callDescribeTopic(ctx, topics, path, false) })
+	topic, err := retryDescribe(ctx, path, func() (*Ydb_Topic.DescribeTopicResult, error) { return callDescribeTopic(ctx, topics, path, false) })
+	if err != nil {
+		return nil, err
+	}
+	topic.Partitions = nil
+	return topic, nil
 }
 
 // Committed returns a consumer's committed offset in a partition. path is absolute. It fails with

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	sdk "github.com/ydb-platform/ydb-go-sdk/v3/topic"
 )
 
 type located interface {
@@ -30,4 +31,16 @@ func read(topic *Ydb_Topic.DescribeTopicResult, result *Ydb_Topic.DescribeConsum
 	switch message.ServerMessage.(type) {
 	case *Ydb_Topic.StreamReadMessage_FromServer_UpdateTokenResponse:
 	}
+}
+
+type embedding struct{ *Ydb_Topic.PartitionLocation }
+
+type defined Ydb_Topic.PartitionLocation
+
+func readIndirectly(result *Ydb_Topic.DescribeConsumerResult, e embedding, d *defined, client sdk.Client) {
+	var consumer = result.GetConsumer()
+	_ = consumer.GetAttributes()
+	_ = e.NodeId
+	_ = d.Generation
+	_, _ = client.DescribeTopicConsumer(context.Background(), "topic", "consumer")
 }
