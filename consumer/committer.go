@@ -24,7 +24,7 @@ const (
 )
 
 // errUnnamedPartition ends a commit session that was opened before a partition joined the frontier.
-var errUnnamedPartition = errors.New("a commit is due on a partition that the session has not named")
+var errUnnamedPartition = errors.New("the commit session has not named a partition of the frontier")
 
 // committer commits the durable offsets of a session's owners (ADR 48). It commits only on the frontier, in
 // a session that names those partitions. Its only recovery is to close that session and open another. The
@@ -176,10 +176,8 @@ func (c *committer) runSession(ctx context.Context) error {
 			return err
 		}
 		due := c.due()
-		for partition := range due {
-			if _, found := slices.BinarySearch(named, partition); !found {
-				return errUnnamedPartition
-			}
+		if !c.covers(named, due) {
+			return errUnnamedPartition
 		}
 		left, err := waits.update(due)
 		if err != nil {
@@ -206,6 +204,21 @@ func (c *committer) runSession(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// covers reports whether a session has named the partitions that it needs. One that shows that the queue is served
+// needs the whole frontier, or another reader would get the children of a split.
+func (c *committer) covers(named []int64, due map[int64]int64) bool {
+	needed := maps.Keys(due)
+	if c.ownership.holdsSession() {
+		needed = slices.Values(c.frontier)
+	}
+	for partition := range needed {
+		if _, found := slices.BinarySearch(named, partition); !found {
+			return false
+		}
+	}
+	return true
 }
 
 func (c *committer) succeeded() {

@@ -255,3 +255,41 @@ func TestNoCommitReachesARecreatedTopic(t *testing.T) {
 		s.wantCommitted(0)
 	})
 }
+
+// Only a description shows the parent's last commit, because the next session does not name the parent.
+func TestLostConfirmationIsNotAStall(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		stalls := s.observed()
+		s.write(0, plain("parent")...)
+		s.must(s.control.Split(topic, 0))
+		var lost atomic.Bool
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+			if m.GetCommitOffsetResponse() != nil && !lost.Swap(true) {
+				return topicd.Fault{Status: unavailable}
+			}
+			return topicd.Fault{}
+		})
+		q := s.standard()
+		s.delete(q, s.want(q, "parent")["parent"])
+		after(t, 5*time.Minute)
+		s.wantCommitted(1)
+		if logged, counted := stalls(); logged != 0 || counted != 0 || !lost.Load() {
+			t.Errorf("%d stalls were logged and %d counted; a confirmation was lost: %v", logged, counted, lost.Load())
+		}
+	})
+}
+
+func TestParentThatAnotherClientFinishesDeliversNothing(t *testing.T) {
+	soleMode.run(t, withSplittingStack(topicd.ProfileNewest, func(t *testing.T, s *stack) {
+		s.write(0, grouped("g", "1", "2")...)
+		s.must(s.control.Split(topic, 0))
+		s.write(1, grouped("g", "3")...)
+		q := s.fifo()
+		s.wantCounts(q, 3, 0, 0)
+		after(t, time.Second)
+		s.commit(t, 0, 2)
+		s.delete(q, s.want(q, "3")["3"])
+		s.wantNone(q, time.Second)
+	}))
+}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
 )
 
 // wantUnavailable checks that a receive fails with an error that contains a text.
@@ -83,4 +85,20 @@ func TestSimultaneousOpenersSettle(t *testing.T) {
 			t.Errorf("the queue is served by the processes %v, want one", served)
 		}
 	})
+}
+
+// Another reader would get the children of a split if the session did not name them until their first commit.
+func TestSessionWithoutHomeHoldsTheChildren(t *testing.T) {
+	soleMode.run(t, withSplittingStack(topicd.ProfileNewest, func(t *testing.T, s *stack) {
+		s.serves(s.standard, "a")
+		s.must(s.control.Split(topic, 0))
+		after(t, 5*time.Second)
+		d, err := ydb.Describe(t.Context(), s.conn.Topics(), ydb.DescribeRequest{Path: topic, Consumer: shared})
+		s.must(err)
+		for _, child := range d.Partition(0).Children {
+			if reader := d.Partition(child).Reader; !strings.HasPrefix(reader, "sole/first#") {
+				t.Errorf("partition %d is held by %q, want the queue's session", child, reader)
+			}
+		}
+	}))
 }

@@ -11,7 +11,6 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ondemand"
-	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
 )
 
@@ -37,16 +36,17 @@ type session struct {
 	unused     func() bool     // Queue.unused
 	stopping   <-chan struct{} // the queue's
 
-	end         context.CancelCauseFunc     // ends the session without a graceful stop
-	spawn       func(func(context.Context)) // starts a goroutine that ends with the session
-	wait        func()                      // waits for those goroutines
-	openings    chan struct{}               // bounds how many partitions are opened at a time
-	refreshes   *ondemand.Task              // refreshes the topology
-	polls       *ondemand.Task              // checks whether it needs a refresh
-	committer   *committer
-	topicID     string          // identity of the topic; it does not change once prepare has returned
-	stalls      map[int64]stall // by partition; only serve uses it
-	refreshLine repeats.Line    // only updateTopology uses it
+	end       context.CancelCauseFunc     // ends the session without a graceful stop
+	spawn     func(func(context.Context)) // starts a goroutine that ends with the session
+	wait      func()                      // waits for those goroutines
+	openings  chan struct{}               // bounds how many partitions are opened at a time
+	refreshes *ondemand.Task              // refreshes the topology
+	polls     *ondemand.Task              // checks whether it needs a refresh
+	committer *committer
+	topicID   string          // identity of the topic; it does not change once prepare has returned
+	stalls    map[int64]stall // by partition; only serve uses it
+	// refreshRetries is used only by updateTopology.
+	refreshRetries retrier
 
 	mu             sync.Mutex
 	scans          map[int64]*journal.Scan // by journal partition

@@ -106,6 +106,12 @@ func (t topology) merge(before topology) {
 func (a *assignment) update(partitions topology) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	for id, o := range a.owners {
+		// No commit session reports the offset if its confirmation was lost, or if another client has finished the partition.
+		if committed := partitions[id].committed; committed > o.committed.Load() {
+			o.noteCommitted(committed)
+		}
+	}
 	partitions.merge(a.partitions)
 	a.partitions, a.children = partitions, partitions.children()
 	a.notify()

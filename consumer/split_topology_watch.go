@@ -3,20 +3,14 @@ package consumer
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"time"
 
-	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
-const (
-	// refreshRetry is the delay before a failed topology refresh is retried.
-	refreshRetry = 500 * time.Millisecond
-	// pollInterval is how often the topic of a queue in use is checked for changes.
-	pollInterval = 15 * time.Second
-)
+// pollInterval is how often the topic of a queue in use is checked for changes.
+const pollInterval = 15 * time.Second
 
 // loadFirstTopology describes the topic, and verifies that this process may serve it.
 func (s *session) loadFirstTopology(ctx context.Context) error {
@@ -77,7 +71,6 @@ func (s *session) updateTopology(ctx context.Context) {
 	s.mu.Unlock()
 	err := s.loadTopology(ctx)
 	if err == nil {
-		s.refreshLine.Reset()
 		s.startOwners(ctx)
 	}
 	if isGone(err) || errors.Is(err, errStandby) {
@@ -86,13 +79,11 @@ func (s *session) updateTopology(ctx context.Context) {
 	for _, result := range waiters {
 		result <- err
 	}
-	if err != nil && ctx.Err() == nil && s.refreshLine.ShouldLog(err) {
-		s.log.Warn("failed to refresh the topic's partitions", slog.Any("error", err))
-	}
 	if err == nil && !s.assignment.lacksSplit() {
+		s.refreshRetries.succeeded()
 		return
 	}
-	if retry.Wait(ctx, refreshRetry, nil) {
+	if s.refreshRetries.failed(ctx, err, nil) {
 		s.refreshTopology()
 	}
 }

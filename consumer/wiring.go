@@ -64,6 +64,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 			lineage: lineage, watermarks: watermarks, pace: pace, metrics: c.metrics, newEpoch: newEpoch,
 			unused: q.unused, stopping: q.stopping, openings: make(chan struct{}, maxOpenings), scans: make(map[int64]*journal.Scan),
 		}
+		s.refreshRetries = retrier{log: q.log, message: "failed to refresh the topic's partitions"}
 		s.committer = &committer{
 			log: q.log, topics: c.opts.Topics, spec: q.spec, ownership: ownership, assignment: q.assignment,
 			frontierOf: frontier, refresh: s.refresh, checkTopic: s.checkTopic,
