@@ -115,6 +115,9 @@ func (o *owner) run(ctx context.Context) {
 			}
 			continue
 		}
+		if isGone(err) {
+			o.session.refreshTopology() // It ends the session if the topic was dropped.
+		}
 		o.failure.Store(&err)
 		o.assignment.ownerChanged()
 		o.metrics.epochsLost.Inc()
