@@ -91,7 +91,7 @@ func (s *CommitSession) open(ctx context.Context, topics Ydb_Topic_V1.TopicServi
 			},
 		},
 	})
-	msg, err := s.receive()
+	msg, err := receiveRead(s.stream)
 	if err == nil && msg.GetInitResponse() == nil {
 		return ErrNoInit
 	}
@@ -170,20 +170,11 @@ func (s *CommitSession) send(msg *Ydb_Topic.StreamReadMessage_FromClient) {
 	_ = s.stream.Send(msg) // Recv reports the cause.
 }
 
-// receive returns the next message, and an error if its status is a failure.
-func (s *CommitSession) receive() (*Ydb_Topic.StreamReadMessage_FromServer, error) {
-	msg, err := s.stream.Recv()
-	if err != nil {
-		return nil, err
-	}
-	return msg, Check(msg.GetStatus(), msg.GetIssues())
-}
-
 // run handles the server's messages until the session ends.
 func (s *CommitSession) run() {
 	defer close(s.done)
 	for {
-		msg, err := s.receive()
+		msg, err := receiveRead(s.stream)
 		s.mu.Lock()
 		if err == nil {
 			err = s.handle(msg)

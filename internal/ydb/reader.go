@@ -128,7 +128,7 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 		return err
 	}
 	for {
-		msg, err := r.receive()
+		msg, err := receiveRead(r.stream)
 		if err != nil {
 			return err
 		}
@@ -204,7 +204,7 @@ func StatusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClie
 func (r *Reader) Read() (messages []Message, cost int64, err error) {
 	for r.ended == nil {
 		r.watchdog.Waiting()
-		msg, err := r.receive()
+		msg, err := receiveRead(r.stream)
 		if err := r.watchdog.Heard(err); err != nil {
 			return nil, 0, err
 		}
@@ -289,8 +289,9 @@ func (r *Reader) Close() {
 	r.sender.Close()
 }
 
-func (r *Reader) receive() (*Ydb_Topic.StreamReadMessage_FromServer, error) {
-	msg, err := r.stream.Recv()
+// receiveRead returns the next message of a read session, and an error if its status is a failure.
+func receiveRead(stream Ydb_Topic_V1.TopicService_StreamReadClient) (*Ydb_Topic.StreamReadMessage_FromServer, error) {
+	msg, err := stream.Recv()
 	if err != nil {
 		return nil, err
 	}
