@@ -21,7 +21,7 @@ import (
 // InvalidParameterValue, OverLimit (standard queues, short polls; a long poll
 // returns an empty response instead). Divergences: BodyEncoding is an attribute specific to
 // sqsgate and is returned without being requested; messages received for a client that has
-// disconnected are released immediately.
+// disconnected become visible again immediately.
 func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMessageRequest) (*api.ReceiveMessageResult, error) {
 	q, err := s.usedQueue(c.traced(s.deadlines[0].context()), c, r.QueueURL)
 	if err != nil {
@@ -60,12 +60,12 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		return nil, err
 	}
 	if ctx.Err() != nil && len(received) > 0 {
-		s.broker.Release(ctx, q, received, replayable)
+		s.broker.Return(ctx, q, received, replayable)
 		return nil, ctx.Err()
 	}
 	res, err := s.messages(timed, c, q, r, received)
 	if err != nil {
-		s.broker.Release(ctx, q, received, replayable)
+		s.broker.Return(ctx, q, received, replayable)
 		return nil, err
 	}
 	c.event.messages = len(res.Messages)
@@ -77,9 +77,9 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 			seen := received
 			if i := slices.IndexFunc(received, func(m consumer.Received) bool { return !bytes.Contains(written, []byte(m.Handle)) }); i >= 0 {
 				seen = received[:i]
-				s.broker.Release(ctx, q, received[i:], replayable)
+				s.broker.Return(ctx, q, received[i:], replayable)
 			}
-			s.broker.Release(ctx, q, seen, true)
+			s.broker.Return(ctx, q, seen, true)
 		}
 	}
 	return res, nil

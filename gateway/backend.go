@@ -38,7 +38,7 @@ func (s *Server) PeerHandler(ctx context.Context, _ string, request []byte) ([]b
 }
 
 // ReleaseRequest encodes a request to another gateway to close a queue that this gateway now owns.
-func ReleaseRequest(queue string, view int64) []byte { return broker.ReleaseRequest(queue, view) }
+func ReleaseRequest(queue string, view int64) []byte { return broker.HandOffRequest(queue, view) }
 
 // EndWaits prepares for shutdown: it ends the long polls forwarded to other gateways, and makes later
 // ones return immediately. consumer.EndWaits does the same for local long polls.

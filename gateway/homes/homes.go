@@ -61,8 +61,8 @@ type Homes struct {
 	conns   Conns
 	log     *slog.Logger
 	metrics *metrics
-	// release encodes a request to close a queue. It returns nil if no request can be sent.
-	release func(queue string) []byte
+	// handOff encodes a request to close a queue. It returns nil if no request can be sent.
+	handOff func(queue string) []byte
 	closing chan struct{}
 	done    chan struct{}
 
@@ -73,11 +73,11 @@ type Homes struct {
 // flight is a request in flight.
 type flight struct{ cancel context.CancelCauseFunc }
 
-// New creates a Homes, which the caller must close. release encodes the request that asks another
+// New creates a Homes, which the caller must close. handOff encodes the request that asks another
 // gateway to close a queue.
-func New(cluster Cluster, conns Conns, release func(queue string) []byte, log *slog.Logger, r prometheus.Registerer) *Homes {
+func New(cluster Cluster, conns Conns, handOff func(queue string) []byte, log *slog.Logger, r prometheus.Registerer) *Homes {
 	h := &Homes{
-		cluster: cluster, conns: conns, log: log, release: release, metrics: newMetrics(r),
+		cluster: cluster, conns: conns, log: log, handOff: handOff, metrics: newMetrics(r),
 		closing: make(chan struct{}), done: make(chan struct{}),
 		flights: make(map[members.ID]map[*flight]struct{}),
 	}
@@ -131,16 +131,16 @@ func (h *Homes) Home(queue string) string {
 	return home.Name
 }
 
-// releaseWait bounds the wait for other gateways that may still serve a queue.
-const releaseWait = time.Second
+// handOffWait bounds the wait for other gateways that may still serve a queue.
+const handOffWait = time.Second
 
 // Release asks the other gateways to close a queue. It implements consumer.Home.
 func (h *Homes) Release(ctx context.Context, queue string) {
 	if h.Standalone() {
 		return
 	}
-	if request := h.release(queue); request != nil {
-		h.Tell(ctx, request, releaseWait)
+	if request := h.handOff(queue); request != nil {
+		h.Tell(ctx, request, handOffWait)
 	}
 }
 

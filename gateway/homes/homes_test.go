@@ -268,7 +268,7 @@ func TestBroadcast(t *testing.T) {
 		began := time.Now()
 		h.Release(t.Context(), "q")
 		slices.Sort(w.asked)
-		if want := []string{"b release q", "c release q", "d release q"}; !slices.Equal(w.asked, want) || time.Since(began) != releaseWait {
+		if want := []string{"b release q", "c release q", "d release q"}; !slices.Equal(w.asked, want) || time.Since(began) != handOffWait {
 			t.Errorf("asked %q after %v", w.asked, time.Since(began))
 		}
 	})

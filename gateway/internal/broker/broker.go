@@ -42,7 +42,7 @@ type Broker struct {
 	purged, deleted *cooldown
 	recent          recentWrites // by the path of the topic
 	published       recentWrites // by the catalog name of the SNS topic
-	released        prometheus.Counter
+	returned        prometheus.Counter
 	waits           context.Context // canceled by EndWaits
 	endWaits        context.CancelFunc
 }
@@ -67,8 +67,8 @@ func New(backend *Backend, o Options) *Broker {
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_gateway_queues_unserved", Help: "Queues whose latest requests ended in ServiceUnavailable; /queuez lists the causes.",
 	}, func() float64 { return float64(len(b.Outages.List(o.Now()))) })
-	b.released = f.NewCounter(prometheus.CounterOpts{
-		Name: "sqsgate_gateway_returned_messages_total", Help: "Received messages that were released because the response could not be delivered.",
+	b.returned = f.NewCounter(prometheus.CounterOpts{
+		Name: "sqsgate_gateway_returned_messages_total", Help: "Received messages that were made visible again because the response could not be delivered.",
 	})
 	return b
 }

@@ -26,7 +26,7 @@ const (
 	opSend // FIFO queues only
 	opMove
 	opCatalog // read the catalog up to a position
-	opRelease // close the queue, because another gateway now owns it
+	opHandOff // close the queue, because another gateway now owns it
 	opPeek
 	opDepth  // see forward.Operation.Depth
 	opReport // on the subscriptions of an SNS topic; from protocol 4 on
@@ -45,7 +45,7 @@ type operation struct {
 	receive      consumer.ReceiveRequest
 	handles      []string
 	changes      []consumer.VisibilityChange
-	seen         bool // see Release
+	seen         bool // see Return
 	messages     []codec.Message
 	requestBytes int               // see Send
 	target       uint64            // of a move, or the subscription of a report
@@ -133,7 +133,7 @@ func (b *Broker) perform(ctx context.Context, q *Queue, op *operation) (o outcom
 		o.moved, o.err = b.edit(ctx, q, op.edit)
 	case opReport:
 		o.report = b.Topics.Report(ctx, q.Name, op.target, offsets(op.published, b.published.of(q.Name)))
-	case opCatalog, opRelease: // see ServePeer
+	case opCatalog, opHandOff: // see ServePeer
 	}
 	o.trace(&wait, "consumer", op.kind.String())
 	return o

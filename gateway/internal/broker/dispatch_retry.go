@@ -210,7 +210,7 @@ func (a *attempt) requestRetry(err error) error {
 	return fmt.Errorf("%w: %w", homes.ErrAgain, err)
 }
 
-// late releases the messages of a response that arrived after its request had ended.
+// late makes the messages of a response visible again, if it arrived after its request had ended.
 func (a *attempt) late(data []byte) {
 	o, err := a.decode(data)
 	if err != nil || len(o.received) == 0 {
@@ -219,5 +219,5 @@ func (a *attempt) late(data []byte) {
 	for i := range o.received {
 		o.received[i].Record = codec.Record{}
 	}
-	a.b.Release(context.Background(), a.q, o.received, a.op.receive.AttemptID != "")
+	a.b.Return(context.Background(), a.q, o.received, a.op.receive.AttemptID != "")
 }

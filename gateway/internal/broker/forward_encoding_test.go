@@ -23,7 +23,7 @@ func FuzzOperation(f *testing.F) {
 		{Kind: uint8(opVisibility), Queue: "q", Handles: []string{"h"}, Timeouts: []time.Duration{time.Second}},
 		{Kind: uint8(opSend), Queue: "q.fifo", Wrote: []forward.Written{{Partition: 1, Offset: 2}}, Messages: []codec.Message{{Body: []byte("b"), GroupID: "g", DelaySeconds: -1}}},
 		{Kind: uint8(opPeek), Queue: "q", Peek: &forward.Peek{Group: "g", Max: 1, BodyLimit: 1}},
-		{Kind: uint8(opRelease), Queue: "/local/q@c", View: 7},
+		{Kind: uint8(opHandOff), Queue: "/local/q@c", View: 7},
 	} {
 		f.Add(encoded(&w))
 	}

@@ -27,7 +27,7 @@ func (b *Broker) ServePeer(ctx context.Context, request []byte) ([]byte, error) 
 	ctx, cancel := context.WithTimeout(ctx, b.opts.RequestTimeout+w.Wait)
 	defer cancel()
 	switch kind(w.Kind) { //nolint:exhaustive // the others are about a queue
-	case opRelease:
+	case opHandOff:
 		return nil, b.handOff(ctx, w)
 	case opCatalog:
 		b.Catalog.AwaitPosition(ctx, w.View)
@@ -70,7 +70,7 @@ func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *opera
 	case here:
 		o := b.perform(ctx, q, op)
 		if ctx.Err() != nil && len(o.received) > 0 {
-			b.Release(ctx, q, o.received, op.receive.AttemptID != "")
+			b.Return(ctx, q, o.received, op.receive.AttemptID != "")
 			b.Consumer.Release(o.received)
 			o.received = nil
 		}
@@ -101,9 +101,9 @@ func (b *Broker) awaitCatalog(ctx context.Context, position int64) {
 	b.Catalog.AwaitPosition(ctx, position)
 }
 
-// ReleaseRequest encodes a request to another gateway to close a queue that this gateway now owns.
-func ReleaseRequest(queue string, view int64) []byte {
-	return encoded(&forward.Operation{Kind: uint8(opRelease), Queue: queue, View: view})
+// HandOffRequest encodes a request to another gateway to close a queue that this gateway now owns.
+func HandOffRequest(queue string, view int64) []byte {
+	return encoded(&forward.Operation{Kind: uint8(opHandOff), Queue: queue, View: view})
 }
 
 // encoded encodes an operation that carries no messages.

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// releaseTimeout bounds the release of messages whose client has disconnected.
-	releaseTimeout = 5 * time.Second
+	// returnTimeout bounds the return of messages whose client has disconnected.
+	returnTimeout = 5 * time.Second
 	// moveRoundTimeout bounds one round of a move task. Moves that have started continue after it.
 	moveRoundTimeout = time.Minute
 )
@@ -42,23 +42,23 @@ func (b *Broker) ChangeVisibility(ctx context.Context, q *Queue, changes []consu
 	return b.dispatchBatch(ctx, q, &operation{kind: opVisibility, changes: changes}).errs
 }
 
-// Release makes messages visible again after their client has disconnected. seen means that the
+// Return makes messages visible again after their client has disconnected. seen means that the
 // client may have seen them, in this response or an earlier one; otherwise the receive is not
 // counted. It runs even if ctx is already canceled.
-func (b *Broker) Release(ctx context.Context, q *Queue, received []consumer.Received, seen bool) {
+func (b *Broker) Return(ctx context.Context, q *Queue, received []consumer.Received, seen bool) {
 	if len(received) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), returnTimeout)
 	defer cancel()
 	handles := make([]string, len(received))
 	for i := range received {
 		handles[i] = received[i].Handle
 	}
-	b.released.Add(float64(len(handles)))
+	b.returned.Add(float64(len(handles)))
 	if err := errors.Join(b.dispatchBatch(ctx, q, &operation{kind: opReturn, handles: handles, seen: seen}).errs...); err != nil {
 		// The messages become visible when their visibility timeout expires.
-		b.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot release undelivered messages",
+		b.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot return undelivered messages",
 			slog.String("queue", q.Name), slog.Any("error", err))
 	}
 }

@@ -73,7 +73,7 @@ func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 	if p.pending == 0 {
 		cancel()
 	} else {
-		go p.releasePending(asking, cancel)
+		go p.returnPending(asking, cancel)
 	}
 	o.trace(&wait, "consumer", opReceive.String())
 	return o
@@ -201,14 +201,14 @@ func (b *Broker) dispatchToShard(ctx context.Context, q *Queue, shard int, op *o
 	return b.dispatch(ctx, q.Shards()[shard], op)
 }
 
-// releasePending releases the messages that stalled shards deliver after the poll has ended. Their receives
+// returnPending passes to Return what stalled shards deliver after the poll has ended. Their receives
 // are canceled only at shutdown, because only a retry recovers a FIFO group from a lost response.
-func (p *poll) releasePending(ctx context.Context, cancel context.CancelFunc) {
+func (p *poll) returnPending(ctx context.Context, cancel context.CancelFunc) {
 	defer cancel()
 	defer context.AfterFunc(p.b.waits, cancel)()
 	for range bits.OnesCount32(uint32(p.pending)) {
 		r := <-p.results
 		p.b.Consumer.Release(r.received)
-		p.b.Release(ctx, p.q, r.received, p.r.AttemptID != "")
+		p.b.Return(ctx, p.q, r.received, p.r.AttemptID != "")
 	}
 }
