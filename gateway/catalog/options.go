@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/gateway/api"
+	"sqsgate/internal/format"
 )
 
 // Options configures a Catalog. Topics and Scheme are required.
@@ -74,8 +75,10 @@ type Options struct {
 	// consumer was dropped externally, it is called an hour later. It may be called on any gateway
 	// and any number of times. The deletion is not complete until it succeeds.
 	RemoveState func(ctx context.Context, q Queue) error
-	// Upgraded, if set, reports whether gateways of peer protocol 3 can no longer join the deployment.
-	// Until then the catalog writes no record that they would misread. nil means true.
+	// Level, if set, returns the format level of the deployment, which must never fall. The catalog
+	// writes no record of a higher level. The default is the latest level.
+	Level func() format.Level
+	// Upgraded, if set, reports whether the format level is 4 rather than 3. Level overrides it.
 	Upgraded func() bool
 	// AwaitUpgrade, if set, waits until no gateway of peer protocol 3 is a member, and returns false if ctx
 	// ends first. The catalog then records the upgrade; see UpgradeRecorded.
@@ -98,6 +101,9 @@ func (o Options) withDefaults() Options {
 	o.LookAgain = cmp.Or(o.LookAgain, 2*time.Second)
 	o.SnapshotAfter = cmp.Or(o.SnapshotAfter, 1000)
 	o.Limits = o.Limits.withDefaults()
+	if o.Level == nil {
+		o.Level = format.FromUpgraded(o.Upgraded)
+	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }

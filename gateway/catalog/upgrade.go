@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"sqsgate/internal/format"
 	"sqsgate/internal/retry"
 )
 
@@ -35,6 +36,10 @@ func (r *record) undisguise() {
 		r.Deployment.Consumer, r.Consumer = r.Consumer, ""
 	}
 }
+
+// Level returns the format level of the deployment. Every gateway can read the formats up to it, and
+// it never falls. It takes no lock.
+func (c *Catalog) Level() format.Level { return c.opts.Level() }
 
 // UpgradeRecorded returns a channel that is closed once the log keeps gateways of peer protocol 3 from
 // starting. See Options.AwaitUpgrade.

@@ -54,6 +54,7 @@ var layers = []layer{
 	{"internal/testfault", nil, "a leaf"},
 	{"internal/testserver", []string{"topicd"}, "only for tests"},
 	{"internal/testsize", nil, "a leaf"},
+	{"internal/format", nil, "a leaf"},
 	{"internal/human", nil, "a leaf"},
 	{"internal/ondemand", nil, "a leaf"},
 	{"internal/packed", nil, "a leaf"},

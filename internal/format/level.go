@@ -1,0 +1,82 @@
+package format
+
+import "fmt"
+
+// Level identifies a set of formats. Each level includes those below it. The numbers are stored, and
+// are exchanged between gateways as versions of the peer protocol.
+type Level uint32
+
+// The levels, each with the first release that supports it.
+const (
+	// Initial (83272d2) has queues, leases, moves and move tasks.
+	Initial Level = 1
+	// Peers (14ebcc1) adds operations between gateways, and journals deduplication IDs and delays.
+	Peers Level = 2
+	// Settings (42b783e) adds the settings of the deployment to the catalog, and SNS subscriptions
+	// that have their own consumer.
+	Settings Level = 3
+	// Cursors (28a8a19) adds subscriptions that are cursors, shards, moves that are written in
+	// lanes, replays, and actions on single messages.
+	Cursors Level = 4
+)
+
+const (
+	// Oldest is the lowest level at which this build can run beside other gateways. It reads the
+	// data of all levels.
+	Oldest = Settings
+	// Latest is the highest level that this build supports.
+	Latest = Cursors
+)
+
+// Permit returns a *TooLowError unless a deployment at level l may use something that needs the
+// given level. what is a noun phrase for the error's text.
+func (l Level) Permit(what string, needs Level) error {
+	if l >= needs {
+		return nil
+	}
+	return &TooLowError{What: what, Needs: needs, Level: l}
+}
+
+// TooLowError means that a format was not written, because some gateway may be unable to read it.
+type TooLowError struct {
+	What  string
+	Needs Level
+	Level Level // of the deployment
+}
+
+func (e *TooLowError) Error() string {
+	return fmt.Sprintf("%s needs format level %d, but the deployment is at level %d until every gateway is upgraded", e.What, e.Needs, e.Level)
+}
+
+// Supported returns an *UnsupportedError if l is above [Latest].
+func (l Level) Supported() error {
+	if l <= Latest {
+		return nil
+	}
+	return &UnsupportedError{Level: l}
+}
+
+// UnsupportedError means that a later release has raised the level of the data.
+type UnsupportedError struct {
+	Level Level
+}
+
+func (e *UnsupportedError) Error() string {
+	return fmt.Sprintf("the data has format level %d, but this sqsgate supports only levels up to %d; run a newer release, or restore a backup from before the upgrade",
+		e.Level, Latest)
+}
+
+// FromUpgraded converts the deprecated options named Upgraded, which report whether the level is
+// [Cursors]. A nil function means [Latest].
+func FromUpgraded(upgraded func() bool) func() Level {
+	return func() Level {
+		switch {
+		case upgraded == nil:
+			return Latest
+		case upgraded():
+			return Cursors
+		default:
+			return Settings
+		}
+	}
+}
