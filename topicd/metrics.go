@@ -8,6 +8,7 @@ import (
 type metrics struct {
 	calls         *prometheus.CounterVec // by method and status, both from fixed sets
 	sessions      *prometheus.GaugeVec   // by kind: read, write, coordination
+	chargedBytes  *prometheus.CounterVec // by topic
 	written       prometheus.Counter
 	writtenBytes  prometheus.Counter
 	skipped       prometheus.Counter
@@ -31,6 +32,9 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		sessions: auto.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "sqsgate_topicd_sessions", Help: "Open sessions by kind.",
 		}, []string{"kind"}),
+		chargedBytes: auto.NewCounterVec(prometheus.CounterOpts{
+			Name: "sqsgate_topicd_read_charged_bytes_total", Help: "Bytes that reads cost under a profile, including abandoned reads, by topic.",
+		}, []string{"topic"}),
 		written:       counter("sqsgate_topicd_written_messages", "Messages stored."),
 		writtenBytes:  counter("sqsgate_topicd_written_bytes", "Bytes of message data stored."),
 		skipped:       counter("sqsgate_topicd_skipped_messages", "Messages skipped as duplicates."),

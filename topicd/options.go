@@ -76,7 +76,8 @@ type Options struct {
 	MaxPaths, MaxPartitions int
 
 	// BlobBytes is the size of a blob. Retention and read_from work on whole blobs, and the last blob is kept
-	// unless EmptyPartitions is set. With 1 they work on single messages. Default 8 MiB, as on a YDB cluster.
+	// unless EmptyPartitions is set. Under a profile, reads return whole blobs too. With 1, all of them work on
+	// single messages. Default 8 MiB, as on a YDB cluster.
 	BlobBytes int64
 	// EmptyPartitions lets retention remove the last blob too, as YDB does with the feature flag
 	// EnableTopicRetentionDeleteLastBlob. Offsets, sequence numbers and deduplication ids stay.

@@ -37,6 +37,9 @@ type partSession struct {
 	lastRead  atomic.Int64 // Unix milliseconds, 0 = nothing read
 	readToEnd atomic.Bool  // the partition is split and has nothing left to deliver; other sessions read this too
 
+	reading bool              // a clusterRead is in flight
+	held    []*readFromServer // responses that wait for that read
+
 	committed  int64 // acknowledged to the client, or the start of the session
 	committing int64 // offset of the commit in flight; equal to committed if there is none
 	wanted     int64 // offset to commit next: everything below is contiguous

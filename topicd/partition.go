@@ -37,15 +37,16 @@ type partition struct {
 	// The read side holds only durable state.
 	mu        sync.Mutex
 	start     int64
-	end       int64 // offset after the last durable message
-	writtenMs int64 // write time of the last durable message
-	bytes     int64 // bytes of data ever written
-	dropped   int64 // bytes of data before start
-	firstMs   int64 // write time of the message at start; 0 = not known
+	end       int64      // offset after the last durable message
+	writtenMs int64      // write time of the last durable message
+	bytes     int64      // bytes of data ever written
+	dropped   int64      // bytes of data before start
+	firstMs   int64      // write time of the message at start; 0 = not known
+	knownBlob store.Mark // start of a recently used blob, which shortens the search for later ones
 	written   windows
 	tail      tail
 	readBytes map[string]*windows       // by consumer
-	readQuota map[string]*quota         // by consumer, "" for all readers without one; used only if the profile limits reads
+	readQuota map[string]*readQuota     // by consumer, "" for all readers without one; used only if the profile limits reads
 	commits   map[string]int64          // by consumer
 	readers   map[string]*partSession   // the owners, by consumer
 	direct    map[*partSession]struct{} // readers without a consumer
@@ -66,7 +67,7 @@ func newPartition(t *topic, c *partitionConfig) *partition {
 		topic: t, id: c.ID, sealed: !c.Active, inflight: newGate(partitionInflightBytes),
 		written: newWindows(),
 		owners:  make(map[string]*producerOwner),
-		commits: make(map[string]int64), readBytes: make(map[string]*windows), readQuota: make(map[string]*quota),
+		commits: make(map[string]int64), readBytes: make(map[string]*windows), readQuota: make(map[string]*readQuota),
 		readers: make(map[string]*partSession),
 		direct:  make(map[*partSession]struct{}),
 		waiting: make(map[*partSession]struct{}),

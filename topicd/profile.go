@@ -52,7 +52,8 @@ func Profiles() []Profile {
 // rules are the behaviours that a profile selects.
 type rules struct {
 	// cluster selects what all versions of YDB do and a server without a profile does not. Descriptions lack some
-	// facts (describe.go), and CommitOffset ends the sessions that it affects.
+	// facts (describe.go), reads return whole blobs (read_cluster.go), and CommitOffset ends the sessions that it
+	// affects.
 	cluster bool
 	// stableDescriptions selects the describe calls of stable releases, which YDB's main branch has rewritten.
 	stableDescriptions bool

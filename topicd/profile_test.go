@@ -125,7 +125,7 @@ func TestProfileKnows(t *testing.T) {
 // share one such quota.
 func TestProfileReadQuota(t *testing.T) {
 	for _, profile := range []Profile{ProfileCloud, ProfileNewest} {
-		virtual(t, Options{Profile: profile}, func(t *testing.T, ts *testServer) {
+		virtual(t, Options{Profile: profile, BlobBytes: 1 << 20}, func(t *testing.T, ts *testServer) {
 			res, err := ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 				Path: "t", PartitionWriteSpeedBytesPerSecond: 1 << 20, Consumers: []*Ydb_Topic.Consumer{{Name: "c"}},
 			})
@@ -140,10 +140,15 @@ func TestProfileReadQuota(t *testing.T) {
 				begin := time.Now()
 				for _, r := range readers {
 					r.accept(0)
-					r.credit(64 << 20)
 				}
-				for _, r := range readers {
-					r.take(n)
+				repay := int64(1)
+				for range n {
+					var size int64
+					for _, r := range readers {
+						r.credit(repay)
+						_, size = r.recvData(t)
+					}
+					repay = size
 				}
 				return time.Since(begin).Round(time.Second)
 			}

@@ -50,24 +50,6 @@ func (q *quota) fill(now time.Time, speed, burst int64) {
 	q.at = now
 }
 
-// takeRead takes n bytes of the consumer's read quota and returns how long its next read must wait. With n = 0
-// it only returns the wait.
-func (p *partition) takeRead(ps *partSession, n int64) time.Duration {
-	if !p.topic.srv.rules.readQuotaOfWrite {
-		return 0
-	}
-	consumer := ps.session.consumer
-	p.mu.Lock()
-	q := p.readQuota[consumer]
-	if q == nil {
-		q = new(quota)
-		p.readQuota[consumer] = q
-	}
-	p.mu.Unlock()
-	cfg := p.topic.config.Load()
-	return q.take(time.Now(), n, saturatingAdd(cfg.WriteSpeed, cfg.WriteSpeed), saturatingAdd(cfg.WriteBurst, cfg.WriteBurst))
-}
-
 // throttle delays a request of n bytes until the partition's quota admits it, and returns the delay.
 func (s *writeSession) throttle(ctx context.Context, n int64) (time.Duration, error) {
 	if !s.topic.srv.opts.EnforceQuota {

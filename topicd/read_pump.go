@@ -10,7 +10,7 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// The size of a ReadResponse is bounded regardless of the client's credit, but a single message always fits. Any
+// Without a profile, a ReadResponse is bounded regardless of the client's credit, but a single message always fits. Any
 // client may stop reading, so the responses in flight of all sessions share sendBytes. Once that is used up,
 // each response gets only the minimum.
 const (
@@ -89,9 +89,8 @@ func (s *readSession) readOnce(ps *partSession) error {
 	if !ps.started || ps.stopping || ps.dead.Load() || ps.paused() {
 		return nil // any change of these conditions marks it ready again
 	}
-	if wait := ps.part.takeRead(ps, 0); wait > 0 {
-		time.AfterFunc(wait, func() { s.markReady(ps) }) // harmless if the session has ended by then
-		return nil
+	if s.srv.rules.cluster {
+		return s.issueRead(ps)
 	}
 	from := ps.next.Load()
 	defer s.unreserve()
@@ -100,42 +99,52 @@ func (s *readSession) readOnce(ps *partSession) error {
 		return err
 	}
 	defer func() { clear(msgs); s.msgs = msgs[:0] }()
-	if cut := s.cutoff(ps); cut > 0 && len(msgs) > 0 && msgs[0].WrittenMs < cut {
-		at, err := ps.part.seekTime(from, cut)
-		if err != nil {
-			return err
-		}
-		if at > from { // otherwise the older messages of the blob are delivered too
-			ps.next.Store(at)
-			s.markReady(ps)
-			return s.finishEnded(ps)
-		}
+	if len(msgs) == 0 {
+		return s.advance(ps, next)
+	}
+	at, err := s.skipOld(ps, from, msgs[0])
+	if err != nil {
+		return err
+	}
+	if at > from {
+		return s.advance(ps, at)
 	}
 	ps.next.Store(next)
-	if len(msgs) > 0 {
-		if err := s.sendData(ps, msgs); err != nil {
-			return err
-		}
+	data := &Ydb_Topic.StreamReadMessage_ReadResponse_PartitionData{PartitionSessionId: ps.id, Batches: batches(msgs)}
+	if err := s.sendData(ps, data, len(msgs), int64(proto.Size(data))); err != nil {
+		return err
 	}
+	return s.advance(ps, next)
+}
+
+// skipOld returns the offset at which a read continues if its first message is older than the session wants. That
+// is from if the message is in the same blob as a wanted one.
+func (s *readSession) skipOld(ps *partSession, from int64, first *store.Message) (int64, error) {
+	cut := s.cutoff(ps)
+	if cut <= 0 || first.WrittenMs >= cut {
+		return from, nil
+	}
+	return ps.part.seekTime(from, cut)
+}
+
+// advance sets the offset of the next read, and schedules that read for when the partition has a message there.
+func (s *readSession) advance(ps *partSession, next int64) error {
+	ps.next.Store(next)
 	if !ps.part.wait(ps, next) {
 		s.markReady(ps)
 	}
 	return s.finishEnded(ps)
 }
 
-func (s *readSession) sendData(ps *partSession, msgs []*store.Message) error {
-	data := &Ydb_Topic.StreamReadMessage_ReadResponse_PartitionData{
-		PartitionSessionId: ps.id, Batches: batches(msgs),
-	}
-	size := int64(proto.Size(data))
-	ps.part.takeRead(ps, size)
+// sendData sends n messages of the given size in bytes. They end before the offset of the next read.
+func (s *readSession) sendData(ps *partSession, data *Ydb_Topic.StreamReadMessage_ReadResponse_PartitionData, n int, size int64) error {
 	s.budget -= size
 	if ps.group != nil {
 		ps.part.countRead(ps.group.consumer, size)
 	}
-	ps.sent(msgs[len(msgs)-1].Offset+1, size)
+	ps.sent(ps.next.Load(), size)
 	ps.lastRead.Store(time.Now().UnixMilli())
-	s.srv.metrics.read.Add(float64(len(msgs)))
+	s.srv.metrics.read.Add(float64(n))
 	s.srv.metrics.readBytes.Add(float64(size))
 	return s.sendCounted(&readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_ReadResponse{
 		ReadResponse: &Ydb_Topic.StreamReadMessage_ReadResponse{

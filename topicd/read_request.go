@@ -184,7 +184,7 @@ func (s *readSession) onStatus(r *Ydb_Topic.StreamReadMessage_PartitionSessionSt
 	p.mu.Lock()
 	start, end, written := p.start, p.end, p.writtenMs
 	p.mu.Unlock()
-	return s.send(&readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_PartitionSessionStatusResponse{
+	return s.sendAfterRead(ps, &readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_PartitionSessionStatusResponse{
 		PartitionSessionStatusResponse: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusResponse{
 			PartitionSessionId: ps.id, PartitionOffsets: &Ydb_Topic.OffsetsRange{Start: start, End: end},
 			CommittedOffset: ps.committed, ReadOffset: ps.next.Load(),

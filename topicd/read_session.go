@@ -69,8 +69,9 @@ type readSession struct {
 type readEvent struct {
 	kind   eventKind
 	ps     *partSession
-	offset int64 // of eventCommitted
-	err    error // of eventCommitted
+	offset int64        // of eventCommitted
+	err    error        // of eventCommitted
+	read   *clusterRead // of eventRead
 }
 
 type eventKind int
@@ -82,6 +83,7 @@ const (
 	eventCommitted                        // an offset is durable
 	eventEnded                            // the partition was split: nothing will be added to it
 	eventAncestorChanged                  // an ancestor of the partition was read or committed to its end, or released
+	eventRead                             // a read that waited for the quota has run
 )
 
 func newReadSession(s *Server, consumer string) *readSession {
@@ -262,6 +264,8 @@ func (s *readSession) handleEvent(ev readEvent) error {
 		return s.sendStop(ps, false)
 	case eventCommitted:
 		return s.onCommitted(ps, ev.offset, ev.err)
+	case eventRead:
+		return s.finishRead(ev.read)
 	case eventEnded:
 		return s.finishEnded(ps)
 	case eventAncestorChanged:
@@ -301,7 +305,7 @@ func (s *readSession) finishEnded(ps *partSession) error {
 }
 
 func (s *readSession) sendStop(ps *partSession, graceful bool) error {
-	return s.send(&readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_StopPartitionSessionRequest{
+	return s.sendAfterRead(ps, &readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_StopPartitionSessionRequest{
 		StopPartitionSessionRequest: &Ydb_Topic.StreamReadMessage_StopPartitionSessionRequest{
 			PartitionSessionId: ps.id, Graceful: graceful, CommittedOffset: ps.committed,
 		},

@@ -149,33 +149,6 @@ func (p *partition) cut(now time.Time) (int64, error) {
 	return cut, nil
 }
 
-// blobStart returns the first offset of the blob that contains an offset. A blob is a run of marks that holds at
-// most BlobBytes. Blobs are counted from the first message kept.
-func (p *partition) blobStart(offset int64) (int64, error) {
-	size := p.topic.srv.opts.BlobBytes
-	if size < markEvery {
-		return offset, nil
-	}
-	p.mu.Lock()
-	blob, end := store.Mark{Offset: p.start, Bytes: p.dropped}, p.end
-	p.mu.Unlock()
-	last := blob
-	err := p.topic.srv.store.Marks(p.topic.id, p.id, blob.Offset, end+1, func(m store.Mark) bool {
-		if m.Bytes-blob.Bytes > size { // the blob ended at the previous mark
-			blob = last
-		}
-		if m.Offset > offset {
-			return false
-		}
-		if m.Bytes-blob.Bytes >= size {
-			blob = m // the blob is full, or is a single larger write
-		}
-		last = m
-		return true
-	})
-	return blob.Offset, err
-}
-
 // cutByTime is the offset of the first message written at or after a time, at most last.
 func (p *partition) cutByTime(start, last, ms int64) (int64, error) {
 	first, err := p.firstWritten(start)

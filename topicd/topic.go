@@ -21,6 +21,7 @@ type topic struct {
 	justSplit      atomic.Pointer[partition]   // the partition that the next description hides; see rules.splitHides
 	gone           atomic.Bool                 // set by the committer when the drop is applied
 	throttleLogged atomic.Bool                 // the first throttled write has been logged
+	charged        atomic.Int64                // bytes of all reads under a profile
 
 	mu       sync.Mutex
 	groups   map[string]*group    // by consumer
@@ -179,6 +180,7 @@ func (t *topic) errDroppedReader() error {
 
 // endDropped ends every session of a dropped topic.
 func (t *topic) endDropped() {
+	t.srv.metrics.chargedBytes.DeleteLabelValues(t.entry.path)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for s := range t.sessions {
