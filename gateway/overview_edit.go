@@ -45,7 +45,7 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 		}
 		return true
 	})
-	out.Changed, err = o.broker.Edit(ctx, e.Action, entries, target)
+	out.Changed, err = o.broker.Edit(ctx, q, e.Action, entries, target)
 	return out, adminError(err)
 }
 

@@ -17,6 +17,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/format"
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -56,8 +57,8 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	c.OnChange = func(q catalog.Queue, deleted bool) { b.watcher(q, deleted) }
 	c.RequestsFailed = func() bool { return b.RequestFailed.Swap(false) }
 	c.AwaitUpgrade = func(ctx context.Context) bool { return b.Homes != nil && b.Homes.AwaitLatestProtocol(ctx) }
-	if c.Upgraded == nil {
-		c.Upgraded = b.upgraded
+	if c.Level == nil && c.Upgraded == nil {
+		c.Level = b.level
 	}
 	c.Logger, c.Registerer = cmp.Or(c.Logger, log), cmp.Or(c.Registerer, reg)
 	if b.Catalog, err = catalog.New(c); err != nil {
@@ -78,7 +79,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	if b.Pool, err = partition.New(p); err != nil {
 		return nil, fmt.Errorf("writers: %w", err)
 	}
-	s.Upgraded = c.Upgraded
+	s.Upgraded = func() bool { return b.Catalog.Level() >= format.Cursors }
 	s.Topics, s.Scheme, s.Database, s.StateRoot = c.Topics, c.Scheme, c.Database, cmp.Or(c.StateRoot, api.DefaultStateRoot)
 	names := Names{Database: c.Database, QueueRoot: strings.Trim(c.QueueRoot, "/"), DefaultConsumer: cmp.Or(c.Consumer, api.DefaultConsumer)}
 	s.Writers, s.Resolve, s.Logger, s.Registerer = b.Pool, b.resolver(names), cmp.Or(s.Logger, log), cmp.Or(s.Registerer, reg)
@@ -88,13 +89,16 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	return b, nil
 }
 
-// upgraded reports whether gateways of peer protocol 3 are gone for good. It never turns false again.
-func (b *Backend) upgraded() bool {
+// level returns the format level of the deployment. The embedded server has no other gateways.
+func (b *Backend) level() format.Level {
+	if b.Homes == nil {
+		return format.Latest
+	}
 	select {
 	case <-b.Catalog.UpgradeRecorded():
-		return true
+		return format.Cursors
 	default:
-		return b.Homes == nil
+		return format.Settings
 	}
 }
 

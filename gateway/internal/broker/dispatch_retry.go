@@ -43,7 +43,8 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 		ctx, leave = a.untilDisconnect(ctx)
 		defer leave()
 	}
-	if op.kind == opReceive && q.FIFO && op.receive.AttemptID == "" && !b.Homes.Here(q.key) {
+	leases := op.kind.describe().retry == retryWithAttemptID
+	if leases && q.FIFO && op.receive.AttemptID == "" && !b.Homes.Here(q.key) {
 		// With an attempt ID, a retry returns the same messages if the response is lost.
 		a.op.receive.AttemptID = internalAttempt + rand.Text()
 	}
@@ -52,6 +53,9 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 		Lost: func() { a.op.repeated = true },
 		Here: func(ctx context.Context) error { return a.take(b.perform(ctx, q, a.remaining())) },
 		Encode: func(relayed bool) ([]byte, error) {
+			if err := b.permit(q, &a.op); err != nil {
+				return nil, err
+			}
 			// The owner would wait for a deleted or re-created queue to appear in its catalog.
 			if _, err := b.lookupIncarnation(ctx, q.Name, q.Incarnation); err != nil {
 				return nil, err
@@ -69,7 +73,7 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 			return a.take(o)
 		},
 	}
-	if op.kind == opReceive {
+	if leases {
 		first := attempt{b: b, q: q, op: a.op} // a copy, because a may be in use when a late response arrives
 		request.Late = first.late
 	}
@@ -139,7 +143,7 @@ func (a *attempt) take(o outcome) error {
 	var last error
 	var again []int
 	for n, i := range a.which {
-		if a.op.kind == opSend {
+		if a.op.sends() {
 			a.all.sent[i] = o.sent[n]
 		} else {
 			a.all.errs[i] = o.errs[n]
@@ -154,7 +158,7 @@ func (a *attempt) take(o outcome) error {
 
 // errorOf returns where the error of an entry is recorded.
 func (a *attempt) errorOf(entry int) *error {
-	if a.op.kind == opSend {
+	if a.op.sends() {
 		return &a.all.sent[entry].Err
 	}
 	return &a.all.errs[entry]
@@ -197,9 +201,7 @@ func throttledToUnavailable(sent []Sent) {
 }
 
 // retryable reports whether err means that the queue has another owner or is temporarily unavailable.
-// Any operation may be retried, whatever its effect was. Deletes, counts and peeks are idempotent, sends have
-// deduplication IDs, FIFO receives have attempt IDs, and a standard receive is treated as a lost
-// response. The other operations check operation.repeated.
+// The operation is then sent again, whatever its effect was, and its retryRule applies.
 func retryable(err error) bool {
 	return errors.Is(err, consumer.ErrMoved) || errors.Is(err, consumer.ErrUnavailable) || errors.Is(err, partition.ErrUnavailable)
 }

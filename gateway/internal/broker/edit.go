@@ -17,9 +17,10 @@ func editKinds() map[string]lease.Kind {
 
 // Edit applies an action to the entries of a peek, in their order, and returns how many it has changed,
 // even after an error. target names the queue to which a redrive moves a message.
-func (b *Broker) Edit(ctx context.Context, action string, entries []PageEntry, target func(*admin.Message) string) (changed int, err error) {
-	if !b.upgraded() {
-		return 0, ErrNotUpgraded
+func (b *Broker) Edit(ctx context.Context, q *Queue, action string, entries []PageEntry, target func(*admin.Message) string) (changed int, err error) {
+	// Even if this gateway owns the queue, the next owner must be able to read the journal.
+	if err := b.permit(q, &operation{kind: opEdit, edit: &forward.Edit{Action: action}}); err != nil {
+		return 0, err
 	}
 	for _, run := range byPartition(entries) {
 		e := &forward.Edit{Action: action, Partition: run[0].Message.Partition}

@@ -93,7 +93,7 @@ func Classify(err error) (class Class, details []any) {
 		return EntryRejected, nil
 	case is(catalog.ErrInvalidName):
 		return InvalidName, nil
-	case retryable(err), is(catalog.ErrUnavailable, partition.ErrDenied, consumer.ErrInDoubt, context.DeadlineExceeded, context.Canceled):
+	case retryable(err), is(catalog.ErrUnavailable, partition.ErrDenied, consumer.ErrInDoubt, ErrNotUpgraded, context.DeadlineExceeded, context.Canceled):
 		return Unavailable, nil
 	}
 	return Internal, nil

@@ -11,7 +11,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
 	"sqsgate/internal/packed"
@@ -76,14 +75,11 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek, Edit: op.edit,
 		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.receive.Wait, AttemptID: op.receive.AttemptID,
 	}
-	if op.readsOwnWrites() {
-		w.Wrote = b.recent.of(q.Topic)
-	}
-	if op.kind == opDepth {
-		w.Kind, w.View, w.Depth = uint8(opCatalog), 0, true
-	}
-	if op.kind == opReport {
-		w.Wrote = slices.Concat(op.published, b.published.of(q.Name))
+	w.Wrote = b.ownWrites(q, op)
+	if op.kind == opDepth { // see forward.Operation.Depth
+		w.Kind = uint8(opCatalog)
+		w.View = 0
+		w.Depth = true
 	}
 	for _, c := range op.changes {
 		w.Handles, w.Timeouts = append(w.Handles, c.Handle), append(w.Timeouts, c.Timeout)
@@ -95,56 +91,43 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 	return data, nil
 }
 
-// readsOwnWrites reports whether the owner must learn of this gateway's recent sends before it runs the
-// operation. The list grows with the partitions, so frequent operations go without it.
-func (op *operation) readsOwnWrites() bool {
-	return !op.longPoll && !slices.Contains([]kind{opDelete, opVisibility, opReturn, opSend, opWatch, opRepeat}, op.kind)
+// ownWrites returns the recent writes that the owner must learn of before it runs an operation.
+func (b *Broker) ownWrites(q *Queue, op *operation) []forward.Written {
+	if op.longPoll {
+		return nil
+	}
+	switch op.kind.describe().readsOwnWrites {
+	case recentSends:
+		return b.recent.of(q.Topic)
+	case recentPublications:
+		return slices.Concat(op.published, b.published.of(q.Name))
+	case noWrites:
+	}
+	return nil
 }
 
 // operationOf converts a forwarded operation to a local one, with only the entries of its kind.
 func operationOf(w *forward.Operation) *operation {
 	op := &operation{kind: kind(w.Kind), seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, edit: w.Edit, relayed: w.Relay, repeated: w.Repeated}
-	switch op.kind { //nolint:exhaustive // the others have no entries
-	case opReceive, opRepeat, opWatch:
+	described := op.kind.describe()
+	switch described.arguments {
+	case receiveRequest:
 		op.receive = consumer.ReceiveRequest{Max: w.Max, Visibility: w.Visibility, Wait: w.Wait, AttemptID: w.AttemptID}
-	case opDelete, opReturn:
+	case handleBatch:
 		op.handles = w.Handles
-	case opReport:
-		op.published = w.Wrote
-	case opSend:
-		op.messages = w.Messages
-	case opVisibility:
+	case changeBatch:
 		for i, h := range w.Handles {
 			op.changes = append(op.changes, consumer.VisibilityChange{Handle: h, Timeout: w.Timeouts[i]})
 		}
+	case messageBatch:
+		op.messages = w.Messages
+	case plainArguments:
+	}
+	if described.readsOwnWrites == recentPublications {
+		op.published = w.Wrote
 	}
 	return op
 }
-
-// checkOperation rejects operations that a correct gateway never sends.
-func checkOperation(w *forward.Operation) error {
-	switch k := kind(w.Kind); {
-	case k < opReceive || k > opEdit:
-		return fmt.Errorf("unknown operation %d", w.Kind)
-	case k == opVisibility && len(w.Handles) != len(w.Timeouts):
-		return errors.New("a visibility change is incomplete")
-	case len(w.Handles) > api.MaxBatchEntries || len(w.Messages) > api.MaxBatchEntries:
-		return errors.New("too many batch entries")
-	case (k == opReceive || k == opRepeat) && (w.Max < 1 || w.Max > api.MaxBatchEntries), w.Wait < 0, w.Wait > api.MaxWaitSeconds*time.Second:
-		return errors.New("a receive is out of range")
-	case w.Visibility < 0 || w.Visibility > maxVisibility || slices.ContainsFunc(w.Timeouts, func(d time.Duration) bool { return d < 0 || d > maxVisibility }):
-		return errors.New("a visibility timeout is out of range")
-	case k == opPeek && !ValidPeek(w.Peek):
-		return errors.New("a peek is out of range")
-	case k == opEdit && !validEdit(w.Edit):
-		return errors.New("an edit is out of range")
-	case w.Most < 0:
-		return errors.New("the message count is negative")
-	}
-	return nil
-}
-
-const maxVisibility = api.MaxVisibilitySeconds * time.Second
 
 // decodeOperation decodes and validates an operation from another gateway.
 func decodeOperation(data []byte) (*forward.Operation, error) {
@@ -199,14 +182,9 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 	if w.Err == nil && !fits(&w, &a.op) {
 		return o, fmt.Errorf("%w: the response of another gateway does not match the request: %d results, %d messages, %d sent", consumer.ErrUnavailable, len(w.Errs), len(w.Received), len(w.Sent))
 	}
-	if w.Err == nil && a.op.kind == opPeek {
-		if err := json.Unmarshal(w.Peeked, &o.peeked); err != nil || o.peeked == nil {
-			return o, fmt.Errorf("%w: the response of another gateway to a peek is invalid", consumer.ErrUnavailable)
-		}
-	}
-	if w.Err == nil && a.op.kind == opReport {
-		if err := json.Unmarshal(w.Peeked, &o.report); err != nil || o.report == nil {
-			return o, fmt.Errorf("%w: the report of another gateway is invalid", consumer.ErrUnavailable)
+	if decodeJSON := a.op.kind.describe().decodeJSON; decodeJSON != nil && w.Err == nil {
+		if err := decodeJSON(w.Peeked, &o); err != nil {
+			return o, err
 		}
 	}
 	o.err, o.moved, o.catalog = decodeError(w.Err), w.Moved, w.Catalog
@@ -225,6 +203,20 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 		o.sent = append(o.sent, Sent{MessageID: m.MessageID, SequenceNumber: m.SequenceNumber, Err: decodeError(m.Err)})
 	}
 	return o, nil
+}
+
+func decodePage(data []byte, o *outcome) error {
+	if err := json.Unmarshal(data, &o.peeked); err != nil || o.peeked == nil {
+		return fmt.Errorf("%w: the response of another gateway to a peek is invalid", consumer.ErrUnavailable)
+	}
+	return nil
+}
+
+func decodeReport(data []byte, o *outcome) error {
+	if err := json.Unmarshal(data, &o.report); err != nil || o.report == nil {
+		return fmt.Errorf("%w: the report of another gateway is invalid", consumer.ErrUnavailable)
+	}
+	return nil
 }
 
 // fits reports whether w has exactly the results that op requires.

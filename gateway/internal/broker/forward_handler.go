@@ -26,12 +26,8 @@ func (b *Broker) ServePeer(ctx context.Context, request []byte) ([]byte, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.opts.RequestTimeout+w.Wait)
 	defer cancel()
-	switch kind(w.Kind) { //nolint:exhaustive // the others are about a queue
-	case opHandOff:
-		return nil, b.handOff(ctx, w)
-	case opCatalog:
-		b.Catalog.AwaitPosition(ctx, w.View)
-		return nil, nil
+	if notify := kind(w.Kind).describe().notify; notify != nil {
+		return nil, notify(b, ctx, w)
 	}
 	o, elsewhere := b.performFor(ctx, w, operationOf(w))
 	out := o.wire()
@@ -113,6 +109,12 @@ func encoded(w *forward.Operation) []byte {
 		panic("broker: an operation cannot be encoded: " + err.Error()) // strings and numbers always encode
 	}
 	return data
+}
+
+// readCatalog waits until the catalog has reached the sender's position, which is in w.View.
+func (b *Broker) readCatalog(ctx context.Context, w *forward.Operation) error {
+	b.Catalog.AwaitPosition(ctx, w.View)
+	return nil
 }
 
 // handOff closes a queue that another gateway now owns. w.Queue is a consumer.Spec.Key.

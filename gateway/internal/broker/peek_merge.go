@@ -3,7 +3,6 @@ package broker
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -12,13 +11,11 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
 	"sqsgate/gateway/forward"
+	"sqsgate/internal/format"
 )
 
 // fillTime is how long a peek goes on to further partitions of a sharded queue to fill its page.
 const fillTime = time.Second
-
-// ErrNotUpgraded rejects what gateways of peer protocol 3 would misunderstand.
-var ErrNotUpgraded = errors.New("this feature is available once every gateway of the database is upgraded")
 
 // Peeked is a page of a peek at a whole queue.
 type Peeked struct {
@@ -39,8 +36,9 @@ type span struct {
 // Peek returns a page of messages without leasing them or opening the queue. cursor is that of the
 // previous page, or nil. p must satisfy ValidPeek, except that Newest does not need OnePartition.
 func (b *Broker) Peek(ctx context.Context, q *Queue, p forward.Peek, cursor []consumer.Position) (*Peeked, error) {
-	if (p.Newest || p.Selection != forward.Selection{} || lease.State(p.State) == lease.StateDeleted) && !b.upgraded() {
-		return nil, ErrNotUpgraded
+	// The result must not depend on which gateway owns the queue, or on whether it has messages.
+	if err := b.permit(q, &operation{kind: opPeek, peek: &p}); err != nil {
+		return nil, err
 	}
 	if !p.Newest && len(cursor) > 0 {
 		p.Partition, p.Offset = cursor[0].Partition, cursor[0].Offset
@@ -67,6 +65,16 @@ func (b *Broker) Peek(ctx context.Context, q *Queue, p forward.Peek, cursor []co
 		}
 	}
 	return out, err
+}
+
+// peekLevel returns the format level that the fields of a peek need. An owner that ignores Share only
+// returns larger pages.
+func peekLevel(op operation) format.Level {
+	selects := op.peek.Selection != forward.Selection{}
+	if selects || op.peek.Newest || lease.State(op.peek.State) == lease.StateDeleted {
+		return format.Cursors
+	}
+	return format.Settings
 }
 
 // spans returns what a peek has yet to search, in order of partition.

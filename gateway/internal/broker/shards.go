@@ -104,7 +104,7 @@ func (b *Broker) dispatchBatch(ctx context.Context, q *Queue, op *operation) out
 		wg.Go(func() {
 			o := b.dispatch(ctx, shards[s], &part)
 			for n, i := range which {
-				if part.kind == opSend {
+				if part.sends() {
 					all.sent[i] = o.sent[n]
 				} else {
 					all.errs[i] = o.errs[n]
@@ -118,13 +118,16 @@ func (b *Broker) dispatchBatch(ctx context.Context, q *Queue, op *operation) out
 
 // shardOf returns which of n shards an entry belongs to. Any shard can reject an invalid handle.
 func (op *operation) shardOf(entry, n int) int {
-	if op.kind == opSend {
+	switch op.kind.describe().arguments {
+	case messageBatch:
 		return shard.OfKey(partition.GroupHash(op.messages[entry].GroupID), n)
-	}
-	if op.kind == opVisibility {
+	case changeBatch:
 		return consumer.ShardOf(op.changes[entry].Handle) % n
+	case handleBatch:
+		return consumer.ShardOf(op.handles[entry]) % n
+	case plainArguments, receiveRequest:
 	}
-	return consumer.ShardOf(op.handles[entry]) % n
+	panic("broker: the operation " + op.kind.String() + " has no entries")
 }
 
 // purgeShards purges the whole queue at the owner of its first shard.

@@ -1,0 +1,257 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"sqsgate/gateway/forward"
+	"sqsgate/internal/format"
+)
+
+// kind is what an operation does. The numbers are part of the peer protocol.
+type kind uint8
+
+const (
+	opReceive kind = iota + 1
+	opDelete
+	opVisibility
+	opReturn
+	opPurge
+	opCounts
+	opSend // FIFO queues only
+	opMove
+	opCatalog // read the catalog up to a position
+	opHandOff // close the queue, because another gateway now owns it
+	opPeek
+	opDepth  // see forward.Operation.Depth
+	opReport // on the subscriptions of an SNS topic
+	opWatch  // wait until a shard has messages
+	opRepeat // return what a shard has leased for an attempt ID
+	opEdit   // apply an operator's action to selected messages
+)
+
+func (k kind) String() string { return k.describe().name }
+
+// description is everything that differs between the kinds of operation.
+type description struct {
+	// name appears in metrics and traces.
+	name string
+
+	// level introduced the operation. fieldLevel, if set, returns the highest level that introduced
+	// one of the fields in use.
+	level      format.Level
+	fieldLevel func(operation) format.Level
+	// optional operations are sent at any level. An earlier release responds to them without a result,
+	// and the sender then does without one.
+	optional bool
+
+	arguments arguments
+	// check, if set, validates a forwarded operation beyond the limits that apply to all kinds.
+	check          func(*forward.Operation) error
+	retry          retryRule
+	readsOwnWrites ownWrites
+
+	// run runs the operation at the owner of a queue. It takes the operation by value, which keeps the
+	// caller's on the stack.
+	run func(*Broker, context.Context, *Queue, operation) outcome
+	// tracesItself means that run traces its own waits.
+	tracesItself bool
+	// notify replaces run for an operation that is sent to every gateway and has no response.
+	notify func(*Broker, context.Context, *forward.Operation) error
+	// decodeJSON, if set, decodes the forward.Outcome.Peeked of a successful response.
+	decodeJSON func([]byte, *outcome) error
+}
+
+// describe is the table of operations. It returns the zero value for an unknown kind.
+func (k kind) describe() description {
+	switch k {
+	case opReceive:
+		return description{
+			name: "receive", level: format.Peers,
+			arguments: receiveRequest, check: checkReceive,
+			retry: retryWithAttemptID, readsOwnWrites: recentSends,
+			run: (*Broker).runReceive,
+		}
+	case opDelete:
+		return description{
+			name: "delete", level: format.Peers,
+			arguments: handleBatch,
+			retry:     retryUnchanged,
+			run:       (*Broker).runDelete,
+		}
+	case opVisibility:
+		return description{
+			name: "visibility", level: format.Peers,
+			arguments: changeBatch, check: checkVisibility,
+			retry: retryMarked,
+			run:   (*Broker).runVisibility,
+		}
+	case opReturn:
+		return description{
+			name: "return", level: format.Peers,
+			arguments: handleBatch,
+			retry:     retryIfSeen,
+			run:       (*Broker).runReturn,
+		}
+	case opPurge:
+		return description{
+			name: "purge", level: format.Peers,
+			retry: retryMarked, readsOwnWrites: recentSends,
+			run: (*Broker).runPurge,
+		}
+	case opCounts:
+		return description{
+			name: "counts", level: format.Peers,
+			retry: retryUnchanged, readsOwnWrites: recentSends,
+			run: (*Broker).runCounts,
+		}
+	case opSend:
+		return description{
+			name: "send", level: format.Peers,
+			arguments: messageBatch,
+			retry:     retryUnchanged, // Every message has a deduplication ID.
+			run:       (*Broker).runSend, tracesItself: true,
+		}
+	case opMove:
+		return description{
+			name: "move", level: format.Peers,
+			retry:          retryNever, // The task must learn that its count may be too low.
+			readsOwnWrites: recentSends,
+			run:            (*Broker).runMove,
+		}
+	case opCatalog:
+		return description{
+			name: "catalog", level: format.Peers,
+			retry:  retryUnchanged,
+			notify: (*Broker).readCatalog,
+		}
+	case opHandOff:
+		return description{
+			name: "release", level: format.Peers,
+			retry:  retryUnchanged,
+			notify: (*Broker).handOff,
+		}
+	case opPeek:
+		return description{
+			name: "peek", level: format.Settings, fieldLevel: peekLevel,
+			check: checkPeek,
+			retry: retryUnchanged, readsOwnWrites: recentSends,
+			run: (*Broker).runPeek, decodeJSON: decodePage,
+		}
+	case opDepth:
+		return description{
+			name: "depth", level: format.Cursors, optional: true,
+			retry: retryUnchanged, readsOwnWrites: recentSends,
+			run: (*Broker).runDepth,
+		}
+	case opReport:
+		return description{
+			name: "report", level: format.Cursors,
+			retry: retryUnchanged, readsOwnWrites: recentPublications,
+			run: (*Broker).runReport, decodeJSON: decodeReport,
+		}
+	case opWatch:
+		return description{
+			name: "watch", level: format.Cursors,
+			arguments: receiveRequest,
+			retry:     retryUnchanged,
+			run:       (*Broker).runWatch,
+		}
+	case opRepeat:
+		return description{
+			name: "repeat", level: format.Cursors,
+			arguments: receiveRequest, check: checkReceive,
+			retry: retryUnchanged,
+			run:   (*Broker).runRepeat,
+		}
+	case opEdit:
+		return description{
+			name: "edit", level: format.Cursors,
+			check: checkEdit,
+			retry: retryUnchanged, readsOwnWrites: recentSends,
+			run: (*Broker).runEdit,
+		}
+	}
+	return description{}
+}
+
+// arguments says which list or request an operation carries. The entries of a batch are routed to
+// shards, retried and answered one by one.
+type arguments uint8
+
+const (
+	plainArguments arguments = iota // none of the others
+	receiveRequest                  // operation.receive
+	handleBatch                     // operation.handles, with results in outcome.errs
+	changeBatch                     // operation.changes, with results in outcome.errs
+	messageBatch                    // operation.messages, with results in outcome.sent
+)
+
+// retryRule says how an operation is retried after an attempt that may have taken effect.
+type retryRule uint8
+
+const (
+	// retryUnchanged operations are idempotent.
+	retryUnchanged retryRule = iota + 1
+	// retryMarked operations read operation.repeated, and allow for their own earlier effect.
+	retryMarked
+	// retryWithAttemptID operations lease messages. On a FIFO queue, an attempt ID makes the retry return
+	// the same ones. On a standard queue, the earlier attempt counts as a lost response. The messages
+	// of a late response become visible again.
+	retryWithAttemptID
+	// retryIfSeen is retryNever unless operation.seen is set. After an undone receive, the next receive
+	// reuses the handle.
+	retryIfSeen
+	// retryNever operations fail with consumer.ErrInDoubt.
+	retryNever
+)
+
+// rejects reports whether the owner must not run op, because it may have run already.
+func (r retryRule) rejects(op *operation) bool {
+	switch r {
+	case retryNever:
+		return op.repeated
+	case retryIfSeen:
+		return op.repeated && !op.seen
+	case retryUnchanged, retryMarked, retryWithAttemptID:
+	}
+	return false
+}
+
+// ownWrites says which of the sender's recent writes the owner must learn of before it runs an operation.
+// The list grows with the partitions, so frequent operations go without it.
+type ownWrites uint8
+
+const (
+	noWrites ownWrites = iota
+	recentSends
+	recentPublications
+)
+
+// ErrNotUpgraded rejects an operation that some gateway of the deployment would misunderstand.
+var ErrNotUpgraded = errors.New("this feature is available once every gateway of the database is upgraded")
+
+// permit returns ErrNotUpgraded unless the deployment's format level allows an operation on a queue or
+// shard. Every operation passes it before it is forwarded.
+func (b *Broker) permit(q *Queue, op *operation) error {
+	if b.Catalog.Level() < op.level(q) {
+		return ErrNotUpgraded
+	}
+	return nil
+}
+
+// level returns the lowest format level at which an operation may be sent to another gateway.
+func (op *operation) level(q *Queue) format.Level {
+	described := op.kind.describe()
+	level := described.level
+	if described.optional {
+		level = format.Peers
+	}
+	if described.fieldLevel != nil {
+		level = max(level, described.fieldLevel(*op))
+	}
+	if q.spec.Shard > 0 {
+		level = max(level, format.Cursors)
+	}
+	return level
+}

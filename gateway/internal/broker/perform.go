@@ -1,0 +1,103 @@
+package broker
+
+import (
+	"context"
+	"strings"
+
+	"sqsgate/consumer"
+)
+
+// perform runs an operation in this process.
+func (b *Broker) perform(ctx context.Context, q *Queue, op *operation) outcome {
+	described := op.kind.describe()
+	if described.retry.rejects(op) {
+		return outcome{err: consumer.ErrInDoubt}
+	}
+	if described.tracesItself {
+		return described.run(b, ctx, q, *op)
+	}
+	wait := b.opts.Tracer.StartWait(ctx)
+	o := described.run(b, ctx, q, *op)
+	o.trace(&wait, "consumer", described.name)
+	return o
+}
+
+func (b *Broker) runReceive(ctx context.Context, q *Queue, op operation) outcome {
+	op.receive.FirstAttempt = !op.repeated && strings.HasPrefix(op.receive.AttemptID, internalAttempt)
+	received, err := b.Consumer.Queue(q.spec).Receive(ctx, op.receive)
+	return outcome{received: received, err: err}
+}
+
+func (b *Broker) runRepeat(ctx context.Context, q *Queue, op operation) outcome {
+	received, err := b.Consumer.Queue(q.spec).Repeat(ctx, op.receive)
+	return outcome{received: received, err: err}
+}
+
+func (b *Broker) runWatch(ctx context.Context, q *Queue, op operation) outcome {
+	return outcome{err: b.Consumer.Queue(q.spec).Watch(ctx, op.receive.Wait)}
+}
+
+func (b *Broker) runDelete(ctx context.Context, q *Queue, op operation) outcome {
+	return outcome{errs: b.Consumer.Queue(q.spec).Delete(ctx, op.handles)}
+}
+
+func (b *Broker) runVisibility(ctx context.Context, q *Queue, op operation) outcome {
+	for i := range op.changes {
+		op.changes[i].Repeated = op.repeated
+	}
+	return outcome{errs: b.Consumer.Queue(q.spec).ChangeVisibility(ctx, op.changes)}
+}
+
+func (b *Broker) runReturn(ctx context.Context, q *Queue, op operation) outcome {
+	return outcome{errs: b.Consumer.Queue(q.spec).Return(ctx, op.handles, op.seen)}
+}
+
+// runPurge purges a queue unless it is in its cooldown. A retry ignores the cooldown, which its first
+// attempt may have started. The owner of the first shard keeps the cooldown, and purges the others.
+func (b *Broker) runPurge(ctx context.Context, q *Queue, op operation) outcome {
+	if q.spec.Shard > 0 {
+		return outcome{err: b.Consumer.Queue(q.spec).Purge(ctx)}
+	}
+	if !b.purged.mark(q.Name) && !op.repeated {
+		return outcome{err: ErrPurged}
+	}
+	err := b.purgeShards(ctx, q)
+	if err != nil {
+		b.purged.clear(q.Name)
+	}
+	return outcome{err: err}
+}
+
+func (b *Broker) runCounts(ctx context.Context, q *Queue, _ operation) outcome {
+	counts, err := b.Consumer.Counts(ctx, q.spec)
+	return outcome{depth: consumer.Depth{Counts: counts}, err: err}
+}
+
+func (b *Broker) runDepth(ctx context.Context, q *Queue, _ operation) outcome {
+	depth, err := b.Consumer.Depth(ctx, q.spec)
+	return outcome{depth: depth, err: err}
+}
+
+func (b *Broker) runSend(ctx context.Context, q *Queue, op operation) outcome {
+	return outcome{sent: b.sendFIFO(ctx, q, op.messages, op.requestBytes)}
+}
+
+func (b *Broker) runMove(ctx context.Context, q *Queue, op operation) outcome {
+	moved, err := b.Consumer.Queue(q.spec).MoveOut(ctx, op.target, op.most)
+	return outcome{moved: moved, err: err}
+}
+
+func (b *Broker) runPeek(ctx context.Context, q *Queue, op operation) outcome {
+	page, err := b.peek(ctx, q, op.peek)
+	return outcome{peeked: page, err: err}
+}
+
+func (b *Broker) runEdit(ctx context.Context, q *Queue, op operation) outcome {
+	changed, err := b.edit(ctx, q, op.edit)
+	return outcome{moved: changed, err: err}
+}
+
+func (b *Broker) runReport(ctx context.Context, q *Queue, op operation) outcome {
+	published := offsets(op.published, b.published.of(q.Name))
+	return outcome{report: b.Topics.Report(ctx, q.Name, op.target, published)}
+}
