@@ -25,7 +25,7 @@ type benchCommand struct {
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The best counts, because the machine may be shared."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), single, round-trips, distance, sns, sns-filters, shards."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), single, round-trips, distance, sns, sns-filters, shards, quota."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 }
 
@@ -59,6 +59,7 @@ func (c *benchCommand) benchmarks() (all []benchmark) {
 		benchmark{"sns", c.fanOut},
 		benchmark{"sns-filters", c.filters},
 		benchmark{"shards", c.shards},
+		benchmark{"quota", c.quota},
 	)
 }
 

@@ -87,11 +87,14 @@ Example:
 
 // Help returns the details and examples for --help.
 func (*benchCommand) Help() string {
-	return `Examples:
+	return `The quota benchmark drains backlogs of 100 MiB under the quotas of a public cloud. It runs once, for at most about three minutes, and the load flags do not apply to it.
+
+Examples:
 
 	sqsload bench --server bin/sqsgate
 	sqsload bench --server bin/sqsgate --only send --messages 0
-	sqsload bench --server bin/sqsgate --only round-trips,distance`
+	sqsload bench --server bin/sqsgate --only round-trips,distance
+	sqsload bench --server bin/sqsgate --only quota`
 }
 
 // Help returns the details and examples for --help.

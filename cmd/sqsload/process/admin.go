@@ -2,10 +2,11 @@ package process
 
 import (
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -26,24 +27,53 @@ func (s *Server) Profile(ctx context.Context, name, file string) error {
 
 // Sessions returns the number of open sessions at the embedded topic server. Each is a gRPC stream.
 func (s *Server) Sessions(ctx context.Context) (int64, error) {
+	return s.Metric(ctx, "sqsgate_topicd_sessions")
+}
+
+// Metric returns the sum of a counter or gauge over all its labels. A name with labels selects one series.
+func (s *Server) Metric(ctx context.Context, name string) (int64, error) {
 	metrics, err := s.get(ctx, "/metrics")
 	if err != nil {
 		return 0, err
 	}
-	total, found := 0.0, false
+	var total float64
+	found := false
 	for line := range strings.Lines(string(metrics)) {
-		if strings.HasPrefix(line, "sqsgate_topicd_sessions{") {
-			n, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, '}')+1:]), 64)
-			if err != nil {
-				return 0, fmt.Errorf("reading sqsgate_topicd_sessions: %w", err)
-			}
-			total, found = total+n, true
+		if !strings.HasPrefix(line, name+"{") && !strings.HasPrefix(line, name+" ") {
+			continue
 		}
+		n, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]), 64)
+		if err != nil {
+			return 0, fmt.Errorf("reading %s: %w", name, err)
+		}
+		total += n
+		found = true
 	}
 	if !found {
-		return 0, errors.New("the server has no metric sqsgate_topicd_sessions")
+		return 0, fmt.Errorf("the server has no metric %s", name)
 	}
 	return int64(total), nil
+}
+
+// Search searches one page of a queue for a text. It returns the number of messages that the server read,
+// and the token of the next page, which is empty after the last.
+func (s *Server) Search(ctx context.Context, queue, text, pageToken string) (scanned int64, next string, err error) {
+	query := url.Values{"contains": {text}}
+	if pageToken != "" {
+		query.Set("page_token", pageToken)
+	}
+	response, err := s.get(ctx, "/api/queues/"+url.PathEscape(queue)+"/messages?"+query.Encode())
+	if err != nil {
+		return 0, "", err
+	}
+	var page struct {
+		Scanned int64  `json:"scanned"`
+		Next    string `json:"next_page_token"`
+	}
+	if err := json.Unmarshal(response, &page); err != nil {
+		return 0, "", fmt.Errorf("reading a page of queue %s: %w", queue, err)
+	}
+	return page.Scanned, page.Next, nil
 }
 
 // LiveBytes runs the server's garbage collector, and returns the size of its heap and stacks.

@@ -79,6 +79,12 @@ func (s *Server) Restart(ctx context.Context) error {
 	return nil
 }
 
+// ReplaceFlag replaces a flag of the server, from its next restart on.
+func (s *Server) ReplaceFlag(old, replacement string) {
+	others := slices.DeleteFunc(slices.Clone(s.flags), func(flag string) bool { return flag == old })
+	s.flags = append(others, replacement)
+}
+
 // start runs the server on these addresses and waits until it serves.
 func (s *Server) start(ctx context.Context, sqs, topic, admin string) error {
 	log, err := os.OpenFile(filepath.Join(s.dir, "log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)

@@ -60,6 +60,7 @@ type Bench struct {
 	Filters    *Filters     `json:"filters,omitempty"`
 	Sharded    []Sharded    `json:"sharded,omitempty"`
 	Single     []Single     `json:"single_connection,omitempty"`
+	Quota      []Quota      `json:"quota,omitempty"`
 }
 
 // Broken counts the violations in all runs.
@@ -88,13 +89,19 @@ func (b *Bench) broken() (total int64, checked bool) {
 			total += r.Ledger.Broken()
 		}
 	}
-	return total, checked
+	var missing int64 // these may be lost, so the check is incomplete
+	for _, q := range b.Quota {
+		checked = true
+		total += q.Ledger.Broken()
+		missing += q.Ledger.Missing
+	}
+	return total, checked && missing == 0
 }
 
 // Text prints the tables.
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
-	text.WriteString(b.throughput() + b.single() + b.roundTrips() + b.distant() + b.fanOut() + b.filters() + b.sharded())
+	text.WriteString(b.throughput() + b.single() + b.roundTrips() + b.distant() + b.fanOut() + b.filters() + b.sharded() + b.quota())
 	if b.Waiting > 0 {
 		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
 			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)

@@ -1,0 +1,80 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+
+	"sqsgate/cmd/sqsload/ledger"
+)
+
+// Quota is one workload of the quota benchmark. Sizes and rates count message bodies, except for ReadBytes.
+type Quota struct {
+	Workload     string  `json:"workload"`
+	BacklogBytes int64   `json:"backlog_bytes"`
+	Seconds      float64 `json:"seconds"`
+	// DeliveredBytes counts each message once, when it is deleted or has reached the dead-letter queue.
+	DeliveredBytes int64 `json:"delivered_bytes"`
+	// ReadBytes is what the topic server charged for reads of the backlog's topic, including abandoned ones.
+	ReadBytes     int64         `json:"read_bytes"`
+	SearchedBytes int64         `json:"searched_bytes,omitempty"`
+	Errors        int64         `json:"errors"` // failed calls and batch entries
+	LastError     string        `json:"last_error,omitempty"`
+	Ledger        ledger.Result `json:"ledger"`
+	Rows          []QuotaRow    `json:"rows"`
+}
+
+// QuotaRow is a measured value and its verdict. It has at most one target.
+type QuotaRow struct {
+	Name     string  `json:"name"`
+	Measured float64 `json:"measured"`
+	AtLeast  float64 `json:"at_least,omitempty"`
+	AtMost   float64 `json:"at_most,omitempty"`
+	Verdict  string  `json:"verdict,omitempty"` // "met" or "missed"; empty without a target
+}
+
+// Add adds a row with its verdict. A workload that did not deliver its whole backlog correctly misses every
+// target, so Ledger must be set first.
+func (q *Quota) Add(row QuotaRow) {
+	switch {
+	case row.AtLeast == 0 && row.AtMost == 0:
+	case q.Ledger.Missing > 0, q.Ledger.Broken() > 0:
+		row.Verdict = "missed"
+	case row.Measured < row.AtLeast, row.AtMost > 0 && row.Measured > row.AtMost:
+		row.Verdict = "missed"
+	default:
+		row.Verdict = "met"
+	}
+	q.Rows = append(q.Rows, row)
+}
+
+func (r QuotaRow) target() string {
+	switch {
+	case r.AtLeast > 0:
+		return fmt.Sprintf("at least %g", r.AtLeast)
+	case r.AtMost > 0:
+		return fmt.Sprintf("at most %g", r.AtMost)
+	}
+	return ""
+}
+
+// quota formats the quota benchmark, if it has run.
+func (b *Bench) quota() string {
+	if len(b.Quota) == 0 {
+		return ""
+	}
+	t := new(strings.Builder)
+	notes := new(strings.Builder)
+	fmt.Fprintf(t, "\n%d MiB in one partition\t\tmeasured\ttarget\tverdict\t\n", b.Quota[0].BacklogBytes>>20)
+	for _, q := range b.Quota {
+		for _, r := range q.Rows {
+			fmt.Fprintf(t, "%s\t%s\t%.2f\t%s\t%s\t\n", q.Workload, r.Name, r.Measured, r.target(), r.Verdict)
+		}
+		arrived := q.Ledger.Sent - q.Ledger.Missing - q.Ledger.Lost
+		fmt.Fprintf(notes, "%s: %d of %d messages in %.0f s", q.Workload, arrived, q.Ledger.Sent, q.Seconds)
+		if q.Errors > 0 {
+			fmt.Fprintf(notes, "; %d errors, the last: %s", q.Errors, q.LastError)
+		}
+		notes.WriteByte('\n')
+	}
+	return align(t.String()) + notes.String()
+}
