@@ -3,11 +3,11 @@ package gateway
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/operator"
 )
 
 // copyShare divides the bounds of a page whose messages are written to a queue, so that the write
@@ -18,55 +18,70 @@ const copyShare = 8
 func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) (*admin.EditResult, error) {
 	out := &admin.EditResult{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli()}
 	q, err := o.queue(ctx, name)
-	if err == nil {
-		err = o.checkEdit(q, &e)
-	}
 	if err != nil {
 		return nil, err
 	}
+	action, known := operator.Find(e.Action)
+	if !known {
+		return nil, invalidQuery("the action is %.64q and must be %s", e.Action, operator.Names())
+	}
+	if err := o.checkEdit(q, action, &e); err != nil {
+		return nil, err
+	}
+	e.BodyLimit = 1
 	var p forward.Peek
-	if e.BodyLimit = 1; e.Action == admin.ActionRedrive {
+	if action.Moves {
 		p.Share = copyShare
 	}
 	page, err := o.peek(ctx, q, &e.MessageQuery, p)
 	if err != nil {
 		return nil, adminError(err)
 	}
-	out.Matched, out.Scanned, out.Remaining, out.NextPageToken = len(page.Entries), page.Scanned, page.Remaining, pageToken(q, &e.MessageQuery, page)
+	out.Matched = len(page.Entries)
+	out.Scanned = page.Scanned
+	out.Remaining = page.Remaining
+	out.NextPageToken = pageToken(q, &e.MessageQuery, page)
+
 	target := func(m *admin.Message) string { return cmp.Or(e.To, m.DeadLetterSource) }
-	entries := slices.DeleteFunc(page.Entries, func(entry broker.PageEntry) bool {
-		switch m := &entry.Message; {
-		case m.Moving, m.State == admin.MessageInFlight && e.Action != admin.ActionRelease:
-			out.InFlight++
-		case e.Action == admin.ActionRedrive && (target(m) == name || o.checkTarget(q, target(m)) != nil):
+	var entries []broker.PageEntry
+	for i := range page.Entries {
+		m := &page.Entries[i].Message
+		switch {
+		case !action.AppliesTo(m):
+			if m.State == admin.MessageInFlight {
+				out.InFlight++
+			}
+		case action.Moves && !o.isTarget(q, target(m)):
 			out.NoSource++
 		default:
-			return e.Action == admin.ActionRelease && m.State == admin.MessageVisible
+			entries = append(entries, page.Entries[i])
 		}
-		return true
-	})
-	out.Changed, err = o.broker.Edit(ctx, q, e.Action, entries, target)
+	}
+	out.Changed, err = o.broker.Edit(ctx, q, action, entries, target)
 	return out, adminError(err)
 }
 
-func (o *Overview) checkEdit(q *broker.Queue, e *admin.Edit) error {
+func (o *Overview) checkEdit(q *broker.Queue, action operator.Action, e *admin.Edit) error {
 	switch {
-	case !slices.Contains([]string{admin.ActionDelete, admin.ActionRedrive, admin.ActionRelease}, e.Action):
-		return invalidQuery("the action is %.64q and must be delete, redrive or release", e.Action)
 	case !e.All && !e.Selective():
-		return invalidQuery("the selection is empty; set all to %s every message", e.Action)
+		return invalidQuery("the selection is empty; set all to %s every message", action.Name)
 	case e.State == admin.MessageDeleted:
 		return invalidQuery("deleted messages can only be replayed")
-	case e.Action == admin.ActionRedrive && e.Newest && q.FIFO:
+	case action.Moves && e.Newest && q.FIFO:
 		return invalidQuery("newest would reverse the order of the message groups")
 	case e.To == "":
 		return nil
-	case e.Action != admin.ActionRedrive:
+	case !action.Moves:
 		return invalidQuery("to applies only to a redrive")
 	case e.To == q.Name:
 		return invalidQuery("to must name another queue")
 	}
 	return o.checkTarget(q, e.To)
+}
+
+// isTarget reports whether messages can be moved from source to the named queue.
+func (o *Overview) isTarget(source *broker.Queue, name string) bool {
+	return name != source.Name && o.checkTarget(source, name) == nil
 }
 
 // checkTarget checks that a queue can take the messages of another.

@@ -6,11 +6,12 @@ import (
 	"github.com/alecthomas/kong"
 
 	"sqsgate/config"
+	"sqsgate/gateway/admin"
 )
 
 // examples returns the example command lines of each command.
 func examples() map[string][]string {
-	return map[string][]string{
+	lines := map[string][]string{
 		"serve": {
 			"sqsgate serve --data-dir ./data --auto-create-queues",
 			"sqsgate serve --ydb grpcs://ydb.example.com:2135/prod --ydb-token-file token",
@@ -24,12 +25,9 @@ func examples() map[string][]string {
 			"sqsgate peek orders-dlq --limit 1000 --json",
 			"sqsgate peek orders-dlq --contains ORD-017342",
 		},
-		"messages delete":  {"sqsgate messages delete orders-dlq --id ID"},
-		"messages redrive": {"sqsgate messages redrive orders-dlq --attribute tenant=acme --since 2h"},
-		"messages release": {"sqsgate messages release orders.fifo --group customer-7 --yes"},
-		"replay":           {"sqsgate replay orders --since 40m --rate 100", "sqsgate replay orders --cancel"},
-		"gateways":         {"sqsgate gateways --admin http://gw1:9325 --token-file token"},
-		"health":           {"sqsgate health", "sqsgate health --config sqsgate.yaml"},
+		"replay":   {"sqsgate replay orders --since 40m --rate 100", "sqsgate replay orders --cancel"},
+		"gateways": {"sqsgate gateways --admin http://gw1:9325 --token-file token"},
+		"health":   {"sqsgate health", "sqsgate health --config sqsgate.yaml"},
 		"keys add": {
 			"sqsgate keys add -f keys.yaml --principal admin",
 			"sqsgate keys add -f keys.yaml --queue orders- --action SendMessage",
@@ -44,6 +42,11 @@ func examples() map[string][]string {
 		},
 		"version": {"sqsgate version"},
 	}
+	for _, action := range admin.MessageActions() {
+		command := "messages " + action.Name
+		lines[command] = []string{"sqsgate " + command + " " + action.Example}
+	}
+	return lines
 }
 
 // printHelp is the parser's help, with examples, flag groups and variables added.

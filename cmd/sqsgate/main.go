@@ -36,7 +36,7 @@ type commandLine struct {
 	Queues   queuesCommand   `cmd:"" help:"List the queues of a running gateway, or the partitions of one queue."`
 	Peek     peekCommand     `cmd:"" help:"Print the messages of a queue without receiving them."`
 	Gateways gatewaysCommand `cmd:"" help:"List the gateways that serve a database, as seen by one of them."`
-	Messages messagesCommand `cmd:"" help:"Delete, redrive or release selected messages of a queue."`
+	Messages messagesCommand `cmd:"" help:"${message_verbs} selected messages of a queue."`
 	Replay   replayCommand   `cmd:"" help:"Send messages again that were deleted or purged, as far as the topic still has them."`
 	Health   healthCommand   `cmd:"" help:"Exit with status 0 if the server that runs with these settings is ready."`
 	Keys     keysCommand     `cmd:"" help:"Add, list and revoke the access keys of a keys file."`
@@ -83,10 +83,11 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 
 // newParser creates a parser that fills in line.
 func newParser(line *commandLine, settings *config.Resolver, options ...kong.Option) *kong.Kong {
+	line.Messages = newMessagesCommand()
 	parser, err := kong.New(line, append(append(config.Forms(), options...),
 		kong.Name("sqsgate"),
 		kong.Description("The Amazon SQS API on top of YDB topics. A flag --name can also be set with the variable SQSGATE_NAME or in the --config file; see docs/configuration.md."),
-		kong.Vars{"version": versionLine()},
+		kong.Vars{"version": versionLine(), "message_verbs": messageVerbs()},
 		kong.Help(printHelp),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120}),
 		kong.Resolvers(settings),

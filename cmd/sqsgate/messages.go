@@ -10,6 +10,9 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"reflect"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -18,12 +21,45 @@ import (
 	"sqsgate/gateway/admin"
 )
 
-// messagesCommand changes the selected messages of a queue. Its commands are named after the admin
-// API's actions.
-type messagesCommand struct {
-	Delete  editCommand    `cmd:"" help:"Delete the selected messages. Messages in flight are skipped."`
-	Redrive redriveCommand `cmd:"" help:"Move the selected dead letters back to their source queues, or any messages to --to. Messages in flight are skipped."`
-	Release editCommand    `cmd:"" help:"End the visibility timeouts and delays of the selected messages, which unblocks their FIFO groups."`
+// messagesCommand changes the selected messages of a queue. It has a command for each action of the
+// admin API.
+type messagesCommand struct{ kong.Plugins }
+
+// newMessagesCommand defines the commands. The parser reads them from struct tags, so each becomes the
+// only field of a struct type.
+func newMessagesCommand() messagesCommand {
+	var c messagesCommand
+	for _, action := range admin.MessageActions() {
+		field := reflect.StructField{
+			Name: action.Verb(),
+			Type: reflect.TypeFor[editCommand](),
+			Tag:  reflect.StructTag(fmt.Sprintf(`cmd:"" name:%q help:%q`, action.Name, action.Help)),
+		}
+		if action.Moves {
+			field.Type = reflect.TypeFor[moveCommand]()
+		}
+		holder := reflect.StructOf([]reflect.StructField{field})
+		c.Plugins = append(c.Plugins, reflect.New(holder).Interface())
+	}
+	return c
+}
+
+// messageVerbs returns the actions as the beginning of a sentence, such as "Delete, redrive or release".
+func messageVerbs() string {
+	actions := admin.MessageActions()
+	last := len(actions) - 1
+	text := actions[0].Verb()
+	for _, action := range actions[1:last] {
+		text += ", " + action.Name
+	}
+	return text + " or " + actions[last].Name
+}
+
+// selectedAction returns the action of the command that the parser has selected.
+func selectedAction(line *kong.Context) admin.MessageAction {
+	actions := admin.MessageActions()
+	i := slices.IndexFunc(actions, func(action admin.MessageAction) bool { return action.Name == line.Selected().Name })
+	return actions[i]
 }
 
 // confirmedSelection is a selection that the user must confirm.
@@ -80,12 +116,14 @@ func confirm(p *process, question string) error {
 	return nil
 }
 
+// editCommand applies an action to the selection.
 type editCommand struct {
 	confirmedSelection
 	Limit int `placeholder:"N" help:"Select at most this many messages. Default: no limit."`
 }
 
-type redriveCommand struct {
+// moveCommand applies an action that moves messages to another queue.
+type moveCommand struct {
 	editCommand
 	To string `placeholder:"QUEUE" help:"Queue to move the messages to. Default: the source of each dead letter."`
 }
@@ -98,17 +136,17 @@ func (c *editCommand) Validate() error {
 	return c.parse()
 }
 
-// Run deletes or releases the messages.
+// Run changes the messages.
 func (c *editCommand) Run(ctx context.Context, p *process, line *kong.Context) error {
-	return c.edit(ctx, p, line.Selected().Name, "")
+	return c.edit(ctx, p, selectedAction(line), "")
 }
 
 // Run moves the messages.
-func (c *redriveCommand) Run(ctx context.Context, p *process) error {
-	return c.edit(ctx, p, admin.ActionRedrive, c.To)
+func (c *moveCommand) Run(ctx context.Context, p *process, line *kong.Context) error {
+	return c.edit(ctx, p, selectedAction(line), c.To)
 }
 
-func (c *editCommand) edit(ctx context.Context, p *process, action, to string) error {
+func (c *editCommand) edit(ctx context.Context, p *process, action admin.MessageAction, to string) error {
 	if !c.Yes {
 		inFlight := 0
 		count, err := c.preview(ctx, p, c.Limit, func(page *resultPage) {
@@ -125,19 +163,23 @@ func (c *editCommand) edit(ctx context.Context, p *process, action, to string) e
 		if count == 0 {
 			return nil
 		}
-		if err := confirm(p, strings.ToUpper(action[:1])+action[1:]+" the selection?"); err != nil {
+		if err := confirm(p, action.Verb()+" the selection?"); err != nil {
 			return err
 		}
 	}
 	var changed, inFlight, noSource int
-	how := pager{method: http.MethodPost, route: "messages/" + action, limit: c.Limit, pin: true, extra: url.Values{"all": {fmt.Sprint(c.All)}, "to": {to}}}
+	how := pager{
+		method: http.MethodPost, route: action.Route(), limit: c.Limit, pin: true,
+		extra: url.Values{"all": {strconv.FormatBool(c.All)}, "to": {to}},
+	}
 	matched, _, err := c.walk(ctx, p, how, func(page *resultPage) error {
-		changed, inFlight, noSource = changed+page.Changed, inFlight+page.InFlight, noSource+page.NoSource
+		changed += page.Changed
+		inFlight += page.InFlight
+		noSource += page.NoSource
 		return nil
 	})
-	verb := map[string]string{admin.ActionDelete: "Deleted", admin.ActionRedrive: "Moved", admin.ActionRelease: "Released"}[action]
 	if err == nil || matched > 0 {
-		_, _ = fmt.Fprintf(p.stdout, "%s %s.\n", verb, messageCount(changed))
+		_, _ = fmt.Fprintf(p.stdout, "%s %s.\n", action.PastTense, messageCount(changed))
 	}
 	skipped := func(n int, reason string) {
 		if n > 0 {
@@ -146,10 +188,6 @@ func (c *editCommand) edit(ctx context.Context, p *process, action, to string) e
 	}
 	skipped(inFlight, "in flight")
 	skipped(noSource, "no source queue to return to; use --to")
-	if rest := matched - changed - inFlight - noSource; action == admin.ActionRelease {
-		skipped(rest, "already visible, or changed meanwhile")
-	} else {
-		skipped(rest, "received or removed meanwhile")
-	}
+	skipped(matched-changed-inFlight-noSource, action.Unchanged)
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/audit"
 )
 
@@ -28,10 +29,16 @@ type Editor interface {
 
 // The actions of an Edit.
 const (
-	ActionDelete  = "delete"
-	ActionRedrive = "redrive" // move to another queue
-	ActionRelease = "release" // end a visibility timeout or a delay
+	ActionDelete  = operator.Delete
+	ActionRedrive = operator.Redrive // move to another queue
+	ActionRelease = operator.Release // end a visibility timeout or a delay
 )
+
+// MessageAction describes an action of an Edit: its route, what it applies to, and its texts.
+type MessageAction = operator.Action
+
+// MessageActions lists the actions of an Edit.
+func MessageActions() []MessageAction { return operator.Actions() }
 
 // Edit is an action on the messages of one page of a query.
 type Edit struct {
@@ -90,7 +97,8 @@ type ReplayList struct {
 
 // Audit sets the action, outcome and detail of the edit's audit record.
 func (e *Edit) Audit(record *audit.Event, result *EditResult, err error) {
-	record.Action = map[string]string{ActionDelete: "DeleteMessages", ActionRedrive: "RedriveMessages", ActionRelease: "ReleaseMessages"}[e.Action]
+	action, _ := operator.Find(e.Action) // An unknown action has no audit name.
+	record.Action = action.AuditName
 	if record.Detail = e.audited(e.To); result != nil {
 		record.Detail = fmt.Sprintf("changed %d of %d; %s", result.Changed, result.Matched, record.Detail)
 	}

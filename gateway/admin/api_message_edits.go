@@ -6,13 +6,16 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/audit"
 )
 
 // registerEdits adds the routes that change messages, and the list of replays.
 func (a *queueAPI) registerEdits(r *mux.Router, editor Editor) {
 	const queue = "/api/queues/{name:.+}"
-	r.HandleFunc(queue+"/messages/{action:delete|redrive|release}", a.serve(a.change(editor, edit))).Methods(http.MethodPost)
+	for _, action := range operator.Actions() {
+		r.HandleFunc(queue+"/"+action.Route(), a.serve(a.change(editor, edit(action.Name)))).Methods(http.MethodPost)
+	}
 	r.HandleFunc(queue+"/replays", a.serve(a.change(editor, startReplay))).Methods(http.MethodPost)
 	r.HandleFunc(queue+"/replays/{id}", a.serve(a.change(editor, cancelReplay))).Methods(http.MethodDelete)
 	r.HandleFunc(queue+"/{list:replays}", a.serve(a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
@@ -49,15 +52,18 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 	}
 }
 
-func edit(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
-	query, p := messageQuery(r, "to", "all")
-	e := Edit{MessageQuery: query, Action: mux.Vars(r)["action"], To: p.values.Get("to"), All: p.bool("all")}
-	if p.err != nil {
-		return nil, p.err
+// edit returns the handler of an action.
+func edit(action string) changeHandler {
+	return func(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
+		query, p := messageQuery(r, "to", "all")
+		e := Edit{MessageQuery: query, Action: action, To: p.values.Get("to"), All: p.bool("all")}
+		if p.err != nil {
+			return nil, p.err
+		}
+		result, err := editor.EditMessages(ctx, record.Resource, e)
+		e.Audit(record, result, err)
+		return result, err
 	}
-	result, err := editor.EditMessages(ctx, record.Resource, e)
-	e.Audit(record, result, err)
-	return result, err
 }
 
 func startReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {

@@ -66,7 +66,7 @@ type Selection struct {
 
 // Edit holds the arguments of consumer.Queue.Edit.
 type Edit struct {
-	Action    string `msg:"a"` // as in the admin API
+	Action    string `msg:"a"` // the Name of an operator.Action
 	Partition int64  `msg:"p"`
 	Picks     []Pick `msg:"m"`
 }

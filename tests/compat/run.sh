@@ -34,6 +34,8 @@ json_fields() {
 			in_source 'json:"[a-z_0-9]+' "$dir" | sed "s|json:\"|$package |"
 		done
 	done
+	# Package admin has aliases of these types.
+	in_source 'json:"[a-z_0-9]+' gateway/internal/operator | sed 's|json:"|gateway/admin |'
 }
 
 flags | missing $lists/flags.txt | report "flag removed" || status=1

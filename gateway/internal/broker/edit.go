@@ -6,27 +6,23 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
-	"sqsgate/gateway/admin"
 	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/operator"
+	"sqsgate/internal/format"
 )
-
-// editKinds returns the machine's inputs by the admin API's actions.
-func editKinds() map[string]lease.Kind {
-	return map[string]lease.Kind{admin.ActionDelete: lease.Discard, admin.ActionRedrive: lease.Redrive, admin.ActionRelease: lease.Reveal}
-}
 
 // Edit applies an action to the entries of a peek, in their order, and returns how many it has changed,
 // even after an error. target names the queue to which a redrive moves a message.
-func (b *Broker) Edit(ctx context.Context, q *Queue, action string, entries []PageEntry, target func(*admin.Message) string) (changed int, err error) {
+func (b *Broker) Edit(ctx context.Context, q *Queue, action operator.Action, entries []PageEntry, target func(*operator.Message) string) (changed int, err error) {
 	// Even if this gateway owns the queue, the next owner must be able to read the journal.
-	if err := b.permit(q, &operation{kind: opEdit, edit: &forward.Edit{Action: action}}); err != nil {
+	if err := b.permit(q, &operation{kind: opEdit, edit: &forward.Edit{Action: action.Name}}); err != nil {
 		return 0, err
 	}
 	for _, run := range byPartition(entries) {
-		e := &forward.Edit{Action: action, Partition: run[0].Message.Partition}
+		e := &forward.Edit{Action: action.Name, Partition: run[0].Message.Partition}
 		for i := range run {
 			p := forward.Pick{Offset: run[i].Message.Offset, Receives: run[i].Receives}
-			if action == admin.ActionRedrive {
+			if action.Moves {
 				p.Target = consumer.TargetOf(target(&run[i].Message))
 			}
 			e.Picks = append(e.Picks, p)
@@ -53,16 +49,35 @@ func byPartition(entries []PageEntry) (runs [][]PageEntry) {
 
 // edit runs an edit in this process.
 func (b *Broker) edit(ctx context.Context, q *Queue, e *forward.Edit) (int, error) {
+	action, _ := operator.Find(e.Action) // Edit or validEdit has chosen a known one.
 	picks := make([]lease.Pick, len(e.Picks))
 	for i, p := range e.Picks {
 		picks[i] = lease.Pick(p)
 	}
-	return b.Consumer.Queue(q.spec).Edit(ctx, editKinds()[e.Action], e.Partition, picks)
+	return b.Consumer.Queue(q.spec).Edit(ctx, action.Input, e.Partition, picks)
+}
+
+// editLevel returns the format level that introduced the action of an edit.
+func editLevel(op operation) format.Level {
+	action, _ := operator.Find(op.edit.Action)
+	return action.Level
 }
 
 func validEdit(e *forward.Edit) bool {
-	return e != nil && editKinds()[e.Action] != 0 && len(e.Picks) <= admin.MaxMessageLimit &&
-		!slices.ContainsFunc(e.Picks, func(p forward.Pick) bool {
-			return p.Offset < 0 || p.Offset >= 1<<offsetBits || e.Action == admin.ActionRedrive && p.Target <= consumer.TargetSources
-		})
+	if e == nil || len(e.Picks) > operator.MaxMessageLimit {
+		return false
+	}
+	action, known := operator.Find(e.Action)
+	if !known {
+		return false
+	}
+	for _, p := range e.Picks {
+		if p.Offset < 0 || p.Offset >= 1<<offsetBits {
+			return false
+		}
+		if action.Moves && p.Target <= consumer.TargetSources {
+			return false
+		}
+	}
+	return true
 }

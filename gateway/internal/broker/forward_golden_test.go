@@ -15,10 +15,10 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/ydb"
@@ -70,13 +70,13 @@ func goldenExchanges() []exchange {
 		Body: []byte("body"), Attributes: []codec.Attribute{{Name: "name", DataType: "String", Value: []byte("value")}},
 		GroupID: "group", DeduplicationID: "id", DelaySeconds: -1, TraceHeader: "trace", SenderID: "sender",
 	}
-	shown := admin.Message{
-		ID: "id", Partition: 1, Offset: 2, State: admin.MessageInFlight, Moving: true,
+	shown := operator.Message{
+		ID: "id", Partition: 1, Offset: 2, State: operator.StateInFlight, Moving: true,
 		Sent: 3, FirstReceived: 4, VisibleAt: 5, Arrived: 6, ReceiveCount: 7,
 		Group: "group", DeduplicationID: "deduplication", SenderID: "sender", TraceHeader: "trace",
 		DeadLetterSource: "source", DeadLetterSubscription: "subscription", DeadLetterReason: "reason",
-		Attributes: []admin.MessageAttribute{{Name: "name", Type: "String", Value: "value", Truncated: true}},
-		Body:       admin.Body{Text: "<text>", Binary: []byte{0xff}, Size: 8, StoredSize: 9, Truncated: true, Encoding: "gzip", Trouble: "trouble"},
+		Attributes: []operator.MessageAttribute{{Name: "name", Type: "String", Value: "value", Truncated: true}},
+		Body:       operator.Body{Text: "<text>", Binary: []byte{0xff}, Size: 8, StoredSize: 9, Truncated: true, Encoding: "gzip", Trouble: "trouble"},
 	}
 	page := &Page{
 		Entries: []PageEntry{{Message: shown, Waiting: 10, Receives: 11}, {}},

@@ -166,7 +166,7 @@ func (k kind) describe() description {
 		}
 	case opEdit:
 		return description{
-			name: "edit", level: format.Cursors,
+			name: "edit", level: format.Cursors, fieldLevel: editLevel,
 			check: checkEdit,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
 			run: (*Broker).runEdit,

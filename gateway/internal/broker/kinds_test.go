@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/format"
 	"sqsgate/members"
 )
@@ -122,7 +123,7 @@ func TestLowLevelRefusesLaterOperations(t *testing.T) {
 	if _, err := b.Peek(t.Context(), q, forward.Peek{Newest: true}, nil); !errors.Is(err, ErrNotUpgraded) {
 		t.Errorf("a peek at the newest messages ends with %v", err)
 	}
-	if _, err := b.Edit(t.Context(), q, "delete", nil, nil); !errors.Is(err, ErrNotUpgraded) {
+	if _, err := b.Edit(t.Context(), q, operator.Actions()[0], nil, nil); !errors.Is(err, ErrNotUpgraded) {
 		t.Errorf("an edit ends with %v", err)
 	}
 }

@@ -14,14 +14,14 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
-	"sqsgate/gateway/admin"
 	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/operator"
 )
 
 const (
 	// peekPageBytes bounds the clients' data in a page. JSON can make it six times as long, which
 	// still fits a response to another gateway. One message is always smaller: its body is limited
-	// by admin.MaxBodyLimit, and its attribute values together by peekAttributeBytes.
+	// by operator.MaxBodyLimit, and its attribute values together by peekAttributeBytes.
 	peekPageBytes      = 4 << 20
 	peekAttributeBytes = 1 << 20
 	// peekDecodedBytes bounds a decompressed body. peekPageDecodedBytes ends a page once its
@@ -41,9 +41,9 @@ type Page struct {
 
 // PageEntry is one message of a Page.
 type PageEntry struct {
-	Message  admin.Message `json:"message"`
-	Waiting  int           `json:"waiting"`  // see lease.Status
-	Receives uint32        `json:"receives"` // in this queue
+	Message  operator.Message `json:"message"`
+	Waiting  int              `json:"waiting"`  // see lease.Status
+	Receives uint32           `json:"receives"` // in this queue
 
 	shard *Queue
 }
@@ -88,9 +88,9 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 }
 
 // shownMessage describes a message as a receive would, without its body.
-func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) admin.Message {
+func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) operator.Message {
 	header := codec.Peek(got.Record)
-	out := admin.Message{
+	out := operator.Message{
 		ID:        b.messageID(q, got.Position, m),
 		Partition: got.Partition, Offset: got.Offset,
 		State: StateNames()[got.State], Moving: got.Moving,
@@ -101,7 +101,7 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		SenderID:     cmp.Or(m.SenderID, b.Account), TraceHeader: m.TraceHeader,
 		DeadLetterSource: cmp.Or(b.NameOfARN(m.DeadLetterSource), m.DeadLetterSource),
 		Arrived:          got.Written.UnixMilli(),
-		Attributes:       []admin.MessageAttribute{},
+		Attributes:       []operator.MessageAttribute{},
 	}
 	switch origin := codec.OriginOf(got.Record); {
 	case origin != codec.Origin{}:
@@ -119,7 +119,7 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		truncated := len(a.Value) > room
 		a.Value = a.Value[:min(len(a.Value), room)]
 		room -= len(a.Value)
-		out.Attributes = append(out.Attributes, admin.MessageAttribute{Name: a.Name, Type: a.DataType, Value: shownValue(a), Truncated: truncated})
+		out.Attributes = append(out.Attributes, operator.MessageAttribute{Name: a.Name, Type: a.DataType, Value: shownValue(a), Truncated: truncated})
 	}
 	return out
 }
@@ -133,12 +133,12 @@ func (b *Broker) messageID(q *Queue, at consumer.Position, m *codec.Message) str
 
 // plainBody decompresses a body if possible, and describes it. cost is how many bytes the decoder
 // may have produced.
-func plainBody(decoder *codec.Decoder, m *codec.Message) (data []byte, out admin.Body, cost int) {
+func plainBody(decoder *codec.Decoder, m *codec.Message) (data []byte, out operator.Body, cost int) {
 	data = m.Body
 	if m.BodyEncoding != "" {
 		data, _ = base64.StdEncoding.AppendDecode(nil, m.Body) // Encodings.Decode has encoded it.
 	}
-	out = admin.Body{Encoding: m.BodyEncoding, StoredSize: len(data)}
+	out = operator.Body{Encoding: m.BodyEncoding, StoredSize: len(data)}
 	if m.BodyEncoding != "" && m.BodyEncoding != "base64" {
 		switch plain, err := decoder.Decode(string(m.Body), m.BodyEncoding); {
 		case err == nil:
@@ -153,7 +153,7 @@ func plainBody(decoder *codec.Decoder, m *codec.Message) (data []byte, out admin
 }
 
 // shownBody is plainBody with at most limit bytes of the body.
-func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (admin.Body, int) {
+func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (operator.Body, int) {
 	data, out, cost := plainBody(decoder, m)
 	out.Size, out.Truncated = len(data), len(data) > limit
 	end := min(len(data), limit)
@@ -169,7 +169,7 @@ func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (admin.Body,
 }
 
 // clientBytes returns the length of those fields of a message that its sender chose.
-func clientBytes(m *admin.Message) int {
+func clientBytes(m *operator.Message) int {
 	size := len(m.Body.Text) + len(m.Body.Binary) + len(m.ID) + len(m.Group) + len(m.DeduplicationID) +
 		len(m.SenderID) + len(m.TraceHeader) + len(m.DeadLetterSource) + len(m.DeadLetterSubscription) + len(m.DeadLetterReason)
 	for _, a := range m.Attributes {
@@ -181,15 +181,15 @@ func clientBytes(m *admin.Message) int {
 // StateNames returns the admin API's names of the message states, by lease.State.
 func StateNames() []string {
 	return []string{
-		lease.StateVisible: admin.MessageVisible, lease.StateInFlight: admin.MessageInFlight,
-		lease.StateDelayed: admin.MessageDelayed, lease.StateDeleted: admin.MessageDeleted,
+		lease.StateVisible: operator.StateVisible, lease.StateInFlight: operator.StateInFlight,
+		lease.StateDelayed: operator.StateDelayed, lease.StateDeleted: operator.StateDeleted,
 	}
 }
 
 // ValidPeek reports whether the numbers of a peek are in range.
 func ValidPeek(p *forward.Peek) bool {
 	return p != nil && p.Partition >= 0 && p.Offset >= 0 && int(p.State) < len(StateNames()) &&
-		p.Max >= 1 && p.Max <= admin.MaxMessageLimit && p.BodyLimit >= 1 && p.BodyLimit <= admin.MaxBodyLimit &&
+		p.Max >= 1 && p.Max <= operator.MaxMessageLimit && p.BodyLimit >= 1 && p.BodyLimit <= operator.MaxBodyLimit &&
 		(p.OnePartition || !p.Newest) && p.Share >= 0 && p.Share <= math.MaxInt32
 }
 

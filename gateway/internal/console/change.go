@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/operator"
 )
 
 const (
@@ -22,9 +23,28 @@ const (
 // errUnfinished is returned by an action that has more steps. The page posts its form again.
 var errUnfinished = errors.New("the change is unfinished")
 
-// pastTense returns the word for what an action has done, or "" for an unknown action.
-func pastTense(action string) string {
-	return map[string]string{admin.ActionDelete: "Deleted", admin.ActionRedrive: "Moved", admin.ActionRelease: "Released"}[action]
+// confirmable returns the action that a page confirms. A replay has the same page as the actions of the table.
+func confirmable(name string) (operator.Action, bool) {
+	if name != actionReplay {
+		return operator.Find(name)
+	}
+	return operator.Action{
+		Name: actionReplay, Moves: true,
+		Confirmation: "The deleted messages are sent again as new messages, so consumers get them a second time.",
+	}, true
+}
+
+// buttonActions returns the actions in the order of their buttons. The destructive ones come last.
+func buttonActions() []operator.Action {
+	var harmless, destructive []operator.Action
+	for _, action := range operator.Actions() {
+		if action.Destructive {
+			destructive = append(destructive, action)
+		} else {
+			harmless = append(harmless, action)
+		}
+	}
+	return append(harmless, destructive...)
 }
 
 // tally is what a change has done so far.
@@ -37,12 +57,14 @@ func (t tally) String() string { return fmt.Sprint(t.action, " ", t.changed, t.i
 
 func parseTally(text string) (t tally, ok bool) {
 	_, err := fmt.Sscan(text, &t.action, &t.changed, &t.inFlight, &t.noSource)
-	return t, err == nil && pastTense(t.action) != ""
+	_, known := operator.Find(t.action)
+	return t, err == nil && known
 }
 
 // Summary returns the tally in sentences.
 func (t tally) Summary() string {
-	text := pastTense(t.action) + " " + formatMessages(t.changed) + "."
+	action, _ := operator.Find(t.action) // A change whose first step has failed has none.
+	text := action.PastTense + " " + formatMessages(t.changed) + "."
 	if t.inFlight > 0 {
 		text += " Skipped " + formatMessages(t.inFlight) + " in flight."
 	}
@@ -54,11 +76,12 @@ func (t tally) Summary() string {
 
 // change is the data of the page that confirms a change of messages, and then shows its progress.
 type change struct {
-	Action, Back string
-	Selection    url.Values
-	Search       *search // counts the selection; nil once the change has begun
-	Shown        int64   // the size of the sample
-	Tally        tally
+	Action    operator.Action
+	Back      string
+	Selection url.Values
+	Search    *search // counts the selection; nil once the change has begun
+	Shown     int64   // the size of the sample
+	Tally     tally
 }
 
 // isSingle reports whether a query is the link of one message, so that the first match ends it.
@@ -74,12 +97,14 @@ func (c *Console) changeView(ctx context.Context, r *http.Request, p *page) erro
 	if err != nil {
 		return err
 	}
-	ch := &change{Action: r.PathValue("change"), Back: backLink(r), Shown: sampleSize}
-	if ch.Action == actionReplay {
-		query.State = admin.MessageDeleted
-	} else if pastTense(ch.Action) == "" {
+	action, known := confirmable(r.PathValue("change"))
+	if !known {
 		return c.findUnescaped(r, errNoPage)
 	}
+	if action.Name == actionReplay {
+		query.State = admin.MessageDeleted
+	}
+	ch := &change{Action: action, Back: backLink(r), Shown: sampleSize}
 	most := int64(math.MaxInt64)
 	if now := time.Now().UnixMilli(); isSingle(&query) {
 		most = 1

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/operator"
 )
 
 const (
@@ -30,7 +32,10 @@ type messageList struct {
 	BlockedLinks pageLinks
 }
 
-// Link returns the link to the export or to a change of the selection, given the end of its path.
+// Actions returns the actions that the selection has buttons for.
+func (*messageList) Actions() []operator.Action { return buttonActions() }
+
+// Link returns the link to the export or to a change of the selection, given its path below the queue.
 func (l *messageList) Link(path string) string {
 	query := l.Query
 	query.Limit, query.BodyLimit, query.PageToken, query.Newest = 0, 0, "", false
@@ -40,7 +45,7 @@ func (l *messageList) Link(path string) string {
 func selectionLink(queue, path string, query admin.MessageQuery, back string) string {
 	params := query.Values()
 	params.Set("back", back)
-	return queuePath(queue) + "/messages" + path + "?" + params.Encode()
+	return queuePath(queue) + "/" + path + "?" + params.Encode()
 }
 
 // pageLinks are the links of a list that is paged by tokens. "" means no link.
@@ -64,7 +69,12 @@ type message struct {
 	Back string
 }
 
-// Link returns the link to a change of the message, given the end of its path.
+// Actions returns the actions that apply to the message.
+func (m message) Actions() []operator.Action {
+	return slices.DeleteFunc(buttonActions(), func(action operator.Action) bool { return !action.AppliesTo(&m.Message) })
+}
+
+// Link returns the link to a change of the message, given its path below the queue.
 func (m message) Link(path string) string {
 	query := admin.MessageQuery{Partition: &m.Partition, Offset: m.Offset, Selection: admin.Selection{ID: m.ID}}
 	return selectionLink(m.Queue, path, query, m.Back)
@@ -99,9 +109,14 @@ func (c *Console) messagesView(ctx context.Context, r *http.Request, p *page) er
 	if err != nil {
 		return err
 	}
+	release, _ := operator.Find(operator.Release)
 	for _, g := range blocked.Groups {
-		release := selectionLink(p.Queue.Name, "/"+admin.ActionRelease, admin.MessageQuery{Group: g.Group, State: g.Message.State}, p.Self)
-		list.Blocked = append(list.Blocked, blockedGroup{g, message{Message: g.Message, Queue: p.Queue.Name, Shown: showBody(&g.Message.Body)}, release})
+		blocking := admin.MessageQuery{Group: g.Group, State: g.Message.State}
+		list.Blocked = append(list.Blocked, blockedGroup{
+			BlockedGroup: g,
+			First:        message{Message: g.Message, Queue: p.Queue.Name, Shown: showBody(&g.Message.Body)},
+			Release:      selectionLink(p.Queue.Name, release.Route(), blocking, p.Self),
+		})
 	}
 	list.BlockedLinks = linksOf(r, "groups_after", blocked.NextPageToken)
 	return nil

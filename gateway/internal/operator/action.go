@@ -1,0 +1,117 @@
+package operator
+
+import (
+	"slices"
+	"strings"
+
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
+)
+
+// Action is a change that an operator can apply to selected messages.
+type Action struct {
+	// Name is the last segment of the action's route, its CLI command and its name between gateways.
+	Name string
+	// AuditName is the action of its audit records.
+	AuditName string
+	// Input is what the lease machine does with the messages.
+	Input lease.Kind
+	// Level introduced the action. It is rejected until the deployment has that level.
+	Level format.Level
+
+	// States are the states of the messages that it changes. It skips the others.
+	States []string
+	// Moves means that it writes the messages to another queue, which the operator may name.
+	Moves bool
+	// Destructive means that the messages are lost. The console warns of that.
+	Destructive bool
+
+	// PastTense begins the summary of a change, as in "Moved 3 messages".
+	PastTense string
+	// Help describes the CLI command, and Example has the arguments of a typical call.
+	Help, Example string
+	// Confirmation tells the user of the console what is about to happen.
+	Confirmation string
+	// Unchanged is why a selected message may stay as it is, other than being in flight or having no target.
+	Unchanged string
+}
+
+// The names of the actions that other code refers to.
+const (
+	Delete  = "delete"
+	Redrive = "redrive"
+	Release = "release"
+)
+
+// Actions is the table of actions, in the order in which help and errors list them.
+func Actions() []Action {
+	return []Action{
+		{
+			Name:         Delete,
+			AuditName:    "DeleteMessages",
+			Input:        lease.Discard,
+			Level:        format.Cursors,
+			States:       []string{StateVisible, StateDelayed},
+			Destructive:  true,
+			PastTense:    "Deleted",
+			Help:         "Delete the selected messages. Messages in flight are skipped.",
+			Example:      "orders-dlq --id ID",
+			Confirmation: "The messages are deleted from the queue. Messages in flight are skipped.",
+			Unchanged:    "received or removed meanwhile",
+		},
+		{
+			Name:         Redrive,
+			AuditName:    "RedriveMessages",
+			Input:        lease.Redrive,
+			Level:        format.Cursors,
+			States:       []string{StateVisible, StateDelayed},
+			Moves:        true,
+			PastTense:    "Moved",
+			Help:         "Move the selected dead letters back to their source queues, or any messages to --to. Messages in flight are skipped.",
+			Example:      "orders-dlq --attribute tenant=acme --since 2h",
+			Confirmation: "The messages move to another queue. Messages in flight are skipped.",
+			Unchanged:    "received or removed meanwhile",
+		},
+		{
+			Name:         Release,
+			AuditName:    "ReleaseMessages",
+			Input:        lease.Reveal,
+			Level:        format.Cursors,
+			States:       []string{StateInFlight, StateDelayed},
+			PastTense:    "Released",
+			Help:         "End the visibility timeouts and delays of the selected messages, which unblocks their FIFO groups.",
+			Example:      "orders.fifo --group customer-7 --yes",
+			Confirmation: "Their visibility timeout or delay ends now. A consumer that still works on one may process it twice.",
+			Unchanged:    "already visible, or changed meanwhile",
+		},
+	}
+}
+
+// Find returns the action with the given name.
+func Find(name string) (Action, bool) {
+	for _, action := range Actions() {
+		if action.Name == name {
+			return action, true
+		}
+	}
+	return Action{}, false
+}
+
+// Names returns the names of all actions as a phrase, such as "delete, redrive or release".
+func Names() string {
+	var names []string
+	for _, action := range Actions() {
+		names = append(names, action.Name)
+	}
+	last := len(names) - 1
+	return strings.Join(names[:last], ", ") + " or " + names[last]
+}
+
+// Verb returns the name as the first word of a sentence or a button.
+func (a Action) Verb() string { return strings.ToUpper(a.Name[:1]) + a.Name[1:] }
+
+// Route returns the path of the action below that of a queue, in the admin API and in the console.
+func (a Action) Route() string { return "messages/" + a.Name }
+
+// AppliesTo reports whether the action changes a message. No action changes one that is being moved.
+func (a Action) AppliesTo(m *Message) bool { return !m.Moving && slices.Contains(a.States, m.State) }
