@@ -36,12 +36,13 @@ var errBacklog = errors.New("too many catalog records are pending")
 // sequence numbers are consecutive, so unacknowledged records can be resent after a session
 // fails: the server skips duplicates.
 type appender struct {
-	topics   Ydb_Topic_V1.TopicServiceClient
-	topic    string
-	producer string
-	drained  time.Time // when the slowest quota has caught up with what was written; owned by run
-	logger   *slog.Logger
-	wake     chan struct{}
+	topics      Ydb_Topic_V1.TopicServiceClient
+	topic       string
+	producer    string
+	drained     time.Time // when the slowest quota has caught up with what was written; owned by run
+	slowOpening bool      // the last opening timed out; owned by run
+	logger      *slog.Logger
+	wake        chan struct{}
 
 	mu      sync.Mutex
 	next    int64
@@ -200,7 +201,8 @@ func (a *appender) acknowledged(seq int64) {
 func (a *appender) session(ctx context.Context) (progress bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, last, err := ydb.OpenWriter(ctx, a.topics, a.topic, 0, a.producer)
+	stream, last, err := ydb.OpenWriterWithin(ctx, a.openTimeout(), a.topics, a.topic, 0, a.producer)
+	a.slowOpening = errors.Is(err, ydb.ErrNoResponse)
 	if err != nil {
 		return false, fmt.Errorf("opening the write session: %w", err)
 	}
@@ -233,6 +235,15 @@ func (a *appender) session(ctx context.Context) (progress bool, err error) {
 			return progress, fmt.Errorf("writing: %w", err)
 		}
 	}
+}
+
+// openTimeout returns how long the opening of a session may take. It waits behind the writes of all
+// gateways, so it gets twice the time after a timeout.
+func (a *appender) openTimeout() time.Duration {
+	if a.slowOpening {
+		return 2 * ydb.ResponseTimeout
+	}
+	return ydb.ResponseTimeout
 }
 
 // ackTimeout counts a batch as written and returns how long its acknowledgement may take.

@@ -145,3 +145,35 @@ func TestAppenderWaitsForTheQuota(t *testing.T) {
 		}
 	})
 }
+
+// An opening waits behind the writes of other gateways, and may take longer than ydb.ResponseTimeout.
+func TestAppenderOpensBehindTheQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		control := topicd.NewControl()
+		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() {
+			if err := server.Close(); err != nil {
+				t.Error(err)
+			}
+		}()
+		topics := ydb.InProcess("/local", server.Register).Topics()
+		a := newAppender(topics, "/local/log", "p", slog.New(slog.DiscardHandler))
+		created, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: a.topic})
+		if err := ydb.Operation(created.GetOperation(), err, nil); err != nil {
+			t.Fatal(err)
+		}
+		control.Delay("StreamWrite", 100, 7*time.Second)
+		if _, _, err := a.add([]byte("record")); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 13*time.Second)
+		defer cancel()
+		a.run(ctx)
+		if left := len(a.batch()); left > 0 {
+			t.Errorf("%d records are not written", left)
+		}
+	})
+}

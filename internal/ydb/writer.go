@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -17,8 +18,14 @@ var ErrNoInit = errors.New("no init response")
 // session's writes. ctx bounds the life of the session.
 // A rejection is an *Error; no response within ResponseTimeout is ErrNoResponse.
 func OpenWriter(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string) (stream Ydb_Topic_V1.TopicService_StreamWriteClient, last int64, err error) {
+	return OpenWriterWithin(ctx, ResponseTimeout, topics, path, partition, producer)
+}
+
+// OpenWriterWithin is OpenWriter with another limit. A partition queues an opening behind the writes
+// that wait for its write quota (YDB, partition_write.cpp HandlePendingRequests).
+func OpenWriterWithin(ctx context.Context, limit time.Duration, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string) (stream Ydb_Topic_V1.TopicService_StreamWriteClient, last int64, err error) {
 	ctx, cancel := context.WithCancel(ctx) // after a success it ends with the caller's
-	err = Await(cancel, func() (err error) {
+	err = AwaitFor(limit, cancel, func() (err error) {
 		stream, last, err = initWriter(ctx, topics, path, partition, producer)
 		return err
 	})
