@@ -51,11 +51,13 @@ type pending struct {
 	// inDoubt is set if the message was sent and then not found in the log. Unlike a check of
 	// the sequence number, that does not prove that it will never be written.
 	inDoubt bool
-	codec   int32
-	key     position // of the group
-	size    int64
-	data    *messageData
-	writer  *writer // set only while the call places the message
+	// rejections counts the sessions that ended with a rejection while the message was in flight.
+	rejections uint8
+	codec      int32
+	key        position // of the group
+	size       int64
+	data       *messageData
+	writer     *writer // set only while the call places the message
 
 	seq   int64     // 0 until it is sent
 	floor int64     // lower bound of its offset

@@ -36,6 +36,9 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 		defer mu.Unlock()
 		return rng.IntN(n)
 	}
+	if seed%4 < 2 {
+		s.inactive = errNotChosen
+	}
 	s.onOpen = func(int64) error {
 		if roll(8) == 0 {
 			return errRestart
@@ -50,6 +53,8 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 			return fate{before: loss}
 		case 1:
 			return fate{after: loss}
+		case 2:
+			return fate{disown: true}
 		}
 		return fate{}
 	}

@@ -10,6 +10,13 @@ import (
 	"sqsgate/internal/ydb"
 )
 
+// A topic is described at most describeBurst times in a row, and then once per describeInterval, however
+// many of its sessions fail. A describe call above that rate is delayed, not dropped.
+const (
+	describeInterval = 500 * time.Millisecond
+	describeBurst    = 10
+)
+
 // description is one describe call that several callers may wait for.
 type description struct {
 	done   chan struct{}
@@ -142,6 +149,9 @@ type described struct {
 
 // describeOnce describes the topic with its offsets.
 func (t *topic) describeOnce(ctx context.Context) (described, error) {
+	if err := t.describes.Wait(ctx); err != nil {
+		return described{}, err
+	}
 	d, err := ydb.Describe(ctx, t.pool.topics, ydb.DescribeRequest{Path: t.path, Stats: true})
 	if err != nil {
 		return described{}, err

@@ -32,16 +32,24 @@
 //
 // # Deadlines
 //
-// Package ydb sets the timeouts for opening sessions and for describe calls. A session that stops
-// acknowledging is cancelled (silence.go). The next session fences it and finds out what it stored.
+// A session that stops acknowledging is cancelled (silence.go). The next session fences it and finds out
+// what it stored. An opening that has timed out gets more time in the next attempt. A read has no deadline
+// but that of package ydb. Reads, and the openings of Lanes and Sequences, outlive their callers' deadlines
+// (detached.go).
+//
+// # Errors
+//
+// A message is rejected only if it also fails alone as the first request of a new session (rejection.go).
+// Every failed opening refreshes the map. See ADR 49.
 //
 // # Goroutines
 //
 // A busy producer runs one goroutine that sends and one that receives. Both exit after the idle
 // timeout. With an in-process server they do only the work that may block: callers of Write send
 // directly, and acknowledgements arrive through a callback (wire.go). Each describe call runs in its
-// own goroutine, and the pool has one sweeper. Close joins them all. Lanes work in the caller's
-// goroutine, and start others only for the duration of a call that concerns several lanes.
+// own goroutine, and the pool has one sweeper. Close joins them all. Lanes write in the caller's
+// goroutine, and start others for the duration of a call that concerns several lanes. Each read and each
+// opening of a lane has a goroutine too, which its caller joins, or Close if the caller has left.
 //
 // # Locks
 //

@@ -84,7 +84,6 @@ func classifySession(err error) failure {
 }
 
 func classify(err error) failure {
-	var response *ydb.Error
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, errProtocol), errors.Is(err, ydb.ErrNoInit), errors.Is(err, ErrMap), errors.Is(err, ydb.ErrReadStopped),
 		errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
@@ -93,9 +92,9 @@ func classify(err error) failure {
 		return failureOverloaded
 	case ydb.Missing(err):
 		return failureGone
-	case errors.As(err, &response) && response.Code == Ydb.StatusIds_BAD_REQUEST:
-		// After a split, a child partition asks its parent for deduplication IDs, which can fail.
-		if takenOver(err) || strings.Contains(response.Issues, "Unable to check duplication info") {
+	case ydb.Is(err, Ydb.StatusIds_BAD_REQUEST):
+		// These two conditions can also hit the first request of a new session, many times in a row.
+		if takenOver(err) || parentUnreachable(err) {
 			return failureRetry
 		}
 		return failureBad
@@ -109,6 +108,11 @@ func classify(err error) failure {
 // same name, or a stale session of this one. YDB reports this as BAD_REQUEST.
 func takenOver(err error) bool {
 	return hasIssue(err, Ydb.StatusIds_BAD_REQUEST, "killed by another session")
+}
+
+// parentUnreachable reports whether a child partition has failed to ask its parent for a deduplication ID.
+func parentUnreachable(err error) bool {
+	return hasIssue(err, Ydb.StatusIds_BAD_REQUEST, "Unable to check duplication info")
 }
 
 // overloaded reports whether the server rejects writes because of their rate. An inactive partition

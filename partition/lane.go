@@ -2,10 +2,14 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
+
+	"sqsgate/internal/ydb"
 )
 
 // laneID identifies half of a partition's key range.
@@ -61,10 +65,26 @@ func lanePrefix(producer string, partition int64) string {
 	return producer + "/" + strconv.FormatInt(partition, 10) + "/"
 }
 
-// lane is the state of one lane. Only one goroutine uses it at a time.
+// laneFinder returns the half to which a producer ID belongs. ok is false for the IDs of other writers.
+type laneFinder func(producerID string) (half int, ok bool)
+
+// halvesOf returns the laneFinder for the two lanes of a partition.
+func halvesOf(producer string, partition int64, keys span) laneFinder {
+	lower := laneID{partition, keys, 0}.prefix(producer)
+	upper := laneID{partition, keys, 1}.prefix(producer)
+	return func(id string) (int, bool) {
+		if strings.HasPrefix(id, upper) {
+			return 1, true
+		}
+		return 0, strings.HasPrefix(id, lower)
+	}
+}
+
+// lane is the state of one lane, or of one partition of a Sequence. Only one goroutine uses it at a time.
 type lane struct {
 	laneID
-	producer string // empty until the first session
+	producer string     // empty until the first session
+	finder   laneFinder // set with producer
 	// mark is the highest number known to be stored by this lane. Another writer may have stored more.
 	mark int64
 	// floor is an offset below which the lane has no number above mark.
@@ -72,9 +92,10 @@ type lane struct {
 	// beyondAncestors is the number from which no message is settled by an ancestor.
 	beyondAncestors int64
 	search          *search // for a mark that the server has evicted
-	evicted         bool    // the session began without a sequence number, although the lane had a mark
+	evicted         bool    // the session began with a number below the mark, and has stored nothing yet
 	silences        int
 	slot            sessionSlot
+	opening         *detached[*numberedSession] // nil unless the last caller has left it
 
 	// These belong to the current attempt.
 	batch []Numbered
@@ -93,16 +114,17 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 			return err
 		}
 	}
-	defer func() { d.pool.lanes.put(&n.slot, err == nil) }()
+	defer func() { d.pool.lanes.put(&n.slot, err == nil || errors.Is(err, errDetached)) }()
 	if len(n.batch) == 0 {
 		return nil
 	}
-	if session.last == 0 && (tried || n.evicted || slices.ContainsFunc(n.batch, func(m Numbered) bool { return m.Tried })) {
+	tried = tried || slices.ContainsFunc(n.batch, func(m Numbered) bool { return m.Tried })
+	if n.evicted || tried && session.last == 0 {
 		// The server evicts sequence numbers when it has too many. This session keeps other writers out.
 		if n.search == nil {
 			n.search = &search{}
 		}
-		if err := n.search.run(ctx, d, n.partition, n.keys, n.batch); err != nil {
+		if err := n.search.run(ctx, d, n.partition, n.finder, n.batch); err != nil {
 			return err
 		}
 		n.mark = max(n.mark, n.search.marks[n.half])
@@ -117,26 +139,62 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 	before := session.end
 	err = session.writeAll(ctx, batch, d.pool.topic(d.path).knownQuota(), &n.silences)
 	if session.end > before {
-		n.mark, n.floor, n.end, n.search = session.last, session.end, session.end, nil
+		n.mark = session.last
+		n.floor = session.end
+		n.end = session.end
+		n.search = nil
+		n.evicted = false
 	}
 	return err
 }
 
+// open opens the lane's session, or continues to wait for the opening that an earlier call has left.
 func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, error) {
 	if n.producer == "" {
 		n.producer = producerID(n.prefix(d.producer), n.keys.part(n.half, 2))
+		n.finder = halvesOf(d.producer, n.partition, n.keys)
 	}
-	session, err := d.open(ctx, n.partition, n.producer)
+	if n.opening == nil {
+		n.opening = d.open(ctx, n.partition, n.producer, n.silences)
+	}
+	opening := n.opening
+	session, err := opening.wait(ctx, d.pool)
+	if errors.Is(err, errDetached) {
+		return nil, &initError{err}
+	}
+	n.opening = nil
 	if err != nil {
+		opening.cancel()
+		if errors.Is(err, ydb.ErrNoResponse) {
+			n.silences++
+		}
 		return nil, err
 	}
-	if session.last < n.mark {
+	session.cancel = opening.cancel
+	// After an eviction, YDB reports 0 or the number with which an earlier session began.
+	n.evicted = session.last < n.mark
+	if n.evicted {
 		n.floor = 0 // the topic may be a new one
 	}
 	if n.search != nil {
-		n.search.done = false // the partition has grown
+		n.search.extend()
 	}
-	n.evicted, n.mark = session.last == 0 && n.mark > 0, max(n.mark, session.last)
+	n.mark = max(n.mark, session.last)
 	d.pool.lanes.add(&n.slot, session)
 	return session, nil
+}
+
+// suspend closes the lane's session, unless a search that continues depends on it. The pool closes such a
+// session once it is idle.
+func (n *lane) suspend(pool *Pool) {
+	if n.search == nil || n.search.reading == nil {
+		pool.lanes.remove(&n.slot)
+	}
+}
+
+// disconnect ends the lane's session and its opening, so that its next session is a new one.
+func (n *lane) disconnect(pool *Pool) {
+	pool.lanes.remove(&n.slot)
+	n.opening.stop()
+	n.opening = nil
 }

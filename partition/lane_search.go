@@ -2,8 +2,8 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"sqsgate/internal/ydb"
@@ -14,7 +14,7 @@ const clockSkew = 5 * time.Second
 
 // search finds the marks of a partition's two lanes by reading it. It ignores what was written
 // before the Since of the messages in question, so a mark that is below all of them may be too low.
-// After an error, it continues where it stopped.
+// It outlives the deadline of its caller. After an error, it continues where it stopped.
 type search struct {
 	marks [2]int64
 	floor int64 // there is no number above the marks before this offset
@@ -23,35 +23,71 @@ type search struct {
 	number, since int64
 	next          int64 // the offset at which reading continues
 	done          bool
+
+	reading  *detached[findings] // nil unless the last caller has left it
+	extended bool                // reading ends at an offset that is no longer sufficient
 }
 
-// run makes the marks valid for the messages, which are in ascending order.
-func (s *search) run(ctx context.Context, d *destination, partition int64, keys span, messages []Numbered) error {
-	if s.widen(messages); s.done {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
-	defer cancel()
-	var prefixes [2]string
-	for half := range prefixes {
-		prefixes[half] = laneID{partition, keys, half}.prefix(d.producer)
-	}
-	err := ydb.SourceOf(d.pool.topics, d.path, partition).Tail(ctx, s.next, s.start(), func(m *ydb.Message) {
-		for half, prefix := range prefixes {
-			if strings.HasPrefix(m.ProducerID, prefix) {
-				s.marks[half] = max(s.marks[half], m.SeqNo)
-			}
+// findings are the result of a read, which is partial after an error.
+type findings struct {
+	marks [2]int64
+	next  int64 // the offset after the last message that was seen
+}
+
+// run makes the marks valid for the messages, which are in ascending order. Without an error, it has
+// read the partition to its end.
+func (s *search) run(ctx context.Context, d *destination, partition int64, finder laneFinder, messages []Numbered) error {
+	s.widen(messages)
+	for !s.done {
+		if s.reading == nil {
+			s.read(ctx, ydb.SourceOf(d.pool.topics, d.path, partition), finder)
 		}
-		s.next = m.Offset + 1
-	})
-	if err != nil {
-		if !retryable(err) {
-			s.floor, s.next = 0, 0 // the offsets may be those of a deleted topic
+		if err := s.await(ctx, d.pool); err != nil {
+			return fmt.Errorf("searching partition %d for written messages: %w", partition, err)
 		}
-		return fmt.Errorf("searching partition %d for written messages: %w", partition, err)
 	}
-	s.done = true
 	return nil
+}
+
+// read starts to read the rest of the partition.
+func (s *search) read(ctx context.Context, source ydb.Source, finder laneFinder) {
+	from, start := s.next, s.start()
+	s.extended = false
+	s.reading = detach(ctx, func(ctx context.Context) (findings, error) {
+		found := findings{next: from}
+		err := source.Tail(ctx, from, start, func(m *ydb.Message) {
+			if half, ok := finder(m.ProducerID); ok {
+				found.marks[half] = max(found.marks[half], m.SeqNo)
+			}
+			found.next = m.Offset + 1
+		})
+		return found, err
+	})
+}
+
+// await waits for the read and applies its findings.
+func (s *search) await(ctx context.Context, pool *Pool) error {
+	found, err := s.reading.wait(ctx, pool)
+	if errors.Is(err, errDetached) {
+		return err
+	}
+	s.reading.cancel()
+	s.reading = nil
+	for half, mark := range found.marks {
+		s.marks[half] = max(s.marks[half], mark)
+	}
+	s.next = found.next
+	s.done = err == nil && !s.extended
+	if err != nil && !retryable(err) {
+		s.floor, s.next = 0, 0 // the offsets may be those of a deleted topic
+	}
+	return err
+}
+
+// extend makes the search include what was written to the partition up to now.
+func (s *search) extend() {
+	s.done = false
+	s.extended = true
 }
 
 // widen restarts the search if it is not valid for the messages.
@@ -64,6 +100,8 @@ func (s *search) widen(messages []Numbered) {
 		since = min(since, messages[i].Since)
 	}
 	if s.number == 0 || since < s.since {
+		s.reading.stop()
+		s.reading = nil
 		s.since, s.next, s.done = since, s.floor, false
 	}
 	s.number = number
@@ -107,7 +145,7 @@ func (l *Lanes) skipInAncestors(ctx context.Context, n *lane) error {
 		if at, known := l.current.lastWrites[id]; known && at < a.start().UnixMilli() {
 			a.done = true
 		}
-		if err := a.run(ctx, &l.destination, id, a.keys, n.batch); err != nil {
+		if err := a.run(ctx, &l.destination, id, halvesOf(l.producer, id, a.keys), n.batch); err != nil {
 			return err
 		}
 		beyond = max(beyond, a.marks[0]+1, a.marks[1]+1)

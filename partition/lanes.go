@@ -39,10 +39,17 @@ func (p *Pool) Lanes(path, producer string) *Lanes {
 	return &Lanes{destination: destination{pool: p, path: path, producer: producer, confirmGone: true}}
 }
 
-// Close ends the sessions. The writer keeps its other state and can be used again.
+// Close ends the sessions. The writer keeps its other state and can be used again. An opening or a search
+// that has outlasted the deadline of a call continues for the next call, and writes nothing.
 func (l *Lanes) Close() {
 	for _, n := range l.lanes {
-		l.pool.lanes.remove(&n.slot)
+		n.suspend(l.pool)
+	}
+}
+
+func (l *Lanes) disconnect() {
+	for _, n := range l.lanes {
+		n.disconnect(l.pool)
 	}
 }
 
@@ -53,18 +60,9 @@ func (l *Lanes) Close() {
 func (l *Lanes) Write(ctx context.Context, messages []Numbered) error {
 	l.last = l.last[:0]
 	return l.call(ctx, messages, func(again bool) error {
-		rest := messages
-		for ; len(rest) > 0 && l.single > 0; rest = rest[1:] {
-			err := l.write(ctx, rest[:1], again)
-			if requestRejected(err) {
-				return &RefusedError{Number: rest[0].Number, Err: err}
-			}
-			if err != nil {
-				return err
-			}
-			l.single--
-		}
-		return l.write(ctx, rest, again)
+		return l.writeNumbered(messages, again, func(messages []Numbered, tried bool) error {
+			return l.write(ctx, messages, tried)
+		})
 	})
 }
 
@@ -80,7 +78,7 @@ func (l *Lanes) Settled(ctx context.Context, messages []Numbered) ([]bool, error
 			return err
 		}
 		for _, n := range l.busy {
-			l.pool.lanes.remove(&n.slot)
+			n.disconnect(l.pool)
 		}
 		if err := l.run(ctx, true, false); err != nil {
 			return err
@@ -105,10 +103,10 @@ func (l *Lanes) Settled(ctx context.Context, messages []Numbered) ([]bool, error
 // Fence ends the sessions that any writer with this producer prefix has on the topic, so that none
 // of their requests is stored after it returns. Its errors are those of Settled.
 func (l *Lanes) Fence(ctx context.Context) error {
-	defer l.Close()
+	defer l.disconnect()
 	err := l.call(ctx, []Numbered{{}}, func(bool) error {
 		defer l.release()
-		l.Close()
+		l.disconnect()
 		for k, id := range l.current.targets {
 			keys := l.current.rangeAt(k)
 			l.busy = append(l.busy, l.lane(laneID{id, keys, 0}), l.lane(laneID{id, keys, 1}))
@@ -145,7 +143,7 @@ func (l *Lanes) call(ctx context.Context, messages []Numbered, attempt func(agai
 		return attempt(again)
 	})
 	if errors.Is(err, ErrTopicGone) {
-		l.Close()
+		l.disconnect()
 		l.current, l.lanes, l.ancestors = nil, nil, nil
 	}
 	return err
@@ -171,7 +169,7 @@ func (l *Lanes) install(m *Map) {
 	}
 	for id, n := range l.lanes {
 		if m.laneOf(id.keys.part(id.half, 2).first) != id {
-			l.pool.lanes.remove(&n.slot)
+			n.disconnect(l.pool)
 			delete(l.lanes, id)
 		}
 	}

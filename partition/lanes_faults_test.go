@@ -12,11 +12,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
 	"sqsgate/topicd"
 )
 
 // Two writers with one prefix write the same messages. They give up, restart from an earlier
-// message and lose acknowledgements, while the topic splits and the server evicts sequence numbers.
+// message and lose acknowledgements, while the topic splits and the server evicts sequence numbers
+// and drops the ownership of sessions.
 func TestLanesWithFaults(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
@@ -29,6 +32,10 @@ func TestLanesWithFaults(t *testing.T) {
 					m.Tried = seed%2 == 0 // only then can a new writer notice an eviction
 					all, want = append(all, m), append(want, n)
 				}
+				disown := disownable(r.control)
+				if seed%4 < 2 {
+					hideInactive(r.control, Ydb.StatusIds_UNAVAILABLE)
+				}
 				var running sync.WaitGroup
 				for w := range uint64(2) {
 					pool := r.newPool(Options{})
@@ -37,6 +44,8 @@ func TestLanesWithFaults(t *testing.T) {
 				random := rand.New(rand.NewPCG(seed, 2))
 				for range 12 {
 					<-time.After(time.Duration(random.IntN(40)) * time.Millisecond)
+					disown()
+					<-time.After(time.Duration(random.IntN(20)) * time.Millisecond)
 					release := r.control.HoldAcks(standard.Path)
 					<-time.After(5 * time.Millisecond)
 					active := r.described().Active()

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -13,8 +15,7 @@ import (
 )
 
 const (
-	lookupTimeout = 10 * time.Second
-	lookupCredit  = 4 << 20
+	lookupCredit = 4 << 20
 	// contentWindow is how far back to search for a message with the same deduplication ID:
 	// YDB's five minutes, plus a margin for clock skew.
 	contentWindow = 6 * time.Minute
@@ -26,45 +27,181 @@ const (
 // has or may have written. It matches them by producer ID and sequence number, and returns -1 for
 // those not found. With duplicates set, the server has reported the messages as stored, so a
 // missing one was deduplicated, and find searches for its deduplication ID instead.
-func (w *writer) find(ctx context.Context, producer string, items []*pending, duplicates bool) ([]int64, error) {
-	w.topic.pool.metrics.lookups.Inc()
-	s := &scan{w: w, producer: producer, items: items, offsets: make([]int64, len(items)), bySeq: make(map[int64]int, len(items))}
-	floor, since := items[0].floor, items[0].sent
+//
+// A read may wait long for the read quota, so find has no deadline of its own. Once all senders have given
+// up, it returns -1 for their messages, which are never sent again. The read then ends with its next
+// response, and the producer starts no other read until then.
+func (pr *producer) find(ctx context.Context, items []*pending, duplicates bool) ([]int64, error) {
+	offsets, err := pr.lookUp(ctx, items, duplicates)
+	if ctx.Err() == nil && !slices.ContainsFunc(items, (*pending).waiting) {
+		return slices.Repeat([]int64{-1}, len(items)), nil
+	}
+	return offsets, err
+}
+
+// lookUp waits for the producer's previous lookup and then for a new one, as long as a sender waits.
+func (pr *producer) lookUp(ctx context.Context, items []*pending, duplicates bool) ([]int64, error) {
+	pool := pr.w.topic.pool
+	ctx, stop := whileWaiting(ctx, items)
+	defer stop()
+	if pr.lookup != nil {
+		if _, err := pr.lookup.wait(ctx, pool); errors.Is(err, errDetached) {
+			return nil, err
+		}
+		pr.lookup.cancel()
+		pr.lookup = nil
+	}
+	s := newScan(pr.w, pr.sender(), items, duplicates)
+	if !s.wanted() {
+		return nil, errNoSender
+	}
+	lookup := detach(ctx, s.run)
+	offsets, err := lookup.wait(ctx, pool)
+	if errors.Is(err, errDetached) {
+		pr.lookup = lookup
+		return nil, err
+	}
+	lookup.cancel()
+	return offsets, err
+}
+
+// whileWaiting returns a context whose deadline passes when the senders of all messages have given up. The
+// messages must have no result yet.
+func whileWaiting(ctx context.Context, items []*pending) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for _, p := range items {
+			select {
+			case <-p.call.done:
+			case <-ctx.Done():
+				return
+			}
+		}
+		cancel(errNoSender)
+	})
+	return ctx, func() {
+		cancel(nil)
+		watcher.Wait()
+	}
+}
+
+var errNoSender = fmt.Errorf("the senders have given up: %w", context.DeadlineExceeded)
+
+// scan is the state of one lookup. It may outlive the producer's ownership of items, so it reads only
+// their states.
+type scan struct {
+	w        *writer
+	producer string
+	items    []*pending
+	floor    int64 // lower bound of their offsets
+	offsets  []int64
+	found    int
+	bySeq    map[int64]int
+
+	// These serve the search by deduplication ID.
+	since     time.Time
+	byContent map[string][]int // indexes of items
+	newest    map[string]int64 // offsets of stored messages
+	recent    bool             // a message was seen that is not older than since
+}
+
+func newScan(w *writer, producer string, items []*pending, duplicates bool) *scan {
+	s := &scan{
+		w: w, producer: producer, items: items, floor: items[0].floor,
+		offsets:   slices.Repeat([]int64{-1}, len(items)),
+		bySeq:     make(map[int64]int, len(items)),
+		byContent: make(map[string][]int),
+		newest:    make(map[string]int64),
+	}
+	sent := items[0].sent
 	for i, p := range items {
-		s.offsets[i] = -1
 		s.bySeq[p.seq] = i
-		floor = min(floor, p.floor)
-		if p.sent.Before(since) {
-			since = p.sent
+		s.floor = min(s.floor, p.floor)
+		if p.sent.Before(sent) {
+			sent = p.sent
+		}
+		if id, ok := content(p.data.GetMetadataItems()); ok && duplicates {
+			s.byContent[id] = append(s.byContent[id], i)
 		}
 	}
-	request := ydb.ReadRequest{Path: w.topic.path, Partition: w.id, Offset: floor, Credit: lookupCredit}
-	if err := s.read(ctx, request, s.match); err != nil {
+	s.since = sent.Add(-contentWindow)
+	return s
+}
+
+// wanted reports whether a sender still waits for the result.
+func (s *scan) wanted() bool { return slices.ContainsFunc(s.items, (*pending).waiting) }
+
+// run returns the offsets. It reads below the floor only for duplicates whose originals are not above it.
+func (s *scan) run(ctx context.Context) ([]int64, error) {
+	t := s.w.topic
+	t.pool.metrics.lookups.Inc()
+	source := ydb.SourceOf(t.pool.topics, t.path, s.w.id)
+	if err := s.readFromFloor(ctx, source); err != nil {
 		return nil, fmt.Errorf("looking up offsets: %w", err)
 	}
-	if duplicates && s.found < len(items) && s.contents() {
-		s.since = since.Add(-contentWindow)
-		request.Offset, request.Since = 0, s.since
-		if err := s.read(ctx, request, s.matchContent); err != nil {
+	if s.resolveDuplicates() {
+		if err := s.readBelowFloor(ctx, source); err != nil {
 			return nil, fmt.Errorf("looking up duplicates: %w", err)
 		}
+		s.resolveDuplicates()
 	}
-	w.topic.pool.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "looked up offsets",
-		slog.String("topic", w.topic.path), slog.Int64("partition", w.id),
-		slog.Int("wanted", len(items)), slog.Int("found", s.found))
+	t.pool.opts.Logger.LogAttrs(ctx, slog.LevelInfo, "looked up offsets",
+		slog.String("topic", t.path), slog.Int64("partition", s.w.id),
+		slog.Int("wanted", len(s.items)), slog.Int("found", s.found))
 	return s.offsets, nil
 }
 
-// scan is the state of one lookup.
-type scan struct {
-	w         *writer
-	producer  string
-	items     []*pending
-	offsets   []int64
-	found     int
-	bySeq     map[int64]int
-	byContent map[string][]int
-	since     time.Time // start of the search by deduplication ID
+// readFromFloor reads until all messages are found or the current end is reached.
+func (s *scan) readFromFloor(ctx context.Context, source ydb.Source) error {
+	reader, err := source(ctx, ydb.ReadRequest{Offset: s.floor, Credit: lookupCredit})
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	_, end := reader.Bounds()
+	wanted := true
+	err = reader.Upto(end, func(m *ydb.Message) bool {
+		s.match(m)
+		s.matchContent(m)
+		wanted = s.wanted()
+		return wanted && s.found < len(s.items)
+	})
+	if !wanted {
+		return errNoSender
+	}
+	return err
+}
+
+// readBelowFloor reads the earlier messages that the server may have deduplicated against.
+func (s *scan) readBelowFloor(ctx context.Context, source ydb.Source) error {
+	if !s.wanted() {
+		return errNoSender
+	}
+	if s.floor == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	visit := func(m *ydb.Message) {
+		s.matchContent(m)
+		if !s.wanted() {
+			cancel()
+		}
+	}
+	if !s.recent {
+		// The server sends nothing if all messages are older, so Since checks the last one first.
+		return source.Since(ctx, 0, s.since, s.floor, visit)
+	}
+	reader, err := source(ctx, ydb.ReadRequest{Since: s.since, Credit: lookupCredit})
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	return reader.Upto(s.floor, func(m *ydb.Message) bool {
+		visit(m)
+		return true
+	})
 }
 
 func (s *scan) match(m *ydb.Message) {
@@ -77,28 +214,35 @@ func (s *scan) match(m *ydb.Message) {
 	}
 }
 
-// contents indexes the messages not found yet by deduplication ID, and reports whether there are any.
-func (s *scan) contents() bool {
-	s.byContent = make(map[string][]int)
-	for i, p := range s.items {
-		if id, ok := content(p.data.GetMetadataItems()); ok && s.offsets[i] < 0 {
-			s.byContent[id] = append(s.byContent[id], i)
-		}
-	}
-	return len(s.byContent) > 0
-}
-
-// matchContent keeps the newest message with the deduplication ID, because an older one may be
-// outside the server's window. The read starts with the whole blob that contains since, so earlier
-// messages are skipped here.
+// matchContent keeps the newest message with a deduplication ID, because an older one may be
+// outside the server's window.
 func (s *scan) matchContent(m *ydb.Message) {
-	id, ok := content(m.Metadata)
-	if !ok || m.WriteTime < s.since.UnixMilli() {
+	if m.WriteTime < s.since.UnixMilli() {
 		return
 	}
-	for _, i := range s.byContent[id] {
-		s.offsets[i] = m.Offset
+	s.recent = true
+	if id, ok := content(m.Metadata); ok && s.byContent[id] != nil {
+		s.newest[id] = max(s.newest[id], m.Offset)
 	}
+}
+
+// resolveDuplicates gives each missing message the offset of the newest one with its deduplication ID. It
+// reports whether a message with an ID is still missing.
+func (s *scan) resolveDuplicates() (missing bool) {
+	for id, indexes := range s.byContent {
+		offset, stored := s.newest[id]
+		for _, i := range indexes {
+			switch {
+			case s.offsets[i] >= 0:
+			case stored:
+				s.offsets[i] = offset
+				s.found++
+			default:
+				missing = true
+			}
+		}
+	}
+	return missing
 }
 
 func content(items []*Ydb_Topic.MetadataItem) (string, bool) {
@@ -108,35 +252,4 @@ func content(items []*Ydb_Topic.MetadataItem) (string, bool) {
 		}
 	}
 	return "", false
-}
-
-// read calls visit for each message until all are found or the current end is reached. The server
-// sends nothing if a time bound leaves nothing to read, so in that case a timeout counts as the end.
-func (s *scan) read(ctx context.Context, request ydb.ReadRequest, visit func(*ydb.Message)) error {
-	limited, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	reader, err := ydb.OpenReader(limited, s.w.topic.pool.topics, request)
-	if err != nil {
-		return err
-	}
-	defer reader.Close()
-	_, end := reader.Bounds()
-	for reader.Position() < end && s.found < len(s.items) {
-		messages, cost, err := reader.Read()
-		var ended *ydb.PartitionEndedError
-		if errors.As(err, &ended) {
-			return nil
-		}
-		if err != nil {
-			if limited.Err() != nil && ctx.Err() == nil && !request.Since.IsZero() {
-				return nil
-			}
-			return err
-		}
-		for i := range messages {
-			visit(&messages[i])
-		}
-		reader.Grant(cost)
-	}
-	return nil
 }

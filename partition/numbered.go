@@ -41,11 +41,7 @@ func (e *RefusedError) Error() string {
 
 func (e *RefusedError) Unwrap() error { return e.Err }
 
-// singles is how many messages are written one by one after a rejection, because rejections
-// tend to cluster.
-const singles = 64
-
-// maxDoublings bounds the growth of the wait for an acknowledgement.
+// maxDoublings bounds the growth of the wait for an acknowledgement or an opening.
 const maxDoublings = 4
 
 // destination is the part that Sequence and Lanes have in common: a topic, and how to retry writes to it.
@@ -104,14 +100,4 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 			return fmt.Errorf("writing to %s: %w: %w", d.path, ErrUnavailable, denied(err))
 		}
 	}
-}
-
-// requestError marks the failure of a write request, as opposed to the steps that precede it.
-type requestError struct{ error }
-
-func (e requestError) Unwrap() error { return e.error }
-
-// requestRejected reports whether the server has seen a request and rejected it permanently.
-func requestRejected(err error) bool {
-	return errors.As(err, new(requestError)) && !retryable(err)
 }

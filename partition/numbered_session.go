@@ -25,22 +25,22 @@ type numberedSession struct {
 	respondedAt time.Time // when the server last responded
 }
 
-// open opens a session, which ends any earlier one with the same producer ID.
-func (d *destination) open(ctx context.Context, partition int64, producer string) (*numberedSession, error) {
-	// The session outlives this call, but its opening does not.
-	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, cancel)
-	defer stop()
-	stream, last, err := openStream(life, d.pool.topics, d.path, partition, producer)
-	if err != nil {
-		cancel()
-		return nil, err
-	}
-	return &numberedSession{stream: stream, direct: ydb.DirectOf(stream), cancel: cancel, last: last, respondedAt: time.Now()}, nil
+// open starts to open a session, which ends any earlier one with the same producer ID. silences is as for
+// writeAll, because an opening waits for the write quota too.
+func (d *destination) open(ctx context.Context, partition int64, producer string, silences int) *detached[*numberedSession] {
+	limit := ydb.ResponseTimeout << min(silences, maxDoublings)
+	t := d.pool.topic(d.path)
+	return detach(ctx, func(ctx context.Context) (*numberedSession, error) {
+		stream, last, err := t.openStream(ctx, limit, partition, producer)
+		if err != nil {
+			return nil, err
+		}
+		return &numberedSession{stream: stream, direct: ydb.DirectOf(stream), last: last, respondedAt: time.Now()}, nil
+	})
 }
 
 // writeAll writes the messages in order, with one request in flight. silences counts the caller's
-// consecutive sessions that were ended as silent.
+// consecutive sessions and openings that were ended as silent.
 func (n *numberedSession) writeAll(ctx context.Context, messages []Numbered, q quota, silences *int) error {
 	for len(messages) > 0 {
 		run, size := nextRequest(messages, q)

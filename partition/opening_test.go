@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -99,4 +100,83 @@ func TestSendReportsLastingFailureToOpenAsUnavailable(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnyFailedOpeningRevealsASplit(t *testing.T) {
+	for _, code := range []Ydb.StatusIds_StatusCode{Ydb.StatusIds_UNAVAILABLE, Ydb.StatusIds_ABORTED, Ydb.StatusIds_BAD_REQUEST} {
+		t.Run(code.String(), func(t *testing.T) {
+			withNumbered(t, func(r laneRig, w numberedWriter) {
+				sender := r.newPool(Options{})
+				for _, p := range []*Pool{r.pool, sender} {
+					_, err := p.Map(r.Context(), standard.Path)
+					r.must(err)
+				}
+				hideInactive(r.control, code)
+				r.must(r.control.Split(standard.Path, 0))
+				ctx, cancel := context.WithTimeout(r.Context(), 100*time.Millisecond)
+				defer cancel()
+				r.must(w.Write(ctx, inGroup(lowGroup, 1)))
+				r.must(one(ctx, sender, standard, "g", "2").Err)
+				r.want(1, 2)
+			})
+		})
+	}
+}
+
+func TestFailedOpeningsDescribeAtABoundedRate(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		reject(r.control, "StreamWrite", Ydb.StatusIds_UNAVAILABLE)
+		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
+		defer cancel()
+		var writers sync.WaitGroup
+		for i := range 20 {
+			writers.Go(func() {
+				if err := r.pool.Lanes(standard.Path, fmt.Sprint("p", i)).Write(ctx, inGroup(lowGroup, 1)); !errors.Is(err, ErrUnavailable) {
+					r.Errorf("got %v", err)
+				}
+			})
+		}
+		writers.Wait()
+		if n := r.control.Calls("DescribeTopic"); n < 20 || n > 31 {
+			r.Errorf("%d describe calls in 10 s, want a burst of 10 and two per second", n)
+		}
+	})
+}
+
+// The openings get 5, 10, 20 and 40 s. The last two outlast the deadlines of several attempts.
+func TestMoveOpensBehindTheWriteQuota(t *testing.T) {
+	withNumbered(t, func(r laneRig, w numberedWriter) {
+		delayOpenings(r.control, 22*time.Second)
+		r.must(move(r.Context(), w, inGroup(lowGroup, 1, 2), 6))
+		if n := r.control.Calls("StreamWrite"); n > 4 {
+			r.Errorf("%d sessions were opened", n)
+		}
+		r.want(1, 2)
+	})
+}
+
+func TestSendOpensBehindTheWriteQuota(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		delayOpenings(r.control, 7*time.Second)
+		ctx, cancel := context.WithTimeout(r.Context(), 13*time.Second)
+		defer cancel()
+		r.must(one(ctx, r.pool, standard, "g", "1").Err)
+	})
+}
+
+// An opening that no retry takes over writes nothing, and its session ends.
+func TestUnclaimedOpeningEnds(t *testing.T) {
+	withNumbered(t, func(r laneRig, w numberedWriter) {
+		delayOpenings(r.control, 7*time.Second)
+		if err := move(r.Context(), w, inGroup(lowGroup, 1), 1); !errors.Is(err, ErrUnavailable) {
+			r.Fatalf("got %v", err)
+		}
+		<-time.After(detachedTimeout + time.Second)
+		if n := r.control.KillSessions(standard.Path); n != 0 {
+			r.Errorf("%d sessions are still open", n)
+		}
+		r.want()
+		r.must(move(r.Context(), w, inGroup(lowGroup, 1), 3))
+		r.want(1)
+	})
 }

@@ -48,7 +48,7 @@ type producer struct {
 	linger   linger
 	lingered *time.Timer // ends the linger wait; nil before the first
 	bytes    int64       // total size of inFlight
-	solo     int         // messages to send one by one, to find the rejected one
+	sent     int         // messages sent in the current session
 	used     time.Time   // when the last request was built
 	seq      int64       // last assigned sequence number
 	acked    int64       // highest sequence number that the server is known to have for the session's ID
@@ -57,12 +57,14 @@ type producer struct {
 	anonymous, upgrading bool
 
 	// Owned by the run goroutine.
-	id         string
-	named      bool // the server knows the ID
-	deleted    bool // the server has forgotten the ID's sequence numbers
-	claimed    bool // another process also writes under the ID
-	overloaded bool // the last session ended with OVERLOADED
-	readOnly   readOnly
+	id          string
+	named       bool // the server knows the ID
+	deleted     bool // the server has forgotten the ID's sequence numbers
+	claimed     bool // another process also writes under the ID
+	overloaded  bool // the last session ended with OVERLOADED
+	slowOpening bool // the last opening timed out, perhaps behind the write quota
+	readOnly    readOnly
+	lookup      *detached[[]int64] // a lookup whose senders have given up; nil if there is none
 }
 
 func newProducer(w *writer, prefix string, part span) *producer {
@@ -136,12 +138,11 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 			pr.fail(context.Cause(ctx))
 			handed = true
 		case err != nil:
-			progress := pr.progress.Swap(false)
-			if progress {
+			if pr.progress.Swap(false) {
 				failures = 0
 				pr.readOnly = readOnly{}
 			}
-			pr.recover(ctx, err, seen, progress, &failures)
+			pr.recover(ctx, err, seen, &failures)
 		}
 		if pr.stopIfDone(handed) {
 			return
@@ -173,9 +174,8 @@ func (pr *producer) emptyLocked() bool {
 	return pr.queue.len() == 0 && pr.inFlight.len() == 0 && len(pr.skipped) == 0
 }
 
-// recover handles a failed session and backs off before the next. progress is set if the
-// session acknowledged anything.
-func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress bool, failures *int) {
+// recover handles a failed session and backs off before the next.
+func (pr *producer) recover(ctx context.Context, err error, seen *Map, failures *int) {
 	t := pr.w.topic
 	t.pool.metrics.reconnects.Inc()
 	t.pool.opts.Logger.LogAttrs(ctx, t.pool.endedLevel(err), "write session ended",
@@ -188,25 +188,15 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 		pr.fail(fmt.Errorf("writing to %s: %w", t.path, err))
 		return
 	}
-	if pr.upgradeAfterFailure(err) {
-		if errors.Is(err, errSilent) {
-			// Without a producer ID no new session fences this one, which may still write.
-			pr.fail(fmt.Errorf("%w: %w", ErrUnavailable, err))
-		}
-		if kind == failureFatal || kind == failureBad {
-			return
-		}
+	if pr.upgradeAfterFailure(err) && errors.Is(err, errSilent) {
+		// Without a producer ID no new session fences this one, which may still write.
+		pr.fail(fmt.Errorf("%w: %w", ErrUnavailable, err))
 	}
 	if kind != failureGone {
 		pr.readOnly = readOnly{}
 	}
 	switch kind {
-	case failureFatal:
-		// After progress, the cause is the session's age, such as an expired token.
-		if !progress && pr.handleRejection(err) {
-			return
-		}
-	case failureBad:
+	case failureBad, failureFatal:
 		if pr.handleRejection(err) {
 			return
 		}
@@ -233,27 +223,6 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, progress 
 	*failures++
 }
 
-// handleRejection handles a rejected request and reports whether to reconnect without backoff. A single
-// message in flight gets the error. Several are resent one by one to find the rejected one.
-func (pr *producer) handleRejection(err error) bool {
-	err = denied(fmt.Errorf("writing to %s: %w", pr.w.topic.path, err))
-	if isInit(err) {
-		pr.fail(err)
-		return true
-	}
-	pr.mu.Lock()
-	defer pr.mu.Unlock()
-	if pr.inFlight.len() == 1 {
-		if classify(err) == failureBad {
-			err = fmt.Errorf("%w: %w", ErrRejected, err)
-		}
-		pr.finishLocked(pr.inFlight.pop(), Result{Err: err})
-		return true
-	}
-	pr.solo = pr.inFlight.len()
-	return pr.solo > 0
-}
-
 // take builds a request from the messages that may be sent now, or returns nil. An in-process
 // server gets one request at a time, with the messages that arrived during the previous one.
 func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequest {
@@ -275,12 +244,6 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 		return nil
 	}
 	limit := min(pr.queue.len(), maxRequestMessages)
-	if pr.solo > 0 {
-		if pr.inFlight.len() > 0 {
-			return nil
-		}
-		limit = min(limit, 1)
-	}
 	var request *Ydb_Topic.StreamWriteMessage_WriteRequest
 	bytes := int64(0)
 	for pr.queue.len() > 0 {
@@ -290,6 +253,8 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 			continue
 		}
 		switch {
+		case pr.isolates():
+			goto full
 		case request == nil:
 			request = &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: p.codec, Messages: make([]*messageData, 0, limit)}
 		case len(request.Messages) >= limit, request.Codec != p.codec, bytes+p.size > maxRequestBytes:
@@ -309,9 +274,7 @@ full:
 	if request == nil {
 		return nil
 	}
-	if pr.solo > 0 {
-		pr.solo--
-	}
+	pr.sent += len(request.Messages)
 	pr.bytes += bytes
 	pr.used = now
 	pr.requests.push(now)
@@ -409,7 +372,7 @@ func (pr *producer) gap(inProcess bool) time.Duration {
 	defer pr.mu.Unlock()
 	o := &pr.w.topic.pool.opts
 	if n := pr.requests.len(); !inProcess && n > 0 && n < pr.pace.requests() && pr.queue.len() > 0 &&
-		pr.bytes < o.MaxInFlightBytes && pr.solo == 0 && !pr.w.retiring.Load() && !pr.upgrading {
+		pr.bytes < o.MaxInFlightBytes && !pr.isolates() && !pr.w.retiring.Load() && !pr.upgrading {
 		return max(pr.pace.interval()-time.Since(pr.requests.at(n-1)), requestGap/8)
 	}
 	if !pr.emptyLocked() {
@@ -441,5 +404,5 @@ func (pr *producer) fail(err error) {
 	pr.inFlight.set(nil)
 	pr.queue.set(nil)
 	pr.requests.set(nil)
-	pr.bytes, pr.solo = 0, 0
+	pr.bytes = 0
 }

@@ -65,7 +65,7 @@ func (pr *producer) resolveByReading(ctx context.Context) error {
 	if len(items) == 0 {
 		return nil
 	}
-	offsets, err := pr.w.find(ctx, pr.sender(), items, false)
+	offsets, err := pr.find(ctx, items, false)
 	if err != nil {
 		if !retryable(err) {
 			pr.failSent(fmt.Errorf("%w: %w", ErrUnavailable, err))
@@ -112,7 +112,6 @@ func (t *topic) handOver(pr *producer) error {
 	pr.mu.Lock()
 	items := pr.queue.items()
 	pr.queue.set(nil)
-	pr.solo = 0
 	pr.mu.Unlock()
 	pr.drained = true
 

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -38,6 +39,8 @@ type scripted struct {
 	count     int64
 	opened    []string // producer IDs, in the order of their sessions
 
+	// inactive is the response to opening an inactive partition; nil means errInactive.
+	inactive error
 	// onWrite decides the fate of a request; nil writes and acknowledges.
 	onWrite func(producer string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate
 	// onOpen rejects a session by returning an error.
@@ -50,6 +53,7 @@ type scripted struct {
 type fate struct {
 	before error         // the stream ends with it, nothing is written
 	after  error         // written, then the stream ends without a response
+	disown bool          // the stream ends with errDisowned, unless this is its first request
 	hold   chan struct{} // written, and acknowledged when this is closed
 	later  time.Duration // written, and acknowledged after this delay; other requests are not delayed
 }
@@ -86,6 +90,8 @@ var (
 	errNoTopic     = ydbError{Ydb.StatusIds_SCHEME_ERROR, "no such topic"}
 	errKilled      = ydbError{Ydb.StatusIds_BAD_REQUEST, "ownership session is killed by another session"}
 	errRejected    = ydbError{Ydb.StatusIds_BAD_REQUEST, "metadata size is limited"}
+	errDisowned    = ydbError{Ydb.StatusIds_BAD_REQUEST, "ReserveRequest from dead ownership session"}
+	errNotChosen   = ydbError{Ydb.StatusIds_UNAVAILABLE, "Partition not choosed"}
 	errRestart     = ydbError{Ydb.StatusIds_UNAVAILABLE, "partition restarts"}
 	errDenied      = ydbError{Ydb.StatusIds_UNAUTHORIZED, "access denied"}
 	errOwn         = ydbError{Ydb.StatusIds_UNAVAILABLE, "Internal error"}
@@ -178,7 +184,7 @@ func (s *scripted) serveWrite(stream Ydb_Topic_V1.TopicService_StreamWriteServer
 	}); err != nil {
 		return err
 	}
-	for {
+	for requests := 0; ; requests++ {
 		m, err := stream.Recv()
 		if err != nil {
 			return err
@@ -198,6 +204,9 @@ func (s *scripted) serveWrite(stream Ydb_Topic_V1.TopicService_StreamWriteServer
 		}
 		if f.before != nil {
 			return f.before
+		}
+		if f.disown && requests > 0 {
+			return errDisowned
 		}
 		response, err := s.append(part, init.GetProducerId(), request)
 		if err != nil {
@@ -239,7 +248,7 @@ func (s *scripted) openSession(ctx context.Context, init *Ydb_Topic.StreamWriteM
 	case part == nil:
 		return nil, nil, errNoTopic
 	case !part.info.Active:
-		return nil, nil, errInactive
+		return nil, nil, cmp.Or[error](s.inactive, errInactive)
 	case s.onOpen != nil:
 		if err := s.onOpen(part.info.ID); err != nil {
 			return nil, nil, err

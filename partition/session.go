@@ -35,7 +35,12 @@ func (pr *producer) session(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	id := pr.identity()
-	stream, last, err := openStream(ctx, pr.w.topic.pool.topics, pr.w.topic.path, pr.w.id, id)
+	limit := ydb.ResponseTimeout
+	if pr.slowOpening {
+		limit += maxQuotaGrace
+	}
+	stream, last, err := pr.w.topic.openStream(ctx, limit, pr.w.id, id)
+	pr.slowOpening = errors.Is(err, ydb.ErrNoResponse)
 	if err != nil {
 		return err
 	}
@@ -73,14 +78,21 @@ func (pr *producer) session(ctx context.Context) error {
 	return err
 }
 
-// openStream opens a write session and returns the server's last sequence number for the
-// producer. Its errors are initErrors.
-func openStream(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string) (Ydb_Topic_V1.TopicService_StreamWriteClient, int64, error) {
-	stream, last, err := ydb.OpenWriter(ctx, topics, path, partition, producer)
-	if err != nil {
-		return nil, 0, &initError{err}
+// openStream opens a write session within the limit, and returns the server's last sequence number for
+// the producer. Its errors are initErrors.
+//
+// Any failure refreshes the map in the background. YDB versions report an inactive partition with
+// different statuses and texts, so only a description can tell.
+func (t *topic) openStream(ctx context.Context, limit time.Duration, partition int64, producer string) (Ydb_Topic_V1.TopicService_StreamWriteClient, int64, error) {
+	seen := t.known()
+	stream, last, err := ydb.OpenWriterWithin(ctx, limit, t.pool.topics, t.path, partition, producer)
+	if err == nil {
+		return stream, last, nil
 	}
-	return stream, last, nil
+	if ctx.Err() == nil {
+		_, _, _ = t.describe(seen) // the outcome shows in the map
+	}
+	return nil, 0, &initError{err}
 }
 
 // pump sends until the stream breaks or the producer is idle.
@@ -217,7 +229,7 @@ func (pr *producer) locateSkipped(ctx context.Context) error {
 	if len(items) == 0 {
 		return nil
 	}
-	offsets, err := pr.w.find(ctx, pr.sender(), items, true)
+	offsets, err := pr.find(ctx, items, true)
 	if err != nil && retryable(err) {
 		return err
 	}
@@ -250,4 +262,5 @@ func (pr *producer) requeue() {
 	pr.inFlight.set(nil)
 	pr.requests.set(nil)
 	pr.bytes = 0
+	pr.sent = 0
 }

@@ -5,15 +5,18 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"sqsgate/internal/repeats"
 )
 
 // topic is the pool's state for one topic: its map and its writers.
 type topic struct {
-	pool *Pool
-	path string
-	turn atomic.Uint64 // spreads messages without a group
-	used atomic.Int64  // unix nanoseconds of the last use
+	pool      *Pool
+	path      string
+	turn      atomic.Uint64 // spreads messages without a group
+	used      atomic.Int64  // unix nanoseconds of the last use
+	describes *rate.Limiter
 	// failure is why a session or a describe call last failed; nil if none has.
 	failure atomic.Pointer[timedError]
 
@@ -34,6 +37,7 @@ type topic struct {
 
 func newTopic(p *Pool, path string) *topic {
 	t := &topic{pool: p, path: path, writers: make(map[int64]*writer), countersByID: make(map[int64]*counters)}
+	t.describes = rate.NewLimiter(rate.Every(describeInterval), describeBurst)
 	t.used.Store(time.Now().UnixNano())
 	return t
 }

@@ -1,0 +1,111 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/codec"
+	"sqsgate/topicd"
+)
+
+func TestSendIsResentAfterLostOwnership(t *testing.T) {
+	for _, fifo := range []bool{false, true} {
+		withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+			disown := disownable(r.control)
+			offset := int64(0)
+			for _, batch := range [][]Message{
+				{identified("g", "1")},
+				{identified("g", "2")},
+				{identified("g", "3"), identified("g", "4")},
+				{identified("g", "5")},
+			} {
+				for _, got := range r.pool.Write(r.Context(), Topic{Path: standard.Path, FIFO: fifo}, batch) {
+					if got.Err != nil || got.Offset != offset {
+						r.Errorf("got %+v, want offset %d", got, offset)
+					}
+					offset++
+				}
+				disown()
+			}
+			r.want(1, 2, 3, 4, 5)
+		})
+	}
+}
+
+// The script gives the outcome of each request in turn. A request that is not in it succeeds.
+func TestRequestsAfterRejection(t *testing.T) {
+	for name, tt := range map[string]struct {
+		bodies   []string
+		failing  []int // positions of the requests that fail
+		requests string
+		rejected string
+		sessions int
+	}{
+		"the first resend keeps the batch":     {[]string{"a", "b", "c"}, []int{0}, "[[a b c] [a b c]]", "[]", 2},
+		"a first failure rejects nothing":      {[]string{"a"}, []int{0}, "[[a] [a]]", "[]", 2},
+		"a second failure alone rejects":       {[]string{"a"}, []int{0, 1}, "[[a] [a]]", "[a]", 2},
+		"a later request rejects nothing":      {[]string{"a", "b"}, []int{0, 1, 3}, "[[a b] [a b] [a] [b] [b]]", "[]", 4},
+		"a rejection spares the other entries": {[]string{"a", "b", "c"}, []int{0, 1, 3, 4}, "[[a b c] [a b c] [a] [b] [b] [c]]", "[b]", 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newScripted(Info{ID: 0, Active: true})
+				var requests [][]string
+				s.onWrite = func(_ string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
+					var bodies []string
+					for _, m := range r.GetMessages() {
+						bodies = append(bodies, string(m.GetData()))
+					}
+					requests = append(requests, bodies)
+					if slices.Contains(tt.failing, len(requests)-1) {
+						return fate{before: errDisowned}
+					}
+					return fate{}
+				}
+				p := newPool(t, s, Options{})
+				var batch []Message
+				for _, body := range tt.bodies {
+					batch = append(batch, message("g", body))
+				}
+				var rejected []string
+				for i, r := range p.Write(t.Context(), standard, batch) {
+					if errors.Is(r.Err, ErrRejected) {
+						rejected = append(rejected, tt.bodies[i])
+					} else {
+						s.check(t, r, tt.bodies[i])
+					}
+				}
+				closePool(t, p)
+				if fmt.Sprint(requests) != tt.requests || fmt.Sprint(rejected) != tt.rejected || len(s.opened) != tt.sessions {
+					t.Errorf("requests %v in %d sessions, rejected %v; want %+v", requests, len(s.opened), rejected, tt)
+				}
+			})
+		})
+	}
+}
+
+// After the first lost session, messages are written one by one. The second loss hits such a request.
+func TestMoveIsResentAfterLostOwnership(t *testing.T) {
+	withNumbered(t, func(r laneRig, w numberedWriter) {
+		disown := disownable(r.control)
+		for first := 1; first < 7; first += 2 {
+			r.must(w.Write(r.Context(), inGroup(lowGroup, first, first+1)))
+			disown()
+		}
+		batch := inGroup(lowGroup, 7, 8, 9)
+		batch[1].Record.Codec = codec.Gzip
+		var rejected *RefusedError
+		if err := w.Write(r.Context(), batch); !errors.As(err, &rejected) || rejected.Number != 8 {
+			r.Fatalf("got %v", err)
+		}
+		r.must(w.Write(r.Context(), batch[2:]))
+		if got := r.stored(); !slices.Equal(got, []int{1, 2, 3, 4, 5, 6, 7, 9}) {
+			r.Errorf("the topic has %v", got)
+		}
+	})
+}
