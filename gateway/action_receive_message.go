@@ -13,6 +13,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/partition"
 )
 
 // receiveMessage serves ReceiveMessage.
@@ -48,6 +49,11 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		s.releaseBody(c, r)
 	}
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
+	// Whatever can wait comes before the receive, because a lease that has expired can no longer be undone.
+	partitions, err := s.partitionsFor(timed, q, r)
+	if err != nil {
+		return nil, err
+	}
 	received, err := s.broker.Receive(timed, q, ask)
 	c.received = received
 	if errors.Is(err, consumer.ErrBusy) {
@@ -63,17 +69,23 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		s.broker.Return(ctx, q, received, replayable)
 		return nil, ctx.Err()
 	}
-	res, err := s.messages(timed, c, q, r, received)
-	if err != nil {
-		s.broker.Return(ctx, q, received, replayable)
-		return nil, err
+	if lacksPartition(partitions, received) { // it has split during a long poll
+		if partitions, err = s.partitionsFor(timed, q, r); err != nil {
+			s.broker.Return(ctx, q, received, false)
+			return nil, err
+		}
 	}
+	res := s.messages(c, q, r, received, partitions)
 	c.event.messages = len(res.Messages)
 	if len(received) > 0 {
 		for i := range received {
 			received[i].Record = codec.Record{} // the response holds its own reference
 		}
 		c.undelivered = func(written []byte) {
+			if written == nil { // the response was discarded
+				s.broker.Return(ctx, q, received, false)
+				return
+			}
 			seen := received
 			if i := slices.IndexFunc(received, func(m consumer.Received) bool { return !bytes.Contains(written, []byte(m.Handle)) }); i >= 0 {
 				seen = received[:i]
@@ -85,16 +97,29 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	return res, nil
 }
 
-// messages builds the ReceiveMessage result from the received records.
-func (s *Server) messages(ctx context.Context, c *call, q *broker.Queue, r *api.ReceiveMessageRequest, received []consumer.Received) (*api.ReceiveMessageResult, error) {
+// partitionsFor returns the partitions of the queue's topic if the response needs them for sequence numbers,
+// and otherwise nil.
+func (s *Server) partitionsFor(ctx context.Context, q *broker.Queue, r *api.ReceiveMessageRequest) (*partition.Map, error) {
+	if !q.FIFO || api.SelectSystem(r.AttributeNames, r.SystemAttributeNames)&api.SequenceNumber == 0 {
+		return nil, nil
+	}
+	return s.opts.Pool.Map(ctx, q.Topic)
+}
+
+// lacksPartition reports whether there is a map, and a message comes from a partition that it does not have.
+func lacksPartition(partitions *partition.Map, received []consumer.Received) bool {
+	return partitions != nil && slices.ContainsFunc(received, func(m consumer.Received) bool {
+		_, known := partitions.Info(m.Partition)
+		return !known
+	})
+}
+
+// messages builds the ReceiveMessage result from the received records. partitions is the result of partitionsFor.
+func (s *Server) messages(c *call, q *broker.Queue, r *api.ReceiveMessageRequest, received []consumer.Received, partitions *partition.Map) *api.ReceiveMessageResult {
 	want := api.SelectSystem(r.AttributeNames, r.SystemAttributeNames)
 	depth := func(int64) int { return 0 }
-	if q.FIFO && want&api.SequenceNumber != 0 && len(received) > 0 {
-		m, err := s.opts.Pool.Map(ctx, q.Topic)
-		if err != nil {
-			return nil, err
-		}
-		depth = m.Depth
+	if partitions != nil {
+		depth = partitions.Depth
 	}
 	res := &api.ReceiveMessageResult{Messages: make([]api.ReceivedMessage, len(received))}
 	for i := range received {
@@ -119,7 +144,7 @@ func (s *Server) messages(ctx context.Context, c *call, q *broker.Queue, r *api.
 		out.Attributes = s.systemAttributes(q, want, got, &m, depth)
 		selectAttributes(out, m.Attributes, r.MessageAttributeNames)
 	}
-	return res, nil
+	return res
 }
 
 // systemAttributes returns the requested system attributes that apply to a message.
