@@ -198,6 +198,8 @@ func (p *probe) retention(ctx context.Context) error {
 	return nil
 }
 
+var errNoKeyRanges = errors.New("the server reports no key ranges for an autopartitioned topic, so message groups would change partitions after a split")
+
 // queue creates a queue's topic, and writes and reads it as the gateway does.
 func (p *probe) queue(ctx context.Context) error {
 	t, err := p.create(ctx, func(req *Ydb_Topic.CreateTopicRequest) {
@@ -219,8 +221,12 @@ func (p *probe) queue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.row("key ranges of partitions", plain(len(described.Partitions[0].To) > 0), "FIFO queues; otherwise groups are hashed")
-	p.row("consumer types", plain(len(t.GetConsumers()[0].ProtoReflect().GetUnknown()) > 0), "detecting the consumers of YDB's own SQS API")
+	hasRanges := len(described.Partitions[0].To) > 0
+	p.row("key ranges of partitions", plain(hasRanges), "keeping a group in order when a partition splits")
+	if !hasRanges {
+		return errNoKeyRanges
+	}
+	p.row("consumer types", plain(ydb.HasType(ydb.ConsumerOf(t, "c"))), "detecting the consumers of YDB's own SQS API")
 	seqNo, err := p.write(ctx, topic, 7<<40)
 	if p.row("writing with explicit sequence numbers", has(err), "sends, journals, moves"); err != nil {
 		return fmt.Errorf("writing: %w", err)
@@ -280,20 +286,31 @@ func (p *probe) clean(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	for n := range p.count {
-		err := withinQuota(ctx, p.conn.Topics().DropTopic, &Ydb_Topic.DropTopicRequest{Path: path.Join(p.dir, "topic"+strconv.Itoa(n+1))})
-		if err != nil && !ydb.Missing(err) {
+		topic := path.Join(p.dir, "topic"+strconv.Itoa(n+1))
+		err := ydb.Repeat(ctx, func() error {
+			return retryQuota(func() error { return ydb.DropTopic(ctx, p.conn.Topics(), topic, "") })
+		})
+		if err != nil {
 			return fmt.Errorf("dropping the test topics under %s: %w", p.dir, err)
 		}
 	}
+	return ydb.Repeat(ctx, func() error { return p.removeDirectory(ctx) })
+}
+
+// removeDirectory drops the coordination node and removes the directory, which confirms that drop.
+func (p *probe) removeDirectory(ctx context.Context) error {
 	if p.node != "" {
 		if err := withinQuota(ctx, p.conn.Coordination().DropNode, &Ydb_Coordination.DropNodeRequest{Path: p.node}); err != nil && !ydb.Missing(err) {
 			return fmt.Errorf("dropping %s: %w", p.node, err)
 		}
 	}
-	if err := withinQuota(ctx, p.conn.Scheme().RemoveDirectory, &Ydb_Scheme.RemoveDirectoryRequest{Path: p.dir}); err != nil {
-		return fmt.Errorf("removing %s: %w", p.dir, err)
-	}
-	return nil
+	return retryQuota(func() error {
+		removed, err := ydb.RemoveDirectory(ctx, p.conn.Scheme(), p.dir)
+		if err == nil && !removed {
+			return fmt.Errorf("removing %s: it is not empty: %w", p.dir, ydb.ErrUnconfirmed)
+		}
+		return err
+	})
 }
 
 // print writes the table as YAML comments.

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"net"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
 
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
@@ -64,6 +67,30 @@ func TestWrongPasswordEndsTheCommandAndLocksNobodyOut(t *testing.T) {
 	}
 }
 
+func TestCheckFailsWithoutKeyRanges(t *testing.T) {
+	control := topicd.NewControl()
+	control.Intercept(func(p topicd.Passing) topicd.Fault {
+		resp, _ := p.Message.(*Ydb_Topic.DescribeTopicResponse)
+		var topic Ydb_Topic.DescribeTopicResult
+		if resp.GetOperation().GetResult().UnmarshalTo(&topic) != nil {
+			return topicd.Fault{}
+		}
+		for _, partition := range topic.GetPartitions() {
+			partition.KeyRange = nil
+		}
+		resp = proto.CloneOf(resp)
+		if err := resp.GetOperation().GetResult().MarshalFrom(&topic); err != nil {
+			t.Error(err)
+		}
+		return topicd.Fault{Answer: resp}
+	})
+	cluster, _ := startCluster(t, topicd.Options{Control: control})
+	status, output := runOn(t, cluster, "check")
+	if status != exitUsage || !strings.Contains(output, errNoKeyRanges.Error()) {
+		t.Errorf("exit status %d, want %d\n%s", status, exitUsage, output)
+	}
+}
+
 func TestCheckReportsCoordinationAndConsumers(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault                   func(*topicd.Control)
@@ -73,6 +100,8 @@ func TestCheckReportsCoordinationAndConsumers(t *testing.T) {
 		"all features":   {func(*topicd.Control) {}, exitOK, "yes", "yes"},
 		"five consumers": {func(c *topicd.Control) { c.SetQuotas(topicd.Quotas{Consumers: 5}) }, exitOK, "yes", "no: .* limited for 5"},
 		"no nodes":       {func(c *topicd.Control) { c.Fail("CreateNode", 1, Ydb.StatusIds_UNSUPPORTED) }, exitUsage, "no: .*UNSUPPORTED", "yes"},
+		"skipped drop":   {func(c *topicd.Control) { c.SkipChanges("", 1) }, exitOK, "yes", "yes"},
+		"failed lookups": {func(c *topicd.Control) { c.FailChangeLookups("", 2) }, exitOK, "yes", "yes"},
 		"no sessions":    {func(c *topicd.Control) { c.Fail("Session", 1, Ydb.StatusIds_UNAUTHORIZED) }, exitUsage, "no: .*UNAUTHORIZED", "yes"},
 	} {
 		t.Run(name, func(t *testing.T) {

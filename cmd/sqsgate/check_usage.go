@@ -65,9 +65,16 @@ func countPaths(ctx context.Context, conn *ydb.Conn) usage {
 func withinQuota[Request any, Response interface {
 	GetOperation() *Ydb_Operations.Operation
 }](ctx context.Context, call func(context.Context, Request, ...grpc.CallOption) (Response, error), req Request) error {
-	for {
+	return retryQuota(func() error {
 		resp, err := call(ctx, req)
-		err = ydb.Operation(resp.GetOperation(), err, nil)
+		return ydb.Operation(resp.GetOperation(), err, nil)
+	})
+}
+
+// retryQuota is withinQuota for a function that makes the call.
+func retryQuota(operation func() error) error {
+	for {
+		err := operation()
 		if !ydb.OverSchemaQuota(err) || errors.Is(err, ydb.ErrBackoff) {
 			return err
 		}

@@ -13,8 +13,6 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -131,7 +129,7 @@ func (t *Topics) Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) 
 	return ydb.CreateTopic(ctx, t.Topics, t.Scheme, "", req)
 }
 
-// Alter changes the topic.
+// Alter asks the server to change the topic. It does not check the result.
 func (t *Topics) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
 	if err := t.failed.recent(req.GetPath()); err != nil {
 		return err
@@ -200,17 +198,20 @@ func (t *Topics) ensure(ctx context.Context, topic string, partitions int64, des
 }
 
 // Remove drops the journal topic of a queue that was deleted, and the directories below
-// stateRoot that it leaves empty. A missing one is no error.
+// stateRoot that it leaves empty. A missing one is no error. It fails if the topic still exists.
 func Remove(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, scheme Ydb_Scheme_V1.SchemeServiceClient, stateRoot, topic string) error {
-	resp, err := topics.DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: topic})
-	err = ydb.Operation(resp.GetOperation(), err, nil)
-	if err != nil && !ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
+	if err := ydb.Repeat(ctx, func() error { return ydb.DropTopic(ctx, topics, topic, "") }); err != nil {
 		return err
 	}
 	for dir := path.Dir(topic); strings.HasPrefix(dir, path.Join(stateRoot, "journal")+"/"); dir = path.Dir(dir) {
-		resp, err := scheme.RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir})
-		if ydb.Operation(resp.GetOperation(), err, nil) != nil {
-			break // not empty, or not removable, which is harmless
+		removed := false
+		// A directory that stays is harmless.
+		_ = ydb.Repeat(ctx, func() (err error) {
+			removed, err = ydb.RemoveDirectory(ctx, scheme, dir)
+			return err
+		})
+		if !removed {
+			break
 		}
 	}
 	return nil

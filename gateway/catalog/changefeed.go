@@ -21,9 +21,24 @@ const tablesPerScan = 100
 // isChangefeed reports whether the topic belongs to a table. It is false if the gateway may not
 // describe the topic's parent.
 func (s server) isChangefeed(ctx context.Context, topic string) (bool, error) {
+	parent, err := s.parentType(ctx, topic)
+	return parent == Ydb_Scheme.Entry_TABLE, err
+}
+
+// mayBeChangefeed is isChangefeed, but is true if the gateway may not describe the topic's parent.
+func (s server) mayBeChangefeed(ctx context.Context, topic string) (bool, error) {
+	parent, err := s.parentType(ctx, topic)
+	if err != nil {
+		return false, err
+	}
+	return parent == Ydb_Scheme.Entry_TABLE || parent == Ydb_Scheme.Entry_TYPE_UNSPECIFIED, nil
+}
+
+// parentType returns the type of the topic's parent. It is unspecified if the parent is missing or private.
+func (s server) parentType(ctx context.Context, topic string) (Ydb_Scheme.Entry_Type, error) {
 	parent := path.Dir(topic)
 	if parent == s.database {
-		return false, nil
+		return Ydb_Scheme.Entry_DATABASE, nil
 	}
 	var result Ydb_Scheme.DescribePathResult
 	err := withRetry(ctx, func() error {
@@ -31,9 +46,9 @@ func (s server) isChangefeed(ctx context.Context, topic string) (bool, error) {
 		return ydb.Operation(resp.GetOperation(), err, &result)
 	})
 	if err != nil && !ydb.Missing(err) && !ydb.Denied(err) {
-		return false, fmt.Errorf("describing %s: %w", parent, err)
+		return Ydb_Scheme.Entry_TYPE_UNSPECIFIED, fmt.Errorf("describing %s: %w", parent, err)
 	}
-	return isTable(result.GetSelf()), nil
+	return result.GetSelf().GetType(), nil
 }
 
 // changefeeds returns the paths of a table's changefeeds. It requires Options.Tables.

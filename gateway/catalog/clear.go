@@ -43,15 +43,15 @@ func (c *Catalog) Clear(ctx context.Context) error {
 			return err
 		}
 	}
-	topics, err := (&scanner{c: c, pace: rate.NewLimiter(rate.Inf, 0)}).topics(ctx)
-	if err != nil {
+	found := (&scanner{c: c, pace: rate.NewLimiter(rate.Inf, 0)}).listRoot(ctx)
+	if err := errors.Join(found.failed...); err != nil {
 		return err
 	}
-	for topic := range topics {
+	for topic, id := range found.topics {
 		if len(c.entriesOn(topic)) > 0 {
 			continue // A client has just created a queue.
 		}
-		if err := c.server.dropOnce(ctx, topic); err != nil && !ydb.Missing(err) {
+		if err := ydb.Repeat(ctx, func() error { return ydb.DropTopic(ctx, c.server.topics, topic, id) }); err != nil {
 			return asUnavailable(err)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -97,13 +96,13 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 			return entry{}, false, false, err
 		}
 	}
-	if f, ok := c.recallable(r.Name, t); ok && consumerOf(t, consumer) == nil {
+	if f, ok := c.recallable(r.Name, t); ok && ydb.ConsumerOf(t, consumer) == nil {
 		if f.FIFO != r.FIFO || api.Differs(r.Set, f.Attributes) != "" { // the client asks for another queue
 			return entry{}, false, false, c.endRecall(ctx, &f)
 		}
 		return entry{}, false, false, c.restoreConsumer(ctx, &f.entry) // the next step recalls the queue
 	}
-	if consumerOf(t, consumer) != nil {
+	if ydb.ConsumerOf(t, consumer) != nil {
 		// Another application created the topic. It becomes a queue with default attributes.
 		e, done, err = c.adopt(ctx, r.Name, topic, consumer)
 		return e, false, done, err
@@ -168,9 +167,9 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	if err != nil {
 		return entry{}, false, err
 	}
-	if c := consumerOf(t, consumer); c == nil {
+	if c := ydb.ConsumerOf(t, consumer); c == nil {
 		return entry{}, false, ErrNotFound
-	} else if shared(c) {
+	} else if ydb.Shared(c) {
 		return entry{}, false, &SharedConsumerError{Topic: topic, Consumer: consumer}
 	}
 	changefeed, err := c.server.isChangefeed(ctx, topic)
@@ -207,6 +206,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 			err = ErrNotFound
 		}
 		if err == nil {
+			c.noteLostOrder(ctx, &o.entry, t)
 			c.retainAdopted(ctx, &o.entry)
 		}
 		return o.entry, true, err
@@ -233,26 +233,18 @@ func (c *Catalog) retainAdopted(ctx context.Context, e *entry) {
 	}
 }
 
-// addConsumer adds the consumer of a need to the topic. It succeeds if the consumer already exists.
-func (c *Catalog) addConsumer(ctx context.Context, topic string, n need) error {
-	err := c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer, AvailabilityPeriod: durationpb.New(n.unread)})
+// addConsumer adds the consumer of a need to the topic. It succeeds if the consumer already exists,
+// and returns a description that has the consumer.
+func (c *Catalog) addConsumer(ctx context.Context, topic string, n need) (*Ydb_Topic.DescribeTopicResult, error) {
+	t, err := c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer, AvailabilityPeriod: durationpb.New(n.unread)})
 	if ydb.SettingsRefused(err) { // the server may be too old for an availability period
-		err = c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer})
+		return c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer})
 	}
-	if err != nil {
-		return err
-	}
-	// Callers describe the topic next, and would take a stale description for the loss of the consumer.
-	_, err = c.server.awaitAlter(ctx, topic, func(t *Ydb_Topic.DescribeTopicResult) bool { return consumerOf(t, n.consumer) != nil })
-	return err
+	return t, err
 }
 
-func (c *Catalog) alterConsumers(ctx context.Context, topic string, add *Ydb_Topic.Consumer) error {
-	err := c.server.alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{add}})
-	if ydb.Is(err, Ydb.StatusIds_ALREADY_EXISTS) {
-		return nil
-	}
-	return err
+func (c *Catalog) alterConsumers(ctx context.Context, topic string, add *Ydb_Topic.Consumer) (*Ydb_Topic.DescribeTopicResult, error) {
+	return c.server.alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{add}})
 }
 
 // autoCreateConsumer adds the consumer to an externally created topic if
@@ -262,14 +254,14 @@ func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer 
 		return nil
 	}
 	t, err := c.server.describe(ctx, topic)
-	if err != nil || t == nil || consumerOf(t, consumer) != nil {
+	if err != nil || t == nil || ydb.ConsumerOf(t, consumer) != nil {
 		return err
 	}
 	n, err := c.needOf(&entry{Queue: Queue{Consumer: consumer}})
 	if err != nil {
 		return err
 	}
-	err = c.addConsumer(ctx, topic, n)
+	_, err = c.addConsumer(ctx, topic, n)
 	switch {
 	case ydb.Missing(err):
 		return nil // the topic was dropped

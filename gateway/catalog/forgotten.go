@@ -119,7 +119,7 @@ func (c *Catalog) endRecall(ctx context.Context, f *forgotten) error {
 func (c *Catalog) restoreConsumer(ctx context.Context, e *entry) error {
 	n, err := c.needOf(e)
 	if err == nil {
-		err = c.addConsumer(ctx, e.Topic, n)
+		_, err = c.addConsumer(ctx, e.Topic, n)
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/api"
+	"sqsgate/internal/ydb"
 )
 
 // HiddenError means that a queue's topic exists, but this gateway has no permission to describe
@@ -112,6 +113,6 @@ func (e *AnotherConsumerError) Error() string {
 
 // usesFormerConsumer reports whether a queue that lacks its consumer was created with formerConsumer.
 func (c *Catalog) usesFormerConsumer(e entry, t *Ydb_Topic.DescribeTopicResult) bool {
-	there := consumerOf(t, formerConsumer)
-	return e.Consumer == c.opts.Consumer && e.Consumer != formerConsumer && there != nil && !shared(there)
+	there := ydb.ConsumerOf(t, formerConsumer)
+	return e.Consumer == c.opts.Consumer && e.Consumer != formerConsumer && there != nil && !ydb.Shared(there)
 }

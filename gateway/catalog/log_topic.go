@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -11,6 +12,21 @@ import (
 // logSpeed is the write speed of the log's topic, in bytes per second. Records queue up while a
 // snapshot is written, and a snapshot of thousands of queues takes megabytes.
 const logSpeed = 10 << 20
+
+// createLog creates the log's topic. It is the first topic of a deployment, so the database may still be starting
+// and reject any settings. Every other topic is created after the log.
+func (c *Catalog) createLog(ctx context.Context, maker *ydb.TopicMaker, wanted *ydb.WantedTopic) error {
+	server := topicMaker{c.server}
+	created, err := maker.Create(ctx, server, wanted, c.logger)
+	if !created {
+		return err
+	}
+	if err := maker.Improve(ctx, server, wanted, c.logger); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check whether the server accepts better settings; the catalog keeps its fallback settings",
+			slog.String("topic", c.log), slog.Any("error", err))
+	}
+	return nil
+}
 
 // ensureLog creates the log's topic and its consumer if they are missing. The topic always has one
 // partition, because the catalog needs a total order of records. The server retains uncommitted
@@ -27,7 +43,7 @@ func (c *Catalog) ensureLog(ctx context.Context) error {
 	maker, log := new(ydb.TopicMaker), topicMaker{c.server}
 	topic, err := c.server.describe(ctx, c.log)
 	if err == nil && topic == nil {
-		if _, err := maker.Create(ctx, log, wanted, c.logger); err != nil {
+		if err := c.createLog(ctx, maker, wanted); err != nil {
 			return err
 		}
 		topic, err = c.server.describe(ctx, c.log)

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
-
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
@@ -128,8 +126,7 @@ func (c *Catalog) removeMarker(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	resp, err := c.server.scheme.RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: path.Join(c.names.state, name)})
-	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil && !ydb.Missing(err) {
+	if _, err := c.server.removeDirectory(ctx, path.Join(c.names.state, name)); err != nil {
 		return fmt.Errorf("removing the marker %s: %w", name, err)
 	}
 	return nil

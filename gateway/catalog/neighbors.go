@@ -70,7 +70,7 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 	defer tail.Wait()
 	defer cancel()
 	d, err := c.server.describePartitions(ctx, ydb.DescribeRequest{Path: topic})
-	if err != nil || consumerOf(d.Topic, logConsumer) == nil || len(d.Partitions) != 1 || path.Dir(topic) == c.names.database {
+	if err != nil || ydb.ConsumerOf(d.Topic, logConsumer) == nil || len(d.Partitions) != 1 || path.Dir(topic) == c.names.database {
 		return err
 	}
 	other, err := New(Options{
@@ -155,8 +155,20 @@ func (c *Catalog) wouldServe(e entry) bool {
 	return e.Consumer == c.names.consumer && within(e.Topic, c.names.root)
 }
 
+func (c *Catalog) listWithin(ctx context.Context, dir string) ([]*Ydb_Scheme.Entry, error) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	return c.server.list(ctx, dir)
+}
+
+// canListDatabase tells the failure of one directory, which must not keep the gateway from starting, from an outage.
+func (c *Catalog) canListDatabase(ctx context.Context) bool {
+	_, err := c.listWithin(ctx, c.names.database)
+	return err == nil
+}
+
 // search lists the topics of the database, shallow ones first. It skips journals and directories
-// that this gateway may not list. If the server is embedded in another gateway, embedded has that gateway's names.
+// that cannot be listed. If the server is embedded in another gateway, embedded has that gateway's names.
 func (c *Catalog) search(ctx context.Context) (topics []string, embedded *names, err error) {
 	pace := rate.NewLimiter(listRate, listRate)
 	dirs := []string{c.names.database}
@@ -164,11 +176,12 @@ func (c *Catalog) search(ctx context.Context) (topics []string, embedded *names,
 		if err := pace.Wait(ctx); err != nil {
 			return topics, nil, unavailable(err)
 		}
-		limited, cancel := context.WithTimeout(ctx, checkTimeout)
-		children, err := c.server.list(limited, dirs[i])
-		cancel()
+		children, err := c.listWithin(ctx, dirs[i])
 		if err != nil && !ydb.Denied(err) {
-			return topics, nil, err
+			if i == 0 || !c.canListDatabase(ctx) {
+				return topics, nil, err
+			}
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot search a directory for other state roots", slog.Any("error", err))
 		}
 		embedded = cmp.Or(embedded, c.embeddedOwner(dirs[i], err))
 		stateRoot := slices.ContainsFunc(children, func(e *Ydb_Scheme.Entry) bool { return isTopic(e) && e.GetName() == logTopic })

@@ -66,6 +66,7 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the journal settings of a new queue; they will be checked when it is opened",
 			slog.String("queue", e.Name), slog.Any("error", stateErr))
 	}
+	c.noteLostOrder(ctx, &o.entry, t)
 	if own, _ := c.needOf(&o.entry); !created && own.all > 0 {
 		if err := c.lowerRetention(ctx, &o.entry, own); err != nil {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot shorten the retention of a topic", slog.String("topic", e.Topic), slog.Any("error", err))
@@ -126,7 +127,7 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Yd
 	if err := c.checkRanges(ctx, s, e.Topic); err != nil {
 		return nil, created, err
 	}
-	return t, created, c.ensureConsumer(ctx, t, e, s)
+	return t, created, c.ensureConsumer(ctx, t, created, e, s)
 }
 
 func (c *Catalog) createTopic(ctx context.Context, e entry, s settings) (t *Ydb_Topic.DescribeTopicResult, created bool, err error) {
@@ -137,31 +138,42 @@ func (c *Catalog) createTopic(ctx context.Context, e entry, s settings) (t *Ydb_
 	return t, created, err
 }
 
+// joinTopic adds the consumer of e to an existing topic, and returns a description that has the consumer. The topic
+// may belong to another application, so only the settings that the attributes specify are changed.
+func (c *Catalog) joinTopic(ctx context.Context, e *entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
+	plain, _ := settingsOf(map[string]string{attrShards: strconv.FormatInt(s.shards, 10)}, c.opts.TopicRetention)
+	if req := s.alter(plain, e.Topic); req != nil {
+		if _, err := c.server.alter(ctx, req); err != nil {
+			return nil, err
+		}
+	}
+	return c.addConsumer(ctx, e.Topic, needOf(e, s))
+}
+
 // ensureConsumer ensures that the topic t has the consumer and retains its messages long enough. t is
-// nil if the topic does not exist.
-func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e entry, s settings) error {
-	own, consumer := needOf(&e, s), consumerOf(t, e.Consumer)
+// nil if the topic does not exist. created means that the caller has just created it.
+func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, created bool, e entry, s settings) error {
+	own, consumer := needOf(&e, s), ydb.ConsumerOf(t, e.Consumer)
+	e.TopicCreated = ydb.TopicID(t.GetSelf())
 	switch {
 	case t == nil:
 		return unavailable(fmt.Errorf("topic %s was dropped while the queue was being created", e.Topic))
-	case shared(consumer):
+	case ydb.Shared(consumer):
 		return &SharedConsumerError{Topic: e.Topic, Consumer: e.Consumer}
 	case consumer == nil:
-		// The topic may belong to another application, so change only what the attributes specify.
-		plain, _ := settingsOf(map[string]string{attrShards: strconv.FormatInt(s.shards, 10)}, c.opts.TopicRetention)
-		if req := s.alter(plain, e.Topic); req != nil {
-			if err := c.server.alter(ctx, req); err != nil {
-				return err
-			}
-		}
-		if err := c.addConsumer(ctx, e.Topic, own); err != nil {
+		var err error
+		if t, err = c.joinTopic(ctx, &e, s); err != nil {
 			return err
 		}
-	case own.metBy(consumer) && t.GetRetentionPeriod().AsDuration() >= own.all:
+	}
+	if p, err := c.planFor(t, &e, own); err == nil && p.provides(own) {
 		return nil
 	}
-	e.TopicCreated = ydb.TopicID(t.GetSelf())
-	err := c.raisePeriod(ctx, &e, own, nil)
+	var known retentionFacts
+	if created { // no other request can be altering the topic yet
+		known.described = t
+	}
+	err := c.raisePeriod(ctx, &e, own, known)
 	if gone(err) {
 		return unavailable(fmt.Errorf("topic %s or its consumer was dropped while the queue was being created", e.Topic))
 	}

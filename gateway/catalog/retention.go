@@ -86,16 +86,15 @@ type retentionPlan struct {
 
 func (p retentionPlan) period() time.Duration { return p.topic.GetRetentionPeriod().AsDuration() }
 
-// hasAvailability reports whether a consumer of the topic has an availability period, which proves that
-// the server supports them.
-func hasAvailability(t *Ydb_Topic.DescribeTopicResult) bool {
-	return slices.ContainsFunc(t.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetAvailabilityPeriod().AsDuration() > 0 })
+// provides reports whether the topic meets the need without a longer retention period.
+func (p retentionPlan) provides(n need) bool {
+	return (!n.binding || n.metBy(ydb.ConsumerOf(p.topic, n.consumer))) && p.period() >= n.all
 }
 
 // assume makes the plan's topic show the availability periods that the changes have set.
 func (p retentionPlan) assume(changes []*Ydb_Topic.AlterConsumer) {
 	for _, change := range changes {
-		if c := consumerOf(p.topic, change.GetName()); c != nil {
+		if c := ydb.ConsumerOf(p.topic, change.GetName()); c != nil {
 			c.AvailabilityPeriod = change.GetSetAvailabilityPeriod()
 		}
 	}
@@ -130,7 +129,7 @@ func (p retentionPlan) longerPeriods() (periods []time.Duration) {
 func (p retentionPlan) satisfies(consumer string) bool {
 	n := p.needs[consumer]
 	// A topic with a storage limit removes messages by size alone, whatever its period.
-	long := n.metBy(consumerOf(p.topic, consumer)) || p.topic.GetRetentionStorageMb() > 0 || p.period() >= n.least
+	long := n.metBy(ydb.ConsumerOf(p.topic, consumer)) || p.topic.GetRetentionStorageMb() > 0 || p.period() >= n.least
 	return p.period() >= n.all && (long || !n.binding)
 }
 

@@ -48,7 +48,7 @@ func (c *Catalog) planFor(t *Ydb_Topic.DescribeTopicResult, e *entry, own need) 
 
 // isOn reports whether t describes the entry's topic, not a later one at its path, and has its consumer.
 func (e *entry) isOn(t *Ydb_Topic.DescribeTopicResult) bool {
-	return consumerOf(t, e.Consumer) != nil && ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))
+	return ydb.ConsumerOf(t, e.Consumer) != nil && ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))
 }
 
 // needOf returns the need of e, which for an SNS topic includes those of its cursors.
@@ -62,9 +62,16 @@ func (c *Catalog) needOf(e *entry) (need, error) {
 
 // alterRetention alters the topic of e with the request that decide returns, if any.
 func (c *Catalog) alterRetention(ctx context.Context, e *entry, own need, decide func(retentionPlan) *Ydb_Topic.AlterTopicRequest) error {
+	return c.alterDescribedRetention(ctx, e, own, nil, decide)
+}
+
+// alterDescribedRetention is alterRetention with a description for server.changeDescribed.
+func (c *Catalog) alterDescribedRetention(ctx context.Context, e *entry, own need, described *Ydb_Topic.DescribeTopicResult,
+	decide func(retentionPlan) *Ydb_Topic.AlterTopicRequest,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, alterTime)
 	defer cancel()
-	return c.server.change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+	return c.server.changeDescribed(ctx, e.Topic, described, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
 		p, err := c.planFor(t, e, own)
 		if err != nil {
 			return nil, err
@@ -81,39 +88,39 @@ func (c *Catalog) raiseRetention(ctx context.Context, e *entry, own need, first 
 	err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
 		changes = p.longerAvailability(first)
 		done = len(changes)+len(p.longerPeriods()) == 0
-		supported = hasAvailability(p.topic)
+		supported = ydb.SupportsAvailability(p.topic)
 		if len(changes) == 0 {
 			return nil
 		}
 		return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: changes}
 	})
 	if ydb.SettingsRefused(err) { // an older server rejects availability periods, or ignores them
-		return c.raisePeriod(ctx, e, own, nil)
+		return c.raisePeriod(ctx, e, own, retentionFacts{})
 	}
 	if done || err != nil {
 		return err
 	}
-	if len(changes) > 0 && !supported && !c.usesFallback() {
-		if supported, err = c.server.awaitAlter(ctx, e.Topic, hasAvailability); err != nil {
-			return err
-		}
+	if !supported { // the next description shows whether the server has stored the periods
+		changes = nil
 	}
-	if !supported {
-		return c.raisePeriod(ctx, e, own, nil)
-	}
-	return c.raisePeriod(ctx, e, own, changes)
+	return c.raisePeriod(ctx, e, own, retentionFacts{applied: changes})
+}
+
+// retentionFacts is what the caller of raisePeriod knows about the topic. Both fields may be nil.
+type retentionFacts struct {
+	described *Ydb_Topic.DescribeTopicResult // a description that is certain to be current
+	applied   []*Ydb_Topic.AlterConsumer     // availability periods that were just stored, and that a stale description may lack
 }
 
 // raisePeriod gives the topic of e the longest retention period that an entry needs and the server
-// accepts. It returns the server's rejection if that leaves own unsatisfied. applied are availability
-// periods that the server has just stored, and that a stale description may lack.
-func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need, applied []*Ydb_Topic.AlterConsumer) error {
+// accepts. It returns the server's rejection if that leaves own unsatisfied.
+func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need, known retentionFacts) error {
 	var rejectionErr error
 	var period, rejectedPeriod time.Duration
 	for {
 		var last retentionPlan
-		err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
-			p.assume(applied)
+		err := c.alterDescribedRetention(ctx, e, own, known.described, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
+			p.assume(known.applied)
 			last = p
 			for _, period = range p.longerPeriods() {
 				if rejectionErr == nil || period < rejectedPeriod {
@@ -123,6 +130,7 @@ func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need, applied [
 			period = 0
 			return nil
 		})
+		known.described = nil
 		switch {
 		case ydb.SettingsRefused(err):
 			rejectionErr, rejectedPeriod = err, period
@@ -144,7 +152,7 @@ func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need, applied [
 // noteFallback logs once that the server does not keep availability periods, and once that it limits retention too.
 func (c *Catalog) noteFallback(ctx context.Context, p retentionPlan, e *entry) {
 	n := p.needs[e.Consumer]
-	if !n.binding || n.metBy(consumerOf(p.topic, e.Consumer)) {
+	if !n.binding || n.metBy(ydb.ConsumerOf(p.topic, e.Consumer)) {
 		return
 	}
 	keep := ydb.Keep{Retention: p.period(), Less: p.period() < n.unread}
@@ -154,20 +162,13 @@ func (c *Catalog) noteFallback(ctx context.Context, p retentionPlan, e *entry) {
 	}
 }
 
-// usesFallback reports whether the server has been found not to keep availability periods.
-func (c *Catalog) usesFallback() bool {
-	_, whole := c.fallbacks.Load(false)
-	_, less := c.fallbacks.Load(true)
-	return whole || less
-}
-
 // lowerRetention shortens the availability period of e to its need own, and the topic's retention
 // period as far as own.all and the other consumers allow. The log must have e's attributes.
 func (c *Catalog) lowerRetention(ctx context.Context, e *entry, own need) error {
 	recheck := false
 	err := c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
 		req := &Ydb_Topic.AlterTopicRequest{Path: e.Topic}
-		consumer := consumerOf(p.topic, e.Consumer)
+		consumer := ydb.ConsumerOf(p.topic, e.Consumer)
 		availability := consumer.GetAvailabilityPeriod().AsDuration()
 		if own.adjusts(consumer) && availability > own.unread {
 			req.AlterConsumers = []*Ydb_Topic.AlterConsumer{alterAvailability(e.Consumer, own.unread)}

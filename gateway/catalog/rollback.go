@@ -59,7 +59,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	}
 	// A consumer that stayed would be adopted as a queue. The topic goes with it only if it was
 	// created for the queue and nobody has written to it.
-	if consumer := consumerOf(d.Topic, e.Consumer); consumer != nil && !shared(consumer) {
+	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
 		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), progress != createdTopic && e.IDSalt == 0 || wasWritten(d))
 	}
 	if left {

@@ -3,12 +3,9 @@ package catalog
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"path"
-	"slices"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"golang.org/x/time/rate"
 
 	"sqsgate/internal/repeats"
@@ -17,7 +14,10 @@ import (
 )
 
 const (
+	// scanTimeout bounds each step of a scan, so that no step takes the time of the later ones.
 	scanTimeout = time.Minute
+	// objectTimeout bounds the time that a step spends on one directory or queue.
+	objectTimeout = scanTimeout / 4
 	// creationGrace is how long a new queue may lack a topic before a scan completes its creation.
 	creationGrace = time.Minute
 	// listRate bounds the number of directories listed per second.
@@ -89,69 +89,34 @@ func (c *Catalog) refresh(ctx context.Context) {
 	}
 }
 
-// scan runs one scan and returns its errors. An error for one queue does not stop the scan.
+// scan runs one scan and returns its errors. An error for one directory or queue does not stop the scan.
 func (w *scanner) scan(ctx context.Context) (failed []error) {
-	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
-	defer cancel()
 	w.scans++
-	topics, err := w.topics(ctx)
-	if err != nil {
-		return []error{err}
+	var found *listing
+	steps := []func(context.Context) []error{
+		func(ctx context.Context) []error {
+			found = w.listRoot(ctx)
+			return found.failed
+		},
+		func(ctx context.Context) []error { return w.addChangefeeds(ctx, found.topics) },
+		func(ctx context.Context) []error { return add(nil, w.addSNSTopics(ctx, found.topics)) },
+		w.finishDeletes,
+		func(ctx context.Context) []error { return w.checkKnown(ctx, found) },
+		func(ctx context.Context) []error { return w.adoptNew(ctx, found) },
+		w.c.removeForgotten,
+		w.retireAll,
+		w.c.recheckRetention,
+		w.removeMarkers,
 	}
-	failed = add(w.addChangefeeds(ctx, topics), w.addSNSTopics(ctx, topics))
-	return slices.Concat(failed, w.finishDeletes(ctx), w.checkKnown(ctx, topics), w.adoptNew(ctx, topics), w.c.removeForgotten(ctx),
-		w.retireAll(ctx), w.c.recheckRetention(ctx), w.removeMarkers(ctx))
-}
-
-// topics returns every topic under the queue root, with its identity if the listing reports one.
-// Directories without topics are listed with exponential backoff.
-func (w *scanner) topics(ctx context.Context) (map[string]string, error) {
-	topics, seen := map[string]string{}, map[string]scanBackoff{}
-	if _, err := w.list(ctx, w.c.names.root, topics, seen); err != nil {
-		maps.Copy(w.bare, seen) // so that the next scan gets further
-		return nil, err
-	}
-	w.bare = seen
-	return topics, nil
-}
-
-// list adds the topics under dir to topics, and the directories without topics to seen.
-// found reports whether dir has any topics.
-func (w *scanner) list(ctx context.Context, dir string, topics map[string]string, seen map[string]scanBackoff) (found bool, err error) {
-	before := w.bare[dir]
-	if w.scans < before.until {
-		seen[dir] = before
-		return false, nil
-	}
-	if err := w.pace.Wait(ctx); err != nil {
-		return false, unavailable(err)
-	}
-	children, err := w.c.server.list(ctx, dir)
-	if err != nil {
-		return false, err
-	}
-	for _, child := range children {
-		p := path.Join(dir, child.GetName())
-		if hidden(child.GetName()) || within(p, w.c.names.state) {
-			continue
-		}
-		switch child.GetType() { //nolint:exhaustive // every other kind holds no topics
-		case Ydb_Scheme.Entry_DIRECTORY:
-			below, err := w.list(ctx, p, topics, seen)
-			if err != nil {
-				return false, err
-			}
-			found = found || below
-		case Ydb_Scheme.Entry_TABLE:
-			found = w.noteTable(p) || found
-		case Ydb_Scheme.Entry_TOPIC, Ydb_Scheme.Entry_PERS_QUEUE_GROUP:
-			topics[p], found = ydb.TopicID(child), true
+	for _, step := range steps {
+		limited, cancel := context.WithTimeout(ctx, scanTimeout)
+		failed = append(failed, step(limited)...)
+		cancel()
+		if ctx.Err() != nil {
+			break
 		}
 	}
-	if !found && dir != w.c.names.root {
-		seen[dir] = before.longer(w.scans)
-	}
-	return found, nil
+	return failed
 }
 
 // addSNSTopics adds the topics that SNS topics have created, which are not under the queue root.
@@ -178,7 +143,7 @@ func (w *scanner) finishDeletes(ctx context.Context) (failed []error) {
 	}
 	w.c.mu.RUnlock()
 	for _, name := range left {
-		err := w.locked(ctx, name, func() error {
+		err := w.locked(ctx, name, func(ctx context.Context) error {
 			if e, ok := w.c.deleting(name); ok {
 				return w.c.finishDelete(ctx, e, false)
 			}
@@ -201,12 +166,13 @@ func add(failed []error, err error) []error {
 
 // checkKnown forgets queues whose topic was dropped or recreated, and completes the creation of
 // unbound queues.
-func (w *scanner) checkKnown(ctx context.Context, topics map[string]string) (failed []error) {
+func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []error) {
 	w.c.mu.RLock()
 	var doubtful []string
 	for name, e := range w.c.state.queues {
-		identity, listed := topics[e.Topic]
-		if e.stage() == snsentry.Cursor { // the check of its SNS topic covers it
+		identity, listed := found.topics[e.Topic]
+		// The check of its SNS topic covers a cursor. An interrupted listing is no reason to describe every topic.
+		if e.stage() == snsentry.Cursor || !listed && found.interrupted {
 			identity, listed = e.TopicCreated, true
 		}
 		_, missing := w.c.missing[name]
@@ -216,7 +182,7 @@ func (w *scanner) checkKnown(ctx context.Context, topics map[string]string) (fai
 	}
 	w.c.mu.RUnlock()
 	for _, name := range doubtful {
-		err := w.locked(ctx, name, func() error {
+		err := w.locked(ctx, name, func(ctx context.Context) error {
 			e, ok := w.c.known(name)
 			switch {
 			case !ok:
@@ -239,13 +205,13 @@ func (w *scanner) checkKnown(ctx context.Context, topics map[string]string) (fai
 }
 
 // adoptNew adopts the topics that have the default consumer.
-func (w *scanner) adoptNew(ctx context.Context, topics map[string]string) (failed []error) {
+func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error) {
 	for topic := range w.plain {
-		if _, ok := topics[topic]; !ok {
+		if _, ok := found.topics[topic]; !ok && !found.interrupted {
 			delete(w.plain, topic)
 		}
 	}
-	for topic, identity := range topics {
+	for topic, identity := range found.topics {
 		before, ok := w.plain[topic]
 		if ok && before.identity == identity && w.scans < before.until {
 			continue
@@ -257,13 +223,16 @@ func (w *scanner) adoptNew(ctx context.Context, topics map[string]string) (faile
 		if _, ok := w.c.known(name); ok {
 			continue
 		}
-		err = w.locked(ctx, name, func() error {
+		err = w.locked(ctx, name, func(ctx context.Context) error {
 			if _, ok := w.c.known(name); ok {
 				return nil
 			}
 			_, _, err := w.c.adopt(ctx, name, topic, consumer)
 			return err
 		})
+		if ydb.Denied(err) { // other applications' topics may be private
+			err = ErrNotFound
+		}
 		switch {
 		case gone(err):
 			before.identity = identity
@@ -278,11 +247,14 @@ func (w *scanner) adoptNew(ctx context.Context, topics map[string]string) (faile
 	return failed
 }
 
-func (w *scanner) locked(ctx context.Context, name string, f func() error) error {
+// locked runs f for one queue, with its lock and within objectTimeout.
+func (w *scanner) locked(ctx context.Context, name string, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, objectTimeout)
+	defer cancel()
 	unlock, err := w.c.keys.lock(ctx, name)
 	if err != nil {
 		return unavailable(err)
 	}
 	defer unlock()
-	return f()
+	return f(ctx)
 }

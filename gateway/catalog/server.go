@@ -91,14 +91,6 @@ func (m topicMaker) Describe(ctx context.Context, topic string) (*Ydb_Topic.Desc
 	return m.describe(ctx, topic)
 }
 
-func (s server) dropOnce(ctx context.Context, topic string) error {
-	resp, err := s.topics.DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: topic})
-	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
-		return fmt.Errorf("dropping topic %s: %w", topic, err)
-	}
-	return nil
-}
-
 // committed returns the committed offset of partition 0 for the consumer.
 func (s server) committed(ctx context.Context, topic, consumer string) (offset int64, err error) {
 	err = withRetry(ctx, func() error {
@@ -165,16 +157,20 @@ func (s server) removeEmpty(ctx context.Context, dir, owner string) error {
 		if err != nil || !isDirectory(self) || len(result.GetChildren()) > 0 || self.GetOwner() != owner || len(self.GetPermissions()) > 0 {
 			return err
 		}
-		resp, err := s.scheme.RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir})
-		err = ydb.Operation(resp.GetOperation(), err, nil)
-		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) || ydb.Is(err, Ydb.StatusIds_PRECONDITION_FAILED) {
-			return nil // no longer empty, or already removed
-		}
-		if err != nil {
-			return fmt.Errorf("removing directory %s: %w", dir, err)
+		if removed, err := s.removeDirectory(ctx, dir); !removed {
+			return err
 		}
 	}
 	return nil
+}
+
+// removeDirectory removes a directory. It returns false and no error if the directory is not empty.
+func (s server) removeDirectory(ctx context.Context, dir string) (removed bool, err error) {
+	err = ydb.Repeat(ctx, func() error {
+		removed, err = ydb.RemoveDirectory(ctx, s.scheme, dir)
+		return err
+	})
+	return removed, err
 }
 
 // rejected reports whether the server has rejected the request permanently.
@@ -203,15 +199,23 @@ func rejection(err error) error {
 // withRetry calls f until it succeeds, fails permanently, or ctx ends. It returns ErrUnavailable
 // immediately if permission is denied, the disk is full, or the quota for schema operations will not
 // recover in time. So it does once a description has used up its own attempts, because one topic must not
-// take all the time of a scan. Conflicts with other alters are retried only maxAlterAttempts times.
+// take all the time of a scan. Conflicts with other alters are retried only maxAlterAttempts times, and changes
+// without a visible effect only ydb.ConfirmAttempts times.
 func withRetry(ctx context.Context, f func() error) error {
-	for n, conflicts := 0, 0; ; n++ {
+	var conflicts, unconfirmed int
+	for n := 0; ; n++ {
 		err := f()
 		if ydb.Denied(err) || ydb.DiskFull(err) || errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err) {
 			return unavailable(err)
 		}
 		if errors.Is(err, ydb.ErrNotDescribed) {
 			return asUnavailable(err)
+		}
+		if errors.Is(err, ydb.ErrUnconfirmed) {
+			unconfirmed++
+			if unconfirmed == ydb.ConfirmAttempts {
+				return asUnavailable(err)
+			}
 		}
 		var conflict conflictError
 		if errors.As(err, &conflict) && !errors.Is(err, ErrUnavailable) {
@@ -240,15 +244,6 @@ func asUnavailable(err error) error {
 		return err
 	}
 	return unavailable(err)
-}
-
-func consumerOf(topic *Ydb_Topic.DescribeTopicResult, name string) *Ydb_Topic.Consumer {
-	for _, c := range topic.GetConsumers() {
-		if c.GetName() == name {
-			return c
-		}
-	}
-	return nil
 }
 
 // hidden reports whether an entry of a directory belongs to YDB itself.

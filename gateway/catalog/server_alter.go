@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -20,9 +19,6 @@ import (
 // database's quota of schema operations.
 const maxAlterAttempts = 10
 
-// staleAttempts bounds the descriptions of awaitAlter. Their backoff adds up to at most 0.3 s.
-const staleAttempts = 5
-
 // conflictError is an alter that may have lost a race. It does not unwrap to the server's status,
 // so that it is not taken for a rejection.
 type conflictError struct{ cause error }
@@ -37,51 +33,54 @@ func (e conflictError) final() error {
 	return e.cause
 }
 
-// change alters the topic with the request that plan derives from its current description, which is
-// nil if the topic does not exist. Every attempt describes the topic again. A nil request changes
-// nothing. plan runs under the topic's lock, so it must not alter the topic itself.
-func (s server) change(ctx context.Context, topic string, plan func(*Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error)) error {
+// alterPlan derives a request from the description of a topic, which is nil if the topic does not exist. A nil
+// request changes nothing. It runs under the topic's lock, so it must not alter the topic itself.
+type alterPlan func(*Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error)
+
+// change alters the topic with the request of plan. Every attempt describes the topic again.
+func (s server) change(ctx context.Context, topic string, plan alterPlan) error {
+	return s.changeDescribed(ctx, topic, nil, plan)
+}
+
+// changeDescribed is change for a caller that has just described the topic. Unless described is nil, the
+// first attempt uses it.
+func (s server) changeDescribed(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult, plan alterPlan) error {
 	return withRetry(ctx, func() error {
-		return s.exclusively(ctx, topic, func() error {
-			t, err := s.describe(ctx, topic)
-			if err != nil {
-				return err
+		return s.exclusively(ctx, topic, func() (err error) {
+			t := described
+			described = nil
+			if t == nil {
+				if t, err = s.describe(ctx, topic); err != nil {
+					return err
+				}
 			}
 			req, err := plan(t)
 			if req == nil || err != nil {
 				return err
 			}
-			return s.sendAlter(ctx, req)
+			_, err = ydb.AlterTopic(ctx, s.topics, req)
+			return asConflict(err)
 		})
 	})
 }
 
-// alter sends a request that does not depend on the topic's current settings, with retries.
-func (s server) alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	return withRetry(ctx, func() error { return s.alterOnce(ctx, req) })
+// alter sends a request that does not depend on the topic's current settings, with retries. It returns a
+// description that shows the result.
+func (s server) alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) (t *Ydb_Topic.DescribeTopicResult, err error) {
+	err = withRetry(ctx, func() error {
+		t, err = s.alterOnce(ctx, req)
+		return err
+	})
+	return t, err
 }
 
-// alterOnce sends one request. The caller retries with withRetry.
-func (s server) alterOnce(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	return s.exclusively(ctx, req.GetPath(), func() error { return s.sendAlter(ctx, req) })
-}
-
-// awaitAlter describes the topic until shows reports that it has a change that the server has just accepted.
-// The first descriptions after an alter may be stale. awaitAlter returns false if none had the change.
-func (s server) awaitAlter(ctx context.Context, topic string, shows func(*Ydb_Topic.DescribeTopicResult) bool) (bool, error) {
-	for n := range staleAttempts {
-		if n > 0 && !backoff(ctx, n-1) {
-			return false, unavailable(ctx.Err())
-		}
-		t, err := s.describe(ctx, topic)
-		if t == nil || err != nil {
-			return false, err
-		}
-		if shows(t) {
-			return true, nil
-		}
-	}
-	return false, nil
+// alterOnce is one attempt of alter. The caller retries with withRetry.
+func (s server) alterOnce(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) (t *Ydb_Topic.DescribeTopicResult, err error) {
+	err = s.exclusively(ctx, req.GetPath(), func() error {
+		t, err = ydb.AlterTopic(ctx, s.topics, req)
+		return asConflict(err)
+	})
+	return t, err
 }
 
 // exclusively runs f while no other alter of this gateway is in flight for the topic.
@@ -94,12 +93,8 @@ func (s server) exclusively(ctx context.Context, topic string, f func() error) e
 	return f()
 }
 
-func (s server) sendAlter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	resp, err := s.topics.AlterTopic(ctx, req)
-	if err = ydb.Operation(resp.GetOperation(), err, nil); err == nil {
-		return nil
-	}
-	err = fmt.Errorf("altering topic %s: %w", req.GetPath(), err)
+// asConflict turns the error of an alter that may have lost a race into a conflictError.
+func asConflict(err error) error {
 	if ydb.Is(err, Ydb.StatusIds_PRECONDITION_FAILED) && !ydb.OverLimit(err) {
 		return conflictError{err}
 	}
@@ -107,7 +102,8 @@ func (s server) sendAlter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest)
 }
 
 func (m topicMaker) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
-	return m.alter(ctx, req)
+	_, err := m.alter(ctx, req)
+	return err
 }
 
 // retryChanging turns the error for a concurrently altered topic into ErrUnavailable.

@@ -52,7 +52,7 @@ func TestOneGatewaysAltersDoNotConflict(t *testing.T) {
 		for i := range 10 {
 			calls.Go(func() {
 				req := &Ydb_Topic.AlterTopicRequest{Path: alteredTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: fmt.Sprint("c", i)}}}
-				if err := s.alter(t.Context(), req); err != nil {
+				if _, err := s.alter(t.Context(), req); err != nil {
 					t.Error(err)
 				}
 			})
@@ -100,7 +100,7 @@ func TestAlterRetriesAreBounded(t *testing.T) {
 					Ready: true, Status: Ydb.StatusIds_PRECONDITION_FAILED, Issues: []*Ydb_Issue.IssueMessage{{Message: text}},
 				}}}
 			})
-			err := s.alter(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: alteredTopic})
+			_, err := s.alter(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: alteredTopic})
 			if calls != maxAlterAttempts || errors.Is(err, ErrUnavailable) != conflict || rejected(err) == conflict {
 				t.Errorf("%q: %d calls, error %v, rejected: %v", text, calls, err, rejected(err))
 			}

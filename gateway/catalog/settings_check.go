@@ -110,7 +110,7 @@ func (c *Catalog) storedConsumer(ctx context.Context, e *entry, t *Ydb_Topic.Des
 		incarnation = e.Incarnation
 	}
 	consumers := consumerNames(t)
-	if consumerOf(t, e.Consumer) != nil {
+	if ydb.ConsumerOf(t, e.Consumer) != nil {
 		if len(consumers) == 1 {
 			return e.Consumer, nil
 		}
@@ -123,7 +123,7 @@ func (c *Catalog) storedConsumer(ctx context.Context, e *entry, t *Ydb_Topic.Des
 		}
 	}
 	for _, consumer := range []string{e.Consumer, formerConsumer} {
-		if there := consumerOf(t, consumer); there != nil && !shared(there) {
+		if there := ydb.ConsumerOf(t, consumer); there != nil && !ydb.Shared(there) {
 			return consumer, nil
 		}
 	}

@@ -1,10 +1,14 @@
 package catalog
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
+	"slices"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/encoding/protowire"
+
+	"sqsgate/internal/ydb"
 )
 
 // SharedConsumerError means that the queue's consumer is a shared consumer. YDB delivers the
@@ -21,31 +25,13 @@ func (e *SharedConsumerError) Error() string {
 // Is matches ErrRejected, so that a partly created queue with this consumer is rolled back.
 func (e *SharedConsumerError) Is(target error) bool { return target == ErrRejected }
 
-// These are the field numbers of the consumer type in newer versions of Consumer. The published
-// protocol does not have them yet, so they arrive as unknown fields.
-const (
-	streamingConsumerType = 9
-	sharedConsumerType    = 10
-)
-
-// shared reports whether c is a shared consumer.
-func shared(c *Ydb_Topic.Consumer) bool {
-	if c == nil {
-		return false
+// noteLostOrder warns if the new queue e is a standard queue, although YDB's own SQS serves its topic t as a FIFO
+// queue. That service does not require the suffix .fifo. Only the gateway that records the queue calls it.
+func (c *Catalog) noteLostOrder(ctx context.Context, e *entry, t *Ydb_Topic.DescribeTopicResult) {
+	ordered := slices.IndexFunc(t.GetConsumers(), ydb.KeepsOrder)
+	if ordered < 0 || e.FIFO || e.sns != nil {
+		return
 	}
-	found := false
-	for rest := c.ProtoReflect().GetUnknown(); len(rest) > 0; {
-		number, kind, n := protowire.ConsumeField(rest)
-		if n < 0 {
-			return false
-		}
-		switch {
-		case number == streamingConsumerType:
-			return false
-		case number == sharedConsumerType && kind == protowire.BytesType:
-			found = true
-		}
-		rest = rest[n:]
-	}
-	return found
+	c.logger.LogAttrs(ctx, slog.LevelWarn, "a shared consumer of the topic keeps the order of messages, but the queue does not, because it is not a FIFO queue",
+		slog.String("queue", e.Name), slog.String("topic", e.Topic), slog.String("shared_consumer", t.GetConsumers()[ordered].GetName()))
 }

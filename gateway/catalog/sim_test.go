@@ -17,7 +17,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
@@ -35,8 +34,9 @@ var (
 
 // TestSimulation has several gateways create and delete the same queues in virtual time. Each
 // gateway randomly stalls inside its calls, as in a process pause, or restarts. Each seed picks a
-// version of YDB, whose descriptions may fail or be incomplete. Every response must
-// stay true: a created queue keeps its topic and journal until it is deleted, and a deleted queue
+// version of YDB, whose descriptions may fail or be incomplete, and whose drops may have no effect.
+// Another application's directory is private. Every response must stay true:
+// a created queue keeps its topic and journal until it is deleted, and a deleted queue
 // loses both and does not reappear.
 func TestSimulation(t *testing.T) {
 	testsize.Slow(t)
@@ -50,7 +50,7 @@ func TestSimulation(t *testing.T) {
 	}
 	if ran >= 40 {
 		hits.Require(t, "stall before a stream", "stall before a request", "stall before a response", "restart during a call",
-			"IncompleteDescriptions", "FailLookups")
+			"IncompleteDescriptions", "FailLookups", "SkipChanges", "FailChangeLookups", "DenyDirectory")
 	}
 }
 
@@ -117,11 +117,7 @@ func (g *simGateway) start() {
 		Topics: Ydb_Topic_V1.NewTopicServiceClient(conn), Scheme: Ydb_Scheme_V1.NewSchemeServiceClient(conn),
 		RefreshInterval: 10 * time.Second, SnapshotAfter: 20,
 		RemoveState: func(ctx context.Context, q catalog.Queue) error {
-			resp, err := Ydb_Topic_V1.NewTopicServiceClient(conn).DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: stateOf(q)})
-			if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil && !ydb.Missing(err) {
-				return err
-			}
-			return nil
+			return ydb.DropTopic(ctx, Ydb_Topic_V1.NewTopicServiceClient(conn), stateOf(q), "")
 		},
 	})
 	if err != nil {
@@ -206,16 +202,21 @@ func elapse(d time.Duration) {
 	<-timer.C
 }
 
+const privateTopic = "/local/billing/events"
+
 const simTime = 3 * time.Minute
 
 // calm tells that there may be faults still.
 func (w *simulation) calm() bool { return time.Since(w.began) < simTime }
 
 func (w *simulation) run() {
+	w.createTopic(privateTopic)
+	allow := w.control.DenyDirectory(path.Dir(privateTopic))
 	var clients sync.WaitGroup
 	for _, name := range []string{"a", "b", "dir/c"} {
 		clients.Go(func() { (&simClient{w: w, name: name}).run() })
 		clients.Go(func() { w.misdescribe("/local/" + name) })
+		clients.Go(func() { w.misreport("/local/" + name) })
 	}
 	for w.calm() {
 		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
@@ -229,6 +230,7 @@ func (w *simulation) run() {
 	}
 	clients.Wait()
 	elapse(2 * time.Minute) // for what the scans do
+	allow()
 	w.checkTopics()
 	for _, g := range w.gateways {
 		g.stop()
@@ -254,6 +256,24 @@ func (w *simulation) misdescribe(topic string) {
 	}
 }
 
+// misreport injects one fault after another into the drops of a topic.
+func (w *simulation) misreport(topic string) {
+	for w.calm() {
+		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
+		count := 1 + w.roll(8) // it may exceed the attempts of one announcement
+		var release func()
+		if w.roll(2) == 0 {
+			w.note("%d drops of %s are skipped", count, topic)
+			release = w.control.SkipChanges(topic, count)
+		} else {
+			w.note("%d drops of %s meet a failed lookup", count, topic)
+			release = w.control.FailChangeLookups(topic, count)
+		}
+		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
+		release()
+	}
+}
+
 // entry returns the scheme entry of a topic, or nil if there is none. The faults of descriptions do not affect it.
 func (w *simulation) entry(topic string) *Ydb_Scheme.Entry {
 	w.t.Helper()
@@ -268,7 +288,7 @@ func (w *simulation) entry(topic string) *Ydb_Scheme.Entry {
 // checkTopics checks that the gateways agree with each other and with the topics on the server.
 func (w *simulation) checkTopics() {
 	first, _ := w.gateways[0].now()
-	want := map[string]bool{"/local/sqsgate/catalog": true}
+	want := map[string]bool{"/local/sqsgate/catalog": true, privateTopic: true}
 	for _, name := range first.List("", "", 100) {
 		q, err := first.Get(w.ctx(), name)
 		if err != nil {
@@ -348,6 +368,9 @@ func (c *simClient) create() (catalog.Queue, bool) {
 		if !ok {
 			elapse(time.Duration(c.w.roll(1000)) * time.Millisecond)
 			continue
+		}
+		if c.hadTopicOf(q) {
+			c.w.t.Errorf("%s %x has the topic of a deleted queue", q.Name, q.Incarnation)
 		}
 		c.w.supplyState(q)
 		return q, true

@@ -52,7 +52,7 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 			return false, unavailable(&HiddenError{Queue: e.Name, Topic: e.Topic})
 		}
 	}
-	consumer := consumerOf(t, e.Consumer)
+	consumer := ydb.ConsumerOf(t, e.Consumer)
 	switch {
 	case t == nil:
 		return false, c.missed(ctx, e, "topic not found")
@@ -64,7 +64,7 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 		return false, unavailable(&AnotherConsumerError{Queue: e.Name, Wanted: e.Consumer, There: formerConsumer})
 	case consumer == nil:
 		return false, c.missed(ctx, e, "consumer not found")
-	case shared(consumer):
+	case ydb.Shared(consumer):
 		return false, c.forget(ctx, e, "consumer is a shared consumer")
 	}
 	c.noteHidden(ctx, e, false)

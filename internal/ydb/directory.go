@@ -46,3 +46,26 @@ func CreateTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, sc
 		}
 	}
 }
+
+// RemoveDirectory sends one request to remove the directory dir, and reports whether the directory is then
+// missing. It returns false and no error if the directory is not empty, and [ErrUnconfirmed] if it has stayed
+// for another reason.
+func RemoveDirectory(ctx context.Context, scheme Ydb_Scheme_V1.SchemeServiceClient, dir string) (removed bool, err error) {
+	resp, err := scheme.RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir})
+	response := Operation(resp.GetOperation(), err, nil)
+	if !needsConfirmation(response) && !Is(response, Ydb.StatusIds_PRECONDITION_FAILED) {
+		return false, fmt.Errorf("removing directory %s: %w", dir, response)
+	}
+	var listing Ydb_Scheme.ListDirectoryResult
+	listed, err := scheme.ListDirectory(ctx, &Ydb_Scheme.ListDirectoryRequest{Path: dir})
+	err = Operation(listed.GetOperation(), err, &listing)
+	switch {
+	case Missing(err):
+		return true, nil
+	case err != nil:
+		return false, fmt.Errorf("checking the removal of directory %s: %w", dir, err)
+	case len(listing.GetChildren()) > 0:
+		return false, nil
+	}
+	return false, fmt.Errorf("removing directory %s: %w", dir, unconfirmed(response))
+}

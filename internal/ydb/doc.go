@@ -17,6 +17,8 @@
 //   - [Describe] returns a complete description of a topic, and retries while YDB omits a partition
 //     or fails to look up the path. [DescribeSettings] serves callers that need no partitions.
 //     CONTRACT.md lists every response field that the gateway reads, and when YDB fills it.
+//   - [DropTopic], [AlterTopic] and [RemoveDirectory] check their result, because the server's
+//     response does not prove it. They fail with [ErrUnconfirmed], which [Repeat] retries.
 //   - [CommitSession] commits a consumer's offsets in named partitions, and reads no messages.
 //   - [Reader] reads a partition from an offset, without a consumer. The caller's grants limit
 //     its bytes in flight. [Source] uses it to read single messages and ranges.

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 )
@@ -19,6 +18,7 @@ type TopicServer interface {
 	// Create creates the topic and any missing directories. created is false if the topic
 	// already existed.
 	Create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (created bool, err error)
+	// Alter returns the server's response. The TopicMaker confirms it with Describe.
 	Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error
 	// Describe describes a topic. It returns nil if the topic does not exist.
 	Describe(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error)
@@ -59,12 +59,19 @@ func (m *TopicMaker) Create(ctx context.Context, server TopicServer, t *WantedTo
 // description. It fails with the server's error or ErrChanging.
 func (m *TopicMaker) Protect(ctx context.Context, server TopicServer, t *WantedTopic, described *Ydb_Topic.DescribeTopicResult, logger *slog.Logger) (*Ydb_Topic.DescribeTopicResult, error) {
 	for n := 0; described != nil && n < protectTries; n++ {
-		changed, err := m.alterOnce(ctx, server, t, described, logger)
-		if err != nil || !changed {
-			return described, err
-		}
-		if described, err = server.Describe(ctx, t.Request.GetPath()); err != nil {
+		altered, err := m.alterOnce(ctx, server, t, described, logger)
+		switch {
+		case errors.Is(err, ErrUnconfirmed), Conflict(err):
+			// The request was skipped, or the topic was altered concurrently.
+			if described, err = server.Describe(ctx, t.Request.GetPath()); err != nil {
+				return nil, err
+			}
+		case err != nil:
 			return nil, err
+		case altered == nil:
+			return described, nil
+		default:
+			described = altered
 		}
 	}
 	return nil, fmt.Errorf("topic %s: %w", t.Request.GetPath(), ErrChanging)
@@ -72,18 +79,18 @@ func (m *TopicMaker) Protect(ctx context.Context, server TopicServer, t *WantedT
 
 // alterOnce makes one change so that the described topic retains the consumer's messages: it adds
 // the consumer if that is missing, and otherwise raises the retention. The latter is needed on servers
-// that silently drop an availability period. changed reports whether the topic was altered.
-func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *WantedTopic, described *Ydb_Topic.DescribeTopicResult, logger *slog.Logger) (changed bool, err error) {
+// that silently drop an availability period. altered is the new description, or nil if no change was needed.
+func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *WantedTopic, described *Ydb_Topic.DescribeTopicResult, logger *slog.Logger) (altered *Ydb_Topic.DescribeTopicResult, err error) {
 	path := t.Request.GetPath()
-	hasConsumer := slices.ContainsFunc(described.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() == t.Consumer })
+	hasConsumer := ConsumerOf(described, t.Consumer) != nil
 	if hasConsumer && t.kept(described) {
-		return false, nil
+		return nil, nil
 	}
 	var rejection error
 	for _, k := range t.Keeps {
 		if hasConsumer && k.Less && described.GetRetentionPeriod().AsDuration() >= k.Retention {
 			m.recordFallback(ctx, path, k, logger)
-			return false, nil
+			return nil, nil
 		}
 		if hasConsumer && k.Retention == 0 {
 			continue
@@ -98,10 +105,7 @@ func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *Wante
 		if k.StorageMB > described.GetRetentionStorageMb() {
 			req.SetRetentionStorageMb = &k.StorageMB
 		}
-		err := server.Alter(ctx, req)
-		if Is(err, Ydb.StatusIds_ALREADY_EXISTS) || Conflict(err) { // the topic was altered concurrently
-			return true, nil
-		}
+		altered, err := alterOn(ctx, server, req)
 		if SettingsRefused(err) {
 			rejection = cmp.Or(rejection, err)
 			continue
@@ -109,9 +113,44 @@ func (m *TopicMaker) alterOnce(ctx context.Context, server TopicServer, t *Wante
 		if err == nil && k != t.Keeps[0] {
 			m.recordFallback(ctx, path, k, logger)
 		}
-		return true, err
+		return altered, err
 	}
-	return false, fmt.Errorf("cannot retain the messages of %s until %s has read them: %w", path, t.Consumer, rejection)
+	return nil, fmt.Errorf("cannot retain the messages of %s until %s has read them: %w", path, t.Consumer, rejection)
+}
+
+// Improve gives a topic that Create has just created with fallback settings the best ones that the server accepts
+// now. BAD_REQUEST does not always refer to the settings: a database returns it for every topic until it has
+// storage pools. Now that a topic has been created, the status can only refer to them.
+func (m *TopicMaker) Improve(ctx context.Context, server TopicServer, t *WantedTopic, logger *slog.Logger) error {
+	current := m.order(t)[0]
+	for _, choice := range t.choices() {
+		if choice == current {
+			break
+		}
+		err := Repeat(ctx, func() error {
+			_, err := alterOn(ctx, server, t.alter(choice))
+			return err
+		})
+		if SettingsRefused(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		m.mu.Lock()
+		m.accepted = &choice
+		m.mu.Unlock()
+		logger.LogAttrs(ctx, slog.LevelInfo, "server has accepted topic settings that it rejected at first",
+			slog.String("topic", t.Request.GetPath()), slog.Int64("write_speed", choice.Speed), slog.String("kept_by", choice.Keep.String()))
+		break
+	}
+	return nil
+}
+
+// alterOn is AlterTopic for a TopicServer.
+func alterOn(ctx context.Context, server TopicServer, req *Ydb_Topic.AlterTopicRequest) (*Ydb_Topic.DescribeTopicResult, error) {
+	describe := func() (*Ydb_Topic.DescribeTopicResult, error) { return server.Describe(ctx, req.GetPath()) }
+	return confirmAlter(ctx, req, server.Alter(ctx, req), describe)
 }
 
 // order returns the choices, starting with the one that the server last accepted.

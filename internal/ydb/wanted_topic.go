@@ -1,12 +1,14 @@
 package ydb
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/emptypb"
 )
 
 // Keep is one way to retain messages until a consumer has committed them. Exactly one of the
@@ -83,6 +85,28 @@ func (t *WantedTopic) create(c TopicChoice) *Ydb_Topic.CreateTopicRequest {
 	}
 	req.RetentionStorageMb = max(req.GetRetentionStorageMb(), c.Keep.StorageMB)
 	return req
+}
+
+// defaultRetention is the retention period of a topic that is created without one.
+const defaultRetention = 24 * time.Hour
+
+// alter returns the request that gives an existing topic the settings that create would give a new one.
+func (t *WantedTopic) alter(c TopicChoice) *Ydb_Topic.AlterTopicRequest {
+	created := t.create(c)
+	consumer := &Ydb_Topic.AlterConsumer{Name: t.Consumer, SetImportant: &c.Keep.Important}
+	if c.Keep.Availability > 0 {
+		consumer.AvailabilityPeriodAction = &Ydb_Topic.AlterConsumer_SetAvailabilityPeriod{SetAvailabilityPeriod: durationpb.New(c.Keep.Availability)}
+	} else {
+		consumer.AvailabilityPeriodAction = &Ydb_Topic.AlterConsumer_ResetAvailabilityPeriod{ResetAvailabilityPeriod: &emptypb.Empty{}}
+	}
+	return &Ydb_Topic.AlterTopicRequest{
+		Path:                                 created.GetPath(),
+		SetRetentionPeriod:                   cmp.Or(created.GetRetentionPeriod(), durationpb.New(defaultRetention)),
+		SetRetentionStorageMb:                &created.RetentionStorageMb,
+		SetPartitionWriteSpeedBytesPerSecond: &c.Speed,
+		SetPartitionWriteBurstBytes:          &c.Speed,
+		AlterConsumers:                       []*Ydb_Topic.AlterConsumer{consumer},
+	}
 }
 
 func (t *WantedTopic) consumer(k Keep) *Ydb_Topic.Consumer {

@@ -1,0 +1,88 @@
+package ydb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/retry"
+)
+
+// The response to a drop or an alter does not prove its result (CONTRACT.md). SUCCESS may mean that the request was
+// skipped, and SCHEME_ERROR that a lookup failed. So a description must confirm both, although it may be stale.
+
+const (
+	// confirmDescriptions bounds the descriptions that follow one SUCCESS. Their backoff adds up to at most 0.6 s.
+	confirmDescriptions = 6
+	// ConfirmAttempts bounds the requests for a change that is not confirmed. Each may count against the
+	// database's quota of schema operations.
+	ConfirmAttempts = 6
+)
+
+// ErrUnconfirmed means that no description shows the result of a drop or an alter. The error is [Retryable].
+var ErrUnconfirmed = errors.New("the change has not taken effect")
+
+// ErrReportedMissing is the ErrUnconfirmed of a path that exists although the server has returned SCHEME_ERROR.
+var ErrReportedMissing = fmt.Errorf("%w, because the server did not find the path or the user may not change it", ErrUnconfirmed)
+
+// Repeat calls change until its error is not ErrUnconfirmed, at most ConfirmAttempts times.
+func Repeat(ctx context.Context, change func() error) error {
+	for attempt := 1; ; attempt++ {
+		err := change()
+		if !errors.Is(err, ErrUnconfirmed) || attempt == ConfirmAttempts {
+			return err
+		}
+		if !waitToConfirm(ctx, attempt) {
+			return err
+		}
+	}
+}
+
+func waitToConfirm(ctx context.Context, attempt int) bool {
+	return retry.Backoff{First: 20 * time.Millisecond, Last: time.Second}.Wait(ctx, attempt-1)
+}
+
+// needsConfirmation reports whether a response leaves the result of the request open.
+func needsConfirmation(response error) bool {
+	return response == nil || Is(response, Ydb.StatusIds_SCHEME_ERROR)
+}
+
+// unconfirmed returns the error for a response that the descriptions contradict. The response is passed as
+// text, so that no caller takes its status for a rejection or for a missing path.
+func unconfirmed(response error) error {
+	if response == nil {
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, &Error{Code: Ydb.StatusIds_UNAVAILABLE, Issues: "the response was SUCCESS"})
+	}
+	return fmt.Errorf("%w: %w", ErrReportedMissing, &Error{Code: Ydb.StatusIds_UNAVAILABLE, Issues: "the response was " + response.Error()})
+}
+
+// describeFunc describes one topic. It returns nil if the topic does not exist.
+type describeFunc func() (*Ydb_Topic.DescribeTopicResult, error)
+
+// confirm checks the response to a drop or an alter. It returns the first description for which done is true,
+// or nil if the topic does not exist.
+func confirm(ctx context.Context, response error, describe describeFunc, done func(*Ydb_Topic.DescribeTopicResult) bool) (*Ydb_Topic.DescribeTopicResult, error) {
+	if !needsConfirmation(response) {
+		return nil, response
+	}
+	for attempt := 1; ; attempt++ {
+		topic, err := describe()
+		if err != nil {
+			return nil, err
+		}
+		if topic == nil || done(topic) {
+			return topic, nil
+		}
+		// A request that has failed has no effect to wait for.
+		if response != nil || attempt == confirmDescriptions {
+			return nil, unconfirmed(response)
+		}
+		if !waitToConfirm(ctx, attempt) {
+			return nil, unconfirmed(response)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package ydb
+
+import (
+	"slices"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// These are the field numbers of the consumer type in newer versions of Consumer. The published
+// protocol does not have them yet, so they arrive as unknown fields.
+const (
+	streamingConsumerType = 9
+	sharedConsumerType    = 10
+	keepMessagesOrder     = 1 // in the shared type
+)
+
+// ConsumerOf returns the consumer of a described topic, or nil. topic may be nil.
+func ConsumerOf(topic *Ydb_Topic.DescribeTopicResult, name string) *Ydb_Topic.Consumer {
+	for _, c := range topic.GetConsumers() {
+		if c.GetName() == name {
+			return c
+		}
+	}
+	return nil
+}
+
+// SupportsAvailability reports whether a description proves that the server stores availability periods. It does if
+// a consumer has such a period, or has a type, which YDB introduced later. Every version whose descriptions can be
+// stale reports types. So if there is no proof after a period has been set, the server has ignored it.
+func SupportsAvailability(topic *Ydb_Topic.DescribeTopicResult) bool {
+	return slices.ContainsFunc(topic.GetConsumers(), func(c *Ydb_Topic.Consumer) bool {
+		return c.GetAvailabilityPeriod().AsDuration() > 0 || HasType(c)
+	})
+}
+
+// HasType reports whether the server has described the type of the consumer.
+func HasType(c *Ydb_Topic.Consumer) bool {
+	_, streaming := consumerType(c, streamingConsumerType)
+	return streaming || Shared(c)
+}
+
+// Shared reports whether c is a shared consumer, which only YDB's own SQS can read with. c may be nil.
+func Shared(c *Ydb_Topic.Consumer) bool {
+	_, streaming := consumerType(c, streamingConsumerType)
+	_, shared := consumerType(c, sharedConsumerType)
+	return shared && !streaming
+}
+
+// KeepsOrder reports whether c is a shared consumer that delivers the messages of a group in order.
+func KeepsOrder(c *Ydb_Topic.Consumer) bool {
+	settings, _ := consumerType(c, sharedConsumerType)
+	encoded, _ := findField(settings, keepMessagesOrder, protowire.VarintType)
+	value, _ := protowire.ConsumeVarint(encoded)
+	return value != 0
+}
+
+// consumerType returns the encoded settings of one type, and reports whether the consumer has that type.
+func consumerType(c *Ydb_Topic.Consumer, number protowire.Number) (settings []byte, found bool) {
+	if c == nil {
+		return nil, false
+	}
+	encoded, found := findField(c.ProtoReflect().GetUnknown(), number, protowire.BytesType)
+	settings, _ = protowire.ConsumeBytes(encoded)
+	return settings, found
+}
+
+// findField returns the encoded value of a field of an encoded message.
+func findField(message []byte, number protowire.Number, kind protowire.Type) (value []byte, found bool) {
+	for len(message) > 0 {
+		hasNumber, hasKind, size := protowire.ConsumeField(message)
+		if size < 0 {
+			return nil, false
+		}
+		if hasNumber == number && hasKind == kind {
+			_, _, tagSize := protowire.ConsumeTag(message)
+			return message[tagSize:size], true
+		}
+		message = message[size:]
+	}
+	return nil, false
+}

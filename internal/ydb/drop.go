@@ -1,0 +1,36 @@
+package ydb
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+)
+
+// DropTopic sends one request to drop a topic, and succeeds only if the topic is then missing. id is the
+// topic's [TopicID], or "" if it is not known; with an id, another topic at the path counts as success too.
+// After [ErrUnconfirmed], the caller decides whether it is safe to repeat the request.
+func DropTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path, id string) error {
+	resp, err := topics.DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: path})
+	response := Operation(resp.GetOperation(), err, nil)
+	if Is(response, Ydb.StatusIds_NOT_FOUND) {
+		response = nil // some servers report a missing topic in this way
+	}
+	replaced := func(topic *Ydb_Topic.DescribeTopicResult) bool { return !SameTopic(id, TopicID(topic.GetSelf())) }
+	if _, err := confirm(ctx, response, describeIfExists(ctx, topics, path), replaced); err != nil {
+		return fmt.Errorf("dropping topic %s: %w", path, err)
+	}
+	return nil
+}
+
+func describeIfExists(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string) describeFunc {
+	return func() (*Ydb_Topic.DescribeTopicResult, error) {
+		topic, err := DescribeSettings(ctx, topics, path)
+		if Missing(err) {
+			return nil, nil
+		}
+		return topic, err
+	}
+}
