@@ -8,6 +8,10 @@
 // The changefeed tests run on a cluster if SQSGATE_TEST_CHANGEFEED is the absolute path of a disposable
 // changefeed.
 //
+// Where versions of YDB differ, a test accepts what a gateway can work with, and logs a line that starts with "saw:".
+// A test that the server cannot exercise is skipped with a line that starts with "not tried:". Comments name the
+// files of YDB's source on which an expectation rests.
+//
 // The suite uses only the generated stubs, and asserts statuses but never their texts. Each test creates its own
 // topic or node and drops it at the end.
 package topictest

@@ -143,21 +143,40 @@ func (r *reader) committedTo(session, offset int64) {
 	}
 }
 
+// data waits for a response with messages.
+func (r *reader) data() *Ydb_Topic.StreamReadMessage_ReadResponse {
+	r.s.Helper()
+	m := r.recv()
+	if len(messagesOf(m.GetReadResponse())) == 0 {
+		r.s.Fatalf("got %v, want data", m)
+	}
+	return m.GetReadResponse()
+}
+
+// batch grants credit and returns the first batch.
+func (r *reader) batch() *Ydb_Topic.StreamReadMessage_ReadResponse_Batch {
+	r.s.Helper()
+	r.credit(1 << 20)
+	return r.data().GetPartitionData()[0].GetBatches()[0]
+}
+
+func messagesOf(res *Ydb_Topic.StreamReadMessage_ReadResponse) []*incoming {
+	var out []*incoming
+	for _, p := range res.GetPartitionData() {
+		for _, b := range p.GetBatches() {
+			out = append(out, b.GetMessageData()...)
+		}
+	}
+	return out
+}
+
 // take reads n messages.
 func (r *reader) take(n int) []*incoming {
 	r.s.Helper()
 	var out []*incoming
 	for len(out) < n {
-		m := r.recv()
-		res := m.GetReadResponse()
-		if res == nil {
-			r.s.Fatalf("got %v, want data", m)
-		}
-		for _, p := range res.GetPartitionData() {
-			for _, b := range p.GetBatches() {
-				out = append(out, b.GetMessageData()...)
-			}
-		}
+		res := r.data()
+		out = append(out, messagesOf(res)...)
 		r.credit(res.GetBytesSize())
 	}
 	return out

@@ -1,10 +1,12 @@
 package topictest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
-	"io"
+	"fmt"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,8 +19,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// waitLimit is how long a test waits for an expected event, which can take seconds on a YDB cluster.
-const waitLimit = 30 * time.Second
+// waitLimit is how long a test may take. A split can take many seconds on a YDB cluster.
+const waitLimit = 45 * time.Second
 
 // Target is the server under test.
 type Target struct {
@@ -30,6 +32,8 @@ type Target struct {
 	Changefeed string
 	// Restarter is nil if the server's tablets cannot be restarted; the restart test is then skipped.
 	Restarter Restarter
+	// Patience is how long a test waits for a response that some versions never send. The default is a second.
+	Patience time.Duration
 }
 
 // Restarter restarts the tablet of a coordination node, which is away for the given time.
@@ -38,7 +42,7 @@ type Restarter interface {
 	RestartCoordinationNode(path string, away time.Duration) error
 }
 
-// Run runs the whole suite.
+// Run runs the whole suite. A test that fails, panics or hangs does not keep the others from running.
 func Run(t *testing.T, target Target) {
 	t.Helper()
 	for _, group := range []struct {
@@ -52,16 +56,13 @@ func Run(t *testing.T, target Target) {
 		{"split", splitTests()},
 		{"lineage", lineageTests()},
 		{"rely", gatewayTests()},
+		{"size", sizeTests()},
 		{"coordination", append(coordinationTests(), restartTests(target.Restarter)...)},
 		{"changefeed", changefeedTests(target.Changefeed)},
 	} {
 		t.Run(group.name, func(t *testing.T) {
 			for _, b := range group.tests {
-				t.Run(b.name, func(t *testing.T) {
-					ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
-					defer cancel()
-					b.run(newSubject(ctx, t, target))
-				})
+				t.Run(b.name, func(t *testing.T) { b.check(t, target, waitLimit) })
 			}
 		})
 	}
@@ -73,6 +74,34 @@ type behaviour struct {
 	run  func(s *subject)
 }
 
+// check runs the test in its own goroutine, which Fatal and Skip end. The test's calls are cancelled after limit, and
+// a test that still does not return is abandoned.
+func (b behaviour) check(t *testing.T, target Target, limit time.Duration) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	defer cancel()
+	panicked := make(chan string, 1)
+	go func() {
+		defer close(panicked)
+		defer func() {
+			if cause := recover(); cause != nil {
+				panicked <- fmt.Sprintf("%v\n%s", cause, debug.Stack())
+			}
+		}()
+		b.run(newSubject(ctx, t, target))
+	}()
+	abandon := time.NewTimer(limit + limit/4)
+	defer abandon.Stop()
+	select {
+	case cause, ok := <-panicked:
+		if ok {
+			t.Errorf("the test panicked: %s", cause)
+		}
+	case <-abandon.C:
+		t.Errorf("the test did not return within %v", limit)
+	}
+}
+
 // subject is the server as one test sees it, with a topic of its own.
 type subject struct {
 	*testing.T
@@ -80,14 +109,40 @@ type subject struct {
 	conn   grpc.ClientConnInterface
 	topics Ydb_Topic_V1.TopicServiceClient
 	path   string
+
+	patience time.Duration // Target.Patience
 }
 
 func newSubject(ctx context.Context, t *testing.T, target Target) *subject {
 	t.Helper()
 	return &subject{
 		T: t, ctx: ctx, conn: target.Conn, topics: Ydb_Topic_V1.NewTopicServiceClient(target.Conn),
-		path: strings.TrimRight(target.Database, "/") + "/" + target.Prefix + "topictest-" + rand.Text(),
+		path:     strings.TrimRight(target.Database, "/") + "/" + target.Prefix + "topictest-" + rand.Text(),
+		patience: cmp.Or(target.Patience, time.Second),
 	}
+}
+
+// saw logs which of several acceptable behaviours the server has. The report of the cluster test lists these lines,
+// so each must be understandable without the name of its test.
+func (s *subject) saw(format string, args ...any) {
+	s.Helper()
+	s.Logf("saw: "+format, args...)
+}
+
+// notTried skips a test that the server cannot exercise. The report of the cluster test lists the reason.
+func (s *subject) notTried(reason string) {
+	s.Helper()
+	s.Skip("not tried: " + reason)
+}
+
+// wantOneOf checks a status that differs between versions, and logs it.
+func (s *subject) wantOneOf(what string, got Ydb.StatusIds_StatusCode, accepted ...Ydb.StatusIds_StatusCode) {
+	s.Helper()
+	if !slices.Contains(accepted, got) {
+		s.Errorf("%s returns %v, want one of %v", what, got, accepted)
+		return
+	}
+	s.saw("%s returns %v", what, got)
 }
 
 type answer interface {
@@ -132,106 +187,4 @@ func (s *subject) create(change func(*Ydb_Topic.CreateTopicRequest)) {
 // cleanupContext returns a context for calls after the test has ended.
 func (s *subject) cleanupContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(s.ctx), waitLimit)
-}
-
-// writer is a write session.
-type writer struct {
-	s      *subject
-	stream Ydb_Topic_V1.TopicService_StreamWriteClient
-	init   *Ydb_Topic.StreamWriteMessage_InitResponse
-	status Ydb.StatusIds_StatusCode // status of the first response
-}
-
-func (s *subject) open(change func(*Ydb_Topic.StreamWriteMessage_InitRequest)) *writer {
-	s.Helper()
-	stream, err := s.topics.StreamWrite(s.ctx)
-	if err != nil {
-		s.Fatal(err)
-	}
-	init := &Ydb_Topic.StreamWriteMessage_InitRequest{Path: s.path}
-	if change != nil {
-		change(init)
-	}
-	w := &writer{s: s, stream: stream}
-	w.send(&Ydb_Topic.StreamWriteMessage_FromClient{
-		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: init},
-	})
-	m := w.recv()
-	w.init, w.status = m.GetInitResponse(), m.GetStatus()
-	return w
-}
-
-// producer opens a session to partition 0.
-func (s *subject) producer(id string) *writer {
-	s.Helper()
-	w := s.open(func(i *Ydb_Topic.StreamWriteMessage_InitRequest) {
-		i.ProducerId = id
-		i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{}
-	})
-	if w.init == nil {
-		s.Fatalf("a write session was rejected with %v", w.status)
-	}
-	return w
-}
-
-func (w *writer) send(m *Ydb_Topic.StreamWriteMessage_FromClient) {
-	w.s.Helper()
-	if err := w.stream.Send(m); err != nil && !errors.Is(err, io.EOF) {
-		w.s.Fatal(err)
-	}
-}
-
-func (w *writer) recv() *Ydb_Topic.StreamWriteMessage_FromServer {
-	w.s.Helper()
-	m, err := w.stream.Recv()
-	if err != nil {
-		w.s.Fatal(err)
-	}
-	return m
-}
-
-type outgoing = Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData
-
-func msg(seqNo int64, data string) *outgoing { return &outgoing{SeqNo: seqNo, Data: []byte(data)} }
-
-func (w *writer) request(codec int32, msgs ...*outgoing) {
-	w.s.Helper()
-	w.send(&Ydb_Topic.StreamWriteMessage_FromClient{
-		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{
-			WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: codec, Messages: msgs},
-		},
-	})
-}
-
-type ack = Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck
-
-func (w *writer) write(msgs ...*outgoing) []*ack {
-	w.s.Helper()
-	w.request(int32(Ydb_Topic.Codec_CODEC_RAW), msgs...)
-	m := w.recv()
-	if m.GetWriteResponse() == nil {
-		w.s.Fatalf("a write answered %v", m)
-	}
-	return m.GetWriteResponse().GetAcks()
-}
-
-func (w *writer) ends(want Ydb.StatusIds_StatusCode) {
-	w.s.Helper()
-	if m := w.recv(); m.GetStatus() != want {
-		w.s.Fatalf("got %v, want the end with %v", m, want)
-	}
-	if _, err := w.stream.Recv(); !errors.Is(err, io.EOF) {
-		w.s.Errorf("the stream goes on after its end: %v", err)
-	}
-}
-
-// fill writes the messages 1 to n to partition 0 with a dedicated producer.
-func (s *subject) fill(n int) {
-	s.Helper()
-	w := s.producer(rand.Text())
-	msgs := make([]*outgoing, n)
-	for i := range msgs {
-		msgs[i] = msg(int64(i+1), "data")
-	}
-	w.write(msgs...)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	ydb "github.com/ydb-platform/ydb-go-sdk/v3"
@@ -34,7 +35,9 @@ func runOnTopicd(t *testing.T, profile topicd.Profile) {
 	t.Helper()
 	const feed = "/local/table/feed"
 	control := topicd.NewControl()
-	s, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Profile: profile})
+	// One profile has a write quota, as a cloud has. The others have none, like YDB's Docker image.
+	quota := profile == topicd.ProfileCloud
+	s, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Profile: profile, EnforceQuota: quota})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +79,7 @@ func TestCluster(t *testing.T) {
 		}
 	})
 	Run(t, Target{
-		Conn: ydb.GRPCConn(db), Database: db.Name(),
+		Conn: ydb.GRPCConn(db), Database: db.Name(), Patience: 10 * time.Second,
 		Prefix: os.Getenv("SQSGATE_TEST_PREFIX"), Changefeed: os.Getenv("SQSGATE_TEST_CHANGEFEED"),
 	})
 }

@@ -13,12 +13,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// changefeedTests returns the tests that need an existing changefeed, or none if the target has no changefeed.
+// changefeedTests returns the tests that need an existing changefeed.
 func changefeedTests(feed string) []behaviour {
-	if feed == "" {
-		return nil
-	}
-	return []behaviour{
+	tests := []behaviour{
 		// schemeshard_path_describer.cpp, rpc_describe_table.cpp
 		{"a table lists no children, and DescribeTable without a session names its changefeeds", func(s *subject) {
 			var list Ydb_Scheme.ListDirectoryResult
@@ -57,4 +54,10 @@ func changefeedTests(feed string) []behaviour {
 			s.describe()
 		}},
 	}
+	if feed == "" {
+		for i := range tests {
+			tests[i].run = func(s *subject) { s.notTried("no changefeed was given") }
+		}
+	}
+	return tests
 }

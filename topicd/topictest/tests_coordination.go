@@ -196,11 +196,11 @@ func coordinationTests() []behaviour {
 
 // restartTests need a way to restart the tablet of a node, which a cluster's public API does not have.
 func restartTests(restarter Restarter) []behaviour {
-	if restarter == nil {
-		return nil
-	}
 	return []behaviour{
 		{"sessions and owners survive a restart of the tablet", func(s *subject) {
+			if restarter == nil {
+				s.notTried("the public API cannot restart a tablet")
+			}
 			s.createNode(nil)
 			a := s.join("a")
 			s.join("b")

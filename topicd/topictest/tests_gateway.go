@@ -2,7 +2,6 @@ package topictest
 
 import (
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -44,27 +43,22 @@ func gatewayTests() []behaviour {
 			if err != nil {
 				s.Fatal(err)
 			}
-			if code := res.GetOperation().GetStatus(); code != Ydb.StatusIds_ALREADY_EXISTS && code != Ydb.StatusIds_SUCCESS {
-				s.Errorf("status %v", code)
-			}
+			s.wantOneOf("creating an existing topic", res.GetOperation().GetStatus(), Ydb.StatusIds_ALREADY_EXISTS, Ydb.StatusIds_SUCCESS)
 			if d := s.describe(); len(d.GetConsumers()) != 1 || d.GetSelf().GetCreatedAt().String() != first.String() {
 				s.Errorf("the topic has changed: %v", d)
 			}
 			dropped, err := s.topics.DropTopic(s.ctx, &Ydb_Topic.DropTopicRequest{Path: s.path})
 			s.must(dropped, err, Ydb.StatusIds_SUCCESS, nil)
 			s.create(nil)
-			if again := s.describe().GetSelf().GetCreatedAt(); again.String() == first.String() {
-				s.Errorf("made at %v, and again at %v", first, again)
-			}
+			s.awaitChange("a new creation time", func(d *Ydb_Topic.DescribeTopicResult) bool {
+				return d.GetSelf().GetCreatedAt().String() != first.String()
+			})
 		}},
 		// persqueue/writer/partition_chooser_impl__sm_chooser_actor.h OnPartitionChosen, HandleFast
 		{"a producer of a splitting topic is bound to a partition as long as that is active", func(s *subject) {
 			s.createAuto(2)
 			s.producer("p").write(msg(1, "a"))
-			w := s.open(func(i *writeInit) {
-				i.ProducerId = "p"
-				i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: 1}
-			})
+			w := s.open(toPartition("p", 1))
 			if w.status != Ydb.StatusIds_BAD_REQUEST {
 				s.Errorf("another partition answers %v", w.status)
 			}
@@ -93,8 +87,7 @@ func gatewayTests() []behaviour {
 			}
 			r := s.read("c")
 			r.accept()
-			r.credit(1 << 20)
-			if b := r.recv().GetReadResponse().GetPartitionData()[0].GetBatches()[0]; b.GetCodec() != own {
+			if b := r.batch(); b.GetCodec() != own {
 				s.Errorf("codec %d", b.GetCodec())
 			}
 		}},
@@ -110,24 +103,38 @@ func gatewayTests() []behaviour {
 				}
 			}
 		}},
-		// GetReadOffset works on blobs, so older messages may be delivered too.
-		{"read_from leaves out nothing that was written later", func(s *subject) {
+		// partition_read.cpp Handle(TEvHasDataInfo). All such sessions share one client ID in the partition.
+		{"sessions without a consumer wait for the same message", func(s *subject) {
 			s.create(nil)
-			s.fill(2)
-			last := s.describe().GetPartitions()[0].GetPartitionStats().GetLastWriteTime().AsTime()
-			r, m := s.tryRead(&Ydb_Topic.StreamReadMessage_InitRequest{
-				TopicsReadSettings: []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{
-					Path: s.path, PartitionIds: []int64{0}, ReadFrom: timestamppb.New(last.Add(-time.Minute)),
-				}},
-			})
-			if m.GetInitResponse() == nil {
-				s.Fatalf("rejected: %v", m)
+			waiting := []*reader{s.read("", 0), s.read("", 0)}
+			for _, r := range waiting {
+				id, _ := r.accept()
+				r.credit(1 << 20)
+				r.wantNothing(id)
 			}
-			r.accept()
-			r.credit(1 << 20)
-			if got := r.take(2); got[0].GetOffset() != 0 {
-				s.Errorf("read %v", got)
+			s.fill(1)
+			for _, r := range waiting {
+				if got := r.take(1); got[0].GetOffset() != 0 {
+					s.Errorf("read %v", got)
+				}
 			}
+		}},
+		// partition_read.cpp GetReadOffset works on blobs, whose times are stored in whole seconds. A gateway therefore
+		// starts a second early and ignores older messages.
+		{"read_from leaves out nothing that was written a second later", func(s *subject) {
+			s.create(nil)
+			const target = 1
+			w := s.producer("p")
+			for i := range int64(3) {
+				w.write(msg(i+1, "x"))
+			}
+			written := s.writtenAt(target)
+			first := s.readFrom(written.Add(-time.Second)).batch().GetMessageData()[0].GetOffset()
+			if first > target {
+				s.Errorf("the session starts at offset %d, want at most %d", first, target)
+			}
+			first = s.readFrom(written).batch().GetMessageData()[0].GetOffset()
+			s.saw("read_from at the exact write time of offset %d starts at offset %d", target, first)
 		}},
 		// partition_actor.cpp Handle(TEvCommitRange)
 		{"a session commits what it has never read, and shows its name", func(s *subject) {
@@ -138,10 +145,7 @@ func gatewayTests() []behaviour {
 			r.confirm(id, ptr(3), nil)
 			r.commit(id, 0, 2)
 			r.committedTo(id, 2)
-			out := new(Ydb_Topic.DescribeConsumerResult)
-			res, err := s.topics.DescribeConsumer(s.ctx, &Ydb_Topic.DescribeConsumerRequest{Path: s.path, Consumer: "c", IncludeStats: true})
-			s.must(res, err, Ydb.StatusIds_SUCCESS, out)
-			if name := out.GetPartitions()[0].GetPartitionConsumerStats().GetReaderName(); !strings.HasSuffix(name, "topictest") {
+			if name := s.consumerStats(0).GetReaderName(); !strings.HasSuffix(name, "topictest") {
 				s.Errorf("the reader is called %q", name)
 			}
 		}},
@@ -149,20 +153,9 @@ func gatewayTests() []behaviour {
 		{"a session without a consumer hears of the end of a split partition", func(s *subject) {
 			s.split()
 			r := s.read("", 0)
-			r.accept()
+			id, _ := r.accept()
 			r.credit(64 << 20)
-			for {
-				m := r.recv()
-				if end := m.GetEndPartitionSession(); end != nil {
-					if !slices.Equal(end.GetChildPartitionIds(), []int64{1, 2}) {
-						s.Errorf("end %v", end)
-					}
-					return
-				}
-				if m.GetReadResponse() == nil {
-					s.Fatalf("got %v", m)
-				}
-			}
+			r.awaitEnd(id)
 		}},
 		// message_id_deduplicator.cpp, from 26.1 on
 		{"a repeated message_deduplication_id is skipped, or nothing is made of it", func(s *subject) {
@@ -180,9 +173,33 @@ func gatewayTests() []behaviour {
 			if end+int64(skipped) != 2 {
 				s.Errorf("%d skipped, %d in the topic", skipped, end)
 			}
-			s.Logf("repeated ids are skipped: %v", skipped == 1)
+			s.saw("of two messages with one message_deduplication_id, the server stores %d", end)
 		}},
 	}
+}
+
+// readFrom opens a session on partition 0 that has no consumer and starts at a time.
+func (s *subject) readFrom(from time.Time) *reader {
+	s.Helper()
+	r, m := s.tryRead(&Ydb_Topic.StreamReadMessage_InitRequest{
+		TopicsReadSettings: []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{
+			Path: s.path, PartitionIds: []int64{0}, ReadFrom: timestamppb.New(from),
+		}},
+	})
+	if m.GetInitResponse() == nil {
+		s.Fatalf("a read session was rejected: %v", m)
+	}
+	r.accept()
+	return r
+}
+
+// writtenAt returns the write time of a message in partition 0.
+func (s *subject) writtenAt(offset int64) time.Time {
+	s.Helper()
+	r := s.read("", 0)
+	defer r.close()
+	r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), &offset, nil)
+	return r.batch().GetWrittenAt().AsTime()
 }
 
 func (s *subject) scheme() Ydb_Scheme_V1.SchemeServiceClient {

@@ -32,30 +32,25 @@ func (s *subject) commitOnly(partition int64) (r *reader, session, end int64) {
 func (s *subject) splitAndFillChild() {
 	s.Helper()
 	s.split()
-	w := s.open(func(i *writeInit) {
-		i.ProducerId = "of the child"
-		i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: 1}
-	})
-	w.write(msg(1, "x"))
+	s.mustOpen(toPartition("of the child", 1)).write(msg(1, "x"))
 }
 
 // logCommit logs what the server does with the commit that the session has just sent. Versions differ in that.
-func (r *reader) logCommit() {
+func (r *reader) logCommit(what string) {
 	r.s.Helper()
-	const patience = time.Second
-	timeout := time.AfterFunc(patience, r.close)
+	timeout := time.AfterFunc(r.s.patience, r.close)
 	defer timeout.Stop()
 	for {
 		m, err := r.stream.Recv()
 		switch {
 		case err != nil:
-			r.s.Logf("the commit has no response after %v", patience)
+			r.s.saw("%s has no response after %v", what, r.s.patience)
 			return
 		case m.GetStatus() != Ydb.StatusIds_SUCCESS:
-			r.s.Logf("the commit ends the session: %v", m)
+			r.s.saw("%s ends the session with %v", what, m.GetStatus())
 			return
 		case m.GetCommitOffsetResponse() != nil:
-			r.s.Log("the commit is accepted")
+			r.s.saw("%s is accepted", what)
 			return
 		}
 	}
@@ -125,7 +120,7 @@ func lineageTests() []behaviour {
 			parent.wantNothing(held)
 			r, session, end := s.commitOnly(1)
 			r.commit(session, 0, end)
-			r.logCommit()
+			r.logCommit("a commit on a child whose uncommitted parent another session holds")
 			s.wantParentUncommitted()
 		}},
 		// partition_actor.cpp NotCommitedToFinishParents
@@ -140,7 +135,7 @@ func lineageTests() []behaviour {
 			}
 			r.confirm(child.GetPartitionSessionId(), nil, nil)
 			r.commit(child.GetPartitionSessionId(), 0, 1)
-			r.logCommit()
+			r.logCommit("a commit on a child whose uncommitted parent the session has read")
 			s.wantParentUncommitted()
 		}},
 	}

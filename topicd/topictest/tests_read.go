@@ -3,6 +3,8 @@ package topictest
 import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 func ptr(v int64) *int64 { return &v }
@@ -35,7 +37,7 @@ func readTests() []behaviour {
 			r := s.read("c")
 			r.accept()
 			r.credit(1 << 20)
-			res := r.recv().GetReadResponse()
+			res := r.data()
 			b := res.GetPartitionData()[0].GetBatches()[0]
 			d := b.GetMessageData()[0]
 			if b.GetCodec() != int32(Ydb_Topic.Codec_CODEC_ZSTD) || b.GetProducerId() != "p" || string(d.GetData()) != "\x00\xff" ||
@@ -43,6 +45,7 @@ func readTests() []behaviour {
 				s.Errorf("read %v", res)
 			}
 		}},
+		// read_session_actor.cpp InitSession
 		{"without a consumer the partitions must be named and nothing is committed", func(s *subject) {
 			s.create(nil)
 			s.fill(2)
@@ -76,6 +79,7 @@ func readTests() []behaviour {
 				}
 			}
 		}},
+		// read_session_actor.cpp SendLockPartitionToSelf
 		{"without a consumer a missing partition is BAD_REQUEST", func(s *subject) {
 			s.create(nil)
 			r, m := s.tryRead(&Ydb_Topic.StreamReadMessage_InitRequest{
@@ -88,6 +92,7 @@ func readTests() []behaviour {
 				s.Errorf("got %v", m)
 			}
 		}},
+		// partition_actor.cpp InitStartReading, partition_read.cpp ProcessHasDataRequest
 		{"a read that begins beyond the end waits for its offset", func(s *subject) {
 			s.create(nil)
 			s.fill(2)
@@ -105,15 +110,18 @@ func readTests() []behaviour {
 		{"a second reader gets its share gracefully", func(s *subject) {
 			s.create(func(r *Ydb_Topic.CreateTopicRequest) { r.PartitioningSettings.MinActivePartitions = 2 })
 			first := s.read("c")
-			_, a := first.accept()
-			_, b := first.accept()
+			held := map[int64]int64{} // partitions by partition session
+			for range 2 {
+				session, partition := first.accept()
+				held[session] = partition
+			}
 			second := s.read("c")
 			m := first.recv().GetStopPartitionSessionRequest()
 			if !m.GetGraceful() {
 				s.Fatalf("got %v, want a graceful stop", m)
 			}
 			first.release(m.GetPartitionSessionId())
-			if _, got := second.accept(); got != a && got != b {
+			if _, got := second.accept(); got != held[m.GetPartitionSessionId()] {
 				s.Errorf("the second reader got partition %d", got)
 			}
 		}},
@@ -127,6 +135,7 @@ func readTests() []behaviour {
 				s.Errorf("partition %d", got)
 			}
 		}},
+		// read_session_actor.cpp Handle(TEvClientConnected)
 		{"dropping the topic ends its readers", func(s *subject) {
 			s.create(nil)
 			r := s.read("c")
@@ -135,7 +144,14 @@ func readTests() []behaviour {
 			s.must(res, err, Ydb.StatusIds_SUCCESS, nil)
 			for {
 				m, err := r.stream.Recv()
-				if err != nil || m.GetStatus() != Ydb.StatusIds_SUCCESS {
+				switch {
+				case status.Code(err) == codes.DeadlineExceeded || s.ctx.Err() != nil:
+					s.Fatal("the session outlives its topic")
+				case err != nil:
+					s.saw("dropping a topic ends a read session with %v", err)
+					return
+				case m.GetStatus() != Ydb.StatusIds_SUCCESS:
+					s.saw("dropping a topic ends a read session with %v", m.GetStatus())
 					return
 				}
 			}

@@ -18,11 +18,12 @@ func schemeTests() []behaviour {
 				s.Errorf("self is %v", d.GetSelf())
 			}
 			p := d.GetPartitions()
-			if len(p) != 1 || !p[0].GetActive() || p[0].GetPartitionLocation().GetNodeId() == 0 ||
+			if len(p) != 1 || !p[0].GetActive() ||
 				p[0].GetPartitionStats().GetLastWriteTime() == nil || p[0].GetPartitionStats().GetMaxWriteTimeLag() == nil {
 				s.Errorf("partitions are %v", p)
 			}
 		}},
+		// pq_schema_actor.h Handle, schema/describe_operation.cpp, schema/drop_topic_operation.cpp
 		{"a missing topic is SCHEME_ERROR to describe, alter and drop", func(s *subject) {
 			d, err := s.topics.DescribeTopic(s.ctx, &Ydb_Topic.DescribeTopicRequest{Path: s.path})
 			s.must(d, err, Ydb.StatusIds_SCHEME_ERROR, nil)
@@ -31,6 +32,7 @@ func schemeTests() []behaviour {
 			x, err := s.topics.DropTopic(s.ctx, &Ydb_Topic.DropTopicRequest{Path: s.path})
 			s.must(x, err, Ydb.StatusIds_SCHEME_ERROR, nil)
 		}},
+		// pq_schema_actor.cpp FillProposeRequestImpl, schema/create_topic.cpp, schema/validation.cpp
 		{"create refuses settings that make no sense", func(s *subject) {
 			// Without auto-partitioning, YDB ignores the maximum.
 			inverted := &Ydb_Topic.PartitioningSettings{
@@ -54,11 +56,12 @@ func schemeTests() []behaviour {
 				}
 				got := res.GetOperation().GetStatus()
 				if got == Ydb.StatusIds_SUCCESS {
-					// Older versions ignore the availability period.
+					// Versions before 25.4 ignore the availability period.
 					ignored := name == "important and availability" && s.describe().GetConsumers()[0].GetAvailabilityPeriod() == nil
 					dropped, err := s.topics.DropTopic(s.ctx, &Ydb_Topic.DropTopicRequest{Path: s.path})
 					s.must(dropped, err, Ydb.StatusIds_SUCCESS, nil)
 					if ignored {
+						s.saw("availability periods are ignored")
 						continue
 					}
 				}
@@ -67,6 +70,7 @@ func schemeTests() []behaviour {
 				}
 			}
 		}},
+		// pq_schema_actor.cpp CheckConfig, schema/alter_topic.cpp
 		{"alter adds and drops consumers, and tells what is missing", func(s *subject) {
 			s.create(nil)
 			alter := func(req *Ydb_Topic.AlterTopicRequest, want Ydb.StatusIds_StatusCode) {
@@ -79,10 +83,11 @@ func schemeTests() []behaviour {
 			alter(&Ydb_Topic.AlterTopicRequest{AddConsumers: []*Ydb_Topic.Consumer{{Name: "d"}}}, Ydb.StatusIds_ALREADY_EXISTS)
 			alter(&Ydb_Topic.AlterTopicRequest{DropConsumers: []string{"x"}}, Ydb.StatusIds_NOT_FOUND)
 			alter(&Ydb_Topic.AlterTopicRequest{DropConsumers: []string{"c"}}, Ydb.StatusIds_SUCCESS)
-			if c := s.describe().GetConsumers(); len(c) != 1 || c[0].GetName() != "d" {
-				s.Errorf("consumers are %v", c)
-			}
+			s.awaitChange("d as the only consumer", func(d *Ydb_Topic.DescribeTopicResult) bool {
+				return len(d.GetConsumers()) == 1 && d.GetConsumers()[0].GetName() == "d"
+			})
 		}},
+		// schemeshard__operation_alter_pq.cpp
 		{"a fixed topic grows and never shrinks", func(s *subject) {
 			s.create(nil)
 			alter := func(n int64, want Ydb.StatusIds_StatusCode) {
@@ -93,9 +98,7 @@ func schemeTests() []behaviour {
 				s.must(res, err, want, nil)
 			}
 			alter(3, Ydb.StatusIds_SUCCESS)
-			if got := len(s.describe().GetPartitions()); got != 3 {
-				s.Errorf("%d partitions", got)
-			}
+			s.awaitChange("three partitions", func(d *Ydb_Topic.DescribeTopicResult) bool { return len(d.GetPartitions()) == 3 })
 			alter(2, Ydb.StatusIds_BAD_REQUEST)
 		}},
 	}

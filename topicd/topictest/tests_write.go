@@ -29,7 +29,7 @@ func writeTests() []behaviour {
 			first := s.producer("p")
 			first.write(withID(1))
 			if first.write(withID(2))[0].GetWritten() != nil {
-				s.Skip("versions before 26.1 do not deduplicate by id")
+				s.notTried("the server ignores message_deduplication_id, so it has no duplicate to reject")
 			}
 			w := s.producer("")
 			w.request(int32(Ydb_Topic.Codec_CODEC_RAW), withID(1))
@@ -49,7 +49,7 @@ func writeTests() []behaviour {
 		}},
 		{"without a producer id nothing is skipped", func(s *subject) {
 			s.create(nil)
-			w := s.open(nil)
+			w := s.mustOpen(nil)
 			for range 2 {
 				if a := w.write(msg(1, "a"))[0]; a.GetWritten() == nil {
 					s.Errorf("ack %v", a)
@@ -59,18 +59,15 @@ func writeTests() []behaviour {
 		// write_session_actor.cpp PrepareRequest: SetDisableDeduplication, and SetSeqNo all the same
 		{"messages without a producer id keep their numbers", func(s *subject) {
 			s.create(nil)
-			w := s.open(func(r *Ydb_Topic.StreamWriteMessage_InitRequest) {
-				r.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{}
-			})
-			w.write(msg(1<<40+7, "a"))
+			s.producer("").write(msg(1<<40+7, "a"))
 			r := s.read("", 0)
 			r.accept()
-			r.credit(1 << 20)
-			b := r.recv().GetReadResponse().GetPartitionData()[0].GetBatches()[0]
+			b := r.batch()
 			if b.GetProducerId() != "" || b.GetMessageData()[0].GetSeqNo() != 1<<40+7 {
 				s.Errorf("read %v", b)
 			}
 		}},
+		// ownerinfo.cpp GenerateCookie
 		{"a second session of a producer kills the first, even when that is idle", func(s *subject) {
 			s.create(nil)
 			first := s.producer("p")
@@ -93,6 +90,7 @@ func writeTests() []behaviour {
 				}
 			}
 		}},
+		// write_session_actor.cpp Handle(TEvWriteInit), partition_chooser_impl__old_chooser_actor.h
 		{"init forms that make no sense are refused", func(s *subject) {
 			s.create(nil)
 			for name, tc := range map[string]struct {
@@ -105,16 +103,14 @@ func writeTests() []behaviour {
 					i.ProducerId = "p"
 					i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_MessageGroupId{MessageGroupId: "q"}
 				}, Ydb.StatusIds_BAD_REQUEST},
-				"no partition": {func(i *writeInit) {
-					i.ProducerId = "p"
-					i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: 7}
-				}, Ydb.StatusIds_BAD_REQUEST},
+				"no partition": {toPartition("p", 7), Ydb.StatusIds_BAD_REQUEST},
 			} {
 				if w := s.open(tc.change); w.status != tc.want {
 					s.Errorf("%s: status %v, want %v", name, w.status, tc.want)
 				}
 			}
 		}},
+		// write_session_actor.cpp Handle(TEvWrite), PrepareRequest
 		{"write requests that make no sense end the session with BAD_REQUEST", func(s *subject) {
 			s.create(func(r *Ydb_Topic.CreateTopicRequest) {
 				r.SupportedCodecs = &Ydb_Topic.SupportedCodecs{Codecs: []int32{1}}
@@ -140,18 +136,15 @@ func writeTests() []behaviour {
 		}},
 		{"a producer of a fixed topic stays on its partition", func(s *subject) {
 			s.create(func(r *Ydb_Topic.CreateTopicRequest) { r.PartitioningSettings.MinActivePartitions = 2 })
-			w := s.open(func(i *writeInit) { i.ProducerId = "p" })
+			w := s.mustOpen(func(i *writeInit) { i.ProducerId = "p" })
 			w.write(msg(1, "a"))
 			home := w.init.GetPartitionId()
 			for range 2 {
-				if w := s.open(func(i *writeInit) { i.ProducerId = "p" }); w.init.GetPartitionId() != home {
+				if w := s.mustOpen(func(i *writeInit) { i.ProducerId = "p" }); w.init.GetPartitionId() != home {
 					s.Errorf("partition %d, then %d", home, w.init.GetPartitionId())
 				}
 			}
-			other := s.open(func(i *writeInit) {
-				i.ProducerId = "p"
-				i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: 1 - home}
-			})
+			other := s.open(toPartition("p", 1-home))
 			if other.status != Ydb.StatusIds_BAD_REQUEST {
 				s.Errorf("the other partition answers %v", other.status)
 			}
