@@ -110,8 +110,8 @@ limits: build ## run each count in docs/limits.md at its stated value; ONLY=rege
 	SQSGATE_E2E_LIMITS=1 SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 60m -run '^TestCounts$$/^($(or $(ONLY),.*))$$' -v ./e2e/
 
 .PHONY: cluster-test
-cluster-test: build ## test the cluster YDB=grpc://host:port/database, with a load of DURATION (10m); report in bin/cluster-report.txt
-	YDB="$(YDB)" DURATION="$(or $(DURATION),10m)" e2e/cluster.sh
+cluster-test: build ## test the cluster YDB=grpc://host:port/database, with loads of DURATION (2m); report in bin/cluster-report.txt
+	YDB="$(YDB)" DURATION="$(DURATION)" e2e/cluster.sh
 
 .PHONY: hostile
 hostile: build ## run the end-to-end tests with malformed and abusive clients

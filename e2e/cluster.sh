@@ -1,139 +1,160 @@
 #!/usr/bin/env bash
-# Tests a YDB cluster: runs sqsgate check, the tests of the Topic API behaviors that the gateway relies on,
-# the end-to-end tests that suit any cluster, and a load with splits. It removes what it created, even when
-# interrupted, and writes one report.
+# Tests a YDB cluster in stages: sqsgate check, the suite of the Topic and Coordination APIs, the end-to-end tests
+# that suit any cluster, and a load with splits. Every stage has its own process and time limit, so one that fails,
+# panics or hangs hides no other. The script removes what it created and writes its report even when interrupted.
+# It needs GNU coreutils.
 #
-# YDB: address, grpc://host:port/database. DURATION of the load, default 10m. REPORT:
-# file, default bin/cluster-report.txt. BIN, LOAD: the binaries, default bin/sqsgate and
-# bin/sqsload.
+#   YDB         address, grpc://host:port/database
+#   DURATION    of each load; default 2m
+#   CHANGEFEED  absolute path of a disposable changefeed; without it, changefeeds are not tried
+#   SERVER      description of the cluster for the report; default: its address
+#   REPORT      default bin/cluster-report.txt; the output of every stage goes to cluster-logs next to it
+#   BIN, LOAD   default bin/sqsgate and bin/sqsload
+#   LIMIT       seconds that replace the time limit of every stage
 set -uo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 : "${YDB:?set YDB to the address of a cluster, grpc://host:port/database}"
+duration=${DURATION:-2m}
+if ! [[ $duration =~ ^(([0-9]+)h)?(([0-9]+)m)?(([0-9]+)s)?$ ]]; then
+	echo "cluster-test: DURATION is $duration; want whole hours, minutes and seconds, such as 1m30s" >&2
+	exit 2
+fi
+load_seconds=$((10#0${BASH_REMATCH[2]} * 3600 + 10#0${BASH_REMATCH[4]} * 60 + 10#0${BASH_REMATCH[6]}))
 bin=$(realpath "${BIN:-bin/sqsgate}")
 load=$(realpath "${LOAD:-bin/sqsload}")
 report=${REPORT:-bin/cluster-report.txt}
-duration=${DURATION:-10m}
-root=sqsgate-test-$$ # prefix of everything that is created
+logs=$(dirname "$report")/cluster-logs
+root=sqsgate-test-$$-$RANDOM # prefix of everything that is created
 work=$(mktemp -d)
-gateway=
-failed=0
-swept=
+running= # process group of the current stage
 
-stop_gateway() {
-	[ -n "$gateway" ] || return 0
-	kill "$gateway" 2>/dev/null
-	wait "$gateway" 2>/dev/null
-	gateway=
+end_to_end=(
+	TestQueues TestMessages TestFIFO TestQueuesSurviveRestart TestPurge TestTags TestWaiting TestParallelReceivers
+	TestParallelGroups TestMoveTasks TestDeadLetterSources TestBadParameters TestBadHandles TestBadBatches
+	TestStateSurvives TestStopEndsPolls TestListQueues TestTypedErrors TestShardedCommits TestOrderAcrossSplit
+	TestCommitsAcrossSplit
+)
+
+# record PASS|FAIL|SKIP NAME [NOTE] adds the result of a stage.
+record() {
+	echo "$1 $2 ${3:-}" >>"$work/stages"
 }
 
-sweep() {
-	env SQSGATE_E2E_YDB="$YDB" SQSGATE_E2E_SWEEP="$root" SQSGATE_BIN="$bin" go test -tags e2e -count=1 -v -run '^TestSweep$' ./e2e && swept=1
+# end_stage kills the processes of the current stage. A test that panics or hangs leaves its gateways running.
+end_stage() {
+	[ -z "$running" ] || kill -KILL -- "-$running" 2>/dev/null
+	running=
+}
+
+# stage NAME SECONDS COMMAND... runs a command in its own process group, which timeout creates.
+stage() {
+	local name=$1 limit=${LIMIT:-$2} began=$SECONDS status
+	shift 2
+	echo "cluster-test: $name" >&2
+	# After SIGQUIT, a Go program prints its goroutines.
+	timeout --signal=QUIT --kill-after=5 "$limit" "$@" >"$logs/$name.log" 2>&1 </dev/null &
+	running=$!
+	wait "$running"
+	status=$?
+	end_stage
+	if [ $status = 124 ]; then
+		record FAIL "$name" "did not end within $limit s"
+	elif [ $status != 0 ]; then
+		record FAIL "$name" "exit status $status after $((SECONDS - began)) s"
+	elif [[ $name = Test* ]] && ! grep -q "^--- PASS: $name " "$logs/$name.log"; then
+		record SKIP "$name" "the test was skipped or does not exist"
+	else
+		record PASS "$name" "$((SECONDS - began)) s"
+	fi
+}
+
+# await_write runs one test until it passes. A new database accepts connections before it has storage, and creates
+# a system table for its first producer.
+await_write() {
+	until "$@" -test.run '^TestCluster$/^write$/^acks_come_in_order'; do
+		sleep 2
+	done
+}
+
+# run_load BIN LOAD DIRECTORY ROOT FLAGS... starts a gateway and runs a verified load with the flags.
+run_load() {
+	local bin=$1 load=$2 dir=$3 root=$4 gateway sqs admin status
+	shift 4
+	mkdir "$dir"
+	"$bin" serve --ydb "$YDB" --queue-root "$root/queues" --state-root "$root/state" --listen 127.0.0.1:0 \
+		--admin-listen 127.0.0.1:0 --ready-file "$dir/ready.json" &
+	gateway=$!
+	until [ -s "$dir/ready.json" ]; do
+		kill -0 $gateway 2>/dev/null || return 1
+		sleep 0.1
+	done
+	sqs=$(sed -n 's/.*"sqs":"\([^"]*\)".*/\1/p' "$dir/ready.json")
+	admin=$(sed -n 's/.*"admin":"\([^"]*\)".*/\1/p' "$dir/ready.json")
+	# 2 MiB/s is enough to split a partition, and little enough for a cluster that keeps its disks in memory.
+	"$load" run --endpoint "http://$sqs" --admin "http://$admin" --scenario cycle-batch --connections 32 \
+		--body 4KiB --rate 50 --quiet --report "$dir/load.json" "$@"
+	status=$?
+	kill $gateway
+	wait $gateway
+	return $status
+}
+export -f await_write run_load
+
+# load_stage KIND FLAGS... runs a load, and records whether it split a partition.
+load_stage() {
+	local kind=$1
+	shift
+	stage "load-$kind" $((load_seconds + 300)) bash -c 'run_load "$@"' load \
+		"$bin" "$load" "$work/$kind" "$root-$kind" --duration "$duration" "$@"
+	if grep -qs '"splits"' "$work/$kind/load.json"; then
+		record PASS "split-$kind"
+	elif [ ! -s "$work/$kind/load.json" ]; then
+		record SKIP "split-$kind" "the load did not finish"
+	elif [ "$load_seconds" -lt 90 ]; then
+		record SKIP "split-$kind" "a split needs a load of at least 90 s"
+	else
+		record FAIL "split-$kind" "no partition split in $duration"
+	fi
+}
+
+write_report() {
+	echo "Cluster test of $("$bin" version)"
+	echo "Server: ${SERVER:-$YDB}"
+	echo "Finished: $(date -u +'%Y-%m-%d %H:%M UTC'), on a machine with $(nproc) cores"
+	echo "Load: 500 messages of 4 KiB per second, for $duration each on a standard and a FIFO queue"
+	awk -v logs="$logs" -f e2e/cluster_report.awk "$work/stages" e2e/verdicts.txt
 }
 
 finish() {
-	stop_gateway
-	if [ -z "$swept" ]; then
-		echo "cluster-test: cleaning up" >&2
-		sweep >"$work/out" 2>&1 || { cat "$work/out" >&2; echo "cluster-test: $root* is left in the database" >&2; }
+	trap '' INT TERM
+	end_stage
+	stage cleanup 180 "${e2e[@]}" -test.run '^TestSweep$'
+	write_report >"$report"
+	grep '^Result: ' "$report" >&2
+	echo "cluster-test: the report is in $report" >&2
+	local status=0
+	if grep -q '^FAIL ' "$work/stages"; then
+		status=1
 	fi
 	rm -rf "$work"
+	exit $status
 }
+
+suite=(env SQSGATE_TEST_YDB="$YDB" SQSGATE_TEST_PREFIX="$root-" SQSGATE_TEST_CHANGEFEED="${CHANGEFEED:-}" "$work/suite" -test.v)
+e2e=(env -C e2e SQSGATE_E2E_YDB="$YDB" SQSGATE_E2E_ROOT="$root-" SQSGATE_E2E_SWEEP="$root-" SQSGATE_BIN="$bin" "$work/e2e" -test.v -test.parallel 4)
+mkdir -p "$logs"
+rm -f "$report" "$logs"/*.log
 trap finish EXIT
-trap 'exit 130' INT TERM
+trap 'record FAIL interrupted "the remaining stages did not run"; exit' INT TERM
 
-# part ID NAME COMMAND... runs a part and writes its verdict and its output to the report.
-part() {
-	local id=$1 name=$2 verdict=confirmed
-	shift 2
-	echo "cluster-test: $name" >&2
-	if "$@" >"$work/out" 2>&1; then
-		echo "--- PASS: $id" >>"$work/results"
-	else
-		verdict="NOT CONFIRMED, status $?"
-		echo "--- FAIL: $id" >>"$work/results"
-		failed=1
-	fi
-	grep -oE -- '--- (PASS|FAIL): [^ ]+' "$work/out" >>"$work/results"
-	{
-		echo
-		echo "== $name: $verdict"
-		grep -v '^=== ' "$work/out" | cut -c1-300 | tail -n 400
-	} >>"$work/parts"
-}
-
-# loaded starts a gateway and runs a load on a standard and a FIFO queue. A load that lasts long enough must
-# split the partitions of both.
-loaded() {
-	local ready=$work/ready.json sqs admin status=0 splits=0
-	"$bin" serve --ydb "$YDB" --queue-root "$root-load/queues" --state-root "$root-load/state" --listen 127.0.0.1:0 \
-		--admin-listen 127.0.0.1:0 --ready-file "$ready" 2>"$work/gateway.log" &
-	gateway=$!
-	for _ in $(seq 300); do
-		[ -s "$ready" ] && break
-		sleep 0.1
-	done
-	sqs=$(sed -n 's/.*"sqs":"\([^"]*\)".*/\1/p' "$ready")
-	admin=$(sed -n 's/.*"admin":"\([^"]*\)".*/\1/p' "$ready")
-	[ -n "$sqs" ] || { cat "$work/gateway.log"; return 1; }
-	for kind in standard fifo; do
-		echo "-- $kind queue"
-		"$load" run --endpoint "http://$sqs" --admin "http://$admin" --scenario life-batch --connections 32 --duration "$duration" \
-			$([ $kind = fifo ] && echo --fifo) --quiet --report "$work/load.json" || status=1
-		if grep -q '"splits"' "$work/load.json"; then
-			echo "partitions split under the load"
-			splits=$((splits + 1))
-		elif [ "$(seconds "$duration")" -ge 90 ]; then
-			echo "NO PARTITION HAS SPLIT in $duration"
-			status=1
-		else
-			echo "no partition has split; a split needs a load of at least 90s"
-		fi
-	done
-	stop_gateway
-	[ $status = 1 ] || [ $splits -lt 2 ] || echo "--- PASS: splits"
-	return $status
-}
-
-# seconds converts a duration such as 10m, 1m30s or 45s to seconds.
-seconds() {
-	echo $(($(sed -E 's/([0-9]+)h/\1*3600+/; s/([0-9]+)m/\1*60+/; s/([0-9]+)(\.[0-9]+)?s/\1+/; s/$/0/' <<<"$1")))
-}
-
-# verdicts prints a verdict for each assumption in verdicts.txt.
-verdicts() {
-	echo
-	echo "== what the gateway relies on"
-	while IFS='|' read -r id what tests; do
-		case "$id" in '#'* | '') continue ;; esac
-		local verdict=confirmed test
-		while read -r test; do
-			if grep -qF -- "--- FAIL: $test" "$work/results"; then
-				verdict="NOT CONFIRMED"
-				break
-			elif ! grep -qF -- "--- PASS: $test" "$work/results"; then
-				verdict="not tried"
-			fi
-		done < <(tr ';' '\n' <<<"$tests")
-		what=${what# }
-		printf '%-3s %-14s %s\n' "${id% }" "$verdict" "${what% }"
-	done <e2e/verdicts.txt
-}
-
-part check "cluster capabilities" "$bin" check --ydb "$YDB" --state-root "$root-check"
-part suite "Topic API behaviors" env SQSGATE_TEST_YDB="$YDB" SQSGATE_TEST_PREFIX="$root-" go test -count=1 -v -timeout 20m -run '^TestCluster$' ./topicd/topictest
-part e2e "end to end" env SQSGATE_E2E_YDB="$YDB" SQSGATE_E2E_ROOT="$root-" SQSGATE_BIN="$bin" go test -tags e2e -count=1 -v -timeout 20m -run \
-	'^Test(FIFO|Messages|Queues|QueuesSurviveRestart|Purge|Tags|Waiting|ParallelReceivers|ParallelGroups|MoveTasks|DeadLetterSources|BadParameters|BadHandles|BadBatches|StateSurvives|StopEndsPolls|ListQueues|TypedErrors|ShardedCommits|OrderAcrossSplit|CommitsAcrossSplit)$' ./e2e
-part load "load with splits" loaded
-part sweep "cleanup" sweep
-mkdir -p "$(dirname "$report")"
-{
-	echo "sqsgate on a cluster"
-	date -u +'%Y-%m-%d %H:%M UTC'
-	"$bin" version
-	echo "load: life-batch, 32 connections, $duration each for a standard and a FIFO queue; all on one machine with $(nproc) cores"
-	verdicts
-	cat "$work/parts"
-} >"$report"
-echo "cluster-test: report in $report" >&2
-grep '^== ' "$report" >&2
-exit $failed
+stage compile-suite 900 go test -c -o "$work/suite" ./topicd/topictest
+stage compile-e2e 900 go test -c -tags e2e -o "$work/e2e" ./e2e
+stage ready 120 bash -c 'await_write "$@"' ready "${suite[@]}"
+stage check 180 "$bin" check --ydb "$YDB" --state-root "$root-check"
+# The suite limits each of its tests to a minute.
+stage suite 5400 "${suite[@]}" -test.run '^TestCluster$'
+for name in "${end_to_end[@]}"; do
+	stage "$name" 300 "${e2e[@]}" -test.run "^$name\$"
+done
+load_stage standard
+load_stage fifo --fifo

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -17,10 +18,7 @@ func TestVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	script, err := os.ReadFile("cluster.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
+	stages := stageNames(t)
 	suite := strings.ReplaceAll(sources(t, "../topicd/topictest/tests_*.go"), " ", "_") // as in subtest names
 	for line := range strings.Lines(string(verdicts)) {
 		if strings.HasPrefix(line, "#") {
@@ -31,25 +29,38 @@ func TestVerdicts(t *testing.T) {
 			t.Errorf("%q has %d fields", line, len(fields))
 			continue
 		}
+		if strings.HasPrefix(fields[2], "not tried: ") {
+			continue
+		}
 		for name := range strings.SplitSeq(fields[2], "; ") {
 			behaviour, ofSuite := strings.CutPrefix(name, "TestCluster/")
+			_, behaviour, _ = strings.Cut(behaviour, "/")
 			switch {
-			case ofSuite:
-				_, behaviour, _ = strings.Cut(behaviour, "/")
-				if !strings.Contains(suite, "{\""+behaviour) {
-					t.Errorf("%s: no behaviour begins with %q", fields[0], behaviour)
-				}
-			case strings.HasPrefix(name, "Test"):
-				if !regexp.MustCompile(`[(|]` + name[len("Test"):] + `[|)]`).Match(script) {
-					t.Errorf("%s: %s is not run on clusters", fields[0], name)
-				}
-			default:
-				if !strings.Contains(string(script), "\npart "+name+" ") && !strings.Contains(string(script), "--- PASS: "+name) {
-					t.Errorf("%s: there is no part %q", fields[0], name)
-				}
+			case ofSuite && !strings.Contains(suite, "{\""+behaviour):
+				t.Errorf("%s: no behaviour begins with %q", fields[0], behaviour)
+			case !ofSuite && !slices.Contains(stages, name):
+				t.Errorf("%s: there is no stage %q", fields[0], name)
 			}
 		}
 	}
+	tests := sources(t, "*_test.go")
+	for _, name := range stages {
+		if strings.HasPrefix(name, "Test") && !strings.Contains(tests, "func "+name+"(") {
+			t.Errorf("cluster.sh runs %s, which does not exist", name)
+		}
+	}
+}
+
+// stageNames returns the stages of cluster.sh, from a run with imitated programs.
+func stageNames(t *testing.T) []string {
+	t.Helper()
+	report, _ := runClusterScript(t, "")
+	_, table, _ := strings.Cut(report, "== Stages")
+	var names []string
+	for _, match := range regexp.MustCompile(`(?m)^(?:passed|not tried) +(\S+)`).FindAllStringSubmatch(table, -1) {
+		names = append(names, match[1])
+	}
+	return names
 }
 
 func sources(t *testing.T, pattern string) string {
