@@ -22,8 +22,10 @@ services:
       # The web console and sqsgate peek need a token. It is taken from your shell.
       SQSGATE_ADMIN_TOKEN: ${SQSGATE_ADMIN_TOKEN:-}
     ports: ["127.0.0.1:9324:9324", "127.0.0.1:9325:9325"]
-    # sqsgate retries until YDB is up, and becomes healthy then.
-    depends_on: [ydb]
+    # YDB opens its port before it can create topics. The image has a health check.
+    depends_on:
+      ydb:
+        condition: service_healthy
     read_only: true
     cap_drop: [ALL]
     stop_grace_period: 15s

@@ -11,6 +11,7 @@ UNTAGGED = 0.0.0-$(shell TZ=UTC git log -1 --abbrev=7 --date=format-local:%Y%m%d
 GORELEASER ?= $(or $(shell command -v goreleaser),$(TOOLS)/goreleaser/bin/goreleaser)
 HELM       ?= $(or $(shell command -v helm),$(TOOLS)/helm/bin/helm)
 PROMTOOL   ?= $(or $(shell command -v promtool),$(TOOLS)/promtool/usr/bin/promtool)
+ACTIONLINT ?= $(or $(shell command -v actionlint),$(TOOLS)/actionlint)
 
 .PHONY: install
 install: build ## install the three programs and shell completion under PREFIX (/usr/local), staged in DESTDIR
@@ -28,7 +29,8 @@ dist: $(filter $(TOOLS)/%,$(GORELEASER)) ## build archives, .deb and .rpm packag
 		$(GORELEASER) release --snapshot --clean --parallelism 1 --timeout 2h $(DISTFLAGS)
 
 .PHONY: deploy-check
-deploy-check: $(filter $(TOOLS)/%,$(HELM) $(PROMTOOL)) ## test the alert rules; lint and render the Helm chart and start what it renders
+deploy-check: $(filter $(TOOLS)/%,$(HELM) $(PROMTOOL) $(ACTIONLINT)) ## lint the workflows; test the alert rules; lint and render the Helm chart and start what it renders
+	$(ACTIONLINT) .github/workflows/*.yaml
 	$(PROMTOOL) check rules deploy/monitoring/alerts.yaml
 	$(PROMTOOL) test rules deploy/monitoring/alerts_test.yaml
 	HELM=$(HELM) PROMTOOL=$(PROMTOOL) go test -tags e2e -count=1 -run '^TestDeploy' ./cmd/sqsgate
@@ -38,6 +40,9 @@ missing = { echo "$(1) is not on the PATH; install it first, or $(2)" >&2; exit 
 $(TOOLS)/goreleaser/bin/goreleaser:
 	@command -v micromamba >/dev/null || $(call missing,goreleaser,install micromamba)
 	micromamba create -q -y -p $(TOOLS)/goreleaser -c conda-forge 'goreleaser>=2.11,<3'
+
+$(TOOLS)/actionlint:
+	GOBIN=$(TOOLS) go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 $(TOOLS)/helm/bin/helm:
 	@command -v micromamba >/dev/null || $(call missing,helm,install micromamba)
