@@ -128,7 +128,7 @@ write_report() {
 finish() {
 	trap '' INT TERM
 	end_stage
-	stage cleanup 180 "${e2e[@]}" -test.run '^TestSweep$'
+	stage cleanup 600 "${e2e[@]}" -test.run '^TestSweep$'
 	write_report >"$report"
 	grep '^Result: ' "$report" >&2
 	echo "cluster-test: the report is in $report" >&2
@@ -154,7 +154,7 @@ stage check 180 "$bin" check --ydb "$YDB" --state-root "$root-check"
 # The suite limits each of its tests to a minute.
 stage suite 5400 "${suite[@]}" -test.run '^TestCluster$'
 for name in "${end_to_end[@]}"; do
-	stage "$name" 300 "${e2e[@]}" -test.run "^$name\$"
+	stage "$name" 400 "${e2e[@]}" -test.run "^$name\$"
 done
 load_stage standard
 load_stage fifo --fifo

@@ -58,7 +58,8 @@ func (d *Deployment) sweep() {
 	if d.root == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	// A test may leave a hundred topics, and each drop is a schema transaction.
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	db, err := ydb.Open(ctx, cluster())
 	if err != nil {

@@ -14,7 +14,7 @@ jobs:
   cluster-test:
     name: YDB ${{ matrix.ydb }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 300 # more than the time limits of all stages, so that a report is always written
+    timeout-minutes: 330 # more than the time limits of all stages, so that a report is always written
     strategy:
       fail-fast: false
       matrix:

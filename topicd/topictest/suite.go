@@ -34,6 +34,8 @@ type Target struct {
 	Restarter Restarter
 	// Patience is how long a test waits for a response that some versions never send. The default is a second.
 	Patience time.Duration
+	// LargeRequests is the number of requests of 4 MiB that fill a partition. Three complete a blob. The default is one.
+	LargeRequests int
 }
 
 // Restarter restarts the tablet of a coordination node, which is away for the given time.
@@ -56,7 +58,7 @@ func Run(t *testing.T, target Target) {
 		{"split", splitTests()},
 		{"lineage", lineageTests()},
 		{"rely", gatewayTests()},
-		{"size", sizeTests()},
+		{"size", sizeTests(cmp.Or(target.LargeRequests, 1))},
 		{"coordination", append(coordinationTests(), restartTests(target.Restarter)...)},
 		{"changefeed", changefeedTests(target.Changefeed)},
 	} {

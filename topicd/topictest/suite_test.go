@@ -3,6 +3,7 @@ package topictest
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"sync"
@@ -25,19 +26,34 @@ func TestTopicd(t *testing.T) {
 	var running sync.WaitGroup
 	for _, profile := range append(topicd.Profiles(), "") {
 		running.Go(func() {
-			t.Run(cmp.Or(string(profile), "none"), func(t *testing.T) { runOnTopicd(t, profile) })
+			t.Run(cmp.Or(string(profile), "none"), func(t *testing.T) { Run(t, startTopicd(t, topicd.Options{Profile: profile})) })
 		})
 	}
 	running.Wait()
 }
 
-func runOnTopicd(t *testing.T, profile topicd.Profile) {
+// TestWriteQuotaIsTriedOnlyIfEnforced checks that a server without a quota cannot confirm how it treats one.
+func TestWriteQuotaIsTriedOnlyIfEnforced(t *testing.T) {
+	for _, enforced := range []bool{true, false} {
+		target := startTopicd(t, topicd.Options{Profile: topicd.ProfileCloud, EnforceQuota: enforced})
+		tried := false
+		t.Run(fmt.Sprint("enforced=", enforced), func(t *testing.T) {
+			behaviour{run: exceedWriteQuota}.check(t, target, waitLimit)
+			tried = !t.Skipped()
+		})
+		if tried != enforced {
+			t.Errorf("the quota is enforced: %t; it was tried: %t", enforced, tried)
+		}
+	}
+}
+
+func startTopicd(t *testing.T, opts topicd.Options) Target {
 	t.Helper()
 	const feed = "/local/table/feed"
 	control := topicd.NewControl()
-	// One profile has a write quota, as a cloud has. The others have none, like YDB's Docker image.
-	quota := profile == topicd.ProfileCloud
-	s, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Profile: profile, EnforceQuota: quota})
+	opts.FS = vfs.NewMem()
+	opts.Control = control
+	s, err := topicd.New(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +77,7 @@ func runOnTopicd(t *testing.T, profile topicd.Profile) {
 			t.Error(err)
 		}
 	})
-	Run(t, Target{Conn: conn, Database: "/local", Changefeed: feed, Restarter: control})
+	return Target{Conn: conn, Database: "/local", Changefeed: feed, Restarter: control}
 }
 
 func TestCluster(t *testing.T) {
@@ -79,7 +95,7 @@ func TestCluster(t *testing.T) {
 		}
 	})
 	Run(t, Target{
-		Conn: ydb.GRPCConn(db), Database: db.Name(), Patience: 10 * time.Second,
+		Conn: ydb.GRPCConn(db), Database: db.Name(), Patience: 10 * time.Second, LargeRequests: 3,
 		Prefix: os.Getenv("SQSGATE_TEST_PREFIX"), Changefeed: os.Getenv("SQSGATE_TEST_CHANGEFEED"),
 	})
 }

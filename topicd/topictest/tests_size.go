@@ -8,19 +8,22 @@ import (
 )
 
 // sizeTests check large requests, large responses and the write quota.
-func sizeTests() []behaviour {
+func sizeTests(requests int) []behaviour {
 	return []behaviour{
 		// partition_read.cpp UpdateUsage. YDB reads to the end of a blob, so the response may exceed the credit by MiB.
 		{"a request of 4 MiB is stored, and a byte of credit reads on from any offset in it", func(s *subject) {
 			s.create(nil)
 			const count, size, from = 256, 16 << 10, 200
 			data := strings.Repeat("x", size)
-			msgs := make([]*outgoing, count)
-			for i := range msgs {
-				msgs[i] = msg(int64(i+1), data)
-			}
-			if acks := s.producer("p").write(msgs...); len(acks) != count {
-				s.Fatalf("%d of %d messages are acknowledged", len(acks), count)
+			w := s.producer("p")
+			for request := range requests {
+				msgs := make([]*outgoing, count)
+				for i := range msgs {
+					msgs[i] = msg(int64(request*count+i+1), data)
+				}
+				if acks := w.write(msgs...); len(acks) != count {
+					s.Fatalf("%d of %d messages are acknowledged", len(acks), count)
+				}
 			}
 			r := s.read("", 0)
 			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), ptr(from), nil)
@@ -35,24 +38,27 @@ func sizeTests() []behaviour {
 			if res.GetBytesSize() < int64(len(got)*size) {
 				s.Errorf("%d messages of %d bytes are charged as %d bytes", len(got), size, res.GetBytesSize())
 			}
-			s.saw("a byte of credit returns %d of the %d remaining messages, %d KiB", len(got), count-from, res.GetBytesSize()>>10)
+			s.saw("in a backlog of %d MiB, a byte of credit returns %d KiB", requests*count*size>>20, res.GetBytesSize()>>10)
 		}},
-		// partition_write.cpp RequestBlobQuota. Without enable_quoting, a cluster has no write quota.
-		{"writes above the quota are delayed and report their wait", func(s *subject) {
-			const speed = 128 << 10
-			s.create(func(r *Ydb_Topic.CreateTopicRequest) {
-				r.PartitionWriteSpeedBytesPerSecond = speed
-				r.PartitionWriteBurstBytes = speed
-			})
-			w := s.producer("p")
-			data := strings.Repeat("x", speed+speed/4)
-			for i := range int64(8) {
-				wait := w.response(msg(i+1, data)).GetWriteStatistics().GetPartitionQuotaWaitTime().AsDuration()
-				if wait >= 100*time.Millisecond {
-					return
-				}
-			}
-			s.notTried("the server does not enforce write quotas")
-		}},
+		{"writes above the quota are delayed and report their wait", exceedWriteQuota},
 	}
+}
+
+// exceedWriteQuota writes until a write has waited (partition_write.cpp RequestBlobQuota). Without enable_quoting, a
+// cluster has no write quota.
+func exceedWriteQuota(s *subject) {
+	const speed = 128 << 10
+	s.create(func(r *Ydb_Topic.CreateTopicRequest) {
+		r.PartitionWriteSpeedBytesPerSecond = speed
+		r.PartitionWriteBurstBytes = speed
+	})
+	w := s.producer("p")
+	data := strings.Repeat("x", speed+speed/2)
+	for i := range int64(6) {
+		wait := w.response(msg(i+1, data)).GetWriteStatistics().GetPartitionQuotaWaitTime().AsDuration()
+		if wait >= 100*time.Millisecond {
+			return
+		}
+	}
+	s.notTried("the server does not enforce write quotas")
 }
