@@ -75,3 +75,15 @@ func (p *partition) blobsToRead(from, limit int64) (to, left int64, err error) {
 	})
 	return to, left, err
 }
+
+// coarseTime returns the write time from which a read by time finds its blob. A tablet that has restarted knows the
+// times of its earlier blobs only in whole seconds, so a blob that ends later in the same second looks too old. Source:
+// ydb/core/persqueue/pqtablet/partition/partition_read.cpp, GetReadOffset.
+func (p *partition) coarseTime(ms int64) int64 {
+	started := p.startedMs.Load()
+	if !p.topic.srv.rules.cluster || ms >= started {
+		return ms
+	}
+	nextSecond := (ms + 999) / 1000 * 1000
+	return min(nextSecond, started)
+}

@@ -59,15 +59,21 @@ func (s *Server) missingParents(path string, cfg *topicConfig) (newDirectories, 
 }
 
 // checkChangefeedAlter rejects what YDB does not let AlterTopic change in a changefeed
-// (ydb/core/persqueue/public/schema/alter_topic.cpp).
-func checkChangefeedAlter(old *topicConfig, req *Ydb_Topic.AlterTopicRequest) error {
+// (ydb/core/persqueue/public/schema/alter_topic.cpp; in stable releases, pq_schema_actor.cpp).
+func (r *rules) checkChangefeedAlter(old *topicConfig, req *Ydb_Topic.AlterTopicRequest) error {
+	resizes := req.SetPartitionWriteSpeedBytesPerSecond != nil || req.SetPartitionWriteBurstBytes != nil || req.SetRetentionStorageMb != nil
+	if resizes && r.fixedChangefeeds {
+		return errChangefeedAlter()
+	}
 	strategy := req.GetAlterPartitioningSettings().GetAlterAutoPartitioningSettings().GetSetStrategy()
 	enables := !old.autoPartitioned() && strategy > Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_DISABLED
 	if enables || len(req.GetAlterAttributes()) > 0 || req.GetSetSupportedCodecs() != nil {
-		return badRequest("Full alter of cdc stream is forbidden")
+		return errChangefeedAlter()
 	}
 	return nil
 }
+
+func errChangefeedAlter() error { return badRequest("Full alter of cdc stream is forbidden") }
 
 // checkWriter rejects a write session on a changefeed, which YDB does not treat as a topic
 // (ydb/services/persqueue_v1/actors/persqueue_utils.cpp).

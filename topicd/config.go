@@ -171,12 +171,23 @@ func (c *topicConfig) defaults(up, down int32) {
 	c.MinActive = cmp.Or(c.MinActive, 1)
 	c.WriteSpeed = cmp.Or(c.WriteSpeed, defaultWriteSpeed)
 	c.WriteBurst = cmp.Or(c.WriteBurst, c.WriteSpeed)
-	if !c.autoPartitioned() {
-		return
+	if c.autoPartitioned() {
+		c.Auto = c.Auto.withDefaults(up, down)
 	}
-	c.Auto.WindowMs = cmp.Or(c.Auto.WindowMs, (300 * time.Second).Milliseconds())
-	c.Auto.UpPercent = cmp.Or(c.Auto.UpPercent, up)
-	c.Auto.DownPercent = cmp.Or(c.Auto.DownPercent, down)
+}
+
+// The utilization percentages of a topic that was created without auto-partitioning. They are described, and take
+// effect when AlterTopic sets a strategy.
+const (
+	unsetUpPercent   = 80
+	unsetDownPercent = 20
+)
+
+func (a autoConfig) withDefaults(up, down int32) autoConfig {
+	a.WindowMs = cmp.Or(a.WindowMs, (300 * time.Second).Milliseconds())
+	a.UpPercent = cmp.Or(a.UpPercent, up)
+	a.DownPercent = cmp.Or(a.DownPercent, down)
+	return a
 }
 
 func newConsumerConfig(in *Ydb_Topic.Consumer, r *rules) (consumerConfig, error) {

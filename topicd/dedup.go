@@ -35,6 +35,16 @@ func contentID(m *store.Message) []byte {
 	return nil
 }
 
+// contentIDs returns how many messages of the request have a deduplication ID.
+func (o *writeOp) contentIDs() (n int64) {
+	for i := range o.msgs {
+		if len(contentID(&o.msgs[i])) > 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // expiredID reports whether an ID that was written at ms has left the window.
 func expiredID(ms, now int64) bool { return now-ms >= dedupWindow.Milliseconds() }
 

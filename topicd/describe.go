@@ -22,14 +22,15 @@ func ids(in []uint32) []int64 {
 }
 
 func (c *topicConfig) partitioning() *Ydb_Topic.PartitioningSettings {
+	auto := c.Auto.withDefaults(unsetUpPercent, unsetDownPercent)
 	return &Ydb_Topic.PartitioningSettings{
 		MinActivePartitions: c.MinActive, MaxActivePartitions: c.MaxActive,
 		AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{
-			Strategy: Ydb_Topic.AutoPartitioningStrategy(c.Auto.Strategy),
+			Strategy: Ydb_Topic.AutoPartitioningStrategy(auto.Strategy),
 			PartitionWriteSpeed: &Ydb_Topic.AutoPartitioningWriteSpeedStrategy{
-				StabilizationWindow:    durationpb.New(time.Duration(c.Auto.WindowMs) * time.Millisecond),
-				UpUtilizationPercent:   c.Auto.UpPercent,
-				DownUtilizationPercent: c.Auto.DownPercent,
+				StabilizationWindow:    durationpb.New(time.Duration(auto.WindowMs) * time.Millisecond),
+				UpUtilizationPercent:   auto.UpPercent,
+				DownUtilizationPercent: auto.DownPercent,
 			},
 		},
 	}

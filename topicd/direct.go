@@ -49,7 +49,7 @@ func (s *writeSession) take(m any) bool {
 		return false
 	}
 	s.expectResponse()
-	if srv := s.topic.srv; s.passQuota(int64(op.charge)) && (srv.store.CommitNow(op) || srv.store.Submit(srv.noWait, op) == nil) {
+	if srv := s.topic.srv; s.passQuota(op) && (srv.store.CommitNow(op) || srv.store.Submit(srv.noWait, op) == nil) {
 		return true
 	}
 	s.mu.Lock()
@@ -62,12 +62,15 @@ func (s *writeSession) take(m any) bool {
 
 // passQuota is the non-blocking form of throttle. If the store's queue is full afterwards, which is rare, the
 // request is charged twice.
-func (s *writeSession) passQuota(n int64) bool {
+func (s *writeSession) passQuota(op *writeOp) bool {
 	if !s.topic.srv.opts.EnforceQuota {
 		return true
 	}
+	if s.topic.srv.limitsIDs() {
+		return false // only throttle charges two quotas together
+	}
 	cfg := s.topic.config.Load()
-	return s.part.quota.pass(time.Now(), n, cfg.WriteSpeed, cfg.WriteBurst)
+	return s.part.quota.pass(time.Now(), int64(op.charge), cfg.WriteSpeed, cfg.WriteBurst)
 }
 
 // offer delivers a response directly to an in-process client, unless earlier responses are still queued. It runs

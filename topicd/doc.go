@@ -26,7 +26,7 @@
 //
 // # Splits
 //
-// A write that finds its partition overloaded requests a split. splitOp stores the new configuration. After its
+// A write that finds its partition overloaded requests a split. configOp stores the new configuration. After its
 // Apply the parent rejects writes, and its Done publishes the children before those rejections are sent. Readers
 // get EndPartitionSession once they have read the whole parent. The balancer assigns the children to the
 // parent's reader, or to any reader once the parent is committed to its end.
@@ -35,8 +35,10 @@
 //
 // A Profile selects the rules of one kind of cluster (profile.go). They decide what a description contains
 // (describe.go, describe_view.go), and how a commit treats the ancestors and descendants of its partition
-// (commit_child.go, rpc_commit_offset.go). Without a profile, the server is more lenient than any cluster. Released
-// gateways depend on that, because they take a partition's parents from DescribeConsumer.
+// (commit_child.go, rpc_commit_offset.go). Under a profile, a read returns whole blobs (read_cluster.go, blob.go) and
+// may wait for a quota, whose timer then runs it (read_quota.go). Without a profile, the server is more lenient
+// than any cluster. Released gateways depend on that, because they take a partition's parents from
+// DescribeConsumer.
 //
 // # Disk space
 //

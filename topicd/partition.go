@@ -20,6 +20,7 @@ type partition struct {
 	id       uint32
 	inflight *gate
 	quota    quota // write quota
+	idQuota  quota // of deduplication IDs
 	// startedMs is when the partition's tablet would have started, in Unix milliseconds.
 	startedMs atomic.Int64
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -23,7 +24,8 @@ const (
 	ProfileNewest Profile = "26.1"
 	// ProfileMain imitates YDB's main branch. When a limit, a quota or a concurrent change fails a topic call, the
 	// error text is only the name of a status. Descriptions are complete after a split. The first commit on a child
-	// also commits the ancestors whose readers reached their ends without receiving a message.
+	// also commits the ancestors whose readers reached their ends without receiving a message. Raising the
+	// minimum partition count splits partitions.
 	ProfileMain Profile = "main"
 	// Profile253 is ProfileNewest, but ignores message_deduplication_id and does not describe consumer types.
 	Profile253 Profile = "25.3"
@@ -39,8 +41,8 @@ const (
 	// 30 schema operations a minute and 1,000 a day.
 	ProfileServerless Profile = "serverless"
 	// ProfileStrict rejects everything that another profile rejects, except for the serverless quotas. It also
-	// rejects important consumers, and has the error texts and commits of ProfileMain and the descriptions of
-	// ProfileNewest.
+	// rejects important consumers and the creation of an existing topic, and has the error texts and commits of
+	// ProfileMain and the descriptions of ProfileNewest.
 	ProfileStrict Profile = "strict"
 )
 
@@ -59,6 +61,9 @@ type rules struct {
 	stableDescriptions bool
 	syncedDescriptions bool // every description synchronizes the scheme cache, so none is stale
 	splitHides         bool // the first description after a split is incomplete
+	minimumSplits      bool // raising the minimum partition count splits partitions at once
+	fixedChangefeeds   bool // AlterTopic cannot change the write speed or the storage limit of a changefeed
+	createsOnce        bool // CreateTopic fails if the topic exists
 	childCommits       childCommits
 	relatives          relativeCommits
 
@@ -89,11 +94,13 @@ func profiles() map[Profile]rules {
 		{period: 24 * time.Hour},
 		{period: 7 * 24 * time.Hour, minMB: 50 << 10, maxMB: 1 << 20},
 	}
-	main := rules{cluster: true, childCommits: childCommitsSkipping, relatives: relativesReset, noReasons: true}
+
+	// A larger minimum splits partitions since YDB's pull request 44306, which is in 26.3.
+	main := rules{cluster: true, minimumSplits: true, childCommits: childCommitsSkipping, relatives: relativesReset, noReasons: true}
 
 	// YDB's pull request 49481 ends the incomplete descriptions in 26.3.
 	v261 := rules{
-		cluster: true, stableDescriptions: true, syncedDescriptions: true, splitHides: true,
+		cluster: true, stableDescriptions: true, syncedDescriptions: true, splitHides: true, fixedChangefeeds: true,
 		childCommits: childCommitsHeld, relatives: relativesReset,
 	}
 
@@ -124,6 +131,7 @@ func profiles() map[Profile]rules {
 	strict.noImportant = true
 	strict.noAvailability = true
 	strict.noReasons = true
+	strict.createsOnce = true // as some builds of YDB's main branch do
 	strict.syncedDescriptions = false
 	strict.childCommits = childCommitsSkipping
 
@@ -178,6 +186,20 @@ func (r *rules) check(c *topicConfig) error {
 		if r.noImportant && c.Consumers[i].Important {
 			return badRequest("important flag is forbidden for consumer %s", c.Consumers[i].Name)
 		}
+	}
+	if r.cluster {
+		return checkClusterLimits(c)
+	}
+	return nil
+}
+
+// checkClusterLimits applies the limits that no administrator can raise. Source: ydb/core/tx/schemeshard,
+// MaxPQLifetimeSeconds.
+func checkClusterLimits(c *topicConfig) error {
+	const maxRetentionSeconds = 31 * 24 * 60 * 60
+	if seconds := c.RetentionMs / 1000; seconds > maxRetentionSeconds {
+		return schemeFailure(Ydb.StatusIds_BAD_REQUEST, "StatusInvalidParameter",
+			"Invalid retention period: specified: %ds, min: 1s, max: %ds", seconds, maxRetentionSeconds)
 	}
 	return nil
 }

@@ -1,8 +1,10 @@
 package topicd
 
 import (
+	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -56,5 +58,52 @@ func TestBytesRead(t *testing.T) {
 	}
 	if other := ts.describeConsumer(t, "t", "d").GetConsumer().GetConsumerStats().GetBytesRead(); other.GetPerDay() != 0 {
 		t.Errorf("a consumer that has not read shows %v", other)
+	}
+}
+
+func TestDeduplicationIDQuota(t *testing.T) {
+	// Of four requests with 500 IDs each, one is the burst and one overdraws the quota.
+	for profile, want := range map[Profile]time.Duration{"": 0, Profile253: 0, ProfileNewest: 2 * time.Second} {
+		virtual(t, Options{Profile: profile, EnforceQuota: true}, func(t *testing.T, ts *testServer) {
+			ts.createTopic(t, "t", 1)
+			w := ts.mustWriter(t, "t", "p", 0)
+			begin := time.Now()
+			for request := range int64(4) {
+				var msgs []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData
+				for i := range int64(500) {
+					m := message(request*500+i+1, "x")
+					m.MetadataItems = []*Ydb_Topic.MetadataItem{{Key: dedupKey, Value: strconv.AppendInt(nil, m.GetSeqNo(), 10)}}
+					msgs = append(msgs, m)
+				}
+				w.request(1, msgs...)
+				w.acks()
+			}
+			if got := time.Since(begin).Round(time.Second); got != want {
+				t.Errorf("profile %q: 2,000 IDs took %v, want %v", profile, got, want)
+			}
+		})
+	}
+}
+
+func TestOpeningWaitsBehindThrottledWrites(t *testing.T) {
+	for profile, want := range map[Profile]time.Duration{"": 0, ProfileNewest: 7 * time.Second} {
+		virtual(t, Options{Profile: profile, EnforceQuota: true}, func(t *testing.T, ts *testServer) {
+			wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
+				Path: "t", PartitionWriteSpeedBytesPerSecond: 10_000,
+			}))
+			begin := time.Now()
+			w := ts.mustWriter(t, "t", "p", 0)
+			w.write(1, strings.Repeat("x", 80_000))
+			ts.mustWriter(t, "t", "early", 0)
+			if got := time.Since(begin).Round(time.Second); got != 0 {
+				t.Errorf("profile %q: the opening took %v although no write was waiting", profile, got)
+			}
+			w.request(1, message(2, "x"))
+			synctest.Wait()
+			ts.mustWriter(t, "t", "late", 0)
+			if got := time.Since(begin).Round(time.Second); got != want {
+				t.Errorf("profile %q: the opening took %v, want %v", profile, got, want)
+			}
+		})
 	}
 }

@@ -1,6 +1,8 @@
 package topicd
 
 import (
+	"time"
+
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
@@ -39,6 +41,9 @@ func (s *readSession) issueRead(ps *partSession) error {
 	if ps.reading {
 		return nil // finishRead marks it ready again
 	}
+	if ps.part.topic.gone.Load() {
+		return nil
+	}
 	from := ps.next.Load()
 	first, next, err := ps.part.read(nil, from, 1)
 	if err != nil {
@@ -68,6 +73,10 @@ func (s *readSession) issueRead(ps *partSession) error {
 // run fetches the messages and charges their size.
 func (r *clusterRead) run() {
 	p := r.ps.part
+	if p.topic.gone.Load() {
+		r.next = r.from
+		return
+	}
 	var msgs []*store.Message
 	msgs, r.next, r.err = p.readBlobs(r.from, r.limit)
 	if r.err != nil || len(msgs) == 0 {
@@ -143,6 +152,20 @@ func (s *readSession) sendAfterRead(ps *partSession, m *readFromServer) error {
 	}
 	ps.held = append(ps.held, m)
 	return nil
+}
+
+// outliveTopic ends a session without a consumer some time after its topic was dropped. No balancer tells it about the
+// drop, so YDB tries to reach the partition's tablet 100 times, 100 ms apart (partition_actor.cpp RestartPipe).
+func (s *readSession) outliveTopic() {
+	timer := time.NewTimer(10 * time.Second)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		s.end(statusf(Ydb.StatusIds_UNAVAILABLE, "too much attempts to restart pipe"))
+	case <-s.srv.closed:
+		s.end(errShutdown())
+	case <-s.ending:
+	}
 }
 
 // countCharged counts the bytes of a read, whether or not its client receives them.

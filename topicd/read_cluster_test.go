@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
 // fillBlobs creates the topic "t" with a write speed of 128 KiB/s and 14 messages. With blobs of 1 MiB, they form
@@ -148,6 +149,55 @@ func TestStatusWaitsBehindRead(t *testing.T) {
 		r.recvData(t)
 		if m := r.recv(); m.GetPartitionSessionStatusResponse() == nil {
 			t.Errorf("got %v after the data, want the status", m)
+		}
+	})
+}
+
+func TestReadFromAfterRestart(t *testing.T) {
+	control := NewControl()
+	virtual(t, Options{Profile: ProfileNewest, BlobBytes: 1, Control: control}, func(t *testing.T, ts *testServer) {
+		ts.createTopic(t, "t", 1)
+		w := ts.mustWriter(t, "t", "p", 0)
+		second := time.Now().Truncate(time.Second).Add(time.Second)
+		for i, ms := range []time.Duration{200, 700, 1200} {
+			pass(time.Until(second.Add(ms * time.Millisecond)))
+			w.write(int64(i+1), "x")
+		}
+		first := func() int64 {
+			r, _ := ts.openReader(t, &readInit{TopicsReadSettings: []*topicToRead{{
+				Path: "t", PartitionIds: []int64{0}, ReadFrom: timestamppb.New(second.Add(500 * time.Millisecond)),
+			}}})
+			r.accept(0)
+			r.credit(1)
+			return r.take(1)[0].GetOffset()
+		}
+		if got := first(); got != 1 {
+			t.Errorf("reading begins at %d, want 1", got)
+		}
+		control.RestartPartition("t", 0, false)
+		if got := first(); got != 2 {
+			t.Errorf("after a restart, reading begins at %d, want 2", got)
+		}
+	})
+}
+
+func TestSessionOutlivesDroppedTopic(t *testing.T) {
+	virtual(t, Options{Profile: ProfileNewest}, func(t *testing.T, ts *testServer) {
+		ts.createTopic(t, "t", 1, "c")
+		ts.fill(t, "t", 0, 2)
+		direct, id := ts.readAt(t.Context(), t, 0, 1)
+		direct.recvData(t)
+		consumer := ts.mustReader(t, "t", "c")
+		consumer.recvStart()
+		wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: "t"}))
+		begin := time.Now()
+		consumer.wantEnd(Ydb.StatusIds_BAD_REQUEST, "one of topics is deleted")
+		direct.credit(1 << 20)
+		synctest.Wait()
+		direct.wantNothing(id)
+		direct.wantEnd(Ydb.StatusIds_UNAVAILABLE, "restart pipe")
+		if got := time.Since(begin).Round(time.Second); got != 10*time.Second {
+			t.Errorf("the session ended after %v, want 10s", got)
 		}
 	})
 }

@@ -323,5 +323,5 @@ func (s *readSession) cutoff(ps *partSession) int64 {
 			cut = max(cut, c.ReadFromMs)
 		}
 	}
-	return cut
+	return ps.part.coarseTime(cut)
 }

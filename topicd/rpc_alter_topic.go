@@ -16,8 +16,8 @@ import (
 // Errors: BAD_REQUEST (validate.go), SCHEME_ERROR for a missing topic,
 // NOT_FOUND for a missing consumer, ALREADY_EXISTS for a consumer added twice,
 // PRECONDITION_FAILED beyond the limits of the server (usage.go).
-// A larger minimum adds no partitions to an auto-partitioned topic. Enabling auto-partitioning gives key bounds
-// to the existing partitions.
+// A larger minimum splits the partitions of an auto-partitioned topic under ProfileMain, and otherwise adds none.
+// Enabling auto-partitioning gives key bounds to the existing partitions.
 func (s *Server) AlterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) (*Ydb_Topic.AlterTopicResponse, error) {
 	err := s.unary(ctx, "AlterTopic", func(ctx context.Context) error {
 		return s.opts.Control.slowAlter(ctx, s, req.GetPath(), func() error { return s.alterTopic(ctx, req) })
@@ -39,13 +39,20 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 		if req.GetAlterAttributes()[ChangefeedAttribute] == "drop" {
 			return s.drop(ctx, t)
 		}
-		if err := checkChangefeedAlter(old, req); err != nil {
+		if err := s.rules.checkChangefeedAlter(old, req); err != nil {
 			return err
 		}
 	}
 	cfg := old.clone()
 	if err := cfg.alter(req, &s.rules); err != nil {
 		return err
+	}
+	var parents []*partition
+	if s.rules.minimumSplits && old.autoPartitioned() {
+		parents, err = cfg.splitToMinimum()
+		if err != nil {
+			return err
+		}
 	}
 	if err := s.quotas.admitConsumers(cfg); err != nil {
 		return err
@@ -62,18 +69,17 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 	if len(req.GetAddConsumers()) == 0 && len(cfg.Partitions) == len(old.Partitions) {
 		room = store.RoomReserve // a shorter retention or fewer consumers can free space
 	}
-	if err := s.commit(ctx, room, func(b *store.Batch) error {
+	put := func(b *store.Batch) {
 		b.PutEntry(t.entry.path, value)
 		for _, name := range req.GetDropConsumers() {
 			for _, p := range t.partitions() {
 				p.forget(b, name)
 			}
 		}
-		return nil
-	}); err != nil {
+	}
+	if err := s.reconfigure(ctx, &configOp{topic: t, config: cfg, parents: parents, room: room, put: put}); err != nil {
 		return err
 	}
-	t.setConfig(cfg)
 	s.tree.resized(t.entry.path, now)
 	for _, g := range t.allGroups() {
 		if cfg.consumer(g.consumer) == nil {
@@ -203,7 +209,7 @@ func (c *topicConfig) alterPartitioning(set *Ydb_Topic.AlterPartitioningSettings
 			c.Auto.DownPercent = speed.GetSetDownUtilizationPercent()
 		}
 	}
-	c.defaults(80, 20)
+	c.defaults(unsetUpPercent, unsetDownPercent)
 	return nil
 }
 

@@ -10,10 +10,11 @@ import (
 )
 
 // CreateTopic creates a topic and the missing directories above it. With ChangefeedAttribute it creates a
-// changefeed.
+// changefeed. If the topic exists, the call succeeds and changes nothing.
 //
 // Errors: BAD_REQUEST (validate.go); SCHEME_ERROR if another kind of entry is in the way or the path is too
-// deep; ALREADY_EXISTS; PRECONDITION_FAILED for a metering mode and beyond the limits of the server (usage.go).
+// deep; ALREADY_EXISTS (see reportsExisting); PRECONDITION_FAILED for a metering mode and beyond the limits of the
+// server (usage.go).
 func (s *Server) CreateTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (*Ydb_Topic.CreateTopicResponse, error) {
 	err := s.unary(ctx, "CreateTopic", func(ctx context.Context) error { return s.createTopic(ctx, req) })
 	return &Ydb_Topic.CreateTopicResponse{Operation: operation(&Ydb_Topic.CreateTopicResult{}, err)}, nil
@@ -46,7 +47,10 @@ func (s *Server) createTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequ
 		if e.topic == nil {
 			return schemeError("path %q exists and is not a topic", path)
 		}
-		return statusf(Ydb.StatusIds_ALREADY_EXISTS, "topic %q already exists", path)
+		if cfg.Changefeed || s.reportsExisting(ctx) {
+			return statusf(Ydb.StatusIds_ALREADY_EXISTS, "topic %q already exists", path)
+		}
+		return nil
 	}
 	e := s.tree.nextEntry(path)
 	value, err := e.encode(cfg)
@@ -68,6 +72,15 @@ func (s *Server) createTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequ
 	e.topic = newTopic(s, e, cfg)
 	s.tree.put(e, e.usage(cfg, value))
 	return nil
+}
+
+// reportsExisting reports whether creating an existing topic fails. Without a profile, it does so for the embedded
+// gateway, which then knows exactly which topics it may remove after a failed CreateQueue.
+func (s *Server) reportsExisting(ctx context.Context) bool {
+	if s.rules.cluster {
+		return s.rules.createsOnce
+	}
+	return !fromNetwork(ctx)
 }
 
 // topicPath resolves a path that must name something below the root.

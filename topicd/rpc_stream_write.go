@@ -65,6 +65,10 @@ func (s *Server) serveWrite(ctx context.Context, stream writeStream) error {
 			_ = s.store.Submit(context.WithoutCancel(ctx), &closeOp{s: session})
 		}()
 	}
+	if err := session.awaitThrottled(ctx); err != nil {
+		session.end(nil) // the client has left, unless the session had ended already
+		return session.endErr
+	}
 	if session.direct = s.directOf(stream.Context()); session.direct != nil {
 		session.direct.Take(session.take)
 		defer session.direct.Take(nil)

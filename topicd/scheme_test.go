@@ -73,7 +73,7 @@ func TestScheme(t *testing.T) {
 		res, err := ts.client.CreateTopic(ctx, &Ydb_Topic.CreateTopicRequest{Path: path})
 		wantStatus(t, want)(res, err)
 	}
-	create("a/q.fifo", Ydb.StatusIds_ALREADY_EXISTS)
+	create("a/q.fifo", Ydb.StatusIds_SUCCESS)
 	create("a", Ydb.StatusIds_SCHEME_ERROR)
 	create("no/such/topic", Ydb.StatusIds_SUCCESS)
 	create("ab/topic", Ydb.StatusIds_SCHEME_ERROR)

@@ -6,27 +6,47 @@ import (
 	"log/slog"
 	"math/big"
 	"slices"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/topicd/store"
 )
 
-// split replaces an active partition by two children that share its key
-// range: [from, at) and [at, to). The receiver is not changed.
-func (c *topicConfig) split(id uint32, at []byte) *topicConfig {
-	out := c.clone()
-	left, right := uint32(len(c.Partitions)), uint32(len(c.Partitions))+1
-	parent := &out.Partitions[id]
+// split replaces an active partition by two children that share its key range: [from, at) and [at, to). The
+// receiver must be a clone that is not installed yet.
+func (c *topicConfig) split(id uint32, at []byte) {
+	left := uint32(len(c.Partitions))
+	right := left + 1
+	parent := &c.Partitions[id]
 	parent.Active = false
 	parent.Children = []uint32{left, right}
-	from, to := parent.From, parent.To
-	out.Partitions = append(out.Partitions,
-		partitionConfig{ID: left, From: from, To: at, Active: true, Parents: []uint32{id}},
-		partitionConfig{ID: right, From: at, To: to, Active: true, Parents: []uint32{id}},
+	c.Partitions = append(c.Partitions,
+		partitionConfig{ID: left, From: parent.From, To: at, Active: true, Parents: []uint32{id}},
+		partitionConfig{ID: right, From: at, To: parent.To, Active: true, Parents: []uint32{id}},
 	)
-	return out
+	c.active++
+}
+
+// splitToMinimum halves partitions of a clone, the oldest first, until MinActive are active. Children are split again
+// if needed. It returns the split partitions that existed before. Source: ydb/core/tx/schemeshard,
+// schemeshard__operation_alter_pq.cpp.
+func (c *topicConfig) splitToMinimum() ([]*partition, error) {
+	var parents []*partition
+	for id := 0; int64(c.active) < c.MinActive; id++ {
+		if id == len(c.Partitions) || len(c.Partitions)+2 > maxPartitions {
+			return nil, badRequest("the topic cannot be split into %d active partitions; it may have %d, including the split ones", c.MinActive, maxPartitions)
+		}
+		p := c.Partitions[id]
+		at := middleOf(p.From, p.To)
+		if !p.Active || at == nil {
+			continue
+		}
+		c.split(p.ID, at)
+		if id < len(c.parts) {
+			parents = append(parents, c.parts[id])
+		}
+	}
+	return parents, nil
 }
 
 // mayGrow reports whether one more active partition is allowed.
@@ -129,7 +149,8 @@ func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) er
 	if at == nil {
 		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "the key range of partition %d cannot be divided", p.id)
 	}
-	next := cfg.split(p.id, at)
+	next := cfg.clone()
+	next.split(p.id, at)
 	value, err := t.entry.encode(next)
 	if err != nil {
 		return err
@@ -141,57 +162,14 @@ func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) er
 	if err := s.quotas.admit(s.tree.used(), now.minus(s.tree.usage(t.entry.path))); err != nil {
 		return err
 	}
-	op := &splitOp{part: p, config: next, value: value, done: make(chan error, 1)}
-	if err := s.store.Submit(ctx, op); err != nil {
-		return err
-	}
-	if err := s.await(op.done); err != nil {
+	put := func(b *store.Batch) { b.PutEntry(t.entry.path, value) }
+	if err := s.reconfigure(ctx, &configOp{topic: t, config: next, parents: []*partition{p}, room: t.room(), put: put}); err != nil {
 		return err
 	}
 	s.tree.resized(t.entry.path, now)
-	s.metrics.splits.Inc()
 	s.log.LogAttrs(ctx, slog.LevelInfo, "partition split", slog.String("topic", t.entry.path),
 		slog.Int64("partition", int64(p.id)), slog.Any("children", next.Partitions[p.id].Children))
 	return nil
-}
-
-// splitOp makes a split durable. After its Apply, the parent rejects writes. The rejections are sent after its
-// Done, which publishes the children, so a writer that gets OVERLOADED finds them.
-type splitOp struct {
-	part   *partition
-	config *topicConfig
-	value  []byte
-	done   chan error
-}
-
-func (*splitOp) Size() int { return 0 }
-
-func (o *splitOp) Room() store.Room { return o.part.topic.room() }
-
-func (o *splitOp) Apply(b *store.Batch) {
-	o.part.wmu.Lock()
-	o.part.sealed = true
-	o.part.load = writeLoad{}
-	o.part.wmu.Unlock()
-	b.PutEntry(o.part.topic.entry.path, o.value)
-}
-
-func (o *splitOp) Done(err error) {
-	if err == nil {
-		t := o.part.topic
-		if d := t.srv.opts.Control.staleFor(); d > 0 {
-			t.stale.Store(&staleConfig{t.config.Load(), time.Now().Add(d)})
-		}
-		if t.srv.rules.splitHides {
-			t.justSplit.Store(o.part)
-		}
-		t.setConfig(o.config)
-		o.part.notify(eventEnded)
-		for _, g := range t.allGroups() {
-			g.rebalance()
-		}
-	}
-	o.done <- err
 }
 
 // scale serves split requests until the server closes.

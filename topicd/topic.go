@@ -184,9 +184,13 @@ func (t *topic) endDropped() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for s := range t.sessions {
-		if _, writes := s.(*writeSession); writes {
+		r, reads := s.(*readSession)
+		switch {
+		case !reads:
 			s.end(t.errDroppedWriter())
-		} else {
+		case r.consumer == "" && t.srv.rules.cluster:
+			t.srv.handlers.Go(r.outliveTopic)
+		default:
 			s.end(t.errDroppedReader())
 		}
 	}

@@ -248,7 +248,7 @@ func (s *writeSession) write(ctx context.Context, req *Ydb_Topic.StreamWriteMess
 		s.flow.release(n)
 		return err
 	}
-	if op.throttled, err = s.throttle(ctx, int64(op.charge)); err != nil {
+	if op.throttled, err = s.throttle(ctx, op); err != nil {
 		s.flow.release(n)
 		s.part.inflight.release(n)
 		return err
