@@ -8,7 +8,7 @@ import (
 
 //go:generate go tool msgp -io=false -tests=false -unexported
 
-// Operation is a request to the shared consumer of a queue. Kind determines which fields apply.
+// Operation is a request to the owner of a queue. Kind determines which fields apply.
 type Operation struct {
 	Kind        uint8     `msg:"k"`
 	Queue       string    `msg:"q"`

@@ -241,7 +241,13 @@ func TestLeavingAndRejecting(t *testing.T) {
 				return "", fmt.Errorf("%w: %w", peers.ErrUnanswered, ctx.Err())
 			}
 		}}}
-		time.AfterFunc(time.Second, func() { g.change(func() { g.home, g.names, g.left = "here", []string{"here"}, []string{"b"} }) })
+		time.AfterFunc(time.Second, func() {
+			g.change(func() {
+				g.home = "here"
+				g.names = []string{"here"}
+				g.left = []string{"b"}
+			})
+		})
 		if got, err := ask(t, g, w, func() error { return nil }); got != "b, leaving" || err != nil {
 			t.Errorf("%q, %v", got, err)
 		}

@@ -13,8 +13,8 @@ import (
 	"sqsgate/peers"
 )
 
-// Request is a request to the shared consumer of a queue, on whichever gateway owns it. Do retries
-// it if Here or Answer returns ErrAgain or ErrElsewhere.
+// Request is a request to the gateway that owns a queue. Do retries it
+// if Here or Answer returns ErrAgain or ErrElsewhere.
 type Request struct {
 	Queue string // consumer.Spec.Key
 	Name  string // of the operation, for metrics
@@ -40,7 +40,8 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 		changed := h.cluster.Changed()
 		home, here, ok := h.cluster.Home(r.Queue)
 		if home.ID != lastHome {
-			lastHome, failed = home.ID, 0
+			lastHome = home.ID
+			failed = 0
 		}
 		var err error
 		switch {
@@ -59,7 +60,8 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 		case errors.Is(err, errNoHome), errors.Is(err, ErrElsewhere), errors.Is(err, ErrAgain), errors.Is(err, peers.ErrUnanswered):
 			failed = 0
 		case unreached(err):
-			if failed++; failed > 1 {
+			failed++
+			if failed > 1 {
 				h.cluster.Suspect(home.ID)
 			}
 		default:

@@ -52,7 +52,10 @@ type outcome struct {
 
 // gone reports whether an operation found its queue gone.
 func (o *outcome) gone() bool {
-	return IsGone(o.err) || slices.ContainsFunc(o.errs, IsGone) || slices.ContainsFunc(o.sent, func(m Sent) bool { return IsGone(m.Err) })
+	if IsGone(o.err) || slices.ContainsFunc(o.errs, IsGone) {
+		return true
+	}
+	return slices.ContainsFunc(o.sent, func(m Sent) bool { return IsGone(m.Err) })
 }
 
 // trace ends the wait for an operation, with the first error of its outcome.

@@ -16,27 +16,31 @@ import (
 
 // attempt tracks an operation across retries: op is the remaining work, and all is the outcome so far.
 type attempt struct {
-	b     *Broker
-	q     *Queue
-	op    operation
-	all   outcome
-	ends  time.Time // when the wait of a long poll ends
-	which []int     // the original indexes of the entries that remain in op
+	broker *Broker
+	queue  *Queue
+	op     operation
+	all    outcome
+	ends   time.Time // when the wait of a long poll ends
+	which  []int     // the original indexes of the entries that remain in op
 }
 
 // dispatchToOwner runs an operation at the queue owner, and retries it if necessary.
 func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) outcome {
-	a := attempt{b: b, q: q, op: *op}
+	a := attempt{broker: b, queue: q, op: *op}
 	if op.receive.Wait > 0 {
 		a.ends = time.Now().Add(op.receive.Wait)
 	}
-	a.all.errs, a.all.sent = make([]error, len(op.handles)+len(op.changes)), make([]Sent, len(op.messages))
+	a.all.errs = make([]error, len(op.handles)+len(op.changes))
+	a.all.sent = make([]Sent, len(op.messages))
 	a.which = make([]int, len(a.all.errs)+len(a.all.sent))
 	for i := range a.which {
 		a.which[i] = i
 	}
-	if b.Homes.Here(q.key) && a.take(b.perform(ctx, q, &a.op)) == nil {
-		return a.result(nil)
+	if b.Homes.Here(q.key) {
+		local := b.perform(ctx, q, &a.op)
+		if again := a.take(local); again == nil {
+			return a.result(nil)
+		}
 	}
 	if !a.ends.IsZero() {
 		var leave context.CancelFunc
@@ -44,7 +48,8 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 		defer leave()
 	}
 	leases := op.kind.describe().retry == retryWithAttemptID
-	if leases && q.FIFO && op.receive.AttemptID == "" && !b.Homes.Here(q.key) {
+	needsAttemptID := leases && q.FIFO && op.receive.AttemptID == ""
+	if needsAttemptID && !b.Homes.Here(q.key) {
 		// With an attempt ID, a retry returns the same messages if the response is lost.
 		a.op.receive.AttemptID = internalAttempt + rand.Text()
 	}
@@ -74,7 +79,7 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 		},
 	}
 	if leases {
-		first := attempt{b: b, q: q, op: a.op} // a copy, because a may be in use when a late response arrives
+		first := attempt{broker: b, queue: q, op: a.op} // a copy, because a may be in use when a late response arrives
 		request.Late = first.late
 	}
 	wait := b.opts.Tracer.StartWait(ctx)
@@ -111,7 +116,7 @@ func (a *attempt) untilDisconnect(ctx context.Context) (context.Context, context
 		select {
 		case <-gone:
 			cancel()
-		case <-a.b.waits.Done():
+		case <-a.broker.waits.Done():
 			cancel()
 		case <-ctx.Done():
 		}
@@ -139,7 +144,10 @@ func (a *attempt) take(o outcome) error {
 		a.all.err = o.err
 		return nil
 	}
-	a.all.received, a.all.depth, a.all.peeked, a.all.report = o.received, o.depth, o.peeked, o.report
+	a.all.received = o.received
+	a.all.depth = o.depth
+	a.all.peeked = o.peeked
+	a.all.report = o.report
 	var last error
 	var again []int
 	for n, i := range a.which {
@@ -149,10 +157,14 @@ func (a *attempt) take(o outcome) error {
 			a.all.errs[i] = o.errs[n]
 		}
 		if err := *a.errorOf(i); retryable(err) {
-			last, again = a.requestRetry(err), append(again, n)
+			last = a.requestRetry(err)
+			again = append(again, n)
 		}
 	}
-	a.which, a.op.handles, a.op.changes, a.op.messages = pick(a.which, again), pick(a.op.handles, again), pick(a.op.changes, again), pick(a.op.messages, again)
+	a.which = pick(a.which, again)
+	a.op.handles = pick(a.op.handles, again)
+	a.op.changes = pick(a.op.changes, again)
+	a.op.messages = pick(a.op.messages, again)
 	return last
 }
 
@@ -178,7 +190,7 @@ func pick[T any](list []T, indexes []int) []T {
 
 // fail ends the operation, and assigns err to every entry that has no result.
 func (a *attempt) fail(err error) {
-	if !a.ends.IsZero() && a.b.waits.Err() != nil {
+	if !a.ends.IsZero() && a.broker.waits.Err() != nil {
 		a.all.err = nil // a long poll that is ended because the process stops returns no messages
 		return
 	}
@@ -221,5 +233,5 @@ func (a *attempt) late(data []byte) {
 	for i := range o.received {
 		o.received[i].Record = codec.Record{}
 	}
-	a.b.Return(context.Background(), a.q, o.received, a.op.receive.AttemptID != "")
+	a.broker.Return(context.Background(), a.queue, o.received, a.op.receive.AttemptID != "")
 }

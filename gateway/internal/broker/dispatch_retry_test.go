@@ -33,7 +33,7 @@ func TestEndWaitsEndsAForwardedPoll(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := New(&Backend{Catalog: new(catalog.Catalog)}, Options{})
-		a := &attempt{b: b, op: operation{kind: opReceive}}
+		a := &attempt{broker: b, op: operation{kind: opReceive}}
 		waits, cancel := a.untilDisconnect(t.Context())
 		defer cancel()
 		synctest.Wait()

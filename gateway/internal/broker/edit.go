@@ -28,7 +28,8 @@ func (b *Broker) Edit(ctx context.Context, q *Queue, action operator.Action, ent
 			e.Picks = append(e.Picks, p)
 		}
 		o := b.dispatch(ctx, run[0].shard, &operation{kind: opEdit, edit: e})
-		if changed += o.moved; o.err != nil {
+		changed += o.moved
+		if o.err != nil {
 			return changed, o.err
 		}
 	}
@@ -40,7 +41,8 @@ func byPartition(entries []PageEntry) (runs [][]PageEntry) {
 	for _, e := range entries {
 		i := slices.IndexFunc(runs, func(run []PageEntry) bool { return run[0].Message.Partition == e.Message.Partition })
 		if i < 0 {
-			i, runs = len(runs), append(runs, nil)
+			i = len(runs)
+			runs = append(runs, nil)
 		}
 		runs[i] = append(runs[i], e)
 	}

@@ -47,7 +47,8 @@ func encodeError(err error) *forward.Error {
 		return &forward.Error{Of: diskFull, Text: rejection.Issues}
 	}
 	// The first sentinel applies only if no other does.
-	return &forward.Error{Of: 1 + slices.IndexFunc(sentinels()[1:], func(known error) bool { return errors.Is(err, known) }), Text: err.Error()}
+	code := 1 + slices.IndexFunc(sentinels()[1:], func(known error) bool { return errors.Is(err, known) })
+	return &forward.Error{Of: code, Text: err.Error()}
 }
 
 func decodeError(e *forward.Error) error {
@@ -82,7 +83,8 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 		w.Depth = true
 	}
 	for _, c := range op.changes {
-		w.Handles, w.Timeouts = append(w.Handles, c.Handle), append(w.Timeouts, c.Timeout)
+		w.Handles = append(w.Handles, c.Handle)
+		w.Timeouts = append(w.Timeouts, c.Timeout)
 	}
 	data, err := w.MarshalMsg(nil)
 	if err != nil {
@@ -108,7 +110,10 @@ func (b *Broker) ownWrites(q *Queue, op *operation) []forward.Written {
 
 // operationOf converts a forwarded operation to a local one, with only the entries of its kind.
 func operationOf(w *forward.Operation) *operation {
-	op := &operation{kind: kind(w.Kind), seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, edit: w.Edit, relayed: w.Relay, repeated: w.Repeated}
+	op := &operation{
+		kind: kind(w.Kind), relayed: w.Relay, repeated: w.Repeated,
+		seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, edit: w.Edit,
+	}
 	described := op.kind.describe()
 	switch described.arguments {
 	case receiveRequest:
@@ -147,7 +152,10 @@ func decodeOperation(data []byte) (*forward.Operation, error) {
 
 func (o *outcome) wire() *forward.Outcome {
 	d := &o.depth
-	w := &forward.Outcome{Err: encodeError(o.err), Visible: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, Oldest: d.Oldest, Written: d.Written, Moved: o.moved}
+	w := &forward.Outcome{
+		Err: encodeError(o.err), Moved: o.moved,
+		Visible: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, Oldest: d.Oldest, Written: d.Written,
+	}
 	if o.peeked != nil {
 		w.Peeked, _ = json.Marshal(o.peeked) // strings and numbers always encode
 	}
@@ -187,7 +195,9 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 			return o, err
 		}
 	}
-	o.err, o.moved, o.catalog = decodeError(w.Err), w.Moved, w.Catalog
+	o.err = decodeError(w.Err)
+	o.moved = w.Moved
+	o.catalog = w.Catalog
 	o.depth = consumer.Depth{Counts: consumer.Counts{Visible: w.Visible, InFlight: w.InFlight, Delayed: w.Delayed}, Oldest: w.Oldest, Written: w.Written}
 	for _, e := range w.Errs {
 		o.errs = append(o.errs, decodeError(e))
@@ -221,6 +231,14 @@ func decodeReport(data []byte, o *outcome) error {
 
 // fits reports whether w has exactly the results that op requires.
 func fits(w *forward.Outcome, op *operation) bool {
-	return len(w.Errs) == len(op.handles)+len(op.changes) && len(w.Received) <= op.receive.Max && len(w.Sent) == len(op.messages) &&
-		!slices.ContainsFunc(w.Sent, func(s forward.Sent) bool { return s.Err == nil && s.MessageID == "" })
+	switch {
+	case len(w.Errs) != len(op.handles)+len(op.changes):
+		return false
+	case len(w.Received) > op.receive.Max:
+		return false
+	case len(w.Sent) != len(op.messages):
+		return false
+	}
+	lacksID := func(s forward.Sent) bool { return s.Err == nil && s.MessageID == "" }
+	return !slices.ContainsFunc(w.Sent, lacksID)
 }

@@ -31,7 +31,8 @@ func (b *Broker) ServePeer(ctx context.Context, request []byte) ([]byte, error) 
 	}
 	o, elsewhere := b.performFor(ctx, w, operationOf(w))
 	out := o.wire()
-	if out.Elsewhere = elsewhere; o.gone() {
+	out.Elsewhere = elsewhere
+	if o.gone() {
 		out.Catalog = b.Catalog.Position()
 	}
 	response, err := out.MarshalMsg(nil)
@@ -51,7 +52,8 @@ func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *opera
 	}
 	if w.Shard < 0 || w.Shard >= max(1, q.spec.Shards) {
 		return outcome{err: fmt.Errorf("%w: the queue has no shard %d", consumer.ErrUnavailable, w.Shard)}, false
-	} else if w.Shard > 0 {
+	}
+	if w.Shard > 0 {
 		q = q.Shards()[w.Shard]
 	}
 	here := b.Homes.Here(q.key)

@@ -15,10 +15,11 @@ const depthTimeout = 10 * time.Second
 
 // Depth counts the messages of a queue without opening it.
 func (b *Broker) Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error) {
-	d, err := total(eachShard(b.QueueOf(q), func(s *Queue) (o outcome) {
+	shards := eachShard(b.QueueOf(q), func(s *Queue) (o outcome) {
 		o.depth, o.err = b.depth(ctx, q, s.spec)
 		return o
-	}))
+	})
+	d, err := total(shards)
 	if err != nil {
 		return d, fmt.Errorf("counting messages: %w", err)
 	}
@@ -31,7 +32,7 @@ func (b *Broker) Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, e
 func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec) (consumer.Depth, error) {
 	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
 	defer cancel()
-	if h, key := b.Homes, spec.Key(); b.Clustered() && h.Ready() == nil && !h.Here(key) && h.Troubles()[h.Home(key)] == nil {
+	if b.hasReachableOwner(spec.Key()) {
 		deadline, _ := ctx.Deadline()
 		asking, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
@@ -40,6 +41,14 @@ func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec
 		}
 	}
 	return b.Consumer.Depth(ctx, spec)
+}
+
+// hasReachableOwner reports whether another gateway owns a queue, and the last attempt to reach it succeeded.
+func (b *Broker) hasReachableOwner(key string) bool {
+	if !b.Clustered() || b.Homes.Ready() != nil || b.Homes.Here(key) {
+		return false
+	}
+	return b.Homes.Troubles()[b.Homes.Home(key)] == nil
 }
 
 // LoadedDepth returns the depth of a queue from memory, or false if that is not enough.
@@ -58,7 +67,8 @@ func (b *Broker) LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.De
 
 // Partitions returns the partitions of a queue as this gateway sees them, without opening it.
 func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Overview {
-	return mergeOverviews(eachShard(b.QueueOf(q), func(s *Queue) consumer.Overview { return b.Consumer.Overview(ctx, s.spec) }))
+	shards := eachShard(b.QueueOf(q), func(s *Queue) consumer.Overview { return b.Consumer.Overview(ctx, s.spec) })
+	return mergeOverviews(shards)
 }
 
 // IsOpen reports whether a queue, or one of its shards, is open on this gateway.
@@ -76,7 +86,8 @@ func (b *Broker) InUse(q *catalog.Queue) bool { return b.IsOpen(q) || b.Pool.Fig
 
 // DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
 func (b *Broker) DeadLetterQueues() map[string]bool {
-	policies, targets := make(map[string]bool), make(map[string]bool)
+	policies := make(map[string]bool)
+	targets := make(map[string]bool)
 	for q := range b.All {
 		policies[q.Attributes[api.AttrRedrivePolicy]] = true
 	}

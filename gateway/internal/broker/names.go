@@ -59,23 +59,30 @@ func (n *Names) NativeName(rest string) (string, bool) {
 	for i := range parts {
 		digits, after, ok := strings.Cut(rest, "/")
 		size, err := strconv.Atoi(digits)
-		if !ok || err != nil || size < 0 || size > len(after) {
+		if !ok || err != nil {
 			return "", false
 		}
-		parts[i], rest = after[:size], after[size:]
+		if size < 0 || size > len(after) {
+			return "", false
+		}
+		parts[i] = after[:size]
+		rest = after[size:]
 		if i < len(parts)-1 {
 			if rest, ok = strings.CutPrefix(rest, "/"); !ok {
 				return "", false
 			}
 		}
 	}
-	database, topic, consumer := parts[0], strings.TrimPrefix(parts[1], "/"), parts[2]
+	database := parts[0]
+	topic := strings.TrimPrefix(parts[1], "/")
+	consumer := parts[2]
 	if rest != "" && !strings.EqualFold(rest, ".fifo") {
 		return "", false
 	}
 	if n.QueueRoot != "" {
 		var below bool
-		if topic, below = strings.CutPrefix(topic, n.QueueRoot+"/"); !below {
+		topic, below = strings.CutPrefix(topic, n.QueueRoot+"/")
+		if !below {
 			return "", false
 		}
 	}

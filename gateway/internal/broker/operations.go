@@ -20,7 +20,8 @@ const (
 // Receive leases messages. The caller passes them to Consumer.Release once it has encoded them.
 func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) ([]consumer.Received, error) {
 	o := b.receive(ctx, q, r)
-	if r.Wait <= 0 && o.err == nil && len(o.received) == 0 && b.published.any() && b.awaitDeliveries(ctx, q) {
+	emptyShortPoll := r.Wait <= 0 && o.err == nil && len(o.received) == 0
+	if emptyShortPoll && b.published.any() && b.awaitDeliveries(ctx, q) {
 		o = b.receive(ctx, q, r)
 	}
 	return o.received, o.err
@@ -56,7 +57,8 @@ func (b *Broker) Return(ctx context.Context, q *Queue, received []consumer.Recei
 		handles[i] = received[i].Handle
 	}
 	b.returned.Add(float64(len(handles)))
-	if err := errors.Join(b.dispatchBatch(ctx, q, &operation{kind: opReturn, handles: handles, seen: seen}).errs...); err != nil {
+	o := b.dispatchBatch(ctx, q, &operation{kind: opReturn, handles: handles, seen: seen})
+	if err := errors.Join(o.errs...); err != nil {
 		// The messages become visible when their visibility timeout expires.
 		b.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot return undelivered messages",
 			slog.String("queue", q.Name), slog.Any("error", err))
@@ -70,7 +72,8 @@ func (b *Broker) Purge(ctx context.Context, q *Queue) error {
 
 // Counts returns the numbers of messages. Unlike Depth, it may open the queue.
 func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
-	d, err := total(eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opCounts}) }))
+	shards := eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opCounts}) })
+	d, err := total(shards)
 	return d.Counts, err
 }
 

@@ -121,13 +121,17 @@ func (u *Outages) List(now time.Time) []error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(u.queues)) {
 		actions := u.queues[name].actions
-		maps.DeleteFunc(actions, func(_ string, f failure) bool { return now.Sub(f.at) >= unservedExpiry || f.disconnected && connected })
+		maps.DeleteFunc(actions, func(_ string, f failure) bool {
+			reconnected := f.disconnected && connected
+			return reconnected || now.Sub(f.at) >= unservedExpiry
+		})
 		if len(actions) == 0 {
 			u.remove(name)
 			continue
 		}
 		last := slices.MaxFunc(slices.Collect(maps.Values(actions)), func(a, b failure) int { return a.at.Compare(b.at) })
-		errs = append(errs, fmt.Errorf("queue %s: %s failed: %s", name, strings.Join(slices.Sorted(maps.Keys(actions)), ", "), last.cause))
+		failed := slices.Sorted(maps.Keys(actions))
+		errs = append(errs, fmt.Errorf("queue %s: %s failed: %s", name, strings.Join(failed, ", "), last.cause))
 	}
 	return errs
 }

@@ -66,14 +66,18 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 	if err != nil {
 		return nil, err
 	}
-	page, size, decoded, share := &Page{Next: found.Next, Scanned: found.Scanned, Horizon: found.Horizon}, 0, 0, max(p.Share, 1)
+	page := &Page{Next: found.Next, Scanned: found.Scanned, Horizon: found.Horizon}
+	share := max(p.Share, 1)
+	var size, decoded int
 	for i := range found.Messages {
 		got := &found.Messages[i]
 		m, _ := b.opts.Encodings.Decode(got.Record) // A receive skips invalid metadata too.
 		shown := b.shownMessage(q, got, &m)
 		var cost int
 		shown.Body, cost = shownBody(decoder, &m, p.BodyLimit)
-		if size += clientBytes(&shown); i > 0 && (size*share > peekPageBytes || decoded*share >= peekPageDecodedBytes) {
+		size += clientBytes(&shown)
+		full := size*share > peekPageBytes || decoded*share >= peekPageDecodedBytes
+		if full && i > 0 {
 			page.Next = &consumer.Position{Partition: got.Partition, Offset: got.Offset}
 			if p.Newest {
 				page.Next.Offset++
@@ -105,7 +109,9 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 	}
 	switch origin := codec.OriginOf(got.Record); {
 	case origin != codec.Origin{}:
-		out.DeadLetterSubscription, out.DeadLetterSource, out.DeadLetterReason = origin.Subscription, origin.Queue, origin.Reason
+		out.DeadLetterSubscription = origin.Subscription
+		out.DeadLetterSource = origin.Queue
+		out.DeadLetterReason = origin.Reason
 	case m.DeadLetterSource != "" && m.ReceiveCount > 0:
 		out.DeadLetterReason = fmt.Sprintf("it was not deleted within maxReceiveCount (receives: %d)", m.ReceiveCount)
 	case m.DeadLetterSource != "": // Nothing else moves a message that was never received.
@@ -142,11 +148,13 @@ func plainBody(decoder *codec.Decoder, m *codec.Message) (data []byte, out opera
 	if m.BodyEncoding != "" && m.BodyEncoding != "base64" {
 		switch plain, err := decoder.Decode(string(m.Body), m.BodyEncoding); {
 		case err == nil:
-			data, cost = plain, len(plain)
+			data = plain
+			cost = len(plain)
 		case errors.Is(err, codec.ErrUnknownEncoding):
 			out.Trouble = fmt.Sprintf("the gateway cannot decompress the encoding %q", m.BodyEncoding)
 		default:
-			out.Trouble, cost = err.Error(), peekDecodedBytes
+			out.Trouble = err.Error()
+			cost = peekDecodedBytes
 		}
 	}
 	return data, out, cost
@@ -155,7 +163,8 @@ func plainBody(decoder *codec.Decoder, m *codec.Message) (data []byte, out opera
 // shownBody is plainBody with at most limit bytes of the body.
 func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (operator.Body, int) {
 	data, out, cost := plainBody(decoder, m)
-	out.Size, out.Truncated = len(data), len(data) > limit
+	out.Size = len(data)
+	out.Truncated = len(data) > limit
 	end := min(len(data), limit)
 	if !utf8.Valid(data) {
 		out.Binary = bytes.Clone(data[:end])
@@ -188,9 +197,21 @@ func StateNames() []string {
 
 // ValidPeek reports whether the numbers of a peek are in range.
 func ValidPeek(p *forward.Peek) bool {
-	return p != nil && p.Partition >= 0 && p.Offset >= 0 && int(p.State) < len(StateNames()) &&
-		p.Max >= 1 && p.Max <= operator.MaxMessageLimit && p.BodyLimit >= 1 && p.BodyLimit <= operator.MaxBodyLimit &&
-		(p.OnePartition || !p.Newest) && p.Share >= 0 && p.Share <= math.MaxInt32
+	switch {
+	case p == nil:
+		return false
+	case p.Partition < 0, p.Offset < 0:
+		return false
+	case int(p.State) >= len(StateNames()):
+		return false
+	case p.Max < 1, p.Max > operator.MaxMessageLimit:
+		return false
+	case p.BodyLimit < 1, p.BodyLimit > operator.MaxBodyLimit:
+		return false
+	case p.Share < 0, p.Share > math.MaxInt32:
+		return false
+	}
+	return p.OnePartition || !p.Newest
 }
 
 // ShownDeduplicationID returns the deduplication ID that clients see.

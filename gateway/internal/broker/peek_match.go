@@ -15,8 +15,8 @@ import (
 
 // matcher checks the contents of messages against a selection.
 type matcher struct {
-	b          *Broker
-	q          *Queue
+	broker     *Broker
+	queue      *Queue
 	decoder    *codec.Decoder
 	id         string
 	attributes url.Values
@@ -29,7 +29,7 @@ func (b *Broker) newMatcher(q *Queue, s *forward.Selection, decoder *codec.Decod
 	if *s == (forward.Selection{Since: s.Since, Until: s.Until}) {
 		return nil, nil
 	}
-	m := &matcher{b: b, q: q, decoder: decoder, id: s.ID, contains: []byte(s.Contains)}
+	m := &matcher{broker: b, queue: q, decoder: decoder, id: s.ID, contains: []byte(s.Contains)}
 	if m.attributes, err = url.ParseQuery(s.Attributes); err == nil {
 		m.policy, err = filter.Parse(s.Filter, filter.Body)
 	}
@@ -37,12 +37,13 @@ func (b *Broker) newMatcher(q *Queue, s *forward.Selection, decoder *codec.Decod
 }
 
 func (s *matcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int) {
-	m, _ := s.b.opts.Encodings.Decode(r) // A receive skips invalid metadata too.
-	if s.id != "" && !strings.EqualFold(s.id, s.b.messageID(s.q, at, &m)) {
+	m, _ := s.broker.opts.Encodings.Decode(r) // A receive skips invalid metadata too.
+	if s.id != "" && !strings.EqualFold(s.id, s.broker.messageID(s.queue, at, &m)) {
 		return false, 0
 	}
 	for name, values := range s.attributes {
-		if !slices.ContainsFunc(m.Attributes, func(a codec.Attribute) bool { return a.Name == name && slices.Contains(values, shownValue(a)) }) {
+		matches := func(a codec.Attribute) bool { return a.Name == name && slices.Contains(values, shownValue(a)) }
+		if !slices.ContainsFunc(m.Attributes, matches) {
 			return false, 0
 		}
 	}

@@ -79,7 +79,8 @@ func peekLevel(op operation) format.Level {
 
 // spans returns what a peek has yet to search, in order of partition.
 func (b *Broker) spans(ctx context.Context, q *Queue, p *forward.Peek, cursor []consumer.Position) (spans []span, err error) {
-	ends, known := make(map[int64]int64, len(cursor)), !p.OnePartition
+	ends := make(map[int64]int64, len(cursor))
+	known := !p.OnePartition
 	for _, at := range cursor {
 		ends[at.Partition] = at.Offset
 	}
@@ -90,12 +91,14 @@ func (b *Broker) spans(ctx context.Context, q *Queue, p *forward.Peek, cursor []
 		}
 		for _, s := range list {
 			if s.Partition == p.Partition {
-				s.From, known = max(s.From, p.Offset), true
+				s.From = max(s.From, p.Offset)
+				known = true
 			}
 			if p.Newest && cursor != nil {
 				s.End = ends[s.Partition]
 			}
-			if s.From < s.End && (s.Partition == p.Partition || s.Partition > p.Partition && !p.OnePartition) {
+			later := s.Partition > p.Partition && !p.OnePartition
+			if s.From < s.End && (s.Partition == p.Partition || later) {
 				spans = append(spans, span{s, shard})
 			}
 		}
@@ -122,27 +125,29 @@ func (b *Broker) peekShard(ctx context.Context, shard *Queue, p forward.Peek) (*
 // peekInOrder searches by partition and offset, and removes what it has searched from the spans.
 func (b *Broker) peekInOrder(ctx context.Context, p forward.Peek, spans []span, sharded bool, out *Peeked) error {
 	p.OnePartition = p.OnePartition || sharded // The next partition may have another owner.
-	for size, ends := 0, time.Now().Add(fillTime); len(spans) > 0 && p.Max > 0 && size < peekPageBytes/4 && time.Now().Before(ends); spans = spans[1:] {
+	size := 0
+	ends := time.Now().Add(fillTime)
+	for ; len(spans) > 0; spans = spans[1:] {
+		full := p.Max <= 0 || size >= peekPageBytes/4
+		if full || !time.Now().Before(ends) {
+			break
+		}
 		p.Partition, p.Offset = spans[0].Partition, spans[0].From
 		page, err := b.peekShard(ctx, spans[0].shard, p)
 		if err != nil {
 			return err
 		}
-		out.Entries, out.Scanned, p.Max = append(out.Entries, page.Entries...), out.Scanned+int64(page.Scanned), p.Max-len(page.Entries)
+		out.Entries = append(out.Entries, page.Entries...)
+		out.Scanned += int64(page.Scanned)
+		p.Max -= len(page.Entries)
 		for i := range page.Entries {
 			size += clientBytes(&page.Entries[i].Message)
 		}
-		if next := page.Next; next != nil || !p.OnePartition {
-			for i := range spans {
-				if s := &spans[i]; next == nil || s.Partition < next.Partition {
-					s.From = s.End
-				} else if s.Partition == next.Partition {
-					s.From = max(s.From, next.Offset)
-				}
-			}
-			if next != nil {
-				out.Cursor = []consumer.Position{*next} // The owner may know of later messages than the spans do.
-			}
+		if page.Next != nil {
+			out.Cursor = []consumer.Position{*page.Next} // The owner may know of later messages than the spans do.
+		}
+		if page.Next != nil || !p.OnePartition {
+			skipTo(spans, page.Next)
 			return nil
 		}
 		spans[0].From = spans[0].End
@@ -150,10 +155,24 @@ func (b *Broker) peekInOrder(ctx context.Context, p forward.Peek, spans []span, 
 	return nil
 }
 
+// skipTo removes the offsets before next from the spans, or all offsets if next is nil.
+func skipTo(spans []span, next *consumer.Position) {
+	for i := range spans {
+		s := &spans[i]
+		switch {
+		case next == nil, s.Partition < next.Partition:
+			s.From = s.End
+		case s.Partition == next.Partition:
+			s.From = max(s.From, next.Offset)
+		}
+	}
+}
+
 // peekNewest searches every partition backwards, and removes what it has searched from the spans. It
 // returns only messages that are newer than all that is left in any partition.
 func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, out *Peeked) error {
-	p.OnePartition, p.Share = true, max(p.Share, 1)*len(spans)
+	p.OnePartition = true
+	p.Share = max(p.Share, 1) * len(spans)
 	pages := make([]*Page, len(spans))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(consumer.ConcurrentSearches)
@@ -171,7 +190,8 @@ func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, o
 	var horizon int64
 	for i, page := range pages {
 		page.Entries = slices.DeleteFunc(page.Entries, func(e PageEntry) bool { return e.Message.Offset < spans[i].From })
-		if out.Scanned += int64(page.Scanned); page.Next != nil {
+		out.Scanned += int64(page.Scanned)
+		if page.Next != nil {
 			horizon = max(horizon, page.Horizon)
 		}
 	}
@@ -185,7 +205,8 @@ func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, o
 		if newest == nil || newest.Entries[0].Message.Arrived < horizon {
 			break
 		}
-		out.Entries, newest.Entries = append(out.Entries, newest.Entries[0]), newest.Entries[1:]
+		out.Entries = append(out.Entries, newest.Entries[0])
+		newest.Entries = newest.Entries[1:]
 	}
 	for i, page := range pages {
 		switch {

@@ -50,9 +50,10 @@ func (c *queueCache) forget(name string) {
 // same reports whether q was parsed from found. The catalog never modifies its maps, and q keeps
 // its maps alive, so equal addresses mean equal maps.
 func (q *Queue) same(found *catalog.Queue) bool {
-	return q.Incarnation == found.Incarnation && q.FIFO == found.FIFO && q.Topic == found.Topic && q.TopicCreated == found.TopicCreated &&
-		q.Created == found.Created && q.Modified == found.Modified &&
-		sameMap(q.Attributes, found.Attributes) && sameMap(q.Tags, found.Tags)
+	sameQueue := q.Incarnation == found.Incarnation && q.FIFO == found.FIFO && q.Created == found.Created
+	sameTopic := q.Topic == found.Topic && q.TopicCreated == found.TopicCreated
+	sameSettings := q.Modified == found.Modified && sameMap(q.Attributes, found.Attributes) && sameMap(q.Tags, found.Tags)
+	return sameQueue && sameTopic && sameSettings
 }
 
 func sameMap(a, b map[string]string) bool {

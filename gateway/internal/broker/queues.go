@@ -109,7 +109,9 @@ func (b *Broker) parse(found catalog.Queue) *Queue {
 		ContentBased: api.QueueValue(found.Attributes, api.AttrContentBased) == "true",
 		MaxBytes:     int(api.QueueInt(found.Attributes, api.AttrMaximumMessageSize)),
 	}
-	q.Delay, q.Visibility, q.Wait = seconds(api.AttrDelaySeconds), seconds(api.AttrVisibilityTimeout), seconds(api.AttrWait)
+	q.Delay = seconds(api.AttrDelaySeconds)
+	q.Visibility = seconds(api.AttrVisibilityTimeout)
+	q.Wait = seconds(api.AttrWait)
 	q.spec.Settings = consumer.Settings{
 		Delay:                 q.Delay,
 		Retention:             seconds(api.AttrRetention),
@@ -122,7 +124,8 @@ func (b *Broker) parse(found catalog.Queue) *Queue {
 		if target := b.NameOfARN(policy.TargetARN); target != "" {
 			without := *q
 			without.divide()
-			q.deadLetter, q.withoutRedrive = target, &without
+			q.deadLetter = target
+			q.withoutRedrive = &without
 			q.spec.Settings.MaxReceiveCount = policy.MaxReceive
 			q.spec.Settings.DeadLetterTopic, q.spec.Settings.DeadLetterConsumer = b.topicOf(target)
 			q.spec.Settings.DeadLetterTarget = consumer.TargetOf(target)
@@ -145,7 +148,10 @@ func identity(q *catalog.Queue) consumer.Spec {
 // identities iterates over the identity of each shard.
 func identities(q *catalog.Queue) iter.Seq[*consumer.Spec] {
 	return func(yield func(*consumer.Spec) bool) {
-		for spec := identity(q); spec.Shard < spec.Shards && yield(&spec); spec.Shard++ {
+		for spec := identity(q); spec.Shard < spec.Shards; spec.Shard++ {
+			if !yield(&spec) {
+				return
+			}
 		}
 	}
 }
@@ -157,7 +163,7 @@ func (b *Broker) Create(ctx context.Context, name string, fifo bool, attributes,
 	return b.Catalog.Create(ctx, catalog.CreateRequest{Name: name, FIFO: fifo, Attributes: attributes, Tags: tags})
 }
 
-// SetAttributes stores validated attributes, and applies them to the shared consumer now instead of
+// SetAttributes stores validated attributes, and applies them to the open queue now instead of
 // on its next request.
 func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]string) error {
 	if _, err := b.Catalog.SetAttributes(ctx, name, set); err != nil {
@@ -187,7 +193,7 @@ func (b *Broker) QueueChanged(q catalog.Queue, deleted bool) {
 	b.queues.forget(q.Name)
 	b.purged.clear(q.Name)
 	b.Outages.forget(q.Name)
-	if b.Catalog.Ready() == nil { // otherwise the deletion may be an old one that is being replayed
+	if b.Catalog.Ready() == nil { // otherwise the deletion may be an old one that is read at startup
 		b.deleted.mark(q.Name)
 	}
 	b.Consumer.Forget(q.Topic, q.Consumer, q.Incarnation)

@@ -62,7 +62,8 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 	if r.by == nil {
 		r.by = make(map[string]*recentTopic)
 	}
-	if t = r.by[topic]; t == nil || t.expired(now) {
+	t = r.by[topic]
+	if t == nil || t.expired(now) {
 		if t == nil && len(r.by) >= recentTopics {
 			r.evict(now)
 		}

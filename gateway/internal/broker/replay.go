@@ -26,7 +26,7 @@ const (
 
 // Copier writes the copies of one replay. It is not safe for concurrent use.
 type Copier struct {
-	b        *Broker
+	broker   *Broker
 	to       *Queue
 	lanes    *partition.Lanes
 	producer string
@@ -39,7 +39,7 @@ type Copier struct {
 func (b *Broker) NewCopier(t *catalog.Task, to *Queue, resumed bool) *Copier {
 	producer := "replay/" + t.ID
 	return &Copier{
-		b: b, to: to, lanes: b.Pool.Lanes(to.Topic, producer), producer: producer,
+		broker: b, to: to, lanes: b.Pool.Lanes(to.Topic, producer), producer: producer,
 		earliest: t.Started - replayClockLead.Milliseconds(), tried: resumed,
 	}
 }
@@ -49,11 +49,12 @@ func (b *Broker) NewCopier(t *catalog.Task, to *Queue, resumed bool) *Copier {
 func (c *Copier) Copy(ctx context.Context, entries []PageEntry) (int, error) {
 	var list []partition.Numbered
 	for _, run := range byPartition(entries) {
-		id, offsets := run[0].Message.Partition, make([]int64, len(run))
+		id := run[0].Message.Partition
+		offsets := make([]int64, len(run))
 		for i := range run {
 			offsets[i] = run[i].Message.Offset
 		}
-		err := c.b.Consumer.Records(ctx, run[0].shard.spec, id, offsets, func(offset int64, r codec.Record) {
+		err := c.broker.Consumer.Records(ctx, run[0].shard.spec, id, offsets, func(offset int64, r codec.Record) {
 			if !strings.HasPrefix(r.ProducerID, c.producer+"/") { // A consumer may have deleted a copy already.
 				list = append(list, c.numbered(id, offset, r, run[0].Message.Arrived))
 			}
@@ -66,11 +67,12 @@ func (c *Copier) Copy(ctx context.Context, entries []PageEntry) (int, error) {
 	if rejected, ok := errors.AsType[*partition.RefusedError](err); ok {
 		return 0, &consumer.UnmovableError{Reason: rejected.Err}
 	}
-	if c.tried = c.tried || err != nil; err != nil {
+	if err != nil {
+		c.tried = true
 		return 0, err
 	}
 	for id, offset := range c.lanes.Last() {
-		c.b.wrote(c.to, &partition.Result{Partition: id, Offset: offset})
+		c.broker.wrote(c.to, &partition.Result{Partition: id, Offset: offset})
 	}
 	return len(list), nil
 }

@@ -37,12 +37,15 @@ func (b *Broker) Send(ctx context.Context, q *Queue, messages []codec.Message, r
 
 // write writes messages to the topic.
 func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, requestBytes int) []Sent {
-	sent, records := make([]Sent, len(messages)), make([]partition.Message, 0, len(messages))
+	sent := make([]Sent, len(messages))
+	records := make([]partition.Message, 0, len(messages))
 	for i := range messages {
 		record, err := codec.Encode(&messages[i])
-		if sent[i].Err = err; err == nil {
-			records = append(records, partition.Message{Group: messages[i].GroupID, Record: record})
+		if err != nil {
+			sent[i].Err = err
+			continue
 		}
+		records = append(records, partition.Message{Group: messages[i].GroupID, Record: record})
 	}
 	if len(records) == 0 {
 		return sent
@@ -59,7 +62,8 @@ func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, 
 		r := &written[0]
 		written = written[1:]
 		if r.Err != nil {
-			sent[i], failure = Sent{Err: r.Err, partition: r.Partition, offset: r.Offset}, cmp.Or(failure, r.Err)
+			sent[i] = Sent{Err: r.Err, partition: r.Partition, offset: r.Offset}
+			failure = cmp.Or(failure, r.Err)
 			continue
 		}
 		if last != nil && r.Partition != last.Partition {
@@ -78,7 +82,7 @@ func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, 
 	return sent
 }
 
-// wrote notifies the shared consumer of the last message written to a partition.
+// wrote notifies the consumer of the last message written to a partition.
 func (b *Broker) wrote(q *Queue, r *partition.Result) {
 	b.Consumer.Wrote(q.Topic, r.Partition, r.Offset)
 	if entry.Is(q.Name) {
@@ -100,21 +104,22 @@ func (b *Broker) storedAt(q *Queue, partition, offset int64, depth int) Sent {
 // sendFIFO writes the messages that are not in the deduplication window. A duplicate gets the IDs of
 // the original message.
 func (b *Broker) sendFIFO(ctx context.Context, q *Queue, messages []codec.Message, requestBytes int) []Sent {
-	shared := b.Consumer.Queue(q.spec)
+	queue := b.Consumer.Queue(q.spec)
 	ids, idOf := distinct(messages, q.spec.Settings.DeduplicationPerGroup)
 	if len(ids) == 0 { // earlier versions forward a batch whose entries are all invalid
 		return nil
 	}
 	wait := b.opts.Tracer.StartWait(ctx)
-	claims, err := shared.Reserve(ctx, ids)
+	claims, err := queue.Reserve(ctx, ids)
 	wait.End("consumer", "deduplicate", err)
 	if err != nil {
 		return slices.Repeat([]Sent{{Err: err}}, len(messages))
 	}
 	// Every reservation is completed, even after an error or a panic.
 	written := slices.Repeat([]consumer.Written{{Err: partition.ErrUnavailable}}, len(claims))
-	defer func() { shared.Complete(claims, written) }()
-	results, private := make([]Sent, len(claims)), shared.PrivateDeduplication()
+	defer func() { queue.Complete(claims, written) }()
+	results := make([]Sent, len(claims))
+	private := queue.PrivateDeduplication()
 	fresh := make([]codec.Message, 0, api.MaxBatchEntries)
 	for n := range claims {
 		if claims[n].Duplicate {
@@ -127,7 +132,8 @@ func (b *Broker) sendFIFO(ctx context.Context, q *Queue, messages []codec.Messag
 	sent := b.write(ctx, q, fresh, requestBytes)
 	for n := range claims {
 		if !claims[n].Duplicate {
-			results[n], sent = sent[0], sent[1:]
+			results[n] = sent[0]
+			sent = sent[1:]
 			written[n] = consumer.Written{Partition: results[n].partition, Offset: results[n].offset, Err: results[n].Err}
 		}
 	}
@@ -145,14 +151,16 @@ func (b *Broker) duplicateOf(ctx context.Context, q *Queue, first consumer.Reser
 
 // distinct returns the deduplication IDs of messages without repeats, and the index of each message's ID.
 func distinct(messages []codec.Message, perGroup bool) (ids []consumer.DeduplicationID, idOf []int) {
-	ids, idOf = make([]consumer.DeduplicationID, 0, len(messages)), make([]int, len(messages))
+	ids = make([]consumer.DeduplicationID, 0, len(messages))
+	idOf = make([]int, len(messages))
 	for i := range messages {
 		id := consumer.DeduplicationID{ID: messages[i].DeduplicationID, Group: messages[i].GroupID}
 		idOf[i] = slices.IndexFunc(ids, func(seen consumer.DeduplicationID) bool {
 			return seen.ID == id.ID && (!perGroup || seen.Group == id.Group)
 		})
 		if idOf[i] < 0 {
-			ids, idOf[i] = append(ids, id), len(ids)
+			idOf[i] = len(ids)
+			ids = append(ids, id)
 		}
 	}
 	return ids, idOf

@@ -36,6 +36,18 @@ type shardHistory struct {
 	watches   int       // since a receive last found messages
 }
 
+// beginWatch records a watch, and returns how long to delay it. A shard that reports messages but
+// delivers none, such as one at its in-flight limit, must not spin.
+func (h *shardHistory) beginWatch() (delay time.Duration) {
+	h.watches++
+	if h.watches > freeWatches {
+		gaps := retry.Backoff{First: time.Millisecond, Last: maxWatchGap}
+		delay = max(0, gaps.After(h.watches-freeWatches)-h.responded.Sub(h.watched))
+	}
+	h.watched = h.responded.Add(delay)
+	return delay
+}
+
 func newShardPolls(n int) *shardPolls {
 	return &shardPolls{shards: make([]shardHistory, n), next: rand.N(n)} //nolint:gosec // It only spreads the load.
 }
@@ -51,7 +63,8 @@ func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	if candidates == 0 && p.short {
 		candidates = open &^ p.empty // A watch may not have reported a recent send yet.
 	}
-	now, due := time.Now(), candidates
+	now := time.Now()
+	due := candidates
 	for i := range s.shards {
 		if now.Before(s.shards[i].passUntil) {
 			due &^= 1 << i
@@ -59,7 +72,8 @@ func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	}
 	candidates = cmp.Or(due, candidates)
 	for i := range s.shards {
-		if shard = (s.next + i) % len(s.shards); candidates.has(shard) {
+		shard = (s.next + i) % len(s.shards)
+		if candidates.has(shard) {
 			s.next = shard + 1
 			s.unlist(p)
 			return shard, true
@@ -68,7 +82,8 @@ func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	if p.place == nil && p.waited {
 		p.place = s.waiting.PushFront(p)
 	} else if p.place == nil {
-		p.place, p.waited = s.waiting.PushBack(p), true
+		p.place = s.waiting.PushBack(p)
+		p.waited = true
 	}
 	return 0, false
 }
@@ -130,17 +145,15 @@ func (s *shardPolls) responded(p *poll, r shardResult) (watch bool, delay time.D
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p.results <- r // It has room for every shard.
-	h := &s.shards[r.shard]
-	h.responded = time.Now()
-	if h.passUntil = h.responded.Add(r.pass); len(r.received) > 0 {
-		h.watches = 0
-	} else if watch = r.err == nil && !s.watched.has(r.shard); watch {
-		// A shard that reports messages but delivers none, such as one at its in-flight limit, must not spin.
-		if h.watches++; h.watches > freeWatches {
-			gaps := retry.Backoff{First: time.Millisecond, Last: maxWatchGap}
-			delay = max(0, gaps.After(h.watches-freeWatches)-h.responded.Sub(h.watched))
-		}
-		h.watched = h.responded.Add(delay)
+	history := &s.shards[r.shard]
+	history.responded = time.Now()
+	history.passUntil = history.responded.Add(r.pass)
+	switch {
+	case len(r.received) > 0:
+		history.watches = 0
+	case r.err == nil && !s.watched.has(r.shard):
+		watch = true
+		delay = history.beginWatch()
 		s.watched |= 1 << r.shard
 	}
 	if s.stalled.has(r.shard) {

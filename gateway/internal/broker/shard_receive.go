@@ -30,11 +30,11 @@ const (
 // poll is a receive on a sharded queue. It asks one shard at a time without waiting there, and takes the
 // first response that has messages.
 type poll struct {
-	b     *Broker
-	q     *Queue
-	polls *shardPolls
-	r     consumer.ReceiveRequest
-	short bool
+	broker  *Broker
+	queue   *Queue
+	polls   *shardPolls
+	request consumer.ReceiveRequest
+	short   bool
 
 	// pending shards have a receive in flight, empty ones had no message, and failed ones are not asked again.
 	pending, empty, failed shardSet
@@ -58,13 +58,14 @@ func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 		return b.dispatch(ctx, q, &operation{kind: opReceive, receive: r, longPoll: r.Wait > 0})
 	}
 	if r.AttemptID != "" {
-		if o = b.repeat(ctx, q, r); o.err != nil || len(o.received) > 0 {
+		o = b.repeat(ctx, q, r)
+		if o.err != nil || len(o.received) > 0 {
 			return o
 		}
 	}
 	wait := b.opts.Tracer.StartWait(ctx)
 	p := &poll{
-		b: b, q: q, polls: q.sharding.polls, r: r, short: r.Wait <= 0 || b.waits.Err() != nil,
+		broker: b, queue: q, polls: q.sharding.polls, request: r, short: r.Wait <= 0 || b.waits.Err() != nil,
 		results: make(chan shardResult, len(q.sharding.shards)), woken: make(chan struct{}, 1),
 	}
 	asking, cancel := context.WithCancel(context.Background()) // A receive at a shard may outlive the request.
@@ -84,8 +85,10 @@ func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 func (b *Broker) repeat(ctx context.Context, q *Queue, r consumer.ReceiveRequest) (found outcome) {
 	r.Wait = 0
 	var err error
-	for _, o := range eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opRepeat, receive: r}) }) {
-		if err = cmp.Or(err, o.err); len(found.received) == 0 {
+	shards := eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opRepeat, receive: r}) })
+	for _, o := range shards {
+		err = cmp.Or(err, o.err)
+		if len(found.received) == 0 {
 			found.received = o.received
 		} else {
 			b.Consumer.Release(o.received)
@@ -102,29 +105,34 @@ func (p *poll) run(ctx, asking context.Context) ([]consumer.Received, error) {
 	var gone, stopping <-chan struct{}
 	var expiry <-chan time.Time
 	if !p.short {
-		stopping, expiry = p.b.waits.Done(), time.After(p.r.Wait)
+		stopping = p.broker.waits.Done()
+		expiry = time.After(p.request.Wait)
 	}
 	stall := time.NewTimer(stallTime)
 	defer stall.Stop()
 	const none = -1
-	for current, expired := none, false; ; {
-		if p.pending == 0 && (expired || p.empty|p.failed == p.polls.all() && (p.short || p.err != nil)) {
+	current := none
+	expired := false
+	for {
+		if p.pending == 0 && (expired || p.exhausted()) {
 			return nil, p.err
 		}
 		if current == none {
 			if shard, ok := p.polls.choose(p); ok {
-				current, p.pending = shard, p.pending|1<<shard
+				current = shard
+				p.pending |= 1 << shard
 				stall.Reset(stallTime)
 				go p.ask(asking, shard)
 			} else if p.pending == 0 && p.err != nil {
 				return nil, p.err
-			} else if gone == nil && p.r.Gone != nil {
-				gone = p.r.Gone()
+			} else if gone == nil && p.request.Gone != nil {
+				gone = p.request.Gone()
 			}
 		}
 		select {
 		case r := <-p.results:
-			if p.pending &^= 1 << r.shard; r.shard == current {
+			p.pending &^= 1 << r.shard
+			if r.shard == current {
 				current = none
 			}
 			if p.take(r) {
@@ -132,7 +140,7 @@ func (p *poll) run(ctx, asking context.Context) ([]consumer.Received, error) {
 			}
 		case <-stall.C:
 			// Two shards must not lease messages for one attempt ID, so such a receive keeps waiting.
-			if current == none || p.r.AttemptID != "" {
+			if current == none || p.request.AttemptID != "" {
 				continue
 			}
 			if left := p.polls.stall(p, current); left > 0 {
@@ -153,6 +161,14 @@ func (p *poll) run(ctx, asking context.Context) ([]consumer.Received, error) {
 	}
 }
 
+// exhausted reports whether every shard was empty or has failed, and the poll must not wait for more.
+func (p *poll) exhausted() bool {
+	if p.empty|p.failed != p.polls.all() {
+		return false
+	}
+	return p.short || p.err != nil
+}
+
 // take records the result of a shard, and reports whether it is the result of the poll.
 func (p *poll) take(r shardResult) (done bool) {
 	switch {
@@ -160,31 +176,34 @@ func (p *poll) take(r shardResult) (done bool) {
 		return true
 	case r.err == nil:
 		p.empty |= 1 << r.shard
-	case p.r.AttemptID != "" && retryable(r.err): // The shard may have leased messages for the ID.
+	case p.request.AttemptID != "" && retryable(r.err): // The shard may have leased messages for the ID.
 		return true
 	default:
-		p.failed, p.err = p.failed|1<<r.shard, cmp.Or(p.err, r.err)
+		p.failed |= 1 << r.shard
+		p.err = cmp.Or(p.err, r.err)
 	}
 	return false
 }
 
 // ask runs a receive at a shard, and watches the shard if it is empty.
 func (p *poll) ask(ctx context.Context, shard int) {
-	r := p.r
-	r.Wait, r.Gone = 0, nil
-	o := p.b.dispatchToShard(ctx, p.q, shard, &operation{kind: opReceive, receive: r, longPoll: !p.short})
+	r := p.request
+	r.Wait = 0
+	r.Gone = nil
+	o := p.broker.dispatchToShard(ctx, p.queue, shard, &operation{kind: opReceive, receive: r, longPoll: !p.short})
 	if !p.short && errors.Is(o.err, consumer.ErrOverLimit) {
 		o.err = nil // A long poll waits until messages are deleted.
 	}
 	result := shardResult{shard: shard, received: o.received, err: o.err}
-	if len(o.received) > 0 && time.Since(o.received[0].Written)-p.q.Delay < freshAge && p.b.Clustered() && !p.b.Homes.Here(p.q.Shards()[shard].key) {
+	fresh := len(o.received) > 0 && time.Since(o.received[0].Written)-p.queue.Delay < freshAge
+	if fresh && p.broker.Clustered() && !p.broker.Homes.Here(p.queue.Shards()[shard].key) {
 		result.pass = passTime
 	}
 	if watch, delay := p.polls.responded(p, result); watch {
-		if retry.Wait(p.b.waits, delay, nil) {
-			p.b.dispatchToShard(p.b.waits, p.q, shard, &operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: watchTime}})
+		if retry.Wait(p.broker.waits, delay, nil) {
+			p.broker.dispatchToShard(p.broker.waits, p.queue, shard, &operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: watchTime}})
 		}
-		if p.b.waits.Err() == nil { // At shutdown every watch ends at once, and a receive would spin.
+		if p.broker.waits.Err() == nil { // At shutdown every watch ends at once, and a receive would spin.
 			p.polls.unwatch(shard)
 		}
 	}
@@ -205,10 +224,10 @@ func (b *Broker) dispatchToShard(ctx context.Context, q *Queue, shard int, op *o
 // are canceled only at shutdown, because only a retry recovers a FIFO group from a lost response.
 func (p *poll) returnPending(ctx context.Context, cancel context.CancelFunc) {
 	defer cancel()
-	defer context.AfterFunc(p.b.waits, cancel)()
+	defer context.AfterFunc(p.broker.waits, cancel)()
 	for range bits.OnesCount32(uint32(p.pending)) {
 		r := <-p.results
-		p.b.Consumer.Release(r.received)
-		p.b.Return(ctx, p.q, r.received, p.r.AttemptID != "")
+		p.broker.Consumer.Release(r.received)
+		p.broker.Return(ctx, p.queue, r.received, p.request.AttemptID != "")
 	}
 }

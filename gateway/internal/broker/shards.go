@@ -69,7 +69,10 @@ func total(outcomes []outcome) (sum consumer.Depth, err error) {
 		if outcomes[i].err != nil {
 			return consumer.Depth{}, outcomes[i].err
 		}
-		sum.Visible, sum.InFlight, sum.Delayed, sum.Written = sum.Visible+d.Visible, sum.InFlight+d.InFlight, sum.Delayed+d.Delayed, sum.Written+d.Written
+		sum.Visible += d.Visible
+		sum.InFlight += d.InFlight
+		sum.Delayed += d.Delayed
+		sum.Written += d.Written
 		if sum.Oldest.IsZero() || !d.Oldest.IsZero() && d.Oldest.Before(sum.Oldest) {
 			sum.Oldest = d.Oldest
 		}
@@ -85,7 +88,8 @@ func (b *Broker) dispatchBatch(ctx context.Context, q *Queue, op *operation) out
 	}
 	shards := q.sharding.shards
 	entries := make([][]int, len(shards))
-	count, last := len(op.handles)+len(op.changes)+len(op.messages), 0
+	count := len(op.handles) + len(op.changes) + len(op.messages)
+	last := 0
 	for i := range count {
 		last = op.shardOf(i, len(shards))
 		entries[last] = append(entries[last], i)
@@ -100,7 +104,9 @@ func (b *Broker) dispatchBatch(ctx context.Context, q *Queue, op *operation) out
 			continue
 		}
 		part := *op
-		part.handles, part.changes, part.messages = pick(op.handles, which), pick(op.changes, which), pick(op.messages, which)
+		part.handles = pick(op.handles, which)
+		part.changes = pick(op.changes, which)
+		part.messages = pick(op.messages, which)
 		wg.Go(func() {
 			o := b.dispatch(ctx, shards[s], &part)
 			for n, i := range which {
@@ -132,12 +138,13 @@ func (op *operation) shardOf(entry, n int) int {
 
 // purgeShards purges the whole queue at the owner of its first shard.
 func (b *Broker) purgeShards(ctx context.Context, first *Queue) error {
-	return cmp.Or(eachShard(first, func(q *Queue) error {
+	errs := eachShard(first, func(q *Queue) error {
 		if q == first {
 			return b.Consumer.Queue(q.spec).Purge(ctx)
 		}
 		return b.dispatch(ctx, q, &operation{kind: opPurge}).err
-	})...)
+	})
+	return cmp.Or(errs...)
 }
 
 // moveShards runs a move at one shard after another until one has moved a message or fails.
@@ -145,9 +152,11 @@ func (b *Broker) moveShards(ctx context.Context, q *Queue, op *operation) (o out
 	if q.sharding == nil {
 		return b.dispatch(ctx, q, op)
 	}
-	shards, first := q.sharding.shards, int(q.sharding.moving.Load())
+	shards := q.sharding.shards
+	first := int(q.sharding.moving.Load())
 	for _, s := range slices.Concat(shards[first:], shards[:first]) {
-		if o = b.dispatch(ctx, s, op); o.moved > 0 || o.err != nil {
+		o = b.dispatch(ctx, s, op)
+		if o.moved > 0 || o.err != nil {
 			q.sharding.moving.Store(int64(s.spec.Shard))
 			break
 		}
@@ -160,7 +169,9 @@ func mergeOverviews(shards []consumer.Overview) consumer.Overview {
 	all := consumer.Overview{AllServed: true, Complete: true}
 	for i := range shards {
 		s := &shards[i]
-		all.Open, all.AllServed, all.Complete = all.Open || s.Open, all.AllServed && (s.AllServed || !s.Open), all.Complete && s.Complete
+		all.Open = all.Open || s.Open
+		all.AllServed = all.AllServed && (s.AllServed || !s.Open)
+		all.Complete = all.Complete && s.Complete
 		all.Counts.Visible += s.Counts.Visible
 		all.Counts.InFlight += s.Counts.InFlight
 		all.Counts.Delayed += s.Counts.Delayed
