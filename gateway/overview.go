@@ -104,8 +104,10 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	if err := c.Await(ctx); err != nil {
 		return nil, errors.Join(admin.ErrNotReady, err)
 	}
-	list.Several, list.Trouble = true, text(o.broker.Homes.Ready())
-	problems, queues := o.broker.Homes.Troubles(), make(map[string]int)
+	list.Several = true
+	list.Trouble = text(o.broker.Homes.Ready())
+	problems := o.broker.Homes.Troubles()
+	queues := make(map[string]int)
 	for q := range o.broker.All {
 		owners := append(o.broker.ShardOwners(q), o.broker.Owner(q))
 		slices.Sort(owners)
@@ -205,7 +207,9 @@ func shownPartition(p *consumer.PartitionOverview, written partition.Figures) ad
 	}
 	if p.Counts != nil {
 		counts := *p.Counts
-		out.Waiting, out.InFlight, out.Delayed = &counts.Visible, &counts.InFlight, &counts.Delayed
+		out.Waiting = &counts.Visible
+		out.InFlight = &counts.InFlight
+		out.Delayed = &counts.Delayed
 	}
 	return out
 }

@@ -61,7 +61,8 @@ func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consume
 		return seen, nil
 	}
 	if !seen.Open || !seen.Complete && o.broker.ShardOwners(q) != nil {
-		seen.Counts, seen.Complete = d.Counts, true
+		seen.Counts = d.Counts
+		seen.Complete = true
 	}
 	return seen, new(d.Age(o.opts.Now()).Seconds())
 }

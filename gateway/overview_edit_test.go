@@ -221,7 +221,8 @@ func (s *stack) awaitReplay(queue string) admin.Replay {
 	var list admin.ReplayList
 	for range 300 {
 		<-time.After(time.Second)
-		if s.peek(queue+"/replays", http.StatusOK, &list); list.Replays[0].Status != "RUNNING" && list.Replays[0].Status != "CANCELLING" {
+		s.peek(queue+"/replays", http.StatusOK, &list)
+		if list.Replays[0].Status != "RUNNING" && list.Replays[0].Status != "CANCELLING" {
 			break
 		}
 	}

@@ -42,7 +42,9 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 	if err != nil {
 		return nil, adminError(err)
 	}
-	list.Scanned, list.Remaining, list.NextPageToken = page.Scanned, page.Remaining, pageToken(q, &query, page)
+	list.Scanned = page.Scanned
+	list.Remaining = page.Remaining
+	list.NextPageToken = pageToken(q, &query, page)
 	for i := range page.Entries {
 		list.Messages = append(list.Messages, page.Entries[i].Message)
 	}
@@ -63,7 +65,8 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 	}
 	list := &admin.BlockedGroupList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Groups: []admin.BlockedGroup{}, NextPageToken: pageToken(q, &query, page)}
 	for i := range page.Entries {
-		e, reason := &page.Entries[i], admin.BlockedByParent // Nothing else stops a visible first message.
+		e := &page.Entries[i]
+		reason := admin.BlockedByParent // Nothing else stops a visible first message.
 		switch e.Message.State {
 		case admin.MessageInFlight:
 			reason = admin.BlockedInFlight
@@ -144,10 +147,15 @@ func completePeek(p *forward.Peek, q *broker.Queue, query *admin.MessageQuery) e
 	if _, err := filter.Parse(query.Filter, filter.Body); err != nil {
 		return invalidQuery("filter is not a valid filter policy: %v", err)
 	}
-	p.Offset, p.State, p.Group, p.Selection = query.Offset, uint8(state), query.Group, forward.Selection(query.Selection)
-	p.Max, p.BodyLimit = cmp.Or(query.Limit, admin.DefaultMessageLimit), cmp.Or(query.BodyLimit, admin.DefaultBodyLimit)
+	p.Offset = query.Offset
+	p.State = uint8(state)
+	p.Group = query.Group
+	p.Selection = forward.Selection(query.Selection)
+	p.Max = cmp.Or(query.Limit, admin.DefaultMessageLimit)
+	p.BodyLimit = cmp.Or(query.BodyLimit, admin.DefaultBodyLimit)
 	if query.Partition != nil {
-		p.Partition, p.OnePartition = *query.Partition, true
+		p.Partition = *query.Partition
+		p.OnePartition = true
 	}
 	if !broker.ValidPeek(p) {
 		return invalidQuery("a position or a limit is out of range")
@@ -187,7 +195,8 @@ func parsePageToken(q *broker.Queue, query *admin.MessageQuery) (cursor []consum
 	for i := 1; i+1 < len(fields) && err == nil; i += 2 {
 		partition, partitionErr := strconv.ParseUint(fields[i], 10, 63)
 		offset, offsetErr := strconv.ParseUint(fields[i+1], 10, 63)
-		cursor, err = append(cursor, consumer.Position{Partition: int64(partition), Offset: int64(offset)}), cmp.Or(partitionErr, offsetErr)
+		cursor = append(cursor, consumer.Position{Partition: int64(partition), Offset: int64(offset)})
+		err = cmp.Or(partitionErr, offsetErr)
 	}
 	switch {
 	case err != nil || !whole || cursor == nil:

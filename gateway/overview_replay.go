@@ -40,14 +40,20 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 	if err := o.checkTarget(q, t.Destination); err != nil {
 		return nil, err
 	}
-	query, now := r.MessageQuery, o.opts.Now().UnixMilli()
-	query.State, query.Limit, query.BodyLimit, query.PageToken = admin.MessageDeleted, 0, 0, ""
-	if query.Until = min(cmp.Or(query.Until, now), now); query.Since > query.Until {
+	query := r.MessageQuery
+	now := o.opts.Now().UnixMilli()
+	query.State = admin.MessageDeleted
+	query.Limit = 0
+	query.BodyLimit = 0
+	query.PageToken = ""
+	query.Until = min(cmp.Or(query.Until, now), now)
+	if query.Since > query.Until {
 		return nil, invalidQuery("since is in the future")
 	}
 	t.Replay = query.Values().Encode()
 	// The first page shows that the query is valid, and that every gateway knows replays.
-	query.Limit, query.BodyLimit = 1, 1
+	query.Limit = 1
+	query.BodyLimit = 1
 	if _, err = o.peek(ctx, q, &query, forward.Peek{Share: copyShare}); err == nil {
 		t, err = o.opts.MoveTasks.Start(ctx, t)
 	}
@@ -130,7 +136,9 @@ func (r *replay) Next(ctx context.Context, most int) (sent int, last bool, err e
 	if err != nil {
 		return 0, false, err
 	}
-	query.Limit, query.BodyLimit, query.PageToken = most, 1, r.task.Cursor
+	query.Limit = most
+	query.BodyLimit = 1
+	query.PageToken = r.task.Cursor
 	page, err := r.overview.peek(ctx, q, &query, forward.Peek{Share: copyShare})
 	if err == nil {
 		sent, err = r.copier.Copy(ctx, page.Entries)

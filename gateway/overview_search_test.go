@@ -37,7 +37,9 @@ func (s *stack) search(queue, query string) (bodies []string, scanned int64) {
 		for _, m := range page.Messages {
 			bodies = append(bodies, m.Body.Text)
 		}
-		if scanned, token = scanned+page.Scanned, page.NextPageToken; token == "" {
+		scanned += page.Scanned
+		token = page.NextPageToken
+		if token == "" {
 			return bodies, scanned
 		}
 	}

@@ -212,7 +212,9 @@ func TestAdminDescribesQueue(t *testing.T) {
 			if from := describeQueue(t, web, dead).DeadLetter; !cmp.Equal(from.Sources, []string{name}) || from.Target != "" {
 				t.Errorf("the dead-letter queue has %+v", from)
 			}
-			parent, left, right := got.Partitions[0], got.Partitions[1], got.Partitions[2]
+			parent := got.Partitions[0]
+			left := got.Partitions[1]
+			right := got.Partitions[2]
 			if parent.Active || !cmp.Equal(parent.Children, []int64{1, 2}) || parent.EndOffset != 8 || *parent.InFlight != 1 || *parent.Waiting != 7 ||
 				!left.Active || !cmp.Equal(left.Parents, []int64{0}) || left.KeyRange.To == "" || left.KeyRange.To != right.KeyRange.From ||
 				left.EndOffset+right.EndOffset != 8 {

@@ -41,7 +41,10 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = r.WithContext(context.WithValue(r.Context(), accessKey{}, a))
 	console := a.opts.Console != nil && isConsolePath(r.URL.Path)
 	// Reject cross-site requests, and non-local host names, which may indicate DNS rebinding.
-	if browser.CrossSite(r) && (!console || !followsLink(r)) || a.local && !browser.LocalHost(r.Host) {
+	opensConsole := console && followsLink(r)
+	crossSite := browser.CrossSite(r) && !opensConsole
+	foreignHost := a.local && !browser.LocalHost(r.Host)
+	if crossSite || foreignHost {
 		a.audit.Record(auditEvent(r, audit.Denied, "cross-site request or foreign host name"))
 		http.Error(w, "cross-site requests and requests with a non-local Host header are rejected", http.StatusForbidden)
 		return

@@ -104,7 +104,8 @@ func New(o Options) (http.Handler, error) {
 		r.Handle("/queuez", queues(o.Queues)).Methods(http.MethodGet, http.MethodHead)
 	}
 	if o.API != nil {
-		(&queueAPI{queues: o.API, slots: make(chan struct{}, maxInFlight), log: o.Logger, opts: &o}).register(r)
+		routes := &queueAPI{queues: o.API, slots: make(chan struct{}, maxInFlight), log: o.Logger, opts: &o}
+		routes.register(r)
 	}
 	if !o.Profiles {
 		return guarded, nil

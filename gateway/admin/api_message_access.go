@@ -19,7 +19,8 @@ var errTokenNotSet = errors.New("an admin token is required unless the admin por
 // The listener's address decides, not the client's: a sidecar or a port mapping makes remote
 // clients look local.
 func (o *Options) requireTokenBeyondLoopback(r *http.Request) error {
-	if o.Token != "" || o.Local && browser.LocalHost(r.Host) && !proxied(r) {
+	direct := o.Local && browser.LocalHost(r.Host) && !proxied(r)
+	if o.Token != "" || direct {
 		return nil
 	}
 	o.Audit.Record(auditEvent(r, audit.Denied, "no admin token is configured"))
@@ -36,7 +37,8 @@ func proxied(r *http.Request) bool {
 // its action and outcome.
 func (o *Options) queueEvent(r *http.Request, queue string) audit.Event {
 	e := AuditEvent(r)
-	if e.Resource = queue; o.Token != "" {
+	e.Resource = queue
+	if o.Token != "" {
 		e.Principal = "admin-token"
 	}
 	return e

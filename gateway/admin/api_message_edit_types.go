@@ -99,7 +99,8 @@ type ReplayList struct {
 func (e *Edit) Audit(record *audit.Event, result *EditResult, err error) {
 	action, _ := operator.Find(e.Action) // An unknown action has no audit name.
 	record.Action = action.AuditName
-	if record.Detail = e.audited(e.To); result != nil {
+	record.Detail = e.audited(e.To)
+	if result != nil {
 		record.Detail = fmt.Sprintf("changed %d of %d; %s", result.Changed, result.Matched, record.Detail)
 	}
 	auditOutcome(record, err)
@@ -107,7 +108,9 @@ func (e *Edit) Audit(record *audit.Event, result *EditResult, err error) {
 
 // Audit sets the action, outcome and detail of the request's audit record.
 func (r *ReplayRequest) Audit(record *audit.Event, started *Replay, err error) {
-	if record.Action, record.Detail = "StartReplay", r.audited(r.To); started != nil {
+	record.Action = "StartReplay"
+	record.Detail = r.audited(r.To)
+	if started != nil {
 		record.Detail = "replay " + started.ID + "; " + record.Detail
 	}
 	auditOutcome(record, err)

@@ -83,7 +83,8 @@ func cancelReplay(ctx context.Context, editor Editor, r *http.Request, record *a
 	}
 	id := mux.Vars(r)["id"]
 	replay, err := editor.CancelReplay(ctx, record.Resource, id)
-	record.Action, record.Detail = "CancelReplay", "replay "+id
+	record.Action = "CancelReplay"
+	record.Detail = "replay " + id
 	auditOutcome(record, err)
 	return replay, err
 }

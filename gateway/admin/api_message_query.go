@@ -42,7 +42,8 @@ func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
 			p.err = badRequest("attribute is %s and must have the form NAME=VALUE", quoted(pair))
 		}
 	}
-	if q.Attributes = attributes.Encode(); p.err == nil && q.Until != 0 && q.Since > q.Until {
+	q.Attributes = attributes.Encode()
+	if p.err == nil && q.Until != 0 && q.Since > q.Until {
 		p.err = badRequest("since (%s) is later than until (%s)", formatTime(q.Since), formatTime(q.Until))
 	}
 	return q, p.err
@@ -71,7 +72,8 @@ func (q *MessageQuery) Values() url.Values {
 		values.Set("newest", "true")
 	}
 	for pair := range strings.SplitSeq(q.Attributes, "&") {
-		if pair, _ = url.QueryUnescape(pair); pair != "" {
+		pair, _ = url.QueryUnescape(pair)
+		if pair != "" {
 			values.Add("attribute", pair)
 		}
 	}
@@ -84,7 +86,9 @@ func (q *MessageQuery) Selective() bool {
 	if strings.Join(strings.Fields(s.Filter), "") == "{}" { // An empty policy accepts everything.
 		s.Filter = ""
 	}
-	return s != Selection{} || q.Group != "" || q.Partition != nil || q.State != "" && q.State != MessageDeleted
+	byContents := s != Selection{} || q.Group != ""
+	byState := q.State != "" && q.State != MessageDeleted
+	return byContents || byState || q.Partition != nil
 }
 
 func formatTime(ms int64) string {

@@ -24,7 +24,8 @@ func (a *queueAPI) peek(peeker Peeker) func(context.Context, *http.Request) (any
 		}
 		if err == nil {
 			record := a.opts.queueEvent(r, name)
-			record.Action, record.Outcome = "PeekMessages", audit.Success
+			record.Action = "PeekMessages"
+			record.Outcome = audit.Success
 			a.opts.Audit.Record(record)
 		}
 		return page, err
@@ -74,7 +75,8 @@ func foreignOrigin(r *http.Request) bool {
 // messageQuery parses the query of a request that may have other parameters too. The parser has the error.
 func messageQuery(r *http.Request, others ...string) (q MessageQuery, p *parser) {
 	p = new(parser)
-	if p.values, p.err = parameters(r, queryParameters(others...)...); p.err == nil {
+	p.values, p.err = parameters(r, queryParameters(others...)...)
+	if p.err == nil {
 		q, p.err = ParseMessageQuery(p.values, time.Now().UTC())
 	}
 	return q, p

@@ -22,7 +22,10 @@ func AuditEvent(r *http.Request) audit.Event {
 // auditEvent describes a request. The query is left out, because a client may put a token there.
 func auditEvent(r *http.Request, outcome audit.Outcome, reason string) audit.Event {
 	e := AuditEvent(r)
-	e.Action, e.Resource, e.Outcome, e.Reason = r.Method, r.URL.Path, outcome, reason
+	e.Action = r.Method
+	e.Resource = r.URL.Path
+	e.Outcome = outcome
+	e.Reason = reason
 	return e
 }
 

@@ -57,7 +57,8 @@ func (a topicAPI) list(ctx context.Context, r *http.Request) (any, error) {
 	}
 	out := topicList{Version: APIVersion, Topics: found}
 	if len(found) > defaultLimit {
-		out.Topics, out.NextPageToken = found[:defaultLimit], base64.RawURLEncoding.EncodeToString([]byte(found[defaultLimit-1].Name))
+		out.Topics = found[:defaultLimit]
+		out.NextPageToken = base64.RawURLEncoding.EncodeToString([]byte(found[defaultLimit-1].Name))
 	}
 	return out, nil
 }
