@@ -28,7 +28,8 @@ func (c *Console) call(r *http.Request, action string, params map[string]any) er
 
 func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) {
 	name := strings.TrimSpace(form.Get("name"))
-	if topic, consumer := api.SplitName(name); form.Get("type") == "fifo" && name != "" && !api.IsFIFOName(name) {
+	if form.Get("type") == "fifo" && name != "" && !api.IsFIFOName(name) {
+		topic, consumer := api.SplitName(name)
 		name = strings.TrimSuffix(topic+".fifo@"+consumer, "@")
 	}
 	attributes := map[string]string{}

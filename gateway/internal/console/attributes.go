@@ -93,7 +93,8 @@ func attributeGroups(p *page) []attributeGroup {
 			case a.Kind == "text": // Browsers drop line breaks from such a field, which would look like an edit.
 				stored = strings.NewReplacer("\r", "", "\n", "").Replace(stored)
 			}
-			a.Stored, a.Value = p.Entered("attributes", "was."+a.Name, stored), p.Entered("attributes", a.Name, stored)
+			a.Stored = p.Entered("attributes", "was."+a.Name, stored)
+			a.Value = p.Entered("attributes", a.Name, stored)
 			groups[g].Folded = groups[g].Folded && a.Value == a.Stored
 		}
 	}

@@ -51,7 +51,8 @@ func showBody(b *admin.Body) shownBody {
 
 // worthIndenting reports whether text looks like a JSON object or array that stays small if indented.
 func worthIndenting(text []byte) bool {
-	depth, added, quoted := 0, 0, false
+	var depth, added int
+	quoted := false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case quoted && c == '\\':

@@ -92,7 +92,8 @@ func backLink(r *http.Request) string {
 }
 
 func (c *Console) changeView(ctx context.Context, r *http.Request, p *page) error {
-	p.template, p.Tab = "change", "change"
+	p.template = "change"
+	p.Tab = "change"
 	query, err := parseQuery(r)
 	if err != nil {
 		return err
@@ -106,19 +107,22 @@ func (c *Console) changeView(ctx context.Context, r *http.Request, p *page) erro
 	}
 	ch := &change{Action: action, Back: backLink(r), Shown: sampleSize}
 	most := int64(math.MaxInt64)
-	if now := time.Now().UnixMilli(); isSingle(&query) {
+	now := time.Now().UnixMilli()
+	if isSingle(&query) {
 		most = 1
 	} else if query.Until == 0 || query.Until > now {
 		query.Until = now
 	}
-	p.Data, ch.Selection = ch, query.Values()
+	p.Data = ch
+	ch.Selection = query.Values()
 	ch.Selection.Del("page_token")
 	if p.form.Has(fieldTally) {
 		ch.Tally, _ = parseTally(p.form.Get(fieldTally))
 		return nil
 	}
 	// The form posts to this URL. Fixed times keep later arrivals out of what the user has confirmed.
-	if fixed := with(r.URL, "since", ch.Selection.Get("since"), "until", ch.Selection.Get("until")); fixed != p.Self && p.Failed == "" {
+	fixed := with(r.URL, "since", ch.Selection.Get("since"), "until", ch.Selection.Get("until"))
+	if fixed != p.Self && p.Failed == "" {
 		return moved(fixed)
 	}
 	query.BodyLimit = previewRunes
@@ -133,10 +137,12 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 		return "", err
 	}
 	edit := admin.Edit{MessageQuery: query, Action: r.PathValue("change"), To: form.Get("to")}
-	if edit.Limit = admin.MaxMessageLimit; isSingle(&query) {
+	edit.Limit = admin.MaxMessageLimit
+	if isSingle(&query) {
 		edit.Limit = 1
 	}
-	t, continued := parseTally(form.Get(fieldTally))
+	done, continued := parseTally(form.Get(fieldTally))
+	done.action = edit.Action
 	for began := time.Now(); ; {
 		edit.PageToken = form.Get("after")
 		result, err := c.opts.Gateway.EditMessages(r.Context(), queueName(r), edit)
@@ -145,14 +151,18 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 		c.opts.Audit.Record(record)
 		if err != nil {
 			if result != nil && result.Changed > 0 { // A retry repeats the page, and counts the skipped messages then.
-				form.Set(fieldTally, tally{edit.Action, t.changed + int64(result.Changed), t.inFlight, t.noSource}.String())
+				done.changed += int64(result.Changed)
+				form.Set(fieldTally, done.String())
 			}
 			return "", err
 		}
-		t = tally{edit.Action, t.changed + int64(result.Changed), t.inFlight + int64(result.InFlight), t.noSource + int64(result.NoSource)}
-		form.Set(fieldTally, t.String())
+		done.changed += int64(result.Changed)
+		done.inFlight += int64(result.InFlight)
+		done.noSource += int64(result.NoSource)
+		form.Set(fieldTally, done.String())
 		form.Set("after", result.NextPageToken)
-		if result.NextPageToken == "" || isSingle(&query) && result.Matched > 0 {
+		foundSingle := isSingle(&query) && result.Matched > 0
+		if result.NextPageToken == "" || foundSingle {
 			return backLink(r), nil
 		}
 		if !continued || time.Since(began) >= stepTime {

@@ -46,7 +46,8 @@ func New(opts Options) (*Console, error) {
 	}
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	c := &Console{opts: opts, mux: http.NewServeMux(), sessions: newSessions(opts.Token)}
-	c.slots, c.exports = make(chan struct{}, maxInFlight), make(chan struct{}, maxExports)
+	c.slots = make(chan struct{}, maxInFlight)
+	c.exports = make(chan struct{}, maxExports)
 	var err error
 	if c.assets, err = newAssets(); err != nil {
 		return nil, err
@@ -178,7 +179,9 @@ func (c *Console) awaitCatalog(ctx context.Context) error {
 // event returns the audit record of a request that is signed in.
 func (c *Console) event(r *http.Request, action, resource string) audit.Event {
 	e := admin.AuditEvent(r)
-	e.Action, e.Resource, e.Outcome = action, resource, audit.Success
+	e.Action = action
+	e.Resource = resource
+	e.Outcome = audit.Success
 	if c.opts.Token != "" {
 		e.Principal = "admin-token"
 	}
@@ -187,7 +190,9 @@ func (c *Console) event(r *http.Request, action, resource string) audit.Event {
 
 func (c *Console) recordDenial(r *http.Request, reason string) {
 	e := c.event(r, r.Method, r.URL.Path)
-	e.Outcome, e.Reason, e.Principal = audit.Denied, reason, ""
+	e.Outcome = audit.Denied
+	e.Reason = reason
+	e.Principal = ""
 	c.opts.Audit.Record(e)
 }
 

@@ -17,7 +17,8 @@ type deadLetters struct {
 }
 
 func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page) (err error) {
-	p.template, p.Tab = "dead-letters", "dead-letters"
+	p.template = "dead-letters"
+	p.Tab = "dead-letters"
 	d := deadLetters{Tasks: c.opts.Catalog.MoveTasks(p.Queue.Name)}
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
 	if d.IsTarget && !isLiveUpdate(r) {

@@ -24,7 +24,8 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 	}
 	defer func() { <-c.exports }()
 	query, err := parseQuery(r)
-	query.Limit, query.BodyLimit = admin.MaxMessageLimit, admin.MaxBodyLimit
+	query.Limit = admin.MaxMessageLimit
+	query.BodyLimit = admin.MaxBodyLimit
 	var page *admin.MessageList
 	if err == nil {
 		page, err = c.opts.Gateway.Messages(r.Context(), queueName(r), query)
@@ -36,12 +37,14 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 	c.opts.Audit.Record(c.event(r, "PeekMessages", queueName(r)))
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set("Content-Disposition", "attachment; filename="+strconv.Quote(r.PathValue("name")+".jsonl"))
-	for err == nil {
-		if err = writeLines(w, page.Messages); err == nil && page.NextPageToken == "" {
+	for writeLines(w, page.Messages) == nil {
+		if page.NextPageToken == "" {
 			return
 		}
-		if query.PageToken = page.NextPageToken; err == nil {
-			page, err = c.opts.Gateway.Messages(r.Context(), queueName(r), query)
+		query.PageToken = page.NextPageToken
+		page, err = c.opts.Gateway.Messages(r.Context(), queueName(r), query)
+		if err != nil {
+			break
 		}
 	}
 	panic(http.ErrAbortHandler) // The browser must not take a part for the whole.

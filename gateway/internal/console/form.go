@@ -50,18 +50,27 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 	defer cancel()
 	next, err := actions[name](r.WithContext(ctx), form)
 	if err == nil {
-		next, separator := cmp.Or(next, p.Self), "?"
+		next = cmp.Or(next, p.Self)
+		separator := "?"
 		if strings.Contains(next, "?") {
 			separator = "&"
 		}
-		redirect(w, r, next+separator+"done="+url.QueryEscape(cmp.Or(form.Get(fieldTally), name)), http.StatusSeeOther)
+		done := cmp.Or(form.Get(fieldTally), name)
+		redirect(w, r, next+separator+"done="+url.QueryEscape(done), http.StatusSeeOther)
 		return true
 	}
-	p.status, p.Error, p.Failed, p.form, p.Notice = http.StatusBadRequest, err.Error(), name, form, ""
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Kind == api.ServiceUnavailable || errors.Is(err, admin.ErrUnavailable) {
+	p.status = http.StatusBadRequest
+	p.Error = err.Error()
+	p.Failed = name
+	p.form = form
+	p.Notice = ""
+	rejection, ok := errors.AsType[*api.Error](err)
+	serviceUnavailable := ok && rejection.Kind == api.ServiceUnavailable
+	if serviceUnavailable || errors.Is(err, admin.ErrUnavailable) {
 		p.status = http.StatusServiceUnavailable
 	} else if errors.Is(err, errUnfinished) {
-		p.status, p.Error = http.StatusOK, ""
+		p.status = http.StatusOK
+		p.Error = ""
 	}
 	return false
 }

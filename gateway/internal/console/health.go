@@ -62,7 +62,9 @@ type health struct {
 }
 
 func (c *Console) healthView(ctx context.Context, r *http.Request, p *page) (err error) {
-	p.template, p.Title, p.Section = "health", "Health", "health"
+	p.template = "health"
+	p.Title = "Health"
+	p.Section = "health"
 	h := health{Version: c.opts.Version}
 	if c.opts.Unserved != nil {
 		if err := c.opts.Unserved(); err != nil {

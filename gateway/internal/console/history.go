@@ -45,9 +45,13 @@ type rates struct{ In, Out float64 }
 
 // ratesBetween returns false if the samples are too far apart to say when messages came and went.
 func ratesBetween(from, to sample) (rates, bool) {
-	span, in := to.since(from), to.written-from.written
+	span := to.since(from)
+	in := to.written - from.written
 	out := in - (to.total() - from.total())
-	if from.at == 0 || span <= 0 || in < 0 || span > maxRateSpan && (in != 0 || out != 0) {
+	if from.at == 0 || span <= 0 || in < 0 {
+		return rates{}, false
+	}
+	if changed := in != 0 || out != 0; changed && span > maxRateSpan {
 		return rates{}, false
 	}
 	return rates{float64(in) / span.Seconds(), float64(max(out, 0)) / span.Seconds()}, true
@@ -137,8 +141,13 @@ func (h *history) add(key queueKey, d consumer.Depth, err error) {
 		return
 	}
 	s := sampleOf(d, time.Now())
-	r.latest, r.Counted, r.Trouble = s, true, ""
-	r.Visible, r.InFlight, r.Delayed, r.Oldest = d.Visible, d.InFlight, d.Delayed, float64(s.oldest)
+	r.latest = s
+	r.Counted = true
+	r.Trouble = ""
+	r.Visible = d.Visible
+	r.InFlight = d.InFlight
+	r.Delayed = d.Delayed
+	r.Oldest = float64(s.oldest)
 	if s.since(r.base) >= minRateSpan {
 		r.rates, r.HasRates = ratesBetween(r.base, s)
 		r.base = s
@@ -219,7 +228,8 @@ func (h *history) keep(exists map[queueKey]bool) {
 func (h *history) points(key queueKey) []sample {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	c, r := h.charts[key], h.records[key]
+	c := h.charts[key]
+	r := h.records[key]
 	if c == nil || r == nil || len(c.points) == 0 {
 		return nil
 	}

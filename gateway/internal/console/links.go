@@ -46,7 +46,8 @@ func with(u *url.URL, pairs ...string) string {
 	query := u.Query()
 	query.Del("done")
 	for i := 0; i < len(pairs); i += 2 {
-		if query.Del(pairs[i]); pairs[i+1] != "" {
+		query.Del(pairs[i])
+		if pairs[i+1] != "" {
 			query.Set(pairs[i], pairs[i+1])
 		}
 	}
@@ -57,7 +58,11 @@ func with(u *url.URL, pairs ...string) string {
 func localLink(link, fallback string) string {
 	// Browsers resolve dots, also escaped ones, and read a backslash as a slash.
 	path, _, _ := strings.Cut(link, "?")
-	if path, err := url.PathUnescape(path); err != nil || !strings.HasPrefix(link, homeLink) || strings.Contains(path, `\`) || strings.Contains(path, "/..") {
+	path, err := url.PathUnescape(path)
+	if err != nil || !strings.HasPrefix(link, homeLink) {
+		return fallback
+	}
+	if strings.Contains(path, `\`) || strings.Contains(path, "/..") {
 		return fallback
 	}
 	return link

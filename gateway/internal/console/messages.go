@@ -38,7 +38,10 @@ func (*messageList) Actions() []operator.Action { return buttonActions() }
 // Link returns the link to the export or to a change of the selection, given its path below the queue.
 func (l *messageList) Link(path string) string {
 	query := l.Query
-	query.Limit, query.BodyLimit, query.PageToken, query.Newest = 0, 0, "", false
+	query.Limit = 0
+	query.BodyLimit = 0
+	query.PageToken = ""
+	query.Newest = false
 	return selectionLink(l.queue, path, query, l.back)
 }
 
@@ -96,11 +99,15 @@ type blockedGroup struct {
 }
 
 func (c *Console) messagesView(ctx context.Context, r *http.Request, p *page) error {
-	p.template, p.Tab = "messages", "messages"
+	p.template = "messages"
+	p.Tab = "messages"
 	list, err := c.listMessages(ctx, r, p, "")
 	p.Data = list
-	if err != nil || !p.Queue.FIFO || list.Invalid != "" || polling(r) {
+	if err != nil {
 		return err
+	}
+	if !p.Queue.FIFO || list.Invalid != "" || polling(r) {
+		return nil
 	}
 	query := admin.MessageQuery{
 		Group: list.Query.Group, Partition: list.Query.Partition, Limit: groupsPerPage, BodyLimit: listedBodyBytes, PageToken: p.Params.Get("groups_after"),
@@ -131,11 +138,13 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	}
 	query, err := parseQuery(r)
 	if err == nil {
-		query.State, query.BodyLimit = cmp.Or(state, query.State), listedBodyBytes
+		query.State = cmp.Or(state, query.State)
+		query.BodyLimit = listedBodyBytes
 		list.search, err = c.search(ctx, r, query, messagesPerPage, messagesPerPage)
 	}
 	if errors.Is(err, admin.ErrInvalidQuery) { // The form keeps what the user has entered.
-		p.status, list.Invalid = http.StatusBadRequest, err.Error()
+		p.status = http.StatusBadRequest
+		list.Invalid = err.Error()
 		return list, nil
 	}
 	if err != nil {
@@ -151,7 +160,8 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 }
 
 func (c *Console) messageView(ctx context.Context, r *http.Request, p *page) error {
-	p.template, p.Tab = "message", "messages"
+	p.template = "message"
+	p.Tab = "messages"
 	position := url.Values{"partition": {r.PathValue("partition")}, "offset": {r.PathValue("offset")}, "state": p.Params["state"]}
 	query, err := admin.ParseMessageQuery(position, time.Now())
 	if err != nil {

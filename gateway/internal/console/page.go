@@ -149,9 +149,13 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, p *page, err erro
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	p.template, p.status, p.Title, p.Data = "failure", f.status, f.title, f
+	p.template = "failure"
+	p.status = f.status
+	p.Title = f.title
+	p.Data = f
 	if errors.Is(err, admin.ErrNoQueue) {
-		p.Queue, p.Notice = nil, ""
+		p.Queue = nil
+		p.Notice = ""
 	}
 	c.render(w, r, p)
 }

@@ -36,7 +36,8 @@ type partitionRow struct {
 func (r partitionRow) Speed() int64 { return int64(r.Write.BytesPerSecond) }
 
 func (c *Console) partitionsView(_ context.Context, r *http.Request, p *page) error {
-	p.template, p.Tab = "partitions", "partitions"
+	p.template = "partitions"
+	p.Tab = "partitions"
 	var list partitionList
 	for i := range p.Queue.Partitions {
 		if p.Queue.Partitions[i].Active {
@@ -54,11 +55,13 @@ func splitTree(partitions []admin.Partition) []partitionRow {
 	known := make(map[int64]bool, len(partitions))
 	children := make(map[int64][]*admin.Partition)
 	for i := range partitions { // Parents have lower IDs, so they come first.
-		p, parent := &partitions[i], int64(noParent)
+		p := &partitions[i]
+		parent := int64(noParent)
 		if at := slices.IndexFunc(p.Parents, func(id int64) bool { return known[id] }); at >= 0 {
 			parent = p.Parents[at]
 		}
-		known[p.ID], children[parent] = true, append(children[parent], p)
+		known[p.ID] = true
+		children[parent] = append(children[parent], p)
 	}
 	var rows []partitionRow
 	var walk func(parent int64, above []string)
@@ -66,14 +69,16 @@ func splitTree(partitions []admin.Partition) []partitionRow {
 		siblings := children[parent]
 		slices.SortStableFunc(siblings, func(a, b *admin.Partition) int { return cmp.Compare(a.KeyRange.From, b.KeyRange.From) })
 		for i, p := range siblings {
-			row, below := rowOf(p), above
+			row := rowOf(p)
+			below := above
 			if parent != noParent {
 				own, passed := "fork", "pass"
 				if i == len(siblings)-1 {
 					own, passed = "last", "none"
 				}
 				kept := above[:min(len(above), maxTreeDepth-1)]
-				row.Branches, below = slices.Concat(kept, []string{own}), slices.Concat(kept, []string{passed})
+				row.Branches = slices.Concat(kept, []string{own})
+				below = slices.Concat(kept, []string{passed})
 			}
 			rows = append(rows, row)
 			walk(p.ID, below)
@@ -88,7 +93,8 @@ func rowOf(p *admin.Partition) partitionRow {
 	row.Width = max(keyPercent(p.KeyRange.To, 100)-row.Left, 0.5) // A narrow range must stay visible.
 	row.Exact = row.Backlog == 0
 	if p.Waiting != nil && p.InFlight != nil && p.Delayed != nil {
-		row.Backlog, row.Exact = *p.Waiting+*p.InFlight+*p.Delayed, true
+		row.Backlog = *p.Waiting + *p.InFlight + *p.Delayed
+		row.Exact = true
 	}
 	return row
 }

@@ -32,7 +32,11 @@ func (c *Console) findUnescaped(r *http.Request, notFound error) error {
 		return notFound
 	}
 	for tab := range c.tabs() {
-		if name, ok := strings.CutSuffix(rest, tab); ok && c.opts.Catalog.Has(name) && (tab == "" || !c.opts.Catalog.Has(rest)) {
+		name, ok := strings.CutSuffix(rest, tab)
+		if !ok || !c.opts.Catalog.Has(name) {
+			continue
+		}
+		if tab == "" || !c.opts.Catalog.Has(rest) {
 			return moved(strings.TrimSuffix(queuePath(name)+tab+"?"+r.URL.RawQuery, "?"))
 		}
 	}
@@ -70,7 +74,8 @@ type queueOverview struct {
 }
 
 func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
-	p.template, p.Tab = "queue", "overview"
+	p.template = "queue"
+	p.Tab = "overview"
 	q, found := c.opts.Catalog.Look(p.Queue.Name)
 	if !found {
 		return admin.ErrNoQueue

@@ -47,8 +47,11 @@ func (t *totals) add(f figures, isDeadLetter bool) {
 	if !f.Counted {
 		t.Uncounted++
 	}
-	t.Visible, t.InFlight, t.Delayed = t.Visible+f.Visible, t.InFlight+f.InFlight, t.Delayed+f.Delayed
-	t.In, t.Out = t.In+f.In, t.Out+f.Out
+	t.Visible += f.Visible
+	t.InFlight += f.InFlight
+	t.Delayed += f.Delayed
+	t.In += f.In
+	t.Out += f.Out
 	if isDeadLetter {
 		t.DeadLetters += f.Visible + f.InFlight + f.Delayed
 	}
@@ -85,7 +88,9 @@ func figureColumns() []column {
 }
 
 func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) error {
-	p.template, p.Title, p.Section = "queues", "Queues", "queues"
+	p.template = "queues"
+	p.Title = "Queues"
+	p.Section = "queues"
 	if err := c.awaitCatalog(ctx); err != nil {
 		return err
 	}
@@ -122,10 +127,12 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 // names ascend and figures descend.
 func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog.Queue) []*catalog.Queue {
 	columns := append([]column{{key: "name", title: "Name"}}, figureColumns()...)
-	by := columns[max(0, slices.IndexFunc(columns, func(col column) bool { return col.key == list.Sort }))]
+	chosen := slices.IndexFunc(columns, func(col column) bool { return col.key == list.Sort })
+	by := columns[max(0, chosen)]
 	descending := list.Order == "desc" || by.value != nil && list.Order != "asc"
 	for _, col := range columns {
-		h, order := heading{Key: col.key, Title: col.title}, ""
+		h := heading{Key: col.key, Title: col.title}
+		order := ""
 		switch {
 		case col.key != by.key:
 		case descending:

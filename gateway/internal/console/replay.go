@@ -16,7 +16,8 @@ type replays struct {
 }
 
 func (c *Console) replayView(ctx context.Context, r *http.Request, p *page) error {
-	p.template, p.Tab = "replay", "replay"
+	p.template = "replay"
+	p.Tab = "replay"
 	started, err := c.opts.Gateway.Replays(ctx, p.Queue.Name)
 	if err != nil {
 		return err

@@ -115,7 +115,8 @@ func (s *sampler) due(queues []*catalog.Queue, maxAge time.Duration) (due []*cat
 	tried := make(map[*catalog.Queue]time.Time)
 	for _, q := range queues {
 		if at := s.tried(keyOfQueue(q)); time.Since(at) >= maxAge {
-			due, tried[q] = append(due, q), at
+			due = append(due, q)
+			tried[q] = at
 		}
 	}
 	slices.SortStableFunc(due, func(a, b *catalog.Queue) int { return tried[a].Compare(tried[b]) })

@@ -33,7 +33,8 @@ func parseQuery(r *http.Request) (admin.MessageQuery, error) {
 
 // search runs a step of a search that ends after most matches, and keeps the first shown of them.
 func (c *Console) search(ctx context.Context, r *http.Request, query admin.MessageQuery, shown, most int64) (*search, error) {
-	s, queue := &search{Query: query}, queueName(r)
+	s := &search{Query: query}
+	queue := queueName(r)
 	read, _ := fmt.Sscan(r.URL.Query().Get("progress"), &s.Found, &s.Scanned) // The first step has none.
 	for began := time.Now(); ; {
 		s.Query.Limit = int(min(max(most-s.Found, 1), admin.MaxMessageLimit))
@@ -42,11 +43,14 @@ func (c *Console) search(ctx context.Context, r *http.Request, query admin.Messa
 			return nil, err
 		}
 		for _, m := range page.Messages {
-			if s.Found++; s.Found <= shown {
+			s.Found++
+			if s.Found <= shown {
 				s.Messages = append(s.Messages, message{Message: m, Queue: queue, Shown: showBody(&m.Body)})
 			}
 		}
-		s.Scanned, s.Remaining, s.Reach = s.Scanned+page.Scanned, page.Remaining, max(s.Reach, page.Reach)
+		s.Scanned += page.Scanned
+		s.Remaining = page.Remaining
+		s.Reach = max(s.Reach, page.Reach)
 		s.Query.PageToken = page.NextPageToken
 		if s.Query.PageToken == "" || s.Found >= most {
 			break

@@ -64,7 +64,8 @@ func (s *sessions) check(r *http.Request) (session string, err error) {
 		return "", nil
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	bearer, cookies := strings.EqualFold(scheme, "Bearer"), r.CookiesNamed(cookieName(r))
+	bearer := strings.EqualFold(scheme, "Bearer")
+	cookies := r.CookiesNamed(cookieName(r))
 	if !bearer && len(cookies) == 0 {
 		return "", errNotSignedIn
 	}

@@ -36,9 +36,11 @@ func withAttributes(params url.Values, attributes map[string]string) url.Values 
 }
 
 func (c *Console) createTopic(r *http.Request, form url.Values) (string, error) {
-	name, attributes := strings.TrimSpace(form.Get("name")), map[string]string{}
+	name := strings.TrimSpace(form.Get("name"))
+	attributes := map[string]string{}
 	if form.Get("type") == "fifo" || strings.HasSuffix(name, ".fifo") {
-		name, attributes["FifoTopic"] = strings.TrimSuffix(name, ".fifo")+".fifo", "true"
+		name = strings.TrimSuffix(name, ".fifo") + ".fifo"
+		attributes["FifoTopic"] = "true"
 	}
 	if _, err := c.opts.Gateway.SNS().Topic(r.Context(), name); err == nil { // CreateTopic would succeed.
 		return "", invalid("A topic named %s exists already.", name)
@@ -58,7 +60,8 @@ func (c *Console) setTopicPolicy(r *http.Request, form url.Values) (string, erro
 }
 
 func (c *Console) subscribe(r *http.Request, form url.Values) (string, error) {
-	queue, deadLetters := strings.TrimSpace(form.Get("queue")), strings.TrimSpace(form.Get(fieldDeadLetterQueue))
+	queue := strings.TrimSpace(form.Get("queue"))
+	deadLetters := strings.TrimSpace(form.Get(fieldDeadLetterQueue))
 	for _, name := range []string{queue, deadLetters} {
 		if name != "" && !c.opts.Catalog.Has(name) { // Subscribe would succeed, and publications would be lost.
 			return "", invalid("There is no queue named %.512s.", name)
@@ -66,7 +69,8 @@ func (c *Console) subscribe(r *http.Request, form url.Values) (string, error) {
 	}
 	attributes := map[string]string{"RawMessageDelivery": form.Get("RawMessageDelivery")}
 	if filter := strings.TrimSpace(form.Get("FilterPolicy")); filter != "" {
-		attributes["FilterPolicy"], attributes["FilterPolicyScope"] = filter, form.Get("FilterPolicyScope")
+		attributes["FilterPolicy"] = filter
+		attributes["FilterPolicyScope"] = form.Get("FilterPolicyScope")
 	}
 	if deadLetters != "" {
 		policy, _ := json.Marshal(map[string]string{"deadLetterTargetArn": c.opts.Gateway.ARN(deadLetters)}) // Strings can always be encoded.

@@ -21,7 +21,9 @@ type topicList struct {
 }
 
 func (c *Console) topicsView(ctx context.Context, r *http.Request, p *page) error {
-	p.template, p.Title, p.Section = "topics", "SNS topics", "topics"
+	p.template = "topics"
+	p.Title = "SNS topics"
+	p.Section = "topics"
 	if err := c.awaitCatalog(ctx); err != nil {
 		return err
 	}
@@ -44,7 +46,9 @@ type topicOverview struct {
 
 func (c *Console) topicView(ctx context.Context, r *http.Request, p *page) error {
 	name := r.PathValue("name")
-	p.template, p.Title, p.Section = "topic", name, "topics"
+	p.template = "topic"
+	p.Title = name
+	p.Section = "topics"
 	if err := c.awaitCatalog(ctx); err != nil {
 		return err
 	}
