@@ -89,8 +89,9 @@ func (c *confirmedSelection) preview(ctx context.Context, p *process, limit int,
 	how := pager{route: "messages", limit: limit, pin: true, extra: url.Values{"body_limit": {fmt.Sprint(sampleBytes)}}}
 	count, _, err := c.walk(ctx, p, how, func(page *resultPage) error {
 		var out bytes.Buffer
-		for i := 0; i < len(page.Messages) && shown < sampleMessages; i, shown = i+1, shown+1 {
+		for i := range min(len(page.Messages), sampleMessages-shown) {
 			m := &page.Messages[i]
+			shown++
 			printLine(&out, "%s  %s  %-9s  %s", m.ID, formatMillis(m.Arrived), m.State, cmp.Or(m.Body.Text, describeBody(&m.Body)))
 		}
 		visit(page)

@@ -39,7 +39,8 @@ func (c *peekCommand) Validate() error {
 // Run prints pages until it has reached the limit or the end of the queue.
 func (c *peekCommand) Run(ctx context.Context, p *process) error {
 	how := pager{route: "messages", limit: c.Limit, extra: url.Values{"body_limit": {strconv.Itoa(c.BodyLimit)}}}
-	if c.query.PageToken = c.PageToken; c.Blocked {
+	c.query.PageToken = c.PageToken
+	if c.Blocked {
 		how.route = "blocked-groups"
 	}
 	truncated := false

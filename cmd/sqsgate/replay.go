@@ -61,7 +61,8 @@ func (c *replayCommand) Run(ctx context.Context, p *process) (err error) {
 		status.show("Sent %s", messageCount(int(r.Sent)))
 		r, err = c.find(ctx, r.ID)
 	}
-	if status.clear(); err != nil {
+	status.clear()
+	if err != nil {
 		return fmt.Errorf("cannot follow the replay, which continues; use --status: %w", err)
 	}
 	_, _ = fmt.Fprintf(p.stdout, "The replay is %s. It sent %s to %s.\n", human.Line(r.Status), messageCount(int(r.Sent)), human.Line(r.To))
@@ -88,7 +89,8 @@ func (c *replayCommand) start(ctx context.Context, p *process) (r admin.Replay, 
 		if err != nil {
 			return r, err
 		}
-		if _, err = fmt.Fprintf(p.stdout, "Selected %s.\n", messageCount(count)); count == 0 {
+		_, err = fmt.Fprintf(p.stdout, "Selected %s.\n", messageCount(count))
+		if count == 0 {
 			return r, err
 		}
 		if err := confirm(p, "Send the selection to "+human.Line(cmp.Or(c.To, c.Queue))+"?"); err != nil {
@@ -96,7 +98,9 @@ func (c *replayCommand) start(ctx context.Context, p *process) (r admin.Replay, 
 		}
 	}
 	values := c.query.Values()
-	values["to"], values["rate"], values["all"] = []string{c.To}, []string{strconv.Itoa(c.Rate)}, []string{strconv.FormatBool(c.All)}
+	values.Set("to", c.To)
+	values.Set("rate", strconv.Itoa(c.Rate))
+	values.Set("all", strconv.FormatBool(c.All))
 	if err := c.call(ctx, http.MethodPost, c.path("replays?"+values.Encode()), &r); err != nil {
 		return r, err
 	}

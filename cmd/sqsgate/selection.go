@@ -44,7 +44,11 @@ func (c *selection) parse() (err error) {
 	if err != nil {
 		return fmt.Errorf("--%w", err) // The text begins with the name of the parameter.
 	}
-	c.query.State, c.query.Group, c.query.Partition, c.query.Offset, c.query.Newest = c.State, c.Group, c.Partition, c.Offset, c.Newest
+	c.query.State = c.State
+	c.query.Group = c.Group
+	c.query.Partition = c.Partition
+	c.query.Offset = c.Offset
+	c.query.Newest = c.Newest
 	return nil
 }
 
@@ -74,16 +78,19 @@ type pager struct {
 // walk passes the pages to visit, and shows the progress. It returns the number of messages, and the
 // token of the next page if the limit has ended the walk.
 func (c *selection) walk(ctx context.Context, p *process, how pager, visit func(*resultPage) error) (count int, token string, err error) {
-	status, scanned := newStatusLine(p.stderr), int64(0)
+	status := newStatusLine(p.stderr)
+	scanned := int64(0)
 	for query := c.query; ; {
-		if query.Limit = admin.MaxMessageLimit; how.limit > 0 {
+		query.Limit = admin.MaxMessageLimit
+		if how.limit > 0 {
 			query.Limit = min(query.Limit, how.limit-count)
 		}
 		values := query.Values()
 		maps.Copy(values, how.extra)
 		var page resultPage
 		err := c.call(ctx, cmp.Or(how.method, http.MethodGet), c.path(how.route)+"?"+values.Encode(), &page)
-		if status.clear(); err == nil {
+		status.clear()
+		if err == nil {
 			err = visit(&page)
 		}
 		if err != nil {
@@ -93,8 +100,11 @@ func (c *selection) walk(ctx context.Context, p *process, how pager, visit func(
 			query.Until = max(page.Time, query.Since)
 			c.query.Until = query.Until
 		}
-		count, scanned = count+len(page.Messages)+len(page.Groups)+page.Matched, scanned+page.Scanned
-		if query.PageToken = page.NextPageToken; query.PageToken == "" || how.limit > 0 && count >= how.limit {
+		count += len(page.Messages) + len(page.Groups) + page.Matched
+		scanned += page.Scanned
+		query.PageToken = page.NextPageToken
+		limitReached := how.limit > 0 && count >= how.limit
+		if query.PageToken == "" || limitReached {
 			return count, query.PageToken, nil
 		}
 		status.show("Searched %d messages and found %d; at most %d are left", scanned, count, page.Remaining)
@@ -117,7 +127,8 @@ func newStatusLine(out io.Writer) *statusLine {
 }
 
 func (s *statusLine) show(format string, args ...any) {
-	if s.clear(); s.terminal {
+	s.clear()
+	if s.terminal {
 		_, _ = fmt.Fprintf(s.out, format, args...)
 		s.shown = true
 	} else if time.Since(s.last) >= statusInterval {
