@@ -38,7 +38,7 @@ func TestReceiveWithoutSequenceNumbersDoesNotCount(t *testing.T) {
 
 func TestDiscardedResponseDoesNotCount(t *testing.T) {
 	little := func(o *gateway.Options) { o.MaxAnswerBytes = 1 << 20 }
-	inBubble(t, parts{gateway: little}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{gateway: little}, func(_ *testing.T, s *stack) {
 		queue := s.create("q.fifo", object{"FifoQueue": "true"})
 		body := strings.Repeat("x", 1<<20)
 		s.call("SendMessage", object{"QueueUrl": queue, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": "d"})
