@@ -6,11 +6,23 @@
 //	/healthz       200 while the process runs
 //	/readyz        200 if every check passes, otherwise 503; the JSON body lists the failures
 //	/queuez        the queues that are not served, and why
-//	/api/queues    queues and their partitions, as JSON
-//	/api/gateways  the members of the gateway cluster, as JSON
+//	/api/queues    queues and their partitions
+//	/api/topics    SNS topics and their subscriptions
+//	/api/gateways  the members of the gateway cluster
+//	/api/backup    POST: a copy of the embedded store
+//	/api/reset     POST: deletes all queues and topics, if enabled
 //	/ui/           the web console, if there is one; / redirects to it
 //	/debug/pprof/  Go runtime profiles, if enabled
 //
-// The package has no goroutine that outlives a request. Its only state is the count of
-// wrong tokens by client, which a mutex guards.
+// If Options.API is a [Peeker] and an [Editor], these routes follow /api/queues/NAME. Beyond loopback,
+// they need the token.
+//
+//	/messages         a page of messages, which are not received
+//	/blocked-groups   a page of the FIFO groups that cannot deliver a message
+//	/messages/ACTION  POST: applies one of [MessageActions] to a page of messages
+//	/replays          the latest replays; POST starts one
+//	/replays/ID       DELETE: cancels a replay
+//
+// The package has no goroutine that outlives a request. Its state is the count of wrong tokens by
+// client, which a mutex guards, and the slots that bound concurrent requests.
 package admin
