@@ -45,9 +45,10 @@ type Cluster struct {
 	beforeLoss *members.Roster        // the view when the session was lost; nil while there is a session
 	awaited    []members.Registration // see awaitOthers
 	awaitUntil time.Time
-	olderSeen  time.Time // when a gateway without the latest protocol was last registered
-	probers    map[members.ID]*prober
-	changed    chan struct{}
+	// olderSeen holds when a gateway without the latest protocol was last registered, by its highest protocol.
+	olderSeen map[uint32]time.Time
+	probers   map[members.ID]*prober
+	changed   chan struct{}
 }
 
 // Start joins the gateways in the background and retries until Close.
@@ -59,7 +60,8 @@ func Start(opts Options) (*Cluster, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	c := &Cluster{
 		opts: opts, node: path.Join(opts.Database, opts.StateRoot, nodeName), log: opts.Logger, cancel: cancel,
-		upgraded: make(chan struct{}), joined: make(chan struct{}), ended: make(chan struct{}), changed: make(chan struct{}),
+		olderSeen: make(map[uint32]time.Time),
+		upgraded:  make(chan struct{}), joined: make(chan struct{}), ended: make(chan struct{}), changed: make(chan struct{}),
 		self:    members.Registration{ID: opts.ID, Name: opts.Name, Peer: opts.Peer, Protocols: opts.Protocols},
 		probers: make(map[members.ID]*prober),
 		down:    errNotRegistered,

@@ -43,7 +43,7 @@ type Options struct {
 	Standalone bool
 	// Protocols is the range of peer protocols that this gateway supports.
 	Protocols members.Protocols
-	// RaiseProtocol makes the gateway require its highest protocol once all gateways support that, which
+	// RaiseProtocol makes the gateway require the highest protocol that all gateways support, which
 	// keeps older gateways from joining.
 	RaiseProtocol bool
 	// SessionTimeout is how long the server keeps the session of a disconnected gateway. It must

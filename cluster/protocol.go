@@ -9,44 +9,76 @@ import (
 	"sqsgate/members"
 )
 
-// adjustProtocols raises the lowest protocol of this gateway's registration to its highest, once no older
-// gateway has been registered for rejoinGrace. The wait spares a gateway that has only lost its session.
-// From then on an older gateway shares no protocol with the members, and is excluded. c.mu is held.
+// adjustProtocols raises the lowest protocol of this gateway's registration to the highest that all
+// gateways support. From then on a gateway without that protocol shares none with the members, and is
+// excluded. c.mu is held.
 func (c *Cluster) adjustProtocols(ctx context.Context) {
 	if !c.opts.RaiseProtocol {
 		return
 	}
-	roster, own := c.roster.Load(), &c.self.Protocols
-	if slices.ContainsFunc(roster.Registrations(), c.older) {
-		c.olderSeen = time.Now()
-	}
+	roster := c.roster.Load()
+	own := &c.self.Protocols
+	c.noteOlder(roster)
+	common := c.highestShared()
 	switch {
-	case c.olderServes(roster): // it has outranked this gateway, which would otherwise be the one to be excluded
+	case servesWithout(roster, own.Min): // it has outranked this gateway, which would otherwise be the one to be excluded
 		*own = c.opts.Protocols
-	case own.Min < own.Max && roster.Excluded(c.opts.ID) == nil && time.Since(c.olderSeen) >= rejoinGrace:
-		own.Min = own.Max
-		c.log.LogAttrs(ctx, slog.LevelDebug, "all gateways support the latest peer protocol", slog.Int("protocol", int(own.Max)))
+	case own.Min < common && roster.Excluded(c.opts.ID) == nil:
+		own.Min = common
+		c.log.LogAttrs(ctx, slog.LevelDebug, "all gateways support a higher peer protocol", slog.Int("protocol", int(common)))
 	}
 	c.publish()
 }
 
-// older reports whether a gateway lacks the highest protocol of this one.
-func (c *Cluster) older(g members.Registration) bool { return g.Protocols.Max < c.opts.Protocols.Max }
+// noteOlder records the registrations that lack the highest protocol of this gateway. c.mu is held.
+func (c *Cluster) noteOlder(roster *members.Roster) {
+	for _, g := range roster.Registrations() {
+		if g.Protocols.Max < c.opts.Protocols.Max {
+			c.olderSeen[g.Protocols.Max] = time.Now()
+		}
+	}
+}
 
-// olderServes reports whether an older gateway is a member, or is still handing its queues over.
-func (c *Cluster) olderServes(roster *members.Roster) bool {
+// highestShared returns the highest protocol of all gateways that were registered within rejoinGrace.
+// The wait spares a gateway that has only lost its session. c.mu is held.
+func (c *Cluster) highestShared() uint32 {
+	shared := c.opts.Protocols.Max
+	for protocol, seen := range c.olderSeen {
+		if time.Since(seen) < rejoinGrace {
+			shared = min(shared, protocol)
+		}
+	}
+	return shared
+}
+
+// servesWithout reports whether a gateway that lacks a protocol is a member, or is still handing its queues over.
+func servesWithout(roster *members.Roster, protocol uint32) bool {
 	return slices.ContainsFunc(roster.Registrations(), func(g members.Registration) bool {
-		return c.older(g) && (g.Stage == members.Leaving || roster.Excluded(g.ID) == nil)
+		serves := g.Stage == members.Leaving || roster.Excluded(g.ID) == nil
+		return serves && g.Protocols.Max < protocol
 	})
 }
 
-// OnLatestProtocol reports whether this gateway is a member, the server has confirmed that it requires
-// its highest protocol, and no gateway without that protocol serves queues. See [Options.RaiseProtocol].
+// RequiredProtocol returns the protocol that every gateway needs in order to serve queues: the lowest one in
+// this gateway's registration, as the server has confirmed it. See [Options.RaiseProtocol]. It returns
+// false while this gateway is not a member, or a gateway without that protocol serves queues.
 // A registration ends with its session, so the caller must record what has to last longer.
-func (c *Cluster) OnLatestProtocol() bool {
+func (c *Cluster) RequiredProtocol() (uint32, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	roster := c.roster.Load()
+	if c.down != nil || roster.Excluded(c.opts.ID) != nil {
+		return 0, false
+	}
 	self, _ := roster.Registration(c.opts.ID)
-	return c.down == nil && roster.Excluded(c.opts.ID) == nil && self.Protocols.Min == c.opts.Protocols.Max && !c.olderServes(roster)
+	if servesWithout(roster, self.Protocols.Min) {
+		return 0, false
+	}
+	return self.Protocols.Min, true
+}
+
+// OnLatestProtocol reports whether [Cluster.RequiredProtocol] is the highest protocol of this gateway.
+func (c *Cluster) OnLatestProtocol() bool {
+	required, ok := c.RequiredProtocol()
+	return ok && required == c.opts.Protocols.Max
 }

@@ -47,6 +47,36 @@ func TestProtocolRisesAfterTheLastOlderGateway(t *testing.T) {
 	})
 }
 
+func TestProtocolRisesToTheHighestOfAllGateways(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		newest := func(o *cluster.Options) {
+			newer(o)
+			o.Protocols.Max = 3
+		}
+		wantRequired := func(want uint32, g *gateway) {
+			t.Helper()
+			pause(10 * time.Second)
+			if got, ok := g.RequiredProtocol(); !ok || got != want {
+				t.Fatalf("%s: RequiredProtocol() = %d, %v, want %d", g.opts.Name, got, ok, want)
+			}
+		}
+		old := s.start("old")
+		middle := s.start("middle", newer)
+		a := s.start("a", newest)
+		wantRequired(1, a)
+
+		must(t, old.Leave(t.Context()))
+		old.Close()
+		wantRequired(2, a)
+		wantRequired(2, middle)
+		wantServing(t, a, middle)
+
+		must(t, middle.Leave(t.Context()))
+		middle.Close()
+		wantRequired(3, a)
+	})
+}
+
 func TestStandaloneProtocol(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		first := s.start("first", standalone, newer)

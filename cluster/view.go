@@ -41,9 +41,7 @@ func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
 	}
 	if beforeLoss != nil {
 		c.awaitOthers(beforeLoss, list)
-		if slices.ContainsFunc(beforeLoss.Registrations(), c.older) {
-			c.olderSeen = time.Now()
-		}
+		c.noteOlder(beforeLoss)
 	}
 	c.awaited = slices.DeleteFunc(c.awaited, func(old members.Registration) bool {
 		return slices.ContainsFunc(list, func(g members.Registration) bool {

@@ -19,6 +19,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/format"
 	"sqsgate/internal/shard"
 	"sqsgate/partition"
 )
@@ -65,9 +66,13 @@ type Options struct {
 	// Retention, if set, confirms a queue's retention period before messages expire by it. While it
 	// cannot, none expire. If it is nil, the period in the latest Settings applies immediately.
 	Retention RetentionSource
-	// Upgraded, if set, reports whether gateways of peer protocol 3 can no longer join the deployment.
-	// Until then, moves use the producer IDs that those gateways know, and their targets do not split.
-	// It must not block.
+	// Level, if set, returns the format level of the deployment, and must not block. Journals get no
+	// record of a higher level. Below level 4, moves use the producer IDs that earlier gateways know,
+	// and their targets do not split. The default is the latest level.
+	Level func() format.Level
+	// Upgraded, if set, reports whether the format level is 4 rather than 3.
+	//
+	// Deprecated: Use Level, which overrides it.
 	Upgraded func() bool
 	// CheckClock compares the local clock with the server's write times once a minute while
 	// journals are written, and logs a warning if they differ by more than a second.
@@ -87,6 +92,9 @@ func (o Options) withDefaults() Options {
 	o.MaxDelayed = cmp.Or(o.MaxDelayed, defaultMaxDelayed)
 	o.MaxReceivedBytes = cmp.Or(o.MaxReceivedBytes, 128<<20)
 	o.MaxAnswerBytes = cmp.Or(o.MaxAnswerBytes, 16<<20)
+	if o.Level == nil {
+		o.Level = format.FromUpgraded(o.Upgraded)
+	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }

@@ -247,7 +247,7 @@ func (ep *epoch) flush(now int64) error {
 	ep.ops = ep.machine.TakeOps(ep.ops[:0])
 	ep.commits.sealed = ep.finished()
 	ep.pending.sent, ep.pending.skewSent, ep.pending.finished = time.Now(), ep.skew.begin(), ep.commits.sealed
-	if err := ep.journal.Append(now, ep.ops, snapshot); err != nil {
+	if err := ep.journal.AppendAt(ep.opts.Level(), now, ep.ops, snapshot); err != nil {
 		return err
 	}
 	ep.metrics.appends.Inc()

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
 	"sqsgate/internal/ydb"
 )
 
@@ -175,7 +176,7 @@ func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen
 		ep.machine.SkipMovesTo(next)
 	}
 	opts := *ep.opts
-	opts.Upgraded = func() bool { return false }
+	opts.Level = func() format.Level { return format.Settings }
 	ep.opts = &opts
 	if f.committed > ep.machine.Cursor() {
 		ep.input(f.now, lease.Input{Kind: lease.Committed, Upto: f.committed})

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
@@ -147,7 +148,7 @@ func (ep *epoch) moveStarted(e *lease.Effect) {
 // switchToLanes numbers the further moves from firstLaneMove on, once no gateway can take over that
 // would repeat them under other producer IDs. A subscription's own consumer never switches.
 func (ep *epoch) switchToLanes() {
-	if ep.machine.LastMove() < firstLaneMove && ep.spec.Relay == nil && (ep.opts.Upgraded == nil || ep.opts.Upgraded()) {
+	if ep.machine.LastMove() < firstLaneMove && ep.spec.Relay == nil && ep.opts.Level() >= format.Cursors {
 		ep.machine.SkipMovesTo(firstLaneMove + uint64(ep.now())<<movesPerMilli)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/internal/format"
 )
 
 // startMessageMoveTask serves StartMessageMoveTask, which moves the messages of a dead-letter
@@ -83,7 +84,7 @@ func (s *Server) mayMove(c *call, t *catalog.Task) error {
 		}
 	}
 	restricted := c.caller != nil && !c.caller.Allows("SendMessage", "") || s.guard.applies(c) && s.guard.enforced()
-	t.Confined = restricted && s.opts.Catalog.SNS().Upgraded()
+	t.Confined = restricted && s.opts.Catalog.Level() >= format.Cursors
 	return nil
 }
 

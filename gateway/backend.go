@@ -6,15 +6,20 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/internal/format"
 )
 
-// The range of peer protocol versions that this build supports, inclusive. The version also covers
-// what gateways write to journals. Version 1 cannot read the deduplication IDs of a backlog, and
-// version 2 ignores the journal layout, the ID salt and the settings in the catalog. Version 3
-// knows neither the cursors of SNS subscriptions nor moves that are written in lanes.
+// The range of peer protocol versions that this build supports, inclusive. A version is a format
+// level, which also covers what gateways write to journals and to the catalog.
 const (
 	PeerProtocolMin = 3
 	PeerProtocolMax = 4
+)
+
+// These compile only if the range is that of the format levels. It stays untyped for callers.
+var (
+	_ = [1]struct{}{}[PeerProtocolMin-format.Oldest]
+	_ = [1]struct{}{}[PeerProtocolMax-format.Latest]
 )
 
 // BackendOptions configures [Options.Connect]: a connection, and the settings of each component.

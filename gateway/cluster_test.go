@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 
 	"sqsgate/cluster"
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/tracing"
@@ -46,6 +48,8 @@ type fleet struct {
 	deliveryBytes int64
 	// configure, if set, changes the options of each gateway.
 	configure func(*gateway.Options)
+	// protocols, if set, is the range of the next gateway, and makes the catalog record the format level.
+	protocols members.Protocols
 }
 
 // fleetMember is one gateway of a fleet.
@@ -138,11 +142,12 @@ func (f *fleet) begin(name string) *fleetMember {
 	must(t, err)
 	// Cleanups run in reverse order of registration.
 	t.Cleanup(conns.Close)
+	latest := members.Protocols{Min: gateway.PeerProtocolMax, Max: gateway.PeerProtocolMax}
 	p := parts{on: f.server, log: f.log, join: func(conn *ydb.Conn) *homes.Homes {
 		m.cluster, err = cluster.Start(cluster.Options{
 			ID: id, Probe: cluster.ProbeFunc(func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, o, m.Peer, m.ID[:]) }),
 			Coordination: conn.Coordination(), Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate",
-			Name: name, Peer: address, Protocols: members.Protocols{Min: 1, Max: 1}, Logger: log,
+			Name: name, Peer: address, Protocols: cmp.Or(f.protocols, latest), RaiseProtocol: true, Logger: log,
 		})
 		must(t, err)
 		h := homes.New(m.cluster, conns, func(queue string) []byte { return gateway.ReleaseRequest(queue, m.cluster.Next()) }, log, nil)
@@ -158,6 +163,7 @@ func (f *fleet) begin(name string) *fleetMember {
 			f.configure(o)
 		}
 	}}
+	p.catalog = func(o *catalog.Options) { o.RecordSettings = f.protocols != members.Protocols{} }
 	if f.net == nil {
 		m.stack = p.serve(t)
 	} else {

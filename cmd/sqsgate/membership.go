@@ -20,6 +20,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/gateway/peer"
+	"sqsgate/internal/format"
 	"sqsgate/internal/retry"
 	"sqsgate/members"
 	"sqsgate/peers"
@@ -46,7 +47,7 @@ type membership struct {
 	database string
 	cluster  *cluster.Cluster
 	homes    *homes.Homes
-	upgraded <-chan struct{} // see catalog.Catalog.UpgradeRecorded
+	catalog  *catalog.Catalog
 	left     atomic.Bool
 }
 
@@ -73,7 +74,8 @@ func (p *gatewayProcess) join(queues *catalog.Catalog) (_ *homes.Homes, err erro
 	if s == nil {
 		return nil, nil
 	}
-	s.database, s.upgraded = p.conn.Database(), queues.UpgradeRecorded()
+	s.database = p.conn.Database()
+	s.catalog = queues
 	o := cluster.Options{
 		Coordination: p.conn.Coordination(), Topics: p.conn.Topics(), Scheme: p.conn.Scheme(),
 		Database: s.database, StateRoot: p.cfg.StateRoot,
@@ -159,13 +161,20 @@ func (s *membership) await(ctx context.Context, log *slog.Logger) error {
 	case err != nil:
 		log.Warn("serving requests before joining the gateways", slog.Any("error", err))
 	default:
-		// Otherwise the first requests to a new deployment would store data in the formats of protocol 3.
-		group, _ := s.cluster.Members()
-		if !slices.ContainsFunc(group, func(m members.Member) bool { return m.Protocols.Max < gateway.PeerProtocolMax }) {
-			retry.Wait(ctx, upgradeWait, s.upgraded)
-		}
+		// Otherwise the first requests to a new deployment would store data in the oldest formats.
+		retry.Wait(ctx, upgradeWait, s.catalog.LevelRecorded(s.sharedLevel()))
 	}
 	return nil
+}
+
+// sharedLevel returns the highest format level that all members support.
+func (s *membership) sharedLevel() format.Level {
+	level := format.Latest
+	group, _ := s.cluster.Members()
+	for _, m := range group {
+		level = min(level, format.Level(m.Protocols.Max))
+	}
+	return level
 }
 
 // leave hands the queues over to the other gateways. It returns false if there are none.

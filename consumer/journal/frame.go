@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"slices"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
 )
 
 // ErrDamaged is wrapped by every error about records that cannot be decoded or are out of
@@ -15,16 +15,8 @@ import (
 var ErrDamaged = errors.New("journal is corrupt")
 
 const (
-	magic0  = 0x5A
-	magic1  = 0x4A
-	version = 4
-	// withoutCursors is the last version without the ops from OpCursor on. It is still written for
-	// records that have none, so that older gateways can take over.
-	withoutCursors = 3
-	// withoutDelays is the last version that does not record delayed messages.
-	withoutDelays = 2
-	// withoutIDs is the last version that does not record deduplication IDs.
-	withoutIDs = 1
+	magic0 = 0x5A
+	magic1 = 0x4A
 
 	headerBytes = 4 + 8 // magic, version, type, incarnation
 	crcBytes    = 4
@@ -69,11 +61,7 @@ type record struct {
 
 func (r *record) encode() []byte {
 	b := make([]byte, 0, 64+24*len(r.ops)+len(r.chunkBytes)+len(r.owner))
-	v := byte(withoutCursors)
-	if slices.ContainsFunc(r.ops, func(op lease.Op) bool { return op.Kind >= lease.OpCursor }) {
-		v = version
-	}
-	b = append(b, magic0, magic1, v, byte(r.typ))
+	b = append(b, magic0, magic1, versionFor(r.ops), byte(r.typ))
 	b = binary.BigEndian.AppendUint64(b, r.key.Incarnation)
 	b = binary.AppendUvarint(b, uint64(r.key.Partition))
 	b = binary.AppendUvarint(b, uint64(r.epoch))
@@ -99,12 +87,15 @@ func decode(b []byte) (*record, error) {
 	if len(b) < headerBytes+crcBytes || b[0] != magic0 || b[1] != magic1 {
 		return nil, fmt.Errorf("%w: not a journal record", ErrDamaged)
 	}
-	if b[2] < withoutIDs || b[2] > version {
-		return nil, fmt.Errorf("%w: unsupported record version %d (the latest supported is %d)", ErrDamaged, b[2], version)
-	}
 	body, sum := b[:len(b)-crcBytes], binary.BigEndian.Uint32(b[len(b)-crcBytes:])
 	if crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
 		return nil, fmt.Errorf("%w: checksum of a record does not match", ErrDamaged)
+	}
+	if latest := versionAt(format.Latest); b[2] > latest {
+		return nil, fmt.Errorf("%w: record version %d needs a newer sqsgate (this one reads up to version %d); upgrade instead of resetting the journal", ErrDamaged, b[2], latest)
+	}
+	if b[2] < withoutIDs {
+		return nil, fmt.Errorf("%w: unsupported record version %d", ErrDamaged, b[2])
 	}
 	r := &record{typ: recordType(b[3]), version: b[2]}
 	r.key.Incarnation = binary.BigEndian.Uint64(b[4:])

@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/format"
 	"sqsgate/internal/ydb"
 )
 
@@ -72,6 +73,8 @@ type Log struct {
 	reader     sync.WaitGroup
 	appends    appends
 	timeouts   *ydb.Timeouts
+	// replayedLevel is the format level of what earlier owners have written.
+	replayedLevel format.Level
 }
 
 // Open takes the partition over: it fences earlier owners, then returns what the
@@ -84,6 +87,7 @@ func Open(ctx context.Context, opts Options) (*Log, Replay, error) {
 		cancel()
 		return nil, Replay{}, fmt.Errorf("opening the journal %s: %w", opts.Path, err)
 	}
+	log.replayedLevel = min(levelOf(replay.Ops, replay.Snapshot), format.Latest)
 	log.startAppending()
 	return log, replay, nil
 }

@@ -141,7 +141,7 @@ func (m *Machine) duplicate(msg Message) bool {
 }
 
 // judge records that the duplicates and delayed messages below offset are known. See
-// Op.namesMessages.
+// traits.loaded.
 func (m *Machine) judge(offset int64) { m.judged = max(m.judged, offset) }
 
 // writeTime clamps a log timestamp to the range of an op.

@@ -1,6 +1,7 @@
 package lease
 
 // OpKind is the type of an Op. The numbers are part of the journal's format.
+// OpKind.traits describes each kind.
 type OpKind uint8
 
 // The ops of a partition's journal.

@@ -3,7 +3,6 @@ package lease
 import (
 	"errors"
 	"fmt"
-	"slices"
 )
 
 const (
@@ -104,7 +103,7 @@ func (m *Machine) Apply(op Op) error {
 		m.IDsUnknown()
 		return nil
 	}
-	if op.namesMessages() {
+	if op.Kind.traits().loaded {
 		m.judge(min(op.Offset+max(op.Count, 1), maxOffset))
 	}
 	switch op.Kind {
@@ -181,14 +180,6 @@ func (m *Machine) Apply(op Op) error {
 	}
 	m.skip(m.cursor)
 	return nil
-}
-
-// namesMessages reports whether Offset and Count refer to messages that were loaded when the op
-// was emitted.
-func (op *Op) namesMessages() bool {
-	return !slices.Contains([]OpKind{
-		OpPurge, OpMoved, OpInherit, OpAncestorDuplicate, OpBacklogID, OpCursor, OpCursorEnd, OpDeleteAhead, OpMoveAhead, OpHold,
-	}, op.Kind)
 }
 
 func (m *Machine) applyAncestor(op Op) error {

@@ -36,11 +36,15 @@ func (m *Machine) restore(snapshot []byte) error {
 	if body < 1 {
 		return fmt.Errorf("%w: too short", ErrSnapshot)
 	}
-	if v := snapshot[0]; v < withoutAncestors || v > snapshotVersion {
-		return fmt.Errorf("%w: version %d", ErrSnapshot, snapshot[0])
-	}
 	if crc32.Checksum(snapshot[:body], crcTable()) != binary.LittleEndian.Uint32(snapshot[body:]) {
 		return fmt.Errorf("%w: checksum", ErrSnapshot)
+	}
+	version := snapshotVersion(snapshot[0])
+	if version > latestSnapshot {
+		return fmt.Errorf("%w: version %d needs a newer sqsgate", ErrSnapshot, version)
+	}
+	if version < withoutAncestors {
+		return fmt.Errorf("%w: version %d", ErrSnapshot, version)
 	}
 	d := decoder{rest: snapshot[1:body]}
 	base := d.uvarint(maxOffset)
@@ -53,26 +57,26 @@ func (m *Machine) restore(snapshot []byte) error {
 	m.restoreAttempts(&d)
 	m.restoreDuplicates(&d)
 	m.restoreTargets(&d)
-	if snapshot[0] != withoutAncestors {
+	if version != withoutAncestors {
 		m.restoreAncestors(&d)
 		m.restoreDeadLetters(&d)
 	}
-	if m.unknownIDs = m.cfg.FIFO; snapshot[0] > withoutIDs {
+	if m.unknownIDs = m.cfg.FIFO; version > withoutIDs {
 		m.restoreIDs(&d)
 	}
-	if m.unknownDelays = !m.cfg.FIFO; snapshot[0] > withoutDelays {
+	if m.unknownDelays = !m.cfg.FIFO; version > withoutDelays {
 		m.restoreDelays(&d, base)
 	}
-	if snapshot[0] > withoutAncestorIDs {
+	if version > withoutAncestorIDs {
 		m.restoreAncestorIDs(&d)
 	}
-	if snapshot[0] > withoutBacklog {
+	if version > withoutBacklog {
 		m.restoreBacklog(&d)
 	}
-	if snapshot[0] > withoutCheckpoint {
+	if version > withoutCheckpoint {
 		m.checkpoint.restore(&d)
 	}
-	if snapshot[0] > withoutDeparted {
+	if version > withoutDeparted {
 		d.runs(0, func(from, to int64) { m.departed = append(m.departed, span{from, to}) })
 	}
 	d.check(len(d.rest) == 0)

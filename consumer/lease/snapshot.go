@@ -7,21 +7,6 @@ import (
 	"slices"
 )
 
-// snapshotVersion is the first byte of a snapshot. FORMAT.md describes the rest.
-const snapshotVersion = 9
-
-// Older snapshot versions, each named for the first section that it lacks.
-const (
-	withoutAncestors   = 2
-	withoutIDs         = 3
-	withoutDelays      = 4
-	withoutAncestorIDs = 5
-	withoutBacklog     = 6
-	// withoutCheckpoint is still written if the later sections are empty, so that older gateways can take over.
-	withoutCheckpoint = 7
-	withoutDeparted   = 8
-)
-
 // The classes of a state in a snapshot, its lowest two bits.
 const (
 	classLease = 0 // received; leased until its deadline or not at all
@@ -50,7 +35,7 @@ type state struct {
 func (m *Machine) Snapshot(dst []byte) []byte {
 	start := len(dst)
 	base := m.CommitOffset()
-	dst = append(dst, withoutCheckpoint)
+	dst = append(dst, byte(withoutCheckpoint))
 	dst = binary.AppendUvarint(dst, uint64(base))
 	dst = binary.AppendUvarint(dst, uint64(m.purged))
 	dst = binary.AppendUvarint(dst, m.moves.next)
@@ -75,11 +60,11 @@ func (m *Machine) Snapshot(dst []byte) []byte {
 	dst = m.appendAncestorIDs(dst)
 	dst = m.appendBacklog(dst)
 	if !m.checkpoint.empty() || len(m.departed) > 0 {
-		dst[start] = withoutDeparted
+		dst[start] = byte(withoutDeparted)
 		dst = m.checkpoint.append(dst)
 	}
 	if len(m.departed) > 0 {
-		dst[start] = snapshotVersion
+		dst[start] = byte(latestSnapshot)
 		dst = appendRuns(dst, m.departed, 0)
 	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], crcTable()))

@@ -88,6 +88,9 @@ func (c *Catalog) admit(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+		if err := c.checkLevel(); err != nil {
+			return err
+		}
 		if recorded := c.recorded(); recorded != nil && *recorded != c.names.deployment() {
 			return c.mismatch(*recorded)
 		}
@@ -98,7 +101,10 @@ func (c *Catalog) admit(ctx context.Context) error {
 func (c *Catalog) settle(ctx context.Context) error {
 	own, from := c.names.deployment(), c.opts.ChangeFrom
 	for {
-		var err error
+		err := c.checkLevel()
+		if err != nil {
+			return err
+		}
 		switch recorded := c.recorded(); {
 		case recorded == nil && !c.opts.RecordSettings, recorded != nil && *recorded == own:
 			return nil
@@ -158,7 +164,7 @@ func (c *Catalog) recordChange(ctx context.Context, recorded Deployment) error {
 // writeSettings appends the record and waits for it. While the database accepts no writes it
 // returns errBlocked for this gateway's first settings, whose record stays queued.
 func (c *Catalog) writeSettings(ctx context.Context, r record) error {
-	data, err := r.encode()
+	data, err := c.encode(&r)
 	if err != nil {
 		return err
 	}

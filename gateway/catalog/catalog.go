@@ -45,12 +45,11 @@ type Catalog struct {
 	limits   atomic.Pointer[Limits]
 	logKept  atomic.Int64 // how long the server retains uncommitted records, in ns; 0 means forever
 
-	fallbacks   sync.Map                                    // the kinds that noteFallback has logged
-	snsChanged  atomic.Pointer[func(q Queue, deleted bool)] // see SNS.Watch
-	running     context.Context                             // ends when Run returns
-	stopped     context.CancelFunc
-	upgraded    context.Context // ends when the upgrade has been recorded
-	setUpgraded context.CancelFunc
+	fallbacks  sync.Map                                    // the kinds that noteFallback has logged
+	snsChanged atomic.Pointer[func(q Queue, deleted bool)] // see SNS.Watch
+	running    context.Context                             // ends when Run returns
+	stopped    context.CancelFunc
+	level      *recordedLevel
 
 	mu        sync.RWMutex
 	state     *state
@@ -93,7 +92,7 @@ func New(o Options) (*Catalog, error) {
 	}
 	c.admission = newAdmission()
 	c.running, c.stopped = context.WithCancel(context.Background())
-	c.upgraded, c.setUpgraded = context.WithCancel(context.Background())
+	c.level = newRecordedLevel()
 	if o.ChangeFrom != nil {
 		c.state.assumed = n.with(*o.ChangeFrom)
 	}
@@ -291,7 +290,7 @@ func (c *Catalog) await(ctx context.Context) error {
 
 // write appends the record and waits until the tail has applied it.
 func (c *Catalog) write(ctx context.Context, r record) (outcome, error) {
-	data, err := r.encode()
+	data, err := c.encode(&r)
 	if err != nil {
 		return outcome{}, err
 	}

@@ -75,11 +75,11 @@ func (s *state) deploy(r *record) (outcome, []change) {
 	case s.obstacle(to) != nil:
 		return outcome{verdict: busy}, nil
 	case *r.Deployment == *s.deployment:
-		s.protocol = max(s.protocol, r.Protocol)
+		s.level = max(s.level, r.Protocol)
 		return outcome{verdict: applied}, nil
 	}
 	// Every queue keeps its topic, consumer and incarnation, and so its journal.
-	renamed := record{Deployment: r.Deployment, Protocol: s.protocol}
+	renamed := record{Deployment: r.Deployment, Protocol: s.level}
 	add := func(list *[]storedQueue, f forgotten) {
 		if name, ok := to.nameOf(&f.Queue); ok {
 			q := stored(f.entry)

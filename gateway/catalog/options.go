@@ -78,10 +78,17 @@ type Options struct {
 	// Level, if set, returns the format level of the deployment, which must never fall. The catalog
 	// writes no record of a higher level. The default is the latest level.
 	Level func() format.Level
-	// Upgraded, if set, reports whether the format level is 4 rather than 3. Level overrides it.
+	// Upgraded, if set, reports whether the format level is 4 rather than 3.
+	//
+	// Deprecated: Use Level, which overrides it.
 	Upgraded func() bool
-	// AwaitUpgrade, if set, waits until no gateway of peer protocol 3 is a member, and returns false if ctx
-	// ends first. The catalog then records the upgrade; see UpgradeRecorded.
+	// AwaitLevel, if set, waits until all gateways support a format level above the given one, and returns
+	// that level. It returns false if ctx ends first, or if there will be none. The catalog then
+	// records the level; see RecordedLevel.
+	AwaitLevel func(ctx context.Context, above format.Level) (format.Level, bool)
+	// AwaitUpgrade, if set, waits until all gateways support format level 4, and returns false if ctx ends first.
+	//
+	// Deprecated: Use AwaitLevel, which overrides it.
 	AwaitUpgrade func(ctx context.Context) bool
 	// Limits bounds what clients can create.
 	Limits Limits
@@ -103,6 +110,9 @@ func (o Options) withDefaults() Options {
 	o.Limits = o.Limits.withDefaults()
 	if o.Level == nil {
 		o.Level = format.FromUpgraded(o.Upgraded)
+	}
+	if o.AwaitLevel == nil && o.AwaitUpgrade != nil {
+		o.AwaitLevel = fromAwaitUpgrade(o.AwaitUpgrade)
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/format"
 	"sqsgate/internal/ydb"
 )
 
@@ -94,7 +95,7 @@ func (c *Catalog) beginState(ctx context.Context, e entry, isNew bool) (await fu
 // createState creates the journal. A failure is ErrUnavailable, because the client's request
 // cannot be its cause, unless the database has no room.
 func (c *Catalog) createState(ctx context.Context, e entry) error {
-	if c.opts.CreateState == nil || e.isSNSTopic() && !e.FIFO && !c.SNS().Upgraded() { // only cursors need that journal
+	if c.opts.CreateState == nil || e.isSNSTopic() && !e.FIFO && c.Level() < format.Cursors { // only cursors need that journal
 		return nil
 	}
 	err := withRetry(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })

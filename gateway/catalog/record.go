@@ -6,13 +6,15 @@ import (
 	"fmt"
 
 	snsentry "sqsgate/internal/sns/entry"
+
+	"sqsgate/internal/format"
 )
 
 // formatVersion is the version of the records this code writes. FORMAT.md
 // describes them.
 const formatVersion = 1
 
-// op is the kind of a record.
+// op is the kind of a record. record.level states the format level of each.
 type op string
 
 const (
@@ -86,10 +88,11 @@ type record struct {
 	// Deployment of settings and snapshot. Replaces of settings is set if the record changes them.
 	Deployment *Deployment `json:"deployment,omitempty"`
 	Replaces   *Deployment `json:"replaces,omitempty"`
-	// Protocol of settings and snapshot is the lowest peer protocol that may use the log, or 0 for any.
-	// Consumer is set only in the stored form of such a record; see upgrade.go.
-	Protocol uint32 `json:"protocol,omitempty"`
-	Consumer string `json:"consumer,omitempty"`
+	// Protocol of settings and snapshot is the format level that a gateway needs to use the log, or 0 for any.
+	// Consumer and DefaultConsumer are set only in the stored form of such a record; see record.disguised.
+	Protocol        format.Level `json:"protocol,omitempty"`
+	Consumer        string       `json:"consumer,omitempty"`
+	DefaultConsumer string       `json:"default_consumer,omitempty"`
 
 	// Task of task, progress and cancel.
 	Task *taskRecord `json:"task,omitempty"`
@@ -137,6 +140,7 @@ type storedQueue struct {
 
 var errUnknownRecord = errors.New("unknown record kind or version")
 
+// encode returns the stored form of r. Writers use Catalog.encode, which checks the format level.
 func (r *record) encode() ([]byte, error) {
 	r.Version = formatVersion
 	b, err := json.Marshal(r.disguised())

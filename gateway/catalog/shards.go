@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"sqsgate/internal/format"
 	"sqsgate/internal/shard"
 	"sqsgate/internal/ydb"
 )
@@ -19,7 +20,7 @@ func (e *ShardsError) Unwrap() error { return ErrRejected }
 
 // checkUpgraded checks that all gateways can serve the shards of a new queue.
 func (c *Catalog) checkUpgraded(s settings) error {
-	if s.shards > 1 && !c.SNS().Upgraded() { // An earlier version would serve the whole queue from the wrong journal partitions.
+	if s.shards > 1 && c.Level() < format.Cursors { // An earlier version would serve the whole queue from the wrong journal partitions.
 		return &ShardsError{"Gateways of an earlier version can still join this deployment. Upgrade all gateways, and then retry."}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
+	"sqsgate/internal/format"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
@@ -142,7 +143,7 @@ func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue
 	}
 	r.FIFO, r.IDSalt, r.TopicCreated = parent.FIFO, parent.IDSalt, parent.TopicCreated
 	r.SNS.Topic, r.SNS.Parent = parent.sns.Topic, parent.Incarnation
-	if c.SNS().Upgraded() {
+	if c.Level() >= format.Cursors {
 		r.SNS.Stage = snsentry.Cursor
 	}
 	r.SNS.Start = partitionEnds(d)

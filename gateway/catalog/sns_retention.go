@@ -5,6 +5,8 @@ import (
 	"log/slog"
 
 	snsentry "sqsgate/internal/sns/entry"
+
+	"sqsgate/internal/format"
 )
 
 // From the stage Frozen on, an SNS topic's own consumer retains publications for a subscription. The
@@ -52,7 +54,7 @@ func (c *Catalog) retainFor(ctx context.Context, sub *entry) error {
 // need now. It also restores what a concurrent call has shortened.
 func (c *Catalog) fitRetention(ctx context.Context, name string) error {
 	topic, ok := c.known(name)
-	if !ok || !topic.bound || !c.SNS().Upgraded() {
+	if !ok || !topic.bound || c.Level() < format.Cursors {
 		return nil
 	}
 	own, err := c.needOf(&topic)

@@ -2,20 +2,18 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
+	"sqsgate/internal/format"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
-// Upgraded reports whether subscriptions may have another stage than OwnConsumer; see Options.Upgraded.
-func (s SNS) Upgraded() bool {
-	return s.c.opts.Upgraded == nil || s.c.opts.Upgraded()
-}
-
-var errNotUpgraded = errors.New("gateways of an earlier version can still join the deployment")
+// Upgraded reports whether subscriptions may have another stage than OwnConsumer.
+//
+// Deprecated: Use [Catalog.Level].
+func (s SNS) Upgraded() bool { return s.c.Level() >= format.Cursors }
 
 // Freeze moves the subscription q from the stage OwnConsumer to Frozen, after it has made the topic's
 // own consumer retain publications for it. Like RecordCut and EndConversion, it does nothing at any
@@ -25,8 +23,8 @@ func (s SNS) Freeze(ctx context.Context, q Queue) error {
 	if !due {
 		return err
 	}
-	if !s.Upgraded() {
-		return unavailable(errNotUpgraded)
+	if err := s.c.Level().Permit("a conversion", format.Cursors); err != nil { // before the retention changes
+		return unavailable(err)
 	}
 	if err := s.c.retainFor(ctx, &e); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/format"
 	snsentry "sqsgate/internal/sns/entry"
 )
 
@@ -18,8 +19,8 @@ type state struct {
 	deployment     *Deployment
 	names, assumed names
 	misread        bool
-	// protocol is the lowest peer protocol that may use the log, or 0 for any.
-	protocol uint32
+	// level is the format level that a gateway needs to use the log, or 0 for any.
+	level format.Level
 	// alias is a stored name that spells out the default consumer, which shows that its writer
 	// had another default.
 	alias string
@@ -282,7 +283,7 @@ func (s *state) restore(r *record) []change {
 		s.names = s.names.with(*r.Deployment)
 	}
 	old := s.queues
-	s.alias, s.protocol = "", r.Protocol
+	s.alias, s.level = "", r.Protocol
 	s.queues = make(map[string]entry, len(r.Queues))
 	s.deleting = make(map[string]entry, len(r.Deleting))
 	s.forgotten = make(map[uint64]forgotten, len(r.Forgotten))
@@ -334,7 +335,7 @@ func (s *state) restore(r *record) []change {
 
 // snapshot returns a record that restores this state, which is the state at offset upto.
 func (s *state) snapshot(upto int64) record {
-	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Protocol: s.protocol, Queues: make([]storedQueue, 0, len(s.queues)), Tasks: s.storedTasks()}
+	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Protocol: s.level, Queues: make([]storedQueue, 0, len(s.queues)), Tasks: s.storedTasks()}
 	for _, name := range slices.Concat(s.sorted, s.sns) {
 		r.Queues = append(r.Queues, stored(s.queues[name]))
 	}

@@ -104,7 +104,7 @@ func TestRecallOrRelease(t *testing.T) {
 
 func TestSnapshotOfAnEarlierVersionIsReplaced(t *testing.T) {
 	s := folded(t, record{Op: opSettings, Deployment: &Deployment{Consumer: "c"}})
-	c := &Catalog{state: s, logger: Options{}.withDefaults().Logger, metrics: newMetrics(nil), producer: "own"}
+	c := &Catalog{state: s, logger: Options{}.withDefaults().Logger, metrics: newMetrics(nil), producer: "own", level: newRecordedLevel()}
 	c.policy.after = 1000
 	current := s.snapshot(1)
 	if c.applyRecord(&logged{offset: 1, record: current}); c.policy.due() {

@@ -3,37 +3,46 @@ package catalog
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/internal/format"
 	"sqsgate/internal/retry"
 )
 
-// A gateway of peer protocol 3 would misread the records of protocol 4, and lose them with its next
-// snapshot. The membership keeps it out only while newer gateways are registered, so the upgrade is also
-// recorded in the log. The only record that stops such a gateway is one with other settings. From the
-// upgrade on, the settings therefore name a placeholder as their consumer, and another field has the
-// real one.
-const (
-	upgradedProtocol = 4
-	// upgradedConsumer appears in the error with which an earlier version exits.
-	upgradedConsumer = "THE-DEPLOYMENT-IS-UPGRADED-AND-NEEDS-A-NEWER-SQSGATE"
-	// upgradeRetry is the time between attempts to record the upgrade.
-	upgradeRetry = 5 * time.Second
-)
+// A gateway would misread the records of a higher format level, and lose them with its next snapshot.
+// The membership keeps it out only while newer gateways are registered, so the level is also recorded
+// in the log.
 
-// disguised returns the record as it is stored.
-func (r record) disguised() record {
-	if r.Protocol > 0 && r.Deployment != nil {
-		r.Consumer, r.Deployment = r.Deployment.Consumer, &Deployment{QueueRoot: r.Deployment.QueueRoot, Consumer: upgradedConsumer}
+// upgradeRetry is the time between attempts to record a level.
+const upgradeRetry = 5 * time.Second
+
+// recordedLevel is the level in the log. Catalog.mu is held to raise it, but not to read it.
+type recordedLevel struct {
+	current atomic.Uint32
+	reached [format.Latest + 1]chan struct{} // by level
+}
+
+func newRecordedLevel() *recordedLevel {
+	r := new(recordedLevel)
+	for level := range r.reached {
+		r.reached[level] = make(chan struct{})
 	}
+	close(r.reached[0])
+	r.raise(format.Oldest)
 	return r
 }
 
-// undisguise is the inverse of disguised.
-func (r *record) undisguise() {
-	if r.Consumer != "" && r.Deployment != nil {
-		r.Deployment.Consumer, r.Consumer = r.Consumer, ""
+func (r *recordedLevel) get() format.Level { return format.Level(r.current.Load()) }
+
+func (r *recordedLevel) raise(to format.Level) {
+	from := r.get()
+	if to <= from {
+		return
+	}
+	r.current.Store(uint32(to))
+	for level := from + 1; level <= min(to, format.Latest); level++ {
+		close(r.reached[level])
 	}
 }
 
@@ -41,42 +50,96 @@ func (r *record) undisguise() {
 // it never falls. It takes no lock.
 func (c *Catalog) Level() format.Level { return c.opts.Level() }
 
-// UpgradeRecorded returns a channel that is closed once the log keeps gateways of peer protocol 3 from
-// starting. See Options.AwaitUpgrade.
-func (c *Catalog) UpgradeRecorded() <-chan struct{} { return c.upgraded.Done() }
+// RecordedLevel returns the format level below which the log keeps gateways from starting. It is the
+// oldest supported level until the log records one. See Options.AwaitLevel.
+func (c *Catalog) RecordedLevel() format.Level { return c.level.get() }
 
-// noteUpgrade closes the channel of UpgradeRecorded if the state says so. c.mu is held.
-func (c *Catalog) noteUpgrade() {
-	if c.state.protocol >= upgradedProtocol {
-		c.setUpgraded()
+// LevelRecorded returns a channel that is closed once RecordedLevel has reached a supported level.
+func (c *Catalog) LevelRecorded(level format.Level) <-chan struct{} { return c.level.reached[level] }
+
+// UpgradeRecorded returns a channel that is closed once the log keeps gateways of format level 3 from starting.
+//
+// Deprecated: Use [Catalog.RecordedLevel] or [Catalog.LevelRecorded].
+func (c *Catalog) UpgradeRecorded() <-chan struct{} { return c.LevelRecorded(format.Cursors) }
+
+// noteUpgrade publishes the level of the state. c.mu is held.
+func (c *Catalog) noteUpgrade() { c.level.raise(c.state.level) }
+
+// checkLevel returns a *SettingsError if a later release has recorded a level that this one lacks.
+func (c *Catalog) checkLevel() error {
+	if err := c.RecordedLevel().Supported(); err != nil {
+		return &SettingsError{Setting: "state-root", Value: c.opts.StateRoot, Err: err}
+	}
+	return nil
+}
+
+// encode returns the stored form of a record, or an error if this gateway must not write it. Every
+// record is written through it.
+func (c *Catalog) encode(r *record) ([]byte, error) {
+	if err := c.RecordedLevel().Supported(); err != nil {
+		return nil, unavailable(err)
+	}
+	if err := c.Level().Permit("this "+string(r.Op)+" record", r.level()); err != nil {
+		return nil, unavailable(err)
+	}
+	return r.encode()
+}
+
+// recordUpgrade records each level that the membership allows, until ctx ends or the latest is recorded.
+func (c *Catalog) recordUpgrade(ctx context.Context) {
+	if c.opts.AwaitLevel == nil || c.await(ctx) != nil {
+		return
+	}
+	var loggedWait format.Level
+	for c.RecordedLevel() < format.Latest {
+		level, ok := c.opts.AwaitLevel(ctx, c.RecordedLevel())
+		if !ok {
+			return
+		}
+		waitsForTasks := c.recordLevel(ctx, level)
+		if c.RecordedLevel() >= level {
+			continue
+		}
+		if waitsForTasks && level > max(loggedWait, c.Level()) {
+			loggedWait = level
+			c.logger.LogAttrs(ctx, slog.LevelInfo, "the upgrade waits until no move task is active", slog.Int("peer_protocol", int(level)))
+		}
+		if !retry.Wait(ctx, upgradeRetry, nil) {
+			return
+		}
 	}
 }
 
-// recordUpgrade records the upgrade when the membership allows it, unless ctx ends first.
-func (c *Catalog) recordUpgrade(ctx context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(c.upgraded, cancel)()
-	if c.opts.AwaitUpgrade == nil || c.await(ctx) != nil {
-		return
+// recordLevel makes one attempt to record a level. It reports whether an active task has prevented that.
+func (c *Catalog) recordLevel(ctx context.Context, level format.Level) (waitsForTasks bool) {
+	c.mu.RLock()
+	settings := c.state.deployment
+	obstacle := c.state.obstacle(c.names)
+	c.mu.RUnlock()
+	if settings == nil && !c.opts.RecordSettings { // the log has no settings that could stop a gateway
+		c.mu.Lock()
+		c.level.raise(level)
+		c.mu.Unlock()
 	}
-	for logged := false; c.opts.AwaitUpgrade(ctx) && c.upgraded.Err() == nil; retry.Wait(ctx, upgradeRetry, nil) {
-		c.mu.RLock()
-		recorded, obstacle := c.state.deployment, c.state.obstacle(c.names)
-		c.mu.RUnlock()
-		switch {
-		case recorded == nil && !c.opts.RecordSettings: // the log has no settings that could stop a gateway
-			c.setUpgraded()
-		case obstacle != nil && !logged: // an earlier version would ignore the record
-			logged = true
-			c.logger.LogAttrs(ctx, slog.LevelInfo, "the upgrade to peer protocol 4 waits until no move task is active")
-		case obstacle == nil && recorded != nil:
-			// A failure means that ctx has ended or that the log is blocked, which Writable reports.
-			_, _ = c.write(ctx, record{Op: opSettings, Deployment: recorded, Replaces: recorded, Protocol: upgradedProtocol})
-			if c.upgraded.Err() != nil {
-				c.logger.LogAttrs(ctx, slog.LevelInfo, "deployment upgraded; gateways of earlier versions can no longer join",
-					slog.Int("peer_protocol", upgradedProtocol))
-			}
-		}
+	if settings == nil || c.RecordedLevel() >= level {
+		return false
+	}
+	if obstacle != nil { // the record would have no effect
+		return true
+	}
+	before := c.Level() // The only gateway of a database uses the level without waiting for the record.
+	// A failure means that ctx has ended or that the log is blocked, which Writable reports.
+	_, _ = c.write(ctx, record{Op: opSettings, Deployment: settings, Replaces: settings, Protocol: level})
+	if before < level && c.RecordedLevel() >= level {
+		c.logger.LogAttrs(ctx, slog.LevelInfo, "deployment upgraded; gateways of earlier versions can no longer join",
+			slog.Int("peer_protocol", int(level)))
+	}
+	return false
+}
+
+// fromAwaitUpgrade converts the deprecated Options.AwaitUpgrade, which knows only the step to level 4.
+func fromAwaitUpgrade(await func(context.Context) bool) func(context.Context, format.Level) (format.Level, bool) {
+	return func(ctx context.Context, above format.Level) (format.Level, bool) {
+		return format.Cursors, above < format.Cursors && await(ctx)
 	}
 }

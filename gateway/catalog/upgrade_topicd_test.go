@@ -2,10 +2,12 @@ package catalog_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/format"
 )
 
 func upgradeRecorded(c *catalog.Catalog) bool {
@@ -50,6 +52,33 @@ func TestUpgradeIsRecordedForGood(t *testing.T) {
 		c, _ := s.gateway(func(o *catalog.Options) { o.Consumer, o.ChangeFrom = "other", &from })
 		if now, ok := c.Look("q@" + consumer); !upgradeRecorded(c) || !ok || now.Incarnation != q.Incarnation {
 			t.Errorf("after a snapshot and a change of settings: upgraded %v, queue %+v", upgradeRecorded(c), now)
+		}
+	})
+}
+
+// A gateway stops when a later release raises the level, and does not start again.
+func TestHigherLevelIsRefused(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		run := func(change func(*catalog.Options)) error {
+			o := catalog.Options{Topics: s.topics, Scheme: s.scheme, RecordSettings: true}
+			change(&o)
+			c, err := catalog.New(o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			return c.Run(ctx)
+		}
+		running := run(func(o *catalog.Options) {
+			// This writes the record as a later release would.
+			o.AwaitLevel = func(context.Context, format.Level) (format.Level, bool) { return format.Latest + 1, true }
+		})
+		starting := run(func(*catalog.Options) {})
+		for _, err := range []error{running, starting} {
+			if unsupported, ok := errors.AsType[*format.UnsupportedError](err); !ok || unsupported.Level != format.Latest+1 {
+				t.Errorf("Run: %v", err)
+			}
 		}
 	})
 }

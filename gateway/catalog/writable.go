@@ -61,7 +61,7 @@ func (a *appender) needsProbe(suspected bool) bool {
 // healthy gateway writes nothing.
 func (c *Catalog) probeWrites(ctx context.Context) {
 	// Real incarnations are odd, so this record releases nothing.
-	probe, err := (&record{Op: opReleased, Name: "write-probe", Incarnation: 2}).encode()
+	probe, err := c.encode(&record{Op: opReleased, Name: "write-probe", Incarnation: 2})
 	if err != nil || c.await(ctx) != nil {
 		return
 	}
@@ -80,7 +80,7 @@ func (c *Catalog) probeWrites(ctx context.Context) {
 // then false. The record stays queued. If it is lost with this process, the queue is forgotten like
 // any whose topic is gone, and its marker prevents a recall.
 func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recorded bool, err error) {
-	data, err := (&record{Op: opDelete, Name: e.Name, Incarnation: e.Incarnation}).encode()
+	data, err := c.encode(&record{Op: opDelete, Name: e.Name, Incarnation: e.Incarnation})
 	if err != nil {
 		return outcome{}, false, err
 	}

@@ -110,6 +110,8 @@ func (h *Homes) Changed() <-chan struct{} { return h.cluster.Changed() }
 // AwaitLatestProtocol waits until all gateways have this one's latest peer protocol and older ones are
 // kept out. It returns false when ctx ends, which is the only result if the Cluster lacks the method
 // OnLatestProtocol of package cluster.
+//
+// Deprecated: Use [Homes.AwaitLevel].
 func (h *Homes) AwaitLatestProtocol(ctx context.Context) bool {
 	versioned, ok := h.cluster.(interface{ OnLatestProtocol() bool })
 	for ctx.Err() == nil {

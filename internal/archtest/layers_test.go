@@ -25,7 +25,7 @@ var layers = []layer{
 	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
 	{"consumer/journal", []string{"consumer/lease", "internal"}, "the log of a queue's state"},
-	{"consumer/lease", nil, "the pure state machine of a partition"},
+	{"consumer/lease", []string{"internal/format"}, "the pure state machine of a partition"},
 	{"partition", []string{"partition", "codec", "internal"}, "writing to the partitions of a topic"},
 	{"cluster", []string{"members", "codec", "internal"}, "this process as one of several gateways"},
 	{"members", []string{"internal/shard"}, "the pure view of the gateways"},
@@ -191,11 +191,11 @@ func TestLibrariesInOnePlace(t *testing.T) {
 func TestPureCore(t *testing.T) {
 	allowed := []string{
 		"bytes", "cmp", "container/heap", "crypto/md5", "encoding/binary", "errors", "fmt", "hash", "hash/crc32", "hash/maphash", "iter",
-		"maps", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", "time",
+		"maps", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", "time", module + "/internal/format",
 	}
 	found := 0
 	for _, s := range tree(t) {
-		pure := within(s.pkg, "consumer/lease") || s.path == "partition/map.go" || s.path == "partition/hash.go"
+		pure := within(s.pkg, "consumer/lease") || s.pkg == "internal/format" || s.path == "partition/map.go" || s.path == "partition/hash.go"
 		if s.test || !pure {
 			continue
 		}

@@ -56,8 +56,8 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	c.CreateState, c.RemoveState, c.Deleting, c.PathsFreed = b.CreateJournal, b.DropJournal, b.BroadcastCatalog, o.Conn.ResumeCreates
 	c.OnChange = func(q catalog.Queue, deleted bool) { b.watcher(q, deleted) }
 	c.RequestsFailed = func() bool { return b.RequestFailed.Swap(false) }
-	c.AwaitUpgrade = func(ctx context.Context) bool { return b.Homes != nil && b.Homes.AwaitLatestProtocol(ctx) }
-	if c.Level == nil && c.Upgraded == nil {
+	c.AwaitLevel = b.awaitLevel
+	if c.Level == nil && c.Upgraded == nil { //nolint:staticcheck // callers may still set it
 		c.Level = b.level
 	}
 	c.Logger, c.Registerer = cmp.Or(c.Logger, log), cmp.Or(c.Registerer, reg)
@@ -79,7 +79,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	if b.Pool, err = partition.New(p); err != nil {
 		return nil, fmt.Errorf("writers: %w", err)
 	}
-	s.Upgraded = func() bool { return b.Catalog.Level() >= format.Cursors }
+	s.Level = b.Catalog.Level
 	s.Topics, s.Scheme, s.Database, s.StateRoot = c.Topics, c.Scheme, c.Database, cmp.Or(c.StateRoot, api.DefaultStateRoot)
 	names := Names{Database: c.Database, QueueRoot: strings.Trim(c.QueueRoot, "/"), DefaultConsumer: cmp.Or(c.Consumer, api.DefaultConsumer)}
 	s.Writers, s.Resolve, s.Logger, s.Registerer = b.Pool, b.resolver(names), cmp.Or(s.Logger, log), cmp.Or(s.Registerer, reg)
@@ -89,17 +89,22 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	return b, nil
 }
 
-// level returns the format level of the deployment. The embedded server has no other gateways.
+// level returns the format level of the deployment. The only gateway of a database waits for no others.
 func (b *Backend) level() format.Level {
 	if b.Homes == nil {
 		return format.Latest
 	}
-	select {
-	case <-b.Catalog.UpgradeRecorded():
-		return format.Cursors
-	default:
-		return format.Settings
+	return min(b.Catalog.RecordedLevel(), format.Latest)
+}
+
+// awaitLevel implements catalog.Options.AwaitLevel. The only gateway of a database records its level
+// too, because its store may later be served to other gateways.
+func (b *Backend) awaitLevel(ctx context.Context, above format.Level) (format.Level, bool) {
+	if b.Homes == nil {
+		level := b.Catalog.Level()
+		return level, level > above
 	}
+	return b.Homes.AwaitLevel(ctx, above)
 }
 
 // CreateJournal creates the journal of a new queue.

@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/format"
 	"sqsgate/internal/ondemand"
 	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
@@ -71,7 +72,7 @@ func (c *converter) run() {
 	for gates := c.open(); len(gates) > 0; gates = c.open() {
 		maps.DeleteFunc(started, func(g *gate, _ bool) bool { return gates[g.sub.Incarnation] != g })
 		for _, g := range gates {
-			if !started[g] && c.s.entries.Upgraded() {
+			if !started[g] && c.s.opts.Catalog.Level() >= format.Cursors {
 				started[g] = true
 				conversions.Go(func() { c.convert(c.s.life, g) })
 			}

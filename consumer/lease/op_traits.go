@@ -1,0 +1,44 @@
+package lease
+
+import "sqsgate/internal/format"
+
+// traits describes a kind of op.
+type traits struct {
+	// level introduced the kind. It also selects the version of the journal record.
+	level format.Level
+	// loaded means that Offset and Count refer to messages that were loaded when the op was emitted.
+	// Applying the op then marks all earlier messages as checked for duplicates and delays.
+	loaded bool
+}
+
+// traits has a case for each kind, which the linter checks. No level permits any other number.
+func (k OpKind) traits() traits {
+	switch k {
+	case OpLease, OpDelete, OpVisible, OpMove, OpUnmoved, OpAttempt, OpDuplicate, OpDeadLetter, OpReturn:
+		return traits{level: format.Initial, loaded: true}
+	case OpMoved, OpPurge, OpInherit, OpAncestorDuplicate:
+		return traits{level: format.Initial, loaded: false}
+	case OpID, OpDelay:
+		return traits{level: format.Peers, loaded: true}
+	case OpBacklogID:
+		return traits{level: format.Peers, loaded: false}
+	case OpCursor, OpCursorEnd, OpDeleteAhead, OpMoveAhead, OpHold:
+		return traits{level: format.Cursors, loaded: false}
+	}
+	return traits{level: format.Latest + 1}
+}
+
+// Level returns the format level that introduced the kind.
+func (k OpKind) Level() format.Level { return k.traits().level }
+
+// Level returns the lowest format level at which the op may be written.
+func (op *Op) Level() format.Level { return max(op.Kind.Level(), moveLevel(op.Sequence)) }
+
+// moveLevel returns the level that a move's sequence number needs. An earlier gateway could decode a
+// higher number, but would repeat the move under other producer IDs.
+func moveLevel(sequence uint64) format.Level {
+	if sequence >= FirstUpgradedMove {
+		return format.Cursors
+	}
+	return format.Initial
+}

@@ -1,0 +1,45 @@
+package lease
+
+import "sqsgate/internal/format"
+
+// snapshotVersion is the first byte of a snapshot. FORMAT.md describes the rest.
+type snapshotVersion byte
+
+// The older versions are named for the first section that they lack.
+const (
+	withoutAncestors   snapshotVersion = 2
+	withoutIDs         snapshotVersion = 3
+	withoutDelays      snapshotVersion = 4
+	withoutAncestorIDs snapshotVersion = 5
+	withoutBacklog     snapshotVersion = 6
+	// withoutCheckpoint is still written if the later sections are empty, so that older gateways can take over.
+	withoutCheckpoint snapshotVersion = 7
+	withoutDeparted   snapshotVersion = 8
+	latestSnapshot    snapshotVersion = 9
+)
+
+// level returns the format level that introduced the version. It has a case for each version, which the
+// linter checks. No level permits any other number.
+func (v snapshotVersion) level() format.Level {
+	switch v {
+	case withoutAncestors, withoutIDs:
+		return format.Initial
+	case withoutDelays, withoutAncestorIDs, withoutBacklog, withoutCheckpoint:
+		return format.Peers
+	case withoutDeparted, latestSnapshot:
+		return format.Cursors
+	}
+	return format.Latest + 1
+}
+
+// SnapshotLevel returns the lowest format level at which a result of [Machine.Snapshot] may be written.
+func SnapshotLevel(snapshot []byte) format.Level {
+	if len(snapshot) == 0 {
+		return format.Initial
+	}
+	d := decoder{rest: snapshot[1:]}
+	d.uvarint(maxOffset) // the committed offset
+	d.uvarint(maxOffset) // the purge mark
+	nextMove := uint64(d.uvarint(maxOffset))
+	return max(snapshotVersion(snapshot[0]).level(), moveLevel(nextMove))
+}

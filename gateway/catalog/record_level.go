@@ -1,0 +1,54 @@
+package catalog
+
+import (
+	"strconv"
+
+	"sqsgate/internal/format"
+	snsentry "sqsgate/internal/sns/entry"
+)
+
+// level returns the lowest format level at which the record may be written. It has a case for each
+// kind, which the linter checks. No level permits any other kind.
+//
+// A field counts in the record that first stores its fact. Later records, such as a snapshot or the
+// progress of a replay, only repeat what the log has already.
+func (r *record) level() format.Level {
+	switch r.Op {
+	case opCreate:
+		return r.createLevel()
+	case opTask:
+		return r.Task.level()
+	case opBind, opSet, opTag, opDelete, opDeleted, opForget, opProgress, opCancel, opSnapshot:
+		return format.Initial
+	case opDiscard, opDropping, opReleased:
+		return format.Peers
+	case opReleasing, opSettings: // Earlier gateways must be able to read the record that raises the level.
+		return format.Settings
+	case opStage, opRetired:
+		return format.Cursors
+	}
+	return format.Latest + 1
+}
+
+// createLevel is level for a create record.
+func (r *record) createLevel() format.Level {
+	shards, _ := strconv.Atoi(r.Set[attrShards]) // 0 if it is absent
+	switch {
+	case shards > 1:
+		return format.Cursors
+	case r.SNS != nil && r.SNS.Stage != snsentry.OwnConsumer:
+		return format.Cursors
+	case r.SNS != nil:
+		return format.Settings
+	default:
+		return format.Initial
+	}
+}
+
+// level is record.level for the start of a task.
+func (t *taskRecord) level() format.Level {
+	if t.Confined || t.Replay != "" {
+		return format.Cursors
+	}
+	return format.Initial
+}

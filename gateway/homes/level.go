@@ -1,0 +1,37 @@
+package homes
+
+import (
+	"context"
+
+	"sqsgate/internal/format"
+)
+
+// AwaitLevel waits until all gateways support a format level above the given one and others are kept
+// out, and returns that level. It returns false when ctx ends, which is the only result if the Cluster
+// lacks the method RequiredProtocol of package cluster.
+func (h *Homes) AwaitLevel(ctx context.Context, above format.Level) (format.Level, bool) {
+	for ctx.Err() == nil {
+		changed := h.cluster.Changed()
+		if level := h.requiredLevel(); level > above {
+			return level, true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return 0, false
+}
+
+// requiredLevel returns the level that the membership requires, or 0 if that is unknown.
+func (h *Homes) requiredLevel() format.Level {
+	versioned, ok := h.cluster.(interface{ RequiredProtocol() (uint32, bool) })
+	if !ok {
+		return 0
+	}
+	protocol, ok := versioned.RequiredProtocol()
+	if !ok {
+		return 0
+	}
+	return min(format.Level(protocol), format.Latest)
+}
