@@ -30,6 +30,7 @@ var (
 // while settings change and partitions split. Three queues have 2, 3 and 5 shards. With an odd seed, processes stall and crash, networks fail in
 // one or both directions, catalogs are stale, and the topic server leaves calls without a response.
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
+// Each seed begins at the oldest format level, and raises it under load.
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 func TestSimulation(t *testing.T) {
@@ -45,7 +46,8 @@ func TestSimulation(t *testing.T) {
 	if ran >= 2 {
 		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load", "subscribe under load",
 			"change a filter under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite",
-			"split a shard", "purge shards", "operator: delete", "operator: redrive", "operator: release", "operator: replay")
+			"split a shard", "purge shards", "operator: delete", "operator: redrive", "operator: release", "operator: replay",
+			hitRaise, hitRefused, hitLagging, hitNewCatalog, hitNewJournal, hitNewProducers)
 	}
 }
 
@@ -129,9 +131,12 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 	control.Intercept(w.commits.observe)
 	w.offsets = w.newCommitChecker()
 	control.OnHit(w.serverHit)
+	old := w.joinOldest()
 	for range 2 + w.faults.IntN(3) {
 		w.join()
 	}
+	w.agree()
+	w.raiseLevel(old, source(seed, 3))
 	w.agree()
 	for _, q := range []simulated{{name: "std"}, {name: "std2", shards: simShards(seed, 0)}, {name: "one.fifo", fifo: true}, {name: "two.fifo", fifo: true, shards: simShards(seed, 1)}} {
 		attributes := object{}
@@ -355,10 +360,10 @@ func (w *simulation) served() {
 	}
 }
 
-// drain receives and deletes the remaining messages, at each gateway in turn.
-func (w *simulation) drain() {
+// drainQueues receives and deletes the remaining messages, at each gateway in turn.
+func (w *simulation) drainQueues(queues []simulated) {
 	var clients sync.WaitGroup
-	for _, q := range slices.Concat(w.queues, w.unread) {
+	for _, q := range queues {
 		c := &simClient{w: w, q: q, rnd: source(22, w.faults.Uint64())}
 		clients.Go(func() {
 			for quiet := 0; quiet < 4; quiet++ {
@@ -370,6 +375,11 @@ func (w *simulation) drain() {
 		})
 	}
 	clients.Wait()
+}
+
+// drain drains all queues, and checks that they count no messages.
+func (w *simulation) drain() {
+	w.drainQueues(slices.Concat(w.queues, w.unread))
 	for _, q := range w.queues {
 		for _, attribute := range []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"} {
 			if n := w.all[0].count(q.url, attribute); n != 0 {

@@ -1,0 +1,268 @@
+package gateway_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/internal/format"
+	"sqsgate/members"
+	"sqsgate/topicd"
+)
+
+// These kinds of hits show that the level was raised under load, and that levelWatch recognizes the new formats.
+const (
+	hitRaise        = "raise the format level under load"
+	hitRefused      = "ask for a feature above the format level"
+	hitLagging      = "stale catalog: raise the format level"
+	hitNewCatalog   = "write a catalog record of level 4"
+	hitNewJournal   = "write a journal record of level 4"
+	hitNewProducers = "write a move in a lane"
+)
+
+// joinOldest starts a gateway that supports only the oldest format level. Later ones support all levels.
+func (w *simulation) joinOldest() *fleetMember {
+	w.protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.Oldest)}
+	old := w.join()
+	w.protocols.Max = uint32(format.Latest)
+	return old
+}
+
+// raiseLevel is the first step of a seed. Clients send, publish and dead-letter messages while the oldest
+// gateway stops and the others raise the level. No format of the new level may be written before that.
+// The step deletes its queues and topics in the end.
+func (w *simulation) raiseLevel(old *fleetMember, rnd *rand.Rand) {
+	watch := &levelWatch{w: w, old: old}
+	defer w.control.Intercept(watch.observe)()
+	queues, topics := w.createEarly()
+	poison := w.newPoisoner(source(50, rnd.Uint64()))
+
+	ctx, stopClients := context.WithCancel(context.Background())
+	var clients sync.WaitGroup
+	for i, q := range queues {
+		producer := &simClient{w: w, q: q, name: q.name, rnd: source(51, rnd.Uint64())}
+		consumer := &simClient{w: w, q: q, rnd: source(52, rnd.Uint64())}
+		publisher := &simClient{w: w, rnd: source(53, rnd.Uint64())}
+		clients.Go(func() { producer.produce(ctx) })
+		clients.Go(func() { consumer.consume(ctx) })
+		clients.Go(func() { publisher.publish(ctx, topics[i]) })
+	}
+	clients.Go(func() { poison.work(ctx) })
+
+	rest(ctx, time.Duration(2000+rnd.IntN(3000))*time.Millisecond)
+	w.askTooEarly(queues[0])
+	if w.graceful {
+		w.leave(old)
+	} else {
+		w.raiseWithFaults(old, rnd)
+	}
+	w.awaitLevel(w.all...)
+	w.hit(hitRaise, 1)
+	rest(ctx, 5*time.Second) // the subscriptions are converted meanwhile
+	stopClients()
+	clients.Wait()
+
+	w.drainQueues(queues)
+	poison.check()
+	for _, t := range topics {
+		w.mustDo(w.snsAt(w.all[0], "DeleteTopic", "TopicArn", topicPrefix+t.Name))
+	}
+	for _, url := range []string{queues[0].url, queues[1].url, poison.url, poison.deadURL} {
+		w.mustDo(w.sqsAt(w.all[0], "DeleteQueue", object{"QueueUrl": url}), nil)
+	}
+}
+
+func (w *simulation) mustDo(v verdict, body []byte) {
+	w.t.Helper()
+	if v != done {
+		w.t.Errorf("a request was %s: %s%s", v, body, w.h.story(&message{}))
+	}
+}
+
+// createEarly creates a standard and a FIFO queue, each subscribed to a topic of its type.
+func (w *simulation) createEarly() (queues []simulated, topics []*simTopic) {
+	m := w.all[0]
+	for _, suffix := range []string{"", ".fifo"} {
+		t := &simTopic{Topic: m.fanOut("early-fan"+suffix, nil)}
+		q := simulated{name: "early" + suffix, fifo: t.FIFO}
+		q.url = m.create(q.name, t.queueAttributes())
+		m.subscribeRaw(t.Topic, q.name)
+		t.queues = []simulated{q}
+		queues = append(queues, q)
+		topics = append(topics, t)
+	}
+	return queues, topics
+}
+
+// askTooEarly asks every gateway for the features of level 4, which each of them must refuse.
+func (w *simulation) askTooEarly(q simulated) {
+	selection := admin.MessageQuery{Selection: admin.Selection{Contains: q.name}}
+	for _, m := range w.all {
+		created := w.sqsAt(m, "CreateQueue", object{"QueueName": "too-early", "Attributes": sharded("too-early", 2)})
+		_, editErr := m.server.Overview().EditMessages(w.t.Context(), q.name, admin.Edit{Action: admin.ActionRelease, MessageQuery: selection})
+		_, replayErr := m.server.Overview().StartReplay(w.t.Context(), q.name, admin.ReplayRequest{MessageQuery: selection})
+		if created != rejected || editErr == nil || replayErr == nil {
+			w.t.Errorf("%s at level %d: shards are %s; edit: %v; replay: %v", m.name, m.catalog.Level(), created, editErr, replayErr)
+		}
+		w.hit(hitRefused, 1)
+	}
+}
+
+// raiseWithFaults kills the oldest gateway. One of the others learns late that the level has risen, and
+// meanwhile takes over journals that have its formats.
+func (w *simulation) raiseWithFaults(old *fleetMember, rnd *rand.Rand) {
+	w.kill(old)
+	order := rnd.Perm(len(w.all))
+	lagging, informed := w.all[order[0]], w.all[order[1]]
+	rest(context.Background(), 6*time.Second) // the level rises a few seconds later
+	defer lagging.freezeCatalog(func() {})()
+	w.awaitLevel(informed)
+	rest(context.Background(), 2*time.Second)
+	w.leave(informed)
+	rest(context.Background(), 2*time.Second)
+	if lagging.catalog.Level() < format.Latest {
+		w.hit(hitLagging, 1)
+	}
+	w.start(informed.name)
+}
+
+// awaitLevel waits until the gateways are at the latest level.
+func (w *simulation) awaitLevel(gateways ...*fleetMember) {
+	for _, m := range gateways {
+		select {
+		case <-m.catalog.LevelRecorded(format.Latest):
+		case <-time.After(30 * time.Second):
+			w.t.Errorf("%s stays at level %d%s", m.name, m.catalog.Level(), w.h.story(&message{}))
+		}
+	}
+}
+
+// poisoner sends messages that become dead letters, because it receives them and never deletes one.
+type poisoner struct {
+	w            *simulation
+	rnd          *rand.Rand
+	url, deadURL string
+	sent         []string
+}
+
+func (w *simulation) newPoisoner(rnd *rand.Rand) *poisoner {
+	p := &poisoner{w: w, rnd: rnd, deadURL: w.all[0].create("early-dead", nil)}
+	policy := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, simQueuePrefix+"early-dead")
+	p.url = w.all[0].create("early-poison", object{"RedrivePolicy": policy, "VisibilityTimeout": "0"})
+	return p
+}
+
+func (p *poisoner) receive() {
+	p.w.call(context.Background(), p.rnd, new(ask), "ReceiveMessage", object{"QueueUrl": p.url, "MaxNumberOfMessages": 10})
+}
+
+func (p *poisoner) work(ctx context.Context) {
+	for n := 0; rest(ctx, time.Duration(p.rnd.IntN(800))*time.Millisecond); n++ {
+		body := fmt.Sprint("poison ", n)
+		if p.w.call(context.Background(), p.rnd, new(ask), "SendMessage", object{"QueueUrl": p.url, "MessageBody": body}) != nil {
+			p.sent = append(p.sent, body)
+		}
+		p.receive()
+	}
+}
+
+// check checks that each message was moved once, although the producer IDs of moves change with the level.
+func (p *poisoner) check() {
+	for range 10 {
+		p.receive()
+		rest(context.Background(), 200*time.Millisecond)
+	}
+	copies := make(map[string]int)
+	for _, m := range p.w.readTopic("/local/early-dead") {
+		copies[string(m.Data)]++
+	}
+	for _, body := range p.sent {
+		if copies[body] != 1 {
+			p.w.t.Errorf("%s was dead-lettered %d times%s", body, copies[body], p.w.h.story(&message{}))
+		}
+	}
+}
+
+// levelWatch inspects the writes at the topic server. It knows the formats from their FORMAT.md files, and
+// shares no code with the checks in the gateway.
+type levelWatch struct {
+	w   *simulation
+	old *fleetMember
+
+	mu     sync.Mutex
+	raised bool // the catalog record of level 4 was sent
+}
+
+func (l *levelWatch) observe(p topicd.Passing) topicd.Fault {
+	request, ok := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+	if !ok {
+		return topicd.Fault{}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if producer := request.GetInitRequest().GetProducerId(); isLane(producer) {
+		l.found(hitNewProducers, p.Path, []byte(producer))
+	}
+	for _, m := range request.GetWriteRequest().GetMessages() {
+		data := m.GetData()
+		switch {
+		case p.Path == simCatalog && bytes.Contains(data, []byte(`"protocol":4`)):
+			l.raised = true
+			if !l.old.dead.Load() {
+				l.w.t.Errorf("the level was raised while %s was running", l.old.name)
+			}
+		case p.Path == simCatalog && isNewCatalogRecord(data):
+			l.found(hitNewCatalog, p.Path, data)
+		case strings.HasPrefix(p.Path, simStateRoot) && isNewJournalRecord(data):
+			l.found(hitNewJournal, p.Path, data)
+		}
+	}
+	return topicd.Fault{}
+}
+
+// found notes a write of level 4. l.mu is held.
+func (l *levelWatch) found(kind, path string, data []byte) {
+	if !l.raised {
+		l.w.t.Errorf("before the level was raised: %s: %.200q in %s", kind, data, path)
+	}
+	l.w.hit(kind, 1)
+}
+
+func isLane(producer string) bool {
+	moveInLane := strings.HasPrefix(producer, "dlq/") && strings.Count(producer, "/") > 3
+	return moveInLane || strings.HasPrefix(producer, "replay/")
+}
+
+func isNewCatalogRecord(data []byte) bool {
+	return slices.ContainsFunc([]string{`"stage"`, `"retired"`, `"YdbShards"`, `"replay"`, `"confined"`}, func(name string) bool {
+		return bytes.Contains(data, []byte(name))
+	})
+}
+
+// isNewJournalRecord reports whether a record's version is above 3, or it begins a snapshot whose version is above 7.
+func isNewJournalRecord(data []byte) bool {
+	const headerBytes, typeSnapshot = 12, 3
+	if !bytes.HasPrefix(data, []byte{0x5A, 0x4A}) {
+		return false
+	}
+	if data[2] > 3 || data[3] != typeSnapshot {
+		return data[2] > 3
+	}
+	body := data[headerBytes:]
+	var numbers [7]uint64 // partition, epoch, lsn, wallclock, id, chunk, chunks
+	for i := range numbers {
+		var size int
+		numbers[i], size = binary.Uvarint(body)
+		body = body[size:]
+	}
+	return numbers[5] == 0 && body[0] > 7
+}
