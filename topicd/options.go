@@ -32,6 +32,10 @@ type Options struct {
 	MinFreeBytes  int64 // free disk space below which messages are rejected; default 128 MiB
 	ReserveBytes  int64 // free disk space below which all writes are rejected; default half of MinFreeBytes
 
+	// MaxLevel is the highest format level that the data directory may be marked with; see Server.RaiseLevel.
+	// New rejects a higher one with store.ErrVersion, and changes nothing. 0 = any.
+	MaxLevel uint32
+
 	// Private is the absolute path of a directory that only in-process callers may use. It holds the gateway's
 	// internal topics. "" = none.
 	Private string

@@ -101,7 +101,7 @@ func New(o Options) (*Server, error) {
 	tokens.lifetime = o.TokenLifetime
 	st, err := store.Open(store.Options{
 		Dir: o.DataDir, FS: o.FS, MemoryBytes: o.MemoryBytes, CacheBytes: o.CacheBytes, MemTableBytes: o.MemTableBytes, MinFreeBytes: o.MinFreeBytes, ReserveBytes: o.ReserveBytes, OpenFiles: o.OpenFiles,
-		Logger: o.Logger, Registerer: o.Registerer, Check: store.CheckFunc(checkScheme),
+		MaxLevel: o.MaxLevel, Logger: o.Logger, Registerer: o.Registerer, Check: store.CheckFunc(checkScheme),
 	})
 	if err != nil {
 		return nil, err

@@ -96,7 +96,7 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 			err = stopErr
 		}
 	}()
-	for _, start := range []func(context.Context) error{p.loadSecurity, p.listen, p.connect, p.claim(ready), p.startTracing, p.assemble, p.watchFiles, p.serve} {
+	for _, start := range []func(context.Context) error{p.loadSecurity, p.listen, p.connect, p.claim(ready), p.startTracing, p.assemble, p.watchFiles, p.markStore, p.serve} {
 		if err := start(ctx); err != nil {
 			return err
 		}

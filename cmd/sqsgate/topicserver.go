@@ -15,6 +15,7 @@ import (
 	"sqsgate/config"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/peer"
+	"sqsgate/internal/format"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/topicd"
 )
@@ -26,6 +27,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 	opts := topicd.Options{
 		DataDir:      cfg.DataDir,
 		Database:     cfg.Database,
+		MaxLevel:     uint32(format.Latest),
 		Advertise:    cfg.TopicAdvertise,
 		EnforceQuota: cfg.Topics.EnforcesWriteQuota(),
 		Latency:      cfg.Topics.Latency,
@@ -63,6 +65,20 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 		return nil, &config.Error{Key: "data-dir", Value: cfg.DataDir, Err: err}
 	}
 	return srv, nil
+}
+
+// markStore marks the embedded store with the format level that this gateway writes, so that earlier
+// releases refuse to open it. It is the last step before the gateway writes, so a start that fails
+// sooner leaves a downgrade possible.
+func (p *gatewayProcess) markStore(ctx context.Context) error {
+	if p.store == nil {
+		return nil
+	}
+	// The mark takes one sync. A signal meanwhile must not turn the shutdown into a failure.
+	if err := p.store.RaiseLevel(context.WithoutCancel(ctx), uint32(p.catalog.Level())); err != nil {
+		return fmt.Errorf("marking the data directory %s with its format level: %w", p.cfg.DataDir, err)
+	}
+	return nil
 }
 
 // listenTopic opens the Topic API listener with its connection limits.

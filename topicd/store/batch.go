@@ -16,6 +16,8 @@ type Batch struct {
 	states map[stateKey]State
 	// ids holds the write times of the deduplication IDs in the batch, which reads of the store do not see yet.
 	ids map[dedupKey]int64
+	// level is the format level that the batch marks the store with, or 0.
+	level uint32
 	// err is the first error of building the batch. Building fails only when a
 	// batch outgrows 4 GiB, which the bounded queue excludes; the committer
 	// treats it as a failed store.

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -61,8 +60,10 @@ func (s *Store) check(acked uint64, replayed []string) error {
 	if err != nil {
 		return openError(s.opts.FS, s.opts.Dir, err)
 	}
-	if version != nil && !bytes.Equal(version, []byte{FormatVersion}) {
-		return fmt.Errorf("%w: %s has version %v, but this program supports version %d", ErrVersion, s.opts.Dir, version, FormatVersion)
+	if version != nil {
+		if err := s.checkVersion(version); err != nil {
+			return err
+		}
 	}
 	if err := s.verifyFiles(); err != nil {
 		return err

@@ -36,6 +36,10 @@ type Options struct {
 	// negative = none.
 	VerifyBytes int64
 
+	// MaxLevel is the highest format level of the application that the store may be marked with; see
+	// Store.RaiseLevel. Open and Verify reject a higher one with ErrVersion. 0 = any.
+	MaxLevel uint32
+
 	// Check lets the caller reject an existing store before anything is written to it. It runs after
 	// the store's own checks and may only call methods that read. Open and Verify return its error.
 	Check Checker

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/config"
+	"sqsgate/internal/format"
+	"sqsgate/topicd"
+	"sqsgate/topicd/store"
+)
+
+// serve marks a directory of the latest release, and records its level in the catalog as well.
+func TestServeMarksItsLevel(t *testing.T) {
+	dir, want := unpackRelease(t, "28a8a19")
+	older := store.Options{Dir: dir, MaxLevel: uint32(format.Latest) - 1}
+	if _, err := store.Verify(t.Context(), older); err != nil {
+		t.Fatalf("before the start: %v", err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		<-time.After(time.Until(want.Written))
+		g := startEmbedded(t, dir)
+		<-time.After(time.Second)
+		if got := g.process.catalog.RecordedLevel(); got != format.Latest {
+			t.Errorf("the catalog has level %d", got)
+		}
+	})
+	if _, err := store.Verify(t.Context(), older); !errors.Is(err, store.ErrVersion) {
+		t.Errorf("after the start: %v", err)
+	}
+}
+
+func TestDirectoryOfALaterReleaseIsRefused(t *testing.T) {
+	dir := t.TempDir()
+	later, err := topicd.New(topicd.Options{DataDir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(later.RaiseLevel(context.Background(), uint32(format.Latest)+1), later.Close()); err != nil {
+		t.Fatal(err)
+	}
+	cfg := config.Config{DataDir: dir, Database: "/local"}
+	cfg.Topics.Limits.RequestBytes = 512 << 20
+	srv, err := openTopicd(cfg, "sqsgate", true, 0, nil, slog.New(slog.DiscardHandler), nil)
+	if err == nil {
+		_ = srv.Close() // the test fails anyway
+	}
+	if !errors.Is(err, store.ErrVersion) {
+		t.Errorf("opening the directory: %v", err)
+	}
+}
