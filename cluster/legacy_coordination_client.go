@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc"
 )
 
+// This file is needed by Go programs written for the release 14ebcc1, which had no Options.Coordination.
+
 // coordinationOf returns a coordination client on the connection of a generated topic client, or
 // nil for any other client. It keeps programs working that do not set Options.Coordination. The
 // generated type has no accessor for its connection, so the field is read by reflection.

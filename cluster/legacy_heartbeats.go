@@ -12,8 +12,10 @@ import (
 	"sqsgate/members"
 )
 
-// Earlier versions kept their membership in a topic, the heartbeat log, and do not see the
-// coordination node. A gateway does not register while they run, because both would own every queue.
+// This file is needed while gateways of the release 14ebcc1 may be running.
+//
+// They keep their membership in a topic, the heartbeat log, and do not see the coordination node.
+// A gateway does not register while they run, because both would own every queue.
 
 const (
 	// recentHeartbeats is how much of the end of the heartbeat log is read.

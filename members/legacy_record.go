@@ -1,15 +1,6 @@
 package members
 
-// ID identifies a gateway process. It is random.
-type ID [16]byte
-
-// Protocols is the range of peer protocol versions that a gateway supports, both ends included.
-type Protocols struct{ Min, Max uint32 }
-
-// overlaps reports whether p and q have a version in common.
-func (p Protocols) overlaps(q Protocols) bool {
-	return p.Min <= q.Max && q.Min <= p.Max
-}
+// This file is needed only to read the heartbeat log of the release 14ebcc1.
 
 // Kind is the type of a [Record].
 type Kind uint8

@@ -2,22 +2,13 @@ package members
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 )
 
+// This file is needed only to read the heartbeat log of the release 14ebcc1.
+
 // format is the version of the bytes of a record (FORMAT.md).
 const format = 1
-
-// Limits of a gateway's name and peer address, in bytes.
-const (
-	MaxName = 255
-	MaxPeer = 255
-)
-
-// ErrFormat means that data is not a record or registration of a known format.
-// Readers skip it, because other programs may have written it.
-var ErrFormat = errors.New("members: not a record")
 
 // Append appends the bytes of r to b. The error names a text that is too long
 // or a kind that does not exist.

@@ -5,15 +5,7 @@ import (
 	"slices"
 )
 
-// Member is a gateway that serves queues.
-type Member struct {
-	ID        ID
-	Name      string // decides which queues it owns
-	Peer      string // address for other gateways; empty if it is standalone
-	Protocols Protocols
-	Joined    int64 // order of its registration; in a View, the offset of its Join
-	Last      int64 // equal to Joined; in a View, the offset of its last record
-}
+// This file is needed only to read the heartbeat log of the release 14ebcc1.
 
 // Outcome is the effect of a record on a view.
 type Outcome uint8
