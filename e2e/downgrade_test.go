@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-// TestDowngradeIsRefused starts earlier releases on a data directory that this version has served. They must
+// TestDowngradeIsRejected starts earlier releases on a data directory that this version has served. They must
 // exit without changing a file.
-func TestDowngradeIsRefused(t *testing.T) {
+func TestDowngradeIsRejected(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs the embedded server")
 	}

@@ -22,7 +22,7 @@ import (
 // These kinds of hits show that the level was raised under load, and that levelWatch recognizes the new formats.
 const (
 	hitRaise        = "raise the format level under load"
-	hitRefused      = "ask for a feature above the format level"
+	hitRejected     = "ask for a feature above the format level"
 	hitLagging      = "stale catalog: raise the format level"
 	hitNewCatalog   = "write a catalog record of level 4"
 	hitNewJournal   = "write a journal record of level 4"
@@ -103,7 +103,7 @@ func (w *simulation) createEarly() (queues []simulated, topics []*simTopic) {
 	return queues, topics
 }
 
-// askTooEarly asks every gateway for the features of level 4, which each of them must refuse.
+// askTooEarly asks every gateway for the features of level 4, which each of them must reject.
 func (w *simulation) askTooEarly(q simulated) {
 	selection := admin.MessageQuery{Selection: admin.Selection{Contains: q.name}}
 	for _, m := range w.all {
@@ -113,7 +113,7 @@ func (w *simulation) askTooEarly(q simulated) {
 		if created != rejected || editErr == nil || replayErr == nil {
 			w.t.Errorf("%s at level %d: shards are %s; edit: %v; replay: %v", m.name, m.catalog.Level(), created, editErr, replayErr)
 		}
-		w.hit(hitRefused, 1)
+		w.hit(hitRejected, 1)
 	}
 }
 

@@ -34,7 +34,7 @@ func TestServeMarksItsLevel(t *testing.T) {
 	}
 }
 
-func TestDirectoryOfALaterReleaseIsRefused(t *testing.T) {
+func TestDirectoryOfALaterReleaseIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	later, err := topicd.New(topicd.Options{DataDir: dir})
 	if err != nil {
@@ -43,8 +43,9 @@ func TestDirectoryOfALaterReleaseIsRefused(t *testing.T) {
 	if err := errors.Join(later.RaiseLevel(context.Background(), uint32(format.Latest)+1), later.Close()); err != nil {
 		t.Fatal(err)
 	}
-	cfg := config.Config{DataDir: dir, Database: "/local"}
-	cfg.Topics.Limits.RequestBytes = 512 << 20
+	var cfg config.Config
+	cfg.DataDir = dir
+	cfg.Database = "/local"
 	srv, err := openTopicd(cfg, "sqsgate", true, 0, nil, slog.New(slog.DiscardHandler), nil)
 	if err == nil {
 		_ = srv.Close() // the test fails anyway

@@ -16,7 +16,7 @@ func snapshotAfter(change func(*lease.Machine)) []byte {
 	return m.Snapshot(nil)
 }
 
-// A record of level 4 is refused at level 3, unless the journal has one already.
+// A record of level 4 is rejected at level 3, unless the journal has one already.
 func TestAppendNeedsItsLevel(t *testing.T) {
 	for name, tt := range map[string]struct {
 		ops      []lease.Op

@@ -32,8 +32,8 @@ func TestEncodeNeedsTheLevel(t *testing.T) {
 		for level := format.Settings; level <= format.Latest; level++ {
 			c := &Catalog{opts: Options{Level: func() format.Level { return level }}, level: newRecordedLevel()}
 			_, err := c.encode(&tt.r)
-			_, refused := errors.AsType[*format.TooLowError](err)
-			if refused != (level < tt.want) {
+			_, rejected := errors.AsType[*format.TooLowError](err)
+			if rejected != (level < tt.want) {
 				t.Errorf("%s at level %d: %v", name, level, err)
 			}
 		}

@@ -57,7 +57,7 @@ func TestUpgradeIsRecordedForGood(t *testing.T) {
 }
 
 // A gateway stops when a later release raises the level, and does not start again.
-func TestHigherLevelIsRefused(t *testing.T) {
+func TestHigherLevelIsRejected(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		run := func(change func(*catalog.Options)) error {
 			o := catalog.Options{Topics: s.topics, Scheme: s.scheme, RecordSettings: true}
