@@ -24,7 +24,8 @@ func TestServeMarksItsLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Until(want.Written))
 		g := startEmbedded(t, dir)
-		<-time.After(time.Second)
+		g.checkReplays(want.Replays) // the record waits for the replay that the directory has in progress
+		<-time.After(10 * time.Second)
 		if got := g.process.catalog.RecordedLevel(); got != format.Latest {
 			t.Errorf("the catalog has level %d", got)
 		}
