@@ -76,16 +76,19 @@ await_write() {
 	done
 }
 
-# run_load BIN LOAD DIRECTORY ROOT FLAGS... starts a gateway and runs a verified load with the flags.
+# run_load BIN LOAD DIRECTORY ROOT LOG FLAGS... starts a gateway that writes to LOG, and runs a verified load.
 run_load() {
-	local bin=$1 load=$2 dir=$3 root=$4 gateway sqs admin status
-	shift 4
+	local bin=$1 load=$2 dir=$3 root=$4 log=$5 gateway sqs admin status
+	shift 5
 	mkdir "$dir"
 	"$bin" serve --ydb "$YDB" --queue-root "$root/queues" --state-root "$root/state" --listen 127.0.0.1:0 \
-		--admin-listen 127.0.0.1:0 --ready-file "$dir/ready.json" &
+		--admin-listen 127.0.0.1:0 --ready-file "$dir/ready.json" >"$log" 2>&1 &
 	gateway=$!
 	until [ -s "$dir/ready.json" ]; do
-		kill -0 $gateway 2>/dev/null || return 1
+		if ! kill -0 $gateway 2>/dev/null; then
+			cat "$log"
+			return 1
+		fi
 		sleep 0.1
 	done
 	sqs=$(sed -n 's/.*"sqs":"\([^"]*\)".*/\1/p' "$dir/ready.json")
@@ -105,7 +108,7 @@ load_stage() {
 	local kind=$1
 	shift
 	stage "load-$kind" $((load_seconds + 300)) bash -c 'run_load "$@"' load \
-		"$bin" "$load" "$work/$kind" "$root-$kind" --duration "$duration" "$@"
+		"$bin" "$load" "$work/$kind" "$root-$kind" "$logs/gateway-$kind.log" --duration "$duration" "$@"
 	if grep -qs '"splits"' "$work/$kind/load.json"; then
 		record PASS "split-$kind"
 	elif [ ! -s "$work/$kind/load.json" ]; then
