@@ -27,15 +27,15 @@ const (
 	// also commits the ancestors whose readers reached their ends without receiving a message. Raising the
 	// minimum partition count splits partitions.
 	ProfileMain Profile = "main"
-	// Profile253 is ProfileNewest, but ignores message_deduplication_id and does not describe consumer types.
+	// Profile253 is ProfileNewest, but silently ignores availability_period and message_deduplication_id, and does
+	// not describe consumer types.
 	Profile253 Profile = "25.3"
-	// Profile251 also silently ignores availability_period, and ends a session that commits on a partition
-	// before its parents are finished.
+	// Profile251 also ends a session that commits on a partition before its parents are finished.
 	Profile251 Profile = "25.1"
 	// Profile244 is Profile251, but a commit neither checks nor changes the relatives of its partition.
 	Profile244 Profile = "24.4"
-	// ProfileCloud is 25.3 with the allowed write speeds and retention settings of a public cloud. It limits
-	// reads to twice the write speed.
+	// ProfileCloud is 25.3 with availability periods, and with the allowed write speeds and retention settings of a
+	// public cloud. It limits reads to twice the write speed.
 	ProfileCloud Profile = "cloud"
 	// ProfileServerless is ProfileCloud with the default quotas of a serverless database: 100 partitions, and
 	// 30 schema operations a minute and 1,000 a day.
@@ -105,11 +105,11 @@ func profiles() map[Profile]rules {
 	}
 
 	v253 := v261
+	v253.noAvailability = true // YDB's changelog lists them under 25.4
 	v253.noContentID = true
 	v253.noConsumerTypes = true
 
 	v251 := v253
-	v251.noAvailability = true
 	v251.childCommits = childCommitsChecked
 
 	// Commits involve relatives since YDB's pull request 11629.
@@ -119,6 +119,7 @@ func profiles() map[Profile]rules {
 
 	// persqueue/pqtablet/quota/read_quoter.cpp GetConsumerReadSpeed with PartitionReadQuotaIsTwiceWriteQuota.
 	cloud := v253
+	cloud.noAvailability = false
 	cloud.writeSpeeds = speeds
 	cloud.retentions = retentions
 	cloud.readQuotaOfWrite = true

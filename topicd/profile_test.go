@@ -80,11 +80,11 @@ func TestProfileLimits(t *testing.T) {
 	}
 }
 
-// Older profiles lack availability_period (25.3 and later), consumer types and message_deduplication_id (26.1).
+// Older profiles lack availability_period (25.4 and later), consumer types and message_deduplication_id (26.1).
 func TestProfileKnows(t *testing.T) {
 	for profile, knows := range map[Profile]struct{ availability, types, ids bool }{
 		ProfileNewest: {true, true, true},
-		Profile253:    {true, false, false},
+		Profile253:    {},
 		ProfileCloud:  {true, false, false},
 		Profile251:    {},
 		Profile244:    {},
