@@ -1,6 +1,7 @@
 package ydb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,10 @@ import (
 // ErrReadStopped is returned by Read when the server has revoked the partition session. A new
 // Reader can continue.
 var ErrReadStopped = errors.New("the server stopped the partition session")
+
+// readFromMargin is subtracted from ReadRequest.Since. A restarted tablet knows the times of its blobs
+// only in seconds, so it can skip messages that are up to a second newer than read_from.
+const readFromMargin = time.Second
 
 // PartitionEndedError is returned by Read after the last message of a partition that was split.
 // The partition will get no more messages.
@@ -49,13 +54,17 @@ type ReadRequest struct {
 	// AwaitOffset, if set, returns Offset. It is called once the server has offered the partition, so
 	// that the offset can be looked up while the session opens. It must limit its own wait.
 	AwaitOffset func() (int64, error)
-	// Since skips messages written before it; zero skips none.
+	// Since lets the server skip messages written before it; zero skips none. Older messages may
+	// still be returned.
 	Since time.Time
 	// Credit is how many bytes the server may send before the first Grant.
 	Credit int64
 	// Idle reports that nobody needs messages at present, so that a silent session is not
 	// probed. It must not block. Nil means never.
 	Idle func() bool
+	// InDebt reports that the caller's other sessions may have overdrawn the partition's read quota,
+	// so that this one may be throttled at any time. It must not block. Nil means never.
+	InDebt func() bool
 }
 
 // Reader is one read session. A session that stops responding fails with ErrNoResponse.
@@ -72,10 +81,15 @@ type Reader struct {
 	granted   atomic.Int64 // bytes granted but not yet sent to the server
 	statusDue atomic.Bool  // a status request is to be sent
 	emptiedTo atomic.Int64 // the partition was seen empty with this end
-	sender    *ondemand.Task
+	// expected is the offset below which the server is thought to have messages.
+	expected atomic.Int64
+	// stallLimit is the time.Duration for which the server may withhold messages; 0 = not determined yet.
+	stallLimit atomic.Int64
+	sender     *ondemand.Task
 	// checkEmptied describes the topic and sets emptiedTo; describer runs it in the background.
 	checkEmptied func() error
 	describer    *ondemand.Task
+	limiter      *ondemand.Task // sets stallLimit
 	watchdog     *Watchdog
 	firstData    *time.Timer // nil if there was nothing to read at the opening
 
@@ -97,6 +111,7 @@ func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req
 		return nil, fmt.Errorf("reading %s partition %d from %d: %w", req.Path, req.Partition, req.Offset, err)
 	}
 	r.next.Store(max(r.req.Offset, r.start))
+	r.expected.Store(r.end)
 	r.sender = ondemand.New(r.sendRequests)
 	r.watch(ctx, topics, time.Since(began))
 	r.Grant(req.Credit)
@@ -114,7 +129,7 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 		Path: req.Path, PartitionIds: []int64{req.Partition},
 	}
 	if !req.Since.IsZero() {
-		settings.ReadFrom = timestamppb.New(req.Since)
+		settings.ReadFrom = timestamppb.New(readFrom(req.Since))
 	}
 	err = stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
@@ -156,12 +171,27 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 	}
 }
 
+// readFrom returns the read_from that omits no message written at or after t. It is never negative,
+// which the server rejects.
+func readFrom(t time.Time) time.Time {
+	return time.UnixMilli(max(0, t.Add(-readFromMargin).UnixMilli()))
+}
+
 // Bounds returns the offsets that the server reported at the opening. end follows the last
 // message. start is only a lower bound of the first one: retention may have removed more, or all.
 func (r *Reader) Bounds() (start, end int64) { return r.start, r.end }
 
 // Position is the offset below which Read returns no more messages.
 func (r *Reader) Position() int64 { return r.next.Load() }
+
+// Credit returns the bytes that were granted and not used. It is negative after a response that
+// exceeded them. While it is positive and messages are left, the server has a read in flight, which it
+// charges to the read quota even if the Reader is closed.
+func (r *Reader) Credit() int64 { return r.credit.Load() }
+
+// ExpectMessages declares that a message passes ReadRequest.Since, so that the session fails if the
+// server sends none.
+func (r *Reader) ExpectMessages() { r.filtering = false }
 
 // Grant allows the server to send this many more bytes. It does not block.
 func (r *Reader) Grant(bytes int64) {
@@ -182,13 +212,13 @@ func (r *Reader) sendRequests() {
 		})
 	}
 	if r.statusDue.Swap(false) {
-		_ = r.stream.Send(StatusRequest(r.session)) // likewise
+		_ = r.stream.Send(statusRequest(r.session)) // likewise
 	}
 }
 
-// StatusRequest asks for the status of a partition session. It serves as a probe: the node that
-// holds the session responds from memory, regardless of credit and quotas.
-func StatusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClient {
+// statusRequest asks for the status of a partition session. It serves as a probe: the node that
+// holds the session responds from memory. Before YDB 25.4, the response follows that of a read in flight.
+func statusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClient {
 	return &Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_PartitionSessionStatusRequest{
 			PartitionSessionStatusRequest: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusRequest{
@@ -234,7 +264,8 @@ func (r *Reader) Read() (messages []Message, cost int64, err error) {
 
 // take returns the messages of a response and their cost.
 func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messages []Message, cost int64) {
-	messages, cost = flatten(response), response.GetBytesSize()
+	messages = flatten(response)
+	cost = response.GetBytesSize()
 	r.credit.Add(-cost)
 	for len(messages) > 0 && messages[0].Offset < r.next.Load() {
 		messages = messages[1:] // in flight when they were reported as removed
@@ -244,12 +275,17 @@ func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messa
 		return nil, 0
 	}
 	r.filtering = false
-	r.advance(messages[len(messages)-1].Offset + 1)
+	next := messages[len(messages)-1].Offset + 1
+	r.advance(next)
+	if cost >= BacklogBytes {
+		r.expected.Store(max(r.expected.Load(), next+1))
+	}
 	return messages, cost
 }
 
 func (r *Reader) advance(position int64) {
 	r.next.Store(position)
+	r.stallLimit.Store(0) // The write speed may change before the next long delay.
 	r.stalled = time.Time{}
 }
 
@@ -257,7 +293,7 @@ func (r *Reader) advance(position int64) {
 // wants no more, and grants what they cost. Messages that retention has removed are skipped. If
 // end is beyond the end of an active partition, it waits for more to be written. Errors are those of Read.
 func (r *Reader) Upto(end int64, visit func(*Message) (more bool)) error {
-	r.filtering = false // the caller knows of a message that passes
+	r.ExpectMessages()
 	for r.Position() < end {
 		messages, cost, err := r.Read()
 		if ended := (*PartitionEndedError)(nil); errors.As(err, &ended) {
@@ -286,6 +322,7 @@ func (r *Reader) Close() {
 		r.firstData.Stop()
 	}
 	r.describer.Close()
+	r.limiter.Close()
 	r.sender.Close()
 }
 
@@ -312,10 +349,12 @@ func flatten(response *Ydb_Topic.StreamReadMessage_ReadResponse) []Message {
 	for _, p := range response.GetPartitionData() {
 		for _, b := range p.GetBatches() {
 			written := b.GetWrittenAt().AsTime().UnixMilli()
+			// Some versions return 0 for a record that was stored without a codec, but none accepts it in a write.
+			codec := cmp.Or(b.GetCodec(), int32(Ydb_Topic.Codec_CODEC_RAW))
 			for _, m := range b.GetMessageData() {
 				messages = append(messages, Message{
 					Offset: m.GetOffset(), SeqNo: m.GetSeqNo(), WriteTime: written,
-					Codec: b.GetCodec(), ProducerID: b.GetProducerId(),
+					Codec: codec, ProducerID: b.GetProducerId(),
 					Data: m.GetData(), Metadata: m.GetMetadataItems(),
 				})
 			}

@@ -18,8 +18,7 @@ const probeAfter = 5 * time.Second
 // Only time between Waiting and Heard counts as silence: a receiver that is busy elsewhere
 // cannot see a response.
 type Watchdog struct {
-	probe    func() bool
-	cancel   func()
+	hooks    WatchdogHooks
 	timeouts *Timeouts
 
 	began   time.Time
@@ -29,13 +28,25 @@ type Watchdog struct {
 	mu     sync.Mutex
 	timer  *time.Timer // nil once stopped
 	probed time.Time   // when the last probe was sent
+	// throttled means that the response to the last probe was overdue for a known reason.
+	throttled bool
 }
 
-// NewWatchdog starts a Watchdog; Stop it. probe is called after each period of silence. It sends
-// a request that the server must respond to, or returns false to skip this period, and must not
-// block. cancel ends the stream.
-func NewWatchdog(stream grpc.ClientStream, probe func() bool, cancel func()) *Watchdog {
-	w := &Watchdog{probe: probe, cancel: cancel, timeouts: TimeoutsOf(stream), began: time.Now()}
+// WatchdogHooks connect a Watchdog to its stream. They must not block.
+type WatchdogHooks struct {
+	// Probe is called after each period of silence. It sends a request that the server must respond
+	// to, or returns false to skip this period.
+	Probe func() bool
+	// Throttled is called while the response to a probe is overdue, with the time since the probe.
+	// The stream is kept for as long as it returns true.
+	Throttled func(waited time.Duration) bool
+	// Cancel ends the stream.
+	Cancel func()
+}
+
+// NewWatchdog starts a Watchdog; Stop it.
+func NewWatchdog(stream grpc.ClientStream, hooks WatchdogHooks) *Watchdog {
+	w := &Watchdog{hooks: hooks, timeouts: TimeoutsOf(stream), began: time.Now()}
 	w.waiting.Store(-1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,7 +67,7 @@ func (w *Watchdog) Heard(err error) error {
 	return err
 }
 
-// Stop ends the Watchdog. Neither probe nor cancel runs after it returns.
+// Stop ends the Watchdog. No hook runs after it returns.
 func (w *Watchdog) Stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -77,20 +88,36 @@ func (w *Watchdog) check() {
 		w.timer.Reset(probeAfter)
 		return
 	}
-	now, lastResponse := time.Now(), w.began.Add(time.Duration(since))
-	next := probeAfter
+	now := time.Now()
+	lastResponse := w.began.Add(time.Duration(since))
 	switch {
 	case w.probed.After(lastResponse):
-		if next = w.timeouts.Limit(lastResponse) - now.Sub(w.probed); next <= 0 {
-			w.timeouts.Note(lastResponse)
-			w.expired.Store(true)
-			w.cancel()
-			return
-		}
+		w.checkProbe(now.Sub(w.probed), lastResponse)
 	case now.Sub(lastResponse) < probeAfter:
-		next -= now.Sub(lastResponse)
-	case w.probe():
-		w.probed, next = now, w.timeouts.Limit(lastResponse)
+		w.timer.Reset(probeAfter - now.Sub(lastResponse))
+	case w.hooks.Probe():
+		w.probed = now
+		w.throttled = false
+		w.timer.Reset(w.timeouts.Limit(lastResponse))
+	default:
+		w.timer.Reset(probeAfter)
 	}
-	w.timer.Reset(next)
+}
+
+// checkProbe ends the stream if its probe has had no response for too long. w.mu is held.
+func (w *Watchdog) checkProbe(waited time.Duration, lastResponse time.Time) {
+	if left := w.timeouts.Limit(lastResponse) - waited; left > 0 {
+		w.timer.Reset(left)
+		return
+	}
+	if w.hooks.Throttled(waited) {
+		w.throttled = true
+		w.timer.Reset(probeAfter)
+		return
+	}
+	if !w.throttled { // A quota is no reason to suspect other sessions.
+		w.timeouts.Note(lastResponse)
+	}
+	w.expired.Store(true)
+	w.hooks.Cancel()
 }

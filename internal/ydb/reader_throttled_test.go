@@ -1,0 +1,95 @@
+package ydb_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
+
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+// A session whose read waits for the quota responds to nothing, like a dead one. How long it is kept depends on
+// whether a quota can be the cause.
+func TestSilenceThatAQuotaExplains(t *testing.T) {
+	for name, c := range map[string]struct {
+		writeSpeed int64
+		req        ydb.ReadRequest
+		limit      time.Duration
+	}{
+		"backlog":            {1 << 20, ydb.ReadRequest{Credit: 1}, 65 * time.Second},
+		"low quota":          {128 << 10, ydb.ReadRequest{Credit: 1}, 200 * time.Second},
+		"debt of others":     {1 << 20, ydb.ReadRequest{Offset: 3, Credit: 1, InDebt: func() bool { return true }}, 65 * time.Second},
+		"backlog, no credit": {1 << 20, ydb.ReadRequest{}, 10 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTopic(t, func(t *testing.T, f *fixture) {
+				resp, err := f.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
+					Path: topic, SetPartitionWriteSpeedBytesPerSecond: &c.writeSpeed,
+				})
+				f.must(ydb.Operation(resp.GetOperation(), err, nil))
+				credit := c.req.Credit
+				c.req.Credit = 0
+				reader := f.open(c.req)
+				f.control.Silence("StreamRead", "")
+				reader.Grant(credit)
+				began := time.Now()
+				_, _, err = reader.Read()
+				if took := time.Since(began); !errors.Is(err, ydb.ErrNoResponse) || took != c.limit {
+					t.Errorf("%v after %v, want ErrNoResponse after %v", err, took, c.limit)
+				}
+			})
+		})
+	}
+}
+
+// The session was opened before the backlog was written, so only the size of a response shows it.
+func TestLargeResponseSuggestsThrottling(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1 << 20})
+		f.writeMany(1, make([]byte, ydb.BacklogBytes))
+		_, _, err := reader.Read()
+		f.must(err)
+		f.control.Silence("StreamRead", "")
+		began := time.Now()
+		_, _, err = reader.Read()
+		if took := time.Since(began); !errors.Is(err, ydb.ErrNoResponse) || took < time.Minute {
+			t.Errorf("%v after %v, want ErrNoResponse after a minute", err, took)
+		}
+	})
+}
+
+func TestRecordWithoutACodecIsRaw(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		f.onData(func(m *Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
+			m = proto.CloneOf(m)
+			m.GetReadResponse().GetPartitionData()[0].GetBatches()[0].Codec = 0
+			return topicd.Fault{Answer: m}
+		})
+		m, _, err := f.source.At(t.Context(), 0)
+		if err != nil || m.Codec != int32(Ydb_Topic.Codec_CODEC_RAW) {
+			t.Errorf("codec %d, %v, want raw", m.Codec, err)
+		}
+	})
+}
+
+func TestReadFromHasAMargin(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		var sent time.Time
+		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient); m.GetInitRequest() != nil {
+				sent = m.GetInitRequest().GetTopicsReadSettings()[0].GetReadFrom().AsTime()
+			}
+			return topicd.Fault{}
+		})
+		for since, want := range map[int64]int64{5500: 4500, 1: 0} {
+			f.open(ydb.ReadRequest{Since: time.UnixMilli(since)})
+			if sent.UnixMilli() != want {
+				t.Errorf("read_from is %d ms for %d ms, want %d", sent.UnixMilli(), since, want)
+			}
+		}
+	})
+}
