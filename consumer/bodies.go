@@ -19,13 +19,25 @@ func record(m *ydb.Message) codec.Record {
 	return codec.Record{Codec: m.Codec, Data: m.Data, Metadata: items, ProducerID: m.ProducerID}
 }
 
+// outlook tells the body cache when a message will be needed.
+func (ep *epoch) outlook(offset int64) lease.Outlook {
+	o := ep.machine.Outlook(offset)
+	if o != lease.Unlikely || !ep.bodies.budget.keepInFlight {
+		return o
+	}
+	if receives, _ := ep.machine.Lease(offset); receives > 0 {
+		return inFlight
+	}
+	return o
+}
+
 // deliver responds to a receive whose lease is durable. If some bodies are not cached, a
 // goroutine reads them again and responds.
 func (ep *epoch) deliver(c *call) {
 	c.received = make([]Received, len(c.leased))
 	var missing []int64
 	for i, d := range c.leased {
-		m, ok := ep.bodies.take(d.Offset)
+		m, ok := ep.bodies.deliver(int64(ep.clock), d.Offset, ep.outlook)
 		switch {
 		case !ok:
 			missing = append(missing, d.Offset)
@@ -43,13 +55,9 @@ func (ep *epoch) deliver(c *call) {
 	ep.metrics.rereads.Add(float64(len(missing)))
 	slices.Sort(missing)
 	ep.spawn(func(ctx context.Context) {
-		select {
-		case ep.rereads <- struct{}{}:
-			defer func() { <-ep.rereads }()
-		case <-ctx.Done():
-			ep.finish(c, ErrUnavailable)
-			return
-		}
+		// A throttled read can take long. The leases end when the caller leaves, but the read continues.
+		ctx, cancel := c.whileWanted(ctx)
+		defer cancel()
 		ep.finish(c, ep.reread(ctx, c, missing))
 	})
 }
@@ -58,16 +66,20 @@ func (ep *epoch) deliver(c *call) {
 // are left out of the response.
 func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 	busy := false
-	err := ep.source.Each(ctx, offsets, func(m *ydb.Message) {
-		if busy = busy || !ep.hold(c, m); busy {
-			return
+	err := ep.random.Each(ctx, offsets, func(m *ydb.Message) bool {
+		busy = !ep.hold(c, m)
+		if busy {
+			return false
 		}
 		i := slices.IndexFunc(c.leased, func(d lease.Delivery) bool { return d.Offset == m.Offset })
 		own := detach(m) // Only this message is charged, not the response it came in.
 		c.received[i] = ep.received(c.leased[i], &own)
+		return true
 	})
 	if err != nil {
-		ep.log.Warn("failed to reread message bodies", slog.Any("error", err))
+		if ctx.Err() == nil {
+			ep.log.Warn("failed to reread message bodies", slog.Any("error", err))
+		}
 		return ErrUnavailable
 	}
 	if busy {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -16,6 +17,9 @@ import (
 // delivered moments after they are read, and copying them would be wasted. So the cache borrows
 // a response as a whole and charges the budget for all of it until its last message has left.
 // Messages that stay are copied, which frees the response.
+//
+// On a cluster, reading one message again can cost a whole blob of the read quota. There a delivered
+// message stays cached until it is finished.
 
 const (
 	// loanTime is how long a response stays borrowed, ms.
@@ -26,21 +30,21 @@ const (
 	// cleanupInterval is how often a full cache is searched for bodies to evict, and an empty one
 	// is shrunk, ms.
 	cleanupInterval = 1000
-	// messageOverhead and itemOverhead are what a cached message and each of its metadata items
-	// cost in addition to their contents, bytes.
-	messageOverhead = 256
-	itemOverhead    = 96
-	// keptEntries is how many entries the map of an empty cache may keep room for.
-	keptEntries = 64
+	// retainedEntries is how many entries the map of an empty cache may keep room for.
+	retainedEntries = 64
 )
+
+// inFlight is the outlook of a message that is in flight for a long time yet, if such messages are cached.
+const inFlight = lease.Unlikely + 1
 
 // bodies caches the messages of one partition that are likely to be delivered next. What does not
 // fit into the process's budget is read again when needed. It belongs to its owner's goroutine.
 type bodies struct {
-	budget   *budget
+	budget   *bodyBudget
 	messages map[int64]cached
 	peak     int   // most entries that the map has had
 	bytes    int64 // charged to the budget
+	kept     int64 // bytes that are also charged to the budget's kept part
 	swept    int64 // messages below this offset were dropped
 	evicted  int64 // when the cache was last searched for bodies to evict, ms
 	shrunk   int64 // when the map was last replaced, ms
@@ -54,6 +58,7 @@ type bodies struct {
 type cached struct {
 	ydb.Message
 	loan int64 // number of its loan, counted from 1; 0 = it is a copy
+	kept bool  // it is charged to the budget's kept part
 }
 
 // loan is a borrowed response. It is zero once none of its messages is cached.
@@ -64,29 +69,23 @@ type loan struct {
 	since    int64 // ms
 }
 
-// outlook is lease.Machine.Outlook.
+// outlook is epoch.outlook.
 type outlook func(offset int64) lease.Outlook
 
-func newBodies(b *budget) bodies {
+func newBodies(b *bodyBudget) bodies {
 	return bodies{budget: b, messages: make(map[int64]cached)}
-}
-
-func bodySize(m *ydb.Message) int64 {
-	n := int64(len(m.Data)) + messageOverhead
-	for _, item := range m.Metadata {
-		n += int64(len(item.GetKey())+len(item.GetValue())) + itemOverhead
-	}
-	return n
 }
 
 // detach returns a copy of m that shares no memory with the response it came in.
 func detach(m *ydb.Message) ydb.Message {
 	c := *m
-	c.Data, c.ProducerID = bytes.Clone(m.Data), strings.Clone(m.ProducerID)
+	c.Data = bytes.Clone(m.Data)
+	c.ProducerID = strings.Clone(m.ProducerID)
 	c.Metadata = make([]*Ydb_Topic.MetadataItem, len(m.Metadata))
 	items := make([]Ydb_Topic.MetadataItem, len(m.Metadata))
 	for i, item := range m.Metadata {
-		items[i].Key, items[i].Value = item.GetKey(), bytes.Clone(item.GetValue())
+		items[i].Key = item.GetKey()
+		items[i].Value = bytes.Clone(item.GetValue())
 		c.Metadata[i] = &items[i]
 	}
 	return c
@@ -96,9 +95,9 @@ func detach(m *ydb.Message) ydb.Message {
 func (b *bodies) put(now int64, response []ydb.Message, outlook outlook) {
 	l := loan{messages: response, since: now}
 	for i := range response {
-		l.bytes += bodySize(&response[i])
+		l.bytes += fetch.Size(&response[i])
 	}
-	borrowed := b.budget.take(l.bytes)
+	borrowed := b.budget.all.take(l.bytes)
 	if !borrowed {
 		b.evict(now, outlook)
 	}
@@ -111,7 +110,7 @@ func (b *bodies) put(now int64, response []ydb.Message, outlook outlook) {
 			b.putCopy(m, o)
 			continue
 		}
-		l.used += bodySize(m)
+		l.used += fetch.Size(m)
 		b.messages[m.Offset] = cached{Message: *m, loan: b.settled + int64(len(b.loans)) + 1}
 	}
 	b.peak = max(b.peak, len(b.messages))
@@ -121,16 +120,31 @@ func (b *bodies) put(now int64, response []ydb.Message, outlook outlook) {
 		b.waste += l.bytes - l.used
 		b.loans = append(b.loans, l)
 	case borrowed:
-		b.budget.give(l.bytes)
+		b.budget.all.give(l.bytes)
 	}
 }
 
 // putCopy caches a copy of m if there is room. A message for later needs plenty of room.
 func (b *bodies) putCopy(m *ydb.Message, o lease.Outlook) {
-	if n := bodySize(m); o == lease.Soon && b.budget.take(n) || o == lease.Later && b.budget.takeSpare(n) {
-		b.bytes += n
-		b.messages[m.Offset] = cached{Message: detach(m)}
+	n := fetch.Size(m)
+	var room bool
+	switch o {
+	case lease.Soon:
+		room = b.budget.all.take(n)
+	case lease.Later:
+		room = b.budget.all.takeSpare(n)
+	case inFlight:
+		room = b.budget.keep(n)
+	case lease.Unlikely:
 	}
+	if !room {
+		return
+	}
+	b.bytes += n
+	if o == inFlight {
+		b.kept += n
+	}
+	b.messages[m.Offset] = cached{Message: detach(m), kept: o == inFlight}
 }
 
 // settle ends the loans that are old or wasteful by copying their remaining messages.
@@ -143,9 +157,8 @@ func (b *bodies) settle(now int64, outlook outlook) {
 		}
 		b.repay(&b.loans[ended])
 		for i := range l.messages {
-			if m := &l.messages[i]; b.messages[m.Offset].loan == b.settled+int64(ended)+1 {
-				delete(b.messages, m.Offset)
-				b.putCopy(m, outlook(m.Offset))
+			if c := b.messages[l.messages[i].Offset]; c.loan == b.settled+int64(ended)+1 {
+				b.recopy(&c, outlook(c.Offset))
 			}
 		}
 	}
@@ -153,9 +166,31 @@ func (b *bodies) settle(now int64, outlook outlook) {
 		b.loans = slices.Delete(b.loans, 0, ended)
 		b.settled += int64(ended)
 	}
-	if len(b.messages) == 0 && b.peak > keptEntries && now >= b.shrunk+cleanupInterval {
+	if len(b.messages) == 0 && b.peak > retainedEntries && now >= b.shrunk+cleanupInterval {
 		// A map never shrinks by itself.
-		b.messages, b.peak, b.loans, b.shrunk = make(map[int64]cached), 0, nil, now
+		b.messages = make(map[int64]cached)
+		b.peak = 0
+		b.loans = nil
+		b.shrunk = now
+	}
+}
+
+// recopy replaces a message of a repaid loan with a copy, if it is still worth caching.
+func (b *bodies) recopy(c *cached, o lease.Outlook) {
+	delete(b.messages, c.Offset)
+	b.unkeep(c)
+	if c.kept { // Its delete or its move removes it.
+		o = inFlight
+	}
+	b.putCopy(&c.Message, o)
+}
+
+// unkeep returns a message's share of the kept part of the budget.
+func (b *bodies) unkeep(c *cached) {
+	if c.kept {
+		n := fetch.Size(&c.Message)
+		b.kept -= n
+		b.budget.kept.give(n)
 	}
 }
 
@@ -171,7 +206,7 @@ func (b *bodies) due() (int64, bool) {
 func (b *bodies) repay(l *loan) {
 	b.bytes -= l.bytes
 	b.waste -= l.bytes - l.used
-	b.budget.give(l.bytes)
+	b.budget.all.give(l.bytes)
 	*l = loan{}
 }
 
@@ -183,9 +218,37 @@ func (b *bodies) evict(now int64, outlook outlook) {
 	}
 	b.evicted = now
 	for offset, c := range b.messages {
-		if o := outlook(offset); o == lease.Unlikely || o == lease.Later && b.budget.spare() < b.budget.limit.Load()/2 {
+		if o := outlook(offset); o == lease.Unlikely || o == lease.Later && b.budget.all.spare() < b.budget.all.limit.Load()/2 {
 			b.drop(&c)
 		}
+	}
+}
+
+// deliver returns a message that is being delivered. It stays cached if the budget allows that.
+func (b *bodies) deliver(now, offset int64, outlook outlook) (ydb.Message, bool) {
+	if !b.budget.keepInFlight {
+		return b.take(offset)
+	}
+	c, ok := b.messages[offset]
+	if !ok || c.kept {
+		return c.Message, ok
+	}
+	n := fetch.Size(&c.Message)
+	if !b.budget.kept.take(n) {
+		b.drop(&c)
+		b.evict(now, outlook)
+		return c.Message, true
+	}
+	b.kept += n
+	c.kept = true
+	b.messages[offset] = c
+	return c.Message, true
+}
+
+// deleted drops a message that was in flight.
+func (b *bodies) deleted(offset int64) {
+	if b.kept > 0 {
+		b.take(offset)
 	}
 }
 
@@ -200,10 +263,11 @@ func (b *bodies) take(offset int64) (ydb.Message, bool) {
 
 func (b *bodies) drop(c *cached) {
 	delete(b.messages, c.Offset)
-	n := bodySize(&c.Message)
+	b.unkeep(c)
+	n := fetch.Size(&c.Message)
 	if c.loan == 0 {
 		b.bytes -= n
-		b.budget.give(n)
+		b.budget.all.give(n)
 		return
 	}
 	l := &b.loans[c.loan-b.settled-1]
@@ -231,6 +295,7 @@ func (b *bodies) below(offset int64) {
 }
 
 func (b *bodies) clear() {
-	b.budget.give(b.bytes)
+	b.budget.all.give(b.bytes)
+	b.budget.kept.give(b.kept)
 	*b = newBodies(b.budget)
 }

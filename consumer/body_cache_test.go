@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -35,9 +36,9 @@ func alive(block weak.Pointer[byte]) bool {
 // A message that is delivered promptly is not copied. One that stays is copied after loanTime, and
 // until then the budget is charged for all that it keeps alive.
 func TestBodyCacheCopiesRetainedMessages(t *testing.T) {
-	b := newBodies(newBudget(1 << 20))
+	b := newBodies(newBodyBudget(1<<20, false))
 	response, block := sharedResponse(0, 20)
-	each := bodySize(&response[0])
+	each := fetch.Size(&response[0])
 	b.put(0, response, allSoon)
 	if m, _ := b.take(0); &m.Data[0] != &response[0].Data[0] {
 		t.Error("a message was copied on the fast path")
@@ -46,22 +47,22 @@ func TestBodyCacheCopiesRetainedMessages(t *testing.T) {
 		b.take(offset)
 	}
 	b.settle(loanTime-1, allSoon)
-	if at, _ := b.due(); at != loanTime || b.budget.used.Load() != 20*each {
-		t.Errorf("%d bytes are charged until %d for a borrowed response", b.budget.used.Load(), at)
+	if at, _ := b.due(); at != loanTime || b.budget.all.used.Load() != 20*each {
+		t.Errorf("%d bytes are charged until %d for a borrowed response", b.budget.all.used.Load(), at)
 	}
 	b.settle(loanTime, allSoon)
-	if alive(block) || b.budget.used.Load() != each {
-		t.Errorf("after the loan the block is alive: %v; %d bytes are charged", alive(block), b.budget.used.Load())
+	if alive(block) || b.budget.all.used.Load() != each {
+		t.Errorf("after the loan the block is alive: %v; %d bytes are charged", alive(block), b.budget.all.used.Load())
 	}
-	if m, ok := b.take(19); !ok || m.Data[0] != 19 || m.Metadata[0].GetValue()[0] != 19 || b.budget.used.Load() != 0 {
-		t.Errorf("the copy is there: %v; %d bytes are charged", ok, b.budget.used.Load())
+	if m, ok := b.take(19); !ok || m.Data[0] != 19 || m.Metadata[0].GetValue()[0] != 19 || b.budget.all.used.Load() != 0 {
+		t.Errorf("the copy is there: %v; %d bytes are charged", ok, b.budget.all.used.Load())
 	}
 }
 
 // However fast responses are read and partly discarded, the cache retains little more than their
 // remaining messages.
 func TestBodyCacheBoundsWaste(t *testing.T) {
-	b := newBodies(newBudget(1 << 30))
+	b := newBodies(newBodyBudget(1<<30, false))
 	const responses, count = 40, 100
 	for r := range int64(responses) {
 		response, _ := sharedResponse(r*count, count)
@@ -71,18 +72,18 @@ func TestBodyCacheBoundsWaste(t *testing.T) {
 		}
 		b.settle(0, allSoon)
 	}
-	if used := b.budget.used.Load(); len(b.messages) != responses || used > maxLoanWaste+responses*2*sharedSize {
+	if used := b.budget.all.used.Load(); len(b.messages) != responses || used > maxLoanWaste+responses*2*sharedSize {
 		t.Errorf("%d bytes are charged for %d messages", used, len(b.messages))
 	}
-	if b.below(responses * count); b.budget.used.Load() != 0 || b.waste != 0 {
-		t.Errorf("an empty cache is charged %d bytes and wastes %d", b.budget.used.Load(), b.waste)
+	if b.below(responses * count); b.budget.all.used.Load() != 0 || b.waste != 0 {
+		t.Errorf("an empty cache is charged %d bytes and wastes %d", b.budget.all.used.Load(), b.waste)
 	}
 }
 
 // Bodies that are not needed soon make room for those that are, and unneeded ones are not cached.
 func TestBodyCacheEvicts(t *testing.T) {
 	first, _ := sharedResponse(0, 20)
-	b := newBodies(newBudget(20 * bodySize(&first[0])))
+	b := newBodies(newBodyBudget(20*fetch.Size(&first[0]), false))
 	b.put(0, first, allSoon)
 	b.settle(loanTime, allSoon)
 	second, block := sharedResponse(20, 10)

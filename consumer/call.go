@@ -17,6 +17,8 @@ type call struct {
 	err      error
 	done     chan struct{}
 	state    atomic.Int32
+	// onAbandon, if set, is called when the caller gives up.
+	onAbandon atomic.Pointer[context.CancelFunc]
 
 	// place is a long poll's element in the queue's waitList, whose mutex guards it.
 	place *list.Element
@@ -92,10 +94,23 @@ func (c *call) wait(ctx context.Context) error {
 // abandon gives the call up. It returns false if the call has completed meanwhile.
 func (c *call) abandon() bool {
 	if c.state.CompareAndSwap(callOpen, callAbandoned) {
+		if cancel := c.onAbandon.Load(); cancel != nil {
+			(*cancel)()
+		}
 		return true
 	}
 	<-c.done
 	return false
+}
+
+// whileWanted returns a context that also ends when the caller gives up.
+func (c *call) whileWanted(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	c.onAbandon.Store(&cancel)
+	if c.abandoned() {
+		cancel()
+	}
+	return ctx, cancel
 }
 
 // awaitChoice waits until a receive has chosen its messages or is complete, and returns their number.

@@ -18,6 +18,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/format"
 	"sqsgate/internal/shard"
@@ -77,8 +78,9 @@ type Options struct {
 	// CheckClock compares the local clock with the server's write times once a minute while
 	// journals are written, and logs a warning if they differ by more than a second.
 	CheckClock bool
-	// ReadQuota means that the server limits reads to twice a partition's write speed, as YDB does.
-	// Searches of an open queue then use at most half of that.
+	// ReadQuota means that the server reads whole blobs and limits reads to twice a partition's write
+	// speed, as YDB does. Searches of an open queue then use at most half of that. The bodies of messages in
+	// flight stay cached, and the responses of random reads may use another half of BodyCacheBytes.
 	ReadQuota bool
 	// Logger; nil discards.
 	Logger *slog.Logger
@@ -97,6 +99,14 @@ func (o Options) withDefaults() Options {
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
+}
+
+// responseCacheBytes bounds the cached responses of random reads. Without a quota, reading again is cheap.
+func (o Options) responseCacheBytes() int64 {
+	if !o.ReadQuota {
+		return 0
+	}
+	return max(1, o.BodyCacheBytes/2)
 }
 
 func (o Options) validate() error {
@@ -120,9 +130,10 @@ type Consumer struct {
 	opts         Options
 	metrics      *metrics
 	journals     journal.Topics // creates the queues' journals
-	bodies       *budget        // bytes of cached messages
-	delayed      *budget        // number of delayed messages
-	memory       *budget        // bytes of received messages
+	bodies       *bodyBudget
+	reads        *fetch.Pool
+	delayed      *budget // number of delayed messages
+	memory       *budget // bytes of received messages
 	ids          *idBudget
 	pendingMoves pendingMoves
 	skew         *skewMonitor
@@ -175,9 +186,12 @@ func New(opts Options) (*Consumer, error) {
 		confirmer:  &confirmer{source: opts.Retention, log: opts.Logger},
 		ids:        newIDBudget(opts.DeduplicationBytes, opts.Logger),
 		journals:   journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
-		bodies:     newBudget(opts.BodyCacheBytes), delayed: newBudget(opts.MaxDelayed), memory: newBudget(opts.MaxReceivedBytes),
-		queues: make(map[queueKey]*Queue),
-		topics: make(map[string][]*Queue),
+		bodies:     newBodyBudget(opts.BodyCacheBytes, opts.ReadQuota),
+		reads:      fetch.NewPool(opts.responseCacheBytes()),
+		delayed:    newBudget(opts.MaxDelayed),
+		memory:     newBudget(opts.MaxReceivedBytes),
+		queues:     make(map[queueKey]*Queue),
+		topics:     make(map[string][]*Queue),
 
 		dropping: make(map[queueKey]chan struct{}),
 		closing:  make(chan struct{}),
@@ -437,6 +451,7 @@ func (c *Consumer) Close(ctx context.Context) error {
 	c.topics = make(map[string][]*Queue)
 	c.mu.Unlock()
 
+	defer c.reads.Close()
 	done := make(chan struct{})
 	for _, q := range queues {
 		c.ending.Go(func() { q.stop(ErrUnavailable) })

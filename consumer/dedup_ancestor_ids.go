@@ -113,11 +113,11 @@ func (l *lineage) dropInherited(partition int64) {
 // messages from offset on. IDs that the ancestors' machines did not provide are read from their logs.
 func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from inheritance) ([]placedID, error) {
 	since := time.Now().Add(-deduplicationWindow).UnixMilli()
-	first, ok, err := l.client.source(partition).At(ctx, offset)
+	first, err := l.client.random(partition).At(ctx, offset)
 	if err != nil {
 		return nil, fmt.Errorf("reading the first message to deduplicate: %w", err)
 	}
-	if ok {
+	if first != nil {
 		since = min(since, first.WriteTime-deduplicationWindow.Milliseconds())
 	}
 	ids := slices.Clip(from.known.ids)
@@ -130,10 +130,11 @@ func (l *lineage) ancestorIDs(ctx context.Context, partition, offset int64, from
 		if all, shared := from.known.since[e.Partition]; shared && all <= since {
 			continue
 		}
-		err := l.client.source(e.Partition).Since(ctx, e.Purged, millis(since), end, func(m *ydb.Message) {
+		err := l.client.random(e.Partition).Since(ctx, e.Purged, end, millis(since), func(m *ydb.Message) bool {
 			if key := p.deduplicationKey(l.rules, m); key != (lease.Hash{}) {
 				ids = append(ids, placedID{key, e.Partition, m.WriteTime, m.Offset})
 			}
+			return true
 		})
 		if err != nil {
 			return nil, fmt.Errorf("reading deduplication IDs of partition %d: %w", e.Partition, err)

@@ -132,11 +132,11 @@ func (l *lineage) lastWritten(ctx context.Context, ancestors []lease.Ancestor) e
 		if end == 0 {
 			continue
 		}
-		m, ok, err := l.client.source(e.Partition).At(ctx, end-1)
+		m, err := l.client.random(e.Partition).At(ctx, end-1)
 		if err != nil {
 			return fmt.Errorf("reading the last message of partition %d: %w", e.Partition, err)
 		}
-		if ok {
+		if m != nil {
 			e.Last = m.WriteTime
 		}
 	}

@@ -27,18 +27,19 @@ func (ep *epoch) loadDeduplication(ctx context.Context) error {
 	window := deduplicationWindow.Milliseconds()
 	before := ep.now() - window
 	if checked < end {
-		first, ok, err := ep.source.At(ctx, checked)
+		first, err := ep.random.At(ctx, checked)
 		if err != nil {
 			return err
 		}
-		if ok { // the first message that has not been deduplicated
+		if first != nil { // the first message that has not been deduplicated
 			before = min(before, first.WriteTime-window)
 		}
 	}
-	err := ep.source.Since(ctx, 0, millis(before), checked, func(m *ydb.Message) {
+	err := ep.random.Since(ctx, 0, checked, millis(before), func(m *ydb.Message) bool {
 		if key := ep.headers.deduplicationKey(ep.rules, m); m.Offset >= purged && key != (lease.Hash{}) {
 			ep.machine.Seen(key, m.WriteTime, m.Offset)
 		}
+		return true
 	})
 	if err != nil {
 		return err
@@ -61,11 +62,11 @@ func (ep *epoch) notePurge(ctx context.Context, mark, end int64) error {
 	}
 	at := ep.now()
 	if mark < end {
-		m, ok, err := ep.source.At(ctx, mark)
+		m, err := ep.random.At(ctx, mark)
 		if err != nil {
 			return err
 		}
-		if ok {
+		if m != nil {
 			at = min(at, m.WriteTime)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -129,8 +131,8 @@ func (w *window) loadWindow(ctx context.Context, partition int64) error {
 		return err
 	}
 	since := time.Now().Add(-deduplicationWindow)
-	last, ok, err := w.client.source(partition).At(ctx, end-1)
-	if err != nil || !ok || last.WriteTime <= since.Add(-ydb.TransactionSlack).UnixMilli() {
+	last, err := w.client.random(partition).At(ctx, end-1)
+	if err != nil || last == nil || last.WriteTime <= since.Add(-ydb.TransactionSlack).UnixMilli() {
 		return err
 	}
 	m, err := w.client.inspectJournal(ctx, partition, w.rules.config())
@@ -163,26 +165,65 @@ func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
 // order. It takes the journaled runs as they are and reads the rest from the log, skipping known
 // duplicates.
 func (w *window) readWindow(ctx context.Context, partition, from int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
-	source, since := w.client.source(partition), time.Now().Add(-deduplicationWindow)
-	var p headerReader
-	add := func(msg *ydb.Message) {
-		if key := p.deduplicationKey(w.rules, msg); key != (lease.Hash{}) && !duplicate(msg.Offset) && msg.WriteTime > since.UnixMilli() {
-			w.add(key, msg.WriteTime, partition, msg.Offset)
+	since := time.Now().Add(-deduplicationWindow)
+	add := func(id lease.BacklogID) {
+		if id.Hash != (lease.Hash{}) && id.Time > since.UnixMilli() {
+			w.add(id.Hash, id.Time, partition, id.Offset)
 		}
 	}
-	for _, run := range runs {
-		if err := source.Since(ctx, from, since, run[0].Offset, add); err != nil {
-			return err
+	addRead := func(id lease.BacklogID) {
+		if !duplicate(id.Offset) {
+			add(id)
 		}
-		for _, id := range run {
-			if id.Time > since.UnixMilli() {
-				w.add(id.Hash, id.Time, partition, id.Offset)
+	}
+	if len(runs) == 0 {
+		return w.readTail(ctx, partition, from, since, addRead)
+	}
+	// The tail is read alongside the gaps, so that both wait for the read quota only once.
+	var tail []lease.BacklogID
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		return w.readTail(ctx, partition, endOf(runs[len(runs)-1]), since, func(id lease.BacklogID) { tail = append(tail, id) })
+	})
+	g.Go(func() error {
+		var headers headerReader
+		for _, run := range runs {
+			err := w.client.random(partition).Since(ctx, from, run[0].Offset, since, func(m *ydb.Message) bool {
+				addRead(w.idOf(&headers, m))
+				return true
+			})
+			if err != nil {
+				return err
 			}
+			for _, id := range run {
+				add(id)
+			}
+			from = endOf(run)
 		}
-		from = run[len(run)-1].Offset + 1
+		return nil
+	})
+	if err := g.Wait(); err != nil {
+		return err
 	}
-	return source.Tail(ctx, from, since, add)
+	for _, id := range tail {
+		addRead(id)
+	}
+	return nil
 }
+
+// readTail visits the IDs of a partition's messages from an offset and a time on.
+func (w *window) readTail(ctx context.Context, partition, from int64, since time.Time, visit func(lease.BacklogID)) error {
+	var headers headerReader
+	return w.client.source(partition).Tail(ctx, from, since, func(m *ydb.Message) { visit(w.idOf(&headers, m)) })
+}
+
+// idOf returns the deduplication ID of a message. Its hash is zero if the message has none.
+func (w *window) idOf(headers *headerReader, m *ydb.Message) lease.BacklogID {
+	return lease.BacklogID{Hash: headers.deduplicationKey(w.rules, m), Offset: m.Offset, Time: m.WriteTime}
+}
+
+// endOf returns the offset after a run.
+func endOf(run []lease.BacklogID) int64 { return run[len(run)-1].Offset + 1 }
 
 // neverDuplicate is the duplicate test for messages that were never loaded: none is a known duplicate.
 func neverDuplicate(int64) bool { return false }

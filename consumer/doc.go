@@ -34,7 +34,8 @@
 // failure ends the epoch, and the next one starts with a new fence; nothing is rolled back.
 //
 // The readahead (readahead.go) reads as many messages as the machine wants. Their bodies are cached
-// within the process's budget (body_cache.go) and otherwise read again on delivery (bodies.go).
+// within the process's budget (body_cache.go) and otherwise read again on delivery (bodies.go). All
+// reads at arbitrary offsets go through package fetch, which keeps them within a cluster's read quota.
 //
 // # Calls
 //
@@ -71,8 +72,9 @@
 //     poll while they have work (package ondemand); one that fills the window of a FIFO queue; one for
 //     each owner; and one for each partition that is being released.
 //   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
-//     for each reread of bodies, of which 4 run at a time; one for a trim; and, in a child, one that
+//     for each receive that waits for a reread of bodies; one for a trim; and, in a child, one that
 //     waits for its inheritance.
+//   - Consumer: those of its fetch.Pool.
 //
 // An owner joins its epoch's goroutines, a session joins its owners, stop joins the session, and
 // Close joins everything.

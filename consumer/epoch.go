@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -22,13 +23,14 @@ const (
 	// messages. The larger limit applies.
 	aheadBytes    = 64 << 20
 	aheadMessages = 32
+	// tightAheadBytes replaces aheadBytes under a read quota while the body cache is nearly full.
+	// A body that does not fit would use the quota twice.
+	tightAheadBytes = 1 << 20
 	// firstAverage is the assumed size of messages until the first is read. Read credit cannot be
 	// taken back, so a higher guess would load and cache many times the small messages that are wanted.
 	firstAverage = 128
 	// searchMessages is how many messages a FIFO partition without a ready group asks for at least.
 	searchMessages = 2000
-	// maxRereads bounds the sessions that read bodies again, per owner.
-	maxRereads = 4
 
 	deduplicationWindow = 5 * time.Minute
 )
@@ -64,11 +66,11 @@ type epoch struct {
 	over      func() bool                 // the epoch has ended, or is about to
 	journal   *journal.Log
 	machine   *lease.Machine
-	source    ydb.Source
+	source    ydb.Source // for the readahead
+	random    fetch.Log  // for all other reads
 	readahead *readahead
 	feed      *feed // nil without a follower
 	bodies    bodies
-	rereads   chan struct{}
 	average   int64 // average message size, bytes
 	delayed   int   // delayed messages charged to the process's budget
 	headers   headerReader
@@ -120,6 +122,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 			ep.journal.Close()
 		}
 		wait()
+		ep.mover.dropBodies()
 		ep.bodies.clear()
 		ep.countDelayed(0)
 		ep.owner.delayLimited.Store(false)
@@ -225,7 +228,7 @@ func (ep *epoch) step(now int64) error {
 		return err
 	}
 	ep.commit(now, false)
-	ep.bodies.settle(now, ep.machine.Outlook)
+	ep.bodies.settle(now, ep.outlook)
 	ep.read()
 	ep.publish()
 	return nil
@@ -267,7 +270,11 @@ func (ep *epoch) want() int64 {
 	if want == 0 || !ep.machine.Ready() || ep.machine.MoveWaits() {
 		return want
 	}
-	ahead := max(aheadMessages, aheadBytes/ep.average)
+	bytes := int64(aheadBytes)
+	if ep.opts.ReadQuota && ep.bodies.budget.tight() {
+		bytes = tightAheadBytes
+	}
+	ahead := max(aheadMessages, bytes/ep.average)
 	visible := int64(ep.machine.Counts().Visible)
 	if visible > ahead/2 {
 		return 0

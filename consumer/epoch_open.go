@@ -97,14 +97,15 @@ func (ep *epoch) prepareReadahead() {
 	o := ep.owner
 	ep.readahead = &readahead{
 		open: func(ctx context.Context, offset int64) (*ydb.Reader, error) {
-			reader, err := ep.source(ctx, ydb.ReadRequest{Offset: offset, Since: ep.readFrom(), Idle: ep.unused})
+			reader, err := ep.source(ctx, ydb.ReadRequest{Offset: offset, Since: ep.readFrom(), Idle: ep.unused, InDebt: ep.random.InDebt})
 			if ctx.Err() == nil {
 				o.noteRead(err)
 			}
 			return reader, err
 		},
-		post: ep.post,
-		log:  ep.log,
+		post:  ep.post,
+		quota: ep.opts.ReadQuota,
+		log:   ep.log,
 	}
 	placed, _, known := ep.assignment.lookup(o.partition)
 	committed, mayWait := o.committed.Load(), ep.spec.FIFO && len(placed.parents) > 0

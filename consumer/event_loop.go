@@ -98,6 +98,9 @@ func (ep *epoch) call(now int64, c *call) {
 		if response := ep.input(now, in); response != nil {
 			c.take(i, response)
 		}
+		if in.Kind == lease.Delete && c.outcomes[i] == lease.Done {
+			ep.bodies.deleted(in.Offset)
+		}
 		if in.Kind == lease.Purge {
 			ep.bodies.below(in.Upto)
 			ep.readahead.skip(ep.machine.Cursor())
@@ -214,7 +217,7 @@ func (ep *epoch) load(now int64, e *event) {
 	if n := int64(len(e.messages)); n > 0 {
 		ep.headers.release()
 		if ep.feed == nil {
-			ep.bodies.put(now, e.messages, ep.machine.Outlook)
+			ep.bodies.put(now, e.messages, ep.outlook)
 		}
 		ep.readahead.advance(ep.machine.Cursor(), e.cost/n)
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/ydb"
 )
 
 const (
@@ -64,7 +63,7 @@ func (ep *epoch) skipExpired(now int64) {
 	ep.expiry.nextSearch = now + expiryInterval.Milliseconds()
 	from := ep.machine.Cursor()
 	ep.spawn(func(ctx context.Context) {
-		first, err := firstSince(ctx, ep.source, from, before)
+		first, err := ep.firstSince(ctx, from, before)
 		if err != nil {
 			ep.log.Debug("cannot skip expired messages; reading them", slog.Any("error", err))
 			return
@@ -82,28 +81,12 @@ func (ep *epoch) skipExpired(now int64) {
 
 // firstSince returns an offset such that the messages from offset from up to it were all
 // written before the given time, in ms.
-func firstSince(ctx context.Context, source ydb.Source, from, ms int64) (int64, error) {
+func (ep *epoch) firstSince(ctx context.Context, from, ms int64) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	end, err := source.End(ctx)
+	end, err := ep.source.End(ctx)
 	if err != nil || end <= from {
 		return from, err
 	}
-	last, ok, err := source.At(ctx, end-1)
-	if err != nil || !ok {
-		return from, err
-	}
-	if last.WriteTime < ms {
-		return end, nil // a read since that time would wait for a newer message
-	}
-	reader, err := source(ctx, ydb.ReadRequest{Offset: from, Since: millis(ms), Credit: 1})
-	if err != nil {
-		return from, err
-	}
-	defer reader.Close()
-	messages, _, err := reader.Read()
-	if err != nil || len(messages) == 0 {
-		return from, err
-	}
-	return messages[0].Offset, nil
+	return ep.random.Seek(ctx, from, end, millis(ms))
 }

@@ -164,7 +164,7 @@ func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen
 	}
 	ep := q.owner.newEpoch(q.owner)
 	ep.over, ep.clock, ep.average = func() bool { return false }, clock(f.now), 1024
-	ep.bodies, ep.readahead, ep.machine = newBodies(&budget{}), &readahead{}, lease.New(q.rules.config())
+	ep.bodies, ep.readahead, ep.machine = newBodies(newBodyBudget(0, false)), &readahead{}, lease.New(q.rules.config())
 	defer ep.bodies.clear()
 	if err := replayInto(ep.machine, replay); err != nil {
 		return f, rebuilt, err
@@ -268,3 +268,8 @@ func (c *Consumer) CloseIdle() (idle int) {
 
 // HeldBytes returns the memory held by received messages.
 func (c *Consumer) HeldBytes() int64 { return c.memory.used.Load() }
+
+// CachedBodyBytes returns what the body cache holds, and how much of that is for messages in flight and moves.
+func (c *Consumer) CachedBodyBytes() (all, kept int64) {
+	return c.bodies.all.used.Load(), c.bodies.kept.used.Load()
+}

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/follow"
 	"sqsgate/internal/ydb"
@@ -100,7 +100,7 @@ func (f *feed) passed(from int64, m *ydb.Message) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if m != nil {
-		f.bytes += bodySize(m)
+		f.bytes += fetch.Size(m)
 	}
 	f.batches = extend(f.batches, from, f.ep.machine.Cursor(), m, m != nil && f.ep.machine.Duplicate(m.Offset))
 }
@@ -217,66 +217,42 @@ func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
 }
 
 // Reread implements follow.Log.
-func (f *feed) Reread(ctx context.Context, from int64) (follow.Stream, error) {
-	reader, err := f.ep.source(ctx, ydb.ReadRequest{Offset: from})
+func (f *feed) Reread(ctx context.Context, r follow.Range) ([]follow.Batch, error) {
+	ep := f.ep
+	log := ep.random
+	if r.Yield && ep.opts.ReadQuota {
+		log = log.Paced(ep.client.writeSpeed.Load())
+	}
+	got, err := log.ReadBytes(ctx, r.From, r.Upto, r.Bytes)
 	if err != nil {
 		return nil, err
 	}
-	return &rereader{Reader: reader, next: from, onOwner: func(do func()) error { return f.onOwner(ctx, do) }, machine: f.ep.machine}, nil
-}
-
-// rereader is a follow.Stream.
-type rereader struct {
-	*ydb.Reader
-	onOwner func(func()) error
-	machine *lease.Machine // only within onOwner
-	next    int64
-	credit  int64
-	ahead   []ydb.Message // read, but not returned yet
-}
-
-// Read implements follow.Stream.
-func (r *rereader) Read(bytes, upto int64) ([]follow.Batch, error) {
-	present, err := r.fill(bytes)
-	if err != nil {
-		return nil, err
+	present := r.Upto // the first offset that the topic may still have
+	if len(got.Messages) > 0 {
+		present = got.Messages[0].Offset
+	} else if got.Next > r.From {
+		present = got.Next
 	}
-	if present > r.next {
-		from := r.next
-		r.next = min(present, upto)
-		return extend(nil, from, r.next, nil, false), nil
+	if present > r.From {
+		return extend(nil, r.From, min(present, r.Upto), nil, false), nil
 	}
 	var batches []follow.Batch
-	err = r.onOwner(func() {
-		for ; len(r.ahead) > 0 && r.ahead[0].Offset == r.next && r.next < upto; r.ahead = r.ahead[1:] {
-			batches = extend(batches, r.next, r.next+1, &r.ahead[0], r.machine.Duplicate(r.next))
-			r.next++
+	err = f.onOwner(ctx, func() {
+		next := r.From
+		for i := range got.Messages {
+			m := &got.Messages[i]
+			if m.Offset >= r.Upto {
+				return
+			}
+			if m.Offset > next {
+				batches = extend(batches, next, m.Offset, nil, false)
+			}
+			next = m.Offset + 1
+			batches = extend(batches, m.Offset, next, m, ep.machine.Duplicate(m.Offset))
 		}
 	})
 	if err != nil {
 		return nil, err // the owner may still be filling batches
 	}
 	return batches, nil
-}
-
-// fill reads, unless it has messages left, and returns the first offset that the topic may still have.
-func (r *rereader) fill(bytes int64) (present int64, err error) {
-	if start, _ := r.Bounds(); start > r.next || r.Position() > r.next && len(r.ahead) == 0 {
-		return max(start, r.Position()), nil
-	}
-	if len(r.ahead) == 0 {
-		if r.credit < bytes {
-			r.Grant(bytes - r.credit)
-			r.credit = bytes
-		}
-		var cost int64
-		r.ahead, cost, err = r.Reader.Read()
-		if r.credit -= cost; errors.As(err, new(*ydb.PartitionEndedError)) {
-			return math.MaxInt64, nil
-		}
-	}
-	if len(r.ahead) == 0 {
-		return r.Position(), err
-	}
-	return r.ahead[0].Offset, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -47,7 +48,8 @@ type mover struct {
 	metrics      *metrics
 
 	partition int64
-	source    ydb.Source
+	random    fetch.Log
+	budget    *bodyBudget // covers the bodies of the waiting moves
 	spawn     func(func(context.Context))
 	post      func(event) // to the owner
 	cache     *bodies     // used only on the owner's goroutine
@@ -74,7 +76,10 @@ func (m *mover) add(moves []move) {
 	m.mu.Lock()
 	for _, v := range moves {
 		if body, ok := m.cache.take(v.offset); ok {
-			v.body, v.size = &body, max(v.size, int64(len(body.Data)))
+			v.size = max(v.size, int64(len(body.Data)))
+			if m.budget.keep(fetch.Size(&body)) {
+				v.body = &body
+			}
 		}
 		m.queue = append(m.queue, v)
 	}
@@ -144,6 +149,7 @@ func (m *mover) run(ctx context.Context) {
 			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
 		}
 		m.mu.Lock()
+		m.freeBodies(m.queue[:done])
 		clear(m.queue[:done])
 		m.queue = m.queue[done:]
 		m.mu.Unlock()
@@ -160,7 +166,8 @@ func (m *mover) next() (batch []move, size int64) {
 	defer m.mu.Unlock()
 	n, rereads := 0, 0
 	for n < min(len(m.queue), moveBatch) && rereads < moveRereads && (n == 0 || size+m.queue[n].size <= moveBatchBytes) {
-		if size += m.queue[n].size; m.queue[n].body == nil {
+		size += m.queue[n].size
+		if m.queue[n].body == nil {
 			rereads++
 		}
 		n++
@@ -168,13 +175,21 @@ func (m *mover) next() (batch []move, size int64) {
 	return m.queue[:n], size
 }
 
-// dropBodies frees the bodies of the waiting moves. No budget covers them, so they must not stay
-// while a target is down.
+// dropBodies frees the bodies of the waiting moves. While a target is down, other queues have better use
+// for the memory.
 func (m *mover) dropBodies() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for i := range m.queue {
-		m.queue[i].body = nil
+	m.freeBodies(m.queue)
+}
+
+// freeBodies returns the bodies of moves to the budget. m.mu is held.
+func (m *mover) freeBodies(moves []move) {
+	for i := range moves {
+		if v := &moves[i]; v.body != nil {
+			m.budget.free(fetch.Size(v.body))
+			v.body = nil
+		}
 	}
 }
 
@@ -228,12 +243,13 @@ func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, 
 	if len(offsets) == 0 {
 		return found, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
-	defer cancel()
 	// Moves are numbered in the order of delivery, which need not be that of the
 	// offsets.
 	slices.Sort(offsets)
-	err := m.source.Each(ctx, offsets, func(msg *ydb.Message) { found[msg.Offset] = detach(msg) })
+	err := m.random.Each(ctx, offsets, func(msg *ydb.Message) bool {
+		found[msg.Offset] = detach(msg)
+		return true
+	})
 	return found, err
 }
 

@@ -68,8 +68,6 @@ type owner struct {
 	// lag is the number of journal records after this partition's last snapshot. It is set when
 	// that snapshot prevents trimming.
 	lag atomic.Int64
-	// searches paces the searches of the partition.
-	searches readPace
 }
 
 // newOwner creates the owner of a partition that this process is about to serve. assignment.mu is held.

@@ -40,11 +40,11 @@ func (c *Consumer) Reach(ctx context.Context, spec Spec) (int64, error) {
 		if !stored(id) || slices.ContainsFunc(p.Parents, stored) { // A parent's messages are older.
 			continue
 		}
-		m, ok, err := q.client.source(id).At(ctx, p.Start)
+		m, err := q.client.random(id).At(ctx, p.Start)
 		if err != nil {
 			return 0, searchError(err)
 		}
-		if ok {
+		if m != nil {
 			times = append(times, m.WriteTime)
 		}
 	}
@@ -56,8 +56,9 @@ func (c *Consumer) Reach(ctx context.Context, spec Spec) (int64, error) {
 
 // Records calls visit for the records at the ascending offsets of a partition that the topic still has.
 func (c *Consumer) Records(ctx context.Context, spec Spec, partition int64, offsets []int64, visit func(offset int64, r codec.Record)) error {
-	return searchError(c.newTopicClient(&spec).source(partition).Each(ctx, offsets, func(m *ydb.Message) {
+	return searchError(c.newTopicClient(&spec).random(partition).Each(ctx, offsets, func(m *ydb.Message) bool {
 		own := detach(m)
 		visit(m.Offset, record(&own))
+		return true
 	}))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 )
@@ -21,6 +22,9 @@ const (
 	peekMessages = 20_000
 	peekBytes    = 16 << 20
 	peekTime     = 2 * time.Second
+	// firstReadTime replaces peekTime while a page has read nothing, and for seeks by time. It covers a
+	// blob at the default read quota. Only a page that waits longer for the quota makes no progress.
+	firstReadTime = 5 * time.Second
 	// ConcurrentSearches is how many of the searches with a common Share should run at a time.
 	ConcurrentSearches = 8
 )
@@ -129,13 +133,16 @@ type search struct {
 	period          time.Duration // its share of peekTime
 	ends            time.Time
 	horizon         int64     // see Found
-	pace            *readPace // of the current partition; nil if it has no consumers to protect
-	speed           int64     // bytes per second that pace allows
+	timedOut        bool      // a read has outlasted the page
+	log             fetch.Log // of the current partition
 }
 
 // exhausted reports whether the search has reached one of its bounds.
 func (s *search) exhausted() bool {
-	return s.full || s.messages*s.Share >= peekMessages || s.bytes*s.Share >= peekBytes || time.Now().After(s.ends)
+	if s.full || s.timedOut {
+		return true
+	}
+	return s.messages*s.Share >= peekMessages || s.bytes*s.Share >= peekBytes || time.Now().After(s.ends)
 }
 
 func (s *search) run(ctx context.Context) (*Position, error) {
@@ -221,11 +228,11 @@ func (s *search) scan(ctx context.Context, with withMachine, partition, from, en
 			return 0, err
 		}
 		switch {
-		case s.full || s.Newest || from >= end || read.lastWritten == 0:
+		case s.full || s.timedOut || s.Newest || from >= end || read.lastWritten == 0:
 		case s.Until != 0 && read.lastWritten > s.Until:
 			return end, nil
 		case read.lastWritten < since: // Skip the earlier and the expired messages instead of reading them.
-			if from, err = firstSince(ctx, s.stored.client.source(partition), from, since); err != nil {
+			if from, _, err = s.seek(ctx, from, end, since); err != nil {
 				return 0, err
 			}
 		}
@@ -245,13 +252,11 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 			s.ends = ends // Otherwise a slow replay would leave time for only one message in each page.
 		}
 	}()
-	s.pace = nil
+	s.log = s.stored.client.random(p.ID)
 	if s.open != nil {
 		for _, o := range s.open.assignment.serving() {
 			if o.partition == p.ID {
-				if s.speed = p.WriteLimit; s.speed > 0 {
-					s.pace = &o.searches
-				}
+				s.log = s.log.Paced(s.pace(p))
 				awaitLoad(ctx, []*owner{o})
 				return func(ask func(*lease.Machine, int64)) error { return o.ask(ctx, ask) }, nil
 			}
@@ -281,6 +286,18 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 		ask(head.machine, head.now())
 		return nil
 	}, err
+}
+
+// pace returns the bytes per second at which the search may read a partition that has receivers, or 0
+// without a quota. The write speed is half of the read quota.
+func (s *search) pace(p *PartitionOverview) int64 {
+	switch {
+	case !s.stored.rules.opts.ReadQuota:
+		return 0
+	case s.State == lease.StateDeleted:
+		return p.WriteLimit / 2 // A replay at another gateway reads the messages again.
+	}
+	return p.WriteLimit
 }
 
 // ask runs a function on the owner's machine between two steps. After an error the function may

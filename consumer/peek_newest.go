@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sort"
 
 	"sqsgate/consumer/lease"
 )
@@ -15,7 +14,7 @@ const strideMessages = 1024
 
 // backwards searches a partition from its newest messages on. A log can only be read forwards, so it
 // scans ever earlier strides. A stride that exceeds the bounds of the search is discarded. The first one
-// has a single message, so every search makes progress.
+// has a single message, so every search that can read makes progress.
 func (s *search) backwards(ctx context.Context, p *PartitionOverview) (*Position, error) {
 	first, end, most := p.first(s.State), min(s.From.Offset, p.End), s.Max
 	if end <= first {
@@ -45,7 +44,9 @@ func (s *search) backwards(ctx context.Context, p *PartitionOverview) (*Position
 		slices.Reverse(s.found)
 		found, end = append(found, s.found...), from
 		if horizon == math.MaxInt64 && s.horizon != horizon && s.Until != 0 && s.horizon > s.Until {
-			end = s.endAt(ctx, p.ID, first, end)
+			if end, err = s.endAt(ctx, first, end); err != nil {
+				return nil, fmt.Errorf("reading partition %d of %s: %w", p.ID, s.stored.rules.Topic, err)
+			}
 		}
 		if s.messages-messages < strideMessages/2 {
 			stride *= 2
@@ -61,11 +62,12 @@ func (s *search) backwards(ctx context.Context, p *PartitionOverview) (*Position
 	return &Position{p.ID, end}, nil
 }
 
-// endAt returns the offset in [first, end] from which messages were written after Until. A failed read
-// only makes the result higher.
-func (s *search) endAt(ctx context.Context, partition, first, end int64) int64 {
-	return first + int64(sort.Search(int(end-first), func(i int) bool {
-		m, ok, err := s.stored.client.source(partition).At(ctx, first+int64(i))
-		return err == nil && ok && m.WriteTime > s.Until
-	}))
+// endAt returns the offset in [first, end] from which messages were written after Until. If the page
+// ends first, it returns end.
+func (s *search) endAt(ctx context.Context, first, end int64) (int64, error) {
+	offset, complete, err := s.seek(ctx, first, end, s.Until+1)
+	if !complete {
+		return end, err
+	}
+	return offset, nil
 }

@@ -2,23 +2,15 @@ package consumer
 
 import (
 	"context"
-	"slices"
-	"sync"
+	"errors"
 	"time"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
-const (
-	// peekGap is how far apart two offsets may be to be read in one session.
-	peekGap = 64
-	// peekCredit bounds the bytes in flight, and peekOverhead is the estimated credit that a
-	// message uses in addition to its data and metadata.
-	peekCredit   = 1 << 20
-	peekOverhead = 64
-)
+// errPageEnded is the cause of a wait that ended with the time of its page.
+var errPageEnded = errors.New("the time of the page is over")
 
 // candidate is a message that was read, without its status.
 type candidate struct {
@@ -36,58 +28,83 @@ type reading struct {
 // read reads the messages at the ascending offsets until the search is exhausted, and keeps those whose
 // contents match. next is where the search continues after the last offset.
 func (s *search) read(ctx context.Context, partition int64, offsets []int64, next int64) (reading, error) {
-	var out reading
-	for len(offsets) > 0 {
-		n := 1
-		for n < len(offsets) && offsets[n]-offsets[n-1] <= peekGap {
-			n++
-		}
-		if err := s.readRun(ctx, partition, offsets[:n], &out); err != nil || s.exhausted() {
-			return out, err
-		}
-		offsets = offsets[n:]
-	}
-	out.next = next
-	return out, nil
-}
-
-// readRun reads nearby offsets in one session. It grants only the credit that they need, because
-// the server sends all that it may, and that counts against the topic's read quota.
-func (s *search) readRun(ctx context.Context, partition int64, offsets []int64, out *reading) error {
-	reader, err := s.stored.client.source(partition)(ctx, ydb.ReadRequest{Offset: offsets[0], Credit: 1})
-	if err != nil {
-		return err
-	}
-	defer reader.Close()
-	end, granted, credit := offsets[len(offsets)-1]+1, false, int64(peekCredit)
-	if s.pace != nil {
-		credit = min(credit, s.speed/8) // What is in flight when the search stops is not paced.
-	}
-	out.next = end
+	out := reading{next: next}
 	var headers headerReader
-	return reader.Upto(end, func(m *ydb.Message) bool {
-		size := storedSize(m)
-		if rest := end - reader.Position(); !granted && rest > 0 {
-			reader.Grant(min(credit, rest*int64(size+peekOverhead)))
+	rest := offsets // not read yet
+	ctx, cancel := s.whilePageLasts(ctx)
+	defer cancel()
+	err := s.log.Each(ctx, offsets, func(m *ydb.Message) bool {
+		for len(rest) > 0 && rest[0] <= m.Offset {
+			rest = rest[1:]
 		}
-		granted = true
-		_, wanted := slices.BinarySearch(offsets, m.Offset)
-		msg := headers.message(s.stored.rules, m)
-		if wanted && (s.Group == "" || msg.Group == s.filter.Group) && s.matches(partition, m, &headers) {
-			own := detach(m) // The response that it came in may be much larger.
-			out.candidates = append(out.candidates, candidate{
-				Peeked{Position: Position{partition, m.Offset}, Written: millis(m.WriteTime), Record: record(&own)}, msg,
-			})
+		if c, ok := s.examine(partition, m, &headers); ok {
+			out.candidates = append(out.candidates, c)
 		}
-		s.messages, s.bytes, out.lastWritten = s.messages+1, s.bytes+size, m.WriteTime
-		s.horizon = min(s.horizon, m.WriteTime)
-		s.throttle(ctx, size)
+		out.lastWritten = m.WriteTime
 		if s.exhausted() {
 			out.next = m.Offset + 1
 			return false
 		}
 		return true
 	})
+	if err != nil && s.pageEnded(ctx) {
+		out.next = rest[0]
+		return out, nil
+	}
+	return out, err
+}
+
+// whilePageLasts returns a context for reads, which may have to wait for the read quota. A page that ends
+// meanwhile returns its position, and the next page finds the response.
+func (s *search) whilePageLasts(ctx context.Context) (context.Context, context.CancelFunc) {
+	if s.messages == 0 {
+		return s.extendPage(ctx)
+	}
+	return context.WithDeadlineCause(ctx, s.ends, errPageEnded)
+}
+
+// extendPage is whilePageLasts for a read without which the page would be of no use.
+func (s *search) extendPage(ctx context.Context) (context.Context, context.CancelFunc) {
+	wait := firstReadTime
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)*3/4) // The rest is for the response.
+	}
+	return context.WithTimeoutCause(ctx, wait, errPageEnded)
+}
+
+// pageEnded reports whether a context of whilePageLasts has ended with the page.
+func (s *search) pageEnded(ctx context.Context) bool {
+	s.timedOut = s.timedOut || errors.Is(context.Cause(ctx), errPageEnded)
+	return s.timedOut
+}
+
+// examine counts a message as read, and returns it if its contents match.
+func (s *search) examine(partition int64, m *ydb.Message, headers *headerReader) (candidate, bool) {
+	s.messages++
+	s.bytes += storedSize(m)
+	s.horizon = min(s.horizon, m.WriteTime)
+	msg := headers.message(s.stored.rules, m)
+	if s.Group != "" && msg.Group != s.filter.Group {
+		return candidate{}, false
+	}
+	if !s.matches(partition, m, headers) {
+		return candidate{}, false
+	}
+	own := detach(m) // The response that it came in may be much larger.
+	peeked := Peeked{Position: Position{partition, m.Offset}, Written: millis(m.WriteTime), Record: record(&own)}
+	return candidate{peeked, msg}, true
+}
+
+// seek returns the first offset in [from, end) whose message was written at or after a time in ms, or else
+// end. If the page ends first, the result is a lower offset and complete is false.
+func (s *search) seek(ctx context.Context, from, end, since int64) (offset int64, complete bool, err error) {
+	ctx, cancel := s.extendPage(ctx)
+	defer cancel()
+	offset, err = s.log.Seek(ctx, from, end, millis(since))
+	if err != nil && s.pageEnded(ctx) {
+		return offset, false, nil
+	}
+	return offset, err == nil, err
 }
 
 // matches checks the write time and the contents of a message.
@@ -102,34 +119,6 @@ func (s *search) matches(partition int64, m *ydb.Message, headers *headerReader)
 	ok, cost := s.Matcher.Match(Position{partition, m.Offset}, r)
 	s.bytes += cost
 	return ok
-}
-
-// readPace limits the rate at which all searches together read a partition. It allows a burst of
-// one second.
-type readPace struct {
-	mu   sync.Mutex
-	paid time.Time // when the rate will have covered what was read
-}
-
-// throttle accounts for a message that was read, and waits while the searches are ahead of their rate.
-func (s *search) throttle(ctx context.Context, size int) {
-	if s.pace == nil {
-		return
-	}
-	cost := time.Duration(size+peekOverhead) * time.Second / time.Duration(s.speed)
-	if s.State == lease.StateDeleted {
-		cost *= 2 // A replay reads the message again.
-	}
-	s.pace.mu.Lock()
-	if earliest := time.Now().Add(-time.Second); s.pace.paid.Before(earliest) {
-		s.pace.paid = earliest
-	}
-	s.pace.paid = s.pace.paid.Add(cost)
-	wait := time.Until(s.pace.paid)
-	s.pace.mu.Unlock()
-	if wait > 0 {
-		retry.Wait(ctx, min(wait, time.Until(s.ends)+time.Millisecond), nil)
-	}
 }
 
 // storedSize returns the bytes of a message's data and metadata.

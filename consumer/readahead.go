@@ -17,6 +17,8 @@ import (
 // new session, which is about three round trips; a cluster may limit reading to 2 MiB/s.
 const skipBytes = 256 << 10
 
+var errReadaheadMoved = errors.New("the readahead was moved")
+
 // readahead reads one partition's messages for its owner, up to the bytes that the owner grants. It
 // reconnects automatically. It never repeats a message, and omits only messages that the owner skips
 // or that retention has removed.
@@ -24,6 +26,8 @@ type readahead struct {
 	open func(ctx context.Context, offset int64) (*ydb.Reader, error)
 	post func(event)
 	log  *slog.Logger
+	// quota means that the server charges a read even if its session ends, so a skip waits for its response.
+	quota bool
 
 	mu     sync.Mutex
 	reader *ydb.Reader
@@ -31,6 +35,8 @@ type readahead struct {
 	credit int64 // granted and not used
 	limit  int64 // of credit; it is low after a skip, since the next one discards what is in flight
 	reset  bool  // next was moved, so the current reader is obsolete
+	// skipTo, if it is above next, is where to continue once the credit is used.
+	skipTo int64
 
 	started bool // belongs to the owner's goroutine
 }
@@ -84,8 +90,10 @@ func (f *readahead) run(ctx context.Context) {
 
 func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	f.mu.Lock()
+	f.next = max(f.next, f.skipTo)
 	from := f.next
 	f.reset = false
+	f.credit = max(f.credit, 0) // The new session owes nothing.
 	f.mu.Unlock()
 	reader, err := f.open(ctx, from)
 	if err != nil {
@@ -96,6 +104,10 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 		f.post(event{kind: eventData, start: start})
 	}
 	f.mu.Lock()
+	if f.reset {
+		f.mu.Unlock()
+		return false, errReadaheadMoved
+	}
 	f.reader = reader
 	credit := f.credit
 	f.mu.Unlock()
@@ -116,7 +128,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 		f.mu.Lock()
 		if f.reset {
 			f.mu.Unlock()
-			return true, errors.New("the readahead was moved")
+			return true, errReadaheadMoved
 		}
 		f.next = reader.Position()
 		start := int64(-1)
@@ -124,6 +136,9 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 			start = f.next
 		}
 		f.credit -= cost
+		if f.skipTo > f.next {
+			f.move(f.skipTo)
+		}
 		f.mu.Unlock()
 		f.post(event{kind: eventData, messages: messages, cost: cost, start: start})
 	}
@@ -133,11 +148,12 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 func (f *readahead) request(bytes int64) {
 	f.mu.Lock()
 	bytes = min(bytes, f.limit)
-	if bytes == 0 || f.credit > bytes/2 {
+	if bytes == 0 || f.credit > bytes/2 || f.skipTo > f.next {
 		f.mu.Unlock()
 		return
 	}
-	grant, reader := bytes-f.credit, f.reader
+	grant := bytes - f.credit
+	reader := f.reader
 	f.credit = bytes
 	f.mu.Unlock()
 	if reader != nil {
@@ -152,7 +168,7 @@ func (f *readahead) advance(offset, size int64) {
 	defer f.mu.Unlock()
 	f.limit = min(2*f.limit, readaheadCredit)
 	if offset-f.next > skipBytes/max(size, 1) {
-		f.limit, f.credit = skipBytes, 0
+		f.limit = skipBytes
 		f.move(offset)
 	}
 }
@@ -166,9 +182,16 @@ func (f *readahead) skip(offset int64) {
 	}
 }
 
-// move ends the session so that the next one begins at offset. f.mu is held.
+// move ends the session so that the next one begins at offset. Under a quota, it leaves that to the
+// response which uses up the credit. f.mu is held.
 func (f *readahead) move(offset int64) {
-	f.next, f.reset = offset, true
+	if f.quota && f.reader != nil && f.credit > 0 {
+		f.skipTo = max(f.skipTo, offset)
+		return
+	}
+	f.next = offset
+	f.reset = true
+	f.credit = 0
 	if f.reader != nil {
 		f.reader.Close()
 	}

@@ -30,11 +30,11 @@ func (ep *epoch) skipUnread(ctx context.Context) error {
 	if from.IsZero() || ep.machine.Cursor() >= end {
 		return nil
 	}
-	last, ok, err := ep.source.At(ctx, end-1)
+	last, err := ep.random.At(ctx, end-1)
 	if err != nil {
 		return fmt.Errorf("looking for messages since read_from: %w", err)
 	}
-	if ok && last.WriteTime < from.UnixMilli() {
+	if last != nil && last.WriteTime < from.UnixMilli() {
 		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: end})
 	}
 	return nil

@@ -88,6 +88,7 @@ func openWith(t testing.TB, options topicd.Options, change ...func(*consumer.Opt
 	s.server = server
 	s.conn = ydb.InProcess("/local", server.Register)
 	s.options = consumer.Options{Topics: s.conn.Topics(), Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "sqsgate"}
+	s.options.ReadQuota = options.Profile == topicd.ProfileCloud
 	for _, c := range change {
 		c(&s.options)
 	}

@@ -149,24 +149,17 @@ type storedPartition struct {
 
 // loadHead loads messages until it has enough.
 func (p *storedPartition) loadHead(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	began, enough := time.Now(), false
-	err := p.queue.client.source(p.id).Since(ctx, p.machine.Cursor(), millis(p.queue.liveSince(p.now())), p.end, func(m *ydb.Message) {
-		if enough {
-			return
-		}
+	began := time.Now()
+	since := millis(p.queue.liveSince(p.now()))
+	enough := false
+	err := p.queue.client.random(p.id).Since(ctx, p.machine.Cursor(), p.end, since, func(m *ydb.Message) bool {
 		p.loadOne(m)
 		spent := p.bytes > headBytes || p.delayedBytes > headDelayedBytes || time.Since(began) > headTimeout
 		full := p.machine.Counts().Visible >= headMessages
-		if enough = (spent || full) && p.machine.Oldest() != 0; enough {
-			cancel()
-		}
+		enough = (spent || full) && p.machine.Oldest() != 0
+		return !enough
 	})
-	if enough {
-		return nil // The error is that of the cancellation.
-	}
-	if err == nil {
+	if err == nil && !enough {
 		p.machine.Step(p.now(), lease.Input{Kind: lease.Gap, Upto: p.end})
 	}
 	return err

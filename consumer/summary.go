@@ -113,7 +113,7 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 	var headers headerReader
 	for id, p := range partitions {
 		e := s.extents[id]
-		err := r.source(id).Since(ctx, e.end, time.Time{}, p.End, func(m *ydb.Message) {
+		err := r.random(id).Since(ctx, e.end, p.End, time.Time{}, func(m *ydb.Message) bool {
 			_, h, _ := headers.peek(m, r.FIFO)
 			sent, delay := m.WriteTime, s.settings.Delay
 			if !r.FIFO && h.SentMillis > 0 {
@@ -123,6 +123,7 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 				delay = time.Duration(h.Delay) * time.Second
 			}
 			s.add(sent, m.WriteTime+delay.Milliseconds())
+			return true
 		})
 		if err != nil {
 			return err

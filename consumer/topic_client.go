@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -18,8 +20,11 @@ import (
 // topicClient accesses a queue's resources on the topic server: its topic, consumer and journal.
 type topicClient struct {
 	*Spec
-	topics   Ydb_Topic_V1.TopicServiceClient
-	readFrom atomic.Int64 // of the consumer, as last described; ms since the epoch
+	topics Ydb_Topic_V1.TopicServiceClient
+	reads  *fetch.Pool
+	// writeSpeed is that of a partition, as last described; bytes per second.
+	writeSpeed atomic.Int64
+	readFrom   atomic.Int64 // of the consumer, as last described; ms since the epoch
 	// generation is that of the newest description.
 	generation atomic.Pointer[ydb.Generation]
 	// shardOf holds the shards of the known partitions of a sharded queue. The map is immutable.
@@ -32,7 +37,7 @@ type topicClient struct {
 }
 
 func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
-	return &topicClient{Spec: spec, topics: c.opts.Topics, journals: &c.journals, journalTopic: c.journalPath(spec)}
+	return &topicClient{Spec: spec, topics: c.opts.Topics, reads: c.reads, journals: &c.journals, journalTopic: c.journalPath(spec)}
 }
 
 // errAnotherTopic means that the topic was recreated after the queue was opened.
@@ -84,6 +89,7 @@ func (r *topicClient) describeAs(ctx context.Context, req ydb.DescribeRequest) (
 	if err != nil {
 		return nil, err
 	}
+	r.writeSpeed.Store(d.Topic.GetPartitionWriteSpeedBytesPerSecond())
 	if generation := d.Generation(); generation != req.AtLeast {
 		r.generation.CompareAndSwap(known, &generation)
 	}
@@ -93,7 +99,17 @@ func (r *topicClient) describeAs(ctx context.Context, req ydb.DescribeRequest) (
 	return d, nil
 }
 
-// source reads a partition of the queue's topic.
+// random reads a partition of the queue's topic at arbitrary offsets.
+func (r *topicClient) random(partition int64) fetch.Log {
+	key := fetch.Key{Topic: r.Topic, TopicID: r.TopicCreated, Partition: partition}
+	if key.TopicID == "" {
+		key.TopicID = strconv.FormatUint(r.Incarnation, 10)
+	}
+	return r.reads.Log(key, r.source(partition))
+}
+
+// source opens sessions of a partition of the queue's topic. Reads through it must be sequential and
+// have no deadline, because a cluster charges an abandoned read.
 func (r *topicClient) source(partition int64) ydb.Source {
 	return ydb.SourceOf(r.topics, r.Topic, partition)
 }

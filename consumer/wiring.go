@@ -40,16 +40,16 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 	frontier := c.frontier
 
 	newEpoch := func(o *owner) *epoch {
-		source := q.client.source(o.partition)
+		random := q.client.random(o.partition)
 		ep := &epoch{
 			spec: q.spec, opts: q.opts, rules: q.rules, client: q.client, ownership: ownership, assignment: q.assignment,
 			window: q.window, lineage: lineage, watermarks: watermarks, pace: pace, waits: q.waits, unused: q.unused,
 			pendingMoves: &c.pendingMoves, memory: c.memory, delayedBudget: c.delayed, skew: c.skew, metrics: c.metrics,
-			confirmer: c.confirmer, log: o.log, owner: o, source: source, bodies: newBodies(c.bodies),
-			rereads: make(chan struct{}, maxRereads), average: firstAverage,
+			confirmer: c.confirmer, log: o.log, owner: o, source: q.client.source(o.partition), random: random,
+			bodies: newBodies(c.bodies), average: firstAverage,
 			mover: mover{
 				log: o.log, spec: q.spec, rules: q.rules, client: q.client, pool: c.opts.Writers, assignment: q.assignment,
-				pendingMoves: &c.pendingMoves, metrics: c.metrics, partition: o.partition, source: source,
+				pendingMoves: &c.pendingMoves, metrics: c.metrics, partition: o.partition, random: random, budget: c.bodies,
 			},
 		}
 		ep.mover.sink = &queueSink{mover: &ep.mover, writers: newSequences(&ep.mover)}

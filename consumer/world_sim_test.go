@@ -58,6 +58,7 @@ type plan struct {
 	partitions int64
 	gateways   int
 	bodyCache  int64
+	readQuota  bool // the gateways cache as they do in front of a cluster
 	duration   time.Duration
 	pace       time.Duration // the longest pause of a client
 	calm       time.Duration // the longest pause between two faults
@@ -109,6 +110,7 @@ func newPlan(rnd, more *rand.Rand) plan {
 
 // addTraits sets the parameters that must meet every profile within the default seeds, and so are not random.
 func (p *plan) addTraits(seed uint64) {
+	p.readQuota = seed%3 != 0
 	p.namesAll = seed%5 == 0
 	p.keepsOrder = seed%4 == 2
 	p.splits = p.splits || p.namesAll || p.keepsOrder
@@ -308,7 +310,7 @@ func (w *world) addGateway() {
 	g.consumer, err = consumer.New(consumer.Options{
 		Topics: g.wire.topics(), Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
 		Address: g.name, BodyCacheBytes: w.plan.bodyCache, Logger: w.logger(g.name), Resolve: w.resolve,
-		Writers: g.pool, Home: w.join(g),
+		ReadQuota: w.plan.readQuota, Writers: g.pool, Home: w.join(g),
 		Upgraded: func() bool { return !time.Now().Before(w.upgradeAt) },
 	})
 	if err != nil {

@@ -43,20 +43,21 @@ type Log interface {
 	// Next waits for the batches that follow those of the previous call. It returns io.EOF after the
 	// last message of a partition that was split. Reading pauses while it is not called.
 	Next(ctx context.Context) ([]Batch, error)
-	// Reread opens a stream at an offset that Next has passed. ctx bounds the life of the stream.
-	Reread(ctx context.Context, from int64) (Stream, error)
+	// Reread returns the first batches of a range that Next has passed. They cover at least one offset.
+	Reread(ctx context.Context, r Range) ([]Batch, error)
 	// End returns the offset after the last message, as the server reports it.
 	End(ctx context.Context) (int64, error)
 	// Save returns once a checkpoint is durable. The partition is then committed up to low.
 	Save(ctx context.Context, c Checkpoint, low int64) error
 }
 
-// Stream reads messages again.
-type Stream interface {
-	// Read returns the next batches, with about the given bytes of data but at least one message. They
-	// end at or below the offset upto, which Log.Next must have passed.
-	Read(bytes, upto int64) ([]Batch, error)
-	Close()
+// Range asks for the messages at the offsets [From, Upto).
+type Range struct {
+	From, Upto int64
+	// Bytes is how much the caller wants. It gets the server's whole response, which can be larger.
+	Bytes int64
+	// Yield leaves half of the partition's read quota to Next.
+	Yield bool
 }
 
 // Batch covers the offsets [From, To). Those that Messages lacks are duplicates, unless Removed is set.

@@ -173,13 +173,12 @@ func TestEmptiedPartition(t *testing.T) {
 			t.Errorf("At: %v, %v", ok, err)
 		}
 		f.must(f.source.Since(t.Context(), 0, began.Add(-time.Hour), 3, visit))
-		f.must(f.source.Each(t.Context(), []int64{0, 2}, visit))
 		reader := f.open(ydb.ReadRequest{Credit: 1})
 		if messages, _, err := reader.Read(); len(messages) != 0 || err != nil || reader.Position() != 3 {
 			t.Errorf("%d messages, %v, position %d, want none and 3", len(messages), err, reader.Position())
 		}
 		if took := time.Since(began); took > 100*time.Millisecond {
-			t.Errorf("four reads took %v", took)
+			t.Errorf("three reads took %v", took)
 		}
 		f.write()
 		if messages, _, err := reader.Read(); len(messages) != 1 || err != nil || messages[0].Offset != 3 {

@@ -2,7 +2,6 @@ package ydb
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -28,7 +27,8 @@ type Source func(ctx context.Context, req ReadRequest) (*Reader, error)
 // SourceOf returns the Source of a partition. path is absolute.
 func SourceOf(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) Source {
 	return func(ctx context.Context, req ReadRequest) (*Reader, error) {
-		req.Path, req.Partition = path, partition
+		req.Path = path
+		req.Partition = partition
 		return OpenReader(ctx, topics, req)
 	}
 }
@@ -107,8 +107,9 @@ func (open Source) Tail(ctx context.Context, from int64, t time.Time, visit func
 			if m.WriteTime >= t.UnixMilli() {
 				visit(m)
 			}
-			from, left = m.Offset+1, left-len(m.Data)
-			return left > 0
+			from = m.Offset + 1
+			left -= len(m.Data)
+			return left > 0 || from < reader.Position() // The rest of a response is paid for.
 		})
 		if left > 0 {
 			from = end
@@ -119,59 +120,4 @@ func (open Source) Tail(ctx context.Context, from int64, t time.Time, visit func
 		return err
 	}
 	return open.Since(ctx, from, t, end, visit)
-}
-
-// Each calls visit for the message at each of the ascending offsets. It skips those that retention
-// has removed.
-func (open Source) Each(ctx context.Context, offsets []int64, visit func(*Message)) error {
-	for len(offsets) > 0 {
-		rest, err := open.run(ctx, offsets, visit)
-		if err != nil {
-			return err
-		}
-		offsets = rest
-	}
-	return nil
-}
-
-// runGap and runGapBytes are how far apart two offsets may be to be read in one session.
-const (
-	runGap      = 200
-	runGapBytes = 256 << 10
-)
-
-// run reads in one session while the next offset is near, and returns the remaining offsets.
-func (open Source) run(ctx context.Context, offsets []int64, visit func(*Message)) ([]int64, error) {
-	reader, err := open(ctx, ReadRequest{Offset: offsets[0], Credit: 1})
-	if err != nil {
-		return nil, err
-	}
-	defer reader.Close()
-	_, end := reader.Bounds()
-	for reader.Position() < end {
-		messages, cost, err := reader.Read()
-		if ended := (*PartitionEndedError)(nil); errors.As(err, &ended) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		for i := range messages {
-			for len(offsets) > 0 && offsets[0] < messages[i].Offset {
-				offsets = offsets[1:]
-			}
-			if len(offsets) > 0 && offsets[0] == messages[i].Offset {
-				visit(&messages[i])
-				offsets = offsets[1:]
-			}
-		}
-		if len(offsets) == 0 || len(messages) == 0 {
-			return nil, nil
-		}
-		if gap := offsets[0] - reader.Position(); gap > runGap || gap*cost/int64(len(messages)) > runGapBytes {
-			return offsets, nil
-		}
-		reader.Grant(max(cost, runGapBytes))
-	}
-	return nil, nil // the rest was removed
 }

@@ -16,11 +16,11 @@ const (
 	turnBytes, failingTurn = 1 << 20, 4
 	// A turn also reads at most one part in cacheTurns of the cache.
 	cacheTurns = 16
-	// streamLinger is how long an unused read session stays open.
-	streamLinger = 5 * time.Second
+	// readerLinger is how long the reader's goroutine waits for another request.
+	readerLinger = 5 * time.Second
 	// A head that reads publications lateAfter after they were written may lack read quota. Catching
-	// up then takes one turn every lateTurn, which is a partition's default write speed.
-	lateAfter, lateTurn = 2 * time.Second, time.Second
+	// up then leaves it half of the quota.
+	lateAfter = 2 * time.Second
 )
 
 // catchUp is the state of the one reader that serves the subscriptions behind the cache in turns. What
@@ -58,8 +58,6 @@ func (d *dispatcher) reread(ctx context.Context, offset int64, failing bool) err
 
 // readBehind serves the requests until there are none for a while.
 func (d *dispatcher) readBehind(ctx context.Context) {
-	var s stream
-	defer s.close()
 	for turn := 1; ; turn++ {
 		r, late := d.nextReread(ctx, turn%failingTurn == 0)
 		if r == nil {
@@ -69,24 +67,20 @@ func (d *dispatcher) readBehind(ctx context.Context) {
 			r.done <- nil
 			continue
 		}
-		err := d.readTurn(ctx, &s, r)
+		next, err := d.readTurn(ctx, r, late)
 		if err != nil {
-			s.close()
 			err = fmt.Errorf("reading the topic again from offset %d: %w", r.offset, err)
 		}
 		r.done <- err
 		d.mu.Lock()
 		d.catchUp.requests = slices.DeleteFunc(d.catchUp.requests, func(other *reread) bool {
-			served := err == nil && other.offset >= r.offset && other.offset < s.next
+			served := err == nil && other.offset >= r.offset && other.offset < next
 			if served {
 				other.done <- nil
 			}
 			return served
 		})
 		d.mu.Unlock()
-		if late {
-			retry.Wait(ctx, lateTurn, nil)
-		}
 	}
 }
 
@@ -95,7 +89,7 @@ func (d *dispatcher) nextReread(ctx context.Context, inOrder bool) (r *reread, h
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := &d.catchUp
-	for until := time.Now().Add(streamLinger); len(c.requests) == 0 || ctx.Err() != nil; {
+	for until := time.Now().Add(readerLinger); len(c.requests) == 0 || ctx.Err() != nil; {
 		if ctx.Err() != nil || !time.Now().Before(until) {
 			c.added = nil
 			return nil, false
@@ -111,44 +105,26 @@ func (d *dispatcher) nextReread(ctx context.Context, inOrder bool) (r *reread, h
 	return r, time.Since(d.lateAt) < lateAfter
 }
 
-// stream is a read session, and the offset at which it continues.
-type stream struct {
-	follow.Stream
-	next int64
-}
-
-func (s *stream) close() {
-	if s.Stream != nil {
-		s.Close()
-		s.Stream = nil
-	}
-}
-
-// readTurn adds the publications from the offset of a request on to the cache.
-func (d *dispatcher) readTurn(ctx context.Context, s *stream, r *reread) (err error) {
+// readTurn adds the publications from the offset of a request on to the cache, and returns the
+// offset after them.
+func (d *dispatcher) readTurn(ctx context.Context, r *reread, headIsLate bool) (next int64, err error) {
 	bytes := min(turnBytes, d.cache.limit/cacheTurns+1)
 	// The response and its copy are reserved. The rest of the cache stays for the heads.
 	if err := d.cache.reserve(ctx, 2*bytes, d.cache.limit/4*3); err != nil {
-		return err
+		return 0, err
 	}
 	defer d.cache.release(2 * bytes)
-	if s.Stream == nil || s.next != r.offset {
-		s.close()
-		if s.Stream, err = d.Reread(ctx, r.offset); err != nil {
-			return err
-		}
-	}
 	d.mu.Lock()
 	upto := min(d.head.offset, d.cache.nextCached(&d.shelf, r.offset))
 	d.mu.Unlock()
 	if r.failing {
 		bytes = 1
 	}
-	batches, err := s.Read(bytes, upto)
-	s.next = r.offset
+	batches, err := d.Reread(ctx, follow.Range{From: r.offset, Upto: upto, Bytes: bytes, Yield: headIsLate})
+	next = r.offset
 	for i := range batches {
 		d.cache.add(&d.shelf, d.newChunk(&batches[i]))
-		s.next = batches[i].To
+		next = batches[i].To
 	}
-	return err
+	return next, err
 }

@@ -1,0 +1,294 @@
+package fetch_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
+
+	"sqsgate/consumer/internal/fetch"
+	"sqsgate/internal/testserver"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+const (
+	topic = "/local/t"
+	// The topic has eight blobs of about 128 messages.
+	messageBytes = 16 << 10
+	blobBytes    = 2 << 20
+	count        = 1024
+	// writeSpeed makes a blob cost 8 s of the read quota.
+	writeSpeed = 128 << 10
+)
+
+// fixture is a partition with a backlog under a read quota, in virtual time. Message i was written i/16 seconds
+// after began.
+type fixture struct {
+	t       *testing.T
+	control *topicd.Control
+	source  ydb.Source
+	pool    *fetch.Pool
+	log     fetch.Log
+	began   time.Time
+}
+
+func withBacklog(t *testing.T, cacheBytes int64, test func(t *testing.T, f *fixture)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{t: t, control: topicd.NewControl(), began: time.Now()}
+		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: f.control, Profile: topicd.ProfileStrict, BlobBytes: blobBytes})
+		f.must(err)
+		t.Cleanup(func() { f.must(server.Close()) })
+		topics := ydb.InProcess("/local", server.Register).Topics()
+		created, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
+			Path: topic, PartitionWriteSpeedBytesPerSecond: writeSpeed, PartitionWriteBurstBytes: writeSpeed,
+		})
+		f.must(ydb.Operation(created.GetOperation(), err, nil))
+		writing, endWriting := context.WithCancel(t.Context())
+		defer endWriting()
+		stream, _, err := ydb.OpenWriter(writing, topics, topic, 0, "p")
+		f.must(err)
+		for first := int64(0); first < count; first += 16 {
+			request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: int32(Ydb_Topic.Codec_CODEC_RAW)}
+			for i := range int64(16) {
+				m := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{SeqNo: first + i + 1, Data: make([]byte, messageBytes)}
+				request.Messages = append(request.Messages, m)
+			}
+			f.must(ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
+				ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request},
+			}))
+			_, err = ydb.ReceiveWrite(stream)
+			f.must(err)
+			<-time.After(time.Second)
+		}
+		endWriting()
+		f.source = ydb.SourceOf(topics, topic, 0)
+		f.pool = fetch.NewPool(cacheBytes)
+		t.Cleanup(f.pool.Close)
+		f.log = f.pool.Log(fetch.Key{Topic: topic}, f.source)
+		test(t, f)
+	})
+}
+
+func (f *fixture) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// at reads the message at an offset.
+func (f *fixture) at(log fetch.Log, offset int64) {
+	f.t.Helper()
+	m, err := log.At(f.t.Context(), offset)
+	if err != nil || m == nil || m.Offset != offset {
+		f.t.Errorf("offset %d: %v, %v", offset, m != nil, err)
+	}
+}
+
+// wantBlobs checks what all reads have cost, including those that are still waiting for the quota.
+func (f *fixture) wantBlobs(least, most float64) {
+	f.t.Helper()
+	<-time.After(10 * time.Minute)
+	if blobs := float64(f.control.ChargedReadBytes(topic)) / blobBytes; blobs < least || blobs > most {
+		f.t.Errorf("the reads cost %.2f blobs, want %v to %v", blobs, least, most)
+	}
+}
+
+func TestOneResponseServesItsOffsets(t *testing.T) {
+	withBacklog(t, 64<<20, func(_ *testing.T, f *fixture) {
+		for _, offset := range []int64{0, 50, 3, 100} {
+			f.at(f.log, offset)
+			<-time.After(20 * time.Second)
+		}
+		f.wantBlobs(0.8, 1.1)
+		f.at(f.log, 0) // The response has expired.
+		f.wantBlobs(1.6, 2.2)
+	})
+}
+
+func TestWaitingRequestsShareAResponseWithoutACache(t *testing.T) {
+	withBacklog(t, 0, func(_ *testing.T, f *fixture) {
+		f.at(f.log, count-100) // The next read waits for the quota.
+		var readers sync.WaitGroup
+		for offset := range int64(20) {
+			readers.Go(func() { f.at(f.log, offset) })
+			synctest.Wait()
+		}
+		readers.Wait()
+		f.wantBlobs(1.5, 2)
+	})
+}
+
+func TestReadOutlivesItsCaller(t *testing.T) {
+	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
+		f.at(f.log, 0)
+		timeouts := 0
+		for range 100 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			m, err := f.log.At(ctx, count-100)
+			cancel()
+			if m != nil {
+				break
+			}
+			if !errors.Is(err, context.DeadlineExceeded) {
+				t.Fatal(err)
+			}
+			timeouts++
+		}
+		if timeouts < 5 || timeouts > 8 {
+			t.Errorf("the message came after %d timeouts, want it once the first blob is paid for", timeouts)
+		}
+		f.wantBlobs(1.5, 2)
+	})
+}
+
+func TestPacedReadsDoNotDelayOthers(t *testing.T) {
+	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
+		paced := f.log.Paced(writeSpeed / 4)
+		began := time.Now()
+		f.at(paced, 0)
+		paid := time.Duration(f.control.ChargedReadBytes(topic)) * time.Second / (writeSpeed / 4)
+		var searching sync.WaitGroup
+		searching.Go(func() { f.at(paced, 400) })
+		synctest.Wait()
+		f.at(f.log, count-1)
+		if took := time.Since(began); took > 9*time.Second {
+			t.Errorf("a read that is not paced took %v", took)
+		}
+		searching.Wait()
+		if took := time.Since(began); took < paid || took > paid+time.Second {
+			t.Errorf("the second paced read took %v, want %v", took, paid)
+		}
+	})
+}
+
+func TestScanReadsEachBlobOnce(t *testing.T) {
+	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
+		next := int64(0)
+		f.must(f.log.Since(t.Context(), 0, count, time.Time{}, func(m *ydb.Message) bool {
+			if m.Offset == next {
+				next++
+			}
+			return true
+		}))
+		if next != count {
+			t.Errorf("the scan missed offset %d", next)
+		}
+		f.wantBlobs(8, 8.2)
+	})
+}
+
+func TestReadingBackwardsIsNotQuadratic(t *testing.T) {
+	withBacklog(t, 64<<20, func(_ *testing.T, f *fixture) {
+		for offset := int64(count - 1); offset >= 0; offset-- {
+			f.at(f.log, offset)
+		}
+		f.wantBlobs(8, 24)
+	})
+}
+
+func TestCacheIsBounded(t *testing.T) {
+	withBacklog(t, 1, func(t *testing.T, f *fixture) {
+		f.at(f.log, 0)
+		f.at(f.log, 1) // The newest response stays, whatever its size.
+		f.at(f.log, count-1)
+		f.at(f.log, 0)
+		f.wantBlobs(1.6, 2.2)
+	})
+}
+
+func TestSeek(t *testing.T) {
+	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
+		for after, want := range map[time.Duration]int64{40 * time.Second: 640, 40500 * time.Millisecond: 656, time.Hour: count} {
+			got, err := f.log.Seek(t.Context(), 0, count, f.began.Add(after))
+			if got != want || err != nil {
+				t.Errorf("%v after the first write: offset %d, %v, want %d", after, got, err, want)
+			}
+		}
+		f.wantBlobs(0.1, 4.2)
+	})
+}
+
+// A server may omit old messages anywhere in a filtered response. Other callers must not take them to be removed.
+func TestFilteredResponseHidesNoMessage(t *testing.T) {
+	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
+		f.at(f.log, count-1)
+		var omitted int64
+		remove := f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+			if m.GetReadResponse() == nil {
+				return topicd.Fault{}
+			}
+			m = proto.CloneOf(m)
+			batch := m.GetReadResponse().GetPartitionData()[0].GetBatches()[0]
+			omitted = batch.GetMessageData()[1].GetOffset()
+			batch.MessageData = slices.Delete(batch.MessageData, 1, 2)
+			return topicd.Fault{Answer: m}
+		})
+		f.must(f.log.Since(t.Context(), 0, count, f.began.Add(30*time.Second), func(*ydb.Message) bool { return false }))
+		remove()
+		f.at(f.log, omitted)
+		f.at(f.log, 5)
+	})
+}
+
+func TestOffsetsWithoutMessages(t *testing.T) {
+	withBacklog(t, 0, func(t *testing.T, f *fixture) {
+		var got []int64
+		collect := func(m *ydb.Message) bool {
+			got = append(got, m.Offset)
+			return true
+		}
+		f.must(f.log.Each(t.Context(), []int64{count - 3, count - 1, count, count + 5}, collect))
+		f.must(f.control.Expire(topic))
+		f.must(f.log.Each(t.Context(), []int64{0, 2, count - 1}, collect))
+		if !slices.Equal(got, []int64{count - 3, count - 1}) {
+			t.Errorf("read the offsets %v", got)
+		}
+	})
+}
+
+func TestFailureReachesTheCallerOnlyFromANewSession(t *testing.T) {
+	withBacklog(t, 0, func(t *testing.T, f *fixture) {
+		got, err := f.log.Read(t.Context(), 0, 1)
+		f.must(err)
+		f.control.Silence("StreamRead", "")
+		f.at(f.log, got.Next)
+		f.control.Fail("StreamRead", 1, Ydb.StatusIds_UNAUTHORIZED)
+		if _, err := f.log.At(t.Context(), 0); !ydb.Is(err, Ydb.StatusIds_UNAUTHORIZED) {
+			t.Errorf("got %v, want UNAUTHORIZED", err)
+		}
+		f.at(f.log, 0)
+	})
+}
+
+func TestRecreatedTopicHasItsOwnCache(t *testing.T) {
+	withBacklog(t, 64<<20, func(_ *testing.T, f *fixture) {
+		f.at(f.log, 0)
+		f.at(f.pool.Log(fetch.Key{Topic: topic, TopicID: "next"}, f.source), 0)
+		f.wantBlobs(1.6, 2.2)
+	})
+}
+
+func TestCloseEndsTheWaits(t *testing.T) {
+	withBacklog(t, 0, func(t *testing.T, f *fixture) {
+		paced := f.log.Paced(1)
+		f.at(paced, 0)
+		time.AfterFunc(time.Second, f.pool.Close)
+		for range 2 {
+			if _, err := paced.At(t.Context(), 500); !errors.Is(err, fetch.ErrClosed) {
+				t.Errorf("got %v, want ErrClosed", err)
+			}
+		}
+	})
+}

@@ -1,0 +1,168 @@
+package fetch
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
+)
+
+const (
+	// cacheTime is how long a response stays cached after its last use.
+	cacheTime = 30 * time.Second
+	// maxResponses bounds the cached responses of one partition, which are searched linearly.
+	maxResponses = 64
+	// linger is how long a session stays open for a request that continues at its position.
+	linger = time.Second
+)
+
+// fetcher serves the requests of one partition, one read at a time.
+type fetcher struct {
+	pool   *Pool
+	key    Key
+	source ydb.Source
+	woken  chan struct{}
+
+	// Pool.mu guards these.
+	requests  []*request // in arrival order
+	responses []*response
+	paid      time.Time // when the paced reads will have been paid for
+	average   int64     // bytes per message in the last response; 0 = unknown
+	overdrawn bool      // a response was large enough to overdraw the read quota
+
+	// These belong to the goroutine.
+	reader   *ydb.Reader // nil without a session
+	lastRead time.Time
+}
+
+func (f *fetcher) wake() {
+	select {
+	case f.woken <- struct{}{}:
+	default:
+	}
+}
+
+// run serves requests until the partition has been idle for long enough, or ctx ends.
+func (f *fetcher) run(ctx context.Context) {
+	defer f.closeSession()
+	for {
+		r, wait, alive := f.next(ctx)
+		switch {
+		case !alive:
+			return
+		case r != nil:
+			f.serve(ctx, r)
+			f.lastRead = time.Now()
+		default:
+			if time.Since(f.lastRead) >= linger {
+				f.closeSession()
+			}
+			retry.Wait(ctx, wait, f.woken)
+		}
+	}
+}
+
+// next returns the request to read for, or else how long to wait. If nothing is left to wait for, it
+// removes the fetcher from its pool and alive is false.
+func (f *fetcher) next(ctx context.Context) (r *request, wait time.Duration, alive bool) {
+	f.pool.mu.Lock()
+	defer f.pool.mu.Unlock()
+	if ctx.Err() != nil {
+		f.fail(ErrClosed)
+		return nil, 0, false
+	}
+	now := time.Now()
+	f.expire(now)
+	for _, r := range f.requests {
+		if r.pace == 0 || !now.Before(f.paid) {
+			return r, 0, true
+		}
+	}
+	deadlines := []time.Time{f.paid, f.lastRead.Add(linger)}
+	if len(f.responses) > 0 {
+		deadlines = append(deadlines, f.leastRecentlyUsed().used.Add(cacheTime))
+	}
+	deadlines = slices.DeleteFunc(deadlines, func(t time.Time) bool { return !t.After(now) })
+	if len(deadlines) == 0 {
+		delete(f.pool.fetchers, f.key)
+		return nil, 0, false
+	}
+	return nil, slices.MinFunc(deadlines, time.Time.Compare).Sub(now), true
+}
+
+// expire evicts the responses that have not been used for cacheTime. Pool.mu is held.
+func (f *fetcher) expire(now time.Time) {
+	for len(f.responses) > 0 {
+		oldest := f.leastRecentlyUsed()
+		if now.Sub(oldest.used) < cacheTime {
+			return
+		}
+		f.pool.remove(oldest)
+	}
+}
+
+// leastRecentlyUsed requires a cached response. Pool.mu is held.
+func (f *fetcher) leastRecentlyUsed() *response {
+	return slices.MinFunc(f.responses, func(a, b *response) int { return a.used.Compare(b.used) })
+}
+
+// lookUp returns a cached response that serves a request, or nil. Pool.mu is held.
+func (f *fetcher) lookUp(r *request) *response {
+	for _, cached := range f.responses {
+		if cached.serves(r) {
+			return cached
+		}
+	}
+	return nil
+}
+
+// publish charges a response that was read for a request, caches it and completes the requests that it serves.
+func (f *fetcher) publish(cause *request, got *response, cost int64) {
+	f.pool.mu.Lock()
+	defer f.pool.mu.Unlock()
+	now := time.Now()
+	if cause.pace > 0 {
+		if f.paid.Before(now) {
+			f.paid = now
+		}
+		f.paid = f.paid.Add(time.Duration(cost) * time.Second / time.Duration(cause.pace))
+	}
+	if cost >= ydb.BacklogBytes {
+		f.overdrawn = true
+	}
+	if n := int64(len(got.messages)); n > 0 {
+		f.average = max(1, cost/n)
+	}
+	got.fetcher = f
+	f.pool.add(got)
+	f.requests = slices.DeleteFunc(f.requests, func(r *request) bool {
+		if !got.serves(r) {
+			return false
+		}
+		r.result = got.result(r)
+		close(r.done)
+		return true
+	})
+}
+
+// completeAtEnd tells a request that the partition has no message at or after its offset.
+func (f *fetcher) completeAtEnd(r *request) {
+	f.pool.mu.Lock()
+	defer f.pool.mu.Unlock()
+	if i := slices.Index(f.requests, r); i >= 0 {
+		f.requests = slices.Delete(f.requests, i, i+1)
+		r.result = Result{Next: r.from}
+		close(r.done)
+	}
+}
+
+// fail completes all requests with an error. They would otherwise wait for one failure each. Pool.mu is held.
+func (f *fetcher) fail(err error) {
+	for _, r := range f.requests {
+		r.err = err
+		close(r.done)
+	}
+	f.requests = nil
+}

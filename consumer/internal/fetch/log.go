@@ -1,0 +1,164 @@
+package fetch
+
+import (
+	"context"
+	"time"
+
+	"sqsgate/internal/ydb"
+)
+
+// runGap and runGapBytes are how far apart two offsets may be to be read together.
+const (
+	runGap      = 200
+	runGapBytes = 256 << 10
+)
+
+// Log reads one partition through a Pool. The errors of its methods are those of ydb.Source, that of the
+// context, and ErrClosed. Messages that are passed to callers must not be changed, and should be copied if
+// they are kept.
+type Log struct {
+	pool   *Pool
+	key    Key
+	source ydb.Source
+	pace   int64
+}
+
+// Paced returns a Log whose reads wait until all paced reads of the partition are paid for. Its own are
+// paid for at the given rate, in bytes per second. 0 disables pacing.
+func (l Log) Paced(bytesPerSecond int64) Log {
+	l.pace = bytesPerSecond
+	return l
+}
+
+// InDebt reports whether recent random reads of the partition may have overdrawn its read quota.
+func (l Log) InDebt() bool {
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	f := l.pool.fetchers[l.key]
+	return f != nil && f.overdrawn
+}
+
+// Read returns the next messages from an offset on. The caller expects to need those below upto, but may
+// get fewer or more.
+func (l Log) Read(ctx context.Context, from, upto int64) (Result, error) {
+	return l.pool.read(ctx, l, &request{from: from, upto: max(upto, from+1), pace: l.pace})
+}
+
+// ReadBytes is Read for about the given bytes, but at least one message.
+func (l Log) ReadBytes(ctx context.Context, from, upto, bytes int64) (Result, error) {
+	return l.Read(ctx, from, min(upto, from+bytes/l.average()))
+}
+
+// At returns the message at an offset, or the first retained one after it. It returns nil if there is none.
+func (l Log) At(ctx context.Context, offset int64) (*ydb.Message, error) {
+	for {
+		got, err := l.Read(ctx, offset, offset+1)
+		switch {
+		case err != nil:
+			return nil, err
+		case len(got.Messages) > 0:
+			return &got.Messages[0], nil
+		case got.Next == offset:
+			return nil, nil
+		}
+		offset = got.Next
+	}
+}
+
+// Each calls visit for the message at each of the ascending offsets, until it returns false. It skips those that
+// retention has removed.
+func (l Log) Each(ctx context.Context, offsets []int64, visit func(*ydb.Message) (more bool)) error {
+	for len(offsets) > 0 {
+		got, err := l.Read(ctx, offsets[0], l.endOfRun(offsets))
+		if err != nil || got.Next == offsets[0] {
+			return err
+		}
+		for len(offsets) > 0 && offsets[0] < got.Next {
+			got.Messages = startingAt(got.Messages, offsets[0])
+			retained := len(got.Messages) > 0 && got.Messages[0].Offset == offsets[0]
+			if retained && !visit(&got.Messages[0]) {
+				return nil
+			}
+			offsets = offsets[1:]
+		}
+	}
+	return nil
+}
+
+// endOfRun returns the end of the first offsets that are near enough to each other to be read together.
+func (l Log) endOfRun(offsets []int64) int64 {
+	average := l.average()
+	gap := min(runGap, runGapBytes/average+1)
+	last := offsets[0]
+	for _, offset := range offsets[1:] {
+		if offset-last > gap || (last-offsets[0])*average > maxCredit {
+			break
+		}
+		last = offset
+	}
+	return last + 1
+}
+
+// average returns the recent size of the partition's messages in bytes, and 1 if that is unknown.
+func (l Log) average() int64 {
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	if f := l.pool.fetchers[l.key]; f != nil {
+		return max(1, f.average)
+	}
+	return 1
+}
+
+// Since calls visit, in order and until it returns false, for the messages in [from, upto) that were written at
+// or after t.
+func (l Log) Since(ctx context.Context, from, upto int64, t time.Time, visit func(*ydb.Message) (more bool)) error {
+	since := t.UnixMilli()
+	_, err := l.scan(ctx, from, upto, since, func(m *ydb.Message) bool {
+		return m.WriteTime < since || visit(m)
+	})
+	return err
+}
+
+// Seek returns the offset of the first message in [from, upto) that was written at or after t, or else
+// upto. After an error it returns an offset below which all messages are older.
+func (l Log) Seek(ctx context.Context, from, upto int64, t time.Time) (int64, error) {
+	since := t.UnixMilli()
+	return l.scan(ctx, from, upto, since, func(m *ydb.Message) bool { return m.WriteTime < since })
+}
+
+// scan calls visit for the messages in [from, upto), but may omit those written before since, in ms. It
+// returns the offset at which visit returned false or a read failed, and otherwise upto.
+func (l Log) scan(ctx context.Context, from, upto, since int64, visit func(*ydb.Message) (more bool)) (int64, error) {
+	var filter int64
+	if since > 0 && from < upto {
+		last, err := l.At(ctx, upto-1)
+		if err != nil {
+			return from, err
+		}
+		if last == nil || last.WriteTime < since-ydb.TransactionSlack.Milliseconds() {
+			return upto, nil
+		}
+		// The last message must pass the server's filter, or the server would wait for a newer one.
+		filter = min(since, last.WriteTime)
+	}
+	for from < upto {
+		got, err := l.pool.read(ctx, l, &request{from: from, upto: upto, since: filter, pace: l.pace})
+		if err != nil {
+			return from, err
+		}
+		if got.Next == from {
+			break
+		}
+		for i := range got.Messages {
+			m := &got.Messages[i]
+			if m.Offset >= upto || !visit(m) {
+				return min(m.Offset, upto), nil
+			}
+		}
+		from = got.Next
+		if got.filtered {
+			filter = 0 // The server has skipped what it can.
+		}
+	}
+	return upto, nil
+}

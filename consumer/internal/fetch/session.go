@@ -1,0 +1,123 @@
+package fetch
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"sqsgate/internal/ydb"
+)
+
+// maxCredit bounds the credit of one read, in bytes.
+const maxCredit = 1 << 20
+
+// serve reads for a request. If that does not complete the request, the fetcher takes it again.
+func (f *fetcher) serve(ctx context.Context, r *request) {
+	reused := f.reader != nil && f.reader.Position() == r.from && r.since == 0
+	from, credit := f.plan(r, reused)
+	err := f.read(ctx, r, from, credit, reused)
+	if err == nil {
+		return
+	}
+	f.closeSession()
+	if reused {
+		return // The session may have failed while it was idle.
+	}
+	f.pool.mu.Lock()
+	defer f.pool.mu.Unlock()
+	f.fail(err)
+}
+
+// plan returns where to read for a request, and with how much credit.
+func (f *fetcher) plan(r *request, reuse bool) (from, credit int64) {
+	f.pool.mu.Lock()
+	defer f.pool.mu.Unlock()
+	if r.since > 0 {
+		return r.from, 1 // Only one message is known to pass the filter.
+	}
+	from = r.from
+	if !reuse && !r.planned {
+		from = f.extendDown(r.from)
+	}
+	r.planned = true
+	messages := min(r.upto-from, maxCredit)
+	// Credit beyond the last message that is needed could cost another blob.
+	return from, min((messages-1)*f.average+1, maxCredit)
+}
+
+// extendDown returns where to read for an offset that is not cached. If it is just below a cached response,
+// the callers may be going backwards. Each of their steps would read the rest of the blob again, so the
+// read begins as far below that response as the response is long. Pool.mu is held.
+func (f *fetcher) extendDown(offset int64) int64 {
+	from := offset
+	var floor int64
+	for _, r := range f.responses {
+		if first := r.messages[0].Offset; first > offset {
+			from = min(from, first-int64(len(r.messages)))
+		} else if r.next <= offset {
+			floor = max(floor, r.next)
+		}
+	}
+	return max(from, floor)
+}
+
+// read grants the credit, and receives until the server has no read in flight.
+func (f *fetcher) read(ctx context.Context, r *request, from, credit int64, reuse bool) error {
+	if !reuse {
+		if err := f.openSession(ctx, from, r.since); err != nil {
+			return err
+		}
+	}
+	reader := f.reader
+	_, end := reader.Bounds()
+	if r.from >= end {
+		f.closeSession()
+		f.completeAtEnd(r)
+		return nil
+	}
+	if start := reader.Position(); start > from { // Retention has removed these.
+		f.publish(r, &response{from: from, next: start}, 0)
+		if start > r.from {
+			return nil
+		}
+		from = start
+	}
+	reader.Grant(credit - reader.Credit())
+	for reader.Credit() > 0 && from < end {
+		messages, cost, err := reader.Read()
+		next := reader.Position()
+		if _, ended := errors.AsType[*ydb.PartitionEndedError](err); ended {
+			next = end
+		} else if err != nil {
+			return err
+		}
+		f.publish(r, &response{from: from, next: next, since: r.since, messages: messages}, cost)
+		from = next
+	}
+	if from >= end || r.since > 0 {
+		f.closeSession() // A later request needs a newer end, or no filter.
+	}
+	return nil
+}
+
+func (f *fetcher) openSession(ctx context.Context, from, since int64) error {
+	f.closeSession()
+	req := ydb.ReadRequest{Offset: from}
+	if since > 0 {
+		req.Since = time.UnixMilli(since)
+	}
+	reader, err := f.source(ctx, req)
+	if err != nil {
+		return err
+	}
+	reader.ExpectMessages()
+	f.reader = reader
+	return nil
+}
+
+func (f *fetcher) closeSession() {
+	if f.reader != nil {
+		f.reader.Close()
+		f.reader = nil
+	}
+}

@@ -1,0 +1,244 @@
+package consumer_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/topicd"
+)
+
+// These tests scale a cluster down by 8: blobs of 1 MiB, a read quota of 256 KiB/s and a backlog of 12 blobs.
+const (
+	quotaBlob     = 1 << 20
+	quotaSpeed    = 128 << 10
+	quotaMessages = 768
+	quotaBody     = 16 << 10
+	quotaBacklog  = quotaMessages * quotaBody
+	// quotaDrain is the time in which the read quota delivers the backlog.
+	quotaDrain = quotaBacklog / (2 * quotaSpeed) * time.Second
+)
+
+// underQuota runs a test with a backlog, whose message i was written i/16 seconds after the first.
+func underQuota(t *testing.T, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) {
+	t.Helper()
+	inEachMode(t, func(t *testing.T, m mode) {
+		options := topicd.Options{FS: vfs.NewMem(), Profile: topicd.ProfileStrict, BlobBytes: quotaBlob}
+		quota := func(o *consumer.Options) { o.ReadQuota = true }
+		s := openWith(t, options, append([]func(*consumer.Options){m.apply, quota}, change...)...)
+		defer s.close()
+		s.createTopic(topic, 1)
+		s.alter(&Ydb_Topic.AlterTopicRequest{
+			Path: topic, SetPartitionWriteSpeedBytesPerSecond: proto.Int64(quotaSpeed), SetPartitionWriteBurstBytes: proto.Int64(quotaSpeed),
+		})
+		batch := make([]message, 16)
+		for i := range batch {
+			batch[i].body = strings.Repeat("m", quotaBody)
+		}
+		for range quotaMessages / len(batch) {
+			s.write(0, batch...)
+			after(t, time.Second)
+		}
+		test(t, s)
+	})
+}
+
+// drain deletes the backlog, and lets every n-th message be delivered twice. It returns how long that took.
+func (s *stack) drain(q *consumer.Queue, n int64) time.Duration {
+	s.t.Helper()
+	began := time.Now()
+	for left := quotaMessages; left > 0; {
+		got := s.receiveFor(q, time.Minute, time.Minute)
+		if len(got) == 0 {
+			s.t.Fatalf("%d messages were not delivered", left)
+		}
+		s.c.Release(got)
+		for _, m := range got {
+			if m.Offset%n == 0 && m.ReceiveCount == 1 {
+				s.hide(q, m, 2*time.Second)
+				continue
+			}
+			s.delete(q, m)
+			left--
+		}
+	}
+	return time.Since(began)
+}
+
+// wantRead checks the cost of all reads, relative to the backlog.
+func (s *stack) wantRead(most float64) {
+	s.t.Helper()
+	<-time.After(time.Minute) // Abandoned reads are charged later.
+	if ratio := float64(s.control.ChargedReadBytes(topic)) / quotaBacklog; ratio > most {
+		s.t.Errorf("the reads cost %.2f times the backlog, want at most %v", ratio, most)
+	}
+}
+
+func TestRedeliveriesCostNoQuota(t *testing.T) {
+	underQuota(t, func(t *testing.T, s *stack) {
+		if took := s.drain(s.standard(), 20); took > quotaDrain*11/10 {
+			t.Errorf("the backlog took %v, but the quota allows it in %v", took, quotaDrain)
+		}
+		s.wantRead(1.05)
+		if all, kept := s.c.CachedBodyBytes(); all != 0 || kept != 0 {
+			t.Errorf("the cache still holds %d bytes, %d of them for messages in flight", all, kept)
+		}
+	})
+}
+
+func TestMessagesInFlightLeaveHalfOfTheCache(t *testing.T) {
+	const cache = quotaBacklog / 2
+	underQuota(t, func(t *testing.T, s *stack) {
+		q := s.standard()
+		for left := quotaMessages; left > 0; {
+			got := s.receiveFor(q, time.Minute, time.Hour)
+			s.c.Release(got)
+			left -= max(1, len(got))
+		}
+		s.wantRead(1.5)
+		if all, kept := s.c.CachedBodyBytes(); all != kept || kept > cache/2 || kept < cache/3 {
+			t.Errorf("the cache holds %d bytes, %d of them for messages in flight, want about %d", all, kept, cache/2)
+		}
+		s.closeConsumer(s.c)
+		if all, kept := s.c.CachedBodyBytes(); all != 0 || kept != 0 {
+			t.Errorf("a closed consumer holds %d and %d bytes", all, kept)
+		}
+	}, func(o *consumer.Options) { o.BodyCacheBytes = cache })
+}
+
+// Without room for bodies, every message is read twice, but not once per receive.
+func TestRereadsUseTheWholeResponse(t *testing.T) {
+	underQuota(t, func(_ *testing.T, s *stack) {
+		s.drain(s.standard(), quotaMessages)
+		s.wantRead(2.5)
+	}, func(o *consumer.Options) { o.BodyCacheBytes = 1 })
+}
+
+func TestReceiveThatOutwaitsItsCallerIsNotCounted(t *testing.T) {
+	underQuota(t, func(t *testing.T, s *stack) {
+		q := s.standard()
+		for range 2 * quotaMessages {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			got, err := q.Receive(ctx, consumer.ReceiveRequest{Max: 1, Visibility: 2 * time.Second, Wait: time.Minute})
+			cancel()
+			if err != nil {
+				continue
+			}
+			if got[0].ReceiveCount != 1 {
+				t.Fatalf("the first delivery of offset %d has the count %d", got[0].Offset, got[0].ReceiveCount)
+			}
+			if got[0].Offset == 0 {
+				return
+			}
+			s.delete(q, got...)
+		}
+		t.Error("the first message was not delivered")
+	}, func(o *consumer.Options) { o.BodyCacheBytes = 1 })
+}
+
+func TestDeadLettersCostNoQuota(t *testing.T) {
+	underQuota(t, func(t *testing.T, s *stack) {
+		s.moving(t)
+		q := s.c.Queue(oneReceive())
+		for range 2 * quotaMessages {
+			got := s.receiveFor(q, time.Minute, time.Second)
+			s.c.Release(got)
+			if len(got) == 0 {
+				break
+			}
+		}
+		if _, end := s.bounds(dead, 0); end != quotaMessages {
+			t.Errorf("%d of %d messages were moved", end, quotaMessages)
+		}
+		s.wantRead(1.05)
+		if all, kept := s.c.CachedBodyBytes(); all != 0 || kept != 0 {
+			t.Errorf("the cache still holds %d and %d bytes", all, kept)
+		}
+	})
+}
+
+type matchNothing struct{}
+
+func (matchNothing) Match(consumer.Position, codec.Record) (bool, int) { return false, 0 }
+
+func TestSearchLeavesReceiversHalfOfTheQuota(t *testing.T) {
+	underQuota(t, func(t *testing.T, s *stack) {
+		q := s.standard()
+		ctx, cancel := context.WithCancel(t.Context())
+		scanned := make(chan int)
+		go func() {
+			total := 0
+			r := consumer.PeekRequest{Max: 10, Matcher: matchNothing{}}
+			for ctx.Err() == nil {
+				found, err := s.c.Search(ctx, spec(false), r)
+				if err != nil && ctx.Err() == nil {
+					t.Errorf("searching: %v", err)
+				}
+				total += found.Scanned
+				r.From = consumer.Position{}
+				if found.Next != nil {
+					r.From = *found.Next
+				} else {
+					<-time.After(time.Second)
+				}
+			}
+			scanned <- total
+		}()
+		took := s.drain(q, quotaMessages)
+		cancel()
+		if n := <-scanned; took > quotaDrain*22/10 || n < quotaMessages/4 {
+			t.Errorf("the backlog took %v, and %v without a search; the search read %d messages", took, quotaDrain, n)
+		}
+	})
+}
+
+func TestNewestMessagesBeforeATime(t *testing.T) {
+	underQuota(t, func(t *testing.T, s *stack) {
+		until := time.Now().Add(-quotaMessages / 16 * time.Second).Add(20500 * time.Millisecond)
+		r := consumer.PeekRequest{
+			From: consumer.Position{Offset: quotaMessages}, OnePartition: true, Newest: true, Max: 1, Until: until.UnixMilli(),
+		}
+		var found consumer.Found
+		for range 10 {
+			var err error
+			found, err = s.c.Search(t.Context(), spec(false), r)
+			s.must(err)
+			if len(found.Messages) > 0 || found.Next == nil {
+				break
+			}
+			r.From = *found.Next
+		}
+		if len(found.Messages) != 1 || found.Messages[0].Offset != 21*16-1 {
+			t.Errorf("found %d messages, next %v, want offset %d", len(found.Messages), found.Next, 21*16-1)
+		}
+		s.wantRead(0.25)
+	})
+}
+
+// A purge moves the readahead while its read waits for the quota.
+func TestSkipWaitsForTheReadInFlight(t *testing.T) {
+	underQuota(t, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.c.Release(s.receive(q, time.Minute))
+		after(t, time.Second)
+		read, stop := s.countReads()
+		defer stop()
+		charged := s.control.ChargedReadBytes(topic)
+		s.must(q.Purge(t.Context()))
+		s.write(0, message{body: "after"})
+		if got := s.receive(q, time.Minute); len(got) != 1 || got[0].Offset != quotaMessages {
+			t.Errorf("received %d messages, want the one after the purge", len(got))
+		}
+		after(t, time.Minute)
+		if charged = s.control.ChargedReadBytes(topic) - charged; charged > (read.Load()+1)*quotaBody*101/100 {
+			t.Errorf("%d bytes were charged, but only %d messages were received", charged, read.Load())
+		}
+	})
+}
