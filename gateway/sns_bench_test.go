@@ -17,8 +17,8 @@ func BenchmarkPublish(b *testing.B) {
 	for name, body := range map[string]string{"letters": strings.Repeat("x", benchBody), "json": strings.Repeat(`{"id":"a1 b2c"},`, benchBody/16)} {
 		b.Run(name, func(b *testing.B) {
 			s := assemble(b, nil)
-			s.handle("CreateQueue", `"QueueName":"orders","Attributes":{"YdbPartitionWriteSpeedBytes":"1073741824"}`)
-			topic := s.sns("CreateTopic", newTopic("orders", "YdbPartitionWriteSpeedBytes", "1073741824")...).text("TopicArn")
+			s.handle("CreateQueue", `"QueueName":"orders","Attributes":{"YdbPartitionWriteSpeedBytes":"52428800"}`)
+			topic := s.sns("CreateTopic", newTopic("orders", "YdbPartitionWriteSpeedBytes", "52428800")...).text("TopicArn")
 			quoted, err := json.Marshal(body)
 			must(b, err)
 			send := "{" + ordersURL + `,"MessageBody":` + string(quoted) + "}"

@@ -39,8 +39,8 @@ func embedded(t testing.TB, o topicd.Options, path string, n int64) Ydb_Topic_V1
 	response, err := topics.CreateTopic(context.Background(), &Ydb_Topic.CreateTopicRequest{
 		Path:                              path,
 		PartitioningSettings:              &Ydb_Topic.PartitioningSettings{MinActivePartitions: n},
-		PartitionWriteSpeedBytesPerSecond: 1 << 30,
-		PartitionWriteBurstBytes:          1 << 30,
+		PartitionWriteSpeedBytesPerSecond: 50 << 20,
+		PartitionWriteBurstBytes:          50 << 20,
 	})
 	if err := ydb.Operation(response.GetOperation(), err, nil); err != nil {
 		t.Fatal(err)

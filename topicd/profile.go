@@ -195,9 +195,16 @@ func (r *rules) check(c *topicConfig) error {
 }
 
 // checkClusterLimits applies the limits that no administrator can raise. Source: ydb/core/tx/schemeshard,
-// MaxPQLifetimeSeconds.
+// MaxPQWriteSpeedPerPartition and MaxPQLifetimeSeconds.
 func checkClusterLimits(c *topicConfig) error {
-	const maxRetentionSeconds = 31 * 24 * 60 * 60
+	const (
+		maxWriteSpeed       = 50 << 20
+		maxRetentionSeconds = 31 * 24 * 60 * 60
+	)
+	if c.WriteSpeed > maxWriteSpeed {
+		return schemeFailure(Ydb.StatusIds_BAD_REQUEST, "StatusInvalidParameter",
+			"Invalid write speed: specified: %dbps, max: %dbps", c.WriteSpeed, maxWriteSpeed)
+	}
 	if seconds := c.RetentionMs / 1000; seconds > maxRetentionSeconds {
 		return schemeFailure(Ydb.StatusIds_BAD_REQUEST, "StatusInvalidParameter",
 			"Invalid retention period: specified: %ds, min: 1s, max: %ds", seconds, maxRetentionSeconds)

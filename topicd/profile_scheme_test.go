@@ -29,6 +29,7 @@ func TestClusterLimits(t *testing.T) {
 				}))
 			}
 			try("t", 50<<20, month, success)
+			try("fast", 50<<20+1, month, beyond)
 			try("long", 50<<20, month+time.Second, beyond)
 		})
 	}
