@@ -47,7 +47,7 @@ func TestSimulation(t *testing.T) {
 		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load", "subscribe under load",
 			"change a filter under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite",
 			"split a shard", "purge shards", "operator: delete", "operator: redrive", "operator: release", "operator: replay",
-			hitRaise, hitRefused, hitLagging, hitNewCatalog, hitNewJournal, hitNewProducers)
+			hitRaise, hitRejected, hitLagging, hitNewCatalog, hitNewJournal, hitNewProducers)
 	}
 }
 
