@@ -51,17 +51,8 @@ type BackendOptions struct {
 // those that have none of their own.
 func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *Backend, err error) {
 	b = new(Backend)
-	c, p, s := o.Catalog, o.Pool, o.Consumer
-	c.Topics, c.Scheme, c.Tables, c.Database = o.Conn.Topics(), o.Conn.Scheme(), o.Conn.Tables(), o.Conn.Database()
-	c.CreateState, c.RemoveState, c.Deleting, c.PathsFreed = b.CreateJournal, b.DropJournal, b.BroadcastCatalog, o.Conn.ResumeCreates
-	c.OnChange = func(q catalog.Queue, deleted bool) { b.watcher(q, deleted) }
-	c.RequestsFailed = func() bool { return b.RequestFailed.Swap(false) }
-	c.AwaitLevel = b.awaitLevel
-	if c.Level == nil && c.Upgraded == nil { //nolint:staticcheck // callers may still set it
-		c.Level = b.level
-	}
-	c.Logger, c.Registerer = cmp.Or(c.Logger, log), cmp.Or(c.Registerer, reg)
-	if b.Catalog, err = catalog.New(c); err != nil {
+	o.Catalog = b.catalogOptions(&o, log, reg)
+	if b.Catalog, err = catalog.New(o.Catalog); err != nil {
 		return nil, fmt.Errorf("catalog: %w", err)
 	}
 	if o.Join != nil {
@@ -69,24 +60,63 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 			return nil, err
 		}
 	}
-	if b.Homes != nil {
-		s.Home = b.Homes
-	}
-	if b.Clustered() { // otherwise every change of a retention period is made by this gateway
-		s.Retention = b.Catalog.Retentions()
-	}
-	p.Topics, p.Logger, p.Registerer = c.Topics, cmp.Or(p.Logger, log), cmp.Or(p.Registerer, reg)
-	if b.Pool, err = partition.New(p); err != nil {
+	o.Pool.Topics = o.Catalog.Topics
+	o.Pool.Logger = cmp.Or(o.Pool.Logger, log)
+	o.Pool.Registerer = cmp.Or(o.Pool.Registerer, reg)
+	if b.Pool, err = partition.New(o.Pool); err != nil {
 		return nil, fmt.Errorf("writers: %w", err)
 	}
-	s.Level = b.Catalog.Level
-	s.Topics, s.Scheme, s.Database, s.StateRoot = c.Topics, c.Scheme, c.Database, cmp.Or(c.StateRoot, api.DefaultStateRoot)
-	names := Names{Database: c.Database, QueueRoot: strings.Trim(c.QueueRoot, "/"), DefaultConsumer: cmp.Or(c.Consumer, api.DefaultConsumer)}
-	s.Writers, s.Resolve, s.Logger, s.Registerer = b.Pool, b.resolver(names), cmp.Or(s.Logger, log), cmp.Or(s.Registerer, reg)
-	if b.Consumer, err = consumer.New(s); err != nil {
-		return nil, errors.Join(fmt.Errorf("shared consumers: %w", err), b.Pool.Close(context.Background()))
+	if b.Consumer, err = consumer.New(b.consumerOptions(&o, log, reg)); err != nil {
+		return nil, errors.Join(fmt.Errorf("consumer: %w", err), b.Pool.Close(context.Background()))
 	}
 	return b, nil
+}
+
+// catalogOptions completes o.Catalog. Its callbacks use components that are created later.
+func (b *Backend) catalogOptions(o *BackendOptions, log *slog.Logger, reg prometheus.Registerer) catalog.Options {
+	opts := o.Catalog
+	opts.Topics = o.Conn.Topics()
+	opts.Scheme = o.Conn.Scheme()
+	opts.Tables = o.Conn.Tables()
+	opts.Database = o.Conn.Database()
+	opts.CreateState = b.CreateJournal
+	opts.RemoveState = b.DropJournal
+	opts.Deleting = b.BroadcastCatalog
+	opts.PathsFreed = o.Conn.ResumeCreates
+	opts.OnChange = func(q catalog.Queue, deleted bool) { b.watcher(q, deleted) }
+	opts.RequestsFailed = func() bool { return b.RequestFailed.Swap(false) }
+	opts.AwaitLevel = b.awaitLevel
+	if opts.Level == nil && opts.Upgraded == nil { //nolint:staticcheck // callers may still set it
+		opts.Level = b.level
+	}
+	opts.Logger = cmp.Or(opts.Logger, log)
+	opts.Registerer = cmp.Or(opts.Registerer, reg)
+	return opts
+}
+
+// consumerOptions completes o.Consumer, once o.Catalog is complete and the other components exist.
+func (b *Backend) consumerOptions(o *BackendOptions, log *slog.Logger, reg prometheus.Registerer) consumer.Options {
+	opts := o.Consumer
+	opts.Topics = o.Catalog.Topics
+	opts.Scheme = o.Catalog.Scheme
+	opts.Database = o.Catalog.Database
+	opts.StateRoot = cmp.Or(o.Catalog.StateRoot, api.DefaultStateRoot)
+	opts.Level = b.Catalog.Level
+	opts.Writers = b.Pool
+	opts.Resolve = b.resolver(Names{
+		Database:        o.Catalog.Database,
+		QueueRoot:       strings.Trim(o.Catalog.QueueRoot, "/"),
+		DefaultConsumer: cmp.Or(o.Catalog.Consumer, api.DefaultConsumer),
+	})
+	if b.Homes != nil {
+		opts.Home = b.Homes
+	}
+	if b.Clustered() { // otherwise every change of a retention period is made by this gateway
+		opts.Retention = b.Catalog.Retentions()
+	}
+	opts.Logger = cmp.Or(opts.Logger, log)
+	opts.Registerer = cmp.Or(opts.Registerer, reg)
+	return opts
 }
 
 // level returns the format level of the deployment. The only gateway of a database waits for no others.
