@@ -4,9 +4,8 @@ import (
 	"context"
 	"log/slog"
 
-	snsentry "sqsgate/internal/sns/entry"
-
 	"sqsgate/internal/format"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // From the stage Frozen on, an SNS topic's own consumer retains publications for a subscription. The
