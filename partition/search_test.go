@@ -1,11 +1,17 @@
 package partition
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"sqsgate/topicd"
 )
+
+// slowRead is longer than the deadline of a send or a move.
+const slowRead = 25 * time.Second
 
 // storeUnacknowledged starts a write, and calls fault once it is stored. Its acknowledgement is lost.
 func (r laneRig) storeUnacknowledged(write func() error, fault func()) error {
@@ -28,6 +34,64 @@ func TestStaleSequenceNumberMeansEviction(t *testing.T) {
 		}))
 		r.must(w.Write(r.Context(), inGroup(lowGroup, 4)))
 		r.want(1, 2, 3, 4)
+	})
+}
+
+// The retries of a move wait for one read, and write nothing before it has ended. What another
+// producer writes meanwhile does not prolong the search.
+func TestSearchOutlastsDeadlines(t *testing.T) {
+	for name, fault := range map[string]func(laneRig){
+		"eviction": func(r laneRig) { r.control.ForgetProducers(standard.Path, 0) },
+		"split":    func(r laneRig) { r.must(r.control.Split(standard.Path, 0)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNumbered(t, func(r laneRig, w numberedWriter) {
+				delayReads(r.control, slowRead)
+				other := make(chan error, 1)
+				time.AfterFunc(5*time.Second, func() { other <- one(r.Context(), r.pool, standard, "g", "2").Err })
+				write := func() error { return move(r.Context(), w, inGroup(lowGroup, 1), 3) }
+				r.must(r.storeUnacknowledged(write, func() { fault(r) }))
+				if n := r.control.Calls("StreamRead"); n != 1 {
+					r.Errorf("the search took %d sessions", n)
+				}
+				r.must(<-other)
+				r.want(1, 2)
+			})
+		})
+	}
+}
+
+func TestLookupWaitsForTheReadQuota(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		r.must(r.pool.Write(r.Context(), standard, []Message{identified("g", "1")})[0].Err)
+		delayReads(r.control, slowRead)
+		ctx, cancel := context.WithTimeout(r.Context(), 3*slowRead)
+		defer cancel()
+		if got := r.pool.Write(ctx, standard, []Message{identified("g", "1")})[0]; got.Err != nil || got.Offset != 0 {
+			r.Errorf("the duplicate has %+v", got)
+		}
+	})
+}
+
+// A lookup whose sender has given up blocks no later send, and no other lookup overlaps its read.
+func TestLookupOutlastsItsSender(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		responses := delayReads(r.control, slowRead)
+		send := func(body string) error {
+			ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+			defer cancel()
+			return one(ctx, r.pool, standard, "g", body).Err
+		}
+		for _, body := range []string{"1", "2"} {
+			if err := r.storeUnacknowledged(func() error { return send(body) }, func() {}); !errors.Is(err, ErrUnavailable) {
+				r.Errorf("message %s has %v", body, err)
+			}
+		}
+		r.must(send("3"))
+		if n := responses.Load(); n != 1 {
+			r.Errorf("%d reads were started", n)
+		}
+		r.want(1, 2, 3)
 	})
 }
 
