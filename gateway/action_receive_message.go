@@ -69,8 +69,8 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		s.broker.Return(ctx, q, received, replayable)
 		return nil, ctx.Err()
 	}
-	if lacksPartition(partitions, received) { // it has split during a long poll
-		if partitions, err = s.partitionsFor(timed, q, r); err != nil {
+	if partitions != nil && len(received) > 0 { // The map may predate a split.
+		if partitions, err = s.opts.Pool.MapWith(timed, q.Topic, newestPartition(received)); err != nil {
 			s.broker.Return(ctx, q, received, false)
 			return nil, err
 		}
@@ -106,12 +106,13 @@ func (s *Server) partitionsFor(ctx context.Context, q *broker.Queue, r *api.Rece
 	return s.opts.Pool.Map(ctx, q.Topic)
 }
 
-// lacksPartition reports whether there is a map, and a message comes from a partition that it does not have.
-func lacksPartition(partitions *partition.Map, received []consumer.Received) bool {
-	return partitions != nil && slices.ContainsFunc(received, func(m consumer.Received) bool {
-		_, known := partitions.Info(m.Partition)
-		return !known
-	})
+// newestPartition returns the highest partition ID of some messages. A map that has it has the others too.
+func newestPartition(received []consumer.Received) int64 {
+	var newest int64
+	for i := range received {
+		newest = max(newest, received[i].Partition)
+	}
+	return newest
 }
 
 // messages builds the ReceiveMessage result from the received records. partitions is the result of partitionsFor.

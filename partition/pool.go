@@ -167,6 +167,28 @@ func (p *Pool) Map(ctx context.Context, path string) (*Map, error) {
 	}
 }
 
+// MapWith is Map for a caller that has seen messages of the given partition. Only this process's own
+// writes keep the map in memory current, so it describes the topic again if the partition is missing.
+func (p *Pool) MapWith(ctx context.Context, path string, partition int64) (*Map, error) {
+	for failures := 0; ; failures++ {
+		m, err := p.Map(ctx, path)
+		if err != nil {
+			return nil, err
+		}
+		if _, known := m.Info(partition); known {
+			return m, nil
+		}
+		if failures > 0 {
+			p.backOff(ctx, failures)
+		}
+		if ctx.Err() != nil || !p.enter() {
+			return nil, fmt.Errorf("%w: the description of %s lacks partition %d", ErrUnavailable, path, partition)
+		}
+		_, _ = p.topic(path).refresh(ctx, m) // The outcome shows in the next map.
+		p.wg.Done()
+	}
+}
+
 // Forget drops the state of a topic and ends its write sessions. Pending messages get
 // ErrTopicGone.
 func (p *Pool) Forget(path string) {

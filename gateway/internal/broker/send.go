@@ -142,7 +142,7 @@ func (b *Broker) sendFIFO(ctx context.Context, q *Queue, messages []codec.Messag
 
 // duplicateOf returns the result of a duplicate of the message that holds a reservation.
 func (b *Broker) duplicateOf(ctx context.Context, q *Queue, first consumer.Reservation) Sent {
-	m, err := b.Pool.Map(ctx, q.Topic)
+	m, err := b.Pool.MapWith(ctx, q.Topic, first.Partition)
 	if err != nil {
 		return Sent{Err: err}
 	}
