@@ -93,7 +93,7 @@ func (m *queueSink) stopWrites(ctx context.Context, topic string, partitions []y
 			continue
 		}
 		session, end := context.WithCancel(ctx)
-		_, _, err := ydb.OpenWriter(session, m.client.topics, topic, p.ID, partition.ProducerOf(m.writers.producer, p.ID))
+		_, _, err := ydb.OpenWriterWithin(session, moveTimeout, m.client.topics, topic, p.ID, partition.ProducerOf(m.writers.producer, p.ID))
 		end()
 		if err != nil {
 			return err

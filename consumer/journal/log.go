@@ -164,7 +164,7 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 	if err := l.checkMayFence(ctx); err != nil {
 		return 0, err
 	}
-	stream, last, err := ydb.OpenWriter(ctx, l.opts.Topics, l.opts.Path, l.opts.Partition, l.opts.Key.Producer())
+	stream, last, err := ydb.OpenWriterWithin(ctx, l.timeout(), l.opts.Topics, l.opts.Path, l.opts.Partition, l.opts.Key.Producer())
 	if err != nil {
 		return 0, err
 	}
@@ -194,10 +194,7 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 
 // await runs a wait on the write session and ends the session if it takes too long.
 func (l *Log) await(wait func() error) error {
-	if l.opts.Timeout == nil {
-		return ydb.Await(l.endSession, wait)
-	}
-	return ydb.AwaitFor(l.opts.Timeout(), l.endSession, wait)
+	return ydb.AwaitFor(l.timeout(), l.endSession, wait)
 }
 
 func (l *Log) checkMayFence(ctx context.Context) error {
@@ -213,4 +210,12 @@ func (l *Log) Close() {
 	l.cancel()
 	l.appends.sender.Close()
 	l.reader.Wait()
+}
+
+// timeout returns how long a write or an opening that begins now may take.
+func (l *Log) timeout() time.Duration {
+	if l.opts.Timeout == nil {
+		return ydb.ResponseTimeout
+	}
+	return l.opts.Timeout()
 }
