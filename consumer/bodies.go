@@ -2,13 +2,22 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
+	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
+
+// maxRereadWait bounds how long a receive waits for the read quota. It is less than a request's deadline.
+const maxRereadWait = 5 * time.Second
+
+// errBodiesLate means that a receive has stopped waiting for the bodies of its messages. They are returned to
+// the queue, and the response is empty.
+var errBodiesLate = errors.New("the bodies were not read in time")
 
 // record converts a message to a codec record.
 func record(m *ydb.Message) codec.Record {
@@ -58,8 +67,23 @@ func (ep *epoch) deliver(c *call) {
 		// A throttled read can take long. The leases end when the caller leaves, but the read continues.
 		ctx, cancel := c.whileWanted(ctx)
 		defer cancel()
+		if wait := ep.rereadWait(c); wait > 0 {
+			ctx, cancel = context.WithTimeoutCause(ctx, wait, errBodiesLate)
+			defer cancel()
+		}
 		ep.finish(c, ep.reread(ctx, c, missing))
 	})
+}
+
+// rereadWait returns how long a receive may wait for its bodies; 0 = as long as its caller. Only a lease that has
+// not expired can be returned uncounted, so the wait ends halfway through it. Without a read quota the response
+// is not cached, and the next receive would have to wait just as long.
+func (ep *epoch) rereadWait(c *call) time.Duration {
+	in := &c.inputs[0]
+	if !ep.opts.ReadQuota || in.Kind != lease.Receive {
+		return 0
+	}
+	return min(maxRereadWait, time.Duration(in.Visibility)*time.Millisecond/2)
 }
 
 // reread fills in the bodies at the given offsets. Messages that retention has removed meanwhile
@@ -77,6 +101,9 @@ func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 		return true
 	})
 	if err != nil {
+		if errors.Is(context.Cause(ctx), errBodiesLate) {
+			return errBodiesLate
+		}
 		if ctx.Err() == nil {
 			ep.log.Warn("failed to reread message bodies", slog.Any("error", err))
 		}

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -128,7 +129,6 @@ func undo(seen bool) lease.Kind {
 
 // finish completes a call. Messages that do not reach their client are released.
 func (ep *epoch) finish(c *call, err error) {
-	kind := undo(c.inputs[0].AttemptID != (lease.Hash{}))
 	if err != nil || len(c.received) == 0 {
 		c.releaseMemory(ep.memory)
 		c.received = nil
@@ -140,13 +140,18 @@ func (ep *epoch) finish(c *call, err error) {
 		c.respond(err)
 	case err != nil && ep.over():
 		ep.releaseInNextEpoch(c)
-		c.respond(err)
+		c.respond(ErrUnavailable)
 	case err != nil:
-		ep.owner.releaseLeases(kind, c.leased) // before the response, so that the next receive finds them
+		// This precedes the response, so that the next receive finds the messages. The machine keeps a lease
+		// that another response with the same attempt ID has carried.
+		ep.owner.releaseLeases(lease.Return, c.leased)
+		if errors.Is(err, errBodiesLate) {
+			err = nil
+		}
 		c.respond(err)
 	case !c.respond(nil):
 		c.releaseMemory(ep.memory)
-		ep.owner.releaseLeases(kind, c.leased)
+		ep.owner.releaseLeases(undo(c.inputs[0].AttemptID != (lease.Hash{})), c.leased)
 	}
 }
 

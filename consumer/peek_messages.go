@@ -145,6 +145,14 @@ func (s *search) exhausted() bool {
 	return s.messages*s.Share >= peekMessages || s.bytes*s.Share >= peekBytes || time.Now().After(s.ends)
 }
 
+// leaveTime gives the page at least half of its period from now on. Otherwise a slow replay or a wait for the
+// read quota would leave time for only one message in each page.
+func (s *search) leaveTime() {
+	if ends := time.Now().Add(s.period / 2); ends.After(s.ends) {
+		s.ends = ends
+	}
+}
+
 func (s *search) run(ctx context.Context) (*Position, error) {
 	partitions, err := s.stored.client.offsets(ctx)
 	if err != nil {
@@ -247,11 +255,7 @@ type withMachine func(ask func(m *lease.Machine, now int64)) error
 
 // machineOf gives access to the machine of the partition's owner, or else to a temporary one.
 func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64) (withMachine, error) {
-	defer func() {
-		if ends := time.Now().Add(s.period / 2); ends.After(s.ends) {
-			s.ends = ends // Otherwise a slow replay would leave time for only one message in each page.
-		}
-	}()
+	defer s.leaveTime()
 	s.log = s.stored.client.random(p.ID)
 	if s.open != nil {
 		for _, o := range s.open.assignment.serving() {

@@ -80,6 +80,9 @@ func (s *search) pageEnded(ctx context.Context) bool {
 
 // examine counts a message as read, and returns it if its contents match.
 func (s *search) examine(partition int64, m *ydb.Message, headers *headerReader) (candidate, bool) {
+	if s.messages == 0 {
+		s.leaveTime()
+	}
 	s.messages++
 	s.bytes += storedSize(m)
 	s.horizon = min(s.horizon, m.WriteTime)

@@ -56,7 +56,7 @@ func (s *stack) drain(q *consumer.Queue, n int64) time.Duration {
 	began := time.Now()
 	for left := quotaMessages; left > 0; {
 		got := s.receiveFor(q, time.Minute, time.Minute)
-		if len(got) == 0 {
+		if time.Since(began) > 10*quotaDrain {
 			s.t.Fatalf("%d messages were not delivered", left)
 		}
 		s.c.Release(got)
@@ -97,11 +97,10 @@ func TestMessagesInFlightLeaveHalfOfTheCache(t *testing.T) {
 	const cache = quotaBacklog / 2
 	underQuota(t, func(t *testing.T, s *stack) {
 		q := s.standard()
-		for left := quotaMessages; left > 0; {
-			got := s.receiveFor(q, time.Minute, time.Hour)
-			s.c.Release(got)
-			left -= max(1, len(got))
+		for range quotaMessages / 5 {
+			s.c.Release(s.receiveFor(q, 5*time.Second, time.Hour))
 		}
+		s.wantCounts(q, 0, quotaMessages, 0)
 		s.wantRead(1.5)
 		if all, kept := s.c.CachedBodyBytes(); all != kept || kept > cache/2 || kept < cache/3 {
 			t.Errorf("the cache holds %d bytes, %d of them for messages in flight, want about %d", all, kept, cache/2)
@@ -121,38 +120,45 @@ func TestRereadsUseTheWholeResponse(t *testing.T) {
 	}, func(o *consumer.Options) { o.BodyCacheBytes = 1 })
 }
 
-func TestReceiveThatOutwaitsItsCallerIsNotCounted(t *testing.T) {
-	underQuota(t, func(t *testing.T, s *stack) {
-		q := s.standard()
-		for range 2 * quotaMessages {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			got, err := q.Receive(ctx, consumer.ReceiveRequest{Max: 1, Visibility: 2 * time.Second, Wait: time.Minute})
-			cancel()
-			if err != nil {
-				continue
-			}
-			if got[0].ReceiveCount != 1 {
-				t.Fatalf("the first delivery of offset %d has the count %d", got[0].Offset, got[0].ReceiveCount)
-			}
-			if got[0].Offset == 0 {
-				return
-			}
-			s.delete(q, got...)
-		}
-		t.Error("the first message was not delivered")
-	}, func(o *consumer.Options) { o.BodyCacheBytes = 1 })
+// No body is cached, and each read waits about 4 s for the quota.
+func TestReceiveThatWaitsForTheQuotaIsNotCounted(t *testing.T) {
+	for name, c := range map[string]struct{ deadline, visibility time.Duration }{
+		"the caller leaves":      {time.Second, 3 * time.Second},
+		"the lease would expire": {time.Minute, time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			underQuota(t, func(t *testing.T, s *stack) {
+				q := s.standard()
+				for range 2 * quotaMessages {
+					ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
+					got, _ := q.Receive(ctx, consumer.ReceiveRequest{Max: 1, Visibility: c.visibility})
+					cancel()
+					if len(got) == 0 {
+						after(t, 100*time.Millisecond)
+						continue
+					}
+					counts, err := q.Counts(t.Context())
+					s.must(err)
+					if got[0].ReceiveCount != 1 || counts.InFlight != 1 {
+						t.Fatalf("offset %d was first delivered with the count %d, and %d are in flight", got[0].Offset, got[0].ReceiveCount, counts.InFlight)
+					}
+					if got[0].Offset == 0 {
+						return
+					}
+					s.delete(q, got...)
+				}
+				t.Error("the first message was not delivered")
+			}, func(o *consumer.Options) { o.BodyCacheBytes = 1 })
+		})
+	}
 }
 
 func TestDeadLettersCostNoQuota(t *testing.T) {
 	underQuota(t, func(t *testing.T, s *stack) {
 		s.moving(t)
 		q := s.c.Queue(oneReceive())
-		for range 2 * quotaMessages {
-			got := s.receiveFor(q, time.Minute, time.Second)
-			s.c.Release(got)
-			if len(got) == 0 {
-				break
-			}
+		for range quotaMessages / 5 {
+			s.c.Release(s.receiveFor(q, 5*time.Second, time.Second))
 		}
 		if _, end := s.bounds(dead, 0); end != quotaMessages {
 			t.Errorf("%d of %d messages were moved", end, quotaMessages)
@@ -175,14 +181,15 @@ func TestSearchLeavesReceiversHalfOfTheQuota(t *testing.T) {
 		scanned := make(chan int)
 		go func() {
 			total := 0
-			r := consumer.PeekRequest{Max: 10, Matcher: matchNothing{}}
+			start := consumer.Position{Offset: quotaMessages / 2} // The receivers finish the first messages at once.
+			r := consumer.PeekRequest{From: start, Max: 10, Matcher: matchNothing{}}
 			for ctx.Err() == nil {
 				found, err := s.c.Search(ctx, spec(false), r)
 				if err != nil && ctx.Err() == nil {
 					t.Errorf("searching: %v", err)
 				}
 				total += found.Scanned
-				r.From = consumer.Position{}
+				r.From = start
 				if found.Next != nil {
 					r.From = *found.Next
 				} else {

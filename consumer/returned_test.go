@@ -35,8 +35,7 @@ func TestLeaseOfAFailedEpochIsReleased(t *testing.T) {
 	}
 }
 
-// A receive that fails because a body cannot be reread does not count, unless an earlier response to
-// it may have been seen.
+// A receive that fails because a body cannot be reread does not count.
 func TestFailedRereadDoesNotCountAsAReceive(t *testing.T) {
 	for name, c := range map[string]struct {
 		fifo    bool
@@ -45,7 +44,7 @@ func TestFailedRereadDoesNotCountAsAReceive(t *testing.T) {
 	}{
 		"standard":           {false, "", 2},
 		"fifo":               {true, "", 2},
-		"fifo, with attempt": {true, "r", 3},
+		"fifo, with attempt": {true, "r", 2},
 	} {
 		for way, goOn := range goOnWith {
 			t.Run(name+", "+way, func(t *testing.T) {
@@ -108,4 +107,24 @@ func TestReceivedMessagesAreBounded(t *testing.T) {
 			t.Errorf("%d bytes are held by nobody", n)
 		}
 	}, func(o *consumer.Options) { o.MaxReceivedBytes = 2 << 20 })
+}
+
+// The first response to the attempt ID may have been seen, so a retry that fails leaves the lease alone.
+func TestFailedRereadOfARetryKeepsTheLease(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		s.write(0, grouped("g", "m")...)
+		request := tenForAMinute
+		request.AttemptID = "r"
+		first, err := q.Receive(t.Context(), request)
+		s.must(err)
+		synctest.Wait() // nothing else is read
+		s.control.Fail("StreamRead", 1, unavailable)
+		if got, err := q.Receive(t.Context(), request); !errors.Is(err, consumer.ErrUnavailable) {
+			t.Fatalf("received %v, %v without a body", bodies(got), err)
+		}
+		s.wantNone(q, time.Second)
+		s.delete(q, first...)
+		s.wantCounts(q, 0, 0, 0)
+	})
 }
