@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/internal/format"
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 	"sqsgate/topicd/store"
 )
@@ -37,7 +38,7 @@ func TestServeMarksItsLevel(t *testing.T) {
 
 func TestDirectoryOfALaterReleaseIsRejected(t *testing.T) {
 	dir := t.TempDir()
-	later, err := topicd.New(topicd.Options{DataDir: dir})
+	later, err := testserver.New(topicd.Options{DataDir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
