@@ -130,7 +130,7 @@ func undo(seen bool) lease.Kind {
 // finish completes a call. Messages that do not reach their client are released.
 func (ep *epoch) finish(c *call, err error) {
 	if err != nil || len(c.received) == 0 {
-		c.releaseMemory(ep.memory)
+		c.freeMemory(ep.memory)
 		c.received = nil
 	} else {
 		c.received[0].held = c.held
@@ -150,7 +150,7 @@ func (ep *epoch) finish(c *call, err error) {
 		}
 		c.respond(err)
 	case !c.respond(nil):
-		c.releaseMemory(ep.memory)
+		c.freeMemory(ep.memory)
 		ep.owner.releaseLeases(undo(c.inputs[0].AttemptID != (lease.Hash{})), c.leased)
 	}
 }

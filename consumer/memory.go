@@ -4,7 +4,7 @@ import "sqsgate/internal/ydb"
 
 // Until a received message is written to its client, it is in memory in three forms: as stored,
 // decoded, and encoded in the response. Consumer.memory bounds that memory over all queues. The
-// caller of Receive calls Release once the messages are encoded.
+// caller of Receive calls Free once the messages are encoded.
 
 const (
 	// heldFactor is the number of copies of a body in memory while it is encoded.
@@ -27,16 +27,21 @@ func (ep *epoch) hold(c *call, m *ydb.Message) bool {
 	return true
 }
 
-// releaseMemory frees the memory of a call whose messages will not reach its client.
-func (c *call) releaseMemory(memory *budget) {
+// freeMemory frees the memory of a call whose messages will not reach its client.
+func (c *call) freeMemory(memory *budget) {
 	memory.give(c.held)
 	c.held = 0
 }
 
-// Release frees the memory reserved for the messages of a Receive.
-func (c *Consumer) Release(received []Received) { releaseMemory(c.memory, received) }
+// Free frees the memory reserved for the messages of a Receive. Their leases continue.
+func (c *Consumer) Free(received []Received) { freeMemory(c.memory, received) }
 
-func releaseMemory(memory *budget, received []Received) {
+// Release frees the memory reserved for the messages of a Receive.
+//
+// Deprecated: Use Free.
+func (c *Consumer) Release(received []Received) { c.Free(received) }
+
+func freeMemory(memory *budget, received []Received) {
 	for i := range received {
 		memory.give(received[i].held)
 		received[i].held = 0

@@ -248,7 +248,7 @@ func (q *Queue) leave(c *call) bool {
 
 // releaseLeases ends the leases of messages that cannot be delivered to their client.
 func (q *Queue) releaseLeases(r ReceiveRequest, messages []Received) {
-	releaseMemory(q.memory, messages)
+	freeMemory(q.memory, messages)
 	kind := undo(r.AttemptID != "")
 	for _, m := range messages {
 		if o := q.assignment.of(m.Partition); o != nil {

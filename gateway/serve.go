@@ -103,7 +103,7 @@ func (s *Server) runAction(x *exchange, signed string) error {
 	out.Reset(x.event.format, in.Action, x.event.requestID)
 	err = rt.run(c.traced(r.Context()), c, in, out)
 	if len(c.received) > 0 {
-		s.broker.Consumer.Release(c.received)
+		s.broker.Consumer.Free(c.received)
 	}
 	if err != nil {
 		return s.recheckQueue(c, err)

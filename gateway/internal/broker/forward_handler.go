@@ -36,7 +36,7 @@ func (b *Broker) ServePeer(ctx context.Context, request []byte) ([]byte, error) 
 		out.Catalog = b.Catalog.Position()
 	}
 	response, err := out.MarshalMsg(nil)
-	b.Consumer.Release(o.received)
+	b.Consumer.Free(o.received)
 	if err != nil {
 		return nil, fmt.Errorf("encoding an outcome for another gateway: %w", err)
 	}
@@ -69,7 +69,7 @@ func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *opera
 		o := b.perform(ctx, q, op)
 		if ctx.Err() != nil && len(o.received) > 0 {
 			b.Return(ctx, q, o.received, op.receive.AttemptID != "")
-			b.Consumer.Release(o.received)
+			b.Consumer.Free(o.received)
 			o.received = nil
 		}
 		return o, false

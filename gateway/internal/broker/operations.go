@@ -17,7 +17,7 @@ const (
 	moveRoundTimeout = time.Minute
 )
 
-// Receive leases messages. The caller passes them to Consumer.Release once it has encoded them.
+// Receive leases messages. The caller passes them to Consumer.Free once it has encoded them.
 func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) ([]consumer.Received, error) {
 	o := b.receive(ctx, q, r)
 	emptyShortPoll := r.Wait <= 0 && o.err == nil && len(o.received) == 0

@@ -91,7 +91,7 @@ func (b *Broker) repeat(ctx context.Context, q *Queue, r consumer.ReceiveRequest
 		if len(found.received) == 0 {
 			found.received = o.received
 		} else {
-			b.Consumer.Release(o.received)
+			b.Consumer.Free(o.received)
 		}
 	}
 	if len(found.received) == 0 {
@@ -227,7 +227,7 @@ func (p *poll) returnPending(ctx context.Context, cancel context.CancelFunc) {
 	defer context.AfterFunc(p.broker.waits, cancel)()
 	for range bits.OnesCount32(uint32(p.pending)) {
 		r := <-p.results
-		p.broker.Consumer.Release(r.received)
+		p.broker.Consumer.Free(r.received)
 		p.broker.Return(ctx, p.queue, r.received, p.request.AttemptID != "")
 	}
 }
