@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/forward"
+	"sqsgate/internal/format"
 	"sqsgate/internal/retry"
 )
 
@@ -56,6 +57,9 @@ func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *opera
 	if w.Shard > 0 {
 		q = q.Shards()[w.Shard]
 	}
+	if err := b.awaitLevel(ctx, op.level(q)); err != nil {
+		return outcome{err: err}, false
+	}
 	here := b.Homes.Here(q.key)
 	if !here {
 		b.Homes.Await(ctx, w.View)
@@ -89,6 +93,20 @@ func (b *Broker) awaitQueue(ctx context.Context, w *forward.Operation) (*Queue, 
 			return nil, fmt.Errorf("%w: the catalog does not have the queue incarnation that another gateway requested", consumer.ErrMoved)
 		}
 	}
+}
+
+// awaitLevel waits until the catalog has recorded the format level of a forwarded operation. Below that
+// level, the journal would reject the operation's records and restart the partition. The error is
+// ErrMoved, so the sender retries and knows that this attempt had no effect.
+func (b *Broker) awaitLevel(ctx context.Context, level format.Level) error {
+	if b.Catalog.Level() >= level {
+		return nil
+	}
+	retry.Wait(ctx, catalogWait, b.Catalog.LevelRecorded(level))
+	if b.Catalog.Level() < level {
+		return fmt.Errorf("%w: the catalog has not yet recorded format level %d, which the operation needs", consumer.ErrMoved, level)
+	}
+	return nil
 }
 
 // awaitCatalog waits until the catalog reaches the position at which the owner found a queue gone.
