@@ -133,9 +133,10 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Yd
 
 func (c *Catalog) createTopic(ctx context.Context, e entry, s settings) (t *Ydb_Topic.DescribeTopicResult, created bool, err error) {
 	created, err = c.topics.Create(ctx, topicMaker{c.server}, s.wanted(e.Topic, needOf(&e, s)), c.logger)
-	if err == nil {
-		t, err = c.server.describe(ctx, e.Topic)
+	if err != nil {
+		return nil, created, explainRejection(err, &e, s.topicRetention, s.writeSpeed)
 	}
+	t, err = c.server.describe(ctx, e.Topic)
 	return t, created, err
 }
 
@@ -145,7 +146,7 @@ func (c *Catalog) joinTopic(ctx context.Context, e *entry, s settings) (*Ydb_Top
 	plain, _ := settingsOf(map[string]string{attrShards: strconv.FormatInt(s.shards, 10)}, c.opts.TopicRetention)
 	if req := s.alter(plain, e.Topic); req != nil {
 		if _, err := c.server.alter(ctx, req); err != nil {
-			return nil, err
+			return nil, explainRejection(err, e, 0, req.GetSetPartitionWriteSpeedBytesPerSecond())
 		}
 	}
 	return c.addConsumer(ctx, e.Topic, needOf(e, s))

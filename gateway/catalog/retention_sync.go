@@ -142,6 +142,7 @@ func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need, known ret
 			last.topic.RetentionPeriod = durationpb.New(period)
 		}
 		if rejectionErr != nil && !last.satisfies(e.Consumer) {
+			rejectionErr = explainRejection(rejectionErr, e, own.all, 0)
 			return fmt.Errorf("cannot retain the messages of %s for as long as requested: %w", e.Topic, rejectionErr)
 		}
 		c.noteFallback(ctx, last, e)

@@ -178,7 +178,7 @@ func (c *Catalog) syncTopic(ctx context.Context, e entry, had, want map[string]s
 		return req, nil
 	})
 	if rejected(err) {
-		return rejection(err)
+		return rejection(explainRejection(err, &e, 0, req.GetSetPartitionWriteSpeedBytesPerSecond()))
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"sqsgate/codec"
@@ -101,6 +102,9 @@ func Classify(err error) (class Class, details []any) {
 
 // rejectionReason returns the topic server's reason for rejecting a request, shortened for display.
 func rejectionReason(err error) string {
+	if limit, ok := errors.AsType[*catalog.TopicLimitError](err); ok {
+		return fmt.Sprintf("%s; the server reports: %s", limit.Reason, rejectionReason(limit.Err))
+	}
 	status, ok := errors.AsType[*ydb.Error](err)
 	if !ok || status.Issues == "" {
 		return "the topic's codecs or limits do not allow it"
