@@ -1,6 +1,6 @@
 package codec
 
-// Header holds the fields of a record that the shared consumer needs for scheduling,
+// Header holds the fields of a record that the consumer needs for scheduling,
 // without the body.
 type Header struct {
 	// GroupID and DeduplicationID are the stored bytes, even if they are not valid text,

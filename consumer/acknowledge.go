@@ -19,7 +19,7 @@ func (q *Queue) Delete(ctx context.Context, handles []string) []error {
 	return q.apply(ctx, handles, inputs)
 }
 
-// Return releases messages whose response did not reach the client. The receive does not count
+// Return ends the leases of messages whose response did not reach the client. The receive does not count
 // unless seen is set, which means that a client may have seen them in this response or, with an
 // attempt ID, in an earlier one. A message that was delivered twice for an attempt ID stays leased.
 // It returns one error (or nil) per handle, as ChangeVisibility does.

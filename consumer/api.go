@@ -85,7 +85,7 @@ func (s *Spec) journalIncarnation() uint64 {
 	return 0
 }
 
-// Settings are the queue attributes that affect the shared consumer.
+// Settings are the queue attributes that affect the queue's consumer.
 type Settings struct {
 	Delay           time.Duration // DelaySeconds
 	Retention       time.Duration // MessageRetentionPeriod

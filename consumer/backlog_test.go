@@ -14,6 +14,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -181,9 +182,9 @@ func TestLargeAppend(t *testing.T) {
 		for i := range ops {
 			ops[i] = lease.Op{Kind: lease.OpID, Offset: int64(i), Time: time.Now().UnixMilli(), Hash: lease.Hash{1, byte(i)}}
 		}
-		s.must(log.Append(time.Now().UnixMilli(), ops, make([]byte, 3<<20)))
+		s.must(log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, make([]byte, 3<<20)))
 		s.must((<-acks).Err)
-		s.must(log.Append(time.Now().UnixMilli(), ops, nil))
+		s.must(log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, nil))
 		s.must((<-acks).Err)
 		log.Close()
 		log, replay, err := journal.Open(t.Context(), options)

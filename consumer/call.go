@@ -79,7 +79,7 @@ func (c *call) respond(err error) bool {
 }
 
 // wait waits for the response. If ctx ends first, it abandons the call and returns
-// ErrUnavailable, and the owner releases the messages that the call leased.
+// ErrUnavailable, and the owner returns the messages that the call leased.
 func (c *call) wait(ctx context.Context) error {
 	select {
 	case <-c.done:

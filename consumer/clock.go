@@ -21,6 +21,14 @@ const (
 	skewInterval = time.Minute
 )
 
+// clock is the time of a machine in ms. It never goes back, even relative to an earlier owner's.
+type clock int64
+
+func (c *clock) now() int64 {
+	*c = max(*c, clock(time.Now().UnixMilli()))
+	return int64(*c)
+}
+
 // skewMonitor compares the gateway's clock with the write times of the topic server. Visibility
 // deadlines are wall-clock times that pass from one owner to the next, and delays and retention
 // count from the server's write times, so they are only as exact as the clocks agree.

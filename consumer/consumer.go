@@ -125,7 +125,7 @@ func (o Options) validate() error {
 	return nil
 }
 
-// Consumer holds the shared consumers of all queues in use by this process.
+// Consumer holds the consumers of all queues in use by this process.
 type Consumer struct {
 	opts         Options
 	metrics      *metrics
@@ -224,7 +224,7 @@ func (c *Consumer) unserved() float64 {
 	return float64(n)
 }
 
-// Queue returns the shared consumer of a queue, opening it on first use. Changed settings in spec
+// Queue returns the consumer of a queue, opening it on first use. Changed settings in spec
 // are applied. A different incarnation stops the old queue.
 func (c *Consumer) Queue(spec Spec) *Queue {
 	key := spec.queueKey()
@@ -294,7 +294,7 @@ func (c *Consumer) forget(key queueKey) {
 	c.topics[key.topic] = rest
 }
 
-// Forget stops the shared consumer of a deleted queue, if that incarnation is open. It does not
+// Forget stops the consumer of a deleted queue, if that incarnation is open. It does not
 // wait, and it leaves the journal for Drop to remove.
 func (c *Consumer) Forget(topic, consumer string, incarnation uint64) {
 	c.mu.Lock()
@@ -346,7 +346,7 @@ func (c *Consumer) endDrop(key queueKey, done chan struct{}) {
 	close(done)
 }
 
-// Drop stops the shared consumer of a deleted queue, if it is open, and removes its journal.
+// Drop stops the consumer of a deleted queue, if it is open, and removes its journal.
 // Waiting receives fail with ErrQueueGone. Drop is idempotent and may be called on any gateway. It
 // does not affect a newer incarnation of the same name.
 func (c *Consumer) Drop(ctx context.Context, spec Spec) error {
@@ -358,7 +358,7 @@ func (c *Consumer) Drop(ctx context.Context, spec Spec) error {
 	for stopping := range allShards(spec.Topic, spec.Consumer) {
 		c.awaitDrop(stopping)
 	}
-	c.awaitDrop(key) // The lock may have been released since.
+	c.awaitDrop(key) // The lock may have been unlocked since.
 	q := c.queues[key]
 	if q != nil && q.spec.Incarnation != spec.Incarnation {
 		c.mu.Unlock()
@@ -468,6 +468,6 @@ func (c *Consumer) Close(ctx context.Context) error {
 			q.cancel()
 		}
 		<-done
-		return fmt.Errorf("closing the shared consumers: %w", ctx.Err())
+		return fmt.Errorf("closing the consumers: %w", ctx.Err())
 	}
 }

@@ -173,7 +173,7 @@ func (w *window) reserve(ctx context.Context, ids []DeduplicationID) ([]Reservat
 	for _, i := range reservationOrder(reservations) {
 		reservation, err := w.reserveOne(ctx, reservations[i].key)
 		if err != nil {
-			w.release(held)
+			w.unreserve(held)
 			return nil, err
 		}
 		if reservations[i] = reservation; !reservation.Duplicate {
@@ -182,7 +182,7 @@ func (w *window) reserve(ctx context.Context, ids []DeduplicationID) ([]Reservat
 	}
 	if len(held) > 0 && !w.account.admit(len(held), time.Now().UnixMilli()) {
 		w.metrics.idsThrottled.Add(float64(len(held)))
-		w.release(held)
+		w.unreserve(held)
 		return nil, ErrThrottled
 	}
 	return reservations, nil

@@ -36,7 +36,7 @@ func (s *sentIDs) add(now int64, ids []lease.BacklogID) {
 
 // journalBacklog passes the IDs of sends to the machine when they are due or the epoch ends.
 func (ep *epoch) journalBacklog(now int64) {
-	if len(ep.sent.ids) > 0 && (now >= ep.sent.due || ep.owner.released()) {
+	if len(ep.sent.ids) > 0 && (now >= ep.sent.due || ep.owner.handingOff()) {
 		ep.machine.NoteBacklog(ep.sent.ids)
 		ep.sent = sentIDs{}
 		ep.gotIDs(now)

@@ -253,7 +253,7 @@ func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 	all, err := journal.InspectAll(ctx, r.topics, r.journalTopic, r.journalPartition(partition), keys)
 	for i, found := range all {
 		mark := int64(0) // if the start of its journal has been trimmed
-		if m := lease.New(l.rules.config()); found.Err == nil && replayInto(m, found.Replay) == nil {
+		if m := lease.New(l.rules.config()); found.Err == nil && recoverInto(m, found.Replay) == nil {
 			mark = m.PurgeMark()
 		}
 		l.notePurge(keys[i].Partition, mark)

@@ -57,8 +57,8 @@ func (s *stripes) sweep() {
 	}
 }
 
-// release ends the reservations of IDs that were not admitted.
-func (s *stripes) release(keys []lease.Hash) {
+// unreserve ends the reservations of IDs that were not admitted.
+func (s *stripes) unreserve(keys []lease.Hash) {
 	for _, key := range keys {
 		s.of(key).end(key, Written{Err: ErrUnavailable}, time.Now().UnixMilli())
 	}

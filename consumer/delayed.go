@@ -18,7 +18,7 @@ func (ep *epoch) countDelayed(n int) {
 // recordDelays keeps a changed DelaySeconds from applying to loaded messages after a reopen.
 // It concerns messages without a delay of their own: those of Topic API writers and move tasks.
 func (ep *epoch) recordDelays() {
-	if ep.machine.DelaysNeedSnapshot(ep.owner.released()) {
+	if ep.machine.DelaysNeedSnapshot(ep.owner.handingOff()) {
 		ep.snapshots.need()
 	}
 }

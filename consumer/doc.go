@@ -29,7 +29,7 @@
 // open through storedQueue (stored.go), which has none of this and writes nothing.
 //
 // Each attempt of an owner to serve its partition is an epoch (epoch.go). An epoch fences and
-// replays the journal into a lease.Machine. Its event loop (event_loop.go) then takes events from
+// recovers a lease.Machine from the journal. Its event loop (event_loop.go) then takes events from
 // the mailbox (events.go), steps the machine and appends the changes to the journal. Any journal
 // failure ends the epoch, and the next one starts with a new fence; nothing is rolled back.
 //
@@ -44,7 +44,7 @@
 // call to the pending batch. The next append seals that batch, and its calls complete when the
 // append is acknowledged. In front of a distant server, several appends are in flight (pipeline.go).
 // An empty receive completes immediately. A caller that gives up marks its call abandoned, and the
-// messages leased for it are released.
+// messages leased for it are returned.
 //
 // Long polls wait in one list per queue, in arrival order. An owner that has messages takes them
 // from that list.
@@ -53,7 +53,7 @@
 //
 // A queue with a Spec.Follower has no calls. It passes its messages to the follower and journals its
 // checkpoints (follow.go). One with a Spec.Relay is a subscription from peer protocol 3, which moves
-// every message to where the relay says (own_consumer_sink.go).
+// every message to where the relay says (legacy_own_consumer_sink.go).
 //
 // # FIFO queues
 //
@@ -70,7 +70,7 @@
 //   - Queue: run, until stop. Forget and Close start one for each queue that they stop.
 //   - session: the committer, and the receiver of its commit session; the topology refresher and the
 //     poll while they have work (package ondemand); one that fills the window of a FIFO queue; one for
-//     each owner; and one for each partition that is being released.
+//     each owner; and one for each partition that is being handed off.
 //   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
 //     for each receive that waits for a reread of bodies; one for a trim; and, in a child, one that
 //     waits for its inheritance.

@@ -8,7 +8,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// Edit applies lease.Discard, lease.Redrive or lease.Reveal to messages that Search has found in a
+// Edit applies lease.Discard, lease.Redrive or lease.ReleasePicks to messages that Search has found in a
 // partition, and returns how many it has durably changed. It can be retried. Gateways of peer protocol 3
 // cannot read the journal afterwards.
 //

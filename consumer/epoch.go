@@ -92,7 +92,7 @@ type epoch struct {
 	// waiting means that the partition was created by a split and has not inherited yet, so it
 	// loads nothing.
 	waiting bool
-	begin   int64 // journal offset at which this epoch's replay began
+	begin   int64 // journal offset at which this epoch's recovery began
 	// backlogEnd is the end of the partition when the epoch began.
 	backlogEnd int64
 	// first is the offset below which the messages are not meant for this consumer.
@@ -108,7 +108,7 @@ type epoch struct {
 	idling        idleTimer
 }
 
-// serveEpoch serves the partition until it is released, which returns nil, or until it fails.
+// serveEpoch serves the partition until it is handed off, which returns nil, or until it fails.
 func (o *owner) serveEpoch(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	o.epochs++
@@ -161,25 +161,18 @@ func (ep *epoch) post(e event) {
 	ep.owner.post(e)
 }
 
-// clock is the time of a machine in ms. It never goes back, even relative to an earlier owner's.
-type clock int64
-
-func (c *clock) now() int64 {
-	*c = max(*c, clock(time.Now().UnixMilli()))
-	return int64(*c)
-}
-
-// loop handles events until the owner is released or the journal fails.
+// loop handles events until the owner has handed the partition off or the journal fails.
 func (ep *epoch) loop(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	releasing := ep.owner.releasing
-	for released := false; ; {
+	handOffBegun := ep.owner.handOffBegun
+	for handingOff := false; ; {
 		select {
 		case <-ep.owner.mailbox.wake:
 		case <-timer.C:
-		case <-releasing:
-			released, releasing = true, nil
+		case <-handOffBegun:
+			handingOff = true
+			handOffBegun = nil
 			ep.snapshots.force()
 		case <-ctx.Done():
 			return ctx.Err()
@@ -192,7 +185,7 @@ func (ep *epoch) loop(ctx context.Context) error {
 			ep.journal.Timeouts().Note(ep.lastResponse)
 			return fmt.Errorf("journal %s: %w", ep.client.journalTopic, ydb.ErrNoResponse)
 		}
-		if released && !ep.pipeline.busy() && len(ep.pending.calls) == 0 {
+		if handingOff && !ep.pipeline.busy() && len(ep.pending.calls) == 0 {
 			ep.commit(now, true)
 			return nil
 		}
@@ -341,7 +334,7 @@ func (ep *epoch) failAll() {
 		calls, requests = append(calls, b.calls...), append(requests, b.inheritRequests...)
 	}
 	for _, c := range calls {
-		ep.releaseInNextEpoch(c)
+		ep.returnInNextEpoch(c)
 		c.respond(ErrUnavailable)
 	}
 	for _, b := range ep.catchUps {

@@ -21,11 +21,11 @@ const (
 	movesPerMilli = 16
 )
 
-// open takes the partition over: fence, replay, and the start of the readahead.
+// open takes the partition over: fence, recovery, and the start of the readahead.
 func (ep *epoch) open(ctx context.Context) error {
 	o := ep.owner
 	ep.prepareReadahead()
-	log, replay, err := journal.Open(ctx, journal.Options{
+	log, recovery, err := journal.Open(ctx, journal.Options{
 		Topics:    ep.client.topics,
 		Path:      ep.client.journalTopic,
 		Partition: ep.client.journalPartition(o.partition),
@@ -45,12 +45,12 @@ func (ep *epoch) open(ctx context.Context) error {
 		return err
 	}
 	ep.journal, ep.lastResponse = log, time.Now()
-	ep.clock = clock(replay.Wallclock)
-	if err := ep.restore(replay); err != nil {
+	ep.clock = clock(recovery.Wallclock)
+	if err := ep.restore(recovery); err != nil {
 		return err
 	}
 	ep.mover.begun = ep.machine.LastMove()
-	if err := ep.checkAhead(ctx, replay); err != nil {
+	if err := ep.checkAhead(ctx, recovery); err != nil {
 		return err
 	}
 	ep.lineage.notePurge(o.partition, ep.machine.PurgeMark())
@@ -58,21 +58,21 @@ func (ep *epoch) open(ctx context.Context) error {
 		// Another reader finished these, or the journal is new to an old topic.
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
 	}
-	ep.releaseUndelivered()
+	ep.returnUndelivered()
 	ep.skipUnfollowed()
 	if err := ep.skipUnread(ctx); err != nil {
 		return err
 	}
 	ep.skipRemoved()
-	ep.begin = replay.SnapshotOffset
+	ep.begin = recovery.SnapshotOffset
 	if err := ep.beginInheriting(ctx); err != nil {
 		return fmt.Errorf("inheriting deduplication IDs: %w", err)
 	}
 	if ep.snapshots.retention = ep.client.journalRetention; ep.snapshots.retention > 0 {
 		ep.snapshots.need() // the age of the last snapshot is unknown
 	}
-	ep.snapshots.begin(replay, ep.now())
-	ep.watermarks.setSize(o.partition, int64(len(replay.Snapshot)))
+	ep.snapshots.begin(recovery, ep.now())
+	ep.watermarks.setSize(o.partition, int64(len(recovery.Snapshot)))
 	ep.commits.begin(ep.finished(), ep.now())
 	if ep.spec.FIFO {
 		if err := ep.loadDeduplication(ctx); err != nil {
@@ -89,7 +89,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	return nil
 }
 
-// prepareReadahead creates the readahead. A short backlog is read while the journal is replayed, and
+// prepareReadahead creates the readahead. A short backlog is read while the journal is recovered, and
 // waits in the mailbox. A longer one is not, because the journal may show that most of it is finished.
 // A retry, which may fail again, and a FIFO child, which may have to wait for its ancestors, do not
 // read early either.
@@ -136,33 +136,33 @@ func (ep *epoch) skipRemoved() {
 }
 
 // restore builds the machine from what the journal holds.
-func (ep *epoch) restore(replay journal.Replay) error {
+func (ep *epoch) restore(recovery journal.Recovery) error {
 	ep.machine = lease.New(ep.rules.config())
 	ep.requireConfirmation()
-	if err := replayInto(ep.machine, replay); err != nil {
+	if err := recoverInto(ep.machine, recovery); err != nil {
 		return err
 	}
-	ep.machine.Replayed(ep.now())
+	ep.machine.Recovered(ep.now())
 	ep.machine.MovesFrom(uint64(ep.now()) << movesPerMilli)
 	ep.switchToLanes()
 	return nil
 }
 
-func replayInto(m *lease.Machine, replay journal.Replay) error {
-	if replay.Snapshot != nil {
-		if err := m.Restore(replay.Snapshot); err != nil {
+func recoverInto(m *lease.Machine, recovery journal.Recovery) error {
+	if recovery.Snapshot != nil {
+		if err := m.Restore(recovery.Snapshot); err != nil {
 			return fmt.Errorf("%w: snapshot: %w", journal.ErrDamaged, err)
 		}
 	}
-	for _, op := range replay.Ops {
+	for _, op := range recovery.Ops {
 		if err := m.Apply(op); err != nil {
 			return fmt.Errorf("%w: %w", journal.ErrDamaged, err)
 		}
 	}
-	if replay.WithoutIDs {
+	if recovery.WithoutIDs {
 		m.IDsUnknown()
 	}
-	if replay.WithoutDelays {
+	if recovery.WithoutDelays {
 		m.DelaysUnknown()
 	}
 	return nil
@@ -170,8 +170,8 @@ func replayInto(m *lease.Machine, replay journal.Replay) error {
 
 // checkAhead rejects a journal that refers to messages beyond the end of the topic, which means
 // that the topic has lost data.
-func (ep *epoch) checkAhead(ctx context.Context, replay journal.Replay) error {
-	last := ep.known(replay)
+func (ep *epoch) checkAhead(ctx context.Context, recovery journal.Recovery) error {
+	last := ep.known(recovery)
 	if ep.assignment.outdated(ep.owner.partition) || last > ep.assignment.end(ep.owner.partition) {
 		if err := ep.owner.session.refresh(ctx); err != nil {
 			return err
@@ -186,13 +186,13 @@ func (ep *epoch) checkAhead(ctx context.Context, replay journal.Replay) error {
 }
 
 // known returns the offset after the last message that the journal refers to.
-func (ep *epoch) known(replay journal.Replay) int64 {
+func (ep *epoch) known(recovery journal.Recovery) int64 {
 	last := ep.machine.Known()
-	for _, op := range replay.Ops {
+	for _, op := range recovery.Ops {
 		switch op.Kind {
 		case lease.OpLease, lease.OpDelete, lease.OpDeleteAhead, lease.OpAttempt, lease.OpDuplicate, lease.OpDelay:
 			last = max(last, op.Offset+op.Count)
-		case lease.OpVisible, lease.OpReturn, lease.OpMove, lease.OpDeadLetter, lease.OpUnmoved, lease.OpBacklogID, lease.OpMoveAhead, lease.OpHold:
+		case lease.OpVisible, lease.OpReturn, lease.OpMove, lease.OpDeadLetter, lease.OpUnmoved, lease.OpBacklogID, lease.OpMoveAhead, lease.OpHide:
 			last = max(last, op.Offset+1)
 		case lease.OpID:
 			if op.Hash != (lease.Hash{}) {

@@ -127,7 +127,7 @@ func undo(seen bool) lease.Kind {
 	return lease.Return
 }
 
-// finish completes a call. Messages that do not reach their client are released.
+// finish completes a call. Messages that do not reach their client are returned.
 func (ep *epoch) finish(c *call, err error) {
 	if err != nil || len(c.received) == 0 {
 		c.freeMemory(ep.memory)
@@ -139,19 +139,19 @@ func (ep *epoch) finish(c *call, err error) {
 	case len(c.leased) == 0:
 		c.respond(err)
 	case err != nil && ep.over():
-		ep.releaseInNextEpoch(c)
+		ep.returnInNextEpoch(c)
 		c.respond(ErrUnavailable)
 	case err != nil:
 		// This precedes the response, so that the next receive finds the messages. The machine keeps a lease
 		// that another response with the same attempt ID has carried.
-		ep.owner.releaseLeases(lease.Return, c.leased)
+		ep.owner.returnLeases(lease.Return, c.leased)
 		if errors.Is(err, errBodiesLate) {
 			err = nil
 		}
 		c.respond(err)
 	case !c.respond(nil):
 		c.freeMemory(ep.memory)
-		ep.owner.releaseLeases(undo(c.inputs[0].AttemptID != (lease.Hash{})), c.leased)
+		ep.owner.returnLeases(undo(c.inputs[0].AttemptID != (lease.Hash{})), c.leased)
 	}
 }
 
@@ -220,7 +220,7 @@ func (ep *epoch) load(now int64, e *event) {
 		}
 	}
 	if n := int64(len(e.messages)); n > 0 {
-		ep.headers.release()
+		ep.headers.free()
 		if ep.feed == nil {
 			ep.bodies.put(now, e.messages, ep.outlook)
 		}
@@ -279,7 +279,7 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 		ep.awaitJournal(now)
 	}
 	ep.commits.acked(now, b.finished)
-	ep.machine.ReleaseDuplicates(b.finished)
+	ep.machine.FreeDuplicates(b.finished)
 	if sent := b.skewSent; !sent.IsZero() {
 		ep.spawn(func(ctx context.Context) { ep.skew.measure(ctx, ep.client, ep.owner.partition, sent) })
 	}

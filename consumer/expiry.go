@@ -45,7 +45,7 @@ func (c *Consumer) Configure(spec Spec) {
 func (ep *epoch) recordExpiry(now int64) {
 	e, finished := &ep.expiry, ep.finished()
 	e.unrecorded = finished > ep.commits.sealed && !ep.pipeline.busy() && ep.machine.OpsDue() == 0
-	if !e.unrecorded || now < e.nextRecord && !ep.owner.released() {
+	if !e.unrecorded || now < e.nextRecord && !ep.owner.handingOff() {
 		return
 	}
 	ep.machine.JournalFinished(ep.commits.sealed)

@@ -166,10 +166,10 @@ func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen
 	ep.over, ep.clock, ep.average = func() bool { return false }, clock(f.now), 1024
 	ep.bodies, ep.readahead, ep.machine = newBodies(newBodyBudget(0, false)), &readahead{}, lease.New(q.rules.config())
 	defer ep.bodies.clear()
-	if err := replayInto(ep.machine, replay); err != nil {
+	if err := recoverInto(ep.machine, replay); err != nil {
 		return f, rebuilt, err
 	}
-	ep.machine.Replayed(f.now)
+	ep.machine.Recovered(f.now)
 	ep.machine.MovesFrom(f.lastMove + 1)
 	// The switch to lanes reaches the journal only with the next move.
 	if next := f.lastMove + 1; next > firstLaneMove && next%(1<<movesPerMilli) == 0 && ep.machine.LastMove() < firstLaneMove {

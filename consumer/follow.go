@@ -55,7 +55,7 @@ func (ep *epoch) skipUnfollowed() {
 		return
 	}
 	ep.feed = &feed{ep: ep, low: ep.owner.committed.Load(), ready: make(chan struct{}, 1), saved: ep.checkpoint()}
-	ep.machine.ReleaseDuplicates(ep.feed.low)
+	ep.machine.FreeDuplicates(ep.feed.low)
 	ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.spec.Follower.Start(ep.owner.partition, ep.feed.saved)})
 }
 

@@ -23,8 +23,8 @@ func (p *headerReader) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.
 	return r, h, h.Group(&r, fifo)
 }
 
-// release drops the references to peeked messages, which would keep their responses alive.
-func (p *headerReader) release() { clear(p.items[:cap(p.items)]) }
+// free drops the references to peeked messages, which would keep their responses alive.
+func (p *headerReader) free() { clear(p.items[:cap(p.items)]) }
 
 // deduplicationKey returns the deduplication key of a message of a FIFO queue.
 func (p *headerReader) deduplicationKey(r *rules, m *ydb.Message) lease.Hash {

@@ -8,7 +8,7 @@ import (
 )
 
 // maxOpenings is how many partitions of a queue are opened concurrently. Opening one takes several
-// sessions, and memory for the journal replay.
+// sessions, and memory for recovery from the journal.
 const maxOpenings = 32
 
 // opening is one of the maxOpenings slots.

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// releaseTimeout bounds a graceful end of an owner.
-	releaseTimeout = 5 * time.Second
+	// ownerStopTimeout bounds a graceful end of an owner.
+	ownerStopTimeout = 5 * time.Second
 	// corruptRetry is the retry interval for a partition whose journal is corrupt.
 	corruptRetry = 30 * time.Second
 )
@@ -34,12 +34,12 @@ type owner struct {
 	partition int64
 	mailbox   mailbox
 
-	start       func() // call it once
-	cancel      context.CancelFunc
-	releasing   chan struct{}
-	releaseOnce sync.Once
-	done        chan struct{}
-	epochs      int64
+	start        func() // call it once
+	cancel       context.CancelFunc
+	handOffBegun chan struct{}
+	handOffOnce  sync.Once
+	done         chan struct{}
+	epochs       int64
 
 	serving atomic.Bool
 	failure atomic.Pointer[error]
@@ -76,7 +76,7 @@ func (s *session) newOwner(ctx context.Context, partition int64) *owner {
 	o := &owner{
 		log: s.log.With(slog.Int64("partition", partition)), assignment: s.assignment, window: s.window,
 		metrics: s.metrics, newEpoch: s.newEpoch, session: s, partition: partition,
-		mailbox: newMailbox(), cancel: cancel, releasing: make(chan struct{}), done: make(chan struct{}),
+		mailbox: newMailbox(), cancel: cancel, handOffBegun: make(chan struct{}), done: make(chan struct{}),
 	}
 	s.watermarks.begin(partition)
 	s.window.uncover(partition)
@@ -90,7 +90,7 @@ func (s *session) newOwner(ctx context.Context, partition int64) *owner {
 	return o
 }
 
-// run serves the partition until the owner is released or aborted.
+// run serves the partition until it is handed off or the owner is aborted.
 func (o *owner) run(ctx context.Context) {
 	var line repeats.Line
 	for attempt := 0; ; attempt++ {
@@ -100,7 +100,7 @@ func (o *owner) run(ctx context.Context) {
 			o.window.uncover(o.partition) // another gateway may accept sends meanwhile
 		}
 		o.hasReady.Store(false)
-		if err == nil || ctx.Err() != nil || o.released() {
+		if err == nil || ctx.Err() != nil || o.handingOff() {
 			break
 		}
 		if errors.Is(err, errSkipping) {
@@ -108,7 +108,7 @@ func (o *owner) run(ctx context.Context) {
 		}
 		if errors.Is(err, ErrMoved) { // the queue is about to be closed on this gateway
 			o.assignment.ownerChanged()
-			if !retry.Wait(ctx, backOff(attempt), o.releasing) {
+			if !retry.Wait(ctx, backOff(attempt), o.handOffBegun) {
 				break
 			}
 			continue
@@ -165,17 +165,17 @@ func failCalls(events []event, err error) {
 	}
 }
 
-// release stops the owner gracefully and waits for it. The owner completes pending calls, writes a
+// handOff stops the owner gracefully and waits for it. The owner completes pending calls, writes a
 // snapshot and commits its offset.
-func (o *owner) release() {
-	o.releaseOnce.Do(func() { close(o.releasing) })
-	if o.serving.Load() && retry.Wait(context.Background(), releaseTimeout, o.done) && !isClosed(o.done) {
-		o.log.Warn("partition was not released in time")
+func (o *owner) handOff() {
+	o.handOffOnce.Do(func() { close(o.handOffBegun) })
+	if o.serving.Load() && retry.Wait(context.Background(), ownerStopTimeout, o.done) && !isClosed(o.done) {
+		o.log.Warn("partition was not handed off in time")
 	}
 	o.abort()
 }
 
-func (o *owner) released() bool { return isClosed(o.releasing) }
+func (o *owner) handingOff() bool { return isClosed(o.handOffBegun) }
 
 // abort stops the owner immediately and waits for it.
 func (o *owner) abort() {
@@ -205,9 +205,9 @@ func (o *owner) do(ctx context.Context, c *call) error {
 	return c.wait(ctx)
 }
 
-// releaseLeases ends the leases of messages that did not reach a client: kind is
+// returnLeases ends the leases of messages that did not reach a client: kind is
 // Abandon or Return.
-func (o *owner) releaseLeases(kind lease.Kind, leased []lease.Delivery) {
+func (o *owner) returnLeases(kind lease.Kind, leased []lease.Delivery) {
 	inputs := make([]lease.Input, len(leased))
 	for i, d := range leased {
 		inputs[i] = lease.Input{Kind: kind, Offset: d.Offset, Attempt: d.Receives}

@@ -14,7 +14,7 @@ import (
 const (
 	// mandateRetry is the polling interval while the mandate is missing.
 	mandateRetry = 20 * time.Millisecond
-	// homeReader is the prefix of the reader names of gateways that have a Home. Released gateways reject a
+	// homeReader is the prefix of the reader names of gateways that have a Home. Gateways of earlier releases reject a
 	// queue whose reader has any other name.
 	homeReader = "home/"
 	// soleReader is the prefix of the reader names of processes without a Home.

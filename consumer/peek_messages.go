@@ -90,7 +90,7 @@ func (c *Consumer) Peek(ctx context.Context, spec Spec, r PeekRequest) ([]Peeked
 // before the end. Like Counts, it may show a change whose journal append is still in flight.
 //
 // Search changes nothing, and neither opens the queue nor keeps it open. It asks the owners of the
-// partitions that are served here, and replays the journals of the others. The errors are
+// partitions that are served here, and recovers the others from their journals. The errors are
 // ErrNoPartition, ErrQueueGone and ErrUnavailable.
 func (c *Consumer) Search(ctx context.Context, spec Spec, r PeekRequest) (Found, error) {
 	r.Share = max(r.Share, 1)
@@ -145,7 +145,7 @@ func (s *search) exhausted() bool {
 	return s.messages*s.Share >= peekMessages || s.bytes*s.Share >= peekBytes || time.Now().After(s.ends)
 }
 
-// leaveTime gives the page at least half of its period from now on. Otherwise a slow replay or a wait for the
+// leaveTime gives the page at least half of its period from now on. Otherwise a slow recovery or a wait for the
 // read quota would leave time for only one message in each page.
 func (s *search) leaveTime() {
 	if ends := time.Now().Add(s.period / 2); ends.After(s.ends) {
@@ -271,7 +271,7 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 			return nil, err
 		}
 	}
-	head, err := s.stored.replay(ctx, p)
+	head, err := s.stored.recoverPartition(ctx, p)
 	if p.Finished() && errors.Is(err, journal.ErrDamaged) { // The records of such a partition are trimmed.
 		head, err = s.stored.start(lease.New(s.stored.rules.config()), p), nil
 	}

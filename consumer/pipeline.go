@@ -113,8 +113,8 @@ func (ep *epoch) mayAppend(due int) bool {
 	if !p.busy() {
 		return true
 	}
-	// A released owner stops when the pipeline is empty.
-	return (due > 0 || ep.pending.owned) && !ep.owner.released() && p.admits(time.Now(), ep.journal.MaxInFlight())
+	// An owner that is handing off stops when the pipeline is empty.
+	return (due > 0 || ep.pending.owned) && !ep.owner.handingOff() && p.admits(time.Now(), ep.journal.MaxInFlight())
 }
 
 // reserveMessages keeps enough messages loaded for the receives of two round trips, because more of

@@ -24,9 +24,9 @@ const (
 // is due:
 //   - after 256 records, if they are twice the size of the last snapshot, so that a large snapshot
 //     is not rewritten for a few changes;
-//   - after enough bytes to make a replay slow;
+//   - after enough bytes to make recovery slow;
 //   - when the last snapshot is old;
-//   - when the owner is released.
+//   - when the partition is handed off.
 type snapshotPolicy struct {
 	records int
 	bytes   int64
@@ -42,8 +42,8 @@ type snapshotPolicy struct {
 // stale returns when the last snapshot must be rewritten if its retention is limited.
 func (p *snapshotPolicy) stale() int64 { return p.at + ydb.RewriteAfter(p.retention).Milliseconds() }
 
-func (p *snapshotPolicy) begin(replay journal.Replay, now int64) {
-	p.records, p.bytes, p.last, p.at = replay.Records, replay.Bytes, int64(len(replay.Snapshot)), now
+func (p *snapshotPolicy) begin(recovery journal.Recovery, now int64) {
+	p.records, p.bytes, p.last, p.at = recovery.Records, recovery.Bytes, int64(len(recovery.Snapshot)), now
 }
 
 func (p *snapshotPolicy) force() { p.forced = true }

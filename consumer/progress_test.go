@@ -36,7 +36,7 @@ func TestSnapshotPolicy(t *testing.T) {
 		{name: "large, and far behind", forced: true, last: 1 << 20, lag: 1 << 20 / recordBytes, want: true},
 	} {
 		var p snapshotPolicy
-		p.begin(journal.Replay{Snapshot: make([]byte, c.last)}, 0)
+		p.begin(journal.Recovery{Snapshot: make([]byte, c.last)}, 0)
 		for range c.records {
 			p.take(0, c.ops, c.ops > 0)
 		}

@@ -23,7 +23,7 @@ func (q *Queue) unused() bool {
 	return time.Since(time.Unix(0, q.used.Load())) >= unusedAfter && !q.waits.waiting() && !q.spec.keptOpen()
 }
 
-// Queue is the shared consumer of one queue: its committer, the owners of its partitions and
+// Queue is the consumer of one queue: its committer, the owners of its partitions and
 // its long polls.
 type Queue struct {
 	log           *slog.Logger
@@ -69,7 +69,7 @@ func (q *Queue) start(after <-chan struct{}) {
 
 // stop stops the queue gracefully: waiting calls fail with final, and the owners write snapshots. It
 // returns when everything has stopped, and aborts whatever takes too long.
-func (q *Queue) stop(final error) { q.stopWithin(final, releaseTimeout+2*drainTimeout) }
+func (q *Queue) stop(final error) { q.stopWithin(final, ownerStopTimeout+2*drainTimeout) }
 
 // stopWithin is stop with an explicit timeout.
 func (q *Queue) stopWithin(final error, most time.Duration) {

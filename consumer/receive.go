@@ -15,7 +15,7 @@ import (
 const readYourWrites = 200 * time.Millisecond
 
 // Receive delivers messages from any partition, or waits for them. An empty result is not an error.
-// If ctx ends early, the messages are released and the error is ErrUnavailable. Other errors include
+// If ctx ends early, the messages are returned and the error is ErrUnavailable. Other errors include
 // ErrQueueGone, ErrOverLimit and ErrBusy.
 func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	got, err := q.receive(ctx, r)
@@ -157,7 +157,7 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 		}
 		return nil, nil
 	case ctx.Err() != nil:
-		q.releaseLeases(r, got)
+		q.returnLeases(r, got)
 		return nil, ErrUnavailable
 	}
 	return got, nil
@@ -214,7 +214,7 @@ func (q *Queue) longPoll(ctx context.Context, r ReceiveRequest, c *call) ([]Rece
 	for completed, left := false, false; !completed && !left; {
 		select {
 		case <-timer.C:
-			// If an owner has already leased messages for the poll, wait for them. Releasing
+			// If an owner has already leased messages for the poll, wait for them. Returning
 			// them would count a receive that did not happen.
 			if q.waits.expire(c) {
 				return nil, nil
@@ -234,7 +234,7 @@ func (q *Queue) longPoll(ctx context.Context, r ReceiveRequest, c *call) ([]Rece
 	case c.err != nil:
 		return nil, c.err
 	case ctx.Err() != nil:
-		q.releaseLeases(r, c.received)
+		q.returnLeases(r, c.received)
 		return nil, ErrUnavailable
 	}
 	return c.received, nil
@@ -246,13 +246,13 @@ func (q *Queue) leave(c *call) bool {
 	return c.abandon()
 }
 
-// releaseLeases ends the leases of messages that cannot be delivered to their client.
-func (q *Queue) releaseLeases(r ReceiveRequest, messages []Received) {
+// returnLeases ends the leases of messages that cannot be delivered to their client.
+func (q *Queue) returnLeases(r ReceiveRequest, messages []Received) {
 	freeMemory(q.memory, messages)
 	kind := undo(r.AttemptID != "")
 	for _, m := range messages {
 		if o := q.assignment.of(m.Partition); o != nil {
-			o.releaseLeases(kind, []lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
+			o.returnLeases(kind, []lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
 		}
 	}
 }

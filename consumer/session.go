@@ -87,7 +87,7 @@ func (s *session) serve(ctx context.Context) (opened bool, err error) {
 				s.polls.Wake()
 			}
 		case <-s.stopping:
-			s.releaseAll()
+			s.handOffAll()
 			s.committer.finish()
 			retry.Wait(ctx, drainTimeout, s.committer.done)
 			return true, nil
@@ -132,11 +132,11 @@ func (s *session) startOwners(ctx context.Context) {
 	}
 }
 
-// releaseAll ends every owner gracefully.
-func (s *session) releaseAll() {
+// handOffAll ends every owner gracefully.
+func (s *session) handOffAll() {
 	var wg sync.WaitGroup
 	for _, o := range s.assignment.all() {
-		wg.Go(o.release)
+		wg.Go(o.handOff)
 	}
 	wg.Wait()
 }

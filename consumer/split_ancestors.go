@@ -82,7 +82,7 @@ func (ep *epoch) held(now, ancestor int64, groups []lease.Hash) {
 	}
 	ep.ancestors[ancestor] = has
 	if all, known := ep.ancestors.groups(); known {
-		ep.input(now, lease.Input{Kind: lease.Release, Groups: all})
+		ep.input(now, lease.Input{Kind: lease.HoldOnly, Groups: all})
 	}
 }
 
@@ -99,7 +99,7 @@ func (ep *epoch) freed(now, ancestor int64, groups []lease.Hash) {
 			free = append(free, g)
 		}
 	}
-	ep.input(now, lease.Input{Kind: lease.Free, Groups: free})
+	ep.input(now, lease.Input{Kind: lease.Unhold, Groups: free})
 }
 
 // end records that a split partition is fully loaded.

@@ -12,7 +12,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// A queue that is not open here is counted and listed with temporary lease machines: each replays the journal
+// A queue that is not open here is counted and listed with temporary lease machines: each recovers from the journal
 // of a partition and loads its first unfinished messages. Nothing is written or fenced, so the
 // queue may be open on another gateway.
 
@@ -88,7 +88,7 @@ func (q *storedQueue) describeJournal(ctx context.Context) error {
 
 // count counts the messages of one partition.
 func (q *storedQueue) count(ctx context.Context, p *PartitionOverview) (*tally, error) {
-	stored, err := q.replay(ctx, p)
+	stored, err := q.recoverPartition(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -101,8 +101,8 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview) (*tally, 
 	return t, nil
 }
 
-// replay builds the temporary machine of a partition from its journal.
-func (q *storedQueue) replay(ctx context.Context, p *PartitionOverview) (*storedPartition, error) {
+// recoverPartition builds the temporary machine of a partition from its journal.
+func (q *storedQueue) recoverPartition(ctx context.Context, p *PartitionOverview) (*storedPartition, error) {
 	cfg := q.rules.config()
 	m := lease.New(cfg)
 	if q.client.journalPartitions > 0 { // Otherwise the queue has no journal yet.
@@ -114,11 +114,11 @@ func (q *storedQueue) replay(ctx context.Context, p *PartitionOverview) (*stored
 	return q.start(m, p), nil
 }
 
-// start ends the replay of a temporary machine.
+// start ends the recovery of a temporary machine.
 func (q *storedQueue) start(m *lease.Machine, p *PartitionOverview) *storedPartition {
 	now := time.Now().UnixMilli()
 	end := max(p.End, m.Known()) // The journal is newer than p.
-	m.Replayed(now)
+	m.Recovered(now)
 	m.Step(now, lease.Input{Kind: lease.Gap, Upto: max(p.Start, p.Committed)})
 	m.StartLoading()
 	return &storedPartition{queue: q, id: p.ID, machine: m, clock: clock(now), end: end}
@@ -135,7 +135,7 @@ func (q *storedQueue) liveSince(now int64) int64 {
 	return since
 }
 
-// storedPartition is a read-only copy of a partition's state: a temporary machine that was replayed from
+// storedPartition is a read-only copy of a partition's state: a temporary machine that was recovered from
 // the journal, and can load the first unfinished messages.
 type storedPartition struct {
 	clock

@@ -120,10 +120,10 @@ func (r *topicClient) journalKey(partition int64) journal.Key {
 
 // inspectJournal rebuilds a partition's machine from its journal, without fencing the owner.
 func (r *topicClient) inspectJournal(ctx context.Context, partition int64, cfg lease.Config) (*lease.Machine, error) {
-	replay, _, err := journal.Inspect(ctx, r.topics, r.journalTopic, r.journalPartition(partition), r.journalKey(partition))
+	recovery, _, err := journal.Inspect(ctx, r.topics, r.journalTopic, r.journalPartition(partition), r.journalKey(partition))
 	if err != nil {
 		return nil, err
 	}
 	m := lease.New(cfg)
-	return m, replayInto(m, replay)
+	return m, recoverInto(m, recovery)
 }

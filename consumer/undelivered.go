@@ -7,16 +7,16 @@ import (
 )
 
 // undelivered holds the leases of receives that failed because their epoch ended. They may be durable,
-// so the next epoch releases them, unless another gateway owned the partition in between.
+// so the next epoch returns them, unless another gateway owned the partition in between.
 type undelivered struct {
 	mu     sync.Mutex
 	epoch  int64
 	leased []lease.Delivery
 }
 
-// releaseInNextEpoch leaves a call's leases for the next epoch to release. A receive with an attempt ID
+// returnInNextEpoch leaves a call's leases for the next epoch to return. A receive with an attempt ID
 // keeps them: it may have had an earlier response, and a retry returns the same messages.
-func (ep *epoch) releaseInNextEpoch(c *call) {
+func (ep *epoch) returnInNextEpoch(c *call) {
 	if len(c.leased) == 0 || c.inputs[0].AttemptID != (lease.Hash{}) || ep.journal == nil {
 		return
 	}
@@ -29,9 +29,9 @@ func (ep *epoch) releaseInNextEpoch(c *call) {
 	u.leased = append(u.leased, c.leased...)
 }
 
-// releaseUndelivered releases the leases that the previous epoch left, and their receives do not
+// returnUndelivered returns the leases that the previous epoch left, and their receives do not
 // count. A lease that did not become durable is missing or does not match, and is ignored.
-func (ep *epoch) releaseUndelivered() {
+func (ep *epoch) returnUndelivered() {
 	u := &ep.owner.undelivered
 	u.mu.Lock()
 	epoch, leased := u.epoch, u.leased

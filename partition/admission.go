@@ -99,8 +99,8 @@ func (g *gate) fence() {
 	g.fenced.Store(true)
 }
 
-// release returns bytes to the window.
-func (g *gate) release(size int64) {
+// free returns bytes to the window.
+func (g *gate) free(size int64) {
 	g.queued.Add(-size)
 	if g.waiting.Load() > 0 {
 		g.mu.Lock()
@@ -268,7 +268,7 @@ func (pr *producer) shed() {
 		if p.inDoubt || !p.call.past(now, overloadShare) {
 			return false
 		}
-		pr.w.gate.release(p.size)
+		pr.w.gate.free(p.size)
 		pr.w.reject([]*pending{p}, errServerOverload)
 		return true
 	}))

@@ -68,7 +68,7 @@ type pending struct {
 func (p *pending) finish(r Result) {
 	if p.state.CompareAndSwap(stateWaiting, stateFinished) {
 		p.call.results[p.index] = r
-		p.call.release()
+		p.call.finishOne()
 	}
 }
 
@@ -166,7 +166,8 @@ func newCall(ctx context.Context, msgs []Message) *call {
 	return c
 }
 
-func (c *call) release() {
+// finishOne counts down what the call waits for, and completes the call at zero.
+func (c *call) finishOne() {
 	if c.left.Add(-1) == 0 {
 		close(c.done)
 	}
@@ -190,7 +191,7 @@ func (c *call) wait(ctx context.Context) {
 	for i := range c.items {
 		if c.items[i].state.CompareAndSwap(stateWaiting, stateAbandoned) {
 			c.results[i] = Result{Err: ErrUnavailable}
-			c.release()
+			c.finishOne()
 		}
 	}
 	// What is left is being finished at this moment.

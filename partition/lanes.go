@@ -73,7 +73,7 @@ func (l *Lanes) Write(ctx context.Context, messages []Numbered) error {
 func (l *Lanes) Settled(ctx context.Context, messages []Numbered) ([]bool, error) {
 	settled := make([]bool, len(messages))
 	err := l.call(ctx, messages, func(bool) error {
-		defer l.release()
+		defer l.endAttempt()
 		if err := l.assign(ctx, messages); err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func (l *Lanes) Settled(ctx context.Context, messages []Numbered) ([]bool, error
 func (l *Lanes) Fence(ctx context.Context) error {
 	defer l.disconnect()
 	err := l.call(ctx, []Numbered{{}}, func(bool) error {
-		defer l.release()
+		defer l.endAttempt()
 		l.disconnect()
 		for k, id := range l.current.targets {
 			keys := l.current.rangeAt(k)
@@ -189,7 +189,7 @@ func (l *Lanes) lane(id laneID) *lane {
 
 // write makes one attempt.
 func (l *Lanes) write(ctx context.Context, messages []Numbered, tried bool) error {
-	defer l.release()
+	defer l.endAttempt()
 	if err := l.assign(ctx, messages); err != nil {
 		return err
 	}
@@ -241,8 +241,8 @@ func (l *Lanes) run(ctx context.Context, tried, write bool) error {
 	return err
 }
 
-// release ends an attempt. It records what was stored, and keeps no reference to the messages.
-func (l *Lanes) release() {
+// endAttempt ends an attempt. It records what was stored, and keeps no reference to the messages.
+func (l *Lanes) endAttempt() {
 	for _, n := range l.busy {
 		if n.end > 0 {
 			k := slices.IndexFunc(l.last, func(at location) bool { return at.partition == n.partition })

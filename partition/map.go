@@ -243,3 +243,15 @@ func (m *Map) Depth(id int64) int {
 	}
 	return m.depths[k]
 }
+
+// ancestors returns the listed partitions that a partition was split from, at any depth.
+func (m *Map) ancestors(id int64) (list []int64) {
+	info, _ := m.Info(id)
+	for _, parent := range info.Parents {
+		if _, listed := m.Info(parent); listed {
+			list = append(list, parent)
+			list = append(list, m.ancestors(parent)...)
+		}
+	}
+	return list
+}

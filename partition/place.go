@@ -67,7 +67,7 @@ func (t *topic) settle(ctx context.Context, decided *ticket, failure error) erro
 	if failure == nil && ctx.Err() == nil {
 		failure = t.admit(c, decided.items, decided)
 	}
-	decided.w.gate.release(decided.size) // what the messages did not use
+	decided.w.gate.free(decided.size) // what the messages did not use
 	return failure
 }
 
@@ -91,7 +91,7 @@ func (t *topic) admit(c *call, items []*pending, granted *ticket) error {
 }
 
 // assign sets the writer of every message, all by the same map. Those without a group share one.
-// The caller holds mu for reading; it is released while a writer is opened.
+// The caller holds mu for reading; it is unlocked while a writer is opened.
 func (t *topic) assign(items []*pending, granted *ticket) error {
 	own := int64(-1) // the partition of the messages without a group
 	if granted != nil {

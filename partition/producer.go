@@ -249,7 +249,7 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 	for pr.queue.len() > 0 {
 		p := pr.queue.at(0)
 		if !p.waiting() {
-			pr.w.gate.release(pr.queue.pop().size)
+			pr.w.gate.free(pr.queue.pop().size)
 			continue
 		}
 		switch {
@@ -387,7 +387,7 @@ func (pr *producer) result(offset int64) Result {
 
 // finishLocked sets the result of a message that the caller removes from the producer's lists.
 func (pr *producer) finishLocked(p *pending, r Result) {
-	pr.w.gate.release(p.size)
+	pr.w.gate.free(p.size)
 	p.finish(r)
 }
 

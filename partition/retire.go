@@ -117,7 +117,7 @@ func (t *topic) handOver(pr *producer) error {
 
 	moved := 0
 	for _, p := range items {
-		pr.w.gate.release(p.size)
+		pr.w.gate.free(p.size)
 		if !p.waiting() {
 			continue
 		}

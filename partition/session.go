@@ -182,7 +182,7 @@ func (pr *producer) dropAbandoned() bool {
 			if p.waiting() || fifo && p.call.fifo {
 				kept = append(kept, p)
 			} else {
-				pr.w.gate.release(p.size)
+				pr.w.gate.free(p.size)
 			}
 		}
 		return kept

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
 	"sqsgate/internal/ondemand"
 	"sqsgate/internal/ydb"
 )
@@ -20,19 +21,19 @@ const (
 	opsPerRecord = 10_000
 	// requestBytes bounds the size of a write request, not counting its last record.
 	requestBytes = 4 << 20
-	// maxInFlight bounds the Appends that are not acknowledged. Spread over a round trip, they
+	// maxInFlight bounds the appends that are not acknowledged. Spread over a round trip, they
 	// delay a change by at most an eighth of it.
 	maxInFlight = 8
 )
 
 var errTooManyAppends = errors.New("too many appends in flight")
 
-// appends is the state of the Appends in flight.
+// appends is the state of the appends in flight.
 type appends struct {
 	depth    int
 	inFlight atomic.Int32
 	expected chan pendingAppend // those without any acknowledgement, in order
-	// An Append that follows others may block on flow control, so the sender sends it. Its caller
+	// An append that follows others may block on flow control, so the sender sends it. Its caller
 	// stays free to handle their acknowledgements and timeouts.
 	unsent  chan [][]byte
 	sender  *ondemand.Task
@@ -46,13 +47,13 @@ type appends struct {
 	ack    Ack
 }
 
-// pendingAppend is an Append that has not been acknowledged yet.
+// pendingAppend is an append that has not been acknowledged yet.
 type pendingAppend struct {
 	records  int
 	snapshot int // how many of the records come before the snapshot; -1 without one
 }
 
-// startAppending prepares a Log whose Epoch record is acknowledged for Appends.
+// startAppending prepares a Log whose Epoch record is acknowledged for appends.
 func (l *Log) startAppending() {
 	a := &l.appends
 	if a.depth, a.direct = maxInFlight, ydb.DirectOf(l.stream); a.direct != nil {
@@ -73,15 +74,35 @@ func (l *Log) startAppending() {
 	})
 }
 
-// MaxInFlight returns how many Appends may wait for Acked at a time. It is 1 for a server in this
+// MaxInFlight returns how many appends may wait for Acked at a time. It is 1 for a server in this
 // process, where more requests would cost CPU time and share the same disk syncs.
 func (l *Log) MaxInFlight() int { return l.appends.depth }
 
-// Append sends ops and, if it is not nil, a snapshot of the state after them. With neither, the
+// AppendAt sends ops and, if it is not nil, a snapshot of the state after them. With neither, the
 // acknowledgement proves that this owner still held the partition. If the Log fails or the process
-// dies meanwhile, a replay finds a prefix of the ops in flight. Append must not be called
+// dies meanwhile, recovery finds a prefix of the ops in flight. AppendAt must not be called
 // concurrently, and retains neither ops nor snapshot.
+//
+// level is the format level of the deployment. If an op or the snapshot needs a higher level, AppendAt
+// writes nothing and returns an error. What an earlier owner has written also proves a level. That owner
+// may have learned of an upgrade before this one, which must be able to continue its state.
+func (l *Log) AppendAt(level format.Level, wallclock int64, ops []lease.Op, snapshot []byte) error {
+	level = max(level, l.recoveredLevel)
+	if err := level.Permit("a journal record", levelOf(ops, snapshot)); err != nil {
+		return fmt.Errorf("appending to the journal %s: %w", l.opts.Path, err)
+	}
+	return l.appendUnchecked(wallclock, ops, snapshot)
+}
+
+// Append is AppendAt without the check of the format level. It can write records that other gateways
+// of the deployment cannot read.
+//
+// Deprecated: Use AppendAt.
 func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
+	return l.appendUnchecked(wallclock, ops, snapshot)
+}
+
+func (l *Log) appendUnchecked(wallclock int64, ops []lease.Op, snapshot []byte) error {
 	a := &l.appends
 	earlier := int(a.inFlight.Load())
 	if earlier == a.depth {
@@ -95,7 +116,7 @@ func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
 		a.sender.Wake()
 		return nil
 	}
-	// All earlier Appends were acknowledged, so flow control cannot block the first request.
+	// All earlier appends were acknowledged, so flow control cannot block the first request.
 	rest, err := l.send(records)
 	if err == nil && len(rest) > 0 {
 		err = l.await(func() error { return l.sendAll(rest) })
@@ -106,7 +127,7 @@ func (l *Log) Append(wallclock int64, ops []lease.Op, snapshot []byte) error {
 	return nil
 }
 
-// encode returns the records of an Append, and the index at which its snapshot begins, or -1.
+// encode returns the records of an append, and the index at which its snapshot begins, or -1.
 func (l *Log) encode(wallclock int64, ops []lease.Op, snapshot []byte) (records [][]byte, at int) {
 	next := func(r record) {
 		l.lsn++
@@ -136,7 +157,7 @@ func (l *Log) encode(wallclock int64, ops []lease.Op, snapshot []byte) (records 
 	return records, at
 }
 
-// sendQueued sends the Appends that wait for the sender. A failed send ends the stream, and acks
+// sendQueued sends the appends that wait for the sender. A failed send ends the stream, and acks
 // reports the cause.
 func (l *Log) sendQueued() {
 	for len(l.appends.unsent) > 0 {
@@ -217,7 +238,7 @@ func (l *Log) offered(m any) bool {
 	return len(acks) > 0 && ydb.Check(response.GetStatus(), response.GetIssues()) == nil && l.takeAcks(response.GetWriteResponse()) == nil
 }
 
-// takeAcks reports each Append whose records are all acknowledged. A server may acknowledge the records
+// takeAcks reports each append whose records are all acknowledged. A server may acknowledge the records
 // together or one by one.
 func (l *Log) takeAcks(written *Ydb_Topic.StreamWriteMessage_WriteResponse) error {
 	a, stats := &l.appends, written.GetWriteStatistics()

@@ -2,12 +2,12 @@
 // separate topic. It is not a stable API.
 //
 // Each data partition writes with its own producer ID, and its sequence numbers include an epoch.
-// Open first appends an Epoch record, which fences every earlier owner, and then replays the
-// journal up to that record. Append adds records; a response that depends on them may be sent
-// once Options.Acked reports success. Several Appends may be in flight. They are acknowledged in
-// order, and none after one that failed. A Log does not recover from errors: the owner closes it,
-// opens it again and replays.
+// Open first appends an Epoch record, which fences every earlier owner, and then recovers from the
+// journal up to that record. AppendAt adds records; a response that depends on them may be sent
+// once Options.Acked reports success. Several appends may be in flight. They are acknowledged in
+// order, and none after one that failed. An error is final for a Log: the owner closes it,
+// opens it again and recovers.
 //
 // FORMAT.md describes the records. A Log has a goroutine that receives acknowledgements, and one that
-// sends while Appends are queued. Close joins both. A Scan has two while it opens its read session.
+// sends while appends are queued. Close joins both. A Scan has two while it opens its read session.
 package journal

@@ -147,7 +147,7 @@ func appendOps(b []byte, ops []lease.Op, wall int64) []byte {
 			b = binary.AppendUvarint(b, op.Target)
 		case lease.OpMoved:
 			b = binary.AppendUvarint(b, op.Sequence)
-		case lease.OpUnmoved, lease.OpHold:
+		case lease.OpUnmoved, lease.OpHide:
 			b = binary.AppendVarint(b, op.Deadline-wall)
 		case lease.OpAttempt:
 			b = binary.AppendUvarint(b, uint64(op.Count))
@@ -262,7 +262,7 @@ func (d *decoder) ops(wall int64) []lease.Op {
 			op.Sequence, op.Target = d.uvarint(), d.uvarint()
 		case lease.OpMoved:
 			op.Sequence = d.uvarint()
-		case lease.OpUnmoved, lease.OpHold:
+		case lease.OpUnmoved, lease.OpHide:
 			op.Deadline = wall + d.varint()
 		case lease.OpAttempt:
 			op.Count = int64(d.uvarint())

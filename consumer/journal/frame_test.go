@@ -82,11 +82,11 @@ func TestDecodeOldVersions(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := fold{key: testKey}
-	if err := f.add(&ydb.Message{Offset: 0, Data: old}); err != nil || r.version != withoutIDs || !f.replay.WithoutIDs || !f.replay.WithoutDelays {
-		t.Errorf("%v; version %d; without ids: %v", err, r.version, f.replay.WithoutIDs)
+	if err := f.add(&ydb.Message{Offset: 0, Data: old}); err != nil || r.version != withoutIDs || !f.recovery.WithoutIDs || !f.recovery.WithoutDelays {
+		t.Errorf("%v; version %d; without ids: %v", err, r.version, f.recovery.WithoutIDs)
 	}
-	if err := f.add(&ydb.Message{Offset: 1, Data: (&record{typ: typeSnapshot, key: testKey, epoch: 1, lsn: 2, snapshot: 2, chunks: 1, chunkBytes: []byte("s")}).encode()}); err != nil || f.replay.WithoutIDs || f.replay.WithoutDelays {
-		t.Errorf("%v; behind a snapshot without ids: %v", err, f.replay.WithoutIDs)
+	if err := f.add(&ydb.Message{Offset: 1, Data: (&record{typ: typeSnapshot, key: testKey, epoch: 1, lsn: 2, snapshot: 2, chunks: 1, chunkBytes: []byte("s")}).encode()}); err != nil || f.recovery.WithoutIDs || f.recovery.WithoutDelays {
+		t.Errorf("%v; behind a snapshot without ids: %v", err, f.recovery.WithoutIDs)
 	}
 }
 
@@ -197,7 +197,7 @@ func TestFold(t *testing.T) {
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			f := fold{key: testKey, replay: Replay{SnapshotOffset: -1}}
+			f := fold{key: testKey, recovery: Recovery{SnapshotOffset: -1}}
 			var err error
 			for i, r := range tt.records {
 				if err = f.add(&ydb.Message{Offset: int64(i), SeqNo: r.epoch<<epochShift + int64(i), Data: r.encode()}); err != nil {
@@ -217,17 +217,17 @@ func TestFold(t *testing.T) {
 				t.Fatal(err)
 			}
 			var ops []int64
-			for _, op := range f.replay.Ops {
+			for _, op := range f.recovery.Ops {
 				ops = append(ops, op.Offset)
 			}
 			if diff := cmp.Diff(tt.ops, ops); diff != "" {
 				t.Errorf("ops (-want +got):\n%s", diff)
 			}
-			if got := string(f.replay.Snapshot); got != tt.snapshot {
+			if got := string(f.recovery.Snapshot); got != tt.snapshot {
 				t.Errorf("snapshot %q, want %q", got, tt.snapshot)
 			}
-			if f.replay.SnapshotOffset != tt.offset {
-				t.Errorf("needed from %d, want %d", f.replay.SnapshotOffset, tt.offset)
+			if f.recovery.SnapshotOffset != tt.offset {
+				t.Errorf("needed from %d, want %d", f.recovery.SnapshotOffset, tt.offset)
 			}
 		})
 	}

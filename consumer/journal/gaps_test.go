@@ -28,22 +28,22 @@ func (l *gappedLog) open(t *testing.T, epoch int64) (lsn uint64) {
 	l.store(&record{typ: typeEpoch, epoch: epoch}, 0)
 	needed := int64(0)
 	for from := range l.trimmed + 1 {
-		f := fold{key: testKey, replay: Replay{SnapshotOffset: -1}}
+		f := fold{key: testKey, recovery: Recovery{SnapshotOffset: -1}}
 		var err error
 		for i := from; i < int64(len(l.messages)) && err == nil; i++ {
 			err = f.add(&l.messages[i])
 		}
-		state := slices.Clone(f.replay.Snapshot)
-		for _, op := range f.replay.Ops {
+		state := slices.Clone(f.recovery.Snapshot)
+		for _, op := range f.recovery.Ops {
 			state = append(state, byte(op.Offset))
 		}
 		if err = errors.Join(err, f.finish()); err != nil || !slices.Equal(state, l.state) || from > 0 && f.lsn != lsn {
 			t.Fatalf("epoch %d replays %v up to record %d from offset %d, %v; want %v up to record %d", epoch, state, f.lsn, from, err, l.state, lsn)
 		}
-		if lsn = f.lsn; f.replay.SnapshotOffset < 0 {
-			f.replay.SnapshotOffset = int64(len(l.messages) - 1)
+		if lsn = f.lsn; f.recovery.SnapshotOffset < 0 {
+			f.recovery.SnapshotOffset = int64(len(l.messages) - 1)
 		}
-		needed = max(needed, f.replay.SnapshotOffset)
+		needed = max(needed, f.recovery.SnapshotOffset)
 	}
 	l.trimmed = max(l.trimmed, needed)
 	return lsn

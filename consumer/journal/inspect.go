@@ -12,17 +12,17 @@ import (
 
 // Inspect returns the current journal of a data partition without fencing its owner, which may
 // append more meanwhile. It returns false if the journal has no records of the partition.
-func Inspect(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, key Key) (Replay, bool, error) {
+func Inspect(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, key Key) (Recovery, bool, error) {
 	all, err := InspectAll(ctx, topics, path, partition, []Key{key})
 	if err != nil {
-		return Replay{}, false, err
+		return Recovery{}, false, err
 	}
 	return all[0].Replay, all[0].Found, all[0].Err
 }
 
 // Inspected is the result of Inspect for one key. Err reports corruption of that key's records.
 type Inspected struct {
-	Replay Replay
+	Replay Recovery
 	Found  bool
 	Err    error
 }
@@ -42,7 +42,7 @@ func InspectAll(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, pat
 		if err := cmp.Or(s.err, s.fold.finish()); err != nil {
 			all[i].Err = fmt.Errorf("inspecting the journal of partition %d: %w", key.Partition, err)
 		} else {
-			all[i] = Inspected{Replay: s.fold.replay, Found: s.fold.seen}
+			all[i] = Inspected{Replay: s.fold.recovery, Found: s.fold.seen}
 		}
 	}
 	return all, nil

@@ -1,8 +1,6 @@
 package journal
 
 import (
-	"fmt"
-
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/format"
 )
@@ -46,17 +44,4 @@ func levelOf(ops []lease.Op, snapshot []byte) format.Level {
 		level = max(level, ops[i].Level())
 	}
 	return level
-}
-
-// AppendAt is Append for a deployment at the given format level. If an op or the snapshot needs a higher
-// level, it writes nothing and returns an error.
-//
-// What an earlier owner has written also proves a level. That owner may have learned of an upgrade
-// before this one, which must be able to continue its state.
-func (l *Log) AppendAt(level format.Level, wallclock int64, ops []lease.Op, snapshot []byte) error {
-	level = max(level, l.replayedLevel)
-	if err := level.Permit("a journal record", levelOf(ops, snapshot)); err != nil {
-		return fmt.Errorf("appending to the journal %s: %w", l.opts.Path, err)
-	}
-	return l.Append(wallclock, ops, snapshot)
 }

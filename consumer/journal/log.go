@@ -44,24 +44,24 @@ type Options struct {
 	May func(context.Context) error
 	// Timeout returns how long a write that begins now may take, which depends on what waits for
 	// the journal's write quota. Nil means ydb.ResponseTimeout. It limits the fence and a blocked
-	// Append; the caller limits its own wait for Acked.
+	// append; the caller limits its own wait for Acked.
 	Timeout func() time.Duration
-	// Acked is called once for each Append, in order, when all of it is durable or its outcome
+	// Acked is called once for each append, in order, when all of it is durable or its outcome
 	// is unknown. No calls follow an error. It must not block.
 	Acked func(Ack)
 }
 
-// Ack is the outcome of one Append.
+// Ack is the outcome of one append.
 type Ack struct {
-	// SnapshotOffset is where the snapshot of the Append begins, -1 without one.
+	// SnapshotOffset is where the snapshot of the append begins, -1 without one.
 	SnapshotOffset int64
-	// Throttled is how long the server says that the Append waited for a write quota.
+	// Throttled is how long the server says that the append waited for a write quota.
 	Throttled time.Duration
 	Err       error
 }
 
 // Log is the journal of one data partition, owned by this process until an
-// Append fails.
+// append fails.
 type Log struct {
 	opts       Options
 	stream     Ydb_Topic_V1.TopicService_StreamWriteClient
@@ -73,23 +73,23 @@ type Log struct {
 	reader     sync.WaitGroup
 	appends    appends
 	timeouts   *ydb.Timeouts
-	// replayedLevel is the format level of what earlier owners have written.
-	replayedLevel format.Level
+	// recoveredLevel is the format level of what earlier owners have written.
+	recoveredLevel format.Level
 }
 
 // Open takes the partition over: it fences earlier owners, then returns what the
 // journal holds. ctx bounds the life of the Log.
-func Open(ctx context.Context, opts Options) (*Log, Replay, error) {
+func Open(ctx context.Context, opts Options) (*Log, Recovery, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	log := &Log{opts: opts, cancel: cancel}
-	replay, err := log.open(ctx)
+	recovery, err := log.open(ctx)
 	if err != nil {
 		cancel()
-		return nil, Replay{}, fmt.Errorf("opening the journal %s: %w", opts.Path, err)
+		return nil, Recovery{}, fmt.Errorf("opening the journal %s: %w", opts.Path, err)
 	}
-	log.replayedLevel = min(levelOf(replay.Ops, replay.Snapshot), format.Latest)
+	log.recoveredLevel = min(levelOf(recovery.Ops, recovery.Snapshot), format.Latest)
 	log.startAppending()
-	return log, replay, nil
+	return log, recovery, nil
 }
 
 // Epoch returns the epoch of this owner. Later owners have higher epochs.
@@ -103,7 +103,7 @@ func (k Key) Producer() string {
 	return fmt.Sprintf("sc/%016x/%d", k.Incarnation, k.Partition)
 }
 
-func (l *Log) open(ctx context.Context) (Replay, error) {
+func (l *Log) open(ctx context.Context) (Recovery, error) {
 	if l.opts.Scan != nil && !l.opts.New {
 		l.opts.Scan.prefetch(ctx)
 	}
@@ -119,14 +119,14 @@ func (l *Log) open(ctx context.Context) (Replay, error) {
 			continue
 		}
 		if err != nil {
-			return Replay{}, err
+			return Recovery{}, err
 		}
-		if offset == 0 || l.opts.New && l.epoch == 1 { // there is nothing to replay
-			return Replay{SnapshotOffset: offset}, nil
+		if offset == 0 || l.opts.New && l.epoch == 1 { // there is nothing to recover
+			return Recovery{SnapshotOffset: offset}, nil
 		}
 		f, err := l.fold(ctx, offset)
 		if err != nil {
-			return Replay{}, err
+			return Recovery{}, err
 		}
 		if f.epoch > l.epoch {
 			// The server has forgotten the producer's sequence numbers, but the journal has a higher epoch.
@@ -134,12 +134,12 @@ func (l *Log) open(ctx context.Context) (Replay, error) {
 			continue
 		}
 		l.lsn = f.lsn
-		if f.replay.SnapshotOffset < 0 {
-			f.replay.SnapshotOffset = offset
+		if f.recovery.SnapshotOffset < 0 {
+			f.recovery.SnapshotOffset = offset
 		}
-		return f.replay, nil
+		return f.recovery, nil
 	}
-	return Replay{}, ErrFenced
+	return Recovery{}, ErrFenced
 }
 
 // fold reads what the journal holds up to an offset.
@@ -204,7 +204,7 @@ func (l *Log) checkMayFence(ctx context.Context) error {
 	return l.opts.May(ctx)
 }
 
-// Close ends the session and waits for its goroutines. Appends in flight may or may not become
+// Close ends the session and waits for its goroutines. appends in flight may or may not become
 // durable.
 func (l *Log) Close() {
 	l.cancel()

@@ -37,7 +37,7 @@ type scanResult struct {
 }
 
 func newScanResult(key Key) *scanResult {
-	return &scanResult{fold: fold{key: key, replay: Replay{SnapshotOffset: -1}}}
+	return &scanResult{fold: fold{key: key, recovery: Recovery{SnapshotOffset: -1}}}
 }
 
 // NewScan creates a Scan of one partition of a journal topic.

@@ -10,7 +10,7 @@ import (
 // prefetch is a read session that a Scan opens while the first of its keys is being fenced. It stays
 // open until no key is left, so that the later keys need no session of their own.
 //
-// Reading before the fence is safe, because a replay always continues to the fence's own record.
+// Reading before the fence is safe, because recovery always continues to the fence's own record.
 type prefetch struct {
 	cancel context.CancelFunc
 	opened chan struct{} // closed when reader, next and err are set
@@ -44,7 +44,7 @@ func (s *Scan) prefetch(ctx context.Context) {
 	go func() {
 		defer close(p.opened)
 		p.reader, p.err = ydb.OpenReader(ctx, s.topics, ydb.ReadRequest{
-			Path: s.path, Partition: s.partition, Credit: replayCredit,
+			Path: s.path, Partition: s.partition, Credit: recoveryCredit,
 			AwaitOffset: func() (int64, error) {
 				<-located
 				return from, fromErr

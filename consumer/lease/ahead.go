@@ -1,5 +1,74 @@
 package lease
 
+// ahead is the journaled state of the offsets at or above the cursor: the set of gone messages,
+// and a node for each other message that has a state.
+type ahead struct {
+	dead   deadSet
+	states map[int64]uint32
+	delays delays // of those without a state
+}
+
+func newAhead() ahead { return ahead{dead: newDeadSet(), states: make(map[int64]uint32)} }
+
+// take removes and returns the state of an offset, or 0 if it has none.
+func (a *ahead) take(offset int64) uint32 {
+	if len(a.states) == 0 {
+		return 0
+	}
+	n := a.states[offset]
+	delete(a.states, offset)
+	return n
+}
+
+// drop forgets the states of [from, to), moves included.
+func (a *ahead) drop(m *Machine, from, to int64) {
+	forget := func(offset int64, n uint32) {
+		if x := &m.nodes.nodes[n]; x.status == moving {
+			m.moves.end(x.at)
+		}
+		m.unbind(n)
+		m.nodes.recycle(n)
+		delete(a.states, offset)
+	}
+	if to-from <= int64(len(a.states)) {
+		for offset := from; offset < to; offset++ {
+			if n, ok := a.states[offset]; ok {
+				forget(offset, n)
+			}
+		}
+		return
+	}
+	for offset, n := range a.states {
+		if offset >= from && offset < to {
+			forget(offset, n)
+		}
+	}
+}
+
+// kill marks [from, to) as gone, ignoring offsets below the cursor.
+func (a *ahead) kill(m *Machine, from, to int64) {
+	if from = max(from, m.cursor); from >= to {
+		return
+	}
+	a.drop(m, from, to)
+	a.dead.add(from, to)
+}
+
+// state returns the node of a message that is not loaded, creating it if necessary; 0 if
+// the message is gone.
+func (m *Machine) state(offset int64) uint32 {
+	if offset < m.cursor || m.ahead.dead.has(offset) {
+		return 0
+	}
+	n, ok := m.ahead.states[offset]
+	if !ok {
+		n = m.nodes.alloc()
+		m.nodes.nodes[n].status = leased
+		m.ahead.states[offset] = n
+	}
+	return n
+}
+
 // Ahead counts, by state, the unloaded messages (at or above the cursor) that are known from
 // the journal after a restart.
 type Ahead struct {

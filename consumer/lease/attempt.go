@@ -24,7 +24,7 @@ type attempts struct {
 	all    []attempt // by time, linked; [0] has the ends of that list
 	free   uint32    // chained by next
 	byHash map[Hash]uint32
-	// open is the attempt that the next op may continue during a replay.
+	// open is the attempt that the next op may continue during recovery.
 	open uint32
 }
 
@@ -32,7 +32,7 @@ func newAttempts() attempts {
 	return attempts{all: make([]attempt, 1), byHash: make(map[Hash]uint32)}
 }
 
-// begin creates an attempt without messages. Attempts arrive out of time order only in a replay.
+// begin creates an attempt without messages. Attempts arrive out of time order only during recovery.
 func (s *attempts) begin(h Hash, at int64) uint32 {
 	id := s.free
 	if id != 0 {
@@ -179,14 +179,14 @@ func (m *Machine) repeat(in Input) bool {
 		for i := range m.deliveries {
 			m.setDeadline(&m.deliveries[i], m.deliveries[i].Deadline)
 		}
-		// In a replay the changed deadlines end the attempt, so it is journaled again.
+		// During recovery the changed deadlines end the attempt, so it is journaled again.
 		m.journalAttempt(id)
 	}
 	m.respondWith(m.deliveries)
 	return true
 }
 
-// setDeadline changes the deadline of a leased message; 0 releases it.
+// setDeadline changes the deadline of a leased message; 0 ends its lease.
 func (m *Machine) setDeadline(d *Delivery, deadline int64) {
 	n := m.node(d.Offset)
 	x := &m.nodes.nodes[n]
@@ -203,7 +203,7 @@ func (m *Machine) setDeadline(d *Delivery, deadline int64) {
 	}
 }
 
-// applyAttempt replays an OpAttempt. The attempt is dropped unless all of its messages are
+// applyAttempt recovers an OpAttempt. The attempt is dropped unless all of its messages are
 // still under its lease.
 func (m *Machine) applyAttempt(op Op) {
 	s := &m.attempts

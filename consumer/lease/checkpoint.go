@@ -63,10 +63,15 @@ func (m *Machine) SetCheckpoint(head int64, cursors map[uint64]int64) {
 	}
 }
 
-// ReleaseDuplicates lets the machine forget the duplicates below an offset once they expire.
-func (m *Machine) ReleaseDuplicates(below int64) { m.released = max(m.released, below) }
+// FreeDuplicates lets the machine forget the duplicates below an offset once they expire.
+func (m *Machine) FreeDuplicates(below int64) { m.freeableBelow = max(m.freeableBelow, below) }
 
-// DuplicatesFull reports whether loading must pause until more duplicates are released.
+// ReleaseDuplicates lets the machine forget the duplicates below an offset once they expire.
+//
+// Deprecated: Use FreeDuplicates.
+func (m *Machine) ReleaseDuplicates(below int64) { m.FreeDuplicates(below) }
+
+// DuplicatesFull reports whether loading must pause until more duplicates are freed.
 func (m *Machine) DuplicatesFull() bool {
 	m.expireIDs(0)
 	return m.cfg.PassThrough && len(m.dups.runs)-m.dups.head >= dedupCapacity-spareDuplicates

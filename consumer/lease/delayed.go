@@ -32,7 +32,7 @@ func (m *Machine) stopTimer(c *chunk) {
 		return
 	}
 	m.wheel.remove(&m.nodes, c.timer)
-	m.nodes.release(c.timer)
+	m.nodes.recycle(c.timer)
 	c.timer = 0
 }
 
@@ -51,7 +51,7 @@ func (m *Machine) undelay(ref uint32) {
 func (m *Machine) surfaceDelayed(n uint32) {
 	id := m.nodes.nodes[n].ref >> chunkBits
 	c := m.window.chunks[id]
-	m.nodes.release(n)
+	m.nodes.recycle(n)
 	c.timer = 0
 	first := int64(maxTime)
 	var due uint64
@@ -112,7 +112,7 @@ func (m *Machine) DelaysNeedSnapshot(closing bool) bool {
 	return need
 }
 
-// DelaysUnknown records that the replayed ops have a format without delayed messages.
+// DelaysUnknown records that the recovered ops have a format without delayed messages.
 func (m *Machine) DelaysUnknown() { m.unknownDelays = !m.cfg.FIFO }
 
 // delaysKnown notes that a message was loaded.
@@ -193,7 +193,7 @@ func (m *Machine) DelayedUntil(offset int64) int64 {
 	return 0
 }
 
-// StartLoading must be called after the replay and any other setup, and before the first Load.
+// StartLoading must be called after recovery and any other setup, and before the first Load.
 // From then on the cursor skips messages that are known to be delayed.
 func (m *Machine) StartLoading() {
 	m.passing = true

@@ -13,7 +13,7 @@ const FirstUpgradedMove = 1 << 59
 // maxDepartedRuns bounds departed. The lowest runs are dropped first.
 const maxDepartedRuns = 4096
 
-// departed holds the runs of messages that were moved to another queue, so that a replay can tell them
+// departed holds the runs of messages that were moved to another queue, so that recovery can tell them
 // from deleted ones. They are sorted and do not touch.
 type departed []span
 

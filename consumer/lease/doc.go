@@ -29,7 +29,7 @@
 //
 // Between the commit offset and the cursor, each message that is not gone has a 24-byte record
 // in a chunk of 64. Empty chunks are freed and sparse chunks are packed. Beyond the cursor, the
-// machine knows only what it replayed from the journal after a restart.
+// machine knows only what it recovered from the journal after a restart.
 //
 // Deadlines, receive counts and receive times are in a 48-byte node. Only messages that are
 // invisible or were received have a node; delayed messages of a standard queue have none
@@ -40,14 +40,14 @@
 // in the ready list, unless it is held. On a standard queue the same links form the subqueue of a
 // tenant, which holds the messages that were set aside while the tenant was noisy.
 //
-// Every operation is O(1) in the number of loaded messages, except Purge, Snapshot, Hold, Release,
+// Every operation is O(1) in the number of loaded messages, except Purge, Snapshot, Hold, HoldOnly,
 // Sweep, raising the retention period and changing a FIFO delay, which scan the messages or their
 // groups. A receive may park more messages than it delivers, but parks each only once.
 //
 // # Durability
 //
 // The Ops of a step are its durable part. To recover, call Restore, Apply the later ops, call
-// Replayed, and Load the log from Cursor. Clients cannot tell the result from the original
+// Recovered, and Load the log from Cursor. Clients cannot tell the result from the original
 // machine, except by the order in which a standard queue redelivers messages.
 //
 // Groups, retention, FIFO delays and the deduplication rule follow from the log and the Config,
@@ -61,7 +61,7 @@
 //   - In snapshots, the sent time and group of messages that are in flight or scattered, so that
 //     a restart need not read them (recorded.go).
 //
-// After a restart the shell must repeat Hold, Release and Ended.
+// After a restart the shell must repeat Hold, HoldOnly and Ended.
 //
 // # Invariants
 //

@@ -9,16 +9,16 @@ package lease
 // size of a snapshot.
 const maxDeadChunks = 1 << 16
 
-// Pick is a message that a Discard, Redrive or Reveal applies to.
+// Pick is a message that a Discard, Redrive or ReleasePicks applies to.
 type Pick struct {
 	Offset int64
-	// Receives is the receive count that the operator saw. A Reveal leaves a later lease alone, so it
+	// Receives is the receive count that the operator saw. A ReleasePicks leaves a later lease alone, so it
 	// can be retried.
 	Receives uint32
 	Target   uint64 // of a Redrive; above 0
 }
 
-// edit applies a Discard, Redrive or Reveal, and skips the messages whose state does not allow it.
+// edit applies a Discard, Redrive or ReleasePicks, and skips the messages whose state does not allow it.
 func (m *Machine) edit(in Input) {
 	response := Effect{Kind: Answer, Outcome: Done}
 	for _, p := range in.Picks {
@@ -31,7 +31,7 @@ func (m *Machine) edit(in Input) {
 			break
 		}
 		switch {
-		case in.Kind == Reveal:
+		case in.Kind == ReleasePicks:
 			if s == visible || s == parked || uint32(m.nodes.nodes[n].receives) != p.Receives {
 				continue
 			}
@@ -82,10 +82,10 @@ func (m *Machine) reveal(p Pick, s status, ref uint32) {
 		m.visibility(p.Offset, p.Receives, 0)
 		return
 	}
-	op := Op{Kind: OpHold, Offset: p.Offset}
+	op := Op{Kind: OpHide, Offset: p.Offset}
 	m.emit(op)
 	if ref == 0 {
-		m.applyHold(op)
+		m.applyHide(op)
 		return
 	}
 	if s == delayed && !m.cfg.FIFO {
@@ -98,8 +98,8 @@ func (m *Machine) reveal(p Pick, s status, ref uint32) {
 	m.surface(ref)
 }
 
-// applyHold hides an unloaded message until op.Deadline, and abandons its move if it has one.
-func (m *Machine) applyHold(op Op) {
+// applyHide hides an unloaded message until op.Deadline, and abandons its move if it has one.
+func (m *Machine) applyHide(op Op) {
 	n := m.state(op.Offset)
 	if n == 0 {
 		return

@@ -42,8 +42,8 @@ func (m *Machine) hold(all bool, groups []Hash) {
 	m.updateAllReady(changed)
 }
 
-// free stops holding the given groups. It has no effect while all groups are held.
-func (m *Machine) free(groups []Hash) {
+// unhold stops holding the given groups. It has no effect while all groups are held.
+func (m *Machine) unhold(groups []Hash) {
 	s := &m.groups
 	if s.holds.all {
 		return

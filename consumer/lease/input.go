@@ -24,7 +24,7 @@ const (
 	Repeat
 	// Delete removes the message Offset, received for the Attempt-th time.
 	Delete
-	// Visibility hides the leased message Offset until now+Visibility ms; 0 releases it.
+	// Visibility hides the leased message Offset until now+Visibility ms; 0 ends its lease.
 	Visibility
 	// Purge removes every message below Upto, loaded or not.
 	Purge
@@ -32,12 +32,12 @@ const (
 	// unused memory.
 	Tick
 	// Hold holds all present and future groups: loading continues, but nothing is delivered.
-	// Hold, Release and Free apply only to FIFO queues.
+	// Hold, HoldOnly and Unhold apply only to FIFO queues.
 	Hold
-	// Release holds Groups and no others.
-	Release
-	// Free stops holding Groups. It has no effect while all groups are held.
-	Free
+	// HoldOnly holds Groups and no others.
+	HoldOnly
+	// Unhold stops holding Groups. It has no effect while all groups are held.
+	Unhold
 	// Ended says that the partition was split and has no message at or above the cursor.
 	// From then on, Drained reports each group that becomes empty.
 	Ended
@@ -72,8 +72,24 @@ const (
 	// Redrive is like Discard, but begins to move the Picks to their targets, in the given order.
 	// The Answer also has the last Sequence.
 	Redrive
-	// Reveal is like Discard, but ends the leases and delays of the Picks.
-	Reveal
+	// ReleasePicks is like Discard, but ends the leases and delays of the Picks.
+	ReleasePicks
+)
+
+// Earlier names of inputs.
+const (
+	// Release is HoldOnly. It is unrelated to the operator's action, which is ReleasePicks.
+	//
+	// Deprecated: Use HoldOnly.
+	Release = HoldOnly
+	// Free is Unhold.
+	//
+	// Deprecated: Use Unhold.
+	Free = Unhold
+	// Reveal is ReleasePicks.
+	//
+	// Deprecated: Use ReleasePicks.
+	Reveal = ReleasePicks
 )
 
 // Input is the cause of one step. Only the fields that its Kind mentions are read.

@@ -33,7 +33,7 @@ func (m *Machine) load(msg Message) {
 	if (m.cfg.PassThrough || m.expiredOnLoad(&msg, sent)) && (n == 0 || m.nodes.nodes[n].status != moving) {
 		if n != 0 {
 			m.unbind(n)
-			m.nodes.release(n)
+			m.nodes.recycle(n)
 		}
 		m.skip(msg.Offset + 1)
 		return
@@ -153,7 +153,7 @@ func (m *Machine) expireIDs(writeTime int64) {
 	if m.cfg.FIFO {
 		below := int64(maxOffset)
 		if m.cfg.PassThrough {
-			below = m.released
+			below = m.freeableBelow
 		}
 		m.dups.expire(writeTime, m.cfg.DeduplicationWindow, below)
 		m.ancestors.expire(writeTime)
@@ -164,7 +164,7 @@ func (m *Machine) expireIDs(writeTime int64) {
 // messages. If not, the shell feeds them to Seen and then calls IDsRead.
 func (m *Machine) KnowsIDs() bool { return !m.unknownIDs }
 
-// IDsUnknown records that the replayed ops lack deduplication IDs.
+// IDsUnknown records that the recovered ops lack deduplication IDs.
 func (m *Machine) IDsUnknown() { m.unknownIDs = m.cfg.FIFO }
 
 // IDsRead records that all relevant IDs were fed to Seen. This becomes durable with the next

@@ -72,8 +72,8 @@ type Machine struct {
 
 	unchecked uint64
 
-	checkpoint checkpoint
-	released   int64 // see ReleaseDuplicates
+	checkpoint    checkpoint
+	freeableBelow int64 // see FreeDuplicates
 
 	// reserve is set by Reserve.
 	reserve int
@@ -162,10 +162,10 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 		m.shrink()
 	case Hold:
 		m.hold(true, nil)
-	case Release:
+	case HoldOnly:
 		m.hold(false, in.Groups)
-	case Free:
-		m.free(in.Groups)
+	case Unhold:
+		m.unhold(in.Groups)
 	case Ended:
 		m.ended = true
 	case Moved:
@@ -183,7 +183,7 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 		m.forgetAncestor(in.Partition, in.Upto)
 	case Sweep:
 		m.sweep(in.Upto)
-	case Discard, Redrive, Reveal:
+	case Discard, Redrive, ReleasePicks:
 		m.edit(in)
 	default:
 		panic(fmt.Sprintf("lease: unknown input kind %d", in.Kind))
@@ -244,7 +244,7 @@ func (op *Op) absorb(next Op) bool {
 }
 
 // TakeOps appends the ops since the last call to dst, in the order they must be
-// replayed in.
+// recovered in.
 func (m *Machine) TakeOps(dst []Op) []Op {
 	dst = append(dst, m.ops...)
 	m.ops, m.urgent = m.ops[:0], 0
@@ -440,7 +440,7 @@ func (m *Machine) remove(ref uint32) {
 	if r.node != 0 {
 		m.detach(r.node)
 		m.unbind(r.node)
-		m.nodes.release(r.node)
+		m.nodes.recycle(r.node)
 	}
 	if !m.cfg.FIFO {
 		m.window.drop(ref)

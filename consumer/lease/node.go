@@ -3,7 +3,7 @@ package lease
 // node is the optional part of a message's state. It exists only while the message has a timer
 // or has been received. A node is in at most one list: a slot of the wheel, or the requeue ring.
 type node struct {
-	at    int64 // deadline, due time or move sequence, by status; 0 = lease released
+	at    int64 // deadline, due time or move sequence, by status; 0 = lease ended
 	first int64 // first receive; before it, on FIFO queues, the write time
 	last  int64 // latest receive
 	ref   uint32
@@ -27,7 +27,7 @@ const (
 	nodeWasMoved
 	// nodeTimer: the node is the timer of a chunk with delayed messages, not a message.
 	nodeTimer
-	// nodeLeasedHere: the last receive was a step of this machine, and not replayed.
+	// nodeLeasedHere: the last receive was a step of this machine, and not recovered.
 	nodeLeasedHere
 	// nodeRepeated: this machine has served a retry of the last receive by its attempt ID.
 	nodeRepeated
@@ -55,8 +55,8 @@ func (p *pool) alloc() uint32 {
 	return n
 }
 
-// release frees a node that is in no list.
-func (p *pool) release(n uint32) {
+// recycle frees a node that is in no list.
+func (p *pool) recycle(n uint32) {
 	p.nodes[n] = node{links: links{next: p.free}}
 	p.free = n
 }

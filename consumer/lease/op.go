@@ -55,12 +55,17 @@ const (
 	// OpDeleteAhead and OpMoveAhead are OpDelete and OpMove for messages that were not loaded.
 	OpDeleteAhead OpKind = 19
 	OpMoveAhead   OpKind = 20
-	// OpHold: Offset, which may not be loaded, is hidden until Deadline regardless of its delay.
+	// OpHide: Offset, which may not be loaded, is hidden until Deadline regardless of its delay.
 	// If it was moving, the move was abandoned.
-	OpHold OpKind = 21
+	OpHide OpKind = 21
 )
 
-// Op is one durable state change. Replaying the ops in order from a snapshot always yields the
+// OpHold is OpHide. It is unrelated to the input Hold.
+//
+// Deprecated: Use OpHide.
+const OpHold = OpHide
+
+// Op is one durable state change. Applying the ops in order from a snapshot always yields the
 // state that wrote them.
 type Op struct {
 	Kind     OpKind

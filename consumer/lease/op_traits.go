@@ -22,7 +22,7 @@ func (k OpKind) traits() traits {
 		return traits{level: format.Peers, loaded: true}
 	case OpBacklogID:
 		return traits{level: format.Peers, loaded: false}
-	case OpCursor, OpCursorEnd, OpDeleteAhead, OpMoveAhead, OpHold:
+	case OpCursor, OpCursorEnd, OpDeleteAhead, OpMoveAhead, OpHide:
 		return traits{level: format.Cursors, loaded: false}
 	}
 	return traits{level: format.Latest + 1}

@@ -218,7 +218,7 @@ func (m *Machine) slim(r *record) {
 		return
 	}
 	if x := &m.nodes.nodes[r.node]; x.receives == 0 && x.flags&(nodeMoved|nodeForced) == 0 {
-		m.nodes.release(r.node)
+		m.nodes.recycle(r.node)
 		r.node = 0
 	}
 }

@@ -187,7 +187,7 @@ func (m *Machine) announce() {
 // LastMove is the sequence of the last move that was begun, 0 when there was none.
 func (m *Machine) LastMove() uint64 { return m.moves.next - 1 }
 
-// MovesFrom sets the sequence number of the first move. Call it after Replayed. It has no effect
+// MovesFrom sets the sequence number of the first move. Call it after Recovered. It has no effect
 // once there has been a move. A partition whose journal was lost must continue above its earlier
 // sequence numbers, because the targets remember those.
 func (m *Machine) MovesFrom(sequence uint64) {
@@ -249,7 +249,7 @@ func (m *Machine) unmovable(offset, ms int64) {
 	deadline := min(m.now+max(ms, 0), maxTime)
 	kind := OpUnmoved
 	if ref == 0 && offset >= m.judged {
-		kind = OpHold
+		kind = OpHide
 	}
 	m.emit(Op{Kind: kind, Offset: offset, Deadline: deadline})
 	m.moves.end(x.at)

@@ -145,7 +145,7 @@ func (m *Machine) ExpiredRun() (count, before int64) {
 // progress durable that came without an op: expiry, and gaps in the log.
 func (m *Machine) JournalFinished(from int64) {
 	if m.cfg.PassThrough {
-		from = 0 // A replay would skip a range that follows unjournaled progress without passing it on.
+		from = 0 // Recovery would skip a range that follows unjournaled progress without passing it on.
 	}
 	if upto := m.CommitOffset(); from < upto {
 		m.emit(Op{Kind: OpDelete, Offset: from, Count: upto - from})

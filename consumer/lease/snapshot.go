@@ -27,7 +27,7 @@ type state struct {
 	receives uint16
 	first    int64
 	last     int64
-	at       int64 // deadline, 0 = released; for a move its sequence
+	at       int64 // deadline, 0 = lease ended; for a move its sequence
 }
 
 // Snapshot appends to dst the state that a later Restore needs: every result of Step and Apply

@@ -10,7 +10,7 @@ func (m *Machine) change(offset int64, attempt uint32, ms int64, ownLease bool) 
 	return m.visibility(offset, attempt, ms)
 }
 
-// visibility hides a leased message until now+ms, or releases it. A standard queue accepts the
+// visibility hides a leased message until now+ms, or ends its lease. A standard queue accepts the
 // receipt handle of any receive, even if a later receive holds the lease, and succeeds without
 // effect if the message is not leased. This matches behaviour recorded at AWS.
 func (m *Machine) visibility(offset int64, attempt uint32, ms int64) Outcome {
@@ -91,13 +91,13 @@ func (m *Machine) undoReceive(offset int64, attempt uint32) Outcome {
 		m.detach(n)
 		m.surface(ref)
 	case x.receives == 0:
-		m.nodes.release(m.ahead.take(offset))
+		m.nodes.recycle(m.ahead.take(offset))
 	}
 	return Done
 }
 
 // abandon ends a lease unless a second response has carried it. Retries served by an earlier
-// machine are not journaled, so replayed leases of a FIFO queue are left to expire.
+// machine are not journaled, so recovered leases of a FIFO queue are left to expire.
 func (m *Machine) abandon(offset int64, attempt uint32) {
 	n, s, _ := m.lookup(offset)
 	if s == leased && (!m.cfg.FIFO || m.nodes.nodes[n].flags&(nodeLeasedHere|nodeRepeated) == nodeLeasedHere) {

@@ -35,7 +35,7 @@ func TestWheel(t *testing.T) {
 				}
 				i := rapid.IntRange(0, len(want)-1).Draw(t, "which")
 				w.remove(&p, want[i].n)
-				p.release(want[i].n)
+				p.recycle(want[i].n)
 				want = slices.Delete(want, i, i+1)
 			case 3:
 				now += int64(1)<<rapid.IntRange(0, 40).Draw(t, "bits") - 1
@@ -48,7 +48,7 @@ func TestWheel(t *testing.T) {
 					last = at
 					i := slices.Index(want, timer{n, at})
 					want = slices.Delete(want, i, i+1)
-					p.release(n)
+					p.recycle(n)
 				}
 			}
 			earliest, ok := w.next(&p)

@@ -90,7 +90,7 @@ func (p *streamPool) newStream(ctx context.Context, desc *grpc.StreamDesc, cc *g
 	finish := sync.OnceFunc(func() {
 		p.streams.Add(-1)
 		if conn != nil {
-			p.release(conn)
+			p.free(conn)
 		}
 	})
 	opts = append(slices.Clip(opts), grpc.OnFinish(func(error) { finish() }))
@@ -120,7 +120,7 @@ func (p *streamPool) acquire(ctx context.Context, node nodeAddress) (*sessionCon
 		if conn.limit.Load() == 0 {
 			return conn, nil // opening the stream reports why there is no connection
 		}
-		p.release(conn)
+		p.free(conn)
 	}
 }
 
@@ -180,7 +180,7 @@ func leastLoaded(conn *sessionConn, conns []*sessionConn, spread int) *sessionCo
 	return conn
 }
 
-func (p *streamPool) release(conn *sessionConn) {
+func (p *streamPool) free(conn *sessionConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if conn.streams--; conn.streams > 0 || p.closed {

@@ -75,7 +75,7 @@ func Actions() []Action {
 		{
 			Name:         Release,
 			AuditName:    "ReleaseMessages",
-			Input:        lease.Reveal,
+			Input:        lease.ReleasePicks,
 			Level:        format.Cursors,
 			States:       []string{StateInFlight, StateDelayed},
 			PastTense:    "Released",

@@ -11,11 +11,11 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// replayCredit bounds the bytes in flight while a journal is read.
-const replayCredit = 4 << 20
+// recoveryCredit bounds the bytes in flight while a journal is read.
+const recoveryCredit = 4 << 20
 
-// Replay is the content of a journal: a snapshot (nil = the empty state) and the later ops, in order.
-type Replay struct {
+// Recovery is the content of a journal: a snapshot (nil = the empty state) and the later ops, in order.
+type Recovery struct {
 	Snapshot []byte
 	Ops      []lease.Op
 	Records  int // ops records since the snapshot
@@ -33,15 +33,20 @@ type Replay struct {
 	SnapshotOffset int64
 }
 
-// fold reduces the records of one key, in log order, to a Replay.
+// Replay is the content of a journal.
+//
+// Deprecated: Use Recovery.
+type Replay = Recovery
+
+// fold reduces the records of one key, in log order, to a Recovery.
 type fold struct {
 	key   Key
 	epoch int64
 	lsn   uint64
 	// started: the state is known from its beginning or from a snapshot.
-	started bool
-	seen    bool
-	replay  Replay
+	started  bool
+	seen     bool
+	recovery Recovery
 	// root is the lsn of the snapshot that started the fold, or 0 if the first record did.
 	root uint64
 	// seqNo and offset are those of the previous record. seqNo is 0 if records may have been
@@ -83,7 +88,7 @@ func (f *fold) add(m *ydb.Message) (err error) {
 	if r.epoch > f.epoch || r.typ == typeEpoch { // the epoch repeats if the server forgot the producer
 		f.epoch, f.pendingNext, f.gap = r.epoch, 0, false
 	}
-	f.replay.Wallclock = max(f.replay.Wallclock, r.wall)
+	f.recovery.Wallclock = max(f.recovery.Wallclock, r.wall)
 	if r.typ != typeEpoch && !f.gap {
 		f.checkSequence(r, m.SeqNo)
 	}
@@ -96,7 +101,7 @@ func (f *fold) add(m *ydb.Message) (err error) {
 		f.pending, f.pendingID, f.pendingNext, f.pendingOffset = nil, r.lsn, 0, offset
 	}
 	if !f.started && r.lsn == 1 {
-		f.started, f.replay.SnapshotOffset = true, offset
+		f.started, f.recovery.SnapshotOffset = true, offset
 	} else if f.started && r.lsn != f.lsn+1 {
 		return fmt.Errorf("%w: record %d follows record %d", ErrDamaged, r.lsn, f.lsn)
 	}
@@ -105,11 +110,11 @@ func (f *fold) add(m *ydb.Message) (err error) {
 		return f.addChunk(r)
 	}
 	if f.started {
-		f.replay.Ops = append(f.replay.Ops, r.ops...)
-		f.replay.WithoutIDs = f.replay.WithoutIDs || r.version <= withoutIDs
-		f.replay.WithoutDelays = f.replay.WithoutDelays || r.version <= withoutDelays
-		f.replay.Records++
-		f.replay.Bytes += int64(len(data))
+		f.recovery.Ops = append(f.recovery.Ops, r.ops...)
+		f.recovery.WithoutIDs = f.recovery.WithoutIDs || r.version <= withoutIDs
+		f.recovery.WithoutDelays = f.recovery.WithoutDelays || r.version <= withoutDelays
+		f.recovery.Records++
+		f.recovery.Bytes += int64(len(data))
 	}
 	return nil
 }
@@ -125,11 +130,11 @@ func (f *fold) checkSequence(r *record, seqNo int64) {
 		// This owner continues from before the snapshot that started the fold. That snapshot followed
 		// a gap which has been trimmed, and a later one has replaced it.
 		f.started, f.root, f.lsn = false, 0, r.lsn-step
-		f.replay = Replay{Wallclock: f.replay.Wallclock, SnapshotOffset: -1}
+		f.recovery = Recovery{Wallclock: f.recovery.Wallclock, SnapshotOffset: -1}
 	}
-	if f.gap = step > 1 && r.lsn == f.lsn+step; f.gap && f.replay.SnapshotOffset < 0 {
+	if f.gap = step > 1 && r.lsn == f.lsn+step; f.gap && f.recovery.SnapshotOffset < 0 {
 		// The state is empty. Without the Epoch record, it would seem to have lost its beginning.
-		f.replay.SnapshotOffset = f.offset
+		f.recovery.SnapshotOffset = f.offset
 	}
 }
 
@@ -152,7 +157,7 @@ func (f *fold) addChunk(r *record) error {
 	if !f.started {
 		f.started, f.root = true, f.pendingID
 	}
-	f.replay = Replay{Snapshot: f.pending, Wallclock: f.replay.Wallclock, SnapshotOffset: f.pendingOffset}
+	f.recovery = Recovery{Snapshot: f.pending, Wallclock: f.recovery.Wallclock, SnapshotOffset: f.pendingOffset}
 	f.pending, f.pendingNext = nil, 0
 	return nil
 }
@@ -166,7 +171,7 @@ func (f *fold) finish() error {
 
 // read folds the records of producer in [from, upto] of a journal partition.
 func (f *fold) read(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, producer string, from, upto int64) error {
-	f.replay.SnapshotOffset = -1
+	f.recovery.SnapshotOffset = -1
 	var failed error
 	err := readRecords(ctx, topics, path, partition, from, upto, f.removed, func(m *ydb.Message) bool {
 		if m.ProducerID == producer {
@@ -184,7 +189,7 @@ func (f *fold) read(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient,
 // it returns false. It calls removed in place of records that the log no longer holds.
 func readRecords(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition, from, upto int64, removed func(), visit func(*ydb.Message) bool) error {
 	reader, err := ydb.OpenReader(ctx, topics, ydb.ReadRequest{
-		Path: path, Partition: partition, Offset: from, Credit: replayCredit,
+		Path: path, Partition: partition, Offset: from, Credit: recoveryCredit,
 	})
 	if err != nil {
 		return err

@@ -13,79 +13,10 @@ const (
 	maxLeaseRun = 1 << 20
 )
 
-// errLoaded is returned for a replay after the first Step.
+// errLoaded is returned for a recovery after the first Step.
 var errLoaded = errors.New("the machine has been stepped")
 
-// ahead is the journaled state of the offsets at or above the cursor: the set of gone messages,
-// and a node for each other message that has a state.
-type ahead struct {
-	dead   deadSet
-	states map[int64]uint32
-	delays delays // of those without a state
-}
-
-func newAhead() ahead { return ahead{dead: newDeadSet(), states: make(map[int64]uint32)} }
-
-// take removes and returns the state of an offset, or 0 if it has none.
-func (a *ahead) take(offset int64) uint32 {
-	if len(a.states) == 0 {
-		return 0
-	}
-	n := a.states[offset]
-	delete(a.states, offset)
-	return n
-}
-
-// drop forgets the states of [from, to), moves included.
-func (a *ahead) drop(m *Machine, from, to int64) {
-	forget := func(offset int64, n uint32) {
-		if x := &m.nodes.nodes[n]; x.status == moving {
-			m.moves.end(x.at)
-		}
-		m.unbind(n)
-		m.nodes.release(n)
-		delete(a.states, offset)
-	}
-	if to-from <= int64(len(a.states)) {
-		for offset := from; offset < to; offset++ {
-			if n, ok := a.states[offset]; ok {
-				forget(offset, n)
-			}
-		}
-		return
-	}
-	for offset, n := range a.states {
-		if offset >= from && offset < to {
-			forget(offset, n)
-		}
-	}
-}
-
-// kill marks [from, to) as gone, ignoring offsets below the cursor.
-func (a *ahead) kill(m *Machine, from, to int64) {
-	if from = max(from, m.cursor); from >= to {
-		return
-	}
-	a.drop(m, from, to)
-	a.dead.add(from, to)
-}
-
-// state returns the node of a message that is not loaded, creating it if necessary; 0 if
-// the message is gone.
-func (m *Machine) state(offset int64) uint32 {
-	if offset < m.cursor || m.ahead.dead.has(offset) {
-		return 0
-	}
-	n, ok := m.ahead.states[offset]
-	if !ok {
-		n = m.nodes.alloc()
-		m.nodes.nodes[n].status = leased
-		m.ahead.states[offset] = n
-	}
-	return n
-}
-
-// Apply replays one op of the journal. It must be called before the first Step. An op on a
+// Apply recovers one op from the journal. It must be called before the first Step. An op on a
 // message that is gone has no effect. An invalid op is an error.
 func (m *Machine) Apply(op Op) error {
 	if m.loaded {
@@ -145,10 +76,10 @@ func (m *Machine) Apply(op Op) error {
 		}
 	case OpUnmoved:
 		if n := m.ahead.states[op.Offset]; n != 0 && m.nodes.nodes[n].status == moving {
-			m.applyHold(op)
+			m.applyHide(op)
 		}
-	case OpHold:
-		m.applyHold(op)
+	case OpHide:
+		m.applyHide(op)
 	case OpAttempt:
 		if op.Count <= 0 || op.Count > maxLeaseRun {
 			return fmt.Errorf("applying attempt at offset %d: count %d out of range", op.Offset, op.Count)
@@ -220,7 +151,7 @@ func (m *Machine) applyReturn(offset int64) {
 	m.unbind(n)
 	x.at = 0
 	if x.receives--; x.receives == 0 {
-		m.nodes.release(m.ahead.take(offset))
+		m.nodes.recycle(m.ahead.take(offset))
 	}
 }
 
@@ -238,8 +169,13 @@ func (m *Machine) applyMove(op Op) {
 	}))
 }
 
-// Replayed ends the replay at now. Loading continues from Cursor.
-func (m *Machine) Replayed(now int64) {
+// Recovered ends the recovery at now. Loading continues from Cursor.
+func (m *Machine) Recovered(now int64) {
 	m.now = max(m.now, now)
 	m.loaded = true
 }
+
+// Replayed ends the recovery at now.
+//
+// Deprecated: Use Recovered.
+func (m *Machine) Replayed(now int64) { m.Recovered(now) }

@@ -1,3 +1,6 @@
+// Release 42b783e and the earlier ones need this file. After a split, it finds the messages that were
+// written under their producer IDs; see legacy_sequence.go.
+
 package partition
 
 import (
@@ -34,15 +37,4 @@ func (s *Sequence) skipInAncestors(ctx context.Context, m *Map, id int64, messag
 func (s *Sequence) finder(partition int64) laneFinder {
 	producer := ProducerOf(s.producer, partition)
 	return func(id string) (int, bool) { return 0, id == producer }
-}
-
-// ancestors returns the listed partitions that a partition was split from, at any depth.
-func (m *Map) ancestors(id int64) (list []int64) {
-	info, _ := m.Info(id)
-	for _, parent := range info.Parents {
-		if _, listed := m.Info(parent); listed {
-			list = append(append(list, parent), m.ancestors(parent)...)
-		}
-	}
-	return list
 }

@@ -1,3 +1,6 @@
+// Release 42b783e needs this file. Each SNS subscription that it created has a consumer of its own, which
+// delivers through a Router until the subscription is converted to a cursor.
+
 package relay
 
 import (
@@ -39,10 +42,3 @@ type Writer interface {
 	// *RejectedError for the next one, or means that the outcome of the rest is unknown.
 	Write(ctx context.Context, topic string, records []Outgoing) (written int, err error)
 }
-
-// RejectedError means that a topic has rejected a record, and would do so again.
-type RejectedError struct{ Reason error }
-
-func (e *RejectedError) Error() string { return e.Reason.Error() }
-
-func (e *RejectedError) Unwrap() error { return e.Reason }

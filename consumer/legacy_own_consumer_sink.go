@@ -1,3 +1,8 @@
+// Release 42b783e needs this file. It serves an SNS subscription that was created at format level 3
+// (Spec.Relay), until the subscription is converted to a cursor. The consumer of such a subscription has no
+// receivers: a move begins for every visible message, and the relay chooses its target and record.
+// Ownership can return to a gateway of 42b783e, so the journal records and the producer IDs must stay as they are.
+
 package consumer
 
 import (
@@ -10,12 +15,6 @@ import (
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
-
-// This file is a compatibility adapter. It serves an SNS subscription that was created under peer
-// protocol 3 (Spec.Relay), until the subscription is converted to a cursor. The shared consumer of such
-// a subscription has no receivers: a move begins for every visible message, and the relay chooses its
-// target and record. Ownership can return to a gateway of protocol 3, so the journal records and the
-// producer IDs must stay as they are.
 
 const (
 	// relayTarget is the target in the journal records of these moves. The relay ignores it.
@@ -39,7 +38,7 @@ func (ep *epoch) useOwnConsumerSink() {
 
 // relayVisible begins the moves of a subscription's visible messages.
 func (ep *epoch) relayVisible(now int64) {
-	if ep.owner.released() {
+	if ep.owner.handingOff() {
 		return
 	}
 	room := int(max(1, min(relayMoves, relayBytes/ep.average))) - ep.machine.Counts().Moving
