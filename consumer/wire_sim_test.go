@@ -252,3 +252,7 @@ func (s *wiredScheme) MakeDirectory(ctx context.Context, in *Ydb_Scheme.MakeDire
 func (s *wiredScheme) RemoveDirectory(ctx context.Context, in *Ydb_Scheme.RemoveDirectoryRequest, _ ...grpc.CallOption) (*Ydb_Scheme.RemoveDirectoryResponse, error) {
 	return invoke(ctx, s.w, s.w.conn().Scheme(), in, Ydb_Scheme_V1.SchemeServiceClient.RemoveDirectory)
 }
+
+func (s *wiredScheme) ListDirectory(ctx context.Context, in *Ydb_Scheme.ListDirectoryRequest, _ ...grpc.CallOption) (*Ydb_Scheme.ListDirectoryResponse, error) {
+	return invoke(ctx, s.w, s.w.conn().Scheme(), in, Ydb_Scheme_V1.SchemeServiceClient.ListDirectory)
+}
