@@ -92,7 +92,9 @@ func (r *rig) send(p *Pool, size int, groups ...string) []outcome {
 	r.mu.Unlock()
 	var batch []Message
 	for i, group := range groups {
-		batch = append(batch, message(group, fmt.Sprint(first+i, " ", strings.Repeat("x", size))))
+		// Concurrent sends arrive in any order. If their sizes differed, so would the measured rate.
+		name := fmt.Sprint(first+i, " ")
+		batch = append(batch, message(group, name+strings.Repeat("x", max(0, size-len(name)))))
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), requestTimeout)
 	defer cancel()
