@@ -3,7 +3,6 @@ package gateway_test
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -20,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/cluster"
+	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
@@ -48,6 +48,8 @@ type fleet struct {
 	deliveryBytes int64
 	// configure, if set, changes the options of each gateway.
 	configure func(*gateway.Options)
+	// readQuota is each gateway's consumer.Options.ReadQuota.
+	readQuota bool
 	// protocols, if set, is the range of the next gateway, and makes the catalog record the format level.
 	protocols members.Protocols
 }
@@ -164,6 +166,7 @@ func (f *fleet) begin(name string) *fleetMember {
 		}
 	}}
 	p.catalog = func(o *catalog.Options) { o.RecordSettings = f.protocols != members.Protocols{} }
+	p.consumer = func(o *consumer.Options) { o.ReadQuota = f.readQuota }
 	if f.net == nil {
 		m.stack = p.serve(t)
 	} else {
@@ -313,38 +316,46 @@ func TestAnyGatewayServes(t *testing.T) {
 // A long poll at one gateway receives a message sent at another, whichever gateway owns the queue.
 func TestPollsWaitAtTheOwner(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, "a", "b")
-	q := f.all[0].create("polled", nil)
-	home, others := f.home("polled")
-	for _, at := range []*fleetMember{home, others[0]} {
-		for _, from := range []*fleetMember{home, others[0]} {
-			sent := make(chan struct{})
-			go func() {
-				defer close(sent)
-				<-time.After(200 * time.Millisecond)
-				from.call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
-			}()
-			began := time.Now()
-			got := at.messages(q, nil)
-			<-sent
-			if len(got) != 1 || time.Since(began) > 4*time.Second {
-				t.Errorf("polled at %s, sent at %s: %v after %v", at.name, from.name, got, time.Since(began))
-				continue
+	synctest.Test(t, func(t *testing.T) {
+		f := newVirtualFleet(t, "a", "b")
+		q := f.all[0].create("polled", nil)
+		home, others := f.home("polled")
+		for _, at := range []*fleetMember{home, others[0]} {
+			for _, from := range []*fleetMember{home, others[0]} {
+				sent := make(chan struct{})
+				go func() {
+					defer close(sent)
+					<-time.After(200 * time.Millisecond)
+					from.call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
+				}()
+				began := time.Now()
+				got := at.messages(q, nil)
+				<-sent
+				if len(got) != 1 || time.Since(began) > time.Second {
+					t.Errorf("polled at %s, sent at %s: %v after %v", at.name, from.name, got, time.Since(began))
+					continue
+				}
+				at.call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": got[0]["ReceiptHandle"]})
 			}
-			at.call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": got[0]["ReceiptHandle"]})
 		}
-	}
-	// An abandoned long poll hides no messages.
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	_, err := others[0].send(ctx, others[0].request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20}))
-	if !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a poll that is given up: %v", err)
-	}
-	home.call("SendMessage", object{"QueueUrl": q, "MessageBody": "y"})
-	if got := home.messages(q, nil); len(got) != 1 {
-		t.Errorf("received %v behind a poll that was given up", got)
-	}
+		// An abandoned long poll hides no messages.
+		const patience = 300 * time.Millisecond
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		time.AfterFunc(patience, cancel)
+		began := time.Now()
+		_, err := others[0].send(ctx, others[0].request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20}))
+		must(t, err)
+		if took := time.Since(began); took != patience {
+			t.Errorf("a poll that was given up after %v ended after %v", patience, took)
+		}
+		// Until the cancellation reaches the owner, the poll can still take a message.
+		synctest.Wait()
+		home.call("SendMessage", object{"QueueUrl": q, "MessageBody": "y"})
+		if got := home.messages(q, nil); len(got) != 1 {
+			t.Errorf("received %v behind a poll that was given up", got)
+		}
+	})
 }
 
 // Queues and their in-flight messages fail over when a gateway leaves or crashes. Clients of the

@@ -130,6 +130,11 @@ func (c *simClient) change(ctx context.Context, d *delivery, hidden time.Duratio
 // remake creates, uses and deletes a queue, each at a different gateway. Every response must hold
 // for its own incarnation of the queue and for no other.
 func (c *simClient) remake(ctx context.Context) {
+	const wait = 5 * time.Second
+	polls := 10
+	if !c.w.graceful { // The queue's first read session opens with a backlog, and may go silent.
+		polls += int(simSilentBacklog / wait)
+	}
 	deleted := make(map[any]bool) // by body; an isolated gateway may report that a queue does not exist
 	for life := 0; c.pause(ctx); life++ {
 		var a ask
@@ -139,8 +144,8 @@ func (c *simClient) remake(ctx context.Context) {
 		}
 		url, body := created["QueueUrl"], fmt.Sprint("life ", life)
 		stored := c.w.call(context.Background(), c.rnd, &a, "SendMessage", object{"QueueUrl": url, "MessageBody": body}) != nil
-		for tries := 0; stored && tries < 10; tries++ {
-			response := c.w.call(context.Background(), c.rnd, &a, "ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 5, "VisibilityTimeout": 1})
+		for tries := 0; stored && tries < polls; tries++ {
+			response := c.w.call(context.Background(), c.rnd, &a, "ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": int(wait.Seconds()), "VisibilityTimeout": 1})
 			all, _ := response["Messages"].([]any)
 			for _, one := range all {
 				got, _ := one.(object)

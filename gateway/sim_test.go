@@ -101,7 +101,7 @@ func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) }
 
 // simProfile returns the version of YDB that a seed runs against. The first five seeds cover all versions. Each
 // later five start two versions further, so that the version is independent of other remainders of the seed.
-// Without availability periods, as in 24.4 and 25.1, only the topic's retention keeps unread messages.
+// Availability periods came with 25.4. In earlier versions, only the topic's retention keeps unread messages.
 func simProfile(seed uint64) topicd.Profile {
 	profiles := []topicd.Profile{topicd.ProfileMain, topicd.Profile253, topicd.Profile251, topicd.Profile244, topicd.ProfileNewest}
 	n := uint64(len(profiles))
@@ -120,7 +120,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Close()) })
 	w := &simulation{
-		fleet: &fleet{t: t, server: server, net: newNetwork()}, h: newHistory(), control: control, profile: profile,
+		fleet: &fleet{t: t, server: server, net: newNetwork(), readQuota: true}, h: newHistory(), control: control, profile: profile,
 		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
 		paths: map[string][]string{"catalog": {simCatalog}}, allHits: hits, promises: make(map[string]promise),
 	}
