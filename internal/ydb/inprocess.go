@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"runtime"
 
 	"github.com/fullstorydev/grpchan/inprocgrpc"
 	"google.golang.org/grpc"
@@ -38,7 +39,14 @@ func (w *withDatabase) Invoke(ctx context.Context, method string, args, reply an
 
 func (w *withDatabase) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	return newDirectClient(metadata.AppendToOutgoingContext(ctx, databaseHeader, w.database), func(ctx context.Context) (grpc.ClientStream, error) {
-		return w.cc.NewStream(ctx, desc, method, opts...)
+		stream, err := w.cc.NewStream(ctx, desc, method, opts...)
+		if err != nil {
+			return nil, err
+		}
+		// The channel's finalizer cancels an abandoned stream, and so keeps its context alive. If that context
+		// leads back to the stream, neither is ever freed. Callers cancel their streams, as gRPC requires.
+		runtime.SetFinalizer(stream, nil)
+		return stream, nil
 	})
 }
 

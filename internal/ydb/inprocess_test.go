@@ -1,9 +1,13 @@
 package ydb
 
 import (
+	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"weak"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -132,5 +136,27 @@ func BenchmarkInProcessStream(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// The context of a stream can refer to the stream's owner, by a value or by the timers of its parent.
+func TestEndedStreamIsFreed(t *testing.T) {
+	type ownerKey struct{}
+	type owner struct{ stream any }
+	var freed weak.Pointer[owner]
+	synctest.Test(t, func(t *testing.T) {
+		o := new(owner)
+		freed = weak.Make(o)
+		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), ownerKey{}, o))
+		defer cancel()
+		stream, err := InProcess("/local", new(server).register).Topics().StreamRead(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.stream = stream
+	})
+	runtime.GC()
+	if freed.Value() != nil {
+		t.Error("the owner of an ended stream is still in memory")
 	}
 }
