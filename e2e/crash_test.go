@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -46,10 +47,7 @@ func TestKill(t *testing.T) {
 				test.crash(t, d)
 			}
 			pass(t, time.Second)
-			// The crashes may have left no two seconds of uninterrupted load.
-			eventually(t, 30*time.Second, "a partition is split", func() bool {
-				return partitionsOf(t, d, "standard")+partitionsOf(t, d, "ordered.fifo") > 4
-			})
+			awaitSplit(t, d, "standard", "ordered.fifo")
 			for _, l := range loads {
 				l.end()
 			}
@@ -66,14 +64,47 @@ func TestKill(t *testing.T) {
 	}
 }
 
+const (
+	// loadSpeed is the write speed of a partition under the load, in bytes per second. A split needs 1% of it
+	// for two seconds, which is about 25 of the load's messages per second.
+	loadSpeed = 16 << 10
+	// trickleSpeed is a write speed at which any two messages suffice for a split.
+	trickleSpeed = 256
+)
+
+// awaitSplit waits until one of the topics has more than its two initial partitions. The crashes may have left
+// no two seconds of uninterrupted load, and on a busy machine the load never reaches 1% of loadSpeed.
+func awaitSplit(t *testing.T, d *Deployment, topics ...string) {
+	t.Helper()
+	split := func() bool {
+		return slices.ContainsFunc(topics, func(topic string) bool { return partitionsOf(t, d, topic) > 2 })
+	}
+	if split() {
+		return
+	}
+	for _, topic := range topics {
+		splitAt(t, d, topic, trickleSpeed)
+	}
+	eventually(t, 30*time.Second, "a partition is split", split)
+	for _, topic := range topics {
+		splitSoon(t, d, topic)
+	}
+}
+
 // splitSoon lets the partitions of a topic split under the load of the test.
 func splitSoon(t *testing.T, d *Deployment, topic string) {
+	t.Helper()
+	splitAt(t, d, topic, loadSpeed)
+}
+
+// splitAt sets the write speed of a topic, and lets its partitions split at 1% of it.
+func splitAt(t *testing.T, d *Deployment, topic string, speed int64) {
 	t.Helper()
 	err := d.YDB(t).Topic().Alter(t.Context(), topic,
 		topicoptions.AlterWithAutoPartitioningStrategy(topictypes.AutoPartitioningStrategyScaleUp),
 		topicoptions.AlterWithAutoPartitioningWriteSpeedStabilizationWindow(2*time.Second),
 		topicoptions.AlterWithAutoPartitioningWriteSpeedUpUtilizationPercent(1),
-		topicoptions.AlterWithPartitionWriteSpeedBytesPerSecond(16<<10),
+		topicoptions.AlterWithPartitionWriteSpeedBytesPerSecond(speed),
 		topicoptions.AlterWithPartitionWriteBurstBytes(64<<10),
 	)
 	if err != nil {
