@@ -247,7 +247,7 @@ func (b *bodies) deliver(now, offset int64, outlook outlook) (ydb.Message, bool)
 
 // deleted drops a message that was in flight.
 func (b *bodies) deleted(offset int64) {
-	if b.kept > 0 {
+	if b.budget.keepInFlight {
 		b.take(offset)
 	}
 }

@@ -31,8 +31,9 @@ type call struct {
 	leased []lease.Delivery
 	bytes  int64 // upper bound on the size of the response's messages
 	held   int64 // bytes of Consumer.memory
-	// chosen, if not nil, is closed once leased and bytes are set, which is before they are durable.
-	chosen chan struct{}
+	// chosen, if not nil, is closed once choices and bytes are set, which is before the leases are durable.
+	chosen  chan struct{}
+	choices int // number of messages leased
 	// moves is the number of moves that a MoveOut began, and lastMove is the sequence number of
 	// the last one. rejected counts those that their targets rejected.
 	moves, rejected int
@@ -118,7 +119,7 @@ func (c *call) whileWanted(ctx context.Context) (context.Context, context.Cancel
 func (c *call) awaitChoice(ctx context.Context) (messages int, ok bool) {
 	select {
 	case <-c.chosen:
-		return len(c.leased), true
+		return c.choices, true
 	case <-c.done:
 		return len(c.received), c.err == nil
 	case <-ctx.Done():

@@ -34,7 +34,7 @@
 // failure ends the epoch, and the next one starts with a new fence; nothing is rolled back.
 //
 // The readahead (readahead.go) reads as many messages as the machine wants. Their bodies are cached
-// within the process's budget (body_cache.go) and otherwise read again on delivery (bodies.go). All
+// within the process's budget (body_cache.go) and otherwise read again on delivery (bodies_reread.go). All
 // reads at arbitrary offsets go through package fetch, which keeps them within a cluster's read quota.
 //
 // # Calls

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -22,6 +21,8 @@ func (ep *epoch) handle(now int64, e *event) error {
 		ep.call(now, e.call)
 	case eventData:
 		ep.load(now, e)
+	case eventReread:
+		ep.bodies.put(now, e.messages, ep.outlook)
 	case eventAck:
 		return ep.acked(now, e.ack)
 	case eventConfigure:
@@ -112,6 +113,7 @@ func (ep *epoch) call(now int64, c *call) {
 		return
 	}
 	if c.chosen != nil {
+		c.choices = len(c.leased)
 		close(c.chosen)
 	}
 	ep.pending.owned = ep.pending.owned || c.reportsState()
@@ -145,9 +147,6 @@ func (ep *epoch) finish(c *call, err error) {
 		// This precedes the response, so that the next receive finds the messages. The machine keeps a lease
 		// that another response with the same attempt ID has carried.
 		ep.owner.returnLeases(lease.Return, c.leased)
-		if errors.Is(err, errBodiesLate) {
-			err = nil
-		}
 		c.respond(err)
 	case !c.respond(nil):
 		c.freeMemory(ep.memory)

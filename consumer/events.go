@@ -14,6 +14,7 @@ type eventKind uint8
 const (
 	eventCall           eventKind = iota + 1 // a request: call
 	eventData                                // messages of the readahead
+	eventReread                              // messages that were read for a redelivery
 	eventAck                                 // the journal acknowledged an append, or failed: ack
 	eventConfigure                           // the queue's settings changed
 	eventInspect                             // a function to run: inspection

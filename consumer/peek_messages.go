@@ -97,6 +97,11 @@ func (c *Consumer) Search(ctx context.Context, spec Spec, r PeekRequest) (Found,
 	s := &search{PeekRequest: r, stored: c.newStoredQueue(&spec), horizon: math.MaxInt64}
 	s.period = peekTime / time.Duration(max(1, r.Share/ConcurrentSearches))
 	s.ends = time.Now().Add(s.period)
+	s.maxBytes = peekBytes
+	if cache := c.opts.responseCacheBytes(); cache > 0 {
+		// The next page reads again what this one finds beyond its limit, so that must stay cached.
+		s.maxBytes = int(min(peekBytes, cache/4+1))
+	}
 	s.open, _ = c.lookUp(&spec)
 	s.filter = lease.Filter{State: r.State, Blocking: r.Blocking}
 	if r.Group != "" {
@@ -130,6 +135,7 @@ type search struct {
 	full   bool // there is a match beyond Max
 	// messages and bytes count what was read.
 	messages, bytes int
+	maxBytes        int           // of all searches with its Share
 	period          time.Duration // its share of peekTime
 	ends            time.Time
 	horizon         int64     // see Found
@@ -142,7 +148,7 @@ func (s *search) exhausted() bool {
 	if s.full || s.timedOut {
 		return true
 	}
-	return s.messages*s.Share >= peekMessages || s.bytes*s.Share >= peekBytes || time.Now().After(s.ends)
+	return s.messages*s.Share >= peekMessages || s.bytes*s.Share >= s.maxBytes || time.Now().After(s.ends)
 }
 
 // leaveTime gives the page at least half of its period from now on. Otherwise a slow recovery or a wait for the

@@ -28,11 +28,13 @@ func (s *search) backwards(ctx context.Context, p *PartitionOverview) (*Position
 	if err := with(func(_ *lease.Machine, now int64) { since = max(s.Since, s.stored.liveSince(now)) }); err != nil {
 		return nil, err
 	}
+	log := s.log
 	var found []Peeked
 	s.Max = peekMessages
 	for stride := int64(1); end > first && len(found) < most && s.horizon >= since && (stride == 1 || !s.exhausted()); {
 		from, horizon, messages := max(first, end-stride), s.horizon, s.messages
 		s.found = nil
+		s.log = log.Backwards(end, s.Share)
 		stopped, err := s.scan(ctx, with, p.ID, from, end)
 		if err != nil {
 			return nil, fmt.Errorf("reading partition %d of %s: %w", p.ID, s.stored.rules.Topic, err)
@@ -44,6 +46,7 @@ func (s *search) backwards(ctx context.Context, p *PartitionOverview) (*Position
 		slices.Reverse(s.found)
 		found, end = append(found, s.found...), from
 		if horizon == math.MaxInt64 && s.horizon != horizon && s.Until != 0 && s.horizon > s.Until {
+			s.log = log
 			if end, err = s.endAt(ctx, first, end); err != nil {
 				return nil, fmt.Errorf("reading partition %d of %s: %w", p.ID, s.stored.rules.Topic, err)
 			}

@@ -7,7 +7,7 @@
 //   - A partition has one random read in flight. Requests are served in arrival order.
 //   - A read is never abandoned. A caller whose context ends leaves, and the read continues.
 //   - The whole response is used. It serves every waiting request that it covers, and later ones while
-//     it is cached.
+//     it is cached. A caller can also have it passed on (Log.Sharing).
 //   - Paced requests are charged the whole response, and wait until that is paid at their rate.
 //
 // A Pool holds the state of all partitions and their cache. A Log is a caller's view of one partition.

@@ -191,9 +191,24 @@ func TestScanReadsEachBlobOnce(t *testing.T) {
 func TestReadingBackwardsIsNotQuadratic(t *testing.T) {
 	withBacklog(t, 64<<20, func(_ *testing.T, f *fixture) {
 		for offset := int64(count - 1); offset >= 0; offset-- {
-			f.at(f.log, offset)
+			f.at(f.log.Backwards(offset+1, 1), offset)
 		}
 		f.wantBlobs(8, 24)
+	})
+}
+
+// The searches have a blob each to read, and half a blob of cache each.
+func TestBackwardSearchesShareTheCache(t *testing.T) {
+	const searches = 4
+	withBacklog(t, searches*blobBytes/2, func(_ *testing.T, f *fixture) {
+		for step := range int64(128) {
+			for search := range int64(searches) {
+				offset := (search+1)*count/searches - 1 - step
+				f.at(f.log.Backwards(offset+1, searches), offset)
+			}
+		}
+		// Five reads grow to a quarter of a blob, and at most five more follow. Each returns up to two blobs.
+		f.wantBlobs(searches, 20*searches)
 	})
 }
 
@@ -216,6 +231,18 @@ func TestSeek(t *testing.T) {
 			}
 		}
 		f.wantBlobs(0.1, 4.2)
+	})
+}
+
+func TestSeekAfterASeekToAnEarlierTime(t *testing.T) {
+	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
+		for _, seconds := range []int64{3, 60} {
+			got, err := f.log.Seek(t.Context(), 0, count, f.began.Add(time.Duration(seconds)*time.Second))
+			if got != 16*seconds || err != nil {
+				t.Errorf("%d s after the first write: offset %d, %v", seconds, got, err)
+			}
+		}
+		f.wantBlobs(1, 4.2)
 	})
 }
 

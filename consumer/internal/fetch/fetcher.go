@@ -76,7 +76,7 @@ func (f *fetcher) next(ctx context.Context) (r *request, wait time.Duration, ali
 	now := time.Now()
 	f.expire(now)
 	for _, r := range f.requests {
-		if r.pace == 0 || !now.Before(f.paid) {
+		if r.log.pace == 0 || !now.Before(f.paid) {
 			return r, 0, true
 		}
 	}
@@ -122,12 +122,13 @@ func (f *fetcher) lookUp(r *request) *response {
 func (f *fetcher) publish(cause *request, got *response, cost int64) {
 	f.pool.mu.Lock()
 	defer f.pool.mu.Unlock()
+	cause.reached = got.next
 	now := time.Now()
-	if cause.pace > 0 {
+	if cause.log.pace > 0 {
 		if f.paid.Before(now) {
 			f.paid = now
 		}
-		f.paid = f.paid.Add(time.Duration(cost) * time.Second / time.Duration(cause.pace))
+		f.paid = f.paid.Add(time.Duration(cost) * time.Second / time.Duration(cause.log.pace))
 	}
 	if cost >= ydb.BacklogBytes {
 		f.overdrawn = true
@@ -135,8 +136,17 @@ func (f *fetcher) publish(cause *request, got *response, cost int64) {
 	if n := int64(len(got.messages)); n > 0 {
 		f.average = max(1, cost/n)
 	}
-	got.fetcher = f
-	f.pool.add(got)
+	if cause.log.share != nil && len(got.messages) > 0 {
+		cause.log.share(got.messages)
+	}
+	cached := got
+	if cause.log.searches > 0 {
+		cached = got.cut(cause.log.below)
+	}
+	if cached != nil {
+		cached.fetcher = f
+		f.pool.add(cached)
+	}
 	f.requests = slices.DeleteFunc(f.requests, func(r *request) bool {
 		if !got.serves(r) {
 			return false

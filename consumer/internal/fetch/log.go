@@ -21,6 +21,10 @@ type Log struct {
 	key    Key
 	source ydb.Source
 	pace   int64
+	share  func([]ydb.Message)
+	// below and searches are the arguments of Backwards; searches is 0 without it.
+	below    int64
+	searches int64
 }
 
 // Paced returns a Log whose reads wait until all paced reads of the partition are paid for. Its own are
@@ -28,6 +32,42 @@ type Log struct {
 func (l Log) Paced(bytesPerSecond int64) Log {
 	l.pace = bytesPerSecond
 	return l
+}
+
+// Sharing returns a Log that also passes each response of the server to share, even if its caller has left.
+// share must not block or use the Pool.
+func (l Log) Sharing(share func([]ydb.Message)) Log {
+	l.share = share
+	return l
+}
+
+// Backwards returns a Log for a caller that needs only the messages below an offset, and will go on to ever
+// lower ones. It is one of the given number of searches that run together, and gets that share of the cache.
+func (l Log) Backwards(below int64, searches int) Log {
+	l.below = below
+	l.searches = int64(max(1, searches))
+	return l
+}
+
+// Cached returns the message at an offset if a cached response has it, and otherwise nil.
+func (l Log) Cached(offset int64) *ydb.Message {
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	f := l.pool.fetchers[l.key]
+	if f == nil {
+		return nil
+	}
+	r := &request{from: offset}
+	cached := f.lookUp(r)
+	if cached == nil {
+		return nil
+	}
+	messages := cached.result(r).Messages
+	if len(messages) == 0 || messages[0].Offset != offset {
+		return nil
+	}
+	l.pool.touch(cached)
+	return &messages[0]
 }
 
 // InDebt reports whether recent random reads of the partition may have overdrawn its read quota.
@@ -41,7 +81,7 @@ func (l Log) InDebt() bool {
 // Read returns the next messages from an offset on. The caller expects to need those below upto, but may
 // get fewer or more.
 func (l Log) Read(ctx context.Context, from, upto int64) (Result, error) {
-	return l.pool.read(ctx, l, &request{from: from, upto: max(upto, from+1), pace: l.pace})
+	return l.pool.read(ctx, &request{log: l, from: from, upto: max(upto, from+1)})
 }
 
 // ReadBytes is Read for about the given bytes, but at least one message.
@@ -142,7 +182,7 @@ func (l Log) scan(ctx context.Context, from, upto, since int64, visit func(*ydb.
 		filter = min(since, last.WriteTime)
 	}
 	for from < upto {
-		got, err := l.pool.read(ctx, l, &request{from: from, upto: upto, since: filter, pace: l.pace})
+		got, err := l.pool.read(ctx, &request{log: l, from: from, upto: upto, since: filter})
 		if err != nil {
 			return from, err
 		}
@@ -156,7 +196,7 @@ func (l Log) scan(ctx context.Context, from, upto, since int64, visit func(*ydb.
 			}
 		}
 		from = got.Next
-		if got.filtered {
+		if got.since >= filter {
 			filter = 0 // The server has skipped what it can.
 		}
 	}

@@ -62,13 +62,13 @@ func (p *Pool) Log(key Key, source ydb.Source) Log {
 }
 
 // read returns the result of a request, from the cache if possible.
-func (p *Pool) read(ctx context.Context, l Log, r *request) (Result, error) {
+func (p *Pool) read(ctx context.Context, r *request) (Result, error) {
 	p.mu.Lock()
 	if p.closed {
 		p.mu.Unlock()
 		return Result{}, ErrClosed
 	}
-	f := p.fetcherOf(l)
+	f := p.fetcherOf(r.log)
 	if cached := f.lookUp(r); cached != nil {
 		p.touch(cached)
 		p.mu.Unlock()

@@ -33,19 +33,19 @@ type Result struct {
 	// Next is above the requested offset, unless the partition has no message at or after that offset.
 	Next int64
 
-	filtered bool // the response is that of a read with a time filter
+	since int64 // the filter of the response; see request
 }
 
 // request is a caller's wait for the messages at an offset.
 type request struct {
+	log        Log
 	from, upto int64 // the offsets that the caller expects to need
 	// since lets the server skip to the messages of that time, in ms since the epoch; 0 skips none.
 	// A message must pass this filter.
 	since int64
-	pace  int64 // bytes per second; 0 = not paced
 
-	// planned means that a read was made for it, which may have begun and ended below from.
-	planned bool
+	// reached is the end of the last response that was read for it, which may be below from; 0 = none.
+	reached int64
 
 	done   chan struct{}
 	result Result
@@ -79,7 +79,20 @@ func (r *response) serves(q *request) bool {
 
 // result returns the part of the response that begins at the offset of a request.
 func (r *response) result(q *request) Result {
-	return Result{Messages: startingAt(r.messages, q.from), Next: r.next, filtered: r.since > 0}
+	return Result{Messages: startingAt(r.messages, q.from), Next: r.next, since: r.since}
+}
+
+// cut returns a copy of the response that ends below an offset, and does not keep the later messages in memory.
+// It returns nil if nothing is left.
+func (r *response) cut(below int64) *response {
+	if below <= r.from {
+		return nil
+	}
+	if below >= r.next {
+		return r
+	}
+	kept := len(r.messages) - len(startingAt(r.messages, below))
+	return &response{from: r.from, next: below, since: r.since, messages: slices.Clone(r.messages[:kept])}
 }
 
 // startingAt returns the messages at and after an offset.

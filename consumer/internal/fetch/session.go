@@ -13,8 +13,8 @@ const maxCredit = 1 << 20
 
 // serve reads for a request. If that does not complete the request, the fetcher takes it again.
 func (f *fetcher) serve(ctx context.Context, r *request) {
-	reused := f.reader != nil && f.reader.Position() == r.from && r.since == 0
-	from, credit := f.plan(r, reused)
+	from, credit := f.plan(r)
+	reused := f.canContinue(r, from)
 	err := f.read(ctx, r, from, credit, reused)
 	if err == nil {
 		return
@@ -28,32 +28,46 @@ func (f *fetcher) serve(ctx context.Context, r *request) {
 	f.fail(err)
 }
 
+// canContinue reports whether the open session can read for a request from an offset on. The end that the
+// session knows is old, so only a new session can tell that there is no message.
+func (f *fetcher) canContinue(r *request, from int64) bool {
+	if f.reader == nil || r.since > 0 {
+		return false
+	}
+	_, end := f.reader.Bounds()
+	return f.reader.Position() == from && r.from < end
+}
+
 // plan returns where to read for a request, and with how much credit.
-func (f *fetcher) plan(r *request, reuse bool) (from, credit int64) {
+func (f *fetcher) plan(r *request) (from, credit int64) {
 	f.pool.mu.Lock()
 	defer f.pool.mu.Unlock()
 	if r.since > 0 {
 		return r.from, 1 // Only one message is known to pass the filter.
 	}
 	from = r.from
-	if !reuse && !r.planned {
-		from = f.extendDown(r.from)
+	switch {
+	case r.reached > 0:
+		from = min(r.reached, r.from)
+	case r.log.searches > 0:
+		from = f.extendDown(r.from, r.log.searches)
 	}
-	r.planned = true
 	messages := min(r.upto-from, maxCredit)
 	// Credit beyond the last message that is needed could cost another blob.
 	return from, min((messages-1)*f.average+1, maxCredit)
 }
 
-// extendDown returns where to read for an offset that is not cached. If it is just below a cached response,
-// the callers may be going backwards. Each of their steps would read the rest of the blob again, so the
-// read begins as far below that response as the response is long. Pool.mu is held.
-func (f *fetcher) extendDown(offset int64) int64 {
+// extendDown returns where a backward search reads for an offset that is not cached. Each of its steps would
+// read the rest of the blob again. So the read begins below the response of the previous step by twice
+// its length, as far as two such responses fit into the search's share of the cache. Pool.mu is held.
+func (f *fetcher) extendDown(offset, searches int64) int64 {
 	from := offset
 	var floor int64
 	for _, r := range f.responses {
 		if first := r.messages[0].Offset; first > offset {
-			from = min(from, first-int64(len(r.messages)))
+			length := int64(len(r.messages))
+			fitting := length * (f.pool.cacheBytes / (2 * searches)) / r.bytes
+			from = min(from, first-min(2*length, fitting))
 		} else if r.next <= offset {
 			floor = max(floor, r.next)
 		}
