@@ -43,7 +43,8 @@ func readElasticMQ(text string) (*Plan, error) {
 // addElasticMQSettings translates the server's settings, or notes that they are left out.
 func (p *Plan) addElasticMQSettings(root object) {
 	auto := root.section("auto-create-queues")
-	if p.AutoCreate = isTrue(auto.text("enabled")); p.AutoCreate && len(auto.section("template")) > 0 {
+	p.AutoCreate = isTrue(auto.text("enabled"))
+	if p.AutoCreate && len(auto.section("template")) > 0 {
 		p.Notef("auto-create-queues.template is left out: queues that are created on demand get the default attributes")
 	}
 	if strings.EqualFold(root.section("rest-sqs").text("sqs-limits"), "relaxed") {
@@ -76,10 +77,15 @@ func (p *Plan) addElasticMQ(name string, keys object) {
 	case !fifo && api.IsFIFOName(name):
 		p.Notef("queue %q: fifo is not true, but its name makes it a FIFO queue", name)
 	}
-	attributes, sources, tags := map[string]string{}, map[string]string{}, map[string]string{}
+	attributes := map[string]string{}
+	sources := map[string]string{} // the key that set each attribute
+	tags := map[string]string{}
 	// In this order, a key of ElasticMQ 1 overrides its hyphenated form, as it does in ElasticMQ 2.
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		set := func(attribute, value string) { attributes[attribute], sources[attribute] = value, key }
+		set := func(attribute, value string) {
+			attributes[attribute] = value
+			sources[attribute] = key
+		}
 		switch key {
 		case "created", "lastModified", "last-modified":
 			// ElasticMQ writes these into its queues-storage file.

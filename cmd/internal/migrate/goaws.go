@@ -70,12 +70,12 @@ func (p *Plan) normalizeKeys(n *yaml.Node, depth int) {
 
 // readGoAWS translates a GoAWS file, whose queue keys are the names of SQS attributes.
 func readGoAWS(text, environment string) (*Plan, error) {
-	p := new(Plan)
+	plan := new(Plan)
 	var all map[string]goAWSEnvironment
 	var document yaml.Node
 	err := yaml.Unmarshal([]byte(text), &document)
 	if err == nil && !document.IsZero() {
-		p.normalizeKeys(&document, 0)
+		plan.normalizeKeys(&document, 0)
 		err = document.Decode(&all)
 	}
 	if err != nil {
@@ -94,31 +94,31 @@ func readGoAWS(text, environment string) (*Plan, error) {
 	if !ok {
 		return nil, fmt.Errorf("there is no environment %q: choose one of %q with --environment", environment, names)
 	}
-	p.SetLocation(env.Region, env.Account)
+	plan.SetLocation(env.Region, env.Account)
 	if env.Account == "" || env.Region == "" {
-		p.Notef("Region or AccountId is not set: ARNs become %s", p.arn("NAME"))
+		plan.Notef("Region or AccountId is not set: ARNs become %s", plan.arn("NAME"))
 	}
-	defaults := p.goAWSAttributes("QueueAttributeDefaults", env.Defaults, nil)
+	defaults := plan.goAWSAttributes("QueueAttributeDefaults", env.Defaults, nil)
 	if defaults[api.AttrMaximumMessageSize] == "" {
-		p.Notef("QueueAttributeDefaults has no MaximumMessageSize: the default is 1 MiB instead of 256 KiB")
+		plan.Notef("QueueAttributeDefaults has no MaximumMessageSize: the default is 1 MiB instead of 256 KiB")
 	}
 	for _, keys := range env.Queues {
 		name := scalar(keys["Name"])
-		p.Add(name, p.goAWSAttributes(fmt.Sprintf("queue %q", name), keys, defaults), nil)
+		plan.Add(name, plan.goAWSAttributes(fmt.Sprintf("queue %q", name), keys, defaults), nil)
 	}
 	for _, topic := range env.Topics {
-		p.addGoAWSTopic(topic, defaults)
+		plan.addGoAWSTopic(topic, defaults)
 	}
-	if slices.ContainsFunc(p.Queues, func(q *Queue) bool { return api.IsFIFOName(q.Name) }) {
-		p.Notef("FIFO queues always deduplicate, whatever EnableDuplicates says, and need a MessageDeduplicationId or ContentBasedDeduplication")
+	if slices.ContainsFunc(plan.Queues, func(q *Queue) bool { return api.IsFIFOName(q.Name) }) {
+		plan.Notef("FIFO queues always deduplicate, whatever EnableDuplicates says, and need a MessageDeduplicationId or ContentBasedDeduplication")
 	}
 	if len(env.Other) > 0 {
-		p.Notef("the settings %q are left out; for addresses, see --listen and --public-url", slices.Sorted(maps.Keys(env.Other)))
+		plan.Notef("the settings %q are left out; for addresses, see --listen and --public-url", slices.Sorted(maps.Keys(env.Other)))
 	}
 	if others := slices.DeleteFunc(names, func(name string) bool { return name == environment }); len(others) > 0 {
-		p.Notef("the environments %q are left out; choose one with --environment", others)
+		plan.Notef("the environments %q are left out; choose one with --environment", others)
 	}
-	return p, nil
+	return plan, nil
 }
 
 // scalar returns the text of a node, or "" if it is a section or a list.
@@ -157,7 +157,9 @@ func (p *Plan) addGoAWSTopic(topic goAWSTopic, defaults map[string]string) {
 	unknown := slices.Collect(maps.Keys(topic.Other))
 	var subscriptions []declared.Subscription
 	for _, s := range topic.Subscriptions {
-		if strings.Contains(s.Protocol, "http") || s.Protocol != "" && s.Queue == "" { // GoAWS takes any other protocol for sqs
+		// GoAWS takes any protocol but HTTP for sqs.
+		lacksQueue := s.Protocol != "" && s.Queue == ""
+		if strings.Contains(s.Protocol, "http") || lacksQueue {
 			p.Notef("topic %q: a subscription with the Protocol %q is left out: sqsgate delivers only to queues", topic.Name, s.Protocol)
 			continue
 		}
@@ -174,7 +176,8 @@ func (p *Plan) addGoAWSTopic(topic goAWSTopic, defaults map[string]string) {
 		subscriptions = append(subscriptions, declared.Subscription{Queue: s.Queue, Attributes: attributes})
 		unknown = slices.AppendSeq(unknown, maps.Keys(s.Other))
 	}
-	if slices.Sort(unknown); len(unknown) > 0 {
+	slices.Sort(unknown)
+	if len(unknown) > 0 {
 		p.Notef("topic %q: %q are left out: GoAWS ignores them too", topic.Name, slices.Compact(unknown))
 	}
 	p.addTopic(topic.Name, subscriptions)

@@ -79,7 +79,11 @@ func parseHOCON(text string) (root object, notes []string, err error) {
 		quoted:    regexp.MustCompile(`^(?:"""(?s:.*?)"{3,}|"(?:[^"\\\n]|\\.)*")`),
 	}
 	for range passes {
-		p.rest, p.previous, p.copied, p.notes, root = text, root, 0, nil, object{}
+		p.rest = text
+		p.previous = root
+		p.copied = 0
+		p.notes = nil
+		root = object{}
 		p.skipBlank()
 		if err := p.members(root, p.take("{"), nil); err != nil {
 			return nil, nil, err
@@ -150,11 +154,12 @@ func (p *hoconParser) member(o object, path []string) error {
 	if err != nil {
 		return err
 	}
-	if path = append(path, key); p.take(".") {
+	path = append(path, key)
+	if p.take(".") {
 		return p.member(o.child(key), path)
 	}
 	p.skipBlank()
-	if key == "" || !p.take("=") && !p.take(":") && !p.take("+=") && !strings.HasPrefix(p.rest, "{") {
+	if key == "" || !p.takeSeparator() {
 		return p.errorf("expected a key followed by =, : or {")
 	}
 	p.skipBlank()
@@ -163,15 +168,26 @@ func (p *hoconParser) member(o object, path []string) error {
 		if err := p.value(o, path); err != nil {
 			return err
 		}
-		if p.rest = strings.TrimLeft(p.rest, " \t"); p.rest == "" || !strings.Contains("{[$", p.rest[:1]) {
+		p.rest = strings.TrimLeft(p.rest, " \t")
+		if p.rest == "" || !strings.Contains("{[$", p.rest[:1]) {
 			return nil
 		}
 	}
 }
 
+// takeSeparator consumes the separator of a key and its value, and reports whether a value can follow.
+// An object needs no separator.
+func (p *hoconParser) takeSeparator() bool {
+	if p.take("=") || p.take(":") || p.take("+=") {
+		return true
+	}
+	return strings.HasPrefix(p.rest, "{")
+}
+
 // value reads one part of the value of the last key of path into o.
 func (p *hoconParser) value(o object, path []string) error {
-	key, start := path[len(path)-1], p.rest
+	key := path[len(path)-1]
+	start := p.rest
 	reference, target := p.lookup()
 	if section, ok := target.(object); ok {
 		p.take(reference[0])
@@ -227,7 +243,8 @@ func (p *hoconParser) merge(into, from object, depth int) error {
 
 // count bounds what substitutions copy, which can grow exponentially.
 func (p *hoconParser) count(bytes, depth int) error {
-	if p.copied += bytes; p.copied > maxFileBytes || depth > maxDepth {
+	p.copied += bytes
+	if p.copied > maxFileBytes || depth > maxDepth {
 		return p.errorf("the substitutions make the file too large")
 	}
 	return nil
@@ -238,7 +255,8 @@ func (p *hoconParser) skipList() error {
 		if p.take("[") {
 			open++
 		} else if p.take("]") {
-			if open--; open == 0 {
+			open--
+			if open == 0 {
 				return nil
 			}
 		} else if p.rest == "" {

@@ -127,8 +127,10 @@ func (p *Plan) Link(addMissing bool) {
 			continue
 		}
 		target := nameOfARN(policy.TargetARN)
-		usable := target != q.Name && api.IsFIFOName(target) == api.IsFIFOName(q.Name)
-		if addMissing && usable && p.Find(target) == nil && api.CheckNewName(target, api.IsFIFOName(target)) == nil {
+		fifo := api.IsFIFOName(target)
+		usable := target != q.Name && fifo == api.IsFIFOName(q.Name)
+		creatable := usable && api.CheckNewName(target, fifo) == nil
+		if addMissing && creatable && p.Find(target) == nil {
 			p.Notef("queue %q: its dead-letter queue %q is not defined in the file, and is added", q.Name, target)
 			p.Add(target, nil, nil)
 		}
