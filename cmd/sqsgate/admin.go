@@ -53,7 +53,10 @@ func (p *gatewayProcess) assembleAdmin() error {
 
 // announceConsole logs the address of the console, if it can be used.
 func (p *gatewayProcess) announceConsole() {
-	if p.console == nil || p.cfg.AdminToken == "" && !onLoopback(p.admin) {
+	if p.console == nil {
+		return
+	}
+	if p.cfg.AdminToken == "" && !onLoopback(p.admin) {
 		return
 	}
 	p.log.Info("serving the web console", slog.String("url", schemeOf(p.certs.admin)+"://"+reachable(p.admin)+"/ui/"))

@@ -31,7 +31,9 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	if err := opts.Connect(backend); err != nil {
 		return err
 	}
-	p.catalog, p.pool, p.consumer = opts.Catalog, opts.Pool, opts.Consumer
+	p.catalog = opts.Catalog
+	p.pool = opts.Pool
+	p.consumer = opts.Consumer
 	if p.declared, err = declarations(p.cfg.Queues); err != nil {
 		return err
 	}
@@ -43,7 +45,8 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 		return fmt.Errorf("gateway: %w", err)
 	}
 	p.sqsServer = p.httpServer(p.server.Handler())
-	p.sqsServer.ConnContext, p.sqsServer.ConnState = peer.ConnContext, peer.ConnState
+	p.sqsServer.ConnContext = peer.ConnContext
+	p.sqsServer.ConnState = peer.ConnState
 	if err := p.exportDepth(); err != nil {
 		return err
 	}

@@ -59,7 +59,9 @@ func loadKeys(cfg config.Config) (k *accessKeys, err error) {
 
 // attach connects the gateway that was created with the current keys.
 func (k *accessKeys) attach(server *gateway.Server, log *slog.Logger, auditLog *audit.Log) {
-	k.server, k.log, k.audit = server, log, auditLog
+	k.server = server
+	k.log = log
+	k.audit = auditLog
 	k.warnIfEmpty()
 }
 
@@ -94,7 +96,12 @@ func (k *accessKeys) build(inline config.Keys, file []byte) (*keySet, error) {
 	o := k.options
 	for _, key := range set.all {
 		o.Keys = append(o.Keys, sigv4.Key{
-			AccessKeyID: key.AccessKeyID, Secret: string(key.Secret), Principal: key.Principal, Queues: key.Queues, Topics: key.Topics, Actions: key.Actions,
+			AccessKeyID: key.AccessKeyID,
+			Secret:      string(key.Secret),
+			Principal:   key.Principal,
+			Queues:      key.Queues,
+			Topics:      key.Topics,
+			Actions:     key.Actions,
 		})
 		if l := key.Limits; l != (config.KeyLimits{}) {
 			set.limits[key.AccessKeyID] = gateway.KeyLimits{RequestsPerSecond: l.RequestsPerSecond, RequestBytes: int64(l.RequestBytes), Queues: l.Queues}

@@ -56,7 +56,8 @@ type progress struct {
 func (p *progress) Read(b []byte) (int, error) {
 	n, err := p.r.Read(b)
 	p.silence.Reset(backupSilence)
-	if p.read += int64(n); n > 0 && p.read == p.total {
+	p.read += int64(n)
+	if n > 0 && p.read == p.total {
 		_, _ = fmt.Fprintf(p.out, "copied %.1f MiB; verifying\n", float64(p.read)/(1<<20))
 	} else if time.Since(p.printed) >= progressInterval {
 		p.printed = time.Now()

@@ -99,12 +99,14 @@ func (p *probe) run(ctx context.Context) (err error) {
 func (p *probe) database(ctx context.Context) error {
 	list, err := p.conn.Scheme().ListDirectory(ctx, &Ydb_Scheme.ListDirectoryRequest{Path: p.conn.Database()})
 	err = ydb.Operation(list.GetOperation(), err, nil)
-	if p.row("listing the database", has(err), "discovering existing topics"); err != nil {
+	p.row("listing the database", has(err), "discovering existing topics")
+	if err != nil {
 		return fmt.Errorf("cannot list the database %s: %w", p.conn.Database(), err)
 	}
 	p.usage = countPaths(ctx, p.conn)
 	err = withinQuota(ctx, p.conn.Scheme().MakeDirectory, &Ydb_Scheme.MakeDirectoryRequest{Path: p.dir})
-	if p.row("directories under the state root", has(err), "catalog and journals"); err != nil {
+	p.row("directories under the state root", has(err), "catalog and journals")
+	if err != nil {
 		return fmt.Errorf("cannot create a directory under %s: %w", path.Dir(p.dir), err)
 	}
 	return nil
@@ -157,7 +159,10 @@ var errDropped = errors.New("the setting is silently ignored")
 // retention finds the best available way to retain unread messages.
 func (p *probe) retention(ctx context.Context) error {
 	consumer := func(c *Ydb_Topic.Consumer) func(*Ydb_Topic.CreateTopicRequest) {
-		return func(req *Ydb_Topic.CreateTopicRequest) { c.Name, req.Consumers = "c", []*Ydb_Topic.Consumer{c} }
+		return func(req *Ydb_Topic.CreateTopicRequest) {
+			c.Name = "c"
+			req.Consumers = []*Ydb_Topic.Consumer{c}
+		}
 	}
 	of := func(t *Ydb_Topic.DescribeTopicResult) *Ydb_Topic.Consumer {
 		if len(t.GetConsumers()) == 0 {
@@ -181,7 +186,8 @@ func (p *probe) retention(ctx context.Context) error {
 	}
 	retain := func(what, uses string, period time.Duration, mb int64) error {
 		_, err := p.create(ctx, func(req *Ydb_Topic.CreateTopicRequest) {
-			req.RetentionPeriod, req.RetentionStorageMb = durationpb.New(period), mb
+			req.RetentionPeriod = durationpb.New(period)
+			req.RetentionStorageMb = mb
 		})
 		p.row("retention of "+what, has(err), uses)
 		return err
@@ -204,7 +210,8 @@ var errNoKeyRanges = errors.New("the server reports no key ranges for an autopar
 func (p *probe) queue(ctx context.Context) error {
 	t, err := p.create(ctx, func(req *Ydb_Topic.CreateTopicRequest) {
 		// A single partition's key range has no bounds, so two are needed to detect key ranges.
-		req.PartitioningSettings.MinActivePartitions, req.PartitioningSettings.MaxActivePartitions = 2, 10
+		req.PartitioningSettings.MinActivePartitions = 2
+		req.PartitioningSettings.MaxActivePartitions = 10
 		req.PartitioningSettings.AutoPartitioningSettings = &Ydb_Topic.AutoPartitioningSettings{
 			Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP,
 			PartitionWriteSpeed: &Ydb_Topic.AutoPartitioningWriteSpeedStrategy{
@@ -213,7 +220,8 @@ func (p *probe) queue(ctx context.Context) error {
 		}
 		req.Consumers = []*Ydb_Topic.Consumer{{Name: "c"}}
 	})
-	if p.row("autopartitioning", has(err), "queues"); err != nil {
+	p.row("autopartitioning", has(err), "queues")
+	if err != nil {
 		return fmt.Errorf("cannot create autopartitioned topics: %w", err)
 	}
 	topic := path.Join(p.dir, "topic"+strconv.Itoa(p.count))
@@ -228,14 +236,16 @@ func (p *probe) queue(ctx context.Context) error {
 	}
 	p.row("consumer types", plain(ydb.HasType(ydb.ConsumerOf(t, "c"))), "detecting the consumers of YDB's own SQS API")
 	seqNo, err := p.write(ctx, topic, 7<<40)
-	if p.row("writing with explicit sequence numbers", has(err), "sends, journals, moves"); err != nil {
+	p.row("writing with explicit sequence numbers", has(err), "sends, journals, moves")
+	if err != nil {
 		return fmt.Errorf("writing: %w", err)
 	}
 	_, last, err := ydb.OpenWriter(ctx, p.conn.Topics(), topic, 0, "check")
 	if err == nil && last != seqNo {
 		err = fmt.Errorf("the last sequence number is %d, not %d", last, seqNo)
 	}
-	if p.row("last sequence number of a producer", has(err), "journals"); err != nil {
+	p.row("last sequence number of a producer", has(err), "journals")
+	if err != nil {
 		return fmt.Errorf("reading a producer's last sequence number: %w", err)
 	}
 	reader, err := ydb.OpenReader(ctx, p.conn.Topics(), ydb.ReadRequest{Path: topic, Credit: 1 << 20})
@@ -243,12 +253,14 @@ func (p *probe) queue(ctx context.Context) error {
 		defer reader.Close()
 		_, _, err = reader.Read()
 	}
-	if p.row("reading without a consumer", has(err), "receives, journals"); err != nil {
+	p.row("reading without a consumer", has(err), "receives, journals")
+	if err != nil {
 		return fmt.Errorf("reading without a consumer: %w", err)
 	}
 	resp, err := p.conn.Topics().CommitOffset(ctx, &Ydb_Topic.CommitOffsetRequest{Path: topic, Consumer: "c", Offset: 1})
 	err = ydb.Operation(resp.GetOperation(), err, nil)
-	if p.row("commits", has(err), "journals, catalog"); err != nil {
+	p.row("commits", has(err), "journals, catalog")
+	if err != nil {
 		return fmt.Errorf("committing: %w", err)
 	}
 	return nil

@@ -38,7 +38,8 @@ func (p *probe) coordination(ctx context.Context) error {
 		})
 		err = holder.Hold(ctx, func(ydb.Observation) { holder.Release() })
 	}
-	if p.row("coordination nodes", has(err), "membership, also of a single gateway"); err != nil {
+	p.row("coordination nodes", has(err), "membership, also of a single gateway")
+	if err != nil {
 		return fmt.Errorf("cannot use a coordination node: %w", err)
 	}
 	return nil

@@ -52,7 +52,8 @@ func checkAddresses(ctx context.Context, cfg config.Config) error {
 	}
 	opened := make(map[string]string) // flags by port
 	for _, one := range addresses {
-		if one.address == "" || one.flag == "topic-listen" && !cfg.Embedded() {
+		unused := one.flag == "topic-listen" && !cfg.Embedded()
+		if one.address == "" || unused {
 			continue
 		}
 		lis, err := listen(ctx, one.flag, one.address)

@@ -52,7 +52,8 @@ func countPaths(ctx context.Context, conn *ydb.Conn) usage {
 			if strings.HasPrefix(child.GetName(), ".") {
 				continue // YDB's own
 			}
-			if u.paths++; child.GetType() == Ydb_Scheme.Entry_DIRECTORY {
+			u.paths++
+			if child.GetType() == Ydb_Scheme.Entry_DIRECTORY {
 				dirs = append(dirs, path.Join(dirs[0], child.GetName()))
 			}
 		}
@@ -86,10 +87,11 @@ func (u usage) print(out io.Writer) error {
 	if !u.counted {
 		return nil
 	}
-	atLeast, serverless := "", "Serverless: such a database has"
+	atLeast := ""
 	if u.incomplete {
 		atLeast = "at least "
 	}
+	serverless := "Serverless: such a database has"
 	if u.serverless {
 		serverless = "Serverless: this database is serverless, so it has"
 	}

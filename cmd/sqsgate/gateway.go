@@ -92,11 +92,23 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 	p := &gatewayProcess{cfg: cfg, log: log, reg: prometheus.NewRegistry(), failed: make(chan error, 6)}
 	defer func() {
 		ready.withdraw(log)
-		if stopErr := p.stop(); err == nil {
+		stopErr := p.stop()
+		if err == nil {
 			err = stopErr
 		}
 	}()
-	for _, start := range []func(context.Context) error{p.loadSecurity, p.listen, p.connect, p.claim(ready), p.startTracing, p.assemble, p.watchFiles, p.markStore, p.serve} {
+	steps := []func(context.Context) error{
+		p.loadSecurity,
+		p.listen,
+		p.connect,
+		p.claim(ready),
+		p.startTracing,
+		p.assemble,
+		p.watchFiles,
+		p.markStore,
+		p.serve,
+	}
+	for _, start := range steps {
 		if err := start(ctx); err != nil {
 			return err
 		}
@@ -189,8 +201,16 @@ func (p *gatewayProcess) listen(ctx context.Context) (err error) {
 	if err != nil {
 		return &config.Error{Key: "trusted-proxies", Err: err}
 	}
-	p.clients = peer.New(peer.Options{Port: "gateway", Connections: shares.sqs, ConnectionsPerAddress: shares.sqsPerAddress, Proxies: proxies, GiveWay: true, Registerer: p.reg})
-	if p.forwarders = proxies; len(proxies) == 0 {
+	p.clients = peer.New(peer.Options{
+		Port:                  "gateway",
+		Connections:           shares.sqs,
+		ConnectionsPerAddress: shares.sqsPerAddress,
+		Proxies:               proxies,
+		GiveWay:               true,
+		Registerer:            p.reg,
+	})
+	p.forwarders = proxies
+	if len(proxies) == 0 {
 		p.forwarders = loopbacks()
 	}
 	if p.sqs, err = listen(ctx, "listen", p.cfg.Listen); err != nil {

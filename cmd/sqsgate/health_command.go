@@ -53,10 +53,14 @@ func (c *healthCommand) Run(ctx context.Context, p *process) error {
 // healthURL prefers the SQS port, whose check also waits for the declared queues. If that port
 // requires a client certificate, it uses the admin port, whose probes never do.
 func healthURL(cfg config.Config) (string, error) {
-	flag, address, cert, path := "listen", cfg.Listen, cfg.SQSTLS.Cert, "/health"
 	if cfg.SQSTLS.ClientCA != "" {
-		flag, address, cert, path = "admin-listen", cfg.AdminListen, cfg.AdminTLS.Cert, "/readyz"
+		return probeURL("admin-listen", cfg.AdminListen, cfg.AdminTLS.Cert, "/readyz")
 	}
+	return probeURL("listen", cfg.Listen, cfg.SQSTLS.Cert, "/health")
+}
+
+// probeURL returns the URL of a path on the port that a flag configures.
+func probeURL(flag, address, cert, path string) (string, error) {
 	base, err := localURL(address, cert != "")
 	if err != nil {
 		return "", &config.Error{Key: flag, Value: address, Err: err}

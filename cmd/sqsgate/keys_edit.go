@@ -41,7 +41,7 @@ func editKeysFile(ctx context.Context, path string, create bool, edit func(*conf
 	if err != nil {
 		return err
 	}
-	defer func() { _ = dir.Close() }() // releases the lock
+	defer func() { _ = dir.Close() }() // unlocks the directory
 	if err := lockExclusive(ctx, dir); err != nil {
 		return err
 	}

@@ -115,7 +115,9 @@ func shareFiles(cfg config.Config, files int, sqs, topic bool) (fileShares, erro
 	default:
 		return s, tooManyConnections(cfg, files, sqs)
 	}
-	if sqs && s.sqs < 1 || topic && s.topic < 1 {
+	noneForSQS := sqs && s.sqs < 1
+	noneForTopics := topic && s.topic < 1
+	if noneForSQS || noneForTopics {
 		return s, tooManyConnections(cfg, files, sqs)
 	}
 	s.sqsPerAddress = cmp.Or(s.sqsPerAddress, max(1, s.sqs/2))

@@ -62,7 +62,8 @@ func (p *gatewayProcess) listenPeers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.lis, s.address = lis, p.cfg.Peer.AdvertisedAt(lis.Addr().String())
+		s.lis = lis
+		s.address = p.cfg.Peer.AdvertisedAt(lis.Addr().String())
 	}
 	p.membership = s
 	return nil
@@ -95,8 +96,8 @@ func (p *gatewayProcess) join(queues *catalog.Catalog) (_ *homes.Homes, err erro
 	if s.cluster, err = cluster.Start(o); err != nil {
 		return nil, err
 	}
-	release := func(queue string) []byte { return gateway.ReleaseRequest(queue, s.cluster.Next()) }
-	s.homes = homes.New(s.cluster, conns, release, p.log, p.reg)
+	handOff := func(queue string) []byte { return gateway.ReleaseRequest(queue, s.cluster.Next()) }
+	s.homes = homes.New(s.cluster, conns, handOff, p.log, p.reg)
 	return s.homes, nil
 }
 
@@ -229,7 +230,7 @@ func (s *membership) endServing(ctx context.Context) {
 	s.server.Stop(ctx)
 }
 
-// close releases everything else. Call it before closing the database connection.
+// close closes everything else. Call it before closing the database connection.
 func (s *membership) close() {
 	if s == nil {
 		return

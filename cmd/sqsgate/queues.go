@@ -39,7 +39,8 @@ func (c *queuesCommand) Run(ctx context.Context, p *process) error {
 		for _, q := range page.Queues {
 			_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%t\t%s\t%s\n", q.Name, q.Topic, orDash(q.Home), q.Open, depthColumns(q.Depth), quoted(q.Trouble))
 		}
-		if token = page.NextPageToken; token == "" {
+		token = page.NextPageToken
+		if token == "" {
 			return out.Flush()
 		}
 	}

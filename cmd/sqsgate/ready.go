@@ -43,7 +43,8 @@ func newReadyFile(path string) (*readyFile, error) {
 		return f, nil
 	}
 	left, err := f.left()
-	if err == nil && left != nil && (left.PID == os.Getpid() || !alive(left.PID)) {
+	stale := left != nil && (left.PID == os.Getpid() || !alive(left.PID))
+	if err == nil && stale {
 		err = f.claim()
 	}
 	if err != nil {
@@ -64,7 +65,10 @@ func (f *readyFile) left() (*addresses, error) {
 	a := new(addresses)
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.DisallowUnknownFields()
-	if d.Decode(a) != nil || a.SQS == "" && a.Topic == "" {
+	if d.Decode(a) != nil {
+		return nil, errForeignFile
+	}
+	if a.SQS == "" && a.Topic == "" {
 		return nil, errForeignFile
 	}
 	return a, nil

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"log/slog"
-	"slices"
 	"strings"
 
 	"sqsgate/config"
@@ -12,8 +11,13 @@ import (
 
 // reloadable reports whether a setting can change without a restart.
 func reloadable(name string) bool {
-	return slices.Contains([]string{"log-level", "auth-keys", "tls-cert", "tls-key"}, name) ||
-		strings.HasPrefix(name, "limits-") && name != "limits-header-bytes" && name != "limits-delivery-bytes" // They are fixed at startup.
+	switch name {
+	case "log-level", "auth-keys", "tls-cert", "tls-key":
+		return true
+	case "limits-header-bytes", "limits-delivery-bytes": // They are fixed at startup.
+		return false
+	}
+	return strings.HasPrefix(name, "limits-")
 }
 
 // errStoreFiles protects the store's share of open files, which is fixed at startup.
@@ -50,7 +54,8 @@ func logReload(log *slog.Logger, before, after config.Config) {
 	taken, left := []string{}, []string{}
 	for _, name := range config.Changed(before, after) {
 		// The connection reads the password file itself.
-		if reloadable(name) || name == "ydb-password" && before.YDBPasswordFile != "" {
+		passwordInFile := name == "ydb-password" && before.YDBPasswordFile != ""
+		if reloadable(name) || passwordInFile {
 			taken = append(taken, name)
 		} else {
 			left = append(left, name)

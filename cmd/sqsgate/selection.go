@@ -39,7 +39,12 @@ type selection struct {
 // parse checks the flags, and converts ages to times, so that all pages use the same ones.
 func (c *selection) parse() (err error) {
 	c.query, err = admin.ParseMessageQuery(url.Values{
-		"contains": {c.Contains}, "filter": {c.Filter}, "attribute": c.Attributes, "id": {c.ID}, "since": {c.Since}, "until": {c.Until},
+		"contains":  {c.Contains},
+		"filter":    {c.Filter},
+		"attribute": c.Attributes,
+		"id":        {c.ID},
+		"since":     {c.Since},
+		"until":     {c.Until},
 	}, time.Now())
 	if err != nil {
 		return fmt.Errorf("--%w", err) // The text begins with the name of the parameter.

@@ -57,7 +57,9 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	stops, hangups, pipes := make(chan os.Signal, 2), make(chan os.Signal, 1), make(chan os.Signal, 1)
+	stops := make(chan os.Signal, 2)
+	hangups := make(chan os.Signal, 1)
+	pipes := make(chan os.Signal, 1)
 	signal.Notify(stops, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(stops)
 	signal.Notify(hangups, syscall.SIGHUP)
@@ -67,7 +69,8 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	defer signal.Stop(pipes)
 
 	most := drainTime(cfg) + stopTimeout
-	done, reloads := make(chan error, 1), make(chan config.Config, 1)
+	done := make(chan error, 1)
+	reloads := make(chan config.Config, 1)
 	go func() { done <- work(ctx, log, reloads) }()
 
 	for running := true; running; {

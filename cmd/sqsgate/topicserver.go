@@ -48,10 +48,12 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 		RequestBytes:         int64(cfg.Topics.Limits.RequestBytes),
 	}
 	if cfg.Topics.Profile == "" { // No cluster is emulated, so free every finished message.
-		opts.EmptyPartitions, opts.BlobBytes = true, 1
+		opts.EmptyPartitions = true
+		opts.BlobBytes = 1
 	}
 	if cfg.InMemory {
-		opts.DataDir, opts.MemoryBytes = "memory", int64(cfg.InMemoryBytes)
+		opts.DataDir = "memory"
+		opts.MemoryBytes = int64(cfg.InMemoryBytes)
 		log.Warn("the store is in memory; nothing is durable", slog.String("size", cfg.InMemoryBytes.String()))
 	} else {
 		addProcessor(runtime.NumCPU())
