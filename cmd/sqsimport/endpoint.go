@@ -42,7 +42,9 @@ type endpoint struct {
 
 func newEndpoint(cfg aws.Config, address string) *endpoint {
 	return &endpoint{urls: map[string]*string{}, redrive: map[string]api.Redrive{}, Client: sqs.NewFromConfig(cfg, func(o *sqs.Options) {
-		o.BaseEndpoint, o.Region, o.RetryMaxAttempts = &address, cmp.Or(o.Region, api.DefaultRegion), 5
+		o.BaseEndpoint = &address
+		o.Region = cmp.Or(o.Region, api.DefaultRegion)
+		o.RetryMaxAttempts = 5
 		o.HTTPClient = awshttp.NewBuildableClient().WithTimeout(requestTimeout)
 		if client, ok := cfg.HTTPClient.(*awshttp.BuildableClient); ok { // it may have a CA bundle
 			o.HTTPClient = client.WithTimeout(requestTimeout)
@@ -61,10 +63,12 @@ func connectSource(ctx context.Context, flags *migrate.Flags) (*endpoint, error)
 	if err != nil {
 		return nil, err
 	}
-	region, metadata := flags.FromRegion, imds.ClientDisabled
+	region := flags.FromRegion
+	metadata := imds.ClientDisabled
 	amazon := regexp.MustCompile(`^sqs(?:-fips)?\.([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`).FindStringSubmatch(u.Hostname())
 	if amazon != nil {
-		region, metadata = cmp.Or(region, amazon[1]), imds.ClientDefaultEnableState
+		region = cmp.Or(region, amazon[1])
+		metadata = imds.ClientDefaultEnableState
 	}
 	cfg, err := awsconfig.LoadDefaultConfig(ctx,
 		awsconfig.WithRegion(region), awsconfig.WithSharedConfigProfile(flags.FromProfile), awsconfig.WithEC2IMDSClientEnableState(metadata))
@@ -123,7 +127,8 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 		if err != nil {
 			return nil, err
 		}
-		if listed += max(len(page.QueueUrls), 1); listed > maxQueues {
+		listed += max(len(page.QueueUrls), 1)
+		if listed > maxQueues {
 			return nil, fmt.Errorf("there are more than %d queues: select some with --prefix", maxQueues)
 		}
 		for _, queueURL := range page.QueueUrls {
@@ -145,7 +150,8 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 	}
 	name := queueURL[strings.LastIndexByte(queueURL, '/')+1:]
 	if arn := strings.Split(attributes[api.AttrArn], ":"); len(arn) == 6 {
-		if name = arn[5]; len(e.urls) == 0 {
+		name = arn[5]
+		if len(e.urls) == 0 {
 			plan.SetLocation(arn[3], arn[4])
 		}
 	}
@@ -159,7 +165,8 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 		if saved, err := strconv.Atoi(tags.Tags[savedCountTag]); err == nil && policy.MaxReceive == api.MaxReceiveCount {
 			policy.MaxReceive = saved
 		}
-		e.redrive[name], attributes[api.AttrRedrivePolicy] = policy, migrate.RedrivePolicy(policy.TargetARN, policy.MaxReceive)
+		e.redrive[name] = policy
+		attributes[api.AttrRedrivePolicy] = migrate.RedrivePolicy(policy.TargetARN, policy.MaxReceive)
 	}
 	delete(tags.Tags, savedCountTag)
 	plan.Add(name, attributes, tags.Tags)

@@ -96,7 +96,8 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	}
 	workers := maxWorkers
 	if api.IsFIFOName(m.name) {
-		if workers = 1; inFlight > 0 {
+		workers = 1
+		if inFlight > 0 {
 			return fmt.Errorf("nothing was moved, because %d messages are in flight at the source and could be overtaken: %s", inFlight, advice)
 		}
 	}
@@ -115,7 +116,7 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	}
 	err = group.Wait()
 	if len(m.kept) > 0 {
-		return errors.Join(m.release(context.WithoutCancel(ctx)), withoutInterruption(err))
+		return errors.Join(m.returnKept(context.WithoutCancel(ctx)), withoutInterruption(err))
 	} else if err != nil {
 		return err
 	}
@@ -134,7 +135,8 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 // circulate without end. It tags the target for a moment, and looks for the tag at the source.
 func (m *move) checkDistinct(ctx context.Context) error {
 	const key = "sqsimport"
-	value, queueURL := rand.Text(), m.target.urls[m.name]
+	value := rand.Text()
+	queueURL := m.target.urls[m.name]
 	if _, err := m.target.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: queueURL, Tags: map[string]string{key: value}}); err != nil {
 		return err
 	}
@@ -231,8 +233,8 @@ func (m *move) keep(message types.Message, rejection error) int {
 	return m.keptTimes
 }
 
-// release makes the kept messages visible again, and returns the error that reports them.
-func (m *move) release(ctx context.Context) error {
+// returnKept makes the kept messages visible again, and returns the error that reports them.
+func (m *move) returnKept(ctx context.Context) error {
 	report := fmt.Sprintf("%d of the received messages stay at the source", len(m.kept))
 	if len(m.blocked) > 0 {
 		report += ", and so do the later messages of their groups"

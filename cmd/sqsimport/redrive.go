@@ -19,7 +19,8 @@ const savedCountTag = "sqsimport-maxReceiveCount"
 // stays raised until the queue is empty, because the messages that remain have been received too.
 // It returns the function that restores the count.
 func (e *endpoint) raiseMaxReceiveCount(ctx context.Context, name string, out io.Writer) (restore func() error, err error) {
-	queueURL, policy := e.urls[name], e.redrive[name]
+	queueURL := e.urls[name]
+	policy := e.redrive[name]
 	if policy.TargetARN == "" || policy.MaxReceive == api.MaxReceiveCount {
 		return func() error { return nil }, nil
 	}
