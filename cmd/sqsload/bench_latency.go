@@ -32,7 +32,10 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 // little, so the run is shorter than others and is not repeated.
 func (c *benchCommand) shortOptions(server *process.Server, scenario load.Scenario, connections int) (load.Options, error) {
 	o, err := c.options(server)
-	o.Scenario, o.Connections, o.Warmup, o.Duration = scenario, connections, c.Warmup/2, c.Duration/4
+	o.Scenario = scenario
+	o.Connections = connections
+	o.Warmup = c.Warmup / 2
+	o.Duration = c.Duration / 4
 	return o, err
 }
 

@@ -23,7 +23,10 @@ func (c *benchCommand) shards(ctx context.Context, s *streams, b *report.Bench) 
 				if err := c.measureGateways(ctx, s, &row); err != nil {
 					return err
 				}
-				if best := rows[i]; best.Run == nil || row.Run.Broken() > 0 || best.Run.Broken() == 0 && row.Busiest() < best.Busiest() {
+				switch best := rows[i]; {
+				case best.Run == nil, row.Run.Broken() > 0: // A broken run is never hidden by a faster one.
+					rows[i] = row
+				case best.Run.Broken() == 0 && row.Busiest() < best.Busiest():
 					rows[i] = row
 				}
 			}
@@ -40,7 +43,8 @@ func (c *benchCommand) measureGateways(ctx context.Context, s *streams, row *rep
 		return err
 	}
 	defer func() { err = errors.Join(err, topics.Close()) }()
-	gateways, secret := make([]*process.Server, row.Gateways), rand.Text()
+	gateways := make([]*process.Server, row.Gateways)
+	secret := rand.Text()
 	var o load.Options
 	for i := range gateways {
 		g, startErr := topics.StartGateway(ctx, "--peer-secret="+secret, "--fifo-messages-per-second-per-partition=1000000")
@@ -55,10 +59,15 @@ func (c *benchCommand) measureGateways(ctx context.Context, s *streams, row *rep
 		if o, err = c.options(g); err != nil {
 			return err
 		}
-		gateways[i], o.Others = g, others
+		gateways[i] = g
+		o.Others = others
 	}
-	o.Scenario, o.Warmup, o.Duration = load.LifeBatch, c.Warmup, c.Duration
-	o.FIFO, o.Partitions, o.Shards = row.FIFO, report.ShardedPartitions, row.Shards
+	o.Scenario = load.LifeBatch
+	o.Warmup = c.Warmup
+	o.Duration = c.Duration
+	o.FIFO = row.FIFO
+	o.Partitions = report.ShardedPartitions
+	o.Shards = row.Shards
 	used := make([]time.Duration, len(gateways))
 	for i, g := range gateways {
 		used[i], _ = process.CPU(g.PID()) // 0 without /proc, which the table shows

@@ -27,7 +27,10 @@ func (c *benchCommand) single(ctx context.Context, s *streams, b *report.Bench) 
 			if err != nil {
 				return err
 			}
-			o.Scenario, o.Connections, o.Warmup, o.Duration = load.Scenario(row.Scenario), 1, c.Warmup/4, c.Duration/4
+			o.Scenario = load.Scenario(row.Scenario)
+			o.Connections = 1
+			o.Warmup = c.Warmup / 4
+			o.Duration = c.Duration / 4
 			for range c.Repeat {
 				machine, err := limits.Measure(ctx, limits.Options{Dir: c.dataRoot(), Body: int(c.Body), Connections: 1, Duration: o.Duration / 2, Echo: echo()})
 				if err != nil {

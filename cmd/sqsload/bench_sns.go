@@ -127,7 +127,8 @@ func (c *benchCommand) fanOutCPU(ctx context.Context, r *fanOutRun) error {
 	if err := r.load(ctx, c.Connections, c.Warmup/8); err != nil {
 		return err
 	}
-	began, sentBefore := time.Now(), r.sent.Load()
+	began := time.Now()
+	sentBefore := r.sent.Load()
 	cpuBefore, _ := process.CPU(r.server.PID()) // 0 without /proc, which the table shows
 	if err := r.load(ctx, c.Connections, c.Duration/4); err != nil {
 		return err
@@ -135,7 +136,8 @@ func (c *benchCommand) fanOutCPU(ctx context.Context, r *fanOutRun) error {
 	cpu, _ := process.CPU(r.server.PID())
 	calls := float64(r.sent.Load() - sentBefore)
 	if micros := float64((cpu - cpuBefore).Microseconds()) / calls; r.row.PerSecond == 0 || micros < r.row.ServerMicros {
-		r.row.ServerMicros, r.row.PerSecond = micros, calls/time.Since(began).Seconds()
+		r.row.ServerMicros = micros
+		r.row.PerSecond = calls / time.Since(began).Seconds()
 	}
 	return nil
 }
@@ -161,15 +163,19 @@ func (r *fanOutRun) load(ctx context.Context, connections int, duration time.Dur
 // awaitAll fails if a queue gets too many messages, or stops getting the missing ones.
 func (r *fanOutRun) awaitAll(ctx context.Context, conn *sqs.Conn, q sqs.Queue) error {
 	want := int(r.sent.Load())
-	for most, progress := 0, time.Now(); ; {
+	most := 0
+	progress := time.Now()
+	for {
 		have, err := conn.Visible(q)
+		stalled := have <= most && time.Since(progress) > deliveryTimeout
 		switch {
 		case err != nil || have == want:
 			return err
-		case have > want || have <= most && time.Since(progress) > deliveryTimeout:
+		case have > want || stalled:
 			return fmt.Errorf("%s has %d messages, but %d were acknowledged", q.URL, have, want)
 		case have > most:
-			most, progress = have, time.Now()
+			most = have
+			progress = time.Now()
 		}
 		if !retry.Wait(ctx, deliveryPoll, nil) {
 			return ctx.Err()

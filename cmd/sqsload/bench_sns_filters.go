@@ -44,7 +44,7 @@ func (c *benchCommand) filters(ctx context.Context, _ *streams, b *report.Bench)
 
 // addIdleSubscriptions measures what the other subscriptions add to a server that already has all
 // queues and the first subscription.
-func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, f *report.Filters) error {
+func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, filters *report.Filters) error {
 	queues := make([]sqs.Queue, filteredSubscriptions)
 	forAll := func(use func(conn *sqs.Conn, i int) error) error {
 		return r.each(ctx, setupConnections, func(_ context.Context, conn *sqs.Conn, i int) (err error) {
@@ -62,7 +62,8 @@ func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, f *report.Filters)
 		return err
 	}
 	matching := r.topic.WithAttribute("queue", "0")
-	r.queues, r.send = queues[:1], func(conn *sqs.Conn, body []byte) error { return conn.Publish(matching, body) }
+	r.queues = queues[:1]
+	r.send = func(conn *sqs.Conn, body []byte) error { return conn.Publish(matching, body) }
 
 	var memory, live, sessions [2]int64
 	for step := range memory {
@@ -86,7 +87,9 @@ func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, f *report.Filters)
 			return err
 		}
 	}
-	f.ExtraBytes, f.ExtraLiveBytes, f.ExtraStreams = memory[1]-memory[0], live[1]-live[0], sessions[1]-sessions[0]
+	filters.ExtraBytes = memory[1] - memory[0]
+	filters.ExtraLiveBytes = live[1] - live[0]
+	filters.ExtraStreams = sessions[1] - sessions[0]
 	return nil
 }
 

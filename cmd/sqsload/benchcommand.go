@@ -145,7 +145,9 @@ func (c *benchCommand) figure(ctx context.Context, s *streams, aim report.Aim, b
 		if err != nil {
 			return err
 		}
-		o.Scenario, o.Warmup, o.Duration = load.Scenario(aim.Scenario), c.Warmup, c.Duration
+		o.Scenario = load.Scenario(aim.Scenario)
+		o.Warmup = c.Warmup
+		o.Duration = c.Duration
 		f := report.Figure{Aim: aim, Limits: &machine}
 		for range c.Repeat {
 			r, err := c.load(ctx, s, o)
@@ -193,7 +195,10 @@ func (c *benchCommand) memory(ctx context.Context, s *streams, b *report.Bench) 
 		if err != nil {
 			return err
 		}
-		o.Scenario, o.Duration, o.Messages, o.Keep = load.SendBatch, time.Hour, c.Messages, true
+		o.Scenario = load.SendBatch
+		o.Duration = time.Hour
+		o.Messages = c.Messages
+		o.Keep = true
 		r, err := c.load(ctx, s, o)
 		if err != nil {
 			return err

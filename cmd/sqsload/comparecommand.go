@@ -27,7 +27,7 @@ type compareCommand struct {
 }
 
 // Run measures and prints the ratios.
-func (c *compareCommand) Run(ctx context.Context, s *streams) (err error) {
+func (c *compareCommand) Run(ctx context.Context, console *streams) (err error) {
 	sides, err := c.sides()
 	if err != nil {
 		return usageError{err}
@@ -49,8 +49,10 @@ func (c *compareCommand) Run(ctx context.Context, s *streams) (err error) {
 	}
 	var options [2]load.Options
 	for i, side := range sides {
-		url, pid := side.at, func() int { return c.PID }
-		flags, secure := []string{quotaOff}, side.name == c.TLS
+		url := side.at
+		pid := func() int { return c.PID }
+		flags := []string{quotaOff}
+		secure := side.name == c.TLS
 		if secure {
 			flags = append(flags, tlsServerFlags...)
 		}
@@ -60,7 +62,8 @@ func (c *compareCommand) Run(ctx context.Context, s *streams) (err error) {
 				return fmt.Errorf("%s: %w", side.name, startErr)
 			}
 			defer func() { err = errors.Join(err, server.Close()) }()
-			url, pid = server.Endpoint(), server.PID
+			url = server.Endpoint()
+			pid = server.PID
 		}
 		if secure {
 			url = strings.Replace(url, "http://", "https://", 1)
@@ -74,11 +77,11 @@ func (c *compareCommand) Run(ctx context.Context, s *streams) (err error) {
 		}
 	}
 	out := report.NewComparison([2]string{sides[0].name, sides[1].name})
-	err = c.measure(ctx, s, options, out)
+	err = c.measure(ctx, console, options, out)
 	if len(out.Rounds) == 0 {
 		return err
 	}
-	return errors.Join(err, out.Text(s.out), report.Write(c.Report, out))
+	return errors.Join(err, out.Text(console.out), report.Write(c.Report, out))
 }
 
 // side is one of the two compared targets: the URL of an endpoint or the path of a binary.

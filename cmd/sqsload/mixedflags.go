@@ -12,7 +12,10 @@ type mixedFlags struct {
 
 // mix copies the flags to o, and gives the load access to the topic if from is a Topic API connection.
 func (f *mixedFlags) mix(o *load.Options, from partitions) {
-	o.TopicWriters, o.TopicReaders, o.Consumers, o.Codecs = f.Writers, f.Readers, f.Consumers, f.Codecs
+	o.TopicWriters = f.Writers
+	o.TopicReaders = f.Readers
+	o.Consumers = f.Consumers
+	o.Codecs = f.Codecs
 	if topics, ok := from.(load.Topics); ok {
 		o.Topics = topics
 	}

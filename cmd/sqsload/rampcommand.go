@@ -53,7 +53,8 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 	for _, n := range c.Partitions {
 		o.Partitions = n
 		highest := 0.0
-		for step, rate := 0, c.From; step < c.Steps; step, rate = step+1, rate*c.Factor {
+		rate := c.From
+		for range c.Steps {
 			o.Rate = rate
 			r, err := c.load(ctx, s, o)
 			if r == nil || r.Cut != "" {
@@ -68,6 +69,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 				break
 			}
 			highest = rate
+			rate *= c.Factor
 		}
 		_, _ = fmt.Fprintf(t, "%s\tsustained: %.0f\t\t\t\t\t\n", asked(n), highest)
 	}
@@ -78,12 +80,14 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 }
 
 func (c *rampCommand) check() error {
+	validRates := c.From > 0 && c.Factor > 1 && c.Steps >= 1
+	validBounds := c.P99 > 0 && c.Errors >= 0
 	switch {
 	case c.Rate != 0:
 		return errors.New("--rate: ramp chooses the rates itself; set the first with --from")
 	case c.Scenario == load.Drain:
 		return errors.New("--scenario=drain: ramp needs a scenario that sends at a rate")
-	case !(c.From > 0) || !(c.Factor > 1) || c.Steps < 1 || c.P99 <= 0 || !(c.Errors >= 0):
+	case !validRates || !validBounds:
 		return errors.New("want --from above 0, --factor above 1, --steps of at least 1, --p99 above 0 and --errors of at least 0")
 	}
 	for _, n := range c.Partitions {

@@ -69,11 +69,28 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 		endpoints = append(endpoints, endpoint.WithTLS(clientTLS))
 	}
 	o := load.Options{
-		Endpoint: endpoints[0], Others: endpoints[1:], Scenario: canonicalScenario(string(f.Scenario)),
-		Connections: f.Connections, BodyBytes: f.Body.most, BodyLeast: f.Body.least,
-		Warmup: f.Warmup, Duration: f.Duration, Rate: f.Rate, Messages: f.Messages,
-		FIFO: f.FIFO, Groups: f.Groups, Skew: f.Skew, Fail: f.Fail, Visibility: f.Visibility, Timeout: f.Timeout,
-		Queues: f.Queues, Shards: f.Shards, Work: f.Work, Wait: f.Wait, Seed: f.Seed, ServerPID: func() int { return f.PID },
+		Endpoint:    endpoints[0],
+		Others:      endpoints[1:],
+		Scenario:    canonicalScenario(string(f.Scenario)),
+		Connections: f.Connections,
+		BodyBytes:   f.Body.most,
+		BodyLeast:   f.Body.least,
+		Warmup:      f.Warmup,
+		Duration:    f.Duration,
+		Rate:        f.Rate,
+		Messages:    f.Messages,
+		FIFO:        f.FIFO,
+		Groups:      f.Groups,
+		Skew:        f.Skew,
+		Fail:        f.Fail,
+		Visibility:  f.Visibility,
+		Timeout:     f.Timeout,
+		Queues:      f.Queues,
+		Shards:      f.Shards,
+		Work:        f.Work,
+		Wait:        f.Wait,
+		Seed:        f.Seed,
+		ServerPID:   func() int { return f.PID },
 	}
 	if f.Wait == 0 {
 		o.Wait = -1 // the zero value means the default
@@ -107,7 +124,10 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
-	o.Queue, o.Keep, o.Partitions, o.MaxPartitions = c.Queue, c.Keep, c.Partitions, c.Most
+	o.Queue = c.Queue
+	o.Keep = c.Keep
+	o.Partitions = c.Partitions
+	o.MaxPartitions = c.Most
 	o.MaxReceives = c.MaxReceives
 	if o.Instance, o.Instances, err = instance(c.Instance); err != nil {
 		return usageError{err}

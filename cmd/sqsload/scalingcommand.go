@@ -49,8 +49,12 @@ func (c *scalingCommand) Run(ctx context.Context, s *streams) error {
 // growing returns the options of a load on a queue whose partitions split.
 func (c *scalingCommand) growing(server *process.Server) (load.Options, error) {
 	o, err := c.options(server)
-	o.Scenario, o.Duration, o.FIFO, o.Groups = load.LifeBatch, c.Limit, c.FIFO, c.Groups
-	o.Partitions, o.MaxPartitions = 1, c.Partitions
+	o.Scenario = load.LifeBatch
+	o.Duration = c.Limit
+	o.FIFO = c.FIFO
+	o.Groups = c.Groups
+	o.Partitions = 1
+	o.MaxPartitions = c.Partitions
 	reached := -1.0
 	o.Enough = func(now series.Snapshot) bool {
 		if live.Active(now.Point) < c.Partitions {

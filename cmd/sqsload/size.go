@@ -41,7 +41,8 @@ func instance(text string) (i, n int, err error) {
 	if err == nil {
 		n, err = strconv.Atoi(last)
 	}
-	if err != nil || n < 1 || i < 1 || i > n {
+	inRange := i >= 1 && i <= n
+	if err != nil || !inRange {
 		return 0, 0, fmt.Errorf("--instance %q: want I/N, like 1/3", text)
 	}
 	return i, n, nil

@@ -43,7 +43,12 @@ func (c *soakCommand) Run(ctx context.Context, s *streams) error {
 		if err != nil {
 			return err
 		}
-		o.Scenario, o.Duration, o.Rate, o.FIFO, o.Fail, o.Source = load.Soak, c.Duration, c.Rate, c.FIFO, c.Fail, topics.Source
+		o.Scenario = load.Soak
+		o.Duration = c.Duration
+		o.Rate = c.Rate
+		o.FIFO = c.FIFO
+		o.Fail = c.Fail
+		o.Source = topics.Source
 		o.Visibility = c.Visible
 		if c.Kill > 0 {
 			o.Beside = func(ctx context.Context, note func(string)) error { return c.kill(ctx, server.Restart, note) }

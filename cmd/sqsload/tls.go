@@ -22,6 +22,8 @@ func (f tlsFlags) clientTLS() (*tls.Config, error) {
 // throwawayTLS writes a new certificate into dir. It returns the flags that make a server use it and
 // the configuration of a client that trusts it.
 func throwawayTLS(dir string) (serverFlags []string, client *tls.Config, err error) {
-	ca, cert, key := testca.New(), filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")
+	ca := testca.New()
+	cert := filepath.Join(dir, "tls.crt")
+	key := filepath.Join(dir, "tls.key")
 	return []string{"--sqs-tls-cert=" + cert, "--sqs-tls-key=" + key}, ca.Client(), ca.Issue("sqsload").Write(cert, key)
 }

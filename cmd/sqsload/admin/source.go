@@ -126,7 +126,13 @@ func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
 			return nil, s.c.failed("partition %d of %s has no end_offset", p.ID, s.queue)
 		}
 		out = append(out, series.Partition{
-			ID: p.ID, From: p.KeyRange.From, To: p.KeyRange.To, Parents: p.Parents, Active: p.Active, End: *p.End, Committed: p.Committed,
+			ID:        p.ID,
+			From:      p.KeyRange.From,
+			To:        p.KeyRange.To,
+			Parents:   p.Parents,
+			Active:    p.Active,
+			End:       *p.End,
+			Committed: p.Committed,
 		})
 	}
 	return out, nil
@@ -183,7 +189,8 @@ func (c *Connection) strange(got int) error {
 // reason formats a connection error without the address, which the caller adds.
 func reason(err error) string {
 	var timeout net.Error
-	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout() {
+	networkTimeout := errors.As(err, &timeout) && timeout.Timeout()
+	if networkTimeout || errors.Is(err, context.DeadlineExceeded) {
 		return "request timed out"
 	}
 	var wrapped *url.Error

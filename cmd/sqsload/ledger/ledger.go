@@ -85,9 +85,10 @@ func (l *Ledger) Corrupt(id ID) { l.producers[id.Producer].count(func(r *Result)
 
 // Knows reports whether an ID read from a message can be one of this run.
 func (l *Ledger) Knows(id ID) bool {
-	return id.Producer >= 0 && id.Producer < len(l.producers) &&
-		id.Seq >= 0 && id.Seq < maxSeq &&
-		id.Group >= -1 && id.Group < len(l.groups)
+	knownProducer := id.Producer >= 0 && id.Producer < len(l.producers)
+	knownSeq := id.Seq >= 0 && id.Seq < maxSeq
+	knownGroup := id.Group >= -1 && id.Group < len(l.groups)
+	return knownProducer && knownSeq && knownGroup
 }
 
 // Received records the messages of one response, in order. The request was sent at asked, and the
@@ -119,7 +120,7 @@ func (l *Ledger) Renewed(ids []ID, asked time.Time) {
 func (l *Ledger) Deleting(id ID) {
 	l.producers[id.Producer].deleting(id.Seq)
 	if id.Group >= 0 {
-		l.groups[id.Group].released(id)
+		l.groups[id.Group].deleting(id)
 	}
 }
 
@@ -165,7 +166,8 @@ func (l *Ledger) Result(settled bool) (sum Result) {
 	for i := range l.producers {
 		p := &l.producers[i]
 		p.mu.Lock()
-		r, owed := p.result, p.missing
+		r := p.result
+		owed := p.missing
 		if l.mustFinish {
 			owed += p.unfinished
 		}
@@ -216,7 +218,7 @@ func (g *group) renewed(id ID, until time.Time) {
 	}
 }
 
-func (g *group) released(id ID) {
+func (g *group) deleting(id ID) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.held = slices.DeleteFunc(g.held, func(h holding) bool { return h.id == id })

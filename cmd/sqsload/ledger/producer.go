@@ -205,8 +205,10 @@ func (p *producer) remove(seq int, m *message, responded time.Duration) {
 	p.finish(m, deleted)
 	m.until = responded
 	c := &p.chunks[seq/chunkSize]
-	if c.deleted++; c.deleted == chunkSize && !p.keep {
-		c.messages, c.gone = nil, max(responded, 1)
+	c.deleted++
+	if c.deleted == chunkSize && !p.keep {
+		c.messages = nil
+		c.gone = max(responded, 1)
 	}
 }
 

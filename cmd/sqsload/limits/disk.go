@@ -68,17 +68,20 @@ func commit(ctx context.Context, f *os.File, body []byte, waiting <-chan chan st
 		case <-ctx.Done():
 			return nil
 		case first := <-waiting:
-			served, batch = append(served[:0], first), append(batch[:0], body...)
+			served = append(served[:0], first)
+			batch = append(batch[:0], body...)
 		}
 		for more := true; more; {
 			select {
 			case next := <-waiting:
-				served, batch = append(served, next), append(batch, body...)
+				served = append(served, next)
+				batch = append(batch, body...)
 			default:
 				more = false
 			}
 		}
-		if size += len(batch); size > maxFile {
+		size += len(batch)
+		if size > maxFile {
 			if _, err := f.Seek(0, 0); err != nil {
 				return err
 			}

@@ -48,7 +48,8 @@ func (b *board) take(s series.Snapshot) {
 		series.Count(b.errors, code, n)
 	}
 	if s.Point.To-s.Point.From < .5 && b.last.Point.To > 0 {
-		b.last.Splits, b.last.Events = s.Splits, s.Events
+		b.last.Splits = s.Splits
+		b.last.Events = s.Events
 		return
 	}
 	b.last = s
@@ -169,16 +170,19 @@ func (b *board) partitions(room int) []string {
 	}
 	var all, most int64
 	for _, s := range active {
-		all, most = all+s.Written, max(most, s.Written)
+		all += s.Written
+		most = max(most, s.Written)
 	}
 	out := []string{"", b.faint.Render(plural(len(active), "partition"))}
 	for i, s := range active {
 		if i == room-3 && len(active) > room-2 {
 			return append(out, b.faint.Render(fmt.Sprintf("and %d more", len(active)-i)))
 		}
-		share, width := 0.0, 0
+		share := 0.0
+		width := 0
 		if all > 0 {
-			share, width = 100*float64(s.Written)/float64(all), int(barWidth*s.Written/most)
+			share = 100 * float64(s.Written) / float64(all)
+			width = int(barWidth * s.Written / most)
 		}
 		line := fmt.Sprintf("%6d %s%s %5.1f %%  %9s/s", s.ID, b.good.Render(strings.Repeat("█", width)), b.faint.Render(strings.Repeat("·", barWidth-width)), share, grouped(float64(s.Written)/(p.To-p.From)))
 		if s.Backlog > 0 {

@@ -38,7 +38,7 @@ func NewScreen(ctx context.Context, out *os.File, title string, total time.Durat
 // Show draws an interval.
 func (s *Screen) Show(now series.Snapshot) { s.program.Send(now) }
 
-// Close releases the terminal and leaves the last frame on it.
+// Close restores the terminal and leaves the last frame on it.
 func (s *Screen) Close() error {
 	s.program.Quit()
 	if err := <-s.done; err != nil && !errors.Is(err, tea.ErrProgramKilled) {

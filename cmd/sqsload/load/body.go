@@ -86,7 +86,8 @@ func (b *bodies) parse(body []byte) (m parsedBody, ours bool) {
 		if err != nil {
 			return m, false
 		}
-		fields[i], rest = v, rest[end+1:]
+		fields[i] = v
+		rest = rest[end+1:]
 	}
 	m.id = ledger.ID{Producer: int(fields[0]), Seq: int(fields[1]), Group: int(fields[2])}
 	if m.id.Producer < 0 || m.id.Seq < 0 {

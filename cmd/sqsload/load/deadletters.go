@@ -40,7 +40,8 @@ func (r *run) collectDeadLetters(ctx context.Context) (stop func()) {
 		return func() {}
 	}
 	w := newWorker(r, len(r.workers))
-	w.queues, r.collector = r.deadLetterQueues, w
+	w.queues = r.deadLetterQueues
+	r.collector = w
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {

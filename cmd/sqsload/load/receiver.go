@@ -21,7 +21,8 @@ func (w *worker) take(due time.Time, n int) (deleted int) {
 // receive is take with an explicit long-poll time.
 func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int) {
 	asked := time.Now()
-	w.got, w.idlePause = 0, 0
+	w.got = 0
+	w.idlePause = 0
 	var err error
 	w.incoming, err = w.conn.Receive(w.queue(), n, wait, w.incoming[:0])
 	responded := time.Now()
@@ -37,7 +38,8 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 		w.owed = 0 // Other workers received them.
 		return 0
 	}
-	w.got, w.emptyReceives = len(w.incoming), 0
+	w.got = len(w.incoming)
+	w.emptyReceives = 0
 	w.owed -= w.got
 	w.record(asked, responded)
 	if !w.process() {
@@ -53,7 +55,10 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 // record identifies the received messages and records them in the ledger.
 func (w *worker) record(asked, responded time.Time) {
 	o := &w.run.options
-	w.names, w.ids, w.due[0], w.due[1] = w.names[:0], w.ids[:0], w.due[0][:0], w.due[1][:0]
+	w.names = w.names[:0]
+	w.ids = w.ids[:0]
+	w.due[0] = w.due[0][:0]
+	w.due[1] = w.due[1][:0]
 	for _, m := range w.incoming {
 		id := untracked
 		if n, ours := w.run.read(m); ours {
@@ -148,13 +153,15 @@ func (w *worker) fail() {
 		if w.random.Float64() < share {
 			continue
 		}
-		w.names[kept], w.incoming[kept] = id, w.incoming[i]
+		w.names[kept] = id
+		w.incoming[kept] = w.incoming[i]
 		kept++
 		if id != untracked {
 			w.ids = append(w.ids, id)
 		}
 	}
-	w.names, w.incoming = w.names[:kept], w.incoming[:kept]
+	w.names = w.names[:kept]
+	w.incoming = w.incoming[:kept]
 }
 
 // delete deletes the messages that record identified.

@@ -104,7 +104,8 @@ func (r *run) removeQueues(out *report.Run) (err error) {
 		if err = conn.DeleteQueue(queue); err == nil {
 			continue
 		}
-		if err = fmt.Errorf("queue %s is left behind: %w", queue.URL, err); i < len(queues)-1 {
+		err = fmt.Errorf("queue %s is left behind: %w", queue.URL, err)
+		if i < len(queues)-1 {
 			err = fmt.Errorf("%w; so may be %d more", err, len(queues)-1-i)
 		}
 		if out != nil {
@@ -173,17 +174,17 @@ func (r *run) prepareQueue(conn *sqs.Conn, name string) (string, error) {
 
 // measure runs all phases.
 func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
-	o := &r.options
+	opts := &r.options
 	begin := time.Now()
-	r.ledger = ledger.New(begin, o.Visibility, o.producers(), o.groups())
-	if o.shared() {
+	r.ledger = ledger.New(begin, opts.Visibility, opts.producers(), opts.groups())
+	if opts.shared() {
 		r.ledger.Keep()
 	}
-	if o.MaxReceives > 0 {
+	if opts.MaxReceives > 0 {
 		r.ledger.RequireFinish()
 	}
 	r.series = series.New(series.Options{Start: begin, Calls: report.CallNames()})
-	for i := range o.Connections {
+	for i := range opts.Connections {
 		r.workers = append(r.workers, newWorker(r, i))
 	}
 	defer context.AfterFunc(ctx, func() {
@@ -198,8 +199,8 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	}()
 
 	var source series.Source
-	if o.Source != nil {
-		source = o.Source(queue)
+	if opts.Source != nil {
+		source = opts.Source(queue)
 	}
 	sampling, err := r.startSampling(ctx, source)
 	if err != nil {
@@ -207,20 +208,20 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	}
 	defer sampling.stop()
 
-	if o.Scenario == Mixed {
+	if opts.Scenario == Mixed {
 		if r.topics, err = r.openTopics(ctx, queue, begin); err != nil {
 			return nil, err
 		}
 		defer r.topics.close()
 	}
-	if o.fills() {
+	if opts.fills() {
 		r.series.Phase("fill", begin)
 		limit := time.Now().Add(fillTimeout)
 		r.phase(ctx, window{}, pacer{}, limit, func(w *worker) func(time.Time) bool {
 			return func(due time.Time) bool { return w.send(due, batchSize) > 0 }
 		})
 	}
-	if o.Scenario == Backlog {
+	if opts.Scenario == Backlog {
 		r.left.Store(1 << 62) // sends go on
 	}
 	out := r.describe(queue)
@@ -232,9 +233,9 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	sampling.stop()
 	whole := out.Cut == ""
 	out.Series = r.series.Series()
-	out.Ledger = r.ledger.Result(whole && !o.shared())
+	out.Ledger = r.ledger.Result(whole && !opts.shared())
 	r.topics.report(out, whole)
-	if o.shared() {
+	if opts.shared() {
 		out.Traces = r.ledger.Traces()
 	}
 	out.Machine.LoadAfter = process.LoadAverage()
@@ -330,13 +331,28 @@ func (r *run) unsent(id ledger.ID, certain bool) {
 func (r *run) describe(queue string) *report.Run {
 	o := &r.options
 	out := &report.Run{
-		Kind: report.Kind, Version: report.Version,
-		Scenario: string(o.Scenario), Endpoint: o.endpoints(), Queue: queue,
-		FIFO: o.FIFO, Groups: o.Groups, Skew: o.Skew, Fail: o.Fail, MaxReceives: o.MaxReceives, Partitions: o.Partitions, Shards: o.Shards, Most: o.MaxPartitions,
-		Connections: o.Connections, BodyBytes: o.BodyBytes, Rate: o.Rate,
-		Work: o.Work.Seconds(), Wait: max(o.Wait.Seconds(), 0), Seed: o.Seed,
-		Started: time.Now(), Checked: o.receives(),
-		Machine: report.Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), OS: process.OS(), LoadBefore: process.LoadAverage()},
+		Kind:        report.Kind,
+		Version:     report.Version,
+		Scenario:    string(o.Scenario),
+		Endpoint:    o.endpoints(),
+		Queue:       queue,
+		FIFO:        o.FIFO,
+		Groups:      o.Groups,
+		Skew:        o.Skew,
+		Fail:        o.Fail,
+		MaxReceives: o.MaxReceives,
+		Partitions:  o.Partitions,
+		Shards:      o.Shards,
+		Most:        o.MaxPartitions,
+		Connections: o.Connections,
+		BodyBytes:   o.BodyBytes,
+		Rate:        o.Rate,
+		Work:        o.Work.Seconds(),
+		Wait:        max(o.Wait.Seconds(), 0),
+		Seed:        o.Seed,
+		Started:     time.Now(),
+		Checked:     o.receives(),
+		Machine:     report.Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), OS: process.OS(), LoadBefore: process.LoadAverage()},
 	}
 	if o.BodyLeast < o.BodyBytes {
 		out.BodyLeast = o.BodyLeast
@@ -378,7 +394,11 @@ func (r *run) reserve(n int) int {
 // broken connection does not. RequestThrottled always does.
 func definite(err error) bool {
 	var f *sqs.Failure
-	return errors.As(err, &f) && (f.Status >= 400 && f.Status < 500 || f.Code == throttled)
+	if !errors.As(err, &f) {
+		return false
+	}
+	clientError := f.Status >= 400 && f.Status < 500
+	return clientError || f.Code == throttled
 }
 
 // throttled is the error code of a send that was rejected because of load. Nothing of it may be stored.

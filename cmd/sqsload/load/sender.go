@@ -52,7 +52,8 @@ func (w *worker) send(due time.Time, n int) (tried int) {
 // workers may send to one group.
 func (w *worker) prepare(due time.Time, n int) {
 	o := &w.run.options
-	w.ids, w.outgoing = w.ids[:0], w.outgoing[:0]
+	w.ids = w.ids[:0]
+	w.outgoing = w.outgoing[:0]
 	if need := n * (o.BodyBytes + 64); cap(w.text) < need {
 		w.text = make([]byte, 0, need) // outgoing holds slices of it, so it must not be reallocated.
 	}
@@ -71,7 +72,8 @@ func (w *worker) prepare(due time.Time, n int) {
 				return strconv.AppendInt(append(b, '-'), int64(id.Seq), 10)
 			})
 		}
-		w.ids, w.outgoing = append(w.ids, id), append(w.outgoing, m)
+		w.ids = append(w.ids, id)
+		w.outgoing = append(w.outgoing, m)
 	}
 }
 

@@ -57,7 +57,8 @@ func (l *outstanding) over(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if n < l.fewest {
-		l.fewest, l.since = n, now
+		l.fewest = n
+		l.since = now
 	}
 	return n == 0 || now.Sub(l.since) >= l.patience
 }
@@ -84,7 +85,8 @@ func (r *run) settle(ctx context.Context) (cut string) {
 	r.phase(ctx, window{}, pacer{}, end, func(w *worker) func(time.Time) bool {
 		empty := 0 // consecutive responses without a message of this run
 		return func(due time.Time) bool {
-			if queue.over(time.Now()) && empty >= sweep || w.conn.Interrupted() {
+			drained := queue.over(time.Now()) && empty >= sweep
+			if drained || w.conn.Interrupted() {
 				return false
 			}
 			w.take(due, batchSize)

@@ -171,7 +171,8 @@ func (t *topicSide) read(ctx context.Context, reader TopicReader, c *consumer, m
 			case !n.whole:
 				c.ledger.Corrupt(n.id)
 			}
-			ids, due = append(ids, n.id), append(due, n.due)
+			ids = append(ids, n.id)
+			due = append(due, n.due)
 		}
 		c.ledger.Received(ids, asked, now)
 		m.delivered(callRead, due, now)
@@ -238,7 +239,7 @@ func (t *topicSide) write(ctx context.Context, queue string, measured window, st
 	return nil
 }
 
-func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, m *meter, pace pacer, end time.Time) {
+func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, calls *meter, pace pacer, end time.Time) {
 	o := &t.run.options
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -266,7 +267,8 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, m
 			if o.FIFO {
 				one.Group = string(appendGroup(nil, id.Group))
 			}
-			messages, ids = append(messages, one), append(ids, id)
+			messages = append(messages, one)
+			ids = append(ids, id)
 		}
 		limit, cancel := context.WithTimeout(ctx, o.Timeout)
 		err := w.Write(limit, messages)
@@ -276,13 +278,13 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, m
 			for _, id := range ids {
 				t.run.unsent(id, false)
 			}
-			t.backOff(ctx, m, callWrite, err, now)
+			t.backOff(ctx, calls, callWrite, err, now)
 			continue
 		}
 		for _, id := range ids {
 			t.run.sent(id)
 		}
-		m.done(callWrite, due, now, len(ids))
+		calls.done(callWrite, due, now, len(ids))
 	}
 }
 

@@ -57,16 +57,18 @@ func (o *Options) validateQueues() error {
 }
 
 func (o *Options) validateReceivers() error {
+	canRedrive := o.Queues <= 1 && !o.shared() && o.receives()
+	fractionalWait := o.Wait > 0 && o.Wait%time.Second != 0
 	switch {
 	case !(o.Fail >= 0 && o.Fail < 1):
 		return fmt.Errorf("fail: want a fraction of at least 0 and below 1, not %g", o.Fail)
 	case o.MaxReceives < 0 || o.MaxReceives > maxMaxReceives:
 		return fmt.Errorf("max-receives: want 0 to %d, not %d", maxMaxReceives, o.MaxReceives)
-	case o.MaxReceives > 0 && (o.Queues > 1 || o.shared() || !o.receives()):
+	case o.MaxReceives > 0 && !canRedrive:
 		return errors.New("max-receives: requires one queue, one process and a scenario that receives")
 	case o.Work < 0 || o.Work > time.Hour:
 		return fmt.Errorf("work: want 0 to 1h, not %s", o.Work)
-	case o.Wait > 20*time.Second || o.Wait > 0 && o.Wait%time.Second != 0:
+	case o.Wait > 20*time.Second || fractionalWait:
 		return fmt.Errorf("wait: want whole seconds up to 20s, not %s", o.Wait)
 	case o.Visibility < time.Second || o.Visibility > 12*time.Hour || o.Visibility%time.Second != 0:
 		return fmt.Errorf("visibility: want whole seconds from 1s to 12h, not %s", o.Visibility)
@@ -107,7 +109,7 @@ func (o *Options) validateTopics() error {
 		return errors.New("scenario mixed needs the address of the Topic API (--topic)")
 	case o.Queues > 1:
 		return errors.New("scenario mixed supports only one queue")
-	case o.TopicWriters < 0 || o.TopicReaders < 0 || o.TopicWriters > maxTopicClients || o.TopicReaders > maxTopicClients:
+	case min(o.TopicWriters, o.TopicReaders) < 0 || max(o.TopicWriters, o.TopicReaders) > maxTopicClients:
 		return fmt.Errorf("topic writers and readers: want 0 to %d of each", maxTopicClients)
 	case o.Consumers > o.TopicReaders || o.Consumers < 0:
 		return fmt.Errorf("topic consumers: want at most one per reader (%d), not %d", o.TopicReaders, o.Consumers)

@@ -68,7 +68,10 @@ func (w *worker) work(ctx context.Context, pace pacer, until time.Time, step fun
 	for {
 		now := time.Now()
 		due := pace.due(now)
-		if !due.Before(until) || !now.Before(until) || !pause(ctx, w.timer, due) || !step(due) {
+		if !due.Before(until) || !now.Before(until) {
+			return
+		}
+		if !pause(ctx, w.timer, due) || !step(due) {
 			return
 		}
 		if rest := max(w.backoff, w.idlePause); rest > 0 && !pause(ctx, w.timer, time.Now().Add(rest)) {
@@ -128,7 +131,8 @@ func (w *worker) backlog(due time.Time) (more bool) {
 // cycle sends, receives and deletes one message or batch. It may receive other workers' messages. A
 // worker whose receives fall behind skips the send, so that the queue stays short.
 func (w *worker) cycle(due time.Time) (more bool) {
-	n, start := w.run.options.batch(), due
+	n := w.run.options.batch()
+	start := due
 	if w.owed < 2*n {
 		tried := w.send(due, n)
 		if w.owed <= 0 {

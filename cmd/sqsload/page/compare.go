@@ -32,8 +32,9 @@ func (d difference) Clear() bool { return d.Known && math.Abs(d.Change) > d.Nois
 func (d difference) Percent() string { return fmt.Sprintf("%+.1f %%", d.Change) }
 
 func compare(a, b *report.Run) *comparison {
-	c := &comparison{Same: a.Scenario == b.Scenario && a.FIFO == b.FIFO && a.BodyBytes == b.BodyBytes &&
-		a.Connections == b.Connections && a.Rate == b.Rate}
+	sameMessages := a.Scenario == b.Scenario && a.FIFO == b.FIFO && a.BodyBytes == b.BodyBytes
+	samePace := a.Connections == b.Connections && a.Rate == b.Rate
+	c := &comparison{Same: sameMessages && samePace}
 	type figure struct {
 		name, unit string
 		of         func(series.Point) float64
@@ -82,7 +83,8 @@ func diff(a, b []series.Point, of func(series.Point) float64) difference {
 	valuesA, valuesB := values(a, of), values(b, of)
 	meanA, errorA := mean(valuesA)
 	meanB, errorB := mean(valuesB)
-	d := difference{A: meanA, B: meanB, Known: len(valuesA) > 4 && len(valuesB) > 4 && meanA > 0 && meanB > 0}
+	enoughValues := len(valuesA) > 4 && len(valuesB) > 4
+	d := difference{A: meanA, B: meanB, Known: enoughValues && meanA > 0 && meanB > 0}
 	if meanA > 0 {
 		d.Change = 100 * (meanB/meanA - 1)
 	}
@@ -111,7 +113,8 @@ func mean(values []float64) (m, standard float64) {
 		m += v / float64(len(values))
 	}
 	size := max(1, len(values)/20)
-	n, squares := 0.0, 0.0
+	n := 0.0
+	squares := 0.0
 	for block := range slices.Chunk(values, size) {
 		if len(block) < size {
 			break

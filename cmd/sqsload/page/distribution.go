@@ -22,7 +22,8 @@ func distribution(runs []*report.Run, suffixes []string) *chart {
 			for _, q := range r.Calls[kind].Distribution {
 				if q.Percent >= 0 && q.Percent < 100 && q.MS > 0 {
 					x := 1 / (1 - q.Percent/100)
-					points[x], all[x] = q.MS, struct{}{}
+					points[x] = q.MS
+					all[x] = struct{}{}
 				}
 			}
 			if len(points) > 0 {

@@ -97,7 +97,8 @@ func charts(runs []*report.Run) (out []*chart) {
 	add("rate", "Throughput", "messages/s", (*timeline).rates)
 	for _, t := range all {
 		for _, c := range []*chart{t.tree(), t.shares()} {
-			c.ID, c.Title = c.ID+fmt.Sprint(len(out)), c.Title+t.suffix
+			c.ID += fmt.Sprint(len(out))
+			c.Title += t.suffix
 			out = append(out, c)
 		}
 	}

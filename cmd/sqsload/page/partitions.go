@@ -16,7 +16,9 @@ const maxLines = 64
 // first seen to its end. A child's line starts on its parent's.
 func (t *timeline) tree() *chart {
 	c := t.chart("tree", "Partitions", "share of the key range, %")
-	c.Steps, c.Whole, c.Note = true, true, t.leftOut(len(t.s.Tree))
+	c.Steps = true
+	c.Whole = true
+	c.Note = t.leftOut(len(t.s.Tree))
 	nodes := t.s.Tree[:min(len(t.s.Tree), maxLines)]
 	if len(nodes) == 0 || len(t.x) == 0 {
 		return c
@@ -92,7 +94,8 @@ func fraction(hex string, open float64) (float64, bool) {
 // shares shows each partition's write rate as a stacked chart.
 func (t *timeline) shares() *chart {
 	c := t.chart("shares", "Written by partition", "messages/s")
-	c.Stacked, c.Note = true, t.leftOut(len(t.s.Tree))
+	c.Stacked = true
+	c.Note = t.leftOut(len(t.s.Tree))
 	below := make([]num, len(t.points))
 	for i, n := range t.s.Tree[:min(len(t.s.Tree), maxLines)] {
 		l := line{Label: strconv.FormatInt(n.ID, 10) + t.suffix, Color: i}
@@ -102,7 +105,8 @@ func (t *timeline) shares() *chart {
 				part = num(float64(p.Partitions[at].Written) / (p.To - p.From))
 			}
 			below[j] += part
-			l.Parts, l.Values = append(l.Parts, part), append(l.Values, below[j])
+			l.Parts = append(l.Parts, part)
+			l.Values = append(l.Values, below[j])
 		}
 		c.Lines = append(c.Lines, l)
 	}

@@ -40,11 +40,11 @@ type callRow struct {
 
 type setting struct{ Name, Value string }
 
-func newRunView(r *report.Run, suffix string) runView {
-	v := runView{Run: r, Suffix: suffix, Notes: slices.Clone(r.Notes)}
-	v.Class, v.Verdict = verdict(r)
-	l := r.Ledger
-	v.Counts = []count{
+func newRunView(run *report.Run, suffix string) runView {
+	view := runView{Run: run, Suffix: suffix, Notes: slices.Clone(run.Notes)}
+	view.Class, view.Verdict = verdict(run)
+	l := run.Ledger
+	view.Counts = []count{
 		{"sent", l.Sent, false},
 		{"unconfirmed", l.Unsure, false},
 		{"received", l.Received, false},
@@ -61,36 +61,36 @@ func newRunView(r *report.Run, suffix string) runView {
 		{"rejected but delivered", l.Unsent, true},
 	}
 	if l.Rejected > 0 {
-		v.Counts = append(v.Counts, count{"rejected sends", l.Rejected, false})
+		view.Counts = append(view.Counts, count{"rejected sends", l.Rejected, false})
 	}
-	if r.MaxReceives > 0 {
-		v.Counts = append(v.Counts, count{"dead-lettered", l.DeadLettered, false})
+	if run.MaxReceives > 0 {
+		view.Counts = append(view.Counts, count{"dead-lettered", l.DeadLettered, false})
 	}
-	for _, reader := range r.Readers {
+	for _, reader := range run.Readers {
 		l := reader.Ledger
-		v.Readers = append(v.Readers, fmt.Sprintf("Topic consumer %s: read %d, redelivered %d, committed %d, violations %d.", reader.Consumer, l.Received, l.Again, l.Deleted, l.Broken()))
+		view.Readers = append(view.Readers, fmt.Sprintf("Topic consumer %s: read %d, redelivered %d, committed %d, violations %d.", reader.Consumer, l.Received, l.Again, l.Deleted, l.Broken()))
 	}
 	for _, name := range report.CallNames() {
-		if c, found := r.Calls[name]; found {
-			v.Table = append(v.Table, callRow{name, c})
+		if c, found := run.Calls[name]; found {
+			view.Table = append(view.Table, callRow{name, c})
 		}
 	}
-	for _, code := range slices.Sorted(maps.Keys(r.Errors)) {
-		v.Failures = append(v.Failures, count{code, r.Errors[code], true})
+	for _, code := range slices.Sorted(maps.Keys(run.Errors)) {
+		view.Failures = append(view.Failures, count{code, run.Errors[code], true})
 	}
-	if r.Series != nil {
-		if v.Stages = r.Series.Stages(); len(r.Series.Splits) == 0 {
-			v.Stages = nil
+	if run.Series != nil {
+		if len(run.Series.Splits) > 0 {
+			view.Stages = run.Series.Stages()
 		}
-		for _, s := range r.Series.Splits {
-			v.Splits = append(v.Splits, fmt.Sprintf("%.0f s: %s", s.At, splitLabel(s)))
+		for _, s := range run.Series.Splits {
+			view.Splits = append(view.Splits, fmt.Sprintf("%.0f s: %s", s.At, splitLabel(s)))
 		}
-		if r.Series.PartitionsError != "" {
-			v.Notes = append(v.Notes, "Some partition statistics could not be read: "+r.Series.PartitionsError)
+		if run.Series.PartitionsError != "" {
+			view.Notes = append(view.Notes, "Some partition statistics could not be read: "+run.Series.PartitionsError)
 		}
 	}
-	v.Settings = settings(r)
-	return v
+	view.Settings = settings(run)
+	return view
 }
 
 func verdict(r *report.Run) (class, text string) {
@@ -110,7 +110,11 @@ func verdict(r *report.Run) (class, text string) {
 // settings lists all scalar fields of the report, so that new fields appear automatically.
 func settings(r *report.Run) (out []setting) {
 	plain := *r
-	plain.Measurement, plain.Series, plain.Notes, plain.Traces, plain.Readers = report.Measurement{}, nil, nil, nil, nil
+	plain.Measurement = report.Measurement{}
+	plain.Series = nil
+	plain.Notes = nil
+	plain.Traces = nil
+	plain.Readers = nil
 	data, err := json.Marshal(plain)
 	if err != nil {
 		return []setting{{"error", err.Error()}}

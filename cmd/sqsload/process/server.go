@@ -114,7 +114,8 @@ func (s *Server) start(ctx context.Context, sqs, topic, admin string) error {
 	}
 	exited := make(chan struct{})
 	s.mu.Lock()
-	s.cmd, s.exited = cmd, exited
+	s.cmd = cmd
+	s.exited = exited
 	s.mu.Unlock()
 	go func() {
 		s.exit = cmd.Wait()

@@ -149,7 +149,8 @@ func (b *Bench) ratios() string {
 		if f.Limits == nil {
 			continue
 		}
-		best, l := f.Best(), f.Limits
+		best := f.Best()
+		l := f.Limits
 		calls, server := 0.0, 0.0
 		if best.Seconds > 0 {
 			calls = float64(best.TotalCalls) / best.Seconds

@@ -77,10 +77,12 @@ func compared() []comparedFigure {
 
 func ratioOf(name string, ratios []float64) Ratio {
 	out := Ratio{Name: name, Least: math.Inf(1)}
-	n, sum, squares := float64(len(ratios)), 0.0, 0.0
+	n := float64(len(ratios))
+	var sum, squares float64
 	for _, r := range ratios {
 		sum += math.Log(r)
-		out.Least, out.Most = min(out.Least, r), max(out.Most, r)
+		out.Least = min(out.Least, r)
+		out.Most = max(out.Most, r)
 	}
 	for _, r := range ratios {
 		d := math.Log(r) - sum/n

@@ -48,7 +48,8 @@ func (b *Bench) fanOut() string {
 			cpuTarget = fmt.Sprint(fanOutCPUTarget)
 		}
 		if i > 0 && f.Queues > 0 {
-			added, addedTarget = fmt.Sprintf("%.2f", f.RoundTrips-send.RoundTrips), fmt.Sprint(deliveryTarget)
+			added = fmt.Sprintf("%.2f", f.RoundTrips-send.RoundTrips)
+			addedTarget = fmt.Sprint(deliveryTarget)
 		}
 		fmt.Fprintf(t, "%s\t%d\t%.0f\t%.1f\t%s\t%s\t%s\t%s\t%s\t\n", f.Action, f.Queues, f.PerSecond, f.ServerMicros,
 			multiple(f.ServerMicros, send.ServerMicros), cpuTarget, trips, added, addedTarget)

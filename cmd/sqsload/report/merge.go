@@ -23,7 +23,11 @@ func Merge(runs []*Run) (*Run, error) {
 		return nil, err
 	}
 	out := *runs[0]
-	out.Notes, out.Connections, out.Readers, out.Traces, out.Instance = nil, 0, nil, nil, 0
+	out.Notes = nil
+	out.Connections = 0
+	out.Readers = nil
+	out.Traces = nil
+	out.Instance = 0
 	var results []ledger.Result
 	var traces [][]ledger.Trace
 	var cuts []string
@@ -38,7 +42,8 @@ func Merge(runs []*Run) (*Run, error) {
 		out.Connections += r.Connections
 		out.Rate = max(out.Rate, r.Rate)
 		out.Readers = append(out.Readers, r.Readers...)
-		results, traces = append(results, r.Ledger), append(traces, r.Traces)
+		results = append(results, r.Ledger)
+		traces = append(traces, r.Traces)
 	}
 	out.Cut = strings.Join(cuts, "; ")
 	var err error
@@ -58,7 +63,8 @@ func checkMergeable(runs []*Run) error {
 	first := runs[0]
 	queues := map[string]bool{}
 	for i, r := range runs {
-		if r.Scenario != first.Scenario || r.Instances != first.Instances || r.Seed != first.Seed && first.Instances > 0 {
+		otherSeed := first.Instances > 0 && r.Seed != first.Seed
+		if r.Scenario != first.Scenario || r.Instances != first.Instances || otherSeed {
 			return errors.New("the reports are from different loads: the scenario, --seed and the number of instances must match")
 		}
 		if first.Instances == 0 {
@@ -90,7 +96,8 @@ func sum(out *Run, results []ledger.Result, traces [][]ledger.Trace) (ledger.Res
 	}
 	all, err := ledger.Join(results, traces)
 	if out.Cut != "" {
-		all.Missing, all.Lost = all.Lost, 0
+		all.Missing = all.Lost
+		all.Lost = 0
 	}
 	return all, err
 }

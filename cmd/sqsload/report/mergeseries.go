@@ -98,7 +98,8 @@ func add(to *series.Point, p series.Point, partitions bool) {
 }
 
 func takeFamily(out, from *series.Series, late float64) {
-	out.Omitted, out.PartitionsError = from.Omitted, from.PartitionsError
+	out.Omitted = from.Omitted
+	out.PartitionsError = from.PartitionsError
 	for _, n := range from.Tree {
 		n.Born += late
 		if n.Ended != nil {

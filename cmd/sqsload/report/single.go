@@ -25,7 +25,9 @@ func (s *Single) Name() string {
 
 // Add adds a run and the measurement of the machine that preceded it.
 func (s *Single) Add(run *Run, machine Limits) {
-	s.Runs, s.BareHTTP, s.Syncs = append(s.Runs, run), max(s.BareHTTP, machine.Echo.PerSecond), max(s.Syncs, machine.Sync.PerSecond)
+	s.Runs = append(s.Runs, run)
+	s.BareHTTP = max(s.BareHTTP, machine.Echo.PerSecond)
+	s.Syncs = max(s.Syncs, machine.Sync.PerSecond)
 }
 
 // single formats the benchmark with one connection, if it has run.
@@ -37,7 +39,8 @@ func (b *Bench) single() string {
 	fmt.Fprintln(t, "\none connection\tcalls/s\tserver us/call\tbare HTTP/s\tfdatasync/s\tcalls / bare HTTP\ttarget\tus/call above bare HTTP and a sync\ttarget\t")
 	for _, s := range b.Single {
 		best := Figure{Runs: s.Runs}.Best()
-		calls, server := float64(best.TotalCalls)/best.Seconds, 0.0
+		calls := float64(best.TotalCalls) / best.Seconds
+		server := 0.0
 		if best.Server != nil {
 			server = best.Server.CPUMicrosPerCall
 		}

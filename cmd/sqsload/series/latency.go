@@ -37,9 +37,11 @@ func (l latencies) plus(other latencies) latencies {
 	for len(l) > 0 && len(other) > 0 {
 		switch a, b := l[0], other[0]; {
 		case a.highest < b.highest:
-			out, l = append(out, a), l[1:]
+			out = append(out, a)
+			l = l[1:]
 		case b.highest < a.highest:
-			out, other = append(out, b), other[1:]
+			out = append(out, b)
+			other = other[1:]
 		default:
 			out = append(out, bucket{highest: a.highest, count: a.count + b.count})
 			l, other = l[1:], other[1:]
@@ -56,7 +58,8 @@ func (l latencies) quantile(q float64) float64 {
 	}
 	want := max(1, int64(math.Ceil(q*float64(total))))
 	for _, b := range l {
-		if want -= b.count; want <= 0 {
+		want -= b.count
+		if want <= 0 {
 			return float64(b.highest) / 1000
 		}
 	}

@@ -48,7 +48,8 @@ func (r *Recorder) Observe(now time.Time, partitions []Partition) {
 				continue
 			}
 		}
-		m.share.Active, m.share.End = p.Active, max(p.End, m.share.End)
+		m.share.Active = p.Active
+		m.share.End = max(p.End, m.share.End)
 		m.share.Backlog = Unknown
 		if p.Committed != Unknown {
 			m.share.Backlog = max(p.End-p.Committed, 0)

@@ -66,13 +66,16 @@ func joinShares(a, b []Share) []Share {
 		case len(b) == 0 || (len(a) > 0 && a[0].ID < b[0].ID):
 			ended := a[0]
 			ended.Active = false
-			out, a = append(out, ended), a[1:]
+			out = append(out, ended)
+			a = a[1:]
 		case len(a) == 0 || b[0].ID < a[0].ID:
-			out, b = append(out, b[0]), b[1:]
+			out = append(out, b[0])
+			b = b[1:]
 		default:
 			both := b[0]
 			both.Written += a[0].Written
-			out, a, b = append(out, both), a[1:], b[1:]
+			out = append(out, both)
+			a, b = a[1:], b[1:]
 		}
 	}
 	return out

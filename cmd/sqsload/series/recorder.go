@@ -238,7 +238,8 @@ func (r *Recorder) keep(p point) {
 		joined = append(joined, q)
 	}
 	clear(r.points[len(joined):])
-	r.points, r.step = joined, 2*r.step
+	r.points = joined
+	r.step *= 2
 }
 
 // Phase starts a phase, which lasts until the next one. The start may be in the future.

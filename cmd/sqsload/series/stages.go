@@ -76,7 +76,8 @@ func stage(points []Point) Stage {
 		sent += p.Calls["send"].Messages
 		deleted += p.Calls["delete"].Messages
 		if c := p.Calls["send"]; c.P50MS > 0 {
-			p50, p99 = append(p50, c.P50MS), append(p99, c.P99MS)
+			p50 = append(p50, c.P50MS)
+			p99 = append(p99, c.P99MS)
 		}
 		for _, share := range p.Partitions {
 			written[share.ID] += share.Written

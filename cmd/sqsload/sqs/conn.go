@@ -55,7 +55,8 @@ type Signer func(head []byte, host, target string, payload []byte) ([]byte, erro
 // poll's wait is added to it. sign may be nil. others are more endpoints of the same queues.
 func NewConn(endpoint Endpoint, timeout time.Duration, sign Signer, others ...Endpoint) *Conn {
 	c := &Conn{timeout: timeout, sign: sign, links: make([]link, 1+len(others))}
-	c.links[0].endpoint, c.link = endpoint, &c.links[0]
+	c.links[0].endpoint = endpoint
+	c.link = &c.links[0]
 	for i, other := range others {
 		c.links[1+i].endpoint = other
 	}
@@ -209,7 +210,8 @@ func (c *Conn) read() (status int, queryError string, err error) {
 	if status, err = strconv.Atoi(string(line[9:12])); err != nil {
 		return 0, "", fmt.Errorf("%w: status line %q", ErrAnswer, line)
 	}
-	length, chunked := -1, false
+	length := -1
+	chunked := false
 	for {
 		line, err := c.line()
 		if err != nil {

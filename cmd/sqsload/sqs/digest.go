@@ -19,7 +19,8 @@ const digestEvery = 17
 type digests struct{ seen, wrong int }
 
 func (d *digests) check(body, reported []byte) {
-	if d.seen++; d.seen%digestEvery != 1 || reported == nil {
+	d.seen++
+	if d.seen%digestEvery != 1 || reported == nil {
 		return
 	}
 	if sum := md5.Sum(body); !bytes.EqualFold(hex.AppendEncode(nil, sum[:]), reported) {
@@ -52,6 +53,7 @@ func (d *digests) sent(in *scanner, messages ...Outgoing) {
 // WrongDigests returns the number of wrong MD5 digests since its last call. Their messages still count
 // as sent or received.
 func (c *Conn) WrongDigests() (n int) {
-	n, c.digests.wrong = c.digests.wrong, 0
+	n = c.digests.wrong
+	c.digests.wrong = 0
 	return n
 }

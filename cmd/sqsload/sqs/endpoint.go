@@ -48,7 +48,8 @@ func ParseEndpoint(raw string, allowRemote bool) (Endpoint, error) {
 	if (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
 		return Endpoint{}, fmt.Errorf("endpoint %q: want http://host:port or https://host:port", raw)
 	}
-	if (u.Path != "" && u.Path != "/") || u.RawQuery != "" || u.User != nil {
+	hasPath := u.Path != "" && u.Path != "/"
+	if hasPath || u.RawQuery != "" || u.User != nil {
 		return Endpoint{}, fmt.Errorf("endpoint %q: want no path, query or user", raw)
 	}
 	port := u.Port()

@@ -48,7 +48,8 @@ func (c *Conn) Send(q Queue, m Outgoing) error {
 		return err
 	}
 	in := scanner{data: response}
-	if c.digests.sent(&in, m); in.failed {
+	c.digests.sent(&in, m)
+	if in.failed {
 		return fmt.Errorf("%w to SendMessage", ErrAnswer)
 	}
 	return nil

@@ -86,7 +86,8 @@ func (s *scanner) text() []byte {
 		s.fail()
 		return nil
 	}
-	start, escaped := s.at, false
+	start := s.at
+	escaped := false
 	if n := bytes.IndexByte(s.data[start:], '"'); n > 0 && bytes.IndexByte(s.data[start:start+n], '\\') < 0 {
 		s.at += n // Almost all strings have no escapes.
 	}
@@ -135,5 +136,11 @@ func (s *scanner) skip() {
 }
 
 func isScalar(c byte) bool {
-	return c == '-' || c == '+' || c == '.' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c == 'E'
+	switch c {
+	case '-', '+', '.', 'E':
+		return true
+	}
+	digit := c >= '0' && c <= '9'
+	letter := c >= 'a' && c <= 'z'
+	return digit || letter
 }
