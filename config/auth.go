@@ -322,7 +322,8 @@ func (a Auth) resolved() (Auth, error) {
 				return a, invalid(keysPath, k.AccessKeyID, "secret_file %s is empty", k.SecretFile)
 			}
 		case k.SecretEnv != "":
-			if k.Secret = trimSecret(os.Getenv(k.SecretEnv)); k.Secret == "" {
+			k.Secret = trimSecret(os.Getenv(k.SecretEnv))
+			if k.Secret == "" {
 				return a, invalid(keysPath, k.AccessKeyID, "the variable %s of secret_env is not set", k.SecretEnv)
 			}
 		}

@@ -28,7 +28,9 @@ func clusterDatabase(address string) (string, error) {
 		database = strings.TrimRight("/"+strings.TrimLeft(values[0], "/"), "/")
 		delete(query, "database")
 	}
-	if err != nil || u.Hostname() == "" || u.Port() == "" || database == "" || len(query) > 0 || u.Fragment != "" {
+	complete := u.Hostname() != "" && u.Port() != "" && database != ""
+	hasExtras := len(query) > 0 || u.Fragment != ""
+	if err != nil || !complete || hasExtras {
 		return "", errAddress
 	}
 	return database, nil

@@ -36,7 +36,8 @@ func (g Gateway) withClusterDefaults() Gateway {
 	case token != "":
 		g.YDBToken = trimSecret(token)
 	case user != "":
-		g.YDBUser, g.YDBPassword = user, trimSecret(os.Getenv("YDB_STATIC_CREDENTIALS_PASSWORD"))
+		g.YDBUser = user
+		g.YDBPassword = trimSecret(os.Getenv("YDB_STATIC_CREDENTIALS_PASSWORD"))
 	default:
 		g.YDBOAuth2KeyFile = os.Getenv("YDB_OAUTH2_KEY_FILE")
 	}

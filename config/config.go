@@ -48,7 +48,10 @@ type Topics struct {
 
 // EnforcesWriteQuota reports whether the server of a resolved configuration delays writes.
 func (t Topics) EnforcesWriteQuota() bool {
-	return t.WriteQuota == WriteQuotaEnforce || t.WriteQuota == "" && t.Profile != ""
+	if t.WriteQuota == "" {
+		return t.Profile != ""
+	}
+	return t.WriteQuota == WriteQuotaEnforce
 }
 
 // Values of Topics.WriteQuota.

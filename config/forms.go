@@ -31,11 +31,13 @@ func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
 	}
 	switch ctx.Value.Tag.Get("form") {
 	case "choice":
-		if s = strings.ReplaceAll(strings.ToLower(strings.TrimSpace(s)), "-", "_"); s == "warning" {
+		s = strings.ReplaceAll(strings.ToLower(strings.TrimSpace(s)), "-", "_")
+		if s == "warning" {
 			s = "warn"
 		}
 	case "address":
-		if s = strings.TrimSpace(s); s != "" && strings.Trim(s, "0123456789") == "" {
+		s = strings.TrimSpace(s)
+		if s != "" && strings.Trim(s, "0123456789") == "" {
 			s = "127.0.0.1:" + s
 		}
 	}

@@ -51,7 +51,8 @@ func DescribeFlags(flags []*kong.Flag) []*kong.Flag {
 		if former := formerName(flag.Name); former != "" {
 			alias := new(*flag)
 			alias.Value = new(*flag.Value)
-			alias.Name, alias.Help = former, "Alias of --"+flag.Name+". ($"+envName(former)+")"
+			alias.Name = former
+			alias.Help = "Alias of --" + flag.Name + ". ($" + envName(former) + ")"
 			described = append(described, alias)
 		}
 	}

@@ -122,7 +122,9 @@ func (f *KeysFile) Add(key Key) error {
 	}
 	item := key.yaml(string(key.Secret))
 	item.Content[1].LineComment = "" // it would be wrong after an edit
-	f.keys, f.list.Content, f.list.Style = keys, append(f.list.Content, item), 0
+	f.keys = keys
+	f.list.Content = append(f.list.Content, item)
+	f.list.Style = 0
 	return nil
 }
 
@@ -132,7 +134,8 @@ func (f *KeysFile) Remove(accessKeyID string) bool {
 	if i < 0 {
 		return false
 	}
-	f.keys, f.list.Content = slices.Delete(f.keys, i, i+1), slices.Delete(f.list.Content, i, i+1)
+	f.keys = slices.Delete(f.keys, i, i+1)
+	f.list.Content = slices.Delete(f.list.Content, i, i+1)
 	expandAliases(f.list) // their anchors may have been in the removed key
 	return true
 }

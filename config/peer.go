@@ -37,7 +37,8 @@ func (g Gateway) Several() bool { return g.Peer.Listen != "" }
 func (p Peer) Secrets() [][]byte {
 	var list [][]byte
 	for _, s := range strings.Split(string(p.Secret), "\n") {
-		if s = strings.TrimRight(s, "\r"); s != "" {
+		s = strings.TrimRight(s, "\r")
+		if s != "" {
 			list = append(list, []byte(s))
 		}
 	}
@@ -132,7 +133,10 @@ func (p Peer) validateStandalone() error {
 // dialable reports whether an address has a host and a port other than 0.
 func dialable(address string) bool {
 	host, port, err := net.SplitHostPort(address)
-	return err == nil && host != "" && portNumber(port) && port != "0"
+	if err != nil || host == "" {
+		return false
+	}
+	return portNumber(port) && port != "0"
 }
 
 // AdvertisedAt returns the address that other gateways use to reach a listener at address, which

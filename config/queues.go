@@ -111,7 +111,8 @@ func policyNodes(root *yaml.Node) iter.Seq[*yaml.Node] {
 			if seen[n] {
 				continue
 			}
-			if seen[n] = true; !yield(n) {
+			seen[n] = true
+			if !yield(n) {
 				return
 			}
 			todo = append(todo, n.Content...)

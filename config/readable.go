@@ -8,7 +8,11 @@ import (
 // readableSecrets warns of world-readable files that contain secrets.
 func (c Config) readableSecrets() (all []Warning) {
 	checkFile := func(key, file string) {
-		if info, err := os.Stat(file); file != "" && err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o004 != 0 {
+		if file == "" {
+			return
+		}
+		info, err := os.Stat(file)
+		if err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o004 != 0 {
 			all = append(all, Warning{Key: key, Text: fmt.Sprintf("refers to %s, which contains a secret and is world-readable (mode %04o)", file, info.Mode().Perm())})
 		}
 	}
@@ -27,7 +31,9 @@ func (c Config) readableSecrets() (all []Warning) {
 	inline := false
 	for _, k := range c.Auth.Keys {
 		checkFile(keysPath, k.SecretFile)
-		inline = inline || k.Secret != "" && k.SecretFile == "" && k.SecretEnv == ""
+		if k.Secret != "" && k.SecretFile == "" && k.SecretEnv == "" {
+			inline = true
+		}
 	}
 	if inline {
 		checkFile("config", c.File)

@@ -27,7 +27,8 @@ func (l *List) Decode(ctx *kong.DecodeContext) error {
 		return nil
 	}
 	for one := range strings.SplitSeq(all, ",") {
-		if one = strings.TrimSpace(one); one == "" {
+		one = strings.TrimSpace(one)
+		if one == "" {
 			return errors.New("the list has an empty item")
 		}
 		*l = append(*l, one)

@@ -74,7 +74,8 @@ func decodeSubscription(node *yaml.Node) (s declared.Subscription, err error) {
 // reads 01234 as 668, and a filter policy would silently match other messages.
 func subscriptionAttributeText(n *yaml.Node) (string, error) {
 	for value := range policyNodes(n) {
-		if (value.Tag == "!!int" || value.Tag == "!!float") && value != n && !json.Valid([]byte(value.Value)) {
+		number := value.Tag == "!!int" || value.Tag == "!!float"
+		if number && value != n && !json.Valid([]byte(value.Value)) {
 			return "", fmt.Errorf("%.64s on line %d is ambiguous: quote it, or write it as a plain decimal number", value.Value, value.Line)
 		}
 	}

@@ -21,9 +21,9 @@ func (o OTLP) validate() error {
 	// The errors do not quote the value, which may contain a password.
 	u, err := url.Parse(o.Endpoint)
 	switch {
-	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https":
+	case err != nil || !isHTTP(u) || u.Hostname() == "":
 		return invalid("otlp-endpoint", "", "want the http:// or https:// URL of an OTLP/HTTP collector, such as http://localhost:4318")
-	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
+	case !isPlain(u):
 		return invalid("otlp-endpoint", "", "want a URL without credentials, query or fragment; pass credentials in OTEL_EXPORTER_OTLP_HEADERS")
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {

@@ -184,7 +184,8 @@ func (g Gateway) validate() error {
 	}
 	if g.PublicURL != "" {
 		u, err := url.Parse(g.PublicURL)
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		valid := err == nil && isHTTP(u) && u.Host != ""
+		if !valid || !isPlain(u) {
 			return invalid("public-url", g.PublicURL, "want http[s]://host[:port][/path]")
 		}
 	}
@@ -324,3 +325,8 @@ func sortedKeys(m map[int32]string) []int32 {
 	slices.Sort(keys)
 	return keys
 }
+
+func isHTTP(u *url.URL) bool { return u.Scheme == "http" || u.Scheme == "https" }
+
+// isPlain reports whether a URL has no credentials, query or fragment.
+func isPlain(u *url.URL) bool { return u.User == nil && u.RawQuery == "" && u.Fragment == "" }

@@ -142,13 +142,14 @@ func (c Config) declaredOverLimits() (all []Warning) {
 		beyond("has %d entries, more than limits.queues (%d)", len(c.Queues), l)
 	}
 	for _, q := range c.Queues {
-		if l, n := c.Limits.NameDepth, strings.Count(q.Name, "/")+1; l > 0 && n > l {
-			beyond("has the name %q with %d segments, more than limits.name_depth (%d)", q.Name, n, l)
+		depth := strings.Count(q.Name, "/") + 1
+		if l := c.Limits.NameDepth; l > 0 && depth > l {
+			beyond("has the name %q with %d segments, more than limits.name_depth (%d)", q.Name, depth, l)
 		}
 		for _, attribute := range []string{"YdbMaxActivePartitions", "YdbMinActivePartitions"} {
 			n, err := strconv.Atoi(q.Attributes[attribute])
 			if l := c.Limits.PartitionsPerQueue; err == nil && l > 0 && n > l {
-				beyond("sets %s of %q to %d, more than limits.partitions_per_queue (%d)", attribute, q.Name, n, l)
+				beyond("sets %s of %q to %d, more than limits.partitions_per_queue (%d)", attribute, q.Name, depth, l)
 			}
 		}
 	}

@@ -20,7 +20,9 @@ func (c Config) WriteYAML(w io.Writer) error {
 		}
 	}
 	for _, s := range c.settings() {
-		if s.path == "" || s.value.Kind() == reflect.Pointer && s.value.IsNil() || s.name == "data-dir" && c.InMemory {
+		unset := s.value.Kind() == reflect.Pointer && s.value.IsNil()
+		unused := s.name == "data-dir" && c.InMemory
+		if s.path == "" || unset || unused {
 			continue
 		}
 		into, key := root, s.path
