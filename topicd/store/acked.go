@@ -71,8 +71,8 @@ func (s *Store) noteAcked(round uint64) {
 }
 
 // checkAcked reads the number of the last batch and rejects a store that has lost acknowledged
-// batches. replayed holds the paths of the logs that pebble has replayed, oldest first.
-func (s *Store) checkAcked(acked uint64, replayed []string) error {
+// batches. recovered holds the paths of the logs that pebble has recovered, oldest first.
+func (s *Store) checkAcked(acked uint64, recovered []string) error {
 	value, err := s.get(roundKey())
 	if err != nil {
 		return openError(s.opts.FS, s.opts.Dir, err)
@@ -83,14 +83,14 @@ func (s *Store) checkAcked(acked uint64, replayed []string) error {
 	switch {
 	case s.round >= acked:
 		return nil
-	case len(replayed) == 0:
+	case len(recovered) == 0:
 		return &DamagedError{
 			File: s.opts.FS.PathJoin(s.opts.Dir, "*.log"),
 			Err:  fmt.Errorf("batch %d was acknowledged, but the tables end at batch %d and the current write-ahead log is missing", acked, s.round),
 		}
 	default:
 		return &DamagedError{
-			File: replayed[len(replayed)-1],
+			File: recovered[len(recovered)-1],
 			Err: fmt.Errorf("batch %d was acknowledged, but the write-ahead log ends at batch %d: this file is truncated or corrupt, or a later log is missing",
 				acked, s.round),
 		}

@@ -71,9 +71,10 @@ func (c *Checkpoint) Size() int64 {
 	return blocks * tarBlock
 }
 
-// Archive writes the files as a tar archive, and releases each as soon as it is written. Call it only once.
+// Archive writes the files as a tar archive, and removes each as soon as it is written. Call it only once.
 func (c *Checkpoint) Archive(w io.Writer) error {
-	fsys, archive := c.s.opts.FS, tar.NewWriter(w)
+	fsys := c.s.opts.FS
+	archive := tar.NewWriter(w)
 	for _, header := range c.files {
 		path := fsys.PathJoin(c.dir, header.Name)
 		f, err := fsys.Open(path, vfs.SequentialReadsOption)

@@ -39,7 +39,8 @@ func (b *busyPartitions) span(start []byte) (_ pebble.SpanPolicy, end []byte, _ 
 	defer b.mu.Unlock()
 	marks := make(map[stateKey]int, recentMarks)
 	for _, p := range b.recent {
-		if marks[p]++; marks[p] != busyMarks {
+		marks[p]++
+		if marks[p] != busyMarks {
 			continue
 		}
 		for _, part := range []uint32{p.part, p.part + 1} {

@@ -92,7 +92,7 @@ func (s *Store) commitQueued(ops []Op) (_ []Op, more bool) {
 // commitRound applies the ops to one batch and passes it to the finisher. It returns false if the store has
 // failed.
 func (s *Store) commitRound(ops []Op, room Room) bool {
-	r := round{start: time.Now(), ops: make([]Op, 0, len(ops))}
+	current := round{start: time.Now(), ops: make([]Op, 0, len(ops))}
 	b := Batch{b: s.db.NewBatch(), busy: &s.busy}
 	for _, op := range ops {
 		if err := roomError(op.Room(), room); err != nil {
@@ -100,7 +100,7 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 			continue
 		}
 		op.Apply(&b)
-		r.ops = append(r.ops, op)
+		current.ops = append(current.ops, op)
 	}
 	b.finish()
 	err := b.err
@@ -109,10 +109,10 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 	case b.b.Empty():
 		_ = b.b.Close() // closing an empty batch cannot fail
 	default:
-		r.batch = b.b
+		current.batch = b.b
 		s.round++
-		r.id = s.round
-		if err = b.b.Set(roundKey(), binary.BigEndian.AppendUint64(nil, r.id), nil); err != nil {
+		current.id = s.round
+		if err = b.b.Set(roundKey(), binary.BigEndian.AppendUint64(nil, current.id), nil); err != nil {
 			break
 		}
 		s.metrics.batchBytes.Observe(float64(b.b.Len()))
@@ -125,16 +125,16 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 	}
 	if err != nil {
 		s.fail(fmt.Errorf("writing a batch: %w", err))
-		finish(r.ops, s.Err())
+		finish(current.ops, s.Err())
 		return false
 	}
 	s.flushDeletions(&b)
 	s.metrics.rounds.Inc()
-	s.metrics.ops.Add(float64(len(r.ops)))
+	s.metrics.ops.Add(float64(len(current.ops)))
 	if s.inMemory() {
-		s.finishRound(r)
+		s.finishRound(current)
 	} else {
-		s.rounds <- r
+		s.rounds <- current
 	}
 	return true
 }

@@ -51,5 +51,6 @@ func (t *errorLog) report(message, detail string) {
 		detail = detail[:maxErrorDetail]
 	}
 	t.log.Error(message, slog.String("detail", detail), slog.Int("omitted", k.omitted)) //nolint:sloglint // callers pass constants
-	k.at, k.omitted = now, 0
+	k.at = now
+	k.omitted = 0
 }

@@ -100,7 +100,8 @@ func newLogFile(f vfs.File) *logFile {
 
 func (l *logFile) Write(p []byte) (int, error) {
 	n, err := l.File.Write(p)
-	if l.end += int64(n); err == nil && l.end > l.size {
+	l.end += int64(n)
+	if err == nil && l.end > l.size {
 		ahead, _ := l.WriteAt(zeros[:], l.end) // the log is valid without them
 		l.size = l.end + int64(ahead)
 	}

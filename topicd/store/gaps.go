@@ -18,8 +18,8 @@ import (
 // last batch is there. It happens when an older log is missing or the MANIFEST is truncated; in the
 // second case pebble would delete the tables that it no longer knows.
 //
-// replayed holds the paths of the logs that pebble has replayed.
-func (s *Store) checkGaps(replayed []string) error {
+// recovered holds the paths of the logs that pebble has recovered.
+func (s *Store) checkGaps(recovered []string) error {
 	last, err := s.flushedRound()
 	if err != nil {
 		return openError(s.opts.FS, s.opts.Dir, err)
@@ -31,7 +31,7 @@ func (s *Store) checkGaps(replayed []string) error {
 	suspect := s.opts.FS.PathJoin(s.opts.Dir, "*.log")
 	for i, log := range logs {
 		_, path := log.SegmentLocation(0)
-		if !slices.Contains(replayed, path) {
+		if !slices.Contains(recovered, path) {
 			continue
 		}
 		// checkAcked covers the end of the newest log, so that log need not be read in full.
@@ -42,7 +42,8 @@ func (s *Store) checkGaps(replayed []string) error {
 		if first > last+1 {
 			return &DamagedError{File: suspect, Err: fmt.Errorf("batches %d to %d are missing before %s", last+1, first-1, path)}
 		}
-		last, suspect = max(last, end), path
+		last = max(last, end)
+		suspect = path
 	}
 	return nil
 }

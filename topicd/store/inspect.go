@@ -38,7 +38,8 @@ func (s *Store) inspect(then func() error) (err error) {
 	}
 	fsys := &inspectFS{FS: s.checkedFS}
 	po := s.pebbleOptions()
-	po.FS, po.ReadOnly = fsys, true
+	po.FS = fsys
+	po.ReadOnly = true
 	err = s.openDB(po)
 	if errors.Is(err, errNoStore) && acked > 0 {
 		return &DamagedError{File: s.opts.Dir, Err: fmt.Errorf("batch %d was acknowledged, but the database files are missing", acked)}
@@ -47,7 +48,7 @@ func (s *Store) inspect(then func() error) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.db.Close()) }()
-	if err := s.check(acked, fsys.replayed); err != nil || then == nil {
+	if err := s.check(acked, fsys.recovered); err != nil || then == nil {
 		return err
 	}
 	return then()
@@ -55,7 +56,7 @@ func (s *Store) inspect(then func() error) (err error) {
 
 // check runs all checks on the open database. Those that can name a file come before those that
 // can only name the directory.
-func (s *Store) check(acked uint64, replayed []string) error {
+func (s *Store) check(acked uint64, recovered []string) error {
 	version, err := s.get(formatKey())
 	if err != nil {
 		return openError(s.opts.FS, s.opts.Dir, err)
@@ -68,10 +69,10 @@ func (s *Store) check(acked uint64, replayed []string) error {
 	if err := s.verifyFiles(); err != nil {
 		return err
 	}
-	if err := s.checkGaps(replayed); err != nil {
+	if err := s.checkGaps(recovered); err != nil {
 		return err
 	}
-	if err := s.checkAcked(acked, replayed); err != nil {
+	if err := s.checkAcked(acked, recovered); err != nil {
 		return err
 	}
 	if version == nil {
@@ -102,16 +103,16 @@ func (s *Store) checkEmpty() error {
 // inspectFS is the file system of a read-only database.
 type inspectFS struct {
 	vfs.FS
-	replayed []string // paths of the write-ahead logs that pebble has replayed
+	recovered []string // paths of the write-ahead logs that pebble has recovered
 }
 
 // Lock does nothing. Pebble would create the lock file, and the store holds a dirLock already.
 func (*inspectFS) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
 
-// Open opens a file for reading. Pebble opens only the logs that it replays, oldest first.
+// Open opens a file for reading. Pebble opens only the logs that it recovers, oldest first.
 func (f *inspectFS) Open(path string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if strings.HasSuffix(path, ".log") {
-		f.replayed = append(f.replayed, path)
+		f.recovered = append(f.recovered, path)
 	}
 	return f.FS.Open(path, opts...)
 }

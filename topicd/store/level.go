@@ -35,7 +35,8 @@ func parseVersion(value []byte) (level uint32, ok bool) {
 	}
 	rest, marked := bytes.CutPrefix(value, []byte{markedVersion})
 	number, size := binary.Uvarint(rest)
-	if !marked || size <= 0 || size != len(rest) || number > math.MaxUint32 {
+	whole := size > 0 && size == len(rest)
+	if !marked || !whole || number > math.MaxUint32 {
 		return 0, false
 	}
 	return uint32(number), true

@@ -70,7 +70,7 @@ func lockInode(dir string, mode int) (*os.File, error) {
 }
 
 // lockForReading takes a read lock on LOCK if the file exists. The file stays open until Close,
-// because closing any descriptor of it would also release pebble's lock.
+// because closing any descriptor of it would also drop pebble's lock.
 func (l *dirLock) lockForReading() error {
 	f, err := os.Open(l.fsys.PathJoin(l.path, lockFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -104,7 +104,7 @@ func (l *dirLock) explain(err error) error {
 	}
 }
 
-// Close releases the locks.
+// Close drops the locks.
 func (l *dirLock) Close() error {
 	var errs []error
 	if l.file != nil {

@@ -38,7 +38,8 @@ func (m *memoryFS) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 		if err != nil {
 			return vfs.DiskUsage{}, err
 		}
-		m.used, m.measured = 0, time.Now()
+		m.used = 0
+		m.measured = time.Now()
 		for _, name := range names {
 			if info, err := m.Stat(m.PathJoin(dir, name)); err == nil { // otherwise it was just renamed
 				m.used += info.Size()

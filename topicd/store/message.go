@@ -211,7 +211,8 @@ func (d *decoder) decode(offset int64, value []byte) (*Message, error) {
 	if err := d.read(m, offset, value); err != nil {
 		return nil, err
 	}
-	d.last, d.free = m, d.free[1:]
+	d.last = m
+	d.free = d.free[1:]
 	return m, nil
 }
 

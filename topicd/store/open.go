@@ -87,7 +87,8 @@ func (s *Store) openForWriting() error {
 		return err
 	}
 	po := s.pebbleOptions()
-	po.FS, po.Lock = s.logFS, s.lock.file
+	po.FS = s.logFS
+	po.Lock = s.lock.file
 	if err := s.openDB(po); err != nil {
 		return err
 	}
@@ -135,7 +136,8 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	}
 	// Writing a table costs one system call per block and two syncs. Deeper levels inherit the settings of level
 	// 0.
-	po.Levels[0].BlockSize, po.TargetFileSizes[0] = blockBytes, 8<<20
+	po.Levels[0].BlockSize = blockBytes
+	po.TargetFileSizes[0] = 8 << 20
 	// A target includes the values in blob files, and a file can have twice its target. The default reserve has
 	// room for the largest blob file.
 	for level := 1; level < len(po.TargetFileSizes); level++ {

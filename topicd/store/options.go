@@ -73,7 +73,8 @@ func (o Options) validate() error {
 	if o.Dir == "" {
 		return errors.New("topic store: the data directory is not set")
 	}
-	if o.CacheBytes < 0 || o.MemTableBytes < 1<<10 || o.QueueBytes < 1 || o.QueueOps < 1 {
+	validQueue := o.QueueBytes >= 1 && o.QueueOps >= 1
+	if o.CacheBytes < 0 || o.MemTableBytes < 1<<10 || !validQueue {
 		return fmt.Errorf("topic store: sizes must be positive (cache %d, memtable %d, queue %d bytes, %d ops)",
 			o.CacheBytes, o.MemTableBytes, o.QueueBytes, o.QueueOps)
 	}

@@ -49,7 +49,7 @@ func (q *queue) put(ctx context.Context, stop <-chan struct{}, op Op) error {
 			q.mu.Unlock()
 			return ErrClosed
 		}
-		if len(q.ops) == 0 || (len(q.ops) < q.maxOps && q.bytes+size <= q.maxBytes) || q.held != nil && !q.held(op) {
+		if q.accepts(op, size) {
 			q.ops = append(q.ops, op)
 			q.bytes += size
 			q.mu.Unlock()
@@ -71,27 +71,41 @@ func (q *queue) put(ctx context.Context, stop <-chan struct{}, op Op) error {
 	}
 }
 
+// accepts reports whether op can be appended now. The caller holds mu.
+func (q *queue) accepts(op Op, size int64) bool {
+	fits := len(q.ops) < q.maxOps && q.bytes+size <= q.maxBytes
+	if fits || len(q.ops) == 0 {
+		return true
+	}
+	return q.held != nil && !q.held(op)
+}
+
 // take moves waiting ops into dst, up to about maxBytes of payload. It leaves the ops for which held, unless it is
 // nil, returns true.
 func (q *queue) take(dst []Op, maxBytes int64, held func(Op) bool) (ops []Op, closed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n, kept, taken := 0, 0, int64(0)
+	var n, kept int
+	var taken int64
 	for ; n < len(q.ops) && (n == 0 || taken < maxBytes); n++ {
 		if op := q.ops[n]; held != nil && held(op) {
 			q.ops[kept] = op
 			kept++
 		} else {
-			dst, taken = append(dst, op), taken+int64(op.Size())
+			dst = append(dst, op)
+			taken += int64(op.Size())
 		}
 	}
 	if n < len(q.ops) {
 		q.wake()
 	}
-	if n > kept || held != nil && q.held == nil {
+	beganHolding := held != nil && q.held == nil
+	if n > kept || beganHolding {
 		q.admit()
 	}
-	q.ops, q.bytes, q.held = slices.Delete(q.ops, kept, n), q.bytes-taken, held
+	q.ops = slices.Delete(q.ops, kept, n)
+	q.bytes -= taken
+	q.held = held
 	return dst, q.closed && len(q.ops) == 0
 }
 

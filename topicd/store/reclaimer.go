@@ -89,7 +89,8 @@ func (r *Reclaimer) Step() {
 		return
 	}
 	recent := r.takeRecent()
-	if len(recent) == 0 && len(r.aged) == 0 && r.garbage.Load() == 0 && r.resumed {
+	noDeletions := len(recent) == 0 && len(r.aged) == 0
+	if noDeletions && r.garbage.Load() == 0 && r.resumed {
 		r.running.Store(false)
 		r.s.queue.wake()
 		return
@@ -106,14 +107,16 @@ func (r *Reclaimer) Step() {
 }
 
 func (r *Reclaimer) step(recent []deletion) error {
-	db, aged := r.s.db, r.aged
+	db := r.s.db
+	aged := r.aged
 	r.aged = recent
 	if !r.resumed {
 		earlier, err := r.s.earlierDeletions()
 		if err != nil {
 			return err
 		}
-		aged, r.resumed = earlier, true
+		aged = earlier
+		r.resumed = true
 	}
 	if len(recent) > 0 {
 		if _, err := db.AsyncFlush(); err != nil {
@@ -148,7 +151,8 @@ func (s *Store) earlierDeletions() (all []deletion, err error) {
 	if err != nil {
 		return nil, err
 	}
-	stored, next := s.storedBytes(), uint64(0)
+	stored := s.storedBytes()
+	next := uint64(0)
 	for _, topic := range append(topics, math.MaxUint64) {
 		if topic > next {
 			all = append(all, deletion{keyRange{messageKey(next, 0, 0), messageKey(topic, 0, 0)}, stored})
@@ -183,7 +187,8 @@ func (s *Store) compact() error {
 		}
 		size, err := s.db.EstimateDiskUsage(from, to) // with the values in blob files, which may be merged
 		if err == nil && size >= compactPieceBytes {
-			err, from = cmp.Or(s.db.Compact(s.ctx, from, to, false), s.ctx.Err()), to
+			err = cmp.Or(s.db.Compact(s.ctx, from, to, false), s.ctx.Err())
+			from = to
 		}
 		if err != nil {
 			return err

@@ -134,7 +134,8 @@ func (s *Store) updateRoom() (has Room, hold bool) {
 // flushDeletions reclaims the space of deleted data. Tables are dropped only once the deletion has left the
 // memtable, which takes long on a store with few writes. On a full disk, any deletion triggers a flush.
 func (s *Store) flushDeletions(b *Batch) {
-	switch s.freed += b.freed; {
+	s.freed += b.freed
+	switch {
 	case s.freed > 0 && Room(s.room.Load()) != RoomData:
 		s.reclaim()
 	case s.freed >= flushFreedBytes:
@@ -150,7 +151,8 @@ func (s *Store) reclaim() {
 	if time.Since(s.reclaimAt) < reclaimInterval || s.reclaiming.Swap(true) {
 		return
 	}
-	s.reclaimAt, s.freed = time.Now(), 0
+	s.reclaimAt = time.Now()
+	s.freed = 0
 	s.wg.Go(func() {
 		defer s.reclaiming.Store(false)
 		if err := s.flushAndDropLogs(); err != nil && s.ctx.Err() == nil {

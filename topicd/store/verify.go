@@ -240,7 +240,8 @@ func (s *Store) verifyTopic(topic uint64) error {
 	}
 	var corruption error
 	for _, part := range slices.Sorted(maps.Keys(states)) { // so that every run reports the same error
-		st, last := states[part], int64(-1)
+		st := states[part]
+		last := int64(-1)
 		if it.SeekLT(partitionKey(topic, kindMessage, part+1, "")) && binary.BigEndian.Uint32(it.Key()[topicPrefixLen:]) == part {
 			last = messageOffset(it.Key())
 		}
