@@ -66,7 +66,8 @@ func (h *deadlines) Push(x any) {
 func (h *deadlines) Pop() any {
 	last := len(*h) - 1
 	d := (*h)[last]
-	(*h)[last], d.position = nil, 0
+	(*h)[last] = nil
+	d.position = 0
 	*h = (*h)[:last]
 	return d
 }

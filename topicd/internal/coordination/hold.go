@@ -34,7 +34,8 @@ func (h *hold) size() int { return overhead + len(h.semaphore.name) + len(h.data
 // acquire follows tx_semaphore_acquire.cpp. A session that already holds the semaphore keeps its place, and may
 // change its data and lower its count.
 func (n *Node) acquire(now time.Time, s *session, req *Ydb_Coordination.SessionRequest_AcquireSemaphore) {
-	sem, h := n.semaphores[req.GetName()], s.holds[req.GetName()]
+	sem := n.semaphores[req.GetName()]
+	h := s.holds[req.GetName()]
 	if st := n.checkAcquire(sem, h, req); !st.ok() {
 		n.send(s.stream, acquired(req.GetReqId(), st, false))
 		return
@@ -64,7 +65,10 @@ func (n *Node) acquire(now time.Time, s *session, req *Ydb_Coordination.SessionR
 		n.storeCounters()
 		h = n.addHold(s, sem, n.lastOrder)
 	}
-	h.count, h.timeoutMs, h.pending, h.request = req.GetCount(), req.GetTimeoutMillis(), true, req.GetReqId()
+	h.count = req.GetCount()
+	h.timeoutMs = req.GetTimeoutMillis()
+	h.pending = true
+	h.request = req.GetReqId()
 	n.setData(h, req.GetData())
 	n.storeHold(h)
 	if n.grant(sem) {
@@ -136,7 +140,8 @@ func (n *Node) release(s *session, req *Ydb_Coordination.SessionRequest_ReleaseS
 func (n *Node) addHold(s *session, sem *semaphore, order uint64) *hold {
 	h := &hold{session: s, semaphore: sem, order: order}
 	h.expiry.waiter = h
-	s.holds[sem.name], sem.holds = h, append(sem.holds, h)
+	s.holds[sem.name] = h
+	sem.holds = append(sem.holds, h)
 	n.charge(h.size())
 	return h
 }

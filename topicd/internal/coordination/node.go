@@ -140,7 +140,8 @@ func (n *Node) Drop() {
 	clear(n.sessions)
 	clear(n.attached)
 	clear(n.semaphores)
-	n.deadlines, n.dropped = nil, true
+	n.deadlines = nil
+	n.dropped = true
 }
 
 // GracePeriod returns the grace period that a node with this configuration applies (tx_init.cpp). Zero values

@@ -104,12 +104,15 @@ func (n *Node) loadHold(order uint64, name string, value []byte) error {
 	if err != nil {
 		return err
 	}
-	s, sem := n.sessions[id], n.semaphores[name]
-	if s == nil || sem == nil || s.holds[name] != nil || order > n.lastOrder {
+	s := n.sessions[id]
+	sem := n.semaphores[name]
+	known := s != nil && sem != nil
+	if !known || s.holds[name] != nil || order > n.lastOrder {
 		return fmt.Errorf("invalid hold of semaphore %q by session %d", name, id)
 	}
 	h := n.addHold(s, sem, order)
-	h.count, h.timeoutMs = count, timeoutMs
+	h.count = count
+	h.timeoutMs = timeoutMs
 	n.setData(h, data)
 	n.grant(sem)
 	return nil
@@ -122,7 +125,8 @@ func decode(value []byte, numbers ...*uint64) ([]byte, error) {
 		if size <= 0 {
 			return nil, errors.New("truncated value")
 		}
-		*number, value = v, value[size:]
+		*number = v
+		value = value[size:]
 	}
 	return value, nil
 }

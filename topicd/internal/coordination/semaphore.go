@@ -66,7 +66,8 @@ func (n *Node) addSemaphore(sem *semaphore) {
 }
 
 func (n *Node) update(s *session, req *Ydb_Coordination.SessionRequest_UpdateSemaphore) {
-	sem, st := n.semaphores[req.GetName()], checkSizes(req.GetName(), req.GetData())
+	sem := n.semaphores[req.GetName()]
+	st := checkSizes(req.GetName(), req.GetData())
 	switch {
 	case !st.ok():
 	case sem == nil:
@@ -128,7 +129,8 @@ func (n *Node) describe(s *session, req *Ydb_Coordination.SessionRequest_Describ
 			n.send(s.stream, described(req.GetReqId(), n.errFull(), nil, false))
 			return
 		}
-		sem.watches[s.id], s.watched[sem.name] = w, sem
+		sem.watches[s.id] = w
+		s.watched[sem.name] = sem
 	}
 	d := &Ydb_Coordination.SemaphoreDescription{Name: sem.name, Data: sem.data, Count: sem.count, Limit: sem.limit, Ephemeral: sem.ephemeral}
 	if req.GetIncludeOwners() {
@@ -157,7 +159,7 @@ func describeHolds(holds []*hold) []*Ydb_Coordination.SemaphoreSession {
 func (n *Node) notify(sem *semaphore, data, owners bool) {
 	var ids []uint64
 	for id, w := range sem.watches {
-		if data && w.data || owners && w.owners {
+		if (data && w.data) || (owners && w.owners) {
 			ids = append(ids, id)
 		}
 	}

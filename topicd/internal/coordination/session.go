@@ -45,7 +45,9 @@ func (n *Node) Start(now time.Time, from Stream, req *Ydb_Coordination.SessionRe
 	}
 	n.disconnect(s, status{Ydb.StatusIds_BAD_SESSION, "another stream has attached to the session"})
 	n.deadlines.clear(&s.expiry)
-	s.stream, s.seqNo, n.attached[from] = from, req.GetSeqNo(), s
+	s.stream = from
+	s.seqNo = req.GetSeqNo()
+	n.attached[from] = s
 	n.send(from, started(s.id))
 }
 
@@ -91,7 +93,8 @@ func (n *Node) addSession(id uint64, key []byte) *session {
 
 func (n *Node) configure(s *session, timeout time.Duration, description string) {
 	n.charge(len(description) - len(s.description))
-	s.timeout, s.description = timeout, description
+	s.timeout = timeout
+	s.description = description
 }
 
 // Detach reports that a stream has ended. The timeout of its session starts now.
