@@ -83,7 +83,8 @@ func (s *subject) connect(change func(*sessionStart), further ...*sessionRequest
 		}
 	})
 	m := c.recv()
-	c.id, c.status = m.GetSessionStarted().GetSessionId(), m.GetFailure().GetStatus()
+	c.id = m.GetSessionStarted().GetSessionId()
+	c.status = m.GetFailure().GetStatus()
 	if c.id != 0 {
 		c.status = Ydb.StatusIds_SUCCESS
 	}
@@ -105,7 +106,11 @@ func (s *subject) join(data string) *session {
 // reattach opens another stream for the session.
 func (c *session) reattach(seqNo uint64, key string) *session {
 	c.s.Helper()
-	return c.s.connect(func(r *sessionStart) { r.SessionId, r.SeqNo, r.ProtectionKey = c.id, seqNo, []byte(key) })
+	return c.s.connect(func(r *sessionStart) {
+		r.SessionId = c.id
+		r.SeqNo = seqNo
+		r.ProtectionKey = []byte(key)
+	})
 }
 
 func (c *session) receive() {
@@ -145,7 +150,8 @@ func (c *session) recv() *sessionResponse {
 
 // acquireMessage requests the ephemeral semaphore.
 func acquireMessage(req *acquireRequest) *sessionRequest {
-	req.Name, req.Ephemeral = members, true
+	req.Name = members
+	req.Ephemeral = true
 	return &sessionRequest{Request: &Ydb_Coordination.SessionRequest_AcquireSemaphore_{AcquireSemaphore: req}}
 }
 

@@ -162,10 +162,13 @@ func coordinationTests() []behaviour {
 			s.createNode(nil)
 			first, b := s.join("a"), s.join("b")
 			a := s.connect(func(r *sessionStart) {
-				r.SessionId, r.SeqNo, r.TimeoutMillis = first.id, 2, uint64(shortTimeout.Milliseconds())
+				r.SessionId = first.id
+				r.SeqNo = 2
+				r.TimeoutMillis = uint64(shortTimeout.Milliseconds())
 			})
 			b.wantOwners(true, "a", "b")
-			muted, pings := time.Now(), a.pings.Load()
+			muted := time.Now()
+			pings := a.pings.Load()
 			a.muted.Store(true)
 			a.wantFailure(Ydb.StatusIds_TIMEOUT)
 			// One ping may have got its pong just before.

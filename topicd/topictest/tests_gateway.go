@@ -72,7 +72,8 @@ func gatewayTests() []behaviour {
 			const far = 1 << 62
 			w := s.producer("p")
 			w.write(msg(1<<40, "a"), msg(far, "b"))
-			if w = s.producer("p"); w.init.GetLastSeqNo() != far || w.write(msg(far+1, "c"))[0].GetWritten().GetOffset() != 2 {
+			w = s.producer("p")
+			if w.init.GetLastSeqNo() != far || w.write(msg(far+1, "c"))[0].GetWritten().GetOffset() != 2 {
 				s.Errorf("after a jump: %v", w.init)
 			}
 		}},

@@ -40,8 +40,9 @@ func readTests() []behaviour {
 			res := r.data()
 			b := res.GetPartitionData()[0].GetBatches()[0]
 			d := b.GetMessageData()[0]
-			if b.GetCodec() != int32(Ydb_Topic.Codec_CODEC_ZSTD) || b.GetProducerId() != "p" || string(d.GetData()) != "\x00\xff" ||
-				d.GetSeqNo() != 4 || string(d.GetMetadataItems()[0].GetValue()) != "\x01" || res.GetBytesSize() <= 0 {
+			sameBatch := b.GetCodec() == int32(Ydb_Topic.Codec_CODEC_ZSTD) && b.GetProducerId() == "p"
+			sameMessage := string(d.GetData()) == "\x00\xff" && d.GetSeqNo() == 4 && string(d.GetMetadataItems()[0].GetValue()) == "\x01"
+			if !sameBatch || !sameMessage || res.GetBytesSize() <= 0 {
 				s.Errorf("read %v", res)
 			}
 		}},

@@ -18,9 +18,10 @@ func schemeTests() []behaviour {
 				s.Errorf("self is %v", d.GetSelf())
 			}
 			p := d.GetPartitions()
-			if len(p) != 1 || !p[0].GetActive() ||
-				p[0].GetPartitionStats().GetLastWriteTime() == nil || p[0].GetPartitionStats().GetMaxWriteTimeLag() == nil {
+			if len(p) != 1 || !p[0].GetActive() {
 				s.Errorf("partitions are %v", p)
+			} else if stats := p[0].GetPartitionStats(); stats.GetLastWriteTime() == nil || stats.GetMaxWriteTimeLag() == nil {
+				s.Errorf("statistics are %v", stats)
 			}
 		}},
 		// pq_schema_actor.h Handle, schema/describe_operation.cpp, schema/drop_topic_operation.cpp

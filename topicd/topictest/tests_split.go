@@ -92,8 +92,10 @@ func splitTests() []behaviour {
 			p := s.describe().GetPartitions()
 			half := append([]byte{0x7f}, bytes.Repeat([]byte{0xff}, 14)...)
 			half = append(half, 0xfe)
-			if len(p[0].GetKeyRange().GetFromBound()) != 0 || !bytes.Equal(p[0].GetKeyRange().GetToBound(), half) ||
-				!bytes.Equal(p[1].GetKeyRange().GetFromBound(), half) || len(p[1].GetKeyRange().GetToBound()) != 0 {
+			lower, upper := p[0].GetKeyRange(), p[1].GetKeyRange()
+			unbounded := len(lower.GetFromBound()) == 0 && len(upper.GetToBound()) == 0
+			meetAtHalf := bytes.Equal(lower.GetToBound(), half) && bytes.Equal(upper.GetFromBound(), half)
+			if !unbounded || !meetAtHalf {
 				s.Errorf("partitions are %v", p)
 			}
 		}},
@@ -109,8 +111,10 @@ func splitTests() []behaviour {
 			if parent.GetActive() || !slices.Equal(parent.GetChildPartitionIds(), []int64{1, 2}) {
 				s.Errorf("the parent is %v", parent)
 			}
-			if !p[1].GetActive() || !p[2].GetActive() || !slices.Equal(p[1].GetParentPartitionIds(), []int64{0}) ||
-				len(p[1].GetKeyRange().GetToBound()) == 0 || !bytes.Equal(p[1].GetKeyRange().GetToBound(), p[2].GetKeyRange().GetFromBound()) {
+			active := p[1].GetActive() && p[2].GetActive()
+			bound := p[1].GetKeyRange().GetToBound()
+			adjacent := len(bound) > 0 && bytes.Equal(bound, p[2].GetKeyRange().GetFromBound())
+			if !active || !adjacent || !slices.Equal(p[1].GetParentPartitionIds(), []int64{0}) {
 				s.Errorf("the children are %v %v", p[1], p[2])
 			}
 		}},
