@@ -167,7 +167,8 @@ func (g *group) places(cfg *topicConfig) []place {
 				continue
 			}
 			ps := g.owner[parent]
-			if out[parent] == placeClosed || ps == nil || ps.releasing || !ps.ended {
+			readToEnd := ps != nil && !ps.releasing && ps.ended
+			if out[parent] == placeClosed || !readToEnd {
 				out[i] = placeClosed
 				break
 			}

@@ -30,7 +30,8 @@ func (c *topicConfig) takeChangefeedAttribute() error {
 	if value != "true" {
 		return badRequest("attribute %s must be \"true\", got %q", ChangefeedAttribute, value)
 	}
-	c.Changefeed, c.Attributes = true, maps.Clone(c.Attributes)
+	c.Changefeed = true
+	c.Attributes = maps.Clone(c.Attributes)
 	delete(c.Attributes, ChangefeedAttribute)
 	return nil
 }
@@ -141,7 +142,8 @@ func (c *Control) AppendChangefeed(path string, partition int64, records ...[]by
 		return err
 	}
 	session := newWriteSession(t, s.sessionID(""))
-	if session.part = t.partition(partition); session.part == nil {
+	session.part = t.partition(partition)
+	if session.part == nil {
 		return errNoPartition(t, partition)
 	}
 	req := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: int32(Ydb_Topic.Codec_CODEC_RAW)}

@@ -48,8 +48,9 @@ func (s *readSession) planCommit(ps *partSession) (commitPlan, error) {
 		holder := ancestor.reader(s.consumer)
 		ended := ancestor.ended(s.consumer)
 		awaited := rule != childCommitsChecked && holder != nil && holder.session == s
+		skipping := rule == childCommitsSkipping && !ended
 		switch {
-		case rule == childCommitsSkipping && !ended && holder != nil && holder.skipped():
+		case skipping && holder != nil && holder.skipped():
 			skipped = append(skipped, ancestor)
 		case awaited && (!ended || !holder.readToEnd.Load()):
 			return commitPlan{wait: true}, nil
@@ -74,7 +75,10 @@ func (ps *partSession) skipped() bool { return ps.readToEnd.Load() && ps.lastRea
 // Source: ydb/core/persqueue/pqtablet/partition/partition_read.cpp, ProcessHasDataRequest.
 func (s *readSession) noteReadToEnd(ps *partSession) {
 	p := ps.part
-	if ps.group == nil || !ps.started || ps.readToEnd.Load() || p.config().Active {
+	if ps.group == nil || !ps.started {
+		return
+	}
+	if ps.readToEnd.Load() || p.config().Active {
 		return
 	}
 	cutoff := s.cutoff(ps)

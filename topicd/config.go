@@ -116,9 +116,9 @@ func (c *topicConfig) setBounds(first, n int) {
 }
 
 // newTopicConfig turns a create request into a configuration.
-func newTopicConfig(req *Ydb_Topic.CreateTopicRequest, r *rules) (*topicConfig, error) {
+func newTopicConfig(req *Ydb_Topic.CreateTopicRequest, profile *rules) (*topicConfig, error) {
 	set := req.GetPartitioningSettings()
-	c := &topicConfig{
+	cfg := &topicConfig{
 		MinActive: set.GetMinActivePartitions(), MaxActive: set.GetMaxActivePartitions(),
 		RetentionMs: defaultRetention.Milliseconds(), RetentionMB: req.GetRetentionStorageMb(),
 		Codecs:     slices.Clone(req.GetSupportedCodecs().GetCodecs()),
@@ -130,40 +130,40 @@ func newTopicConfig(req *Ydb_Topic.CreateTopicRequest, r *rules) (*topicConfig, 
 		if err != nil {
 			return nil, err
 		}
-		c.RetentionMs = ms
+		cfg.RetentionMs = ms
 	}
 	auto := set.GetAutoPartitioningSettings()
-	c.Auto = autoConfig{
+	cfg.Auto = autoConfig{
 		Strategy:    int32(auto.GetStrategy()),
 		WindowMs:    auto.GetPartitionWriteSpeed().GetStabilizationWindow().AsDuration().Milliseconds(),
 		UpPercent:   auto.GetPartitionWriteSpeed().GetUpUtilizationPercent(),
 		DownPercent: auto.GetPartitionWriteSpeed().GetDownUtilizationPercent(),
 	}
-	c.defaults(90, 30)
-	if err := c.takeChangefeedAttribute(); err != nil {
+	cfg.defaults(90, 30)
+	if err := cfg.takeChangefeedAttribute(); err != nil {
 		return nil, err
 	}
 	if err := checkMetering(req.GetMeteringMode()); err != nil {
 		return nil, err
 	}
 	for _, in := range req.GetConsumers() {
-		if c.consumer(in.GetName()) != nil {
+		if cfg.consumer(in.GetName()) != nil {
 			return nil, badRequest("Duplicate consumer name %s", in.GetName())
 		}
-		cons, err := newConsumerConfig(in, r)
+		cons, err := newConsumerConfig(in, profile)
 		if err != nil {
 			return nil, err
 		}
-		c.Consumers = append(c.Consumers, cons)
+		cfg.Consumers = append(cfg.Consumers, cons)
 	}
-	if err := c.validate(); err != nil {
+	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	if err := r.check(c); err != nil {
+	if err := profile.check(cfg); err != nil {
 		return nil, err
 	}
-	c.addPartitions(int(c.MinActive))
-	return c, nil
+	cfg.addPartitions(int(cfg.MinActive))
+	return cfg, nil
 }
 
 // defaults fills in the unset fields. up and down are the default utilization percentages of auto-partitioning.

@@ -17,7 +17,7 @@ import (
 type Control struct {
 	mu     sync.Mutex
 	faults map[string][]*fault
-	held   map[string]chan struct{} // by topic path; closed by release
+	held   map[string]chan struct{} // by topic path; closed by undo
 	server atomic.Pointer[Server]
 	stale  time.Duration
 	hooks  []*func(Passing) Fault
@@ -84,8 +84,8 @@ func (c *Control) KillSessions(path string) int {
 	return t.endSessions(statusf(Ydb.StatusIds_UNAVAILABLE, "the session was killed"))
 }
 
-// HoldAcks withholds the write responses of the topic until release is called. The messages are still stored.
-func (c *Control) HoldAcks(path string) (release func()) {
+// HoldAcks withholds the write responses of the topic until undo is called. The messages are still stored.
+func (c *Control) HoldAcks(path string) (undo func()) {
 	held := make(chan struct{})
 	c.mu.Lock()
 	c.held[path] = held
@@ -249,7 +249,8 @@ func (c *Control) intercepts() bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.hooks) > 0 || len(c.held) > 0 || len(c.blocks) > 0 || c.silent.Load() > 0
+	hasFaults := len(c.hooks) > 0 || len(c.held) > 0 || len(c.blocks) > 0
+	return hasFaults || c.silent.Load() > 0
 }
 
 // check applies the next pending fault of the method.

@@ -24,31 +24,31 @@ type describeFault struct {
 // IncompleteDescriptions makes the next count descriptions of a topic look as if the partition were splitting.
 // DescribeTopic omits the partition and its descendants. DescribeConsumer omits them too, except that the profiles of
 // stable releases list the partition without statistics. DescribePartition has no statistics for any of them, and
-// counts only if it names one. The path is a scope as for Stall, and release cancels what is left of the fault.
+// counts only if it names one. The path is a scope as for Stall, and undo cancels what is left of the fault.
 // Source: ydb/core/tx/schemeshard/schemeshard_path_describer.cpp, DescribePersQueueGroup.
-func (c *Control) IncompleteDescriptions(path string, partition int64, count int) (release func()) {
+func (c *Control) IncompleteDescriptions(path string, partition int64, count int) (undo func()) {
 	return c.addDescribeFault(&describeFault{name: faultIncomplete, scope: path, partition: partition, left: count})
 }
 
 // FailLookups fails the next count calls of DescribeTopic, DescribeConsumer and DescribePartition for a path, whether
 // or not it exists, as a node does that cannot reach the scheme board. The status is GENERIC_ERROR without a text
-// under the profiles of stable releases, and INTERNAL_ERROR otherwise. The path is a scope as for Stall, and release
+// under the profiles of stable releases, and INTERNAL_ERROR otherwise. The path is a scope as for Stall, and undo
 // cancels what is left of the fault.
 // Source: ydb/services/lib/actors/pq_schema_actor.h and ydb/core/persqueue/public/schema/describe_operation.cpp, Handle.
-func (c *Control) FailLookups(path string, count int) (release func()) {
+func (c *Control) FailLookups(path string, count int) (undo func()) {
 	return c.addDescribeFault(&describeFault{name: faultLookup, scope: path, left: count})
 }
 
 // StaleDescriptions makes the next count calls of DescribeTopic show a topic as it was before its last alter or
 // split, with current statistics. Calls for a topic that has had neither do not count. Stable releases synchronize
 // their scheme cache for every description, so the fault has an effect only under ProfileMain and ProfileStrict, and
-// without a profile. The path is a scope as for Stall, and release cancels what is left of the fault.
+// without a profile. The path is a scope as for Stall, and undo cancels what is left of the fault.
 // Source: ydb/services/persqueue_v1/actors/schema/topic/describe_topic.cpp.
-func (c *Control) StaleDescriptions(path string, count int) (release func()) {
+func (c *Control) StaleDescriptions(path string, count int) (undo func()) {
 	return c.addDescribeFault(&describeFault{name: faultStale, scope: path, left: count})
 }
 
-func (c *Control) addDescribeFault(f *describeFault) (release func()) {
+func (c *Control) addDescribeFault(f *describeFault) (undo func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.describeFaults = append(c.describeFaults, f)
@@ -69,7 +69,10 @@ func (c *Control) takeDescribeFault(name, method, path string, applies func(part
 	defer c.mu.Unlock()
 	c.describeFaults = slices.DeleteFunc(c.describeFaults, func(f *describeFault) bool { return f.left <= 0 })
 	for _, f := range c.describeFaults {
-		if f.name == name && c.covers(f.scope, path) && (applies == nil || applies(f.partition)) {
+		if f.name != name || !c.covers(f.scope, path) {
+			continue
+		}
+		if applies == nil || applies(f.partition) {
 			f.left--
 			c.hit(name, method, path)
 			return f

@@ -12,14 +12,17 @@ import (
 // SilenceAfter silences the next stream of the method that is opened in the scope, after n of its messages
 // in either direction have passed. Unlike Silence it hits sessions that are open only for an instant. If that
 // stream ends earlier, a later one is hit. The scope is as for Stall.
-func (c *Control) SilenceAfter(method, scope string, n int) (release func()) {
+func (c *Control) SilenceAfter(method, scope string, n int) (undo func()) {
 	var mu sync.Mutex
 	passed := make(map[uint64]int) // by stream; nil once one was silenced
 	return c.Intercept(func(p Passing) Fault {
 		mu.Lock()
 		defer mu.Unlock()
+		if passed == nil {
+			return Fault{}
+		}
 		count, known := passed[p.Stream]
-		if passed == nil || !known && (!p.first || p.Method != method || !c.covers(scope, p.Path)) {
+		if !known && !c.begins(p, method, scope) {
 			return Fault{}
 		}
 		if count == n {

@@ -13,13 +13,15 @@ import (
 // A YDB partition does this when it is briefly over its limit of bytes in flight or out of disk space: it drops
 // the request but keeps its owner, and later requests are already on their way. The scope is as for Stall.
 // Source: ydb/core/persqueue/pqtablet/partition/partition_write.cpp, HandleOnWrite and PreProcessRequest.
-func (c *Control) RejectWrite(scope string) (release func()) {
+func (c *Control) RejectWrite(scope string) (undo func()) {
 	var mu sync.Mutex
 	var stream uint64 // whose request was rejected
 	return c.Intercept(func(p Passing) Fault {
 		mu.Lock()
 		defer mu.Unlock()
-		if m, ok := p.Message.(*writeFromClient); ok && stream == 0 && m.GetWriteRequest() != nil && c.covers(scope, p.Path) {
+		m, ok := p.Message.(*writeFromClient)
+		isWrite := ok && m.GetWriteRequest() != nil
+		if isWrite && stream == 0 && c.covers(scope, p.Path) {
 			stream = p.Stream
 			c.hit("RejectWrite", p.Method, p.Path)
 			return Fault{Answer: &writeFromServer{

@@ -8,15 +8,18 @@ import (
 )
 
 // Stall leaves the next n calls of the method without a response; a negative n means all calls until
-// release is called. For a stream it is the init request that gets no response. The calls have no effect, and
-// those that were stalled stay so after release, until their clients cancel them.
+// undo is called. For a stream it is the init request that gets no response. The calls have no effect, and
+// those that were stalled stay so after undo, until their clients cancel them.
 //
 // The scope is a topic or a directory, absolute or relative to the database; "" means all paths.
 // Source: ydb/core/persqueue/writer, the partition choosers, which have no timeout.
-func (c *Control) Stall(method, scope string, n int) (release func()) {
+func (c *Control) Stall(method, scope string, n int) (undo func()) {
 	var seen atomic.Int64
 	return c.Intercept(func(p Passing) Fault {
-		if p.Method != method || !p.first || !c.covers(scope, p.Path) || n >= 0 && seen.Add(1) > int64(n) {
+		if !c.begins(p, method, scope) {
+			return Fault{}
+		}
+		if n >= 0 && seen.Add(1) > int64(n) {
 			return Fault{}
 		}
 		c.hit("Stall", method, p.Path)
@@ -79,4 +82,9 @@ func (c *Control) pathOf(request any) string {
 		return c.absolute(m.GetPath())
 	}
 	return ""
+}
+
+// begins reports whether p is the first message of a call of the method in the scope.
+func (c *Control) begins(p Passing, method, scope string) bool {
+	return p.first && p.Method == method && c.covers(scope, p.Path)
 }

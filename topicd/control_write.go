@@ -15,10 +15,10 @@ func (c *Control) LimitThroughput(method string, n int) {
 	c.add(method, &fault{name: "LimitThroughput", left: n, code: Ydb.StatusIds_OVERLOADED, text: "Throughput limit exceeded"})
 }
 
-// LagWriters makes new write sessions of the topic reject the partitions that are added from now on, until release
+// LagWriters makes new write sessions of the topic reject the partitions that are added from now on, until undo
 // is called. DescribeTopic shows them at once. A YDB node does this while its cached description is out of date.
 // Source: ydb/core/persqueue/writer/partition_chooser_impl__old_chooser_actor.h, OnPartitionChosen.
-func (c *Control) LagWriters(path string) (release func(), err error) {
+func (c *Control) LagWriters(path string) (undo func(), err error) {
 	_, t, err := c.topic(path)
 	if err != nil {
 		return nil, err
@@ -112,7 +112,8 @@ func (o *forgetOp) Apply(b *store.Batch) {
 	p.wmu.Lock()
 	defer p.wmu.Unlock()
 	for id, own := range p.owners {
-		own.seqNo, own.forgotten = 0, true
+		own.seqNo = 0
+		own.forgotten = true
 		b.PutProducer(p.topic.id, p.id, id, store.Producer{})
 		o.count++
 	}

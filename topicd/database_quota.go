@@ -58,7 +58,8 @@ type databaseQuotas struct {
 func (q *databaseQuotas) set(limits Quotas) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.limits, q.buckets = limits, nil
+	q.limits = limits
+	q.buckets = nil
 	for _, l := range limits.SchemaOperations {
 		q.buckets = append(q.buckets, rate.NewLimiter(rate.Limit(float64(l.Count)/l.Per.Seconds()), l.Count))
 	}

@@ -60,7 +60,8 @@ func (p *partition) loadDedup(now int64) error {
 		if expiredID(ms, now) {
 			f.dropped++
 		} else {
-			ids, last = append(ids, id), max(last, ms)
+			ids = append(ids, id)
+			last = max(last, ms)
 		}
 	})
 	if err != nil {
@@ -103,7 +104,8 @@ func (p *partition) hasWritten(b *store.Batch, id store.DedupID, now int64) (boo
 	if err := p.loadDedup(now); err != nil {
 		return false, err
 	}
-	if p.dedup.trim(now); !p.dedup.mayHave(id) {
+	p.dedup.trim(now)
+	if !p.dedup.mayHave(id) {
 		return false, nil
 	}
 	ms, ok, err := p.topic.srv.store.DedupTime(b, p.topic.id, p.id, id)
@@ -114,7 +116,9 @@ func (p *partition) hasWritten(b *store.Batch, id store.DedupID, now int64) (boo
 func (p *partition) forgetIDs(now time.Time) error {
 	p.wmu.Lock()
 	p.dedup.trim(now.UnixMilli())
-	due, dropped, horizon := p.dedup.sweepDue(), p.dedup.dropped, p.dedup.horizon
+	due := p.dedup.sweepDue()
+	dropped := p.dedup.dropped
+	horizon := p.dedup.horizon
 	p.wmu.Unlock()
 	if !due {
 		return nil
@@ -125,8 +129,10 @@ func (p *partition) forgetIDs(now time.Time) error {
 		if ms > horizon || failed != nil {
 			return
 		}
-		if ids = append(ids, id); len(ids) == sweepBatch {
-			ids, failed = ids[:0], p.deleteIDs(ids, horizon)
+		ids = append(ids, id)
+		if len(ids) == sweepBatch {
+			failed = p.deleteIDs(ids, horizon)
+			ids = ids[:0]
 		}
 	})
 	if err = errors.Join(err, failed); err != nil {

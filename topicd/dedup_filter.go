@@ -73,7 +73,8 @@ func (f *dedupFilter) add(id store.DedupID, ms int64) {
 		g = &f.generations[len(f.generations)-1]
 	}
 	*g.word(id) |= bitsOf(id)
-	g.count, g.last = g.count+1, max(g.last, ms)
+	g.count++
+	g.last = max(g.last, ms)
 	f.count++
 }
 
@@ -84,7 +85,9 @@ func (f *dedupFilter) trim(now int64) {
 		if !expiredID(g.last, now) && f.count-g.count < maxDedupIDs {
 			return
 		}
-		f.count, f.dropped, f.horizon = f.count-g.count, f.dropped+g.count, max(f.horizon, g.last)
+		f.count -= g.count
+		f.dropped += g.count
+		f.horizon = max(f.horizon, g.last)
 		f.generations = slices.Delete(f.generations, 0, 1)
 	}
 }

@@ -133,7 +133,9 @@ func (t *topic) describe(req *Ydb_Topic.DescribeTopicRequest) *Ydb_Topic.Describ
 		p.mu.Lock()
 		size += p.bytes - p.dropped
 		w := p.written.describe(now)
-		perMinute, perHour, perDay = perMinute+w.GetPerMinute(), perHour+w.GetPerHour(), perDay+w.GetPerDay()
+		perMinute += w.GetPerMinute()
+		perHour += w.GetPerHour()
+		perDay += w.GetPerDay()
 		if written := p.lastWriteMs(); last == 0 || written < last {
 			last = written
 		}

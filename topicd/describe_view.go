@@ -33,7 +33,10 @@ func (s *Server) lookUp(ctx context.Context, method, path string) (*topic, error
 // or nil if it lists all of them.
 func (t *topic) view(method string, cfg *topicConfig, only *partition) view {
 	affects := func(id int64) bool {
-		return id >= 0 && id < int64(len(cfg.parts)) && (only == nil || cfg.descends(only.id, uint32(id)))
+		if id < 0 || id >= int64(len(cfg.parts)) {
+			return false
+		}
+		return only == nil || cfg.descends(only.id, uint32(id))
 	}
 	if p := t.justSplit.Load(); p != nil && affects(int64(p.id)) && t.justSplit.CompareAndSwap(p, nil) {
 		return view{cfg, p}

@@ -45,7 +45,7 @@ func (s *writeSession) take(m any) bool {
 		return false
 	}
 	if !s.part.inflight.tryAcquire(n) {
-		s.flow.release(n)
+		s.flow.free(n)
 		return false
 	}
 	s.expectResponse()
@@ -55,8 +55,8 @@ func (s *writeSession) take(m any) bool {
 	s.mu.Lock()
 	s.pending--
 	s.mu.Unlock()
-	s.flow.release(n)
-	s.part.inflight.release(n)
+	s.flow.free(n)
+	s.part.inflight.free(n)
 	return false
 }
 

@@ -43,7 +43,8 @@ func (s *Server) Disk() Disk {
 		s.disk.at = time.Now()
 	}
 	d := s.disk.last
-	if d.Full = s.store.Full(); d.Full {
+	d.Full = s.store.Full()
+	if d.Full {
 		d.Available = 0
 	}
 	d.Low = d.Full || d.Available < min(d.Size/5, 10<<30)

@@ -89,7 +89,8 @@ func (s *Server) finishedRuns() (runs []finishedRun, bytes int64, err error) {
 				return nil, 0, err
 			}
 			if r.bytes > 0 {
-				runs, bytes = append(runs, r), bytes+r.bytes
+				runs = append(runs, r)
+				bytes += r.bytes
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func (g *gate) acquire(ctx context.Context, stop <-chan struct{}, n int64) error
 	}
 }
 
-func (g *gate) release(n int64) {
+func (g *gate) free(n int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.taken -= n

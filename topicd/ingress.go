@@ -15,7 +15,7 @@ import (
 
 const (
 	// ingressWait is how long reading from a connection may pause for lack of memory. The connection is closed
-	// if none of its own bytes are released in that time.
+	// if none of its own bytes are freed in that time.
 	ingressWait = 10 * time.Second
 	// writeTimeout is how long a write may block on a client that does not read.
 	writeTimeout = 20 * time.Second
@@ -25,7 +25,7 @@ const (
 // Without it, gRPC would buffer up to maxRecvBytes for each of a connection's thousands of streams.
 //
 // It sits between the transport security and HTTP/2 and counts the bytes of each stream as they are read. It
-// releases them when the request reaches its handler, which it learns as a stats.Handler, or when the call ends.
+// frees them when the request reaches its handler, which it learns as a stats.Handler, or when the call ends.
 // Reading pauses on a connection that holds half of the limit, and, once the limit is reached, on every
 // connection that holds any bytes.
 type ingress struct {
@@ -35,7 +35,7 @@ type ingress struct {
 	used atomic.Int64
 
 	mu   sync.Mutex
-	room chan struct{} // closed when bytes are released; nil while no read waits
+	room chan struct{} // closed when bytes are freed; nil while no read waits
 }
 
 func newIngress(creds credentials.TransportCredentials, limit int64) *ingress {
@@ -56,14 +56,14 @@ func (in *ingress) Clone() credentials.TransportCredentials {
 	return newIngress(in.TransportCredentials.Clone(), in.limit)
 }
 
-// take charges n bytes to a connection. A negative n releases bytes.
+// take charges n bytes to a connection. A negative n frees bytes.
 func (in *ingress) take(c *ingressConn, n int64) {
 	in.used.Add(n)
 	c.used.Add(n)
 	if n >= 0 {
 		return
 	}
-	c.released.Add(-n)
+	c.freed.Add(-n)
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.room != nil {
@@ -75,7 +75,10 @@ func (in *ingress) take(c *ingressConn, n int64) {
 // full reports whether reading from the connection must pause.
 func (in *ingress) full(c *ingressConn) bool {
 	used := c.used.Load()
-	return used > in.limit/2 || used > 0 && in.used.Load() > in.limit
+	if used > in.limit/2 {
+		return true
+	}
+	return used > 0 && in.used.Load() > in.limit
 }
 
 var errIngress = errors.New("the client's requests in flight exceed the server's memory limit")
@@ -87,7 +90,7 @@ func (in *ingress) await(c *ingressConn) error {
 	}
 	timer := time.NewTimer(ingressWait)
 	defer timer.Stop()
-	released := c.released.Load()
+	freed := c.freed.Load()
 	for in.full(c) {
 		in.mu.Lock()
 		if in.room == nil {
@@ -103,10 +106,10 @@ func (in *ingress) await(c *ingressConn) error {
 		case <-c.closed:
 			return net.ErrClosed
 		case <-timer.C:
-			if c.released.Load() == released {
+			if c.freed.Load() == freed {
 				return errIngress
 			}
-			released = c.released.Load()
+			freed = c.freed.Load()
 			timer.Reset(ingressWait)
 		}
 	}
@@ -136,7 +139,7 @@ func (in *ingress) TagConn(ctx context.Context, info *stats.ConnTagInfo) context
 	return ctx
 }
 
-// HandleConn releases the remaining bytes of a connection that has ended.
+// HandleConn frees the remaining bytes of a connection that has ended.
 func (in *ingress) HandleConn(ctx context.Context, s stats.ConnStats) {
 	if _, ok := s.(*stats.ConnEnd); !ok {
 		return
@@ -161,7 +164,7 @@ func (in *ingress) begin(ctx context.Context, _ *tap.Info) (context.Context, err
 // TagRPC is part of stats.Handler.
 func (in *ingress) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
 
-// HandleRPC releases the bytes of a request that has reached its handler.
+// HandleRPC frees the bytes of a request that has reached its handler.
 func (in *ingress) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	if got, ok := s.(*stats.InPayload); ok {
 		if c, ok := ctx.Value(callKey{}).(*inbound); ok {
@@ -170,7 +173,7 @@ func (in *ingress) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	}
 }
 
-// count adds bytes that were read. A negative n releases bytes that the handler has received.
+// count adds bytes that were read. A negative n frees bytes that the handler has received.
 func (c *inbound) count(n int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -193,8 +196,8 @@ func (c *inbound) end() {
 	c.conn.forget(c.stream)
 }
 
-// hold charges n bytes that a handler retains to the connection of ctx, until release is called.
-func (in *ingress) hold(ctx context.Context, n int64) (release func()) {
+// hold charges n bytes that a handler retains to the connection of ctx, until free is called.
+func (in *ingress) hold(ctx context.Context, n int64) (free func()) {
 	c, ok := ctx.Value(callKey{}).(*inbound)
 	if !ok {
 		return func() {}

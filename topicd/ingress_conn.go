@@ -23,9 +23,9 @@ type ingressConn struct {
 	net.Conn
 	in *ingress
 
-	used, released atomic.Int64 // bytes charged now, and bytes released in total
-	closed         chan struct{}
-	closeOnce      sync.Once
+	used, freed atomic.Int64 // bytes charged now, and bytes freed in total
+	closed      chan struct{}
+	closeOnce   sync.Once
 
 	// Only the reading goroutine uses these.
 	ahead  []byte   // bytes after a call's headers that were read but not returned yet
@@ -115,8 +115,11 @@ func (c *ingressConn) frame() {
 	h := c.header
 	c.header = h[:0]
 	c.skip = int(h[0])<<16 | int(h[1])<<8 | int(h[2])
-	kind, flags, stream := h[3], h[4], binary.BigEndian.Uint32(h[5:])&(1<<31-1)
-	c.data, c.stop = nil, false
+	kind := h[3]
+	flags := h[4]
+	stream := binary.BigEndian.Uint32(h[5:]) & (1<<31 - 1)
+	c.data = nil
+	c.stop = false
 	switch kind {
 	case frameData:
 		c.mu.Lock()
@@ -143,7 +146,7 @@ func (c *ingressConn) forget(stream uint32) {
 	delete(c.calls, stream)
 }
 
-// end releases the bytes of all remaining calls.
+// end frees the bytes of all remaining calls.
 func (c *ingressConn) end() {
 	c.mu.Lock()
 	left := make([]*inbound, 0, len(c.calls))

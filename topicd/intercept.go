@@ -84,7 +84,9 @@ func (c *Control) ask(ctx context.Context, p Passing, d Direction, m any) Fault 
 	if !ok {
 		return Fault{}
 	}
-	p.Direction, p.Message, p.first = d, message, p.first && d == FromClient
+	p.Direction = d
+	p.Message = message
+	p.first = p.first && d == FromClient
 	for _, hook := range slices.Backward(hooks) {
 		f := (*hook)(p)
 		if f == (Fault{}) {
@@ -103,7 +105,8 @@ func (c *Control) faulty(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 	out := *desc
 	out.Methods = slices.Clone(desc.Methods)
 	for i := range out.Methods {
-		method, serve := "/"+desc.ServiceName+"/"+out.Methods[i].MethodName, out.Methods[i].Handler
+		method := "/" + desc.ServiceName + "/" + out.Methods[i].MethodName
+		serve := out.Methods[i].Handler
 		out.Methods[i].Handler = func(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
 			return serve(srv, ctx, decode, func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 				call := func(ctx context.Context, req any) (any, error) { return c.unary(ctx, method, req, next) }
@@ -116,7 +119,8 @@ func (c *Control) faulty(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 	}
 	out.Streams = slices.Clone(desc.Streams)
 	for i := range out.Streams {
-		method, serve := "/"+desc.ServiceName+"/"+out.Streams[i].StreamName, out.Streams[i].Handler
+		method := "/" + desc.ServiceName + "/" + out.Streams[i].StreamName
+		serve := out.Streams[i].Handler
 		out.Streams[i].Handler = func(srv any, stream grpc.ServerStream) error {
 			c.count(method)
 			s := &faultyStream{ServerStream: stream, control: c, method: method, id: c.lastStream.Add(1)}
@@ -144,7 +148,8 @@ func (c *Control) unary(ctx context.Context, method string, req any, next grpc.U
 		if reply, err = next(ctx, req); err != nil {
 			return reply, err
 		}
-		if f = c.ask(ctx, p, FromServer, reply); f.passes() {
+		f = c.ask(ctx, p, FromServer, reply)
+		if f.passes() {
 			return reply, nil
 		}
 	}
@@ -196,7 +201,8 @@ type faultyStream struct {
 // open registers the stream under the path of its first request.
 func (s *faultyStream) open(request any) {
 	c := s.control
-	s.opened, s.path = true, c.pathOf(request)
+	s.opened = true
+	s.path = c.pathOf(request)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.streams[s] = s.path
@@ -225,7 +231,8 @@ func (s *faultyStream) silence() bool {
 func (s *faultyStream) ask(d Direction, m any, first bool) Fault {
 	f := Fault{Drop: true}
 	if !s.silent.Load() {
-		if f = s.control.ask(s.Context(), Passing{Method: leafOf(s.method), Path: s.path, Stream: s.id, first: first}, d, m); !f.silence {
+		f = s.control.ask(s.Context(), Passing{Method: leafOf(s.method), Path: s.path, Stream: s.id, first: first}, d, m)
+		if !f.silence {
 			return f
 		}
 	}

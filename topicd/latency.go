@@ -118,7 +118,7 @@ func (s *delayedStream) deliver() {
 			if sleep(s.Context(), time.Until(r.due)) != nil || r.message == nil || s.ServerStream.SendMsg(r.message) != nil {
 				return
 			}
-			s.room.release(r.size)
+			s.room.free(r.size)
 		}
 	}
 }

@@ -82,7 +82,8 @@ func (l *writeLoad) writers(since time.Time) int {
 	n := 0
 	for _, p := range l.producers {
 		if !p.last.Before(since) {
-			if n++; n > 1 {
+			n++
+			if n > 1 {
 				break
 			}
 		}
@@ -104,7 +105,10 @@ func (l *writeLoad) boundary(from, to []byte) []byte {
 	var in []*producerLoad
 	for id, p := range l.producers {
 		// A session without a producer ID has no key.
-		if id != "" && bytes.Compare(p.hash[:], from) >= 0 && (len(to) == 0 || bytes.Compare(p.hash[:], to) < 0) {
+		if id == "" {
+			continue
+		}
+		if bytes.Compare(p.hash[:], from) >= 0 && beforeBound(p.hash[:], to) {
 			in = append(in, p)
 		}
 	}
@@ -143,7 +147,9 @@ func (w *slidingSum) add(now time.Time, n int64) {
 	at := now.UnixNano() / max(int64(w.span)/count, 1)
 	switch {
 	case at-w.at >= count:
-		w.slices, w.sum, w.at = [32]int64{}, 0, at
+		w.slices = [32]int64{}
+		w.sum = 0
+		w.at = at
 	default:
 		for w.at < at {
 			w.at++

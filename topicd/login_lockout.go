@@ -31,7 +31,8 @@ func (l *lockout) allow(now time.Time, failed bool) bool {
 	case l.failures >= lockoutFailures:
 		return false
 	case failed:
-		l.failures, l.last = l.failures+1, now
+		l.failures++
+		l.last = now
 	default:
 		l.failures = 0
 	}

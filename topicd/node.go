@@ -84,7 +84,8 @@ func (n *node) load(path string) error {
 
 // startNodes starts the grace period of the sessions that were loaded.
 func (s *Server) startNodes() {
-	s.nodePools.state.budget.Max, s.nodePools.other.budget.Max = nodeStateBytes, nodeStateBytes
+	s.nodePools.state.budget.Max = nodeStateBytes
+	s.nodePools.other.budget.Max = nodeStateBytes
 	for _, n := range s.tree.nodes() {
 		n.restart(time.Now())
 		n.schedule()

@@ -75,16 +75,17 @@ func (s *nodeStream) receive(ctx context.Context, stream sessionStream) {
 
 // serve starts to serve a request as soon as the window has room. It returns false if the stream ends first.
 func (s *nodeStream) serve(ctx context.Context, req *sessionRequest) bool {
-	n, size := s.node, proto.Size(req)
-	release := n.srv.ingress.hold(ctx, int64(size))
+	n := s.node
+	size := proto.Size(req)
+	free := n.srv.ingress.hold(ctx, int64(size))
 	select {
 	case s.window <- struct{}{}:
 	case <-s.ending:
-		release()
+		free()
 		return false
 	}
 	done := func(err error) {
-		release()
+		free()
 		if err != nil {
 			s.end(err)
 		}
@@ -167,7 +168,8 @@ func (s *nodeStream) deliver(m *sessionResponse) {
 // queue adds to the outbox without blocking. The window bounds the number of entries: all but one ping belong to a
 // request in flight, a watch or a waiter.
 func (s *nodeStream) queue(m *sessionResponse) {
-	size, queued := int64(proto.Size(m)), &s.node.pool.responses
+	size := int64(proto.Size(m))
+	queued := &s.node.pool.responses
 	if size > smallResponseBytes && queued.Load()+size > nodeResponseBytes {
 		s.end(statusf(Ydb.StatusIds_OVERLOADED, "coordination clients have not read %d bytes of responses", queued.Load()))
 	}
@@ -219,7 +221,8 @@ func (s *nodeStream) next() (queuedResponse, bool) {
 		s.mu.Lock()
 		if len(s.outbox) > 0 {
 			r := s.outbox[0]
-			s.outbox[0], s.outbox = queuedResponse{}, s.outbox[1:]
+			s.outbox[0] = queuedResponse{}
+			s.outbox = s.outbox[1:]
 			s.mu.Unlock()
 			return r, true
 		}

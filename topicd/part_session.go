@@ -54,7 +54,12 @@ type sentRange struct{ end, bytes int64 }
 
 func newPartSession(s *readSession, p *partition, g *group, m *member) *partSession {
 	return &partSession{
-		id: s.nextPartSession.Add(1), session: s, part: p, group: g, member: m, created: time.Now(),
+		id:      s.nextPartSession.Add(1),
+		session: s,
+		part:    p,
+		group:   g,
+		member:  m,
+		created: time.Now(),
 	}
 }
 
@@ -70,7 +75,9 @@ func (ps *partSession) start() *Ydb_Topic.StreamReadMessage_StartPartitionSessio
 		committed = ps.part.committed(ps.group.consumer)
 		start = max(start, committed)
 	}
-	ps.committed, ps.committing, ps.wanted = committed, committed, committed
+	ps.committed = committed
+	ps.committing = committed
+	ps.wanted = committed
 	ps.next.Store(committed)
 	return &Ydb_Topic.StreamReadMessage_StartPartitionSessionRequest{
 		PartitionSession: &Ydb_Topic.StreamReadMessage_PartitionSession{
@@ -87,7 +94,9 @@ func (ps *partSession) addCommit(start, end int64) error {
 	_, last := ps.part.bounds()
 	clamped := min(end, last)
 	i, _ := slices.BinarySearchFunc(ps.ranges, start, func(r offsetRange, v int64) int { return cmp.Compare(r.start, v) })
-	if start < ps.wanted || (i < len(ps.ranges) && ps.ranges[i].start < clamped) || (i > 0 && ps.ranges[i-1].end > start) {
+	overlapsNext := i < len(ps.ranges) && ps.ranges[i].start < clamped
+	overlapsPrevious := i > 0 && ps.ranges[i-1].end > start
+	if start < ps.wanted || overlapsNext || overlapsPrevious {
 		return badRequest("offsets range [%d, %d) has already committed offsets, double committing is forbidden or incorrect", start, end)
 	}
 	if start >= clamped {
@@ -131,4 +140,9 @@ func (ps *partSession) account() {
 func (ps *partSession) paused() bool {
 	limit := ps.session.maxInflight
 	return limit > 0 && ps.inflightN >= limit
+}
+
+// active reports whether the client has started the partition session, and the session is not stopping or dead.
+func (ps *partSession) active() bool {
+	return ps.started && !ps.stopping && !ps.dead.Load()
 }

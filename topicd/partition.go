@@ -80,7 +80,11 @@ func newPartition(t *topic, c *partitionConfig) *partition {
 func (p *partition) restore(st store.State) {
 	p.next = st
 	p.marked = st.Bytes
-	p.start, p.end, p.writtenMs, p.bytes, p.dropped = st.Start, st.End, st.WrittenMs, st.Bytes, st.Dropped
+	p.start = st.Start
+	p.end = st.End
+	p.writtenMs = st.WrittenMs
+	p.bytes = st.Bytes
+	p.dropped = st.Dropped
 	p.tail.start = st.End
 }
 

@@ -71,13 +71,19 @@ func (s *Server) roomBelow(path string) store.Room {
 
 // below reports whether path is dir or lies below it. It is false for an empty dir.
 func below(path, dir string) bool {
-	return dir != "" && strings.HasPrefix(path, dir) && (len(path) == len(dir) || path[len(dir)] == '/')
+	if dir == "" || !strings.HasPrefix(path, dir) {
+		return false
+	}
+	return len(path) == len(dir) || path[len(dir)] == '/'
 }
 
 // fromNetwork reports whether a call came over the network, not from this process.
 func fromNetwork(ctx context.Context) bool {
 	p, ok := peer.FromContext(ctx)
-	return ok && p.Addr != nil && (p.Addr.Network() == "tcp" || p.Addr.Network() == "unix")
+	if !ok || p.Addr == nil {
+		return false
+	}
+	return p.Addr.Network() == "tcp" || p.Addr.Network() == "unix"
 }
 
 func checkName(name string) error {

@@ -37,7 +37,7 @@ func (s *readSession) reserve() int64 {
 	return s.reserved
 }
 
-// unreserve releases the reservation of a response that was not sent.
+// unreserve frees the reservation of a response that was not sent.
 func (s *readSession) unreserve() {
 	s.srv.sending.Add(-s.reserved)
 	s.reserved = 0
@@ -86,7 +86,7 @@ func (s *readSession) pump() error {
 
 // readOnce sends one response from the partition, or registers to be woken by the next write.
 func (s *readSession) readOnce(ps *partSession) error {
-	if !ps.started || ps.stopping || ps.dead.Load() || ps.paused() {
+	if !ps.active() || ps.paused() {
 		return nil // any change of these conditions marks it ready again
 	}
 	if s.srv.rules.cluster {
@@ -169,10 +169,16 @@ func batches(msgs []*store.Message) []*Ydb_Topic.StreamReadMessage_ReadResponse_
 			j++
 		}
 		for k := i; k < j; k++ {
-			m, d := msgs[k], &bodies[k]
-			created[k].Seconds, created[k].Nanos = m.CreatedSec, m.CreatedNano
-			d.Offset, d.SeqNo, d.CreatedAt = m.Offset, m.SeqNo, &created[k]
-			d.Data, d.UncompressedSize, d.MessageGroupId = m.Data, m.UncompressedSize, m.Producer
+			m := msgs[k]
+			d := &bodies[k]
+			created[k].Seconds = m.CreatedSec
+			created[k].Nanos = m.CreatedNano
+			d.Offset = m.Offset
+			d.SeqNo = m.SeqNo
+			d.CreatedAt = &created[k]
+			d.Data = m.Data
+			d.UncompressedSize = m.UncompressedSize
+			d.MessageGroupId = m.Producer
 			d.MetadataItems = items.take(m.Items)
 			refs[k] = d
 		}
@@ -187,7 +193,10 @@ func batches(msgs []*store.Message) []*Ydb_Topic.StreamReadMessage_ReadResponse_
 }
 
 func sameBatch(a, b *store.Message) bool {
-	if a.WrittenMs != b.WrittenMs || a.Codec != b.Codec || a.Producer != b.Producer || len(a.SessionMeta) != len(b.SessionMeta) {
+	if a.WrittenMs != b.WrittenMs || a.Codec != b.Codec || a.Producer != b.Producer {
+		return false
+	}
+	if len(a.SessionMeta) != len(b.SessionMeta) {
 		return false
 	}
 	for i := range a.SessionMeta {

@@ -182,7 +182,8 @@ func (s *readSession) onStatus(r *Ydb_Topic.StreamReadMessage_PartitionSessionSt
 	}
 	p := ps.part
 	p.mu.Lock()
-	start, end, written := p.start, p.end, p.writtenMs
+	start, end := p.start, p.end
+	written := p.writtenMs
 	p.mu.Unlock()
 	return s.sendAfterRead(ps, &readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_PartitionSessionStatusResponse{
 		PartitionSessionStatusResponse: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusResponse{
@@ -218,7 +219,8 @@ func (*sessionCommit) Size() int { return 0 }
 func (*sessionCommit) Room() store.Room { return store.RoomReserve }
 
 func (o *sessionCommit) Apply(b *store.Batch) {
-	p, consumer := o.ps.part, o.ps.group.consumer
+	p := o.ps.part
+	consumer := o.ps.group.consumer
 	old := o.applyOwn(b, p, consumer)
 	if o.lost {
 		return

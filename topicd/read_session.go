@@ -282,7 +282,7 @@ func (s *readSession) handleEvent(ev readEvent) error {
 // no credit.
 func (s *readSession) finishEnded(ps *partSession) error {
 	s.noteReadToEnd(ps)
-	if ps.finished || !s.splitAware || !ps.started || ps.stopping || ps.dead.Load() {
+	if ps.finished || !s.splitAware || !ps.active() {
 		return nil
 	}
 	c := ps.part.config()

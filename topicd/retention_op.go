@@ -24,7 +24,10 @@ func (*retainOp) Room() store.Room { return store.RoomNone }
 
 func (o *retainOp) Apply(b *store.Batch) {
 	p := o.p
-	if p.topic.gone.Load() || !o.force && p.needed(o.start, o.early) {
+	if p.topic.gone.Load() {
+		return
+	}
+	if !o.force && p.needed(o.start, o.early) {
 		return
 	}
 	p.wmu.Lock()
@@ -33,7 +36,8 @@ func (o *retainOp) Apply(b *store.Batch) {
 	if o.start <= from {
 		return
 	}
-	o.removed, o.dropped = o.start-from, max(o.dropped, p.next.Dropped) // another cut may have overtaken its planning
+	o.removed = o.start - from
+	o.dropped = max(o.dropped, p.next.Dropped) // another cut may have overtaken its planning
 	b.DeleteMessages(p.topic.id, p.id, from, o.start, o.dropped-p.next.Dropped)
 	p.next.Start, p.next.Dropped = o.start, o.dropped
 	b.PutState(p.topic.id, p.id, p.next)
@@ -52,7 +56,9 @@ func (o *retainOp) Done(err error) {
 		p := o.p
 		p.mu.Lock()
 		freed := o.dropped - p.dropped + o.removed*messageOverhead
-		p.start, p.dropped, p.firstMs = o.start, o.dropped, o.firstMs
+		p.start = o.start
+		p.dropped = o.dropped
+		p.firstMs = o.firstMs
 		p.mu.Unlock()
 		p.topic.srv.reclaimer.DeletedMessages(p.topic.id, p.id, o.start-o.removed, o.start, freed)
 		p.topic.srv.metrics.removed.Add(float64(o.removed))

@@ -30,14 +30,14 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 		return err
 	}
 	defer s.tree.unlock()
-	t, err := s.findTopic(ctx, req.GetPath())
+	topic, err := s.findTopic(ctx, req.GetPath())
 	if err != nil {
 		return err
 	}
-	old := t.config.Load()
+	old := topic.config.Load()
 	if old.Changefeed {
 		if req.GetAlterAttributes()[ChangefeedAttribute] == "drop" {
-			return s.drop(ctx, t)
+			return s.drop(ctx, topic)
 		}
 		if err := s.rules.checkChangefeedAlter(old, req); err != nil {
 			return err
@@ -57,33 +57,33 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 	if err := s.quotas.admitConsumers(cfg); err != nil {
 		return err
 	}
-	value, err := t.entry.encode(cfg)
+	value, err := topic.entry.encode(cfg)
 	if err != nil {
 		return err
 	}
-	now := t.entry.usage(cfg, value)
-	if err := s.admit(ctx, now.minus(s.tree.usage(t.entry.path))); err != nil {
+	now := topic.entry.usage(cfg, value)
+	if err := s.admit(ctx, now.minus(s.tree.usage(topic.entry.path))); err != nil {
 		return err
 	}
-	room := t.room()
+	room := topic.room()
 	if len(req.GetAddConsumers()) == 0 && len(cfg.Partitions) == len(old.Partitions) {
 		room = store.RoomReserve // a shorter retention or fewer consumers can free space
 	}
 	put := func(b *store.Batch) {
-		b.PutEntry(t.entry.path, value)
+		b.PutEntry(topic.entry.path, value)
 		for _, name := range req.GetDropConsumers() {
-			for _, p := range t.partitions() {
+			for _, p := range topic.partitions() {
 				p.forget(b, name)
 			}
 		}
 	}
-	if err := s.reconfigure(ctx, &configOp{topic: t, config: cfg, parents: parents, room: room, put: put}); err != nil {
+	if err := s.reconfigure(ctx, &configOp{topic: topic, config: cfg, parents: parents, room: room, put: put}); err != nil {
 		return err
 	}
-	s.tree.resized(t.entry.path, now)
-	for _, g := range t.allGroups() {
+	s.tree.resized(topic.entry.path, now)
+	for _, g := range topic.allGroups() {
 		if cfg.consumer(g.consumer) == nil {
-			g.end(schemeError("no read rule provided for consumer '%s' in topic '%s'", g.consumer, t.entry.path))
+			g.end(schemeError("no read rule provided for consumer '%s' in topic '%s'", g.consumer, topic.entry.path))
 			continue
 		}
 		g.rebalance()
@@ -104,7 +104,7 @@ func (p *partition) forget(b *store.Batch, consumer string) {
 	b.DeleteCommit(p.topic.id, p.id, consumer)
 }
 
-func (c *topicConfig) alter(req *Ydb_Topic.AlterTopicRequest, r *rules) error {
+func (c *topicConfig) alter(req *Ydb_Topic.AlterTopicRequest, profile *rules) error {
 	if err := checkMetering(req.GetSetMeteringMode()); err != nil {
 		return err
 	}
@@ -152,13 +152,13 @@ func (c *topicConfig) alter(req *Ydb_Topic.AlterTopicRequest, r *rules) error {
 	if err := c.alterPartitioning(req.GetAlterPartitioningSettings()); err != nil {
 		return err
 	}
-	if err := c.alterConsumers(req, r); err != nil {
+	if err := c.alterConsumers(req, profile); err != nil {
 		return err
 	}
 	if err := c.validate(); err != nil {
 		return err
 	}
-	if err := r.check(c); err != nil {
+	if err := profile.check(c); err != nil {
 		return err
 	}
 	if n := int(c.MinActive) - len(c.Partitions); n > 0 && !c.autoPartitioned() {
@@ -240,12 +240,12 @@ func (c *topicConfig) alterConsumers(req *Ydb_Topic.AlterTopicRequest, r *rules)
 	return nil
 }
 
-func (c *consumerConfig) alter(in *Ydb_Topic.AlterConsumer, r *rules) {
+func (c *consumerConfig) alter(in *Ydb_Topic.AlterConsumer, profile *rules) {
 	if in.SetImportant != nil {
 		c.Important = in.GetSetImportant()
 	}
 	if from := in.GetSetReadFrom(); from != nil {
-		c.ReadFromMs = r.readFrom(clientMillis(from))
+		c.ReadFromMs = profile.readFrom(clientMillis(from))
 	}
 	if set := in.GetSetSupportedCodecs(); set != nil {
 		c.Codecs = slices.Clone(set.GetCodecs())
@@ -255,7 +255,7 @@ func (c *consumerConfig) alter(in *Ydb_Topic.AlterConsumer, r *rules) {
 		maps.Copy(attrs, in.GetAlterAttributes())
 		c.Attributes = consumerAttributes(attrs)
 	}
-	if r.noAvailability {
+	if profile.noAvailability {
 		return
 	}
 	switch a := in.GetAvailabilityPeriodAction().(type) {

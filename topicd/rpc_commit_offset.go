@@ -155,7 +155,9 @@ func (p *partition) moveCommit(b *store.Batch, consumer string, requested *parti
 func (p *partition) checkCommit(req *Ydb_Topic.CommitOffsetRequest) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	consumer, offset, session := req.GetConsumer(), req.GetOffset(), req.GetReadSessionId()
+	consumer := req.GetConsumer()
+	offset := req.GetOffset()
+	session := req.GetReadSessionId()
 	if session != "" {
 		actual := ""
 		if ps := p.readers[consumer]; ps != nil {

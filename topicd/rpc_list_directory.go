@@ -41,7 +41,10 @@ func (s *Server) ListDirectory(ctx context.Context, req *Ydb_Scheme.ListDirector
 // isAbove reports whether a path is the parent directory of the database.
 func isAbove(path, database string) bool {
 	parent := parentOf(database)
-	return path == "/" && parent == "" || path != "" && path == parent
+	if parent == "" {
+		return path == "/"
+	}
+	return path == parent
 }
 
 func (s *Server) rootEntry() *Ydb_Scheme.Entry {

@@ -18,7 +18,9 @@ func (s *Server) Login(ctx context.Context, req *Ydb_Auth.LoginRequest) (*Ydb_Au
 		if !s.tokens.attempts.allow(remoteAddress(ctx), s.tokens.now(), failed) {
 			return statusf(Ydb.StatusIds_OVERLOADED, "Too many failed logins from this address; retry in one second")
 		}
-		if l := s.tokens.lockout; l != nil && s.tokens.required() && req.GetUser() == s.tokens.user && !l.allow(s.tokens.now(), failed) {
+		lockout := s.tokens.lockout
+		canLockOut := lockout != nil && s.tokens.required() && req.GetUser() == s.tokens.user
+		if canLockOut && !lockout.allow(s.tokens.now(), failed) {
 			return statusf(Ydb.StatusIds_UNAUTHORIZED, "User %s login denied: too many failed password attempts", s.tokens.user)
 		}
 		if failed {

@@ -84,7 +84,8 @@ func (d *newDirectories) add(e *entry) error {
 	if err != nil {
 		return err
 	}
-	d.entries, d.values = append(d.entries, e), append(d.values, value)
+	d.entries = append(d.entries, e)
+	d.values = append(d.values, value)
 	return nil
 }
 

@@ -82,7 +82,8 @@ func (s *Server) serveSession(ctx context.Context, stream sessionStream) error {
 // sessionNode finds the node of a session. Unlike other paths, this one is never relative to the database
 // (ydb/core/kesus/proxy/proxy.cpp).
 func (s *Server) sessionNode(ctx context.Context, path string) (*node, error) {
-	if path = strings.Trim(path, "/"); path == "" {
+	path = strings.Trim(path, "/")
+	if path == "" {
 		return nil, badRequest("path is empty")
 	}
 	e, err := s.findNode(ctx, "/"+path)

@@ -60,8 +60,8 @@ func (s *Server) serveWrite(ctx context.Context, stream writeStream) error {
 	defer s.metrics.sessions.WithLabelValues("write").Dec()
 	if session.producer != "" {
 		defer func() {
-			// Release the producer ID even if the call was cancelled. An error means that the store is closed,
-			// so there is nothing left to release.
+			// Free the producer ID even if the call was cancelled. An error means that the store is closed,
+			// so there is nothing left to free.
 			_ = s.store.Submit(context.WithoutCancel(ctx), &closeOp{s: session})
 		}()
 	}
@@ -69,7 +69,8 @@ func (s *Server) serveWrite(ctx context.Context, stream writeStream) error {
 		session.end(nil) // the client has left, unless the session had ended already
 		return session.endErr
 	}
-	if session.direct = s.directOf(stream.Context()); session.direct != nil {
+	session.direct = s.directOf(stream.Context())
+	if session.direct != nil {
 		session.direct.Take(session.take)
 		defer session.direct.Take(nil)
 	}
@@ -145,7 +146,8 @@ func (s *Server) initWrite(ctx context.Context, first *writeFromClient) (*writeS
 		return nil, err
 	}
 	if wanted != nil {
-		if session.wanted = t.partition(*wanted); session.wanted == nil || s.opts.Control.hidesPartition(path, *wanted) {
+		session.wanted = t.partition(*wanted)
+		if session.wanted == nil || s.opts.Control.hidesPartition(path, *wanted) {
 			return nil, errNoPartition(t, *wanted)
 		}
 	}

@@ -84,55 +84,73 @@ type Server struct {
 
 // New opens the store and returns a server. It fails with ErrLocked if the data directory is in use, and with a
 // *store.DamagedError that names the file if the store is corrupt.
-func New(o Options) (*Server, error) {
-	o = o.withDefaults()
-	if err := o.validate(); err != nil {
+func New(opts Options) (*Server, error) {
+	opts = opts.withDefaults()
+	if err := opts.validate(); err != nil {
 		return nil, err
 	}
-	rules, err := o.Profile.rules()
+	rules, err := opts.Profile.rules()
 	if err != nil {
 		return nil, err
 	}
-	m := newMetrics(o.Registerer)
-	tokens, err := newTokens(o.User, o.Password)
+	m := newMetrics(opts.Registerer)
+	tokens, err := newTokens(opts.User, opts.Password)
 	if err != nil {
 		return nil, err
 	}
-	tokens.lifetime = o.TokenLifetime
+	tokens.lifetime = opts.TokenLifetime
 	st, err := store.Open(store.Options{
-		Dir: o.DataDir, FS: o.FS, MemoryBytes: o.MemoryBytes, CacheBytes: o.CacheBytes, MemTableBytes: o.MemTableBytes, MinFreeBytes: o.MinFreeBytes, ReserveBytes: o.ReserveBytes, OpenFiles: o.OpenFiles,
-		MaxLevel: o.MaxLevel, Logger: o.Logger, Registerer: o.Registerer, Check: store.CheckFunc(checkScheme),
+		Dir:           opts.DataDir,
+		FS:            opts.FS,
+		MemoryBytes:   opts.MemoryBytes,
+		CacheBytes:    opts.CacheBytes,
+		MemTableBytes: opts.MemTableBytes,
+		MinFreeBytes:  opts.MinFreeBytes,
+		ReserveBytes:  opts.ReserveBytes,
+		OpenFiles:     opts.OpenFiles,
+		MaxLevel:      opts.MaxLevel,
+		Logger:        opts.Logger,
+		Registerer:    opts.Registerer,
+		Check:         store.CheckFunc(checkScheme),
 	})
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{
-		opts: o, rules: rules, log: o.Logger, metrics: m, store: st, tree: newTree(o.Database),
-		tails: tailCache{max: o.TailBytes}, closed: make(chan struct{}),
-		tokens: tokens, reclaimer: st.NewReclaimer(),
-		splits: make(chan *partition, 64), noWait: cancelledContext(),
+	srv := &Server{
+		opts:      opts,
+		rules:     rules,
+		log:       opts.Logger,
+		metrics:   m,
+		store:     st,
+		tree:      newTree(opts.Database),
+		tails:     tailCache{max: opts.TailBytes},
+		closed:    make(chan struct{}),
+		tokens:    tokens,
+		reclaimer: st.NewReclaimer(),
+		splits:    make(chan *partition, 64),
+		noWait:    cancelledContext(),
 	}
 	if rules.cluster {
-		s.quotas.set(rules.quotas())
+		srv.quotas.set(rules.quotas())
 		tokens.lockout = new(lockout)
 	}
-	if err := s.load(); err != nil {
+	if err := srv.load(); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	transport := insecure.NewCredentials()
-	if o.TLS != nil {
-		transport = credentials.NewTLS(o.TLS)
+	if opts.TLS != nil {
+		transport = credentials.NewTLS(opts.TLS)
 	}
-	s.ingress = newIngress(transport, o.RequestBytes)
-	s.grpc = grpc.NewServer(
-		grpc.Creds(s.ingress),
-		grpc.StatsHandler(s.ingress),
-		grpc.InTapHandle(s.ingress.begin),
-		grpc.MaxConcurrentStreams(uint32(o.StreamsPerConnection)),
+	srv.ingress = newIngress(transport, opts.RequestBytes)
+	srv.grpc = grpc.NewServer(
+		grpc.Creds(srv.ingress),
+		grpc.StatsHandler(srv.ingress),
+		grpc.InTapHandle(srv.ingress.begin),
+		grpc.MaxConcurrentStreams(uint32(opts.StreamsPerConnection)),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.ConnectionTimeout(handshakeTimeout),
-		grpc.UnaryInterceptor(s.tokens.unary),
-		grpc.StreamInterceptor(s.tokens.stream),
+		grpc.UnaryInterceptor(srv.tokens.unary),
+		grpc.StreamInterceptor(srv.tokens.stream),
 		grpc.MaxRecvMsgSize(maxRecvBytes),
 		grpc.MaxSendMsgSize(1<<31-1),
 		// YDB's SDKs ping every ten seconds, with and without streams.
@@ -143,14 +161,14 @@ func New(o Options) (*Server, error) {
 		grpc.InitialWindowSize(4<<20),
 		grpc.InitialConnWindowSize(16<<20),
 	)
-	s.Register(s.grpc)
-	s.startNodes()
-	s.reclaimer.RelieveWith(s.evict)
-	s.exportDisk()
-	s.handlers.Go(s.scale)
-	s.handlers.Go(s.retain)
-	o.Control.attach(s)
-	return s, nil
+	srv.Register(srv.grpc)
+	srv.startNodes()
+	srv.reclaimer.RelieveWith(srv.evict)
+	srv.exportDisk()
+	srv.handlers.Go(srv.scale)
+	srv.handlers.Go(srv.retain)
+	opts.Control.attach(srv)
+	return srv, nil
 }
 
 // Register adds the services to r, such as an in-process channel. The server does not modify the messages that

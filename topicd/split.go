@@ -83,7 +83,12 @@ const keyBytes = 16 // keys are MD5 sums
 // inside reports whether a key lies strictly between two bounds, so that it can
 // divide the range.
 func inside(key, from, to []byte) bool {
-	return len(key) > 0 && bytes.Compare(key, from) > 0 && (len(to) == 0 || bytes.Compare(key, to) < 0)
+	return len(key) > 0 && bytes.Compare(key, from) > 0 && beforeBound(key, to)
+}
+
+// beforeBound reports whether a key sorts before an upper bound. An empty bound is the end of the key space.
+func beforeBound(key, to []byte) bool {
+	return len(to) == 0 || bytes.Compare(key, to) < 0
 }
 
 // middleOf is the key halfway between two bounds; empty bounds are the ends of
@@ -115,60 +120,60 @@ func padded(key []byte) []byte {
 	return out
 }
 
-// splitPartition splits p at the given key or, if that is nil, at the key that balances the load of its
+// splitPartition splits parent at the given key or, if that is nil, at the key that balances the load of its
 // producers. It returns when the children are durable and visible.
 //
 // Errors: PRECONDITION_FAILED if the topic is not auto-partitioned, the partition is already split, or a
 // partition limit is reached.
-func (s *Server) splitPartition(ctx context.Context, p *partition, at []byte) error {
+func (s *Server) splitPartition(ctx context.Context, parent *partition, at []byte) error {
 	if err := s.tree.lock(ctx); err != nil {
 		return err
 	}
 	defer s.tree.unlock()
-	t := p.topic
-	cfg := t.config.Load()
-	pc := &cfg.Partitions[p.id]
+	topic := parent.topic
+	cfg := topic.config.Load()
+	pc := &cfg.Partitions[parent.id]
 	switch {
-	case t.gone.Load():
-		return t.errDropped()
+	case topic.gone.Load():
+		return topic.errDropped()
 	case !cfg.autoPartitioned():
-		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "topic %q is not auto partitioned", t.entry.path)
+		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "topic %q is not auto partitioned", topic.entry.path)
 	case !pc.Active:
-		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "partition %d is already split", p.id)
+		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "partition %d is already split", parent.id)
 	case !cfg.mayGrow():
-		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "topic %q has reached its partition limit", t.entry.path)
+		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "topic %q has reached its partition limit", topic.entry.path)
 	}
 	if at == nil {
-		p.wmu.Lock()
-		at = p.load.boundary(pc.From, pc.To)
-		p.wmu.Unlock()
+		parent.wmu.Lock()
+		at = parent.load.boundary(pc.From, pc.To)
+		parent.wmu.Unlock()
 	}
 	if !inside(at, pc.From, pc.To) {
 		at = middleOf(pc.From, pc.To)
 	}
 	if at == nil {
-		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "the key range of partition %d cannot be divided", p.id)
+		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "the key range of partition %d cannot be divided", parent.id)
 	}
 	next := cfg.clone()
-	next.split(p.id, at)
-	value, err := t.entry.encode(next)
+	next.split(parent.id, at)
+	value, err := topic.entry.encode(next)
 	if err != nil {
 		return err
 	}
 	if s.tree.used().partitions >= 2*s.opts.MaxPartitions {
 		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "the server's partition limit (%d) is reached", 2*s.opts.MaxPartitions)
 	}
-	now := t.entry.usage(next, value)
-	if err := s.quotas.admit(s.tree.used(), now.minus(s.tree.usage(t.entry.path))); err != nil {
+	now := topic.entry.usage(next, value)
+	if err := s.quotas.admit(s.tree.used(), now.minus(s.tree.usage(topic.entry.path))); err != nil {
 		return err
 	}
-	put := func(b *store.Batch) { b.PutEntry(t.entry.path, value) }
-	if err := s.reconfigure(ctx, &configOp{topic: t, config: next, parents: []*partition{p}, room: t.room(), put: put}); err != nil {
+	put := func(b *store.Batch) { b.PutEntry(topic.entry.path, value) }
+	if err := s.reconfigure(ctx, &configOp{topic: topic, config: next, parents: []*partition{parent}, room: topic.room(), put: put}); err != nil {
 		return err
 	}
-	s.tree.resized(t.entry.path, now)
-	s.log.LogAttrs(ctx, slog.LevelInfo, "partition split", slog.String("topic", t.entry.path),
-		slog.Int64("partition", int64(p.id)), slog.Any("children", next.Partitions[p.id].Children))
+	s.tree.resized(topic.entry.path, now)
+	s.log.LogAttrs(ctx, slog.LevelInfo, "partition split", slog.String("topic", topic.entry.path),
+		slog.Int64("partition", int64(parent.id)), slog.Any("children", next.Partitions[parent.id].Children))
 	return nil
 }
 

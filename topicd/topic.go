@@ -55,7 +55,8 @@ func (t *topic) setConfig(cfg *topicConfig) {
 			t.previous.Store(c)
 		}
 	}
-	cfg.parts, cfg.active = make([]*partition, len(cfg.Partitions)), 0
+	cfg.parts = make([]*partition, len(cfg.Partitions))
+	cfg.active = 0
 	copy(cfg.parts, old) // ids are dense and partitions are never removed
 	for i := range cfg.Partitions {
 		if cfg.parts[i] == nil {

@@ -152,7 +152,8 @@ func (t *tree) remove(path string) {
 	delete(t.entries, path)
 	parent := parentOf(path)
 	if siblings := t.below[parent]; siblings != nil {
-		if delete(siblings, leafOf(path)); len(siblings) == 0 {
+		delete(siblings, leafOf(path))
+		if len(siblings) == 0 {
 			delete(t.below, parent)
 		}
 	}

@@ -37,7 +37,8 @@ func (e *entry) usage(cfg *topicConfig, value []byte) usage {
 	case e.table, e.node != nil:
 		u.shards = 1
 	case cfg != nil:
-		u.partitions, u.shards = len(cfg.Partitions), len(cfg.Partitions)+1
+		u.partitions = len(cfg.Partitions)
+		u.shards = len(cfg.Partitions) + 1
 		if cfg.Changefeed {
 			u.paths++ // YDB keeps the topic as a hidden child of the changefeed
 		}

@@ -148,7 +148,8 @@ func checkMetering(mode Ydb_Topic.MeteringMode) error {
 }
 
 func retentionMs(d *durationpb.Duration) (int64, error) {
-	if s := d.GetSeconds(); !d.IsValid() || s < 0 || d.AsDuration() <= 0 || s > math.MaxInt32 {
+	inRange := d.GetSeconds() >= 0 && d.GetSeconds() <= math.MaxInt32
+	if !d.IsValid() || !inRange || d.AsDuration() <= 0 {
 		return 0, badRequest("retention_period must be greater than 0 and less than 2^31 seconds")
 	}
 	return max(d.AsDuration().Milliseconds(), 1), nil

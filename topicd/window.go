@@ -18,9 +18,13 @@ func (w *window) roll(at time.Time) {
 	switch passed := at.Sub(w.start); {
 	case passed < w.span:
 	case passed < 2*w.span:
-		w.start, w.last, w.now = w.start.Add(w.span), w.now, 0
+		w.start = w.start.Add(w.span)
+		w.last = w.now
+		w.now = 0
 	default:
-		w.start, w.last, w.now = at, 0, 0
+		w.start = at
+		w.last = 0
+		w.now = 0
 	}
 }
 

@@ -23,47 +23,48 @@ func (*openOp) Size() int { return 0 }
 
 func (o *openOp) Room() store.Room { return o.s.topic.room() }
 
-func (o *openOp) Apply(b *store.Batch) {
-	t := o.s.topic
-	if t.gone.Load() {
-		o.err = t.errDropped()
+func (o *openOp) Apply(batch *store.Batch) {
+	topic := o.s.topic
+	if topic.gone.Load() {
+		o.err = topic.errDropped()
 		return
 	}
-	p, err := t.choose(b, o.s)
+	part, err := topic.choose(batch, o.s)
 	if err != nil {
 		o.err = err
 		return
 	}
-	p.wmu.Lock()
-	sealed := p.sealed
-	p.wmu.Unlock()
+	part.wmu.Lock()
+	sealed := part.sealed
+	part.wmu.Unlock()
 	if sealed {
-		o.err = errInactive(p)
+		o.err = errInactive(part)
 		return
 	}
-	o.s.part = p
+	o.s.part = part
 	if o.s.producer == "" {
 		return
 	}
-	p.wmu.Lock()
-	own := p.owners[o.s.producer]
-	p.wmu.Unlock()
+	part.wmu.Lock()
+	own := part.owners[o.s.producer]
+	part.wmu.Unlock()
 	if own == nil {
-		seqNo, err := p.lastSeqNo(o.s.producer)
+		seqNo, err := part.lastSeqNo(o.s.producer)
 		if err != nil {
 			o.err = err
 			return
 		}
 		own = &producerOwner{seqNo: seqNo}
 	}
-	p.wmu.Lock()
+	part.wmu.Lock()
 	old := own.session
-	own.session, own.forgotten = o.s, false
-	p.owners[o.s.producer] = own
+	own.session = o.s
+	own.forgotten = false
+	part.owners[o.s.producer] = own
 	o.seqNo = own.seqNo
-	p.wmu.Unlock()
+	part.wmu.Unlock()
 	if old != nil {
-		old.end(badRequest("status is not ok: ownership session is killed by another session with id %s partition id %d", o.s.id, p.id))
+		old.end(badRequest("status is not ok: ownership session is killed by another session with id %s partition id %d", o.s.id, part.id))
 	}
 }
 
@@ -78,7 +79,7 @@ func (o *openOp) Done(err error) {
 	close(o.done)
 }
 
-// closeOp releases the ownership of a producer ID. The sequence number stays in memory until it is known to be
+// closeOp ends the ownership of a producer ID. The sequence number stays in memory until it is known to be
 // in the store.
 type closeOp struct {
 	s     *writeSession
@@ -90,10 +91,10 @@ func (*closeOp) Size() int { return 0 }
 func (*closeOp) Room() store.Room { return store.RoomNone }
 
 func (o *closeOp) Apply(*store.Batch) {
-	p := o.s.part
-	p.wmu.Lock()
-	defer p.wmu.Unlock()
-	if own := p.owners[o.s.producer]; own != nil && own.session == o.s {
+	part := o.s.part
+	part.wmu.Lock()
+	defer part.wmu.Unlock()
+	if own := part.owners[o.s.producer]; own != nil && own.session == o.s {
 		own.session = nil
 		o.owner = own
 	}
@@ -130,36 +131,39 @@ func (o *writeOp) Size() int { return o.size }
 
 func (o *writeOp) Room() store.Room { return o.s.topic.room() }
 
-func (o *writeOp) Apply(b *store.Batch) {
-	t, p, s := o.s.topic, o.s.part, o.s
-	if t.gone.Load() {
-		o.err = t.errDroppedWriter()
+func (o *writeOp) Apply(batch *store.Batch) {
+	topic := o.s.topic
+	part := o.s.part
+	session := o.s
+	if topic.gone.Load() {
+		o.err = topic.errDroppedWriter()
 		return
 	}
-	p.wmu.Lock()
-	defer p.wmu.Unlock()
-	if p.sealed {
-		o.err = errInactive(p)
+	part.wmu.Lock()
+	defer part.wmu.Unlock()
+	if part.sealed {
+		o.err = errInactive(part)
 		return
 	}
 	var own *producerOwner
-	if s.producer != "" {
-		if own = p.owners[s.producer]; own == nil || own.session != s {
+	if session.producer != "" {
+		own = part.owners[session.producer]
+		if own == nil || own.session != session {
 			o.err = statusf(Ydb.StatusIds_SESSION_EXPIRED, "incorrect ownerCookie: the ownership session is dead")
 			return
 		}
 		if own.forgotten {
 			o.err = errSeqNoDeleted()
-			delete(p.owners, s.producer)
+			delete(part.owners, session.producer)
 			return
 		}
 	}
-	if t.srv.opts.Control != nil && o.mustAskParents() && t.srv.opts.Control.parentCheckFails(t.entry.path) {
+	if topic.srv.opts.Control != nil && o.mustAskParents() && topic.srv.opts.Control.parentCheckFails(topic.entry.path) {
 		o.err = errParentCheck()
 		return
 	}
 	o.applied = time.Now()
-	ms := p.clock(o.applied)
+	ms := part.clock(o.applied)
 	acks := make([]*Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck, len(o.msgs))
 	places := make([]written, len(o.msgs))
 	o.written = make([]*store.Message, 0, len(o.msgs))
@@ -170,8 +174,8 @@ func (o *writeOp) Apply(b *store.Batch) {
 			acks[i] = skippedAck(m.SeqNo)
 			continue
 		}
-		if item := contentID(m); len(item) > 0 && !t.srv.rules.noContentID {
-			seen, err := p.duplicate(b, item, ms)
+		if item := contentID(m); len(item) > 0 && !topic.srv.rules.noContentID {
+			seen, err := part.duplicate(batch, item, ms)
 			if err != nil {
 				o.err = err
 				return
@@ -186,9 +190,10 @@ func (o *writeOp) Apply(b *store.Batch) {
 				continue
 			}
 		}
-		m.Offset, m.WrittenMs = p.next.End, ms
-		p.next.End++
-		b.PutMessage(t.id, p.id, m)
+		m.Offset = part.next.End
+		m.WrittenMs = ms
+		part.next.End++
+		batch.PutMessage(topic.id, part.id, m)
 		if own != nil {
 			own.seqNo = m.SeqNo
 		}
@@ -197,26 +202,29 @@ func (o *writeOp) Apply(b *store.Batch) {
 		acks[i] = places[i].fill(m.SeqNo, m.Offset)
 	}
 	if len(o.written) > 0 {
-		p.next.WrittenMs = ms
-		p.next.Bytes += o.data
-		if p.next.Bytes-p.marked >= markEvery {
-			p.marked = p.next.Bytes
-			b.PutMark(t.id, p.id, p.next.End, p.next.Bytes)
+		part.next.WrittenMs = ms
+		part.next.Bytes += o.data
+		if part.next.Bytes-part.marked >= markEvery {
+			part.marked = part.next.Bytes
+			batch.PutMark(topic.id, part.id, part.next.End, part.next.Bytes)
 		}
-		b.PutState(t.id, p.id, p.next)
+		batch.PutState(topic.id, part.id, part.next)
 	}
 	if own != nil && len(o.written) > 0 {
-		b.PutProducer(t.id, p.id, s.producer, store.Producer{SeqNo: own.seqNo, WriteMs: ms})
+		batch.PutProducer(topic.id, part.id, session.producer, store.Producer{SeqNo: own.seqNo, WriteMs: ms})
 	}
-	if cfg := t.config.Load(); cfg.autoPartitioned() && o.data > 0 && p.load.add(o.applied, cfg, s.producer, o.data, t.srv.opts.EnforceQuota) {
-		p.requestSplit()
+	if cfg := topic.config.Load(); cfg.autoPartitioned() && o.data > 0 {
+		overloaded := part.load.add(o.applied, cfg, session.producer, o.data, topic.srv.opts.EnforceQuota)
+		if overloaded {
+			part.requestSplit()
+		}
 	}
-	o.response = &Ydb_Topic.StreamWriteMessage_WriteResponse{Acks: acks, PartitionId: int64(p.id)}
+	o.response = &Ydb_Topic.StreamWriteMessage_WriteResponse{Acks: acks, PartitionId: int64(part.id)}
 }
 
 func (o *writeOp) Done(err error) {
 	s := o.s
-	s.part.inflight.release(int64(o.size))
+	s.part.inflight.free(int64(o.size))
 	if o.err != nil {
 		err = o.err
 	}
@@ -270,8 +278,10 @@ type written struct {
 }
 
 func (w *written) fill(seqNo, offset int64) *Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck {
-	w.at.Offset, w.status.Written = offset, &w.at
-	w.ack.SeqNo, w.ack.MessageWriteStatus = seqNo, &w.status
+	w.at.Offset = offset
+	w.status.Written = &w.at
+	w.ack.SeqNo = seqNo
+	w.ack.MessageWriteStatus = &w.status
 	return &w.ack
 }
 

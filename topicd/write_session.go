@@ -112,7 +112,7 @@ func (s *writeSession) end(err error) {
 func (s *writeSession) respond(m *writeFromServer, held int64) {
 	taken := s.offer(m)
 	if taken {
-		s.flow.release(held)
+		s.flow.free(held)
 	}
 	s.mu.Lock()
 	if !taken {
@@ -165,7 +165,7 @@ func (s *writeSession) run(stream writeStream) error {
 			if err := stream.Send(a.m); err != nil {
 				return nil // the client has disconnected
 			}
-			s.flow.release(a.held)
+			s.flow.free(a.held)
 		}
 		s.mu.Lock()
 		s.sending = false
@@ -245,19 +245,19 @@ func (s *writeSession) write(ctx context.Context, req *Ydb_Topic.StreamWriteMess
 		return err
 	}
 	if err := s.part.inflight.acquire(ctx, s.ending, n); err != nil {
-		s.flow.release(n)
+		s.flow.free(n)
 		return err
 	}
 	if op.throttled, err = s.throttle(ctx, op); err != nil {
-		s.flow.release(n)
-		s.part.inflight.release(n)
+		s.flow.free(n)
+		s.part.inflight.free(n)
 		return err
 	}
 	op.throttled += held
 	s.expectResponse()
 	if err := s.topic.srv.store.Submit(ctx, op); err != nil {
-		s.flow.release(n)
-		s.part.inflight.release(n)
+		s.flow.free(n)
+		s.part.inflight.free(n)
 		return fmt.Errorf("queueing a write: %w", err)
 	}
 	return nil
