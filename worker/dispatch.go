@@ -73,7 +73,7 @@ func (w *Worker) capacityLocked() (free, batch int) {
 }
 
 // admit adds the messages of a receive and frees the capacity that it had reserved. If
-// the Worker is stopping, admit releases the messages instead.
+// the Worker is stopping, admit returns the messages to the queue instead.
 func (w *Worker) admit(ctx context.Context, list []*delivery, reserved int) {
 	fifo := w.state.Load().fifo
 	w.mu.Lock()
@@ -91,7 +91,7 @@ func (w *Worker) admit(ctx context.Context, list []*delivery, reserved int) {
 	w.changedLocked()
 	w.mu.Unlock()
 	if stopping {
-		w.release(ctx, list)
+		w.returnUnhandled(ctx, list)
 	}
 }
 
@@ -119,7 +119,8 @@ func (w *Worker) startLocked(ctx context.Context) {
 		w.ready[0] = nil
 		w.ready = w.ready[1:]
 		handling, cancel := context.WithCancelCause(ctx)
-		d.stage, d.cancel = running, cancel
+		d.stage = running
+		d.cancel = cancel
 		w.handlers++
 		w.active++
 		w.inHandlers[d] = struct{}{}

@@ -46,9 +46,9 @@
 // Up to Options.Concurrency handlers run in parallel. In a FIFO queue, the messages of
 // one group are handled one at a time and in order: the next starts only after SQS has
 // confirmed the delete of the previous one. If a message is retried, loses its lease or
-// cannot be deleted, the Worker releases the later messages of its group unhandled, and
-// SQS redelivers the group in order. As always with SQS, a message whose delete did not
-// reach the server is delivered again although it was handled.
+// cannot be deleted, the Worker returns the later messages of its group to the queue
+// unhandled, and SQS redelivers the group in order. As always with SQS, a message whose
+// delete did not reach the server is delivered again although it was handled.
 //
 // # Prefetching
 //
@@ -66,9 +66,9 @@
 //
 // # Shutdown
 //
-// When its context ends, [Worker.Run] cancels its receives, releases the messages that
-// no handler has started, and gives running handlers Options.StopTimeout to finish. Then
-// it cancels their contexts and applies the outcomes they return. If a handler ignores
+// When its context ends, [Worker.Run] cancels its receives, returns the messages that
+// no handler has started to the queue, and gives running handlers Options.StopTimeout to
+// finish. Then it cancels their contexts and applies their outcomes. If a handler ignores
 // the cancellation, Run returns [ErrAbandoned] and the message is redelivered.
 //
 // A crash loses no messages: they are redelivered when their leases expire. The same

@@ -37,22 +37,22 @@ type delivery struct {
 	// Guarded by Worker.mu.
 	stage           stage
 	group           *group                  // nil on standard queues
-	broken          bool                    // the later messages of its group were released
+	broken          bool                    // the later messages of its group were returned
 	lost            bool                    // the lease is lost
 	renewalsStopped bool                    // stopRenewing is closed
 	cancel          context.CancelCauseFunc // cancels the handler; nil until it starts
 }
 
-// renewLoop renews the lease of d until stopRenewals is called or the lease is lost.
-func (w *Worker) renewLoop(ctx context.Context, d *delivery) {
-	defer close(d.renewalsDone)
-	visibility := d.queue.visibility
-	d.end = d.received.Add(visibility)
-	next := d.received.Add(visibility / 2)
+// renewLoop renews the lease of a delivery until stopRenewals is called or the lease is lost.
+func (w *Worker) renewLoop(ctx context.Context, leased *delivery) {
+	defer close(leased.renewalsDone)
+	visibility := leased.queue.visibility
+	leased.end = leased.received.Add(visibility)
+	next := leased.received.Add(visibility / 2)
 	for last := false; ; {
 		timer := time.NewTimer(time.Until(next))
 		select {
-		case <-d.stopRenewing:
+		case <-leased.stopRenewing:
 			timer.Stop()
 			return
 		case <-ctx.Done():
@@ -61,36 +61,37 @@ func (w *Worker) renewLoop(ctx context.Context, d *delivery) {
 		case <-timer.C:
 		}
 		now := time.Now()
-		if !now.Before(d.end) {
-			w.lose(ctx, d, errExpired)
+		if !now.Before(leased.end) {
+			w.lose(ctx, leased, errExpired)
 			return
 		}
 		if last {
-			next = d.end
+			next = leased.end
 			continue
 		}
-		until, capped, err := w.renew(ctx, d)
+		until, capped, err := w.renew(ctx, leased)
 		switch {
 		case err == nil:
-			d.end, next = until, now.Add(visibility/2)
+			leased.end = until
+			next = now.Add(visibility / 2)
 		case ctx.Err() != nil:
 			return
 		case rejected(err):
-			w.lose(ctx, d, err)
+			w.lose(ctx, leased, err)
 			return
 		default:
 			w.log.LogAttrs(ctx, slog.LevelDebug, "failed to renew lease",
-				slog.String("message_id", d.message.ID), slog.Any("error", err))
+				slog.String("message_id", leased.message.ID), slog.Any("error", err))
 			now = time.Now()
-			next = now.Add(max(d.end.Sub(now)/2, minBackoff)) // retry more often as expiry nears
+			next = now.Add(max(leased.end.Sub(now)/2, minBackoff)) // retry more often as expiry nears
 		}
 		if capped && err == nil {
 			w.log.LogAttrs(ctx, slog.LevelWarn, "the lease cannot be renewed beyond 12 hours after the receive",
-				slog.String("message_id", d.message.ID), slog.Time("received", d.received), slog.Time("lease_ends", d.end))
+				slog.String("message_id", leased.message.ID), slog.Time("received", leased.received), slog.Time("lease_ends", leased.end))
 			last = true
 		}
-		if last || next.After(d.end) {
-			next = d.end
+		if last || next.After(leased.end) {
+			next = leased.end
 		}
 	}
 }
@@ -110,7 +111,8 @@ func (w *Worker) extendVisibility(ctx context.Context, d *delivery, want time.Du
 	now := time.Now()
 	seconds := ceilSeconds(want)
 	if left := floorSeconds(d.received.Add(maxLease).Sub(now)); seconds > left {
-		seconds, capped = left, true
+		seconds = left
+		capped = true
 	}
 	until = now.Add(time.Duration(seconds) * time.Second)
 	if !until.After(known) {
@@ -160,7 +162,7 @@ func (w *Worker) stopRenewals(d *delivery) {
 }
 
 // lose handles a lost lease: it cancels the handler of d, or removes d if it has none,
-// and releases the later messages of its group.
+// and returns the later messages of its group to the queue.
 func (w *Worker) lose(ctx context.Context, d *delivery, why error) {
 	w.mu.Lock()
 	before := d.stage
@@ -172,7 +174,7 @@ func (w *Worker) lose(ctx context.Context, d *delivery, why error) {
 	w.metrics.lost.Inc()
 	w.log.LogAttrs(ctx, slog.LevelWarn, "message lease lost", slog.String("message_id", d.message.ID),
 		slog.Bool("in_handler", before == running), slog.Any("error", why))
-	w.release(ctx, followers)
+	w.returnUnhandled(ctx, followers)
 }
 
 func (w *Worker) loseLocked(ctx context.Context, d *delivery) (followers []*delivery) {

@@ -11,7 +11,7 @@ type metrics struct {
 	outcomes *prometheus.CounterVec
 	panics   prometheus.Counter
 	failed   prometheus.Counter
-	released prometheus.Counter
+	returned prometheus.Counter
 	lost     prometheus.Counter
 	handlers prometheus.Gauge
 	queue    string
@@ -31,7 +31,7 @@ func newMetrics(r prometheus.Registerer, queue string) (*metrics, error) {
 	m.outcomes = counters("sqsgate_worker_messages_total", "Messages handled, by the outcome that the handler returned.", "outcome")
 	m.panics = counters("sqsgate_worker_panics_total", "Handlers that panicked.").WithLabelValues(queue)
 	m.failed = counters("sqsgate_worker_failed_settlements_total", "Messages whose delete or visibility change failed after the handler returned.").WithLabelValues(queue)
-	m.released = counters("sqsgate_worker_given_back_total", "Messages released without being handled.").WithLabelValues(queue)
+	m.returned = counters("sqsgate_worker_given_back_total", "Messages returned without being handled.").WithLabelValues(queue)
 	m.lost = counters("sqsgate_worker_leases_lost_total", "Messages whose lease expired or was rejected before they were settled.").WithLabelValues(queue)
 	handlers, err := register(r, prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "sqsgate_worker_handlers", Help: "Handlers currently running.",

@@ -92,9 +92,9 @@ func (o Options) validate() error {
 		return fmt.Errorf("worker: Prefetch %d must be at most %d", o.Prefetch, maxConcurrency)
 	case o.Receivers < 0 || o.Receivers > o.Concurrency:
 		return fmt.Errorf("worker: Receivers %d must be between 0 and Concurrency (%d)", o.Receivers, o.Concurrency)
-	case o.Visibility != 0 && (o.Visibility < time.Second || o.Visibility > maxLease || o.Visibility%time.Second != 0):
+	case o.Visibility != 0 && !wholeSeconds(o.Visibility, maxLease):
 		return fmt.Errorf("worker: Visibility %s must be whole seconds between 1 s and 12 h", o.Visibility)
-	case o.Wait < time.Second || o.Wait > maxWait || o.Wait%time.Second != 0:
+	case !wholeSeconds(o.Wait, maxWait):
 		return fmt.Errorf("worker: Wait %s must be whole seconds between 1 s and 20 s", o.Wait)
 	case o.Refresh < 0:
 		return fmt.Errorf("worker: Refresh %s is negative", o.Refresh)
@@ -105,4 +105,9 @@ func (o Options) validate() error {
 // queueName is the last part of the queue's URL, for logs and metrics.
 func queueName(url string) string {
 	return url[strings.LastIndexByte(url, '/')+1:]
+}
+
+// wholeSeconds reports whether d is a whole number of seconds from one second to limit.
+func wholeSeconds(d, limit time.Duration) bool {
+	return d >= time.Second && d <= limit && d%time.Second == 0
 }

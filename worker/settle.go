@@ -52,14 +52,15 @@ func (w *Worker) settle(ctx context.Context, d *delivery, o Outcome) {
 	if d.end.Before(until) {
 		until = d.end
 	}
-	if o.kind == kindAck || o.kind == kindDrop && !w.leaveToRedrive(ctx, d) {
+	discarded := o.kind == kindDrop && !w.leaveToRedrive(ctx, d)
+	if o.kind == kindAck || discarded {
 		if err := w.withRetries(ctx, until, func() error { return w.deletes.do(ctx, d.handle, 0) }); err != nil {
 			w.failed(ctx, d, o, err)
 			w.breakGroup(ctx, d)
 		}
 		return
 	}
-	// Release the later messages first: once d is visible, the whole group can be received.
+	// Return the later messages first: once d is visible, the whole group can be received.
 	w.breakGroup(ctx, d)
 	if o.kind == kindUnfinished || lost {
 		return
@@ -89,7 +90,7 @@ func (w *Worker) leaveToRedrive(ctx context.Context, d *delivery) bool {
 	last := q.lastReceive(count, d.queue)
 	switch {
 	case last:
-		w.log.LogAttrs(ctx, slog.LevelInfo, "releasing dropped message for the dead-letter queue",
+		w.log.LogAttrs(ctx, slog.LevelInfo, "returning dropped message for the dead-letter queue",
 			slog.String("message_id", d.message.ID), slog.Int("receive_count", count))
 	case q.beyond(count):
 		w.log.LogAttrs(ctx, slog.LevelWarn, "deleting dropped message because the queue does not move it to the dead-letter queue",
@@ -111,30 +112,34 @@ func (w *Worker) withRetries(ctx context.Context, until time.Time, call func() e
 	var pause backoff
 	for try := 1; ; try++ {
 		err := call()
-		if err == nil || permanent(err) || try >= minAttempts && !time.Now().Before(until) || pause.wait(ctx) != nil {
+		if err == nil || permanent(err) {
+			return err
+		}
+		exhausted := try >= minAttempts && !time.Now().Before(until)
+		if exhausted || pause.wait(ctx) != nil {
 			return err
 		}
 	}
 }
 
-// breakGroup releases the messages after d in its group.
+// breakGroup returns the messages after d in its group to the queue.
 func (w *Worker) breakGroup(ctx context.Context, d *delivery) {
 	w.mu.Lock()
 	followers := w.followersLocked(d)
 	w.mu.Unlock()
-	w.release(ctx, followers)
+	w.returnUnhandled(ctx, followers)
 }
 
-// release makes unhandled messages visible again. If that fails, they are redelivered
+// returnUnhandled makes messages visible again. If that fails, they are redelivered
 // when their leases expire.
-func (w *Worker) release(ctx context.Context, list []*delivery) {
+func (w *Worker) returnUnhandled(ctx context.Context, list []*delivery) {
 	var calls sync.WaitGroup
 	for _, d := range list {
 		calls.Go(func() {
 			w.stopRenewals(d)
-			w.metrics.released.Inc()
+			w.metrics.returned.Inc()
 			if err := w.withRetries(ctx, time.Time{}, func() error { return w.visible.do(ctx, d.handle, 0) }); err != nil {
-				w.log.LogAttrs(ctx, slog.LevelWarn, "failed to release message",
+				w.log.LogAttrs(ctx, slog.LevelWarn, "failed to return message",
 					slog.String("message_id", d.message.ID), slog.Any("error", err))
 			}
 		})

@@ -63,7 +63,8 @@ func New(o Options) (*Worker, error) {
 		done:       make(chan struct{}),
 	}
 	w.log = o.Logger.With(slog.String("queue", w.queue))
-	w.deletes, w.visible = newBatcher(w.deleteCall), newBatcher(w.visibilityCall)
+	w.deletes = newBatcher(w.deleteCall)
+	w.visible = newBatcher(w.visibilityCall)
 	if o.Decode == nil {
 		d, err := codec.NewDecoder(codec.DecoderOptions{})
 		if err != nil {
@@ -111,7 +112,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	grace := min(max(w.opts.StopTimeout, 0), maxLease)
 	defer time.AfterFunc(grace, w.cancelHandlers).Stop()
 	defer time.AfterFunc(grace+settleTimeout, endCalls).Stop()
-	w.release(calls, w.halt())
+	w.returnUnhandled(calls, w.halt())
 	err := tasks.Wait()
 	left := w.idle(calls)
 	endCalls()
