@@ -122,13 +122,9 @@ SIM_FIRST ?= 1
 SIM_SEEDS ?= 1000
 SIM_FLEETS ?= 100
 SIM = $(if $(RACE),$(RACE_TEST) -cpu 1,go test) -run '^TestSimulation$$' -timeout 120m
-# sim runs $(2) seeds of the packages $(1), at most $(3) in a process and two processes at a time. A test
-# process keeps 20 to 60 MB of every seed that it has run.
-sim = awk 'BEGIN { for (n = 0; n < $(2); n += $(3)) print "-sim.first=" $(SIM_FIRST) + n, "-sim.seeds=" ($(2) - n < $(3) ? $(2) - n : $(3)) }' | \
-	xargs -r -P 2 -n 2 env $(SIM) $(1)
 sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer, SIM_FLEETS of catalogs and whole gateways; RACE=1
-	$(call sim,./consumer,$(SIM_SEEDS),100)
-	$(call sim,./gateway/catalog ./gateway,$(SIM_FLEETS),25)
+	$(if $(filter-out 0,$(SIM_SEEDS)),$(SIM) ./consumer -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS))
+	$(if $(filter-out 0,$(SIM_FLEETS)),$(SIM) ./gateway/catalog ./gateway -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS))
 
 .PHONY: sdk-suite
 sdk-suite: build ## run the topic and coordination tests of ydb-go-sdk against `sqsgate topicd`
