@@ -154,7 +154,10 @@ func (c *Cluster) Others() (list []members.Member) {
 	}
 	roster := c.roster.Load()
 	for _, g := range roster.Registrations() {
-		if g.ID != c.opts.ID && g.Peer != "" && (g.Stage == members.Leaving || roster.Excluded(g.ID) == nil) {
+		if g.ID == c.opts.ID || g.Peer == "" {
+			continue
+		}
+		if g.Stage == members.Leaving || roster.Excluded(g.ID) == nil {
 			list = append(list, g.Member())
 		}
 	}

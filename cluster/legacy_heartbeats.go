@@ -44,7 +44,8 @@ func (l *heartbeatLog) check(ctx context.Context, o *Options) error {
 		return fmt.Errorf("checking for gateways of an earlier version: %w", err)
 	}
 	if view.Next() != l.end {
-		l.end, l.grown = view.Next(), time.Now()
+		l.end = view.Next()
+		l.grown = time.Now()
 	}
 	var names []string
 	for _, m := range view.Members() {

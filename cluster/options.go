@@ -95,7 +95,7 @@ func (o *Options) withDefaults() {
 
 func (o *Options) validate() error {
 	switch {
-	case o.Topics == nil || o.Scheme == nil || o.Database == "" || o.StateRoot == "":
+	case o.Topics == nil, o.Scheme == nil, o.Database == "", o.StateRoot == "":
 		return errors.New("cluster: Topics, Scheme, Database and StateRoot are required")
 	case o.Coordination == nil:
 		return errors.New("cluster: Coordination is required; create it on the same connection as Topics")

@@ -71,7 +71,9 @@ func (c *Cluster) updateProbers(ctx context.Context, roster *members.Roster) {
 	all := roster.Registrations()
 	wanted := make(map[members.ID]bool)
 	for _, g := range all {
-		if c.opts.Probe == nil || c.self.Stage != members.Active || g.ID == c.opts.ID || g.Peer == "" || g.Stage == members.Leaving {
+		probes := c.opts.Probe != nil && c.self.Stage == members.Active
+		isTarget := g.ID != c.opts.ID && g.Peer != "" && g.Stage != members.Leaving
+		if !probes || !isTarget {
 			continue
 		}
 		wanted[g.ID] = true
@@ -120,7 +122,8 @@ func (c *Cluster) recordProbe(ctx context.Context, p *prober, target members.Mem
 	if p.done && (err == nil) == (p.result == "") {
 		return
 	}
-	p.done, p.result = true, ""
+	p.done = true
+	p.result = ""
 	if err != nil {
 		p.result = fmt.Sprintf("%.*s", maxProbeError, err)
 		c.log.LogAttrs(ctx, slog.LevelWarn, "cannot connect to gateway",
@@ -134,7 +137,12 @@ func (c *Cluster) recordProbe(ctx context.Context, p *prober, target members.Mem
 func (c *Cluster) probeResults() map[members.ID]string {
 	results := make(map[members.ID]string)
 	for _, g := range c.roster.Load().Registrations() {
-		if p := c.probers[g.ID]; p != nil && p.done && (p.result != "" || g.Stage == members.Joining) && len(results) < maxProbeResults {
+		p := c.probers[g.ID]
+		if p == nil || !p.done {
+			continue
+		}
+		reported := p.result != "" || g.Stage == members.Joining
+		if reported && len(results) < maxProbeResults {
 			results[g.ID] = p.result
 		}
 	}

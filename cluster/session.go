@@ -80,7 +80,8 @@ func (c *Cluster) keepSession(ctx context.Context) {
 			return
 		}
 		if held {
-			failures, creator = 0, nodeCreator{}
+			failures = 0
+			creator = nodeCreator{}
 			line.Reset()
 		} else if ydb.Missing(err) {
 			if err = creator.create(ctx, c, err); err == nil {

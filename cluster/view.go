@@ -19,11 +19,16 @@ func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.adjustProtocols(ctx)
-	previous, beforeLoss, awaited := c.seen.Owners, c.beforeLoss, len(c.awaited)
-	c.seen, c.beforeLoss, c.down = seen, nil, nil
+	previous := c.seen.Owners
+	beforeLoss := c.beforeLoss
+	awaited := len(c.awaited)
+	c.seen = seen
+	c.beforeLoss = nil
+	c.down = nil
 	c.awaited = slices.DeleteFunc(c.awaited, func(g members.Registration) bool {
 		p := c.probers[g.ID]
-		return !time.Now().Before(c.awaitUntil) || p != nil && p.result != ""
+		failed := p != nil && p.result != ""
+		return failed || !time.Now().Before(c.awaitUntil)
 	})
 	if beforeLoss == nil && awaited == len(c.awaited) && slices.Equal(previous, seen.Owners) {
 		return
@@ -74,7 +79,8 @@ func (c *Cluster) awaitOthers(before *members.Roster, current []members.Registra
 		}
 	}
 	// A gateway whose session has survived has evicted the absent ones, and the views must agree.
-	if c.awaited = present; len(present) == 0 {
+	c.awaited = present
+	if len(present) == 0 {
 		c.awaited = absent
 	}
 	c.awaitUntil = time.Now().Add(rejoinGrace)
