@@ -58,7 +58,7 @@ func (s *Server) page(r *http.Request, names []string, most int, paged bool) (ur
 // parseNextToken decodes a NextToken into the last queue name of the previous page.
 func parseNextToken(token string) (string, error) {
 	raw, err := base64.RawURLEncoding.DecodeString(token)
-	if err != nil || token != "" && !api.ValidName(string(raw)) {
+	if err != nil || (token != "" && !api.ValidName(string(raw))) {
 		return "", api.Errorf(api.InvalidParameterValue, "Invalid or expired next token.")
 	}
 	return string(raw), nil

@@ -159,7 +159,9 @@ func (s *Server) systemAttributes(q *broker.Queue, want api.SystemAttributes, go
 			pairs = append(pairs, api.Pair{Name: name, Value: value})
 		}
 	}
-	sent, first := cmp.Or(m.SentMillis, got.Written.UnixMilli()), cmp.Or(m.FirstReceivedMillis, got.FirstReceived.UnixMilli()) // a moved message has its own
+	// A moved message has its own timestamps.
+	sent := cmp.Or(m.SentMillis, got.Written.UnixMilli())
+	first := cmp.Or(m.FirstReceivedMillis, got.FirstReceived.UnixMilli())
 	add(api.SenderID, "SenderId", cmp.Or(m.SenderID, s.opts.Account))
 	add(api.SentTimestamp, "SentTimestamp", strconv.FormatInt(sent, 10))
 	add(api.ApproximateReceiveCount, "ApproximateReceiveCount", strconv.Itoa(m.ReceiveCount+got.ReceiveCount))

@@ -43,7 +43,9 @@ func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageReq
 	if sent.Err != nil {
 		return nil, sent.Err
 	}
-	result.MessageID, result.SequenceNumber, c.event.messages = sent.MessageID, sent.SequenceNumber, 1
+	result.MessageID = sent.MessageID
+	result.SequenceNumber = sent.SequenceNumber
+	c.event.messages = 1
 	return &result, nil
 }
 

@@ -23,17 +23,21 @@ func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessa
 		return nil, err
 	}
 	b := newBatch(len(r.Entries))
-	messages, results := make([]codec.Message, 0, api.MaxBatchEntries), make([]api.SendResult, 0, len(r.Entries))
+	messages := make([]codec.Message, 0, api.MaxBatchEntries)
+	results := make([]api.SendResult, 0, len(r.Entries))
 	for i := range r.Entries {
 		if b.admit(i, api.CheckSend(&r.Entries[i], q.Rules, true)) {
 			m, result := newMessage(q, &r.Entries[i], c.sender(), "")
-			messages, results = append(messages, m), append(results, result)
+			messages = append(messages, m)
+			results = append(results, result)
 		}
 	}
 	res := &api.SendMessageBatchResult{Successful: results[:0]}
 	for n, sent := range c.send(ctx, s.broker, q, messages) {
-		if b.errs[b.valid[n]] = sent.Err; sent.Err == nil {
-			results[n].MessageID, results[n].SequenceNumber = sent.MessageID, sent.SequenceNumber
+		b.errs[b.valid[n]] = sent.Err
+		if sent.Err == nil {
+			results[n].MessageID = sent.MessageID
+			results[n].SequenceNumber = sent.SequenceNumber
 			res.Successful = append(res.Successful, results[n])
 		}
 	}

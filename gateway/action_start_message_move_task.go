@@ -83,7 +83,9 @@ func (s *Server) mayMove(c *call, t *catalog.Task) error {
 			return err
 		}
 	}
-	restricted := c.caller != nil && !c.caller.Allows("SendMessage", "") || s.guard.applies(c) && s.guard.enforced()
+	keyIsLimited := c.caller != nil && !c.caller.Allows("SendMessage", "")
+	policiesApply := s.guard.applies(c) && s.guard.enforced()
+	restricted := keyIsLimited || policiesApply
 	t.Confined = restricted && s.opts.Catalog.Level() >= format.Cursors
 	return nil
 }

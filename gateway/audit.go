@@ -42,12 +42,15 @@ func (s *Server) auditRequest(r *http.Request, e *event) {
 		return
 	}
 	record := s.auditEvent(r, e)
-	record.Action, record.Resource, record.Detail = e.action, cmp.Or(e.topic, e.queue, e.target), detailOf(e.change)
+	record.Action = e.action
+	record.Resource = cmp.Or(e.topic, e.queue, e.target)
+	record.Detail = detailOf(e.change)
 	// Error messages can quote the request, so only the code is recorded.
 	record.Reason = e.code
 	switch {
 	case denied:
-		record.Outcome, record.Policy = audit.Denied, e.policy
+		record.Outcome = audit.Denied
+		record.Policy = e.policy
 	case e.status != http.StatusOK:
 		record.Outcome = audit.Failure
 	}
@@ -68,14 +71,18 @@ func (s *Server) auditAutoCreate(c *call, name string) {
 		return
 	}
 	record := s.auditEvent(c.request, c.event)
-	record.Action, record.Resource, record.Detail = "CreateQueue", name, "created automatically by "+c.event.action
+	record.Action = "CreateQueue"
+	record.Resource = name
+	record.Detail = "created automatically by " + c.event.action
 	s.opts.Audit.Record(record)
 }
 
 // auditEvent returns a successful event that identifies the caller.
 func (s *Server) auditEvent(r *http.Request, e *event) audit.Event {
 	record := audit.FromRequest("sqs", r)
-	record.Outcome, record.RequestID, record.Principal = audit.Success, e.requestID, e.principal
+	record.Outcome = audit.Success
+	record.RequestID = e.requestID
+	record.Principal = e.principal
 	if s.callers.Load() != nil {
 		record.AccessKeyID = sigv4.AccessKeyID(r)
 	}

@@ -48,7 +48,8 @@ func (g *guard) requestOf(c *call, key *decisionKey) *policy.Request {
 	case *sns.UntagRequest:
 		r.TagKeys = change.Keys
 	case *sns.SubscribeRequest:
-		r.Protocol, r.Endpoint = change.Protocol, change.Endpoint
+		r.Protocol = change.Protocol
+		r.Endpoint = change.Endpoint
 	}
 	if r.RequestTags != nil {
 		r.TagKeys = slices.Sorted(maps.Keys(r.RequestTags))
@@ -59,7 +60,8 @@ func (g *guard) requestOf(c *call, key *decisionKey) *policy.Request {
 // clientOf returns the address of a request's client, which is invalid if it is unknown, and whether the
 // client used TLS. Of the X-Forwarded headers, only the values that a trusted proxy has appended count.
 func (o *Options) clientOf(r *http.Request) (client netip.Addr, secure bool) {
-	client, secure = peer.RemoteAddress(r), r.TLS != nil
+	client = peer.RemoteAddress(r)
+	secure = r.TLS != nil
 	if peer.FromProxy(r, o.Forwarders) {
 		if schemes := strings.Join(r.Header["X-Forwarded-Proto"], ","); schemes != "" {
 			secure = strings.EqualFold(strings.TrimSpace(schemes[strings.LastIndexByte(schemes, ',')+1:]), "https")

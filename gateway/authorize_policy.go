@@ -75,7 +75,15 @@ func (g *guard) enforced() bool { return g.opts.Policies == policiesEnforce }
 // call may do everything.
 func (g *guard) authorize(c *call, action, name string) error {
 	onTopic := strings.HasPrefix(action, sns.ActionPrefix)
-	own := c == nil || c.caller == nil || onTopic && c.caller.AllowsTopic(action, name) || !onTopic && c.caller.Allows(action, name)
+	var own bool // whether the caller's own rights suffice
+	switch {
+	case c == nil || c.caller == nil:
+		own = true
+	case onTopic:
+		own = c.caller.AllowsTopic(action, name)
+	default:
+		own = c.caller.Allows(action, name)
+	}
 	allowed := own
 	if g.applies(c) {
 		key := decisionKey{action: action, name: name, user: c.sender(), own: own, second: c.event.start.Unix(), position: g.opts.Catalog.Position()}
@@ -85,7 +93,9 @@ func (g *guard) authorize(c *call, action, name string) error {
 			g.report("request", decision, reason)
 		}
 		if g.enforced() {
-			if allowed, c.event.policy = decision, reason; err != nil {
+			allowed = decision
+			c.event.policy = reason
+			if err != nil {
 				return err
 			}
 		}
@@ -95,7 +105,8 @@ func (g *guard) authorize(c *call, action, name string) error {
 	}
 	arn := sns.TopicARN(g.opts.Region, g.opts.Account, name)
 	if !onTopic {
-		action, arn = "sqs:"+action, g.names.ARN(name)
+		action = "sqs:" + action
+		arn = g.names.ARN(name)
 	}
 	switch {
 	case own: // other callers must not learn that the resource exists
@@ -125,7 +136,9 @@ func (g *guard) decideCached(c *call, key *decisionKey, onTopic bool) (allowed b
 		if len(g.granted) == maxGrants {
 			clear(g.granted)
 		}
-		key.action, key.name = strings.Clone(key.action), strings.Clone(key.name) // they may be part of a request body
+		// The strings may be part of a request body.
+		key.action = strings.Clone(key.action)
+		key.name = strings.Clone(key.name)
 		g.granted[*key] = reason
 	}
 	return allowed, reason, nil
@@ -135,7 +148,8 @@ func (g *guard) decideCached(c *call, key *decisionKey, onTopic bool) (allowed b
 // exist has only its name. Unlike a lookup, entry never makes a queue of a YDB topic, because the caller
 // may have no right to.
 func (g *guard) entry(name string, isTopic bool) (catalog.Queue, error) {
-	ctx, queues := g.deadlines.context(), g.opts.Catalog
+	ctx := g.deadlines.context()
+	queues := g.opts.Catalog
 	if isTopic {
 		q, err := queues.SNS().Get(ctx, entry.Topic(name))
 		q.Name = entry.Topic(name)
@@ -196,10 +210,13 @@ func underlying(q *catalog.Queue, action string) (queue, equivalent string) {
 
 // policyFor makes a queue or topic the resource of a request, and returns its policy.
 func (g *guard) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy {
-	service, text := "sqs", q.Attributes[api.AttrPolicy]
-	r.Resource, r.ResourceTags = g.names.ARN(q.Name), q.Tags
+	service := "sqs"
+	text := q.Attributes[api.AttrPolicy]
+	r.Resource = g.names.ARN(q.Name)
+	r.ResourceTags = q.Tags
 	if topic, _ := entry.Split(q.Name); topic != "" {
-		service, r.Resource = sns.Service, sns.TopicARN(r.Region, r.Account, topic)
+		service = sns.Service
+		r.Resource = sns.TopicARN(r.Region, r.Account, topic)
 	}
 	if text == "" {
 		return new(policy.Policy)
@@ -222,7 +239,8 @@ func (g *guard) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.compiled[q.Name] = cached; len(g.compiled) >= g.pruneAt {
+	g.compiled[q.Name] = cached
+	if len(g.compiled) >= g.pruneAt {
 		maps.DeleteFunc(g.compiled, func(name string, _ compiledPolicy) bool {
 			_, _, isTopic := g.opts.Catalog.SNS().Look(name)
 			return !isTopic && !g.opts.Catalog.Has(name)
@@ -260,7 +278,7 @@ func (g *guard) report(kind string, allowed bool, reason string) (logged bool) {
 		effect = "allow"
 	}
 	g.decisions.WithLabelValues(g.opts.Policies, kind, effect).Inc()
-	if allowed && g.enforced() || !g.logged.ShouldLog(errors.New(reason)) {
+	if (allowed && g.enforced()) || !g.logged.ShouldLog(errors.New(reason)) {
 		return false
 	}
 	log := g.opts.Logger.With(slog.String("kind", kind), slog.String("effect", effect), slog.String("reason", reason))

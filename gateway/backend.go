@@ -32,8 +32,13 @@ func (o *Options) Connect(b BackendOptions) (err error) {
 	if o.backend, err = broker.Connect(b, o.Logger, o.Registerer); err != nil {
 		return err
 	}
-	o.Catalog, o.Pool, o.Consumer, o.Homes = o.backend.Catalog, o.backend.Pool, o.backend.Consumer, o.backend.Homes
-	o.Database, o.QueueRoot, o.DefaultConsumer = b.Conn.Database(), b.Catalog.QueueRoot, b.Catalog.Consumer
+	o.Catalog = o.backend.Catalog
+	o.Pool = o.backend.Pool
+	o.Consumer = o.backend.Consumer
+	o.Homes = o.backend.Homes
+	o.Database = b.Conn.Database()
+	o.QueueRoot = b.Catalog.QueueRoot
+	o.DefaultConsumer = b.Catalog.Consumer
 	return nil
 }
 

@@ -14,7 +14,8 @@ func newBatch(entries int) batch {
 
 // admit records the validation error of entry i. It returns true if the entry must be passed to the broker.
 func (b *batch) admit(i int, err error) bool {
-	if b.errs[i] = err; err == nil {
+	b.errs[i] = err
+	if err == nil {
 		b.valid = append(b.valid, i)
 	}
 	return err == nil
@@ -46,7 +47,8 @@ func (b *batch) failures(id func(entry int) string) (failed []api.BatchError, er
 func (b *batch) handleResult(c *call, entries []api.HandleEntry, errs []error) (res *api.BatchResult, err error) {
 	res = &api.BatchResult{Successful: make([]string, 0, len(entries))}
 	for n, i := range b.valid {
-		if e := &entries[i]; errs[n] != nil {
+		e := &entries[i]
+		if errs[n] != nil {
 			b.errs[i] = entryError(errs[n], e.ReceiptHandle, e.Visibility.Value)
 		} else {
 			res.Successful = append(res.Successful, e.ID)

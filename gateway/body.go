@@ -69,13 +69,15 @@ const smallPoll = 2 << 10
 // fields are copied so that it can be garbage collected.
 func (s *Server) releaseBody(c *call, r *api.ReceiveMessageRequest) {
 	if cap(c.body) > smallPoll {
-		r.QueueURL, r.AttemptID.Value = strings.Clone(r.QueueURL), strings.Clone(r.AttemptID.Value)
+		r.QueueURL = strings.Clone(r.QueueURL)
+		r.AttemptID.Value = strings.Clone(r.AttemptID.Value)
 		for _, names := range [][]string{r.AttributeNames, r.SystemAttributeNames, r.MessageAttributeNames} {
 			for i, name := range names {
 				names[i] = strings.Clone(name)
 			}
 		}
-		c.event.action, c.event.queue = strings.Clone(c.event.action), strings.Clone(c.event.queue)
+		c.event.action = strings.Clone(c.event.action)
+		c.event.queue = strings.Clone(c.event.queue)
 		c.input.Forget()
 	}
 	s.bodies.release(c.body)
@@ -139,7 +141,8 @@ func (b bodies) more(w http.ResponseWriter, r *http.Request, body []byte) (n int
 	defer end(w)
 	for n = len(body); len(room) > 0; {
 		read, err := r.Body.Read(room)
-		n, room = n+read, room[read:]
+		n += read
+		room = room[read:]
 		if errors.Is(err, io.EOF) {
 			return n, io.EOF
 		}

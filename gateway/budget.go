@@ -57,7 +57,8 @@ func (b *budget) takeWithin(n, limit int64) bool {
 func (b *budget) take(address string, n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if address != "" && b.addresses[address]+n > b.limit.Load()/4 || !b.takeWithin(n, b.limit.Load()) {
+	overShare := address != "" && b.addresses[address]+n > b.limit.Load()/4
+	if overShare || !b.takeWithin(n, b.limit.Load()) {
 		return false
 	}
 	b.addresses[address] += n
@@ -74,7 +75,8 @@ func (b *budget) give(address string, n int64) {
 func (b *budget) debit(address string, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.addresses[address] -= n; b.addresses[address] <= 0 {
+	b.addresses[address] -= n
+	if b.addresses[address] <= 0 {
 		delete(b.addresses, address)
 	}
 }

@@ -25,8 +25,10 @@ type ConsoleOptions = console.Options
 
 // NewConsole returns the server's web console. The caller closes it.
 func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
-	opts.Gateway, opts.Catalog = s.Console(), s.opts.Catalog
-	opts.Endpoint, opts.Account = cmp.Or(s.opts.PublicURL, opts.Endpoint), s.opts.Account
+	opts.Gateway = s.Console()
+	opts.Catalog = s.opts.Catalog
+	opts.Endpoint = cmp.Or(s.opts.PublicURL, opts.Endpoint)
+	opts.Account = s.opts.Account
 	return console.New(opts)
 }
 
@@ -81,9 +83,12 @@ func (v consoleView) CallSNS(r *http.Request, record audit.Event, params url.Val
 // finish writes the audit record of an action, and returns its error as the console shows it. f is
 // what a client would get for err.
 func (v consoleView) finish(record audit.Event, e *event, f wire.Fault, err error) error {
-	record.RequestID, record.Resource, record.Detail = e.requestID, cmp.Or(e.topic, e.queue, e.target, record.Resource), detailOf(e.change)
+	record.RequestID = e.requestID
+	record.Resource = cmp.Or(e.topic, e.queue, e.target, record.Resource)
+	record.Detail = detailOf(e.change)
 	if err != nil {
-		record.Outcome, record.Reason = audit.Failure, f.Code
+		record.Outcome = audit.Failure
+		record.Reason = f.Code
 	}
 	v.server.opts.Audit.Record(record)
 	switch {

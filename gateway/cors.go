@@ -59,7 +59,8 @@ func (s *Server) originError(r *http.Request, origin string) error {
 	}
 	// A same-origin GET has no Origin header, even if the page's host name resolves to this
 	// machine (DNS rebinding).
-	if r.Method == http.MethodGet && calledLocally(r) && !browser.LocalHost(r.Host) && r.Host != s.publicHost {
+	localGet := r.Method == http.MethodGet && calledLocally(r)
+	if localGet && !browser.LocalHost(r.Host) && r.Host != s.publicHost {
 		return api.Errorf(api.AccessDenied, "The host %.256s is not allowed: use an IP address or localhost, or set public_url to this host.", r.Host)
 	}
 	return nil

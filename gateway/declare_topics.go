@@ -88,7 +88,8 @@ func (h *snsHandler) declareSubscription(ctx context.Context, topic string, d *d
 			return err
 		}
 	}
-	stored[sns.AttrEndpoint], stored[sns.AttrPrincipal] = h.broker.ARN(d.Queue), h.opts.callerARN(nil)
+	stored[sns.AttrEndpoint] = h.broker.ARN(d.Queue)
+	stored[sns.AttrPrincipal] = h.opts.callerARN(nil)
 	sub, created, err := h.topics.Subscribe(ctx, topic, d.Queue, stored)
 	if err != nil || created {
 		return err

@@ -147,7 +147,8 @@ func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
 func (m *DepthMetrics) Close() {
 	m.mu.Lock()
 	m.closed = true
-	done, cancel := m.done, m.cancel
+	done := m.done
+	cancel := m.cancel
 	m.mu.Unlock()
 	if done != nil {
 		cancel()
@@ -163,7 +164,8 @@ func (m *DepthMetrics) selectQueues(deadLetters map[string]bool) []*catalog.Queu
 	m.mu.Unlock()
 	var withDeadLetters, withMessages, emptyDeadLetters, inUse, idle []*catalog.Queue
 	for q := range m.broker.All {
-		if m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name) || !m.broker.Owns(q) {
+		filteredOut := m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name)
+		if filteredOut || !m.broker.Owns(q) {
 			continue
 		}
 		empty := known[depthKeyOf(q)].depth.Counts == consumer.Counts{}
@@ -210,7 +212,8 @@ func (m *DepthMetrics) current(ctx context.Context, q *catalog.Queue) (consumer.
 func (m *DepthMetrics) startRefresh(exported, omitted []*catalog.Queue) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed || m.running || len(exported) == 0 || time.Now().Before(m.pausedUntil) {
+	mayStart := !m.closed && !m.running && !time.Now().Before(m.pausedUntil)
+	if !mayStart || len(exported) == 0 {
 		return m.done
 	}
 	stalestFirst := func(a, b *catalog.Queue) int {
@@ -221,7 +224,9 @@ func (m *DepthMetrics) startRefresh(exported, omitted []*catalog.Queue) <-chan s
 	slices.SortStableFunc(queues, stalestFirst)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	m.running, m.done, m.cancel = true, done, cancel
+	m.running = true
+	m.done = done
+	m.cancel = cancel
 	go func() {
 		defer close(done)
 		defer cancel()
@@ -245,7 +250,8 @@ func (m *DepthMetrics) refresh(ctx context.Context, queues []*catalog.Queue) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.running, m.pausedUntil = false, time.Now().Add(min(pauseFactor*time.Since(began), maxPause))
+	m.running = false
+	m.pausedUntil = time.Now().Add(min(pauseFactor*time.Since(began), maxPause))
 }
 
 // refreshQueue counts one queue. It returns only the first of consecutive errors.
@@ -261,9 +267,12 @@ func (m *DepthMetrics) refreshQueue(ctx context.Context, key depthKey) error {
 	sample.tried = time.Now()
 	switch {
 	case err == nil:
-		sample.depth, sample.counted, sample.failingSince = d, sample.tried, time.Time{}
+		sample.depth = d
+		sample.counted = sample.tried
+		sample.failingSince = time.Time{}
 	case sample.failingSince.IsZero():
-		sample.failingSince, err = sample.tried, fmt.Errorf("queue %s: %w", q.Name, err)
+		sample.failingSince = sample.tried
+		err = fmt.Errorf("queue %s: %w", q.Name, err)
 	default:
 		err = nil
 	}

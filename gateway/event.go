@@ -60,7 +60,8 @@ func (s *Server) finish(r *http.Request, e *event) {
 	}
 	rejected := int64(0)
 	if errors.Is(e.cause, errOverload) {
-		if rejected = s.overload.count(e.start); rejected == 0 {
+		rejected = s.overload.count(e.start)
+		if rejected == 0 {
 			return
 		}
 	}
@@ -111,9 +112,8 @@ func (s *Server) trackOutage(ctx context.Context, e *event, now time.Time) (repo
 		return ydb.DiskFull(e.cause) // the topic server logs it
 	case e.status == http.StatusOK:
 		s.broker.Outages.Succeeded(ctx, e.queue, e.action)
-	// The process's limits, a lost response and a client that left say nothing about the queue.
-	case e.status == http.StatusServiceUnavailable && ctx.Err() == nil &&
-		!errors.Is(e.cause, errOverload) && !errors.Is(e.cause, consumer.ErrInDoubt):
+	// A client that left says nothing about the queue.
+	case e.status == http.StatusServiceUnavailable && ctx.Err() == nil && concernsQueue(e.cause):
 		return s.broker.Outages.Failed(ctx, e.queue, e.action, e.requestID, e.cause, now)
 	}
 	return false
@@ -143,7 +143,8 @@ func (o *overload) count(now time.Time) int64 {
 		return 0
 	}
 	n := o.rejected
-	o.since, o.rejected = now, 0
+	o.since = now
+	o.rejected = 0
 	return n
 }
 
@@ -156,4 +157,10 @@ func clipName(name string) string {
 		return name[:maxLoggedName] + "..."
 	}
 	return name
+}
+
+// concernsQueue reports whether the cause of a ServiceUnavailable says something about the queue. The
+// process's limits and a lost response do not.
+func concernsQueue(cause error) bool {
+	return !errors.Is(cause, errOverload) && !errors.Is(cause, consumer.ErrInDoubt)
 }

@@ -23,13 +23,15 @@ func healthBodies(path string) (ready, unready string, ok bool) {
 func (s *Server) health(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, unready, ok := healthBodies(r.URL.Path)
-		if !ok || r.Method != http.MethodGet && r.Method != http.MethodHead || r.ContentLength != 0 || r.URL.Query().Has("Action") {
+		reads := r.Method == http.MethodGet || r.Method == http.MethodHead
+		isProbe := ok && reads && r.ContentLength == 0
+		if !isProbe || r.URL.Query().Has("Action") {
 			next.ServeHTTP(w, r)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
-		if s.Ready() != nil || s.opts.Healthy != nil && !s.opts.Healthy(r.Context()) {
+		if s.Ready() != nil || (s.opts.Healthy != nil && !s.opts.Healthy(r.Context())) {
 			body = unready
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}

@@ -85,7 +85,8 @@ func (s *Server) reserveQueue(c *call, name string) (done func(), err error) {
 	if c.use == nil || c.use.limits.Queues == 0 || s.opts.Catalog.Has(name) {
 		return func() {}, nil
 	}
-	limit, creating := c.use.limits.Queues, c.use.creating.Add(1)
+	limit := c.use.limits.Queues
+	creating := c.use.creating.Add(1)
 	done = func() { c.use.creating.Add(-1) }
 	existing := s.opts.Catalog.Select("", limit, func(q catalog.Queue) bool { return c.caller.Allows("CreateQueue", q.Name) })
 	if len(existing)+int(creating) > limit {

@@ -53,7 +53,8 @@ func newMetrics(r prometheus.Registerer) *metrics {
 }
 
 func (m *metrics) observe(e *event, took time.Duration) {
-	action, code := cmp.Or(e.action, "unknown"), cmp.Or(e.code, "OK")
+	action := cmp.Or(e.action, "unknown")
+	code := cmp.Or(e.code, "OK")
 	m.requests.WithLabelValues(action, protocolName(e.format), code).Inc()
 	m.durations.WithLabelValues(action).Observe(took.Seconds())
 	if e.messages > 0 {

@@ -117,14 +117,18 @@ func newRequestID() string {
 	var b [16]byte
 	binary.LittleEndian.PutUint64(b[:8], rand.Uint64())
 	binary.LittleEndian.PutUint64(b[8:], rand.Uint64())
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	b[6] = b[6]&0x0f | 0x40 // version 4
+	b[8] = b[8]&0x3f | 0x80 // the variant of RFC 9562
 	var t [36]byte
 	hex.Encode(t[:8], b[:4])
 	hex.Encode(t[9:13], b[4:6])
 	hex.Encode(t[14:18], b[6:8])
 	hex.Encode(t[19:23], b[8:10])
 	hex.Encode(t[24:], b[10:])
-	t[8], t[13], t[18], t[23] = '-', '-', '-', '-'
+	t[8] = '-'
+	t[13] = '-'
+	t[18] = '-'
+	t[23] = '-'
 	return string(t[:])
 }
 

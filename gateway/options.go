@@ -154,12 +154,21 @@ func (o Options) validate() error {
 	}
 	if o.PublicURL != "" {
 		u, err := url.Parse(o.PublicURL)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" || u.Fragment != "" {
+		if err != nil || !isBaseURL(u) {
 			return fmt.Errorf("gateway: public URL %q is not http[s]://host[:port][/path]", o.PublicURL)
 		}
 	}
-	if o.RequestTimeout < 0 || o.PurgeCooldown < 0 || o.DeleteCooldown < 0 || o.DeliveryBytes < 0 || o.MaxInFlight < 0 || o.MaxAnswerBytes < 0 || o.MaxInFlightBytes < maxBody {
+	negativeTime := min(o.RequestTimeout, o.PurgeCooldown, o.DeleteCooldown) < 0
+	negativeLimit := o.DeliveryBytes < 0 || o.MaxInFlight < 0 || o.MaxAnswerBytes < 0
+	if negativeTime || negativeLimit || o.MaxInFlightBytes < maxBody {
 		return fmt.Errorf("gateway: a timeout or limit is out of range (in-flight bytes are at least %d)", maxBody)
 	}
 	return nil
+}
+
+// isBaseURL reports whether u has the form http[s]://host[:port][/path].
+func isBaseURL(u *url.URL) bool {
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	endsWithPath := u.RawQuery == "" && u.Fragment == ""
+	return isHTTP && u.Host != "" && endsWithPath
 }

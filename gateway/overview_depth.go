@@ -60,7 +60,7 @@ func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consume
 		}
 		return seen, nil
 	}
-	if !seen.Open || !seen.Complete && o.broker.ShardOwners(q) != nil {
+	if !seen.Open || (!seen.Complete && o.broker.ShardOwners(q) != nil) {
 		seen.Counts = d.Counts
 		seen.Complete = true
 	}

@@ -57,7 +57,8 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 // that a queue uses. Messages in other codecs stay in the source queue.
 func (s *Server) warnOfCodecs(ctx context.Context, source, target string) {
 	codecs, err := s.opts.Catalog.Codecs(ctx, target)
-	if err != nil || len(codecs) == 0 || slices.Contains(codecs, codec.Raw) && slices.Contains(codecs, codec.Envelope) {
+	acceptsMoves := slices.Contains(codecs, codec.Raw) && slices.Contains(codecs, codec.Envelope)
+	if err != nil || len(codecs) == 0 || acceptsMoves {
 		return
 	}
 	s.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "dead-letter queue's topic does not accept all codecs; messages in other codecs will not be moved",

@@ -45,7 +45,8 @@ func writePaced(w http.ResponseWriter, body []byte) (int, error) {
 	if len(body) <= smallResponse {
 		return w.Write(body)
 	}
-	control, begin := http.NewResponseController(w), time.Now()
+	control := http.NewResponseController(w)
+	begin := time.Now()
 	for written := 0; written < len(body); {
 		piece := body[written:min(len(body), written+smallResponse)]
 		// Only writers that are not network connections lack deadlines.
@@ -80,7 +81,10 @@ func (s *Server) respond(x *exchange, body []byte, size int) error {
 	}
 	if x.event.unsent != nil {
 		undelivered(body[:x.event.written])
-	} else if x.event.unsent = http.NewResponseController(x).Flush(); x.event.unsent != nil {
+		return nil
+	}
+	x.event.unsent = http.NewResponseController(x).Flush()
+	if x.event.unsent != nil {
 		undelivered(body[:max(0, len(body)-buffered)])
 	}
 	return nil

@@ -16,7 +16,9 @@ import (
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	x := exchangeOf(w)
 	c := &x.call
-	c.request, c.event, c.public = r, &x.event, true
+	c.request = r
+	c.event = &x.event
+	c.public = true
 	defer s.leave(c)
 	signed, err := s.admit(x)
 	if err == nil {
@@ -30,7 +32,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 // admit reads, authenticates and decodes a request within the limits of the server and of its access
 // key. It returns the service that the request is signed for.
 func (s *Server) admit(x *exchange) (signed string, err error) {
-	c, r := &x.call, x.call.request
+	c := &x.call
+	r := x.call.request
 	var claimed sigv4.Claimed
 	callers := s.callers.Load()
 	if callers != nil {
@@ -52,7 +55,8 @@ func (s *Server) admit(x *exchange) (signed string, err error) {
 		s.inFlight.Add(-1)
 		return "", errOverload
 	}
-	c.inFlight, x.event.bytesIn = true, len(body)
+	c.inFlight = true
+	x.event.bytesIn = len(body)
 	if c.caller, err = authenticate(callers, r, body, claimed, &x.event); err != nil {
 		return "", err
 	}
@@ -83,7 +87,9 @@ func (s *Server) leave(c *call) {
 
 // runAction runs the action of an admitted request, and writes the response unless it returns an error.
 func (s *Server) runAction(x *exchange, signed string) error {
-	c, r, in := &x.call, x.call.request, x.call.input
+	c := &x.call
+	r := x.call.request
+	in := x.call.input
 	rt, err := s.route(r, x, in)
 	if (err != nil || rt.alsoSNS) && s.isSNS(c) {
 		return s.runSNS(x, signed)
@@ -126,7 +132,7 @@ func (s *Server) route(r *http.Request, x *exchange, in *wire.Input) (route, err
 	if in.Action == "" {
 		return route{}, api.Errorf(api.UnknownOperation, "The request does not specify an action.")
 	}
-	if _, address := s.nameOfPath(r.URL.Path); !known || rt.notAtQueue && address {
+	if _, address := s.nameOfPath(r.URL.Path); !known || (rt.notAtQueue && address) {
 		return route{}, invalidAction(in.Action)
 	}
 	return rt, nil

@@ -67,7 +67,8 @@ func New(opts Options) (*Server, error) {
 		s.deadlines[seconds].timeout = opts.RequestTimeout + time.Duration(seconds)*time.Second
 	}
 	if u, err := url.Parse(opts.PublicURL); err == nil {
-		s.prefix, s.publicHost = strings.TrimRight(u.Path, "/"), u.Host
+		s.prefix = strings.TrimRight(u.Path, "/")
+		s.publicHost = u.Host
 	}
 	var err error
 	if s.origins, err = browser.NewOrigins(opts.Origins); err != nil {
@@ -82,7 +83,8 @@ func New(opts Options) (*Server, error) {
 		Tracer: opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
 	})
 	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard}
-	s.routes, s.snsRoutes = s.table(), s.snsTable()
+	s.routes = s.table()
+	s.snsRoutes = s.snsTable()
 	s.handler = s.router()
 	return s, nil
 }

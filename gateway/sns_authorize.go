@@ -89,7 +89,8 @@ func (h *snsHandler) reserve(ctx context.Context, c *call, topic, queue string) 
 	if c == nil || c.use == nil || c.use.limits.Queues == 0 {
 		return func() {}, nil
 	}
-	limit, used := c.use.limits.Queues, int(c.use.creating.Add(1))
+	limit := c.use.limits.Queues
+	used := int(c.use.creating.Add(1))
 	done = func() { c.use.creating.Add(-1) }
 	existing, topicsErr := h.visibleTopics(ctx, c, "")
 	subscriptions, err := h.visibleSubscriptions(ctx, c, "", "")

@@ -38,7 +38,9 @@ func snsFault(err error, action string) wire.Fault {
 		return sender(sns.InvalidParameter, sns.Invalid("%s", strings.TrimPrefix(err.Error(), catalog.ErrRejected.Error()+": ")).Message)
 	}
 	e := worded(err, snsWording)
-	switch kind, message := e.Kind, e.Message; {
+	kind := e.Kind
+	message := e.Message
+	switch {
 	case kind == api.QueueDoesNotExist:
 		return sender(sns.NotFound, "Topic does not exist")
 	case kind == api.AccessDenied:

@@ -81,13 +81,17 @@ func (s *Server) isSNS(c *call) bool {
 	if version := c.input.Form().Get("Version"); version != "" {
 		return version == sns.Version
 	}
-	return c.event.sns || s.snsRoutes[c.input.Action].run != nil && s.routes[c.input.Action].run == nil
+	if c.event.sns {
+		return true
+	}
+	return s.snsRoutes[c.input.Action].run != nil && s.routes[c.input.Action].run == nil
 }
 
 // runSNS is runAction for SNS.
 func (s *Server) runSNS(x *exchange, signed string) error {
 	c := &x.call
-	c.event.sns, c.event.format = true, wire.XML
+	c.event.sns = true
+	c.event.format = wire.XML
 	rt, known := s.snsRoutes[c.input.Action]
 	if !known {
 		return sns.UnknownAction(c.input.Action)
@@ -109,6 +113,8 @@ func (s *Server) runSNS(x *exchange, signed string) error {
 // failSNS writes an error response of SNS.
 func (s *Server) failSNS(x *exchange, err error) {
 	f := snsFault(err, x.event.action)
-	x.event.format, x.event.code, x.event.cause = wire.XML, f.Code, err
+	x.event.format = wire.XML
+	x.event.code = f.Code
+	x.event.cause = err
 	s.write(x, f.Status, protocol.Failure(f.Type(), f.Code, f.Message+canonicalStrings(err, wire.XML), x.event.requestID))
 }

@@ -43,7 +43,8 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 		return nil, err
 	}
 	defer done()
-	stored[sns.AttrEndpoint], stored[sns.AttrPrincipal] = r.Endpoint, h.opts.callerARN(c)
+	stored[sns.AttrEndpoint] = r.Endpoint
+	stored[sns.AttrPrincipal] = h.opts.callerARN(c)
 	sub, created, err := h.topics.Subscribe(ctx, topic, queue, stored)
 	if err == nil && !created {
 		err = sns.CheckRepeatedSubscription(r.Attributes, stored, sub.Attributes)
@@ -56,7 +57,8 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 func (h *snsHandler) deliveryTarget(c *call, what, arn string) (string, error) {
 	name := h.broker.NameOfARN(arn)
 	if !api.ValidName(name) || len(arn) > sns.MaxARNBytes {
-		if name = h.nameInURL(arn); name != "" {
+		name = h.nameInURL(arn)
+		if name != "" {
 			return "", sns.Invalid("%s Reason: This is a queue URL. Use the queue's ARN, %s", what, h.broker.ARN(name))
 		}
 		return "", sns.Invalid("%s", what)
@@ -75,7 +77,7 @@ func (h *snsHandler) deliveryTarget(c *call, what, arn string) (string, error) {
 // nameInURL returns the name in what looks like a queue URL, or "".
 func (h *snsHandler) nameInURL(text string) string {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
 		return ""
 	}
 	_, name, found := strings.Cut(path.Clean(u.Path), "/"+h.opts.Account+"/")

@@ -24,7 +24,8 @@ func (s *Server) baseURL(r *http.Request) string {
 	if r.TLS != nil {
 		scheme = "https"
 	}
-	proto, forwarded := firstOf(r.Header.Get("X-Forwarded-Proto")), firstOf(r.Header.Get("X-Forwarded-Host"))
+	proto := firstOf(r.Header.Get("X-Forwarded-Proto"))
+	forwarded := firstOf(r.Header.Get("X-Forwarded-Host"))
 	if (proto != "" || forwarded != "") && peer.FromProxy(r, s.opts.Forwarders) {
 		if proto == "http" || proto == "https" {
 			scheme = proto

@@ -26,7 +26,8 @@ func foreignName(path string) string {
 	}
 	front, name := path[:i], path[i+1:]
 	first, second, _ := strings.Cut(front, "/")
-	if front == "queue" || isAccount(front[strings.LastIndexByte(front, '/')+1:]) || isYandexID(first) && isYandexID(second) {
+	isYandexPath := isYandexID(first) && isYandexID(second)
+	if front == "queue" || isAccount(front[strings.LastIndexByte(front, '/')+1:]) || isYandexPath {
 		return name
 	}
 	return ""
@@ -80,7 +81,7 @@ const elasticMQRegion = "elasticmq"
 // if both are accepted. The call is nil for a declared queue.
 func (o *Options) foreignARN(c *call, text string) string {
 	a, ok := broker.ParseARN(text)
-	if !ok || a.Yandex && !o.StrictARNs {
+	if !ok || (a.Yandex && !o.StrictARNs) {
 		return ""
 	}
 	return o.foreignScope(c, a.Region, a.Account)
