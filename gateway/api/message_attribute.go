@@ -49,7 +49,9 @@ func checkAttributeName(name string) error {
 		return Errorf(InvalidParameterValue, "Message (user) attribute name '%s' must not start or end with a period, or have periods in succession.", name)
 	}
 	for _, r := range name {
-		if r == utf8.RuneError || !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-' && r != '.' {
+		punctuation := r == '_' || r == '-' || r == '.'
+		allowed := unicode.IsLetter(r) || unicode.IsDigit(r) || punctuation
+		if r == utf8.RuneError || !allowed {
 			return Errorf(InvalidParameterValue, "Message (user) attribute name '%s' is invalid. It can contain A-Z, a-z, 0-9, underscore (_), hyphen (-), and period (.) characters.", name)
 		}
 	}
@@ -80,7 +82,11 @@ func checkAttributeValue(a *Attribute) error {
 		return Errorf(InvalidParameterValue, "Message attribute list values in SendMessage operation are not supported.")
 	}
 	binary := transport == "Binary"
-	if a.HasString && a.HasBinary || binary && a.HasString || !binary && a.HasBinary {
+	hasOtherType := a.HasBinary
+	if binary {
+		hasOtherType = a.HasString
+	}
+	if hasOtherType {
 		field := "String"
 		if binary {
 			field = "Binary"
@@ -106,13 +112,16 @@ func checkAttributeValue(a *Attribute) error {
 // ValidNumber reports whether text has at most 38 significant digits and is 0 or has a magnitude
 // from 10^-128 to 10^126.
 func ValidNumber(text string) bool {
-	digits, seen, significant := 0, false, false
+	digits := 0
+	seen := false
+	significant := false
 	mantissa, _, _ := strings.Cut(strings.ToLower(text), "e")
 	for _, c := range strings.TrimLeft(mantissa, "+-") {
 		switch {
 		case c >= '0' && c <= '9':
 			seen = true
-			if significant = significant || c != '0'; significant {
+			significant = significant || c != '0'
+			if significant {
 				digits++
 			}
 		case c != '.':

@@ -72,7 +72,8 @@ func ParseTaskHandle(handle string) (TaskHandle, error) {
 	}
 	var h TaskHandle
 	b, err := base64.StdEncoding.DecodeString(handle)
-	if err != nil || json.Unmarshal(b, &h) != nil || h.TaskID == "" || h.SourceARN == "" {
+	decoded := err == nil && json.Unmarshal(b, &h) == nil
+	if !decoded || h.TaskID == "" || h.SourceARN == "" {
 		return TaskHandle{}, ErrTaskHandle
 	}
 	return h, nil

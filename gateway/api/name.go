@@ -72,11 +72,14 @@ func ValidName(name string) bool {
 
 // validPart excludes "." and "..", which a path would resolve.
 func validPart(part string) bool {
-	if part == "" || part == "." || part == ".." || len(part) > 255 {
+	resolves := part == "" || part == "." || part == ".."
+	if resolves || len(part) > 255 {
 		return false
 	}
 	for i := range len(part) {
-		if c := part[i]; !alphanumeric(c) && c != '-' && c != '_' && c != '.' {
+		c := part[i]
+		punctuation := c == '-' || c == '_' || c == '.'
+		if !alphanumeric(c) && !punctuation {
 			return false
 		}
 	}
@@ -95,5 +98,8 @@ func simple(s string) bool {
 }
 
 func alphanumeric(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+	lower := c >= 'a' && c <= 'z'
+	upper := c >= 'A' && c <= 'Z'
+	digit := c >= '0' && c <= '9'
+	return lower || upper || digit
 }

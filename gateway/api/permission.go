@@ -97,7 +97,8 @@ func AddStatement(text, queueARN string, r *AddPermissionRequest) (string, error
 		return "", Errorf(OverLimit, "%d Statements were found, maximum allowed is %d.", n, MaxPolicyStatements)
 	}
 	d.Grant(r.Label, r.Accounts, "SQS", r.Actions, queueARN)
-	if text = d.String(); len(text) > MaxPolicyBytes {
+	text = d.String()
+	if len(text) > MaxPolicyBytes {
 		return "", Errorf(OverLimit, "The policy would have %d bytes, maximum allowed is %d.", len(text), MaxPolicyBytes)
 	}
 	return text, nil
@@ -117,7 +118,8 @@ func RemoveStatement(text, label string) (string, error) {
 	if at < 0 {
 		return "", InvalidValue("Label", label, "can't find label on existing policy.")
 	}
-	if d.Statements = slices.Delete(d.Statements, at, at+1); len(d.Statements) == 0 {
+	d.Statements = slices.Delete(d.Statements, at, at+1)
+	if len(d.Statements) == 0 {
 		return "", nil
 	}
 	return d.String(), nil

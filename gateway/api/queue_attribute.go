@@ -290,7 +290,7 @@ func (s Selection) Stored(stored map[string]string, fifo bool) []Pair {
 	var pairs []Pair
 	for _, name := range storedNames() {
 		rule, _ := ruleOf(name)
-		if rule.fifo && !fifo || !s.Has(name) {
+		if (rule.fifo && !fifo) || !s.Has(name) {
 			continue
 		}
 		if name == AttrKmsReuse && stored[AttrKmsKey] == "" {
@@ -308,7 +308,8 @@ func (s Selection) Stored(stored map[string]string, fifo bool) []Pair {
 // the first name that differs, or "".
 func Differs(asked, stored map[string]string) string {
 	for _, name := range slices.Sorted(maps.Keys(asked)) {
-		want, have := asked[name], QueueValue(stored, name)
+		want := asked[name]
+		have := QueueValue(stored, name)
 		rule, _ := ruleOf(name)
 		if name == AttrKmsReuse && have == "" {
 			have = "300"

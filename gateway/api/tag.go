@@ -35,7 +35,9 @@ func CheckTags(set, current map[string]string) error {
 
 func tagText(s string) bool {
 	for _, r := range s {
-		if r == utf8.RuneError || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !unicode.IsSpace(r) && !strings.ContainsRune("_.:/=+-@", r) {
+		alphanumeric := unicode.IsLetter(r) || unicode.IsDigit(r)
+		allowed := alphanumeric || unicode.IsSpace(r) || strings.ContainsRune("_.:/=+-@", r)
+		if r == utf8.RuneError || !allowed {
 			return false
 		}
 	}
