@@ -22,7 +22,8 @@ func NewOrigins(names []string) (Origins, error) {
 			continue
 		}
 		u, err := url.Parse(name)
-		if err != nil || u.Scheme == "" || u.Host == "" || name != u.Scheme+"://"+u.Host || name != strings.ToLower(name) {
+		isOrigin := err == nil && u.Scheme != "" && u.Host != ""
+		if !isOrigin || name != u.Scheme+"://"+u.Host || name != strings.ToLower(name) {
 			return Origins{}, fmt.Errorf("%q: want an origin such as https://app.example.com or http://localhost:3000, in lowercase, or *", name)
 		}
 		o.set[name] = true
