@@ -99,7 +99,8 @@ func (c *Catalog) admit(ctx context.Context) error {
 
 // settle records or changes the settings as the options ask, and returns nil when they match.
 func (c *Catalog) settle(ctx context.Context) error {
-	own, from := c.names.deployment(), c.opts.ChangeFrom
+	own := c.names.deployment()
+	from := c.opts.ChangeFrom
 	for {
 		err := c.checkLevel()
 		if err != nil {
@@ -127,7 +128,8 @@ func (c *Catalog) settle(ctx context.Context) error {
 // recordFirst records the settings of a state root that has none: it is new, or an earlier version
 // wrote it. An operator who names this gateway's own settings in ChangeFrom overrides the checks.
 func (c *Catalog) recordFirst(ctx context.Context) error {
-	first, from := c.names.deployment(), c.opts.ChangeFrom
+	first := c.names.deployment()
+	from := c.opts.ChangeFrom
 	if from == nil || *from != first {
 		err := c.checkStored(ctx)
 		if from != nil {
@@ -233,7 +235,8 @@ func (c *Catalog) updateReady() {
 	if !c.admission.following {
 		return
 	}
-	if c.down = c.admission.pending; c.down == nil {
+	c.down = c.admission.pending
+	if c.down == nil {
 		c.metrics.ready.Set(1)
 	}
 }

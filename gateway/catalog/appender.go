@@ -185,8 +185,10 @@ func (a *appender) acknowledged(seq int64) {
 		a.bytes -= len(a.unacked[n].data)
 		n++
 	}
-	if a.unacked = a.unacked[n:]; n > 0 {
-		a.waitingSince, a.failure = time.Time{}, nil
+	a.unacked = a.unacked[n:]
+	if n > 0 {
+		a.waitingSince = time.Time{}
+		a.failure = nil
 		if len(a.unacked) > 0 {
 			a.waitingSince = time.Now()
 		}
@@ -225,7 +227,8 @@ func (a *appender) session(ctx context.Context) (progress bool, err error) {
 					return err
 				}
 				if acks := msg.GetWriteResponse().GetAcks(); len(acks) > 0 {
-					seq, progress = acks[len(acks)-1].GetSeqNo(), true
+					seq = acks[len(acks)-1].GetSeqNo()
+					progress = true
 					a.acknowledged(seq)
 				}
 			}

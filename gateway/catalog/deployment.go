@@ -49,7 +49,8 @@ func (n names) relative(p string) string {
 
 // with returns the names of the same state root under other settings.
 func (n names) with(d Deployment) names {
-	n.root, n.consumer = path.Join(n.database, d.QueueRoot), d.Consumer
+	n.root = path.Join(n.database, d.QueueRoot)
+	n.consumer = d.Consumer
 	return n
 }
 
@@ -68,7 +69,9 @@ func (s *state) deploy(r *record) (outcome, []change) {
 	switch {
 	case s.deployment == nil:
 		s.misread = s.misread || to != s.assumed
-		s.deployment, s.names, s.assumed = r.Deployment, to, to
+		s.deployment = r.Deployment
+		s.names = to
+		s.assumed = to
 		return outcome{verdict: applied}, nil
 	case r.Replaces == nil || *r.Replaces != *s.deployment:
 		return outcome{verdict: exists}, nil
@@ -83,7 +86,9 @@ func (s *state) deploy(r *record) (outcome, []change) {
 	add := func(list *[]storedQueue, f forgotten) {
 		if name, ok := to.nameOf(&f.Queue); ok {
 			q := stored(f.entry)
-			q.Name, q.Since, q.Recall = name, f.since, f.recall
+			q.Name = name
+			q.Since = f.since
+			q.Recall = f.recall
 			*list = append(*list, q)
 		}
 	}

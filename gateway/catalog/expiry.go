@@ -10,7 +10,8 @@ import (
 func keepExpired(q *Queue, attributes map[string]string, at int64) {
 	old := retention(q.Attributes)
 	if limit := at - old.Milliseconds(); retention(attributes) > old && limit > epochMillis(q.ExpiredBefore) {
-		q.ExpiredBefore, q.RetentionRaised = time.UnixMilli(limit), time.UnixMilli(at)
+		q.ExpiredBefore = time.UnixMilli(limit)
+		q.RetentionRaised = time.UnixMilli(at)
 	}
 }
 

@@ -45,7 +45,8 @@ func (c *Catalog) recordMiss(ctx context.Context, e entry, why string) bool {
 			slog.String("queue", e.Name), slog.String("topic", e.Topic), slog.String("reason", why))
 	}
 	if m.checks == 0 || now.Sub(m.last) >= c.opts.LookAgain {
-		m.checks, m.last = m.checks+1, now
+		m.checks++
+		m.last = now
 	}
 	return m.checks >= confirmations
 }
@@ -88,7 +89,8 @@ func (c *Catalog) recallable(name string, t *Ydb_Topic.DescribeTopicResult) (las
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, f := range c.state.forgotten {
-		if f.Name == name && f.TopicCreated == identity && f.recall && (!ok || f.since > last.since) {
+		matches := f.Name == name && f.TopicCreated == identity && f.recall
+		if matches && (!ok || f.since > last.since) {
 			last, ok = f, true
 		}
 	}
@@ -102,10 +104,18 @@ func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTo
 	if !ok {
 		return
 	}
-	r.Recall, r.Incarnation, r.Time, r.FIFO, r.Scope = true, f.Incarnation, f.Created, f.FIFO, f.DeduplicationScope
-	r.Set, r.Tags = f.Attributes, f.Tags
-	r.OwnJournal, r.FlatJournal, r.IDSalt = f.OwnJournal, f.FlatJournal, f.IDSalt
-	r.ExpiredBefore, r.RetentionRaised = epochMillis(f.ExpiredBefore), epochMillis(f.RetentionRaised)
+	r.Recall = true
+	r.Incarnation = f.Incarnation
+	r.Time = f.Created
+	r.FIFO = f.FIFO
+	r.Scope = f.DeduplicationScope
+	r.Set = f.Attributes
+	r.Tags = f.Tags
+	r.OwnJournal = f.OwnJournal
+	r.FlatJournal = f.FlatJournal
+	r.IDSalt = f.IDSalt
+	r.ExpiredBefore = epochMillis(f.ExpiredBefore)
+	r.RetentionRaised = epochMillis(f.RetentionRaised)
 	c.logger.LogAttrs(ctx, slog.LevelWarn, "restoring a removed queue because its topic and consumer exist again", slog.String("queue", r.Name))
 }
 
@@ -145,7 +155,8 @@ func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 		if err == nil {
 			continue
 		}
-		if failed = append(failed, fmt.Errorf("removing the journal of the removed queue %s: %w", f.Name, err)); ctx.Err() != nil {
+		failed = append(failed, fmt.Errorf("removing the journal of the removed queue %s: %w", f.Name, err))
+		if ctx.Err() != nil {
 			break
 		}
 	}

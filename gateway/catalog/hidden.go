@@ -114,5 +114,6 @@ func (e *AnotherConsumerError) Error() string {
 // usesFormerConsumer reports whether a queue that lacks its consumer was created with formerConsumer.
 func (c *Catalog) usesFormerConsumer(e entry, t *Ydb_Topic.DescribeTopicResult) bool {
 	there := ydb.ConsumerOf(t, formerConsumer)
-	return e.Consumer == c.opts.Consumer && e.Consumer != formerConsumer && there != nil && !ydb.Shared(there)
+	usesDefault := e.Consumer == c.opts.Consumer && e.Consumer != formerConsumer
+	return usesDefault && there != nil && !ydb.Shared(there)
 }

@@ -39,7 +39,8 @@ func (l *keyLock) lock(ctx context.Context, key string) (func(), error) {
 func (l *keyLock) leave(key string, h *keyHolder) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if h.users--; h.users == 0 {
+	h.users--
+	if h.users == 0 {
 		delete(l.held, key)
 	}
 }

@@ -73,7 +73,8 @@ type reserved struct{ queues, partitions atomic.Int64 }
 // reserve reserves queues and partitions that are about to be recorded. Call release after the
 // record has been applied or has failed.
 func (c *Catalog) reserve(queues, partitions int64) (release func(), err error) {
-	allQueues, allPartitions := c.reserved.queues.Add(queues), c.reserved.partitions.Add(partitions)
+	allQueues := c.reserved.queues.Add(queues)
+	allPartitions := c.reserved.partitions.Add(partitions)
 	release = func() {
 		c.reserved.queues.Add(-queues)
 		c.reserved.partitions.Add(-partitions)
@@ -112,7 +113,9 @@ func (c *Catalog) SetLimits(l Limits) {
 // noteFreed calls Options.PathsFreed if the record completes a deletion or a conversion. A rollback
 // does not count: it frees only what the failed attempt took.
 func (c *Catalog) noteFreed(r *record, o *outcome) {
-	if c.opts.PathsFreed != nil && o.verdict == applied && o.entry.bound && (r.Op == opDeleted || r.Op == opReleased || r.Op == opRetired) {
+	frees := r.Op == opDeleted || r.Op == opReleased || r.Op == opRetired
+	freed := frees && o.verdict == applied && o.entry.bound
+	if freed && c.opts.PathsFreed != nil {
 		c.opts.PathsFreed()
 	}
 }

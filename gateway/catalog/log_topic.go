@@ -40,7 +40,8 @@ func (c *Catalog) ensureLog(ctx context.Context) error {
 		Consumer: logConsumer, Speeds: []int64{logSpeed, 1 << 20, 0},
 		Keeps: ydb.StateKeeps(),
 	}
-	maker, log := new(ydb.TopicMaker), topicMaker{c.server}
+	maker := new(ydb.TopicMaker)
+	log := topicMaker{c.server}
 	topic, err := c.server.describe(ctx, c.log)
 	if err == nil && topic == nil {
 		if err := c.createLog(ctx, maker, wanted); err != nil {

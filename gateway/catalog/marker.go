@@ -97,7 +97,8 @@ func (w *scanner) removeMarkers(ctx context.Context) (failed []error) {
 		if seen, ok := w.markersSeen[name]; !ok {
 			w.markersSeen[name] = time.Now()
 		} else if time.Since(seen) >= takeoverTime {
-			if failed = add(failed, w.c.removeMarker(ctx, name)); ctx.Err() != nil {
+			failed = add(failed, w.c.removeMarker(ctx, name))
+			if ctx.Err() != nil {
 				break
 			}
 		}

@@ -64,7 +64,8 @@ func within(p, dir string) bool {
 // validPart checks the characters YDB allows in path parts; consumers use the
 // same ones.
 func validPart(part string) bool {
-	if part == "" || part == "." || part == ".." || len(part) > maxPart {
+	resolves := part == "" || part == "." || part == ".."
+	if resolves || len(part) > maxPart {
 		return false
 	}
 	for _, c := range []byte(part) {

@@ -70,8 +70,11 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 	defer tail.Wait()
 	defer cancel()
 	d, err := c.server.describePartitions(ctx, ydb.DescribeRequest{Path: topic})
-	if err != nil || ydb.ConsumerOf(d.Topic, logConsumer) == nil || len(d.Partitions) != 1 || path.Dir(topic) == c.names.database {
+	if err != nil {
 		return err
+	}
+	if ydb.ConsumerOf(d.Topic, logConsumer) == nil || len(d.Partitions) != 1 || path.Dir(topic) == c.names.database {
+		return nil
 	}
 	other, err := New(Options{
 		Topics: c.opts.Topics, Scheme: c.opts.Scheme, Database: c.opts.Database,
@@ -87,7 +90,10 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 	case <-ctx.Done():
 		return other.Ready()
 	}
-	if ahead := createdAt(own).Sub(createdAt(d.Topic)); ahead > 0 && ahead < startedTogether || ahead == 0 && topic < c.log {
+	ahead := createdAt(own).Sub(createdAt(d.Topic))
+	justAhead := ahead > 0 && ahead < startedTogether
+	winsTie := ahead == 0 && topic < c.log
+	if justAhead || winsTie {
 		for end := time.Now().Add(neighborWait); other.at() == 0 && time.Now().Before(end); {
 			if !retry.Wait(ctx, 20*time.Millisecond, nil) {
 				return ctx.Err()

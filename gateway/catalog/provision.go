@@ -79,7 +79,8 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 // beginState runs createState until the journal exists. The settings of a new journal are checked
 // in the background. Unless there is an error, the caller must call await for the result.
 func (c *Catalog) beginState(ctx context.Context, e entry, isNew bool) (await func() error, err error) {
-	exists, result := make(chan struct{}), make(chan error, 1)
+	exists := make(chan struct{})
+	result := make(chan error, 1)
 	if isNew {
 		ctx = ydb.ExpectNew(ctx, func() { close(exists) })
 	}
@@ -95,7 +96,10 @@ func (c *Catalog) beginState(ctx context.Context, e entry, isNew bool) (await fu
 // createState creates the journal. A failure is ErrUnavailable, because the client's request
 // cannot be its cause, unless the database has no room.
 func (c *Catalog) createState(ctx context.Context, e entry) error {
-	if c.opts.CreateState == nil || e.isSNSTopic() && !e.FIFO && c.Level() < format.Cursors { // only cursors need that journal
+	if c.opts.CreateState == nil {
+		return nil
+	}
+	if e.isSNSTopic() && !e.FIFO && c.Level() < format.Cursors { // only cursors need that journal
 		return nil
 	}
 	err := withRetry(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })
@@ -155,7 +159,8 @@ func (c *Catalog) joinTopic(ctx context.Context, e *entry, s settings) (*Ydb_Top
 // ensureConsumer ensures that the topic t has the consumer and retains its messages long enough. t is
 // nil if the topic does not exist. created means that the caller has just created it.
 func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, created bool, e entry, s settings) error {
-	own, consumer := needOf(&e, s), ydb.ConsumerOf(t, e.Consumer)
+	own := needOf(&e, s)
+	consumer := ydb.ConsumerOf(t, e.Consumer)
 	e.TopicCreated = ydb.TopicID(t.GetSelf())
 	switch {
 	case t == nil:

@@ -157,7 +157,8 @@ func decodeRecord(b []byte) (record, error) {
 	if r.Version != formatVersion {
 		return record{}, fmt.Errorf("%w: version %d", errUnknownRecord, r.Version)
 	}
-	if r.undisguise(); r.Deployment != nil && !r.Deployment.valid() {
+	r.undisguise()
+	if r.Deployment != nil && !r.Deployment.valid() {
 		return record{}, fmt.Errorf("%w: settings %q", errUnknownRecord, r.Deployment)
 	}
 	switch r.Op {
@@ -166,7 +167,9 @@ func decodeRecord(b []byte) (record, error) {
 			return record{}, fmt.Errorf("%w: settings without values", errUnknownRecord)
 		}
 	case opSnapshot:
-		if r.Upto < 0 || r.Part < 0 || r.Parts < 0 || r.Parts > maxParts || r.Part >= max(r.Parts, 1) {
+		validParts := r.Parts >= 0 && r.Parts <= maxParts
+		isPart := r.Part >= 0 && r.Part < max(r.Parts, 1)
+		if r.Upto < 0 || !validParts || !isPart {
 			return record{}, fmt.Errorf("%w: part %d of %d of a snapshot", errUnknownRecord, r.Part, r.Parts)
 		}
 	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opReleasing, opReleased, opStage, opRetired:
@@ -177,7 +180,8 @@ func decodeRecord(b []byte) (record, error) {
 			return record{}, fmt.Errorf("%w: %v", errUnknownRecord, r.Stage)
 		}
 	case opTask, opProgress, opCancel:
-		if r.Name == "" || r.Incarnation == 0 || r.Task == nil || r.Task.ID == "" {
+		hasTask := r.Task != nil && r.Task.ID != ""
+		if r.Name == "" || r.Incarnation == 0 || !hasTask {
 			return record{}, fmt.Errorf("%w: %s without a task", errUnknownRecord, r.Op)
 		}
 		if r.Op == opProgress && !r.Task.Status.known() {

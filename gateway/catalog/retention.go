@@ -40,7 +40,8 @@ func needOf(e *entry, s settings) need {
 			n.base = s.topicRetention
 		}
 	}
-	if n.least = n.unread; !s.retentionAsked {
+	n.least = n.unread
+	if !s.retentionAsked {
 		n.least = min(n.unread, leastRetention)
 	}
 	if _, ok := e.Attributes[attrTopicRetention]; ok {
@@ -51,7 +52,9 @@ func needOf(e *entry, s settings) need {
 
 // and returns the need of n's consumer if it also retains unread messages for other.
 func (n need) and(other need) need {
-	n.unread, n.least, n.binding = max(n.unread, other.unread), max(n.least, other.least), n.binding || other.binding
+	n.unread = max(n.unread, other.unread)
+	n.least = max(n.least, other.least)
+	n.binding = n.binding || other.binding
 	return n
 }
 
@@ -61,7 +64,7 @@ func (n need) periods() []time.Duration { return slices.Compact([]time.Duration{
 // adjusts reports whether the availability period of the consumer c follows the need. That of an SNS
 // consumer does so even on another application's topic, because the gateway has set it.
 func (n need) adjusts(c *Ydb_Topic.Consumer) bool {
-	return n.binding || snsentry.IsConsumer(n.consumer) && c.GetAvailabilityPeriod().AsDuration() > 0
+	return n.binding || (snsentry.IsConsumer(n.consumer) && c.GetAvailabilityPeriod().AsDuration() > 0)
 }
 
 // keeps returns the ways in which a new topic can meet the need, best first.
@@ -106,7 +109,10 @@ func (p retentionPlan) assume(changes []*Ydb_Topic.AlterConsumer) {
 func (p retentionPlan) longerAvailability(first string) (changes []*Ydb_Topic.AlterConsumer) {
 	for _, c := range p.topic.GetConsumers() {
 		n := p.needs[c.GetName()]
-		if n.adjusts(c) && !n.metBy(c) && (c.GetAvailabilityPeriod().AsDuration() > 0 || p.period() < n.unread || n.consumer == first) {
+		if !n.adjusts(c) || n.metBy(c) {
+			continue
+		}
+		if c.GetAvailabilityPeriod().AsDuration() > 0 || p.period() < n.unread || n.consumer == first {
 			changes = append(changes, alterAvailability(n.consumer, n.unread))
 		}
 	}
@@ -117,7 +123,8 @@ func (p retentionPlan) longerAvailability(first string) (changes []*Ydb_Topic.Al
 func (p retentionPlan) longerPeriods() (periods []time.Duration) {
 	for _, c := range p.topic.GetConsumers() {
 		n := p.needs[c.GetName()]
-		if periods = append(periods, n.all); n.binding && !n.metBy(c) {
+		periods = append(periods, n.all)
+		if n.binding && !n.metBy(c) {
 			periods = append(periods, n.periods()...)
 		}
 	}
@@ -139,7 +146,8 @@ func (p retentionPlan) satisfies(consumer string) bool {
 func (p retentionPlan) shortestPeriod() (period time.Duration) {
 	for _, c := range p.topic.GetConsumers() {
 		n, known := p.needs[c.GetName()]
-		switch period = max(period, n.all); {
+		period = max(period, n.all)
+		switch {
 		case known && !n.metBy(c):
 			period = max(period, n.unread)
 		case !known && !c.GetImportant() && c.GetAvailabilityPeriod().AsDuration() == 0:

@@ -133,7 +133,8 @@ func (c *Catalog) raisePeriod(ctx context.Context, e *entry, own need, known ret
 		known.described = nil
 		switch {
 		case ydb.SettingsRefused(err):
-			rejectionErr, rejectedPeriod = err, period
+			rejectionErr = err
+			rejectedPeriod = period
 			continue
 		case err != nil:
 			return err
@@ -182,7 +183,8 @@ func (c *Catalog) lowerRetention(ctx context.Context, e *entry, own need) error 
 			req.SetRetentionPeriod = durationpb.New(period)
 		}
 		if req.AlterConsumers == nil && req.SetRetentionPeriod == nil {
-			recheck = len(p.longerPeriods()) > 0 || availability > 0 && availability < own.unread
+			tooShort := availability > 0 && availability < own.unread
+			recheck = tooShort || len(p.longerPeriods()) > 0
 			return nil
 		}
 		recheck = true
@@ -243,7 +245,8 @@ func (c *Catalog) noteRetention(changes []change) {
 
 func (c *Catalog) scheduleRecheck(name string) {
 	u, ok := c.unchecked[name]
-	if u.last = time.Now(); !ok {
+	u.last = time.Now()
+	if !ok {
 		u.first = u.last
 	}
 	c.unchecked[name] = u
@@ -268,12 +271,14 @@ func (c *Catalog) recheckRetention(ctx context.Context) (failed []error) {
 		if err == nil && strings.HasPrefix(name, snsentry.Topics) {
 			err = c.fitRetention(ctx, name)
 		}
-		if failed = add(failed, err); ctx.Err() != nil {
+		failed = add(failed, err)
+		if ctx.Err() != nil {
 			break
 		}
 		c.mu.Lock()
 		switch u, ok := c.unchecked[name]; {
-		case !ok || err != nil && !rejected(err):
+		case !ok:
+		case err != nil && !rejected(err):
 		case u.last.After(settled):
 			c.unchecked[name] = unchecked{first: u.last, last: u.last}
 		default:

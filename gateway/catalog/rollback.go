@@ -60,7 +60,8 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	// A consumer that stayed would be adopted as a queue. The topic goes with it only if it was
 	// created for the queue and nobody has written to it.
 	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
-		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), progress != createdTopic && e.IDSalt == 0 || wasWritten(d))
+		existedBefore := progress != createdTopic && e.IDSalt == 0
+		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), existedBefore || wasWritten(d))
 	}
 	if left {
 		c.release(ctx, e, progress != createdNothing)
@@ -113,7 +114,8 @@ func (c *Catalog) discardState(ctx context.Context, e entry) {
 	_, forgotten := c.state.forgotten[e.Incarnation]
 	now := c.state.queues[e.Name]
 	c.mu.RUnlock()
-	if forgotten || now.Incarnation == e.Incarnation || c.opts.CreateState == nil || !e.OwnJournal {
+	hasJournal := c.opts.CreateState != nil && e.OwnJournal
+	if forgotten || now.Incarnation == e.Incarnation || !hasJournal {
 		return
 	}
 	if err := c.removeState(ctx, e); err != nil {

@@ -8,8 +8,11 @@ func (s *state) topicSalt(e *entry) uint64 {
 	// A queue that brings its own salt has created the topic. It must not inherit the salt of
 	// an earlier topic at the same path when the server does not tell the two apart.
 	sharesTopic := func(other *entry) bool {
-		return other.Topic == e.Topic && ydb.SameTopic(other.TopicCreated, e.TopicCreated) &&
-			(e.IDSalt == 0 || other.TopicCreated != "" && e.TopicCreated != "")
+		if other.Topic != e.Topic || !ydb.SameTopic(other.TopicCreated, e.TopicCreated) {
+			return false
+		}
+		bothIdentified := other.TopicCreated != "" && e.TopicCreated != ""
+		return e.IDSalt == 0 || bothIdentified
 	}
 	salt, base := e.IDSalt, s.names.name(e.Topic)
 	for _, name := range append(s.list(base+"@", "", len(s.sorted)), base) {

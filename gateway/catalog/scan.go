@@ -149,7 +149,8 @@ func (w *scanner) finishDeletes(ctx context.Context) (failed []error) {
 			}
 			return nil
 		})
-		if failed = add(failed, err); ctx.Err() != nil {
+		failed = add(failed, err)
+		if ctx.Err() != nil {
 			break
 		}
 	}
@@ -172,11 +173,14 @@ func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []erro
 	for name, e := range w.c.state.queues {
 		identity, listed := found.topics[e.Topic]
 		// The check of its SNS topic covers a cursor. An interrupted listing is no reason to describe every topic.
-		if e.stage() == snsentry.Cursor || !listed && found.interrupted {
-			identity, listed = e.TopicCreated, true
+		if e.stage() == snsentry.Cursor || (!listed && found.interrupted) {
+			identity = e.TopicCreated
+			listed = true
 		}
 		_, missing := w.c.missing[name]
-		if _, hidden := w.c.hidden[name]; hidden || missing || !e.bound || !listed || !ydb.SameTopic(identity, e.TopicCreated) {
+		_, hidden := w.c.hidden[name]
+		confirmed := e.bound && listed && ydb.SameTopic(identity, e.TopicCreated)
+		if hidden || missing || !confirmed {
 			doubtful = append(doubtful, name)
 		}
 	}
@@ -197,7 +201,8 @@ func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []erro
 				return err
 			}
 		})
-		if failed = add(failed, err); ctx.Err() != nil {
+		failed = add(failed, err)
+		if ctx.Err() != nil {
 			break
 		}
 	}
@@ -240,7 +245,8 @@ func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error)
 		case err == nil:
 			delete(w.plain, topic)
 		}
-		if failed = add(failed, err); ctx.Err() != nil {
+		failed = add(failed, err)
+		if ctx.Err() != nil {
 			break
 		}
 	}

@@ -72,7 +72,9 @@ func (s server) create(ctx context.Context, req *Ydb_Topic.CreateTopicRequest) (
 		created, err = ydb.CreateTopic(ctx, s.topics, s.scheme, s.database, req)
 		return err
 	})
-	if dir := path.Dir(req.GetPath()); ydb.OverLimit(err) && !errors.Is(err, ydb.ErrBackoff) && dir != s.root && within(dir, s.root) {
+	dir := path.Dir(req.GetPath())
+	belowRoot := dir != s.root && within(dir, s.root)
+	if ydb.OverLimit(err) && !errors.Is(err, ydb.ErrBackoff) && belowRoot {
 		// The directories may have taken the last paths. An empty one that stays does no harm.
 		result, _ := s.listDirectory(ctx, dir)
 		_ = s.removeEmpty(ctx, dir, result.GetSelf().GetOwner())
@@ -154,8 +156,13 @@ func (s server) removeEmpty(ctx context.Context, dir, owner string) error {
 	for ; dir != s.root && within(dir, s.root); dir = path.Dir(dir) {
 		result, err := s.listDirectory(ctx, dir)
 		self := result.GetSelf()
-		if err != nil || !isDirectory(self) || len(result.GetChildren()) > 0 || self.GetOwner() != owner || len(self.GetPermissions()) > 0 {
+		if err != nil {
 			return err
+		}
+		empty := isDirectory(self) && len(result.GetChildren()) == 0
+		ours := self.GetOwner() == owner && len(self.GetPermissions()) == 0
+		if !empty || !ours {
+			return nil
 		}
 		if removed, err := s.removeDirectory(ctx, dir); !removed {
 			return err
@@ -205,7 +212,8 @@ func withRetry(ctx context.Context, f func() error) error {
 	var conflicts, unconfirmed int
 	for n := 0; ; n++ {
 		err := f()
-		if ydb.Denied(err) || ydb.DiskFull(err) || errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err) {
+		overQuota := errors.Is(err, ydb.ErrBackoff) && !ydb.OverLimit(err)
+		if ydb.Denied(err) || ydb.DiskFull(err) || overQuota {
 			return unavailable(err)
 		}
 		if errors.Is(err, ydb.ErrNotDescribed) {
@@ -219,7 +227,8 @@ func withRetry(ctx context.Context, f func() error) error {
 		}
 		var conflict conflictError
 		if errors.As(err, &conflict) && !errors.Is(err, ErrUnavailable) {
-			if conflicts++; conflicts == maxAlterAttempts {
+			conflicts++
+			if conflicts == maxAlterAttempts {
 				return conflict.final()
 			}
 		} else if err == nil || !ydb.Retryable(err) {

@@ -104,7 +104,8 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 // YdbTopicRetentionSeconds; removing it asks for the default.
 func (c *Catalog) needAfterSet(e *entry, setsAll bool) need {
 	n, _ := c.needOf(e) // syncTopic reports invalid attributes
-	if s, _ := settingsOf(e.Attributes, c.opts.TopicRetention); setsAll {
+	if setsAll {
+		s, _ := settingsOf(e.Attributes, c.opts.TopicRetention)
 		n.all = s.topicRetention
 	}
 	return n

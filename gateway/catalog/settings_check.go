@@ -20,7 +20,8 @@ const sampleSize = 64
 // or consumer while no gateway ran; that alone is no contradiction.
 func (c *Catalog) checkStored(ctx context.Context) error {
 	n, queues := c.boundQueues()
-	found, confirmed := 0, false
+	found := 0
+	confirmed := false
 	var suspicion error
 	for i := 0; i < len(queues) && found < sampleSize; i++ {
 		e := &queues[i]
@@ -31,7 +32,8 @@ func (c *Catalog) checkStored(ctx context.Context) error {
 		if t == nil {
 			continue
 		}
-		if found++; strings.Contains(e.Name, "@") {
+		found++
+		if strings.Contains(e.Name, "@") {
 			continue // it says nothing about the default consumer
 		}
 		consumer, err := c.storedConsumer(ctx, e, t)

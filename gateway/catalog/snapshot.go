@@ -49,7 +49,10 @@ func (p *snapshotPolicy) note(r *record, size int) {
 	}
 }
 
-func (p *snapshotPolicy) due() bool { return p.stale || p.records >= p.after && p.bytes >= p.size }
+func (p *snapshotPolicy) due() bool {
+	grown := p.records >= p.after && p.bytes >= p.size
+	return p.stale || grown
+}
 
 // staleCheck is how often the age of the last snapshot is checked, for a log with finite retention.
 const staleCheck = time.Hour
@@ -61,7 +64,8 @@ func (c *Catalog) checkStale(last string, since time.Time) (string, time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.policy.current != last {
-		last, since = c.policy.current, time.Now()
+		last = c.policy.current
+		since = time.Now()
 	}
 	if kept := time.Duration(c.logKept.Load()); kept > 0 && time.Since(since) >= ydb.RewriteAfter(kept) {
 		c.policy.stale = true
@@ -73,7 +77,8 @@ func (c *Catalog) checkStale(last string, since time.Time) (string, time.Time) {
 func (c *Catalog) snapshots(ctx context.Context) {
 	check := time.NewTicker(staleCheck)
 	defer check.Stop()
-	last, since := "", time.Time{}
+	last := ""
+	since := time.Time{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -127,11 +132,15 @@ func (c *Catalog) appendPart(ctx context.Context, r *record) error {
 // split divides a snapshot into parts.
 func split(whole *record, id string) []record {
 	empty := record{Op: opSnapshot, Upto: whole.Upto, Snapshot: id, Deployment: whole.Deployment, Protocol: whole.Protocol}
-	parts, last, size := []record{empty}, 0, 0
+	parts := []record{empty}
+	last := 0
+	size := 0
 	room := func(bytes int) *record {
-		if size += bytes; size > partBytes && size > bytes {
+		size += bytes
+		if size > partBytes && size > bytes {
 			parts = append(parts, empty)
-			last, size = last+1, bytes
+			last++
+			size = bytes
 		}
 		return &parts[last]
 	}
@@ -152,7 +161,8 @@ func split(whole *record, id string) []record {
 		p.Tasks = append(p.Tasks, whole.Tasks[i])
 	}
 	for i := range parts {
-		parts[i].Part, parts[i].Parts = i, len(parts)
+		parts[i].Part = i
+		parts[i].Parts = len(parts)
 	}
 	return parts
 }

@@ -85,7 +85,11 @@ func (s SNS) Subscriptions(prefix string) iter.Seq2[Queue, snsentry.Delivery] {
 		names := s.c.state.sns
 		first, _ := slices.BinarySearch(names, prefix)
 		for _, name := range names[first:] {
-			if e := s.c.state.queues[name]; !strings.HasPrefix(name, prefix) || e.bound && e.isSubscription() && !yield(e.Queue, e.sns.delivery()) {
+			if !strings.HasPrefix(name, prefix) {
+				return
+			}
+			e := s.c.state.queues[name]
+			if e.bound && e.isSubscription() && !yield(e.Queue, e.sns.delivery()) {
 				return
 			}
 		}

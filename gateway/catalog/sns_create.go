@@ -69,7 +69,8 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 		err = c.placeOnSource(ctx, &r, source)
 	case validPart(snsTopicPart(topic)):
 		r.SNS.Topic = c.names.relative(path.Join(c.names.state, snsentry.Directory, snsTopicPart(topic)))
-		r.SNS.Owner, r.IDSalt = true, newIncarnation()
+		r.SNS.Owner = true
+		r.IDSalt = newIncarnation()
 	default:
 		err = fmt.Errorf("%w: %q", ErrInvalidName, topic)
 	}
@@ -112,7 +113,8 @@ func (c *Catalog) placeOnSource(ctx context.Context, r *record, source string) e
 	if t == nil {
 		return errNoTopic(topic)
 	}
-	r.SNS.Topic, r.TopicCreated = c.names.relative(topic), ydb.TopicID(t.GetSelf())
+	r.SNS.Topic = c.names.relative(topic)
+	r.TopicCreated = ydb.TopicID(t.GetSelf())
 	return nil
 }
 
@@ -141,8 +143,11 @@ func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue
 		}
 		return unavailable(fmt.Errorf("topic %s was missing and exists again", parent.Topic))
 	}
-	r.FIFO, r.IDSalt, r.TopicCreated = parent.FIFO, parent.IDSalt, parent.TopicCreated
-	r.SNS.Topic, r.SNS.Parent = parent.sns.Topic, parent.Incarnation
+	r.FIFO = parent.FIFO
+	r.IDSalt = parent.IDSalt
+	r.TopicCreated = parent.TopicCreated
+	r.SNS.Topic = parent.sns.Topic
+	r.SNS.Parent = parent.Incarnation
 	if c.Level() >= format.Cursors {
 		r.SNS.Stage = snsentry.Cursor
 	}

@@ -19,7 +19,8 @@ func (c *Catalog) withCursors(n need, topic *entry, counts func(sub *entry) bool
 	defer c.mu.RUnlock()
 	var sub entry
 	for _, name := range listSorted(c.state.sns, snsentry.SubscriptionsOf(name), "", len(c.state.sns)) {
-		if sub = c.state.queues[name]; sub.stage() >= snsentry.Frozen && counts(&sub) {
+		sub = c.state.queues[name]
+		if sub.stage() >= snsentry.Frozen && counts(&sub) {
 			s, _ := settingsOf(sub.Attributes, c.opts.TopicRetention) // they were valid when they were recorded
 			n = n.and(needOf(&sub, s))
 		}

@@ -114,7 +114,8 @@ func (w *scanner) retireAll(ctx context.Context) (failed []error) {
 	})
 	w.c.mu.RUnlock()
 	for _, name := range left {
-		if failed = add(failed, w.c.retire(ctx, name)); ctx.Err() != nil {
+		failed = add(failed, w.c.retire(ctx, name))
+		if ctx.Err() != nil {
 			break
 		}
 	}

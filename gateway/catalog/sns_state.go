@@ -68,7 +68,8 @@ func (e *entry) convert(r *record) bool {
 	case r.Op == opRetired && facts.Retiring:
 		facts.Retiring = false
 	case r.Op == opStage && r.Stage == facts.Stage+1:
-		facts.Stage, facts.Retiring = r.Stage, r.Stage == snsentry.Cursor
+		facts.Stage = r.Stage
+		facts.Retiring = r.Stage == snsentry.Cursor
 		if r.Stage == snsentry.Cut {
 			facts.Cut = r.Cut
 		}

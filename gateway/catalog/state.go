@@ -108,7 +108,8 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 	if name != r.Name { // the writer had a different default consumer
 		s.alias = r.Name
 		canonical := *r
-		canonical.Name, r = name, &canonical
+		canonical.Name = name
+		r = &canonical
 	}
 	switch r.Op {
 	case opCreate:
@@ -130,7 +131,9 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		if e.bound {
 			return outcome{verdict: applied, entry: e}, nil
 		}
-		e.bound, e.TopicCreated, e.Changefeed = true, r.TopicCreated, r.Changefeed
+		e.bound = true
+		e.TopicCreated = r.TopicCreated
+		e.Changefeed = r.Changefeed
 		e.IDSalt = s.topicSalt(&e)
 	case opSet:
 		s.set(&e, r)
@@ -167,7 +170,8 @@ func (s *state) set(e *entry, r *record) {
 		keepExpired(&e.Queue, attributes, r.written)
 	}
 	s.partitions += minPartitions(attributes) - minPartitions(e.Attributes)
-	e.Attributes, e.Modified = attributes, max(e.Modified, r.Time)
+	e.Attributes = attributes
+	e.Modified = max(e.Modified, r.Time)
 }
 
 func (s *state) create(r *record) (outcome, []change) {
@@ -260,7 +264,8 @@ func (s *state) release(r *record) outcome {
 
 // delete removes e for the record at offset, which announces the drop of what e has on the server.
 func (s *state) delete(offset int64, e *entry) {
-	if e.announced = offset; !e.onlyCursor() {
+	e.announced = offset
+	if !e.onlyCursor() {
 		s.deleting[e.Name] = *e
 	}
 	s.remove(e.Name)
@@ -279,11 +284,14 @@ func (s *state) remove(name string) {
 
 // restore replaces the state with a snapshot.
 func (s *state) restore(r *record) []change {
-	if s.deployment, s.names = r.Deployment, s.assumed; r.Deployment != nil {
+	s.deployment = r.Deployment
+	s.names = s.assumed
+	if r.Deployment != nil {
 		s.names = s.names.with(*r.Deployment)
 	}
 	old := s.queues
-	s.alias, s.level = "", r.Protocol
+	s.alias = ""
+	s.level = r.Protocol
 	s.queues = make(map[string]entry, len(r.Queues))
 	s.deleting = make(map[string]entry, len(r.Deleting))
 	s.forgotten = make(map[uint64]forgotten, len(r.Forgotten))
@@ -298,12 +306,15 @@ func (s *state) restore(r *record) []change {
 		}
 		s.queues[e.Name] = e
 		before, ok := old[e.Name]
-		if !ok || before.Incarnation != e.Incarnation || before.bound != e.bound || before.stage() != e.stage() ||
-			!maps.Equal(before.Attributes, e.Attributes) || !maps.Equal(before.Tags, e.Tags) {
+		sameStatus := before.Incarnation == e.Incarnation && before.bound == e.bound && before.stage() == e.stage()
+		sameSettings := maps.Equal(before.Attributes, e.Attributes) && maps.Equal(before.Tags, e.Tags)
+		if !ok || !sameStatus || !sameSettings {
 			changes = append(changes, change{queue: e.Queue})
 		}
 	}
-	s.sorted, s.sns, s.partitions = make([]string, 0, len(s.queues)), nil, 0
+	s.sorted = make([]string, 0, len(s.queues))
+	s.sns = nil
+	s.partitions = 0
 	clear(s.targets)
 	for _, name := range slices.Sorted(maps.Keys(s.queues)) {
 		s.partitions += minPartitions(s.queues[name].Attributes)
@@ -345,7 +356,8 @@ func (s *state) snapshot(upto int64) record {
 	for _, incarnation := range slices.Sorted(maps.Keys(s.forgotten)) {
 		f := s.forgotten[incarnation]
 		q := stored(f.entry)
-		q.Since, q.Recall = f.since, f.recall
+		q.Since = f.since
+		q.Recall = f.recall
 		r.Forgotten = append(r.Forgotten, q)
 	}
 	return r
@@ -395,7 +407,8 @@ func (s *state) entry(q *storedQueue) (entry, error) {
 	}
 	scope := q.Scope
 	if q.FIFO && scope == "" { // a new queue, or a snapshot that predates this field
-		if scope = q.Attributes[attrScope]; scope == "" {
+		scope = q.Attributes[attrScope]
+		if scope == "" {
 			scope = "queue"
 		}
 	}

@@ -36,7 +36,8 @@ func (c *Catalog) tail(ctx context.Context) {
 		if caughtUp {
 			failures = 0
 		}
-		if c.setDown(err); errors.Is(err, errMisread) {
+		c.setDown(err)
+		if errors.Is(err, errMisread) {
 			continue
 		}
 		c.metrics.reconnects.Inc()
@@ -83,8 +84,10 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 			}
 			missing = newAssembly(first)
 		}
-		began, position = began || len(messages) > 0, reader.Position()
-		if missing = c.applyMessages(ctx, messages, missing); missing != nil && position >= end {
+		began = began || len(messages) > 0
+		position = reader.Position()
+		missing = c.applyMessages(ctx, messages, missing)
+		if missing != nil && position >= end {
 			c.baseWithoutSnapshot(ctx, missing, position)
 			missing = nil
 		}
@@ -92,7 +95,8 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 			*based = false
 			return caughtUp, errMisread
 		}
-		if *based = missing == nil; position >= end && !caughtUp {
+		*based = missing == nil
+		if position >= end && !caughtUp {
 			caughtUp = true
 			c.setUp(ctx)
 		}
@@ -214,7 +218,8 @@ func (c *Catalog) applyRecord(l *logged) {
 	c.policy.note(&l.record, l.size)
 	// An earlier version's snapshot lacks the fields that it does not know. Replace it before
 	// a gateway starts from it.
-	outdated := l.record.Op == opSnapshot && l.record.Part == 0 && l.record.Deployment == nil && c.state.deployment != nil
+	beginsSnapshot := l.record.Op == opSnapshot && l.record.Part == 0
+	outdated := beginsSnapshot && l.record.Deployment == nil && c.state.deployment != nil
 	c.policy.stale = c.policy.stale || outdated
 	due := c.policy.due()
 	c.mu.Unlock()

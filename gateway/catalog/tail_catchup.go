@@ -28,7 +28,8 @@ func (c *Catalog) catchUpTo(ctx context.Context, endOfLog func(context.Context) 
 	if err != nil {
 		return err
 	}
-	if c.AwaitPosition(ctx, end); c.at() < end {
+	c.AwaitPosition(ctx, end)
+	if c.at() < end {
 		return unavailable(ctx.Err())
 	}
 	return nil
@@ -61,7 +62,8 @@ func (s *sharedEnd) get(ctx context.Context, request func(context.Context) (int6
 	number := s.started.Add(1)
 	end, err := request(ctx)
 	if err == nil {
-		s.succeeded, s.end = number, end
+		s.succeeded = number
+		s.end = end
 	}
 	return end, err
 }

@@ -134,7 +134,9 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		if from := r.Task.Was; t.Owner != r.Task.Owner && (from == "" || t.Owner != from) {
 			return outcome{verdict: outdated}
 		}
-		t.Owner, t.Moved, t.Reason = r.Task.Owner, max(t.Moved, r.Task.Moved), r.Task.Reason
+		t.Owner = r.Task.Owner
+		t.Moved = max(t.Moved, r.Task.Moved)
+		t.Reason = r.Task.Reason
 		if r.Task.Cursor != "" { // A takeover has none, and continues from the last report.
 			t.Cursor = r.Task.Cursor
 		}

@@ -48,7 +48,8 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if c.noteHidden(ctx, e, there); there {
+		c.noteHidden(ctx, e, there)
+		if there {
 			return false, unavailable(&HiddenError{Queue: e.Name, Topic: e.Topic})
 		}
 	}
