@@ -37,11 +37,14 @@ func newCondition(operator, key string, values []json.RawMessage, variables bool
 	name, forAny := strings.CutPrefix(name, "ForAnyValue:")
 	name, ifExists := strings.CutSuffix(name, "IfExists")
 	compile, negated := operatorOf(name)
-	if compile == nil || forAll && forAny || name == "Null" && ifExists {
+	bothQuantifiers := forAll && forAny
+	nullIfExists := name == "Null" && ifExists
+	if compile == nil || bothQuantifiers || nullIfExists {
 		return condition{invalid: true}, fmt.Errorf("%w: the operator %.100q is not supported", ErrCondition, operator)
 	}
-	c := condition{key: strings.ToLower(key), negated: negated, every: forAll || negated && !forAny, null: name == "Null"}
-	c.ifAbsent = c.every || ifExists && !forAny
+	c := condition{key: strings.ToLower(key), negated: negated, null: name == "Null"}
+	c.every = forAll || (negated && !forAny)
+	c.ifAbsent = c.every || (ifExists && !forAny)
 	for _, raw := range values {
 		want := string(raw) // a number or a Boolean
 		_ = json.Unmarshal(raw, &want)
@@ -56,7 +59,8 @@ func newCondition(operator, key string, values []json.RawMessage, variables bool
 
 // holds evaluates the condition. It returns unknown if that is impossible.
 func (c *condition) holds(r *Request, unknown bool) bool {
-	if c.invalid || len(r.TagKeys) > maxValues && strings.Contains(c.key, "tag") {
+	tooManyTags := len(r.TagKeys) > maxValues && strings.Contains(c.key, "tag")
+	if c.invalid || tooManyTags {
 		return unknown
 	}
 	values := r.values(c.key, make([]string, 0, 1))

@@ -59,11 +59,13 @@ func (p pattern) match(s string, r *Request) bool {
 	if !ok || !startsWith(s, part) {
 		return false
 	}
-	if s = s[len(part):]; !more {
+	s = s[len(part):]
+	if !more {
 		return s == ""
 	}
 	for {
-		if part, text, more = strings.Cut(text, anyText); !more {
+		part, text, more = strings.Cut(text, anyText)
+		if !more {
 			return len(s) >= len(part) && startsWith(s[len(s)-len(part):], part)
 		}
 		for ; !startsWith(s, part); s = s[1:] {
@@ -82,7 +84,8 @@ func startsWith(s, part string) bool {
 		if ok := len(s) >= len(part) && strings.HasPrefix(s, literal); !ok || !more {
 			return ok
 		}
-		s, part = s[len(literal)+1:], rest
+		s = s[len(literal)+1:]
+		part = rest
 	}
 }
 

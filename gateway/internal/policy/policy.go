@@ -53,12 +53,14 @@ func Compile(service, text string) (*Policy, error) {
 	for i, raw := range d.Statements {
 		s := &p.Statements[i]
 		sid, defect := s.compile(raw, service, d.Version == Version2012)
-		if s.Name = fmt.Sprintf("statement %.100q", sid); sid == "" {
+		s.Name = fmt.Sprintf("statement %.100q", sid)
+		if sid == "" {
 			s.Name = fmt.Sprint("statement ", i+1)
 		} else if sids[sid] {
 			defect = cmp.Or(defect, errors.New("its Sid is not unique"))
 		}
-		if sids[sid] = true; err == nil && defect != nil {
+		sids[sid] = true
+		if err == nil && defect != nil {
 			err = fmt.Errorf("%s: %w", s.Name, defect)
 		}
 	}
@@ -95,12 +97,17 @@ func (s *Statement) compile(raw json.RawMessage, service string, variables bool)
 	} else {
 		err = fmt.Errorf("%.100s", strings.TrimPrefix(err.Error(), "json: "))
 	}
-	if s.Deny = src.Effect != "Allow"; err != nil {
-		s.notPrincipal, s.notAction, s.notResource = s.Deny, true, true // matches every request, or none
+	s.Deny = src.Effect != "Allow"
+	if err != nil {
+		// The statement matches every request, or none.
+		s.notPrincipal = s.Deny
+		s.notAction = true
+		s.notResource = true
 		return src.Sid, err
 	}
 
-	s.notPrincipal, s.notAction = src.Principal == nil, src.Action == nil
+	s.notPrincipal = src.Principal == nil
+	s.notAction = src.Action == nil
 	s.notResource = src.Resource == nil // without either element, it applies to the policy's own resource
 	for _, kinds := range []principals{src.Principal, src.NotPrincipal} {
 		for kind, names := range kinds {
@@ -119,10 +126,12 @@ func (s *Statement) compile(raw json.RawMessage, service string, variables bool)
 	for _, operator := range slices.Sorted(maps.Keys(src.Condition)) {
 		for _, key := range slices.Sorted(maps.Keys(src.Condition[operator])) {
 			c, defect := newCondition(operator, key, src.Condition[operator][key], variables)
-			s.conditions, err = append(s.conditions, c), cmp.Or(err, defect)
+			s.conditions = append(s.conditions, c)
+			err = cmp.Or(err, defect)
 		}
 	}
-	s.Actions, s.Conditions = len(s.actions), len(s.conditions)
+	s.Actions = len(s.actions)
+	s.Conditions = len(s.conditions)
 	return src.Sid, err
 }
 
@@ -130,7 +139,8 @@ func (s *source) check() error {
 	principals := 0
 	for _, kinds := range []map[string]list[string]{s.Principal, s.NotPrincipal} {
 		for kind, names := range kinds {
-			if principals += len(names); !slices.Contains([]string{"aws", "service", "federated", "canonicaluser"}, strings.ToLower(kind)) {
+			principals += len(names)
+			if !slices.Contains([]string{"aws", "service", "federated", "canonicaluser"}, strings.ToLower(kind)) {
 				return fmt.Errorf("%.100q is not a kind of principal", kind)
 			}
 		}
@@ -157,7 +167,7 @@ func (s *Statement) addPrincipals(kind string, names []string) {
 		if kind == "aws" {
 			s.users = append(s.users, newPattern(name, true, false))
 		}
-		if kind == "service" || kind == "aws" && name == "*" {
+		if kind == "service" || (kind == "aws" && name == "*") {
 			s.services = append(s.services, newPattern(name, true, false))
 		}
 	}
@@ -173,9 +183,10 @@ func (p *Policy) find(r *Request, deny bool) *Statement {
 	action := strings.TrimSuffix(strings.ToLower(r.Action), "batch")
 	for i := range p.Statements {
 		s := &p.Statements[i]
-		if s.Deny == deny && s.actions.match(action, r) != s.notAction && s.names(r) != s.notPrincipal &&
-			s.resources.match(r.Resource, r) != s.notResource &&
-			!slices.ContainsFunc(s.conditions, func(c condition) bool { return !c.holds(r, deny) }) {
+		if s.Deny != deny || !s.covers(action, r) {
+			continue
+		}
+		if !slices.ContainsFunc(s.conditions, func(c condition) bool { return !c.holds(r, deny) }) {
 			return s
 		}
 	}
@@ -188,7 +199,17 @@ func (s *Statement) names(r *Request) bool {
 	if r.Service != "" {
 		return s.services.match(r.Service, r)
 	}
-	return s.users.match(r.PrincipalARN, r) || s.Deny != s.notPrincipal && s.users.match(rootARN(r.Account), r)
+	if s.users.match(r.PrincipalARN, r) {
+		return true
+	}
+	return s.Deny != s.notPrincipal && s.users.match(rootARN(r.Account), r)
 }
 
 func rootARN(account string) string { return "arn:aws:iam::" + account + ":root" }
+
+// covers reports whether the statement applies to the action, the principal and the resource of a request.
+func (s *Statement) covers(action string, r *Request) bool {
+	return s.actions.match(action, r) != s.notAction &&
+		s.names(r) != s.notPrincipal &&
+		s.resources.match(r.Resource, r) != s.notResource
+}

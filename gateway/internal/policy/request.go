@@ -56,7 +56,8 @@ func (r *Request) values(key string, to []string) []string {
 
 // value returns the value of a single-valued key, or "".
 func (r *Request) value(key string) string {
-	switch byService := r.Service != ""; key {
+	byService := r.Service != ""
+	switch key {
 	case "aws:sourcearn":
 		return r.SourceARN
 	case "aws:sourceaccount", "aws:sourceowner":
