@@ -28,7 +28,8 @@ func (l *List[T]) At(number int) (*T, error) {
 		return nil, api.Errorf(api.Serialization, "A list of the request has more than %d members.", MaxMembers)
 	}
 	var zero T
-	l.numbers, l.members = append(l.numbers, number), append(l.members, zero)
+	l.numbers = append(l.numbers, number)
+	l.members = append(l.members, zero)
 	return &l.members[len(l.members)-1], nil
 }
 
@@ -117,13 +118,15 @@ func AddAttribute(l *List[api.Attribute], number int, part string, value []byte)
 	case "Value.DataType":
 		a.DataType = string(value)
 	case "Value.StringValue":
-		a.Value, a.HasString = value, true
+		a.Value = value
+		a.HasString = true
 	case "Value.BinaryValue":
 		decoded, err := base64.StdEncoding.AppendDecode(nil, value)
 		if err != nil {
 			return api.Errorf(api.InvalidParameterValue, "The binary value of a message attribute is not valid base64.")
 		}
-		a.Value, a.HasBinary = decoded, true
+		a.Value = decoded
+		a.HasBinary = true
 	default:
 		a.HasList = a.HasList || strings.HasPrefix(part, "Value.StringListValue") || strings.HasPrefix(part, "Value.BinaryListValue")
 	}
