@@ -85,7 +85,8 @@ func (c *cache) tryReserve(bytes, limit int64) bool {
 	now := time.Now()
 	for e := c.order.Front(); e != nil && c.bytes >= limit; {
 		oldest, _ := e.Value.(*chunk)
-		if e = e.Next(); now.Sub(oldest.added) >= minAge {
+		e = e.Next()
+		if now.Sub(oldest.added) >= minAge {
 			c.remove(oldest)
 		}
 	}
@@ -100,7 +101,8 @@ func (c *cache) tryReserve(bytes, limit int64) bool {
 func (c *cache) remove(k *chunk) {
 	i := k.shelf.find(k.from)
 	if i == 0 {
-		k.shelf.chunks[0], k.shelf.chunks = nil, k.shelf.chunks[1:]
+		k.shelf.chunks[0] = nil
+		k.shelf.chunks = k.shelf.chunks[1:]
 	} else {
 		k.shelf.chunks = slices.Delete(k.shelf.chunks, i, i+1)
 	}
@@ -113,7 +115,10 @@ func (c *cache) add(s *shelf, k *chunk) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	k.shelf, k.element, k.added, k.used = s, c.order.PushBack(k), now, now
+	k.shelf = s
+	k.element = c.order.PushBack(k)
+	k.added = now
+	k.used = now
 	s.chunks = slices.Insert(s.chunks, s.find(k.from), k)
 	c.bytes += k.bytes
 }
@@ -148,10 +153,15 @@ type window struct {
 func (c *cache) get(s *shelf, offset int64) (w window, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, bytes := time.Now(), int64(0)
-	w.to, w.cheap = offset, true
+	now := time.Now()
+	bytes := int64(0)
+	w.to = offset
+	w.cheap = true
 	for _, k := range s.chunks[s.find(offset):] {
-		if k.from > w.to || ok && (k.removed || w.removed) || bytes >= windowBytes || len(w.publications) == windowPublications {
+		adjoins := k.from <= w.to
+		mixesRemoved := ok && (k.removed || w.removed)
+		full := bytes >= windowBytes || len(w.publications) == windowPublications
+		if !adjoins || mixesRemoved || full {
 			break
 		}
 		k.used = now
@@ -161,10 +171,14 @@ func (c *cache) get(s *shelf, offset int64) (w window, ok bool) {
 		for i := first; i < last; i++ {
 			w.publications = append(w.publications, &k.publications[i])
 		}
-		if w.to = k.to; last < len(k.publications) {
+		w.to = k.to
+		if last < len(k.publications) {
 			w.to = k.publications[last].Offset
 		}
-		ok, w.removed, w.cheap, bytes = true, k.removed, w.cheap && k.cheap, bytes+k.bytes
+		ok = true
+		w.removed = k.removed
+		w.cheap = w.cheap && k.cheap
+		bytes += k.bytes
 	}
 	for e := c.order.Front(); e != nil; e = c.order.Front() {
 		oldest, _ := e.Value.(*chunk)

@@ -45,7 +45,8 @@ func (d *dispatcher) finishSkipped(ctx context.Context, c *cursor) {
 	}
 	if upto.offset > c.offset {
 		c.count(ctx, filtered, upto.count-c.base, nil)
-		c.offset, c.base = upto.offset, upto.count
+		c.offset = upto.offset
+		c.base = upto.count
 	}
 }
 
@@ -69,8 +70,11 @@ func (d *dispatcher) saveCheckpoints(ctx context.Context) {
 				return // the partition is opened again
 			}
 		}
-		last, low, interval = next, lowest, checkpointInterval
-		if d.saved(next, lowest); ended {
+		last = next
+		low = lowest
+		interval = checkpointInterval
+		d.saved(next, lowest)
+		if ended {
 			interval = lastInterval
 		}
 	}
@@ -82,7 +86,8 @@ func (d *dispatcher) checkpoint(ctx context.Context, had bool) (_ follow.Checkpo
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.floor = max(d.floor, d.confirmed.offset)
-	next, lowest := follow.Checkpoint{Cursors: make(map[uint64]int64)}, d.floor
+	next := follow.Checkpoint{Cursors: make(map[uint64]int64)}
+	lowest = d.floor
 	if had || len(d.cursors) > 0 {
 		next.Head = d.floor
 	}
@@ -91,7 +96,8 @@ func (d *dispatcher) checkpoint(ctx context.Context, had bool) (_ follow.Checkpo
 			d.finishSkipped(ctx, c)
 		}
 		if c.offset < d.floor {
-			next.Cursors[c.ID], lowest = c.offset, min(lowest, c.offset)
+			next.Cursors[c.ID] = c.offset
+			lowest = min(lowest, c.offset)
 		}
 	}
 	return next, lowest, d.ended

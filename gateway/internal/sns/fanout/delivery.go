@@ -89,7 +89,9 @@ type writer interface {
 // plan plans the next run, which has a step for each of the first publications. It does no I/O, and
 // fails with errUnconfirmed or an unknownQueueError if the first publication needs some.
 func (d *delivery) plan(ctx context.Context, publications []*Publication) error {
-	d.steps, d.to, d.bytes = d.steps[:0], nil, 0
+	d.steps = d.steps[:0]
+	d.to = nil
+	d.bytes = 0
 	now := time.Now()
 	for _, p := range publications {
 		if err := ctx.Err(); err != nil { // a filter can take long on each large message
@@ -99,17 +101,22 @@ func (d *delivery) plan(ctx context.Context, publications []*Publication) error 
 		switch {
 		case err != nil && len(d.steps) == 0:
 			return err
+		case err != nil:
+			return nil
 		// Rejections tend to cluster, and each would discard the rest of a run.
-		case err != nil, s.to != nil && d.to != nil && (s.to != d.to || len(d.rejected) > 0):
+		case s.to != nil && d.endsRun(s.to):
 			return nil
 		case s.to != nil:
 			if p.Offset < d.tried && d.settings.DeadLetters != "" {
 				s.standardGroup = d.settings.Group(&p.Publication, notification.Queue{})
 				s.fifoGroup = d.settings.Group(&p.Publication, notification.Queue{FIFO: true})
 			}
-			d.to, d.bytes = s.to, d.bytes+recordBytes(&s.record)
+			d.to = s.to
+			d.bytes += recordBytes(&s.record)
 		}
-		if d.steps = append(d.steps, s); d.bytes >= d.runBytes || d.to != nil && d.to.Name == d.failing {
+		d.steps = append(d.steps, s)
+		targetFails := d.to != nil && d.to.Name == d.failing
+		if d.bytes >= d.runBytes || targetFails {
 			break
 		}
 	}
@@ -147,11 +154,14 @@ func (d *delivery) decide(p *Publication, now time.Time) (s step, err error) {
 		case to.Enforced && !confirmed: // the policy may have changed through another gateway
 			return s, errUnconfirmed
 		case to.Enforced && to.Denial != nil:
-			s.reason, s.report = to.Denial, to.Report
+			s.reason = to.Denial
+			s.report = to.Report
 		default:
 			s.report = to.Report
-			if s.record, s.reason = d.settings.Record(p.Publication, to.Queue); s.reason == nil {
-				s.outcome, s.to = delivered, to
+			s.record, s.reason = d.settings.Record(p.Publication, to.Queue)
+			if s.reason == nil {
+				s.outcome = delivered
+				s.to = to
 				return s, nil
 			}
 		}
@@ -179,7 +189,9 @@ func (d *delivery) deadLetter(p *Publication, s *step) error {
 		s.reason = fmt.Errorf("%w; it cannot go to the dead-letter queue, because %w", s.reason, to.Denial)
 	default:
 		origin := codec.Origin{Subscription: d.settings.ARN, Queue: d.settings.Queue, Reason: s.reason.Error()}
-		s.outcome, s.to, s.record = deadLettered, to, codec.Undelivered(d.settings.DeadLetter(p.Publication, to.Queue), origin)
+		s.outcome = deadLettered
+		s.to = to
+		s.record = codec.Undelivered(d.settings.DeadLetter(p.Publication, to.Queue), origin)
 	}
 	if to != nil && s.report == nil {
 		s.report = to.Report
@@ -229,7 +241,8 @@ func (d *delivery) write(ctx context.Context, w writer) (done int, err error) {
 			d.reject(s, rejection)
 			break
 		}
-		if d.count(ctx, s.outcome, 1, s.reason); s.report != nil {
+		d.count(ctx, s.outcome, 1, s.reason)
+		if s.report != nil {
 			s.report()
 		}
 		delete(d.rejected, s.offset)
@@ -249,4 +262,9 @@ func (d *delivery) reject(s *step, reason error) {
 		r.deadLetters = reason
 	}
 	d.rejected[s.offset] = r
+}
+
+// endsRun reports whether a step to the target must begin a new run.
+func (d *delivery) endsRun(to *Target) bool {
+	return d.to != nil && (to != d.to || len(d.rejected) > 0)
 }

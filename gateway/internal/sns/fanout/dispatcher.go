@@ -138,7 +138,8 @@ func (d *dispatcher) run(ctx context.Context) {
 		tried, err = d.end(ctx)
 	}
 	d.mu.Lock()
-	d.tried, d.started = tried, true
+	d.tried = tried
+	d.started = true
 	d.refresh()
 	d.spawn(d.saveCheckpoints)
 	d.mu.Unlock()
@@ -198,7 +199,8 @@ func (d *dispatcher) mayRead() bool {
 	}
 	d.reading = len(d.cursors) == 0 // a FIFO topic without subscriptions still deduplicates
 	for _, c := range d.ordered {
-		if d.reading = !c.Held && c.position() >= near; d.reading {
+		d.reading = !c.Held && c.position() >= near
+		if d.reading {
 			break
 		}
 	}
@@ -218,18 +220,21 @@ func (d *dispatcher) dispatch(b *follow.Batch) {
 	defer d.mu.Unlock()
 	d.refresh()
 	before := d.head
-	d.head, d.reading = mark{b.To, before.count + int64(len(b.Messages))}, false
+	d.head = mark{b.To, before.count + int64(len(b.Messages))}
+	d.reading = false
 	d.noteRead(k)
 	lowest := b.To
 	for _, c := range d.ordered {
-		if wanted && c.stop == nil && c.position() == b.From && c.skips(k) {
+		waitsHere := c.stop == nil && c.position() == b.From
+		if wanted && waitsHere && c.skips(k) {
 			if c.skipped.offset <= c.offset {
 				c.base = before.count
 			}
 			c.skipped = d.head
 			continue
 		}
-		if d.wake(c); !c.Held {
+		d.wake(c)
+		if !c.Held {
 			lowest = min(lowest, c.position())
 		}
 	}
@@ -244,7 +249,8 @@ func (d *dispatcher) noteRead(k *chunk) {
 		d.lateAt = time.Now()
 	}
 	d.recent = append(d.recent, chunkSize{k.from, k.bytes})
-	first, total := len(d.recent), int64(0)
+	first := len(d.recent)
+	total := int64(0)
 	for ; first > 0 && len(d.recent)-first < aheadChunks && total < aheadBytes; first-- {
 		total += d.recent[first-1].bytes
 	}
@@ -270,12 +276,16 @@ func (d *dispatcher) newChunk(b *follow.Batch) *chunk {
 	k := &chunk{from: b.From, to: b.To, removed: b.Removed, cheap: true, bytes: recordOverhead, publications: make([]Publication, len(b.Messages))}
 	for i, m := range b.Messages {
 		// Without the copies, the record of a raw delivery would keep the whole read response alive.
-		m.Record.Data, m.Record.ProducerID = bytes.Clone(m.Record.Data), strings.Clone(m.Record.ProducerID)
+		m.Record.Data = bytes.Clone(m.Record.Data)
+		m.Record.ProducerID = strings.Clone(m.Record.ProducerID)
 		for j := range m.Record.Metadata {
 			m.Record.Metadata[j].Value = bytes.Clone(m.Record.Metadata[j].Value)
 		}
 		p := &k.publications[i]
-		p.Offset, p.Record, p.Millis, p.MessageID = m.Offset, m.Record, m.Millis, o.MessageID(d.ID, m.Offset)
+		p.Offset = m.Offset
+		p.Record = m.Record
+		p.Millis = m.Millis
+		p.MessageID = o.MessageID(d.ID, m.Offset)
 		if o.FIFO {
 			p.SequenceNumber = codec.SequenceNumber(d.Depth, m.Offset)
 		}
@@ -296,7 +306,8 @@ func (d *dispatcher) refresh() {
 		return
 	}
 	before := d.cursors
-	d.listed, d.cursors = l, make(map[uint64]*cursor, len(l.entries))
+	d.listed = l
+	d.cursors = make(map[uint64]*cursor, len(l.entries))
 	d.ordered = make([]*cursor, 0, len(l.entries))
 	for _, e := range l.entries {
 		c := before[e.ID]
@@ -315,8 +326,11 @@ func (d *dispatcher) refresh() {
 			c.offset = start
 			d.dirty.send()
 		}
-		c.Entry, d.cursors[e.ID], d.ordered = e, c, append(d.ordered, c)
-		c.passes = !e.Held && e.Settings.Filter != nil && e.Settings.Err == nil && e.Settings.PolicyBytes <= cheapPolicy
+		c.Entry = e
+		d.cursors[e.ID] = c
+		d.ordered = append(d.ordered, c)
+		cheapFilter := e.Settings.Filter != nil && e.Settings.Err == nil && e.Settings.PolicyBytes <= cheapPolicy
+		c.passes = !e.Held && cheapFilter
 		c.signature = e.Settings.Filter.Signature()
 		d.wake(c)
 	}
@@ -352,7 +366,8 @@ func (d *dispatcher) passed(id uint64, offset int64, wrote map[int64]int64) bool
 func (d *dispatcher) addLags(ctx context.Context, statuses map[uint64]*Status) (err error) {
 	waits := d.topic.opts.FIFO && len(d.Unfinished()) > 0 // a child is not read before its ancestors
 	d.mu.Lock()
-	atEnd := d.ended || d.reading && d.head.offset >= d.tried && !waits
+	caughtUp := d.reading && d.head.offset >= d.tried
+	atEnd := d.ended || (caughtUp && !waits)
 	d.mu.Unlock()
 	var end int64
 	if !atEnd {
@@ -363,11 +378,13 @@ func (d *dispatcher) addLags(ctx context.Context, statuses map[uint64]*Status) (
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for id, c := range d.cursors {
-		s, lag := statuses[id], max(end, d.head.offset)-c.position()
+		s := statuses[id]
+		lag := max(end, d.head.offset) - c.position()
 		if s == nil || lag <= 0 {
 			continue
 		}
-		if s.Lag += lag; c.worker == nil {
+		s.Lag += lag
+		if c.worker == nil {
 			continue
 		}
 		if oldest := c.worker.oldest.Load(); oldest > 0 && (s.Oldest.IsZero() || oldest < s.Oldest.UnixMilli()) {

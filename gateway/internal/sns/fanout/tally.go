@@ -41,6 +41,7 @@ func (t *tally) add(o outcome, n int64, reason error) (count int64, due bool) {
 	}
 	latest := reason // the copy keeps the argument off the heap
 	t.reason.Store(&latest)
-	last, now := t.logged[o].Load(), time.Now().UnixNano()
+	last := t.logged[o].Load()
+	now := time.Now().UnixNano()
 	return count, now-last >= int64(logInterval) && t.logged[o].CompareAndSwap(last, now)
 }

@@ -81,7 +81,8 @@ func (t *Topic) list() *listing {
 	}
 	t.listing.Lock()
 	defer t.listing.Unlock()
-	l, version := t.listed.Load(), t.opts.Source.Version()
+	l := t.listed.Load()
+	version := t.opts.Source.Version()
 	if l == nil || l.version != version {
 		l = &listing{version, t.opts.Source.Entries()}
 		t.listed.Store(l)
@@ -179,7 +180,8 @@ func (t *Topic) await(ctx context.Context, recheck time.Duration, done func() bo
 		case <-timer.C:
 		case <-ctx.Done():
 		}
-		if timer.Stop(); ctx.Err() != nil {
+		timer.Stop()
+		if ctx.Err() != nil {
 			return false
 		}
 	}
@@ -192,7 +194,7 @@ func (t *Topic) Await(ctx context.Context, id uint64, published map[int64]int64)
 	for partition, offset := range published {
 		t.await(ctx, time.Second, func() bool {
 			d, finished := t.dispatcher(partition)
-			return finished || d != nil && d.passed(id, offset, wrote)
+			return finished || (d != nil && d.passed(id, offset, wrote))
 		})
 	}
 	return wrote

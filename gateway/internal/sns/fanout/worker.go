@@ -40,7 +40,8 @@ type worker struct {
 
 // wake starts the worker of a cursor that has work. d.mu is held.
 func (d *dispatcher) wake(c *cursor) {
-	if c.stop != nil || c.Held || !d.started || c.position() >= d.head.offset {
+	hasWork := d.started && !c.Held && c.position() < d.head.offset
+	if c.stop != nil || !hasWork {
 		return
 	}
 	if c.worker == nil {
@@ -82,13 +83,15 @@ func (w *worker) run(ctx context.Context) {
 // next takes the current settings and returns the offset to deliver from. skipping means that skipped
 // publications come first, whose filter is not confirmed. If the goroutine is to end, entry is nil.
 func (w *worker) next(ctx context.Context) (entry *Entry, offset int64, skipping bool) {
-	d, c := w.dispatcher, w.cursor
+	d := w.dispatcher
+	c := w.cursor
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.refresh()
 	d.finishSkipped(ctx, c)
 	if ctx.Err() == nil && c.position() < d.head.offset {
-		w.settings, w.confirmed = c.Settings, d.confirmed
+		w.settings = c.Settings
+		w.confirmed = d.confirmed
 		clear(w.targets)
 		return c.Entry, c.offset, c.skipped.offset > c.offset
 	}
@@ -97,9 +100,11 @@ func (w *worker) next(ctx context.Context) (entry *Entry, offset int64, skipping
 		w.close()
 	}
 	w.clearFailure()
-	c.stop, w.steps = nil, nil
+	c.stop = nil
+	w.steps = nil
 	w.oldest.Store(0)
-	if d.workers--; d.workers == 0 {
+	d.workers--
+	if d.workers == 0 {
 		d.cache.dropBelow(&d.shelf, d.head.offset)
 	}
 	return nil, 0, false
@@ -146,12 +151,14 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	}
 	window, cached := budget.cache.get(&w.dispatcher.shelf, offset)
 	wasCostly := w.costly
-	if w.costly = w.settings.Filter != nil && (!window.cheap || w.settings.PolicyBytes > cheapPolicy); w.costly && !wasCostly {
+	w.costly = w.settings.Filter != nil && (!window.cheap || w.settings.PolicyBytes > cheapPolicy)
+	if w.costly && !wasCostly {
 		slots.Release(1)
 		return w.planFrom(ctx, offset)
 	}
 	defer slots.Release(1)
-	w.steps, w.to = w.steps[:0], nil
+	w.steps = w.steps[:0]
+	w.to = nil
 	switch {
 	case !cached:
 		return 0, errNotCached
@@ -178,12 +185,14 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 func (w *worker) carryOut(ctx context.Context, offset, upto int64) (int64, error) {
 	began := time.Now()
 	w.writer.tried = w.tried
-	done, err := 0, w.skipSettled(ctx)
+	done := 0
+	err := w.skipSettled(ctx)
 	if err == nil {
 		done, err = w.write(ctx, &w.writer)
 	}
 	w.memory.release()
-	if budget := w.dispatcher.topic.opts.Budget; err != nil || time.Since(began) >= slowWrite {
+	budget := w.dispatcher.topic.opts.Budget
+	if err != nil || time.Since(began) >= slowWrite {
 		w.memory.pool = &budget.slow
 	} else if w.to != nil {
 		w.memory.pool = &budget.fast
@@ -205,10 +214,12 @@ func (w *worker) carryOut(ctx context.Context, offset, upto int64) (int64, error
 
 // finish records the result of an attempt, and waits after a failure.
 func (w *worker) finish(ctx context.Context, offset int64, err error) {
-	d, c := w.dispatcher, w.cursor
+	d := w.dispatcher
+	c := w.cursor
 	d.mu.Lock()
 	advanced := offset > c.offset
-	c.offset, c.stalled = max(c.offset, offset), err != nil || c.stalled && !advanced
+	c.offset = max(c.offset, offset)
+	c.stalled = err != nil || (c.stalled && !advanced)
 	if last := w.writer.takeLast(); last != nil && w.to.Name == w.settings.Queue {
 		if c.wrote == nil {
 			c.wrote = make(map[int64]int64)
@@ -223,12 +234,15 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 		d.dirty.send()
 		d.resume.send()
 		// Expiry also advances the cursor of a queue that still fails.
-		if w.failures = 0; w.failing == "" {
+		w.failures = 0
+		if w.failing == "" {
 			w.clearFailure()
 		}
 	case err != nil:
-		err, w.reported = w.settings.describe(err), true
-		if w.failure.Store(&err); w.logged.ShouldLog(err) {
+		err = w.settings.describe(err)
+		w.reported = true
+		w.failure.Store(&err)
+		if w.logged.ShouldLog(err) {
 			w.log.LogAttrs(ctx, slog.LevelWarn, "failed to deliver publications; retrying", slog.Any("error", err), slog.Int64("source_partition", d.ID), slog.Int("attempt", w.failures))
 		}
 		w.memory.release()

@@ -75,10 +75,12 @@ func (w *laneWriter) numbered(s *step, group string) partition.Numbered {
 }
 
 func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int, error) {
-	list, bytes := make([]partition.Numbered, len(steps)), 0
+	list := make([]partition.Numbered, len(steps))
+	bytes := 0
 	for i, s := range steps {
 		header := codec.Peek(s.record)
-		list[i], bytes = w.numbered(s, header.Group(&s.record, to.FIFO)), bytes+len(s.record.Data)
+		list[i] = w.numbered(s, header.Group(&s.record, to.FIFO))
+		bytes += len(s.record.Data)
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout+time.Duration(bytes/writeSpeed)*time.Second)
 	defer cancel()
@@ -149,7 +151,8 @@ func (w *worker) markSettled(ctx context.Context) error {
 			if other.FIFO {
 				group = s.fifoGroup
 			}
-			steps, list = append(steps, s), append(list, w.writer.numbered(s, group))
+			steps = append(steps, s)
+			list = append(list, w.writer.numbered(s, group))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
