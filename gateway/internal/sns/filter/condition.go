@@ -3,6 +3,7 @@ package filter
 import (
 	"encoding/json"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -133,7 +134,7 @@ func parseAnythingBut(operand any) (condition, error) {
 		if err != nil {
 			return condition{}, err
 		}
-		if operator != opPrefix && operator != opSuffix && operator != opIgnoreCase && operator != opWildcard {
+		if !slices.Contains([]string{opPrefix, opSuffix, opIgnoreCase, opWildcard}, operator) {
 			return condition{}, invalid("Unsupported anything-but pattern: %.100s", operator)
 		}
 		list, ok := inner.([]any)
@@ -163,7 +164,8 @@ func parseSet(list []any) (condition, error) {
 		if err != nil {
 			return condition{}, err
 		}
-		c.set[v], kinds[v.kind] = true, true
+		c.set[v] = true
+		kinds[v.kind] = true
 	}
 	if len(kinds) != 1 {
 		return condition{}, invalid("Inside anything but list, either all values are number or string, mixed type is not supported")

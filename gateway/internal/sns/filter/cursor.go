@@ -11,6 +11,9 @@ type cursor struct{ rest []byte }
 
 func isSeparator(c byte) bool { return c <= ' ' || c == ',' || c == ':' }
 
+// endsScalar reports whether c ends a number or a literal.
+func endsScalar(c byte) bool { return isSeparator(c) || c == '}' || c == ']' }
+
 // peek skips separators and returns the first byte of the next token.
 func (c *cursor) peek() byte {
 	for isSeparator(c.rest[0]) {
@@ -42,7 +45,7 @@ func (c *cursor) token() []byte {
 		}
 		n++
 	} else {
-		for n < len(c.rest) && !isSeparator(c.rest[n]) && c.rest[n] != '}' && c.rest[n] != ']' {
+		for n < len(c.rest) && !endsScalar(c.rest[n]) {
 			n++
 		}
 	}

@@ -61,7 +61,9 @@ func (i *interval) narrow(operator string, rest []any) (float64, error) {
 	name := operator
 	switch operator {
 	case "=":
-		i.low, i.high, name = v.number, v.number, "equals"
+		i.low = v.number
+		i.high = v.number
+		name = "equals"
 	case ">=":
 		i.low = v.number
 	case ">":

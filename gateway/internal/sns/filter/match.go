@@ -41,7 +41,7 @@ type matcher struct {
 func (m *matcher) holds(e *expression) bool {
 	if e.term != nil {
 		state := m.states[e.term.index]
-		return state.met || state.lastSeen == 0 && e.term.absent
+		return state.met || (state.lastSeen == 0 && e.term.absent)
 	}
 	for i := range e.operands {
 		if m.holds(&e.operands[i]) == e.or {
@@ -100,7 +100,8 @@ func (m *matcher) value(c *cursor, at candidates) {
 	switch c.peek() {
 	case '{':
 		for c.enter(); c.more(); {
-			key, below := c.token(), at
+			key := c.token()
+			below := at
 			if len(at.fields) > 0 {
 				below = at.key(unquote(key))
 			}
@@ -108,8 +109,10 @@ func (m *matcher) value(c *cursor, at candidates) {
 		}
 	case '[':
 		for c.enter(); c.more(); {
-			isObject, before := c.peek() == '{', m.values
-			if m.value(c, at); isObject {
+			isObject := c.peek() == '{'
+			before := m.values
+			m.value(c, at)
+			if isObject {
 				m.testAbsence(at, before)
 			}
 		}

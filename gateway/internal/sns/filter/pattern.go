@@ -30,7 +30,9 @@ func parseWildcard(text string) (pattern, error) {
 		case strings.HasPrefix(rest, "**"):
 			return pattern{}, invalid("Consecutive wildcard characters at pos %d", i+1)
 		case rest[0] == '*':
-			if p.parts, part = append(p.parts, string(part)), nil; len(p.parts) > maxWildcards {
+			p.parts = append(p.parts, string(part))
+			part = nil
+			if len(p.parts) > maxWildcards {
 				return pattern{}, invalid("Filter policy is too complex: a pattern can not have more than %d wildcards", maxWildcards)
 			}
 		case strings.HasPrefix(rest, `\*`), strings.HasPrefix(rest, `\\`):
@@ -58,7 +60,7 @@ func (p *pattern) points() int {
 func (p *pattern) match(text string) bool {
 	last := len(p.parts) - 1
 	if last == 0 {
-		return text == p.parts[0] || p.ignoreCase && strings.EqualFold(text, p.parts[0])
+		return text == p.parts[0] || (p.ignoreCase && strings.EqualFold(text, p.parts[0]))
 	}
 	text, ok := strings.CutPrefix(text, p.parts[0])
 	for i := 1; ok && i < last; i++ {

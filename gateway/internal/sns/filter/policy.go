@@ -176,7 +176,8 @@ func (p *parser) member(key string, value any, path string, level int) (expressi
 		return p.or(objects, path, level)
 	}
 	// A long key is repeated in the path of every key below it.
-	if p.pathBytes += len(path) + len(key); p.pathBytes > 2*MaxBytes {
+	p.pathBytes += len(path) + len(key)
+	if p.pathBytes > 2*MaxBytes {
 		return expression{}, cost{}, tooComplex()
 	}
 	path += key + "."
@@ -245,7 +246,8 @@ func (p *parser) term(list []any, path string, level int) (expression, cost, err
 	}
 	t := &term{index: p.terms}
 	c := cost{keys: 1}
-	points, wildcards := 0, false
+	points := 0
+	wildcards := false
 	for _, element := range list {
 		next, err := parseCondition(element)
 		if err != nil {
@@ -261,7 +263,8 @@ func (p *parser) term(list []any, path string, level int) (expression, cost, err
 		t.conditions = append(t.conditions, next)
 	}
 	if wildcards {
-		if p.wildcardPoints += points * len(list); p.wildcardPoints > maxWildcardPoints {
+		p.wildcardPoints += points * len(list)
+		if p.wildcardPoints > maxWildcardPoints {
 			return expression{}, cost{}, invalid("Filter policy is too complex: wildcard complexity exceeds %d points", maxWildcardPoints)
 		}
 	}
