@@ -43,7 +43,8 @@ const keptExpansion = 16
 // be their Encodings. Decode returns about how many bytes the publication holds.
 func (p *Publication) Decode(e codec.Encodings) (bytes int) {
 	c := p.content(e)
-	p.decoded, bytes = c, len(p.Record.Data)
+	p.decoded = c
+	bytes = len(p.Record.Data)
 	for _, item := range p.Record.Metadata {
 		bytes += 2 * (len(item.Key) + len(item.Value))
 	}
@@ -60,7 +61,11 @@ func (p *Publication) Signature() filter.Signature { return filter.SignatureOf(p
 // Cheap reports whether the publication is decoded and has at most this many bytes to filter.
 func (p *Publication) Cheap(bytes int) bool {
 	c := p.decoded
-	return c != nil && (c.BodyEncoding == "" || c.plain != nil) && len(p.Record.Data)+len(c.plain) <= bytes
+	if c == nil {
+		return false
+	}
+	hasPlainBody := c.BodyEncoding == "" || c.plain != nil
+	return hasPlainBody && len(p.Record.Data)+len(c.plain) <= bytes
 }
 
 // content is a decoded publication.
@@ -94,7 +99,8 @@ func (c *content) text() (body []byte, attributes []codec.Attribute) {
 	if c.BodyEncoding == "" {
 		return c.Body, c.Attributes
 	}
-	if body = c.plain; body == nil {
+	body = c.plain
+	if body == nil {
 		body = c.decompress(maxDecodedBytes)
 	}
 	if body != nil {

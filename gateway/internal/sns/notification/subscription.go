@@ -91,7 +91,8 @@ func (s *Subscription) convert(p *Publication, q Queue) (codec.Record, codec.Mes
 		m.Body = s.envelope(p, c)
 		return encode(&m), m
 	}
-	m.Body, m.Attributes = c.Body, c.Attributes
+	m.Body = c.Body
+	m.Attributes = c.Attributes
 	if c.BodyEncoding == "" {
 		return encode(&m), m
 	}
