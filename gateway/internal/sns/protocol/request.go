@@ -24,7 +24,8 @@ func SetAttribute(parameter string) func(*query.Form, *sns.SetAttributeRequest) 
 
 // CreateTopic decodes the request of that action.
 func CreateTopic(f *query.Form, r *sns.CreateTopicRequest) (err error) {
-	r.Name, r.DataProtectionPolicy = f.Get("Name"), f.Get("DataProtectionPolicy")
+	r.Name = f.Get("Name")
+	r.DataProtectionPolicy = f.Get("DataProtectionPolicy")
 	if r.Attributes, err = f.Map("Attributes"); err != nil {
 		return err
 	}
@@ -69,7 +70,8 @@ func UntagResource(f *query.Form, r *sns.UntagRequest) (err error) {
 
 // Permission decodes the request of AddPermission or RemovePermission.
 func Permission(f *query.Form, r *sns.PermissionRequest) (err error) {
-	r.TopicARN, r.Label = f.Get("TopicArn"), f.Get("Label")
+	r.TopicARN = f.Get("TopicArn")
+	r.Label = f.Get("Label")
 	if r.Accounts, err = f.Strings("AWSAccountId"); err != nil {
 		return err
 	}
@@ -79,7 +81,9 @@ func Permission(f *query.Form, r *sns.PermissionRequest) (err error) {
 
 // Subscribe decodes the request of that action.
 func Subscribe(f *query.Form, r *sns.SubscribeRequest) (err error) {
-	r.TopicARN, r.Protocol, r.Endpoint = f.Get("TopicArn"), f.Get("Protocol"), f.Get("Endpoint")
+	r.TopicARN = f.Get("TopicArn")
+	r.Protocol = f.Get("Protocol")
+	r.Endpoint = f.Get("Endpoint")
 	r.Attributes, err = f.Map("Attributes")
 	return err
 }
@@ -113,7 +117,8 @@ func PublishBatch(f *query.Form, r *sns.PublishBatchRequest) error {
 		return err
 	}
 	entries := list.Sorted()
-	r.TopicARN, r.Entries = f.Get("TopicArn"), make([]sns.Entry, len(entries))
+	r.TopicARN = f.Get("TopicArn")
+	r.Entries = make([]sns.Entry, len(entries))
 	for i := range entries {
 		r.Entries[i] = entries[i].result()
 	}
