@@ -48,21 +48,25 @@ func (s *Service) reviewTopics() (subscribed int) {
 	s.mu.Unlock()
 	var lost []string
 	for _, q := range s.entries.List(entry.Topics, "", math.MaxInt) {
-		t, f := topicOf(q), gone[q.Incarnation]
+		t := topicOf(q)
+		f := gone[q.Incarnation]
 		delete(gone, q.Incarnation)
 		if len(s.entries.List(entry.SubscriptionsOf(t.Name), "", 1)) > 0 {
 			subscribed++
 		} else if f == nil {
 			continue
 		}
-		spec, wasBusy := s.Spec(&t), f != nil && f.Busy()
+		spec := s.Spec(&t)
+		wasBusy := f != nil && f.Busy()
 		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
 			continue
 		}
-		if f = s.fanOut(&q); wasBusy && !s.opts.Consumer.Open(spec) {
+		f = s.fanOut(&q)
+		if wasBusy && !s.opts.Consumer.Open(spec) {
 			lost = append(lost, q.Name)
 		}
-		if f.Changed(); f.Busy() {
+		f.Changed()
+		if f.Busy() {
 			s.opts.Consumer.Queue(spec)
 			if now, _, _ := s.entries.Look(q.Name); now.Incarnation != q.Incarnation { // it was deleted meanwhile
 				s.opts.Consumer.Forget(q.Topic, q.Consumer, q.Incarnation)
@@ -115,7 +119,8 @@ func (o *source) Confirm(ctx context.Context) error {
 func (o *source) Entries() (list []*fanout.Entry) {
 	name, _ := NameOf(o.topic.Name)
 	before := o.parsed
-	o.parsed, list = make(map[uint64]parsedEntry, len(before)), make([]*fanout.Entry, 0, len(before))
+	o.parsed = make(map[uint64]parsedEntry, len(before))
+	list = make([]*fanout.Entry, 0, len(before))
 	var changed []catalog.Queue // parsed after the loop, which holds the catalog's lock
 	for q, d := range o.s.entries.Subscriptions(entry.SubscriptionsOf(name)) {
 		if d.Stage == entry.OwnConsumer {
@@ -126,18 +131,21 @@ func (o *source) Entries() (list []*fanout.Entry) {
 		if !same || p.stage != d.Stage {
 			e := &fanout.Entry{ID: q.Incarnation, Held: d.Stage != entry.Cursor, Start: startOf(d)}
 			if known {
-				e.Subscription, e.Settings = p.Subscription, p.Settings
+				e.Subscription = p.Subscription
+				e.Settings = p.Settings
 			}
 			p = parsedEntry{e, d.Stage, q.Attributes, q.ExpiredBefore}
 		}
 		if !same {
 			changed = append(changed, q)
 		}
-		o.parsed[p.ID], list = p, append(list, p.Entry)
+		o.parsed[p.ID] = p
+		list = append(list, p.Entry)
 	}
 	for i := range changed {
 		e := o.parsed[changed[i].Incarnation]
-		if e.Settings = o.s.settingsOf(&changed[i]); e.Subscription == nil {
+		e.Settings = o.s.settingsOf(&changed[i])
+		if e.Subscription == nil {
 			e.Subscription = o.s.newSubscription(&changed[i])
 		}
 	}

@@ -109,6 +109,9 @@ func (s *Service) owned() []catalog.Queue {
 			return routers[q.Incarnation] == nil
 		}
 		topic, _, ok := s.entries.Look(entry.Topic(sub.Topic))
-		return !ok || s.opts.Homes != nil && !s.opts.Homes.Here(new(specOf(&topic, consumer.Settings{})).Key())
+		if !ok {
+			return true
+		}
+		return s.opts.Homes != nil && !s.opts.Homes.Here(new(specOf(&topic, consumer.Settings{})).Key())
 	})
 }

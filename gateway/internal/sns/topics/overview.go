@@ -95,7 +95,8 @@ func (s *Service) Overview(ctx context.Context, name string) (*Overview, error) 
 	if !ok {
 		return nil, catalog.ErrNotFound
 	}
-	t, subs := topicOf(q), s.subscriptionEntries(name)
+	t := topicOf(q)
+	subs := s.subscriptionEntries(name)
 	list := s.statuses(ctx, subs, func() (*Report, error) { return s.opts.Report(ctx, name) })
 	return &Overview{Summary: s.summary(&t, len(subs)), Attributes: orEmpty(t.Attributes), Tags: orEmpty(t.Tags), List: list}, nil
 }
@@ -114,7 +115,8 @@ func (s *Service) statuses(ctx context.Context, subs []catalog.Queue, report fun
 	var counting errgroup.Group
 	counting.SetLimit(countsAtOnce)
 	for i := range subs {
-		q, out := &subs[i], &list[i]
+		q := &subs[i]
+		out := &list[i]
 		sub := subscriptionOf(*q)
 		*out = Status{
 			ARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic) + ":" + sub.ID, Consumer: q.Consumer,
@@ -129,7 +131,8 @@ func (s *Service) statuses(ctx context.Context, subs []catalog.Queue, report fun
 			continue
 		}
 		topic, _, _ := s.entries.Look(entry.Topic(sub.Topic))
-		out.Consumer, out.Home = topic.Consumer, s.owner(&topic)
+		out.Consumer = topic.Consumer
+		out.Home = s.owner(&topic)
 		r, err := report()
 		out.describe(r, q.Incarnation, err)
 	}
@@ -166,7 +169,9 @@ func (out *Status) describe(r *Report, incarnation uint64, err error) {
 }
 
 func (out *Status) addOutcomes(status *fanout.Status) {
-	out.Outcomes, out.LastRejection, out.Trouble = status.Outcomes, status.LastRejection, cmp.Or(status.Failure, out.Trouble)
+	out.Outcomes = status.Outcomes
+	out.LastRejection = status.LastRejection
+	out.Trouble = cmp.Or(status.Failure, out.Trouble)
 }
 
 // describeOwnConsumer fills in the state of a subscription that still has a consumer of its own.

@@ -33,28 +33,36 @@ func (s *Service) configureOwnConsumers(topic string) {
 // how many there are in all. The Consumer itself closes those that another gateway comes to own.
 func (s *Service) reviewOwnConsumers() int {
 	all := s.ownConsumers(entry.Subscriptions)
-	before, open := s.routers(), make(map[uint64]*router)
-	gatesBefore, gates := s.converter.open(), make(map[uint64]*gate)
+	before := s.routers()
+	open := make(map[uint64]*router)
+	gatesBefore := s.converter.open()
+	gates := make(map[uint64]*gate)
 	var lost []string
 	for i := range all {
 		q := &all[i]
 		spec := s.subscriptionSpec(q)
-		r, g := before[q.Incarnation], gatesBefore[q.Incarnation]
+		r := before[q.Incarnation]
+		g := gatesBefore[q.Incarnation]
 		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
 			if r != nil && s.opts.Consumer.Open(spec) {
-				open[q.Incarnation], gates[q.Incarnation] = r, g // it stays open if its ownership returns in time
+				// It stays open if its ownership returns in time.
+				open[q.Incarnation] = r
+				gates[q.Incarnation] = g
 			}
 			continue
 		}
 		if r == nil {
-			if r = s.newRouter(q); r == nil {
+			r = s.newRouter(q)
+			if r == nil {
 				continue
 			}
 			g = &gate{Router: r, entries: s.entries, sub: *q, seen: make(map[int64]bool)}
 		} else if !s.opts.Consumer.Open(spec) {
 			lost = append(lost, q.Name)
 		}
-		open[q.Incarnation], gates[q.Incarnation], spec.Relay = r, g, g
+		open[q.Incarnation] = r
+		gates[q.Incarnation] = g
+		spec.Relay = g
 		s.opts.Consumer.Queue(spec)
 	}
 	s.mu.Lock()

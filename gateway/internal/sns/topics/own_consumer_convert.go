@@ -119,7 +119,8 @@ func (c *converter) convert(ctx context.Context, g *gate) {
 func (c *converter) advance(ctx context.Context, g *gate) error {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	view, seen := c.s.opts.Consumer.Overview(ctx, c.s.subscriptionSpec(&g.sub)), g.partitions()
+	view := c.s.opts.Consumer.Overview(ctx, c.s.subscriptionSpec(&g.sub))
+	seen := g.partitions()
 	for i := range view.Partitions {
 		seen = append(seen, view.Partitions[i].ID)
 	}

@@ -65,7 +65,8 @@ func (g *gate) Deliver(ctx context.Context, batch []relay.Message, w relay.Write
 	indexes := subset{Writer: w}
 	for i := range batch {
 		if m := &batch[i]; m.Offset < d.Cut[m.Partition] {
-			below, indexes.inBatch = append(below, *m), append(indexes.inBatch, i)
+			below = append(below, *m)
+			indexes.inBatch = append(indexes.inBatch, i)
 		}
 	}
 	if len(below) > 0 {

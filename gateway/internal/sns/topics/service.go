@@ -79,8 +79,10 @@ type Service struct {
 // Catalog.Run, and the deliveries end when the Consumer is closed.
 func New(o Options) *Service {
 	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
-	s.budget, s.fanOuts = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes)), make(map[uint64]*fanout.Topic)
-	s.task, s.converter = ondemand.New(s.run), newConverter(s)
+	s.budget = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes))
+	s.fanOuts = make(map[uint64]*fanout.Topic)
+	s.task = ondemand.New(s.run)
+	s.converter = newConverter(s)
 	if o.Registerer != nil {
 		o.Registerer.MustRegister(newMetrics(s))
 	}

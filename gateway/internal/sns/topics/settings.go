@@ -21,7 +21,8 @@ func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 
 // settingsOf parses the attributes of a subscription.
 func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
-	sub, o := subscriptionOf(*q), &s.opts
+	sub := subscriptionOf(*q)
+	o := &s.opts
 	parsed, err := sns.SubscriptionSettingsOf(q.Attributes)
 	arn := sns.TopicARN(o.Region, o.Account, sub.Topic)
 	return &fanout.Settings{

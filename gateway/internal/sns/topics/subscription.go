@@ -84,7 +84,8 @@ func (s *Service) subscriptionEntry(ctx context.Context, topic, id string) (cata
 // Subscriptions returns, in order, up to most subscriptions whose Cursor sorts after the given one.
 // They are those of one topic, or of all topics if topic is "".
 func (s *Service) Subscriptions(ctx context.Context, topic, after string, most int) ([]Subscription, error) {
-	prefix, err := entry.Subscriptions, s.opts.Catalog.Await(ctx)
+	prefix := entry.Subscriptions
+	err := s.opts.Catalog.Await(ctx)
 	if topic != "" && err == nil {
 		prefix = entry.SubscriptionsOf(topic)
 		_, err = s.Topic(ctx, topic)

@@ -88,7 +88,8 @@ func (s *Service) deadLetterQueue(attributes map[string]string) string {
 // DeadLetterSources returns the subscriptions that have a RedrivePolicy, by the name of its target.
 // Each is identified by the name of its entry, which entry.Split divides into topic and queue.
 func (s *Service) DeadLetterSources() map[string][]string {
-	sources, targets := make(map[string][]string), make(map[string]string)
+	sources := make(map[string][]string)
+	targets := make(map[string]string)
 	for q := range s.entries.Subscriptions(entry.Subscriptions) {
 		if policy := q.Attributes[sns.AttrRedrivePolicy]; policy != "" {
 			if targets[policy] == "" { // Many subscriptions share a policy, so each is parsed once.
@@ -109,7 +110,10 @@ func (s *Service) checkSharedTopics(topic, queue string, attributes map[string]s
 	for q := range s.entries.Subscriptions(entry.SubscriptionsOf(topic)) {
 		_, other := entry.Split(q.Name)
 		for _, name := range []string{other, s.deadLetterQueue(q.Attributes)} {
-			if other != queue && name != "" && (pathOf(name) == pathOf(own[0]) || pathOf(name) == pathOf(own[1])) {
+			if other == queue || name == "" {
+				continue
+			}
+			if path := pathOf(name); path == pathOf(own[0]) || path == pathOf(own[1]) {
 				all = append(all, name)
 			}
 		}
