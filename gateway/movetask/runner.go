@@ -70,7 +70,8 @@ func New(o Options) (*Runner, error) {
 // Start records a task that this Runner will run. It sets Owner and Started.
 // See catalog.StartTask for the other fields of t and for the errors.
 func (r *Runner) Start(ctx context.Context, t catalog.Task) (catalog.Task, error) {
-	t.Owner, t.Started = r.owner, time.Now().UnixMilli()
+	t.Owner = r.owner
+	t.Started = time.Now().UnixMilli()
 	t, err := r.catalog.StartTask(ctx, t)
 	if err == nil {
 		poke(r.wake)

@@ -31,15 +31,18 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrup
 		}
 		log.LogAttrs(ctx, slog.LevelInfo, "took over move task")
 	}
-	rounds, most := Rounds(&moveRounds{mover, t}), batch(t.Rate)
+	rounds := Rounds(&moveRounds{mover, t})
+	most := batch(t.Rate)
 	if t.Replay != "" {
-		if rounds = replayer.OpenReplay(t, resumed); t.Rate == 0 {
+		rounds = replayer.OpenReplay(t, resumed)
+		if t.Rate == 0 {
 			most = unlimitedReplay
 		}
 	}
 	defer rounds.Close()
 	moved.confirmed = t.Moved
-	reported, failures := time.Now(), 0
+	reported := time.Now()
+	failures := 0
 	for {
 		// A cancellation may have come through another gateway.
 		now, active := r.find(t)
@@ -56,12 +59,15 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrup
 		}
 		moved.confirmed += int64(did.moved)
 		r.metrics.moved.Add(float64(did.moved))
-		if failures++; did.err == nil {
+		failures++
+		if did.err == nil {
 			failures = 0
 		} else {
 			log.LogAttrs(ctx, slog.LevelWarn, "moving messages failed", slog.Any("error", did.err), slog.Int("failures", failures))
 		}
-		did.failures, did.took, did.age = failures, time.Since(began), time.Since(time.UnixMilli(t.Started))
+		did.failures = failures
+		did.took = time.Since(began)
+		did.age = time.Since(time.UnixMilli(t.Started))
 		next := decide(t.Rate, did)
 		if next.status.Active() {
 			if did.err != nil { // an error that ends the task comes with an exact count
