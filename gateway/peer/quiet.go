@@ -33,9 +33,12 @@ func ConnState(c net.Conn, state http.ConnState) {
 // quiet, or ctx ends. Connections are served in the meantime. In contrast, http.Server.Shutdown keeps
 // a new connection open for five seconds and drops a request that arrives on it.
 func (t *Table) AwaitQuiet(ctx context.Context, quiet time.Duration) {
-	for completed, since := t.completed.Load(), time.Now(); !t.empty(); {
+	completed := t.completed.Load()
+	since := time.Now()
+	for !t.empty() {
 		if t.begun.Load() != completed {
-			completed, since = t.completed.Load(), time.Now()
+			completed = t.completed.Load()
+			since = time.Now()
 		} else if time.Since(since) >= quiet {
 			return
 		}

@@ -77,7 +77,8 @@ func New(o Options) *Table {
 func (t *Table) SetLimits(connections, perAddress int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.all, t.own = connections, perAddress
+	t.all = connections
+	t.own = perAddress
 }
 
 // isProxy reports whether an address is in Options.Proxies.
@@ -99,7 +100,9 @@ func (t *Table) add(c *conn) bool {
 	if p == nil {
 		p = &Peer{address: key, proxy: proxy}
 	}
-	if t.own > 0 && !p.proxy && p.connections >= t.own || t.all > 0 && t.connections >= t.all && !t.evictOldest() {
+	addressFull := t.own > 0 && !p.proxy && p.connections >= t.own
+	tableFull := t.all > 0 && t.connections >= t.all
+	if addressFull || (tableFull && !t.evictOldest()) {
 		t.rejected.Inc()
 		return false
 	}
@@ -143,7 +146,8 @@ func (t *Table) removeLocked(c *conn) {
 	t.protect(c)
 	t.connections--
 	t.open.Dec()
-	if c.peer.connections--; c.peer.connections == 0 {
+	c.peer.connections--
+	if c.peer.connections == 0 {
 		delete(t.peers, c.peer.address)
 	}
 }
