@@ -24,7 +24,8 @@ type scratch struct {
 // of the cost for such short input, and consecutive requests often use the same key.
 func (s *scratch) use(id derivedID, key *digest) {
 	if s.mac == nil || s.id != id {
-		s.mac, s.id = hmac.New(sha256.New, key[:]), id.clone()
+		s.mac = hmac.New(sha256.New, key[:])
+		s.id = id.clone()
 	}
 }
 
@@ -145,7 +146,8 @@ func normalPath(path string) string {
 		}
 	}
 	normal := "/" + strings.Join(kept, "/")
-	if len(kept) > 0 && (strings.HasSuffix(path, "/") || strings.HasSuffix(path, "/.") || strings.HasSuffix(path, "/..")) {
+	namesDirectory := strings.HasSuffix(path, "/") || strings.HasSuffix(path, "/.") || strings.HasSuffix(path, "/..")
+	if len(kept) > 0 && namesDirectory {
 		normal += "/"
 	}
 	return normal
@@ -156,7 +158,7 @@ func appendEscaped(b []byte, s string, keepSlash bool) []byte {
 	const digits = "0123456789ABCDEF"
 	for i := range len(s) {
 		c := s[i]
-		if unreserved(c) || keepSlash && c == '/' {
+		if unreserved(c) || (keepSlash && c == '/') {
 			b = append(b, c)
 			continue
 		}
@@ -166,5 +168,11 @@ func appendEscaped(b []byte, s string, keepSlash bool) []byte {
 }
 
 func unreserved(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '.' || c == '_' || c == '~'
+	switch {
+	case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9':
+		return true
+	case c == '-', c == '.', c == '_', c == '~':
+		return true
+	}
+	return false
 }

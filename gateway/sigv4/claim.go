@@ -82,14 +82,21 @@ func (c *claim) setCredential(credential string) error {
 	if end != terminator {
 		return reject(BadScope, "Credential should be scoped with a valid terminator: '%s', not '%s'.", terminator, clip(end, maxEcho))
 	}
-	c.accessKeyID, c.scope, c.date, c.region, c.service = id, scope, date, region, service
+	c.accessKeyID = id
+	c.scope = scope
+	c.date = date
+	c.region = region
+	c.service = service
 	return nil
 }
 
 // setSigned parses the names of the signed headers. It sorts them, because a client may send the
 // list unsorted and still sign the canonical order.
 func (c *claim) setSigned(list string) error {
-	last, sorted, count, host := "", true, 0, false
+	last := ""
+	sorted := true
+	count := 0
+	host := false
 	for name := range strings.SplitSeq(list, ";") {
 		if !headerName(name) || count == maxSigned {
 			return reject(Incomplete, "SignedHeaders must be lowercase header names separated by semicolons, got '%s'", clip(list, maxEcho))
@@ -118,7 +125,9 @@ func (c *claim) setSigned(list string) error {
 func headerName(s string) bool {
 	for i := range len(s) {
 		b := s[i]
-		if !unreserved(b) && strings.IndexByte("!#$%&'*+^`|", b) < 0 || b >= 'A' && b <= 'Z' {
+		inToken := unreserved(b) || strings.IndexByte("!#$%&'*+^`|", b) >= 0
+		upper := b >= 'A' && b <= 'Z'
+		if !inToken || upper {
 			return false
 		}
 	}

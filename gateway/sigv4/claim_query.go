@@ -38,7 +38,12 @@ func (c *claim) readQuery() error {
 		}
 		values[i] = decoded(values[i])
 	}
-	name, credential, date, expires, signed, signature := values[0], values[1], values[2], values[3], values[4], values[5]
+	name := values[0]
+	credential := values[1]
+	date := values[2]
+	expires := values[3]
+	signed := values[4]
+	signature := values[5]
 	if name != algorithm {
 		return reject(Incomplete, "Unsupported AWS 'algorithm': '%s'", clip(name, maxEcho))
 	}

@@ -69,9 +69,11 @@ func newKeyring(keys []Key) (keyring, error) {
 		}
 		switch {
 		case k.Topics != nil:
-			k.Queues, k.Topics = prefixesOf(k.Queues), prefixesOf(k.Topics)
+			k.Queues = prefixesOf(k.Queues)
+			k.Topics = prefixesOf(k.Topics)
 		case k.Queues != nil:
-			k.Queues, k.Topics = slices.Clone(k.Queues), []string{}
+			k.Queues = slices.Clone(k.Queues)
+			k.Topics = []string{}
 		}
 		k.Actions = slices.Clone(k.Actions) // preserves the difference between nil and empty
 		for i, action := range k.Actions {
@@ -104,7 +106,11 @@ type Identity struct {
 // AllowsAction reports whether the holder may call an action, regardless of queue restrictions.
 // A holder who is authorized for no topic may call no SNS action.
 func (i Identity) AllowsAction(action string) bool {
-	if i.key == nil || strings.HasPrefix(action, "sns:") && i.key.Topics != nil && len(i.key.Topics) == 0 {
+	if i.key == nil {
+		return false
+	}
+	noTopics := i.key.Topics != nil && len(i.key.Topics) == 0
+	if strings.HasPrefix(action, "sns:") && noTopics {
 		return false
 	}
 	return i.key.Actions == nil || slices.Contains(i.key.Actions, single(action))

@@ -131,7 +131,8 @@ func (v *Verifier) Check(r *http.Request, now time.Time) (Claimed, error) {
 
 // Prove completes the verification that Check started.
 func (v *Verifier) Prove(r *http.Request, body []byte, claimed Claimed) (Identity, error) {
-	c, key := claimed.claim, claimed.key
+	c := claimed.claim
+	key := claimed.key
 	sum := sha256.Sum256(body)
 	if err := checkDigest(r.Header[headerDigest], &sum); err != nil {
 		return Identity{}, err
