@@ -30,7 +30,12 @@ func isIdentifier(s string) bool {
 }
 
 func isIdentifierChar(c rune) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_'
+	lower := c >= 'a' && c <= 'z'
+	upper := c >= 'A' && c <= 'Z'
+	digit := c >= '0' && c <= '9'
+	punctuation := c == '-' || c == '_'
+	alphanumeric := lower || upper || digit
+	return alphanumeric || punctuation
 }
 
 // ARN is a parsed arn:PARTITION:sns:REGION:ACCOUNT:TOPIC. The ARN of a subscription also has :ID.

@@ -50,7 +50,8 @@ func apply(set, current map[string]string, check func(name, value string) (strin
 		if err != nil {
 			return nil, err
 		}
-		if all[name] = value; value == "" {
+		all[name] = value
+		if value == "" {
 			delete(all, name)
 		}
 	}
@@ -64,8 +65,7 @@ func sameValues(asked, a, b map[string]string) bool {
 		if a[name] == b[name] {
 			continue
 		}
-		var x, y any
-		if !strings.HasSuffix(name, "Policy") || json.Unmarshal([]byte(a[name]), &x) != nil || json.Unmarshal([]byte(b[name]), &y) != nil || !reflect.DeepEqual(x, y) {
+		if !strings.HasSuffix(name, "Policy") || !sameJSON(a[name], b[name]) {
 			return false
 		}
 	}
@@ -143,4 +143,13 @@ func checkUnsupported(name, value, reason string) (string, error) {
 
 func unknownAttribute(name string) error {
 	return Invalid("AttributeName Reason: Unknown attribute %.256s", name)
+}
+
+// sameJSON reports whether two texts are JSON documents with the same content.
+func sameJSON(a, b string) bool {
+	var x, y any
+	if json.Unmarshal([]byte(a), &x) != nil || json.Unmarshal([]byte(b), &y) != nil {
+		return false
+	}
+	return reflect.DeepEqual(x, y)
 }

@@ -22,7 +22,8 @@ func overlay(base, top json.RawMessage) json.RawMessage {
 		return top
 	}
 	for key, value := range set {
-		if value = overlay(all[key], value); value != nil {
+		value = overlay(all[key], value)
+		if value != nil {
 			all[key] = value
 		}
 	}

@@ -59,7 +59,8 @@ func checkAttributeName(name string) error {
 }
 
 func checkAttributeValue(a *api.Attribute) error {
-	transport, field := api.Transport(a.DataType), "String"
+	transport := api.Transport(a.DataType)
+	field := "String"
 	if transport == "Binary" {
 		field = transport
 	}

@@ -21,7 +21,8 @@ func Page[T any](items []T, cursor func(T) string) (page []T, token string) {
 // ParseToken returns the cursor in a NextToken, or "" for an empty token.
 func ParseToken(token string) (string, error) {
 	cursor, err := base64.RawURLEncoding.DecodeString(token)
-	if topic, _, _ := strings.Cut(string(cursor), ":"); err != nil || token != "" && !ValidName(topic) {
+	topic, _, _ := strings.Cut(string(cursor), ":")
+	if err != nil || (token != "" && !ValidName(topic)) {
 		return "", Invalid("NextToken")
 	}
 	return string(cursor), nil

@@ -36,7 +36,8 @@ func CheckPublish(e *Entry, rules api.SendRules) (body []byte, err error) {
 	if err := checkMessageIDs(e, rules.FIFO, rules.ContentBased); err != nil {
 		return nil, err
 	}
-	if body = e.Message; e.Structure == "json" { // other values are ignored
+	body = e.Message
+	if e.Structure == "json" { // other values are ignored
 		if body, err = selectBody(e.Message); err != nil {
 			return nil, err
 		}
@@ -48,7 +49,10 @@ func CheckPublish(e *Entry, rules api.SendRules) (body []byte, err error) {
 }
 
 func validSubject(s string) bool {
-	return s != "" && utf8.RuneCountInString(s) <= maxSubject && codec.ValidBody([]byte(s)) && !strings.ContainsFunc(s, unicode.IsControl)
+	if s == "" || utf8.RuneCountInString(s) > maxSubject {
+		return false
+	}
+	return codec.ValidBody([]byte(s)) && !strings.ContainsFunc(s, unicode.IsControl)
 }
 
 func checkMessageIDs(e *Entry, fifo, contentBased bool) error {
@@ -67,7 +71,11 @@ func checkMessageIDs(e *Entry, fifo, contentBased bool) error {
 }
 
 func checkMessageID(parameter string, id api.Text) error {
-	if id.Set && (id.Value == "" || len(id.Value) > api.MaxGroupIDLength || strings.ContainsFunc(id.Value, func(r rune) bool { return r <= ' ' || r > '~' })) {
+	if !id.Set {
+		return nil
+	}
+	unprintable := func(r rune) bool { return r <= ' ' || r > '~' }
+	if id.Value == "" || len(id.Value) > api.MaxGroupIDLength || strings.ContainsFunc(id.Value, unprintable) {
 		return Invalid("%[1]s Reason: %[1]s can only include alphanumeric and punctuation characters. 1 to 128 in length.", parameter)
 	}
 	return nil

@@ -163,7 +163,8 @@ func (t *Topic) Describe(subscriptions int) map[string]string {
 		"SubscriptionsConfirmed":  strconv.Itoa(subscriptions), "SubscriptionsPending": "0", "SubscriptionsDeleted": "0",
 	}
 	if IsFIFO(t.ARN) {
-		defaults[AttrFifoTopic], defaults[AttrContentBased] = "true", "false"
+		defaults[AttrFifoTopic] = "true"
+		defaults[AttrContentBased] = "false"
 	}
 	return merged(defaults, t.Attributes)
 }
