@@ -41,7 +41,9 @@ func escapeJSON(dst []byte, c byte) []byte {
 // appendJSONString is appendJSON for short strings.
 func appendJSONString(dst []byte, s string) []byte {
 	for i := range len(s) {
-		if c := s[i]; c < 0x20 || c == '"' || c == '\\' || c >= utf8.RuneSelf {
+		c := s[i]
+		escaped := c < 0x20 || c == '"' || c == '\\'
+		if escaped || c >= utf8.RuneSelf {
 			return appendJSON(dst, []byte(s))
 		}
 	}
@@ -62,7 +64,8 @@ func appendXML(dst, s []byte) []byte {
 			return dst
 		}
 		s = s[n:]
-		size, with := 1, "\ufffd"
+		size := 1
+		with := "\ufffd"
 		switch s[0] {
 		case '&':
 			with = "&amp;"
@@ -78,7 +81,8 @@ func appendXML(dst, s []byte) []byte {
 			with = string(s[:1])
 		case nonCharacterLead:
 			// U+FFFE, U+FFFF, or another character with the same first byte.
-			if size = 3; s[1] != 0xbf || s[2] < 0xbe {
+			size = 3
+			if s[1] != 0xbf || s[2] < 0xbe {
 				with = string(s[:3])
 			}
 		}
@@ -101,7 +105,11 @@ func appendXMLString(dst []byte, s string) []byte {
 }
 
 func xmlSpecial(c byte) bool {
-	return c < 0x20 || c == '"' || c == '&' || c == '<' || c == '>' || c == nonCharacterLead
+	switch c {
+	case '"', '&', '<', '>', nonCharacterLead:
+		return true
+	}
+	return c < 0x20
 }
 
 // plainXML returns the length of the prefix of b that has no xmlSpecial byte. It scans

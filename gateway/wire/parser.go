@@ -116,7 +116,8 @@ func (p *parser) open(start byte, want string) (bool, error) {
 	if !p.next(start) {
 		return false, p.mismatch(want)
 	}
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		return false, serialization("The request is nested too deeply.")
 	}
 	return true, nil
@@ -175,7 +176,7 @@ func (p *parser) int(to *api.Int) error {
 		return nil
 	}
 	start := p.pos
-	if p.pos >= len(p.buf) || p.buf[p.pos] != '-' && (p.buf[p.pos] < '0' || p.buf[p.pos] > '9') {
+	if p.pos >= len(p.buf) || !beginsNumber(p.buf[p.pos]) {
 		return p.mismatch("Integer")
 	}
 	if err := p.number(); err != nil {
@@ -193,7 +194,8 @@ func (p *parser) strings(to *[]string) error {
 	*to = nil
 	n := 0
 	return p.array(func() error {
-		if n++; n > maxMembers {
+		n++
+		if n > maxMembers {
 			return tooMany()
 		}
 		var b []byte
@@ -215,12 +217,14 @@ func (p *parser) stringMap(to *map[string]string) error {
 		if err := p.bytes(&b); err != nil {
 			return err
 		}
-		if m[key] = string(b); b == nil {
+		m[key] = string(b)
+		if b == nil {
 			delete(m, key)
 		}
 		return nil
 	})
-	if *to = m; !present {
+	*to = m
+	if !present {
 		*to = nil
 	}
 	return err
@@ -319,7 +323,7 @@ func plain(b []byte) int {
 			break
 		}
 	}
-	for n < len(b) && b[n] >= 0x20 && b[n] != '"' && b[n] != '\\' {
+	for n < len(b) && standsForItself(b[n]) {
 		n++
 	}
 	return n
@@ -447,7 +451,7 @@ func (p *parser) mismatch(want string) error {
 		return serialization("Start of structure or map found where not expected.")
 	case c == '[':
 		return serialization("Start of list found where not expected.")
-	case c == '-' || c >= '0' && c <= '9':
+	case beginsNumber(c):
 		have = "NUMBER_VALUE"
 	case c == 't':
 		have = "TRUE_VALUE"
@@ -458,3 +462,8 @@ func (p *parser) mismatch(want string) error {
 	}
 	return serialization("%s cannot be converted to %s", have, want)
 }
+
+func beginsNumber(c byte) bool { return c == '-' || (c >= '0' && c <= '9') }
+
+// standsForItself reports whether a byte may appear in a JSON string without an escape.
+func standsForItself(c byte) bool { return c >= 0x20 && c != '"' && c != '\\' }

@@ -45,7 +45,8 @@ func (in *Input) DeleteMessage(r *api.DeleteMessageRequest) error {
 func (in *Input) ChangeMessageVisibility(r *api.ChangeMessageVisibilityRequest) error {
 	var e api.HandleEntry
 	err := in.handle(&r.QueueURL, &e)
-	r.ReceiptHandle, r.Visibility = e.ReceiptHandle, e.Visibility
+	r.ReceiptHandle = e.ReceiptHandle
+	r.Visibility = e.Visibility
 	return err
 }
 

@@ -40,7 +40,8 @@ func (s *formSend) member(key string, value []byte) error {
 }
 
 func (s *formSend) result() api.SendEntry {
-	s.entry.Attributes, s.entry.SystemAttributes = s.attributes.Sorted(), s.system.Sorted()
+	s.entry.Attributes = s.attributes.Sorted()
+	s.entry.SystemAttributes = s.system.Sorted()
 	return s.entry
 }
 
@@ -49,7 +50,8 @@ func (f *form) sendMessage(r *api.SendMessageRequest) error {
 	if err := f.Each(s.member); err != nil {
 		return err
 	}
-	r.QueueURL, r.SendEntry = f.Get("QueueUrl"), s.result()
+	r.QueueURL = f.Get("QueueUrl")
+	r.SendEntry = s.result()
 	r.ID = ""
 	return nil
 }
@@ -105,7 +107,9 @@ func (f *form) receiveMessage(r *api.ReceiveMessageRequest) error {
 		}
 		return nil
 	})
-	r.AttributeNames, r.SystemAttributeNames, r.MessageAttributeNames = attributes.Sorted(), system.Sorted(), message.Sorted()
+	r.AttributeNames = attributes.Sorted()
+	r.SystemAttributeNames = system.Sorted()
+	r.MessageAttributeNames = message.Sorted()
 	return err
 }
 

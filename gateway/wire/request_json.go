@@ -42,7 +42,8 @@ func entries[E any](p *parser, to *[]E, member func(e *E, name []byte) error) er
 	*to = (*to)[:0]
 	count := 0
 	err := p.array(func() error {
-		if count++; count > maxEntries {
+		count++
+		if count > maxEntries {
 			return p.skip()
 		}
 		if cap(*to) == 0 {
@@ -110,7 +111,8 @@ func (p *parser) attributeMember(name []byte, a *api.Attribute) error {
 		if err := p.bytes(&v); err != nil {
 			return err
 		}
-		if a.HasString = v != nil; a.HasString || !a.HasBinary {
+		a.HasString = v != nil
+		if a.HasString || !a.HasBinary {
 			a.Value = v
 		}
 		return nil
@@ -118,7 +120,8 @@ func (p *parser) attributeMember(name []byte, a *api.Attribute) error {
 		if err := p.blob(&v); err != nil {
 			return err
 		}
-		if a.HasBinary = v != nil; a.HasBinary || !a.HasString {
+		a.HasBinary = v != nil
+		if a.HasBinary || !a.HasString {
 			a.Value = v
 		}
 		return nil

@@ -43,7 +43,7 @@ const (
 func FormatOf(h http.Header) Format {
 	kind := h.Get("Content-Type")
 	form := strings.HasPrefix(kind, "application/x-www-form-urlencoded")
-	if strings.HasPrefix(kind, "application/x-amz-json-") || !form && h.Get("X-Amz-Target") != "" {
+	if strings.HasPrefix(kind, "application/x-amz-json-") || (!form && h.Get("X-Amz-Target") != "") {
 		return JSON
 	}
 	if strings.Contains(h.Get("Accept"), "application/json") {
@@ -90,7 +90,8 @@ func (in *Input) Form() *query.Form { return &in.form.Form }
 // Forget drops the references to the request body after decoding. Action stays valid.
 func (in *Input) Forget() {
 	in.Action = strings.Clone(in.Action)
-	in.body, in.form = nil, form{}
+	in.body = nil
+	in.form = form{}
 }
 
 func serialization(format string, args ...any) *api.Error {
