@@ -38,11 +38,15 @@ func shardOwner(members []Member, queue string, wanted, n int) int {
 	loads := make([]int, len(members))
 	var assigned [shard.Max]bool
 	for turn := 0; ; turn++ {
-		best, bestShard, highest := 0, 0, uint64(0)
+		best := 0
+		bestShard := 0
+		highest := uint64(0)
 		for m, w := range weights {
 			for s := 0; s < n && loads[m] == turn/len(members); s++ {
 				if h := mix(w, s); !assigned[s] && h >= highest {
-					best, bestShard, highest = m, s, h
+					best = m
+					bestShard = s
+					highest = h
 				}
 			}
 		}
@@ -84,5 +88,8 @@ const MandateAge = 600 * time.Millisecond
 // Deprecated: Gateways no longer write heartbeats. Use cluster.Cluster.Mandate.
 func (v *View) Mandate(self ID, queue string, sent, now time.Time) bool {
 	home, ok := v.Home(queue)
-	return ok && home.ID == self && home.Last > home.Joined && now.Sub(sent) <= MandateAge
+	if !ok || home.ID != self {
+		return false
+	}
+	return home.Last > home.Joined && now.Sub(sent) <= MandateAge
 }

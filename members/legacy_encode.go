@@ -58,7 +58,8 @@ func Decode(b []byte) (Record, error) {
 			r.Peer, b, ok = text(b)
 		}
 	case Expel:
-		if ok = len(b) >= 8; ok {
+		ok = len(b) >= 8
+		if ok {
 			r.Last = int64(binary.BigEndian.Uint64(b)) //nolint:gosec // the bits of an offset
 			b = b[8:]
 		}

@@ -80,7 +80,7 @@ func DecodeRegistration(data string) (Registration, error) {
 	switch {
 	case j.Format != registrationFormat:
 		return Registration{}, fmt.Errorf("%w: format %d", ErrFormat, j.Format)
-	case !ok || j.Name == "" || len(j.Name) > MaxName || len(j.Peer) > MaxPeer || j.Min > j.Max || j.Stage > Leaving:
+	case !ok, j.Name == "", len(j.Name) > MaxName, len(j.Peer) > MaxPeer, j.Min > j.Max, j.Stage > Leaving:
 		return Registration{}, fmt.Errorf("%w: invalid ID, name, address, protocol range or stage", ErrFormat)
 	}
 	r := Registration{ID: id, Name: j.Name, Peer: j.Peer, Protocols: Protocols{Min: j.Min, Max: j.Max}, Stage: j.Stage, Rejoined: j.Rejoined}

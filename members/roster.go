@@ -31,7 +31,8 @@ func NewRoster(registrations []Registration) *Roster {
 		// The abandoned session of a process lasts until its timeout. Until then the process has
 		// been registered without a gap, and keeps its rank.
 		if i := slices.IndexFunc(r.all, func(old Registration) bool { return old.ID == g.ID }); i >= 0 {
-			g.Order, g.Rejoined = r.all[i].Order, r.all[i].Rejoined
+			g.Order = r.all[i].Order
+			g.Rejoined = r.all[i].Rejoined
 			r.all[i] = g
 		} else {
 			r.all = append(r.all, g)
