@@ -67,7 +67,8 @@ func eachEntry(frame []byte, f func(entry)) error {
 		e := entry{kind: entryKind(frame[0])}
 		var n int
 		frame = frame[1:]
-		if e.id, n = binary.Uvarint(frame); n <= 0 {
+		e.id, n = binary.Uvarint(frame)
+		if n <= 0 {
 			return errFrame
 		}
 		frame = frame[n:]
@@ -75,7 +76,8 @@ func eachEntry(frame []byte, f func(entry)) error {
 		if n <= 0 || length > uint64(len(frame)-n) {
 			return errFrame
 		}
-		e.data, frame = frame[n:n+int(length)], frame[n+int(length):]
+		e.data = frame[n : n+int(length)]
+		frame = frame[n+int(length):]
 		f(e)
 	}
 	return nil

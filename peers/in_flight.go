@@ -23,7 +23,8 @@ func (w *inFlight) begin() bool {
 func (w *inFlight) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.count--; w.count == 0 && w.over != nil {
+	w.count--
+	if w.count == 0 && w.over != nil {
 		close(w.over)
 	}
 }

@@ -49,7 +49,8 @@ type attempt struct {
 // open returns the stream. Concurrent callers share one attempt, and each waits until its ctx ends.
 func (l *link) open(ctx context.Context) (*stream, error) {
 	l.mu.Lock()
-	s, a := l.stream, l.opening
+	s := l.stream
+	a := l.opening
 	if s == nil && a == nil {
 		a = &attempt{done: make(chan struct{})}
 		l.opening = a
@@ -79,7 +80,8 @@ func (l *link) connect(a *attempt) {
 	defer l.mu.Unlock()
 	l.opening = nil
 	if err == nil {
-		l.stream, a.s = s, s
+		l.stream = s
+		a.s = s
 		return
 	}
 	if failed := l.failed.Load(); failed != nil {
@@ -180,7 +182,8 @@ func (s *stream) watch(ctx context.Context, conn *countingConn) {
 			return
 		}
 		s.mu.Lock()
-		waits, large := len(s.waiting) > 0, s.bytes/bytesPerExtraInterval
+		waits := len(s.waiting) > 0
+		large := s.bytes / bytesPerExtraInterval
 		s.mu.Unlock()
 		if silence.tick(waits) >= clientSilenceLimit+large {
 			s.l.silent(conn)

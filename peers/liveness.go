@@ -57,8 +57,10 @@ type silence struct {
 // requests were in flight.
 func (s *silence) tick(waits bool) int {
 	traffic := s.conn.traffic.Load()
-	if s.intervals++; traffic != s.last || !waits {
-		s.last, s.intervals = traffic, 0
+	s.intervals++
+	if traffic != s.last || !waits {
+		s.last = traffic
+		s.intervals = 0
 	}
 	return s.intervals
 }

@@ -31,7 +31,8 @@ func (o *outbox) put(e entry, limit int) bool {
 		e.over()
 		return true
 	}
-	o.entries, o.bytes = append(o.entries, e), o.bytes+e.size()
+	o.entries = append(o.entries, e)
+	o.bytes += e.size()
 	o.mu.Unlock()
 	select {
 	case o.some <- struct{}{}:
@@ -53,7 +54,8 @@ func (o *outbox) run(ctx context.Context, send func(frame []byte) error) error {
 		runtime.Gosched()
 		entries := o.take()
 		for len(entries) > 0 {
-			n, size := 1, entries[0].size()
+			n := 1
+			size := entries[0].size()
 			for n < len(entries) && size+entries[n].size() <= maxFrame {
 				size += entries[n].size()
 				n++

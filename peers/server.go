@@ -256,10 +256,12 @@ func (in *incoming) begin(e entry) {
 		cancel()
 		out := entry{kind: entryResponse, id: e.id, data: response, sent: in.s.inFlight.end}
 		if err != nil {
-			out.kind, out.data = entryFailure, []byte(err.Error())
+			out.kind = entryFailure
+			out.data = []byte(err.Error())
 		}
 		if !in.out.put(out, maxResponseBytes) { // the client is not reading
-			out.kind, out.data = entryFailure, []byte("too many responses are unread")
+			out.kind = entryFailure
+			out.data = []byte("too many responses are unread")
 			if !in.out.put(out, 2*maxResponseBytes) {
 				out.over()
 			}
