@@ -13,7 +13,7 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// Spec returns the shared consumer of a topic. It deduplicates the publications of a FIFO topic, and
+// Spec returns the consumer of a topic. It deduplicates the publications of a FIFO topic, and
 // passes all publications to the subscriptions.
 func (s *Service) Spec(t *Topic) consumer.Spec {
 	spec := specOf(&t.Entry, consumer.Settings{DeduplicationPerGroup: t.perGroup()})
@@ -80,7 +80,7 @@ func (s *Service) reviewTopics() (subscribed int) {
 	return subscribed
 }
 
-// checkLost checks the entries whose shared consumers have closed themselves. The catalog logs a loss,
+// checkLost checks the entries whose consumers have closed themselves. The catalog logs a loss,
 // and removes the entry once that is confirmed.
 func (s *Service) checkLost(names []string) {
 	ctx, cancel := context.WithTimeout(s.life, lookupTimeout)

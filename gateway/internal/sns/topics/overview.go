@@ -140,7 +140,7 @@ func (s *Service) statuses(ctx context.Context, subs []catalog.Queue, report fun
 	return list
 }
 
-// owner returns the gateway that owns the shared consumer of an entry, in cluster mode.
+// owner returns the gateway that owns the consumer of an entry, in cluster mode.
 func (s *Service) owner(q *catalog.Queue) string {
 	if s.opts.Homes == nil {
 		return ""

@@ -22,7 +22,7 @@ import (
 
 const (
 	// reviewInterval is how often the open subscriptions are compared with the catalog, in memory.
-	// That reopens a shared consumer that has closed itself because its topic or consumer was missing.
+	// That reopens a consumer that has closed itself because its topic or consumer was missing.
 	reviewInterval = 30 * time.Second
 	// reviewPause lets a burst of changes share a review, which takes time for each subscription.
 	reviewPause = 20 * time.Millisecond

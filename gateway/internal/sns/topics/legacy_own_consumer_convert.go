@@ -20,6 +20,9 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
+// This file is needed for subscriptions from the release 42b783e, which have a consumer of their own.
+// It converts them to cursors.
+
 const (
 	// upgradePoll is how often a gateway with own consumers looks whether it may convert them, in memory.
 	upgradePoll = time.Second
@@ -90,9 +93,9 @@ func (c *converter) convert(ctx context.Context, g *gate) {
 		if c.turns.Acquire(ctx, 1) != nil {
 			return
 		}
-		release := sync.OnceFunc(func() { c.turns.Release(1) })
-		defer release()
-		defer time.AfterFunc(conversionTurn, release).Stop()
+		endTurn := sync.OnceFunc(func() { c.turns.Release(1) })
+		defer endTurn()
+		defer time.AfterFunc(conversionTurn, endTurn).Stop()
 	}
 	sub := subscriptionOf(g.sub)
 	log := c.s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue))

@@ -16,6 +16,9 @@ import (
 	"sqsgate/internal/sns/relay"
 )
 
+// This file is needed for subscriptions from the release 42b783e, which have a consumer of their own.
+// It passes the batches of that consumer to package fanout.
+
 // router implements relay.Router for a subscription that still has a consumer of its own.
 type router struct {
 	s        *Service
@@ -61,7 +64,7 @@ func (r *router) Start(partition int64) int64 { return r.start[partition] }
 func (r *router) Deliver(ctx context.Context, batch []relay.Message, w relay.Writer) (done int, err error) {
 	q, ok := r.entry()
 	if !ok {
-		retry.Wait(ctx, lookupTimeout, nil) // the shared consumer is being stopped
+		retry.Wait(ctx, lookupTimeout, nil) // the consumer is being stopped
 		return 0, errors.New("the subscription has been deleted")
 	}
 	publications := make([]*fanout.Publication, len(batch))
@@ -76,7 +79,7 @@ func (r *router) settings(q *catalog.Queue) *fanout.Settings {
 	last := r.parsed.Load()
 	if last == nil || !maps.Equal(last.attributes, q.Attributes) {
 		last = &parsedSettings{r.s.settingsOf(q), q.Attributes}
-		last.Retention = 0 // the shared consumer expires the publications
+		last.Retention = 0 // the consumer expires the publications
 		r.parsed.Store(last)
 	}
 	return last.Settings

@@ -9,6 +9,9 @@ import (
 	"sqsgate/internal/sns/relay"
 )
 
+// This file is needed for subscriptions from the release 42b783e, which have a consumer of their own.
+// It delivers their publications until they are converted to cursors.
+
 // Deliver implements relay.Router.Deliver for a subscription that still has a consumer of its own.
 // The caller has confirmed the settings, and that consumer expires the publications.
 func (s *Subscription) Deliver(ctx context.Context, settings *Settings, batch []*Publication, w relay.Writer) (done int, err error) {

@@ -9,8 +9,8 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// This file serves the subscriptions that were created under peer protocol 3. Each has a shared consumer
-// of its own until it is converted to a cursor.
+// This file is needed for subscriptions that the release 42b783e created, or that were created while it was
+// running. Each has a consumer of its own until it is converted to a cursor.
 
 // ownConsumers returns the subscriptions whose names have the prefix and that are not cursors yet.
 func (s *Service) ownConsumers(prefix string) (list []catalog.Queue) {
@@ -86,7 +86,7 @@ func (s *Service) routers() map[uint64]*router {
 	return s.open
 }
 
-// subscriptionSpec returns the shared consumer of a subscription, without its router.
+// subscriptionSpec returns the consumer of a subscription, without its router.
 func (s *Service) subscriptionSpec(q *catalog.Queue) consumer.Spec {
 	name, _ := entry.Split(q.Name)
 	parent, _, _ := s.entries.Look(entry.Topic(name))

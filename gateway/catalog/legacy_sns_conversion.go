@@ -10,10 +10,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// Upgraded reports whether subscriptions may have another stage than OwnConsumer.
-//
-// Deprecated: Use [Catalog.Level].
-func (s SNS) Upgraded() bool { return s.c.Level() >= format.Cursors }
+// This file is needed for subscriptions from the release 42b783e, which have a consumer of their own.
+// It records the stages of their conversion to cursors.
 
 // Freeze moves the subscription q from the stage OwnConsumer to Frozen, after it has made the topic's
 // own consumer retain publications for it. Like RecordCut and EndConversion, it does nothing at any
@@ -120,46 +118,4 @@ func (w *scanner) retireAll(ctx context.Context) (failed []error) {
 		}
 	}
 	return failed
-}
-
-// partitionEnds returns the end offsets above 0 of a topic that was described with statistics.
-func partitionEnds(d *ydb.Description) map[int64]int64 {
-	ends := map[int64]int64{}
-	for i := range d.Partitions {
-		if p := &d.Partitions[i]; p.End > 0 {
-			ends[p.ID] = p.End
-		}
-	}
-	return ends
-}
-
-// bindCursor is provision for a subscription of the stage Cursor, which only needs retention.
-func (c *Catalog) bindCursor(ctx context.Context, e entry) (entry, error) {
-	if err := c.retainFor(ctx, &e); rejected(err) {
-		return c.rollBack(ctx, e, err, createdNothing)
-	} else if err != nil {
-		return entry{}, err
-	}
-	o, err := c.write(ctx, record{Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: e.TopicCreated})
-	if err == nil && o.verdict != applied {
-		err = ErrNotFound
-	}
-	return o.entry, err
-}
-
-// verifyCursor is verify for a subscription of the stage Cursor, which lives as long as its SNS topic.
-func (c *Catalog) verifyCursor(ctx context.Context, e *entry) (bool, error) {
-	c.noteHidden(ctx, *e, false)
-	c.clearMisses(e.Name)
-	topic, ok := c.parentOf(e)
-	if !ok {
-		return false, nil
-	}
-	return c.verify(ctx, topic)
-}
-
-// parentOf returns the SNS topic of a subscription, unless it has been deleted.
-func (c *Catalog) parentOf(sub *entry) (entry, bool) {
-	topic, ok := c.known(topicEntryOf(sub.Name))
-	return topic, ok && topic.Incarnation == sub.sns.Parent
 }
