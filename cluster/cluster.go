@@ -18,8 +18,8 @@ import (
 const (
 	// nodeName is the coordination node in the state root, and semaphoreName the semaphore on it.
 	nodeName, semaphoreName = "members", "gateways"
-	// releaseWait bounds how long Close waits for the server to release the semaphore.
-	releaseWait = time.Second
+	// leaveWait bounds how long Close waits for the server to free the semaphore.
+	leaveWait = time.Second
 )
 
 var errNotRegistered = errors.New("it has not registered yet")
@@ -119,7 +119,7 @@ func (c *Cluster) Close() {
 	c.mu.Unlock()
 	if graceful {
 		c.holder.Release()
-		retry.Wait(context.Background(), releaseWait, c.ended)
+		retry.Wait(context.Background(), leaveWait, c.ended)
 	}
 	c.cancel()
 	c.tasks.Wait()

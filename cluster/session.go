@@ -23,7 +23,7 @@ const (
 	firstCreateBackoff, lastCreateBackoff = time.Second, 2 * time.Minute
 )
 
-// run registers this gateway when it may, and keeps its session until ctx ends or the semaphore is released.
+// run registers this gateway when it may, and keeps its session until ctx ends or the semaphore is freed.
 func (c *Cluster) run(ctx context.Context) {
 	var old heartbeatLog
 	if !c.until(ctx, func(ctx context.Context) error { return old.check(ctx, &c.opts) }) {

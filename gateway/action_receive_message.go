@@ -41,12 +41,12 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	if q.FIFO {
 		ask.AttemptID = r.AttemptID.Value
 	}
-	replayable := ask.AttemptID != "" // the client may have seen an earlier response
+	maybeSeen := ask.AttemptID != "" // the client may have seen an earlier response
 	if s.responses.full() {
 		return nil, errOverload
 	}
 	if ask.Wait > 0 {
-		s.releaseBody(c, r)
+		s.freeBody(c, r)
 	}
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
 	// Whatever can wait comes before the receive, because a lease that has expired can no longer be undone.
@@ -66,7 +66,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		return nil, err
 	}
 	if ctx.Err() != nil && len(received) > 0 {
-		s.broker.Return(ctx, q, received, replayable)
+		s.broker.Return(ctx, q, received, maybeSeen)
 		return nil, ctx.Err()
 	}
 	if partitions != nil && len(received) > 0 { // The map may predate a split.
@@ -89,7 +89,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 			seen := received
 			if i := slices.IndexFunc(received, func(m consumer.Received) bool { return !bytes.Contains(written, []byte(m.Handle)) }); i >= 0 {
 				seen = received[:i]
-				s.broker.Return(ctx, q, received[i:], replayable)
+				s.broker.Return(ctx, q, received[i:], maybeSeen)
 			}
 			s.broker.Return(ctx, q, seen, true)
 		}

@@ -47,8 +47,13 @@ func (s *Server) PeerHandler(ctx context.Context, _ string, request []byte) ([]b
 	return s.broker.ServePeer(ctx, request)
 }
 
-// ReleaseRequest encodes a request to another gateway to close a queue that this gateway now owns.
-func ReleaseRequest(queue string, view int64) []byte { return broker.HandOffRequest(queue, view) }
+// HandOffRequest encodes a request to another gateway to close a queue that this gateway now owns.
+func HandOffRequest(queue string, view int64) []byte { return broker.HandOffRequest(queue, view) }
+
+// ReleaseRequest is the former name of HandOffRequest.
+//
+// Deprecated: Use [HandOffRequest].
+func ReleaseRequest(queue string, view int64) []byte { return HandOffRequest(queue, view) }
 
 // EndWaits prepares for shutdown: it ends the long polls forwarded to other gateways, and makes later
 // ones return immediately. consumer.EndWaits does the same for local long polls.

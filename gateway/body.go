@@ -38,7 +38,7 @@ var errOverload = api.Errorf(api.ServiceUnavailable, "The server is handling too
 type bodies struct{ *budget }
 
 // read returns the whole body in a new buffer, which the decoded request refers to. The caller
-// must pass the body to release.
+// must pass the body to free.
 func (b bodies) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.ContentLength > maxBody {
 		drain(w, r)
@@ -50,7 +50,7 @@ func (b bodies) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.ContentLength > 0 && b.takeFreely(r.ContentLength) {
 		body := make([]byte, r.ContentLength)
 		if err := readFull(w, r, body); err != nil {
-			b.release(body)
+			b.free(body)
 			return nil, err
 		}
 		return body, nil
@@ -58,16 +58,16 @@ func (b bodies) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	return b.readPieces(w, r)
 }
 
-// release returns the memory of a body to the budget.
-func (b bodies) release(body []byte) { b.used.Add(-int64(cap(body))) }
+// free returns the memory of a body to the budget.
+func (b bodies) free(body []byte) { b.used.Add(-int64(cap(body))) }
 
 // smallPoll is the size up to which a long poll's body stays in memory without being counted.
 const smallPoll = 2 << 10
 
-// releaseBody returns the body of a long poll to the budget before the poll waits. A small body
+// freeBody returns the body of a long poll to the budget before the poll waits. A small body
 // stays in memory uncounted, and MaxInFlight bounds their number. From a large body, the decoded
 // fields are copied so that it can be garbage collected.
-func (s *Server) releaseBody(c *call, r *api.ReceiveMessageRequest) {
+func (s *Server) freeBody(c *call, r *api.ReceiveMessageRequest) {
 	if cap(c.body) > smallPoll {
 		r.QueueURL = strings.Clone(r.QueueURL)
 		r.AttemptID.Value = strings.Clone(r.AttemptID.Value)
@@ -80,7 +80,7 @@ func (s *Server) releaseBody(c *call, r *api.ReceiveMessageRequest) {
 		c.event.queue = strings.Clone(c.event.queue)
 		c.input.Forget()
 	}
-	s.bodies.release(c.body)
+	s.bodies.free(c.body)
 	c.use.leave(int64(cap(c.body)))
 	c.body = nil
 }

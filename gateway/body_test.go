@@ -138,7 +138,7 @@ func TestBodiesInPieces(t *testing.T) {
 		if err != nil || !bytes.Equal(got, body) {
 			t.Errorf("length %d: %d bytes, %v", length, len(got), err)
 		}
-		b.release(got)
+		b.free(got)
 		if b.used.Load() != 3<<20 || len(b.addresses) != 0 {
 			t.Errorf("length %d: %d bytes taken, %v", length, b.used.Load(), b.addresses)
 		}

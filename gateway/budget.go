@@ -65,7 +65,7 @@ func (b *budget) take(address string, n int64) bool {
 	return true
 }
 
-// give releases n bytes that were reserved for an address.
+// give frees n bytes that were reserved for an address.
 func (b *budget) give(address string, n int64) {
 	b.used.Add(-n)
 	b.debit(address, n)

@@ -152,7 +152,7 @@ func (f *fleet) begin(name string) *fleetMember {
 			Name: name, Peer: address, Protocols: cmp.Or(f.protocols, latest), RaiseProtocol: true, Logger: log,
 		})
 		must(t, err)
-		h := homes.New(m.cluster, conns, func(queue string) []byte { return gateway.ReleaseRequest(queue, m.cluster.Next()) }, log, nil)
+		h := homes.New(m.cluster, conns, func(queue string) []byte { return gateway.HandOffRequest(queue, m.cluster.Next()) }, log, nil)
 		t.Cleanup(func() {
 			h.Close()
 			m.cluster.Close()

@@ -1,5 +1,5 @@
 // Package gateway is the HTTP front end of sqsgate. It serves the SQS API on top of the catalog,
-// the partition writers and the shared consumers, and reaches the topic server only through them.
+// the partition writers and the queues' consumers, and reaches the topic server only through them.
 // Create a Server with New and serve its Handler; cmd/sqsgate owns the configuration, the
 // listeners and the http.Server. The package is not a stable API.
 //

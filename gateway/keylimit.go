@@ -58,7 +58,7 @@ type keyUse struct {
 }
 
 // admit counts a request with a body of n bytes, or returns the limit that it exceeds. The caller
-// releases the bytes with leave.
+// frees the bytes with leave.
 func (u *keyUse) admit(n int64, now time.Time) error {
 	if u == nil {
 		return nil

@@ -64,7 +64,7 @@ func TestKeyBytesOfLongPolls(t *testing.T) {
 	if err := c.use.admit(60, time.Unix(1000, 0)); err != nil {
 		t.Fatal(err)
 	}
-	s.releaseBody(c, &api.ReceiveMessageRequest{})
+	s.freeBody(c, &api.ReceiveMessageRequest{})
 	if n := c.use.bytes.Load(); n != 0 {
 		t.Errorf("%d bytes are counted", n)
 	}

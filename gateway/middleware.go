@@ -24,8 +24,8 @@ type call struct {
 	caller  *sigv4.Identity // nil without authentication
 	input   *wire.Input
 	use     *keyUse // usage of the caller's access key; nil if it has no limits
-	body    []byte  // counted against the budget; nil once released
-	// undelivered, if set, releases the messages of a response that could not be written in
+	body    []byte  // counted against the budget; nil once freed
+	// undelivered, if set, returns the messages of a response that could not be written in
 	// full. written is the part that was written.
 	undelivered func(written []byte)
 	// received counts against the consumer's memory until the response is encoded.

@@ -11,7 +11,7 @@ const (
 	smallResponse = 64 << 10
 	// Larger responses are written in chunks of that size. After responseGrace, the client must
 	// read them at an average of at least responseRate bytes per second. Otherwise its connection
-	// is closed and the messages are released.
+	// is closed and the messages are returned.
 	responseRate  = 64 << 10
 	responseGrace = 10 * time.Second
 )
@@ -64,7 +64,7 @@ func writePaced(w http.ResponseWriter, body []byte) (int, error) {
 const buffered = 8 << 10
 
 // respond writes a successful response that takes size bytes of memory, or returns errOverload. It
-// flushes the response of a receive, and releases the messages that the client cannot have seen.
+// flushes the response of a receive, and returns the messages that the client cannot have seen.
 func (s *Server) respond(x *exchange, body []byte, size int) error {
 	undelivered := x.call.undelivered
 	done, ok := s.responses.hold(x.call.request, size)

@@ -76,13 +76,13 @@ func (s *Server) admit(x *exchange) (signed string, err error) {
 	return claimed.Service(), err
 }
 
-// leave releases what admit has reserved.
+// leave frees what admit has reserved.
 func (s *Server) leave(c *call) {
 	c.use.leave(int64(cap(c.body)))
 	if c.inFlight {
 		s.inFlight.Add(-1)
 	}
-	s.bodies.release(c.body)
+	s.bodies.free(c.body)
 }
 
 // runAction runs the action of an admitted request, and writes the response unless it returns an error.
@@ -105,7 +105,7 @@ func (s *Server) runAction(x *exchange, signed string) error {
 		return denied(s.baseURL(r) + "/")
 	}
 	out := s.encoder()
-	defer s.release(out)
+	defer s.recycle(out)
 	out.Reset(x.event.format, in.Action, x.event.requestID)
 	err = rt.run(c.traced(r.Context()), c, in, out)
 	if len(c.received) > 0 {
@@ -164,7 +164,7 @@ func (s *Server) fail(x *exchange, in *wire.Input, err error) {
 		x.Header()["X-Amzn-Query-Error"] = []string{f.QueryError()}
 	}
 	out := s.encoder()
-	defer s.release(out)
+	defer s.recycle(out)
 	out.Reset(x.event.format, action, x.event.requestID)
 	out.Fault(&f)
 	s.write(x, f.Status, out.Bytes())

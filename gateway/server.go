@@ -125,7 +125,7 @@ func (s *Server) Ready() error {
 	return nil
 }
 
-// encoder takes an Encoder from the pool; release returns it.
+// encoder takes an Encoder from the pool; recycle puts it back.
 func (s *Server) encoder() *wire.Encoder {
 	e, ok := s.encoders.Get().(*wire.Encoder)
 	if !ok {
@@ -134,7 +134,7 @@ func (s *Server) encoder() *wire.Encoder {
 	return e
 }
 
-func (s *Server) release(e *wire.Encoder) {
+func (s *Server) recycle(e *wire.Encoder) {
 	// Do not keep a large buffer for responses that are typically 400 bytes.
 	if e.Cap() <= 64<<10 {
 		s.encoders.Put(e)

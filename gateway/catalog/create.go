@@ -115,12 +115,12 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	} else if err := c.checkRanges(ctx, asked, topic); err != nil {
 		return entry{}, false, false, err
 	}
-	release, err := c.reserve(1, asked.minPartitions)
+	unreserve, err := c.reserve(1, asked.minPartitions)
 	if err != nil {
 		return entry{}, false, false, err
 	}
 	o, err := c.write(ctx, r)
-	release()
+	unreserve()
 	if err != nil {
 		return entry{}, false, false, err
 	}
@@ -180,7 +180,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	if millis := t.GetSelf().GetCreatedAt().GetPlanStep(); millis > 0 {
 		now = min(now, int64(millis/1000))
 	}
-	release, err := c.reserve(1, defaultMinPartitions)
+	unreserve, err := c.reserve(1, defaultMinPartitions)
 	if err != nil {
 		return entry{}, false, err
 	}
@@ -190,7 +190,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	}
 	c.recall(ctx, &r, t)
 	o, err := c.write(ctx, r)
-	release()
+	unreserve()
 	if err != nil {
 		return entry{}, false, err
 	}

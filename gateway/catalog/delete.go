@@ -72,7 +72,7 @@ func (c *Catalog) delete(ctx context.Context, e entry) (Queue, error) {
 	if c.opts.Deleting != nil {
 		c.opts.Deleting(ctx)
 	}
-	defer c.releaseRetention(ctx, &o.entry)
+	defer c.fitAfterDelete(ctx, &o.entry)
 	if o.entry.onlyCursor() {
 		return o.entry.Queue, nil
 	}

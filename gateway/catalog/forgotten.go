@@ -121,7 +121,7 @@ func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTo
 
 // endRecall prevents the recall of a forgotten queue.
 func (c *Catalog) endRecall(ctx context.Context, f *forgotten) error {
-	_, err := c.write(ctx, record{Op: opReleasing, Name: f.Name, Incarnation: f.Incarnation})
+	_, err := c.write(ctx, record{Op: opFreeing, Name: f.Name, Incarnation: f.Incarnation})
 	return err
 }
 
@@ -188,7 +188,7 @@ func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
 // decides between the two.
 func (c *Catalog) removeJournal(ctx context.Context, f *forgotten) error {
 	if f.recall {
-		o, err := c.write(ctx, record{Op: opReleasing, Name: f.Name, Incarnation: f.Incarnation})
+		o, err := c.write(ctx, record{Op: opFreeing, Name: f.Name, Incarnation: f.Incarnation})
 		if err != nil || o.verdict != applied {
 			return err
 		}
@@ -196,7 +196,7 @@ func (c *Catalog) removeJournal(ctx context.Context, f *forgotten) error {
 	if err := c.opts.RemoveState(ctx, f.Queue); err != nil {
 		return err
 	}
-	if _, err := c.write(ctx, record{Op: opReleased, Name: f.Name, Incarnation: f.Incarnation}); err != nil {
+	if _, err := c.write(ctx, record{Op: opFreed, Name: f.Name, Incarnation: f.Incarnation}); err != nil {
 		return err
 	}
 	c.logger.LogAttrs(ctx, slog.LevelInfo, "removed the journal of a queue that no longer exists", slog.String("queue", f.Name))

@@ -70,12 +70,12 @@ func (l *Limits) checkDepth(name string) error {
 // exceed a limit together.
 type reserved struct{ queues, partitions atomic.Int64 }
 
-// reserve reserves queues and partitions that are about to be recorded. Call release after the
+// reserve reserves queues and partitions that are about to be recorded. Call unreserve after the
 // record has been applied or has failed.
-func (c *Catalog) reserve(queues, partitions int64) (release func(), err error) {
+func (c *Catalog) reserve(queues, partitions int64) (unreserve func(), err error) {
 	allQueues := c.reserved.queues.Add(queues)
 	allPartitions := c.reserved.partitions.Add(partitions)
-	release = func() {
+	unreserve = func() {
 		c.reserved.queues.Add(-queues)
 		c.reserved.partitions.Add(-partitions)
 	}
@@ -90,9 +90,9 @@ func (c *Catalog) reserve(queues, partitions int64) (release func(), err error) 
 	case partitions > 0 && exceeds(allPartitions, int64(limits.Partitions)):
 		err = &LimitError{Limit: "partitions", Value: limits.Partitions}
 	default:
-		return release, nil
+		return unreserve, nil
 	}
-	release()
+	unreserve()
 	return nil, err
 }
 
@@ -113,7 +113,7 @@ func (c *Catalog) SetLimits(l Limits) {
 // noteFreed calls Options.PathsFreed if the record completes a deletion or a conversion. A rollback
 // does not count: it frees only what the failed attempt took.
 func (c *Catalog) noteFreed(r *record, o *outcome) {
-	frees := r.Op == opDeleted || r.Op == opReleased || r.Op == opRetired
+	frees := r.Op == opDeleted || r.Op == opFreed || r.Op == opRetired
 	freed := frees && o.verdict == applied && o.entry.bound
 	if freed && c.opts.PathsFreed != nil {
 		c.opts.PathsFreed()

@@ -17,24 +17,24 @@ const formatVersion = 1
 type op string
 
 const (
-	opCreate    op = "create"    // a queue is created
-	opBind      op = "bind"      // its topic exists
-	opSet       op = "set"       // attributes change
-	opTag       op = "tag"       // tags change
-	opDelete    op = "delete"    // a queue is deleted; its topic will be dropped
-	opDiscard   op = "discard"   // a topic that was created for a deleted queue will be dropped
-	opDropping  op = "dropping"  // a gateway announces that it will drop a deleted queue's topic
-	opDeleted   op = "deleted"   // the topic has been dropped
-	opForget    op = "forget"    // the topic or consumer was dropped externally
-	opReleasing op = "releasing" // a forgotten queue can no longer be recalled
-	opReleased  op = "released"  // the journal of a forgotten queue has been removed
-	opStage     op = "stage"     // a subscription enters its next stage
-	opRetired   op = "retired"   // the consumer and the journal of a converted subscription have been removed
-	opTask      op = "task"      // a move task starts
-	opProgress  op = "progress"  // the task's owner reports progress
-	opCancel    op = "cancel"    // cancellation of the task is requested
-	opSettings  op = "settings"  // the settings of the deployment are recorded or changed
-	opSnapshot  op = "snapshot"  // the whole state as of an offset, or a part of it
+	opCreate   op = "create"    // a queue is created
+	opBind     op = "bind"      // its topic exists
+	opSet      op = "set"       // attributes change
+	opTag      op = "tag"       // tags change
+	opDelete   op = "delete"    // a queue is deleted; its topic will be dropped
+	opDiscard  op = "discard"   // a topic that was created for a deleted queue will be dropped
+	opDropping op = "dropping"  // a gateway announces that it will drop a deleted queue's topic
+	opDeleted  op = "deleted"   // the topic has been dropped
+	opForget   op = "forget"    // the topic or consumer was dropped externally
+	opFreeing  op = "releasing" // a forgotten queue can no longer be recalled
+	opFreed    op = "released"  // the journal of a forgotten queue has been removed
+	opStage    op = "stage"     // a subscription enters its next stage
+	opRetired  op = "retired"   // the consumer and the journal of a converted subscription have been removed
+	opTask     op = "task"      // a move task starts
+	opProgress op = "progress"  // the task's owner reports progress
+	opCancel   op = "cancel"    // cancellation of the task is requested
+	opSettings op = "settings"  // the settings of the deployment are recorded or changed
+	opSnapshot op = "snapshot"  // the whole state as of an offset, or a part of it
 )
 
 // record is one entry of the log. Every record except snapshot and settings applies to the queue
@@ -172,7 +172,7 @@ func decodeRecord(b []byte) (record, error) {
 		if r.Upto < 0 || !validParts || !isPart {
 			return record{}, fmt.Errorf("%w: part %d of %d of a snapshot", errUnknownRecord, r.Part, r.Parts)
 		}
-	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opReleasing, opReleased, opStage, opRetired:
+	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opFreeing, opFreed, opStage, opRetired:
 		if r.Name == "" || r.Incarnation == 0 {
 			return record{}, fmt.Errorf("%w: %s without a queue", errUnknownRecord, r.Op)
 		}

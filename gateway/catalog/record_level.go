@@ -20,9 +20,9 @@ func (r *record) level() format.Level {
 		return r.Task.level()
 	case opBind, opSet, opTag, opDelete, opDeleted, opForget, opProgress, opCancel, opSnapshot:
 		return format.Initial
-	case opDiscard, opDropping, opReleased:
+	case opDiscard, opDropping, opFreed:
 		return format.Peers
-	case opReleasing, opSettings: // Earlier gateways must be able to read the record that raises the level.
+	case opFreeing, opSettings: // Earlier gateways must be able to read the record that raises the level.
 		return format.Settings
 	case opStage, opRetired:
 		return format.Cursors

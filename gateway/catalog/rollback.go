@@ -64,7 +64,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), existedBefore || wasWritten(d))
 	}
 	if left {
-		c.release(ctx, e, progress != createdNothing)
+		c.freeJournal(ctx, e, progress != createdNothing)
 	}
 	return nil
 }
@@ -74,14 +74,14 @@ func wasWritten(d *ydb.Description) bool {
 	return slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return p.End > 0 })
 }
 
-// release removes the journal of a queue that was rolled back.
-func (c *Catalog) release(ctx context.Context, e entry, hasJournal bool) {
+// freeJournal removes the journal of a queue that was rolled back.
+func (c *Catalog) freeJournal(ctx context.Context, e entry, hasJournal bool) {
 	var err error
 	if hasJournal { // a needless drop would count against the schema quota
 		err = c.removeState(ctx, e)
 	}
 	if err == nil {
-		_, err = c.write(ctx, record{Op: opReleased, Name: e.Name, Incarnation: e.Incarnation})
+		_, err = c.write(ctx, record{Op: opFreed, Name: e.Name, Incarnation: e.Incarnation})
 	}
 	if err != nil {
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "the journal of a queue that could not be created will be removed later",

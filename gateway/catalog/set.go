@@ -61,11 +61,11 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 	}
 	slices.Sort(remove)
 	wanted := merged(e.Attributes, values, remove)
-	release, err := c.checkLimits(e.Attributes, wanted)
+	unreserve, err := c.checkLimits(e.Attributes, wanted)
 	if err != nil {
 		return entry{}, err
 	}
-	defer release()
+	defer unreserve()
 	_, setsUnread := set[attrRetention]
 	_, setsAll := set[attrTopicRetention]
 	if setsUnread || setsAll {
@@ -137,7 +137,7 @@ func (c *Catalog) retainAfterSet(ctx context.Context, e *entry, setsAll bool) er
 
 // checkLimits checks what a change increases against the limits. Values that it does not increase
 // may already exceed them.
-func (c *Catalog) checkLimits(had, want map[string]string) (release func(), err error) {
+func (c *Catalog) checkLimits(had, want map[string]string) (unreserve func(), err error) {
 	before, err := settingsOf(had, c.opts.TopicRetention)
 	if err != nil {
 		return nil, err

@@ -77,12 +77,12 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 	if err != nil {
 		return entry{}, false, err
 	}
-	release, err := c.reserve(1, asked.minPartitions)
+	unreserve, err := c.reserve(1, asked.minPartitions)
 	if err != nil {
 		return entry{}, false, err
 	}
 	o, err := c.write(ctx, r)
-	release()
+	unreserve()
 	if err != nil || o.verdict != applied {
 		return entry{}, false, err
 	}

@@ -67,9 +67,9 @@ func (c *Catalog) fitRetention(ctx context.Context, name string) error {
 	return err
 }
 
-// releaseRetention is fitRetention after the deletion of e, if that is a subscription whose need
+// fitAfterDelete is fitRetention after the deletion of e, if that is a subscription whose need
 // exceeded those of the others. A scan repeats it after a failure.
-func (c *Catalog) releaseRetention(ctx context.Context, e *entry) {
+func (c *Catalog) fitAfterDelete(ctx context.Context, e *entry) {
 	if !e.isSubscription() {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 type state struct {
 	// deployment is nil until settings are recorded. Until then names is assumed, which starts as
 	// the gateway's own. misread reports that the first settings record contradicted the
-	// assumption, which it has corrected: the log must be replayed.
+	// assumption, which it has corrected: the state must be recovered again.
 	deployment     *Deployment
 	names, assumed names
 	misread        bool
@@ -118,8 +118,8 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return s.discard(offset, r), nil
 	case opDropping, opDeleted:
 		return s.advanceDeletion(offset, r), nil
-	case opReleasing, opReleased:
-		return s.release(r), nil
+	case opFreeing, opFreed:
+		return s.free(r), nil
 	case opBind, opSet, opTag, opDelete, opStage, opRetired, opForget, opTask, opProgress, opCancel, opSettings, opSnapshot:
 	}
 	e, ok := s.queues[r.Name]
@@ -157,7 +157,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return outcome{verdict: applied, entry: e}, append(s.deleteSubscriptions(offset, &e), change{queue: e.Queue, deleted: true})
 	case opTask, opProgress, opCancel:
 		return s.task(offset, r, e), nil
-	case opCreate, opDiscard, opDropping, opDeleted, opReleasing, opReleased, opSettings, opSnapshot: // handled above
+	case opCreate, opDiscard, opDropping, opDeleted, opFreeing, opFreed, opSettings, opSnapshot: // handled above
 	}
 	s.queues[r.Name] = e
 	return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue}}
@@ -247,13 +247,13 @@ func (s *state) advanceDeletion(offset int64, r *record) outcome {
 	return outcome{verdict: applied, entry: e}
 }
 
-// release applies a releasing or released record to a forgotten queue.
-func (s *state) release(r *record) outcome {
+// free applies an opFreeing or opFreed record to a forgotten queue.
+func (s *state) free(r *record) outcome {
 	f, ok := s.forgotten[r.Incarnation]
 	switch {
 	case !ok:
 		return outcome{verdict: absent}
-	case r.Op == opReleased:
+	case r.Op == opFreed:
 		delete(s.forgotten, r.Incarnation)
 	default:
 		f.recall = false

@@ -93,7 +93,7 @@ func TestRecallOrRelease(t *testing.T) {
 	create := record{Op: opCreate, Name: "q", Incarnation: 1, Bound: true}
 	forget := record{Op: opForget, Name: "q", Incarnation: 1, Left: true, Recall: true}
 	recall := record{Op: opCreate, Name: "q", Incarnation: 1, Bound: true, Recall: true}
-	releasing := record{Op: opReleasing, Name: "q", Incarnation: 1}
+	releasing := record{Op: opFreeing, Name: "q", Incarnation: 1}
 	if o, _ := folded(t, create, forget, recall).apply(3, &releasing); o.verdict != absent {
 		t.Errorf("releasing a recalled queue: verdict %d", o.verdict)
 	}

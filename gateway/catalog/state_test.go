@@ -205,7 +205,7 @@ func TestSnapshotEqualsLog(t *testing.T) {
 
 // randomLog returns a log and the offsets that writers of snapshots may have committed.
 func randomLog(t *testing.T, rng *rand.Rand) (log []logged, starts []int64) {
-	ops := []op{opCreate, opCreate, opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opForget, opReleased, opTask, opTask, opProgress, opCancel}
+	ops := []op{opCreate, opCreate, opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opForget, opFreed, opTask, opTask, opProgress, opCancel}
 	status := []TaskStatus{TaskRunning, TaskRunning, TaskCompleted, TaskCancelled, TaskFailed}
 	s := newState(testNames())
 	var unwritten [][]record

@@ -60,8 +60,8 @@ func (a *appender) needsProbe(suspected bool) bool {
 // probeWrites queues a record without effect whenever there is a sign that writes fail. An idle,
 // healthy gateway writes nothing.
 func (c *Catalog) probeWrites(ctx context.Context) {
-	// Real incarnations are odd, so this record releases nothing.
-	probe, err := c.encode(&record{Op: opReleased, Name: "write-probe", Incarnation: 2})
+	// Real incarnations are odd, so this record frees nothing.
+	probe, err := c.encode(&record{Op: opFreed, Name: "write-probe", Incarnation: 2})
 	if err != nil || c.await(ctx) != nil {
 		return
 	}

@@ -136,8 +136,13 @@ func (h *Homes) Home(queue string) string {
 // handOffWait bounds the wait for other gateways that may still serve a queue.
 const handOffWait = time.Second
 
-// Release asks the other gateways to close a queue. It implements consumer.Home.
-func (h *Homes) Release(ctx context.Context, queue string) {
+// Release is HandOff under the name that consumer.Home requires.
+//
+// Deprecated: Use [Homes.HandOff].
+func (h *Homes) Release(ctx context.Context, queue string) { h.HandOff(ctx, queue) }
+
+// HandOff asks the other gateways to close a queue that this gateway now owns.
+func (h *Homes) HandOff(ctx context.Context, queue string) {
 	if h.Standalone() {
 		return
 	}

@@ -272,7 +272,7 @@ func TestBroadcast(t *testing.T) {
 		h := New(g, w, func(queue string) []byte { return []byte("release " + queue) }, slog.New(slog.DiscardHandler), nil)
 		defer h.Close()
 		began := time.Now()
-		h.Release(t.Context(), "q")
+		h.HandOff(t.Context(), "q")
 		slices.Sort(w.asked)
 		if want := []string{"b release q", "c release q", "d release q"}; !slices.Equal(w.asked, want) || time.Since(began) != handOffWait {
 			t.Errorf("asked %q after %v", w.asked, time.Since(began))

@@ -206,7 +206,7 @@ func (v *Verifier) checkSignature(r *http.Request, c *claim, key *Key, sum *dige
 		secret = derive(key.Secret, c.date, c.region, c.service)
 	}
 	s := v.borrow()
-	defer v.release(s)
+	defer v.recycle(s)
 	path := rawPath(r)
 	normal := normalPath(path)
 	s.use(id, &secret)
@@ -257,7 +257,7 @@ func (v *Verifier) borrow() *scratch {
 	return s
 }
 
-func (v *Verifier) release(s *scratch) {
+func (v *Verifier) recycle(s *scratch) {
 	if cap(s.request) <= 64<<10 { // a presigned batch is rare and large
 		v.memory.Put(s)
 	}

@@ -78,9 +78,9 @@ func (r *reservation) tryCover(size int) bool {
 	return true
 }
 
-// await releases the reservation, and waits for one that covers a write.
+// await frees the reservation, and waits for one that covers a write.
 func (r *reservation) await(ctx context.Context, size int) error {
-	r.release()
+	r.free()
 	if err := r.pool.Acquire(ctx, r.cost(size)); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (r *reservation) add(bytes int64) {
 	r.pool.used.Add(bytes)
 }
 
-func (r *reservation) release() {
+func (r *reservation) free() {
 	if r.bytes > 0 {
 		r.pool.Release(r.bytes)
 		r.add(-r.bytes)

@@ -62,7 +62,7 @@ func (c *cache) size() int64 {
 }
 
 // reserve waits until the cache holds less than limit bytes with the given ones, and counts those until
-// they are released. A reader calls it before it reads.
+// they are freed. A reader calls it before it reads.
 func (c *cache) reserve(ctx context.Context, bytes, limit int64) error {
 	for !c.tryReserve(bytes, limit-bytes) {
 		if !retry.Wait(ctx, roomRetry, nil) {
@@ -72,7 +72,7 @@ func (c *cache) reserve(ctx context.Context, bytes, limit int64) error {
 	return nil
 }
 
-func (c *cache) release(bytes int64) {
+func (c *cache) free(bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.bytes -= bytes

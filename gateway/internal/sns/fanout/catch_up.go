@@ -113,7 +113,7 @@ func (d *dispatcher) readTurn(ctx context.Context, r *reread, headIsLate bool) (
 	if err := d.cache.reserve(ctx, 2*bytes, d.cache.limit/4*3); err != nil {
 		return 0, err
 	}
-	defer d.cache.release(2 * bytes)
+	defer d.cache.free(2 * bytes)
 	d.mu.Lock()
 	upto := min(d.head.offset, d.cache.nextCached(&d.shelf, r.offset))
 	d.mu.Unlock()

@@ -131,7 +131,7 @@ func (d *dispatcher) spawn(run func(context.Context)) context.CancelFunc {
 func (d *dispatcher) run(ctx context.Context) {
 	defer d.close()
 	tried, err := d.end(ctx)
-	for failures := 0; err != nil; failures++ { // the shared consumer logs what keeps it from reading
+	for failures := 0; err != nil; failures++ { // the consumer logs what keeps it from reading
 		if !backoff().Wait(ctx, failures) {
 			return
 		}

@@ -2,7 +2,7 @@
 // partition once for all subscriptions of a topic, and keeps a cursor for each. It knows nothing of the
 // catalog or the SNS API: a Source lists the subscriptions and finds their queues. See ADR 45.
 //
-// A Topic is the follow.Follower of an SNS topic's shared consumer. It runs a dispatcher for each
+// A Topic is the follow.Follower of an SNS topic's consumer. It runs a dispatcher for each
 // partition (dispatcher.go), which reads at the head and passes over the subscriptions whose filters
 // match nothing. A subscription with work gets a worker (worker.go). The worker takes publications from
 // a cache (cache.go) or has them read again (catch_up.go), decides the outcome of each (delivery.go)

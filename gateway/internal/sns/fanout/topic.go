@@ -69,7 +69,7 @@ type listing struct {
 	entries []*Entry
 }
 
-// New returns a Topic, which does nothing until a shared consumer calls Follow.
+// New returns a Topic, which does nothing until a consumer calls Follow.
 func New(o Options) *Topic {
 	return &Topic{opts: o, dispatchers: make(map[int64]*dispatcher), finished: make(map[int64]bool)}
 }

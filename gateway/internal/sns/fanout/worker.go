@@ -95,7 +95,7 @@ func (w *worker) next(ctx context.Context) (entry *Entry, offset int64, skipping
 		clear(w.targets)
 		return c.Entry, c.offset, c.skipped.offset > c.offset
 	}
-	w.memory.release()
+	w.memory.free()
 	if ctx.Err() != nil {
 		w.close()
 	}
@@ -190,7 +190,7 @@ func (w *worker) carryOut(ctx context.Context, offset, upto int64) (int64, error
 	if err == nil {
 		done, err = w.write(ctx, &w.writer)
 	}
-	w.memory.release()
+	w.memory.free()
 	budget := w.dispatcher.topic.opts.Budget
 	if err != nil || time.Since(began) >= slowWrite {
 		w.memory.pool = &budget.slow
@@ -245,7 +245,7 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 		if w.logged.ShouldLog(err) {
 			w.log.LogAttrs(ctx, slog.LevelWarn, "failed to deliver publications; retrying", slog.Any("error", err), slog.Int64("source_partition", d.ID), slog.Int("attempt", w.failures))
 		}
-		w.memory.release()
+		w.memory.free()
 		backoff().Wait(ctx, w.failures)
 		w.failures++
 	}
