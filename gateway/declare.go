@@ -90,12 +90,12 @@ func isTransient(err error) bool {
 }
 
 func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) error {
-	r := d.request()
+	request := d.request()
 	ctx, cancel := context.WithTimeout(ctx, s.opts.RequestTimeout)
 	defer cancel()
-	fifo := api.FIFOAsked(r.Attributes)
+	fifo := api.FIFOAsked(request.Attributes)
 	if !policies {
-		initial, err := checkNew(&r, fifo)
+		initial, err := checkNew(&request, fifo)
 		if err != nil {
 			return err
 		}
@@ -120,15 +120,15 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 	if err != nil {
 		return err
 	}
-	stored, err := api.CheckQueueAttributes(r.Attributes, q.Attributes, q.FIFO)
+	stored, err := api.CheckQueueAttributes(request.Attributes, q.Attributes, q.FIFO)
 	if err != nil {
 		return err
 	}
 	set := map[string]string{}
-	for name := range r.Attributes {
+	for name := range request.Attributes {
 		one := map[string]string{name: stored[name]}
 		if (name == api.AttrRedrivePolicy) == policies && api.Differs(one, q.Attributes) != "" {
-			set[name] = r.Attributes[name]
+			set[name] = request.Attributes[name]
 		}
 	}
 	if len(set) == 0 {

@@ -65,45 +65,45 @@ func Transport(dataType string) string {
 	return transport
 }
 
-func checkAttributeValue(a *Attribute) error {
-	transport := Transport(a.DataType)
+func checkAttributeValue(attr *Attribute) error {
+	transport := Transport(attr.DataType)
 	switch transport {
 	case "String", "Number", "Binary":
 	default:
-		return Errorf(InvalidParameterValue, "The type of message (user) attribute '%s' is invalid. You must use only the following supported type prefixes: Binary, Number, String.", a.Name)
+		return Errorf(InvalidParameterValue, "The type of message (user) attribute '%s' is invalid. You must use only the following supported type prefixes: Binary, Number, String.", attr.Name)
 	}
-	if utf8.RuneCountInString(a.DataType) > MaxAttributeNameLength {
+	if utf8.RuneCountInString(attr.DataType) > MaxAttributeNameLength {
 		return Errorf(InvalidParameterValue, "Message (user) attribute type must be shorter than 256 bytes.")
 	}
-	if !codec.ValidBody([]byte(a.DataType)) {
+	if !codec.ValidBody([]byte(attr.DataType)) {
 		return &Error{Kind: InvalidParameterValue, Message: charactersText}
 	}
-	if a.HasList {
+	if attr.HasList {
 		return Errorf(InvalidParameterValue, "Message attribute list values in SendMessage operation are not supported.")
 	}
 	binary := transport == "Binary"
-	hasOtherType := a.HasBinary
+	hasOtherType := attr.HasBinary
 	if binary {
-		hasOtherType = a.HasString
+		hasOtherType = attr.HasString
 	}
 	if hasOtherType {
 		field := "String"
 		if binary {
 			field = "Binary"
 		}
-		return Errorf(InvalidParameterValue, "The message (user) attribute '%s' with type '%s' must use field '%s'.", a.Name, clip(a.DataType), field)
+		return Errorf(InvalidParameterValue, "The message (user) attribute '%s' with type '%s' must use field '%s'.", attr.Name, clip(attr.DataType), field)
 	}
-	if len(a.Value) == 0 {
-		return Errorf(InvalidParameterValue, "Message (user) attribute '%s' must contain a non-empty value of type '%s'.", a.Name, transport)
+	if len(attr.Value) == 0 {
+		return Errorf(InvalidParameterValue, "Message (user) attribute '%s' must contain a non-empty value of type '%s'.", attr.Name, transport)
 	}
 	if binary {
 		return nil
 	}
-	if transport == "Number" && !ValidNumber(string(a.Value)) {
-		return Errorf(InvalidParameterValue, "Can't cast the value of message (user) attribute '%s' to a number.", a.Name)
+	if transport == "Number" && !ValidNumber(string(attr.Value)) {
+		return Errorf(InvalidParameterValue, "Can't cast the value of message (user) attribute '%s' to a number.", attr.Name)
 	}
 	// An invalid character is InvalidParameterValue here, but InvalidMessageContents in a body.
-	if !codec.ValidBody(a.Value) {
+	if !codec.ValidBody(attr.Value) {
 		return &Error{Kind: InvalidParameterValue, Message: charactersText}
 	}
 	return nil

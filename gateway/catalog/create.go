@@ -163,11 +163,11 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	if _, ok := c.deleting(name); ok {
 		return entry{}, false, ErrNotFound
 	}
-	t, err := c.server.describe(ctx, topic)
+	described, err := c.server.describe(ctx, topic)
 	if err != nil {
 		return entry{}, false, err
 	}
-	if c := ydb.ConsumerOf(t, consumer); c == nil {
+	if c := ydb.ConsumerOf(described, consumer); c == nil {
 		return entry{}, false, ErrNotFound
 	} else if ydb.Shared(c) {
 		return entry{}, false, &SharedConsumerError{Topic: topic, Consumer: consumer}
@@ -177,7 +177,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 		return entry{}, false, err
 	}
 	now := time.Now().Unix()
-	if millis := t.GetSelf().GetCreatedAt().GetPlanStep(); millis > 0 {
+	if millis := described.GetSelf().GetCreatedAt().GetPlanStep(); millis > 0 {
 		now = min(now, int64(millis/1000))
 	}
 	unreserve, err := c.reserve(1, defaultMinPartitions)
@@ -186,9 +186,9 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	}
 	r := record{
 		Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: now, FIFO: fifo(topic),
-		Bound: true, OwnJournal: true, FlatJournal: true, TopicCreated: ydb.TopicID(t.GetSelf()), Changefeed: changefeed,
+		Bound: true, OwnJournal: true, FlatJournal: true, TopicCreated: ydb.TopicID(described.GetSelf()), Changefeed: changefeed,
 	}
-	c.recall(ctx, &r, t)
+	c.recall(ctx, &r, described)
 	o, err := c.write(ctx, r)
 	unreserve()
 	if err != nil {
@@ -206,7 +206,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 			err = ErrNotFound
 		}
 		if err == nil {
-			c.noteLostOrder(ctx, &o.entry, t)
+			c.noteLostOrder(ctx, &o.entry, described)
 			c.retainAdopted(ctx, &o.entry)
 		}
 		return o.entry, true, err

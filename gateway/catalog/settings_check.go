@@ -19,7 +19,7 @@ const sampleSize = 64
 // stored under other settings than those it was read with. Single queues may have lost their topic
 // or consumer while no gateway ran; that alone is no contradiction.
 func (c *Catalog) checkStored(ctx context.Context) error {
-	n, queues := c.boundQueues()
+	assumed, queues := c.boundQueues()
 	found := 0
 	confirmed := false
 	var suspicion error
@@ -43,19 +43,19 @@ func (c *Catalog) checkStored(ctx context.Context) error {
 		case consumer == e.Consumer:
 			confirmed = true
 		case consumer != "":
-			return unrecordedError(n, "consumer", fmt.Sprintf("queue %s was created with --consumer %s", e.Name, consumer))
+			return unrecordedError(assumed, "consumer", fmt.Sprintf("queue %s was created with --consumer %s", e.Name, consumer))
 		case suspicion == nil:
-			suspicion = unrecordedError(n, "consumer", fmt.Sprintf("the topic of queue %s has only the consumers %q", e.Name, consumerNames(t)))
+			suspicion = unrecordedError(assumed, "consumer", fmt.Sprintf("the topic of queue %s has only the consumers %q", e.Name, consumerNames(t)))
 		}
 	}
 	if found == 0 && len(queues) > 0 {
-		return unrecordedError(n, "queue-root", c.locateRoot(ctx, n, queues))
+		return unrecordedError(assumed, "queue-root", c.locateRoot(ctx, assumed, queues))
 	}
 	c.mu.RLock()
 	alias := c.state.alias
 	c.mu.RUnlock()
 	if alias != "" && found > 0 {
-		return unrecordedError(n, "consumer", fmt.Sprintf("queue %s was created with another --consumer", alias))
+		return unrecordedError(assumed, "consumer", fmt.Sprintf("queue %s was created with another --consumer", alias))
 	}
 	if confirmed {
 		return nil

@@ -15,37 +15,37 @@ const reportTimeout = 10 * time.Second
 
 // work moves the messages of a task until the task finishes, ctx ends, or another gateway
 // takes the task over.
-func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrupt <-chan struct{}) {
-	log := r.logger.With(slog.String("task", t.ID), slog.String("source", t.Source), slog.String("destination", t.Destination))
+func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, interrupt <-chan struct{}) {
+	log := r.logger.With(slog.String("task", task.ID), slog.String("source", task.Source), slog.String("destination", task.Destination))
 	var moved tally
 	replayer, replays := mover.(Replayer)
-	if t.Replay != "" && !replays {
+	if task.Replay != "" && !replays {
 		return
 	}
-	resumed := t.Owner != r.owner
+	resumed := task.Owner != r.owner
 	if resumed {
-		moved.unconfirmed = t.ToMove
+		moved.unconfirmed = task.ToMove
 		var ok bool
-		if t, ok = r.report(ctx, log, t, catalog.Progress{Status: catalog.TaskRunning, Moved: t.Moved, Was: t.Owner}); !ok {
+		if task, ok = r.report(ctx, log, task, catalog.Progress{Status: catalog.TaskRunning, Moved: task.Moved, Was: task.Owner}); !ok {
 			return
 		}
 		log.LogAttrs(ctx, slog.LevelInfo, "took over move task")
 	}
-	rounds := Rounds(&moveRounds{mover, t})
-	most := batch(t.Rate)
-	if t.Replay != "" {
-		rounds = replayer.OpenReplay(t, resumed)
-		if t.Rate == 0 {
+	rounds := Rounds(&moveRounds{mover, task})
+	most := batch(task.Rate)
+	if task.Replay != "" {
+		rounds = replayer.OpenReplay(task, resumed)
+		if task.Rate == 0 {
 			most = unlimitedReplay
 		}
 	}
 	defer rounds.Close()
-	moved.confirmed = t.Moved
+	moved.confirmed = task.Moved
 	reported := time.Now()
 	failures := 0
 	for {
 		// A cancellation may have come through another gateway.
-		now, active := r.find(t)
+		now, active := r.find(task)
 		if !active {
 			return
 		}
@@ -67,14 +67,14 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrup
 		}
 		did.failures = failures
 		did.took = time.Since(began)
-		did.age = time.Since(time.UnixMilli(t.Started))
-		next := decide(t.Rate, did)
+		did.age = time.Since(time.UnixMilli(task.Started))
+		next := decide(task.Rate, did)
 		if next.status.Active() {
 			if did.err != nil { // an error that ends the task comes with an exact count
 				moved.unconfirmed += int64(most - did.moved)
 			}
 			if time.Since(reported) >= reportEvery-next.pause {
-				if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: moved.confirmed, Cursor: rounds.Cursor()}); !ok {
+				if _, ok := r.report(ctx, log, task, catalog.Progress{Status: next.status, Moved: moved.confirmed, Cursor: rounds.Cursor()}); !ok {
 					return
 				}
 				reported = time.Now()
@@ -84,8 +84,8 @@ func (r *Runner) work(ctx context.Context, mover Mover, t catalog.Task, interrup
 			}
 			continue
 		}
-		total := moved.final(ctx, log, mover, &t)
-		if _, ok := r.report(ctx, log, t, catalog.Progress{Status: next.status, Moved: total, Reason: next.reason}); ok {
+		total := moved.final(ctx, log, mover, &task)
+		if _, ok := r.report(ctx, log, task, catalog.Progress{Status: next.status, Moved: total, Reason: next.reason}); ok {
 			log.LogAttrs(ctx, slog.LevelInfo, "move task finished", slog.String("status", string(next.status)),
 				slog.Int64("moved", total), slog.String("reason", next.reason))
 		}

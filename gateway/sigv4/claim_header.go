@@ -10,7 +10,7 @@ import (
 //	AWS4-HMAC-SHA256 Credential=..., SignedHeaders=..., Signature=...
 //
 // The three parameters may be in any order, and the space after a comma is optional.
-func (c *claim) readHeader(authorization string, h http.Header) error {
+func (c *claim) readHeader(authorization string, headers http.Header) error {
 	name, rest, _ := strings.Cut(authorization, " ")
 	if name != algorithm {
 		return reject(Incomplete, "Unsupported AWS 'algorithm': '%s'", clip(name, maxEcho))
@@ -52,7 +52,7 @@ func (c *claim) readHeader(authorization string, h http.Header) error {
 	if err := c.setSignature(signature); err != nil {
 		return err
 	}
-	return c.readDate(h)
+	return c.readDate(headers)
 }
 
 // readDate reads the time from X-Amz-Date, else from Date.

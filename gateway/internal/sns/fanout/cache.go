@@ -150,34 +150,34 @@ type window struct {
 }
 
 // get returns a window that begins at an offset, or false if that is not cached.
-func (c *cache) get(s *shelf, offset int64) (w window, ok bool) {
+func (c *cache) get(s *shelf, offset int64) (found window, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
 	bytes := int64(0)
-	w.to = offset
-	w.cheap = true
+	found.to = offset
+	found.cheap = true
 	for _, k := range s.chunks[s.find(offset):] {
-		adjoins := k.from <= w.to
-		mixesRemoved := ok && (k.removed || w.removed)
-		full := bytes >= windowBytes || len(w.publications) == windowPublications
+		adjoins := k.from <= found.to
+		mixesRemoved := ok && (k.removed || found.removed)
+		full := bytes >= windowBytes || len(found.publications) == windowPublications
 		if !adjoins || mixesRemoved || full {
 			break
 		}
 		k.used = now
 		c.order.MoveToBack(k.element)
 		first, _ := slices.BinarySearchFunc(k.publications, offset, func(p Publication, offset int64) int { return cmp.Compare(p.Offset, offset) })
-		last := min(len(k.publications), first+windowPublications-len(w.publications))
+		last := min(len(k.publications), first+windowPublications-len(found.publications))
 		for i := first; i < last; i++ {
-			w.publications = append(w.publications, &k.publications[i])
+			found.publications = append(found.publications, &k.publications[i])
 		}
-		w.to = k.to
+		found.to = k.to
 		if last < len(k.publications) {
-			w.to = k.publications[last].Offset
+			found.to = k.publications[last].Offset
 		}
 		ok = true
-		w.removed = k.removed
-		w.cheap = w.cheap && k.cheap
+		found.removed = k.removed
+		found.cheap = found.cheap && k.cheap
 		bytes += k.bytes
 	}
 	for e := c.order.Front(); e != nil; e = c.order.Front() {
@@ -187,5 +187,5 @@ func (c *cache) get(s *shelf, offset int64) (w window, ok bool) {
 		}
 		c.remove(oldest)
 	}
-	return w, ok
+	return found, ok
 }

@@ -135,44 +135,44 @@ func recordBytes(r *codec.Record) int {
 }
 
 // decide returns what happens to a publication.
-func (d *delivery) decide(p *Publication, now time.Time) (s step, err error) {
-	s = step{offset: p.Offset, millis: p.Millis, small: len(p.Record.Data) <= smallPublication, outcome: dropped, reason: d.rejected[p.Offset].queue}
+func (d *delivery) decide(p *Publication, now time.Time) (decided step, err error) {
+	decided = step{offset: p.Offset, millis: p.Millis, small: len(p.Record.Data) <= smallPublication, outcome: dropped, reason: d.rejected[p.Offset].queue}
 	confirmed := p.Offset < d.confirmed.offset
 	switch {
 	case !d.settings.Matches(&p.Publication):
-		s.outcome, s.reason = filtered, nil
+		decided.outcome, decided.reason = filtered, nil
 	case d.settings.expired(p, now):
-		s.outcome, s.reason = expired, errExpired
+		decided.outcome, decided.reason = expired, errExpired
 		confirmed = confirmed && d.settings.expired(p, d.confirmed.at)
-	case s.reason == nil:
+	case decided.reason == nil:
 		to, known := d.targets[d.settings.Queue]
 		switch {
 		case !known:
-			return s, unknownQueueError(d.settings.Queue)
+			return decided, unknownQueueError(d.settings.Queue)
 		case to == nil:
-			s.reason = errNoQueue
+			decided.reason = errNoQueue
 		case to.Enforced && !confirmed: // the policy may have changed through another gateway
-			return s, errUnconfirmed
+			return decided, errUnconfirmed
 		case to.Enforced && to.Denial != nil:
-			s.reason = to.Denial
-			s.report = to.Report
+			decided.reason = to.Denial
+			decided.report = to.Report
 		default:
-			s.report = to.Report
-			s.record, s.reason = d.settings.Record(p.Publication, to.Queue)
-			if s.reason == nil {
-				s.outcome = delivered
-				s.to = to
-				return s, nil
+			decided.report = to.Report
+			decided.record, decided.reason = d.settings.Record(p.Publication, to.Queue)
+			if decided.reason == nil {
+				decided.outcome = delivered
+				decided.to = to
+				return decided, nil
 			}
 		}
 	}
 	if !confirmed {
-		return s, errUnconfirmed
+		return decided, errUnconfirmed
 	}
-	if s.outcome == filtered || d.settings.DeadLetters == "" {
-		return s, nil
+	if decided.outcome == filtered || d.settings.DeadLetters == "" {
+		return decided, nil
 	}
-	return s, d.deadLetter(p, &s)
+	return decided, d.deadLetter(p, &decided)
 }
 
 // deadLetter directs a step to the dead-letter queue if that exists and has not rejected it.
