@@ -201,14 +201,7 @@ func (p *gatewayProcess) listen(ctx context.Context) (err error) {
 	if err != nil {
 		return &config.Error{Key: "trusted-proxies", Err: err}
 	}
-	p.clients = peer.New(peer.Options{
-		Port:                  "gateway",
-		Connections:           shares.sqs,
-		ConnectionsPerAddress: shares.sqsPerAddress,
-		Proxies:               proxies,
-		GiveWay:               true,
-		Registerer:            p.reg,
-	})
+	p.clients = peer.New(peer.Options{Port: "gateway", Connections: shares.sqs, ConnectionsPerAddress: shares.sqsPerAddress, Proxies: proxies, GiveWay: true, Registerer: p.reg})
 	p.forwarders = proxies
 	if len(proxies) == 0 {
 		p.forwarders = loopbacks()
