@@ -124,7 +124,9 @@ func decodeAttribute(b []byte) (Attribute, error) {
 	if err != nil {
 		return Attribute{}, err
 	}
-	if len(name) == 0 || len(name) > maxAttributeName || len(dataType) > maxAttributeType || !ValidBody(name) || !ValidBody(dataType) {
+	validName := len(name) > 0 && len(name) <= maxAttributeName && ValidBody(name)
+	validType := len(dataType) <= maxAttributeType && ValidBody(dataType)
+	if !validName || !validType {
 		return Attribute{}, errBadAttributes
 	}
 	a := Attribute{Name: string(name), DataType: typeName(dataType)}
@@ -165,7 +167,8 @@ func eachField(b []byte, f func(int32, []byte) error) error {
 		}
 		b = b[n:]
 		if typ != protowire.BytesType {
-			if n = protowire.ConsumeFieldValue(num, typ, b); n < 0 {
+			n = protowire.ConsumeFieldValue(num, typ, b)
+			if n < 0 {
 				return errBadAttributes
 			}
 			b = b[n:]

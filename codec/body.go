@@ -15,14 +15,16 @@ func ValidBody(b []byte) bool {
 		}
 		c := b[0]
 		if c < utf8.RuneSelf {
-			if c < ' ' && c != '\t' && c != '\n' && c != '\r' {
+			whitespace := c == '\t' || c == '\n' || c == '\r'
+			if c < ' ' && !whitespace {
 				return false
 			}
 			b = b[1:]
 			continue
 		}
 		r, n := utf8.DecodeRune(b)
-		if (r == utf8.RuneError && n == 1) || r == 0xFFFE || r == 0xFFFF {
+		malformed := r == utf8.RuneError && n == 1
+		if malformed || r == 0xFFFE || r == 0xFFFF {
 			return false
 		}
 		b = b[n:]

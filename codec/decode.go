@@ -23,7 +23,8 @@ func (e Encodings) Decode(r Record) (m Message, problems int) {
 			m.Body, m.BodyEncoding = base64Body(r.Data), e.Name(Envelope)
 			return m, problems + 1
 		}
-		m.Attributes, body = attributes, inner
+		m.Attributes = attributes
+		body = inner
 	default:
 		m.Body, m.BodyEncoding = base64Body(r.Data), e.Name(r.Codec)
 		return m, problems

@@ -88,7 +88,8 @@ func unlzop(stored []byte, limit int) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("header of part %d: %w", part, err)
 		}
-		for block, end := 1, false; !end; block++ {
+		end := false
+		for block := 1; !end; block++ {
 			if out, end, err = in.block(flags, out, limit); err != nil {
 				return nil, fmt.Errorf("block %d of part %d: %w", block, part, err)
 			}
@@ -99,17 +100,22 @@ func unlzop(stored []byte, limit int) ([]byte, error) {
 
 // header reads magic, header and extra field.
 func (in *lzopInput) header() (flags uint32, err error) {
-	if magic := in.bytes(len(lzopMagic)); in.short {
+	magic := in.bytes(len(lzopMagic))
+	if in.short {
 		return 0, io.ErrUnexpectedEOF
-	} else if string(magic) != lzopMagic {
+	}
+	if string(magic) != lzopMagic {
 		return 0, errors.New("no magic bytes")
 	}
 	start := in.rest
-	version, needed, mtime := in.uint16(), uint16(lzopFirstVersion), 4
+	version := in.uint16()
+	needed := uint16(lzopFirstVersion)
+	mtime := 4
 	in.bytes(2)
 	wide := version >= lzopWiderVersion
 	if wide {
-		needed, mtime = in.uint16(), 8
+		needed = in.uint16()
+		mtime = 8
 	}
 	method := in.uint8()
 	if wide {
@@ -219,10 +225,12 @@ type lzopSums struct {
 }
 
 func (s *lzopSums) read(in *lzopInput, adler, crc bool) {
-	if s.hasAdler = adler; adler {
+	s.hasAdler = adler
+	if adler {
 		s.adler = in.uint32()
 	}
-	if s.hasCRC = crc; crc {
+	s.hasCRC = crc
+	if crc {
 		s.crc = in.uint32()
 	}
 }
@@ -245,7 +253,10 @@ type lzopInput struct {
 }
 
 func (in *lzopInput) bytes(n int) []byte {
-	if in.short = in.short || n > len(in.rest); in.short {
+	if n > len(in.rest) {
+		in.short = true
+	}
+	if in.short {
 		return nil
 	}
 	b := in.rest[:n]

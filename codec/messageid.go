@@ -39,7 +39,8 @@ func SaltedMessageID(database, topicPath string, salt uint64, partition, offset 
 	var id [36]byte
 	at := 0
 	for i, c := range sum {
-		if i == 4 || i == 6 || i == 8 || i == 10 {
+		switch i {
+		case 4, 6, 8, 10:
 			id[at] = '-'
 			at++
 		}

@@ -56,7 +56,8 @@ func readAll(r io.Reader, guess, limit int) ([]byte, error) {
 		case n > 0:
 			empty = 0
 		default:
-			if empty++; empty == maxEmptyReads {
+			empty++
+			if empty == maxEmptyReads {
 				return nil, io.ErrNoProgress
 			}
 		}

@@ -84,7 +84,9 @@ func zstdWindow(limit int) (size uint64, descriptor byte) {
 	eighth := uint64(1) << (exponent - 3)
 	eighths := (want - 8*eighth + eighth - 1) / eighth
 	if eighths == 8 {
-		exponent, eighth, eighths = exponent+1, 2*eighth, 0
+		exponent++
+		eighth *= 2
+		eighths = 0
 	}
 	return (8 + eighths) * eighth, byte(exponent-10)<<3 | byte(eighths)
 }
@@ -97,52 +99,52 @@ type zstdFrame struct {
 	declared bool
 }
 
-func zstdFrameOf(b []byte) (f zstdFrame) {
-	f.size = len(b)
-	var h zstd.Header
-	if h.Decode(b) != nil {
-		return f
+func zstdFrameOf(data []byte) (frame zstdFrame) {
+	frame.size = len(data)
+	var frameHeader zstd.Header
+	if frameHeader.Decode(data) != nil {
+		return frame
 	}
-	if h.Skippable {
-		f.size = int(min(uint64(len(b)), uint64(h.HeaderSize)+uint64(h.SkippableSize)))
-		return f
+	if frameHeader.Skippable {
+		frame.size = int(min(uint64(len(data)), uint64(frameHeader.HeaderSize)+uint64(frameHeader.SkippableSize)))
+		return frame
 	}
-	if !h.SingleSegment {
-		f.window = h.WindowSize
+	if !frameHeader.SingleSegment {
+		frame.window = frameHeader.WindowSize
 	}
-	at := h.HeaderSize
+	at := frameHeader.HeaderSize
 	for last := false; !last; {
-		if len(b)-at < zstdBlockHeader {
-			return zstdFrame{size: len(b), window: f.window}
+		if len(data)-at < zstdBlockHeader {
+			return zstdFrame{size: len(data), window: frame.window}
 		}
-		header := int(b[at]) | int(b[at+1])<<8 | int(b[at+2])<<16
+		header := int(data[at]) | int(data[at+1])<<8 | int(data[at+2])<<16
 		last = header&1 != 0
 		length := header >> 3
 		at += zstdBlockHeader
 		switch header >> 1 & 3 {
 		case zstdRLE:
-			f.content += uint64(length)
+			frame.content += uint64(length)
 			at++
 		case zstdCompressed:
 			// Estimate that all blocks except the last are full.
-			if full := uint64(zstdMaxBlock); last && !h.HasFCS {
-				f.content += min(usualRatio*uint64(length), full)
+			if last && !frameHeader.HasFCS {
+				frame.content += min(usualRatio*uint64(length), zstdMaxBlock)
 			} else {
-				f.content += full
+				frame.content += zstdMaxBlock
 			}
 			at += length
 		default: // raw, or a type that the decoder rejects
-			f.content += uint64(length)
+			frame.content += uint64(length)
 			at += length
 		}
 	}
-	if h.HasCheckSum {
+	if frameHeader.HasCheckSum {
 		at += zstdChecksum
 	}
-	f.size = min(at, len(b))
-	if h.HasFCS {
-		f.declared = h.FrameContentSize <= f.content
-		f.content = min(f.content, h.FrameContentSize)
+	frame.size = min(at, len(data))
+	if frameHeader.HasFCS {
+		frame.declared = frameHeader.FrameContentSize <= frame.content
+		frame.content = min(frame.content, frameHeader.FrameContentSize)
 	}
-	return f
+	return frame
 }
