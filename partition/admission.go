@@ -76,7 +76,10 @@ func (g *gate) load() int64 {
 
 // pass admits size bytes if the partition is not contended. It takes no lock.
 func (g *gate) pass(size int64) bool {
-	return g.waiting.Load() == 0 && !g.paced.Load() && !g.fenced.Load() && g.reserve(size)
+	if g.waiting.Load() != 0 || g.paced.Load() || g.fenced.Load() {
+		return false
+	}
+	return g.reserve(size)
 }
 
 // reserve takes size bytes of the window. An empty window takes any size within the limit.
@@ -230,7 +233,8 @@ func (g *gate) failed(overloaded bool) {
 	g.drain.reset()
 	g.paced.Store(false)
 	g.failing.Store(true)
-	if g.overloaded = overloaded; !overloaded {
+	g.overloaded = overloaded
+	if !overloaded {
 		return
 	}
 	now := time.Now()

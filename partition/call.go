@@ -86,7 +86,9 @@ func (p *pending) renew() {
 		UncompressedSize: p.data.UncompressedSize,
 		MetadataItems:    p.data.MetadataItems,
 	}
-	p.seq, p.floor, p.sent = 0, 0, time.Time{}
+	p.seq = 0
+	p.floor = 0
+	p.sent = time.Time{}
 }
 
 // call is one Write: the messages, their results and a countdown.
@@ -122,13 +124,17 @@ func newCall(ctx context.Context, msgs []Message) *call {
 	)
 	if len(msgs) == 1 {
 		s := &single{}
-		c, data, created = &s.call, s.data[:], &s.created
+		c = &s.call
+		data = s.data[:]
+		created = &s.created
 		c.items, c.results = s.item[:], s.result[:]
 	} else {
 		c = &call{items: make([]pending, len(msgs)), results: make([]Result, len(msgs))}
-		data, created = make([]messageData, len(msgs)), &timestamppb.Timestamp{}
+		data = make([]messageData, len(msgs))
+		created = &timestamppb.Timestamp{}
 	}
-	c.done, c.began = make(chan struct{}), now
+	c.done = make(chan struct{})
+	c.began = now
 	if deadline, ok := ctx.Deadline(); ok {
 		c.timeout = deadline.Sub(now)
 	}
@@ -158,9 +164,14 @@ func newCall(ctx context.Context, msgs []Message) *call {
 		values, items = values[n:], items[n:]
 
 		p := &c.items[i]
-		p.call, p.index, p.data, p.size, p.codec = c, i, d, size, record.Codec
+		p.call = c
+		p.index = i
+		p.data = d
+		p.size = size
+		p.codec = record.Codec
 		if msgs[i].Group != "" {
-			p.grouped, p.key = true, positionOf(GroupHash(msgs[i].Group))
+			p.grouped = true
+			p.key = positionOf(GroupHash(msgs[i].Group))
 		}
 	}
 	return c

@@ -118,7 +118,8 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 	}
 	t.mu.Lock()
 	if t.dead == nil && err == nil {
-		t.ends, t.quota = found.ends, found.quota
+		t.ends = found.ends
+		t.quota = found.quota
 		t.install(m)
 	}
 	if t.dead != nil {
@@ -178,7 +179,8 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 // install makes m the map and retires the writers of partitions that are not
 // active in it. The caller holds mu.
 func (t *topic) install(m *Map) {
-	t.current, t.fetched = m, time.Now()
+	t.current = m
+	t.fetched = time.Now()
 	for id, w := range t.writers {
 		info, known := m.Info(id)
 		if known && info.Active {

@@ -67,7 +67,9 @@ func (d *drainRate) observe(now time.Time, bytes int64, quotaWait time.Duration,
 		d.pacedUntil = now.Add(max(quotaWait, d.quota.duration(bytes)) + evidenceSpan)
 	}
 	if age := now.Sub(d.periodStart); age >= windowSpan {
-		d.periodStart, d.previous, d.period = now, d.period, 0
+		d.periodStart = now
+		d.previous = d.period
+		d.period = 0
 		if age >= 2*windowSpan {
 			d.previous = 0
 		}

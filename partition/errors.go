@@ -120,7 +120,11 @@ func parentUnreachable(err error) bool {
 // is an outage: sending less does not end it.
 func overloaded(err error) bool {
 	const code = Ydb.StatusIds_OVERLOADED
-	return ydb.Is(err, code) && !hasIssue(err, code, "inactive") && !hasIssue(err, code, "is full") && !hasIssue(err, code, "size exceeded")
+	if !ydb.Is(err, code) || hasIssue(err, code, "inactive") {
+		return false
+	}
+	full := hasIssue(err, code, "is full") || hasIssue(err, code, "size exceeded")
+	return !full
 }
 
 // hasIssue reports whether err is a response with the status whose issues contain the text.

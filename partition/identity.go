@@ -35,8 +35,11 @@ func (pr *producer) identify(id string, last int64) {
 	pool := pr.w.topic.pool
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	pr.anonymous, pr.upgrading = id == "", false
-	pr.seq, pr.acked, pr.deleted = max(pr.seq, last), last, false
+	pr.anonymous = id == ""
+	pr.upgrading = false
+	pr.seq = max(pr.seq, last)
+	pr.acked = last
+	pr.deleted = false
 	if !pr.named && (id == "" || pool.opts.Name != "") {
 		// A random gap tells our messages from those of another process with the same name or no ID.
 		pr.seq += rand.Int64N(numberingStep)

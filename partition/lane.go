@@ -119,7 +119,7 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 		return nil
 	}
 	tried = tried || slices.ContainsFunc(n.batch, func(m Numbered) bool { return m.Tried })
-	if n.evicted || tried && session.last == 0 {
+	if n.evicted || (tried && session.last == 0) {
 		// The server evicts sequence numbers when it has too many. This session keeps other writers out.
 		if n.search == nil {
 			n.search = &search{}

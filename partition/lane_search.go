@@ -102,7 +102,9 @@ func (s *search) widen(messages []Numbered) {
 	if s.number == 0 || since < s.since {
 		s.reading.stop()
 		s.reading = nil
-		s.since, s.next, s.done = since, s.floor, false
+		s.since = since
+		s.next = s.floor
+		s.done = false
 	}
 	s.number = number
 }
@@ -138,7 +140,8 @@ func (l *Lanes) skipInAncestors(ctx context.Context, n *lane) error {
 	if first >= n.beyondAncestors {
 		return nil
 	}
-	beyond, ids := first, l.current.ancestors(n.partition)
+	beyond := first
+	ids := l.current.ancestors(n.partition)
 	for _, id := range ids {
 		a := l.ancestor(id)
 		a.widen(n.batch)
@@ -153,10 +156,13 @@ func (l *Lanes) skipInAncestors(ctx context.Context, n *lane) error {
 	n.beyondAncestors = min(n.beyondAncestors, beyond)
 	left := n.batch[:0]
 	for _, msg := range n.batch {
-		key, settled := msg.key(), false
+		key := msg.key()
+		settled := false
 		for _, id := range ids {
 			a := l.ancestors[id]
-			settled = settled || a.keys.contains(key) && msg.Number <= a.marks[laneIn(id, a.keys, key).half]
+			if !settled && a.keys.contains(key) {
+				settled = msg.Number <= a.marks[laneIn(id, a.keys, key).half]
+			}
 		}
 		if !settled {
 			left = append(left, msg)

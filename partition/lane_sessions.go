@@ -49,7 +49,8 @@ func (s *laneSessions) put(slot *sessionSlot, keep bool) {
 		s.removeLocked(slot)
 		return
 	}
-	slot.inUse, slot.used = false, time.Now()
+	slot.inUse = false
+	slot.used = time.Now()
 	s.open.MoveToBack(slot.element)
 	if s.timer == nil || s.open.Len() > s.limit {
 		s.trim()
@@ -75,7 +76,8 @@ func (s *laneSessions) removeLocked(slot *sessionSlot) {
 func (s *laneSessions) trim() {
 	for e := s.open.Front(); e != nil; {
 		slot, _ := e.Value.(*sessionSlot)
-		if e = e.Next(); slot.inUse {
+		e = e.Next()
+		if slot.inUse {
 			continue
 		}
 		if left := s.idleTimeout - time.Since(slot.used); left > 0 && s.open.Len() <= s.limit && !s.closed {

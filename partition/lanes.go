@@ -144,7 +144,9 @@ func (l *Lanes) call(ctx context.Context, messages []Numbered, attempt func(agai
 	})
 	if errors.Is(err, ErrTopicGone) {
 		l.disconnect()
-		l.current, l.lanes, l.ancestors = nil, nil, nil
+		l.current = nil
+		l.lanes = nil
+		l.ancestors = nil
 	}
 	return err
 }
@@ -247,11 +249,14 @@ func (l *Lanes) endAttempt() {
 		if n.end > 0 {
 			k := slices.IndexFunc(l.last, func(at location) bool { return at.partition == n.partition })
 			if k < 0 {
-				k, l.last = len(l.last), append(l.last, location{partition: n.partition})
+				k = len(l.last)
+				l.last = append(l.last, location{partition: n.partition})
 			}
 			l.last[k].offset = max(l.last[k].offset, n.end-1)
 		}
-		n.batch, n.end, n.err = nil, 0, nil
+		n.batch = nil
+		n.end = 0
+		n.err = nil
 	}
 	clear(l.busy)
 	l.busy = l.busy[:0]

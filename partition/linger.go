@@ -31,7 +31,8 @@ type linger struct {
 // wait returns how much longer a request with queued messages should wait, or 0 to send it now.
 func (l *linger) wait(now time.Time, queued int) time.Duration {
 	left := l.until.Sub(now)
-	if l.late = left <= 0; l.late || queued >= l.want {
+	l.late = left <= 0
+	if l.late || queued >= l.want {
 		l.want = 0 // a resend does not wait either
 		return 0
 	}
@@ -45,11 +46,14 @@ func (l *linger) onResponse(now time.Time, took time.Duration, acked, queued int
 	case !l.held:
 		l.pause = max(0, l.pause-1)
 	case l.late || queued > 0:
-		l.pause, l.penalty = l.penalty, min(2*l.penalty+1, maxLingerPause)
+		l.pause = l.penalty
+		l.penalty = min(2*l.penalty+1, maxLingerPause)
 	default:
 		l.penalty = l.penalty * 3 / 4
 	}
-	l.held, l.want, l.until = false, acked+queued, now.Add(min(2*took, maxLinger))
+	l.held = false
+	l.want = acked + queued
+	l.until = now.Add(min(2*took, maxLinger))
 	if l.pause > 0 || l.want > maxLingerMessages {
 		l.want = 0
 	}

@@ -108,7 +108,10 @@ type scan struct {
 
 func newScan(w *writer, producer string, items []*pending, duplicates bool) *scan {
 	s := &scan{
-		w: w, producer: producer, items: items, floor: items[0].floor,
+		w:         w,
+		producer:  producer,
+		items:     items,
+		floor:     items[0].floor,
 		offsets:   slices.Repeat([]int64{-1}, len(items)),
 		bySeq:     make(map[int64]int, len(items)),
 		byContent: make(map[string][]int),

@@ -125,7 +125,8 @@ func unorderedChain(active []Info) bool {
 	for _, i := range active {
 		upper[string(i.From)] = string(i.To)
 	}
-	from, unordered := "", false
+	from := ""
+	unordered := false
 	for linked := 1; linked <= len(active); linked++ {
 		to, found := upper[from]
 		if !found {

@@ -59,7 +59,8 @@ type destination struct {
 // retry calls attempt with the current map until it succeeds, fails permanently or ctx ends. again
 // is set from the second call on. An attempt must close the sessions on which it fails.
 func (d *destination) retry(ctx context.Context, messages []Numbered, attempt func(m *Map, again bool) error) error {
-	for failures, again := 0, false; ; again = true {
+	failures := 0
+	for again := false; ; again = true {
 		m, err := d.pool.Map(ctx, d.path)
 		if err == nil {
 			err = attempt(m, again)

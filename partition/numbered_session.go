@@ -54,7 +54,8 @@ func (n *numberedSession) writeAll(ctx context.Context, messages []Numbered, q q
 			}
 			return requestError{err}
 		}
-		*silences, n.lastSize = 0, size
+		*silences = 0
+		n.lastSize = size
 		messages = messages[run:]
 	}
 	return nil
@@ -80,7 +81,10 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 	now := timestamppb.Now()
 	for _, m := range messages {
 		data := &messageData{
-			SeqNo: m.Number, CreatedAt: now, Data: m.Record.Data, UncompressedSize: int64(len(m.Record.Data)),
+			SeqNo:            m.Number,
+			CreatedAt:        now,
+			Data:             m.Record.Data,
+			UncompressedSize: int64(len(m.Record.Data)),
 		}
 		for _, item := range m.Record.Metadata {
 			data.MetadataItems = append(data.MetadataItems, &Ydb_Topic.MetadataItem{Key: item.Key, Value: item.Value})

@@ -24,7 +24,8 @@ type pace struct {
 }
 
 func (p *pace) onResponse(took time.Duration) {
-	if p.last = took; p.fastest == 0 || took < p.fastest {
+	p.last = took
+	if p.fastest == 0 || took < p.fastest {
 		p.fastest = took
 	}
 }

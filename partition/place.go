@@ -106,12 +106,14 @@ func (t *topic) assign(items []*pending, granted *ticket) error {
 		if p.grouped {
 			p.writer, _, id = t.route(p.key)
 		} else {
-			if own < 0 || t.writers[own] == nil && !t.active(own) {
+			if own < 0 || (t.writers[own] == nil && !t.active(own)) {
 				own = t.spread()
 			}
-			p.writer, id = t.writers[own], own
+			p.writer = t.writers[own]
+			id = own
 		}
-		if i++; p.writer == nil {
+		i++
+		if p.writer == nil {
 			t.mu.RUnlock()
 			t.open(id)
 			t.mu.RLock()
@@ -130,10 +132,13 @@ func (t *topic) active(id int64) bool {
 // caller holds topic.mu.
 func (w *writer) admit(c *call, items []*pending, granted *ticket, producers []*producer) []*producer {
 	var few [usualBatch]*pending
-	own, size := few[:0], int64(0)
+	own := few[:0]
+	size := int64(0)
 	for _, p := range items {
 		if p.writer == w {
-			own, size, p.writer = append(own, p), size+p.size, nil
+			own = append(own, p)
+			size += p.size
+			p.writer = nil
 		}
 	}
 	switch {
@@ -162,12 +167,14 @@ func (w *writer) admit(c *call, items []*pending, granted *ticket, producers []*
 		return lane
 	}
 	for len(own) > 0 {
-		pr, n := producerOf(own[0]), 1
+		pr := producerOf(own[0])
+		n := 1
 		for n < len(own) && producerOf(own[n]) == pr {
 			n++
 		}
 		pr.push(own[:n])
-		producers, own = append(producers, pr), own[n:]
+		producers = append(producers, pr)
+		own = own[n:]
 	}
 	return producers
 }
@@ -210,7 +217,8 @@ func (t *topic) spread() int64 {
 	turn := t.turn.Add(1)
 	var best, least int64
 	for i := range n {
-		id, load := active[(turn+i)%n], int64(0)
+		id := active[(turn+i)%n]
+		load := int64(0)
 		if w := t.writers[id]; w != nil {
 			load = w.gate.load()
 		}

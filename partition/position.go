@@ -16,7 +16,10 @@ func positionOf(h [16]byte) position {
 func lastPosition() position { return position{math.MaxUint64, math.MaxUint64} }
 
 func (p position) less(q position) bool {
-	return p.hi < q.hi || p.hi == q.hi && p.lo < q.lo
+	if p.hi != q.hi {
+		return p.hi < q.hi
+	}
+	return p.lo < q.lo
 }
 
 func (p position) add(q position) (sum position, overflow bool) {

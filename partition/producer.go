@@ -122,7 +122,8 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 		pr.id = producerID(pr.prefix, pr.part)
 	}
 	failures := 0
-	pr.overloaded, pr.readOnly = false, readOnly{}
+	pr.overloaded = false
+	pr.readOnly = readOnly{}
 	for handed := false; ; {
 		var err error
 		seen := pr.w.topic.known()
@@ -155,10 +156,11 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 func (pr *producer) stopIfDone(handed bool) bool {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if !pr.emptyLocked() || pr.w.retiring.Load() && !handed {
+	if !pr.emptyLocked() || (pr.w.retiring.Load() && !handed) {
 		return false
 	}
-	pr.running, pr.cancel = false, nil
+	pr.running = false
+	pr.cancel = nil
 	pr.w.gate.failing.Store(false) // makes the partition eligible again; a producer that still fails sets it again
 	return true
 }
@@ -176,16 +178,16 @@ func (pr *producer) emptyLocked() bool {
 
 // recover handles a failed session and backs off before the next.
 func (pr *producer) recover(ctx context.Context, err error, seen *Map, failures *int) {
-	t := pr.w.topic
-	t.pool.metrics.reconnects.Inc()
-	t.pool.opts.Logger.LogAttrs(ctx, t.pool.endedLevel(err), "write session ended",
-		slog.String("topic", t.path), slog.Int64("partition", pr.w.id), slog.String("producer", pr.id), slog.Any("error", err))
+	topic := pr.w.topic
+	topic.pool.metrics.reconnects.Inc()
+	topic.pool.opts.Logger.LogAttrs(ctx, topic.pool.endedLevel(err), "write session ended",
+		slog.String("topic", topic.path), slog.Int64("partition", pr.w.id), slog.String("producer", pr.id), slog.Any("error", err))
 	kind := classifySession(err)
-	t.failure.Store(&timedError{err, time.Now()})
+	topic.failure.Store(&timedError{err, time.Now()})
 	pr.overloaded = overloaded(err)
 	pr.w.gate.failed(pr.overloaded)
 	if isInit(err) && ydb.DiskFull(err) { // the server has decided on all earlier writes by now
-		pr.fail(fmt.Errorf("writing to %s: %w", t.path, err))
+		pr.fail(fmt.Errorf("writing to %s: %w", topic.path, err))
 		return
 	}
 	if pr.upgradeAfterFailure(err) && errors.Is(err, errSilent) {
@@ -203,13 +205,13 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, failures 
 	case failureOverloaded, failureGone:
 		// The error does not distinguish a split partition from a missing one. If the new map
 		// shows either, refresh has retired this writer or ended the topic.
-		_, describeErr := t.refresh(ctx, seen)
+		_, describeErr := topic.refresh(ctx, seen)
 		if describeErr == nil && pr.w.retiring.Load() {
 			return
 		}
 		if rejection := pr.readOnly.check(err, describeErr == nil); rejection != nil {
 			pr.failSent(fmt.Errorf("%w: %w", ErrUnavailable, err))
-			pr.fail(fmt.Errorf("writing to %s: %w", t.path, rejection))
+			pr.fail(fmt.Errorf("writing to %s: %w", topic.path, rejection))
 			return
 		}
 		if pr.overloaded {
@@ -219,7 +221,7 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, failures 
 		pr.claimed = pr.claimed || takenOver(err)
 		pr.deleted = pr.deleted || ydb.Is(err, Ydb.StatusIds_ABORTED)
 	}
-	t.pool.backOff(ctx, *failures)
+	topic.pool.backOff(ctx, *failures)
 	*failures++
 }
 
@@ -230,7 +232,10 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 	now := time.Now()
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if pr.queue.len() == 0 || pr.bytes >= o.MaxInFlightBytes || pr.w.retiring.Load() || pr.anonymous && pr.upgrade() {
+	if pr.queue.len() == 0 || pr.bytes >= o.MaxInFlightBytes || pr.w.retiring.Load() {
+		return nil
+	}
+	if pr.anonymous && pr.upgrade() {
 		return nil
 	}
 	switch n := pr.requests.len(); {
@@ -264,7 +269,8 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 		if p.seq == 0 {
 			pr.seq++
 			p.seq, p.data.SeqNo = pr.seq, pr.seq
-			p.floor, p.sent = pr.w.acked.Load(), now
+			p.floor = pr.w.acked.Load()
+			p.sent = now
 		}
 		request.Messages = append(request.Messages, p.data)
 		pr.inFlight.push(p)
@@ -310,7 +316,8 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	pr.linger.onResponse(now, took, len(response.GetAcks()), pr.queue.len())
 	m.latency.Observe(took.Seconds())
 	pr.pace.onResponse(took)
-	pr.silence.ackedAt, pr.silence.suspected = now, false
+	pr.silence.ackedAt = now
+	pr.silence.suspected = false
 	size := int64(0)
 	for i := range min(len(response.GetAcks()), pr.inFlight.len()) {
 		size += pr.inFlight.at(i).size
@@ -339,7 +346,7 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	m.bytes.Add(float64(bytes))
 	pr.w.stats.messages.Add(int64(written))
 	pr.w.stats.bytes.Add(int64(bytes))
-	if len(pr.skipped) > 0 || pr.inFlight.len() == 0 && pr.mustEnd() {
+	if len(pr.skipped) > 0 || (pr.inFlight.len() == 0 && pr.mustEnd()) {
 		pr.wakeUp()
 	}
 	return nil
@@ -371,8 +378,11 @@ func (pr *producer) gap(inProcess bool) time.Duration {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	o := &pr.w.topic.pool.opts
-	if n := pr.requests.len(); !inProcess && n > 0 && n < pr.pace.requests() && pr.queue.len() > 0 &&
-		pr.bytes < o.MaxInFlightBytes && !pr.isolates() && !pr.w.retiring.Load() && !pr.upgrading {
+	n := pr.requests.len()
+	pipelined := !inProcess && n > 0 && n < pr.pace.requests()
+	hasMore := pipelined && pr.queue.len() > 0 && pr.bytes < o.MaxInFlightBytes
+	ending := pr.w.retiring.Load() || pr.upgrading
+	if hasMore && !pr.isolates() && !ending {
 		return max(pr.pace.interval()-time.Since(pr.requests.at(n-1)), requestGap/8)
 	}
 	if !pr.emptyLocked() {

@@ -23,7 +23,8 @@ type readOnly struct {
 // with another text counts once it has outlasted schemeLag.
 func (r *readOnly) check(err error, described bool) error {
 	lagging := hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "no path") || hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "has no balancer")
-	if !described || !isInit(err) || lagging || !hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "") {
+	schemeError := isInit(err) && hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "")
+	if !described || !schemeError || lagging {
 		r.since = time.Time{}
 		return nil
 	}

@@ -151,7 +151,8 @@ func (t *topic) successor(p *pending) (*writer, *producer, error) {
 	if w != nil {
 		return w, pr, nil
 	}
-	if w = t.openLocked(id); w == nil {
+	w = t.openLocked(id)
+	if w == nil {
 		return nil, nil, errNoSuccessor
 	}
 	return w, w.producerFor(p.key), nil

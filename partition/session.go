@@ -179,7 +179,7 @@ func (pr *producer) dropAbandoned() bool {
 	keep := func(list []*pending, fifo bool) []*pending {
 		var kept []*pending
 		for _, p := range list {
-			if p.waiting() || fifo && p.call.fifo {
+			if p.waiting() || (fifo && p.call.fifo) {
 				kept = append(kept, p)
 			} else {
 				pr.w.gate.free(p.size)
@@ -202,7 +202,8 @@ func (pr *producer) dropAbandoned() bool {
 // process took the ID, the server forgot it, or the session was anonymous. In those cases the
 // partition is read for all of them.
 func (pr *producer) resolveInFlight(ctx context.Context, last int64) error {
-	if pr.claimed || pr.anonymous || pr.deleted || last < pr.acked {
+	numbersUnreliable := pr.claimed || pr.anonymous || pr.deleted
+	if numbersUnreliable || last < pr.acked {
 		if err := pr.resolveByReading(ctx); err != nil {
 			return err
 		}

@@ -38,8 +38,10 @@ func (pr *producer) watchSession(cancel context.CancelCauseFunc, timeouts *ydb.T
 	if pr.silence.timer != nil {
 		pr.silence.timer.Stop()
 	}
-	pr.silence.cancel, pr.silence.timer = cancel, nil
-	pr.silence.timeouts, pr.silence.ackedAt = timeouts, time.Now()
+	pr.silence.cancel = cancel
+	pr.silence.timer = nil
+	pr.silence.timeouts = timeouts
+	pr.silence.ackedAt = time.Now()
 }
 
 // expectAck is called for every request. mu is held.
@@ -60,7 +62,8 @@ func (pr *producer) checkSilence() {
 		s.timer = nil
 		return
 	}
-	now, since := time.Now(), pr.requests.at(0)
+	now := time.Now()
+	since := pr.requests.at(0)
 	if s.ackedAt.After(since) {
 		since = s.ackedAt
 	}

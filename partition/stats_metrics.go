@@ -53,7 +53,8 @@ func (m *statsCollector) Collect(out chan<- prometheus.Metric) {
 				continue
 			}
 			shown++
-			f, label := figures[id], strconv.FormatInt(id, 10)
+			f := figures[id]
+			label := strconv.FormatInt(id, 10)
 			count := func(desc *prometheus.Desc, n int64) {
 				out <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(n), path, label)
 			}

@@ -114,7 +114,8 @@ func (t *topic) sweep(before time.Time) bool {
 		}
 	}
 	t.pruneCounters()
-	if len(t.writers) > 0 || len(t.retiring) > 0 || t.pending != nil || t.used.Load() >= before.UnixNano() {
+	busy := len(t.writers) > 0 || len(t.retiring) > 0 || t.pending != nil
+	if busy || t.used.Load() >= before.UnixNano() {
 		return false
 	}
 	if t.dead == nil {

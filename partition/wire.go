@@ -49,7 +49,8 @@ func (pr *producer) shut(w *wire) {
 // take returns the next request to send, or nil. The caller holds sendMu.
 func (w *wire) take(pr *producer) *Ydb_Topic.StreamWriteMessage_FromClient {
 	m := w.next
-	if w.next = nil; m != nil {
+	w.next = nil
+	if m != nil {
 		return m
 	}
 	request := pr.take(w.direct != nil)
