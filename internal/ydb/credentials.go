@@ -137,7 +137,8 @@ func openOAuth2(path string) (credentials.Credentials, error) {
 
 func httpHost(address string) (string, error) {
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
 		return "", errors.New("want an http:// or https:// URL")
 	}
 	return u.Host, nil

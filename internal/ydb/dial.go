@@ -75,8 +75,13 @@ func newLink(o Options) (*link, error) {
 		return nil, fmt.Errorf("connecting to %s: %w", t, err)
 	}
 	l := &link{
-		target: t, opts: o, driver: driver, log: o.Logger.With(slog.String("cluster", t.String())),
-		streams: streams, starting: make(chan struct{}, maxStarting), done: make(chan struct{}),
+		target:   t,
+		opts:     o,
+		driver:   driver,
+		log:      o.Logger.With(slog.String("cluster", t.String())),
+		streams:  streams,
+		starting: make(chan struct{}, maxStarting),
+		done:     make(chan struct{}),
 	}
 	lastErr := ErrConnecting
 	if source != nil {

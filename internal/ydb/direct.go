@@ -69,7 +69,13 @@ func (l *direction) served() bool {
 func (l *direction) offer(m any) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.take != nil && l.pending == 0 && (l.allow == nil || l.allow(m)) && l.take(m)
+	if l.take == nil || l.pending != 0 {
+		return false
+	}
+	if l.allow != nil && !l.allow(m) {
+		return false
+	}
+	return l.take(m)
 }
 
 func (l *direction) send(send func(m any) error, m any) error {

@@ -169,7 +169,9 @@ func parseTarget(dsn string) (target, error) {
 		database = strings.TrimRight("/"+strings.TrimLeft(values[0], "/"), "/")
 		delete(query, "database")
 	}
-	if err != nil || database == "" || len(query) > 0 || u.Fragment != "" || strings.ContainsAny(database, "?#%") {
+	validDatabase := database != "" && !strings.ContainsAny(database, "?#%")
+	hasExtras := len(query) > 0 || u.Fragment != ""
+	if err != nil || !validDatabase || hasExtras {
 		return target{}, fmt.Errorf("path %q or its parameters: %s", u.Path, form) // a parameter may be a token
 	}
 	return target{host: u.Host, database: database, secure: u.Scheme == "grpcs"}, nil
@@ -182,8 +184,8 @@ const maxMessageBytes = 128 << 20
 // driverOptions returns the driver's options and the source of its tokens, if they change. It reads
 // all files, so that their errors come at once and not from a retry in the background. It configures
 // streams to connect as the driver does.
-func (o *Options) driverOptions(t target, streams *streamPool) ([]sdk.Option, *tokenSource, error) {
-	tlsConfig, err := o.tlsConfig(t.secure)
+func (o *Options) driverOptions(address target, streams *streamPool) ([]sdk.Option, *tokenSource, error) {
+	tlsConfig, err := o.tlsConfig(address.secure)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -200,7 +202,7 @@ func (o *Options) driverOptions(t target, streams *streamPool) ([]sdk.Option, *t
 	if o.Dial != nil {
 		dial = append(dial, grpc.WithContextDialer(o.Dial))
 	}
-	transport := []ydbconfig.Option{ydbconfig.WithSecure(t.secure), ydbconfig.WithTLSConfig(tlsConfig), ydbconfig.WithGrpcOptions(dial...)}
+	transport := []ydbconfig.Option{ydbconfig.WithSecure(address.secure), ydbconfig.WithTLSConfig(tlsConfig), ydbconfig.WithGrpcOptions(dial...)}
 	opts := []sdk.Option{
 		sdk.WithDialTimeout(o.ConnectTimeout),
 		// A message takes more in a read response than in the request that wrote it.
@@ -208,8 +210,9 @@ func (o *Options) driverOptions(t target, streams *streamPool) ([]sdk.Option, *t
 		sdk.With(transport...),
 		traceStreamNodes(),
 	}
-	streams.dial, streams.transport = ydbconfig.New(transport...).GrpcDialOptions(), insecure.NewCredentials()
-	if t.secure {
+	streams.dial = ydbconfig.New(transport...).GrpcDialOptions()
+	streams.transport = insecure.NewCredentials()
+	if address.secure {
 		streams.transport = credentials.NewTLS(tlsConfig)
 	}
 	opts = append(opts, streams.options()...)
@@ -226,6 +229,6 @@ func (o *Options) driverOptions(t target, streams *streamPool) ([]sdk.Option, *t
 	if o.Token != "" {
 		opts = append(opts, sdk.WithAccessTokenCredentials(o.Token))
 	}
-	source, err := o.tokenSource(t.host, tlsConfig.RootCAs, slices.Clone(streams.dial))
+	source, err := o.tokenSource(address.host, tlsConfig.RootCAs, slices.Clone(streams.dial))
 	return opts, source, err
 }

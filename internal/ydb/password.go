@@ -65,7 +65,8 @@ func (a *account) login(ctx context.Context, password string, send func() error)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	now, key := time.Now(), sha256.Sum256([]byte(password))
+	now := time.Now()
+	key := sha256.Sum256([]byte(password))
 	maps.DeleteFunc(a.rejected, func(_ [sha256.Size]byte, r rejection) bool { return now.Sub(r.until) > lastLoginPause })
 	last := a.rejected[key]
 	if last.active(now) {

@@ -353,9 +353,13 @@ func flatten(response *Ydb_Topic.StreamReadMessage_ReadResponse) []Message {
 			codec := cmp.Or(b.GetCodec(), int32(Ydb_Topic.Codec_CODEC_RAW))
 			for _, m := range b.GetMessageData() {
 				messages = append(messages, Message{
-					Offset: m.GetOffset(), SeqNo: m.GetSeqNo(), WriteTime: written,
-					Codec: codec, ProducerID: b.GetProducerId(),
-					Data: m.GetData(), Metadata: m.GetMetadataItems(),
+					Offset:     m.GetOffset(),
+					SeqNo:      m.GetSeqNo(),
+					WriteTime:  written,
+					Codec:      codec,
+					ProducerID: b.GetProducerId(),
+					Data:       m.GetData(),
+					Metadata:   m.GetMetadataItems(),
 				})
 			}
 		}

@@ -112,7 +112,8 @@ func (l *schemaLimiter) wait(ctx context.Context, op schemaOperation) error {
 func (l *schemaLimiter) admit(op schemaOperation) (until time.Time, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now, quota := time.Now(), l.quotaOf(op)
+	now := time.Now()
+	quota := l.quotaOf(op)
 	if op.creates && op.size >= l.limitSize && l.limit.active(now) {
 		return l.limit.until, l.limit.cause
 	}
@@ -184,7 +185,9 @@ func (b *rejection) reject(sent time.Time, cause error, pauses retry.Backoff) {
 	if b.cause != nil && !sent.After(b.rejected) {
 		return
 	}
-	b.cause, b.rejected, b.period = cause, time.Now(), pauses.Whole(b.failures)
+	b.cause = cause
+	b.rejected = time.Now()
+	b.period = pauses.Whole(b.failures)
 	b.until = b.rejected.Add(b.period)
 	b.failures++
 }

@@ -67,21 +67,29 @@ func (s *settingsParser) parse(p []byte) {
 		switch {
 		case s.payload == 0:
 			n := copy(s.buf[s.have:], p)
-			if p, s.have = p[n:], s.have+n; s.have == frameHeaderBytes {
-				s.have, s.payload = 0, int(binary.BigEndian.Uint32(s.buf[:])>>8)
+			p = p[n:]
+			s.have += n
+			if s.have == frameHeaderBytes {
+				s.have = 0
+				s.payload = int(binary.BigEndian.Uint32(s.buf[:]) >> 8)
 				s.settings = s.buf[3] == frameSettings && s.payload%settingBytes == 0
 			}
 		case s.settings:
 			n := copy(s.buf[s.have:settingBytes], p)
-			if p, s.have, s.payload = p[n:], s.have+n, s.payload-n; s.have == settingBytes {
-				if s.have = 0; binary.BigEndian.Uint16(s.buf[:]) == maxConcurrentStreams {
+			p = p[n:]
+			s.have += n
+			s.payload -= n
+			if s.have == settingBytes {
+				s.have = 0
+				if binary.BigEndian.Uint16(s.buf[:]) == maxConcurrentStreams {
 					s.announced = true
 					s.limit.Store(max(1, int64(binary.BigEndian.Uint32(s.buf[2:]))))
 				}
 			}
 		default:
 			n := min(len(p), s.payload)
-			p, s.payload = p[n:], s.payload-n
+			p = p[n:]
+			s.payload -= n
 		}
 		if s.settings && s.payload == 0 && !s.announced {
 			s.limit.Store(noStreamLimit)

@@ -129,10 +129,13 @@ func (p *streamPool) acquire(ctx context.Context, node nodeAddress) (*sessionCon
 func (p *streamPool) reserve(node nodeAddress) (conn *sessionConn, limitKnown bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	conns, limit := p.byNode[node], int64(0)
+	conns := p.byNode[node]
+	limit := int64(0)
 	for _, c := range conns {
-		if limit = c.limit.Load(); limit == 0 || c.streams < limit {
-			if conn = c; c.GetState() != connectivity.TransientFailure {
+		limit = c.limit.Load()
+		if limit == 0 || c.streams < limit {
+			conn = c
+			if c.GetState() != connectivity.TransientFailure {
 				break
 			}
 		}
@@ -183,7 +186,8 @@ func leastLoaded(conn *sessionConn, conns []*sessionConn, spread int) *sessionCo
 func (p *streamPool) free(conn *sessionConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if conn.streams--; conn.streams > 0 || p.closed {
+	conn.streams--
+	if conn.streams > 0 || p.closed {
 		return
 	}
 	conn.idleSince = time.Now()
@@ -235,7 +239,8 @@ func (p *streamPool) close() {
 			conn.timer.Stop()
 		}
 	}
-	p.closed, p.byNode = true, nil
+	p.closed = true
+	p.byNode = nil
 	p.mu.Unlock()
 	for _, conn := range all {
 		_ = conn.Close() // it fails only if it is closed already

@@ -15,7 +15,8 @@ import (
 // tlsConfig reads the CA and certificate files.
 func (o *Options) tlsConfig(secure bool) (*tls.Config, error) {
 	// A service account's token service uses TLS even if the cluster does not.
-	if !secure && o.CAFile != "" && o.ServiceAccountKey == "" && o.ServiceAccountKeyFile == "" {
+	hasServiceAccount := o.ServiceAccountKey != "" || o.ServiceAccountKeyFile != ""
+	if !secure && o.CAFile != "" && !hasServiceAccount {
 		return nil, fmt.Errorf("CA file %s given for a grpc:// address, which is not encrypted", o.CAFile)
 	}
 	if !secure && o.CertFile != "" {

@@ -50,8 +50,12 @@ type tokenKeeper struct {
 
 func newTokenKeeper(source tokenSource, o *Options, log *slog.Logger) *tokenKeeper {
 	return &tokenKeeper{
-		source: source, timeout: o.ConnectTimeout, log: log, tried: make(chan struct{}), firstRejection: make(chan error, 1),
-		pauses: retry.Backoff{First: 100 * time.Millisecond, Last: o.MaxBackoff},
+		source:         source,
+		timeout:        o.ConnectTimeout,
+		log:            log,
+		tried:          make(chan struct{}),
+		firstRejection: make(chan error, 1),
+		pauses:         retry.Backoff{First: 100 * time.Millisecond, Last: o.MaxBackoff},
 	}
 }
 
@@ -79,7 +83,8 @@ func (k *tokenKeeper) run(ctx context.Context) {
 	var line repeats.Line
 	err := k.refresh(ctx)
 	close(k.tried)
-	for failures := 0; ctx.Err() == nil; err = k.refresh(ctx) {
+	failures := 0
+	for ctx.Err() == nil {
 		pause := tokenPoll
 		if err == nil {
 			failures = 0
@@ -97,6 +102,7 @@ func (k *tokenKeeper) run(ctx context.Context) {
 		if !retry.Wait(ctx, pause, nil) {
 			return
 		}
+		err = k.refresh(ctx)
 	}
 }
 

@@ -125,7 +125,8 @@ func (t *WantedTopic) kept(topic *Ydb_Topic.DescribeTopicResult) bool {
 		}
 	}
 	for _, k := range t.Keeps {
-		if k.Retention > 0 && !k.Less && topic.GetRetentionPeriod().AsDuration() >= k.Retention && topic.GetRetentionStorageMb() >= k.StorageMB {
+		atLeast := topic.GetRetentionPeriod().AsDuration() >= k.Retention && topic.GetRetentionStorageMb() >= k.StorageMB
+		if k.Retention > 0 && !k.Less && atLeast {
 			return true
 		}
 	}
