@@ -70,8 +70,14 @@ func start(reg prometheus.Registerer, open func() (destination, error)) (*Log, e
 		Help: "Audit records that were only counted, by reason: suppressed by the rate limit, or dropped because the log accepted no writes.",
 	}, []string{"reason"})
 	l := &Log{
-		open: open, out: out, suppressed: omitted.WithLabelValues("suppressed"), dropped: omitted.WithLabelValues("dropped"),
-		wake: make(chan struct{}, 1), reopen: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
+		open:       open,
+		out:        out,
+		suppressed: omitted.WithLabelValues("suppressed"),
+		dropped:    omitted.WithLabelValues("dropped"),
+		wake:       make(chan struct{}, 1),
+		reopen:     make(chan struct{}, 1),
+		stop:       make(chan struct{}),
+		done:       make(chan struct{}),
 	}
 	go l.run()
 	return l, nil
@@ -94,7 +100,8 @@ func (l *Log) Record(e Event) {
 
 // enqueue buffers a record or counts it as lost. l.mu is held.
 func (l *Log) enqueue(e Event) {
-	line, limit := e.line(time.Now()), maxWaiting
+	line := e.line(time.Now())
+	limit := maxWaiting
 	if e.Outcome != Success {
 		limit /= 2
 	}
@@ -165,7 +172,8 @@ func (l *Log) run() {
 			l.setState(time.Time{}, errors.Join(l.flush(), l.out.Close()))
 			return
 		}
-		if wake = l.wake; l.flush() != nil {
+		wake = l.wake
+		if l.flush() != nil {
 			wake = nil // retry on the next tick, not for every record
 		}
 	}
@@ -182,7 +190,8 @@ func (l *Log) summarize() {
 func (l *Log) setState(busySince time.Time, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.busySince, l.err = busySince, err
+	l.busySince = busySince
+	l.err = err
 }
 
 // flush reopens the file if that is due, and writes the rest of a failed batch and then the buffer.
@@ -206,7 +215,8 @@ func (l *Log) switchFile() error {
 		return fmt.Errorf("reopening: %w", err)
 	}
 	_ = l.out.Close() // errors of its writes and syncs were reported
-	l.out, l.outdated = out, false
+	l.out = out
+	l.outdated = false
 	l.written = bytes.LastIndexByte(l.batch[:l.written], '\n') + 1 // repeat a record that was cut off
 	return nil
 }
@@ -215,17 +225,22 @@ func (l *Log) switchFile() error {
 func (l *Log) take() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.batch, l.written, l.unsynced = l.waiting, 0, l.hasChange
+	l.batch = l.waiting
+	l.written = 0
+	l.unsynced = l.hasChange
 	if l.lost > 0 {
 		l.batch = append(l.batch, Event{Action: "RecordsDropped", Outcome: Failure, Count: l.lost}.line(time.Now())...)
 	}
-	l.waiting, l.hasChange, l.lost = nil, false, 0
+	l.waiting = nil
+	l.hasChange = false
+	l.lost = 0
 }
 
 func (l *Log) write() error {
 	if l.written < len(l.batch) {
 		n, err := l.out.Write(l.batch[l.written:])
-		if l.written += n; err != nil {
+		l.written += n
+		if err != nil {
 			return err
 		}
 	}

@@ -120,7 +120,8 @@ var errNoCertificate = errors.New("the file has no PEM certificate")
 func blocks(text string) (all [][]byte, err error) {
 	for rest := []byte(text); ; {
 		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
+		block, rest = pem.Decode(rest)
+		if block == nil {
 			if bytes.Contains(rest, []byte("-----BEGIN")) {
 				return nil, errors.New("the file ends inside a PEM block")
 			}

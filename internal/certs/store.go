@@ -116,7 +116,10 @@ func (s *Store) Server(auth tls.ClientAuthType, protocols ...string) *tls.Config
 func (s *Store) Mutual() *tls.Config {
 	pool := s.current.Load().pool
 	return &tls.Config{
-		MinVersion: tls.VersionTLS12, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: pool, RootCAs: pool,
+		MinVersion:           tls.VersionTLS12,
+		ClientAuth:           tls.RequireAndVerifyClientCert,
+		ClientCAs:            pool,
+		RootCAs:              pool,
 		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return s.current.Load().pair, nil },
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return s.current.Load().pair, nil },
 	}

@@ -26,10 +26,12 @@ func ParseDuration(text string) (time.Duration, error) {
 			return 0, fmt.Errorf("%q is not a duration: write it like 500ms, 10s, 1h30m or 4d", text)
 		}
 		n, _ := strconv.ParseFloat(m[1], 64) // too many digits give +Inf, which is rejected below
-		if total += n * float64(durationUnit(m[2])); total >= math.MaxInt64 {
+		total += n * float64(durationUnit(m[2]))
+		if total >= math.MaxInt64 {
 			return 0, fmt.Errorf("the duration %q is too long", text)
 		}
-		if rest = rest[len(m[0]):]; rest == "" {
+		rest = rest[len(m[0]):]
+		if rest == "" {
 			return time.Duration(math.Round(total)), nil
 		}
 	}

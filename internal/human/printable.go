@@ -40,14 +40,18 @@ func JSON(encoded []byte) []byte {
 func escape(s, kept string) string {
 	var b strings.Builder
 	b.Grow(len(s))
-	for previous := rune(0); s != ""; {
+	var previous rune
+	for s != "" {
 		r, n := utf8.DecodeRuneInString(s)
-		if invalid := r == utf8.RuneError && n == 1; !invalid && (unicode.IsGraphic(r) || strings.ContainsRune(kept, r) || joins(previous, r, s[n:])) {
+		invalid := r == utf8.RuneError && n == 1
+		printable := unicode.IsGraphic(r) || strings.ContainsRune(kept, r) || joins(previous, r, s[n:])
+		if !invalid && printable {
 			b.WriteString(s[:n])
 		} else {
 			b.WriteString(strings.Trim(strconv.Quote(s[:n]), `"`))
 		}
-		previous, s = r, s[n:]
+		previous = r
+		s = s[n:]
 	}
 	return b.String()
 }

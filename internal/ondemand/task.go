@@ -21,7 +21,8 @@ func (t *Task) Wake() {
 	if t.closed {
 		return
 	}
-	if t.due = true; !t.awake {
+	t.due = true
+	if !t.awake {
 		t.awake = true
 		t.running.Go(func() {
 			for t.next() {
@@ -35,7 +36,8 @@ func (t *Task) Wake() {
 func (t *Task) next() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.awake, t.due = t.due, false
+	t.awake = t.due
+	t.due = false
 	return t.awake
 }
 

@@ -30,8 +30,10 @@ func Unmarshal(data []byte, into msgp.Unmarshaler) error {
 // check validates the lengths in a message without decoding it. Every value takes at least one
 // byte, so the number of outstanding values cannot exceed the remaining bytes.
 func check(data []byte) error {
-	for values, left := 0, uint64(1); left > 0; left-- {
-		if values++; values > maxValues {
+	values := 0
+	for left := uint64(1); left > 0; left-- {
+		values++
+		if values > maxValues {
 			return errMany
 		}
 		if len(data) == 0 {
@@ -45,7 +47,8 @@ func check(data []byte) error {
 			return errLengths
 		}
 		data = data[bytes:]
-		if left += inner; left-1 > uint64(len(data)) {
+		left += inner
+		if left-1 > uint64(len(data)) {
 			return errLengths
 		}
 	}
@@ -56,7 +59,9 @@ func check(data []byte) error {
 // nested directly in it. A type that the specification does not define is an error.
 func head(data []byte) (bytes, inner uint64, err error) {
 	switch c := data[0]; {
-	case c <= 0x7f || c >= 0xe0 || c == 0xc0 || c == 0xc2 || c == 0xc3: // small integers, nil, booleans
+	case c <= 0x7f, c >= 0xe0: // small integers
+		return 1, 0, nil
+	case c == 0xc0, c == 0xc2, c == 0xc3: // nil, booleans
 		return 1, 0, nil
 	case c <= 0x8f: // fixmap
 		return 1, 2 * uint64(c&0xf), nil

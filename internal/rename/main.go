@@ -48,7 +48,8 @@ func rename(root, to string) error {
 			return err
 		}
 		if entry.IsDir() {
-			if name := entry.Name(); name == ".git" || name == ".tools" || name == "bin" || name == "node_modules" {
+			switch entry.Name() {
+			case ".git", ".tools", "bin", "node_modules":
 				return filepath.SkipDir
 			}
 			return nil

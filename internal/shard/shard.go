@@ -56,7 +56,8 @@ func ParseName(name string) (queue string, shard, n int) {
 	index, count, _ := strings.Cut(name[i+1:], "/")
 	shard, indexErr := strconv.Atoi(index)
 	n, countErr := strconv.Atoi(count)
-	if indexErr != nil || countErr != nil || shard < 0 || shard >= n || n > Max {
+	inRange := shard >= 0 && shard < n && n <= Max
+	if indexErr != nil || countErr != nil || !inRange {
 		return name, 0, 1
 	}
 	return name[:i], shard, n

@@ -44,8 +44,12 @@ func newExporter(otlp sdk.SpanExporter, collector string, opts Options) *exporte
 		Help: "Sampled spans by outcome: exported, failed (the collector did not accept their batch) or dropped (the export queue was full).",
 	}, []string{"outcome"})
 	e := &exporter{
-		SpanExporter: otlp, collector: collector, log: opts.Logger,
-		exported: spans.WithLabelValues("exported"), failed: spans.WithLabelValues("failed"), dropped: spans.WithLabelValues("dropped"),
+		SpanExporter: otlp,
+		collector:    collector,
+		log:          opts.Logger,
+		exported:     spans.WithLabelValues("exported"),
+		failed:       spans.WithLabelValues("failed"),
+		dropped:      spans.WithLabelValues("dropped"),
 	}
 	e.aborted, e.abort = context.WithCancel(context.Background())
 	return e

@@ -35,7 +35,8 @@ func (t *Tracer) Finish(r *Request, res Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	parent := r.caller
-	if !parent.span.HasTraceID() && (res.Action == "SendMessage" || res.Action == "sns:Publish") && len(r.messages) == 1 {
+	sendsOne := (res.Action == "SendMessage" || res.Action == "sns:Publish") && len(r.messages) == 1
+	if !parent.span.HasTraceID() && sendsOne {
 		parent = r.messages[0].context // Many instrumentations put their context only into the message.
 	}
 	if !t.sampled(parent, r.messages) || !t.exporter.reserve(1+len(r.waits)) {
@@ -100,7 +101,8 @@ func attributes(res *Result, messages []message) []attribute.KeyValue {
 	case "SendMessage", "sns:Publish":
 		all = append(all, semconv.MessagingOperationTypeSend)
 	case "ReceiveMessage":
-		all, batch = append(all, semconv.MessagingOperationTypeReceive), true
+		all = append(all, semconv.MessagingOperationTypeReceive)
+		batch = true
 	case "DeleteMessage", "ChangeMessageVisibility":
 		all = append(all, semconv.MessagingOperationTypeSettle)
 	}

@@ -56,7 +56,8 @@ type Tracer struct {
 func New(ctx context.Context, opts Options) (*Tracer, error) {
 	// The OTLP exporter would silently replace an unusable endpoint with localhost.
 	endpoint, err := url.Parse(opts.Endpoint)
-	if err != nil || endpoint.Hostname() == "" || endpoint.Scheme != "http" && endpoint.Scheme != "https" {
+	isHTTP := err == nil && (endpoint.Scheme == "http" || endpoint.Scheme == "https")
+	if !isHTTP || endpoint.Hostname() == "" {
 		return nil, errors.New("the collector endpoint is not an http or https URL")
 	}
 	if strings.Trim(endpoint.Path, "/") == "" {
