@@ -47,7 +47,8 @@ func (a *ahead) drop(m *Machine, from, to int64) {
 
 // kill marks [from, to) as gone, ignoring offsets below the cursor.
 func (a *ahead) kill(m *Machine, from, to int64) {
-	if from = max(from, m.cursor); from >= to {
+	from = max(from, m.cursor)
+	if from >= to {
 		return
 	}
 	a.drop(m, from, to)

@@ -155,7 +155,13 @@ func (m *Machine) EachAncestorID(visit func(h Hash, partition, at, offset int64)
 func (m *Machine) inherit(list []Ancestor) {
 	for _, e := range list {
 		for _, d := range e.Duplicates {
-			m.emit(Op{Kind: OpAncestorDuplicate, Target: uint64(e.Partition), Offset: d.From, Count: d.To - d.From, Time: writeTime(d.At)})
+			m.emit(Op{
+				Kind:   OpAncestorDuplicate,
+				Target: uint64(e.Partition),
+				Offset: d.From,
+				Count:  d.To - d.From,
+				Time:   writeTime(d.At),
+			})
 			m.ancestors.get(e.Partition).dups.add(d.From, d.To, writeTime(d.At))
 		}
 	}

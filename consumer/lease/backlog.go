@@ -73,8 +73,11 @@ func (b *backlog) add(id BacklogID) bool {
 
 // dropFirst removes the first entry. The array is replaced once most of it is unused.
 func (b *backlog) dropFirst() {
-	if b.entries, b.dropped = b.entries[1:], b.dropped+1; b.dropped > len(b.entries) {
-		b.entries, b.dropped = append([]backlogEntry(nil), b.entries...), 0
+	b.entries = b.entries[1:]
+	b.dropped++
+	if b.dropped > len(b.entries) {
+		b.entries = append([]backlogEntry(nil), b.entries...)
+		b.dropped = 0
 	}
 }
 
@@ -82,7 +85,8 @@ func (b *backlog) dropFirst() {
 func (m *Machine) NoteBacklog(ids []BacklogID) {
 	slices.SortFunc(ids, func(a, b BacklogID) int { return cmp.Compare(a.Offset, b.Offset) })
 	for _, id := range ids {
-		if id.Hash = id.Hash.short(); m.addBacklog(id) {
+		id.Hash = id.Hash.short()
+		if m.addBacklog(id) {
 			m.emit(Op{Kind: OpBacklogID, Offset: id.Offset, Time: id.Time, Hash: id.Hash})
 		}
 	}
@@ -102,7 +106,13 @@ func (m *Machine) Backlog() []BacklogID {
 // addBacklog reports whether the id is kept.
 func (m *Machine) addBacklog(id BacklogID) bool {
 	m.trimBacklog(id.Time)
-	return m.cfg.FIFO && id.Hash != (Hash{}) && id.Offset >= m.Judged() && len(m.backlog.entries) < dedupCapacity && m.backlog.add(id)
+	if !m.cfg.FIFO || id.Hash == (Hash{}) {
+		return false
+	}
+	if id.Offset < m.Judged() || len(m.backlog.entries) >= dedupCapacity {
+		return false
+	}
+	return m.backlog.add(id)
 }
 
 // trimBacklog drops the leading IDs that are below Judged or have expired at now.

@@ -43,7 +43,8 @@ func (m *Machine) delayedAhead() (count, first int64) {
 	for _, r := range m.ahead.delays.runs[m.ahead.delays.head:] {
 		for offset := max(r.offset, m.cursor); r.due > m.now && offset < r.offset+int64(r.count); offset++ {
 			if !m.ahead.dead.has(offset) && m.ahead.states[offset] == 0 {
-				count, first = count+1, min(first, r.due)
+				count++
+				first = min(first, r.due)
 			}
 		}
 	}

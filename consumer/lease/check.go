@@ -6,7 +6,7 @@ import "fmt"
 // It scans all messages and is meant for tests.
 func (m *Machine) Check() error {
 	var counts [statuses]int
-	inGroup, fresh, live := 0, 0, 0
+	var inGroup, fresh, live int
 	moves := make(map[uint32]uint32)
 	end := int64(-1)
 	var err error
@@ -40,11 +40,15 @@ func (m *Machine) Check() error {
 			}
 		}
 		loose := s == delayed && !m.cfg.FIFO
-		if c := m.window.chunk(ref); loose != (c.delayed>>(ref&chunkMask)&1 != 0) || loose && (c.timer == 0 || m.nodes.nodes[c.timer].at > r.due()) {
+		c := m.window.chunk(ref)
+		marked := c.delayed>>(ref&chunkMask)&1 != 0
+		lacksTimer := loose && (c.timer == 0 || m.nodes.nodes[c.timer].at > r.due())
+		if loose != marked || lacksTimer {
 			err = fmt.Errorf("message %d of status %d: delayed %x, timer %d", offset, s, c.delayed, c.timer)
 		}
 		timed := in != 0 && in != requeueList
-		if timed != (s == leased || s == delayed && m.cfg.FIFO || s == held) {
+		needsTimer := s == leased || s == held || (s == delayed && m.cfg.FIFO)
+		if timed != needsTimer {
 			err = fmt.Errorf("message %d of status %d is in list %d", offset, s, in)
 		}
 		if loose := isFresh != (in == requeueList); !m.cfg.FIFO && loose != (s == visible) {
@@ -93,19 +97,24 @@ func (m *Machine) checkTenants() error {
 	if len(want) != len(m.tenants.byHash) {
 		return fmt.Errorf("%d tenants, want %d", len(m.tenants.byHash), len(want))
 	}
-	waiting, effort := 0, int64(0)
+	waiting := 0
+	effort := int64(0)
 	for h, t := range m.tenants.byHash {
 		effort += m.tenants.all[t].effort.upto(m.now, int(m.tenants.all[t].flight))
-		x, recounted := m.tenants.all[t], want[t]
-		if x.hash != h || x.messages != recounted.messages || x.flight != recounted.flight || x.parked != recounted.parked {
+		x := m.tenants.all[t]
+		recounted := want[t]
+		sameCounts := x.messages == recounted.messages && x.flight == recounted.flight && x.parked == recounted.parked
+		if x.hash != h || !sameCounts {
 			return fmt.Errorf("tenant %+v, recounted %+v", x, recounted)
 		}
-		subqueue, prev := uint32(0), uint32(0)
+		subqueue := uint32(0)
+		prev := uint32(0)
 		for ref := x.subqueue.first(); ref != 0; ref = m.window.at(ref).next {
 			if r := m.window.at(ref); r.status() != parked || r.group != t || r.prev != prev {
 				return fmt.Errorf("tenant %x: wrong message in the subqueue", h)
 			}
-			subqueue, prev = subqueue+1, ref
+			subqueue++
+			prev = ref
 		}
 		if subqueue != x.parked || prev != x.subqueue.last() || (x.in == nil) != (subqueue == 0) {
 			return fmt.Errorf("tenant %x: %d of %d in the subqueue", h, subqueue, x.parked)
@@ -130,19 +139,23 @@ func (m *Machine) checkGroups(want int) error {
 	n, ready := 0, 0
 	for h, g := range m.groups.byHash {
 		x := &m.groups.all[g]
-		if x.messages.first() == 0 && x.moves > 0 && x.hash == h && !x.ready && x.held == m.groups.holds.has(h) {
+		onlyMoves := x.messages.first() == 0 && x.moves > 0
+		consistent := x.hash == h && !x.ready && x.held == m.groups.holds.has(h)
+		if onlyMoves && consistent {
 			continue
 		}
 		if x.hash != h || x.messages.first() == 0 || x.held != m.groups.holds.has(h) {
 			return fmt.Errorf("group %x is empty or misnamed", h)
 		}
-		end, prev := int64(-1), uint32(0)
+		end := int64(-1)
+		prev := uint32(0)
 		for ref := x.messages.first(); ref != 0; ref = m.window.at(ref).next {
 			r := m.window.at(ref)
 			if o := m.window.offset(ref); o <= end || r.prev != prev || r.group != g {
 				return fmt.Errorf("group %x is out of order at %d", h, o)
 			}
-			end, prev = m.window.offset(ref), ref
+			end = m.window.offset(ref)
+			prev = ref
 			n++
 		}
 		if x.messages.last() != prev || x.ready != (!x.held && m.window.at(x.messages.first()).status() == visible) {

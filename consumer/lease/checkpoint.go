@@ -91,7 +91,8 @@ func (c *checkpoint) append(dst []byte) []byte {
 func (c *checkpoint) restore(d *decoder) {
 	c.head = d.uvarint(maxOffset)
 	for n := d.count(); n > 0 && !d.bad; n-- {
-		id, offset := uint64(d.uvarint(math.MaxUint64)), d.uvarint(maxOffset)
+		id := uint64(d.uvarint(math.MaxUint64))
+		offset := d.uvarint(maxOffset)
 		if d.check(id != 0) {
 			c.apply(Op{Kind: OpCursor, Target: id, Offset: offset})
 		}

@@ -48,7 +48,8 @@ func (d *deadSet) mark(number int64, mask uint64) {
 	if _, ok := d.span(number); ok {
 		return
 	}
-	if mask |= d.part[number]; mask == ^uint64(0) {
+	mask |= d.part[number]
+	if mask == ^uint64(0) {
 		d.fill(number, number+1)
 		return
 	}
@@ -150,7 +151,8 @@ func (d *deadSet) each(offset int64, visit func(from, to int64)) {
 	slices.Sort(numbers)
 	var open span
 	put := func(from, to int64) {
-		if from = max(from, offset); from >= to {
+		from = max(from, offset)
+		if from >= to {
 			return
 		}
 		if from != open.to && open.from < open.to {

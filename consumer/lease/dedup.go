@@ -97,7 +97,8 @@ func (x *Index) Purge(now int64) {
 			slot, _ := x.find(e.hash())
 			x.table.remove(slot)
 		}
-		if x.head++; x.head&segmentMask == 0 {
+		x.head++
+		if x.head&segmentMask == 0 {
 			x.segments[0] = nil
 			x.segments = x.segments[1:]
 			x.first += segmentSize
@@ -111,8 +112,11 @@ func (x *Index) Purge(now int64) {
 
 // Clear drops all IDs.
 func (x *Index) Clear() {
-	x.segments, x.origins = nil, origins{}
-	x.first, x.head, x.tail = 0, 0, 0
+	x.segments = nil
+	x.origins = origins{}
+	x.first = 0
+	x.head = 0
+	x.tail = 0
 	x.table.resize(minTable)
 }
 
@@ -209,7 +213,10 @@ func (x *Index) rehash(slots int) {
 // compact drops the entries that were replaced or forgotten.
 func (x *Index) compact() {
 	old := *x
-	x.segments, x.first, x.head, x.tail = nil, 0, 0, 0
+	x.segments = nil
+	x.first = 0
+	x.head = 0
+	x.tail = 0
 	for n := old.head; n < old.tail; n++ {
 		if e := old.entry(n); e.live() {
 			x.push(*e)

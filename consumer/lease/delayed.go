@@ -22,7 +22,9 @@ func (m *Machine) delay(ref uint32, due int64) {
 func (m *Machine) startTimer(c *chunk, ref uint32, at int64) {
 	c.timer = m.nodes.alloc()
 	x := &m.nodes.nodes[c.timer]
-	x.ref, x.flags, x.at = ref, nodeTimer, at
+	x.ref = ref
+	x.flags = nodeTimer
+	x.at = at
 	m.wheel.add(&m.nodes, c.timer)
 }
 
@@ -105,7 +107,7 @@ type queueDelay struct{ applied, changed bool }
 // DelaysNeedSnapshot reports, once, that without a snapshot the next owner could apply another
 // Config.Delay to messages that were loaded here: it has changed, or the partition is closing.
 func (m *Machine) DelaysNeedSnapshot(closing bool) bool {
-	need := m.queueDelay.changed || closing && m.queueDelay.applied
+	need := m.queueDelay.changed || (closing && m.queueDelay.applied)
 	if need {
 		m.queueDelay = queueDelay{}
 	}
@@ -118,7 +120,8 @@ func (m *Machine) DelaysUnknown() { m.unknownDelays = !m.cfg.FIFO }
 // delaysKnown notes that a message was loaded.
 func (m *Machine) delaysKnown(offset int64) {
 	if offset >= m.judged {
-		m.judged, m.unknownDelays = offset+1, false
+		m.judged = offset + 1
+		m.unknownDelays = false
 	}
 }
 
@@ -160,7 +163,8 @@ func (s *delays) add(offset, count, sent, due int64, group Hash) {
 	}
 	g := uint32(0)
 	if group != (Hash{}) {
-		if g = uint32(len(s.groups) - 1); s.groups[g] != group {
+		g = uint32(len(s.groups) - 1)
+		if s.groups[g] != group {
 			g++
 			s.groups = append(s.groups, group)
 		}

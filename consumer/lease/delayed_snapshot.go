@@ -17,7 +17,9 @@ func (m *Machine) appendDelays(dst []byte, base int64) []byte {
 	}
 	runs := uint64(1)
 	var body []byte
-	end, sent, delay, group := base, int64(0), int64(0), Hash{}
+	end := base
+	var sent, delay int64
+	var group Hash
 	var run Op
 	put := func() {
 		if run.Count == 0 {
@@ -32,11 +34,15 @@ func (m *Machine) appendDelays(dst []byte, base int64) []byte {
 		case group:
 			body = append(body, delaySame)
 		default:
-			body = append(append(body, delayNamed), run.Hash[:]...)
+			body = append(body, delayNamed)
+			body = append(body, run.Hash[:]...)
 		}
 		body = binary.AppendVarint(body, run.Time-sent)
 		body = binary.AppendVarint(body, run.Deadline-run.Time-delay)
-		end, sent, delay, group = run.Offset+run.Count, run.Time, run.Deadline-run.Time, run.Hash
+		end = run.Offset + run.Count
+		sent = run.Time
+		delay = run.Deadline - run.Time
+		group = run.Hash
 	}
 	m.eachDelayed(func(offset, sent, due int64, group Hash) {
 		next := Op{Kind: OpDelay, Offset: offset, Count: 1, Time: sent, Deadline: due, Hash: group}
@@ -50,14 +56,16 @@ func (m *Machine) appendDelays(dst []byte, base int64) []byte {
 }
 
 func (m *Machine) restoreDelays(d *decoder, base int64) {
-	end, sent, delay, group := base, int64(0), int64(0), Hash{}
+	end := base
+	var sent, delay int64
+	var group Hash
 	total := int64(0)
 	n := d.uvarint(uint64(len(d.rest)) + 1)
 	if n == 0 {
 		return
 	}
 	m.unknownDelays = false
-	for n--; n > 0 && !d.bad; n-- {
+	for left := n - 1; left > 0 && !d.bad; left-- {
 		offset := end + d.uvarint(maxOffset)
 		count := d.uvarint(maxDelays)
 		total += count
@@ -73,7 +81,8 @@ func (m *Machine) restoreDelays(d *decoder, base int64) {
 		sent += d.varint()
 		delay += d.varint()
 		end = offset + count
-		if d.check(count > 0 && total <= maxDelays && end <= maxOffset && sent >= 0 && sent <= maxTime && sent+delay >= 0 && sent+delay <= maxTime) {
+		validRun := count > 0 && total <= maxDelays && end <= maxOffset
+		if d.check(validRun && validTime(sent) && validTime(sent+delay)) {
 			m.ahead.delays.add(offset, count, sent, sent+delay, group)
 		}
 	}

@@ -29,7 +29,8 @@ func (d *departed) has(offset int64) bool {
 }
 
 func (d *departed) add(offset int64) {
-	runs, run := *d, span{offset, offset + 1}
+	runs := *d
+	run := span{offset, offset + 1}
 	i := d.search(offset)
 	j := i
 	for ; j < len(runs) && runs[j].from <= run.to; j++ {

@@ -23,10 +23,12 @@ func (m *Machine) edit(in Input) {
 	response := Effect{Kind: Answer, Outcome: Done}
 	for _, p := range in.Picks {
 		n, s, ref := m.lookup(p.Offset)
-		if s == moving || s == 0 && m.gone(p.Offset) {
+		if s == moving || (s == 0 && m.gone(p.Offset)) {
 			continue
 		}
-		if ref == 0 && len(m.ahead.dead.part) >= maxDeadChunks || m.nodes.free == 0 && len(m.nodes.nodes) >= maxStates/2 {
+		deadSetFull := ref == 0 && len(m.ahead.dead.part) >= maxDeadChunks
+		nodesFull := m.nodes.free == 0 && len(m.nodes.nodes) >= maxStates/2
+		if deadSetFull || nodesFull {
 			response.Outcome = OverLimit
 			break
 		}
@@ -108,6 +110,7 @@ func (m *Machine) applyHide(op Op) {
 	if x.status == moving {
 		m.moves.end(x.at)
 	}
-	x.status, x.at = held, op.Deadline
+	x.status = held
+	x.at = op.Deadline
 	x.flags |= nodeForced
 }

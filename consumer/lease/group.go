@@ -85,7 +85,8 @@ func (m *Machine) updateReady(g uint32) {
 // link inserts a message into its group by offset. A new message is appended. For a message that
 // returns from a move, the search starts at the front, where it was.
 func (m *Machine) link(g, ref uint32) {
-	w, x := &m.window, &m.groups.all[g]
+	w := &m.window
+	x := &m.groups.all[g]
 	r := w.at(ref)
 	r.group = g
 	before := w.neighbour(&x.messages, x.messages.last())

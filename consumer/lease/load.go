@@ -9,7 +9,8 @@ func (m *Machine) load(msg Message) {
 		panic(fmt.Sprintf("lease: load of offset %d at cursor %d without a gap", msg.Offset, m.cursor))
 	}
 	if msg.Offset < m.cursor {
-		if m.counted = false; m.unknownIDs {
+		m.counted = false
+		if m.unknownIDs {
 			m.counted = m.Seen(msg.Deduplication, msg.WriteTime, msg.Offset)
 		}
 		return
@@ -30,7 +31,8 @@ func (m *Machine) load(msg Message) {
 		sent = msg.WriteTime
 	}
 	sent = min(max(sent, 0), maxTime)
-	if (m.cfg.PassThrough || m.expiredOnLoad(&msg, sent)) && (n == 0 || m.nodes.nodes[n].status != moving) {
+	finished := m.cfg.PassThrough || m.expiredOnLoad(&msg, sent)
+	if finished && (n == 0 || m.nodes.nodes[n].status != moving) {
 		if n != 0 {
 			m.unbind(n)
 			m.nodes.recycle(n)
@@ -42,24 +44,25 @@ func (m *Machine) load(msg Message) {
 	m.skip(msg.Offset + 1)
 }
 
-// enter creates the record of a live message. n is its journaled state.
-func (m *Machine) enter(msg Message, sent int64, n uint32) {
+// enter creates the record of a live message. nodeID is its journaled state.
+func (m *Machine) enter(msg Message, sent int64, nodeID uint32) {
 	ref := m.window.add(msg.Offset)
-	r := m.window.at(ref)
+	rec := m.window.at(ref)
 	m.sizes.note(msg, m.cfg.MaxBytes)
 	m.expiry.note(sent)
-	r.time = uint64(sent) << 8
-	s := visible
-	if n != 0 {
-		x := &m.nodes.nodes[n]
+	rec.time = uint64(sent) << 8
+	current := visible
+	if nodeID != 0 {
+		x := &m.nodes.nodes[nodeID]
 		x.ref = ref
-		r.node = n
-		if s = x.status; s != moving && x.at <= m.now {
-			s = visible
-			m.unbind(n)
+		rec.node = nodeID
+		current = x.status
+		if current != moving && x.at <= m.now {
+			current = visible
+			m.unbind(nodeID)
 		}
 	} else if due, journaled := m.dueAgain(msg); due > m.now {
-		s = delayed
+		current = delayed
 		switch {
 		case m.cfg.FIFO:
 			m.nodes.nodes[m.ensure(ref)].at = due
@@ -70,40 +73,42 @@ func (m *Machine) enter(msg Message, sent int64, n uint32) {
 			m.delay(ref, due)
 		}
 	}
-	r.time |= uint64(s)
+	rec.time |= uint64(current)
 	if !m.cfg.FIFO {
-		r.group = m.tenants.enter(msg.Group)
+		rec.group = m.tenants.enter(msg.Group)
 		m.delaysKnown(msg.Offset)
 	}
-	m.tally(r, s, 1)
+	m.tally(rec, current, 1)
 	if m.cfg.FIFO {
 		// A moving message joins the list only if its move is abandoned.
-		if r.group = m.groups.get(msg.Group); s == moving {
-			m.groups.all[r.group].moves++
+		rec.group = m.groups.get(msg.Group)
+		if current == moving {
+			m.groups.all[rec.group].moves++
 		} else {
-			m.link(r.group, ref)
+			m.link(rec.group, ref)
 		}
 	}
 	if m.cfg.FIFO && sent != msg.WriteTime {
 		x := &m.nodes.nodes[m.ensure(ref)]
-		if n == 0 {
-			x.first, x.flags = msg.WriteTime, x.flags|nodeMoved
+		if nodeID == 0 {
+			x.first = msg.WriteTime
+			x.flags |= nodeMoved
 		} else {
 			x.flags |= nodeWasMoved
 		}
 	}
-	switch s {
+	switch current {
 	case visible:
 		m.offer(ref)
 	case moving:
-		m.moves.loaded(m.nodes.nodes[n].at, ref)
+		m.moves.loaded(m.nodes.nodes[nodeID].at, ref)
 	case leased, delayed, held, parked, statuses:
-		if r.node == 0 {
+		if rec.node == 0 {
 			break // the timer belongs to the chunk
 		}
-		m.wheel.add(&m.nodes, r.node)
+		m.wheel.add(&m.nodes, rec.node)
 		if m.cfg.FIFO {
-			m.updateReady(r.group)
+			m.updateReady(rec.group)
 		}
 	}
 }
@@ -215,7 +220,8 @@ func (m *Machine) note(h Hash, writeTime, offset int64) bool {
 	}
 	if offset >= m.judged {
 		partition, first, ok := m.seen.Lookup(h, writeTime)
-		if ok && (partition != 0 || first != offset) && m.idCounts(partition, first) {
+		itself := partition == 0 && first == offset
+		if ok && !itself && m.idCounts(partition, first) {
 			return false
 		}
 	}

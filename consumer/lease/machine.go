@@ -228,8 +228,14 @@ func (m *Machine) emit(op Op) {
 
 // absorb merges the next op into a run it continues at either end.
 func (op *Op) absorb(next Op) bool {
-	if op.Kind != next.Kind || (op.Kind != OpLease && op.Kind != OpDelete && op.Kind != OpDeleteAhead && op.Kind != OpDuplicate && op.Kind != OpDelay) ||
-		op.Time != next.Time || op.Deadline != next.Deadline || op.Hash != next.Hash || op.Count >= maxLeaseRun {
+	if op.Kind != next.Kind || op.Count >= maxLeaseRun {
+		return false
+	}
+	deletes := op.Kind == OpDelete || op.Kind == OpDeleteAhead || op.Kind == OpDuplicate
+	if !deletes && op.Kind != OpLease && op.Kind != OpDelay {
+		return false
+	}
+	if op.Time != next.Time || op.Deadline != next.Deadline || op.Hash != next.Hash {
 		return false
 	}
 	switch {
@@ -247,7 +253,8 @@ func (op *Op) absorb(next Op) bool {
 // recovered in.
 func (m *Machine) TakeOps(dst []Op) []Op {
 	dst = append(dst, m.ops...)
-	m.ops, m.urgent = m.ops[:0], 0
+	m.ops = m.ops[:0]
+	m.urgent = 0
 	return dst
 }
 
@@ -272,11 +279,14 @@ func (m *Machine) Configure(now int64, cfg Config) {
 	m.now = max(m.now, now)
 	delay := m.cfg.Delay
 	if cfg.ExpiredBefore > m.cfg.ExpiredBefore {
-		m.expiry.raised, m.expiry.pending = m.cursor, true
+		m.expiry.raised = m.cursor
+		m.expiry.pending = true
 	}
 	m.cfg = cfg
 	m.seen.window = cfg.DeduplicationWindow
-	m.queueDelay.changed = m.queueDelay.changed || m.queueDelay.applied && cfg.Delay != delay
+	if m.queueDelay.applied && cfg.Delay != delay {
+		m.queueDelay.changed = true
+	}
 	if cfg.FIFO && cfg.Delay != delay {
 		m.delayAgain()
 	}
@@ -399,7 +409,8 @@ func (m *Machine) tally(r *record, s status, by int) {
 	if flight {
 		m.work(r.group)
 	}
-	if m.counts[s] += by; flight && r.group != 0 {
+	m.counts[s] += by
+	if flight && r.group != 0 {
 		m.tenants.all[r.group].flight += uint32(by)
 	}
 }
@@ -434,7 +445,8 @@ func (m *Machine) remove(ref uint32) {
 	case r.status() == delayed && !m.cfg.FIFO:
 		m.undelay(ref)
 	}
-	s, g := r.status(), r.group
+	s := r.status()
+	g := r.group
 	m.tally(r, s, -1)
 	m.sizes.drop(m.window.offset(ref))
 	if r.node != 0 {
@@ -465,11 +477,17 @@ func (m *Machine) shrink() {
 		return
 	}
 	held := m.groups.holds
-	m.window, m.nodes, m.groups, m.attempts = newWindow(), newPool(), newGroups(), newAttempts()
-	m.groups.holds, m.tenants = held, newTenants()
+	m.window = newWindow()
+	m.nodes = newPool()
+	m.groups = newGroups()
+	m.attempts = newAttempts()
+	m.groups.holds = held
+	m.tenants = newTenants()
 	m.ahead.states = make(map[int64]uint32)
 	m.requeue = list{}
-	m.ops, m.deliveries, m.again = slices.Clone(m.ops), nil, nil
+	m.ops = slices.Clone(m.ops)
+	m.deliveries = nil
+	m.again = nil
 }
 
 // skip moves the cursor to the first offset from cursor on that may be alive.

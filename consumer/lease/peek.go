@@ -59,7 +59,8 @@ func (m *Machine) Candidates(now, from, end int64, most int, f Filter) (offsets 
 	}
 	steps := 0
 	for offset := range m.window.from(from) {
-		if steps++; offset >= end || len(offsets) == most || steps > candidateSteps {
+		steps++
+		if offset >= end || len(offsets) == most || steps > candidateSteps {
 			return offsets, min(offset, end)
 		}
 		if _, ok := m.peekLoaded(now, m.window.find(offset), f); ok {
@@ -67,11 +68,13 @@ func (m *Machine) Candidates(now, from, end int64, most int, f Filter) (offsets 
 		}
 	}
 	last := end
-	if f.Blocking || f.State == StateInFlight || f.State == StateDelayed && m.cfg.FIFO && m.cfg.Delay == 0 {
+	noQueueDelay := m.cfg.FIFO && m.cfg.Delay == 0
+	if f.Blocking || f.State == StateInFlight || (f.State == StateDelayed && noQueueDelay) {
 		last = min(end, m.Known()) // Only the journal can give an unloaded message such a state.
 	}
 	for offset := m.ahead.dead.next(max(from, m.cursor)); offset < last; offset = m.ahead.dead.next(offset + 1) {
-		if steps++; len(offsets) == most || steps > candidateSteps {
+		steps++
+		if len(offsets) == most || steps > candidateSteps {
 			return offsets, offset
 		}
 		if m.mayPass(now, offset, f) {
@@ -91,7 +94,10 @@ func (m *Machine) mayPass(now, offset int64, f Filter) bool {
 
 // passes checks the state of a message whose group is not held.
 func (f Filter) passes(s Status) bool {
-	return (f.State == 0 || f.State == s.State) && (!f.Blocking || s.VisibleAt != 0)
+	if f.State != 0 && f.State != s.State {
+		return false
+	}
+	return !f.Blocking || s.VisibleAt != 0
 }
 
 // Peek returns the status of a message of the log. It returns false if the message does
@@ -120,8 +126,10 @@ func (m *Machine) Peek(now int64, msg Message, f Filter) (Status, bool) {
 
 func (m *Machine) peekLoaded(now int64, ref uint32, f Filter) (Status, bool) {
 	r := m.window.at(ref)
-	if f.Group != (Hash{}) && f.Group != m.groupHash(r) ||
-		r.status() != moving && m.pastRetention(now, m.window.offset(ref), r.sent()) {
+	if f.Group != (Hash{}) && f.Group != m.groupHash(r) {
+		return Status{}, false
+	}
+	if r.status() != moving && m.pastRetention(now, m.window.offset(ref), r.sent()) {
 		return Status{}, false
 	}
 	s := m.nodeStatus(now, r.node, r.status())
@@ -138,7 +146,8 @@ func (m *Machine) peekLoaded(now int64, ref uint32, f Filter) (Status, bool) {
 }
 
 func (m *Machine) peekAhead(now int64, msg *Message, f Filter) (Status, bool) {
-	if m.ahead.dead.has(msg.Offset) || f.Group != (Hash{}) && f.Group != msg.Group || m.knownDuplicate(msg) {
+	otherGroup := f.Group != (Hash{}) && f.Group != msg.Group
+	if m.ahead.dead.has(msg.Offset) || otherGroup || m.knownDuplicate(msg) {
 		return Status{}, false
 	}
 	s := delayedUntil(now, m.dueAhead(msg))
@@ -148,7 +157,9 @@ func (m *Machine) peekAhead(now int64, msg *Message, f Filter) (Status, bool) {
 	if !s.Moving && m.outlived(now, msg) {
 		return Status{}, false
 	}
-	if g := m.groups.byHash[msg.Group]; f.Blocking && (!m.cfg.FIFO || g != 0 && m.groups.all[g].messages.first() != 0) {
+	g := m.groups.byHash[msg.Group]
+	hasPredecessor := g != 0 && m.groups.all[g].messages.first() != 0
+	if f.Blocking && (!m.cfg.FIFO || hasPredecessor) {
 		return Status{}, false
 	}
 	return s, f.passes(s)
@@ -162,25 +173,32 @@ func (m *Machine) deleted(offset int64) bool {
 // outlived reports whether a message that is not loaded has expired at now.
 func (m *Machine) outlived(now int64, msg *Message) bool {
 	sent := cmp.Or(msg.SentTime, msg.WriteTime)
-	return sent < m.cfg.ExpiredBefore && msg.WriteTime <= m.cfg.RetentionRaised || m.pastRetention(now, msg.Offset, sent)
+	expiredBeforeRaise := sent < m.cfg.ExpiredBefore && msg.WriteTime <= m.cfg.RetentionRaised
+	return expiredBeforeRaise || m.pastRetention(now, msg.Offset, sent)
 }
 
 // pastRetention reports whether a message has expired at now, which may be after the last Step.
 func (m *Machine) pastRetention(now, offset, sent int64) bool {
-	return m.cfg.Retention > 0 && sent+m.cfg.Retention <= now || m.expiredEarlier(offset, sent)
+	if m.cfg.Retention > 0 && sent+m.cfg.Retention <= now {
+		return true
+	}
+	return m.expiredEarlier(offset, sent)
 }
 
 // nodeStatus describes a message by its node, which may be 0. Its timer may be overdue.
 func (m *Machine) nodeStatus(now int64, n uint32, of status) Status {
-	x, s := &m.nodes.nodes[n], Status{State: StateVisible}
+	x := &m.nodes.nodes[n]
+	s := Status{State: StateVisible}
 	switch of {
 	case moving:
-		s.State, s.Moving = StateInFlight, true
+		s.State = StateInFlight
+		s.Moving = true
 	case delayed:
 		s = delayedUntil(now, x.at)
 	case leased, held:
 		if x.at > now {
-			s.State, s.VisibleAt = StateInFlight, x.at
+			s.State = StateInFlight
+			s.VisibleAt = x.at
 		}
 	case visible, parked, statuses:
 	}
@@ -220,7 +238,8 @@ func (m *Machine) knownDuplicate(msg *Message) bool {
 		return false
 	}
 	partition, first, ok := m.seen.Lookup(msg.Deduplication, msg.WriteTime)
-	return ok && (partition != 0 || first != msg.Offset) && m.idCounts(partition, first)
+	itself := partition == 0 && first == msg.Offset
+	return ok && !itself && m.idCounts(partition, first)
 }
 
 // from iterates over the offsets of the loaded messages from first on.

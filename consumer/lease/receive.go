@@ -25,7 +25,8 @@ func (m *Machine) receive(in Input) {
 	} else {
 		m.takeStandard(limit, max(in.Visibility, 0))
 	}
-	if m.cfg.FIFO && in.AttemptID != (Hash{}) && in.Visibility > 0 && len(m.deliveries) > 0 {
+	retriable := m.cfg.FIFO && in.AttemptID != (Hash{})
+	if retriable && in.Visibility > 0 && len(m.deliveries) > 0 {
 		m.remember(in.AttemptID)
 	}
 	m.respondWith(m.deliveries)
@@ -160,7 +161,10 @@ func (m *Machine) deliver(ref uint32, visibility int64) bool {
 	offset := m.window.offset(ref)
 	m.emit(Op{Kind: OpLease, Offset: offset, Count: 1, Time: m.now, Deadline: deadline})
 	m.deliveries = append(m.deliveries, Delivery{
-		Offset: offset, Receives: uint32(x.receives), FirstReceived: x.first, Deadline: deadline,
+		Offset:        offset,
+		Receives:      uint32(x.receives),
+		FirstReceived: x.first,
+		Deadline:      deadline,
 	})
 	return true
 }

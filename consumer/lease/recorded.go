@@ -25,17 +25,20 @@ func (m *Machine) eachRecorded(visit func(offset, sent, due int64, group Hash)) 
 	manyInFlight := m.inFlight() > fewInFlight
 	for id := m.window.order.first(); id != 0; id = m.window.chunks[id].next {
 		c := m.window.chunks[id]
-		scattered, candidates := m.scattered(c), c.live
+		scattered := m.scattered(c)
+		candidates := c.live
 		if !scattered {
 			candidates &^= c.fresh
 		}
 		c.each(id, candidates, func(offset int64, ref uint32) {
 			r := c.at(ref & chunkMask)
-			s, due := r.status(), int64(0)
+			s := r.status()
+			inFlight := s == leased || s == held
+			var due int64
 			switch {
 			case s == delayed && !m.cfg.FIFO:
 				due = r.due()
-			case !scattered && (!manyInFlight || s != leased && s != held):
+			case !scattered && (!manyInFlight || !inFlight):
 				return
 			case r.node != 0 && m.nodes.nodes[r.node].flags&(nodeMoved|nodeWasMoved) != 0:
 				return // Its write time differs from its sent time.
@@ -69,13 +72,15 @@ func (m *Machine) groupHash(r *record) Hash {
 // false if the message must be read: for its deduplication ID, or because its write time decides
 // whether it has expired.
 func (m *Machine) loadRecorded(run delayRun) bool {
-	if m.needsIDs() || !m.cfg.FIFO && run.sent < m.cfg.ExpiredBefore && !m.expired(run.sent) {
+	dependsOnWriteTime := !m.cfg.FIFO && run.sent < m.cfg.ExpiredBefore && !m.expired(run.sent)
+	if m.needsIDs() || dependsOnWriteTime {
 		return false
 	}
 	counted := m.counted // It describes the last message that the caller loaded.
 	m.passing = false    // The loop in skip continues with the next message.
 	m.load(Message{Offset: m.cursor, WriteTime: run.sent, Delay: -1, Group: m.ahead.delays.groups[run.group]})
-	m.passing, m.counted = true, counted
+	m.passing = true
+	m.counted = counted
 	return true
 }
 

@@ -13,6 +13,10 @@ const (
 	maxLeaseRun = 1 << 20
 )
 
+func validOffset(offset int64) bool { return offset >= 0 && offset <= maxOffset }
+
+func validTime(ms int64) bool { return ms >= 0 && ms <= maxTime }
+
 // errLoaded is returned for a recovery after the first Step.
 var errLoaded = errors.New("the machine has been stepped")
 
@@ -22,8 +26,7 @@ func (m *Machine) Apply(op Op) error {
 	if m.loaded {
 		return fmt.Errorf("applying op kind %d: %w", op.Kind, errLoaded)
 	}
-	if op.Offset < 0 || op.Offset > maxOffset || op.Time < 0 || op.Time > maxTime ||
-		op.Deadline < 0 || op.Deadline > maxTime {
+	if !validOffset(op.Offset) || !validTime(op.Time) || !validTime(op.Deadline) {
 		return fmt.Errorf("applying op kind %d: offset %d, time %d or deadline %d out of range",
 			op.Kind, op.Offset, op.Time, op.Deadline)
 	}
@@ -150,7 +153,8 @@ func (m *Machine) applyReturn(offset int64) {
 	}
 	m.unbind(n)
 	x.at = 0
-	if x.receives--; x.receives == 0 {
+	x.receives--
+	if x.receives == 0 {
 		m.nodes.recycle(m.ahead.take(offset))
 	}
 }

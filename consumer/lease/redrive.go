@@ -178,8 +178,14 @@ func (m *Machine) announce() {
 			first = x.first
 		}
 		m.effects = append(m.effects, Effect{
-			Kind: Move, Offset: v.offset, Sequence: v.sequence, Target: v.target, DeadLetter: v.deadLetter || v.target == 0, Receives: uint32(x.receives), FirstReceived: first,
-			Size: m.sizes.large[v.offset].bytes,
+			Kind:          Move,
+			Offset:        v.offset,
+			Sequence:      v.sequence,
+			Target:        v.target,
+			DeadLetter:    v.deadLetter || v.target == 0,
+			Receives:      uint32(x.receives),
+			FirstReceived: first,
+			Size:          m.sizes.large[v.offset].bytes,
 		})
 	}
 }
@@ -235,7 +241,12 @@ func (m *Machine) unmovable(offset, ms int64) {
 		return
 	}
 	x := &m.nodes.nodes[n]
-	if offset < m.purged || ref != 0 && (m.expired(m.window.at(ref).sent()) || m.expiredEarlier(offset, m.window.at(ref).sent())) {
+	expired := false
+	if ref != 0 {
+		sent := m.window.at(ref).sent()
+		expired = m.expired(sent) || m.expiredEarlier(offset, sent)
+	}
+	if offset < m.purged || expired {
 		m.emit(Op{Kind: OpDelete, Offset: offset, Count: 1})
 		m.moves.end(x.at)
 		if ref != 0 {
@@ -253,7 +264,8 @@ func (m *Machine) unmovable(offset, ms int64) {
 	}
 	m.emit(Op{Kind: kind, Offset: offset, Deadline: deadline})
 	m.moves.end(x.at)
-	x.at, x.status = deadline, held
+	x.at = deadline
+	x.status = held
 	x.flags |= nodeForced
 	if ref == 0 {
 		return

@@ -61,10 +61,12 @@ func (m *Machine) restore(snapshot []byte) error {
 		m.restoreAncestors(&d)
 		m.restoreDeadLetters(&d)
 	}
-	if m.unknownIDs = m.cfg.FIFO; version > withoutIDs {
+	m.unknownIDs = m.cfg.FIFO
+	if version > withoutIDs {
 		m.restoreIDs(&d)
 	}
-	if m.unknownDelays = !m.cfg.FIFO; version > withoutDelays {
+	m.unknownDelays = !m.cfg.FIFO
+	if version > withoutDelays {
 		m.restoreDelays(&d, base)
 	}
 	if version > withoutAncestorIDs {
@@ -118,7 +120,10 @@ func (m *Machine) restoreStates(d *decoder, base int64) {
 				return
 			}
 			x := &m.nodes.nodes[n]
-			x.receives, x.first, x.last, x.at = s.receives, s.first, s.last, s.at
+			x.receives = s.receives
+			x.first = s.first
+			x.last = s.last
+			x.at = s.at
 			if s.forced {
 				x.flags |= nodeForced
 			}
@@ -134,7 +139,8 @@ func (m *Machine) restoreStates(d *decoder, base int64) {
 	queue := m.moves.queue
 	slices.SortFunc(queue, func(a, b move) int { return int(int64(a.sequence) - int64(b.sequence)) })
 	for i, v := range queue {
-		d.check(v.sequence > 0 && v.sequence < m.moves.next && (i == 0 || v.sequence > queue[i-1].sequence))
+		ascending := i == 0 || v.sequence > queue[i-1].sequence
+		d.check(v.sequence > 0 && v.sequence < m.moves.next && ascending)
 	}
 }
 
@@ -143,12 +149,13 @@ func (m *Machine) restoreAttempts(d *decoder) {
 	for n := d.count(); n > 0 && !d.bad; n-- {
 		h := d.hash()
 		at += d.varint()
-		if !d.check(h != (Hash{}) && m.attempts.byHash[h] == 0 && at >= 0 && at <= maxTime) {
+		if !d.check(h != (Hash{}) && m.attempts.byHash[h] == 0 && validTime(at)) {
 			return
 		}
 		id := m.attempts.begin(h, at)
 		count := d.uvarint(maxStates)
-		for d.check(count > 0); count > 0 && !d.bad; count-- {
+		d.check(count > 0)
+		for ; count > 0 && !d.bad; count-- {
 			offset := end + d.offsetDelta()
 			x := m.ahead.states[offset]
 			if !d.check(x != 0 && m.nodes.nodes[x].status == leased && m.nodes.nodes[x].attempt == 0) {
@@ -172,8 +179,10 @@ func (m *Machine) restoreAncestors(d *decoder) {
 	}
 	m.ancestors.inherited = true
 	before := int64(-1)
-	for n--; n > 0 && !d.bad; n-- {
-		partition, purged, last := d.uvarint(maxOffset), d.uvarint(maxOffset), d.uvarint(maxTime)
+	for left := n - 1; left > 0 && !d.bad; left-- {
+		partition := d.uvarint(maxOffset)
+		purged := d.uvarint(maxOffset)
+		last := d.uvarint(maxTime)
 		if !d.check(partition > before) {
 			return
 		}
@@ -190,7 +199,7 @@ func (s *duplicates) restore(d *decoder) {
 		count := d.uvarint(maxOffset)
 		end = from + count
 		at += d.varint()
-		if d.check(count > 0 && end <= maxOffset && at >= 0 && at <= maxTime) {
+		if d.check(count > 0 && end <= maxOffset && validTime(at)) {
 			s.add(from, end, at)
 		}
 	}
@@ -230,11 +239,13 @@ func (m *Machine) restoreIDs(d *decoder) {
 	}
 	m.unknownIDs = false
 	var end, at int64
-	for n--; n > 0 && !d.bad; n-- {
+	for left := n - 1; left > 0 && !d.bad; left-- {
 		h := d.id()
 		offset := end + d.offsetDelta()
-		end, at = offset+1, at+d.varint()
-		if d.check(h != (Hash{}) && offset >= 0 && offset <= maxOffset && at >= 0 && at <= maxTime) && m.cfg.FIFO {
+		end = offset + 1
+		at += d.varint()
+		valid := d.check(h != (Hash{}) && validOffset(offset) && validTime(at))
+		if valid && m.cfg.FIFO {
 			m.seen.Add(h, at, 0, offset)
 		}
 	}
@@ -247,11 +258,14 @@ func (m *Machine) restoreAncestorIDs(d *decoder) {
 	}
 	m.ancestors.unread = false
 	var end, at int64
-	for n--; n > 0 && !d.bad; n-- {
-		h, partition := d.id(), d.uvarint(maxIndexPartition-1)
+	for left := n - 1; left > 0 && !d.bad; left-- {
+		h := d.id()
+		partition := d.uvarint(maxIndexPartition - 1)
 		offset := end + d.offsetDelta()
-		end, at = offset+1, at+d.varint()
-		if d.check(h != (Hash{}) && m.ancestors.find(partition) != nil && offset >= 0 && offset <= maxOffset && at >= 0 && at <= maxTime) {
+		end = offset + 1
+		at += d.varint()
+		valid := h != (Hash{}) && validOffset(offset) && validTime(at)
+		if d.check(valid && m.ancestors.find(partition) != nil) {
 			m.seen.Add(h, at, partition+1, offset)
 		}
 	}
@@ -305,7 +319,9 @@ func (d *decoder) count() int64 { return d.uvarint(uint64(len(d.rest)) / 2) }
 func (d *decoder) state(end, first int64) state {
 	s := state{offset: end + d.uvarint(maxOffset)}
 	head := d.uvarint(maxOffset)
-	s.count, s.class, s.forced = head>>classBits, uint64(head&classMask), head&forcedFlag != 0
+	s.count = head >> classBits
+	s.class = uint64(head & classMask)
+	s.forced = head&forcedFlag != 0
 	s.receives = uint16(d.uvarint(maxReceives))
 	s.first = first + d.varint()
 	s.last = s.first + d.varint()
@@ -313,11 +329,12 @@ func (d *decoder) state(end, first int64) state {
 		s.at = d.uvarint(maxOffset)
 	} else if at := d.uvarint(4*maxTime + 1); at > 0 {
 		s.at = s.last + unzigzag(uint64(at-1))
-		d.check(s.at >= 0 && s.at <= maxTime)
+		d.check(validTime(s.at))
 	}
-	d.check(s.count > 0 && s.offset <= maxOffset && s.count <= maxStates && s.class <= classMove)
+	d.check(s.count > 0 && s.count <= maxStates)
+	d.check(s.offset <= maxOffset && s.class <= classMove)
 	d.check(s.class != classMove || s.count == 1)
 	d.check(s.class != classLease || s.receives > 0)
-	d.check(s.first >= 0 && s.first <= maxTime && s.last >= 0 && s.last <= maxTime)
+	d.check(validTime(s.first) && validTime(s.last))
 	return s
 }

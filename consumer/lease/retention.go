@@ -30,7 +30,8 @@ func (e *expiry) note(sent int64) {
 	case sent >= e.newest:
 		e.newest = sent
 	case !e.unordered || sent < e.oldest:
-		e.oldest, e.unordered = sent, true
+		e.oldest = sent
+		e.unordered = true
 	}
 }
 
@@ -57,7 +58,8 @@ func (m *Machine) expiredOnLoad(msg *Message, sent int64) bool {
 		e.run = 0
 		return false
 	}
-	e.run, e.written = e.run+1, msg.WriteTime
+	e.run++
+	e.written = msg.WriteTime
 	return true
 }
 
@@ -97,7 +99,8 @@ func (m *Machine) expire() {
 // the log no longer holds.
 func (m *Machine) sweep(start int64) {
 	m.departed.forget(start)
-	if m.expiry.unordered && m.expired(m.expiry.oldest) || m.CommitOffset() < start {
+	expiredOutOfOrder := m.expiry.unordered && m.expired(m.expiry.oldest)
+	if expiredOutOfOrder || m.CommitOffset() < start {
 		m.removeExpired(start)
 		m.gap(start)
 	}
@@ -107,10 +110,13 @@ func (m *Machine) sweep(start int64) {
 // start. A moving message finishes its move, because the write may be in progress.
 func (m *Machine) removeExpired(start int64) {
 	var gone []uint32
-	m.expiry.newest, m.expiry.unordered, m.expiry.pending = 0, false, false
+	m.expiry.newest = 0
+	m.expiry.unordered = false
+	m.expiry.pending = false
 	m.window.each(func(offset int64, ref uint32) {
 		r := m.window.at(ref)
-		if r.status() != moving && (offset < start || m.expired(r.sent()) || m.expiredEarlier(offset, r.sent())) {
+		expired := offset < start || m.expired(r.sent()) || m.expiredEarlier(offset, r.sent())
+		if expired && r.status() != moving {
 			gone = append(gone, ref)
 		} else {
 			m.expiry.note(r.sent())

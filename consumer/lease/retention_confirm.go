@@ -36,7 +36,10 @@ func (m *Machine) Unconfirmed(now int64) bool {
 		return false
 	}
 	at, ok := m.nextExpiry()
-	return ok && at <= now || m.expiry.unordered && m.expiry.oldest+m.cfg.Retention <= now
+	if ok && at <= now {
+		return true
+	}
+	return m.expiry.unordered && m.expiry.oldest+m.cfg.Retention <= now
 }
 
 // expiredUpTo returns the latest sent time of an expired message. Config.Retention must be positive.
@@ -50,7 +53,10 @@ func (m *Machine) expiredUpTo() int64 {
 
 // noteArrival keeps the last confirmation from applying to a dead letter that was written after it.
 func (m *Machine) noteArrival(written, sent int64) {
-	if c := &m.expiry.confirmation; c.required && written > c.at && written != sent && sent+m.cfg.Retention <= m.now {
-		c.sentUpTo, c.arrived = min(c.sentUpTo, sent-1), max(c.arrived, min(written, m.now))
+	c := &m.expiry.confirmation
+	arrivedExpired := written != sent && sent+m.cfg.Retention <= m.now
+	if c.required && written > c.at && arrivedExpired {
+		c.sentUpTo = min(c.sentUpTo, sent-1)
+		c.arrived = max(c.arrived, min(written, m.now))
 	}
 }

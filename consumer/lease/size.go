@@ -44,7 +44,9 @@ func (s *sizes) begin(room, most int64) {
 	if room <= 0 || room > most {
 		room = most
 	}
-	s.given, s.room, s.full = room, room, false
+	s.given = room
+	s.room = room
+	s.full = false
 }
 
 // fits reports whether the next message fits in the response, and reserves its space. A message

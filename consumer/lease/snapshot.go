@@ -300,6 +300,8 @@ func (m *Machine) states() []state {
 
 // continues reports whether next extends the run s.
 func (s *state) continues(next state) bool {
-	next.offset, next.count = s.offset, s.count+(next.offset-s.offset-s.count)
+	// Compare the states as if next began where s does. Its count then equals that of s only if it is adjacent.
+	next.count = next.offset - s.offset
+	next.offset = s.offset
 	return s.class != classMove && *s == next
 }

@@ -29,7 +29,8 @@ func newTable() table {
 
 // resize empties the table and gives it n slots, a power of two.
 func (t *table) resize(n int) {
-	if n = max(n, minTable); n != len(t.slots) {
+	n = max(n, minTable)
+	if n != len(t.slots) {
 		t.slots = make([]uint32, n)
 	}
 	clear(t.slots)

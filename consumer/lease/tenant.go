@@ -57,7 +57,8 @@ func (s *tenants) enter(h Hash) uint32 {
 	}
 	t, ok := s.byHash[h]
 	if !ok {
-		if t = s.free; t != 0 {
+		t = s.free
+		if t != 0 {
 			s.free = s.all[t].next
 		} else {
 			t = uint32(len(s.all))
@@ -76,7 +77,8 @@ func (s *tenants) leave(t uint32) {
 		return
 	}
 	x := &s.all[t]
-	if x.messages--; x.messages == 0 {
+	x.messages--
+	if x.messages == 0 {
 		delete(s.byHash, x.hash)
 		*x = tenant{links: links{next: s.free}}
 		s.free = t
@@ -92,7 +94,8 @@ func (s *tenants) shift(t uint32, to *list) {
 			s.waiting -= int(x.parked)
 		}
 	}
-	if x.in = to; to == nil {
+	x.in = to
+	if to == nil {
 		return
 	}
 	x.insert(t, s.neighbour(to, to.last()), &to.ends)
@@ -113,7 +116,8 @@ func (m *Machine) noisy(t uint32) bool {
 	if t == 0 {
 		return false
 	}
-	x, all := &m.tenants.all[t], m.inFlight()
+	x := &m.tenants.all[t]
+	all := m.inFlight()
 	flight := int(x.flight)
 	if flight >= noisyFlight && flight*noisyShare > all {
 		return true
@@ -136,7 +140,8 @@ func (m *Machine) work(t uint32) {
 // park puts a visible message, which is in no list, into the subqueue of its noisy
 // tenant.
 func (m *Machine) park(ref uint32) {
-	s, w := &m.tenants, &m.window
+	s := &m.tenants
+	w := &m.window
 	r := w.at(ref)
 	x := &s.all[r.group]
 	if x.in != s.noisy {
@@ -150,7 +155,8 @@ func (m *Machine) park(ref uint32) {
 
 // unpark takes a parked message out of its subqueue; it is visible, and in no list.
 func (m *Machine) unpark(ref uint32) {
-	s, w := &m.tenants, &m.window
+	s := &m.tenants
+	w := &m.window
 	r := w.at(ref)
 	x := &s.all[r.group]
 	m.setStatus(r, visible)

@@ -15,7 +15,8 @@ func (m *Machine) change(offset int64, attempt uint32, ms int64, ownLease bool) 
 // effect if the message is not leased. This matches behaviour recorded at AWS.
 func (m *Machine) visibility(offset int64, attempt uint32, ms int64) Outcome {
 	n, s, ref := m.lookup(offset)
-	if s == 0 || s == moving || attempt == 0 || n == 0 {
+	hasState := s != 0 && n != 0
+	if !hasState || s == moving || attempt == 0 {
 		return Gone
 	}
 	x := &m.nodes.nodes[n]
@@ -79,7 +80,8 @@ func (m *Machine) undoReceive(offset int64, attempt uint32) Outcome {
 	if x.flags&nodeRepeated != 0 {
 		return Done
 	}
-	if x.receives == maxReceives || x.receives == 1 && x.flags&nodeWasMoved != 0 {
+	firstAfterMove := x.receives == 1 && x.flags&nodeWasMoved != 0
+	if x.receives == maxReceives || firstAfterMove {
 		return m.visibility(offset, attempt, 0)
 	}
 	m.emit(Op{Kind: OpReturn, Offset: offset})
@@ -115,16 +117,19 @@ func (m *Machine) lookup(offset int64) (n uint32, s status, ref uint32) {
 			return 0, 0, 0
 		}
 		x := &m.nodes.nodes[n]
-		if s = x.status; s != moving && x.at <= m.now {
+		s = x.status
+		if s != moving && x.at <= m.now {
 			s = visible
 		}
 		return n, s, 0
 	}
-	if ref = m.window.find(offset); ref == 0 {
+	ref = m.window.find(offset)
+	if ref == 0 {
 		return 0, 0, 0
 	}
 	r := m.window.at(ref)
-	if s = r.status(); s != moving && m.expired(r.sent()) {
+	s = r.status()
+	if s != moving && m.expired(r.sent()) {
 		m.remove(ref)
 		return 0, 0, 0
 	}

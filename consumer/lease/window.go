@@ -161,13 +161,17 @@ func (w *window) recycleArray(c *chunk) {
 	if c.slots == allSlots && len(w.arrays) < spareChunks {
 		w.arrays = append(w.arrays, c.msgs)
 	}
-	c.msgs, c.sparse = nil, false
+	c.msgs = nil
+	c.sparse = false
 }
 
 // thinned notes that a chunk may be sparse now.
 func (w *window) thinned(id uint32) {
 	c := w.chunks[id]
-	if c.sparse || id == w.order.last() || len(c.msgs) <= noneSparse || bits.OnesCount64(c.live)*sparseShare > len(c.msgs) {
+	if c.sparse || id == w.order.last() {
+		return
+	}
+	if len(c.msgs) <= noneSparse || bits.OnesCount64(c.live)*sparseShare > len(c.msgs) {
 		return
 	}
 	c.sparse = true
@@ -184,13 +188,15 @@ func (w *window) pack() {
 		if c == nil || !c.sparse {
 			continue // it is empty by now, and its id may be another chunk's
 		}
-		if c.sparse = false; id == w.order.last() {
+		c.sparse = false
+		if id == w.order.last() {
 			continue
 		}
 		msgs := make([]record, 0, bits.OnesCount64(c.live))
 		c.each(id, c.live, func(_ int64, ref uint32) { msgs = append(msgs, *c.at(ref & chunkMask)) })
 		w.recycleArray(c)
-		c.msgs, c.slots = msgs, c.live
+		c.msgs = msgs
+		c.slots = c.live
 	}
 	if packed > 0 {
 		w.sparse = w.sparse[:copy(w.sparse, w.sparse[packed:])]
