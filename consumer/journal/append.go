@@ -56,12 +56,16 @@ type pendingAppend struct {
 // startAppending prepares a Log whose Epoch record is acknowledged for appends.
 func (l *Log) startAppending() {
 	a := &l.appends
-	if a.depth, a.direct = maxInFlight, ydb.DirectOf(l.stream); a.direct != nil {
+	a.depth = maxInFlight
+	a.direct = ydb.DirectOf(l.stream)
+	if a.direct != nil {
 		a.depth = 1
 	}
-	a.expected, a.unsent = make(chan pendingAppend, a.depth), make(chan [][]byte, a.depth)
+	a.expected = make(chan pendingAppend, a.depth)
+	a.unsent = make(chan [][]byte, a.depth)
 	a.sender = ondemand.New(l.sendQueued)
-	a.next, a.ack = l.epoch<<epochShift+l.n, Ack{SnapshotOffset: -1}
+	a.next = l.epoch<<epochShift + l.n
+	a.ack = Ack{SnapshotOffset: -1}
 	if a.direct != nil {
 		a.direct.Take(l.offered)
 	}
@@ -131,7 +135,10 @@ func (l *Log) appendUnchecked(wallclock int64, ops []lease.Op, snapshot []byte) 
 func (l *Log) encode(wallclock int64, ops []lease.Op, snapshot []byte) (records [][]byte, at int) {
 	next := func(r record) {
 		l.lsn++
-		r.key, r.epoch, r.lsn, r.wall = l.opts.Key, l.epoch, l.lsn, wallclock
+		r.key = l.opts.Key
+		r.epoch = l.epoch
+		r.lsn = l.lsn
+		r.wall = wallclock
 		if r.typ == typeSnapshot {
 			r.snapshot = l.lsn - r.chunk
 		}
@@ -200,7 +207,10 @@ func (l *Log) request(records [][]byte) *Ydb_Topic.StreamWriteMessage_FromClient
 	now := timestamppb.Now()
 	for i, data := range records {
 		messages[i] = &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{
-			SeqNo: l.epoch<<epochShift + l.n, CreatedAt: now, Data: data, UncompressedSize: int64(len(data)),
+			SeqNo:            l.epoch<<epochShift + l.n,
+			CreatedAt:        now,
+			Data:             data,
+			UncompressedSize: int64(len(data)),
 		}
 		l.n++
 	}
@@ -229,7 +239,8 @@ func (l *Log) receiveAcks() error {
 // offered handles a response of a server in this process, unless it ends the session.
 func (l *Log) offered(m any) bool {
 	response, _ := m.(*Ydb_Topic.StreamWriteMessage_FromServer)
-	acks, a := response.GetWriteResponse().GetAcks(), &l.appends
+	acks := response.GetWriteResponse().GetAcks()
+	a := &l.appends
 	for i, ack := range acks {
 		if ack.GetWritten() == nil || ack.GetSeqNo() != a.next+int64(i) {
 			return false
@@ -241,7 +252,8 @@ func (l *Log) offered(m any) bool {
 // takeAcks reports each append whose records are all acknowledged. A server may acknowledge the records
 // together or one by one.
 func (l *Log) takeAcks(written *Ydb_Topic.StreamWriteMessage_WriteResponse) error {
-	a, stats := &l.appends, written.GetWriteStatistics()
+	a := &l.appends
+	stats := written.GetWriteStatistics()
 	a.ack.Throttled += stats.GetPartitionQuotaWaitTime().AsDuration() + stats.GetTopicQuotaWaitTime().AsDuration()
 	for _, one := range written.GetAcks() {
 		if one.GetWritten() == nil {
@@ -257,9 +269,11 @@ func (l *Log) takeAcks(written *Ydb_Topic.StreamWriteMessage_WriteResponse) erro
 		if a.acked == a.oldest.snapshot {
 			a.ack.SnapshotOffset = one.GetWritten().GetOffset()
 		}
-		if a.acked++; a.acked == a.oldest.records {
+		a.acked++
+		if a.acked == a.oldest.records {
 			ack := a.ack
-			a.acked, a.ack = 0, Ack{SnapshotOffset: -1}
+			a.acked = 0
+			a.ack = Ack{SnapshotOffset: -1}
 			a.inFlight.Add(-1)
 			l.opts.Acked(ack)
 		}

@@ -52,13 +52,15 @@ func (f *failures) recent(topic string) error {
 // backoff for it.
 func (f *failures) record(topic string, err error) {
 	var response *ydb.Error
-	rejected := errors.As(err, &response) && !ydb.Retryable(err) && !ydb.Denied(err) && !ydb.OverLimit(err)
+	transient := ydb.Retryable(err) || ydb.Denied(err) || ydb.OverLimit(err)
+	rejected := errors.As(err, &response) && !transient
 	if !rejected && !errors.Is(err, ydb.ErrChanging) {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now, byPath := time.Now(), f.entries()
+	now := time.Now()
+	byPath := f.entries()
 	if now.Before(byPath[topic].until) {
 		return // a repetition of the recorded error
 	}

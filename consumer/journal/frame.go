@@ -110,8 +110,11 @@ func decode(b []byte) (*record, error) {
 	case typeEpoch:
 		r.owner = string(d.bytes(d.uvarint()))
 	case typeSnapshot:
-		r.snapshot, r.chunk, r.chunks = d.uvarint(), d.uvarint(), d.uvarint()
-		r.chunkBytes, d.b = d.b, nil
+		r.snapshot = d.uvarint()
+		r.chunk = d.uvarint()
+		r.chunks = d.uvarint()
+		r.chunkBytes = d.b
+		d.b = nil
 	default:
 		return nil, fmt.Errorf("%w: unknown record type %d", ErrDamaged, r.typ)
 	}
@@ -121,72 +124,72 @@ func decode(b []byte) (*record, error) {
 	return r, nil
 }
 
-func appendOps(b []byte, ops []lease.Op, wall int64) []byte {
-	b = binary.AppendUvarint(b, uint64(len(ops)))
+func appendOps(dst []byte, ops []lease.Op, wall int64) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(ops)))
 	last := int64(0)
 	for _, op := range ops {
-		b = append(b, byte(op.Kind))
-		b = binary.AppendVarint(b, op.Offset-last)
+		dst = append(dst, byte(op.Kind))
+		dst = binary.AppendVarint(dst, op.Offset-last)
 		last = op.Offset
 		switch op.Kind {
 		case lease.OpLease:
-			b = binary.AppendUvarint(b, uint64(op.Count))
-			b = binary.AppendVarint(b, op.Time-wall)
-			b = binary.AppendVarint(b, op.Deadline-wall)
+			dst = binary.AppendUvarint(dst, uint64(op.Count))
+			dst = binary.AppendVarint(dst, op.Time-wall)
+			dst = binary.AppendVarint(dst, op.Deadline-wall)
 		case lease.OpDelete, lease.OpDeleteAhead:
-			b = binary.AppendUvarint(b, uint64(op.Count))
+			dst = binary.AppendUvarint(dst, uint64(op.Count))
 		case lease.OpVisible:
 			if op.Deadline == 0 {
-				b = append(b, 0)
+				dst = append(dst, 0)
 				continue
 			}
-			b = append(b, 1)
-			b = binary.AppendVarint(b, op.Deadline-wall)
+			dst = append(dst, 1)
+			dst = binary.AppendVarint(dst, op.Deadline-wall)
 		case lease.OpMove, lease.OpDeadLetter, lease.OpMoveAhead:
-			b = binary.AppendUvarint(b, op.Sequence)
-			b = binary.AppendUvarint(b, op.Target)
+			dst = binary.AppendUvarint(dst, op.Sequence)
+			dst = binary.AppendUvarint(dst, op.Target)
 		case lease.OpMoved:
-			b = binary.AppendUvarint(b, op.Sequence)
+			dst = binary.AppendUvarint(dst, op.Sequence)
 		case lease.OpUnmoved, lease.OpHide:
-			b = binary.AppendVarint(b, op.Deadline-wall)
+			dst = binary.AppendVarint(dst, op.Deadline-wall)
 		case lease.OpAttempt:
-			b = binary.AppendUvarint(b, uint64(op.Count))
-			b = binary.AppendVarint(b, op.Time-wall)
+			dst = binary.AppendUvarint(dst, uint64(op.Count))
+			dst = binary.AppendVarint(dst, op.Time-wall)
 			if op.Hash == (lease.Hash{}) {
-				b = append(b, 0)
+				dst = append(dst, 0)
 				continue
 			}
-			b = append(b, 1)
-			b = append(b, op.Hash[:]...)
+			dst = append(dst, 1)
+			dst = append(dst, op.Hash[:]...)
 		case lease.OpDuplicate:
-			b = binary.AppendUvarint(b, uint64(op.Count))
-			b = binary.AppendVarint(b, op.Time-wall)
+			dst = binary.AppendUvarint(dst, uint64(op.Count))
+			dst = binary.AppendVarint(dst, op.Time-wall)
 		case lease.OpCursor, lease.OpCursorEnd:
-			b = binary.AppendUvarint(b, op.Target)
+			dst = binary.AppendUvarint(dst, op.Target)
 		case lease.OpInherit:
-			b = binary.AppendUvarint(b, op.Target)
-			b = binary.AppendVarint(b, op.Time-wall)
+			dst = binary.AppendUvarint(dst, op.Target)
+			dst = binary.AppendVarint(dst, op.Time-wall)
 		case lease.OpAncestorDuplicate:
-			b = binary.AppendUvarint(b, op.Target)
-			b = binary.AppendUvarint(b, uint64(op.Count))
-			b = binary.AppendVarint(b, op.Time-wall)
+			dst = binary.AppendUvarint(dst, op.Target)
+			dst = binary.AppendUvarint(dst, uint64(op.Count))
+			dst = binary.AppendVarint(dst, op.Time-wall)
 		case lease.OpID, lease.OpBacklogID:
-			b = binary.AppendVarint(b, op.Time-wall)
-			b = append(b, op.Hash[:lease.IDBytes]...)
+			dst = binary.AppendVarint(dst, op.Time-wall)
+			dst = append(dst, op.Hash[:lease.IDBytes]...)
 		case lease.OpDelay:
-			b = binary.AppendUvarint(b, uint64(op.Count))
-			b = binary.AppendVarint(b, op.Time-wall)
-			b = binary.AppendVarint(b, op.Deadline-op.Time)
+			dst = binary.AppendUvarint(dst, uint64(op.Count))
+			dst = binary.AppendVarint(dst, op.Time-wall)
+			dst = binary.AppendVarint(dst, op.Deadline-op.Time)
 			if op.Hash == (lease.Hash{}) {
-				b = append(b, 0)
+				dst = append(dst, 0)
 				continue
 			}
-			b = append(b, 1)
-			b = append(b, op.Hash[:]...)
+			dst = append(dst, 1)
+			dst = append(dst, op.Hash[:]...)
 		case lease.OpPurge, lease.OpReturn:
 		}
 	}
-	return b
+	return dst
 }
 
 // decoder reads varints from b and remembers whether one was malformed.
@@ -198,7 +201,8 @@ type decoder struct {
 func (d *decoder) uvarint() uint64 {
 	v, n := binary.Uvarint(d.b)
 	if n <= 0 {
-		d.bad, d.b = true, nil
+		d.bad = true
+		d.b = nil
 		return 0
 	}
 	d.b = d.b[n:]
@@ -208,7 +212,8 @@ func (d *decoder) uvarint() uint64 {
 func (d *decoder) varint() int64 {
 	v, n := binary.Varint(d.b)
 	if n <= 0 {
-		d.bad, d.b = true, nil
+		d.bad = true
+		d.b = nil
 		return 0
 	}
 	d.b = d.b[n:]
@@ -259,7 +264,8 @@ func (d *decoder) ops(wall int64) []lease.Op {
 				op.Deadline = wall + d.varint()
 			}
 		case lease.OpMove, lease.OpDeadLetter, lease.OpMoveAhead:
-			op.Sequence, op.Target = d.uvarint(), d.uvarint()
+			op.Sequence = d.uvarint()
+			op.Target = d.uvarint()
 		case lease.OpMoved:
 			op.Sequence = d.uvarint()
 		case lease.OpUnmoved, lease.OpHide:

@@ -121,7 +121,8 @@ func (l *Log) open(ctx context.Context) (Recovery, error) {
 		if err != nil {
 			return Recovery{}, err
 		}
-		if offset == 0 || l.opts.New && l.epoch == 1 { // there is nothing to recover
+		brandNew := l.opts.New && l.epoch == 1
+		if offset == 0 || brandNew { // there is nothing to recover
 			return Recovery{SnapshotOffset: offset}, nil
 		}
 		f, err := l.fold(ctx, offset)
@@ -168,7 +169,8 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	l.stream, l.timeouts = stream, ydb.TimeoutsOf(stream)
+	l.stream = stream
+	l.timeouts = ydb.TimeoutsOf(stream)
 	l.epoch = max(last>>epochShift+1, least)
 	l.n = 0
 	if err := l.checkMayFence(ctx); err != nil { // opening the session may have taken long

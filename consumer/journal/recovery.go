@@ -70,49 +70,55 @@ func (f *fold) add(m *ydb.Message) (err error) {
 			err = fmt.Errorf("journal offset %d: %w", offset, err)
 		}
 	}()
-	r, err := decode(data)
+	rec, err := decode(data)
 	if err != nil {
 		return err
 	}
-	if r.key != f.key {
+	if rec.key != f.key {
 		return fmt.Errorf("%w: a record of incarnation %x partition %d was written by the producer of %x partition %d",
-			ErrDamaged, r.key.Incarnation, r.key.Partition, f.key.Incarnation, f.key.Partition)
+			ErrDamaged, rec.key.Incarnation, rec.key.Partition, f.key.Incarnation, f.key.Partition)
 	}
 	switch {
-	case r.epoch >= f.epoch:
-	case r.typ == typeEpoch:
+	case rec.epoch >= f.epoch:
+	case rec.typ == typeEpoch:
 		return nil // from an owner whose producer the server had forgotten
 	default:
-		return fmt.Errorf("%w: a record of epoch %d follows one of epoch %d", ErrDamaged, r.epoch, f.epoch)
+		return fmt.Errorf("%w: a record of epoch %d follows one of epoch %d", ErrDamaged, rec.epoch, f.epoch)
 	}
-	if r.epoch > f.epoch || r.typ == typeEpoch { // the epoch repeats if the server forgot the producer
-		f.epoch, f.pendingNext, f.gap = r.epoch, 0, false
+	if rec.epoch > f.epoch || rec.typ == typeEpoch { // the epoch repeats if the server forgot the producer
+		f.epoch = rec.epoch
+		f.pendingNext = 0
+		f.gap = false
 	}
-	f.recovery.Wallclock = max(f.recovery.Wallclock, r.wall)
-	if r.typ != typeEpoch && !f.gap {
-		f.checkSequence(r, m.SeqNo)
+	f.recovery.Wallclock = max(f.recovery.Wallclock, rec.wall)
+	if rec.typ != typeEpoch && !f.gap {
+		f.checkSequence(rec, m.SeqNo)
 	}
 	f.seqNo, f.offset = m.SeqNo, offset
-	if r.typ == typeEpoch || f.gap {
+	if rec.typ == typeEpoch || f.gap {
 		return nil
 	}
 	f.seen = true
-	if r.typ == typeSnapshot && r.chunk == 0 {
-		f.pending, f.pendingID, f.pendingNext, f.pendingOffset = nil, r.lsn, 0, offset
+	if rec.typ == typeSnapshot && rec.chunk == 0 {
+		f.pending = nil
+		f.pendingID = rec.lsn
+		f.pendingNext = 0
+		f.pendingOffset = offset
 	}
-	if !f.started && r.lsn == 1 {
-		f.started, f.recovery.SnapshotOffset = true, offset
-	} else if f.started && r.lsn != f.lsn+1 {
-		return fmt.Errorf("%w: record %d follows record %d", ErrDamaged, r.lsn, f.lsn)
+	if !f.started && rec.lsn == 1 {
+		f.started = true
+		f.recovery.SnapshotOffset = offset
+	} else if f.started && rec.lsn != f.lsn+1 {
+		return fmt.Errorf("%w: record %d follows record %d", ErrDamaged, rec.lsn, f.lsn)
 	}
-	f.lsn = r.lsn
-	if r.typ == typeSnapshot {
-		return f.addChunk(r)
+	f.lsn = rec.lsn
+	if rec.typ == typeSnapshot {
+		return f.addChunk(rec)
 	}
 	if f.started {
-		f.recovery.Ops = append(f.recovery.Ops, r.ops...)
-		f.recovery.WithoutIDs = f.recovery.WithoutIDs || r.version <= withoutIDs
-		f.recovery.WithoutDelays = f.recovery.WithoutDelays || r.version <= withoutDelays
+		f.recovery.Ops = append(f.recovery.Ops, rec.ops...)
+		f.recovery.WithoutIDs = f.recovery.WithoutIDs || rec.version <= withoutIDs
+		f.recovery.WithoutDelays = f.recovery.WithoutDelays || rec.version <= withoutDelays
 		f.recovery.Records++
 		f.recovery.Bytes += int64(len(data))
 	}
@@ -129,10 +135,13 @@ func (f *fold) checkSequence(r *record, seqNo int64) {
 	if f.seqNo == r.epoch<<epochShift && r.lsn < f.root+step {
 		// This owner continues from before the snapshot that started the fold. That snapshot followed
 		// a gap which has been trimmed, and a later one has replaced it.
-		f.started, f.root, f.lsn = false, 0, r.lsn-step
+		f.started = false
+		f.root = 0
+		f.lsn = r.lsn - step
 		f.recovery = Recovery{Wallclock: f.recovery.Wallclock, SnapshotOffset: -1}
 	}
-	if f.gap = step > 1 && r.lsn == f.lsn+step; f.gap && f.recovery.SnapshotOffset < 0 {
+	f.gap = step > 1 && r.lsn == f.lsn+step
+	if f.gap && f.recovery.SnapshotOffset < 0 {
 		// The state is empty. Without the Epoch record, it would seem to have lost its beginning.
 		f.recovery.SnapshotOffset = f.offset
 	}
@@ -155,10 +164,12 @@ func (f *fold) addChunk(r *record) error {
 		return nil
 	}
 	if !f.started {
-		f.started, f.root = true, f.pendingID
+		f.started = true
+		f.root = f.pendingID
 	}
 	f.recovery = Recovery{Snapshot: f.pending, Wallclock: f.recovery.Wallclock, SnapshotOffset: f.pendingOffset}
-	f.pending, f.pendingNext = nil, 0
+	f.pending = nil
+	f.pendingNext = 0
 	return nil
 }
 
@@ -189,7 +200,10 @@ func (f *fold) read(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient,
 // it returns false. It calls removed in place of records that the log no longer holds.
 func readRecords(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition, from, upto int64, removed func(), visit func(*ydb.Message) bool) error {
 	reader, err := ydb.OpenReader(ctx, topics, ydb.ReadRequest{
-		Path: path, Partition: partition, Offset: from, Credit: recoveryCredit,
+		Path:      path,
+		Partition: partition,
+		Offset:    from,
+		Credit:    recoveryCredit,
 	})
 	if err != nil {
 		return err

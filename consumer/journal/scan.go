@@ -43,8 +43,12 @@ func newScanResult(key Key) *scanResult {
 // NewScan creates a Scan of one partition of a journal topic.
 func NewScan(topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) *Scan {
 	return &Scan{
-		topics: topics, path: path, partition: partition,
-		joined: make(map[string]Key), turn: make(chan struct{}, 1), folds: make(map[string]*scanResult),
+		topics:    topics,
+		path:      path,
+		partition: partition,
+		joined:    make(map[string]Key),
+		turn:      make(chan struct{}, 1),
+		folds:     make(map[string]*scanResult),
 	}
 }
 
@@ -62,7 +66,8 @@ func (s *Scan) Leave(key Key) {
 	delete(s.joined, key.Producer())
 	var unneeded *prefetch
 	if len(s.joined) == 0 {
-		unneeded, s.ahead = s.ahead, nil
+		unneeded = s.ahead
+		s.ahead = nil
 	}
 	s.mu.Unlock()
 	if unneeded != nil {
@@ -161,10 +166,11 @@ func (s *Scan) catchUp(ctx context.Context, fresh map[string]*scanResult, ahead 
 
 // advance folds the records up to the offset upto.
 func (s *Scan) advance(ctx context.Context, upto int64, ahead *prefetch) error {
-	switch {
-	case upto < s.next:
+	if upto < s.next {
 		return nil
-	case ahead != nil && ahead.used && !ahead.failed && ahead.next == s.next:
+	}
+	usable := ahead != nil && ahead.used && !ahead.failed
+	if usable && ahead.next == s.next {
 		defer func() { s.next = ahead.next }()
 		return ahead.read(ctx, upto, s.folds)
 	}
@@ -190,7 +196,8 @@ func removed(folds map[string]*scanResult) {
 }
 
 func (s *scanResult) add(m *ydb.Message) {
-	if s.last = m.Offset; s.err == nil {
+	s.last = m.Offset
+	if s.err == nil {
 		s.err = s.fold.add(m)
 	}
 }

@@ -51,7 +51,8 @@ func (s *Scan) prefetch(ctx context.Context) {
 			},
 		})
 		<-located
-		if p.next = from; fromErr != nil {
+		p.next = from
+		if fromErr != nil {
 			p.err = fromErr
 		}
 	}()
@@ -61,7 +62,8 @@ func (s *Scan) prefetch(ctx context.Context) {
 func (p *prefetch) start(ctx context.Context) (int64, error) {
 	defer context.AfterFunc(ctx, p.cancel)()
 	<-p.opened
-	p.used, p.failed = true, p.err != nil
+	p.used = true
+	p.failed = p.err != nil
 	return p.next, p.err
 }
 
@@ -97,7 +99,8 @@ func (p *prefetch) read(ctx context.Context, upto int64, folds map[string]*scanR
 // close ends the session and waits for its goroutines.
 func (p *prefetch) close() {
 	p.cancel()
-	if <-p.opened; p.reader != nil {
+	<-p.opened
+	if p.reader != nil {
 		p.reader.Close()
 	}
 }

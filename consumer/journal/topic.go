@@ -220,7 +220,10 @@ func Remove(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, scheme 
 // Trim tells the server that the records of a journal partition below offset are no longer needed.
 func Trim(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, topic string, partition, offset int64) error {
 	resp, err := topics.CommitOffset(ctx, &Ydb_Topic.CommitOffsetRequest{
-		Path: topic, PartitionId: partition, Consumer: trimConsumer, Offset: offset,
+		Path:        topic,
+		PartitionId: partition,
+		Consumer:    trimConsumer,
+		Offset:      offset,
 	})
 	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
 		return fmt.Errorf("trimming journal %s: %w", topic, err)
