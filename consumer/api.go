@@ -72,7 +72,12 @@ type Spec struct {
 
 // keptOpen reports whether the queue works without requests. It is then never closed for being idle, and
 // keeps its sessions alive.
-func (s *Spec) keptOpen() bool { return s.Relay != nil || s.Follower != nil && s.Follower.Busy() }
+func (s *Spec) keptOpen() bool {
+	if s.Relay != nil {
+		return true
+	}
+	return s.Follower != nil && s.Follower.Busy()
+}
 
 // keptOpenLinger is how long such a queue keeps an idle session, which saves the next message a round trip.
 const keptOpenLinger = 5 * time.Minute

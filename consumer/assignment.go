@@ -57,7 +57,8 @@ func (a *assignment) reset() {
 func (a *assignment) opened(s *session) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.current, a.err = s, nil
+	a.current = s
+	a.err = nil
 	a.notify()
 }
 
@@ -150,7 +151,8 @@ func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
 	decided := a.changes.await(ctx, func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		switch a.updateCache(); {
+		a.updateCache()
+		switch {
 		case a.final != nil:
 			err = a.final
 		case isGone(a.err):
@@ -237,7 +239,9 @@ func (a *assignment) updateCache() {
 	if a.cached {
 		return
 	}
-	a.cached, a.complete, a.served = true, a.allServed(), nil
+	a.cached = true
+	a.complete = a.allServed()
+	a.served = nil
 	for _, o := range a.owners {
 		if o.serving.Load() {
 			a.served = append(a.served, o)
@@ -254,7 +258,10 @@ func (a *assignment) unattended(candidates []int64) (partition int64, found bool
 	a.updateCache()
 	for _, id := range candidates {
 		_, known := a.partitions[id]
-		if o := a.owners[id]; known && (o == nil && a.complete || o != nil && o.broken() != nil) {
+		o := a.owners[id]
+		absent := o == nil && a.complete
+		broken := o != nil && o.broken() != nil
+		if known && (absent || broken) {
 			return id, true
 		}
 	}
@@ -300,7 +307,8 @@ func (a *assignment) wrote(partition, offset int64, ids ...lease.BacklogID) {
 // ownerOrNote returns the owner of a partition. If it has none, it records the write for the next one.
 func (a *assignment) ownerOrNote(partition, offset int64) *owner {
 	a.mu.Lock()
-	o, current := a.owners[partition], a.current
+	o := a.owners[partition]
+	current := a.current
 	_, known := a.partitions[partition]
 	if o == nil {
 		a.written[partition] = max(a.written[partition], offset+1)

@@ -218,7 +218,9 @@ func (b *bodies) evict(now int64, outlook outlook) {
 	}
 	b.evicted = now
 	for offset, c := range b.messages {
-		if o := outlook(offset); o == lease.Unlikely || o == lease.Later && b.budget.all.spare() < b.budget.all.limit.Load()/2 {
+		chance := outlook(offset)
+		scarce := b.budget.all.spare() < b.budget.all.limit.Load()/2
+		if chance == lease.Unlikely || (chance == lease.Later && scarce) {
 			b.drop(&c)
 		}
 	}
@@ -272,7 +274,8 @@ func (b *bodies) drop(c *cached) {
 	}
 	l := &b.loans[c.loan-b.settled-1]
 	b.waste += n
-	if l.used -= n; l.used == 0 {
+	l.used -= n
+	if l.used == 0 {
 		b.repay(l)
 	}
 }

@@ -60,7 +60,9 @@ type single struct {
 func newCall(inputs ...lease.Input) *call {
 	if len(inputs) == 1 {
 		s := &single{input: [1]lease.Input{inputs[0]}}
-		s.inputs, s.outcomes, s.done = s.input[:], s.outcome[:], make(chan struct{})
+		s.inputs = s.input[:]
+		s.outcomes = s.outcome[:]
+		s.done = make(chan struct{})
 		return &s.call
 	}
 	return &call{inputs: inputs, outcomes: make([]lease.Outcome, len(inputs)), done: make(chan struct{})}
@@ -131,8 +133,11 @@ func (c *call) awaitChoice(ctx context.Context) (messages int, ok bool) {
 // owner could have changed. A completed delete is exempt, because no owner can undo it.
 func (c *call) reportsState() bool {
 	for i := range c.inputs {
-		kind, done := c.inputs[i].Kind, c.outcomes[i] == lease.Done
-		if kind == lease.Visibility || kind == lease.Return || kind == lease.Delete && !done || kind == lease.MoveOut && c.moves == 0 {
+		kind := c.inputs[i].Kind
+		changesLease := kind == lease.Visibility || kind == lease.Return
+		deletedNothing := kind == lease.Delete && c.outcomes[i] != lease.Done
+		movedNothing := kind == lease.MoveOut && c.moves == 0
+		if changesLease || deletedNothing || movedNothing {
 			return true
 		}
 	}
@@ -142,6 +147,8 @@ func (c *call) reportsState() bool {
 // take copies the machine's response to the i-th input. The effect is not retained.
 func (c *call) take(i int, response *lease.Effect) {
 	c.outcomes[i] = response.Outcome
-	c.moves, c.lastMove, c.bytes = response.Moves, response.Sequence, response.Size
+	c.moves = response.Moves
+	c.lastMove = response.Sequence
+	c.bytes = response.Size
 	c.leased = append(c.leased, response.Deliveries...)
 }

@@ -59,10 +59,13 @@ func (m *skewMonitor) begin() time.Time {
 	if m == nil {
 		return time.Time{}
 	}
-	now, next := time.Now(), m.next.Load()
+	now := time.Now()
+	next := m.next.Load()
 	// A due time more than one interval away means that the clock was set back.
-	if left := next - now.UnixMilli(); left > 0 && left <= skewInterval.Milliseconds() ||
-		!m.next.CompareAndSwap(next, now.Add(skewInterval).UnixMilli()) {
+	if left := next - now.UnixMilli(); left > 0 && left <= skewInterval.Milliseconds() {
+		return time.Time{}
+	}
+	if !m.next.CompareAndSwap(next, now.Add(skewInterval).UnixMilli()) {
 		return time.Time{}
 	}
 	return now

@@ -58,7 +58,8 @@ func (c *Consumer) closeIfIdle(key queueKey, q *Queue, after time.Duration) {
 		return
 	}
 	c.mu.Lock()
-	if c.closed || c.queues[key] != q || c.dropping[key] != nil || !q.idle(after) {
+	open := !c.closed && c.queues[key] == q && c.dropping[key] == nil
+	if !open || !q.idle(after) {
 		c.mu.Unlock()
 		return
 	}
@@ -94,7 +95,10 @@ func (q *Queue) hasUnloadedInFlight() bool {
 	for _, o := range q.assignment.serving() {
 		var ahead lease.Ahead
 		ok := o.inspect(func(ep *epoch) { ahead = ep.machine.Ahead() }).wait(ctx)
-		if ctx.Err() != nil || ok && ahead.InFlight+ahead.Moving > 0 { // an owner that does not respond is busy
+		if ctx.Err() != nil { // an owner that does not respond is busy
+			return true
+		}
+		if ok && ahead.InFlight+ahead.Moving > 0 {
 			return true
 		}
 	}

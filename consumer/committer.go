@@ -155,7 +155,11 @@ func (c *committer) awaitWork(ctx context.Context) bool {
 func (c *committer) runSession(ctx context.Context) error {
 	named := c.frontier
 	session, err := ydb.OpenCommitSession(ctx, c.topics, ydb.CommitRequest{
-		Path: c.spec.Topic, Consumer: c.spec.Consumer, ReaderName: c.ownership.readerName, Partitions: named, Changed: c.signal,
+		Path:       c.spec.Topic,
+		Consumer:   c.spec.Consumer,
+		ReaderName: c.ownership.readerName,
+		Partitions: named,
+		Changed:    c.signal,
 	})
 	if err != nil {
 		return err

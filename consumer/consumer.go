@@ -116,10 +116,10 @@ func (o Options) validate() error {
 	if o.Database == "" || o.StateRoot == "" {
 		return errors.New("consumer: Database and StateRoot are required")
 	}
-	if o.MaxAnswerBytes < 0 || o.BodyCacheBytes < 0 || o.MaxDelayed < 0 || o.MaxReceivedBytes < 0 || o.DeduplicationBytes < 0 {
+	if min(o.MaxAnswerBytes, o.BodyCacheBytes, o.MaxDelayed, o.MaxReceivedBytes, o.DeduplicationBytes) < 0 {
 		return errors.New("consumer: a limit is negative")
 	}
-	if o.IdleAfter < 0 || o.IdleAfter > 0 && o.IdleAfter < time.Minute {
+	if o.IdleAfter != 0 && o.IdleAfter < time.Minute {
 		return errors.New("consumer: IdleAfter is below a minute")
 	}
 	return nil

@@ -66,8 +66,12 @@ func (q *Queue) summarize(ctx context.Context) (summary, error) {
 
 func newSummary(r *rules) summary {
 	return summary{
-		incarnation: r.Incarnation, shards: r.Shards, settings: *r.settings.Load(), taken: time.Now(),
-		until: math.MaxInt64, extents: make(map[int64]extent),
+		incarnation: r.Incarnation,
+		shards:      r.Shards,
+		settings:    *r.settings.Load(),
+		taken:       time.Now(),
+		until:       math.MaxInt64,
+		extents:     make(map[int64]extent),
 	}
 }
 
@@ -100,7 +104,8 @@ func (q *Queue) sum(ctx context.Context, owners []*owner, partitions map[int64]*
 func (s *summary) addTally(partition int64, t *tally) {
 	s.counts.add(t.counts)
 	s.noteSent(t.oldest)
-	s.until, s.extents[partition] = min(s.until, t.until), t.extent
+	s.until = min(s.until, t.until)
+	s.extents[partition] = t.extent
 	s.backlog = s.backlog || t.backlog
 }
 
@@ -124,17 +129,21 @@ type tally struct {
 func (t *tally) take(m *lease.Machine, end int64) {
 	census := m.Census(end)
 	t.counts = Counts{Visible: census.Visible, InFlight: census.NotVisible, Delayed: census.Delayed}
-	t.until, t.extent, t.oldest = census.Until, extent{m.CommitOffset(), max(end, m.Cursor())}, m.Oldest()
+	t.until = census.Until
+	t.extent = extent{m.CommitOffset(), max(end, m.Cursor())}
+	t.oldest = m.Oldest()
 }
 
 // count asks an owner to count the messages of the partition that p describes.
 func (o *owner) count(p *PartitionOverview) *tally {
-	t, start, end := new(tally), min(p.Start, p.End), p.End
+	t := new(tally)
+	start, end := min(p.Start, p.End), p.End
 	t.inspection = o.inspect(func(ep *epoch) {
 		now := ep.now()
 		ep.input(now, lease.Input{Kind: lease.Sweep, Upto: start})
 		t.take(ep.machine, end)
-		if t.backlog = ep.want() == 0; !t.backlog && ep.machine.Cursor() < end {
+		t.backlog = ep.want() == 0
+		if !t.backlog && ep.machine.Cursor() < end {
 			t.until = now // the messages that are being loaded may be delayed or expired
 		}
 	})

@@ -176,7 +176,8 @@ func (w *window) reserve(ctx context.Context, ids []DeduplicationID) ([]Reservat
 			w.unreserve(held)
 			return nil, err
 		}
-		if reservations[i] = reservation; !reservation.Duplicate {
+		reservations[i] = reservation
+		if !reservation.Duplicate {
 			held = append(held, reservation.key)
 		}
 	}
@@ -212,8 +213,10 @@ func (d *deduplicator) end(key lease.Hash, w Written, now int64) {
 	stored := w.Err == nil && w.Offset >= 0
 	first := send.logged
 	own := first.partition == w.Partition && first.offset == w.Offset
+	precedesMark := first.offset < d.marks[first.partition]
+	counts := own || !send.hasLogged || precedesMark
 	switch {
-	case stored && (own || !send.hasLogged || first.offset < d.marks[first.partition]):
+	case stored && counts:
 		// The time of the response is on this clock, and never before the time of the write.
 		d.record(placedID{key, w.Partition, now, w.Offset}, now)
 	case send.hasLogged:

@@ -51,7 +51,8 @@ func backlogRuns(m *lease.Machine) (runs [][]lease.BacklogID) {
 		for n < len(ids) && ids[n].Offset == ids[n-1].Offset+1 {
 			n++
 		}
-		runs, ids = append(runs, ids[:n]), ids[n:]
+		runs = append(runs, ids[:n])
+		ids = ids[n:]
 	}
 	if len(runs) > maxBacklogRuns {
 		slices.SortFunc(runs, func(a, b []lease.BacklogID) int { return len(b) - len(a) })

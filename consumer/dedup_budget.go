@@ -215,7 +215,8 @@ func (t *idTally) tally(byAge *[periods]int64, now int64) int64 {
 	if c == nil {
 		return 0
 	}
-	if c.advance(now); c.total == 0 {
+	c.advance(now)
+	if c.total == 0 {
 		t.counts = nil
 		return 0
 	}

@@ -52,8 +52,10 @@ func newIDShard() *idShard {
 func (x *idIndex) shard(key lease.Hash) *idShard {
 	s := x.root
 	if s.index == nil {
-		for path := maphash.Bytes(x.seed, key[:lease.IDBytes]); s.index == nil; path >>= 1 {
+		path := maphash.Bytes(x.seed, key[:lease.IDBytes])
+		for s.index == nil {
 			s = s.children[path&1]
+			path >>= 1
 		}
 	}
 	return s

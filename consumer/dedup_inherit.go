@@ -72,7 +72,8 @@ func (ep *epoch) beginInheriting(ctx context.Context) error {
 		if err := ep.restorePurges(ctx); err != nil {
 			return err
 		}
-		if ancestors := ep.machine.Ancestors(); !ep.machine.KnowsAncestorIDs() {
+		if !ep.machine.KnowsAncestorIDs() {
+			ancestors := ep.machine.Ancestors()
 			ep.waiting = true
 			ep.spawn(func(ctx context.Context) {
 				ids, err := ep.lineage.ancestorIDs(ctx, ep.owner.partition, checked, inheritance{ancestors: ancestors})
@@ -299,7 +300,9 @@ func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before in
 	placed, o, _ := l.assignment.lookup(partition)
 	known, shared := l.sharedIDs(partition)
 	// An owner that has finished the partition itself is about to see its end.
-	loaded := o != nil && o.serving.Load() && (shared || placed.end > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.end)
+	serving := o != nil && o.serving.Load()
+	atEnd := serving && placed.end > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.end
+	loaded := serving && (shared || atEnd)
 	if !placed.finished() || loaded {
 		if o == nil {
 			return inheritance{}, errAncestorAbsent

@@ -10,7 +10,8 @@ import (
 // loadDeduplication reads the IDs that matter to the partition's unloaded messages from the log,
 // if the journal lacks them.
 func (ep *epoch) loadDeduplication(ctx context.Context) error {
-	checked, purged := ep.machine.Judged(), ep.machine.PurgeMark() // a purge forgets the IDs
+	checked := ep.machine.Judged()
+	purged := ep.machine.PurgeMark() // a purge forgets the IDs
 	var end int64
 	if purged > 0 || !ep.machine.KnowsIDs() {
 		var err error

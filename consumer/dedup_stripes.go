@@ -25,8 +25,12 @@ func newStripes(budget *idBudget, metrics *metrics, partitions int64) *stripes {
 	s := &stripes{account: idAccount{budget: budget, parts: make([]idTally, n)}, metrics: metrics}
 	for i := range n {
 		s.all = append(s.all, &deduplicator{
-			account: &s.account, tally: &s.account.parts[i], metrics: metrics, index: newIDIndex(),
-			inFlight: make(map[lease.Hash]sendInFlight), marks: make(map[int64]int64),
+			account:  &s.account,
+			tally:    &s.account.parts[i],
+			metrics:  metrics,
+			index:    newIDIndex(),
+			inFlight: make(map[lease.Hash]sendInFlight),
+			marks:    make(map[int64]int64),
 		})
 	}
 	return s

@@ -232,7 +232,8 @@ func neverDuplicate(int64) bool { return false }
 // machine knows are added immediately. The unloaded rest of the log is read in the background.
 func (ep *epoch) loadWindow() {
 	o := ep.owner
-	from, runs := ep.window.noteWindow(o.partition, ep.machine), backlogRuns(ep.machine)
+	from := ep.window.noteWindow(o.partition, ep.machine)
+	runs := backlogRuns(ep.machine)
 	ep.noteAncestorWindows()
 	ep.spawn(func(ctx context.Context) {
 		retries := retrier{log: ep.log, message: "failed to read deduplication IDs"}

@@ -71,7 +71,8 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	key := spec.queueKey()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if q == nil && c.queues[key] == nil && c.dropping[key] == nil && c.here(&spec) {
+	stillClosed := q == nil && c.queues[key] == nil && c.dropping[key] == nil
+	if stillClosed && c.here(&spec) {
 		c.closedQueues[key] = s
 	}
 	d, _ := s.depth() // The age is unknown only if the topic lost the messages meanwhile.

@@ -114,8 +114,12 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	o.epochs++
 	spawn, wait := spawner(ctx)
 	ep := o.newEpoch(o)
-	ep.id, ep.spawn, ep.over = o.epochs, spawn, func() bool { return ctx.Err() != nil }
-	ep.mover.spawn, ep.mover.post, ep.mover.cache = spawn, ep.post, &ep.bodies
+	ep.id = o.epochs
+	ep.spawn = spawn
+	ep.over = func() bool { return ctx.Err() != nil }
+	ep.mover.spawn = spawn
+	ep.mover.post = ep.post
+	ep.mover.cache = &ep.bodies
 	defer func() {
 		cancel()
 		if ep.journal != nil {
@@ -329,9 +333,11 @@ func (ep *epoch) wait(now int64) time.Duration {
 
 // failAll fails every outstanding request when the epoch ends.
 func (ep *epoch) failAll() {
-	calls, requests := ep.moving, ep.inheritRequests
+	calls := ep.moving
+	requests := ep.inheritRequests
 	for _, b := range append(ep.pipeline.sealed, ep.pending) {
-		calls, requests = append(calls, b.calls...), append(requests, b.inheritRequests...)
+		calls = append(calls, b.calls...)
+		requests = append(requests, b.inheritRequests...)
 	}
 	for _, c := range calls {
 		ep.returnInNextEpoch(c)
@@ -344,5 +350,8 @@ func (ep *epoch) failAll() {
 		close(h.done)
 	}
 	ep.inheritRequests = nil
-	ep.pipeline, ep.pending, ep.moving, ep.catchUps = pipeline{}, batch{}, nil, nil
+	ep.pipeline = pipeline{}
+	ep.pending = batch{}
+	ep.moving = nil
+	ep.catchUps = nil
 }

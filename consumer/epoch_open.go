@@ -23,28 +23,29 @@ const (
 
 // open takes the partition over: fence, recovery, and the start of the readahead.
 func (ep *epoch) open(ctx context.Context) error {
-	o := ep.owner
+	owner := ep.owner
 	ep.prepareReadahead()
 	log, recovery, err := journal.Open(ctx, journal.Options{
 		Topics:    ep.client.topics,
 		Path:      ep.client.journalTopic,
-		Partition: ep.client.journalPartition(o.partition),
-		Key:       ep.client.journalKey(o.partition),
-		New:       ep.assignment.takeNew(o.partition),
+		Partition: ep.client.journalPartition(owner.partition),
+		Key:       ep.client.journalKey(owner.partition),
+		New:       ep.assignment.takeNew(owner.partition),
 		Scan:      ep.opening.scan,
 		Owner:     ep.opts.Address,
 		May:       ep.ownership.awaitMandate,
 		Timeout:   ep.pace.timeout,
-		Acked:     func(a journal.Ack) { o.post(event{kind: eventAck, epoch: ep.id, ack: a}) },
+		Acked:     func(a journal.Ack) { owner.post(event{kind: eventAck, epoch: ep.id, ack: a}) },
 	})
-	ep.opening.scan.Leave(ep.client.journalKey(o.partition))
+	ep.opening.scan.Leave(ep.client.journalKey(owner.partition))
 	if err != nil {
 		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
-			o.session.end(errNoJournal)
+			owner.session.end(errNoJournal)
 		}
 		return err
 	}
-	ep.journal, ep.lastResponse = log, time.Now()
+	ep.journal = log
+	ep.lastResponse = time.Now()
 	ep.clock = clock(recovery.Wallclock)
 	if err := ep.restore(recovery); err != nil {
 		return err
@@ -53,8 +54,8 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := ep.checkAhead(ctx, recovery); err != nil {
 		return err
 	}
-	ep.lineage.notePurge(o.partition, ep.machine.PurgeMark())
-	if committed := o.committed.Load(); committed > ep.machine.Cursor() {
+	ep.lineage.notePurge(owner.partition, ep.machine.PurgeMark())
+	if committed := owner.committed.Load(); committed > ep.machine.Cursor() {
 		// Another reader finished these, or the journal is new to an old topic.
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
 	}
@@ -68,11 +69,12 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := ep.beginInheriting(ctx); err != nil {
 		return fmt.Errorf("inheriting deduplication IDs: %w", err)
 	}
-	if ep.snapshots.retention = ep.client.journalRetention; ep.snapshots.retention > 0 {
+	ep.snapshots.retention = ep.client.journalRetention
+	if ep.snapshots.retention > 0 {
 		ep.snapshots.need() // the age of the last snapshot is unknown
 	}
 	ep.snapshots.begin(recovery, ep.now())
-	ep.watermarks.setSize(o.partition, int64(len(recovery.Snapshot)))
+	ep.watermarks.setSize(owner.partition, int64(len(recovery.Snapshot)))
 	ep.commits.begin(ep.finished(), ep.now())
 	if ep.spec.FIFO {
 		if err := ep.loadDeduplication(ctx); err != nil {
@@ -81,7 +83,7 @@ func (ep *epoch) open(ctx context.Context) error {
 		ep.loadWindow()
 		ep.gotIDs(ep.now())
 	}
-	ep.backlogEnd = ep.assignment.end(o.partition)
+	ep.backlogEnd = ep.assignment.end(owner.partition)
 	if !ep.waiting {
 		ep.startReadahead()
 	}
@@ -108,8 +110,10 @@ func (ep *epoch) prepareReadahead() {
 		log:   ep.log,
 	}
 	placed, _, known := ep.assignment.lookup(o.partition)
-	committed, mayWait := o.committed.Load(), ep.spec.FIFO && len(placed.parents) > 0
-	if known && placed.end-committed <= shortBacklog && ep.id == 1 && !mayWait {
+	committed := o.committed.Load()
+	mayWait := ep.spec.FIFO && len(placed.parents) > 0
+	short := known && placed.end-committed <= shortBacklog
+	if short && ep.id == 1 && !mayWait {
 		ep.readahead.start(ep.spawn, committed, skipBytes)
 		ep.readahead.request(skipBytes)
 	}

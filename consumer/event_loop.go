@@ -253,7 +253,9 @@ func (ep *epoch) flush(now int64) error {
 	}
 	ep.ops = ep.machine.TakeOps(ep.ops[:0])
 	ep.commits.sealed = ep.finished()
-	ep.pending.sent, ep.pending.skewSent, ep.pending.finished = time.Now(), ep.skew.begin(), ep.commits.sealed
+	ep.pending.sent = time.Now()
+	ep.pending.skewSent = ep.skew.begin()
+	ep.pending.finished = ep.commits.sealed
 	if err := ep.journal.AppendAt(ep.opts.Level(), now, ep.ops, snapshot); err != nil {
 		return err
 	}
@@ -369,7 +371,11 @@ func (ep *epoch) commit(now int64, force bool) {
 func (ep *epoch) received(d lease.Delivery, m *ydb.Message) Received {
 	return Received{
 		Handle: receipt{
-			shard: ep.spec.Shard, partition: ep.owner.partition, offset: d.Offset, receives: d.Receives, epoch: ep.journal.Epoch(),
+			shard:     ep.spec.Shard,
+			partition: ep.owner.partition,
+			offset:    d.Offset,
+			receives:  d.Receives,
+			epoch:     ep.journal.Epoch(),
 		}.handle(ep.spec.Incarnation),
 		Partition: ep.owner.partition, Offset: d.Offset,
 		Written: millis(m.WriteTime), FirstReceived: millis(d.FirstReceived),

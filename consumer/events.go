@@ -73,7 +73,8 @@ func newMailbox() mailbox { return mailbox{wake: make(chan struct{}, 1)} }
 // mailbox is closed.
 func (m *mailbox) put(e event) bool {
 	m.mu.Lock()
-	if m.closed || e.kind == eventCall && m.calls >= mailboxLimit {
+	overLimit := e.kind == eventCall && m.calls >= mailboxLimit
+	if m.closed || overLimit {
 		m.mu.Unlock()
 		return false
 	}
@@ -99,7 +100,8 @@ func (m *mailbox) take(buf []event) []event {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	taken := m.events
-	m.events, m.calls = buf[:0], 0
+	m.events = buf[:0]
+	m.calls = 0
 	return taken
 }
 

@@ -43,14 +43,17 @@ func (c *Consumer) Configure(spec Spec) {
 // offset is committed and the server can free the space. The append also proves that this
 // owner, whose retention period decided the expiry, has not been fenced.
 func (ep *epoch) recordExpiry(now int64) {
-	e, finished := &ep.expiry, ep.finished()
+	e := &ep.expiry
+	finished := ep.finished()
 	e.unrecorded = finished > ep.commits.sealed && !ep.pipeline.busy() && ep.machine.OpsDue() == 0
-	if !e.unrecorded || now < e.nextRecord && !ep.owner.handingOff() {
+	due := now >= e.nextRecord || ep.owner.handingOff()
+	if !e.unrecorded || !due {
 		return
 	}
 	ep.machine.JournalFinished(ep.commits.sealed)
 	ep.bodies.sweep(finished)
-	e.unrecorded, e.nextRecord = false, now+expiryInterval.Milliseconds()
+	e.unrecorded = false
+	e.nextRecord = now + expiryInterval.Milliseconds()
 }
 
 // skipExpired skips a long expired backlog. Reading it would take as long as

@@ -46,10 +46,13 @@ func (c *confirmer) confirm(spawn func(func(context.Context))) (confirmed, retry
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.done == nil && time.Since(c.ended) >= confirmInterval {
-		c.done, c.started = make(chan struct{}), time.Now()
+		c.done = make(chan struct{})
+		c.started = time.Now()
 		spawn(c.catchUp)
 	}
-	if done, wait := c.done, confirmWait-time.Since(c.started); done != nil && wait > 0 && time.Since(c.degraded) > confirmTimeout {
+	done := c.done
+	wait := confirmWait - time.Since(c.started)
+	if done != nil && wait > 0 && time.Since(c.degraded) > confirmTimeout {
 		c.mu.Unlock()
 		select {
 		case <-done:
@@ -70,7 +73,8 @@ func (c *confirmer) catchUp(ctx context.Context) {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, failed := time.Now(), err != nil && ctx.Err() == nil
+	now := time.Now()
+	failed := err != nil && ctx.Err() == nil
 	if failed && !c.degraded.After(c.confirmed) {
 		c.log.Warn("cannot confirm retention periods; messages do not expire until the catalog is readable", slog.Any("error", err))
 	}
@@ -103,7 +107,8 @@ func (ep *epoch) requireConfirmation() {
 // It runs before anything that could deliver or count them.
 func (ep *epoch) confirmExpiry(now int64) {
 	e := &ep.expiry
-	if e.nextConfirm = 0; !ep.machine.Unconfirmed(now) {
+	e.nextConfirm = 0
+	if !ep.machine.Unconfirmed(now) {
 		return
 	}
 	confirmed, retry := ep.confirmer.confirm(ep.spawn)

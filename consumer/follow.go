@@ -77,9 +77,15 @@ func (f *feed) start() {
 	if f == nil {
 		return
 	}
-	ep, id := f.ep, f.ep.owner.partition
+	ep := f.ep
+	id := f.ep.owner.partition
 	p := follow.Partition{
-		Log: f, ID: id, Depth: len(ep.assignment.ancestors(id)), Saved: f.saved, Committed: f.low, Next: ep.machine.Cursor(),
+		Log:       f,
+		ID:        id,
+		Depth:     len(ep.assignment.ancestors(id)),
+		Saved:     f.saved,
+		Committed: f.low,
+		Next:      ep.machine.Cursor(),
 		Unfinished: func() []int64 {
 			unfinished := ep.assignment.unfinishedAncestors(id)
 			if slices.Contains(slices.Collect(maps.Values(unfinished)), nil) {
@@ -111,7 +117,8 @@ func extend(batches []follow.Batch, from, to int64, m *ydb.Message, duplicate bo
 		batches = append(batches, follow.Batch{From: from, Removed: m == nil})
 	}
 	b := &batches[len(batches)-1]
-	if b.To = to; m != nil && !duplicate {
+	b.To = to
+	if m != nil && !duplicate {
 		b.Messages = append(b.Messages, follow.Message{Offset: m.Offset, Millis: m.WriteTime, Record: record(m)})
 	}
 	return batches
@@ -121,7 +128,8 @@ func extend(batches []follow.Batch, from, to int64, m *ydb.Message, duplicate bo
 func (f *feed) signal() (credit int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.ended = f.ep.ended; f.ended || len(f.batches) > 0 {
+	f.ended = f.ep.ended
+	if f.ended || len(f.batches) > 0 {
 		select {
 		case f.ready <- struct{}{}:
 		default:
@@ -142,7 +150,9 @@ func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
 	}
 	for {
 		f.mu.Lock()
-		batches, paused, ended := f.batches, f.bytes >= followCredit/2, f.ended
+		batches := f.batches
+		paused := f.bytes >= followCredit/2
+		ended := f.ended
 		f.batches, f.bytes = nil, 0
 		f.mu.Unlock()
 		if paused {
@@ -183,7 +193,8 @@ func (f *feed) End(ctx context.Context) (int64, error) { return f.ep.source.End(
 func (f *feed) onOwner(ctx context.Context, do func()) error {
 	ran := false
 	asked := f.ep.owner.inspect(func(serving *epoch) {
-		if ran = serving == f.ep; ran {
+		ran = serving == f.ep
+		if ran {
 			do()
 		}
 	})
@@ -195,12 +206,14 @@ func (f *feed) onOwner(ctx context.Context, do func()) error {
 
 // Save implements follow.Log.
 func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
-	ep, durable := f.ep, make(chan struct{})
+	ep := f.ep
+	durable := make(chan struct{})
 	err := f.onOwner(ctx, func() {
 		f.low = max(f.low, low)
 		ep.machine.SetCheckpoint(c.Head, c.Cursors)
 		ep.machine.JournalFinished(0)
-		ep.pending.saved, ep.pending.owned = append(ep.pending.saved, durable), true
+		ep.pending.saved = append(ep.pending.saved, durable)
+		ep.pending.owned = true
 	})
 	if err != nil {
 		return err

@@ -36,7 +36,10 @@ func (p *headerReader) deduplicationKey(r *rules, m *ydb.Message) lease.Hash {
 func (p *headerReader) message(rules *rules, m *ydb.Message) lease.Message {
 	r, h, group := p.peek(m, rules.FIFO)
 	msg := lease.Message{
-		Offset: m.Offset, WriteTime: m.WriteTime, SentTime: h.SentMillis, Delay: -1,
+		Offset:    m.Offset,
+		WriteTime: m.WriteTime,
+		SentTime:  h.SentMillis,
+		Delay:     -1,
 		Size:      codec.ResponseBytes(r, lease.Small(rules.opts.MaxAnswerBytes)),
 		Immovable: h.DeadLetter || len(m.Data) > maxMovedBytes,
 	}

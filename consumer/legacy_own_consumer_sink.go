@@ -33,7 +33,9 @@ type ownConsumerSink struct {
 // useOwnConsumerSink makes a new epoch deliver to its spec's relay.
 func (ep *epoch) useOwnConsumerSink() {
 	ep.mover.sink = &ownConsumerSink{mover: &ep.mover, writers: newSequences(&ep.mover)}
-	ep.mover.linger, ep.first, ep.beginMoves = keptOpenLinger, ep.spec.Relay.Start(ep.owner.partition), ep.relayVisible
+	ep.mover.linger = keptOpenLinger
+	ep.first = ep.spec.Relay.Start(ep.owner.partition)
+	ep.beginMoves = ep.relayVisible
 }
 
 // relayVisible begins the moves of a subscription's visible messages.
@@ -70,7 +72,11 @@ func (m *ownConsumerSink) write(ctx context.Context, batch []move, records map[i
 		if original, ok := records[v.offset]; ok { // otherwise retention has removed it
 			w.moves = append(w.moves, v)
 			w.messages = append(w.messages, relay.Message{
-				Partition: m.partition, Offset: v.offset, Depth: depth, Millis: original.WriteTime, Record: record(&original),
+				Partition: m.partition,
+				Offset:    v.offset,
+				Depth:     depth,
+				Millis:    original.WriteTime,
+				Record:    record(&original),
 			})
 		}
 	}
@@ -92,7 +98,8 @@ type relayWriter struct {
 }
 
 func (w *relayWriter) Write(ctx context.Context, topic string, records []relay.Outgoing) (int, error) {
-	list, size := make([]partition.Numbered, len(records)), int64(0)
+	list := make([]partition.Numbered, len(records))
+	size := int64(0)
 	for i, out := range records {
 		v := w.moves[out.Index]
 		list[i] = w.m.numbered(v, out.Record, w.messages[out.Index].Millis)

@@ -139,8 +139,14 @@ func (r *topicClient) checkTarget(ctx context.Context, to Destination) error {
 func (ep *epoch) moveStarted(e *lease.Effect) {
 	ep.mover.sink.began(e)
 	ep.pending.moves = append(ep.pending.moves, move{
-		offset: e.Offset, sequence: e.Sequence, target: e.Target, deadLetter: e.DeadLetter, receives: e.Receives, first: e.FirstReceived, size: e.Size,
-		queued: ep.now(),
+		offset:     e.Offset,
+		sequence:   e.Sequence,
+		target:     e.Target,
+		deadLetter: e.DeadLetter,
+		receives:   e.Receives,
+		first:      e.FirstReceived,
+		size:       e.Size,
+		queued:     ep.now(),
 	})
 	ep.switchToLanes()
 }

@@ -22,8 +22,9 @@ func (m *queueSink) absent(ctx context.Context, lost map[string][]move, records 
 		tried := make(map[int64]bool)
 		since := int64(-1) // a message cannot have been moved before its write time
 		for _, v := range list {
-			if at := records[v.offset].WriteTime; v.sequence <= m.begun {
+			if v.sequence <= m.begun {
 				tried[int64(v.sequence)] = true
+				at := records[v.offset].WriteTime
 				if since < 0 || at < since {
 					since = at
 				}

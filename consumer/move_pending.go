@@ -75,7 +75,8 @@ func (t *pendingMoves) end(m *mover, sequence uint64) {
 	defer t.mu.Unlock()
 	for _, r := range t.topics {
 		if last, ok := r.pending[m]; ok && last <= sequence {
-			if delete(r.pending, m); len(r.pending) == 0 {
+			delete(r.pending, m)
+			if len(r.pending) == 0 {
 				close(r.done)
 			}
 		}
@@ -92,12 +93,14 @@ func (t *pendingMoves) await(ctx context.Context, topic string, shard int) (arri
 		return false
 	}
 	if len(r.pending) > 0 {
-		done, left := r.done, time.Until(r.deadline)
+		done := r.done
+		left := time.Until(r.deadline)
 		t.mu.Unlock()
 		retry.Wait(ctx, left, done)
 		t.mu.Lock()
 	}
-	arrived, r.arrived[shard] = r.arrived[shard], false
+	arrived = r.arrived[shard]
+	r.arrived[shard] = false
 	return arrived
 }
 

@@ -62,7 +62,8 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 			at := slices.IndexFunc(batch, func(v move) bool { return v.sequence == uint64(no.Number) })
 			v := batch[at]
 			v.rejection = no.Err
-			done, rejected = at+1, append(rejected, v)
+			done = at + 1
+			rejected = append(rejected, v)
 			continue
 		}
 		if err != nil {
@@ -97,7 +98,8 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 		to, record, err := m.rules.destination(m.partition, v, &original, settings)
 		if err == nil {
 			known := false
-			if err, known = checked[to]; !known {
+			err, known = checked[to]
+			if !known {
 				err = m.client.checkTarget(ctx, to)
 				checked[to] = err
 			}

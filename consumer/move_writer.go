@@ -165,7 +165,10 @@ func (m *mover) next() (batch []move, size int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n, rereads := 0, 0
-	for n < min(len(m.queue), moveBatch) && rereads < moveRereads && (n == 0 || size+m.queue[n].size <= moveBatchBytes) {
+	for n < min(len(m.queue), moveBatch) && rereads < moveRereads {
+		if n > 0 && size+m.queue[n].size > moveBatchBytes {
+			break
+		}
 		size += m.queue[n].size
 		if m.queue[n].body == nil {
 			rereads++
@@ -254,7 +257,8 @@ func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, 
 }
 
 func (m *mover) numbered(v move, r codec.Record, written int64) partition.Numbered {
-	h, run := codec.Peek(r), v.offset
+	h := codec.Peek(r)
+	run := v.offset
 	if v.sequence >= firstLaneMove {
 		run /= laneRun
 	}

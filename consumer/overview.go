@@ -79,7 +79,8 @@ func (c *Consumer) Overview(ctx context.Context, spec Spec) Overview {
 		if !ok {
 			return c.Queue(spec).overviewWhenLoaded(ctx)
 		}
-		o.Counts, o.Complete = s.counts, true
+		o.Counts = s.counts
+		o.Complete = true
 	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		o.Partitions = append(o.Partitions, *known[id])
@@ -112,7 +113,14 @@ func (a *assignment) overview() (view Overview, owners map[int64]*owner, last ma
 	}
 	last = make(map[int64]*PartitionOverview, len(a.partitions))
 	for id, p := range a.partitions {
-		last[id] = &PartitionOverview{ID: id, Active: p.active, Parents: p.parents, Children: slices.Clone(a.children[id]), End: p.end, Committed: p.committed}
+		last[id] = &PartitionOverview{
+			ID:        id,
+			Active:    p.active,
+			Parents:   p.parents,
+			Children:  slices.Clone(a.children[id]),
+			End:       p.end,
+			Committed: p.committed,
+		}
 	}
 	return view, maps.Clone(a.owners), last
 }
@@ -138,7 +146,9 @@ func (q *Queue) overview(ctx context.Context) Overview {
 		p := known[id]
 		o := owners[id]
 		if o != nil {
-			p.Owner, p.Served, p.Trouble = q.opts.Address, o.serving.Load(), o.broken()
+			p.Owner = q.opts.Address
+			p.Served = o.serving.Load()
+			p.Trouble = o.broken()
 			p.Committed = max(p.Committed, o.committed.Load())
 			view.AllServed = view.AllServed && (p.Served || p.Trouble != nil)
 		} else if !p.Finished() {
@@ -174,8 +184,16 @@ func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview
 	for i := range d.Partitions {
 		p := &d.Partitions[i]
 		known[p.ID] = &PartitionOverview{
-			ID: p.ID, Shard: r.Shard, Active: p.Active, From: p.From, To: p.To, Parents: p.Parents, Children: p.Children,
-			Start: p.Start, End: p.End, Committed: p.Committed,
+			ID:              p.ID,
+			Shard:           r.Shard,
+			Active:          p.Active,
+			From:            p.From,
+			To:              p.To,
+			Parents:         p.Parents,
+			Children:        p.Children,
+			Start:           p.Start,
+			End:             p.End,
+			Committed:       p.Committed,
 			BytesLastMinute: p.BytesLastMinute,
 			WriteLimit:      d.Topic.GetPartitionWriteSpeedBytesPerSecond(),
 			Owner:           readerAddress(p.Reader),

@@ -74,9 +74,17 @@ type owner struct {
 func (s *session) newOwner(ctx context.Context, partition int64) *owner {
 	ctx, cancel := context.WithCancel(ctx)
 	o := &owner{
-		log: s.log.With(slog.Int64("partition", partition)), assignment: s.assignment, window: s.window,
-		metrics: s.metrics, newEpoch: s.newEpoch, session: s, partition: partition,
-		mailbox: newMailbox(), cancel: cancel, handOffBegun: make(chan struct{}), done: make(chan struct{}),
+		log:          s.log.With(slog.Int64("partition", partition)),
+		assignment:   s.assignment,
+		window:       s.window,
+		metrics:      s.metrics,
+		newEpoch:     s.newEpoch,
+		session:      s,
+		partition:    partition,
+		mailbox:      newMailbox(),
+		cancel:       cancel,
+		handOffBegun: make(chan struct{}),
+		done:         make(chan struct{}),
 	}
 	s.watermarks.begin(partition)
 	s.window.uncover(partition)

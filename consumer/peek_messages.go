@@ -172,11 +172,13 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 	}
 	begun := false
 	for _, id := range slices.Sorted(maps.Keys(partitions)) {
-		p, at := partitions[id], Position{Partition: id}
+		p := partitions[id]
+		at := Position{Partition: id}
 		if id == s.From.Partition {
 			at = s.From
 		}
-		if id < s.From.Partition || s.OnePartition && id > s.From.Partition || max(at.Offset, p.first(s.State)) >= p.End {
+		selected := id == s.From.Partition || (id > s.From.Partition && !s.OnePartition)
+		if !selected || max(at.Offset, p.first(s.State)) >= p.End {
 			continue
 		}
 		if begun && s.exhausted() {
@@ -227,22 +229,25 @@ func (s *search) scan(ctx context.Context, with withMachine, partition, from, en
 			}
 			for _, c := range read.candidates {
 				status, ok := m.Peek(now, c.message, s.filter)
-				if !ok || s.Blocking && listed[c.message.Group] {
+				if !ok || (s.Blocking && listed[c.message.Group]) {
 					continue
 				}
 				if len(s.found) == s.Max {
-					from, s.full = c.Offset, true
+					from = c.Offset
+					s.full = true
 					return
 				}
-				c.Status, listed[c.message.Group] = status, true
+				c.Status = status
+				listed[c.message.Group] = true
 				s.found = append(s.found, c.Peeked)
 			}
 		})
 		if err != nil {
 			return 0, err
 		}
+		stopped := s.full || s.timedOut || from >= end
 		switch {
-		case s.full || s.timedOut || s.Newest || from >= end || read.lastWritten == 0:
+		case stopped || s.Newest || read.lastWritten == 0:
 		case s.Until != 0 && read.lastWritten > s.Until:
 			return end, nil
 		case read.lastWritten < since: // Skip the earlier and the expired messages instead of reading them.
@@ -250,7 +255,8 @@ func (s *search) scan(ctx context.Context, with withMachine, partition, from, en
 				return 0, err
 			}
 		}
-		if from >= end || s.exhausted() || s.Matcher != nil && len(s.found) == s.Max {
+		allMatched := s.Matcher != nil && len(s.found) == s.Max
+		if from >= end || s.exhausted() || allMatched {
 			return from, nil
 		}
 	}
@@ -279,14 +285,17 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 	}
 	head, err := s.stored.recoverPartition(ctx, p)
 	if p.Finished() && errors.Is(err, journal.ErrDamaged) { // The records of such a partition are trimmed.
-		head, err = s.stored.start(lease.New(s.stored.rules.config()), p), nil
+		head = s.stored.start(lease.New(s.stored.rules.config()), p)
+		err = nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	// Only loading finds the duplicates of a FIFO queue and links its groups. It starts at the
 	// cursor, so it is of no use to a page that is far from there.
-	if cursor := head.machine.Cursor(); s.stored.rules.FIFO && s.State != lease.StateDeleted && (s.Blocking || from < cursor+headMessages) {
+	cursor := head.machine.Cursor()
+	usesHead := s.Blocking || from < cursor+headMessages
+	if s.stored.rules.FIFO && s.State != lease.StateDeleted && usesHead {
 		if !s.Blocking {
 			head.end = min(head.end, max(from, cursor)+2*int64(s.Max))
 		}

@@ -15,14 +15,15 @@ const strideMessages = 1024
 // backwards searches a partition from its newest messages on. A log can only be read forwards, so it
 // scans ever earlier strides. A stride that exceeds the bounds of the search is discarded. The first one
 // has a single message, so every search that can read makes progress.
-func (s *search) backwards(ctx context.Context, p *PartitionOverview) (*Position, error) {
-	first, end, most := p.first(s.State), min(s.From.Offset, p.End), s.Max
+func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Position, error) {
+	first, end := part.first(s.State), min(s.From.Offset, part.End)
+	most := s.Max
 	if end <= first {
 		return nil, nil
 	}
-	with, err := s.machineOf(ctx, p, end)
+	with, err := s.machineOf(ctx, part, end)
 	if err != nil {
-		return nil, fmt.Errorf("reading partition %d of %s: %w", p.ID, s.stored.rules.Topic, err)
+		return nil, fmt.Errorf("reading partition %d of %s: %w", part.ID, s.stored.rules.Topic, err)
 	}
 	var since int64
 	if err := with(func(_ *lease.Machine, now int64) { since = max(s.Since, s.stored.liveSince(now)) }); err != nil {
@@ -31,38 +32,49 @@ func (s *search) backwards(ctx context.Context, p *PartitionOverview) (*Position
 	log := s.log
 	var found []Peeked
 	s.Max = peekMessages
-	for stride := int64(1); end > first && len(found) < most && s.horizon >= since && (stride == 1 || !s.exhausted()); {
-		from, horizon, messages := max(first, end-stride), s.horizon, s.messages
+	stride := int64(1)
+	for end > first && len(found) < most && s.horizon >= since {
+		if stride > 1 && s.exhausted() {
+			break
+		}
+		from := max(first, end-stride)
+		horizon := s.horizon
+		messages := s.messages
 		s.found = nil
 		s.log = log.Backwards(end, s.Share)
-		stopped, err := s.scan(ctx, with, p.ID, from, end)
+		stopped, err := s.scan(ctx, with, part.ID, from, end)
 		if err != nil {
-			return nil, fmt.Errorf("reading partition %d of %s: %w", p.ID, s.stored.rules.Topic, err)
+			return nil, fmt.Errorf("reading partition %d of %s: %w", part.ID, s.stored.rules.Topic, err)
 		}
 		if stopped < end {
 			s.horizon = horizon
 			break
 		}
 		slices.Reverse(s.found)
-		found, end = append(found, s.found...), from
-		if horizon == math.MaxInt64 && s.horizon != horizon && s.Until != 0 && s.horizon > s.Until {
+		found = append(found, s.found...)
+		end = from
+		firstHorizon := horizon == math.MaxInt64 && s.horizon != horizon
+		tooLate := s.Until != 0 && s.horizon > s.Until
+		if firstHorizon && tooLate {
 			s.log = log
 			if end, err = s.endAt(ctx, first, end); err != nil {
-				return nil, fmt.Errorf("reading partition %d of %s: %w", p.ID, s.stored.rules.Topic, err)
+				return nil, fmt.Errorf("reading partition %d of %s: %w", part.ID, s.stored.rules.Topic, err)
 			}
 		}
 		if s.messages-messages < strideMessages/2 {
 			stride *= 2
 		}
 	}
-	if s.found = found; len(found) > most {
-		s.found, end = found[:most], found[most].Offset+1
+	s.found = found
+	if len(found) > most {
+		s.found = found[:most]
+		end = found[most].Offset + 1
 		s.horizon = slices.MinFunc(s.found, func(a, b Peeked) int { return a.Written.Compare(b.Written) }).Written.UnixMilli()
 	}
 	if end <= first || s.horizon < since {
 		return nil, nil
 	}
-	return &Position{p.ID, end}, nil
+	return &Position{part.ID, end}, nil
 }
 
 // endAt returns the offset in [first, end] from which messages were written after Until. If the page

@@ -112,7 +112,9 @@ func (s *search) seek(ctx context.Context, from, end, since int64) (offset int64
 
 // matches checks the write time and the contents of a message.
 func (s *search) matches(partition int64, m *ydb.Message, headers *headerReader) bool {
-	if m.WriteTime < max(s.Since, s.stored.client.readFrom.Load()) || s.Until != 0 && m.WriteTime > s.Until {
+	tooEarly := m.WriteTime < max(s.Since, s.stored.client.readFrom.Load())
+	tooLate := s.Until != 0 && m.WriteTime > s.Until
+	if tooEarly || tooLate {
 		return false
 	}
 	if s.Matcher == nil {

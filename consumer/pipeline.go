@@ -64,7 +64,8 @@ func (p *pipeline) busy() bool { return len(p.sealed) > 0 }
 // admits reports whether an append may follow those in flight at now, if the journal accepts limit
 // of them. A refusal lasts until an acknowledgement or until p.next.
 func (p *pipeline) admits(now time.Time, limit int) bool {
-	n, depth := len(p.sealed), min(limit, int(p.fastest/minAppendGap))
+	n := len(p.sealed)
+	depth := min(limit, int(p.fastest/minAppendGap))
 	if n >= depth || p.fastest < nearRoundTrip || now.Before(p.serialUntil) {
 		return false
 	}
@@ -86,7 +87,8 @@ func (p *pipeline) wait(d time.Duration) time.Duration {
 // seal moves b into the pipeline and leaves it empty.
 func (p *pipeline) seal(b *batch) {
 	p.sealed = append(p.sealed, *b)
-	*b, p.spare = p.spare, batch{}
+	*b = p.spare
+	p.spare = batch{}
 }
 
 // acked removes the oldest batch, whose append was acknowledged at now and waited for the write quota
@@ -113,8 +115,9 @@ func (ep *epoch) mayAppend(due int) bool {
 	if !p.busy() {
 		return true
 	}
+	needed := due > 0 || ep.pending.owned
 	// An owner that is handing off stops when the pipeline is empty.
-	return (due > 0 || ep.pending.owned) && !ep.owner.handingOff() && p.admits(time.Now(), ep.journal.MaxInFlight())
+	return needed && !ep.owner.handingOff() && p.admits(time.Now(), ep.journal.MaxInFlight())
 }
 
 // reserveMessages keeps enough messages loaded for the receives of two round trips, because more of

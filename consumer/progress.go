@@ -43,7 +43,10 @@ type snapshotPolicy struct {
 func (p *snapshotPolicy) stale() int64 { return p.at + ydb.RewriteAfter(p.retention).Milliseconds() }
 
 func (p *snapshotPolicy) begin(recovery journal.Recovery, now int64) {
-	p.records, p.bytes, p.last, p.at = recovery.Records, recovery.Bytes, int64(len(recovery.Snapshot)), now
+	p.records = recovery.Records
+	p.bytes = recovery.Bytes
+	p.last = int64(len(recovery.Snapshot))
+	p.at = now
 }
 
 func (p *snapshotPolicy) force() { p.forced = true }
@@ -54,7 +57,9 @@ func (p *snapshotPolicy) need() { p.lags = true }
 // lag records how many records of other partitions follow the last snapshot. A large snapshot is
 // not rewritten for a few of them.
 func (p *snapshotPolicy) lag(records int64) {
-	p.lags = p.lags || records > maxLag && records*recordBytes >= p.last
+	if records > maxLag && records*recordBytes >= p.last {
+		p.lags = true
+	}
 }
 
 // take accounts for the record that is about to be appended, if any, and reports whether a
@@ -67,14 +72,17 @@ func (p *snapshotPolicy) take(now int64, ops int, record bool) bool {
 	if p.turn > 0 {
 		return now >= p.turn
 	}
-	if p.lags || p.retention > 0 && now >= p.stale() {
+	stale := p.retention > 0 && now >= p.stale()
+	if p.lags || stale {
 		return true
 	}
 	if p.records == 0 {
 		return false // nothing changed since the last one
 	}
-	return p.forced || p.records >= snapshotRecords && p.bytes >= 2*p.last ||
-		p.bytes >= max(snapshotBytes, 4*p.last) || now-p.at >= snapshotInterval.Milliseconds()
+	manyRecords := p.records >= snapshotRecords && p.bytes >= 2*p.last
+	manyBytes := p.bytes >= max(snapshotBytes, 4*p.last)
+	old := now-p.at >= snapshotInterval.Milliseconds()
+	return p.forced || manyRecords || manyBytes || old
 }
 
 func (p *snapshotPolicy) taken(size, now int64) {
@@ -120,7 +128,8 @@ func (c *commitProgress) due() (int64, bool) {
 // ready reports whether there is a range to commit now.
 func (c *commitProgress) ready(now int64, force bool) bool {
 	at, behind := c.due()
-	return behind && (force || now >= at || c.durable-c.sent >= commitBatch)
+	fullBatch := c.durable-c.sent >= commitBatch
+	return behind && (force || now >= at || fullBatch)
 }
 
 // watermarks tracks, for each data partition, the offset of the first journal record that it

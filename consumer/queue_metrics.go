@@ -45,7 +45,8 @@ func (m *queueMetrics) Collect(out chan<- prometheus.Metric) {
 	shards := make(map[queueKey][]*Queue) // by the key of shard 0
 	m.c.mu.RLock()
 	for key, q := range m.c.queues {
-		if key.shard = 0; !entry.IsConsumer(key.consumer) {
+		key.shard = 0
+		if !entry.IsConsumer(key.consumer) {
 			shards[key] = append(shards[key], q)
 		}
 	}
@@ -68,7 +69,9 @@ func (m *queueMetrics) collectQueue(out chan<- prometheus.Metric, key queueKey, 
 		if !known {
 			return // reporting zero would look like a counter reset
 		}
-		active, closed, split = active+a, closed+c, split+s
+		active += a
+		closed += c
+		split += s
 	}
 	out <- prometheus.MustNewConstMetric(m.partitions, prometheus.GaugeValue, float64(active), key.topic, key.consumer, "active")
 	out <- prometheus.MustNewConstMetric(m.partitions, prometheus.GaugeValue, float64(closed), key.topic, key.consumer, "closed")

@@ -46,8 +46,10 @@ type readahead struct {
 func (f *readahead) start(spawn func(func(context.Context)), offset, limit int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.limit = limit; !f.started {
-		f.started, f.next = true, offset
+	f.limit = limit
+	if !f.started {
+		f.started = true
+		f.next = offset
 		spawn(f.run)
 	}
 }

@@ -26,7 +26,8 @@ func (ep *epoch) skipUnread(ctx context.Context) error {
 	if ep.first > 0 {
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.first})
 	}
-	from, end := ep.readFrom(), ep.assignment.end(ep.owner.partition)
+	from := ep.readFrom()
+	end := ep.assignment.end(ep.owner.partition)
 	if from.IsZero() || ep.machine.Cursor() >= end {
 		return nil
 	}

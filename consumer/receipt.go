@@ -70,10 +70,14 @@ func parseReceipt(handle string, incarnation uint64) (receipt, error) {
 		return receipt{}, ErrHandle
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(handle)
-	if err != nil || len(b) < 1+4+macBytes+crc32.Size || b[0] != receiptVersion && b[0] != shardedReceiptVersion {
+	if err != nil || len(b) < 1+4+macBytes+crc32.Size {
 		return receipt{}, ErrHandle
 	}
-	b, sum := b[:len(b)-crc32.Size], binary.BigEndian.Uint32(b[len(b)-crc32.Size:])
+	if b[0] != receiptVersion && b[0] != shardedReceiptVersion {
+		return receipt{}, ErrHandle
+	}
+	sum := binary.BigEndian.Uint32(b[len(b)-crc32.Size:])
+	b = b[:len(b)-crc32.Size]
 	if checksum(b) != sum {
 		return receipt{}, ErrHandle
 	}
@@ -91,12 +95,20 @@ func parseReceipt(handle string, incarnation uint64) (receipt, error) {
 		if n <= 0 {
 			return receipt{}, ErrHandle
 		}
-		fields[i], rest = v, rest[n:]
+		fields[i] = v
+		rest = rest[n:]
 	}
-	if len(rest) != 0 || fields[0] > 1<<62 || fields[1] > 1<<62 || fields[2] > 1<<31 || fields[3] > 1<<62 {
+	inRange := max(fields[0], fields[1], fields[3]) <= 1<<62 && fields[2] <= 1<<31
+	if len(rest) != 0 || !inRange {
 		return receipt{}, ErrHandle
 	}
-	r := receipt{shard: shard, partition: int64(fields[0]), offset: int64(fields[1]), receives: uint32(fields[2]), epoch: int64(fields[3])}
+	r := receipt{
+		shard:     shard,
+		partition: int64(fields[0]),
+		offset:    int64(fields[1]),
+		receives:  uint32(fields[2]),
+		epoch:     int64(fields[3]),
+	}
 	if r.handle(incarnation) != handle { // the base64 decoder ignores line breaks
 		return receipt{}, ErrHandle
 	}

@@ -95,7 +95,8 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 	for rounds := wait / readYourWrites; ; rounds-- {
 		recovering := slices.ContainsFunc(owners, func(o *owner) bool { return o.recovering.Load() })
 		got, err := q.receiveNow(ctx, owners, r)
-		if err != nil || len(got) > 0 || !recovering || rounds <= 0 {
+		mayRetry := recovering && rounds > 0
+		if err != nil || len(got) > 0 || !mayRetry {
 			return got, err
 		}
 		awaitLoad(ctx, owners)
@@ -167,7 +168,8 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 // appends the calls, which the caller must wait for. It does not wait for an owner's journal before it
 // asks the next owner that has messages, so that their appends overlap.
 func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls []*call) ([]*call, error) {
-	count, room := 0, q.opts.MaxAnswerBytes
+	count := 0
+	room := q.opts.MaxAnswerBytes
 	for i, o := range order {
 		if count > 0 && !o.hasReady.Load() {
 			break
@@ -186,7 +188,9 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 		if !ok {
 			break
 		}
-		if count, room = count+n, room-c.bytes; count >= r.Max || room <= 0 {
+		count += n
+		room -= c.bytes
+		if count >= r.Max || room <= 0 {
 			break
 		}
 	}
@@ -194,9 +198,9 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 }
 
 // longPoll waits in the queue's list until an owner has messages.
-func (q *Queue) longPoll(ctx context.Context, r ReceiveRequest, c *call) ([]Received, error) {
-	q.waits.push(c)
-	if q.assignment.missing() && q.leave(c) { // setError may have come before the push
+func (q *Queue) longPoll(ctx context.Context, request ReceiveRequest, poll *call) ([]Received, error) {
+	q.waits.push(poll)
+	if q.assignment.missing() && q.leave(poll) { // setError may have come before the push
 		return nil, ErrQueueGone
 	}
 	// A message may have arrived since receiveNow checked.
@@ -206,38 +210,39 @@ func (q *Queue) longPoll(ctx context.Context, r ReceiveRequest, c *call) ([]Rece
 		}
 	}
 	var gone <-chan struct{}
-	if r.Gone != nil {
-		gone = r.Gone()
+	if request.Gone != nil {
+		gone = request.Gone()
 	}
-	timer := time.NewTimer(r.Wait)
+	timer := time.NewTimer(request.Wait)
 	defer timer.Stop()
-	for completed, left := false, false; !completed && !left; {
+	var completed, left bool
+	for !completed && !left {
 		select {
 		case <-timer.C:
 			// If an owner has already leased messages for the poll, wait for them. Returning
 			// them would count a receive that did not happen.
-			if q.waits.expire(c) {
+			if q.waits.expire(poll) {
 				return nil, nil
 			}
-		case <-c.done:
+		case <-poll.done:
 			completed = true
 		case <-gone:
 			left = true
 		case <-ctx.Done():
 			left = true
 		}
-		if left && q.leave(c) {
+		if left && q.leave(poll) {
 			return nil, ErrUnavailable
 		}
 	}
 	switch {
-	case c.err != nil:
-		return nil, c.err
+	case poll.err != nil:
+		return nil, poll.err
 	case ctx.Err() != nil:
-		q.returnLeases(r, c.received)
+		q.returnLeases(request, poll.received)
 		return nil, ErrUnavailable
 	}
-	return c.received, nil
+	return poll.received, nil
 }
 
 // leave abandons a waiting call. It returns false if the call has completed meanwhile.

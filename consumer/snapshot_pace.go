@@ -71,7 +71,8 @@ func (ep *epoch) snapshot(now int64) []byte {
 	snapshot := ep.machine.Snapshot(nil)
 	size := int64(len(snapshot))
 	if ep.snapshots.turn == 0 {
-		if ep.snapshots.turn = ep.pace.reserve(now, size); ep.snapshots.turn > now {
+		ep.snapshots.turn = ep.pace.reserve(now, size)
+		if ep.snapshots.turn > now {
 			return nil
 		}
 	}

@@ -28,7 +28,14 @@ func topologyOf(d *ydb.Description) topology {
 	t := make(topology, len(d.Partitions))
 	for i := range d.Partitions {
 		p := &d.Partitions[i]
-		t[p.ID] = placement{active: p.Active, parents: p.Parents, start: p.Start, end: p.End, committed: p.Committed, reader: p.Reader}
+		t[p.ID] = placement{
+			active:    p.Active,
+			parents:   p.Parents,
+			start:     p.Start,
+			end:       p.End,
+			committed: p.Committed,
+			reader:    p.Reader,
+		}
 	}
 	return t
 }
@@ -87,7 +94,8 @@ func (t topology) children() map[int64][]int64 {
 func (t topology) merge(before topology) {
 	for id, p := range t {
 		old, known := before[id]
-		p.isNew = old.isNew || !known && before != nil
+		appeared := !known && before != nil
+		p.isNew = old.isNew || appeared
 		t[id] = p
 	}
 	for id, old := range before {
@@ -113,7 +121,8 @@ func (a *assignment) update(partitions topology) {
 		}
 	}
 	partitions.merge(a.partitions)
-	a.partitions, a.children = partitions, partitions.children()
+	a.partitions = partitions
+	a.children = partitions.children()
 	a.notify()
 }
 
@@ -161,7 +170,8 @@ func (a *assignment) knows(partitions []ydb.Partition) bool {
 	defer a.mu.Unlock()
 	for i := range partitions {
 		p, known := a.partitions[partitions[i].ID]
-		if !known || p.active && !partitions[i].Active {
+		becameInactive := p.active && !partitions[i].Active
+		if !known || becameInactive {
 			return false
 		}
 	}
@@ -256,7 +266,8 @@ func (a *assignment) eachDescendant(partition int64, visit func(id int64) bool) 
 		if seen[id] {
 			continue
 		}
-		if seen[id] = true; !visit(id) {
+		seen[id] = true
+		if !visit(id) {
 			return
 		}
 		next = append(next, a.children[id]...)
@@ -269,8 +280,11 @@ func (a *assignment) journalNeeded(partition int64) bool {
 	defer a.mu.Unlock()
 	found := false
 	a.eachDescendant(partition, func(id int64) bool {
-		o := a.owners[id]
-		found = o == nil && !a.partitions[id].finished() || o != nil && !o.inherited.Load()
+		if o := a.owners[id]; o != nil {
+			found = !o.inherited.Load()
+		} else {
+			found = !a.partitions[id].finished()
+		}
 		return !found
 	})
 	return found

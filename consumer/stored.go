@@ -44,7 +44,8 @@ func (c *Consumer) newStoredQueue(spec *Spec) *storedQueue {
 // summarize counts the messages of the queue.
 func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*PartitionOverview) (summary, error) {
 	s := newSummary(q.rules)
-	s.stored, s.until = true, s.taken.Add(storedValidity).UnixMilli()
+	s.stored = true
+	s.until = s.taken.Add(storedValidity).UnixMilli()
 	var unfinished []*PartitionOverview
 	for id, p := range partitions {
 		s.extents[id] = extent{p.End, p.End}

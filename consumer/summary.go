@@ -115,7 +115,8 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 		e := s.extents[id]
 		err := r.random(id).Since(ctx, e.end, p.End, time.Time{}, func(m *ydb.Message) bool {
 			_, h, _ := headers.peek(m, r.FIFO)
-			sent, delay := m.WriteTime, s.settings.Delay
+			sent := m.WriteTime
+			delay := s.settings.Delay
 			if !r.FIFO && h.SentMillis > 0 {
 				sent = h.SentMillis
 			}

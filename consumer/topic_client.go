@@ -37,7 +37,13 @@ type topicClient struct {
 }
 
 func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
-	return &topicClient{Spec: spec, topics: c.opts.Topics, reads: c.reads, journals: &c.journals, journalTopic: c.journalPath(spec)}
+	return &topicClient{
+		Spec:         spec,
+		topics:       c.opts.Topics,
+		reads:        c.reads,
+		journals:     &c.journals,
+		journalTopic: c.journalPath(spec),
+	}
 }
 
 // errAnotherTopic means that the topic was recreated after the queue was opened.
