@@ -27,7 +27,7 @@ type faults struct {
 	bursts int
 }
 
-// overdue is how long a gateway may keep a call open that gets no response. The longest limit is that
+// overdue is how long a gateway may keep a call open that gets no response, unless a quota can explain that. The longest limit is that
 // of a move whose target has been silent before.
 const overdue = 25 * time.Second
 
@@ -249,7 +249,7 @@ func (f *faults) one(ctx context.Context) {
 // the gateway, and the seed fails if it does not.
 func (f *faults) silence() {
 	w, path := f.w, f.topic()
-	w.control.OnOverdue(overdue, func(what string) { w.t.Errorf("seed %d: %s", w.seed, what) })
+	w.control.OnOverdueBy(testserver.OverdueLimits(overdue), func(what string) { w.t.Errorf("seed %d: %s", w.seed, what) })
 	scope := path
 	if strings.HasPrefix(path, stateRoot) && f.rnd.IntN(2) == 0 {
 		scope = stateRoot

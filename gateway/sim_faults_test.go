@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// simOverdue is how long a gateway may keep a call open that gets no response.
+	// simOverdue is how long a gateway may keep a call open that gets no response, unless a quota can explain that.
 	simOverdue = 15 * time.Second
 	// simSilentBacklog is how long a gateway keeps a silent read session that has a backlog, because a read
 	// quota looks the same (internal/ydb/TIMEOUTS.md).
@@ -38,7 +38,7 @@ type simFault struct {
 
 // disturb injects every kind of fault in random order, repeats those that did not hit, and repairs all of them.
 func (w *simulation) disturb() {
-	w.control.OnOverdue(simOverdue, func(what string) {
+	w.control.OnOverdueBy(testserver.OverdueLimits(simOverdue), func(what string) {
 		// A change of their attributes opens these queues. Nobody receives from them, and the
 		// reader of an unused queue does not probe its session.
 		if !strings.HasPrefix(what, "StreamRead of /local/small") {

@@ -38,12 +38,49 @@ func (c *Control) SilenceAfter(method, scope string, n int) (undo func()) {
 // OnOverdue calls report when a client keeps a stalled call or a silent stream open for limit after it
 // lost a request or a response. This finds waits without a deadline, even if nobody is blocked by them yet.
 func (c *Control) OnOverdue(limit time.Duration, report func(what string)) {
-	c.overdue.Store(&overdue{limit, report})
+	c.OnOverdueBy(OverdueLimits{Read: limit, WriteOpening: limit, Other: limit}, report)
+}
+
+// OverdueLimits says how long a client may wait after each kind of loss.
+type OverdueLimits struct {
+	// Read applies to the messages of a read session and to its status requests, which a read quota can delay.
+	Read time.Duration
+	// WriteOpening applies to the opening of a write session, which a write quota can delay.
+	WriteOpening time.Duration
+	Other        time.Duration
+}
+
+// OnOverdueBy is OnOverdue with a limit for each kind of loss.
+func (c *Control) OnOverdueBy(limits OverdueLimits, report func(what string)) {
+	c.overdue.Store(&overdue{limits, report})
 }
 
 type overdue struct {
-	limit  time.Duration
+	limits OverdueLimits
 	report func(what string)
+}
+
+// of returns the limit after the loss of a message.
+func (l OverdueLimits) of(lost any) time.Duration {
+	switch m := lost.(type) {
+	case *readFromClient:
+		if m.GetPartitionSessionStatusRequest() != nil {
+			return l.Read
+		}
+	case *readFromServer:
+		if m.GetReadResponse() != nil {
+			return l.Read
+		}
+	case *Ydb_Topic.StreamWriteMessage_FromClient:
+		if m.GetInitRequest() != nil {
+			return l.WriteOpening
+		}
+	case *Ydb_Topic.StreamWriteMessage_FromServer:
+		if m.GetInitResponse() != nil {
+			return l.WriteOpening
+		}
+	}
+	return l.Other
 }
 
 // lost notes that a message of the call with the context ctx was lost.
@@ -52,8 +89,9 @@ func (c *Control) lost(ctx context.Context, method, path string, m any) {
 	if o == nil || !awaited(m) {
 		return
 	}
-	what := fmt.Sprintf("%s of %s is still open %v after it lost %.200v", leafOf(method), path, o.limit, fmt.Sprint(m))
-	timer := time.AfterFunc(o.limit, func() { o.report(what) })
+	limit := o.limits.of(m)
+	what := fmt.Sprintf("%s of %s is still open %v after it lost %.200v", leafOf(method), path, limit, fmt.Sprint(m))
+	timer := time.AfterFunc(limit, func() { o.report(what) })
 	context.AfterFunc(ctx, func() { timer.Stop() })
 }
 
