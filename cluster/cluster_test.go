@@ -9,6 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/cluster"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
 )
@@ -75,7 +76,7 @@ func TestLeave(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b := s.start("a"), s.start("b")
 		view := a.Next()
-		must(t, b.Leave(t.Context()))
+		testcheck.Must(t, b.Leave(t.Context()))
 		pause(50 * time.Millisecond)
 		wantServing(t, a)
 		wantExcluded(t, b, "has left")
@@ -104,7 +105,7 @@ func TestFailover(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {
 				a, b, failed := s.start("a"), s.start("b"), s.start("c")
 				c.fault(s, failed)
-				within(t, c.most, func() bool { return a.sees("a", "b") && b.sees("a", "b") })
+				testcheck.Eventually(t, c.most, "both gateways see each other", func() bool { return a.sees("a", "b") && b.sees("a", "b") })
 				wantServing(t, a, b)
 				if others, n := a.Others(), a.counter(t, evictions); len(others) != 1 || n != 1 {
 					t.Errorf("others %+v, %v evictions", others, n)
@@ -124,7 +125,7 @@ func TestSuspectSpeedsUpEviction(t *testing.T) {
 		wantServing(t, a, b, c)
 		s.kill(c)
 		a.Suspect(c.opts.ID)
-		within(t, 250*time.Millisecond, func() bool { return a.sees("a", "b") })
+		testcheck.Eventually(t, 250*time.Millisecond, "a sees b", func() bool { return a.sees("a", "b") })
 	})
 }
 
@@ -177,7 +178,7 @@ func TestNewerProcessTakesTheName(t *testing.T) {
 		pause(time.Minute)
 		wantServing(t, second)
 		wantExcluded(t, first, `another process has its name, "a", at "other:1"`)
-		must(t, second.Leave(t.Context()))
+		testcheck.Must(t, second.Leave(t.Context()))
 		pause(50 * time.Millisecond)
 		wantServing(t, first)
 	})
@@ -188,7 +189,7 @@ func TestRestartOfAllGateways(t *testing.T) {
 		a, b := s.start("a"), s.start("b")
 		s.kill(a)
 		s.kill(b)
-		must(t, s.control.RestartCoordinationNode(node, 0)) // their sessions outlive them by the grace period
+		testcheck.Must(t, s.control.RestartCoordinationNode(node, 0)) // their sessions outlive them by the grace period
 		a, b = s.launch("a"), s.launch("b")
 		pause(time.Second)
 		wantServing(t, a, b)
@@ -218,7 +219,7 @@ func TestStandalone(t *testing.T) {
 		if err := successor.Ready(); !errors.Is(err, members.ErrStandalone) || successor.mandates() > 0 || len(a.Others())+len(successor.Others()) > 0 {
 			t.Errorf("beside a group: ready %v, %d mandates", err, successor.mandates())
 		}
-		must(t, a.Leave(t.Context()))
+		testcheck.Must(t, a.Leave(t.Context()))
 		pause(50 * time.Millisecond)
 		wantServing(t, successor)
 	})
@@ -238,7 +239,7 @@ func TestForeignOwnerIsIgnored(t *testing.T) {
 			t.Errorf("%v skipped, want 1", n)
 		}
 		foreign.Release()
-		must(t, <-done)
+		testcheck.Must(t, <-done)
 	})
 }
 

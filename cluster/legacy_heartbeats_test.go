@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/cluster"
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
 )
@@ -23,24 +24,24 @@ func (s *site) earlierGateway() (write func(members.Kind)) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
 	_, err := ydb.CreateTopic(ctx, s.conn.Topics(), s.conn.Scheme(), "/local", &Ydb_Topic.CreateTopicRequest{Path: heartbeatLog})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	stream, seq, err := ydb.OpenWriter(ctx, s.conn.Topics(), heartbeatLog, 0, "old")
 	s.t.Cleanup(func() {
 		cancel()
 		runtime.KeepAlive(stream) // its finalizer would cancel it from outside the bubble
 	})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	write = func(kind members.Kind) {
 		data, err := members.Record{Kind: kind, Member: members.ID{1}, Name: "old", Peer: "old:1", Protocols: members.Protocols{Min: 2, Max: 2}}.Append(nil)
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		seq++
-		must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{
+		testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{
 			WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: codec.Raw, Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{
 				{SeqNo: seq, CreatedAt: timestamppb.Now(), Data: data, UncompressedSize: int64(len(data))},
 			}},
 		}}))
 		_, err = ydb.ReceiveWrite(stream)
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		pause(200 * time.Millisecond)
 	}
 	write(members.Join)
@@ -68,7 +69,7 @@ func TestWaitsForEarlierVersion(t *testing.T) {
 				}
 				alone.Close()
 				write(c.last)
-				within(t, c.most, func() bool { return a.mandates() == 100 })
+				testcheck.Eventually(t, c.most, "a has all mandates", func() bool { return a.mandates() == 100 })
 				<-a.Upgraded()
 			})
 		})
@@ -78,14 +79,14 @@ func TestWaitsForEarlierVersion(t *testing.T) {
 func TestUnusedHeartbeatLogDelaysNothing(t *testing.T) {
 	for name, age := range map[string]func(*site){
 		"old":     func(*site) { pause(2 * time.Minute) },
-		"emptied": func(s *site) { must(s.t, s.control.Expire(heartbeatLog)) },
+		"emptied": func(s *site) { testcheck.Must(s.t, s.control.Expire(heartbeatLog)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {
 				s.earlierGateway()
 				beating := func() int {
 					list, err := cluster.Beating(t.Context(), s.conn.Topics(), "/local", "state")
-					must(t, err)
+					testcheck.Must(t, err)
 					return len(list)
 				}
 				before := beating()
@@ -94,7 +95,7 @@ func TestUnusedHeartbeatLogDelaysNothing(t *testing.T) {
 					t.Errorf("%d gateways write heartbeats before and %d after, want 1 and 0", before, after)
 				}
 				a := s.launch("a")
-				within(t, 2*time.Second, func() bool { return a.Ready() == nil })
+				testcheck.Eventually(t, 2*time.Second, "a is ready", func() bool { return a.Ready() == nil })
 			})
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/cluster"
+	"sqsgate/internal/testcheck"
 	"sqsgate/members"
 )
 
@@ -29,7 +30,7 @@ func TestProtocolRisesAfterTheLastOlderGateway(t *testing.T) {
 		pause(time.Minute)
 		s.wantLatest(false, a, b)
 
-		must(t, old.Leave(t.Context()))
+		testcheck.Must(t, old.Leave(t.Context()))
 		pause(time.Minute)
 		s.wantLatest(false, a, b) // it may still be handing over
 		old.Close()
@@ -65,13 +66,13 @@ func TestProtocolRisesToTheHighestOfAllGateways(t *testing.T) {
 		a := s.start("a", newest)
 		wantRequired(1, a)
 
-		must(t, old.Leave(t.Context()))
+		testcheck.Must(t, old.Leave(t.Context()))
 		old.Close()
 		wantRequired(2, a)
 		wantRequired(2, middle)
 		wantServing(t, a, middle)
 
-		must(t, middle.Leave(t.Context()))
+		testcheck.Must(t, middle.Leave(t.Context()))
 		middle.Close()
 		wantRequired(3, a)
 	})
@@ -88,7 +89,7 @@ func TestStandaloneProtocol(t *testing.T) {
 		second := s.start("second", standalone, newer)
 		pause(time.Minute)
 		s.wantLatest(false, second) // the older gateway would take over again if this one stopped
-		must(t, old.Leave(t.Context()))
+		testcheck.Must(t, old.Leave(t.Context()))
 		old.Close()
 		pause(10 * time.Second)
 		s.wantLatest(true, second)

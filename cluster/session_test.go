@@ -8,6 +8,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -38,7 +39,7 @@ func TestOutageMovesNoQueue(t *testing.T) {
 	for _, d := range []time.Duration{time.Second, 3 * time.Second, 4 * time.Second, 8 * time.Second, time.Minute} {
 		t.Run(fmt.Sprint("tablet ", d), func(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {
-				restart := func() { must(t, s.control.RestartCoordinationNode(node, d)) }
+				restart := func() { testcheck.Must(t, s.control.RestartCoordinationNode(node, d)) }
 				wantNoTakeover(t, d+15*time.Second, restart, s.start("a"), s.start("b"), s.start("c"))
 			})
 		})
@@ -80,7 +81,7 @@ func TestCutOffGatewayStopsBeforeItIsEvicted(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b := s.start("a"), s.start("b")
 		b.link.hold(30 * time.Second)
-		within(t, 2*timeout, func() bool { return a.sees("a") })
+		testcheck.Eventually(t, 2*timeout, "a sees only itself", func() bool { return a.sees("a") })
 		wantExcluded(t, b, "no session on coordination node "+node)
 		pause(20 * time.Second)
 		if !b.sees() {
@@ -102,7 +103,7 @@ func TestLastGatewayRejoinsAtOnce(t *testing.T) {
 		a.link.hold(5 * time.Second)
 		pause(4500 * time.Millisecond)
 		s.kill(b)
-		within(t, 2*time.Second, func() bool { return a.mandates() == 100 })
+		testcheck.Eventually(t, 2*time.Second, "a has all mandates", func() bool { return a.mandates() == 100 })
 	})
 }
 
@@ -110,8 +111,8 @@ func TestExpiredSessionIsReplaced(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b := s.start("a"), s.start("b")
 		sessions, err := s.control.CoordinationSessions(node)
-		must(t, err)
-		must(t, s.control.ExpireCoordinationSession(node, sessions[1].GetSessionId()))
+		testcheck.Must(t, err)
+		testcheck.Must(t, s.control.ExpireCoordinationSession(node, sessions[1].GetSessionId()))
 		pause(8 * time.Millisecond)
 		wantExcluded(t, b, "SESSION_EXPIRED")
 		pause(200 * time.Millisecond)
@@ -123,7 +124,7 @@ func TestDroppedNodeIsRecreated(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		wantNoTakeover(t, 3*time.Second, func() {
 			resp, err := s.conn.Coordination().DropNode(t.Context(), &Ydb_Coordination.DropNodeRequest{Path: node})
-			must(t, ydb.Operation(resp.GetOperation(), err, nil))
+			testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
 		}, s.start("a"), s.start("b"), s.start("c"))
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
@@ -21,6 +20,7 @@ import (
 
 	"sqsgate/cluster"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
@@ -56,26 +56,16 @@ type gateway struct {
 func onSite(t *testing.T, test func(t *testing.T, s *site)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{t: t, control: topicd.NewControl(), over: make(chan struct{})}
-		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: s.control})
-		must(t, err)
-		s.conn = ydb.InProcess("/local", server.Register)
+		server := testserver.Start(t, topicd.Options{})
+		s := &site{t: t, control: server.Control, conn: server.Conn, over: make(chan struct{})}
 		defer func() {
 			for _, g := range s.running {
 				g.Close()
 			}
 			close(s.over)
-			must(t, server.Close())
 		}()
 		test(t, s)
 	})
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func (s *site) options(name string) cluster.Options {
@@ -115,7 +105,7 @@ func (s *site) launch(name string, changes ...func(*cluster.Options)) *gateway {
 	s.ports.LoadOrStore(g.opts.Peer, g)
 	var err error
 	g.Cluster, err = cluster.Start(g.opts)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	s.running = append(s.running, g)
 	return g
 }
@@ -126,7 +116,7 @@ func (s *site) start(name string, changes ...func(*cluster.Options)) *gateway {
 	g := s.launch(name, changes...)
 	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
 	defer cancel()
-	must(s.t, g.Await(ctx))
+	testcheck.Must(s.t, g.Await(ctx))
 	pause(200 * time.Millisecond)
 	return g
 }
@@ -161,7 +151,7 @@ func (g *gateway) mandates() (n int) {
 func (g *gateway) counter(t *testing.T, name string) float64 {
 	t.Helper()
 	families, err := g.metrics.Gather()
-	must(t, err)
+	testcheck.Must(t, err)
 	for _, f := range families {
 		if f.GetName() == name {
 			return f.GetMetric()[0].GetCounter().GetValue()
@@ -198,15 +188,6 @@ func wantExcluded(t *testing.T, g *gateway, reason string) {
 }
 
 func pause(d time.Duration) { <-time.After(d) }
-
-func within(t *testing.T, most time.Duration, done func() bool) {
-	t.Helper()
-	for begin := time.Now(); !done(); pause(10 * time.Millisecond) {
-		if time.Since(begin) > most {
-			t.Fatalf("the condition does not hold after %v", most)
-		}
-	}
-}
 
 // link is a gateway's network path to the coordination service. It delays the messages of a session
 // in both directions, without blocking the sender.

@@ -15,6 +15,7 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -43,7 +44,7 @@ func (s *stack) receiveMany(q *consumer.Queue, count int) (list []consumer.Recei
 	s.t.Helper()
 	for len(list) < count {
 		got, err := q.Receive(s.t.Context(), consumer.ReceiveRequest{Max: count - len(list), Visibility: time.Hour, Wait: time.Second})
-		s.must(err)
+		testcheck.Must(s.t, err)
 		if len(got) == 0 {
 			s.t.Fatalf("received %d of %d messages", len(list), count)
 		}
@@ -59,7 +60,7 @@ func (s *stack) releaseAll(q *consumer.Queue, list []consumer.Received) {
 	for i, m := range list {
 		changes[i].Handle = m.Handle
 	}
-	s.must(errors.Join(q.ChangeVisibility(s.t.Context(), changes)...))
+	testcheck.Must(s.t, errors.Join(q.ChangeVisibility(s.t.Context(), changes)...))
 }
 
 // bounds returns the offset of a partition's first retained message and the offset after its last.
@@ -67,7 +68,7 @@ func (s *stack) bounds(path string, partition int64) (start, end int64) {
 	s.t.Helper()
 	resp, err := s.conn.Topics().DescribeTopic(s.t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: true})
 	var result Ydb_Topic.DescribeTopicResult
-	s.must(ydb.Operation(resp.GetOperation(), err, &result))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, &result))
 	for _, p := range result.GetPartitions() {
 		if p.GetPartitionId() == partition {
 			return p.GetPartitionStats().GetPartitionOffsets().GetStart(), p.GetPartitionStats().GetPartitionOffsets().GetEnd()
@@ -177,18 +178,18 @@ func TestLargeAppend(t *testing.T) {
 			Key: journal.Key{Incarnation: 7}, Acked: func(a journal.Ack) { acks <- a },
 		}
 		log, _, err := journal.Open(t.Context(), options)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		ops := make([]lease.Op, 500_000)
 		for i := range ops {
 			ops[i] = lease.Op{Kind: lease.OpID, Offset: int64(i), Time: time.Now().UnixMilli(), Hash: lease.Hash{1, byte(i)}}
 		}
-		s.must(log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, make([]byte, 3<<20)))
-		s.must((<-acks).Err)
-		s.must(log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, nil))
-		s.must((<-acks).Err)
+		testcheck.Must(s.t, log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, make([]byte, 3<<20)))
+		testcheck.Must(s.t, (<-acks).Err)
+		testcheck.Must(s.t, log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, nil))
+		testcheck.Must(s.t, (<-acks).Err)
 		log.Close()
 		log, replay, err := journal.Open(t.Context(), options)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		defer log.Close()
 		if len(replay.Snapshot) != 3<<20 || len(replay.Ops) != len(ops) || replay.Ops[len(ops)-1] != ops[len(ops)-1] {
 			t.Errorf("read back a snapshot of %d bytes and %d ops", len(replay.Snapshot), len(replay.Ops))
@@ -207,16 +208,16 @@ func TestPurgeOfASplitWithABacklog(t *testing.T) {
 					s.writeBacklog(count)
 					s.fifo()
 					after(t, time.Second)
-					s.must(s.control.Split(topic, 0))
+					testcheck.Must(s.t, s.control.Split(topic, 0))
 					s.write(1, grouped("x", numbered("c", 700)...)...)
-					s.must(s.control.Split(topic, 1))
+					testcheck.Must(s.t, s.control.Split(topic, 1))
 					s.write(2, grouped("y", numbered("d", 800)...)...)
 					s.write(3, grouped("x", numbered("e", 50)...)...)
 					goOn(s)
 					q := s.fifo()
 					after(t, time.Second)
 					s.wantCounts(q, int64(count+1550), 0, 0)
-					s.must(q.Purge(t.Context()))
+					testcheck.Must(s.t, q.Purge(t.Context()))
 					s.wantCounts(q, 0, 0, 0)
 					s.write(3, grouped("x", "sent after the purge")...)
 					goOn(s)
@@ -243,7 +244,7 @@ func TestChildIsServedWhileItsAncestorsAreRead(t *testing.T) {
 				q := s.fifo()
 				s.delete(q, s.want(q, "first")["first"])
 				after(t, 2*time.Second)
-				s.must(s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
 				s.write(1, message{body: "next", group: "h", deduplication: "e"})
 				s.hide(q, s.want(q, "next")["next"], 0)
 				goOn(s)
@@ -283,7 +284,7 @@ func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 				s.writeBacklog(count)
 				q := s.fifo()
 				after(t, time.Second)
-				s.must(s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
 				after(t, time.Second)
 				for range 5_000 / slowness {
 					s.releaseAll(q, s.receive(q, time.Second))
@@ -321,19 +322,19 @@ func TestOrderOverSplitsWithABacklog(t *testing.T) {
 				put(0, 6000, 0, 40)
 				s.fifo()
 				after(t, time.Second)
-				s.must(s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
 				put(1, 3000, 0, 20)
 				put(2, 300, 20, 20)
 				goOn(s)
 				q := s.fifo()
 				after(t, time.Second)
-				s.must(s.control.Split(topic, 1))
+				testcheck.Must(s.t, s.control.Split(topic, 1))
 				put(3, 300, 0, 10)
 				put(4, 300, 10, 10)
 				done := make(map[string]int)
 				for round := 0; total > 0 && round < 2000; round++ {
 					got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 100, Visibility: time.Hour, Wait: time.Second})
-					s.must(err)
+					testcheck.Must(s.t, err)
 					for _, m := range got {
 						parts := strings.Split(string(m.Record.Data), "/")
 						if want := fmt.Sprint(done[parts[0]]); parts[1] != want {

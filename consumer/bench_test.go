@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 )
 
@@ -28,10 +29,10 @@ func newBacklog(b *testing.B, fifo bool, waiting int) *backlog {
 	s := open(b, vfs.NewMem())
 	s.createTopic(topic, 1)
 	pool, err := partition.New(partition.Options{Topics: s.conn.Topics(), Producers: 1, MaxQueuedBytes: 256 << 20})
-	s.must(err)
+	testcheck.Must(s.t, err)
 	l := &backlog{stack: s, pool: pool, fifo: fifo}
 	b.Cleanup(func() {
-		s.must(pool.Close(context.Background()))
+		testcheck.Must(s.t, pool.Close(context.Background()))
 		s.close()
 	})
 	for waiting > 0 {
@@ -54,11 +55,11 @@ func (l *backlog) add(count int) {
 			m.GroupID, m.DeduplicationID = fmt.Sprint("g", l.next%1000), fmt.Sprint(l.next)
 		}
 		r, err := codec.Encode(&m)
-		l.must(err)
+		testcheck.Must(l.t, err)
 		list[i] = partition.Message{Group: m.GroupID, Record: r}
 	}
 	for _, r := range l.pool.Write(l.t.Context(), partition.Topic{Path: topic}, list) {
-		l.must(r.Err)
+		testcheck.Must(l.t, r.Err)
 		l.c.Wrote(topic, r.Partition, r.Offset)
 	}
 }
@@ -66,7 +67,7 @@ func (l *backlog) add(count int) {
 // life receives ten messages and deletes them.
 func (l *backlog) life(q *consumer.Queue) {
 	got, err := q.Receive(l.t.Context(), consumer.ReceiveRequest{Max: 10, Visibility: time.Hour, Wait: time.Second})
-	l.must(err)
+	testcheck.Must(l.t, err)
 	if len(got) == 0 {
 		l.t.Fatal("received nothing")
 	}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 // skewedServer is a slow server whose write times come from a clock that is behind the gateway's.
@@ -64,7 +65,7 @@ func TestClockSkewIsMeasured(t *testing.T) {
 			<-time.After(61 * time.Second)
 			synctest.Wait()
 			families, err := reg.Gather()
-			s.must(err)
+			testcheck.Must(s.t, err)
 			var gauge float64
 			for _, f := range families {
 				if f.GetName() == "sqsgate_consumer_clock_skew_seconds" {

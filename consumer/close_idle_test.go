@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -48,7 +49,7 @@ func TestIdleQueueIsClosed(t *testing.T) {
 			counts(3)
 			if fifo {
 				reservations, err := open().Reserve(t.Context(), []consumer.DeduplicationID{{ID: "gtwice", Group: "g"}})
-				s.must(err)
+				testcheck.Must(s.t, err)
 				if !reservations[0].Duplicate {
 					t.Error("an id was forgotten with the queue")
 				}
@@ -71,7 +72,7 @@ func TestBusyQueueStaysOpen(t *testing.T) {
 		q := s.standard()
 		s.write(0, plain("m")...)
 		got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 1, Visibility: 5 * time.Minute})
-		s.must(err)
+		testcheck.Must(s.t, err)
 		after(t, 4*time.Minute)
 		if n := s.c.OpenQueues(); n != 1 {
 			t.Fatalf("%d queues are open while a message is in flight", n)

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -23,7 +24,7 @@ func TestChildCommitKeepsParentMessages(t *testing.T) {
 	splitting(t, func(t *testing.T, s *stack) {
 		s.control.CommitAncestors()
 		s.write(0, plain("parent")...)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("child")...)
 		q := s.standard()
 		s.delete(q, s.want(q, "parent", "child")["child"])
@@ -86,7 +87,7 @@ func (s *stack) commitSessions() (named func() string) {
 func TestCommitsFollowTheFrontier(t *testing.T) {
 	onEveryVersion(t, func(t *testing.T, s *stack) {
 		s.write(0, grouped("old", "parent's")...)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, grouped("g", "1")...)
 		s.write(2, grouped("h", "2")...)
 		named := s.commitSessions()
@@ -107,7 +108,7 @@ func TestCommitsFollowTheFrontier(t *testing.T) {
 // Commits on another partition keep the session busy while a partition that it has named splits.
 func TestChildrenAreCommittedBesideABusyPartition(t *testing.T) {
 	onEveryVersion(t, func(t *testing.T, s *stack) {
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		q := s.standard()
 		consume := func(partitions ...int64) {
 			for _, partition := range partitions {
@@ -119,7 +120,7 @@ func TestChildrenAreCommittedBesideABusyPartition(t *testing.T) {
 		consume(1, 2)
 		s.write(1, plain("last")...)
 		last := s.want(q, "last")["last"]
-		s.must(s.control.Split(topic, 1))
+		testcheck.Must(s.t, s.control.Split(topic, 1))
 		consume(2, 3, 4)
 		s.delete(q, last)
 		consume(2, 3, 4)
@@ -132,7 +133,7 @@ func TestGroupInFlightBlocksItsMessagesInAChild(t *testing.T) {
 		s.write(0, grouped("g", "1")...)
 		q := s.fifo()
 		first := s.want(q, "1")["1"]
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, grouped("g", "2")...)
 		s.wantNone(q, 5*time.Second)
 		s.restart()
@@ -152,7 +153,7 @@ func (s *stack) observed() (stalls func() (logged, counted int)) {
 	s.restart()
 	return func() (logged, counted int) {
 		families, err := registry.Gather()
-		s.must(err)
+		testcheck.Must(s.t, err)
 		for _, f := range families {
 			if f.GetName() == "sqsgate_consumer_commits_stalled_total" {
 				counted = int(f.GetMetric()[0].GetCounter().GetValue())
@@ -199,7 +200,7 @@ func TestChildThatWaitsForItsParentIsNotStalled(t *testing.T) {
 	splitting(t, func(t *testing.T, s *stack) {
 		stalls := s.observed()
 		s.write(0, plain("parent")...)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("child")...)
 		q := s.standard()
 		s.delete(q, s.want(q, "parent", "child")["child"])
@@ -214,7 +215,7 @@ func TestChildThatWaitsForItsParentIsNotStalled(t *testing.T) {
 func TestRewoundParentIsCommittedAgain(t *testing.T) {
 	onEveryVersion(t, func(t *testing.T, s *stack) {
 		s.write(0, plain("parent")...)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("1")...)
 		q := s.standard()
 		s.delete(q, mapValues(s.want(q, "parent", "1"))...)
@@ -242,7 +243,7 @@ func TestCloseCommitsWhatIsDue(t *testing.T) {
 func TestNoCommitReachesARecreatedTopic(t *testing.T) {
 	bubbleIn(t, homeMode, 1, func(t *testing.T, s *stack) {
 		described, err := ydb.DescribeSettings(t.Context(), s.conn.Topics(), topic)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		of := spec(false)
 		of.TopicCreated = ydb.TopicID(described.GetSelf())
 		s.write(0, plain("old")...)
@@ -261,7 +262,7 @@ func TestLostConfirmationIsNotAStall(t *testing.T) {
 	splitting(t, func(t *testing.T, s *stack) {
 		stalls := s.observed()
 		s.write(0, plain("parent")...)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		var lost atomic.Bool
 		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
@@ -283,7 +284,7 @@ func TestLostConfirmationIsNotAStall(t *testing.T) {
 func TestParentThatAnotherClientFinishesDeliversNothing(t *testing.T) {
 	soleMode.run(t, withSplittingStack(topicd.ProfileNewest, func(t *testing.T, s *stack) {
 		s.write(0, grouped("g", "1", "2")...)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, grouped("g", "3")...)
 		q := s.fifo()
 		s.wantCounts(q, 3, 0, 0)

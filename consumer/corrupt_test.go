@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -25,7 +26,7 @@ func (s *stack) forge(data []byte) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
 	stream, err := s.conn.Topics().StreamWrite(ctx)
-	s.must(err)
+	testcheck.Must(s.t, err)
 	for _, m := range []*Ydb_Topic.StreamWriteMessage_FromClient{
 		{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: &Ydb_Topic.StreamWriteMessage_InitRequest{
 			Path: journalPath(), ProducerId: journal.Key{Incarnation: 7, Partition: 0}.Producer(),
@@ -38,12 +39,12 @@ func (s *stack) forge(data []byte) {
 			}},
 		}}},
 	} {
-		s.must(stream.Send(m))
+		testcheck.Must(s.t, stream.Send(m))
 		answer, err := stream.Recv()
 		if err == nil {
 			err = ydb.Check(answer.GetStatus(), answer.GetIssues())
 		}
-		s.must(err)
+		testcheck.Must(s.t, err)
 		if acks := answer.GetWriteResponse().GetAcks(); len(acks) > 0 && acks[0].GetWritten() == nil {
 			s.t.Fatal("the forged record was skipped")
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -47,8 +48,8 @@ func TestDuplicateAfterASplit(t *testing.T) {
 						after(t, 2*time.Second) // committed
 						goOn(s)
 					}
-					s.must(s.control.Split(topic, 0))
-					s.must(s.control.Split(topic, 1))
+					testcheck.Must(s.t, s.control.Split(topic, 0))
+					testcheck.Must(s.t, s.control.Split(topic, 1))
 					s.write(3, hidden("copy", "g"), message{body: "next", group: "h", deduplication: "e"})
 					q = s.perGroup()
 					s.delete(q, s.want(q, "next")["next"])
@@ -92,7 +93,7 @@ func TestChildrenDoNotRereadTheParent(t *testing.T) {
 		}
 		for _, parent := range []int64{0, 1} { // the children are 1 and 2, then 3 and 4
 			after(t, time.Minute) // refills the read quota's burst
-			s.must(s.control.Split(topic, parent))
+			testcheck.Must(s.t, s.control.Split(topic, parent))
 			began := time.Now()
 			id := strconv.Itoa(int(megabytes + parent))
 			s.write(2*parent+1, message{body: "copy", group: "g", deduplication: "7"}, message{body: "next", group: "g", deduplication: id})
@@ -124,7 +125,7 @@ func TestNextOwnerOfAChildDoesNotRereadTheParent(t *testing.T) {
 					s.delete(q, got...)
 					n += len(got)
 				}
-				s.must(s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
 				s.write(1, message{body: "first", group: "g", deduplication: "first"})
 				s.delete(q, s.want(q, "first")["first"])
 				after(t, time.Second)
@@ -158,7 +159,7 @@ func TestDuplicateOfADuplicateAfterASplit(t *testing.T) {
 				s.write(0, hidden("copy", "g"))
 				s.wantNone(q, 2*time.Second)
 				goOn(s)
-				s.must(s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
 				after(t, time.Minute)
 				s.write(1, hidden("second", "g"))
 				q = s.perGroup()
@@ -182,27 +183,27 @@ func TestPurgeForgetsIDsOverASplit(t *testing.T) {
 					q := s.perGroup()
 					s.want(q, "purged")
 					if when == "before the split" {
-						s.must(q.Purge(t.Context()))
+						testcheck.Must(s.t, q.Purge(t.Context()))
 						after(t, 2*time.Second)
 						goOn(s)
 						q = s.perGroup()
 					}
-					s.must(s.control.Split(topic, 0))
+					testcheck.Must(s.t, s.control.Split(topic, 0))
 					after(t, time.Second)
 					if when == "after the split" {
 						s.wantCounts(q, 0, 1, 0)
-						s.must(q.Purge(t.Context()))
+						testcheck.Must(s.t, q.Purge(t.Context()))
 					}
 					if when == "before the second split" {
 						s.write(1, message{body: "kept", group: "h", deduplication: "e"})
 						s.want(q, "kept")
-						s.must(q.Purge(t.Context()))
+						testcheck.Must(s.t, q.Purge(t.Context()))
 						after(t, 2*time.Second)
 						goOn(s)
 						q = s.perGroup()
 						s.wantCounts(q, 0, 0, 0)
 					}
-					s.must(s.control.Split(topic, 1))
+					testcheck.Must(s.t, s.control.Split(topic, 1))
 					goOn(s)
 					q = s.perGroup()
 					c, err := q.Reserve(t.Context(), []consumer.DeduplicationID{{ID: "d", Group: "g"}})
@@ -240,9 +241,9 @@ func TestPurgeDuringASplit(t *testing.T) {
 				done := make(chan error, 1)
 				go func() { done <- q.Purge(t.Context()) }()
 				after(t, time.Second)
-				s.must(s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
 				after(t, time.Second) // the children have inherited
-				s.must(<-done)
+				testcheck.Must(s.t, <-done)
 				if crash {
 					s.crash()
 				}
@@ -268,11 +269,11 @@ func TestPurgeForgetsIDsOfFinishedPartitions(t *testing.T) {
 				q := s.perGroup()
 				s.delete(q, s.want(q, "done")["done"])
 				after(t, 2*time.Second)
-				s.must(s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
 				goOn(s)
 				q = s.perGroup()
 				s.wantNone(q, 2*time.Second)
-				s.must(q.Purge(t.Context()))
+				testcheck.Must(s.t, q.Purge(t.Context()))
 				goOn(s)
 				q = s.perGroup()
 				s.write(1, hidden("new", "g"))
@@ -296,7 +297,7 @@ func TestPurgeInTheMiddleOfAParent(t *testing.T) {
 					s.write(0, message{body: "purged", group: "h", deduplication: "e", private: true})
 					q := s.perGroup()
 					s.want(q, "purged")
-					s.must(q.Purge(t.Context()))
+					testcheck.Must(s.t, q.Purge(t.Context()))
 					s.write(0, hidden("kept", "g"))
 					kept := s.want(q, "kept")["kept"]
 					if done {
@@ -304,7 +305,7 @@ func TestPurgeInTheMiddleOfAParent(t *testing.T) {
 						after(t, 2*time.Second)
 						goOn(s)
 					}
-					s.must(s.control.Split(topic, 0))
+					testcheck.Must(s.t, s.control.Split(topic, 0))
 					after(t, time.Second)
 					s.write(1, hidden("copy", "g"), message{body: "new", group: "h", deduplication: "e", private: true})
 					goOn(s)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -66,7 +67,7 @@ func (s *stack) send(q *consumer.Queue, partition int64, body string, from, to i
 		batch = append(batch, message{body: body, group: fmt.Sprint(partition, "/", i%100), deduplication: strconv.Itoa(i)})
 	}
 	reservations, err := q.Reserve(s.t.Context(), ids)
-	s.must(err)
+	testcheck.Must(s.t, err)
 	first := s.write(partition, batch...)
 	written := make([]consumer.Written, len(ids))
 	for i := range written {

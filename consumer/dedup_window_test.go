@@ -12,6 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -19,7 +20,7 @@ import (
 func (s *stack) reservation(q *consumer.Queue, id, group string) ([]consumer.Reservation, bool) {
 	s.t.Helper()
 	reservations, err := q.Reserve(s.t.Context(), []consumer.DeduplicationID{{ID: id, Group: group}})
-	s.must(err)
+	testcheck.Must(s.t, err)
 	return reservations, reservations[0].Duplicate
 }
 
@@ -154,7 +155,7 @@ func TestWindowHoldsChildrenThatWait(t *testing.T) {
 					s.writeBacklog(count)
 					q := s.fifo()
 					after(t, time.Second)
-					s.must(s.control.Split(topic, 0))
+					testcheck.Must(s.t, s.control.Split(topic, 0))
 					after(t, time.Second)
 					if s.sends(q, 1, "first", "x") {
 						t.Error("the first is a duplicate")
@@ -234,7 +235,7 @@ func TestPurgeClearsTheIDOfASendInFlight(t *testing.T) {
 		q := s.fifo()
 		reservations, _ := s.reservation(q, "d", "g")
 		at := s.write(0, hidden("purged", "g"))
-		s.must(q.Purge(t.Context()))
+		testcheck.Must(s.t, q.Purge(t.Context()))
 		q.Complete(reservations, []consumer.Written{{Partition: 0, Offset: at}})
 		s.wantNone(q, time.Minute)
 		if _, duplicate := s.reservation(q, "d", "g"); duplicate {
@@ -276,7 +277,7 @@ func TestSendsAtTheDeduplicationBudget(t *testing.T) {
 		if err := send("a999"); err != nil {
 			t.Errorf("a throttled send fails again two seconds later: %v", err)
 		}
-		s.must(q.Purge(t.Context()))
+		testcheck.Must(s.t, q.Purge(t.Context()))
 		after(t, 2*time.Second)
 		if n := burst("b"); n < 300 {
 			t.Errorf("%d sends were accepted after a purge, want at least 300", n)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -61,7 +62,7 @@ func TestTooManyDelayed(t *testing.T) {
 		if err := s.c.Ready(); !errors.As(err, &crowded) || crowded.Limit != 1000 {
 			t.Errorf("ready: %v", err)
 		}
-		s.must(q.Purge(t.Context()))
+		testcheck.Must(s.t, q.Purge(t.Context()))
 		if err := s.c.Ready(); err != nil {
 			t.Errorf("ready after a purge: %v", err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 // restarts lists the ways to restart a consumer.
@@ -142,7 +143,7 @@ func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 			q := s.standard()
 			s.delete(q, s.want(q, "done")["done"])
 			after(t, 2*time.Second)
-			s.must(s.control.Split(topic, 0))
+			testcheck.Must(s.t, s.control.Split(topic, 0))
 			after(t, 2*time.Second)
 			busy(t, s, 1)
 			s.restart()
@@ -277,7 +278,7 @@ func TestJournalLost(t *testing.T) {
 				}
 				repair()
 				after(t, 10*time.Second)
-				s.must(s.c.Ready())
+				testcheck.Must(s.t, s.c.Ready())
 				s.wantNone(q, 0) // every one-minute lease is still valid
 				after(t, time.Minute)
 				back := map[string]bool{}
@@ -304,7 +305,7 @@ func TestJournalLost(t *testing.T) {
 func TestReady(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.wantNone(s.standard(), 0)
-		s.must(s.c.Ready())
+		testcheck.Must(s.t, s.c.Ready())
 		s.control.Fail("StreamWrite", 3, unavailable)
 		s.control.KillSessions(journalPath())
 		after(t, 10*time.Millisecond)
@@ -312,7 +313,7 @@ func TestReady(t *testing.T) {
 			t.Error("ready without a journal")
 		}
 		after(t, 10*time.Second)
-		s.must(s.c.Ready())
+		testcheck.Must(s.t, s.c.Ready())
 	})
 }
 
@@ -351,7 +352,7 @@ func TestSnapshotDueWhileAppending(t *testing.T) {
 		go func() { deleted <- q.Delete(t.Context(), []string{got["a"].Handle})[0] }()
 		after(t, 4*time.Second) // virtual time would not advance if a goroutine were spinning
 		release()
-		s.must(<-deleted)
+		testcheck.Must(s.t, <-deleted)
 		after(t, time.Minute)
 		s.delete(q, s.want(q, "b")["b"])
 	})

@@ -7,6 +7,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testcheck"
 )
 
 // Retention removes messages that were never received, the last one included.
@@ -15,7 +16,7 @@ func TestEmptiedPartition(t *testing.T) {
 		t.Run(fmt.Sprint("fifo: ", fifo), func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				s.write(0, grouped("g", "a", "b")...)
-				s.must(s.control.Expire(topic))
+				testcheck.Must(s.t, s.control.Expire(topic))
 				queue := func() *consumer.Queue { return s.c.Queue(spec(fifo)) }
 				s.wantNone(queue(), time.Second)
 				s.wantCounts(queue(), 0, 0, 0)
@@ -36,7 +37,7 @@ func TestEmptiedPartitionWithMessagesInFlight(t *testing.T) {
 			bubble(t, 1, func(_ *testing.T, s *stack) {
 				s.write(0, grouped("g", "a", "b")...)
 				s.want(s.fifo(), "a", "b")
-				s.must(s.control.Expire(topic))
+				testcheck.Must(s.t, s.control.Expire(topic))
 				restart(s)
 				s.wantNone(s.fifo(), 2*time.Minute)
 				s.wantCounts(s.fifo(), 0, 0, 0)
@@ -57,8 +58,8 @@ func TestEmptiedParent(t *testing.T) {
 					s.delete(s.fifo(), s.want(s.fifo(), "old")["old"])
 				}
 				s.restart()
-				s.must(s.control.Split(topic, 0))
-				s.must(s.control.Expire(topic))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Expire(topic))
 				s.write(1, hidden("new", "g"))
 				got := s.receive(s.fifo(), time.Second)
 				if len(got) != 1 || bodies(got)[0] != "new" {
@@ -82,7 +83,7 @@ func TestEmptiedJournal(t *testing.T) {
 		s.serves(s.standard, "a")
 		s.commits(0, 1)
 		s.restart()
-		s.must(s.control.Expire(journalPath()))
+		testcheck.Must(s.t, s.control.Expire(journalPath()))
 		if _, found, err := journal.Inspect(t.Context(), s.conn.Topics(), journalPath(), 0, journal.Key{Incarnation: 7}); found || err != nil {
 			t.Errorf("inspecting the journal: found %v, %v", found, err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -33,11 +34,11 @@ func raised(of consumer.Spec) consumer.Spec {
 func (s *stack) deadLetter(body string, age time.Duration) {
 	s.t.Helper()
 	pool, err := partition.New(partition.Options{Topics: s.conn.Topics()})
-	s.must(err)
+	testcheck.Must(s.t, err)
 	record := codec.Moved(codec.Record{Codec: codec.Raw, Data: []byte(body)}, codec.Provenance{SentMillis: time.Now().Add(-age).UnixMilli()})
 	r := pool.Write(s.t.Context(), partition.Topic{Path: topic}, []partition.Message{{Record: record}})[0]
-	s.must(r.Err)
-	s.must(pool.Close(s.t.Context()))
+	testcheck.Must(s.t, r.Err)
+	testcheck.Must(s.t, pool.Close(s.t.Context()))
 	s.c.Wrote(topic, r.Partition, r.Offset)
 }
 

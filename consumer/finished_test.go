@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 // After a split partition is finished and no longer served, a retried delete of one of its messages
@@ -20,7 +21,7 @@ func TestRepeatedDeleteInAFinishedPartition(t *testing.T) {
 					s.write(0, grouped("g", "1")...)
 					q := s.c.Queue(spec(fifo))
 					m := s.want(q, "1")["1"]
-					s.must(s.control.Split(topic, 0))
+					testcheck.Must(s.t, s.control.Split(topic, 0))
 					after(t, time.Second)
 					s.delete(q, m)
 					after(t, 10*time.Second)
@@ -64,7 +65,7 @@ func TestDeadLettersOverASplitOfTheTarget(t *testing.T) {
 					s.receiveFor(q, time.Second, time.Second)
 					after(t, 200*time.Millisecond)
 				}
-				s.must(s.control.Split(dead, 0))
+				testcheck.Must(s.t, s.control.Split(dead, 0))
 				s.control.KillSessions(dead)
 				after(t, 50*time.Millisecond)
 				s.control.KillSessions(dead)

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -24,7 +25,7 @@ func (s *stack) commit(t *testing.T, partition, offset int64) {
 	resp, err := s.conn.Topics().CommitOffset(s.t.Context(), &Ydb_Topic.CommitOffsetRequest{
 		Path: topic, PartitionId: partition, Consumer: shared, Offset: offset,
 	})
-	s.must(ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 	after(t, time.Second)
 }
 
@@ -50,7 +51,7 @@ func TestExternalCommitForward(t *testing.T) {
 			}
 			s.write(0, sent...)
 			got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 3, Visibility: 30 * time.Second, Wait: time.Second})
-			s.must(err)
+			testcheck.Must(s.t, err)
 			if want := []int64{0, 1, 2}; !slices.Equal(offsets(got), want) {
 				t.Fatalf("received %v", offsets(got))
 			}
@@ -146,7 +147,7 @@ func TestFIFOWithoutKeyRanges(t *testing.T) {
 		var order []string
 		for len(order) < 7 {
 			got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 1, Visibility: time.Minute, Wait: time.Second})
-			s.must(err)
+			testcheck.Must(s.t, err)
 			if len(got) != 1 {
 				t.Fatalf("nothing after %v", order)
 			}
@@ -168,7 +169,7 @@ func TestTopicIsDropped(t *testing.T) {
 		identity := func() string {
 			resp, err := s.conn.Topics().DescribeTopic(t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: topic})
 			var result Ydb_Topic.DescribeTopicResult
-			s.must(ydb.Operation(resp.GetOperation(), err, &result))
+			testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, &result))
 			return ydb.TopicID(result.GetSelf())
 		}
 		first := spec(false)
@@ -248,7 +249,7 @@ func TestReadFrom(t *testing.T) {
 				resp, err := s.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 					Path: topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{{Name: shared, SetReadFrom: timestamppb.New(from)}},
 				})
-				s.must(ydb.Operation(resp.GetOperation(), err, nil))
+				testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 				s.write(0, plain("old", "old, too")...)
 				after(t, 10*time.Second)
 				want := numbered("new", late)

@@ -12,6 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -269,7 +270,7 @@ func TestSplitQueueMoves(t *testing.T) {
 			s.write(0, grouped("g", "one", "two")...)
 			q := a.Queue(spec(fifo))
 			got := s.receive(q, time.Second)
-			s.must(s.control.Split(topic, 0))
+			testcheck.Must(s.t, s.control.Split(topic, 0))
 			s.write(1, grouped("h", "three")...)
 			s.write(2, grouped("i", "four")...)
 			after(t, time.Second)
@@ -300,6 +301,6 @@ func (s *stack) reader(t *testing.T) string {
 	t.Helper()
 	resp, err := s.conn.Topics().DescribeConsumer(t.Context(), &Ydb_Topic.DescribeConsumerRequest{Path: topic, Consumer: shared, IncludeStats: true})
 	var result Ydb_Topic.DescribeConsumerResult
-	s.must(ydb.Operation(resp.GetOperation(), err, &result))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, &result))
 	return result.GetPartitions()[0].GetPartitionConsumerStats().GetReaderName()
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -24,8 +25,8 @@ func TestDeadLetterQueueGoneInBetween(t *testing.T) {
 				const dead = "/local/dead"
 				s.createTopic(dead, 1)
 				pool, err := partition.New(partition.Options{Topics: s.conn.Topics()})
-				s.must(err)
-				defer func() { s.must(pool.Close(context.Background())) }()
+				testcheck.Must(s.t, err)
+				defer func() { testcheck.Must(s.t, pool.Close(context.Background())) }()
 				s.closeConsumer(s.c)
 				s.options.Writers, s.options.Upgraded = pool, func() bool { return tt.upgraded }
 				s.c = s.another("moving")
@@ -41,7 +42,7 @@ func TestDeadLetterQueueGoneInBetween(t *testing.T) {
 				}
 				s.wantNone(q, time.Second) // the move begins
 				resp, err := s.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: dead, DropConsumers: []string{shared}})
-				s.must(ydb.Operation(resp.GetOperation(), err, nil))
+				testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 				s.control.KillSessions(dead)
 				release()
 				after(t, 15*time.Minute)

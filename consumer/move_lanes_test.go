@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -41,7 +42,7 @@ func TestMovesSwitchToLanes(t *testing.T) {
 		kill("newer")
 
 		var got []string
-		s.must(ydb.SourceOf(s.conn.Topics(), dead, 0).Tail(t.Context(), 0, time.Time{}, func(m *ydb.Message) {
+		testcheck.Must(s.t, ydb.SourceOf(s.conn.Topics(), dead, 0).Tail(t.Context(), 0, time.Time{}, func(m *ydb.Message) {
 			got = append(got, fmt.Sprintf("%s lane=%v", m.Data, strings.Contains(m.ProducerID, "/0/0/7fffffff/")))
 		}))
 		if want := []string{"old lane=false", "new lane=true", "newer lane=true"}; !slices.Equal(got, want) {
@@ -70,7 +71,7 @@ func TestMovesSplitTheirTarget(t *testing.T) {
 				},
 			},
 		})
-		s.must(ydb.Operation(created.GetOperation(), err, nil))
+		testcheck.Must(s.t, ydb.Operation(created.GetOperation(), err, nil))
 		const rounds, perRound = 30, 160
 		q := s.c.Queue(spec(false))
 		for range rounds {
@@ -86,7 +87,7 @@ func TestMovesSplitTheirTarget(t *testing.T) {
 		}
 		described, err := s.conn.Topics().DescribeTopic(t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: target, IncludeStats: true})
 		var result Ydb_Topic.DescribeTopicResult
-		s.must(ydb.Operation(described.GetOperation(), err, &result))
+		testcheck.Must(s.t, ydb.Operation(described.GetOperation(), err, &result))
 		active, stored := 0, int64(0)
 		for _, p := range result.GetPartitions() {
 			if stored += p.GetPartitionStats().GetPartitionOffsets().GetEnd(); p.GetActive() {

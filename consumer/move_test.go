@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -18,8 +19,8 @@ func (s *stack) moving(t *testing.T) {
 	t.Helper()
 	s.createTopic(dead, 1)
 	pool, err := partition.New(partition.Options{Topics: s.conn.Topics()})
-	s.must(err)
-	t.Cleanup(func() { s.must(pool.Close(context.Background())) })
+	testcheck.Must(s.t, err)
+	t.Cleanup(func() { testcheck.Must(s.t, pool.Close(context.Background())) })
 	s.closeConsumer(s.c)
 	s.options.Writers = pool
 	s.c = s.another("moving")
@@ -37,12 +38,12 @@ func oneReceive() consumer.Spec {
 func (s *stack) stored(t *testing.T, path string) []string {
 	t.Helper()
 	reader, err := ydb.OpenReader(t.Context(), s.conn.Topics(), ydb.ReadRequest{Path: path, Credit: 1 << 20})
-	s.must(err)
+	testcheck.Must(s.t, err)
 	defer reader.Close()
 	var list []string
 	for _, end := reader.Bounds(); int64(len(list)) < end; {
 		messages, cost, err := reader.Read()
-		s.must(err)
+		testcheck.Must(s.t, err)
 		for _, m := range messages {
 			list = append(list, string(m.Data))
 		}
@@ -61,7 +62,7 @@ func TestDeadLettersOfAQueueMadeAgain(t *testing.T) {
 		for i, body := range []string{"of the first", "of the second"} {
 			if i > 0 {
 				s.dropTopic(topic)
-				s.must(s.c.Drop(t.Context(), of))
+				testcheck.Must(s.t, s.c.Drop(t.Context(), of))
 				s.createTopic(topic, 1)
 				of.Incarnation++
 			}

@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -20,7 +21,7 @@ func (s *stack) onlyRaw() {
 	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), &Ydb_Topic.AlterTopicRequest{
 		Path: dead, SetSupportedCodecs: &Ydb_Topic.SupportedCodecs{Codecs: []int32{codec.Raw}},
 	})
-	s.must(ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 // A dead letter that the target rejects stays in the source and can be received. It blocks no other
@@ -58,7 +59,7 @@ func TestRefusedDeadLetter(t *testing.T) {
 				resp, err := s.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 					Path: dead, SetSupportedCodecs: &Ydb_Topic.SupportedCodecs{},
 				})
-				s.must(ydb.Operation(resp.GetOperation(), err, nil))
+				testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 				s.wantNone(q, time.Second)
 				after(t, 10*time.Second)
 				if got := s.stored(t, dead); !slices.Equal(got, []string{"a", "b", "c", "zipped"}) {
@@ -95,7 +96,7 @@ func TestRefusedMoveOut(t *testing.T) {
 		}
 		after(t, time.Minute)
 		s.wantCounts(q, 1, 0, 0)
-		s.must(q.Purge(t.Context()))
+		testcheck.Must(s.t, q.Purge(t.Context()))
 		s.wantCounts(q, 0, 0, 0)
 		after(t, time.Minute)
 		if n := s.committed(topic, shared, 0); n != 3 {

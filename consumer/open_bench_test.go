@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 // BenchmarkOpenPartitions opens a queue of many partitions with a receive, for the first time and after
@@ -23,7 +24,7 @@ func BenchmarkOpenPartitions(b *testing.B) {
 					receive := func() time.Duration {
 						began := processorTime()
 						_, err := s.c.Queue(spec(fifo)).Receive(b.Context(), consumer.ReceiveRequest{Max: 1, Visibility: time.Minute})
-						s.must(err)
+						testcheck.Must(s.t, err)
 						return processorTime() - began
 					}
 					first += receive()

@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -29,15 +30,15 @@ func (s *stack) put(path string, partition int64, producer string, records ...co
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
 	stream, err := s.conn.Topics().StreamWrite(ctx)
-	s.must(err)
+	testcheck.Must(s.t, err)
 	next := func() {
 		m, err := stream.Recv()
 		if err == nil {
 			err = ydb.Check(m.GetStatus(), m.GetIssues())
 		}
-		s.must(err)
+		testcheck.Must(s.t, err)
 	}
-	s.must(stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
+	testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: &Ydb_Topic.StreamWriteMessage_InitRequest{
 			Path: path, ProducerId: producer,
 			Partitioning: &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: partition},
@@ -49,7 +50,7 @@ func (s *stack) put(path string, partition int64, producer string, records ...co
 		for _, item := range r.Metadata {
 			data.MetadataItems = append(data.MetadataItems, &Ydb_Topic.MetadataItem{Key: item.Key, Value: item.Value})
 		}
-		s.must(stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
+		testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 			ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
 				Codec: r.Codec, Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{data},
 			}},
@@ -96,7 +97,7 @@ func (s *stack) oversized() (skipped, moved int) {
 	}
 	s.options.Registerer = prometheus.NewRegistry()
 	families, err := reg.Gather()
-	s.must(err)
+	testcheck.Must(s.t, err)
 	for _, family := range families {
 		if family.GetName() != "sqsgate_consumer_oversized_messages_total" {
 			continue
@@ -117,13 +118,13 @@ func (s *stack) oversized() (skipped, moved int) {
 func (s *stack) read(path string, partition int64) []ydb.Message {
 	s.t.Helper()
 	r, err := ydb.OpenReader(s.t.Context(), s.conn.Topics(), ydb.ReadRequest{Path: path, Partition: partition, Credit: 1 << 20})
-	s.must(err)
+	testcheck.Must(s.t, err)
 	defer r.Close()
 	_, end := r.Bounds()
 	var all []ydb.Message
 	for int64(len(all)) < end {
 		messages, cost, err := r.Read()
-		s.must(err)
+		testcheck.Must(s.t, err)
 		all = append(all, messages...)
 		r.Grant(cost)
 	}
@@ -188,8 +189,8 @@ func TestOversizedDeadLetters(t *testing.T) {
 		const dead = "/local/dead"
 		s.createTopic(dead, 1)
 		pool, err := partition.New(partition.Options{Topics: s.conn.Topics()})
-		s.must(err)
-		defer func() { s.must(pool.Close(context.Background())) }()
+		testcheck.Must(s.t, err)
+		defer func() { testcheck.Must(s.t, pool.Close(context.Background())) }()
 		s.closeConsumer(s.c)
 		s.options.Writers = pool
 		s.options.Registerer = prometheus.NewRegistry()

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -28,7 +29,7 @@ func TestOverviewOfSplitQueue(t *testing.T) {
 					s.hide(q, m, 0)
 				}
 			}
-			s.must(s.control.Split(topic, 0))
+			testcheck.Must(s.t, s.control.Split(topic, 0))
 			s.write(1, grouped("i", "in a child")...)
 			after(t, 5*time.Second)
 			if !fifo {
@@ -37,7 +38,7 @@ func TestOverviewOfSplitQueue(t *testing.T) {
 			}
 			got := s.c.Overview(t.Context(), spec(fifo))
 			counts, err := q.Counts(t.Context())
-			s.must(err)
+			testcheck.Must(s.t, err)
 			if !got.Open || !got.AllServed || !got.Complete || len(got.Troubles) > 0 || got.Counts != counts {
 				t.Errorf("fifo %v: %+v; counts %+v", fifo, got, counts)
 			}

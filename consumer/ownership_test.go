@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -54,7 +55,7 @@ func TestStandbyWaitsAndTakesOver(t *testing.T) {
 		if n := s.control.Calls("StreamWrite") - fences; n != 0 {
 			t.Errorf("the standby opened %d write sessions", n)
 		}
-		s.must(standby.Ready())
+		testcheck.Must(s.t, standby.Ready())
 		if owner := standby.Overview(t.Context(), spec(false)).Partitions[0].Owner; owner != "first" {
 			t.Errorf("the standby shows the owner %q, want its address", owner)
 		}
@@ -91,10 +92,10 @@ func TestSimultaneousOpenersSettle(t *testing.T) {
 func TestSessionWithoutHomeHoldsTheChildren(t *testing.T) {
 	soleMode.run(t, withSplittingStack(topicd.ProfileNewest, func(t *testing.T, s *stack) {
 		s.serves(s.standard, "a")
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		after(t, 5*time.Second)
 		d, err := ydb.Describe(t.Context(), s.conn.Topics(), ydb.DescribeRequest{Path: topic, Consumer: shared})
-		s.must(err)
+		testcheck.Must(s.t, err)
 		for _, child := range d.Partition(0).Children {
 			if reader := d.Partition(child).Reader; !strings.HasPrefix(reader, "sole/first#") {
 				t.Errorf("partition %d is held by %q, want the queue's session", child, reader)

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -21,7 +22,7 @@ func (s *stack) peekAll(of consumer.Spec, r consumer.PeekRequest) (all []consume
 	}
 	for pages = 1; pages <= 100; pages++ {
 		found, next, err := s.c.Peek(s.t.Context(), of, r)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		if len(found) > r.Max {
 			s.t.Errorf("a page has %d messages, want at most %d", len(found), r.Max)
 		}
@@ -88,7 +89,7 @@ func TestPeekShowsEveryStateAndChangesNothing(t *testing.T) {
 			after(t, 5*time.Second)
 			journalEnd := func() int64 {
 				end, err := ydb.SourceOf(s.conn.Topics(), journalPath(), 0).End(t.Context())
-				s.must(err)
+				testcheck.Must(s.t, err)
 				return end
 			}
 			before := journalEnd()
@@ -124,7 +125,7 @@ func TestPeekOmitsPurgedAndExpiredMessages(t *testing.T) {
 		q := s.c.Queue(of)
 		s.wantCounts(q, 1, 0, 0)
 		s.wantPeek(of, consumer.PeekRequest{}, "young")
-		s.must(q.Purge(t.Context()))
+		testcheck.Must(s.t, q.Purge(t.Context()))
 		s.write(0, plain("new")...)
 		s.openAndClosed(of, func() { s.wantPeek(of, consumer.PeekRequest{}, "new") })
 	})
@@ -153,7 +154,7 @@ func TestPeekSearchesABacklogInBoundedPages(t *testing.T) {
 		}
 		s.write(0, message{body: "needle", group: "rare", delay: 900})
 		_, err := s.c.Queue(of).Counts(t.Context())
-		s.must(err)
+		testcheck.Must(s.t, err)
 		s.openAndClosed(of, func() {
 			found, pages := s.peekAll(of, consumer.PeekRequest{Group: "rare", State: lease.StateDelayed})
 			if len(found) != 1 || found[0].Offset != 3000 || !s.c.Open(of) && pages != 2 {
@@ -202,7 +203,7 @@ func TestPeekFollowsAGroupAcrossASplit(t *testing.T) {
 		of, q := spec(true), s.fifo()
 		s.write(0, grouped("g", "parent")...)
 		first := s.want(q, "parent")["parent"]
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, append(grouped("g", "child"), grouped("h", "free")...)...)
 		after(t, time.Second)
 		s.wantPeek(of, consumer.PeekRequest{Group: "g"}, "parent in flight 1m x1", "child")

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -129,7 +130,7 @@ func TestAppendsInFlight(t *testing.T) {
 				t.Errorf("latency %v: %d appends in flight, want %d", latency, got, want)
 			}
 			release()
-			s.must(errors.Join(wait()...))
+			testcheck.Must(s.t, errors.Join(wait()...))
 		})
 	}
 }
@@ -145,7 +146,7 @@ func TestThrottledAppendsDoNotOverlap(t *testing.T) {
 			return topicd.Fault{Answer: response}
 		})
 		_, err := receiveOne(t.Context(), q)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		remove()
 		appends := s.countAppends()
 		for _, want := range []int64{1, 3} {
@@ -154,7 +155,7 @@ func TestThrottledAppendsDoNotOverlap(t *testing.T) {
 			if got := appends.Load(); got != want {
 				t.Errorf("%d appends in flight, want %d", got, want)
 			}
-			s.must(errors.Join(wait()...))
+			testcheck.Must(s.t, errors.Join(wait()...))
 			after(t, time.Second)
 		}
 	})
@@ -176,7 +177,7 @@ func TestNothingTakesEffectAfterALostAppend(t *testing.T) {
 			distant(t, roundTrip, 1, 4, func(t *testing.T, s *stack, q *consumer.Queue) {
 				got := s.receive(q, 0)
 				_, before, err := ydb.SourceOf(s.conn.Topics(), journalPath(), 0).Bounds(t.Context())
-				s.must(err)
+				testcheck.Must(s.t, err)
 				errs := staggered(t, roundTrip/4, 5, func(i int) error {
 					if i == 1 {
 						defer lose(s)()
@@ -298,7 +299,7 @@ func TestReadaheadCoversARoundTrip(t *testing.T) {
 			}
 			return nil
 		})
-		s.must(errors.Join(wait()...))
+		testcheck.Must(s.t, errors.Join(wait()...))
 		if took, most := time.Since(began), (rounds+3)*roundTrip; took > most {
 			t.Errorf("%d rounds of receives took %v, want at most %v", rounds, took, most)
 		}

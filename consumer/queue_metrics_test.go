@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsgate/internal/testcheck"
 )
 
 // The metrics show the partitions and splits of open queues, for a bounded number of queues.
@@ -20,7 +22,7 @@ func TestQueueMetrics(t *testing.T) {
 		values := func(name string) map[string]float64 {
 			t.Helper()
 			families, err := reg.Gather()
-			s.must(err)
+			testcheck.Must(s.t, err)
 			out := map[string]float64{}
 			for _, f := range families {
 				for _, m := range f.GetMetric() {
@@ -49,11 +51,11 @@ func TestQueueMetrics(t *testing.T) {
 		q := s.standard()
 		s.wantCounts(q, 0, 0, 0)
 		want(1, 0, 0)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("a")...)
 		s.want(q, "a")
 		after(t, 10*time.Second)
-		s.must(s.control.Split(topic, 1))
+		testcheck.Must(s.t, s.control.Split(topic, 1))
 		s.write(3, plain("b")...)
 		s.want(q, "b")
 		after(t, 10*time.Second)

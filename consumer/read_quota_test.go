@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -30,7 +30,7 @@ const (
 func underQuota(t *testing.T, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) {
 	t.Helper()
 	inEachMode(t, func(t *testing.T, m mode) {
-		options := topicd.Options{FS: vfs.NewMem(), Profile: topicd.ProfileStrict, BlobBytes: quotaBlob}
+		options := topicd.Options{Profile: topicd.ProfileStrict, BlobBytes: quotaBlob}
 		quota := func(o *consumer.Options) { o.ReadQuota = true }
 		s := openWith(t, options, append([]func(*consumer.Options){m.apply, quota}, change...)...)
 		defer s.close()
@@ -138,7 +138,7 @@ func TestReceiveThatWaitsForTheQuotaIsNotCounted(t *testing.T) {
 						continue
 					}
 					counts, err := q.Counts(t.Context())
-					s.must(err)
+					testcheck.Must(s.t, err)
 					if got[0].ReceiveCount != 1 || counts.InFlight != 1 {
 						t.Fatalf("offset %d was first delivered with the count %d, and %d are in flight", got[0].Offset, got[0].ReceiveCount, counts.InFlight)
 					}
@@ -216,7 +216,7 @@ func TestNewestMessagesBeforeATime(t *testing.T) {
 		for range 10 {
 			var err error
 			found, err = s.c.Search(t.Context(), spec(false), r)
-			s.must(err)
+			testcheck.Must(s.t, err)
 			if len(found.Messages) > 0 || found.Next == nil {
 				break
 			}
@@ -238,7 +238,7 @@ func TestSkipWaitsForTheReadInFlight(t *testing.T) {
 		read, stop := s.countReads()
 		defer stop()
 		charged := s.control.ChargedReadBytes(topic)
-		s.must(q.Purge(t.Context()))
+		testcheck.Must(s.t, q.Purge(t.Context()))
 		s.write(0, message{body: "after"})
 		if got := s.receive(q, time.Minute); len(got) != 1 || got[0].Offset != quotaMessages {
 			t.Errorf("received %d messages, want the one after the purge", len(got))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 func TestReceiveAndDelete(t *testing.T) {
@@ -57,7 +58,7 @@ func TestLeaseEnds(t *testing.T) {
 					t.Errorf("first %+v, second %+v", first[0], second[0])
 				}
 				// The old handle does not affect the new lease.
-				s.must(q.Delete(t.Context(), []string{first[0].Handle})[0])
+				testcheck.Must(s.t, q.Delete(t.Context(), []string{first[0].Handle})[0])
 				if err := q.ChangeVisibility(t.Context(), []consumer.VisibilityChange{{Handle: first[0].Handle}})[0]; !errors.Is(err, consumer.ErrGone) {
 					t.Errorf("giving back with the old handle: %v", err)
 				}
@@ -308,7 +309,7 @@ func TestDrop(t *testing.T) {
 			done <- err
 		}()
 		synctest.Wait()
-		s.must(s.c.Drop(t.Context(), spec(false)))
+		testcheck.Must(s.t, s.c.Drop(t.Context(), spec(false)))
 		if err := <-done; !errors.Is(err, consumer.ErrQueueGone) {
 			t.Errorf("the poll of a deleted queue got %v", err)
 		}
@@ -360,7 +361,7 @@ func TestPurge(t *testing.T) {
 		s.write(0, message{body: "delayed", delay: 60})
 		q := s.standard()
 		held := s.receive(q, 0)
-		s.must(q.Purge(t.Context()))
+		testcheck.Must(s.t, q.Purge(t.Context()))
 		s.wantCounts(q, 0, 0, 0)
 		s.delete(q, held...)
 		s.write(1, plain("later")...)

@@ -3,6 +3,8 @@ package consumer_test
 import (
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // Recorded messages that the topic's retention has removed are not loaded after a restart, so the
@@ -11,7 +13,7 @@ func TestRestartUnblocksGroupOfRemovedMessages(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.scatter(true, 200, 100)
 		s.restart()
-		s.must(s.control.Expire(topic))
+		testcheck.Must(s.t, s.control.Expire(topic))
 		s.write(0, message{body: "new", group: "g0", deduplication: "new"})
 		after(t, time.Hour)
 		if got := bodies(s.receive(s.fifo(), time.Second)); len(got) != 1 || got[0] != "new" {
@@ -26,7 +28,7 @@ func TestRemovedMessageDoesNotBlockItsGroup(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, message{body: "old", group: "g", deduplication: "old"})
 		s.want(s.fifo(), "old")
-		s.must(s.control.Expire(topic))
+		testcheck.Must(s.t, s.control.Expire(topic))
 		after(t, 2*time.Minute)
 		s.wantNone(s.fifo(), time.Second)
 		s.write(0, message{body: "new", group: "g", deduplication: "new"})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 // If a receive fails because the journal stops responding, its lease is released, whether or not it
@@ -82,7 +83,7 @@ func TestReceivedMessagesAreBounded(t *testing.T) {
 		s.write(0, plain(strings.Repeat("a", 400<<10), strings.Repeat("b", 400<<10))...)
 		one := consumer.ReceiveRequest{Max: 1, Visibility: time.Minute}
 		first, err := q.Receive(t.Context(), one)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		if got, err := q.Receive(t.Context(), one); !errors.Is(err, consumer.ErrBusy) {
 			t.Errorf("received %d messages, %v", len(got), err)
 		}
@@ -92,12 +93,12 @@ func TestReceivedMessagesAreBounded(t *testing.T) {
 		s.c.Release(first)
 		s.c.Release(first) // a second release has no effect
 		second, err := q.Receive(t.Context(), one)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		if len(second) != 1 || second[0].ReceiveCount != 1 {
 			t.Errorf("received %d messages, count %d", len(second), second[0].ReceiveCount)
 		}
 		third, err := q.Receive(t.Context(), one)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		if len(third) != 1 {
 			t.Error("a small message is refused")
 		}
@@ -117,7 +118,7 @@ func TestFailedRereadOfARetryKeepsTheLease(t *testing.T) {
 		request := tenForAMinute
 		request.AttemptID = "r"
 		first, err := q.Receive(t.Context(), request)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		synctest.Wait() // nothing else is read
 		s.control.Fail("StreamRead", 1, unavailable)
 		if got, err := q.Receive(t.Context(), request); !errors.Is(err, consumer.ErrUnavailable) {

@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -122,7 +123,7 @@ func TestRestartDropsRemovedMessages(t *testing.T) {
 	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.scatter(false, 200, 100)
 		s.restart()
-		s.must(s.control.Expire(topic))
+		testcheck.Must(s.t, s.control.Expire(topic))
 		q := s.standard()
 		s.wantNone(q, time.Second)
 		s.wantCounts(q, 0, 0, 0)
@@ -135,7 +136,7 @@ func TestRecordedMessagesWaitForTheParent(t *testing.T) {
 		s.write(0, grouped("locked", "first")...)
 		q := s.fifo()
 		first := s.receiveMany(q, 1)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, append(grouped("locked", "second"), grouped("free", numbered("m", 10)...)...)...)
 		s.delete(q, s.receiveMany(q, 10)...)
 		s.restart()

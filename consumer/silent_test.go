@@ -8,6 +8,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -142,7 +143,7 @@ func TestSlowClusterMakesProgress(t *testing.T) {
 		q := s.fifo()
 		s.delete(q, s.receive(q, time.Minute)...)
 		s.commits(0, 1)
-		s.must(s.c.Ready())
+		testcheck.Must(s.t, s.c.Ready())
 	})
 }
 
@@ -185,7 +186,7 @@ func TestFencedOwnerProbesItsReadSession(t *testing.T) {
 		if n := s.control.Calls("StreamWrite") - sessions; n != 0 {
 			t.Errorf("the gateways took the journal from each other %d times in a minute", n)
 		}
-		s.must(s.c.Ready())
-		s.must(other.Ready())
+		testcheck.Must(s.t, s.c.Ready())
+		testcheck.Must(s.t, other.Ready())
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -25,7 +26,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 			Path:                                 journal.Path(stateRoot, "q", shared, 7),
 			SetPartitionWriteSpeedBytesPerSecond: &speed, SetPartitionWriteBurstBytes: &speed,
 		})
-		s.must(ydb.Operation(resp.GetOperation(), err, nil))
+		testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 		s.restart()
 		q, sent := s.fifo(), 0
 		lives := func(partition int64, n int) {
@@ -33,7 +34,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 			s.send(q, partition, "m", sent, sent+n)
 			for sent += n; n > 0 && time.Since(began) < time.Minute; {
 				got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: n, Visibility: time.Minute, Wait: time.Second})
-				s.must(err)
+				testcheck.Must(s.t, err)
 				s.c.Release(got)
 				s.delete(q, got...)
 				n -= len(got)
@@ -49,7 +50,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 		}
 		for first := int64(0); first < 7; first = 2*first + 1 { // the first partition of each generation
 			for p := first; p <= 2*first; p++ {
-				s.must(s.control.Split(topic, p))
+				testcheck.Must(s.t, s.control.Split(topic, p))
 			}
 			for p := 2*first + 1; p <= 4*first+2; p++ {
 				lives(p, 10)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -41,8 +42,8 @@ func TestGrandchildWaits(t *testing.T) {
 				s.write(0, grouped("g", "1")...)
 				q := s.fifo()
 				first := s.want(q, "1")["1"]
-				s.must(s.control.Split(topic, 0))
-				s.must(s.control.Split(topic, 1))
+				testcheck.Must(s.t, s.control.Split(topic, 0))
+				testcheck.Must(s.t, s.control.Split(topic, 1))
 				s.write(3, append(grouped("g", "2"), grouped("h", "x")...)...)
 				after(t, time.Second)
 				s.delete(q, s.want(q, "x")["x"])

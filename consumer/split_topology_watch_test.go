@@ -8,6 +8,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -15,7 +16,7 @@ func (s *stack) alter(req *Ydb_Topic.AlterTopicRequest) {
 	s.t.Helper()
 	req.Path = topic
 	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), req)
-	s.must(ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 // addPartition adds partition 1 with one message.

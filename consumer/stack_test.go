@@ -18,6 +18,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -35,7 +36,7 @@ type stack struct {
 	t       testing.TB
 	fs      vfs.FS
 	control *topicd.Control
-	server  *topicd.Server
+	server  *testserver.Server
 	conn    *ydb.Conn
 	profile topicd.Profile
 	options consumer.Options
@@ -76,17 +77,12 @@ func openAs(t testing.TB, fs vfs.FS, profile topicd.Profile, change ...func(*con
 	return openWith(t, topicd.Options{FS: fs, Profile: profile, EnforceQuota: profile == topicd.ProfileCloud}, change...)
 }
 
-// openWith starts a server with the given options and a Control, and a consumer.
+// openWith starts a server with the given options, and a consumer.
 func openWith(t testing.TB, options topicd.Options, change ...func(*consumer.Options)) *stack {
 	t.Helper()
-	options.Control = topicd.NewControl()
-	s := &stack{t: t, fs: options.FS, profile: options.Profile, control: options.Control}
-	server, err := testserver.New(options)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.server = server
-	s.conn = ydb.InProcess("/local", server.Register)
+	options.Control = topicd.NewControl() // in benchmarks too
+	server := testserver.Start(t, options)
+	s := &stack{t: t, fs: options.FS, profile: options.Profile, server: server, control: server.Control, conn: server.Conn}
 	s.options = consumer.Options{Topics: s.conn.Topics(), Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "sqsgate"}
 	s.options.ReadQuota = options.Profile == topicd.ProfileCloud
 	for _, c := range change {
@@ -110,7 +106,7 @@ func (s *stack) another(address string) *consumer.Consumer {
 
 func (s *stack) close() {
 	s.closeConsumer(s.c)
-	if err := errors.Join(s.conn.Close(context.Background()), s.server.Close()); err != nil {
+	if err := s.server.Close(); err != nil {
 		s.t.Errorf("closing the server: %v", err)
 	}
 }
@@ -176,13 +172,13 @@ func (s *stack) create(path string, partitioning *Ydb_Topic.PartitioningSettings
 	resp, err := s.conn.Topics().CreateTopic(s.t.Context(), &Ydb_Topic.CreateTopicRequest{
 		Path: path, PartitioningSettings: partitioning, Consumers: []*Ydb_Topic.Consumer{{Name: shared}},
 	})
-	s.must(ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 func (s *stack) dropTopic(path string) {
 	s.t.Helper()
 	resp, err := s.conn.Topics().DropTopic(s.t.Context(), &Ydb_Topic.DropTopicRequest{Path: path})
-	s.must(ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 // message is one message to write.
@@ -206,7 +202,7 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 	init := &Ydb_Topic.StreamWriteMessage_InitRequest{
 		Path: topic, Partitioning: &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: partition},
 	}
-	s.must(stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
+	testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: init},
 	}))
 	answer := func() *Ydb_Topic.StreamWriteMessage_FromServer {
@@ -214,7 +210,7 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 		if err == nil {
 			err = ydb.Check(m.GetStatus(), m.GetIssues())
 		}
-		s.must(err)
+		testcheck.Must(s.t, err)
 		return m
 	}
 	answer()
@@ -225,7 +221,7 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 			out.DelaySeconds = m.delay
 		}
 		record, err := codec.Encode(&out)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		data := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{
 			SeqNo: int64(i + 1), CreatedAt: timestamppb.Now(), Data: record.Data, UncompressedSize: int64(len(record.Data)),
 		}
@@ -234,7 +230,7 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 		}
 		request.Messages = append(request.Messages, data)
 	}
-	s.must(stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
+	testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request},
 	}))
 	first := int64(-1)
@@ -251,13 +247,6 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 		}
 	}
 	return first
-}
-
-func (s *stack) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
 }
 
 // plain returns messages that have only a body.
@@ -328,12 +317,12 @@ func (s *stack) delete(q *consumer.Queue, messages ...consumer.Received) {
 	for i, m := range messages {
 		handles[i] = m.Handle
 	}
-	s.must(errors.Join(q.Delete(s.t.Context(), handles)...))
+	testcheck.Must(s.t, errors.Join(q.Delete(s.t.Context(), handles)...))
 }
 
 func (s *stack) hide(q *consumer.Queue, m consumer.Received, d time.Duration) {
 	s.t.Helper()
-	s.must(q.ChangeVisibility(s.t.Context(), []consumer.VisibilityChange{{Handle: m.Handle, Timeout: d}})[0])
+	testcheck.Must(s.t, q.ChangeVisibility(s.t.Context(), []consumer.VisibilityChange{{Handle: m.Handle, Timeout: d}})[0])
 }
 
 func (s *stack) wantCounts(q *consumer.Queue, visible, inFlight, delayed int64) {
@@ -349,7 +338,7 @@ func (s *stack) committed(topic, name string, partition int64) int64 {
 	s.t.Helper()
 	resp, err := s.conn.Topics().DescribeConsumer(s.t.Context(), &Ydb_Topic.DescribeConsumerRequest{Path: topic, Consumer: name, IncludeStats: true})
 	var result Ydb_Topic.DescribeConsumerResult
-	s.must(ydb.Operation(resp.GetOperation(), err, &result))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, &result))
 	for _, p := range result.GetPartitions() {
 		if p.GetPartitionId() == partition {
 			return p.GetPartitionConsumerStats().GetCommittedOffset()
@@ -369,7 +358,7 @@ func (s *stack) fence(partition int64) {
 		Key:   journal.Key{Incarnation: 7, Partition: partition},
 		Acked: func(journal.Ack) {},
 	})
-	s.must(err)
+	testcheck.Must(s.t, err)
 	log.Close()
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 // watcher reads the counts of a queue as monitoring does.
@@ -14,7 +15,7 @@ func watchers() map[string]watcher {
 	return map[string]watcher{
 		"counts": func(s *stack, of consumer.Spec) consumer.Counts {
 			counts, err := s.c.Counts(s.t.Context(), of)
-			s.must(err)
+			testcheck.Must(s.t, err)
 			return counts
 		},
 		"overview": func(s *stack, of consumer.Spec) consumer.Counts {
@@ -83,7 +84,7 @@ func TestMovingMessagesAreCounted(t *testing.T) {
 				s.wantNone(s.c.Queue(of), 0)
 				want(consumer.Counts{InFlight: 3})
 				s.restart()
-				s.must(s.c.Queue(of).Purge(t.Context())) // a purge does not cancel moves
+				testcheck.Must(s.t, s.c.Queue(of).Purge(t.Context())) // a purge does not cancel moves
 				want(consumer.Counts{InFlight: 3})
 				remove()
 				after(t, time.Minute)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -20,7 +21,7 @@ const always = 1 << 20
 
 func TestPurgeNeedsACompleteDescription(t *testing.T) {
 	onEveryVersion(t, func(t *testing.T, s *stack) {
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("a")...)
 		s.write(2, plain("b")...)
 		q := s.standard()
@@ -31,7 +32,7 @@ func TestPurgeNeedsACompleteDescription(t *testing.T) {
 		}
 		release()
 		s.control.IncompleteDescriptions(topic, 1, 3)
-		s.must(q.Purge(t.Context()))
+		testcheck.Must(s.t, q.Purge(t.Context()))
 		s.wantNone(q, time.Second)
 	})
 }
@@ -110,7 +111,7 @@ func TestSplitIsFoundOnceItIsDescribed(t *testing.T) {
 		q, node := s.behindLaggingNode()
 		after(t, time.Minute)
 		node.frozen.Store(true)
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.writeElsewhere(1, "child")
 		after(t, 3*time.Second)
 		node.frozen.Store(false)
@@ -124,7 +125,7 @@ func TestSplitIsFoundOnceItIsDescribed(t *testing.T) {
 func TestPurgeRejectsADescriptionFromBeforeAKnownSplit(t *testing.T) {
 	splitting(t, func(t *testing.T, s *stack) {
 		q, node := s.behindLaggingNode()
-		s.must(s.control.Split(topic, 0))
+		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("child")...)
 		after(t, time.Second)
 		node.frozen.Store(true)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestOrderAcrossSplit splits the partition of a FIFO queue while one message of a group is in flight and another
@@ -28,7 +30,7 @@ func TestOrderAcrossSplit(t *testing.T) {
 		splitEarly(t, db, topic)
 		padding := strings.Repeat("x", 16<<10)
 		sent := 0
-		eventually(t, 2*time.Minute, "a split", func() bool {
+		testcheck.Eventually(t, 2*time.Minute, "a split", func() bool {
 			sent++
 			q.Send(padding, inGroup(fmt.Sprint("other-", sent), fmt.Sprint("other-", sent)))
 			return partitions(t.Context(), t, db, topic) > 1
@@ -48,7 +50,7 @@ func TestOrderAcrossSplit(t *testing.T) {
 			return held
 		}
 		quietUntil := time.Now().Add(3 * time.Second)
-		eventually(t, time.Minute, "the messages of the other groups", func() bool {
+		testcheck.Eventually(t, time.Minute, "the messages of the other groups", func() bool {
 			if early := receive(); len(early) > 0 {
 				t.Fatalf("the group delivered %v while %s is in flight", bodies(early), aws.ToString(first.Body))
 			}
@@ -57,7 +59,7 @@ func TestOrderAcrossSplit(t *testing.T) {
 
 		q.Delete(first)
 		order := []string{aws.ToString(first.Body)}
-		eventually(t, time.Minute, "the rest of the group", func() bool {
+		testcheck.Eventually(t, time.Minute, "the rest of the group", func() bool {
 			got := receive()
 			order = append(order, bodies(got)...)
 			q.Delete(got...)
@@ -89,11 +91,11 @@ func TestCommitsAcrossSplit(t *testing.T) {
 
 		topic := d.topicOf(name)
 		splitEarly(t, db, topic)
-		eventually(t, 2*time.Minute, "a split", func() bool {
+		testcheck.Eventually(t, 2*time.Minute, "a split", func() bool {
 			round(strings.Repeat("x", 8<<10))
 			return partitions(t.Context(), t, db, topic) > 2
 		})
-		eventually(t, 45*time.Second, "a commit on every child that has messages", func() bool {
+		testcheck.Eventually(t, 45*time.Second, "a commit on every child that has messages", func() bool {
 			round("after the split")
 			pass(t, 200*time.Millisecond)
 			committed := 0
@@ -108,6 +110,6 @@ func TestCommitsAcrossSplit(t *testing.T) {
 			}
 			return committed > 0
 		})
-		eventually(t, time.Minute, "the commits of all partitions", func() bool { return allCommitted(t, db, topic, consumer) })
+		testcheck.Eventually(t, time.Minute, "the commits of all partitions", func() bool { return allCommitted(t, db, topic, consumer) })
 	}, "--consumer", consumer)
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // A backup that is taken under load has every send and every delete that was acknowledged before it began.
@@ -59,7 +61,7 @@ func TestBackupUnderLoad(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, 30*time.Second, "the load runs", func() bool { return len(snapshot()) >= 400 })
+	testcheck.Eventually(t, 30*time.Second, "the load runs", func() bool { return len(snapshot()) >= 400 })
 	before, dir := snapshot(), filepath.Join(t.TempDir(), "backup")
 	for _, args := range [][]string{{"backup", dir, "--admin", d.AdminURL()}, {"store", "verify", dir}} {
 		if out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput(); err != nil || !strings.Contains(string(out), dir+" is intact") {

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -17,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
@@ -40,15 +40,10 @@ type faultyServer struct {
 
 func startFaultyServer(t *testing.T, seed uint64) *faultyServer {
 	t.Helper()
+	server := testserver.Start(t, topicd.Options{DataDir: t.TempDir()})
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &faultyServer{Listener: lis, t: t, control: topicd.NewControl(), chance: rand.New(rand.NewPCG(seed, 1)), topics: map[string]bool{}}
-	srv, err := testserver.New(topicd.Options{DataDir: t.TempDir(), Control: s.control})
-	if err != nil {
-		t.Fatal(errors.Join(err, lis.Close()))
-	}
+	testcheck.Must(t, err)
+	s := &faultyServer{Listener: lis, t: t, control: server.Control, chance: rand.New(rand.NewPCG(seed, 1)), topics: map[string]bool{}}
 	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		if p.Stream != 0 && p.Path != "" {
 			s.mu.Lock()
@@ -57,13 +52,7 @@ func startFaultyServer(t *testing.T, seed uint64) *faultyServer {
 		}
 		return topicd.Fault{}
 	})
-	served := make(chan error, 1)
-	go func() { served <- srv.Serve(s) }()
-	t.Cleanup(func() {
-		if err := errors.Join(srv.Close(), <-served); err != nil {
-			t.Error(err)
-		}
-	})
+	server.ListenOn(s)
 	return s
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/testcheck"
 )
 
 // openQueues returns how many queues with this many partitions the topic server has sessions for, by the rule
@@ -73,7 +74,7 @@ func countPartitions(r *countRun, values []int) {
 }
 
 func countNameDepth(r *countRun, values []int) {
-	r.must(cycle(r.conn, r.create(strings.Repeat("d/", values[0]-1)+"q", nil), "m"))
+	testcheck.Must(r, cycle(r.conn, r.create(strings.Repeat("d/", values[0]-1)+"q", nil), "m"))
 	_, err := r.conn.CreateQueue(strings.Repeat("d/", values[0])+"q", nil)
 	r.rejected(err, "OverLimit")
 }
@@ -91,14 +92,14 @@ func countDelayed(r *countRun, values []int) {
 		for i := range batch {
 			batch[i].Data = strings.NewReader("m")
 		}
-		r.must(w.Write(r.Context(), batch...))
+		testcheck.Must(r, w.Write(r.Context(), batch...))
 	}
-	r.must(w.Close(r.Context()))
+	testcheck.Must(r, w.Close(r.Context()))
 	r.Log("the delayed messages are written")
-	r.must(r.conn.Call("SendMessage", map[string]any{"QueueUrl": q.URL, "MessageBody": "visible", "DelaySeconds": 0}, nil))
-	eventually(r, 5*time.Minute, "the visible message arrives", func() bool {
+	testcheck.Must(r, r.conn.Call("SendMessage", map[string]any{"QueueUrl": q.URL, "MessageBody": "visible", "DelaySeconds": 0}, nil))
+	testcheck.Eventually(r, 5*time.Minute, "the visible message arrives", func() bool {
 		got, err := r.conn.Receive(q, 10, 20*time.Second, nil)
-		r.must(err)
+		testcheck.Must(r, err)
 		if len(got) > 1 || len(got) == 1 && string(got[0].Body) != "visible" {
 			r.Fatalf("received %d messages, the first %q; want only the visible one", len(got), got[0].Body)
 		}
@@ -111,12 +112,12 @@ func countDelayed(r *countRun, values []int) {
 
 func countMessageBytes(r *countRun, values []int) {
 	q, body := r.create("large", nil), strings.Repeat("x", values[0])
-	r.must(cycle(r.conn, q, body))
+	testcheck.Must(r, cycle(r.conn, q, body))
 	r.rejected(r.conn.Send(q, sqs.Outgoing{Body: []byte(body + "x")}), "InvalidParameterValueException")
 	first, second := body[:len(body)/2], body[len(body)/2:]
-	r.must(wholeBatch(r.conn.SendBatch(q, []sqs.Outgoing{{Body: []byte(first)}, {Body: []byte(second)}})))
+	testcheck.Must(r, wholeBatch(r.conn.SendBatch(q, []sqs.Outgoing{{Body: []byte(first)}, {Body: []byte(second)}})))
 	r.rejected(wholeBatch(r.conn.SendBatch(q, []sqs.Outgoing{{Body: []byte(first)}, {Body: []byte(second + "x")}})), "BatchRequestTooLong")
-	r.must(drain(r.conn, q, []string{first, second}))
+	testcheck.Must(r, drain(r.conn, q, []string{first, second}))
 }
 
 func countInFlight(r *countRun, values []int) {
@@ -144,8 +145,8 @@ func countInFlight(r *countRun, values []int) {
 	if got, err := r.conn.Receive(q, 1, time.Second, nil); err != nil || len(got) > 0 {
 		r.Errorf("a long poll at the limit returned %d messages and %v, want nothing", len(got), err)
 	}
-	r.must(r.conn.Delete(q, fmt.Append(nil, receipt.Load())))
-	r.must(drain(r.conn, q, []string{"m"}))
+	testcheck.Must(r, r.conn.Delete(q, fmt.Append(nil, receipt.Load())))
+	testcheck.Must(r, drain(r.conn, q, []string{"m"}))
 }
 
 // countFIFORate offers the stated rate for five seconds, and then as much as it can.
@@ -161,7 +162,7 @@ func countFIFORate(r *countRun, values []int) {
 		}
 		return wholeBatch(conn.SendBatch(q, batch))
 	}
-	r.must(send(r.conn)) // opens the queue
+	testcheck.Must(r, send(r.conn)) // opens the queue
 	tick := time.NewTicker(10 * time.Second / time.Duration(values[0]))
 	defer tick.Stop()
 	r.each("batches sent at the rate", 5*values[0]/10, func(conn *sqs.Conn, _ int) error {
@@ -210,14 +211,14 @@ func countMoveTasks(r *countRun, values []int) {
 	r.each("tasks started", n, start)
 	r.rejected(start(r.conn, n), "RequestThrottled")
 	for i := range n {
-		eventually(r, time.Minute, "every task moves messages", func() bool {
+		testcheck.Eventually(r, time.Minute, "every task moves messages", func() bool {
 			var out struct {
 				Results []struct {
 					Status                           string
 					ApproximateNumberOfMessagesMoved int
 				}
 			}
-			r.must(r.conn.Call("ListMessageMoveTasks", map[string]any{"SourceArn": arn(i)}, &out))
+			testcheck.Must(r, r.conn.Call("ListMessageMoveTasks", map[string]any{"SourceArn": arn(i)}, &out))
 			if len(out.Results) != 1 || out.Results[0].Status != "RUNNING" {
 				r.Fatalf("the tasks of %s are %+v, want one that is running", arn(i), out.Results)
 			}

@@ -19,12 +19,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/testcheck"
 )
 
 func (r *countRun) dial(address string) net.Conn {
 	r.Helper()
 	c, err := net.Dial("tcp", address)
-	r.must(err)
+	testcheck.Must(r, err)
 	r.Cleanup(func() { _ = c.Close() }) // the server may have closed it
 	return c
 }
@@ -78,7 +79,7 @@ func (r *countRun) connectionLimit() int {
 	r.Helper()
 	limit := statedValues(r, "limits.connections:")[0]
 	var files syscall.Rlimit
-	r.must(syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
+	testcheck.Must(r, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
 	if runtime.GOOS != "linux" || files.Max < uint64(2*limit) {
 		r.Skipf("the test needs Linux's loopback addresses and %d open files", 2*limit)
 	}
@@ -113,16 +114,16 @@ func countConnections(r *countRun, _ []int) {
 			return errors.New("a long poll got no message")
 		})
 	}
-	eventually(r, time.Minute, "all long polls are waiting", func() bool {
+	testcheck.Eventually(r, time.Minute, "all long polls are waiting", func() bool {
 		r.smallQueueWorks()
 		return r.gauge("sqsgate_gateway_in_flight_requests") >= n
 	})
 	r.rejected(r.from(6).Call("ListQueues", map[string]any{}, nil), "connection")
 	r.smallQueueWorks()
 	for range (n + 9) / 10 {
-		r.must(sendTen(r.conn, q))
+		testcheck.Must(r, sendTen(r.conn, q))
 	}
-	r.must(polls.Wait())
+	testcheck.Must(r, polls.Wait())
 }
 
 func countConnectionsPerAddress(r *countRun, _ []int) {
@@ -131,7 +132,7 @@ func countConnectionsPerAddress(r *countRun, _ []int) {
 	}
 	r.connectAll(r.connectionLimit()/2, func(int) int { return 2 })
 	r.rejected(r.from(2).Call("ListQueues", map[string]any{}, nil), "connection")
-	r.must(r.from(3).Call("ListQueues", map[string]any{}, nil))
+	testcheck.Must(r, r.from(3).Call("ListQueues", map[string]any{}, nil))
 	r.smallQueueWorks()
 }
 

@@ -21,6 +21,7 @@ import (
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/testcheck"
 )
 
 const (
@@ -45,12 +46,12 @@ func startCountRun(t *testing.T) *countRun {
 	r := &countRun{T: t, d: newDeployment(t, separate)}
 	var err error
 	r.endpoint, err = sqs.ParseEndpoint(r.d.Endpoint(), false)
-	r.must(err)
+	testcheck.Must(r, err)
 	r.conn = r.connect(r.endpoint)
 	conn := r.connect(r.endpoint)
 	small, err := conn.CreateQueue("small", nil)
-	r.must(err)
-	r.must(cycle(conn, small, "first"))
+	testcheck.Must(r, err)
+	testcheck.Must(r, cycle(conn, small, "first"))
 
 	done := make(chan struct{})
 	go func() {
@@ -77,14 +78,7 @@ func startCountRun(t *testing.T) *countRun {
 func (r *countRun) smallQueueWorks() {
 	r.Helper()
 	from := r.cycles.Load()
-	eventually(r, countTimeout, "a cycle of the small queue", func() bool { return r.cycles.Load() >= from+2 })
-}
-
-func (r *countRun) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
+	testcheck.Eventually(r, countTimeout, "a cycle of the small queue", func() bool { return r.cycles.Load() >= from+2 })
 }
 
 // rejected checks the code of an error of the sqsload client.
@@ -104,7 +98,7 @@ func (r *countRun) connect(endpoint sqs.Endpoint) *sqs.Conn {
 func (r *countRun) create(name string, a attributes) sqs.Queue {
 	r.Helper()
 	q, err := r.conn.CreateQueue(name, a)
-	r.must(err)
+	testcheck.Must(r, err)
 	return q
 }
 
@@ -127,7 +121,7 @@ func (r *countRun) each(what string, n int, do func(conn *sqs.Conn, i int) error
 	}
 	err := group.Wait()
 	r.Logf("%s: %d in %v, then %d streams", what, n, time.Since(began).Round(time.Millisecond), r.gauge("sqsgate_ydb_streams"))
-	r.must(err)
+	testcheck.Must(r, err)
 }
 
 // gauge returns a metric of the gateway that has no labels.
@@ -146,7 +140,7 @@ func (r *countRun) gauge(name string) int {
 func (r *countRun) attribute(q sqs.Queue, name string) string {
 	r.Helper()
 	var out struct{ Attributes map[string]string }
-	r.must(r.conn.Call("GetQueueAttributes", map[string]any{"QueueUrl": q.URL, "AttributeNames": []string{name}}, &out))
+	testcheck.Must(r, r.conn.Call("GetQueueAttributes", map[string]any{"QueueUrl": q.URL, "AttributeNames": []string{name}}, &out))
 	return out.Attributes[name]
 }
 
@@ -155,7 +149,7 @@ func (r *countRun) written(topic string, partitions int) func() bool {
 	db := r.d.YDB(r)
 	return func() bool {
 		described, err := db.Topic().Describe(r.Context(), topic, topicoptions.IncludePartitionStats())
-		r.must(err)
+		testcheck.Must(r, err)
 		if len(described.Partitions) != partitions {
 			r.Fatalf("%s has %d partitions, want %d", topic, len(described.Partitions), partitions)
 		}

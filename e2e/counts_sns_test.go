@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/testcheck"
 )
 
 func rawDelivery() attributes { return attributes{"RawMessageDelivery": "true"} }
@@ -40,7 +41,7 @@ func countPublicationBytes(r *countRun, values []int) {
 		p, q := r.subscribed(fmt.Sprint("size", size), a, rawDelivery())
 		body := strings.Repeat("x", size)
 		p.publish(sns.PublishInput{Message: &body})
-		r.must(drain(r.conn, sqs.NewQueue(*q.URL), []string{body}))
+		testcheck.Must(r, drain(r.conn, sqs.NewQueue(*q.URL), []string{body}))
 		_, err := p.client.Publish(r.Context(), &sns.PublishInput{TopicArn: p.ARN, Message: aws.String(body + "x")})
 		wantCode(r, "one more byte", err, "InvalidParameter")
 	}
@@ -50,7 +51,7 @@ func countAttributes(r *countRun, values []int) {
 	p, q := r.subscribed("attributes", nil, nil)
 	p.publish(withAttributes(p, values[0]))
 	var envelope struct{ MessageAttributes map[string]any }
-	r.must(json.Unmarshal([]byte(*q.ReceiveOne().Body), &envelope))
+	testcheck.Must(r, json.Unmarshal([]byte(*q.ReceiveOne().Body), &envelope))
 	if got := len(envelope.MessageAttributes); got != values[0] {
 		r.Errorf("%d attributes were delivered, want %d", got, values[0])
 	}
@@ -125,7 +126,7 @@ func countFilterPolicy(r *countRun, values []int) {
 		p, q := r.subscribed(fmt.Sprint("filter", i), nil, a)
 		p.publish(withAttributes(p, 0))
 		p.publish(withAttributes(p, values[1]))
-		r.must(drain(r.conn, sqs.NewQueue(*q.URL), []string{strconv.Itoa(values[1])}))
+		testcheck.Must(r, drain(r.conn, sqs.NewQueue(*q.URL), []string{strconv.Itoa(values[1])}))
 		q.WantNone(0)
 		_, err := p.client.Subscribe(r.Context(), &sns.SubscribeInput{
 			TopicArn: p.ARN, Protocol: aws.String("sqs"), Endpoint: aws.String(*q.arn() + "-other"), Attributes: attributes{"FilterPolicy": policy(values[i] + 1)},
@@ -144,11 +145,11 @@ func countTags(r *countRun, values []int) {
 		tags[i] = types.Tag{Key: aws.String(fmt.Sprintf("%0128d", i)), Value: aws.String(strings.Repeat("v", 256))} // the longest allowed
 	}
 	_, err := p.client.TagResource(r.Context(), &sns.TagResourceInput{ResourceArn: p.ARN, Tags: tags[1:]})
-	r.must(err)
+	testcheck.Must(r, err)
 	_, err = p.client.TagResource(r.Context(), &sns.TagResourceInput{ResourceArn: p.ARN, Tags: tags[:1]})
 	wantCode(r, "one more tag", err, "TagLimitExceeded")
 	out, err := p.client.ListTagsForResource(r.Context(), &sns.ListTagsForResourceInput{ResourceArn: p.ARN})
-	r.must(err)
+	testcheck.Must(r, err)
 	if len(out.Tags) != values[0] {
 		r.Errorf("the topic has %d tags, want %d", len(out.Tags), values[0])
 	}

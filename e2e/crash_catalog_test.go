@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestKillWhileQueuesChange kills the processes while queues are created, changed and deleted. Every
@@ -50,7 +52,7 @@ func TestKillWhileQueuesChange(t *testing.T) {
 				})
 			}
 			enough := responded.Load() + int64(10+rand.IntN(20))
-			eventually(t, 30*time.Second, "queues are made", func() bool { return responded.Load() >= enough })
+			testcheck.Eventually(t, 30*time.Second, "queues are made", func() bool { return responded.Load() >= enough })
 			d.Kill()
 			cancel()
 			running.Wait()

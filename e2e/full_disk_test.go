@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"net"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -14,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
@@ -39,26 +39,9 @@ func TestFullDisk(t *testing.T) {
 	const plenty, some, none = 1 << 40, 100 << 20, 10 << 20
 	disk := &fillable{FS: vfs.Default}
 	disk.room.Store(plenty)
-	srv, err := testserver.New(topicd.Options{DataDir: filepath.Join(t.TempDir(), "data"), FS: disk, State: "/local/sqsgate"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error, 1)
-	go func() { served <- srv.Serve(lis) }()
-	t.Cleanup(func() {
-		if err := srv.Close(); err != nil {
-			t.Errorf("closing the topic server: %v", err)
-		}
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-	})
+	srv := testserver.Start(t, topicd.Options{DataDir: filepath.Join(t.TempDir(), "data"), FS: disk, State: "/local/sqsgate"})
 	d := &Deployment{t: t, split: true, flags: []string{"--request-timeout", "1s"}}
-	d.last.Topic = lis.Addr().String()
+	d.last.Topic = srv.Listen()
 	d.StartGateway()
 	t.Cleanup(func() {
 		d.KillGateway()
@@ -78,7 +61,7 @@ func TestFullDisk(t *testing.T) {
 	held := q.ReceiveOne(visibleAfter(600))
 
 	disk.room.Store(some)
-	eventually(t, 20*time.Second, "the server notices the full disk", func() bool { return srv.Disk().Full })
+	testcheck.Eventually(t, 20*time.Second, "the server notices the full disk", func() bool { return srv.Disk().Full })
 	wantFull := func(what string, err error) {
 		t.Helper()
 		if wantCode(t, what, err, "ServiceUnavailable"); err == nil || !strings.Contains(err.Error(), "disk is full") {
@@ -111,16 +94,16 @@ func TestFullDisk(t *testing.T) {
 	q.Delete(gone)
 
 	disk.room.Store(none)
-	_, err = a.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: q.URL, ReceiptHandle: held.ReceiptHandle})
+	_, err := a.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: q.URL, ReceiptHandle: held.ReceiptHandle})
 	wantCode(t, "deleting below the reserve", err, "ServiceUnavailable")
 
 	disk.room.Store(plenty)
 	var second *sqs.SendMessageOutput
-	eventually(t, 20*time.Second, "sends are taken again", func() bool {
+	testcheck.Eventually(t, 20*time.Second, "sends are taken again", func() bool {
 		_, err := a.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: q.URL, MessageBody: aws.String("after")})
 		return err == nil
 	})
-	eventually(t, 20*time.Second, "FIFO sends are taken again", func() bool {
+	testcheck.Eventually(t, 20*time.Second, "FIFO sends are taken again", func() bool {
 		second, err = a.SendMessage(t.Context(), &sqs.SendMessageInput{
 			QueueUrl: ordered.URL, MessageBody: aws.String("2"), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("2"),
 		})
@@ -129,7 +112,7 @@ func TestFullDisk(t *testing.T) {
 	if got := ordered.Receive(10, 10); len(got) != 2 || *got[0].MessageId != *first.MessageId || *got[1].MessageId != *second.MessageId {
 		t.Errorf("the FIFO queue has %v, want each send once", bodies(got))
 	}
-	eventually(t, 20*time.Second, "deletes are taken again", func() bool { // its partition retries after a backoff
+	testcheck.Eventually(t, 20*time.Second, "deletes are taken again", func() bool { // its partition retries after a backoff
 		_, err := a.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: q.URL, ReceiptHandle: held.ReceiptHandle})
 		return err == nil
 	})
@@ -141,7 +124,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	delete(missing, aws.ToString(held.MessageId))
 	delete(missing, aws.ToString(gone.MessageId))
-	eventually(t, 20*time.Second, "all that was sent before comes", func() bool {
+	testcheck.Eventually(t, 20*time.Second, "all that was sent before comes", func() bool {
 		for _, m := range q.Receive(10, 1) {
 			delete(missing, aws.ToString(m.MessageId))
 		}

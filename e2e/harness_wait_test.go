@@ -23,7 +23,7 @@ func eventually(t testing.TB, timeout time.Duration, what string, done func() bo
 }
 
 // pass sleeps, for tests of the expiry of a visibility timeout or a delay. To wait for an event, use
-// eventually.
+// testcheck.Eventually.
 func pass(t testing.TB, d time.Duration) {
 	t.Helper()
 	timer := time.NewTimer(d)

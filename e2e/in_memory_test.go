@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // inMemory starts a server in memory, in a working directory that must stay empty.
@@ -80,7 +82,7 @@ func TestInMemoryBound(t *testing.T) {
 		t.Fatalf("after %d MiB: %v", sent, err)
 	}
 	q.Delete(q.ReceiveAll(sent - 1)...)
-	eventually(t, 30*time.Second, "room for a send", func() bool {
+	testcheck.Eventually(t, 30*time.Second, "room for a send", func() bool {
 		_, err = q.SendMessage(t.Context(), in)
 		return err == nil
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/members"
 )
 
@@ -80,7 +81,7 @@ func TestMisconfiguredGatewaysStayOut(t *testing.T) {
 		}
 	}
 	for name, c := range cases {
-		eventually(t, 10*time.Second, fmt.Sprintf("%s reports %q", name, c.reason), func() bool { return strings.Contains(f.notReady(name), c.reason) })
+		testcheck.Eventually(t, 10*time.Second, fmt.Sprintf("%s reports %q", name, c.reason), func() bool { return strings.Contains(f.notReady(name), c.reason) })
 	}
 	f.agree(3)
 }
@@ -108,7 +109,7 @@ func TestUpgradeWaitsForEarlierGateways(t *testing.T) {
 		t.Errorf("CreateQueue beside an earlier version: %v", err)
 	}
 	leave()
-	eventually(t, 20*time.Second, "the gateway serves", func() bool { return f.notReady("new") == "" && create() == nil })
+	testcheck.Eventually(t, 20*time.Second, "the gateway serves", func() bool { return f.notReady("new") == "" && create() == nil })
 }
 
 // writeHeartbeats imitates a gateway of the previous version, until leave is called.

@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/internal/testcheck"
 )
 
 // fresh creates a queue for this test only.
@@ -218,7 +220,7 @@ func oldHandle(t *testing.T, a *Actions) {
 	first := q.ReceiveOne(visibleAfter(1))
 	second := q.ReceiveOne(visibleAfter(1))
 	q.Delete(first) // no error, and the message need not be gone
-	eventually(t, 5*time.Second, "the second lease ends", func() bool { return q.Counts() != [3]string{"0", "1", "0"} })
+	testcheck.Eventually(t, 5*time.Second, "the second lease ends", func() bool { return q.Counts() != [3]string{"0", "1", "0"} })
 	q.Delete(second)
 	q.WantNone(0)
 	if got := q.Counts(); got != [3]string{"0", "0", "0"} {

@@ -21,6 +21,8 @@ import (
 	ydb "github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestOversize checks that a Topic API message too large for any response blocks nothing, even across a kill.
@@ -67,7 +69,7 @@ func TestOversize(t *testing.T) {
 				t.Errorf("%s: received %q", queueName(q), got)
 			}
 			q.WantNone(1)
-			eventually(t, 20*time.Second, "the queue is empty", func() bool { return q.Counts() == [3]string{"0", "0", "0"} })
+			testcheck.Eventually(t, 20*time.Second, "the queue is empty", func() bool { return q.Counts() == [3]string{"0", "0", "0"} })
 		}
 		for _, q := range dead {
 			q.WantNone(1)

@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
@@ -150,13 +151,13 @@ func TestWorkerKilled(t *testing.T) {
 		const all = 600
 		for _, enough := range []int{150, 350} {
 			kill := startWorker(t, *q.URL, h)
-			eventually(t, topicTimeout, fmt.Sprintf("%d messages are handled", enough), func() bool { return h.atLeast(enough) })
+			testcheck.Eventually(t, topicTimeout, fmt.Sprintf("%d messages are handled", enough), func() bool { return h.atLeast(enough) })
 			kill()
 		}
 		kill := startWorker(t, *q.URL, h)
-		eventually(t, topicTimeout, "all messages are handled", func() bool { return h.atLeast(all) })
+		testcheck.Eventually(t, topicTimeout, "all messages are handled", func() bool { return h.atLeast(all) })
 		l.wait(cancel)
-		eventually(t, topicTimeout, "the queue is empty", func() bool { return q.Counts() == [3]string{"0", "0", "0"} })
+		testcheck.Eventually(t, topicTimeout, "the queue is empty", func() bool { return q.Counts() == [3]string{"0", "0", "0"} })
 		kill()
 		if written := l.written.Load(); written != all || h.count != all {
 			t.Errorf("%d written and %d handled, want %d", written, h.count, all)

@@ -12,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/internal/testcheck"
 )
 
 // redriven creates a queue whose messages move to dead after one receive.
@@ -27,7 +29,7 @@ func (q *Queue) arn() *string { return aws.String(q.Attributes()["QueueArn"]) }
 // die turns the queue's visible messages into dead letters.
 func (q *Queue) die(dead *Queue, want string) {
 	q.t.Helper()
-	eventually(q.t, 20*time.Second, "the messages are dead letters", func() bool {
+	testcheck.Eventually(q.t, 20*time.Second, "the messages are dead letters", func() bool {
 		q.Receive(10, 0)
 		return q.Counts()[0] == "0" && dead.Counts()[0] == want
 	})
@@ -47,7 +49,7 @@ func (q *Queue) tasks() []types.ListMessageMoveTasksResultEntry {
 func (q *Queue) ended(state string) types.ListMessageMoveTasksResultEntry {
 	q.t.Helper()
 	var last types.ListMessageMoveTasksResultEntry
-	eventually(q.t, 20*time.Second, "the task is "+state, func() bool {
+	testcheck.Eventually(q.t, 20*time.Second, "the task is "+state, func() bool {
 		if list := q.tasks(); len(list) > 0 {
 			last = list[0]
 		}
@@ -189,7 +191,7 @@ func moveCancelled(t *testing.T, a *Actions) {
 	if aws.ToString(running.TaskHandle) != *started.TaskHandle || aws.ToInt64(running.ApproximateNumberOfMessagesToMove) != 30 {
 		t.Errorf("the task runs as %+v; its handle is %s", running, *started.TaskHandle)
 	}
-	eventually(t, 20*time.Second, "the first message has moved", func() bool { return q.Counts()[0] != "0" })
+	testcheck.Eventually(t, 20*time.Second, "the first message has moved", func() bool { return q.Counts()[0] != "0" })
 	stopped, err := a.CancelMessageMoveTask(t.Context(), &sqs.CancelMessageMoveTaskInput{TaskHandle: started.TaskHandle})
 	if err != nil || stopped.ApproximateNumberOfMessagesMoved > 29 {
 		t.Fatalf("%+v, %v", stopped, err)

@@ -22,6 +22,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/internal/testcheck"
 )
 
 // fleet is three gateways that share one topicd.
@@ -112,7 +114,7 @@ func (f *fleet) api(name, path string, into any) error {
 // agree waits until all running gateways see n members.
 func (f *fleet) agree(n int) {
 	f.t.Helper()
-	eventually(f.t, 20*time.Second, "the gateways agree", func() bool {
+	testcheck.Eventually(f.t, 20*time.Second, "the gateways agree", func() bool {
 		for _, name := range f.names() {
 			var list struct {
 				Gateways []struct{ Name string }
@@ -261,7 +263,7 @@ func TestRollingRestart(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	go b.watch(ctx)
-	eventually(t, 10*time.Second, "the balancer has all gateways", func() bool { return len(b.ready()) == 3 })
+	testcheck.Eventually(t, 10*time.Second, "the balancer has all gateways", func() bool { return len(b.ready()) == 3 })
 	// A stopping gateway eventually closes idle connections, even if the client is about to use one.
 	transport := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second, DialContext: b.dial}
 	defer transport.CloseIdleConnections()
@@ -363,7 +365,7 @@ func TestUnusedConnectionAtAStop(t *testing.T) {
 	}
 	stopped := make(chan error, 1)
 	go func() { stopped <- p.stop() }()
-	eventually(t, 10*time.Second, "no further connection is taken", func() bool {
+	testcheck.Eventually(t, 10*time.Second, "no further connection is taken", func() bool {
 		c, err := dial()
 		return err != nil || c.Close() != nil
 	})

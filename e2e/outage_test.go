@@ -12,6 +12,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // readiness gets /readyz.
@@ -47,7 +49,7 @@ func (d *Deployment) admin(t testing.TB, path string) (status int, body string) 
 // awaitReady waits until a gateway that lost its topic server is ready again.
 func (d *Deployment) awaitReady(t testing.TB) {
 	t.Helper()
-	eventually(t, 30*time.Second, "the gateway is ready", func() bool {
+	testcheck.Eventually(t, 30*time.Second, "the gateway is ready", func() bool {
 		status, _ := d.readiness(t)
 		return status == http.StatusOK && strings.Contains(d.unserved(t), `"not_served": []`)
 	})
@@ -68,7 +70,7 @@ func TestOutage(t *testing.T) {
 	ordered.Send("1", inGroup("g", "1"))
 
 	d.KillTopicd()
-	eventually(t, 10*time.Second, "/readyz tells of the loss", func() bool {
+	testcheck.Eventually(t, 10*time.Second, "/readyz tells of the loss", func() bool {
 		status, why := d.readiness(t)
 		return status == http.StatusServiceUnavailable && strings.Contains(why, "connection")
 	})

@@ -10,6 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/internal/testcheck"
 )
 
 // The command shows the same messages at every gateway, and leaves them to be received.
@@ -18,9 +20,7 @@ func TestPeekAtEveryGateway(t *testing.T) {
 	f := newFleet(t)
 	check := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.Must(t, err)
 	}
 	client := f.at("a")
 	q, err := client.CreateQueue(t.Context(), &sqs.CreateQueueInput{

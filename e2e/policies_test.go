@@ -14,6 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsgate/internal/testcheck"
 )
 
 const (
@@ -98,7 +100,7 @@ func TestEnforcedPolicies(t *testing.T) {
 		setPolicy(billing, cdkPolicy, *topic.ARN)
 		topic.publish(sns.PublishInput{Message: aws.String("with a grant")})
 		wantEqual(t, "the delivery", *billing.ReceiveOne().Body, "with a grant")
-		eventually(t, 5*time.Second, "the reason in the log", func() bool {
+		testcheck.Eventually(t, 5*time.Second, "the reason in the log", func() bool {
 			return strings.Contains(d.GatewayLog(), ":billing allows sqs:SendMessage to "+*topic.ARN)
 		})
 	}, "--auth-mode=sigv4", "--auth-keys-file", keys, "--auth-policies=enforce")

@@ -13,6 +13,8 @@ import (
 	ydb "github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+
+	"sqsgate/internal/testcheck"
 )
 
 // splitQueueGroups is the number of groups in a splitQueue. A partition splits only if its groups use several producers.
@@ -47,7 +49,7 @@ func splitAll(t *testing.T, queues []*splitQueue) {
 			q.rounds++
 		}
 	}
-	eventually(t, time.Minute, "the splits", func() bool {
+	testcheck.Eventually(t, time.Minute, "the splits", func() bool {
 		sendRounds()
 		pass(t, 200*time.Millisecond) // a low rate keeps the backlog small
 		return !slices.ContainsFunc(queues, (*splitQueue).hasActiveRoot)
@@ -77,7 +79,7 @@ func (q *splitQueue) hasActiveRoot() bool {
 func (q *splitQueue) wantBlocked() {
 	q.t.Helper()
 	want := [3]string{strconv.Itoa(q.rounds * splitQueueGroups), strconv.Itoa(splitQueueGroups), "0"}
-	eventually(q.t, time.Minute, fmt.Sprintf("the counts %v in %s", want, q.topic), func() bool { return q.Counts() == want })
+	testcheck.Eventually(q.t, time.Minute, fmt.Sprintf("the counts %v in %s", want, q.topic), func() bool { return q.Counts() == want })
 	q.WantNone(1)
 }
 

@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestRollingUpgrade replaces three gateways of the latest release one at a time, while cursors deliver to
@@ -84,7 +86,7 @@ func TestRollingUpgrade(t *testing.T) {
 	wantEvents(t, fast, acknowledged)
 	wantEvents(t, slow, acknowledged)
 	for _, q := range drained {
-		eventually(t, time.Minute, "the commits of all partitions of "+q.topic, q.isCommitted)
+		testcheck.Eventually(t, time.Minute, "the commits of all partitions of "+q.topic, q.isCommitted)
 	}
 }
 
@@ -138,14 +140,14 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 		wantEqual(t, "consumers while a gateway of the release runs", consumersOf(t, d, "ledger.fifo")+consumersOf(t, d, "events"), 2+7)
 		d.upgradeMember(t, i)
 	}
-	eventually(t, time.Minute, "the subscriptions without a backlog are cursors", func() bool {
+	testcheck.Eventually(t, time.Minute, "the subscriptions without a backlog are cursors", func() bool {
 		return consumersOf(t, d, "ledger.fifo") == 1 && consumersOf(t, d, "events") <= 2
 	})
 	wantEqual(t, "consumers while the backlog of slow is being delivered", consumersOf(t, d, "events"), 2)
 	succeed(a.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{
 		QueueUrl: slow.URL, Attributes: attributes{"YdbPartitionWriteSpeedBytes": "4194304"},
 	}))(t)
-	eventually(t, time.Minute, "the subscription with a backlog is a cursor", func() bool { return consumersOf(t, d, "events") == 1 })
+	testcheck.Eventually(t, time.Minute, "the subscription with a backlog is a cursor", func() bool { return consumersOf(t, d, "events") == 1 })
 	pass(t, 500*time.Millisecond)
 
 	published, acknowledged := stopLedger(), stopEvents()

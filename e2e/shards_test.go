@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestShardedCommits loads a sharded queue until a partition has split. Every shard must then commit its
@@ -25,11 +27,11 @@ func TestShardedCommits(t *testing.T) {
 		}
 		q.Delete(q.ReceiveAll(groups)...)
 	}
-	eventually(t, 2*time.Minute, "a split", func() bool {
+	testcheck.Eventually(t, 2*time.Minute, "a split", func() bool {
 		round()
 		return partitions(t.Context(), t, db, topic) > 2
 	})
 	round()
-	eventually(t, time.Minute, "the commits of all partitions", func() bool { return allCommitted(t, db, topic, "shards") })
+	testcheck.Eventually(t, time.Minute, "the commits of all partitions", func() bool { return allCommitted(t, db, topic, "shards") })
 	q.WantNone(1)
 }

@@ -27,6 +27,7 @@ import (
 
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testca"
+	"sqsgate/internal/testcheck"
 )
 
 // secureGateway is an embedded server with TLS on both HTTP ports, a keys file and an audit log.
@@ -41,7 +42,7 @@ type secureGateway struct {
 func newSecureGateway(t *testing.T, clientCertificates bool) *secureGateway {
 	t.Parallel()
 	g := &secureGateway{t: t, dir: t.TempDir(), ca: testca.New()}
-	g.must(g.ca.Issue("first").Write(g.file("crt"), g.file("key")))
+	testcheck.Must(g.t, g.ca.Issue("first").Write(g.file("crt"), g.file("key")))
 	g.write("ca", g.ca.PEM)
 	g.key = g.addKey("--principal", "operator")
 	args := []string{
@@ -63,17 +64,10 @@ func newSecureGateway(t *testing.T, clientCertificates bool) *secureGateway {
 	return g
 }
 
-func (g *secureGateway) must(err error) {
-	g.t.Helper()
-	if err != nil {
-		g.t.Fatal(err)
-	}
-}
-
 func (g *secureGateway) file(name string) string { return filepath.Join(g.dir, name) }
 
 func (g *secureGateway) write(name string, content []byte) {
-	g.must(os.WriteFile(g.file(name), content, 0o600))
+	testcheck.Must(g.t, os.WriteFile(g.file(name), content, 0o600))
 }
 
 func (g *secureGateway) read(name string) string {
@@ -93,27 +87,14 @@ func (g *secureGateway) run(args ...string) string {
 func (g *secureGateway) addKey(flags ...string) (key aws.Credentials) {
 	out := g.run(append([]string{"keys", "add", "--file", g.file("keys")}, flags...)...)
 	_, err := fmt.Sscanf(out, "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", &key.AccessKeyID, &key.SecretAccessKey)
-	g.must(err)
+	testcheck.Must(g.t, err)
 	return key
-}
-
-func (g *secureGateway) await(what string, holds func() bool) {
-	g.t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for range 1000 {
-		if holds() {
-			return
-		}
-		<-tick.C
-	}
-	g.t.Fatalf("%s: not within 20 s", what)
 }
 
 // awaitRecord returns the first audit record with this port, action and outcome.
 func (g *secureGateway) awaitRecord(port, action string, outcome audit.Outcome) (e audit.Event) {
 	g.t.Helper()
-	g.await(fmt.Sprintf("audit record %s %s %s", port, action, outcome), func() bool {
+	testcheck.Eventually(g.t, 20*time.Second, fmt.Sprintf("audit record %s %s %s", port, action, outcome), func() bool {
 		for line := range strings.Lines(g.read("audit")) {
 			if e = (audit.Event{}); json.Unmarshal([]byte(line), &e) == nil && e.Port == port && e.Action == action && e.Outcome == outcome {
 				return true
@@ -142,7 +123,7 @@ func (g *secureGateway) sqs(client *http.Client, key aws.Credentials) *sqs.Clien
 func (g *secureGateway) createQueue(client *sqs.Client) *string {
 	g.t.Helper()
 	out, err := client.CreateQueue(g.t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("orders"), Attributes: map[string]string{"VisibilityTimeout": "600"}})
-	g.must(err)
+	testcheck.Must(g.t, err)
 	if want := "https://" + g.addr.SQS + "/000000000000/orders"; *out.QueueUrl != want {
 		g.t.Fatalf("queue URL %s, want %s", *out.QueueUrl, want)
 	}
@@ -152,10 +133,10 @@ func (g *secureGateway) createQueue(client *sqs.Client) *string {
 func (g *secureGateway) get(client *http.Client, path string) (status int, body string) {
 	g.t.Helper()
 	res, err := client.Get("https://" + g.addr.Admin + path)
-	g.must(err)
+	testcheck.Must(g.t, err)
 	defer func() { _ = res.Body.Close() }()
 	raw, err := io.ReadAll(res.Body)
-	g.must(err)
+	testcheck.Must(g.t, err)
 	if res.ProtoMajor != 1 {
 		g.t.Errorf("the server negotiated %s", res.Proto)
 	}
@@ -164,7 +145,7 @@ func (g *secureGateway) get(client *http.Client, path string) (status int, body 
 
 func (g *secureGateway) servedName(address string) string {
 	c, err := tls.Dial("tcp", address, g.ca.Client())
-	g.must(err)
+	testcheck.Must(g.t, err)
 	defer func() { _ = c.Close() }()
 	return c.ConnectionState().PeerCertificates[0].Subject.CommonName
 }
@@ -204,7 +185,7 @@ func (g *secureGateway) load(queue *string, key aws.Credentials) (stop func()) {
 		workers.Wait()
 	}
 	g.t.Cleanup(stop)
-	g.await("the start of the load", func() bool { return cycles.Load() >= 8 })
+	testcheck.Eventually(g.t, 20*time.Second, "the start of the load", func() bool { return cycles.Load() >= 8 })
 	return stop
 }
 
@@ -229,7 +210,7 @@ func TestTLSRotationUnderLoad(t *testing.T) {
 	g.write("key", second.Key)
 	g.write("keys", []byte(keys))
 	next := g.addKey()
-	g.await("the second certificate", func() bool { return g.servedName(g.addr.SQS) == "second" && g.servedName(g.addr.Admin) == "second" })
+	testcheck.Eventually(g.t, 20*time.Second, "the second certificate", func() bool { return g.servedName(g.addr.SQS) == "second" && g.servedName(g.addr.Admin) == "second" })
 	g.awaitRecord("", "AddKey", audit.Success)
 	stopNext := g.load(queue, next)
 	stopOld()
@@ -242,7 +223,7 @@ func TestTLSRotationUnderLoad(t *testing.T) {
 	if e := g.awaitRecord("sqs", "ListQueues", audit.Denied); e.AccessKeyID != g.key.AccessKeyID || e.Principal != "" {
 		t.Errorf("the denial: %+v", e)
 	}
-	g.must(g.stop())
+	testcheck.Must(g.t, g.stop())
 	for _, secret := range []string{g.key.SecretAccessKey, next.SecretAccessKey, "confidential", "PRIVATE KEY"} {
 		if strings.Contains(g.read("audit")+g.log.String(), secret) {
 			t.Errorf("a log contains %q", secret)
@@ -266,14 +247,14 @@ func TestTLSDisconnectEndsLongPoll(t *testing.T) {
 	go func() {
 		_, _ = client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20})
 	}()
-	g.await("the long poll", inFlight("1"))
+	testcheck.Eventually(g.t, 20*time.Second, "the long poll", inFlight("1"))
 	disconnect()
 	begin := time.Now()
-	if g.await("the end of the long poll", inFlight("0")); time.Since(begin) > 10*time.Second {
+	if testcheck.Eventually(g.t, 20*time.Second, "the end of the long poll", inFlight("0")); time.Since(begin) > 10*time.Second {
 		t.Fatal("the long poll outlived its connection")
 	}
 	_, err := client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: queue, MessageBody: aws.String("m")})
-	g.must(err)
+	testcheck.Must(g.t, err)
 	if out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 5}); err != nil || len(out.Messages) != 1 {
 		t.Errorf("the message went to the closed connection: %v", err)
 	}
@@ -287,18 +268,18 @@ func TestTLSDisconnectReleasesUnsentMessages(t *testing.T) {
 	queue := g.createQueue(client)
 	for range 10 {
 		_, err := client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: queue, MessageBody: aws.String(strings.Repeat("x", 1<<20))})
-		g.must(err)
+		testcheck.Must(g.t, err)
 	}
 	count := func(name types.QueueAttributeName) string {
 		out, err := client.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: queue, AttributeNames: []types.QueueAttributeName{name}})
-		g.must(err)
+		testcheck.Must(g.t, err)
 		return out.Attributes[string(name)]
 	}
 	// A receive returns only what is loaded, so each message is received and returned once.
 	var handles []*string
-	g.await("all messages", func() bool {
+	testcheck.Eventually(g.t, 20*time.Second, "all messages", func() bool {
 		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, MaxNumberOfMessages: 10})
-		g.must(err)
+		testcheck.Must(g.t, err)
 		for _, m := range out.Messages {
 			handles = append(handles, m.ReceiptHandle)
 		}
@@ -306,13 +287,13 @@ func TestTLSDisconnectReleasesUnsentMessages(t *testing.T) {
 	})
 	for _, handle := range handles {
 		_, err := client.ChangeMessageVisibility(t.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: queue, ReceiptHandle: handle})
-		g.must(err)
+		testcheck.Must(g.t, err)
 	}
 	leased := ""
 	_, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, MaxNumberOfMessages: 10, WaitTimeSeconds: 5}, func(o *sqs.Options) {
 		o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
 			res, err := plainBodies{web}.Do(r)
-			g.must(err)
+			testcheck.Must(g.t, err)
 			leased = count(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible)
 			return nil, errors.Join(io.ErrClosedPipe, res.Body.Close())
 		})
@@ -320,13 +301,13 @@ func TestTLSDisconnectReleasesUnsentMessages(t *testing.T) {
 	if !errors.Is(err, io.ErrClosedPipe) || leased != "10" {
 		t.Fatalf("%s messages were in flight: %v", leased, err)
 	}
-	g.await("the release of messages", func() bool { return count(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible) == "0" })
+	testcheck.Eventually(g.t, 20*time.Second, "the release of messages", func() bool { return count(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible) == "0" })
 }
 
 func TestTLSBetweenGateways(t *testing.T) {
 	t.Parallel()
 	g := &secureGateway{t: t, dir: t.TempDir(), ca: testca.New()}
-	g.must(g.ca.Issue("gateway").Write(g.file("crt"), g.file("key")))
+	testcheck.Must(g.t, g.ca.Issue("gateway").Write(g.file("crt"), g.file("key")))
 	g.write("ca", g.ca.PEM)
 	store := launch(t, "topicd", new(tail), "topicd", "--topic-listen=127.0.0.1:0", "--data-dir", g.file("data"), "--tls-cert", g.file("crt"), "--tls-key", g.file("key"))
 	t.Cleanup(store.kill)
@@ -341,7 +322,7 @@ func TestTLSBetweenGateways(t *testing.T) {
 	queue := g.createQueue(clients[1])
 	for i, client := range clients { // one of the two forwards its receive to the queue's owner
 		_, err := clients[1-i].SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: queue, MessageBody: aws.String("m")})
-		g.must(err)
+		testcheck.Must(g.t, err)
 		if out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 10}); err != nil || len(out.Messages) != 1 {
 			t.Errorf("gateway %d received nothing: %v", i, err)
 		}
@@ -357,7 +338,7 @@ func TestTLSClientCertificates(t *testing.T) {
 			t.Error("a client without a valid certificate was served")
 		}
 	}
-	g.await("two denied handshakes", func() bool { return strings.Count(g.read("audit"), `"TLSHandshake","outcome":"denied"`) == 2 })
+	testcheck.Eventually(g.t, 20*time.Second, "two denied handshakes", func() bool { return strings.Count(g.read("audit"), `"TLSHandshake","outcome":"denied"`) == 2 })
 	for path, want := range map[string]int{"/healthz": 200, "/readyz": 200, "/metrics": 403} {
 		if status, _ := g.get(anonymous, path); status != want {
 			t.Errorf("%s without a certificate: status %d, want %d", path, status, want)
@@ -365,16 +346,16 @@ func TestTLSClientCertificates(t *testing.T) {
 	}
 	g.awaitRecord("admin", "GET", audit.Denied)
 
-	g.must(os.Rename(g.file("audit"), g.file("audit.1")))
-	g.must(g.cmd.Process.Signal(syscall.SIGHUP))
-	g.await("the reopened audit log", func() bool { _, err := os.Stat(g.file("audit")); return err == nil })
+	testcheck.Must(g.t, os.Rename(g.file("audit"), g.file("audit.1")))
+	testcheck.Must(g.t, g.cmd.Process.Signal(syscall.SIGHUP))
+	testcheck.Eventually(g.t, 20*time.Second, "the reopened audit log", func() bool { _, err := os.Stat(g.file("audit")); return err == nil })
 	g.createQueue(g.sqs(g.httpClient(false, pair), g.key))
 	e := g.awaitRecord("sqs", "CreateQueue", audit.Success)
 	if e.Certificate != "CN=shop" || e.Principal != "operator" || e.Resource != "orders" || !strings.HasPrefix(e.Source, "127.0.0.1:") {
 		t.Errorf("the record: %+v", e)
 	}
 
-	g.must(pair.Write(g.file("client.crt"), g.file("client.key")))
+	testcheck.Must(g.t, pair.Write(g.file("client.crt"), g.file("client.key")))
 	flags := []string{"--admin", "https://" + g.addr.Admin, "--ca-file", g.file("ca"), "--cert-file", g.file("client.crt"), "--key-file", g.file("client.key")}
 	if out := g.run(append([]string{"queues"}, flags...)...); !strings.Contains(out, "orders") {
 		t.Errorf("sqsgate queues printed %s", out)

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -33,32 +32,17 @@ func TestTokenExpiresUnderLoad(t *testing.T) {
 	for _, name := range []string{"password", "oauth2"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			control := topicd.NewControl()
-			server, err := testserver.New(topicd.Options{Control: control, DataDir: t.TempDir(), User: "root", Password: "hush", TokenLifetime: lifetime})
-			if err != nil {
-				t.Fatal(err)
-			}
-			lis, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			var serving sync.WaitGroup
-			serving.Go(func() { _ = server.Serve(lis) }) // a failure shows in the requests
-			t.Cleanup(func() {
-				if err := server.Close(); err != nil {
-					t.Error(err)
-				}
-				serving.Wait()
-			})
+			server := testserver.Start(t, topicd.Options{DataDir: t.TempDir(), User: "root", Password: "hush", TokenLifetime: lifetime})
+			address := server.Listen()
 			flags := []string{"--ydb-user", "root", "--ydb-password", "hush"}
 			if name == "oauth2" {
-				flags = []string{"--ydb-oauth2-key-file", serveTokenExchange(t, lis.Addr().String(), lifetime)}
+				flags = []string{"--ydb-oauth2-key-file", serveTokenExchange(t, address, lifetime)}
 			}
 			d := &Deployment{t: t}
 			t.Cleanup(d.Kill)
 			d.set(&d.gateway, launch(t, "gateway", &d.gatewayLog, append([]string{
 				"serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0",
-				"--ydb", "grpc://" + lis.Addr().String() + "/?database=/local", "--ydb-balancer", "single",
+				"--ydb", "grpc://" + address + "/?database=/local", "--ydb-balancer", "single",
 			}, flags...)...))
 			q := d.Actions(t, jsonProtocol).Create(t, "q")
 			round := func(n int) {
@@ -72,7 +56,7 @@ func TestTokenExpiresUnderLoad(t *testing.T) {
 			}
 			// A gateway adds producers as it sends, so only a repeated init request is a reconnect.
 			var opened sync.Map
-			defer control.Intercept(func(p topicd.Passing) topicd.Fault {
+			defer server.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 				read, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
 				write, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
 				if read.GetInitRequest() != nil || write.GetInitRequest() != nil {

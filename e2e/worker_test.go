@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
@@ -70,12 +71,12 @@ func TestWorker(t *testing.T) {
 			}
 			return n
 		}
-		eventually(t, 30*time.Second, "some messages are handled", func() bool { return handled() > groups })
+		testcheck.Eventually(t, 30*time.Second, "some messages are handled", func() bool { return handled() > groups })
 		d.KillGateway()
 		d.StartGateway()
-		eventually(t, 60*time.Second, "all messages are handled", func() bool { return handled() == groups*each })
+		testcheck.Eventually(t, 60*time.Second, "all messages are handled", func() bool { return handled() == groups*each })
 		var letters []string
-		eventually(t, 30*time.Second, "the poison is given up", func() bool {
+		testcheck.Eventually(t, 30*time.Second, "the poison is given up", func() bool {
 			for _, m := range dead.Receive(10, 1) {
 				letters = append(letters, *m.Body)
 				dead.Delete(m)

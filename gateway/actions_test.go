@@ -19,6 +19,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 )
 
@@ -34,7 +35,7 @@ func TestMessageLifecycleInJSON(t *testing.T) {
 	}})
 	r.Header.Set("X-Amzn-Trace-Id", "Root=1-5759e988-bd862e3fe1be46a994272793")
 	sent, err := s.send(t.Context(), r)
-	must(t, err)
+	testcheck.Must(t, err)
 	if sent.status != 200 || !strings.Contains(string(sent.body), `"MD5OfMessageBody":"`+codec.BodyMD5([]byte("a\r\n\"é"))) ||
 		strings.Contains(string(sent.body), "MD5OfMessageSystemAttributes") || strings.Contains(string(sent.body), "SequenceNumber") {
 		t.Errorf("sent: %s", sent.body)
@@ -143,7 +144,7 @@ func TestFailedSendIsNoDuplicate(t *testing.T) {
 	failures := 0
 	for end := time.Now().Add(20 * time.Second); ; failures++ {
 		got, err := s.send(t.Context(), s.request("SendMessage", ask))
-		must(t, err)
+		testcheck.Must(t, err)
 		if got.status == http.StatusOK {
 			break
 		}
@@ -191,7 +192,7 @@ func TestBodyEncodingIsAlwaysReturned(t *testing.T) {
 	s := newStack(t, nil)
 	q := s.create("orders", nil)
 	res := s.pool.Write(t.Context(), partition.Topic{Path: "/local/orders"}, []partition.Message{{Record: gzipped}})
-	must(t, res[0].Err)
+	testcheck.Must(t, res[0].Err)
 	got := s.messages(q, nil)
 	if len(got) != 1 {
 		t.Fatalf("received %v", got)
@@ -466,7 +467,7 @@ func TestLargestMessage(t *testing.T) {
 	body := strings.Repeat("é", 1<<19)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.url,
 		strings.NewReader(`{"QueueUrl":"orders","MessageBody":"`+strings.Repeat(`\u00e9`, 1<<19)+`"}`))
-	must(t, err)
+	testcheck.Must(t, err)
 	r.Header.Set("X-Amz-Target", "AmazonSQS.SendMessage")
 	for name, got := range map[string]func() (reply, error){
 		"JSON": func() (reply, error) { return s.send(t.Context(), r) },

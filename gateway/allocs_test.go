@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -22,7 +23,7 @@ func TestAllocs(t *testing.T) {
 			return nil
 		}
 		out := map[string]any{}
-		must(t, json.Unmarshal(response, &out))
+		testcheck.Must(t, json.Unmarshal(response, &out))
 		return out
 	}
 	body := strings.Repeat("x", 1024)

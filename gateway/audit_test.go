@@ -15,13 +15,14 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/testcheck"
 )
 
 func TestAuditRecordsChangesAndDenials(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(audit.Options{Path: path})
-	must(t, err)
+	testcheck.Must(t, err)
 	s := authStack(t, func(o *gateway.Options) {
 		o.Audit, o.AutoCreateQueues, o.Forwarders = log, true, []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}
 	})
@@ -75,12 +76,12 @@ func TestAuditRecordsChangesAndDenials(t *testing.T) {
 // auditRecords closes an audit log and returns its records.
 func auditRecords(t *testing.T, log *audit.Log, path string) (records []audit.Event) {
 	t.Helper()
-	must(t, log.Close())
+	testcheck.Must(t, log.Close())
 	raw, err := os.ReadFile(path)
-	must(t, err)
+	testcheck.Must(t, err)
 	for line := range strings.Lines(string(raw)) {
 		var e audit.Event
-		must(t, json.Unmarshal([]byte(line), &e))
+		testcheck.Must(t, json.Unmarshal([]byte(line), &e))
 		records = append(records, e)
 	}
 	return records

@@ -25,6 +25,7 @@ import (
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -57,11 +58,11 @@ func withPolicies(t testing.TB, mode string, change ...func(*gateway.Options)) p
 		{AccessKeyID: "SHOP", Secret: "hush", Queues: []string{"shop"}, Topics: []string{"shop"}},
 		{AccessKeyID: "GUEST", Secret: "hush", Actions: []string{}},
 	}})
-	must(t, err)
+	testcheck.Must(t, err)
 	return parts{log: new(logLines), gateway: func(o *gateway.Options) {
 		o.Auth, o.Policies, o.Registerer = v, mode, prometheus.NewRegistry()
 		o.MoveTasks, err = movetask.New(movetask.Options{Catalog: o.Catalog})
-		must(t, err)
+		testcheck.Must(t, err)
 		for _, f := range change {
 			f(o)
 		}
@@ -72,7 +73,7 @@ func withPolicies(t testing.TB, mode string, change ...func(*gateway.Options)) p
 func (s *stack) wantAs(key, action string, params object, want string) {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.signedFor("sqs", key, s.request(action, params)))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	if status, part, _ := strings.Cut(want, " "); fmt.Sprint(got.status) != status || !strings.Contains(string(got.body), part) {
 		s.t.Errorf("%s by %s with %v: %d %s, want %s", action, key, params, got.status, got.body, want)
 	}
@@ -82,10 +83,10 @@ func (s *stack) wantAs(key, action string, params object, want string) {
 func (s *stack) store(queue string, statements ...string) {
 	s.t.Helper()
 	_, _, err := s.catalog.Create(s.t.Context(), catalog.CreateRequest{Name: queue})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	if len(statements) > 0 {
 		_, err = s.catalog.SetAttributes(s.t.Context(), queue, settings{"Policy": accessPolicy(statements...)})
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 	}
 }
 
@@ -96,7 +97,7 @@ func (s *stack) decisions() (list []string) {
 	s.t.Helper()
 	registry, _ := s.metrics.(*prometheus.Registry) // withPolicies sets one
 	families, err := registry.Gather()
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			if l := m.GetLabel(); f.GetName() == "sqsgate_policy_decisions_total" && m.GetCounter().GetValue() > 0 {
@@ -190,8 +191,8 @@ func TestPoliciesCoverEveryAction(t *testing.T) {
 
 		// The console is exempt.
 		r := s.request("", nil)
-		must(t, s.server.Console().Call(r, audit.Event{Action: "SetQueueAttributes"}, object{"QueueUrl": "closed", "Attributes": object{"Policy": ""}}))
-		must(t, s.server.Console().CallSNS(r, audit.Event{Action: "sns:SetTopicAttributes"},
+		testcheck.Must(t, s.server.Console().Call(r, audit.Event{Action: "SetQueueAttributes"}, object{"QueueUrl": "closed", "Attributes": object{"Policy": ""}}))
+		testcheck.Must(t, s.server.Console().CallSNS(r, audit.Event{Action: "sns:SetTopicAttributes"},
 			map[string][]string{"TopicArn": {topicPrefix + "closed"}, "AttributeName": {"Policy"}, "AttributeValue": {""}}))
 		s.wantAs("ADMIN", "SendMessage", sendTo("closed"), "200")
 		s.wantOutcome(s.snsAs("ADMIN", "Publish", onTopic("closed")...), "200")
@@ -277,7 +278,7 @@ func TestPoliciesApplyToIndirectPaths(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(audit.Options{Path: path})
-	must(t, err)
+	testcheck.Must(t, err)
 	redrive := func(queue, target string) object {
 		return object{"QueueUrl": queue, "Attributes": object{"RedrivePolicy": `{"deadLetterTargetArn":"` + queuePrefix + target + `","maxReceiveCount":1}`}}
 	}
@@ -323,7 +324,7 @@ func TestRestrictedTaskSparesFormerSources(t *testing.T) {
 	inBubble(t, withPolicies(t, "off", func(o *gateway.Options) { runner = o.MoveTasks }), func(t *testing.T, s *stack) {
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { must(t, runner.Run(ctx, s.server)) })
+		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.server)) })
 		defer running.Wait()
 		defer stop()
 		s.store("shop-dead")
@@ -351,7 +352,7 @@ func TestRestrictedTaskSparesFormerSources(t *testing.T) {
 func TestGetQueueURLCreatesOnlyWithPermission(t *testing.T) {
 	t.Parallel()
 	v, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "READER", Secret: "hush", Actions: []string{"GetQueueUrl"}}}})
-	must(t, err)
+	testcheck.Must(t, err)
 	newStack(t, func(o *gateway.Options) { o.Auth, o.AutoCreateQueues = v, true }).wantAs("READER", "GetQueueUrl", object{"QueueName": "q"}, "400 QueueDoesNotExist")
 }
 

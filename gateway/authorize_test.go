@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
+	"sqsgate/internal/testcheck"
 )
 
 // authStack is a stack with an administrator's key, a key for the queues whose
@@ -35,7 +36,7 @@ func authStack(t *testing.T, change func(*gateway.Options)) *stack {
 		{AccessKeyID: "NOTHING", Secret: "hush-nothing", Queues: []string{}},
 		{AccessKeyID: "IDLE", Secret: "hush-idle", Actions: []string{}},
 	}})
-	must(t, err)
+	testcheck.Must(t, err)
 	return newStack(t, func(o *gateway.Options) {
 		o.Auth = v
 		if change != nil {
@@ -58,23 +59,23 @@ func digestOf(r *http.Request) string {
 func (s *stack) as(id string, r *http.Request, at time.Time) *http.Request {
 	s.t.Helper()
 	c := aws.Credentials{AccessKeyID: id, SecretAccessKey: "hush-" + strings.ToLower(id)}
-	must(s.t, awsv4.NewSigner().SignHTTP(r.Context(), c, r, digestOf(r), "sqs", "eu-west-3", at))
+	testcheck.Must(s.t, awsv4.NewSigner().SignHTTP(r.Context(), c, r, digestOf(r), "sqs", "eu-west-3", at))
 	return r
 }
 
 func (s *stack) signedCall(id, action string, params object) (reply, object) {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.as(id, s.request(action, params), time.Now()))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	var out object
-	must(s.t, json.Unmarshal(got.body, &out))
+	testcheck.Must(s.t, json.Unmarshal(got.body, &out))
 	return got, out
 }
 
 func (s *stack) form(path string, params url.Values) *http.Request {
 	s.t.Helper()
 	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, s.url+path, strings.NewReader(params.Encode()))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	return r
 }
@@ -121,9 +122,9 @@ func TestSignatureErrors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := s.send(t.Context(), test.sign(s.request("ListQueues", object{})))
-			must(t, err)
+			testcheck.Must(t, err)
 			var out object
-			must(t, json.Unmarshal(got.body, &out))
+			testcheck.Must(t, json.Unmarshal(got.body, &out))
 			if got.status != test.status || text(out["__type"]) != "com.amazon.coral.service#"+test.shape || !strings.HasPrefix(text(out["message"]), test.text) {
 				t.Errorf("JSON: %d %s", got.status, got.body)
 			}
@@ -134,7 +135,7 @@ func TestSignatureErrors(t *testing.T) {
 				t.Errorf("JSON shows the canonical strings: %s", got.body)
 			}
 			got, err = s.send(t.Context(), test.sign(s.form("/", url.Values{"Action": {"ListQueues"}})))
-			must(t, err)
+			testcheck.Must(t, err)
 			if got.status != test.status || !bytes.Contains(got.body, []byte("<Code>"+test.code+"</Code>")) {
 				t.Errorf("Query: %d %s", got.status, got.body)
 			}
@@ -192,10 +193,10 @@ func TestQueuesOfAKey(t *testing.T) {
 	var actions []string
 	s := authStack(t, func(o *gateway.Options) {
 		runner, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		must(t, err)
+		testcheck.Must(t, err)
 		o.MoveTasks = runner
 		server, err := gateway.New(*o)
-		must(t, err)
+		testcheck.Must(t, err)
 		actions = server.Actions()
 	})
 	for _, name := range []string{"orders-1", "orders-2", "bills-1"} {
@@ -273,7 +274,7 @@ func TestPermissionsOfEachOperation(t *testing.T) {
 	s := authStack(t, func(o *gateway.Options) {
 		o.AutoCreateQueues = true
 		runner, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		must(t, err)
+		testcheck.Must(t, err)
 		o.MoveTasks = runner
 	})
 	arn := func(name string) string { return "arn:aws:sqs:us-east-1:000000000000:" + name }
@@ -305,7 +306,7 @@ func TestPermissionsOfEachOperation(t *testing.T) {
 		{"ORDERS", "SendMessage", object{"QueueUrl": "orders-new", "MessageBody": "x"}, 200, ""},
 	} {
 		got, err := s.send(t.Context(), s.as(tt.id, s.request(tt.action, tt.params), time.Now()))
-		must(t, err)
+		testcheck.Must(t, err)
 		if got.status != tt.status || !bytes.Contains(got.body, []byte(tt.says)) {
 			t.Errorf("%s by %s with %v: %d %s, want %d with %q", tt.action, tt.id, tt.params, got.status, got.body, tt.status, tt.says)
 		}
@@ -318,15 +319,15 @@ func TestPresignedLink(t *testing.T) {
 	s := authStack(t, nil)
 	s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "q"})
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/000000000000/q?Action=SendMessage&MessageBody=a+b%21&X-Amz-Expires=60", http.NoBody)
-	must(t, err)
+	testcheck.Must(t, err)
 	c := aws.Credentials{AccessKeyID: "ADMIN", SecretAccessKey: "hush-admin", SessionToken: "a/b+c="}
 	link, _, err := awsv4.NewSigner().PresignHTTP(t.Context(), c, r, digestOf(r), "sqs", "eu-west-3", time.Now().Add(-50*time.Second))
-	must(t, err)
+	testcheck.Must(t, err)
 	get := func(link string) reply {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link, http.NoBody)
-		must(t, err)
+		testcheck.Must(t, err)
 		got, err := s.send(t.Context(), r)
-		must(t, err)
+		testcheck.Must(t, err)
 		return got
 	}
 	if got := get(link); got.status != 200 || !bytes.Contains(got.body, []byte("<MessageId>")) {

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 const (
@@ -79,7 +81,7 @@ func BenchmarkForward(b *testing.B) {
 // cpuTime returns the CPU time of the process for benchCalls calls by each of benchCallers goroutines.
 func cpuTime(b *testing.B, call func()) time.Duration {
 	var before, after syscall.Rusage
-	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &before))
+	testcheck.Must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &before))
 	var all sync.WaitGroup
 	for range benchCallers {
 		all.Go(func() {
@@ -89,6 +91,6 @@ func cpuTime(b *testing.B, call func()) time.Duration {
 		})
 	}
 	all.Wait()
-	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
+	testcheck.Must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
 	return time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
 }

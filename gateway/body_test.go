@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
+	"sqsgate/internal/testcheck"
 )
 
 // listening serves the front end on a real listener and returns its address.
@@ -51,7 +52,7 @@ func TestAnnouncedBodiesCostNothing(t *testing.T) {
 	s.routes["ListQueues"] = route{run: func(context.Context, *call, *wire.Input, *wire.Encoder) error { return nil }}
 	address := listening(t, s)
 	announce(t, address, 100, maxBody, "")
-	eventuallyTrue(t, "the announced bodies are waited for", func() bool {
+	testcheck.Eventually(t, 10*time.Second, "the announced bodies are waited for", func() bool {
 		used := s.bodies.used.Load()
 		return used > limit/4-maxBody && used < limit/2
 	})
@@ -171,15 +172,5 @@ func TestOverloadIsLoggedOnce(t *testing.T) {
 	}
 	if fmt.Sprint(lines) != "[1 1000 1000]" {
 		t.Errorf("lines for %v refusals", lines)
-	}
-}
-
-func eventuallyTrue(t *testing.T, what string, yes func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !yes(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within 10 s: %s", what)
-		}
-		<-time.After(5 * time.Millisecond)
 	}
 }

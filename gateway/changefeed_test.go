@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/movetask"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -22,11 +23,11 @@ const arnPrefix = "arn:aws:sqs:us-east-1:000000000000:"
 // addChangefeed creates a changefeed with the queue's consumer, as the owner of the table would.
 func (s *stack) addChangefeed(feed string) {
 	s.t.Helper()
-	must(s.t, s.control.CreateChangefeed(feed, 1))
+	testcheck.Must(s.t, s.control.CreateChangefeed(feed, 1))
 	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), &Ydb_Topic.AlterTopicRequest{
 		Path: feed, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ydb-sqs-consumer"}},
 	})
-	must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 func redriveTo(name string) object {
@@ -47,13 +48,13 @@ func TestChangefeedIsAQueue(t *testing.T) {
 	t.Parallel()
 	withTasks := parts{gateway: func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		must(t, err)
+		testcheck.Must(t, err)
 		o.MoveTasks = tasks
 	}}
 	inBubble(t, withTasks, func(t *testing.T, s *stack) {
 		const name, topic = "shop/orders/feed", "/local/shop/orders/feed"
 		s.addChangefeed(topic)
-		must(t, s.control.AppendChangefeed(topic, 0, []byte(`{"key":[1]}`), []byte(`{"key":[2]}`)))
+		testcheck.Must(t, s.control.AppendChangefeed(topic, 0, []byte(`{"key":[1]}`), []byte(`{"key":[2]}`)))
 		elapse(t, 31*time.Second)
 		if names := s.queueNames(); !slices.Equal(names, []string{name}) {
 			t.Fatalf("queues: %q", names)
@@ -100,10 +101,10 @@ func TestCreateQueueOnAChangefeed(t *testing.T) {
 	for _, profile := range topicd.Profiles() {
 		t.Run(string(profile), func(t *testing.T) {
 			inBubble(t, parts{profile: profile}, func(t *testing.T, s *stack) {
-				must(t, s.control.CreateChangefeed("orders/feed", 2))
+				testcheck.Must(t, s.control.CreateChangefeed("orders/feed", 2))
 				before := s.describe("/local/orders/feed").GetRetentionPeriod().AsDuration()
 				feed := s.create("orders/feed", nil)
-				must(t, s.control.AppendChangefeed("orders/feed", 1, []byte("{}")))
+				testcheck.Must(t, s.control.AppendChangefeed("orders/feed", 1, []byte("{}")))
 				if got := s.messages(feed, nil); len(got) != 1 {
 					t.Errorf("received %v", got)
 				}
@@ -160,7 +161,7 @@ func TestHiddenChangefeedIsNotForgotten(t *testing.T) {
 				if !s.catalog.Has("orders/feed") || s.catalog.Troubles() != nil {
 					t.Fatalf("the queue is not served again: %v", s.catalog.Troubles())
 				}
-				must(t, s.control.DropChangefeed("orders/feed"))
+				testcheck.Must(t, s.control.DropChangefeed("orders/feed"))
 				elapse(t, 2*time.Minute)
 				if s.catalog.Has("orders/feed") {
 					t.Error("a dropped changefeed is still a queue")
@@ -175,7 +176,7 @@ func TestWalkDescribesABoundedNumberOfTables(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		elapse(t, time.Second)
 		for i := range 150 {
-			must(t, s.control.CreateChangefeed(fmt.Sprintf("t%d/unused", i), 1))
+			testcheck.Must(t, s.control.CreateChangefeed(fmt.Sprintf("t%d/unused", i), 1))
 		}
 		s.addChangefeed("z/feed")
 		for walk := 1; walk <= 2; walk++ {

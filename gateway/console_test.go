@@ -26,6 +26,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/console"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -39,10 +40,10 @@ type visitor struct {
 func (s *stack) visit(opts console.Options) *visitor {
 	s.t.Helper()
 	c, err := s.server.NewConsole(opts)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	s.t.Cleanup(c.Close)
 	h, err := admin.New(admin.Options{Console: c, Local: true, Token: opts.Token, Audit: opts.Audit})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	return &visitor{s.t, h, http.Header{}}
 }
 
@@ -108,7 +109,7 @@ func (v *visitor) post(path string, pairs ...string) string {
 func (v *visitor) location(path string, w *httptest.ResponseRecorder) string {
 	v.t.Helper()
 	to, err := httptest.NewRequest(http.MethodGet, path, nil).URL.Parse(w.Header().Get("Location"))
-	must(v.t, err)
+	testcheck.Must(v.t, err)
 	return to.RequestURI()
 }
 
@@ -126,7 +127,7 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(audit.Options{Path: path})
-	must(t, err)
+	testcheck.Must(t, err)
 	s := newStack(t, func(o *gateway.Options) { o.Audit = log })
 	v, readOnly := s.visit(console.Options{Token: consoleToken, Audit: log}), s.visit(console.Options{Token: consoleToken, Audit: log, ReadOnly: true})
 
@@ -294,7 +295,7 @@ func TestConsoleChangesSelectedMessages(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(audit.Options{Path: path})
-	must(t, err)
+	testcheck.Must(t, err)
 	s := newStack(t, nil)
 	u := s.create("q", nil)
 	for _, body := range []string{"hush 1", "hush 2", "kept"} {
@@ -367,7 +368,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 		}
 		for round := range 4 {
 			if round == 2 {
-				must(t, s.control.Split("/local/q", 0))
+				testcheck.Must(t, s.control.Split("/local/q", 0))
 			}
 			for range 10 {
 				s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "m"})
@@ -376,7 +377,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 			elapse(t, 10*time.Second)
 		}
 		var series struct{ Visible, In, Out []float64 }
-		must(t, json.Unmarshal([]byte(v.attribute("/ui/queues/q", "data-series")), &series))
+		testcheck.Must(t, json.Unmarshal([]byte(v.attribute("/ui/queues/q", "data-series")), &series))
 		if got, want := fmt.Sprint(series), "{[5 10 15 20 20] [0 1 1 1 0] [0 0.5 0.5 0.5 0]}"; got != want {
 			t.Errorf("the series are %s, want %s", got, want)
 		}
@@ -418,7 +419,7 @@ func BenchmarkConsoleList(b *testing.B) {
 			return err
 		})
 	}
-	must(b, g.Wait())
+	testcheck.Must(b, g.Wait())
 	b.Run("first", func(b *testing.B) {
 		for b.Loop() {
 			s.visit(console.Options{}).request(http.StatusOK, "/ui/", nil)

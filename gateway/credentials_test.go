@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -75,7 +76,7 @@ func TestCredentialsThatEnd(t *testing.T) {
 				{"DeleteQueue", object{"QueueUrl": urls[0]}},
 			} {
 				got, err := s.send(t.Context(), s.request(r.action, r.params))
-				must(t, err)
+				testcheck.Must(t, err)
 				if got.status != http.StatusServiceUnavailable {
 					t.Errorf("%s is answered %d %s", r.action, got.status, got.body)
 				}
@@ -88,12 +89,12 @@ func TestCredentialsThatEnd(t *testing.T) {
 					t.Errorf("%d lines say why %s is not served, want each failure once:\n%s", len(lines), topic, strings.Join(lines, "\n"))
 				}
 			}
-			eventually(t, "the catalogue is followed", func() bool { return s.catalog.Ready() == nil })
+			testcheck.Eventually(t, 10*time.Second, "the catalogue is followed", func() bool { return s.catalog.Ready() == nil })
 			for _, u := range urls {
 				var got []object
-				eventually(t, "the messages come back", func() bool {
+				testcheck.Eventually(t, 10*time.Second, "the messages come back", func() bool {
 					r, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": u}))
-					must(t, err)
+					testcheck.Must(t, err)
 					if r.status == http.StatusOK {
 						got = append(got, s.messages(u, object{"MaxNumberOfMessages": 1})...)
 					}
@@ -104,9 +105,9 @@ func TestCredentialsThatEnd(t *testing.T) {
 				}
 				s.call("SendMessage", message(u, "c"))
 			}
-			eventually(t, "a queue is made", func() bool {
+			testcheck.Eventually(t, 10*time.Second, "a queue is made", func() bool {
 				r, err := s.send(t.Context(), s.request("CreateQueue", object{"QueueName": "new"}))
-				must(t, err)
+				testcheck.Must(t, err)
 				return r.status == http.StatusOK
 			})
 		})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 )
 
 func (s *stack) attributes(queueURL string) object {
@@ -27,8 +28,8 @@ func TestDeclare(t *testing.T) {
 		{Name: "dead.fifo", Attributes: map[string]string{"MessageRetentionPeriod": "1209600"}},
 		{Name: "kept", Attributes: map[string]string{"VisibilityTimeout": "8"}, Tags: map[string]string{"team": "b"}},
 	}
-	must(t, s.server.Declare(t.Context(), all))
-	must(t, s.server.Declare(t.Context(), all)) // as at the next start
+	testcheck.Must(t, s.server.Declare(t.Context(), all))
+	testcheck.Must(t, s.server.Declare(t.Context(), all)) // as at the next start
 	work := s.attributes(s.url + "/000000000000/work.fifo")
 	if work["FifoQueue"] != "true" || work["VisibilityTimeout"] != "60" || !strings.Contains(text(work["RedrivePolicy"]), "dead.fifo") {
 		t.Errorf("work.fifo: %v", work)

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/testcheck"
 )
 
 func TestDeclareTopics(t *testing.T) {
@@ -18,7 +19,7 @@ func TestDeclareTopics(t *testing.T) {
 	const arn = topicPrefix + "orders"
 	billing := s.create("billing", nil)
 	s.create("kept", nil)
-	must(t, s.server.DeclareTopics(t.Context(), []declared.Topic{{
+	testcheck.Must(t, s.server.DeclareTopics(t.Context(), []declared.Topic{{
 		Name: "orders", Attributes: map[string]string{"DisplayName": "old", "TracingConfig": "Active"}, Tags: map[string]string{"kept": "1", "team": "old"},
 		Subscriptions: []declared.Subscription{
 			{Queue: "billing", Attributes: map[string]string{"RawMessageDelivery": "true", "FilterPolicy": `{"kind":["old"]}`}},
@@ -35,8 +36,8 @@ func TestDeclareTopics(t *testing.T) {
 			{Queue: "billing", Attributes: map[string]string{"FilterPolicyScope": "MessageBody", "FilterPolicy": `{"order":{"paid":[true]}}`}},
 		},
 	}}
-	must(t, s.server.DeclareTopics(t.Context(), all))
-	must(t, s.server.DeclareTopics(t.Context(), all)) // as at the next start
+	testcheck.Must(t, s.server.DeclareTopics(t.Context(), all))
+	testcheck.Must(t, s.server.DeclareTopics(t.Context(), all)) // as at the next start
 
 	if after := subscriptions(); len(after) != 2 || !slices.Equal(after, before) {
 		t.Errorf("the subscriptions changed from %q to %q", before, after)
@@ -64,8 +65,8 @@ func TestDeclareTopics(t *testing.T) {
 func TestDeclareTopicsRejects(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
-	must(t, s.server.Declare(t.Context(), []gateway.Declaration{{Name: "q"}}))
-	must(t, s.server.DeclareTopics(t.Context(), []declared.Topic{{Name: "t.fifo", Attributes: map[string]string{"FifoThroughputScope": "MessageGroup"}}}))
+	testcheck.Must(t, s.server.Declare(t.Context(), []gateway.Declaration{{Name: "q"}}))
+	testcheck.Must(t, s.server.DeclareTopics(t.Context(), []declared.Topic{{Name: "t.fifo", Attributes: map[string]string{"FifoThroughputScope": "MessageGroup"}}}))
 	deadLetter := func(arn string) declared.Topic {
 		policy := map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"` + arn + `"}`}
 		return declared.Topic{Name: "t", Subscriptions: []declared.Subscription{{Queue: "q", Attributes: policy}}}

@@ -19,6 +19,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
@@ -34,7 +35,7 @@ func newScraper(t *testing.T, s *stack, opts gateway.DepthOptions) scraper {
 	m := s.server.NewDepthMetrics(opts)
 	t.Cleanup(m.Close)
 	registry := prometheus.NewPedanticRegistry()
-	must(t, registry.Register(m))
+	testcheck.Must(t, registry.Register(m))
 	return scraper{t, registry}
 }
 
@@ -44,7 +45,7 @@ func (s scraper) scrape() map[string]float64 {
 	s.t.Helper()
 	began := time.Now()
 	families, err := s.registry.Gather()
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	if waited := time.Since(began); waited > 0 {
 		s.t.Errorf("the scrape waited %s", waited)
 	}
@@ -84,7 +85,7 @@ func wantDepth(t *testing.T, values map[string]float64, queue string, want admin
 func wantAdminDepth(t *testing.T, s *stack, want admin.QueueDepth) {
 	t.Helper()
 	h, err := admin.New(admin.Options{API: s.server.Overview()})
-	must(t, err)
+	testcheck.Must(t, err)
 	client := &http.Client{Transport: direct{h}}
 	var list admin.QueueList
 	fetch(t, client, "http://127.0.0.1/api/queues?depth=true", http.StatusOK, &list)
@@ -133,8 +134,8 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 	for _, name := range []string{"orders", "orders.fifo"} {
 		synctest.Test(t, func(t *testing.T) {
 			server, err := testserver.New(topicd.Options{FS: vfs.NewMem()})
-			must(t, err)
-			t.Cleanup(func() { must(t, server.Close()) })
+			testcheck.Must(t, err)
+			t.Cleanup(func() { testcheck.Must(t, server.Close()) })
 			s := parts{on: server}.assemble(t)
 			s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
 			holdOneOfSeven(t, s, name)
@@ -142,9 +143,9 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 			wantDepth(t, newScraper(t, s, allDepths()).scrape(), name, want)
 			wantAdminDepth(t, s, want)
 
-			must(t, s.consumer.Close(t.Context()))
+			testcheck.Must(t, s.consumer.Close(t.Context()))
 			s = parts{on: server}.assemble(t)
-			must(t, s.catalog.Await(t.Context()))
+			testcheck.Must(t, s.catalog.Await(t.Context()))
 			metrics := newScraper(t, s, allDepths())
 			wantDepth(t, metrics.refreshed(), name, want)
 			wantAdminDepth(t, s, want)
@@ -190,14 +191,14 @@ func TestDepthAfterSplit(t *testing.T) {
 		q := s.create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		for i := range 8 {
 			if i == 3 {
-				must(t, s.control.Split("/local/a.fifo", 0))
+				testcheck.Must(t, s.control.Split("/local/a.fifo", 0))
 			}
 			s.call("SendMessage", object{"QueueUrl": q, "MessageBody": fmt.Sprint(i), "MessageGroupId": fmt.Sprint(i)})
 			elapse(t, time.Second)
 		}
 		metrics, want := newScraper(t, s, allDepths()), admin.QueueDepth{Waiting: 8, OldestAgeSeconds: 8}
 		wantDepth(t, metrics.refreshed(), "a.fifo", want)
-		must(t, s.consumer.Close(t.Context()))
+		testcheck.Must(t, s.consumer.Close(t.Context()))
 		wantDepth(t, metrics.refreshed(), "a.fifo", want)
 	})
 }
@@ -295,7 +296,7 @@ func TestDeadLetterQueueOfSubscription(t *testing.T) {
 			t.Errorf("metrics: %v", values)
 		}
 		q, err := s.server.Overview().Describe(t.Context(), "undelivered")
-		must(t, err)
+		testcheck.Must(t, err)
 		want := admin.DeadLetter{Sources: []string{}, Subscriptions: []admin.Subscription{{Topic: "events", Queue: "orders"}}}
 		if diff := cmp.Diff(want, q.DeadLetter); diff != "" {
 			t.Errorf("dead_letter (-want +got):\n%s", diff)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -66,7 +67,7 @@ func TestSubscriptionLagIsCountedByTheOwner(t *testing.T) {
 		for _, m := range f.all {
 			reads := readsDuring(f.control, func() {
 				overview, err := m.fanOuts().Overview(t.Context(), "events")
-				must(t, err)
+				testcheck.Must(t, err)
 				if status := overview.List[0]; status.Lag == nil || status.Lag.Messages != 2 {
 					t.Errorf("gateway %s shows %+v with lag %+v, want 2 messages", m.name, status, status.Lag)
 				}

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 )
 
 // lines is a log in memory.
@@ -49,7 +50,7 @@ func TestOneLineARequest(t *testing.T) {
 	var got []object
 	for line := range strings.Lines(text) {
 		var o object
-		must(t, json.Unmarshal([]byte(line), &o))
+		testcheck.Must(t, json.Unmarshal([]byte(line), &o))
 		if o["msg"] == "request" {
 			got = append(got, o)
 		}
@@ -65,7 +66,7 @@ func TestOneLineARequest(t *testing.T) {
 		t.Errorf("line of a refused delete: %v", rejected)
 	}
 	families, err := metrics.Gather()
-	must(t, err)
+	testcheck.Must(t, err)
 	counts := map[string]float64{}
 	for _, f := range families {
 		if f.GetName() != "sqsgate_gateway_requests_total" && f.GetName() != "sqsgate_gateway_messages_total" {

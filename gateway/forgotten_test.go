@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -151,7 +152,7 @@ func TestDirectoryInPlaceOfATopic(t *testing.T) {
 		journal := s.journalOf("orders")
 		s.dropTopic("/local/orders")
 		resp, err := s.conn.Scheme().MakeDirectory(t.Context(), &Ydb_Scheme.MakeDirectoryRequest{Path: "/local/orders"})
-		must(t, ydb.Operation(resp.GetOperation(), err, nil))
+		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
 		elapse(t, 5*time.Minute)
 		if s.catalog.Has("orders") || s.catalog.Troubles() != nil {
 			t.Errorf("the queue is there; troubles: %v", s.catalog.Troubles())
@@ -184,7 +185,7 @@ func TestJournalIsDroppedAfterARestart(t *testing.T) {
 						return ydb.Operation(resp.GetOperation(), err, nil)
 					},
 				})
-				must(t, err)
+				testcheck.Must(t, err)
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan error, 1)
 				s.stopCatalog() // the one that noticed
@@ -198,7 +199,7 @@ func TestJournalIsDroppedAfterARestart(t *testing.T) {
 					t.Errorf("the journal was removed %d times", n)
 				}
 				cancel()
-				must(t, <-done)
+				testcheck.Must(t, <-done)
 			})
 		})
 	}

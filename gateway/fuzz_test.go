@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/movetask"
+	"sqsgate/internal/testcheck"
 )
 
 // everyAction holds a request for every action. Most of them succeed.
@@ -48,7 +49,7 @@ func FuzzServeHTTP(f *testing.F) {
 	ctx := context.Background()
 	s := assemble(f, func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		must(f, err)
+		testcheck.Must(f, err)
 		o.MoveTasks = tasks
 	})
 	call := func(action, body string) {
@@ -65,7 +66,7 @@ func FuzzServeHTTP(f *testing.F) {
 		}
 		f.Add("POST", "/", "application/x-amz-json-1.0", action, "", body)
 		var params object
-		must(f, json.Unmarshal([]byte(body), &params))
+		testcheck.Must(f, json.Unmarshal([]byte(body), &params))
 		form := url.Values{"Action": {action}}
 		if members, ok := tree(params).(object); ok {
 			addForm(form, action, "", members)

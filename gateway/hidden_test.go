@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -37,11 +38,11 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 	if n := s.control.KillSessions(topic); n == 0 {
 		t.Fatal("nothing reads the topic")
 	}
-	eventually(t, "the consumer finds the topic missing", func() bool { return s.consumer.Ready() != nil })
+	testcheck.Eventually(t, 10*time.Second, "the consumer finds the topic missing", func() bool { return s.consumer.Ready() != nil })
 	var hidden *catalog.HiddenError
-	eventually(t, "the queue is in trouble", func() bool {
+	testcheck.Eventually(t, 10*time.Second, "the queue is in trouble", func() bool {
 		got, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": q}))
-		must(t, err)
+		testcheck.Must(t, err)
 		if got.status != http.StatusServiceUnavailable {
 			t.Fatalf("a receive is answered %d %s", got.status, got.body)
 		}
@@ -55,11 +56,11 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 		t.Fatal("the queue was forgotten")
 	}
 	restore()
-	eventually(t, "the queue is served", func() bool { return s.catalog.Troubles() == nil })
+	testcheck.Eventually(t, 10*time.Second, "the queue is served", func() bool { return s.catalog.Troubles() == nil })
 	var got []object
-	eventually(t, "the message comes back", func() bool {
+	testcheck.Eventually(t, 10*time.Second, "the message comes back", func() bool {
 		r, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": q, "AttributeNames": []string{"All"}, "MaxNumberOfMessages": 10}))
-		must(t, err)
+		testcheck.Must(t, err)
 		if r.status == http.StatusOK {
 			got = s.messages(q, object{"AttributeNames": []string{"All"}, "MaxNumberOfMessages": 10})
 		}

@@ -16,6 +16,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/sigv4"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -27,9 +28,9 @@ const secret = "the body of a message in another queue"
 func (s *stack) raw(t *testing.T, data string, cut bool) []byte {
 	t.Helper()
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(s.url, "http://"))
-	must(t, err)
+	testcheck.Must(t, err)
 	defer func() { _ = conn.Close() }() // the test is done with the connection
-	must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
+	testcheck.Must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
@@ -274,7 +275,7 @@ func TestHostileRequestsUnsigned(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	verifier, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "id", Secret: "secret"}}})
-	must(t, err)
+	testcheck.Must(t, err)
 	s := newStack(t, func(o *gateway.Options) { o.Auth = verifier })
 	s.play(t, func(tt *hostile, i int, r reply) error {
 		switch {
@@ -309,11 +310,11 @@ func TestEchoesAreEscaped(t *testing.T) {
 	} {
 		for _, accept := range []string{"", "application/json"} {
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.url, strings.NewReader(url.Values{"Action": {action}, field: {nasty}}.Encode()))
-			must(t, err)
+			testcheck.Must(t, err)
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 			r.Header.Set("Accept", accept)
 			got, err := s.send(t.Context(), r)
-			must(t, err)
+			testcheck.Must(t, err)
 			if err := wellFormed(got); err != nil || got.status < 400 || got.status >= 500 {
 				t.Errorf("%q with Accept %q: %d %s: %v", action, accept, got.status, got.body, err)
 			}

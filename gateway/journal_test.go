@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -23,7 +24,7 @@ func TestJournalOfADeletedQueueIsRemoved(t *testing.T) {
 			t.Fatal("there is no journal")
 		}
 		_, err := s.catalog.Delete(t.Context(), "q") // the first thing that DeleteQueue does
-		must(t, err)
+		testcheck.Must(t, err)
 		elapse(t, 5*time.Minute)
 		if s.describe(journal) != nil {
 			t.Error("the journal is there five minutes after the queue was deleted")

@@ -12,6 +12,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 )
 
@@ -33,22 +34,7 @@ func (s *stack) fill(queues int) {
 			messages = append(messages, partition.Message{Record: codec.Record{Codec: codec.Raw, Data: []byte(record)}})
 		}
 		for _, r := range s.pool.Write(s.t.Context(), partition.Topic{Path: catalogLog}, messages) {
-			must(s.t, r.Err)
-		}
-	}
-}
-
-// eventually polls until yes, for 10 s at most.
-func eventually(t *testing.T, what string, yes func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	timeout := time.After(10 * time.Second)
-	for !yes() {
-		select {
-		case <-tick.C:
-		case <-timeout:
-			t.Fatalf("never %s", what)
+			testcheck.Must(s.t, r.Err)
 		}
 	}
 }
@@ -76,7 +62,7 @@ func TestTenThousandQueues(t *testing.T) {
 	s := newStack(t, func(o *gateway.Options) { known = o.Catalog })
 	s.call("ListQueues", object{}) // the catalog has been read
 	s.fill(queues)
-	eventually(t, "all queues are known", func() bool { return len(known.List("", "", queues+1)) == queues })
+	testcheck.Eventually(t, 10*time.Second, "all queues are known", func() bool { return len(known.List("", "", queues+1)) == queues })
 
 	got := s.call("ListQueues", object{})
 	if urls, _ := got["QueueUrls"].([]any); len(urls) != 1000 || got["NextToken"] != nil {
@@ -97,7 +83,7 @@ func TestTenThousandQueues(t *testing.T) {
 	// A loaded catalog is still listed while its topic is unreachable.
 	s.control.Fail("StreamRead", 1000, Ydb.StatusIds_UNAVAILABLE)
 	s.control.KillSessions(catalogLog)
-	eventually(t, "the log is lost", func() bool { return known.Ready() != nil })
+	testcheck.Eventually(t, 10*time.Second, "the log is lost", func() bool { return known.Ready() != nil })
 	if names, _ := s.pages("ListQueues", "QueueUrls", object{"MaxResults": 1000}); len(names) != queues {
 		t.Errorf("%d names while the log is out of reach", len(names))
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -21,7 +22,7 @@ import (
 func (s *stack) attempt(action string, params object, allowed ...int) bool {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.request(action, params))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	if got.status == http.StatusOK {
 		return true
 	}
@@ -76,7 +77,7 @@ func TestLoweredLimits(t *testing.T) {
 						t.Logf("the server does not take it: %v", err)
 						return
 					} else {
-						must(t, err)
+						testcheck.Must(t, err)
 					}
 					sent, troubled := 1, false
 					for n := range 5 {

@@ -20,6 +20,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/movetask"
+	"sqsgate/internal/testcheck"
 )
 
 func TestURLsOfOtherServers(t *testing.T) {
@@ -135,7 +136,7 @@ func TestGetCallerIdentity(t *testing.T) {
 		sess, err := session.NewSession(&aws.Config{
 			Endpoint: &s.url, Region: aws.String("eu-west-3"), Credentials: credentials.NewStaticCredentials(id, secret, ""), MaxRetries: aws.Int(0),
 		})
-		must(t, err)
+		testcheck.Must(t, err)
 		out, err := sts.New(sess).GetCallerIdentityWithContext(t.Context(), &sts.GetCallerIdentityInput{})
 		return strings.Join(aws.StringValueSlice([]*string{out.Account, out.Arn, out.UserId}), " "), err
 	}
@@ -151,7 +152,7 @@ func TestGetCallerIdentity(t *testing.T) {
 	}
 	r := s.request("ListQueues", object{})
 	key := awsv2.Credentials{AccessKeyID: "ADMIN", SecretAccessKey: "hush-admin"}
-	must(t, awsv4.NewSigner().SignHTTP(t.Context(), key, r, digestOf(r), "sts", "eu-west-3", time.Now()))
+	testcheck.Must(t, awsv4.NewSigner().SignHTTP(t.Context(), key, r, digestOf(r), "sts", "eu-west-3", time.Now()))
 	got, err := s.send(t.Context(), r)
 	if err != nil || got.status != http.StatusForbidden || !strings.Contains(string(got.body), "correct service: 'sqs'") {
 		t.Errorf("an SQS action that is signed for STS: %d %s, %v", got.status, got.body, err)
@@ -165,7 +166,7 @@ func TestHealthPaths(t *testing.T) {
 	want := func(method, path string, status int, body string) {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), method, s.url+path, nil)
-		must(t, err)
+		testcheck.Must(t, err)
 		got, err := s.send(t.Context(), r)
 		if err != nil || got.status != status || !strings.Contains(string(got.body), body) {
 			t.Errorf("%s %s: %d %s, %v; want %d %s", method, path, got.status, got.body, err, status, body)
@@ -187,7 +188,7 @@ func TestMoveTaskARNOfAnotherAccount(t *testing.T) {
 	s := newStack(t, func(o *gateway.Options) {
 		var err error
 		o.MoveTasks, err = movetask.New(movetask.Options{Catalog: o.Catalog})
-		must(t, err)
+		testcheck.Must(t, err)
 	})
 	s.create("dead", nil)
 	const missing = "The resource that you specified for the SourceArn parameter doesn't exist."

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -23,15 +24,15 @@ func (s *stack) write(path string, partition int64, producer string, records ...
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
 	stream, err := s.conn.Topics().StreamWrite(ctx)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	next := func() {
 		m, err := stream.Recv()
 		if err == nil {
 			err = ydb.Check(m.GetStatus(), m.GetIssues())
 		}
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 	}
-	must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
+	testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: &Ydb_Topic.StreamWriteMessage_InitRequest{
 			Path: path, ProducerId: producer,
 			Partitioning: &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: partition},
@@ -43,7 +44,7 @@ func (s *stack) write(path string, partition int64, producer string, records ...
 		for _, item := range r.Metadata {
 			data.MetadataItems = append(data.MetadataItems, &Ydb_Topic.MetadataItem{Key: item.Key, Value: item.Value})
 		}
-		must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
+		testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 			ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
 				Codec: r.Codec, Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{data},
 			}},
@@ -56,13 +57,13 @@ func (s *stack) write(path string, partition int64, producer string, records ...
 func (s *stack) read(path string, partition int64) []ydb.Message {
 	s.t.Helper()
 	r, err := ydb.OpenReader(s.t.Context(), s.conn.Topics(), ydb.ReadRequest{Path: path, Partition: partition, Credit: 1 << 20})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	defer r.Close()
 	_, end := r.Bounds()
 	var all []ydb.Message
 	for int64(len(all)) < end {
 		messages, cost, err := r.Read()
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		all = append(all, messages...)
 		r.Grant(cost)
 	}
@@ -102,7 +103,7 @@ func TestWhatTopicAPIWritersWrite(t *testing.T) {
 	} {
 		inBubble(t, parts{gateway: func(o *gateway.Options) {
 			encodings, err := codec.NewEncodings(map[int32]string{10001: "lz4"})
-			must(t, err)
+			testcheck.Must(t, err)
 			o.Encodings, o.Registerer = encodings, prometheus.NewRegistry()
 		}}, func(t *testing.T, s *stack) {
 			s.makeTopic("/local/dir/orders", 1, defaultConsumer)

@@ -24,6 +24,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -64,19 +65,19 @@ func (s *stack) makeTopic(path string, partitions int64, consumers ...string) {
 		req.Consumers = append(req.Consumers, &Ydb_Topic.Consumer{Name: name})
 	}
 	resp, err := s.conn.Topics().CreateTopic(s.t.Context(), req)
-	must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 func (s *stack) dropTopic(path string) {
 	s.t.Helper()
 	resp, err := s.conn.Topics().DropTopic(s.t.Context(), &Ydb_Topic.DropTopicRequest{Path: path})
-	must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 func (s *stack) alter(req *Ydb_Topic.AlterTopicRequest) {
 	s.t.Helper()
 	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), req)
-	must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 // describe returns nil if the topic does not exist.
@@ -88,7 +89,7 @@ func (s *stack) describe(path string) *Ydb_Topic.DescribeTopicResult {
 	if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
 		return nil
 	}
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	return &result
 }
 
@@ -189,7 +190,7 @@ func (s *stack) showShared(topic string) {
 			c.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, kind, protowire.BytesType), nil))
 		}
 		packed, err := anypb.New(&result)
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		return topicd.Fault{Answer: &Ydb_Topic.DescribeTopicResponse{
 			Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: packed},
 		}}
@@ -200,7 +201,7 @@ func (s *stack) showShared(topic string) {
 func (s *stack) journalOf(name string) string {
 	s.t.Helper()
 	q, err := s.catalog.Get(s.t.Context(), name)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	return journal.FlatPath("/local/sqsgate", strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation)
 }
 
@@ -243,7 +244,7 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 			"ReceiveMessage": {"QueueUrl": s.url4("orders")},
 		} {
 			got, err := s.send(t.Context(), s.request(action, params))
-			must(t, err)
+			testcheck.Must(t, err)
 			if code := got.header.Get("X-Amzn-Query-Error"); code != "AWS.SimpleQueueService.UnsupportedOperation;Sender" ||
 				!strings.Contains(string(got.body), defaultConsumer) || !strings.Contains(string(got.body), "--consumer") {
 				t.Errorf("%s: %s %s", action, code, got.body)
@@ -391,10 +392,10 @@ func (s *stack) again(action string, params object) (out object) {
 	s.t.Helper()
 	for range 20 {
 		got, err := s.send(s.t.Context(), s.request(action, params))
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		switch {
 		case got.status == http.StatusOK:
-			must(s.t, json.Unmarshal(got.body, &out))
+			testcheck.Must(s.t, json.Unmarshal(got.body, &out))
 			return out
 		case got.status != http.StatusServiceUnavailable:
 			s.t.Fatalf("%s: %d %s", action, got.status, got.body)
@@ -511,7 +512,7 @@ func (s *stack) limitCodecs(topic string, codecs ...int32) {
 	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), &Ydb_Topic.AlterTopicRequest{
 		Path: topic, SetSupportedCodecs: &Ydb_Topic.SupportedCodecs{Codecs: codecs},
 	})
-	must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 // If a topic accepts only some codecs, a message in another codec is rejected with a sender
@@ -523,7 +524,7 @@ func TestTopicThatTakesSomeCodecs(t *testing.T) {
 	large := object{"a": object{"DataType": "String", "StringValue": strings.Repeat("x", 5000)}}
 	s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "plain"})
 	got, err := s.send(t.Context(), s.request("SendMessage", object{"QueueUrl": u, "MessageBody": "x", "MessageAttributes": large}))
-	must(t, err)
+	testcheck.Must(t, err)
 	if got.status != http.StatusBadRequest || !strings.Contains(string(got.body), "10077") || !strings.Contains(string(got.body), "InvalidParameterValue") {
 		t.Errorf("with large attributes: %d %s", got.status, got.body)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -92,7 +93,7 @@ func TestUnservedQueueIsReported(t *testing.T) {
 				wantGauge := func(want float64) {
 					t.Helper()
 					families, err := reg.Gather()
-					must(t, err)
+					testcheck.Must(t, err)
 					got := -1.0
 					for _, f := range families {
 						if f.GetName() == "sqsgate_gateway_queues_unserved" {

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 )
@@ -19,7 +20,7 @@ func (s *stack) put(topic string, records ...codec.Record) {
 	s.t.Helper()
 	for i := range records {
 		res := s.pool.Write(s.t.Context(), partition.Topic{Path: topic}, []partition.Message{{Record: records[i]}})
-		must(s.t, res[0].Err)
+		testcheck.Must(s.t, res[0].Err)
 	}
 }
 
@@ -54,7 +55,7 @@ func TestLargeMessages(t *testing.T) {
 					body := text(m["Body"])
 					if member(m, "Attributes")["BodyEncoding"] == "gzip" {
 						data, err := base64.StdEncoding.DecodeString(body)
-						must(t, err)
+						testcheck.Must(t, err)
 						body = string(data)
 					}
 					if m["MD5OfBody"] != codec.BodyMD5([]byte(text(m["Body"]))) {
@@ -90,9 +91,9 @@ func TestResponsesStayWithinTheirLimit(t *testing.T) {
 	fill()
 	for total := 0; total < 27; {
 		got, err := s.send(t.Context(), s.request("ReceiveMessage", ask))
-		must(t, err)
+		testcheck.Must(t, err)
 		var response struct{ Messages []json.RawMessage }
-		must(t, json.Unmarshal(got.body, &response))
+		testcheck.Must(t, json.Unmarshal(got.body, &response))
 		if len(response.Messages) == 0 || len(got.body) > limit {
 			t.Fatalf("%d messages in an answer of %d bytes, after %d", len(response.Messages), len(got.body), total)
 		}

@@ -20,6 +20,7 @@ import (
 	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -28,7 +29,7 @@ func (s *stack) adminCall(o admin.Options, method, path string) *httptest.Respon
 	s.t.Helper()
 	o.API, o.Local = s.server.Overview(), true
 	h, err := admin.New(o)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(method, "http://localhost/api/queues/"+path, nil))
 	return w
@@ -40,7 +41,7 @@ func (s *stack) adminChange(method, path string, into any) {
 	if w.Code != http.StatusOK {
 		s.t.Fatalf("%s %s: status %d: %s", method, path, w.Code, w.Body)
 	}
-	must(s.t, json.Unmarshal(w.Body.Bytes(), into))
+	testcheck.Must(s.t, json.Unmarshal(w.Body.Bytes(), into))
 }
 
 // wantEdit follows the pages of an action, and compares the sums of their counts.
@@ -63,7 +64,7 @@ func (f *fleet) withTasks(name string) *fleetMember {
 	f.configure = func(o *gateway.Options) {
 		var err error
 		tasks, err = movetask.New(movetask.Options{Catalog: o.Catalog})
-		must(f.t, err)
+		testcheck.Must(f.t, err)
 		o.MoveTasks = tasks
 	}
 	m := f.begin(name)
@@ -72,7 +73,7 @@ func (f *fleet) withTasks(name string) *fleetMember {
 	go func() { done <- tasks.Run(ctx, m.server) }()
 	f.t.Cleanup(func() {
 		stop()
-		must(f.t, <-done)
+		testcheck.Must(f.t, <-done)
 	})
 	return m
 }
@@ -204,11 +205,11 @@ func TestEditsAreAuditedWithoutContents(t *testing.T) {
 	s.call("SendMessage", object{"QueueUrl": s.create("q", nil), "MessageBody": "secret"})
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(audit.Options{Path: path})
-	must(t, err)
+	testcheck.Must(t, err)
 	s.adminCall(admin.Options{Audit: log}, http.MethodPost, "q/messages/delete?contains=secret")
-	must(t, log.Close())
+	testcheck.Must(t, log.Close())
 	raw, err := os.ReadFile(path)
-	must(t, err)
+	testcheck.Must(t, err)
 	const want = `"action":"DeleteMessages","outcome":"success","resource":"q","detail":"changed 1 of 1; contains=REDACTED"`
 	if !strings.Contains(string(raw), want) || strings.Contains(string(raw), "secret") {
 		t.Errorf("the audit log is %s, want %s", raw, want)
@@ -311,7 +312,7 @@ func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
 		}
 		send("in the parent")
 		s.takeAll(u)
-		must(t, control.Split("/local/q", 0))
+		testcheck.Must(t, control.Split("/local/q", 0))
 		send("poison")
 		s.messages(u, object{"VisibilityTimeout": 0})
 		send("in the child")
@@ -337,7 +338,7 @@ func TestEditsOfAFIFOBacklogAcrossASplit(t *testing.T) {
 		s.write("/local/q.fifo", 0, groupIn(0, 1), numbered(0, 5000, 100)...)
 		s.sendTo(u, 0, 1, "parent moved")
 		s.sendTo(u, 0, 1, "parent deleted")
-		must(t, control.Split("/local/q.fifo", 0))
+		testcheck.Must(t, control.Split("/local/q.fifo", 0))
 		for _, body := range []string{"child deleted", "child kept", "child moved"} {
 			s.sendTo(u, 0, 1, body)
 		}

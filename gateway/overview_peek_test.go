@@ -16,20 +16,21 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/testcheck"
 )
 
 // peek gets a path below /api/queues/ from a loopback admin port; into may be nil.
 func (s *stack) peek(path string, status int, into any) string {
 	s.t.Helper()
 	h, err := admin.New(admin.Options{API: s.server.Overview(), Local: true})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/api/queues/"+path, nil))
 	if w.Code != status {
 		s.t.Fatalf("%s: status %d, want %d: %.500s", path, w.Code, status, w.Body)
 	}
 	if into != nil {
-		must(s.t, json.Unmarshal(w.Body.Bytes(), into))
+		testcheck.Must(s.t, json.Unmarshal(w.Body.Bytes(), into))
 	}
 	return w.Body.String()
 }
@@ -53,7 +54,7 @@ func TestPeekAtAnyGateway(t *testing.T) {
 		attributes := member(home.messages(u, object{"VisibilityTimeout": 60, "AttributeNames": []string{"All"}})[0], "Attributes")
 		home.call("SendMessage", object{"QueueUrl": u, "MessageBody": "two", "MessageGroupId": "g"})
 		millis := func(name string) (ms int64) {
-			must(t, json.Unmarshal([]byte(text(attributes[name])), &ms))
+			testcheck.Must(t, json.Unmarshal([]byte(text(attributes[name])), &ms))
 			return ms
 		}
 		first := admin.Message{
@@ -107,10 +108,10 @@ func gzipRecord(t *testing.T, data []byte) codec.Record {
 	t.Helper()
 	var out bytes.Buffer
 	w, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
-	must(t, err)
+	testcheck.Must(t, err)
 	_, err = w.Write(data)
-	must(t, err)
-	must(t, w.Close())
+	testcheck.Must(t, err)
+	testcheck.Must(t, w.Close())
 	return codec.Record{Codec: codec.Gzip, Data: out.Bytes()}
 }
 
@@ -159,7 +160,7 @@ func TestPeekEndsAPageAtItsSizeAndDecodingLimits(t *testing.T) {
 		s.create(name, nil)
 		s.write("/local/"+name, 0, "writer", slices.Repeat([]codec.Record{c.record}, c.first+1)...)
 		page, err := s.server.Overview().Messages(t.Context(), name, admin.MessageQuery{BodyLimit: admin.MaxBodyLimit})
-		must(t, err)
+		testcheck.Must(t, err)
 		rest := s.peekMessages(name + "/messages?page_token=" + page.NextPageToken)
 		if len(page.Messages) != c.first || len(rest.Messages) != 1 || rest.Messages[0].Offset != int64(c.first) {
 			t.Errorf("%s: pages of %d and %d messages, want %d and 1", name, len(page.Messages), len(rest.Messages), c.first)

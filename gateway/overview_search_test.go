@@ -15,6 +15,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -233,11 +234,11 @@ func BenchmarkSearch(b *testing.B) {
 		messages[i].Record = codec.Record{Codec: codec.Raw, Data: fmt.Appendf(nil, `{"order":"ORD-%03d","pad":"%0996d"}`, i, 0)}
 	}
 	for range count / len(messages) {
-		must(b, s.pool.Write(b.Context(), partition.Topic{Path: "/local/q"}, messages)[0].Err)
+		testcheck.Must(b, s.pool.Write(b.Context(), partition.Topic{Path: "/local/q"}, messages)[0].Err)
 	}
 	b.Run("read", func(b *testing.B) {
 		for b.Loop() {
-			must(b, ydb.SourceOf(s.conn.Topics(), "/local/q", 0).Tail(b.Context(), 0, time.UnixMilli(0), func(*ydb.Message) {}))
+			testcheck.Must(b, ydb.SourceOf(s.conn.Topics(), "/local/q", 0).Tail(b.Context(), 0, time.UnixMilli(0), func(*ydb.Message) {}))
 		}
 	})
 	for name, query := range map[string]string{

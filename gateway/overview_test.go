@@ -20,6 +20,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -27,7 +28,7 @@ import (
 func adminPort(t *testing.T, s *stack) *httptest.Server {
 	t.Helper()
 	h, err := admin.New(admin.Options{API: s.server.Overview()})
-	must(t, err)
+	testcheck.Must(t, err)
 	web := httptest.NewServer(h)
 	t.Cleanup(web.Close)
 	return web
@@ -37,17 +38,17 @@ func adminPort(t *testing.T, s *stack) *httptest.Server {
 func fetch(t *testing.T, client *http.Client, url string, status int, into any) []byte {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	must(t, err)
+	testcheck.Must(t, err)
 	res, err := client.Do(r)
-	must(t, err)
+	testcheck.Must(t, err)
 	body, err := io.ReadAll(res.Body)
-	must(t, err)
-	must(t, res.Body.Close())
+	testcheck.Must(t, err)
+	testcheck.Must(t, res.Body.Close())
 	if res.StatusCode != status || res.Header.Get("Content-Type") != "application/json" {
 		t.Fatalf("%s: status %d, %s, want %d: %s", url, res.StatusCode, res.Header.Get("Content-Type"), status, body)
 	}
 	if into != nil {
-		must(t, json.Unmarshal(body, into))
+		testcheck.Must(t, json.Unmarshal(body, into))
 	}
 	return body
 }
@@ -151,10 +152,10 @@ func TestAdminNamesWhatIsWrong(t *testing.T) {
 		}
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, web.URL+"/api/queues", nil)
-	must(t, err)
+	testcheck.Must(t, err)
 	res, err := web.Client().Do(r)
-	must(t, err)
-	must(t, res.Body.Close())
+	testcheck.Must(t, err)
+	testcheck.Must(t, res.Body.Close())
 	if res.StatusCode != http.StatusMethodNotAllowed || res.Header.Get("Allow") != "GET, HEAD" {
 		t.Errorf("POST: %d %v", res.StatusCode, res.Header)
 	}
@@ -192,12 +193,12 @@ func TestAdminDescribesQueue(t *testing.T) {
 			if len(s.messages(q, object{"MaxNumberOfMessages": 1})) != 1 {
 				t.Fatal("nothing was received")
 			}
-			must(t, s.control.Split("/local/"+name, 0))
+			testcheck.Must(t, s.control.Split("/local/"+name, 0))
 			for i := range 8 {
 				send(fmt.Sprint("n", i), fmt.Sprint("h", i))
 			}
 			var got admin.Queue
-			eventually(t, "the children are served", func() bool {
+			testcheck.Eventually(t, 10*time.Second, "the children are served", func() bool {
 				got = describeQueue(t, web, name)
 				return got.State == admin.StateOpen && len(got.Partitions) == 3 && got.Counts == admin.QueueCounts{Waiting: 15, InFlight: 1, Complete: true}
 			})
@@ -239,7 +240,7 @@ func TestAdminCountsThrottledSends(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		h, err := admin.New(admin.Options{API: s.server.Overview()})
-		must(t, err)
+		testcheck.Must(t, err)
 		q := s.create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		const batches = 130 // more than one second's quota plus what may wait for 200 ms
 		results := make(chan []byte)
@@ -275,7 +276,7 @@ func TestAdminOpensNothing(t *testing.T) {
 	p := parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}
 	inBubble(t, p, func(t *testing.T, s *stack) {
 		h, err := admin.New(admin.Options{API: s.server.Overview()})
-		must(t, err)
+		testcheck.Must(t, err)
 		client := &http.Client{Transport: direct{h}}
 		look := func() (q admin.Queue) {
 			fetch(t, client, "http://127.0.0.1/api/queues/orders", http.StatusOK, &q)
@@ -326,9 +327,9 @@ func TestAdminDescribesProblems(t *testing.T) {
 		t.Errorf("the topic is not described: %+v", got)
 	}
 	s.control.KillSessions("/local/orders")
-	eventually(t, "the queue is said to be hidden", func() bool {
+	testcheck.Eventually(t, 10*time.Second, "the queue is said to be hidden", func() bool {
 		_, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": q}))
-		must(t, err)
+		testcheck.Must(t, err)
 		got = describeQueue(t, web, "orders")
 		return slices.ContainsFunc(got.Troubles, func(s string) bool { return strings.Contains(s, "lacks permissions") })
 	})
@@ -341,7 +342,7 @@ func TestAdminDescribesProblems(t *testing.T) {
 		t.Errorf("%+v", list)
 	}
 	restore()
-	eventually(t, "the trouble is over", func() bool {
+	testcheck.Eventually(t, 10*time.Second, "the trouble is over", func() bool {
 		got = describeQueue(t, web, "orders")
 		return len(got.Troubles) == 0 && got.Counts == admin.QueueCounts{InFlight: 1, Complete: true}
 	})
@@ -351,7 +352,7 @@ func TestAdminDescribesProblems(t *testing.T) {
 func TestAPIDocument(t *testing.T) {
 	t.Parallel()
 	raw, err := os.ReadFile(filepath.Join("..", "docs", "admin-api.md"))
-	must(t, err)
+	testcheck.Must(t, err)
 	documented := map[string]map[string]string{} // by section: type of each field
 	section := ""
 	for line := range strings.SplitSeq(string(raw), "\n") {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"sqsgate/internal/testcheck"
 )
 
 // This covers what the scripts of testdata/surface cannot express: unusual request forms and
@@ -20,7 +22,7 @@ func TestFormsOfRequests(t *testing.T) {
 	s.create("other", nil)
 	get := func(path string, headers ...string) *http.Request {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+path, nil)
-		must(t, err)
+		testcheck.Must(t, err)
 		for i := 0; i < len(headers); i += 2 {
 			r.Header.Set(headers[i], headers[i+1])
 		}
@@ -28,7 +30,7 @@ func TestFormsOfRequests(t *testing.T) {
 	}
 	post := func(path, contentType, body string, headers ...string) *http.Request {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.url+path, strings.NewReader(body))
-		must(t, err)
+		testcheck.Must(t, err)
 		r.Header.Set("Content-Type", contentType)
 		for i := 0; i < len(headers); i += 2 {
 			r.Header.Set(headers[i], headers[i+1])
@@ -69,7 +71,7 @@ func TestFormsOfRequests(t *testing.T) {
 	}
 	for _, tt := range tests {
 		got, err := s.send(t.Context(), tt.request)
-		must(t, err)
+		testcheck.Must(t, err)
 		if got.status != tt.status || got.header.Get("Content-Type") != tt.kind || !regexp.MustCompile(tt.body).Match(got.body) {
 			t.Errorf("%s: %d %s %s", tt.name, got.status, got.header.Get("Content-Type"), got.body)
 		}
@@ -97,7 +99,7 @@ func TestConcurrentPermissions(t *testing.T) {
 	}
 	calls.Wait()
 	var policy struct{ Statement []object }
-	must(t, json.Unmarshal([]byte(text(s.attributes(q)["Policy"])), &policy))
+	testcheck.Must(t, json.Unmarshal([]byte(text(s.attributes(q)["Policy"])), &policy))
 	if len(policy.Statement) != 16 {
 		t.Errorf("%d statements of 16", len(policy.Statement))
 	}

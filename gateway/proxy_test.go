@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 )
 
 // Behind a proxy that keeps the path of the public URL, queues are found by the URLs that the gateway
@@ -26,14 +27,14 @@ func TestPathOfTheProxy(t *testing.T) {
 			} {
 				r.URL.Path = path
 				got, err := s.send(t.Context(), r)
-				must(t, err)
+				testcheck.Must(t, err)
 				if got.status != http.StatusOK {
 					t.Errorf("%s at %q with %s: %d %s", name, path, u, got.status, got.body)
 				}
 			}
 		}
 		got, err := s.send(t.Context(), s.form(prefix+"/000000000000/q", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}}))
-		must(t, err)
+		testcheck.Must(t, err)
 		if got.status != http.StatusOK {
 			t.Errorf("Query at the path of the queue: %d %s", got.status, got.body)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -22,7 +23,7 @@ func (s *stack) pathsBelow(dir string) (paths []string) {
 	s.t.Helper()
 	var listing Ydb_Scheme.ListDirectoryResult
 	resp, err := s.conn.Scheme().ListDirectory(s.t.Context(), &Ydb_Scheme.ListDirectoryRequest{Path: dir})
-	must(s.t, ydb.Operation(resp.GetOperation(), err, &listing))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, &listing))
 	for _, child := range listing.GetChildren() {
 		p := path.Join(dir, child.GetName())
 		if paths = append(paths, p); child.GetType() == Ydb_Scheme.Entry_DIRECTORY {
@@ -36,7 +37,7 @@ func (s *stack) pathsBelow(dir string) (paths []string) {
 func (s *stack) wantError(action string, params object, status int, phrase string) {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.request(action, params))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	if got.status != status || !strings.Contains(string(got.body), phrase) {
 		s.t.Errorf("%s: %d %s, want %d with %q", action, got.status, got.body, status, phrase)
 	}
@@ -210,7 +211,7 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 
 				release()
 				elapse(t, 20*time.Second)
-				must(t, s.catalog.Writable())
+				testcheck.Must(t, s.catalog.Writable())
 				if names := s.queueNames(); !slices.Equal(names, []string{"other"}) {
 					t.Errorf("queues: %q", names)
 				}

@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/movetask"
+	"sqsgate/internal/testcheck"
 )
 
 // The expected texts are AWS's verbatim responses, recorded in October 2026.
@@ -15,7 +16,7 @@ func TestResponsesAsRecorded(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog}) // no runner executes the tasks
-		must(t, err)
+		testcheck.Must(t, err)
 		o.MoveTasks = tasks
 	})
 	arn := func(name string) string { return "arn:aws:sqs:us-east-1:000000000000:" + name }
@@ -94,9 +95,9 @@ func TestResponsesAsRecorded(t *testing.T) {
 		{"ReceiveMessage", object{"QueueUrl": q, "MaxNumberOfMessages": "1"}, "STRING_VALUE cannot be converted to Integer"},
 	} {
 		r, err := s.send(t.Context(), s.request(c.action, c.params))
-		must(t, err)
+		testcheck.Must(t, err)
 		var got object
-		must(t, json.Unmarshal(r.body, &got))
+		testcheck.Must(t, json.Unmarshal(r.body, &got))
 		if r.status != 400 || got["message"] != c.want {
 			t.Errorf("%s: %d %v\nwant %s", c.action, r.status, got, c.want)
 		}

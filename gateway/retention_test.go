@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // A queue without requests obeys a retention period that another gateway has raised: older
@@ -19,7 +21,7 @@ func TestRetentionRaisedElsewhere(t *testing.T) {
 		s.messages(u, nil) // opens the queue
 		elapse(t, 30*time.Second)
 		_, err := s.catalog.SetAttributes(t.Context(), "orders", map[string]string{"MessageRetentionPeriod": "3600"})
-		must(t, err)
+		testcheck.Must(t, err)
 		elapse(t, 2*time.Minute)
 		if got := s.messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
 			t.Errorf("received %v, want only the younger message", got)

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
@@ -118,12 +119,12 @@ func TestRoundTripsStandalone(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				control := topicd.NewControl()
 				server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control, Latency: roundTrip})
-				must(t, err)
-				t.Cleanup(func() { must(t, server.Close()) })
+				testcheck.Must(t, err)
+				t.Cleanup(func() { testcheck.Must(t, server.Close()) })
 				start := func() *stack {
 					s := parts{on: server, consumer: func(o *consumer.Options) { o.IdleAfter = 10 * time.Minute }}.assemble(t)
 					s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
-					must(t, s.catalog.Await(t.Context()))
+					testcheck.Must(t, s.catalog.Await(t.Context()))
 					return s
 				}
 				s := start()
@@ -132,7 +133,7 @@ func TestRoundTripsStandalone(t *testing.T) {
 						elapse(t, pause)
 						return s
 					}
-					must(t, s.consumer.Close(t.Context()))
+					testcheck.Must(t, s.consumer.Close(t.Context()))
 					return start()
 				}, [3]coldQueue{"a", "b.fifo", "c.fifo"}, 7)
 			})

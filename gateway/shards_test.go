@@ -13,6 +13,7 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/shard"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -156,7 +157,7 @@ func TestJournalGrowsWithTheQueue(t *testing.T) {
 		url := s.create(name, c.attributes)
 		q, _ := s.catalog.Look(name)
 		described, err := (&journal.Topics{Topics: s.conn.Topics()}).Describe(t.Context(), journal.FlatPath(simStateRoot, name, q.Consumer, q.Incarnation))
-		if must(t, err); len(described.GetPartitions()) != c.want {
+		if testcheck.Must(t, err); len(described.GetPartitions()) != c.want {
 			t.Errorf("%v: the journal has %d partitions, want %d", c.attributes, len(described.GetPartitions()), c.want)
 		}
 		for g := range 16 {
@@ -206,7 +207,7 @@ func TestShardedOperations(t *testing.T) {
 			}
 			for _, m := range f.all {
 				described, err := m.server.Overview().Describe(t.Context(), name)
-				must(t, err)
+				testcheck.Must(t, err)
 				if got := fmt.Sprint(m.count(q, "ApproximateNumberOfMessages"), m.count(q, "ApproximateNumberOfMessagesNotVisible"), described.Counts); got != "5 1 {5 1 0 true}" {
 					t.Errorf("%s: the counts at %s are %s, with %v in flight", name, m.name, got, kept["Id"])
 				}
@@ -366,7 +367,7 @@ func TestShardCommitsAcrossASplit(t *testing.T) {
 		rest(t.Context(), 3*time.Second) // The read session is open now.
 		s.sendTo(q, 0, 2, "held")
 		held := s.messages(q, object{"VisibilityTimeout": 600})
-		must(t, control.Split("/local/q", 0))
+		testcheck.Must(t, control.Split("/local/q", 0))
 		for g := range 8 {
 			s.sendTo(q, g, 8, "later")
 		}
@@ -409,7 +410,7 @@ func TestShardedDeadLettersAndMoveTask(t *testing.T) {
 		for round, n := 0, 1; n > 0 && round < 10; round++ { // as a move task does
 			var err error
 			n, err = f.all[round%3].server.MoveMessages(t.Context(), "dead.fifo", "", 100)
-			must(t, err)
+			testcheck.Must(t, err)
 			moved += n
 		}
 		if moved != 6 {

@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/testcheck"
 )
 
 // snsAuthStack has a key for everything, keys for some queues or SQS actions, and one for the names
@@ -29,7 +30,7 @@ func snsAuthStack(t *testing.T, change func(*gateway.Options)) *stack {
 		{AccessKeyID: "SNS", Secret: "hush", Actions: []string{"sns:CreateTopic", "sns:Subscribe", "sns:Publish"}},
 		{AccessKeyID: "WORKER", Secret: "hush", Actions: []string{"sns:CreateTopic", "SendMessage", "ReceiveMessage"}},
 	}})
-	must(t, err)
+	testcheck.Must(t, err)
 	return assemble(t, func(o *gateway.Options) {
 		o.Auth = v
 		change(o)
@@ -38,7 +39,7 @@ func snsAuthStack(t *testing.T, change func(*gateway.Options)) *stack {
 
 func (s *stack) signedFor(service, key string, r *http.Request) *http.Request {
 	s.t.Helper()
-	must(s.t, awsv4.NewSigner().SignHTTP(r.Context(), aws.Credentials{AccessKeyID: key, SecretAccessKey: "hush"}, r, digestOf(r), service, "eu-west-3", time.Now()))
+	testcheck.Must(s.t, awsv4.NewSigner().SignHTTP(r.Context(), aws.Credentials{AccessKeyID: key, SecretAccessKey: "hush"}, r, digestOf(r), service, "eu-west-3", time.Now()))
 	return r
 }
 
@@ -109,7 +110,7 @@ func TestSNSAudit(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(audit.Options{Path: path})
-	must(t, err)
+	testcheck.Must(t, err)
 	s := snsAuthStack(t, func(o *gateway.Options) { o.Audit = log })
 	s.serveXML(s.snsAs("SHOP", "CreateTopic", newTopic("shop", "DisplayName", "hush")...))
 	s.serveXML(s.snsAs("SHOP", "Subscribe", newSubscription("shop", "shop", "RawMessageDelivery", "true")...))

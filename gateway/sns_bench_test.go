@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // BenchmarkPublish alternates between SendMessage in the JSON protocol and Publish to a topic without
@@ -20,7 +22,7 @@ func BenchmarkPublish(b *testing.B) {
 			s.handle("CreateQueue", `"QueueName":"orders","Attributes":{"YdbPartitionWriteSpeedBytes":"52428800"}`)
 			topic := s.sns("CreateTopic", newTopic("orders", "YdbPartitionWriteSpeedBytes", "52428800")...).text("TopicArn")
 			quoted, err := json.Marshal(body)
-			must(b, err)
+			testcheck.Must(b, err)
 			send := "{" + ordersURL + `,"MessageBody":` + string(quoted) + "}"
 			publish := url.Values{"Action": {"Publish"}, "Version": {"2010-03-31"}, "TopicArn": {topic}, "Message": {body}}.Encode()
 			post := func(body string, header http.Header) func() {

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/testcheck"
 )
 
 func TestSubscriptionsCannotFormALoop(t *testing.T) {
@@ -81,7 +82,7 @@ func TestTargetsOfATopicCannotShareAYdbTopic(t *testing.T) {
 		if bad, ok := errors.AsType[*declared.Error](declare("t")); !ok || !strings.Contains(bad.Error(), "share a YDB topic") {
 			t.Errorf("declaring the subscription: %v", bad)
 		}
-		must(t, declare("other"))
+		testcheck.Must(t, declare("other"))
 
 		var both sync.WaitGroup
 		for _, queue := range []string{"race", "race@two"} {

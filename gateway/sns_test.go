@@ -16,6 +16,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 )
 
 const (
@@ -30,7 +31,7 @@ func (s *stack) snsRequest(action string, params ...string) *http.Request {
 		form.Set(pair[0], pair[1])
 	}
 	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://127.0.0.1:9324/", strings.NewReader(form.Encode()))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.RequestURI, r.RemoteAddr = "/", "192.0.2.1:1"
 	return r

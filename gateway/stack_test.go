@@ -24,6 +24,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -93,12 +94,12 @@ func (p parts) connect(t testing.TB, server *topicd.Server) *ydb.Conn {
 		})
 	}
 	lis, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	must(t, err)
+	testcheck.Must(t, err)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(lis) }()
-	t.Cleanup(func() { must(t, <-served) })
+	t.Cleanup(func() { testcheck.Must(t, <-served) })
 	conn, err := ydb.Dial(t.Context(), ydb.Options{DSN: "grpc://" + lis.Addr().String() + "/local"})
-	must(t, err)
+	testcheck.Must(t, err)
 	return conn
 }
 
@@ -127,7 +128,7 @@ func (p parts) assemble(t testing.TB) *stack {
 	if server == nil {
 		var err error
 		server, err = testserver.New(to)
-		must(t, err)
+		testcheck.Must(t, err)
 		closeServer = server.Close
 	}
 	conn := p.connect(t, server)
@@ -142,13 +143,13 @@ func (p parts) assemble(t testing.TB) *stack {
 		p.consumer(&backend.Consumer)
 	}
 	o := gateway.Options{Logger: log}
-	must(t, o.Connect(backend))
+	testcheck.Must(t, o.Connect(backend))
 	queues, pool, shared := o.Catalog, o.Pool, o.Consumer
 	if p.gateway != nil {
 		p.gateway(&o)
 	}
 	front, err := gateway.New(o)
-	must(t, err)
+	testcheck.Must(t, err)
 	running, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- queues.Run(running) }()
@@ -174,7 +175,7 @@ func (s *stack) counted(name string) int {
 		s.t.Fatal("the stack has no metrics")
 	}
 	families, err := reg.Gather()
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	for _, f := range families {
 		if f.GetName() == name {
 			return int(f.GetMetric()[0].GetCounter().GetValue() + f.GetMetric()[0].GetGauge().GetValue())
@@ -211,9 +212,9 @@ func (s *stack) send(ctx context.Context, r *http.Request) (reply, error) {
 func (s *stack) request(action string, params object) *http.Request {
 	s.t.Helper()
 	body, err := json.Marshal(params)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, s.url, bytes.NewReader(body))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
 	return r
@@ -223,13 +224,13 @@ func (s *stack) request(action string, params object) *http.Request {
 func (s *stack) call(action string, params object) object {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.request(action, params))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	if got.status != http.StatusOK {
 		s.t.Fatalf("%s: %d %s", action, got.status, got.body)
 	}
 	var out object
 	if len(got.body) > 0 { // else the action has no result
-		must(s.t, json.Unmarshal(got.body, &out))
+		testcheck.Must(s.t, json.Unmarshal(got.body, &out))
 	}
 	return out
 }
@@ -238,7 +239,7 @@ func (s *stack) call(action string, params object) object {
 func (s *stack) rejected(action string, params object) string {
 	s.t.Helper()
 	got, err := s.send(s.t.Context(), s.request(action, params))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	if got.status < 400 {
 		s.t.Fatalf("%s succeeded: %s", action, got.body)
 	}
@@ -250,10 +251,10 @@ func (s *stack) rejected(action string, params object) string {
 func (s *stack) query(path string, params url.Values) reply {
 	s.t.Helper()
 	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, s.url+path, strings.NewReader(params.Encode()))
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	got, err := s.send(s.t.Context(), r)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	return got
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/movetask"
+	"sqsgate/internal/testcheck"
 )
 
 // TestSurface plays the scripts of testdata/surface against a whole gateway over a
@@ -29,7 +30,7 @@ import (
 func TestSurface(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob(filepath.Join("testdata", "surface", "*.txt"))
-	must(t, err)
+	testcheck.Must(t, err)
 	if len(files) == 0 {
 		t.Fatal("there are no scripts")
 	}
@@ -101,7 +102,7 @@ func (p *player) open(t *testing.T, option string) {
 		}
 		var err error
 		moves, err = movetask.New(movetask.Options{Catalog: o.Catalog})
-		must(t, err)
+		testcheck.Must(t, err)
 		o.MoveTasks = moves
 	})
 	p.handler = s.handler
@@ -110,7 +111,7 @@ func (p *player) open(t *testing.T, option string) {
 	go func() { done <- moves.Run(ctx, s.server) }()
 	t.Cleanup(func() {
 		cancel()
-		must(t, <-done)
+		testcheck.Must(t, <-done)
 	})
 }
 
@@ -123,7 +124,7 @@ func (p *player) play(t *testing.T, d *datadriven.TestData) string {
 		return ""
 	case "wait":
 		span, err := time.ParseDuration(d.CmdArgs[0].Key)
-		must(t, err)
+		testcheck.Must(t, err)
 		timer := time.NewTimer(span)
 		<-timer.C
 		synctest.Wait()

@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
@@ -46,13 +47,13 @@ func newConversion(t *testing.T) *conversion {
 	var err error
 	// A later version would remove the duplicates itself.
 	c.server, err = testserver.New(topicd.Options{FS: vfs.NewMem(), Control: c.control, Latency: time.Millisecond, Profile: topicd.Profile253})
-	must(t, err)
+	testcheck.Must(t, err)
 	pool, err := partition.New(partition.Options{Topics: ydb.InProcess("/local", c.server.Register).Topics()})
-	must(t, err)
+	testcheck.Must(t, err)
 	c.publisher = &stack{t: t, pool: pool}
 	t.Cleanup(func() {
-		must(t, pool.Close(context.WithoutCancel(t.Context())))
-		must(t, c.server.Close())
+		testcheck.Must(t, pool.Close(context.WithoutCancel(t.Context())))
+		testcheck.Must(t, c.server.Close())
 	})
 	return c
 }
@@ -148,7 +149,7 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 		unblock = append(unblock, c.control.ThrottleWrites("/local/"+queue, time.Second))
 	}
 	c.publish(10)
-	must(t, c.control.Split(c.fifo.Entry.Topic, 0))
+	testcheck.Must(t, c.control.Split(c.fifo.Entry.Topic, 0))
 	c.publish(10)
 
 	var killed atomic.Bool
@@ -165,8 +166,8 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 	})
 	c.upgraded.Store(true)
 	c.publish(30)
-	must(t, c.control.Split(c.standard.Entry.Topic, 0))
-	must(t, c.control.Split(c.fifo.Entry.Topic, 1))
+	testcheck.Must(t, c.control.Split(c.standard.Entry.Topic, 0))
+	testcheck.Must(t, c.control.Split(c.fifo.Entry.Topic, 1))
 	c.publish(40)
 	if killed.Load() != (begins != nil) {
 		elapse(t, 10*time.Second)
@@ -178,7 +179,7 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 		s.stopCatalog()
 		s, _ = c.start()
 	}
-	must(t, s.fanOuts().Unsubscribe(t.Context(), leaving.Topic, leaving.ID))
+	testcheck.Must(t, s.fanOuts().Unsubscribe(t.Context(), leaving.Topic, leaving.ID))
 	c.publish(40)
 	for _, release := range unblock {
 		release()

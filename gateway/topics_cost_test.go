@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -135,13 +136,13 @@ func TestQueueOfASubscriptionSplits(t *testing.T) {
 		s.create("q", object{"YdbPartitionWriteSpeedBytes": "131072"})
 		topic := s.fanOut("t", nil)
 		_, _, err := s.fanOuts().Subscribe(t.Context(), "t", "q", nil)
-		must(t, err)
+		testcheck.Must(t, err)
 		for range 1200 {
 			s.writeBodies(topic, numbers(0, 40)...)
 			elapse(t, 100*time.Millisecond)
 		}
 		m, err := s.pool.Map(t.Context(), "/local/q")
-		must(t, err)
+		testcheck.Must(t, err)
 		if lag := s.subscriptionStatus("t", "q").Lag; len(m.Active()) < 2 || lag.Messages > 400 {
 			t.Errorf("the queue has the partitions %v, and the lag is %+v", m.Active(), lag)
 		}

@@ -19,6 +19,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -26,7 +27,7 @@ import (
 func (s *stack) subscriptionStatus(topic, queue string) topics.Status {
 	s.t.Helper()
 	overview, err := s.fanOuts().Overview(s.t.Context(), topic)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	for _, status := range overview.List {
 		if status.Queue == queue {
 			return status
@@ -88,7 +89,7 @@ func TestChangedFilterAppliesToTheNextPublication(t *testing.T) {
 		_, err := s.fanOuts().UpdateSubscription(t.Context(), "t", sub.ID, func(topics.Subscription) (settings, error) {
 			return settings{"FilterPolicy": `{"n":[2]}`}, nil
 		})
-		must(t, err)
+		testcheck.Must(t, err)
 		s.writeBodies(topic, `{"n":1}`, `{"n":2}`)
 		s.wantBodies("q", `{"n":2}`)
 		s.wantOutcomes("t", "q", 2, 2, 0, 0)
@@ -190,7 +191,7 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 		s.wantOutcomes("t", "fast", n, 0, 0, 0)
 
 		families, err := registry.Gather()
-		must(t, err)
+		testcheck.Must(t, err)
 		values := map[string]float64{}
 		for _, f := range families {
 			for _, m := range f.GetMetric() {
@@ -251,7 +252,7 @@ func TestFIFOSubscriptionBeginsAfterASplit(t *testing.T) {
 			}
 		}
 		publish("1")
-		must(t, s.control.Split(topic.Entry.Topic, 0))
+		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
 		publish("2")
 		elapse(t, 2*time.Minute) // the topic's own consumer lets the messages expire, but not their IDs
 		s.subscribeRaw(topic, "q")
@@ -271,7 +272,7 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 		topic := s.fanOut("t.fifo", nil)
 		s.subscribeRaw(topic, "q.fifo")
 		_, _, err := s.fanOuts().Subscribe(t.Context(), topic.Name, "std", nil)
-		must(t, err)
+		testcheck.Must(t, err)
 		write := func(from, to int) (last int64) {
 			for _, n := range numbers(from, to) {
 				last = s.writeTo(topic, codec.Message{Body: []byte(n), GroupID: "g", DeduplicationID: n, PrivateDeduplication: true})[0].Offset
@@ -281,8 +282,8 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 		release := s.control.HoldAcks("/local/q.fifo")
 		write(0, 10)
 		elapse(t, time.Second)
-		must(t, s.control.Split("/local/q.fifo", 0))
-		must(t, s.control.Split(topic.Entry.Topic, 0))
+		testcheck.Must(t, s.control.Split("/local/q.fifo", 0))
+		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
 		last := write(5, 20) // the first five are duplicates, as from a stalled gateway
 		elapse(t, 30*time.Second)
 		release()
@@ -294,7 +295,7 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 			t.Fatalf("%d messages were delivered", len(bodies))
 		}
 		var envelope struct{ Message, SequenceNumber string }
-		must(t, json.Unmarshal([]byte(bodies[19]), &envelope))
+		testcheck.Must(t, json.Unmarshal([]byte(bodies[19]), &envelope))
 		if envelope.Message != "19" || envelope.SequenceNumber != codec.SequenceNumber(1, last) {
 			t.Errorf("the last message is %s", bodies[19])
 		}
@@ -376,7 +377,7 @@ func TestAdminAPIShowsSNSTopics(t *testing.T) {
 			s.fanOut(fmt.Sprintf("%03d", n), nil)
 		}
 		handler, err := admin.New(admin.Options{API: s.server.Overview()})
-		must(t, err)
+		testcheck.Must(t, err)
 		get := func(path string, status int) (out object) {
 			fetch(t, &http.Client{Transport: direct{handler}}, "http://127.0.0.1"+path, status, &out)
 			return out

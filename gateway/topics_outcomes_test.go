@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -41,7 +42,7 @@ func (m *fleetMember) blindToTheCatalog() (mend func()) {
 func (s *stack) changeSubscription(sub topics.Subscription, attributes settings) {
 	s.t.Helper()
 	_, err := s.fanOuts().UpdateSubscription(s.t.Context(), sub.Topic, sub.ID, func(topics.Subscription) (settings, error) { return attributes, nil })
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 }
 
 func TestExpiredPublicationsHaveAnOutcome(t *testing.T) {

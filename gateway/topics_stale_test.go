@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 )
 
 func TestOldSubscriptionIDDeletesNothing(t *testing.T) {
@@ -18,7 +19,7 @@ func TestOldSubscriptionIDDeletesNothing(t *testing.T) {
 		old := a.subscribeRaw(topic, "q")
 		elapse(t, time.Second)
 		behind.topics.lag.Store(int64(700 * time.Millisecond))
-		must(t, a.fanOuts().Unsubscribe(t.Context(), "t", old.ID))
+		testcheck.Must(t, a.fanOuts().Unsubscribe(t.Context(), "t", old.ID))
 		a.subscribeRaw(topic, "q")
 		if err := behind.fanOuts().Unsubscribe(t.Context(), "t", old.ID); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("Unsubscribe with the old ID: %v", err)

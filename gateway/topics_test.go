@@ -14,6 +14,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -26,7 +27,7 @@ func (s *stack) fanOuts() *topics.Service { return s.server.Overview().SNS() }
 func (s *stack) fanOut(name string, attributes settings) topics.Topic {
 	s.t.Helper()
 	topic, _, err := s.fanOuts().CreateTopic(s.t.Context(), name, strings.HasSuffix(name, ".fifo"), attributes, nil)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	return topic
 }
 
@@ -38,7 +39,7 @@ func (s *stack) subscribeRaw(topic topics.Topic, queue string, more ...string) t
 		attributes[pair[0]] = pair[1]
 	}
 	sub, _, err := s.fanOuts().Subscribe(s.t.Context(), topic.Name, queue, attributes)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	return sub
 }
 
@@ -48,12 +49,12 @@ func (s *stack) writeTo(topic topics.Topic, messages ...codec.Message) []partiti
 	list := make([]partition.Message, len(messages))
 	for i := range messages {
 		record, err := codec.Encode(&messages[i])
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		list[i] = partition.Message{Group: messages[i].GroupID, Record: record}
 	}
 	results := s.pool.Write(s.t.Context(), partition.Topic{Path: topic.Entry.Topic, FIFO: topic.FIFO}, list)
 	for _, r := range results {
-		must(s.t, r.Err)
+		testcheck.Must(s.t, r.Err)
 	}
 	return results
 }
@@ -80,7 +81,7 @@ func (s *stack) journalCount() int {
 	s.t.Helper()
 	var result Ydb_Scheme.ListDirectoryResult
 	resp, err := s.conn.Scheme().ListDirectory(s.t.Context(), &Ydb_Scheme.ListDirectoryRequest{Path: "/local/sqsgate/journal"})
-	must(s.t, ydb.Operation(resp.GetOperation(), err, &result))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, &result))
 	return len(result.GetChildren())
 }
 
@@ -117,7 +118,7 @@ func TestSubscriptionGetsOnlyLaterPublications(t *testing.T) {
 		s.writeBodies(topic, "0")
 		early := s.subscribeRaw(topic, "early")
 		s.writeBodies(topic, "1")
-		must(t, s.control.Split(topic.Entry.Topic, 0))
+		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
 		s.writeBodies(topic, "2")
 		late := s.subscribeRaw(topic, "late")
 		s.writeBodies(topic, "3")
@@ -130,7 +131,7 @@ func TestSubscriptionGetsOnlyLaterPublications(t *testing.T) {
 		if again := s.subscribeRaw(topic, "late"); again.ID != late.ID {
 			t.Errorf("subscribed twice, as %s and %s", late.ID, again.ID)
 		}
-		must(t, s.fanOuts().Unsubscribe(t.Context(), topic.Name, early.ID))
+		testcheck.Must(t, s.fanOuts().Unsubscribe(t.Context(), topic.Name, early.ID))
 		s.writeBodies(topic, "4")
 		if again := s.subscribeRaw(topic, "early"); again.ID == early.ID {
 			t.Error("a new subscription has the ID of a deleted one")
@@ -150,7 +151,7 @@ func TestDeletedSNSTopicLeavesNothing(t *testing.T) {
 		s.subscribeRaw(topic, "a.fifo")
 		s.subscribeRaw(topic, "b")
 		elapse(t, time.Second)
-		must(t, s.fanOuts().DeleteTopic(t.Context(), topic.Name))
+		testcheck.Must(t, s.fanOuts().DeleteTopic(t.Context(), topic.Name))
 		if s.describe(topic.Entry.Topic) != nil || s.journalCount() != 2 {
 			t.Errorf("the YDB topic or a journal is left: %d journals", s.journalCount())
 		}
@@ -173,11 +174,11 @@ func TestSNSTopicOnAChangefeed(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		const feed = "/local/shop/orders/feed"
 		s.create("q", nil)
-		must(t, s.control.CreateChangefeed(feed, 1))
-		must(t, s.control.AppendChangefeed(feed, 0, []byte(`{"op":"insert","n":0}`)))
+		testcheck.Must(t, s.control.CreateChangefeed(feed, 1))
+		testcheck.Must(t, s.control.AppendChangefeed(feed, 0, []byte(`{"op":"insert","n":0}`)))
 		topic := s.fanOut("changes", settings{"YdbTopic": "shop/orders/feed"})
 		s.subscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"op":["insert"]}`)
-		must(t, s.control.AppendChangefeed(feed, 0, []byte(`{"op":"erase","n":1}`), []byte(`{"op":"insert","n":2}`)))
+		testcheck.Must(t, s.control.AppendChangefeed(feed, 0, []byte(`{"op":"erase","n":1}`), []byte(`{"op":"insert","n":2}`)))
 		s.wantBodies("q", `{"op":"insert","n":2}`)
 		if !topic.Entry.Changefeed {
 			t.Error("the topic is not marked as a changefeed")
@@ -191,7 +192,7 @@ func TestSNSTopicNeverDropsAnExistingTopic(t *testing.T) {
 		s.create("q", nil)
 		s.makeTopic("/local/events", 1)
 		s.subscribeRaw(s.fanOut("t", settings{"YdbTopic": "events"}), "q")
-		must(t, s.fanOuts().DeleteTopic(t.Context(), "t"))
+		testcheck.Must(t, s.fanOuts().DeleteTopic(t.Context(), "t"))
 		if left := s.describe("/local/events"); left == nil || len(left.GetConsumers()) > 0 {
 			t.Errorf("the existing topic is now %v", left)
 		}
@@ -211,7 +212,7 @@ func TestSNSEntriesFollowExternalChanges(t *testing.T) {
 	t.Parallel()
 	subscriptions := func(s *stack) string {
 		list, err := s.fanOuts().Subscriptions(s.t.Context(), "", "", 10)
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		var names []string
 		for _, sub := range list {
 			names = append(names, sub.Cursor())

@@ -2,6 +2,7 @@ package gateway_test
 
 import (
 	"encoding/hex"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -22,6 +23,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/tracing"
 )
 
@@ -42,7 +44,7 @@ func newCollector(t *testing.T, ratio float64) *collector {
 	t.Cleanup(web.Close)
 	var err error
 	c.tracer, err = tracing.New(t.Context(), tracing.Options{Endpoint: web.URL, SampleRatio: ratio})
-	must(t, err)
+	testcheck.Must(t, err)
 	t.Cleanup(c.tracer.Close)
 	return c
 }
@@ -79,14 +81,16 @@ func (c *collector) await(name string) (got tracedRequest) {
 	c.t.Helper()
 	var spans []*tracepb.Span
 	at := -1
-	for deadline := time.Now().Add(20 * time.Second); at < 0; <-time.After(5 * time.Millisecond) {
+	testcheck.EventuallySucceeds(c.t, 20*time.Second, "the export", func() error {
 		c.mu.Lock()
 		spans = c.spans
 		c.mu.Unlock()
-		if at = slices.IndexFunc(spans, func(s *tracepb.Span) bool { return s.GetName() == name }); at < 0 && time.Now().After(deadline) {
-			c.t.Fatalf("no span %q among %v", name, spans)
+		at = slices.IndexFunc(spans, func(s *tracepb.Span) bool { return s.GetName() == name })
+		if at < 0 {
+			return fmt.Errorf("no span %q among %v", name, spans)
 		}
-	}
+		return nil
+	})
 	span := spans[at]
 	if len(span.GetParentSpanId()) > 0 {
 		got.Parent = hex.EncodeToString(span.GetTraceId()) + "-" + hex.EncodeToString(span.GetParentSpanId())
@@ -154,15 +158,15 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 	one, err := client.SendMessage(ctx, &sqs.SendMessageInput{
 		QueueUrl: &orders, MessageBody: aws.String(body), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("one"), MessageAttributes: attribute,
 	})
-	must(t, err)
+	testcheck.Must(t, err)
 	batch, err := client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &orders, Entries: entries}, withHeader("traceparent", "00-"+caller+"-01"))
-	must(t, err)
+	testcheck.Must(t, err)
 	ids := []string{*one.MessageId, *batch.Successful[0].MessageId, *batch.Successful[1].MessageId}
 	got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
 		QueueUrl: &orders, MaxNumberOfMessages: 10, WaitTimeSeconds: 5,
 		MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"AWSTraceHeader"},
 	})
-	must(t, err)
+	testcheck.Must(t, err)
 	messages := got.Messages
 	if len(messages) != 3 {
 		t.Fatalf("received %d messages, want 3", len(messages))
@@ -172,7 +176,7 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 		t.Errorf("tracing changed the messages: %+v", m)
 	}
 	_, err = client.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: &orders, ReceiptHandle: messages[0].ReceiptHandle}, withHeader("X-Amzn-Trace-Id", header))
-	must(t, err)
+	testcheck.Must(t, err)
 	if _, err = client.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{QueueUrl: &orders, ReceiptHandle: aws.String(body), VisibilityTimeout: 1},
 		withHeader("X-Amzn-Trace-Id", header)); err == nil {
 		t.Error("an invalid receipt handle was accepted")

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 )
 
 // Long polls that wait hold no memory for requests, however large they were and
@@ -20,7 +21,7 @@ func TestWaitingPollsHoldNothing(t *testing.T) {
 		for i := range polls {
 			r := s.request("ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 20})
 			body, err := io.ReadAll(r.Body)
-			must(t, err)
+			testcheck.Must(t, err)
 			padded := string(body) + strings.Repeat(" ", 4<<20-len(body))
 			if i%2 == 0 {
 				r.Body, r.ContentLength = io.NopCloser(strings.NewReader(string(body))), -1

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -51,7 +52,7 @@ func TestLanesWithFaults(t *testing.T) {
 					active := r.described().Active()
 					switch id := active[random.IntN(len(active))]; {
 					case random.IntN(2) == 0 && len(active) < 8:
-						r.must(r.control.Split(standard.Path, id))
+						testcheck.Must(r, r.control.Split(standard.Path, id))
 					case all[0].Tried:
 						r.control.ForgetProducers(standard.Path, id)
 					}
@@ -92,13 +93,13 @@ func writeWithRestarts(t *testing.T, pool *Pool, all []Numbered, random *rand.Ra
 // Fence ends the sessions of every lane, and leaves none of its own.
 func TestLanesFence(t *testing.T) {
 	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
-		r.must(r.control.Split(standard.Path, 0))
+		testcheck.Must(r, r.control.Split(standard.Path, 0))
 		l, batch := r.pool.Lanes(standard.Path, "p"), batchOf(1, 40, false)
-		r.must(l.Write(r.Context(), batch))
+		testcheck.Must(r, l.Write(r.Context(), batch))
 		if len(l.lanes) != 4 {
 			r.Fatalf("%d lanes are in use", len(l.lanes))
 		}
-		r.must(r.pool.Lanes(standard.Path, "p").Fence(r.Context()))
+		testcheck.Must(r, r.pool.Lanes(standard.Path, "p").Fence(r.Context()))
 		synctest.Wait()
 		if n := r.control.KillSessions(standard.Path); n != 0 {
 			r.Errorf("%d sessions are still open", n)

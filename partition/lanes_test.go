@@ -11,12 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -33,7 +33,7 @@ func withLanes(t *testing.T, server topicd.Options, o Options, test func(r laneR
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := laneRig{T: t, control: topicd.NewControl()}
-		server.FS, server.Control = vfs.NewMem(), r.control
+		server.Control = r.control
 		r.topics = embedded(t, server, "/local/fixed", 1)
 		r.create()
 		r.pool = r.newPool(o)
@@ -55,27 +55,20 @@ func (r laneRig) create() {
 			},
 		},
 	})
-	r.must(ydb.Operation(response.GetOperation(), err, nil))
+	testcheck.Must(r, ydb.Operation(response.GetOperation(), err, nil))
 }
 
 func (r laneRig) newPool(o Options) *Pool {
 	o.Topics = r.topics
 	pool, err := New(o)
-	r.must(err)
-	r.Cleanup(func() { r.must(pool.Close(context.Background())) })
+	testcheck.Must(r, err)
+	r.Cleanup(func() { testcheck.Must(r, pool.Close(context.Background())) })
 	return pool
-}
-
-func (r laneRig) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
 }
 
 func (r laneRig) described() *Map {
 	found, err := newTopic(r.pool, standard.Path).describeOnce(r.Context())
-	r.must(err)
+	testcheck.Must(r, err)
 	return found.m
 }
 
@@ -84,7 +77,7 @@ func (r laneRig) stored() (numbers []int) {
 	for _, info := range r.described().All() {
 		for _, body := range contents(r.T, r.topics, info.ID) {
 			n, err := strconv.Atoi(strings.TrimSpace(body))
-			r.must(err)
+			testcheck.Must(r, err)
 			numbers = append(numbers, n)
 		}
 	}
@@ -140,7 +133,7 @@ func TestLanesSplitTheirTarget(t *testing.T) {
 						}
 						batch = append(batch, m)
 					}
-					r.must(l.Write(r.Context(), batch))
+					testcheck.Must(r, l.Write(r.Context(), batch))
 				}
 				stored := r.stored()
 				if len(stored) != next-1 {
@@ -170,12 +163,12 @@ func checkGroupOrder(t *testing.T, stored []int, groups int) {
 func TestLanesApplyTheMarksOfAncestors(t *testing.T) {
 	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
 		all := slices.Concat(inGroup(highGroup, 1), inGroup(lowGroup, 2), inGroup(highGroup, 3), inGroup(lowGroup, 4, 5))
-		r.must(r.pool.Lanes(standard.Path, "p").Write(r.Context(), []Numbered{all[0], all[3]}))
+		testcheck.Must(r, r.pool.Lanes(standard.Path, "p").Write(r.Context(), []Numbered{all[0], all[3]}))
 		for generation := range 2 {
 			// An ancestor without any message has no last write, and is always read.
-			r.must(r.pool.Write(r.Context(), standard, []Message{message(lowGroup, strconv.Itoa(-generation))})[0].Err)
+			testcheck.Must(r, r.pool.Write(r.Context(), standard, []Message{message(lowGroup, strconv.Itoa(-generation))})[0].Err)
 			for _, id := range r.described().Active() {
-				r.must(r.control.Split(standard.Path, id))
+				testcheck.Must(r, r.control.Split(standard.Path, id))
 			}
 		}
 		<-time.After(time.Hour)
@@ -185,12 +178,12 @@ func TestLanesApplyTheMarksOfAncestors(t *testing.T) {
 			r.Errorf("settled: %v, %v; want %v", settled, err, want)
 		}
 		r.want(-1, 0, 1, 4)
-		r.must(r.pool.Lanes(standard.Path, "p").Write(r.Context(), all))
+		testcheck.Must(r, r.pool.Lanes(standard.Path, "p").Write(r.Context(), all))
 		r.want(-1, 0, 1, 3, 4, 5)
 
 		reads := r.control.Calls("StreamRead")
-		r.must(l.Write(r.Context(), slices.Concat(all, inGroup(lowGroup, 6))))
-		r.must(r.pool.Lanes(standard.Path, "other").Write(r.Context(), inGroup(lowGroup, 7)))
+		testcheck.Must(r, l.Write(r.Context(), slices.Concat(all, inGroup(lowGroup, 6))))
+		testcheck.Must(r, r.pool.Lanes(standard.Path, "other").Write(r.Context(), inGroup(lowGroup, 7)))
 		if n := r.control.Calls("StreamRead") - reads; n != 0 {
 			r.Errorf("%d reads of ancestors that were searched already or are older than the message", n)
 		}
@@ -208,7 +201,7 @@ func TestLanesRejection(t *testing.T) {
 			r.Fatal(err)
 		}
 		r.want(1, 2, 5)
-		r.must(l.Write(r.Context(), batch[3:]))
+		testcheck.Must(r, l.Write(r.Context(), batch[3:]))
 		r.want(1, 2, 4, 5)
 	})
 }
@@ -217,8 +210,8 @@ func TestLanesRejection(t *testing.T) {
 func TestLanesSettledAfterTakeover(t *testing.T) {
 	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
 		l := r.pool.Lanes(standard.Path, "p")
-		r.must(l.Write(r.Context(), inGroup(lowGroup, 1)))
-		r.must(r.pool.Lanes(standard.Path, "p").Write(r.Context(), inGroup(lowGroup, 2)))
+		testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 1)))
+		testcheck.Must(r, r.pool.Lanes(standard.Path, "p").Write(r.Context(), inGroup(lowGroup, 2)))
 		settled, err := l.Settled(r.Context(), inGroup(lowGroup, 1, 2, 3))
 		if want := []bool{true, true, false}; err != nil || !slices.Equal(settled, want) {
 			r.Errorf("settled: %v, %v; want %v", settled, err, want)
@@ -230,9 +223,9 @@ func TestLanesWriteInOneRoundTrip(t *testing.T) {
 	const latency = 20 * time.Millisecond
 	withLanes(t, topicd.Options{Latency: latency}, Options{}, func(r laneRig) {
 		l := r.pool.Lanes(standard.Path, "p")
-		r.must(l.Write(r.Context(), slices.Concat(inGroup(lowGroup, 1), inGroup(highGroup, 2))))
+		testcheck.Must(r, l.Write(r.Context(), slices.Concat(inGroup(lowGroup, 1), inGroup(highGroup, 2))))
 		began := time.Now()
-		r.must(l.Write(r.Context(), slices.Concat(inGroup(lowGroup, 3, 4), inGroup(highGroup, 5))))
+		testcheck.Must(r, l.Write(r.Context(), slices.Concat(inGroup(lowGroup, 3, 4), inGroup(highGroup, 5))))
 		if trips := time.Since(began) / latency; trips != 1 {
 			r.Errorf("%d round trips", trips)
 		}
@@ -243,7 +236,7 @@ func TestLanesWriteInOneRoundTrip(t *testing.T) {
 		if !slices.Equal(last, [][2]int64{{0, 4}}) {
 			r.Errorf("Last yields %v", last)
 		}
-		r.must(l.Write(r.Context(), inGroup(lowGroup, 4)))
+		testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 4)))
 		for partition := range l.Last() {
 			r.Errorf("Last yields partition %d, although nothing was stored", partition)
 		}
@@ -260,7 +253,7 @@ func TestPoolClosesIdleLaneSessions(t *testing.T) {
 					writers[name] = r.pool.Lanes(standard.Path, string(name))
 				}
 				number++
-				r.must(writers[name].Write(r.Context(), inGroup(lowGroup, number)))
+				testcheck.Must(r, writers[name].Write(r.Context(), inGroup(lowGroup, number)))
 			}
 			return r.control.Calls("StreamWrite") - before
 		}
@@ -282,14 +275,14 @@ func TestLanesFollowARecreatedTopic(t *testing.T) {
 	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
 		drop := func() {
 			response, err := r.topics.DropTopic(r.Context(), &Ydb_Topic.DropTopicRequest{Path: standard.Path})
-			r.must(ydb.Operation(response.GetOperation(), err, nil))
+			testcheck.Must(r, ydb.Operation(response.GetOperation(), err, nil))
 		}
 		l := r.pool.Lanes(standard.Path, "p")
-		r.must(r.control.Split(standard.Path, 0))
-		r.must(l.Write(r.Context(), inGroup(lowGroup, 1)))
+		testcheck.Must(r, r.control.Split(standard.Path, 0))
+		testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 1)))
 		drop()
 		r.create()
-		r.must(l.Write(r.Context(), inGroup(lowGroup, 2)))
+		testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 2)))
 		r.want(2)
 		drop()
 		if err := l.Write(r.Context(), inGroup(lowGroup, 3)); !errors.Is(err, ErrTopicGone) {
@@ -299,7 +292,7 @@ func TestLanesFollowARecreatedTopic(t *testing.T) {
 }
 
 func BenchmarkLanes(b *testing.B) {
-	pool, err := New(Options{Topics: embedded(b, topicd.Options{FS: vfs.NewMem()}, standard.Path, 1)})
+	pool, err := New(Options{Topics: embedded(b, topicd.Options{}, standard.Path, 1)})
 	if err != nil {
 		b.Fatal(err)
 	}

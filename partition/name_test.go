@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/topicd"
@@ -36,7 +35,7 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})
-		topics := embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, topicNumber(0), 1)
+		topics := embedded(t, topicd.Options{Control: control}, topicNumber(0), 1)
 		for i := 1; i < queues; i++ {
 			if _, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: topicNumber(i)}); err != nil {
 				t.Fatal(err)
@@ -89,7 +88,7 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 // A producer ID that the server already knows does not count towards Options.NewIDs.
 func TestKnownProducerIDIsRefunded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		topics := embedded(t, topicd.Options{FS: vfs.NewMem()}, topicNumber(0), 1)
+		topics := embedded(t, topicd.Options{}, topicNumber(0), 1)
 		for start, want := range []bool{false, true} { // only the second start finds its ID known
 			p, err := New(Options{Topics: topics, Name: "gateway", NewIDs: 1})
 			if err != nil {
@@ -111,7 +110,7 @@ func topicNumber(i int) string { return fmt.Sprint("/local/queue-", i) }
 // Two processes with the same name do not mistake each other's messages for their own. Each message is in the
 // log once, at the offset in its result, and the processes soon switch to distinct IDs.
 func TestTwoProcessesOfOneName(t *testing.T) {
-	topics := embedded(t, topicd.Options{FS: vfs.NewMem()}, standard.Path, 1)
+	topics := embedded(t, topicd.Options{}, standard.Path, 1)
 	var mu sync.Mutex
 	places := make(map[string]int64)
 	var writers sync.WaitGroup

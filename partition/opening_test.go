@@ -11,11 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -87,7 +87,7 @@ func TestSendReportsLastingFailureToOpenAsUnavailable(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			control := topicd.NewControl()
-			p, err := New(Options{Topics: embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, standard.Path, 1)})
+			p, err := New(Options{Topics: embedded(t, topicd.Options{Control: control}, standard.Path, 1)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -109,14 +109,14 @@ func TestAnyFailedOpeningRevealsASplit(t *testing.T) {
 				sender := r.newPool(Options{})
 				for _, p := range []*Pool{r.pool, sender} {
 					_, err := p.Map(r.Context(), standard.Path)
-					r.must(err)
+					testcheck.Must(r, err)
 				}
 				hideInactive(r.control, code)
-				r.must(r.control.Split(standard.Path, 0))
+				testcheck.Must(r, r.control.Split(standard.Path, 0))
 				ctx, cancel := context.WithTimeout(r.Context(), 100*time.Millisecond)
 				defer cancel()
-				r.must(w.Write(ctx, inGroup(lowGroup, 1)))
-				r.must(one(ctx, sender, standard, "g", "2").Err)
+				testcheck.Must(r, w.Write(ctx, inGroup(lowGroup, 1)))
+				testcheck.Must(r, one(ctx, sender, standard, "g", "2").Err)
 				r.want(1, 2)
 			})
 		})
@@ -147,7 +147,7 @@ func TestFailedOpeningsDescribeAtABoundedRate(t *testing.T) {
 func TestMoveOpensBehindTheWriteQuota(t *testing.T) {
 	withNumbered(t, func(r laneRig, w numberedWriter) {
 		delayOpenings(r.control, 22*time.Second)
-		r.must(move(r.Context(), w, inGroup(lowGroup, 1, 2), 6))
+		testcheck.Must(r, move(r.Context(), w, inGroup(lowGroup, 1, 2), 6))
 		if n := r.control.Calls("StreamWrite"); n > 4 {
 			r.Errorf("%d sessions were opened", n)
 		}
@@ -160,7 +160,7 @@ func TestSendOpensBehindTheWriteQuota(t *testing.T) {
 		delayOpenings(r.control, 7*time.Second)
 		ctx, cancel := context.WithTimeout(r.Context(), 13*time.Second)
 		defer cancel()
-		r.must(one(ctx, r.pool, standard, "g", "1").Err)
+		testcheck.Must(r, one(ctx, r.pool, standard, "g", "1").Err)
 	})
 }
 
@@ -176,7 +176,7 @@ func TestUnclaimedOpeningEnds(t *testing.T) {
 			r.Errorf("%d sessions are still open", n)
 		}
 		r.want()
-		r.must(move(r.Context(), w, inGroup(lowGroup, 1), 3))
+		testcheck.Must(r, move(r.Context(), w, inGroup(lowGroup, 1), 3))
 		r.want(1)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -94,7 +95,7 @@ func TestMoveIsResentAfterLostOwnership(t *testing.T) {
 	withNumbered(t, func(r laneRig, w numberedWriter) {
 		disown := disownable(r.control)
 		for first := 1; first < 7; first += 2 {
-			r.must(w.Write(r.Context(), inGroup(lowGroup, first, first+1)))
+			testcheck.Must(r, w.Write(r.Context(), inGroup(lowGroup, first, first+1)))
 			disown()
 		}
 		batch := inGroup(lowGroup, 7, 8, 9)
@@ -103,7 +104,7 @@ func TestMoveIsResentAfterLostOwnership(t *testing.T) {
 		if err := w.Write(r.Context(), batch); !errors.As(err, &rejected) || rejected.Number != 8 {
 			r.Fatalf("got %v", err)
 		}
-		r.must(w.Write(r.Context(), batch[2:]))
+		testcheck.Must(r, w.Write(r.Context(), batch[2:]))
 		if got := r.stored(); !slices.Equal(got, []int{1, 2, 3, 4, 5, 6, 7, 9}) {
 			r.Errorf("the topic has %v", got)
 		}

@@ -7,8 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"sqsgate/codec"
 	"sqsgate/topicd"
 )
@@ -18,7 +16,7 @@ import (
 func TestForgottenNumbersWriteNothingTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		control := topicd.NewControl()
-		topics := embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, standard.Path, 1)
+		topics := embedded(t, topicd.Options{Control: control}, standard.Path, 1)
 		p, err := New(Options{Topics: topics, Producers: 1})
 		if err != nil {
 			t.Fatal(err)
@@ -61,7 +59,7 @@ func TestForgottenNumbersWriteNothingTwice(t *testing.T) {
 func TestForgottenNumbersMoveNothingTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		control := topicd.NewControl()
-		topics := embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, standard.Path, 1)
+		topics := embedded(t, topicd.Options{Control: control}, standard.Path, 1)
 		p, err := New(Options{Topics: topics})
 		if err != nil {
 			t.Fatal(err)

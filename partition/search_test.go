@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -27,12 +28,12 @@ func (r laneRig) storeUnacknowledged(write func() error, fault func()) error {
 
 func TestStaleSequenceNumberMeansEviction(t *testing.T) {
 	withNumbered(t, func(r laneRig, w numberedWriter) {
-		r.must(w.Write(r.Context(), inGroup(lowGroup, 1, 2)))
-		r.must(r.storeUnacknowledged(func() error { return w.Write(r.Context(), inGroup(lowGroup, 3)) }, func() {
+		testcheck.Must(r, w.Write(r.Context(), inGroup(lowGroup, 1, 2)))
+		testcheck.Must(r, r.storeUnacknowledged(func() error { return w.Write(r.Context(), inGroup(lowGroup, 3)) }, func() {
 			r.control.ForgetProducers(standard.Path, 0)
 			reportLast(r.control, 1)
 		}))
-		r.must(w.Write(r.Context(), inGroup(lowGroup, 4)))
+		testcheck.Must(r, w.Write(r.Context(), inGroup(lowGroup, 4)))
 		r.want(1, 2, 3, 4)
 	})
 }
@@ -42,7 +43,7 @@ func TestStaleSequenceNumberMeansEviction(t *testing.T) {
 func TestSearchOutlastsDeadlines(t *testing.T) {
 	for name, fault := range map[string]func(laneRig){
 		"eviction": func(r laneRig) { r.control.ForgetProducers(standard.Path, 0) },
-		"split":    func(r laneRig) { r.must(r.control.Split(standard.Path, 0)) },
+		"split":    func(r laneRig) { testcheck.Must(r, r.control.Split(standard.Path, 0)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withNumbered(t, func(r laneRig, w numberedWriter) {
@@ -50,11 +51,11 @@ func TestSearchOutlastsDeadlines(t *testing.T) {
 				other := make(chan error, 1)
 				time.AfterFunc(5*time.Second, func() { other <- one(r.Context(), r.pool, standard, "g", "2").Err })
 				write := func() error { return move(r.Context(), w, inGroup(lowGroup, 1), 3) }
-				r.must(r.storeUnacknowledged(write, func() { fault(r) }))
+				testcheck.Must(r, r.storeUnacknowledged(write, func() { fault(r) }))
 				if n := r.control.Calls("StreamRead"); n != 1 {
 					r.Errorf("the search took %d sessions", n)
 				}
-				r.must(<-other)
+				testcheck.Must(r, <-other)
 				r.want(1, 2)
 			})
 		})
@@ -63,7 +64,7 @@ func TestSearchOutlastsDeadlines(t *testing.T) {
 
 func TestLookupWaitsForTheReadQuota(t *testing.T) {
 	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
-		r.must(r.pool.Write(r.Context(), standard, []Message{identified("g", "1")})[0].Err)
+		testcheck.Must(r, r.pool.Write(r.Context(), standard, []Message{identified("g", "1")})[0].Err)
 		delayReads(r.control, slowRead)
 		ctx, cancel := context.WithTimeout(r.Context(), 3*slowRead)
 		defer cancel()
@@ -87,7 +88,7 @@ func TestLookupOutlastsItsSender(t *testing.T) {
 				r.Errorf("message %s has %v", body, err)
 			}
 		}
-		r.must(send("3"))
+		testcheck.Must(r, send("3"))
 		if n := responses.Load(); n != 1 {
 			r.Errorf("%d reads were started", n)
 		}
@@ -101,8 +102,8 @@ func TestLookupOfDuplicateOpensFewSessions(t *testing.T) {
 		send := func(p *Pool, body string) Result {
 			return p.Write(r.Context(), standard, []Message{identified("g", body)})[0]
 		}
-		r.must(send(r.pool, "1").Err)
-		r.must(send(r.newPool(Options{}), "2").Err)
+		testcheck.Must(r, send(r.pool, "1").Err)
+		testcheck.Must(r, send(r.newPool(Options{}), "2").Err)
 		for _, tt := range []struct {
 			body     string
 			offset   int64

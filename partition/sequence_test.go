@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -21,7 +20,7 @@ import (
 func splitting(t *testing.T) (Ydb_Topic_V1.TopicServiceClient, *topicd.Control) {
 	t.Helper()
 	control := topicd.NewControl()
-	topics := embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, "/local/other", 1)
+	topics := embedded(t, topicd.Options{Control: control}, "/local/other", 1)
 	response, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 		Path: standard.Path,
 		PartitioningSettings: &Ydb_Topic.PartitioningSettings{

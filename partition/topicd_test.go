@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -26,16 +25,7 @@ import (
 // embedded starts a topic server with one topic of n partitions.
 func embedded(t testing.TB, o topicd.Options, path string, n int64) Ydb_Topic_V1.TopicServiceClient {
 	t.Helper()
-	server, err := testserver.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := server.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	topics := ydb.InProcess("/local", server.Register).Topics()
+	topics := testserver.Start(t, o).Conn.Topics()
 	response, err := topics.CreateTopic(context.Background(), &Ydb_Topic.CreateTopicRequest{
 		Path:                              path,
 		PartitioningSettings:              &Ydb_Topic.PartitioningSettings{MinActivePartitions: n},
@@ -80,7 +70,7 @@ func contents(t *testing.T, topics Ydb_Topic_V1.TopicServiceClient, id int64) []
 // position in its result.
 func TestEmbeddedServerWithFaults(t *testing.T) {
 	control := topicd.NewControl()
-	topics := embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, standard.Path, 2)
+	topics := embedded(t, topicd.Options{Control: control}, standard.Path, 2)
 	p, err := New(Options{Topics: topics, Producers: 3})
 	if err != nil {
 		t.Fatal(err)
@@ -150,7 +140,7 @@ func TestEmbeddedServerWithFaults(t *testing.T) {
 // reading.
 func TestEmbeddedServerLosesAcknowledgement(t *testing.T) {
 	control := topicd.NewControl()
-	topics := embedded(t, topicd.Options{FS: vfs.NewMem(), Control: control}, standard.Path, 1)
+	topics := embedded(t, topicd.Options{Control: control}, standard.Path, 1)
 	p, err := New(Options{Topics: topics})
 	if err != nil {
 		t.Fatal(err)
@@ -178,7 +168,7 @@ func TestEmbeddedServerLosesAcknowledgement(t *testing.T) {
 }
 
 func TestEmbeddedServerRejects(t *testing.T) {
-	topics := embedded(t, topicd.Options{FS: vfs.NewMem()}, standard.Path, 1)
+	topics := embedded(t, topicd.Options{}, standard.Path, 1)
 	p, err := New(Options{Topics: topics})
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/peers"
 )
 
@@ -76,11 +77,7 @@ func TestSilentConnection(t *testing.T) {
 		t.Errorf("the other side worked on for %v", took)
 	}
 	swallows.Store(false)
-	for deadline := time.Now().Add(10 * time.Second); c.Trouble(through) != nil; <-time.After(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("nobody has connected again")
-		}
-	}
+	testcheck.EventuallySucceeds(t, 10*time.Second, "the client connects again", func() error { return c.Trouble(through) })
 	if _, err := c.Do(t.Context(), through, []byte("x"), nil); err != nil {
 		t.Errorf("after the mend: %v", err)
 	}
@@ -113,11 +110,7 @@ func TestRequestRightAfterReconnecting(t *testing.T) {
 		t.Fatalf("while it is unreachable: %v", err)
 	}
 	reachable.Store(true)
-	for deadline := time.Now().Add(10 * time.Second); c.Trouble(to) != nil; <-time.After(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("it has not reconnected")
-		}
-	}
+	testcheck.EventuallySucceeds(t, 10*time.Second, "the client connects again", func() error { return c.Trouble(to) })
 	if _, err := c.Do(t.Context(), to, []byte("x"), nil); err != nil {
 		t.Error(err)
 	}

@@ -162,10 +162,7 @@ func TestDescribeLastWriteTime(t *testing.T) {
 				t.Fatal(err)
 			}
 			pass(time.Minute)
-			restarted, err := New(options)
-			if err != nil {
-				t.Fatal(err)
-			}
+			restarted := newServer(t, options)
 			wantSince(t, &testServer{Server: restarted})
 			if err := restarted.Close(); err != nil {
 				t.Error(err)

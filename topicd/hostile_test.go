@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -21,15 +20,7 @@ import (
 // fuzzServer has a topic that may split, with messages, and a consumer.
 func fuzzServer(f *testing.F) *Server {
 	f.Helper()
-	s, err := New(Options{FS: vfs.NewMem()})
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Cleanup(func() {
-		if err := s.Close(); err != nil {
-			f.Error(err)
-		}
-	})
+	s := newServer(f, Options{})
 	res, err := s.CreateTopic(context.Background(), &Ydb_Topic.CreateTopicRequest{
 		Path: "t", Consumers: []*Ydb_Topic.Consumer{{Name: "c"}},
 		PartitioningSettings: &Ydb_Topic.PartitioningSettings{

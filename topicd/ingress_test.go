@@ -14,7 +14,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/fullstorydev/grpchan/inprocgrpc"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -26,16 +25,14 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
+
+	"sqsgate/internal/testcheck"
 )
 
 // bubbled is a server in virtual time with in-memory connections.
 func bubbled(t *testing.T, o Options) (*Server, *bufconn.Listener) {
 	t.Helper()
-	o.FS = vfs.NewMem()
-	s, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := newServer(t, o)
 	lis := bufconn.Listen(1 << 20)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(lis) }()
@@ -186,33 +183,31 @@ func TestIngressForgets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, lis := bubbled(t, Options{StreamsPerConnection: 4})
 		bad := dialRaw(t, lis)
-		must := func(err error) {
+		step := func(err error) {
 			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.Must(t, err)
 			synctest.Wait()
 		}
-		must(bad.open(1, writeMethod))
-		must(bad.begin(1, 1<<20, 100))
+		step(bad.open(1, writeMethod))
+		step(bad.begin(1, 1<<20, 100))
 		if used := s.ingress.used.Load(); used != 105 {
 			t.Errorf("%d bytes of an unfinished request are counted, want 105", used)
 		}
-		must(bad.WriteRSTStream(1, http2.ErrCodeCancel))
-		must(bad.open(3, "/Ydb.Topic.V1.TopicService/NoSuchCall"))
-		must(bad.begin(3, 1<<20, 100))
-		must(bad.open(5, "nonsense"))
-		must(bad.begin(5, 1<<20, 100))
-		must(bad.open(7, writeMethod))
-		must(bad.begin(7, 3, 3)) // invalid protobuf ends the call
+		step(bad.WriteRSTStream(1, http2.ErrCodeCancel))
+		step(bad.open(3, "/Ydb.Topic.V1.TopicService/NoSuchCall"))
+		step(bad.begin(3, 1<<20, 100))
+		step(bad.open(5, "nonsense"))
+		step(bad.begin(5, 1<<20, 100))
+		step(bad.open(7, writeMethod))
+		step(bad.begin(7, 3, 3)) // invalid protobuf ends the call
 		for stream := uint32(9); stream < 9+2*6; stream += 2 {
-			must(bad.open(stream, writeMethod)) // two of them exceed the limit
-			must(bad.begin(stream, 1<<20, 10))
+			step(bad.open(stream, writeMethod)) // two of them exceed the limit
+			step(bad.begin(stream, 1<<20, 10))
 		}
 		if used := s.ingress.used.Load(); used != 4*15 {
 			t.Errorf("%d bytes are counted of the streams that are open, want 60", used)
 		}
-		must(bad.Close())
+		step(bad.Close())
 		time.Sleep(time.Second) //nolint:forbidigo // virtual time
 		if used := s.ingress.used.Load(); used != 0 {
 			t.Errorf("%d bytes stay counted", used)

@@ -3,9 +3,6 @@ package topicd
 import (
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/fullstorydev/grpchan/inprocgrpc"
-	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
@@ -13,13 +10,8 @@ import (
 // The services work through a channel that shares messages, and Close ends
 // its streams too.
 func TestInProcess(t *testing.T) {
-	s, err := New(Options{FS: vfs.NewMem()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ch := new(inprocgrpc.Channel).WithCloner(sharing{})
-	s.Register(ch)
-	ts := &testServer{Server: s, client: Ydb_Topic_V1.NewTopicServiceClient(ch)}
+	s := newServer(t, Options{})
+	ts := inProcess(s)
 	ts.createTopic(t, "t", 1, "c")
 	w := ts.mustWriter(t, "t", "p", 0)
 	w.request(1, message(1, "a"), message(2, "b"))

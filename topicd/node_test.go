@@ -37,18 +37,8 @@ type nodeServer struct {
 // startNodeServer starts a server that has testNode.
 func startNodeServer(t *testing.T, o Options) *nodeServer {
 	t.Helper()
-	if o.Control = NewControl(); o.FS == nil {
-		o.FS = vfs.NewMem()
-	}
-	s, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	o.Control = NewControl()
+	s := newServer(t, o)
 	ch := new(inprocgrpc.Channel).WithCloner(sharing{})
 	s.Register(ch)
 	ns := &nodeServer{Server: s, t: t, control: o.Control, nodes: Ydb_Coordination_V1.NewCoordinationServiceClient(ch)}

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fullstorydev/grpchan/inprocgrpc"
-	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
@@ -15,13 +13,8 @@ import (
 func BenchmarkOpen(b *testing.B) {
 	const topics, partitions, requests, perRequest = 100, 10, 10, 100
 	dir := b.TempDir()
-	s, err := New(Options{DataDir: dir})
-	if err != nil {
-		b.Fatal(err)
-	}
-	ch := new(inprocgrpc.Channel).WithCloner(sharing{})
-	s.Register(ch)
-	ts := &testServer{Server: s, client: Ydb_Topic_V1.NewTopicServiceClient(ch)}
+	s := newServer(b, Options{DataDir: dir})
+	ts := inProcess(s)
 	data := strings.Repeat("x", 200)
 	for i := range topics {
 		path := fmt.Sprint("t", i)

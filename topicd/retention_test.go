@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/fullstorydev/grpchan/inprocgrpc"
-	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -23,16 +21,8 @@ import (
 func virtual(t *testing.T, o Options, f func(t *testing.T, ts *testServer)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		if o.FS == nil {
-			o.FS = vfs.NewMem()
-		}
-		s, err := New(o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ch := new(inprocgrpc.Channel).WithCloner(sharing{})
-		s.Register(ch)
-		ts := &testServer{Server: s, client: Ydb_Topic_V1.NewTopicServiceClient(ch)}
+		s := newServer(t, o)
+		ts := inProcess(s)
 		// The context of the streams is cancelled before this cleanup runs.
 		t.Cleanup(func() { runtime.KeepAlive(ts) })
 		f(t, ts)

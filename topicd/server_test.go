@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/fullstorydev/grpchan/inprocgrpc"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
@@ -18,6 +19,8 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"sqsgate/internal/testcheck"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -40,19 +43,36 @@ func (ts *testServer) hold(stream any) {
 	ts.keep = append(ts.keep, stream)
 }
 
-func start(tb testing.TB, o Options) *testServer {
+// newServer starts a server and closes it at the end of the test. Its store is in memory unless o names a place.
+// The tests of this package cannot use internal/testserver, which imports it.
+func newServer(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	if o.FS == nil && o.DataDir == "" {
 		o.FS = vfs.NewMem()
 	}
 	s, err := New(o)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	testcheck.Must(tb, err)
+	tb.Cleanup(func() {
+		if err := s.Close(); err != nil {
+			tb.Error(err)
+		}
+	})
+	return s
+}
+
+// inProcess returns a server with a client that shares its messages.
+func inProcess(s *Server) *testServer {
+	ch := new(inprocgrpc.Channel).WithCloner(sharing{})
+	s.Register(ch)
+	return &testServer{Server: s, client: Ydb_Topic_V1.NewTopicServiceClient(ch)}
+}
+
+// start returns a new server with a client on a loopback port.
+func start(tb testing.TB, o Options) *testServer {
+	tb.Helper()
+	s := newServer(tb, o)
 	lis, err := new(net.ListenConfig).Listen(tb.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		tb.Fatal(err)
-	}
+	testcheck.Must(tb, err)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(lis) }()
 	conn, err := grpc.NewClient(lis.Addr().String(),

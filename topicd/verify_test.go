@@ -14,11 +14,8 @@ import (
 // A scheme entry of a newer version is rejected before the store is opened for writing.
 func TestNewerSchemeChangesNothing(t *testing.T) {
 	dir := t.TempDir()
-	s, err := New(Options{DataDir: dir})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = s.commit(t.Context(), store.RoomData, func(b *store.Batch) error {
+	s := newServer(t, Options{DataDir: dir})
+	err := s.commit(t.Context(), store.RoomData, func(b *store.Batch) error {
 		b.PutEntry("/local/newer", []byte(`{"v": 99}`))
 		return nil
 	})

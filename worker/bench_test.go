@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
@@ -23,7 +24,7 @@ func BenchmarkWorker(b *testing.B) {
 		for _, concurrency := range []int{10, 100} {
 			b.Run(fmt.Sprintf("q%s/concurrency=%d", suffix, concurrency), func(b *testing.B) {
 				s, closeAll, err := open(slog.New(slog.DiscardHandler))
-				must(b, err)
+				testcheck.Must(b, err)
 				s.t = b
 				var idle func()
 				s.client, idle, _ = s.dial()
@@ -38,7 +39,7 @@ func BenchmarkWorker(b *testing.B) {
 				}
 				b.ReportMetric(float64(b.N*each)/b.Elapsed().Seconds(), "messages/s")
 				idle()
-				must(b, closeAll())
+				testcheck.Must(b, closeAll())
 			})
 		}
 	}
@@ -58,7 +59,7 @@ func (s *stack) fill(url string, fifo bool, messages, round int) {
 			in.Entries = append(in.Entries, e)
 		}
 		out, err := s.client.SendMessageBatch(s.t.Context(), in)
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		if len(out.Failed) > 0 {
 			s.t.Fatalf("%d messages were not taken", len(out.Failed))
 		}
@@ -80,6 +81,6 @@ func (s *stack) empty(url string, messages, concurrency int) {
 			return worker.Ack()
 		},
 	})
-	must(s.t, err)
-	must(s.t, w.Run(ctx))
+	testcheck.Must(s.t, err)
+	testcheck.Must(s.t, w.Run(ctx))
 }

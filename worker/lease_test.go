@@ -12,13 +12,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
 func setAttributes(t testing.TB, client *sqs.Client, url string, attributes map[string]string) {
 	t.Helper()
 	_, err := client.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: &url, Attributes: attributes})
-	must(t, err)
+	testcheck.Must(t, err)
 }
 
 // While a handler runs, no other receiver gets its message or the prefetched ones.
@@ -119,7 +120,7 @@ func TestRejectedRenewalCancels(t *testing.T) {
 				s.send(url, "x")
 				<-started
 				_, err := s.client.PurgeQueue(t.Context(), &sqs.PurgeQueueInput{QueueUrl: &url})
-				must(t, err)
+				testcheck.Must(t, err)
 				begin := time.Now()
 				if err := <-ended; !errors.Is(err, worker.ErrLeaseLost) {
 					t.Errorf("cause %v", err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
@@ -232,7 +233,7 @@ func TestLostHeadKeepsOrder(t *testing.T) {
 				if err := pass(ctx, time.Hour); !errors.Is(err, worker.ErrLeaseLost) {
 					t.Errorf("cause %v", err)
 				}
-				must(t, pass(context.WithoutCancel(ctx), 20*time.Second)) // slow to notice the cancellation
+				testcheck.Must(t, pass(context.WithoutCancel(ctx), 20*time.Second)) // slow to notice the cancellation
 			}
 			return worker.Ack()
 		}})
@@ -265,7 +266,7 @@ func TestStandardQueuesAreParallel(t *testing.T) {
 			most = max(most, atOnce)
 			mu.Unlock()
 			seen.add(m)
-			must(t, pass(ctx, time.Second))
+			testcheck.Must(t, pass(ctx, time.Second))
 			mu.Lock()
 			atOnce--
 			mu.Unlock()

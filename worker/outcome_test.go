@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
@@ -104,7 +105,7 @@ func TestRetryAfterIsCut(t *testing.T) {
 				begin := time.Now()
 				r := s.run(o)
 				<-started
-				must(t, r.end()) // nobody receives while the hours pass
+				testcheck.Must(t, r.end()) // nobody receives while the hours pass
 				if got := r.log.count("level=WARN msg=\"retry delay shortened to end 12 hours"); got != 1 {
 					t.Errorf("%d warnings", got)
 				}
@@ -189,7 +190,7 @@ func TestDropWhereNothingMoves(t *testing.T) {
 				dead := s.create("dead"+suffix, nil)
 				url := s.create("q"+suffix, redrive("dead"+suffix, 2))
 				_, err := s.client.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: &dead})
-				must(t, err)
+				testcheck.Must(t, err)
 				s.dropAll(url, suffix, 3)
 			})
 		})

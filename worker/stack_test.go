@@ -19,14 +19,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/goleak"
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
-	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 	"sqsgate/worker"
@@ -53,7 +52,7 @@ func bubble(t *testing.T, test func(t *testing.T, s *stack)) {
 func newStack(t testing.TB) *stack {
 	t.Helper()
 	s, closeAll, err := open(slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})))
-	must(t, err)
+	testcheck.Must(t, err)
 	s.t = t
 	t.Cleanup(func() {
 		if err := closeAll(); err != nil {
@@ -70,13 +69,12 @@ const seldom = time.Hour
 
 // open starts the stack and returns a function that stops it.
 func open(log *slog.Logger) (*stack, func() error, error) {
-	server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), RetentionEvery: seldom})
+	server, err := testserver.Open(topicd.Options{RetentionEvery: seldom})
 	if err != nil {
 		return nil, nil, err
 	}
-	conn := ydb.InProcess("/local", server.Register)
 	o := gateway.Options{Logger: log}
-	if err := o.Connect(gateway.BackendOptions{Conn: conn, Catalog: catalog.Options{RefreshInterval: seldom}}); err != nil {
+	if err := o.Connect(gateway.BackendOptions{Conn: server.Conn, Catalog: catalog.Options{RefreshInterval: seldom}}); err != nil {
 		return nil, nil, err
 	}
 	front, err := gateway.New(o)
@@ -100,7 +98,7 @@ func open(log *slog.Logger) (*stack, func() error, error) {
 		defer cancel()
 		err := errors.Join(web.Close(), o.Pool.Close(ctx), o.Consumer.Close(ctx))
 		stop()
-		return errors.Join(err, <-ended, <-ended, conn.Close(ctx), server.Close())
+		return errors.Join(err, <-ended, <-ended, server.Close())
 	}, nil
 }
 
@@ -161,7 +159,7 @@ func (s *stack) create(name string, attributes map[string]string) string {
 		attributes = all
 	}
 	out, err := s.client.CreateQueue(s.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	return *out.QueueUrl
 }
 
@@ -176,7 +174,7 @@ func (s *stack) send(url string, bodies ...string) {
 	s.t.Helper()
 	for _, body := range bodies {
 		_, err := s.client.SendMessage(s.t.Context(), &sqs.SendMessageInput{QueueUrl: &url, MessageBody: &body})
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 	}
 }
 
@@ -187,7 +185,7 @@ func (s *stack) sendGroup(url, group string, bodies ...string) {
 		_, err := s.client.SendMessage(s.t.Context(), &sqs.SendMessageInput{
 			QueueUrl: &url, MessageBody: &body, MessageGroupId: &group, MessageDeduplicationId: aws.String(group + "-" + body),
 		})
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 	}
 }
 
@@ -197,7 +195,7 @@ func (s *stack) counts(url string) (visible, inFlight string) {
 	out, err := s.client.GetQueueAttributes(s.t.Context(), &sqs.GetQueueAttributesInput{
 		QueueUrl: &url, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
 	})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	return out.Attributes["ApproximateNumberOfMessages"], out.Attributes["ApproximateNumberOfMessagesNotVisible"]
 }
 
@@ -214,14 +212,14 @@ func (s *stack) drain(url string) (bodies []string) {
 	s.t.Helper()
 	for {
 		out, err := s.client.ReceiveMessage(s.t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &url, MaxNumberOfMessages: 10, WaitTimeSeconds: 20})
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		if len(out.Messages) == 0 {
 			return bodies
 		}
 		for _, m := range out.Messages {
 			bodies = append(bodies, *m.Body)
 			_, err := s.client.DeleteMessage(s.t.Context(), &sqs.DeleteMessageInput{QueueUrl: &url, ReceiptHandle: m.ReceiptHandle})
-			must(s.t, err)
+			testcheck.Must(s.t, err)
 		}
 	}
 }
@@ -246,13 +244,13 @@ func (s *stack) run(o worker.Options) *running {
 	o.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(r.log, s.t.Output()), nil))
 	var err error
 	r.worker, err = worker.New(o)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 	ctx, stop := context.WithCancel(context.WithoutCancel(s.t.Context()))
 	r.stop = stop
 	go func() { r.result <- r.worker.Run(ctx) }()
 	s.t.Cleanup(func() {
 		stop()
-		must(s.t, r.worker.Close())
+		testcheck.Must(s.t, r.worker.Close())
 	})
 	return r
 }
@@ -343,14 +341,7 @@ func pass(ctx context.Context, d time.Duration) error {
 
 func (s *stack) pass(d time.Duration) {
 	s.t.Helper()
-	must(s.t, pass(s.t.Context(), d))
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.Must(s.t, pass(s.t.Context(), d))
 }
 
 // pipes is a listener in memory.

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
@@ -139,19 +140,19 @@ func TestCloseAndRun(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		o := worker.Options{Client: s.client, QueueURL: s.create("q", nil), Handler: func(context.Context, worker.Message) worker.Outcome { return worker.Ack() }}
 		w, err := worker.New(o)
-		must(t, err)
+		testcheck.Must(t, err)
 		result := make(chan error, 1)
 		go func() { result <- w.Run(t.Context()) }()
 		s.pass(time.Minute)
 		if err := w.Run(t.Context()); !errors.Is(err, worker.ErrClosed) {
 			t.Errorf("a second Run: %v", err)
 		}
-		must(t, w.Close())
-		must(t, w.Close())
-		must(t, <-result)
+		testcheck.Must(t, w.Close())
+		testcheck.Must(t, w.Close())
+		testcheck.Must(t, <-result)
 		w, err = worker.New(o)
-		must(t, err)
-		must(t, w.Close())
+		testcheck.Must(t, err)
+		testcheck.Must(t, w.Close())
 		if err := w.Run(t.Context()); !errors.Is(err, worker.ErrClosed) {
 			t.Errorf("Run after Close: %v", err)
 		}
@@ -171,7 +172,7 @@ func TestQueueThatIsGone(t *testing.T) {
 		r := s.run(o)
 		s.pass(time.Minute)
 		_, err := s.client.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: &url})
-		must(t, err)
+		testcheck.Must(t, err)
 		if err := <-r.result; !errors.As(err, &gone) {
 			t.Errorf("the queue was deleted: %v", err)
 		}

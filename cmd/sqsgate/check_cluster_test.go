@@ -2,43 +2,24 @@ package main
 
 import (
 	"context"
-	"errors"
-	"net"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/internal/testserver"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
 // startCluster serves a topic server on a loopback port, and returns its address for --ydb.
-func startCluster(t *testing.T, o topicd.Options) (string, *topicd.Server) {
+func startCluster(t *testing.T, o topicd.Options) (string, *testserver.Server) {
 	t.Helper()
-	o.FS = vfs.NewMem()
-	server, err := testserver.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error, 1)
-	go func() { served <- server.Serve(lis) }()
-	t.Cleanup(func() {
-		if err := errors.Join(server.Close(), <-served); err != nil {
-			t.Error(err)
-		}
-	})
-	return "grpc://" + lis.Addr().String() + "/local", server
+	server := testserver.Start(t, o)
+	return "grpc://" + server.Listen() + "/local", server
 }
 
 // runOn runs a command against a cluster, and returns its exit status and all of its output.
@@ -113,7 +94,7 @@ func TestCheckReportsCoordinationAndConsumers(t *testing.T) {
 			if status != c.status || !rows.MatchString(output) {
 				t.Errorf("exit status %d, want %d\n%s", status, c.status, output)
 			}
-			if n := countPaths(t.Context(), ydb.InProcess("/local", server.Register)).paths; n != 1 {
+			if n := countPaths(t.Context(), server.Conn).paths; n != 1 {
 				t.Errorf("%d paths are left, want only the state root", n)
 			}
 		})

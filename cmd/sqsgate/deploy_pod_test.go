@@ -14,6 +14,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // kubeObject holds the fields of rendered objects that decide how the process starts.
@@ -102,12 +105,12 @@ func startPod(t *testing.T, objects map[string]kubeObject, name string, secrets 
 		if err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, url, func() bool {
+		testcheck.Eventually(t, 20*time.Second, url, func() bool {
 			response, err := client.Do(request)
 			return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 		})
 	}
-	eventually(t, "sqsgate health", func() bool { return pod.sqsgate(t, "health") == "healthy\n" })
+	testcheck.Eventually(t, 20*time.Second, "sqsgate health", func() bool { return pod.sqsgate(t, "health") == "healthy\n" })
 	return pod
 }
 

@@ -15,8 +15,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/testcheck"
 )
 
 const (
@@ -54,7 +57,7 @@ serviceMonitor: {enabled: true, tlsConfig: {serverName: localhost}}
 `, "ConfigMap", "Deployment", "PodDisruptionBudget", "Service", "Service", "ServiceMonitor")
 	startPod(t, objects, "pod-a", secrets)
 	pod := startPod(t, objects, "pod-b", secrets)
-	eventually(t, "both pods are members", func() bool {
+	testcheck.Eventually(t, 20*time.Second, "both pods are members", func() bool {
 		out := pod.sqsgate(t, "gateways", "--admin", "https://"+pod.admin, "--ca-file", cert)
 		return strings.Contains(out, "pod-a") && strings.Contains(out, "pod-b (this one)")
 	})

@@ -38,10 +38,7 @@ func TestServeMarksItsLevel(t *testing.T) {
 
 func TestDirectoryOfALaterReleaseIsRejected(t *testing.T) {
 	dir := t.TempDir()
-	later, err := testserver.New(topicd.Options{DataDir: dir})
-	if err != nil {
-		t.Fatal(err)
-	}
+	later := testserver.Start(t, topicd.Options{DataDir: dir})
 	if err := errors.Join(later.RaiseLevel(context.Background(), uint32(format.Latest)+1), later.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"sqsgate/config"
+	"sqsgate/internal/testcheck"
 )
 
 // lines is a log that may be read while it is written.
@@ -34,20 +35,6 @@ func (l *lines) has(part string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return strings.Contains(l.all.String(), part)
-}
-
-// eventually waits until a condition holds.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for range 2000 {
-		if holds() {
-			return
-		}
-		<-tick.C
-	}
-	t.Fatalf("%s: not within 20 s", what)
 }
 
 // served parses the flags of serve on free ports.
@@ -80,7 +67,7 @@ func TestReloadLimits(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- runServe(ctx, before, slog.New(slog.NewTextHandler(log, nil)), reloads) }()
 	var at addresses
-	eventually(t, "ready", func() bool {
+	testcheck.Eventually(t, 20*time.Second, "ready", func() bool {
 		raw, err := os.ReadFile(ready)
 		return err == nil && json.Unmarshal(raw, &at) == nil
 	})
@@ -105,7 +92,7 @@ func TestReloadLimits(t *testing.T) {
 	after := before
 	after.Limits.Queues, after.Limits.HeaderBytes, after.Limits.AnswerBytes, after.Region = 2, 8<<10, 128<<20, "eu-west-1"
 	reloads <- after
-	eventually(t, "the log", func() bool { return log.has("need a restart") })
+	testcheck.Eventually(t, 20*time.Second, "the log", func() bool { return log.has("need a restart") })
 	if !log.has(`changed="limits-queues limits-response-bytes"`) || !log.has(`settings="region limits-header-bytes"`) {
 		t.Errorf("the log: %s", log.all.String())
 	}
@@ -116,7 +103,7 @@ func TestReloadLimits(t *testing.T) {
 	worse := after
 	worse.Limits.Queues, worse.Limits.Connections = 3, 1<<30
 	reloads <- worse
-	eventually(t, "the log", func() bool { return log.has("cannot reload") })
+	testcheck.Eventually(t, 20*time.Second, "the log", func() bool { return log.has("cannot reload") })
 	if three := create("three"); three == 200 {
 		t.Error("a limit was taken beside one that cannot be")
 	}
@@ -124,7 +111,7 @@ func TestReloadLimits(t *testing.T) {
 	last := after
 	last.Limits.ConnectionsPerAddress, last.Limits.Connections, last.Limits.Requests = 1, 1, 1
 	reloads <- last
-	eventually(t, "the log", func() bool {
+	testcheck.Eventually(t, 20*time.Second, "the log", func() bool {
 		return log.has(`changed="limits-connections limits-connections-per-address limits-requests"`)
 	})
 	stop()

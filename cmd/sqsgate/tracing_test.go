@@ -10,6 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 func TestServeExportsTraces(t *testing.T) {
@@ -34,7 +37,7 @@ func TestServeExportsTraces(t *testing.T) {
 		}
 	}()
 	var at addresses
-	eventually(t, "ready", func() bool {
+	testcheck.Eventually(t, 20*time.Second, "ready", func() bool {
 		raw, err := os.ReadFile(ready)
 		return err == nil && json.Unmarshal(raw, &at) == nil
 	})
@@ -43,7 +46,7 @@ func TestServeExportsTraces(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = response.Body.Close() // Only the header is needed.
-	eventually(t, "the export", func() bool {
+	testcheck.Eventually(t, 20*time.Second, "the export", func() bool {
 		return exported.has("CreateQueue orders") && exported.has(response.Header.Get("X-Amzn-Requestid")) && exported.has(at.SQS)
 	})
 }

@@ -17,23 +17,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // server is a gateway in memory behind HTTP.
 type server struct {
@@ -55,13 +47,11 @@ func ignoreAWSConfiguration(t *testing.T) {
 func newServer(t *testing.T, region string) *server {
 	t.Helper()
 	ignoreAWSConfiguration(t)
-	topics, err := testserver.New(topicd.Options{FS: vfs.NewMem()})
-	must(t, err)
-	conn := ydb.InProcess("/local", topics.Register)
+	conn := testserver.Start(t, topicd.Options{}).Conn
 	o := gateway.Options{Region: region}
-	must(t, o.Connect(gateway.BackendOptions{Conn: conn}))
+	testcheck.Must(t, o.Connect(gateway.BackendOptions{Conn: conn}))
 	front, err := gateway.New(o)
-	must(t, err)
+	testcheck.Must(t, err)
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- o.Catalog.Run(ctx) }()
@@ -77,7 +67,7 @@ func newServer(t *testing.T, region string) *server {
 		web.Close()
 		err := errors.Join(o.Pool.Close(ctx), o.Consumer.Close(ctx))
 		stop()
-		must(t, errors.Join(err, <-done, conn.Close(context.Background()), topics.Close()))
+		testcheck.Must(t, errors.Join(err, <-done))
 	})
 	s.url, s.endpoint = web.URL, newEndpoint(aws.Config{Credentials: placeholderCredentials()}, web.URL)
 	return s
@@ -86,13 +76,13 @@ func newServer(t *testing.T, region string) *server {
 func (s *server) create(name string, attributes map[string]string) {
 	s.t.Helper()
 	_, err := s.CreateQueue(s.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: map[string]string{"team": "shop"}})
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 }
 
 func (s *server) send(in sqs.SendMessageInput) {
 	s.t.Helper()
 	_, err := s.SendMessage(s.t.Context(), &in)
-	must(s.t, err)
+	testcheck.Must(s.t, err)
 }
 
 // drain receives and deletes all visible messages of a queue.
@@ -103,10 +93,10 @@ func (s *server) drain(name string) (all []types.Message) {
 			QueueUrl: &name, MaxNumberOfMessages: 10, MessageAttributeNames: []string{"All"},
 			MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
 		})
-		must(s.t, err)
+		testcheck.Must(s.t, err)
 		for _, m := range out.Messages {
 			_, err := s.DeleteMessage(s.t.Context(), &sqs.DeleteMessageInput{QueueUrl: &name, ReceiptHandle: m.ReceiptHandle})
-			must(s.t, err)
+			testcheck.Must(s.t, err)
 		}
 		if all = append(all, out.Messages...); len(out.Messages) == 0 {
 			break
@@ -134,7 +124,7 @@ func TestQueuesAndMessagesMove(t *testing.T) {
 	})
 
 	stdout, stderr, err := moveMessages(t.Context(), from, to)
-	must(t, err)
+	testcheck.Must(t, err)
 	const want = `region: eu-west-2
 account: "000000000000"
 queues:
@@ -193,7 +183,7 @@ func TestInterruptedMoveKeepsFIFOOrder(t *testing.T) {
 		t.Errorf("the source has %d visible and %d hidden messages, %v; want some visible and none hidden", visible, hidden, err)
 	}
 	_, _, err := moveMessages(t.Context(), from, to)
-	must(t, err)
+	testcheck.Must(t, err)
 	got := map[string][]string{}
 	for _, m := range to.drain("q.fifo") {
 		got[m.Attributes["MessageGroupId"]] = append(got[m.Attributes["MessageGroupId"]], *m.Body)
@@ -257,7 +247,7 @@ func TestFIFOQueueWithMessagesInFlightIsNotMoved(t *testing.T) {
 	from.create("q.fifo", map[string]string{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 	from.send(sqs.SendMessageInput{QueueUrl: aws.String("q.fifo"), MessageBody: aws.String("a1"), MessageGroupId: aws.String("a")})
 	_, err := from.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: aws.String("q.fifo"), WaitTimeSeconds: 5})
-	must(t, err)
+	testcheck.Must(t, err)
 	if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), "could be overtaken: if an earlier run was killed, wait 2 minutes") {
 		t.Errorf("error: %v", err)
 	}
@@ -282,7 +272,7 @@ func TestFailedMovesCreateNoDeadLetters(t *testing.T) {
 		c.at.before.Store(nil)
 	}
 	stdout, _, err := moveMessages(t.Context(), from, to)
-	must(t, err)
+	testcheck.Must(t, err)
 	if !strings.Contains(stdout, policy) || strings.Contains(stdout, savedCountTag) {
 		t.Errorf("the configuration shows the raised count:\n%s", stdout)
 	}
@@ -291,9 +281,9 @@ func TestFailedMovesCreateNoDeadLetters(t *testing.T) {
 	}
 	for _, s := range []*server{from, to} {
 		attributes, err := s.attributes(t.Context(), aws.String("work"))
-		must(t, err)
+		testcheck.Must(t, err)
 		tags, err := s.ListQueueTags(t.Context(), &sqs.ListQueueTagsInput{QueueUrl: aws.String("work")})
-		must(t, err)
+		testcheck.Must(t, err)
 		if attributes[api.AttrRedrivePolicy] != policy || len(tags.Tags) != 1 {
 			t.Errorf("after the move: policy %s, tags %v", attributes[api.AttrRedrivePolicy], tags.Tags)
 		}
@@ -305,10 +295,10 @@ func TestTargetTrustsTheCABundle(t *testing.T) {
 	web := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer web.Close()
 	bundle := filepath.Join(t.TempDir(), "ca.pem")
-	must(t, os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600))
+	testcheck.Must(t, os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600))
 	t.Setenv("AWS_CA_BUNDLE", bundle)
 	target, err := connectTarget(t.Context(), &migrate.Flags{To: web.URL})
-	must(t, err)
+	testcheck.Must(t, err)
 	_, err = target.ListQueues(t.Context(), &sqs.ListQueuesInput{})
-	must(t, err)
+	testcheck.Must(t, err)
 }

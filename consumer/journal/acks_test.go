@@ -12,6 +12,9 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
+	"sqsgate/topicd"
 )
 
 // splitting is a server that acknowledges one message for each value sent on pass.
@@ -68,11 +71,11 @@ func (s *splitStream) Recv() (*Ydb_Topic.StreamWriteMessage_FromServer, error) {
 // them counts for the next append.
 func TestSplitAcknowledgements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := inProcess(t)
+		conn := testserver.Start(t, topicd.Options{}).Conn
 		const path = "/local/sqsgate/journal"
 		topics := journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}
 		_, err := topics.Ensure(t.Context(), path)
-		must(t, err)
+		testcheck.Must(t, err)
 
 		split := &splitting{TopicServiceClient: conn.Topics(), pass: make(chan struct{}, 1)}
 		var acks []journal.Ack
@@ -81,7 +84,7 @@ func TestSplitAcknowledgements(t *testing.T) {
 			Topics: split, Path: path, Key: journal.Key{Incarnation: 1},
 			Acked: func(a journal.Ack) { acks = append(acks, a) },
 		})
-		must(t, err)
+		testcheck.Must(t, err)
 		defer log.Close()
 
 		ops := make([]lease.Op, 20_001) // three records
@@ -92,7 +95,7 @@ func TestSplitAcknowledgements(t *testing.T) {
 		offset := int64(1)
 		for range 2 {
 			before := len(acks)
-			must(t, log.Append(0, ops, snapshot))
+			testcheck.Must(t, log.Append(0, ops, snapshot))
 			records := int64(0)
 			for ; len(acks) == before; records++ {
 				if records > 100 {
@@ -116,15 +119,8 @@ func TestSplitAcknowledgements(t *testing.T) {
 func logEnd(t *testing.T, topics Ydb_Topic_V1.TopicServiceClient, path string) int64 {
 	t.Helper()
 	resp, err := topics.DescribeTopic(t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: path, IncludeStats: true})
-	must(t, err)
+	testcheck.Must(t, err)
 	var result Ydb_Topic.DescribeTopicResult
-	must(t, resp.GetOperation().GetResult().UnmarshalTo(&result))
+	testcheck.Must(t, resp.GetOperation().GetResult().UnmarshalTo(&result))
 	return result.GetPartitions()[0].GetPartitionStats().GetPartitionOffsets().GetEnd()
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -8,6 +8,9 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
+	"sqsgate/topicd"
 )
 
 func snapshotAfter(change func(*lease.Machine)) []byte {
@@ -31,10 +34,10 @@ func TestAppendNeedsItsLevel(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const path = "/local/sqsgate/journal"
-				conn := inProcess(t)
+				conn := testserver.Start(t, topicd.Options{}).Conn
 				topics := journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}
 				_, err := topics.Ensure(t.Context(), path)
-				must(t, err)
+				testcheck.Must(t, err)
 				acks := make(chan journal.Ack, 2)
 				open := func() *journal.Log {
 					log, _, err := journal.Open(t.Context(), journal.Options{
@@ -45,7 +48,7 @@ func TestAppendNeedsItsLevel(t *testing.T) {
 							}
 						},
 					})
-					must(t, err)
+					testcheck.Must(t, err)
 					t.Cleanup(log.Close)
 					return log
 				}
@@ -59,11 +62,11 @@ func TestAppendNeedsItsLevel(t *testing.T) {
 				if end := logEnd(t, conn.Topics(), path); end != 1 {
 					t.Fatalf("the journal has %d records, want only the Epoch record", end)
 				}
-				must(t, first.AppendAt(format.Cursors, 0, tt.ops, tt.snapshot))
+				testcheck.Must(t, first.AppendAt(format.Cursors, 0, tt.ops, tt.snapshot))
 				<-acks
 
 				successor := open()
-				must(t, successor.AppendAt(format.Settings, 0, tt.ops, tt.snapshot))
+				testcheck.Must(t, successor.AppendAt(format.Settings, 0, tt.ops, tt.snapshot))
 				<-acks
 				if successor.AppendAt(format.Latest, 0, []lease.Op{{Kind: 200}}, nil) == nil {
 					t.Error("an op without a level was appended")

@@ -1,15 +1,14 @@
 package journal_test
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -26,13 +25,10 @@ func TestRecordRemovedDuringAScanIsCorruption(t *testing.T) {
 func removeDuringScan(t *testing.T, fault topicd.Fault) {
 	synctest.Test(t, func(t *testing.T) {
 		const path = "/local/sqsgate/journal"
-		control := topicd.NewControl()
-		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control})
-		must(t, err)
-		conn := ydb.InProcess("/local", server.Register)
-		defer func() { must(t, errors.Join(conn.Close(context.Background()), server.Close())) }()
-		_, err = (&journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}).Ensure(t.Context(), path)
-		must(t, err)
+		server := testserver.Start(t, topicd.Options{})
+		conn := server.Conn
+		_, err := (&journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}).Ensure(t.Context(), path)
+		testcheck.Must(t, err)
 		open := func(key journal.Key, scan *journal.Scan) (*journal.Log, error) {
 			log, _, err := journal.Open(t.Context(), journal.Options{
 				Topics: conn.Topics(), Path: path, Key: key, Scan: scan, Acked: func(journal.Ack) {},
@@ -44,9 +40,9 @@ func removeDuringScan(t *testing.T, fault topicd.Fault) {
 		}
 		key, other := journal.Key{Incarnation: 1}, journal.Key{Incarnation: 1, Partition: 1}
 		log, err := open(key, nil)
-		must(t, err)
+		testcheck.Must(t, err)
 		appendOne := func() {
-			must(t, log.Append(0, nil, nil))
+			testcheck.Must(t, log.Append(0, nil, nil))
 			synctest.Wait()
 		}
 		appendOne()
@@ -56,15 +52,15 @@ func removeDuringScan(t *testing.T, fault topicd.Fault) {
 		defer scan.Leave(key)
 		defer scan.Leave(other)
 		_, err = open(other, scan)
-		must(t, err)
-		resume := control.Intercept(func(p topicd.Passing) topicd.Fault {
+		testcheck.Must(t, err)
+		resume := server.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Method == "StreamRead" && p.Direction == topicd.FromServer {
 				return fault
 			}
 			return topicd.Fault{}
 		})
 		appendOne()
-		must(t, control.Expire(path))
+		testcheck.Must(t, server.Control.Expire(path))
 		resume()
 		appendOne()
 		if _, err = open(key, scan); ydb.Is(err, Ydb.StatusIds_UNAVAILABLE) {

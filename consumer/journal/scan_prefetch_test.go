@@ -10,25 +10,28 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
+	"sqsgate/topicd"
 )
 
 // The journal is read before the fence is written. What the previous owner appends in between is
 // replayed too, even if the key that began the read has given up.
 func TestReplayIncludesAppendsAfterThePrefetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := inProcess(t)
+		conn := testserver.Start(t, topicd.Options{}).Conn
 		const path = "/local/sqsgate/journal"
 		topics := journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}
 		_, err := topics.Ensure(t.Context(), path)
-		must(t, err)
+		testcheck.Must(t, err)
 		acks := make(chan journal.Ack, 1)
 		options := journal.Options{Topics: conn.Topics(), Path: path, Key: journal.Key{Incarnation: 1}, Acked: func(a journal.Ack) { acks <- a }}
 		previous, _, err := journal.Open(t.Context(), options)
-		must(t, err)
+		testcheck.Must(t, err)
 		defer previous.Close()
 		want := []lease.Op{{Kind: lease.OpDelete, Offset: 0, Count: 1}, {Kind: lease.OpDelete, Offset: 5, Count: 1}}
-		must(t, previous.Append(0, want[:1], nil))
-		must(t, (<-acks).Err)
+		testcheck.Must(t, previous.Append(0, want[:1], nil))
+		testcheck.Must(t, (<-acks).Err)
 
 		options.Scan, options.Acked = journal.NewScan(conn.Topics(), path, 0), func(journal.Ack) {}
 		other := options
@@ -44,10 +47,10 @@ func TestReplayIncludesAppendsAfterThePrefetch(t *testing.T) {
 		options.Scan.Leave(other.Key)
 		synctest.Wait() // the server has sent all records
 
-		must(t, previous.Append(0, want[1:], nil))
-		must(t, (<-acks).Err)
+		testcheck.Must(t, previous.Append(0, want[1:], nil))
+		testcheck.Must(t, (<-acks).Err)
 		next, replay, err := journal.Open(t.Context(), options)
-		must(t, err)
+		testcheck.Must(t, err)
 		defer next.Close()
 		if diff := cmp.Diff(want, replay.Ops); diff != "" {
 			t.Errorf("ops (-want +got):\n%s", diff)

@@ -2,50 +2,35 @@ package journal_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
-
-// inProcess starts a topic server for the rest of a test in virtual time.
-func inProcess(t *testing.T) *ydb.Conn {
-	t.Helper()
-	server, err := testserver.New(topicd.Options{FS: vfs.NewCrashableMem()})
-	must(t, err)
-	conn := ydb.InProcess("/local", server.Register)
-	t.Cleanup(func() {
-		must(t, conn.Close(context.Background()))
-		must(t, server.Close())
-	})
-	return conn
-}
 
 // Keys that share a scan get the same replay as if they read on their own. That includes keys that
 // join late, are opened twice, or never join.
 func TestScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := inProcess(t)
+		conn := testserver.Start(t, topicd.Options{}).Conn
 		const path, keys = "/local/sqsgate/journal", 6
 		topics := journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}
 		_, err := topics.Ensure(t.Context(), path)
-		must(t, err)
+		testcheck.Must(t, err)
 		key := func(p int64) journal.Key { return journal.Key{Incarnation: 1, Partition: p} }
 		open := func(p int64, scan *journal.Scan) (*journal.Log, journal.Replay, chan journal.Ack) {
 			acks := make(chan journal.Ack, 1)
 			log, replay, err := journal.Open(t.Context(), journal.Options{
 				Topics: conn.Topics(), Path: path, Key: key(p), Scan: scan, Acked: func(a journal.Ack) { acks <- a },
 			})
-			must(t, err)
+			testcheck.Must(t, err)
 			return log, replay, acks
 		}
 		want := make(map[int64][]lease.Op)
@@ -61,8 +46,8 @@ func TestScan(t *testing.T) {
 				taken = bytes.Repeat([]byte{byte(p + 1)}, 700_000) // more than one record
 				want[p], snapshots[p] = nil, taken
 			}
-			must(t, log.Append(0, list, taken))
-			must(t, (<-acks).Err)
+			testcheck.Must(t, log.Append(0, list, taken))
+			testcheck.Must(t, (<-acks).Err)
 		}
 		for round := range 3 {
 			for p := range int64(keys) {

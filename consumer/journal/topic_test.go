@@ -1,13 +1,11 @@
 package journal_test
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"testing"
 	"testing/synctest"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 
@@ -29,17 +27,9 @@ func TestRemoveChecksItsResult(t *testing.T) {
 
 func removeDespite(t *testing.T, fault func(control *topicd.Control, path string, count int) (release func())) {
 	const stateRoot = "/local/sqsgate"
-	control := topicd.NewControl()
-	server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control})
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn := ydb.InProcess("/local", server.Register)
-	defer func() {
-		if err := errors.Join(conn.Close(context.WithoutCancel(t.Context())), server.Close()); err != nil {
-			t.Error(err)
-		}
-	}()
+	server := testserver.Start(t, topicd.Options{})
+	conn := server.Conn
+	control := server.Control
 	topic := journal.Path(stateRoot, "q", "c", 1)
 	topics := &journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme(), Logger: slog.New(slog.DiscardHandler)}
 	if _, err := topics.Ensure(t.Context(), topic); err != nil {

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/internal/testserver"
@@ -103,17 +102,9 @@ func TestAppenderIsBounded(t *testing.T) {
 // A write that waits for a low write quota does not time out and is not resent.
 func TestAppenderWaitsForTheQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), EnforceQuota: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() {
-			if err := server.Close(); err != nil {
-				t.Error(err)
-			}
-		}()
+		server := testserver.Start(t, topicd.Options{EnforceQuota: true})
 		var log strings.Builder
-		topics := ydb.InProcess("/local", server.Register).Topics()
+		topics := server.Conn.Topics()
 		a := newAppender(topics, "/local/log", "p", slog.New(slog.NewTextHandler(&log, nil)))
 		const speed, records = 128 << 10, 20
 		created, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
@@ -149,23 +140,14 @@ func TestAppenderWaitsForTheQuota(t *testing.T) {
 // An opening waits behind the writes of other gateways, and may take longer than ydb.ResponseTimeout.
 func TestAppenderOpensBehindTheQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		control := topicd.NewControl()
-		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() {
-			if err := server.Close(); err != nil {
-				t.Error(err)
-			}
-		}()
-		topics := ydb.InProcess("/local", server.Register).Topics()
+		server := testserver.Start(t, topicd.Options{})
+		topics := server.Conn.Topics()
 		a := newAppender(topics, "/local/log", "p", slog.New(slog.DiscardHandler))
 		created, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: a.topic})
 		if err := ydb.Operation(created.GetOperation(), err, nil); err != nil {
 			t.Fatal(err)
 		}
-		control.Delay("StreamWrite", 100, 7*time.Second)
+		server.Control.Delay("StreamWrite", 100, 7*time.Second)
 		if _, _, err := a.add([]byte("record")); err != nil {
 			t.Fatal(err)
 		}

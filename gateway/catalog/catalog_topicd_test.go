@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/fullstorydev/grpchan/inprocgrpc"
 	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
@@ -20,6 +19,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -43,24 +43,14 @@ func newServer(t testing.TB) *server {
 
 func newServerWith(t testing.TB, change func(*topicd.Options)) *server {
 	t.Helper()
-	control := topicd.NewControl()
-	o := topicd.Options{FS: vfs.NewMem(), Control: control}
+	var o topicd.Options
 	change(&o)
-	s, err := testserver.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn := ydb.InProcess("/local", s.Register)
-	t.Cleanup(func() {
-		if err := errors.Join(conn.Close(context.WithoutCancel(t.Context())), s.Close()); err != nil {
-			t.Error(err)
-		}
-	})
+	s := testserver.Start(t, o)
 	raw := new(inprocgrpc.Channel)
 	s.Register(raw)
 	return &server{
-		t: t, control: control, raw: raw,
-		topics: conn.Topics(), scheme: conn.Scheme(),
+		t: t, control: s.Control, raw: raw,
+		topics: s.Conn.Topics(), scheme: s.Conn.Scheme(),
 	}
 }
 
@@ -134,21 +124,6 @@ func (s *server) dropTopic(topic string) {
 	resp, err := s.topics.DropTopic(s.ctx(), &Ydb_Topic.DropTopicRequest{Path: topic})
 	if err := ydb.Operation(resp.GetOperation(), err, nil); err != nil {
 		s.t.Fatal(err)
-	}
-}
-
-// eventually polls until the condition holds. The catalog has no signal that a test could wait for.
-func (s *server) eventually(what string, yes func() bool) {
-	s.t.Helper()
-	ctx := s.ctx()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !yes() {
-		select {
-		case <-ctx.Done():
-			s.t.Fatalf("not seen: %s", what)
-		case <-tick.C:
-		}
 	}
 }
 
@@ -346,7 +321,7 @@ func TestSetAttributesAndTags(t *testing.T) {
 	if diff := cmp.Diff(map[string]string{"a": "3"}, tagged.Tags); diff != "" {
 		t.Error(diff)
 	}
-	s.eventually("the other gateway has the same queue", func() bool {
+	testcheck.Eventually(s.t, 10*time.Second, "the other gateway has the same queue", func() bool {
 		seen, err := other.Get(s.ctx(), "q")
 		return err == nil && cmp.Equal(tagged, seen)
 	})
@@ -415,7 +390,7 @@ func TestDeleteIsFinished(t *testing.T) {
 	s.createTopic("/local/seen", consumer)
 	c, _ := s.gateway(nil)
 	// The first scan has already handled deletions, and the next is an hour away.
-	s.eventually("the first walk", func() bool { return len(names(c)) == 1 })
+	testcheck.Eventually(s.t, 10*time.Second, "the first walk", func() bool { return len(names(c)) == 1 })
 	if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q", Attributes: map[string]string{"YdbMinActivePartitions": "2"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -444,7 +419,7 @@ func TestTopicsOfOthers(t *testing.T) {
 	s := newServer(t)
 	s.createTopic("/local/early", consumer, "reader")
 	c, _ := s.gateway(func(o *catalog.Options) { o.RefreshInterval = 10 * time.Millisecond })
-	s.eventually("the topic that was there is listed", func() bool { return slices.Equal(names(c), []string{"early"}) })
+	testcheck.Eventually(s.t, 10*time.Second, "the topic that was there is listed", func() bool { return slices.Equal(names(c), []string{"early"}) })
 
 	s.createTopic("/local/late.fifo", consumer)
 	s.createTopic("/local/plain", "reader")
@@ -470,12 +445,12 @@ func TestTopicsOfOthers(t *testing.T) {
 
 	s.dropTopic("/local/late.fifo")
 	s.createTopic("/local/late.fifo", consumer)
-	s.eventually("a topic made again is a queue made again", func() bool {
+	testcheck.Eventually(s.t, 10*time.Second, "a topic made again is a queue made again", func() bool {
 		again, err := c.Get(s.ctx(), "late.fifo")
 		return err == nil && again.Incarnation != late.Incarnation
 	})
 	s.dropTopic("/local/early")
-	s.eventually("a dropped topic is forgotten", func() bool { return !slices.Contains(names(c), "early") })
+	testcheck.Eventually(s.t, 10*time.Second, "a dropped topic is forgotten", func() bool { return !slices.Contains(names(c), "early") })
 }
 
 // Check reports a missing topic immediately, but forgets the queue only after several checks.
@@ -496,7 +471,7 @@ func TestCheck(t *testing.T) {
 	if len(names(c)) != 1 {
 		t.Error("one look was enough to forget the queue")
 	}
-	s.eventually("the queue is forgotten", func() bool {
+	testcheck.Eventually(s.t, 10*time.Second, "the queue is forgotten", func() bool {
 		if _, err := c.Check(s.ctx(), "q"); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("a queue whose topic is gone: %v", err)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -37,7 +38,7 @@ func withMisreports(t *testing.T, test func(*testing.T, *server, misreport)) {
 func (s *server) deleteQueue(c *catalog.Catalog, name string) {
 	s.t.Helper()
 	_, err := c.Delete(s.ctx(), name)
-	s.must(err)
+	testcheck.Must(s.t, err)
 }
 
 func TestIneffectiveDropIsRepeated(t *testing.T) {
@@ -52,7 +53,7 @@ func TestIneffectiveDropIsRepeated(t *testing.T) {
 		}
 		sns := s.createWith(c, snsentry.Topic("t"), nil)
 		fault(sns.Topic, 1)
-		s.must(c.SNS().Delete(s.ctx(), sns.Name))
+		testcheck.Must(s.t, c.SNS().Delete(s.ctx(), sns.Name))
 		for _, topic := range []string{"/local/created", "/local/dir/adopted", sns.Topic} {
 			if s.describe(topic) != nil {
 				t.Errorf("%s still exists", topic)
@@ -178,9 +179,9 @@ func TestLongStalenessDoesNotRaiseRetention(t *testing.T) {
 		c, _ := s.gateway(nil)
 		s.createTopic("/local/q", consumer) // its consumer has no availability period
 		q, err := c.Get(s.ctx(), "q")
-		s.must(err)
+		testcheck.Must(s.t, err)
 		resp, err := s.topics.DescribeTopic(s.ctx(), &Ydb_Topic.DescribeTopicRequest{Path: q.Topic})
-		s.must(err)
+		testcheck.Must(s.t, err)
 		release := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Method == "DescribeTopic" && p.Path == q.Topic {
 				return topicd.Fault{Answer: resp}

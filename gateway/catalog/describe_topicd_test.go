@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -75,7 +76,7 @@ func TestDeleteNeedsNoCompleteDescription(t *testing.T) {
 		q := s.createWith(c, "q", nil)
 		s.control.IncompleteDescriptions(q.Topic, 0, 1000)
 		_, err := c.Delete(s.ctx(), "q")
-		s.must(err)
+		testcheck.Must(s.t, err)
 		if s.describe(q.Topic) != nil {
 			t.Error("the topic still exists")
 		}
@@ -106,7 +107,7 @@ func TestStaleDescriptionDoesNotRaiseRetention(t *testing.T) {
 		s.createTopic("/local/adopted", consumer) // its consumer has no availability period
 		for name, stale := range map[string]int{"created": 1000, "adopted": 2} {
 			q, err := c.Get(s.ctx(), name)
-			s.must(err)
+			testcheck.Must(s.t, err)
 			period := s.describe(q.Topic).GetRetentionPeriod().AsDuration()
 			var release func()
 			s.after("AlterTopic", q.Topic, func() { release = s.control.StaleDescriptions(q.Topic, stale) })

@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -41,7 +42,7 @@ func TestRestart(t *testing.T) {
 		}
 		return result.GetPartitions()[0].GetPartitionConsumerStats().GetCommittedOffset()
 	}
-	s.eventually("a snapshot of some of it", func() bool { return committed() >= 15 })
+	testcheck.Eventually(s.t, 10*time.Second, "a snapshot of some of it", func() bool { return committed() >= 15 })
 	stop()
 
 	var mu sync.Mutex
@@ -103,7 +104,7 @@ func TestSnapshotsUnderLoad(t *testing.T) {
 		}
 		return 0
 	}
-	s.eventually("snapshots", func() bool { return kept() > 0 })
+	testcheck.Eventually(s.t, 10*time.Second, "snapshots", func() bool { return kept() > 0 })
 	if n := kept(); n > writers*changes/50+1 {
 		t.Errorf("%v snapshots of %d records", n, writers*changes)
 	}
@@ -153,7 +154,7 @@ func TestReconnect(t *testing.T) {
 		}
 		timer.Stop()
 	}
-	s.eventually("ready again", func() bool { return c.Ready() == nil })
+	testcheck.Eventually(s.t, 10*time.Second, "ready again", func() bool { return c.Ready() == nil })
 	if now, err := c.Get(s.ctx(), "q"); err != nil || len(now.Tags) != 50 || now.Incarnation != q.Incarnation {
 		t.Errorf("%d tags, %v", len(now.Tags), err)
 	}

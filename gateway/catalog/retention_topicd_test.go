@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -48,13 +49,6 @@ func withAndWithoutAvailability(t *testing.T, test func(*testing.T, *server)) {
 // notUpgraded gives every new subscription a consumer of its own.
 func notUpgraded(o *catalog.Options) { o.Upgraded = func() bool { return false } }
 
-func (s *server) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 // createWith creates a queue, an SNS topic or a subscription.
 func (s *server) createWith(c *catalog.Catalog, name string, a attributes) (q catalog.Queue) {
 	s.t.Helper()
@@ -64,20 +58,20 @@ func (s *server) createWith(c *catalog.Catalog, name string, a attributes) (q ca
 	} else {
 		q, _, err = c.Create(s.ctx(), req)
 	}
-	s.must(err)
+	testcheck.Must(s.t, err)
 	return q
 }
 
 func (s *server) set(c *catalog.Catalog, name, attribute, value string) {
 	s.t.Helper()
 	_, err := c.SetAttributes(s.ctx(), name, attributes{attribute: value})
-	s.must(err)
+	testcheck.Must(s.t, err)
 }
 
 func (s *server) alter(req *Ydb_Topic.AlterTopicRequest) {
 	s.t.Helper()
 	resp, err := s.topics.AlterTopic(s.ctx(), req)
-	s.must(ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 // wantKept checks how long the topic keeps the unread messages of a queue.
@@ -175,7 +169,7 @@ func TestAdoptedQueueKeepsItsMessages(t *testing.T) {
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/a", AddConsumers: []*Ydb_Topic.Consumer{{Name: "added"}}})
 		for _, name := range []string{"a@added", "b@automatic"} {
 			q, err := c.Get(s.ctx(), name)
-			s.must(err)
+			testcheck.Must(s.t, err)
 			s.wantKept(q, fourDays)
 		}
 	})

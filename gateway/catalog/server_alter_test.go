@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Issue"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
@@ -16,7 +15,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/internal/testserver"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -26,23 +24,14 @@ const alteredTopic = "/local/t"
 func withSlowAlters(t *testing.T, test func(t *testing.T, a, b server, control *topicd.Control)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		control := topicd.NewControl()
-		store, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := store.Close(); err != nil {
-				t.Error(err)
-			}
-		})
-		o := Options{Topics: ydb.InProcess("/local", store.Register).Topics()}
+		store := testserver.Start(t, topicd.Options{})
+		o := Options{Topics: store.Conn.Topics()}
 		a, b := newServer(o, "/local"), newServer(o, "/local")
 		if _, err := a.create(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: alteredTopic}); err != nil {
 			t.Fatal(err)
 		}
-		control.SlowAlters(time.Second)
-		test(t, a, b, control)
+		store.Control.SlowAlters(time.Second)
+		test(t, a, b, store.Control)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -24,7 +25,7 @@ func switchable(upgraded *atomic.Bool) func(*catalog.Options) {
 
 func (s *server) wantStage(c *catalog.Catalog, q catalog.Queue, want snsentry.Stage) snsentry.Delivery {
 	s.t.Helper()
-	s.must(c.SNS().CatchUp(s.ctx()))
+	testcheck.Must(s.t, c.SNS().CatchUp(s.ctx()))
 	now, d, ok := c.SNS().Delivery(q.Name)
 	if !ok || now.Incarnation != q.Incarnation || d.Stage != want {
 		s.t.Fatalf("%s: found %v, stage %v, want %v", q.Name, ok, d.Stage, want)
@@ -43,15 +44,15 @@ func (s *server) wantConsumers(topic string, want int) {
 func (s *server) publish(topic string) {
 	s.t.Helper()
 	stream, last, err := ydb.OpenWriter(s.ctx(), s.topics, topic, 0, "publisher")
-	s.must(err)
-	s.must(ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{
+	testcheck.Must(s.t, err)
+	testcheck.Must(s.t, ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{
 		WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
 			Codec:    int32(Ydb_Topic.Codec_CODEC_RAW),
 			Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{{SeqNo: last + 1, Data: []byte("m"), UncompressedSize: 1}},
 		},
 	}}))
 	_, err = ydb.ReceiveWrite(stream)
-	s.must(errors.Join(err, stream.CloseSend()))
+	testcheck.Must(s.t, errors.Join(err, stream.CloseSend()))
 }
 
 func TestCursorsNeedNoSchemaOperations(t *testing.T) {
@@ -73,16 +74,16 @@ func TestCursorsNeedNoSchemaOperations(t *testing.T) {
 		for i := range 100 {
 			s.createWith(c, snsentry.Subscription("t", fmt.Sprint("q", i)), nil)
 		}
-		s.must(c.SNS().DeleteIncarnation(s.ctx(), first))
+		testcheck.Must(s.t, c.SNS().DeleteIncarnation(s.ctx(), first))
 		again := s.createWith(c, first.Name, nil) // the name is free at once
-		s.must(c.SNS().Check(s.ctx(), again.Name))
+		testcheck.Must(s.t, c.SNS().Check(s.ctx(), again.Name))
 		s.wantConsumers(topic.Topic, 1)
 		s.wantKept(topic, fourDays)
 
 		elapse(time.Second) // for the snapshot
 		later, _ := s.gateway(nil)
 		s.wantStage(later, again, snsentry.Cursor)
-		s.must(c.SNS().Delete(s.ctx(), topic.Name))
+		testcheck.Must(s.t, c.SNS().Delete(s.ctx(), topic.Name))
 		if left := c.SNS().List("sns:", "", 10); alters.Load() != 0 || journals.Load() != 0 || len(left) != 0 || s.describe(topic.Topic) != nil {
 			t.Errorf("%d alters, %d journals and the entries %v are left", alters.Load(), journals.Load(), left)
 		}
@@ -99,13 +100,13 @@ func TestTopicRetainsForItsCursors(t *testing.T) {
 		s.wantKept(topic, 337*time.Hour)
 		s.set(c, topic.Name, all, "")
 		s.wantKept(topic, 337*time.Hour)
-		s.must(c.SNS().DeleteIncarnation(s.ctx(), long))
+		testcheck.Must(s.t, c.SNS().DeleteIncarnation(s.ctx(), long))
 		s.wantKept(topic, fourDays)
 		s.set(c, usual.Name, unread, "604800")
 		s.wantKept(topic, 169*time.Hour)
 		s.set(c, usual.Name, unread, "172800")
 		s.wantKept(topic, 49*time.Hour)
-		s.must(c.SNS().DeleteIncarnation(s.ctx(), usual))
+		testcheck.Must(s.t, c.SNS().DeleteIncarnation(s.ctx(), usual))
 		s.wantKept(topic, idle)
 	})
 }
@@ -117,7 +118,7 @@ func TestCursorLeavesAForeignRetentionPeriodAlone(t *testing.T) {
 		topic := s.createWith(c, snsentry.Topic("t"), attributes{"YdbTopic": "events"})
 		sub := s.createWith(c, snsentry.Subscription("t", "q"), nil)
 		s.wantKept(topic, fourDays)
-		s.must(c.SNS().DeleteIncarnation(s.ctx(), sub))
+		testcheck.Must(s.t, c.SNS().DeleteIncarnation(s.ctx(), sub))
 		s.wantKept(topic, 2*time.Hour)
 		s.wantPeriod(topic.Topic, 2*time.Hour)
 	}, topicd.ProfileNewest)
@@ -150,18 +151,18 @@ func TestConversionRecords(t *testing.T) {
 		if err := c.SNS().Freeze(s.ctx(), other); !errors.Is(err, catalog.ErrNotFound) {
 			t.Fatalf("Freeze of another incarnation: %v", err)
 		}
-		s.must(errors.Join(c.SNS().RecordCut(s.ctx(), sub, nil), c.SNS().EndConversion(s.ctx(), sub)))
+		testcheck.Must(s.t, errors.Join(c.SNS().RecordCut(s.ctx(), sub, nil), c.SNS().EndConversion(s.ctx(), sub)))
 		s.wantStage(c, sub, snsentry.OwnConsumer) // no stage is skipped
 
-		s.must(c.SNS().Freeze(s.ctx(), sub))
+		testcheck.Must(s.t, c.SNS().Freeze(s.ctx(), sub))
 		s.wantKept(topic, fourDays)
 		s.publish(topic.Topic)
 		if err := c.SNS().RecordCut(s.ctx(), sub, []int64{0, 1}); !errors.Is(err, catalog.ErrUnavailable) {
 			t.Fatalf("RecordCut with a description that lacks a partition: %v", err)
 		}
-		s.must(c.SNS().RecordCut(s.ctx(), sub, []int64{0}))
+		testcheck.Must(s.t, c.SNS().RecordCut(s.ctx(), sub, []int64{0}))
 		s.publish(topic.Topic)
-		s.must(c.SNS().RecordCut(s.ctx(), sub, nil))
+		testcheck.Must(s.t, c.SNS().RecordCut(s.ctx(), sub, nil))
 
 		journalStays.Store(true)
 		if err := c.SNS().EndConversion(s.ctx(), sub); err == nil {

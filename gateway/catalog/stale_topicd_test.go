@@ -20,6 +20,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -75,7 +76,7 @@ func inBubble(t *testing.T, test func(*testing.T, *server)) {
 func (s *server) delete(c *catalog.Catalog, name string) {
 	s.t.Helper()
 	_, err := c.Delete(s.ctx(), name)
-	s.must(err)
+	testcheck.Must(s.t, err)
 }
 
 // deleteMeanwhile starts a deletion that may find the queue deleted, and returns a function that waits for it.
@@ -108,7 +109,7 @@ func (s *server) markers() (n int) {
 	s.t.Helper()
 	var result Ydb_Scheme.ListDirectoryResult
 	resp, err := s.scheme.ListDirectory(s.ctx(), &Ydb_Scheme.ListDirectoryRequest{Path: "/local/sqsgate"})
-	s.must(ydb.Operation(resp.GetOperation(), err, &result))
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, &result))
 	for _, child := range result.GetChildren() {
 		if strings.HasPrefix(child.GetName(), "dropping-") {
 			n++
@@ -125,7 +126,7 @@ func TestStaleGatewayDeletesOnlyItsIncarnation(t *testing.T) {
 		old := s.createWith(a, name, nil)
 		b, link := s.linkedGateway()
 		link.lag(time.Second)
-		s.must(a.SNS().DeleteIncarnation(s.ctx(), old))
+		testcheck.Must(s.t, a.SNS().DeleteIncarnation(s.ctx(), old))
 		again := s.createWith(a, name, nil)
 		if err := b.SNS().DeleteIncarnation(s.ctx(), old); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("deleting the old subscription: %v", err)
@@ -371,15 +372,15 @@ func TestStaleDescriptionDeletesNothing(t *testing.T) {
 		name := snsentry.Topic("t")
 		path := s.createWith(c, name, nil).Topic
 		previous, err := s.topics.DescribeTopic(s.ctx(), &Ydb_Topic.DescribeTopicRequest{Path: path})
-		s.must(err)
-		s.must(c.SNS().Delete(s.ctx(), name))
+		testcheck.Must(s.t, err)
+		testcheck.Must(s.t, c.SNS().Delete(s.ctx(), name))
 		elapse(time.Second)
 		s.createWith(c, name, nil)
 		s.once("DescribeTopic", path, topicd.Fault{Answer: previous})
 		if err := c.SNS().Check(s.ctx(), name); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("with the stale description: %v", err)
 		}
-		s.must(c.SNS().Check(s.ctx(), name))
+		testcheck.Must(s.t, c.SNS().Check(s.ctx(), name))
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -104,7 +105,7 @@ func TestRetentionsFindEveryKindOfConsumer(t *testing.T) {
 			r.Attributes = map[string]string{"MessageRetentionPeriod": test.seconds}
 		}
 		q, _, err := create(s.ctx(), r)
-		s.must(err)
+		testcheck.Must(s.t, err)
 		if got, ok := c.Retentions().Retention(q.Topic, q.Consumer, q.Incarnation); ok != (test.want > 0) || ok && got != test.want {
 			t.Errorf("%s: got %v, %v; want %v", test.name, got, ok, test.want)
 		}

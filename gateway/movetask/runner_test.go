@@ -11,13 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/movetask"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -76,22 +74,20 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	server, err := testserver.New(topicd.Options{FS: vfs.NewMem()})
-	must(t, err)
-	conn := ydb.InProcess("/local", server.Register)
+	conn := testserver.Start(t, topicd.Options{}).Conn
 	queues, err := catalog.New(catalog.Options{Topics: conn.Topics(), Scheme: conn.Scheme()})
-	must(t, err)
+	testcheck.Must(t, err)
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- queues.Run(ctx) }()
 	t.Cleanup(func() {
 		stop()
-		if err := errors.Join(<-done, conn.Close(context.Background()), server.Close()); err != nil {
+		if err := <-done; err != nil {
 			t.Error(err)
 		}
 	})
 	_, _, err = queues.Create(t.Context(), catalog.CreateRequest{Name: "dlq"})
-	must(t, err)
+	testcheck.Must(t, err)
 	return &world{t, queues}
 }
 
@@ -100,13 +96,13 @@ func (w *world) runner(m movetask.Mover) (r *movetask.Runner, stop func()) {
 	w.t.Helper()
 	log := slog.New(slog.NewTextHandler(w.t.Output(), nil))
 	r, err := movetask.New(movetask.Options{Catalog: w.catalog, Logger: log})
-	must(w.t, err)
+	testcheck.Must(w.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- r.Run(ctx, m) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		must(w.t, <-done)
+		testcheck.Must(w.t, <-done)
 	})
 	w.t.Cleanup(stop)
 	return r, stop
@@ -115,7 +111,7 @@ func (w *world) runner(m movetask.Mover) (r *movetask.Runner, stop func()) {
 func (w *world) start(r *movetask.Runner, id string, rate int) catalog.Task {
 	w.t.Helper()
 	task, err := r.Start(w.t.Context(), catalog.Task{ID: id, Source: "dlq", Destination: "q", Rate: rate, ToMove: 7})
-	must(w.t, err)
+	testcheck.Must(w.t, err)
 	return task
 }
 
@@ -127,13 +123,6 @@ func (w *world) newest() catalog.Task {
 		w.t.Fatal("there is no task")
 	}
 	return tasks[0]
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // inBubble runs a test in virtual time. pass advances the time and waits for work in
@@ -291,7 +280,7 @@ func TestRunnerOfDeletedQueue(t *testing.T) {
 		w.start(r, "t", 1)
 		pass(time.Second)
 		_, err := w.catalog.Delete(t.Context(), "dlq")
-		must(t, err)
+		testcheck.Must(t, err)
 		pass(2 * time.Second)
 		left := messages.remaining()
 		pass(10 * time.Second)

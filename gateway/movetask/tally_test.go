@@ -7,6 +7,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 )
 
 // lossy is a heap that can be counted, and whose first rounds lose their responses.
@@ -45,7 +46,7 @@ func TestUnconfirmedMovesAreCounted(t *testing.T) {
 				source := &lossy{heap: heap{left: tc.visible}, lost: tc.lost}
 				r, stop := w.runner(source)
 				_, err := r.Start(t.Context(), catalog.Task{ID: "t", Source: "dlq", Destination: "q", Rate: 100, ToMove: 300})
-				must(t, err)
+				testcheck.Must(t, err)
 				if tc.takeOver {
 					pass(1550 * time.Millisecond)
 					stop()

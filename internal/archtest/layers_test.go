@@ -52,8 +52,9 @@ var layers = []layer{
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},
 	{"internal/testca", nil, "a leaf"},
+	{"internal/testcheck", nil, "a leaf"},
 	{"internal/testfault", nil, "a leaf"},
-	{"internal/testserver", []string{"topicd"}, "only for tests"},
+	{"internal/testserver", []string{"topicd", "internal/testcheck", "internal/ydb"}, "only for tests"},
 	{"internal/testsize", nil, "a leaf"},
 	{"internal/format", nil, "a leaf"},
 	{"internal/human", nil, "a leaf"},
@@ -159,12 +160,12 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"github.com/ydb-platform/ydb-go-sdk", []string{"internal/ydb", "topicd/topictest", "cmd/sqsload/topic", "e2e"}}, // the load test's clients are users of the SDK
 		{"github.com/ydb-platform/ydb-go-yc", []string{"internal/ydb"}},
 		{"github.com/fullstorydev/grpchan", []string{"internal/ydb"}},
-		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e"}},
+		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e", "internal/testserver"}},
 		{"github.com/aws", []string{"cmd/sqsload", "cmd/sqsimport", "e2e", "worker"}},
 		{"github.com/alecthomas/kong", []string{"config", "cmd"}},
 		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
-		{"testing", []string{"topicd/topictest", "e2e", "internal/testfault", "internal/testsize"}},
+		{"testing", []string{"topicd/topictest", "e2e", "internal/testcheck", "internal/testfault", "internal/testserver", "internal/testsize"}},
 		{"log", nil}, // use log/slog
 		{"C", nil},   // builds without a C compiler
 	}

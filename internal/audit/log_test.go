@@ -11,14 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"sqsgate/internal/testcheck"
+)
 
 func advance(d time.Duration) {
 	time.Sleep(d) //nolint:forbidigo // virtual time
@@ -52,7 +47,7 @@ func (d *disk) Close() error { return nil }
 
 func (d *disk) log(t *testing.T) *Log {
 	l, err := start(nil, func() (destination, error) { return d, nil })
-	must(t, err)
+	testcheck.Must(t, err)
 	return l
 }
 
@@ -62,7 +57,7 @@ func count(t *testing.T, text []byte) map[string]int {
 	counts := make(map[string]int)
 	for line := range strings.Lines(string(text)) {
 		var e Event
-		must(t, json.Unmarshal([]byte(line), &e))
+		testcheck.Must(t, json.Unmarshal([]byte(line), &e))
 		counts[e.Action] += max(e.Count, 1)
 	}
 	return counts
@@ -82,7 +77,7 @@ func TestFloodIsBoundedAndCounted(t *testing.T) {
 		l.Record(Event{Action: "change", Outcome: Success, Source: "192.0.2.1:1"})
 		advance(tick)
 		l.Record(Event{Action: "later", Outcome: Denied, Source: "192.0.2.1:1"})
-		must(t, l.Close())
+		testcheck.Must(t, l.Close())
 		want := map[string]int{"loud": 20, "quiet": 1, "spread": 79, "change": 1, "later": 1, "RecordsSuppressed": 1901}
 		if got := count(t, d.text); fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("got %v, want %v", got, want)
@@ -105,8 +100,8 @@ func TestFullDiskIsReportedAndLosesNothing(t *testing.T) {
 		d.room = 1 << 30
 		d.mu.Unlock()
 		advance(tick)
-		must(t, l.Err())
-		must(t, l.Close())
+		testcheck.Must(t, l.Err())
+		testcheck.Must(t, l.Close())
 		if got := count(t, d.text); got["change"] != 10 || len(got) != 1 || d.synced != len(d.text) {
 			t.Errorf("got %v, with %d of %d bytes synced", got, d.synced, len(d.text))
 		}
@@ -139,9 +134,9 @@ func TestReopen(t *testing.T) {
 		dir := t.TempDir()
 		path, rotated := filepath.Join(dir, "audit.log"), filepath.Join(dir, "audit.log.1")
 		l, err := Open(Options{Path: path})
-		must(t, err)
-		must(t, os.Rename(path, rotated))
-		must(t, os.Mkdir(path, 0o700)) // cannot be opened
+		testcheck.Must(t, err)
+		testcheck.Must(t, os.Rename(path, rotated))
+		testcheck.Must(t, os.Mkdir(path, 0o700)) // cannot be opened
 		l.Reopen()
 		synctest.Wait()
 		l.Record(Event{Action: "old", Outcome: Success, Resource: "a\n{\"action\":\"forged\"}\xff"})
@@ -149,15 +144,15 @@ func TestReopen(t *testing.T) {
 		if l.Err() == nil {
 			t.Error("the failure to reopen is not reported")
 		}
-		must(t, os.Remove(path))
+		testcheck.Must(t, os.Remove(path))
 		advance(tick)
 		l.Record(Event{Action: "new", Outcome: Success})
-		must(t, l.Close())
+		testcheck.Must(t, l.Close())
 		for file, action := range map[string]string{rotated: "old", path: "new"} {
 			text, err := os.ReadFile(file)
-			must(t, err)
+			testcheck.Must(t, err)
 			info, err := os.Stat(file)
-			must(t, err)
+			testcheck.Must(t, err)
 			if got := count(t, text); len(got) != 1 || got[action] != 1 || info.Mode().Perm() != 0o600 {
 				t.Errorf("%s has mode %v and %s", file, info.Mode(), text)
 			}
@@ -167,13 +162,13 @@ func TestReopen(t *testing.T) {
 
 func TestIncompleteLastLineIsEnded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
-	must(t, os.WriteFile(path, []byte(`{"time":"20`), 0o600))
+	testcheck.Must(t, os.WriteFile(path, []byte(`{"time":"20`), 0o600))
 	l, err := Open(Options{Path: path})
-	must(t, err)
+	testcheck.Must(t, err)
 	l.Record(Event{Action: "next", Outcome: Denied})
-	must(t, l.Close())
+	testcheck.Must(t, l.Close())
 	text, err := os.ReadFile(path)
-	must(t, err)
+	testcheck.Must(t, err)
 	if _, rest, _ := strings.Cut(string(text), "\n"); count(t, []byte(rest))["next"] != 1 {
 		t.Errorf("the log has %s", text)
 	}

@@ -13,23 +13,17 @@ import (
 	"time"
 
 	"sqsgate/internal/testca"
+	"sqsgate/internal/testcheck"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func newStore(t *testing.T, pair testca.Pair, ca []byte) (*Store, Files) {
 	t.Helper()
 	dir := t.TempDir()
 	f := Files{Cert: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), CA: filepath.Join(dir, "ca.crt")}
-	must(t, pair.Write(f.Cert, f.Key))
-	must(t, os.WriteFile(f.CA, ca, 0o600))
+	testcheck.Must(t, pair.Write(f.Cert, f.Key))
+	testcheck.Must(t, os.WriteFile(f.CA, ca, 0o600))
 	s, err := Load(f)
-	must(t, err)
+	testcheck.Must(t, err)
 	return s, f
 }
 
@@ -37,8 +31,8 @@ func newStore(t *testing.T, pair testca.Pair, ca []byte) (*Store, Files) {
 func handshake(t *testing.T, server, client *tls.Config) (tls.ConnectionState, error) {
 	t.Helper()
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer func() { must(t, lis.Close()) }()
+	testcheck.Must(t, err)
+	defer func() { testcheck.Must(t, lis.Close()) }()
 	result := make(chan error, 1)
 	go func() {
 		raw, err := lis.Accept()
@@ -75,7 +69,7 @@ func TestBadReplacementKeepsThePreviousPair(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, f := newStore(t, ca.Issue("first"), ca.PEM)
-			must(t, c.pair.Write(f.Cert, f.Key))
+			testcheck.Must(t, c.pair.Write(f.Cert, f.Key))
 			changed, err := s.Reload()
 			bad, ok := errors.AsType[*Error](err)
 			if changed || !ok || bad.Part != c.part || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), filepath.Dir(f.Cert)) {
@@ -85,7 +79,7 @@ func TestBadReplacementKeepsThePreviousPair(t *testing.T) {
 			if err != nil || state.PeerCertificates[0].Subject.CommonName != "first" {
 				t.Errorf("the previous pair is not served: %v", err)
 			}
-			must(t, next.Write(f.Cert, f.Key))
+			testcheck.Must(t, next.Write(f.Cert, f.Key))
 			if changed, err := s.Reload(); !changed || err != nil || s.Leaf().Subject.CommonName != "next" {
 				t.Errorf("Reload of a valid pair: %t, %v", changed, err)
 			}
@@ -98,16 +92,16 @@ func TestReloadFollowsSwappedLinks(t *testing.T) {
 	ca, dir := testca.New(), t.TempDir()
 	in := func(parts ...string) string { return filepath.Join(append([]string{dir}, parts...)...) }
 	publish := func(name string) {
-		must(t, os.Mkdir(in(name), 0o700))
-		must(t, ca.Issue(name).Write(in(name, "crt"), in(name, "key")))
-		must(t, os.Symlink(name, in("..data_tmp")))
-		must(t, os.Rename(in("..data_tmp"), in("..data")))
+		testcheck.Must(t, os.Mkdir(in(name), 0o700))
+		testcheck.Must(t, ca.Issue(name).Write(in(name, "crt"), in(name, "key")))
+		testcheck.Must(t, os.Symlink(name, in("..data_tmp")))
+		testcheck.Must(t, os.Rename(in("..data_tmp"), in("..data")))
 	}
 	publish("one")
-	must(t, os.Symlink("..data/crt", in("crt")))
-	must(t, os.Symlink("..data/key", in("key")))
+	testcheck.Must(t, os.Symlink("..data/crt", in("crt")))
+	testcheck.Must(t, os.Symlink("..data/key", in("key")))
 	s, err := Load(Files{Cert: in("crt"), Key: in("key")})
-	must(t, err)
+	testcheck.Must(t, err)
 	if changed, err := s.Reload(); changed || err != nil {
 		t.Errorf("Reload without a change: %t, %v", changed, err)
 	}
@@ -138,14 +132,14 @@ func TestReplacedClientCAAppliesToResumedSessions(t *testing.T) {
 			t.Fatalf("handshake: %v, resumed %t, want %t", err, state.DidResume, resumed)
 		}
 	}
-	must(t, os.WriteFile(f.CA, other.PEM, 0o600))
+	testcheck.Must(t, os.WriteFile(f.CA, other.PEM, 0o600))
 	_, err := s.Reload()
-	must(t, err)
+	testcheck.Must(t, err)
 	if _, err := handshake(t, server, client); err == nil {
 		t.Error("a client of the removed CA was accepted")
 	}
 	_, err = handshake(t, server, ca.Client(other.Issue("client")))
-	must(t, err)
+	testcheck.Must(t, err)
 }
 
 func TestVersions(t *testing.T) {
@@ -165,9 +159,9 @@ func TestMutualFollowsReloads(t *testing.T) {
 	s, f := newStore(t, ca.Issue("one"), ca.PEM)
 	server, client := s.Mutual(), s.Mutual()
 	client.ServerName = "localhost"
-	must(t, ca.Issue("two").Write(f.Cert, f.Key))
+	testcheck.Must(t, ca.Issue("two").Write(f.Cert, f.Key))
 	_, err := s.Reload()
-	must(t, err)
+	testcheck.Must(t, err)
 	if state, err := handshake(t, server, client); err != nil || state.PeerCertificates[0].Subject.CommonName != "two" {
 		t.Errorf("the new certificate is not in use: %v", err)
 	}

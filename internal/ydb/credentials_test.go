@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // logins returns, for each kind of credentials, options that point at fakes served by an issuer,
@@ -40,7 +42,7 @@ func logins() map[string]func(t *testing.T, i *issuer, cluster string) (Options,
 
 func wantTicket(t *testing.T, c *Conn, s *server, suffix string) {
 	t.Helper()
-	eventually(t, "a call with "+suffix, func() error {
+	testcheck.EventuallySucceeds(t, 10*time.Second, "a call with "+suffix, func() error {
 		if err := drop(t.Context(), c); err != nil {
 			return err
 		}
@@ -54,7 +56,7 @@ func wantTicket(t *testing.T, c *Conn, s *server, suffix string) {
 // wantNotReady waits for a reason that contains all texts, and checks that calls may be retried.
 func wantNotReady(t *testing.T, c *Conn, texts ...string) {
 	t.Helper()
-	eventually(t, fmt.Sprint("a reason with ", texts), func() error {
+	testcheck.EventuallySucceeds(t, 10*time.Second, fmt.Sprint("a reason with ", texts), func() error {
 		err := c.Ready()
 		if err == nil {
 			return errors.New("ready")
@@ -98,7 +100,7 @@ func TestCredentialsRevokedAndRestored(t *testing.T) {
 			wantNotReady(t, c, "token has expired", "cannot get a token", host)
 
 			s.rejected.Store(false) // the last token is accepted again, while refreshes still fail
-			eventually(t, "ready", c.Ready)
+			testcheck.EventuallySucceeds(t, 10*time.Second, "ready", c.Ready)
 			wantTicket(t, c, s, "token0")
 
 			i.generation.Store(1)
@@ -145,7 +147,7 @@ func TestTokenFileIsReadAgain(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the failure is logged", func() error {
+	testcheck.EventuallySucceeds(t, 10*time.Second, "the failure is logged", func() error {
 		if !strings.Contains(log.String(), path) {
 			return errors.New(log.String())
 		}
@@ -220,7 +222,7 @@ func TestBalancers(t *testing.T) {
 		entry.request.Store(nil)
 		other.request.Store(nil)
 		c := dial(t, Options{DSN: dsn, Balancer: balancer})
-		eventually(t, "ready", c.Ready)
+		testcheck.EventuallySucceeds(t, 10*time.Second, "ready", c.Ready)
 		if err := drop(t.Context(), c); err != nil || want.request.Load() == nil {
 			t.Errorf("%s: the call did not reach the expected node (%v)", balancer, err)
 		}

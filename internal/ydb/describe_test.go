@@ -8,12 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -25,11 +26,8 @@ func withSplittable(t *testing.T, partitions int64, test func(*testing.T, *fixtu
 	for _, profile := range []topicd.Profile{topicd.Profile253, topicd.ProfileMain} {
 		t.Run(string(profile), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := &fixture{t: t, control: topicd.NewControl()}
-				server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: f.control, Profile: profile})
-				f.must(err)
-				t.Cleanup(func() { f.must(server.Close()) })
-				f.conn = ydb.InProcess("/local", server.Register)
+				server := testserver.Start(t, topicd.Options{Profile: profile})
+				f := &fixture{t: t, control: server.Control, conn: server.Conn}
 				resp, err := f.conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 					Path: topic, Consumers: []*Ydb_Topic.Consumer{{Name: "c"}},
 					PartitioningSettings: &Ydb_Topic.PartitioningSettings{
@@ -39,7 +37,7 @@ func withSplittable(t *testing.T, partitions int64, test func(*testing.T, *fixtu
 						},
 					},
 				})
-				f.must(ydb.Operation(resp.GetOperation(), err, nil))
+				testcheck.Must(f.t, ydb.Operation(resp.GetOperation(), err, nil))
 				f.writeMany(3, []byte("x"))
 				test(t, f)
 			})
@@ -55,14 +53,14 @@ var (
 func (f *fixture) describe(req ydb.DescribeRequest) *ydb.Description {
 	f.t.Helper()
 	d, err := ydb.Describe(f.t.Context(), f.conn.Topics(), req)
-	f.must(err)
+	testcheck.Must(f.t, err)
 	return d
 }
 
 func (f *fixture) commitOffset(offset int64) {
 	f.t.Helper()
 	resp, err := f.conn.Topics().CommitOffset(f.t.Context(), &Ydb_Topic.CommitOffsetRequest{Path: topic, Consumer: "c", Offset: offset})
-	f.must(ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(f.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 type partitionInfo = Ydb_Topic.DescribeTopicResult_PartitionInfo
@@ -70,7 +68,7 @@ type partitionInfo = Ydb_Topic.DescribeTopicResult_PartitionInfo
 // listPartitions makes DescribeTopic list these partitions, for shapes that topicd does not produce.
 func (f *fixture) listPartitions(partitions []*partitionInfo) (remove func()) {
 	result, err := anypb.New(&Ydb_Topic.DescribeTopicResult{Partitions: partitions})
-	f.must(err)
+	testcheck.Must(f.t, err)
 	answer := &Ydb_Topic.DescribeTopicResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: result}}
 	return f.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		if p.Method == "DescribeTopic" && p.Direction != topicd.FromClient {
@@ -165,7 +163,7 @@ func TestDescribeAcrossASplit(t *testing.T) {
 		splitting.Go(func() {
 			synctest.Wait()
 			f.write()
-			f.must(f.control.Split(topic, 0))
+			testcheck.Must(f.t, f.control.Split(topic, 0))
 		})
 		d := f.describe(withConsumer)
 		splitting.Wait()
@@ -210,7 +208,7 @@ func TestDescribeClearsTheBoundsOfAChangefeed(t *testing.T) {
 		}
 		// The bounds of two partitions are always in byte order, but they are not hashes either.
 		for path, partitions := range map[string]int64{"/local/small/feed": 2, "/local/large/feed": 5} {
-			f.must(f.control.CreateChangefeed(path, partitions))
+			testcheck.Must(f.t, f.control.CreateChangefeed(path, partitions))
 			d := f.describe(ydb.DescribeRequest{Path: path})
 			if len(d.Topic.GetPartitions()[0].GetKeyRange().GetToBound()) == 0 {
 				t.Fatalf("the server gave %s no bounds", path)

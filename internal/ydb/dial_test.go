@@ -18,23 +18,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"sqsgate/internal/retry"
+	"sqsgate/internal/testcheck"
 )
-
-// eventually polls until ok, or fails after 10 s with the last reason.
-func eventually(t *testing.T, what string, ok func() error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	for {
-		err := ok()
-		if err == nil {
-			return
-		}
-		if !retry.Wait(ctx, 20*time.Millisecond, nil) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-}
 
 func dial(t *testing.T, o Options) *Conn {
 	t.Helper()
@@ -75,7 +60,7 @@ func TestDialFollowsTheCluster(t *testing.T) {
 	}
 
 	_, stop = s.start(t, addr)
-	eventually(t, "cluster came up", c.Ready)
+	testcheck.EventuallySucceeds(t, 10*time.Second, "cluster came up", c.Ready)
 	if err := drop(t.Context(), c); err != nil {
 		t.Errorf("call: %v", err)
 	}
@@ -84,7 +69,7 @@ func TestDialFollowsTheCluster(t *testing.T) {
 	}
 
 	stop()
-	eventually(t, "cluster went away", func() error {
+	testcheck.EventuallySucceeds(t, 10*time.Second, "cluster went away", func() error {
 		if c.Ready() == nil {
 			return errors.New("still ready")
 		}
@@ -96,8 +81,8 @@ func TestDialFollowsTheCluster(t *testing.T) {
 
 	_, stop = s.start(t, addr)
 	defer stop()
-	eventually(t, "cluster came back", c.Ready)
-	eventually(t, "calls pass again", func() error { return drop(t.Context(), c) })
+	testcheck.EventuallySucceeds(t, 10*time.Second, "cluster came back", c.Ready)
+	testcheck.EventuallySucceeds(t, 10*time.Second, "calls pass again", func() error { return drop(t.Context(), c) })
 }
 
 func TestDialToken(t *testing.T) {
@@ -119,7 +104,7 @@ func TestDialToken(t *testing.T) {
 			defer stop()
 			test.options.DSN = "grpc://" + addr + "/local"
 			c := dial(t, test.options)
-			eventually(t, "ready", c.Ready)
+			testcheck.EventuallySucceeds(t, 10*time.Second, "ready", c.Ready)
 			if err := drop(t.Context(), c); err != nil {
 				t.Fatal(err)
 			}
@@ -188,7 +173,7 @@ func TestDialSaysWhyOnce(t *testing.T) {
 		addr, stop := s.start(t, "127.0.0.1:0")
 		defer stop()
 		c := dial(t, Options{DSN: "grpc://" + addr + "/nodb", Logger: slog.New(slog.NewTextHandler(log, nil))})
-		eventually(t, "the answer is known", func() error {
+		testcheck.EventuallySucceeds(t, 10*time.Second, "the answer is known", func() error {
 			if err := c.Ready(); !strings.Contains(err.Error(), "database is not there") {
 				return err
 			}
@@ -208,16 +193,16 @@ func TestDialSaysWhyOnce(t *testing.T) {
 		addr, stop := s.start(t, "127.0.0.1:0")
 		defer stop()
 		c := dial(t, Options{DSN: "grpc://" + addr + "/local", Token: "t", Logger: slog.New(slog.NewTextHandler(log, nil))})
-		eventually(t, "ready", c.Ready)
+		testcheck.EventuallySucceeds(t, 10*time.Second, "ready", c.Ready)
 		s.rejected.Store(true)
-		eventually(t, "the refusal is known", func() error {
+		testcheck.EventuallySucceeds(t, 10*time.Second, "the refusal is known", func() error {
 			if err := c.Ready(); err == nil || !strings.Contains(err.Error(), "token has expired") {
 				return fmt.Errorf("ready says %w", cmp.Or(err, errors.New("yes")))
 			}
 			return nil
 		})
 		s.rejected.Store(false)
-		eventually(t, "ready again", c.Ready)
+		testcheck.EventuallySucceeds(t, 10*time.Second, "ready again", c.Ready)
 		if text := log.String(); strings.Count(text, "token has expired") != 1 || strings.Contains(text, " at `") {
 			t.Errorf("log:\n%s", text)
 		}

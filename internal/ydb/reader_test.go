@@ -9,12 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -33,26 +33,16 @@ type fixture struct {
 func withTopic(t *testing.T, test func(t *testing.T, f *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fixture{t: t, control: topicd.NewControl()}
-		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: f.control})
-		f.must(err)
-		t.Cleanup(func() { f.must(server.Close()) })
-		f.conn = ydb.InProcess("/local", server.Register)
+		server := testserver.Start(t, topicd.Options{})
+		f := &fixture{t: t, control: server.Control, conn: server.Conn}
 		f.source = ydb.SourceOf(f.conn.Topics(), topic, 0)
 		resp, err := f.conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: topic})
-		f.must(ydb.Operation(resp.GetOperation(), err, nil))
+		testcheck.Must(f.t, ydb.Operation(resp.GetOperation(), err, nil))
 		for range 3 {
 			f.write()
 		}
 		test(t, f)
 	})
-}
-
-func (f *fixture) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
 }
 
 func (f *fixture) write() {
@@ -66,25 +56,25 @@ func (f *fixture) writeMany(n int, data []byte) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	defer cancel()
 	stream, last, err := ydb.OpenWriter(ctx, f.conn.Topics(), topic, 0, "p")
-	f.must(err)
+	testcheck.Must(f.t, err)
 	messages := make([]*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData, n)
 	for i := range messages {
 		messages[i] = &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{SeqNo: last + 1 + int64(i), Data: data}
 	}
-	f.must(ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
+	testcheck.Must(f.t, ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
 			Codec:    int32(Ydb_Topic.Codec_CODEC_RAW),
 			Messages: messages,
 		}},
 	}))
 	_, err = ydb.ReceiveWrite(stream)
-	f.must(err)
+	testcheck.Must(f.t, err)
 }
 
 func (f *fixture) open(req ydb.ReadRequest) *ydb.Reader {
 	f.t.Helper()
 	reader, err := f.source(f.t.Context(), req)
-	f.must(err)
+	testcheck.Must(f.t, err)
 	f.t.Cleanup(reader.Close)
 	return reader
 }
@@ -166,13 +156,13 @@ func TestHealthyReaderOutlastsSilence(t *testing.T) {
 
 func TestEmptiedPartition(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
-		f.must(f.control.Expire(topic))
+		testcheck.Must(f.t, f.control.Expire(topic))
 		began := time.Now()
 		visit := func(m *ydb.Message) { t.Errorf("offset %d was read", m.Offset) }
 		if _, ok, err := f.source.At(t.Context(), 2); ok || err != nil {
 			t.Errorf("At: %v, %v", ok, err)
 		}
-		f.must(f.source.Since(t.Context(), 0, began.Add(-time.Hour), 3, visit))
+		testcheck.Must(f.t, f.source.Since(t.Context(), 0, began.Add(-time.Hour), 3, visit))
 		reader := f.open(ydb.ReadRequest{Credit: 1})
 		if messages, _, err := reader.Read(); len(messages) != 0 || err != nil || reader.Position() != 3 {
 			t.Errorf("%d messages, %v, position %d, want none and 3", len(messages), err, reader.Position())
@@ -191,7 +181,7 @@ func TestPartitionEmptiedDuringARead(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
 		reader := f.open(ydb.ReadRequest{})
 		<-time.After(time.Second)
-		f.must(f.control.Expire(topic))
+		testcheck.Must(f.t, f.control.Expire(topic))
 		f.control.Fail("DescribePartition", 1, Ydb.StatusIds_UNAVAILABLE)
 		reader.Grant(1)
 		if messages, _, err := reader.Read(); len(messages) != 0 || err != nil || reader.Position() != 3 {
@@ -203,7 +193,7 @@ func TestPartitionEmptiedDuringARead(t *testing.T) {
 func TestLateReaderDescribesOnlyItsPartition(t *testing.T) {
 	for topicCalls, unsupported := range []int{0, 1} {
 		withTopic(t, func(t *testing.T, f *fixture) {
-			f.must(f.control.Expire(topic))
+			testcheck.Must(f.t, f.control.Expire(topic))
 			f.control.Fail("DescribePartition", unsupported, Ydb.StatusIds_UNSUPPORTED)
 			reader := f.open(ydb.ReadRequest{Credit: 1})
 			if _, _, err := reader.Read(); err != nil || reader.Position() != 3 {
@@ -232,7 +222,7 @@ func TestSinceLooksPastAnOlderLastMessage(t *testing.T) {
 			return topicd.Fault{Answer: m}
 		})
 		var got []int64
-		f.must(f.source.Since(t.Context(), 0, since, 4, func(m *ydb.Message) { got = append(got, m.Offset) }))
+		testcheck.Must(f.t, f.source.Since(t.Context(), 0, since, 4, func(m *ydb.Message) { got = append(got, m.Offset) }))
 		if !slices.Equal(got, []int64{0, 1, 2}) {
 			t.Errorf("read offsets %v, want 0 to 2", got)
 		}
@@ -243,7 +233,7 @@ func TestTimeoutMakesSilentSessionsSuspect(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
 		ctx, cancel := context.WithCancel(t.Context())
 		stream, _, err := ydb.OpenWriter(ctx, f.conn.Topics(), topic, 0, "p")
-		f.must(err)
+		testcheck.Must(f.t, err)
 		timeouts, began := ydb.TimeoutsOf(stream), time.Now()
 		cancel()
 		reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1})

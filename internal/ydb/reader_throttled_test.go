@@ -8,6 +8,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -30,7 +31,7 @@ func TestSilenceThatAQuotaExplains(t *testing.T) {
 				resp, err := f.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 					Path: topic, SetPartitionWriteSpeedBytesPerSecond: &c.writeSpeed,
 				})
-				f.must(ydb.Operation(resp.GetOperation(), err, nil))
+				testcheck.Must(f.t, ydb.Operation(resp.GetOperation(), err, nil))
 				credit := c.req.Credit
 				c.req.Credit = 0
 				reader := f.open(c.req)
@@ -52,7 +53,7 @@ func TestLargeResponseSuggestsThrottling(t *testing.T) {
 		reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1 << 20})
 		f.writeMany(1, make([]byte, ydb.BacklogBytes))
 		_, _, err := reader.Read()
-		f.must(err)
+		testcheck.Must(f.t, err)
 		f.control.Silence("StreamRead", "")
 		began := time.Now()
 		_, _, err = reader.Read()

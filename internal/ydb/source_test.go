@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -36,7 +37,7 @@ func TestTail(t *testing.T) {
 					}
 					return topicd.Fault{}
 				})
-				f.must(f.source.Tail(t.Context(), 1, since, func(m *ydb.Message) { got = append(got, m.Offset) }))
+				testcheck.Must(f.t, f.source.Tail(t.Context(), 1, since, func(m *ydb.Message) { got = append(got, m.Offset) }))
 				if !slices.Equal(got, want) || sessions != tc.sessions {
 					t.Errorf("read %v in %d sessions, want %v in %d", got, sessions, want, tc.sessions)
 				}

@@ -26,6 +26,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"sqsgate/internal/retry"
+	"sqsgate/internal/testcheck"
 )
 
 // withLimitedServer connects to a server in memory. A limit of 0 means that it announces none.
@@ -46,7 +47,7 @@ func withLimitedServer(t *testing.T, limit uint32, test func(t *testing.T, c *Co
 			DSN:  "grpc://127.0.0.1:1/local",
 			Dial: func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) },
 		})
-		eventually(t, "connecting", c.Ready)
+		testcheck.EventuallySucceeds(t, 10*time.Second, "connecting", c.Ready)
 		test(t, c)
 	})
 }
@@ -155,7 +156,7 @@ func TestSessionsUseTheNodesTLSName(t *testing.T) {
 		DSN: "grpcs://127.0.0.1:1/local", CAFile: cert.certFile,
 		Dial: func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) },
 	})
-	eventually(t, "connecting", c.Ready)
+	testcheck.EventuallySucceeds(t, 10*time.Second, "connecting", c.Ready)
 	concurrently(t, 5, func() error { return exchange(t.Context(), c) })
 	if n := c.SessionConnections(); n != 3 {
 		t.Errorf("%d connections, want 3", n)

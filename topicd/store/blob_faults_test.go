@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // failingBlobs returns a file system on which operations of the kind fail for blob files while broken is set.
@@ -31,7 +33,7 @@ func sharedStore(t *testing.T) (s *Store, blob string) {
 	o := Options{Dir: t.TempDir(), VerifyBytes: -1}
 	s = mustOpen(t, o)
 	writeShared(t, s, 1)
-	must(t, s.Close())
+	testcheck.Must(t, s.Close())
 	return mustOpen(t, o), newest(t, o.Dir, "*"+blobSuffix)
 }
 
@@ -56,7 +58,7 @@ func TestBlobCorruptionWhileRunning(t *testing.T) {
 		} {
 			t.Run(name+"/"+reader, func(t *testing.T) {
 				s, blob := sharedStore(t)
-				must(t, corruption(blob))
+				testcheck.Must(t, corruption(blob))
 				read(t, s)
 				var corrupt *DamagedError
 				if err := awaitFailure(t, s); !errors.As(err, &corrupt) || corrupt.File != blob {
@@ -100,9 +102,9 @@ func awaitFailure(t *testing.T, s *Store) error {
 // The size of every blob file is checked at the start, even if its checksums are not.
 func TestBlobSizeIsAlwaysChecked(t *testing.T) {
 	s, blob := sharedStore(t)
-	must(t, s.Close())
+	testcheck.Must(t, s.Close())
 	for _, corruption := range []func(string) error{truncate(100_000), os.Remove} {
-		must(t, corruption(blob))
+		testcheck.Must(t, corruption(blob))
 		var corrupt *DamagedError
 		if err := assertRejected(t, s.opts); !errors.As(err, &corrupt) || corrupt.File != blob {
 			t.Errorf("got %v, want a DamagedError for %s", err, blob)
@@ -115,10 +117,10 @@ func TestNoSpaceForABlobFile(t *testing.T) {
 	fsys, broken := failingBlobs(vfs.NewMem(), errorfs.OpFileWrite, syscall.ENOSPC)
 	withStore(t, fsys, func(t *testing.T, s *Store) {
 		m := &model{p: &testPartition{topic: 7}}
-		must(t, m.put(0, 200).run(t.Context(), s))
+		testcheck.Must(t, m.put(0, 200).run(t.Context(), s))
 		broken.Store(true)
 		flushed, err := s.db.AsyncFlush()
-		must(t, err)
+		testcheck.Must(t, err)
 		<-time.After(time.Minute)
 		verify(t, s, []*model{m}, []int64{200})
 		if paths, size := blobFiles(t, s.opts); len(paths) != 1 || size != 0 || s.Err() != nil {
@@ -126,7 +128,7 @@ func TestNoSpaceForABlobFile(t *testing.T) {
 		}
 		broken.Store(false)
 		<-flushed
-		must(t, s.Close())
+		testcheck.Must(t, s.Close())
 		if report, err := Verify(t.Context(), s.opts); err != nil || report.Messages != 200 {
 			t.Errorf("%+v, %v; want 200 messages", report, err)
 		}
@@ -139,10 +141,10 @@ func TestCloseDoesNotWaitForSpace(t *testing.T) {
 	}
 	fsys, broken := failingBlobs(vfs.NewMem(), errorfs.OpFileWrite, syscall.ENOSPC)
 	s := mustOpen(t, memOptions(fsys))
-	must(t, (&model{p: &testPartition{topic: 7}}).put(0, 200).run(t.Context(), s))
+	testcheck.Must(t, (&model{p: &testPartition{topic: 7}}).put(0, 200).run(t.Context(), s))
 	broken.Store(true)
 	_, err := s.db.AsyncFlush()
-	must(t, err)
+	testcheck.Must(t, err)
 	if err := s.Close(); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("Close: %v", err)
 	}
@@ -157,10 +159,10 @@ func TestErrorWhileWritingABlobFile(t *testing.T) {
 		mem := vfs.NewCrashableMem()
 		fsys, broken := failingBlobs(mem, kind, syscall.EIO)
 		s, m := mustOpen(t, memOptions(fsys)), &model{p: &testPartition{topic: 7}}
-		must(t, m.put(0, 200).run(t.Context(), s))
+		testcheck.Must(t, m.put(0, 200).run(t.Context(), s))
 		broken.Store(true)
 		_, err := s.db.AsyncFlush()
-		must(t, err)
+		testcheck.Must(t, err)
 		if err := awaitFailure(t, s); !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "blob file") {
 			t.Errorf("operation %d: the store failed with %v", kind, err)
 		}
@@ -174,7 +176,7 @@ func TestErrorWhileWritingABlobFile(t *testing.T) {
 
 		s = mustOpen(t, memOptions(mem.CrashClone(vfs.CrashCloneCfg{})))
 		verify(t, s, []*model{m}, []int64{200})
-		must(t, s.Close())
+		testcheck.Must(t, s.Close())
 	}
 }
 
@@ -189,7 +191,7 @@ func TestFailedRewriteIsPaused(t *testing.T) {
 		synctest.Wait() // would not return during a loop
 		broken.Store(false)
 		for _, wantRewritten := range []bool{false, true} {
-			must(t, s.db.Flush())
+			testcheck.Must(t, s.db.Flush())
 			<-time.After(rewritePause)
 			if _, size := blobFiles(t, s.opts); size < before != wantRewritten || s.Err() != nil {
 				t.Errorf("%d of %d bytes are left (%v); want rewritten: %v", size, before, s.Err(), wantRewritten)
@@ -204,7 +206,7 @@ func TestCompactionLeavesTheReserve(t *testing.T) {
 	writeInline(t, memOptions(fsys), 1, 1000)
 	fsys.avail.Store(1 << 20)
 	withStore(t, fsys, func(t *testing.T, s *Store) {
-		must(t, errors.Join(s.db.Set(partitionKey(sharedTopics, kindProducer, 0, "p"), nil, nil), s.db.Flush()))
+		testcheck.Must(t, errors.Join(s.db.Set(partitionKey(sharedTopics, kindProducer, 0, "p"), nil, nil), s.db.Flush()))
 		for want := range 2 {
 			<-time.After(time.Second + retryDelay/2) // between two attempts
 			if paths, _ := blobFiles(t, s.opts); len(paths) != want {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testcheck"
 )
 
 // filled creates a store on disk with tables and a log, and returns its directory.
@@ -102,10 +104,10 @@ func TestCorruptionInALargeBlock(t *testing.T) {
 	writeInline(t, inline, 1, 1<<20)
 	separated := Options{Dir: t.TempDir()}
 	s := mustOpen(t, separated)
-	must(t, newPutOp(&testPartition{topic: 7}, &Message{Data: make([]byte, 1<<20)}).run(t.Context(), s))
-	must(t, errors.Join(s.db.Flush(), s.Close()))
+	testcheck.Must(t, newPutOp(&testPartition{topic: 7}, &Message{Data: make([]byte, 1<<20)}).run(t.Context(), s))
+	testcheck.Must(t, errors.Join(s.db.Flush(), s.Close()))
 	for path, want := range map[string]error{newest(t, inline.Dir, "*.sst"): errLargeBlock, newest(t, separated.Dir, "*.blob"): errChecksum} {
-		must(t, flip(1<<19)(path))
+		testcheck.Must(t, flip(1<<19)(path))
 		if _, err := Open(Options{Dir: filepath.Dir(path)}); !errors.Is(err, want) || !strings.Contains(err.Error(), path) {
 			t.Errorf("opening with %s damaged: %v", path, err)
 		}

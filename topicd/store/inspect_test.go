@@ -18,14 +18,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/google/go-cmp/cmp"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"sqsgate/internal/testcheck"
+)
 
 // freeze returns a function that fails the test if a file in dir has been created, removed or
 // written to since. It backdates all modification times so that even rewriting the same bytes shows.
@@ -33,12 +28,12 @@ func freeze(t *testing.T, dir string) (assertUnchanged func()) {
 	t.Helper()
 	describe := func(backdate bool) map[string]string {
 		files := make(map[string]string)
-		must(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-			must(t, err)
+		testcheck.Must(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+			testcheck.Must(t, err)
 			modified := info.ModTime()
 			if backdate {
 				modified = time.Unix(1e9, 0)
-				must(t, os.Chtimes(path, modified, modified))
+				testcheck.Must(t, os.Chtimes(path, modified, modified))
 			}
 			var data []byte
 			if info.Size() > 0 && !info.IsDir() { // closing the empty LOCK would release this process's lock
@@ -63,8 +58,8 @@ func freeze(t *testing.T, dir string) (assertUnchanged func()) {
 func copyStore(t *testing.T, from string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "backup-20260101")
-	must(t, os.CopyFS(dir, os.DirFS(from)))
-	must(t, os.RemoveAll(filepath.Join(dir, lockFile)))
+	testcheck.Must(t, os.CopyFS(dir, os.DirFS(from)))
+	testcheck.Must(t, os.RemoveAll(filepath.Join(dir, lockFile)))
 	return dir
 }
 
@@ -78,7 +73,7 @@ func assertRejected(t *testing.T, o Options) error {
 		_, verifyErr := Verify(t.Context(), o)
 		s, openErr := Open(o)
 		if openErr == nil {
-			must(t, s.Close())
+			testcheck.Must(t, s.Close())
 		}
 		if verifyErr == nil || openErr == nil {
 			t.Fatalf("Verify: %v; Open: %v; want both to fail", verifyErr, openErr)
@@ -125,7 +120,7 @@ func TestRestoringTheCorruptFile(t *testing.T) {
 			dir := copyStore(t, healthy)
 			path := newest(t, dir, tc.file)
 			original, err := os.ReadFile(path)
-			must(t, errors.Join(err, tc.corruption(path)))
+			testcheck.Must(t, errors.Join(err, tc.corruption(path)))
 
 			want := path
 			if tc.pattern {
@@ -136,10 +131,10 @@ func TestRestoringTheCorruptFile(t *testing.T) {
 				t.Errorf("got %v, want a DamagedError for %s", err, want)
 			}
 
-			must(t, os.WriteFile(path, original, 0o600))
+			testcheck.Must(t, os.WriteFile(path, original, 0o600))
 			s := mustOpen(t, Options{Dir: dir})
 			verify(t, s, []*model{{p: &testPartition{topic: 7}}}, []int64{3200})
-			must(t, s.Close())
+			testcheck.Must(t, s.Close())
 		})
 	}
 }
@@ -148,19 +143,19 @@ func TestRestoringTheCorruptFile(t *testing.T) {
 func TestGapsAreRejected(t *testing.T) {
 	flushed := t.TempDir()
 	s, m := mustOpen(t, Options{Dir: flushed}), &model{p: &testPartition{topic: 7}}
-	must(t, m.put(0, 10).run(t.Context(), s))
+	testcheck.Must(t, m.put(0, 10).run(t.Context(), s))
 	unflushed := copyStore(t, flushed)
 	olderLog := filepath.Base(newest(t, unflushed, "*.log"))
-	must(t, errors.Join(s.db.Flush(), m.put(10, 10).run(t.Context(), s), s.Close()))
+	testcheck.Must(t, errors.Join(s.db.Flush(), m.put(10, 10).run(t.Context(), s), s.Close()))
 	// With the new log added, the copy is the store after a crash during the flush.
 	for _, path := range []string{newest(t, flushed, "*.log"), newest(t, flushed, ackedFile)} {
 		data, err := os.ReadFile(path)
-		must(t, errors.Join(err, os.WriteFile(filepath.Join(unflushed, filepath.Base(path)), data, 0o600)))
+		testcheck.Must(t, errors.Join(err, os.WriteFile(filepath.Join(unflushed, filepath.Base(path)), data, 0o600)))
 	}
-	must(t, os.Remove(filepath.Join(flushed, olderLog))) // obsolete, kept for reuse
+	testcheck.Must(t, os.Remove(filepath.Join(flushed, olderLog))) // obsolete, kept for reuse
 	manifest := filepath.Base(newest(t, flushed, "MANIFEST-*"))
 	info, err := os.Stat(filepath.Join(flushed, manifest))
-	must(t, err)
+	testcheck.Must(t, err)
 
 	for _, tc := range []struct {
 		name, from, file, named string
@@ -174,16 +169,16 @@ func TestGapsAreRejected(t *testing.T) {
 			dir := copyStore(t, tc.from)
 			path := filepath.Join(dir, tc.file)
 			original, err := os.ReadFile(path)
-			must(t, errors.Join(err, tc.corruption(path)))
+			testcheck.Must(t, errors.Join(err, tc.corruption(path)))
 			var corrupt *DamagedError
 			err = assertRejected(t, Options{Dir: dir})
 			if !errors.As(err, &corrupt) || corrupt.File != filepath.Join(dir, tc.named) || !strings.Contains(err.Error(), "batches 1 to 1 are missing") {
 				t.Errorf("got %v, want a gap that names %s", err, tc.named)
 			}
-			must(t, os.WriteFile(path, original, 0o600))
+			testcheck.Must(t, os.WriteFile(path, original, 0o600))
 			s := mustOpen(t, Options{Dir: dir})
 			verify(t, s, []*model{m}, []int64{20})
-			must(t, s.Close())
+			testcheck.Must(t, s.Close())
 		})
 	}
 }
@@ -194,13 +189,13 @@ func TestOtherRejectionsChangeNothing(t *testing.T) {
 		t.Helper()
 		o := Options{Dir: copyStore(t, healthy)}
 		s := mustOpen(t, o)
-		must(t, errors.Join(change(s), s.Close()))
+		testcheck.Must(t, errors.Join(change(s), s.Close()))
 		return o
 	}
 	only := func(t *testing.T, name string, content []byte) Options {
 		t.Helper()
 		dir := t.TempDir()
-		must(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		testcheck.Must(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 		return Options{Dir: dir}
 	}
 	for want, prepare := range map[string]func(*testing.T) Options{
@@ -209,7 +204,7 @@ func TestOtherRejectionsChangeNothing(t *testing.T) {
 		},
 		ErrVersion.Error() + ": pebble": func(t *testing.T) Options {
 			dir := copyStore(t, healthy)
-			must(t, os.WriteFile(filepath.Join(dir, "marker.format-version.000099.999"), nil, 0o600))
+			testcheck.Must(t, os.WriteFile(filepath.Join(dir, "marker.format-version.000099.999"), nil, 0o600))
 			return Options{Dir: dir}
 		},
 		"data but no format version": func(t *testing.T) Options {
@@ -224,7 +219,7 @@ func TestOtherRejectionsChangeNothing(t *testing.T) {
 		ErrLocked.Error(): func(t *testing.T) Options {
 			o := Options{Dir: t.TempDir()}
 			s := mustOpen(t, o)
-			t.Cleanup(func() { must(t, s.Close()) })
+			t.Cleanup(func() { testcheck.Must(t, s.Close()) })
 			return o
 		},
 		"access.log exists":          func(t *testing.T) Options { return only(t, "access.log", []byte("text")) },
@@ -273,10 +268,10 @@ func TestVerifyOnlyReads(t *testing.T) {
 		}))})
 	})
 	t.Run("no write permission", func(t *testing.T) {
-		must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		testcheck.Must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 			return errors.Join(err, os.Chmod(path, 0o500))
 		}))
-		defer func() { must(t, os.Chmod(dir, 0o700)) }()
+		defer func() { testcheck.Must(t, os.Chmod(dir, 0o700)) }()
 		verified(t, Options{Dir: dir})
 	})
 }
@@ -286,26 +281,26 @@ func TestLockFileOfAnotherProcess(t *testing.T) {
 	const holdLock = "STORE_TEST_HOLD_LOCK"
 	if path := os.Getenv(holdLock); path != "" {
 		lock, err := vfs.Default.Lock(path)
-		must(t, err)
+		testcheck.Must(t, err)
 		_, err = os.Stdout.WriteString("locked\n")
-		must(t, err)
+		testcheck.Must(t, err)
 		_, err = io.Copy(io.Discard, os.Stdin)
-		must(t, errors.Join(err, lock.Close()))
+		testcheck.Must(t, errors.Join(err, lock.Close()))
 		return
 	}
 	o := Options{Dir: t.TempDir()}
-	must(t, mustOpen(t, o).Close())
+	testcheck.Must(t, mustOpen(t, o).Close())
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 	cmd.Env = append(os.Environ(), holdLock+"="+filepath.Join(o.Dir, lockFile))
 	stdin, inErr := cmd.StdinPipe()
 	stdout, outErr := cmd.StdoutPipe()
-	must(t, errors.Join(inErr, outErr, cmd.Start()))
+	testcheck.Must(t, errors.Join(inErr, outErr, cmd.Start()))
 	if line, err := bufio.NewReader(stdout).ReadString('\n'); line != "locked\n" {
 		t.Fatalf("the other process printed %q: %v", line, err)
 	}
 	if err := assertRejected(t, o); !errors.Is(err, ErrLocked) {
 		t.Errorf("got %v, want ErrLocked", err)
 	}
-	must(t, errors.Join(stdin.Close(), cmd.Wait()))
-	must(t, mustOpen(t, o).Close())
+	testcheck.Must(t, errors.Join(stdin.Close(), cmd.Wait()))
+	testcheck.Must(t, mustOpen(t, o).Close())
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestPebbleAssumptions checks behaviour that the store relies on and pebble does not guarantee.
@@ -27,19 +29,19 @@ func TestPebbleAssumptions(t *testing.T) {
 			first := bytes.Repeat([]byte{1}, int(log.size)+1) // ends after the old content
 			_, firstErr := log.Write(bytes.Clone(first))
 			_, secondErr := log.Write([]byte{2})
-			must(t, errors.Join(firstErr, secondErr, log.Close()))
+			testcheck.Must(t, errors.Join(firstErr, secondErr, log.Close()))
 			got, err := os.ReadFile(path)
-			must(t, err)
+			testcheck.Must(t, err)
 			if want := append(append(first, 2), make([]byte, logAheadBytes-1)...); !bytes.Equal(got, want) {
 				t.Errorf("%s has %d bytes, want the %d written and then %d zeros", path, len(got), len(first)+1, logAheadBytes-1)
 			}
 		}
 		created, reused := filepath.Join(dir, "created.log"), filepath.Join(dir, "reused.log")
 		f, err := vfs.Default.Create(created, vfs.WriteCategoryUnspecified)
-		must(t, err)
+		testcheck.Must(t, err)
 		check(created, f)
 		f, err = vfs.Default.ReuseForWrite(created, reused, vfs.WriteCategoryUnspecified)
-		must(t, err)
+		testcheck.Must(t, err)
 		check(reused, f)
 	})
 
@@ -55,7 +57,7 @@ func TestPebbleAssumptions(t *testing.T) {
 			}))))
 			hold.Store(true)
 			batch := s.db.NewBatch()
-			must(t, errors.Join(batch.Set([]byte("key"), []byte("value"), nil), s.db.ApplyNoSyncWait(batch, pebble.Sync)))
+			testcheck.Must(t, errors.Join(batch.Set([]byte("key"), []byte("value"), nil), s.db.ApplyNoSyncWait(batch, pebble.Sync)))
 			if value, err := s.get([]byte("key")); string(value) != "value" {
 				t.Errorf("before the sync the value is %q (%v), but the next batch must see it", value, err)
 			}
@@ -70,7 +72,7 @@ func TestPebbleAssumptions(t *testing.T) {
 				t.Error("SyncWait returned before the log was synced")
 			}
 			close(release)
-			must(t, errors.Join(<-done, batch.Close(), s.Close()))
+			testcheck.Must(t, errors.Join(<-done, batch.Close(), s.Close()))
 		})
 	})
 }

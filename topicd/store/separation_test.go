@@ -14,6 +14,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // sharedTopics topics share each blob file that writeShared creates, with sharedRun messages each.
@@ -35,7 +37,7 @@ func writeShared(t *testing.T, s *Store, n int64) {
 				b.PutState(topic, 0, State{End: (run + 1) * sharedRun})
 			}
 		})
-		must(t, s.db.Flush())
+		testcheck.Must(t, s.db.Flush())
 	}
 }
 
@@ -44,9 +46,9 @@ func verifyShared(t *testing.T, s *Store) (n int) {
 	t.Helper()
 	for topic := range uint64(sharedTopics) {
 		states, err := s.States(topic)
-		must(t, err)
+		testcheck.Must(t, err)
 		msgs, err := s.Read(nil, topic, 0, 0, 1<<40, 1<<30)
-		must(t, err)
+		testcheck.Must(t, err)
 		if st := states[0]; int64(len(msgs)) != st.End-st.Start {
 			t.Fatalf("topic %d has %d messages and the state %+v", topic, len(msgs), st)
 		}
@@ -68,19 +70,19 @@ func dropShared(t *testing.T, s *Store, n uint64) {
 			b.DropTopic(topic, 1)
 		}
 	}}
-	must(t, s.Submit(t.Context(), op))
-	must(t, errors.Join(<-op.done, s.db.Compact(t.Context(), []byte{spaceTopic}, []byte{spaceTopic + 1}, false)))
+	testcheck.Must(t, s.Submit(t.Context(), op))
+	testcheck.Must(t, errors.Join(<-op.done, s.db.Compact(t.Context(), []byte{spaceTopic}, []byte{spaceTopic + 1}, false)))
 }
 
 // blobFiles returns the paths of the blob files in the directory, live or not, and their total size.
 func blobFiles(t *testing.T, o Options) (paths []string, size int64) {
 	t.Helper()
 	names, err := o.FS.List(o.Dir)
-	must(t, err)
+	testcheck.Must(t, err)
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		if path := o.FS.PathJoin(o.Dir, name); strings.HasSuffix(name, blobSuffix) {
 			info, err := o.FS.Stat(path)
-			must(t, err)
+			testcheck.Must(t, err)
 			paths, size = append(paths, path), size+info.Size()
 		}
 	}
@@ -102,7 +104,7 @@ func withStore(t *testing.T, fsys vfs.FS, f func(*testing.T, *Store)) {
 func TestCompactionsDoNotRewriteMessages(t *testing.T) {
 	withStore(t, vfs.NewMem(), func(t *testing.T, s *Store) {
 		writeShared(t, s, 12)
-		must(t, s.compact())
+		testcheck.Must(t, s.compact())
 		total := s.db.Metrics().Total()
 		flushed, compacted := total.BlobBytesFlushed, total.TableBytesCompacted
 		if n := verifyShared(t, s); flushed < uint64(n)*1000 || compacted == 0 || compacted > flushed/4 {
@@ -179,7 +181,7 @@ func TestCrashWhileRewritingBlobFiles(t *testing.T) {
 					b.PutState(topic, 0, State{Start: starts[topic], End: runs * sharedRun})
 				}
 			})
-			must(t, s.compact())
+			testcheck.Must(t, s.compact())
 			synctest.Wait()
 		}
 		if n := s.db.Metrics().Compact.BlobFileRewriteCount; n <= runs {
@@ -194,7 +196,7 @@ func TestCrashWhileRewritingBlobFiles(t *testing.T) {
 				t.Errorf("crash %d: topic %d has the state %+v (%v), but retains offsets from %d", i, topic, states, err, start)
 			}
 		}
-		must(t, s.Close())
+		testcheck.Must(t, s.Close())
 	}
 }
 
@@ -202,18 +204,18 @@ func TestCrashWhileRewritingBlobFiles(t *testing.T) {
 func writeInline(t *testing.T, o Options, n int64, size int) {
 	t.Helper()
 	s, err := newStore(o)
-	must(t, err)
+	testcheck.Must(t, err)
 	po := s.pebbleOptions()
 	po.FS, po.Experimental.ValueSeparationPolicy = s.opts.FS, nil
-	must(t, s.openDB(po))
-	must(t, errors.Join(s.initialise(), s.db.Flush()))
+	testcheck.Must(t, s.openDB(po))
+	testcheck.Must(t, errors.Join(s.initialise(), s.db.Flush()))
 	for offset := range n {
 		b := Batch{b: s.db.NewBatch()}
 		b.PutMessage(sharedTopics, 0, &Message{Offset: offset, Data: make([]byte, size)})
 		b.putState(sharedTopics, 0, State{End: offset + 1})
-		must(t, errors.Join(b.b.Commit(nil), s.db.Flush()))
+		testcheck.Must(t, errors.Join(b.b.Commit(nil), s.db.Flush()))
 	}
-	must(t, s.db.Close())
+	testcheck.Must(t, s.db.Close())
 }
 
 func TestTablesWithMessagesMixWithBlobFiles(t *testing.T) {
@@ -221,9 +223,9 @@ func TestTablesWithMessagesMixWithBlobFiles(t *testing.T) {
 	writeInline(t, o, 3, 1000)
 	s := mustOpen(t, o)
 	writeShared(t, s, 2)
-	must(t, s.compact())
+	testcheck.Must(t, s.compact())
 	n := verifyShared(t, s)
-	must(t, s.Close())
+	testcheck.Must(t, s.Close())
 	if report, err := Verify(t.Context(), o); err != nil || n != 2*sharedTopics*sharedRun || report.Bytes != int64(n+3)*1000 {
 		t.Errorf("%+v, %v; want the %d new messages and 3 old ones", report, err, n)
 	}
@@ -242,15 +244,15 @@ func TestSpaceReturnsAfterRestart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withStore(t, vfs.NewMem(), func(t *testing.T, s *Store) {
 				writeShared(t, s, 4)
-				must(t, s.compact())
+				testcheck.Must(t, s.compact())
 				apply(t, s, func(b *Batch) {
 					for _, topic := range []uint64{1, 2, 3, 5, 6, 7} {
 						remove(b, topic)
 					}
 				})
-				must(t, s.Close())
+				testcheck.Must(t, s.Close())
 				s = mustOpen(t, s.opts)
-				defer func() { must(t, s.Close()) }()
+				defer func() { testcheck.Must(t, s.Close()) }()
 				<-time.After(time.Minute)
 				_, before := blobFiles(t, s.opts)
 				s.NewReclaimer().Step()

@@ -1,21 +1,18 @@
 package topictest
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"net"
 	"os"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	ydb "github.com/ydb-platform/ydb-go-sdk/v3"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
 
@@ -24,9 +21,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestTopicd(t *testing.T) {
 	// The suite mostly waits, so all profiles run at once, whatever the limit of parallel tests.
 	var running sync.WaitGroup
-	for _, profile := range append(topicd.Profiles(), "") {
+	for _, profile := range append(topicd.Profiles(), testserver.NoProfile) {
 		running.Go(func() {
-			t.Run(cmp.Or(string(profile), "none"), func(t *testing.T) { Run(t, startTopicd(t, topicd.Options{Profile: profile})) })
+			t.Run(string(profile), func(t *testing.T) { Run(t, startTopicd(t, topicd.Options{Profile: profile})) })
 		})
 	}
 	running.Wait()
@@ -50,30 +47,19 @@ func TestWriteQuotaIsTriedOnlyIfEnforced(t *testing.T) {
 func startTopicd(t *testing.T, opts topicd.Options) Target {
 	t.Helper()
 	const feed = "/local/table/feed"
-	control := topicd.NewControl()
-	opts.FS = vfs.NewMem()
-	opts.Control = control
-	s, err := topicd.New(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := testserver.Start(t, opts)
+	control := s.Control
 	// The suite makes more schema operations than a serverless database allows in a minute.
 	control.SetQuotas(topicd.Quotas{})
 	if err := control.CreateChangefeed(feed, 1); err != nil {
 		t.Fatal(err)
 	}
-	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error, 1)
-	go func() { served <- s.Serve(lis) }()
-	conn, err := grpc.NewClient(lis.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(s.Listen(), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := errors.Join(conn.Close(), s.Close(), <-served); err != nil {
+		if err := conn.Close(); err != nil {
 			t.Error(err)
 		}
 	})

@@ -3,12 +3,10 @@ package topic
 import (
 	"context"
 	"errors"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -22,23 +20,7 @@ import (
 // serve starts a topic server and returns its address.
 func serve(t *testing.T, o topicd.Options) string {
 	t.Helper()
-	o.FS = vfs.NewMem()
-	s, err := testserver.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan error, 1)
-	go func() { done <- s.Serve(l) }()
-	t.Cleanup(func() {
-		if err := errors.Join(s.Close(), <-done); err != nil {
-			t.Error(err)
-		}
-	})
-	return "grpc://" + l.Addr().String()
+	return "grpc://" + testserver.Start(t, o).Listen()
 }
 
 func connect(t *testing.T, o ydb.Options) *Connection {

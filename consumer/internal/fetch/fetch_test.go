@@ -9,12 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/consumer/internal/fetch"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -44,30 +44,28 @@ type fixture struct {
 func withBacklog(t *testing.T, cacheBytes int64, test func(t *testing.T, f *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fixture{t: t, control: topicd.NewControl(), began: time.Now()}
-		server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: f.control, Profile: topicd.ProfileStrict, BlobBytes: blobBytes})
-		f.must(err)
-		t.Cleanup(func() { f.must(server.Close()) })
-		topics := ydb.InProcess("/local", server.Register).Topics()
+		server := testserver.Start(t, topicd.Options{Profile: topicd.ProfileStrict, BlobBytes: blobBytes})
+		f := &fixture{t: t, control: server.Control, began: time.Now()}
+		topics := server.Conn.Topics()
 		created, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 			Path: topic, PartitionWriteSpeedBytesPerSecond: writeSpeed, PartitionWriteBurstBytes: writeSpeed,
 		})
-		f.must(ydb.Operation(created.GetOperation(), err, nil))
+		testcheck.Must(f.t, ydb.Operation(created.GetOperation(), err, nil))
 		writing, endWriting := context.WithCancel(t.Context())
 		defer endWriting()
 		stream, _, err := ydb.OpenWriter(writing, topics, topic, 0, "p")
-		f.must(err)
+		testcheck.Must(f.t, err)
 		for first := int64(0); first < count; first += 16 {
 			request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: int32(Ydb_Topic.Codec_CODEC_RAW)}
 			for i := range int64(16) {
 				m := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{SeqNo: first + i + 1, Data: make([]byte, messageBytes)}
 				request.Messages = append(request.Messages, m)
 			}
-			f.must(ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
+			testcheck.Must(f.t, ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
 				ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request},
 			}))
 			_, err = ydb.ReceiveWrite(stream)
-			f.must(err)
+			testcheck.Must(f.t, err)
 			<-time.After(time.Second)
 		}
 		endWriting()
@@ -77,13 +75,6 @@ func withBacklog(t *testing.T, cacheBytes int64, test func(t *testing.T, f *fixt
 		f.log = f.pool.Log(fetch.Key{Topic: topic}, f.source)
 		test(t, f)
 	})
-}
-
-func (f *fixture) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
 }
 
 // at reads the message at an offset.
@@ -175,7 +166,7 @@ func TestPacedReadsDoNotDelayOthers(t *testing.T) {
 func TestScanReadsEachBlobOnce(t *testing.T) {
 	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
 		next := int64(0)
-		f.must(f.log.Since(t.Context(), 0, count, time.Time{}, func(m *ydb.Message) bool {
+		testcheck.Must(f.t, f.log.Since(t.Context(), 0, count, time.Time{}, func(m *ydb.Message) bool {
 			if m.Offset == next {
 				next++
 			}
@@ -262,7 +253,7 @@ func TestFilteredResponseHidesNoMessage(t *testing.T) {
 			batch.MessageData = slices.Delete(batch.MessageData, 1, 2)
 			return topicd.Fault{Answer: m}
 		})
-		f.must(f.log.Since(t.Context(), 0, count, f.began.Add(30*time.Second), func(*ydb.Message) bool { return false }))
+		testcheck.Must(f.t, f.log.Since(t.Context(), 0, count, f.began.Add(30*time.Second), func(*ydb.Message) bool { return false }))
 		remove()
 		f.at(f.log, omitted)
 		f.at(f.log, 5)
@@ -276,9 +267,9 @@ func TestOffsetsWithoutMessages(t *testing.T) {
 			got = append(got, m.Offset)
 			return true
 		}
-		f.must(f.log.Each(t.Context(), []int64{count - 3, count - 1, count, count + 5}, collect))
-		f.must(f.control.Expire(topic))
-		f.must(f.log.Each(t.Context(), []int64{0, 2, count - 1}, collect))
+		testcheck.Must(f.t, f.log.Each(t.Context(), []int64{count - 3, count - 1, count, count + 5}, collect))
+		testcheck.Must(f.t, f.control.Expire(topic))
+		testcheck.Must(f.t, f.log.Each(t.Context(), []int64{0, 2, count - 1}, collect))
 		if !slices.Equal(got, []int64{count - 3, count - 1}) {
 			t.Errorf("read the offsets %v", got)
 		}
@@ -288,7 +279,7 @@ func TestOffsetsWithoutMessages(t *testing.T) {
 func TestFailureReachesTheCallerOnlyFromANewSession(t *testing.T) {
 	withBacklog(t, 0, func(t *testing.T, f *fixture) {
 		got, err := f.log.Read(t.Context(), 0, 1)
-		f.must(err)
+		testcheck.Must(f.t, err)
 		f.control.Silence("StreamRead", "")
 		f.at(f.log, got.Next)
 		f.control.Fail("StreamRead", 1, Ydb.StatusIds_UNAUTHORIZED)
