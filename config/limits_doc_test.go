@@ -38,7 +38,8 @@ func TestLimitsPageListsEveryLimit(t *testing.T) {
 	for _, s := range new(Config).settings() {
 		isLimit := strings.HasPrefix(s.path, "limits.") || strings.HasPrefix(s.path, "topicd.limits.")
 		fallback, ok := listed[s.path]
-		if delete(listed, s.path); isLimit && !ok {
+		delete(listed, s.path)
+		if isLimit && !ok {
 			t.Errorf("%s is missing", s.path)
 		} else if ok && s.fallback != "" && fallback != "`"+s.fallback+"`" {
 			t.Errorf("the default of %s is %s, the page says %s", s.path, s.fallback, fallback)

@@ -81,7 +81,8 @@ func TestReadyWaitsForEveryPartition(t *testing.T) {
 		if _, err := a.ready(ctx); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("ready returns %v when its caller leaves", err)
 		}
-		if a.fail(ErrMoved); !errors.Is(a.rejection(), ErrMoved) {
+		a.fail(ErrMoved)
+		if !errors.Is(a.rejection(), ErrMoved) {
 			t.Errorf("calls are refused with %v", a.rejection())
 		}
 	})
@@ -98,11 +99,13 @@ func TestWindowIsCompleteWithAllPartitions(t *testing.T) {
 		w.cover(0)
 		complete := false
 		go func() { complete = w.awaitComplete(t.Context()) == nil }()
-		if synctest.Wait(); complete {
+		synctest.Wait()
+		if complete {
 			t.Fatal("the window is complete without partition 1")
 		}
 		w.cover(1)
-		if synctest.Wait(); !complete {
+		synctest.Wait()
+		if !complete {
 			t.Error("the window is not complete with both partitions")
 		}
 		w.uncover(0)
@@ -120,7 +123,8 @@ func TestWindowIsCompleteWithAllPartitions(t *testing.T) {
 		go func() { err = w.awaitComplete(t.Context()) }()
 		synctest.Wait()
 		a.fail(ErrMoved)
-		if synctest.Wait(); !errors.Is(err, ErrMoved) {
+		synctest.Wait()
+		if !errors.Is(err, ErrMoved) {
 			t.Errorf("a send that waits for the window of a stopped queue gets %v", err)
 		}
 	})

@@ -343,7 +343,8 @@ func TestOrderOverSplitsWithABacklog(t *testing.T) {
 						done[parts[0]]++
 					}
 					s.delete(q, got...)
-					if total -= len(got); round%30 == 29 {
+					total -= len(got)
+					if round%30 == 29 {
 						goOn(s)
 						q = s.fifo()
 					}

@@ -75,7 +75,8 @@ func TestBodyCacheBoundsWaste(t *testing.T) {
 	if used := b.budget.all.used.Load(); len(b.messages) != responses || used > maxLoanWaste+responses*2*sharedSize {
 		t.Errorf("%d bytes are charged for %d messages", used, len(b.messages))
 	}
-	if b.below(responses * count); b.budget.all.used.Load() != 0 || b.waste != 0 {
+	b.below(responses * count)
+	if b.budget.all.used.Load() != 0 || b.waste != 0 {
 		t.Errorf("an empty cache is charged %d bytes and wastes %d", b.budget.all.used.Load(), b.waste)
 	}
 }

@@ -13,7 +13,8 @@ func TestSetLimits(t *testing.T) {
 	if !c.memory.take(10) || c.memory.take(1) || c.delayed.spare() != 5 {
 		t.Error("the limits are not twenty and five")
 	}
-	if c.SetLimits(5, 5); c.memory.take(1) || c.memory.spare() != 0 {
+	c.SetLimits(5, 5)
+	if c.memory.take(1) || c.memory.spare() != 0 {
 		t.Error("there is room below what is taken")
 	}
 }

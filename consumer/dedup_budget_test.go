@@ -33,7 +33,8 @@ func runSenders(b *idBudget, seconds int, senders ...*sender) (peak int64) {
 			}
 		}
 		for _, s := range senders {
-			if held += int64(s.accepted[second]); second >= 300 {
+			held += int64(s.accepted[second])
+			if second >= 300 {
 				held -= int64(s.accepted[second-300])
 			}
 		}

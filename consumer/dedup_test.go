@@ -51,7 +51,8 @@ func TestWindowOfTwentyPartitions(t *testing.T) {
 			t.Fatalf("ID %d was never added, but is known", ids+n)
 		}
 	}
-	if x.expire(600_000); x.size() != 0 || x.root.index == nil {
+	x.expire(600_000)
+	if x.size() != 0 || x.root.index == nil {
 		t.Errorf("%d IDs are left after the window, and the root is a leaf: %v", x.size(), x.root.index != nil)
 	}
 }

@@ -20,7 +20,8 @@ type authority struct {
 }
 
 func (a *authority) CatchUp(ctx context.Context) error {
-	if a.calls.Add(1); a.hangs.Load() {
+	a.calls.Add(1)
+	if a.hangs.Load() {
 		<-ctx.Done()
 		return ctx.Err()
 	}

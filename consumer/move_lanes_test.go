@@ -90,7 +90,8 @@ func TestMovesSplitTheirTarget(t *testing.T) {
 		testcheck.Must(s.t, ydb.Operation(described.GetOperation(), err, &result))
 		active, stored := 0, int64(0)
 		for _, p := range result.GetPartitions() {
-			if stored += p.GetPartitionStats().GetPartitionOffsets().GetEnd(); p.GetActive() {
+			stored += p.GetPartitionStats().GetPartitionOffsets().GetEnd()
+			if p.GetActive() {
 				active++
 			}
 		}

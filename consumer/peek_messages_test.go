@@ -26,7 +26,8 @@ func (s *stack) peekAll(of consumer.Spec, r consumer.PeekRequest) (all []consume
 		if len(found) > r.Max {
 			s.t.Errorf("a page has %d messages, want at most %d", len(found), r.Max)
 		}
-		if all = append(all, found...); next == nil {
+		all = append(all, found...)
+		if next == nil {
 			return all, pages
 		}
 		r.From = *next
@@ -44,7 +45,8 @@ func (s *stack) wantPeek(of consumer.Spec, r consumer.PeekRequest, want ...strin
 	var got []string
 	for _, m := range found {
 		text := string(m.Record.Data)
-		switch left := time.Until(time.UnixMilli(m.VisibleAt)).Round(time.Minute).Minutes(); {
+		left := time.Until(time.UnixMilli(m.VisibleAt)).Round(time.Minute).Minutes()
+		switch {
 		case m.Moving:
 			text += " moving"
 		case m.State == lease.StateInFlight:

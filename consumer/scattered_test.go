@@ -31,7 +31,8 @@ func (s *stack) scatter(fifo bool, count, size int) (inFlight []consumer.Receive
 		s.write(0, list...)
 		want := len(list)
 		if fifo {
-			if want = 95; from == 0 {
+			want = 95
+			if from == 0 {
 				inFlight = s.receiveMany(q, 1)
 			}
 		}

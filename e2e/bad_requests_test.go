@@ -39,7 +39,8 @@ func (d *Deployment) raw(t *testing.T, header map[string]string, body string) re
 		t.Fatal(err)
 	}
 	raw, err := io.ReadAll(resp.Body)
-	if closeErr := resp.Body.Close(); err == nil {
+	closeErr := resp.Body.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if err != nil {
@@ -229,7 +230,8 @@ func TestBadHandles(t *testing.T) {
 			q.Send("m")
 			m := q.ReceiveOne()
 			flipped := []byte(aws.ToString(m.ReceiptHandle))
-			if flipped[10]++; flipped[10] == '{' || flipped[10] == '[' || flipped[10] == ':' {
+			flipped[10]++
+			if flipped[10] == '{' || flipped[10] == '[' || flipped[10] == ':' {
 				flipped[10] = 'A'
 			}
 			for _, handle := range []string{"garbage", "AQ", strings.Repeat("A", 2000), string(flipped), aws.ToString(m.ReceiptHandle) + "A", "é"} {

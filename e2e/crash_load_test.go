@@ -127,7 +127,8 @@ func (h *history) beginSend(body, client string) (end func(*sqs.SendMessageOutpu
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		e := &h.events[body][at]
-		if e.ended, e.err = time.Now(), err; err == nil {
+		e.ended, e.err = time.Now(), err
+		if err == nil {
 			e.id = aws.ToString(out.MessageId)
 		}
 	}

@@ -92,7 +92,8 @@ func publishGroups(topic *snsTopic, groups int) (stop func() []int) {
 					topic.t.Errorf("%s has the sequence number %s, which follows %s", body, *out.SequenceNumber, sequence)
 				}
 				sequence = *out.SequenceNumber
-				if counts[group]++; last {
+				counts[group]++
+				if last {
 					return
 				}
 			}

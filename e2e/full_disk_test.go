@@ -64,7 +64,8 @@ func TestFullDisk(t *testing.T) {
 	testcheck.Eventually(t, 20*time.Second, "the server notices the full disk", func() bool { return srv.Disk().Full })
 	wantFull := func(what string, err error) {
 		t.Helper()
-		if wantCode(t, what, err, "ServiceUnavailable"); err == nil || !strings.Contains(err.Error(), "disk is full") {
+		wantCode(t, what, err, "ServiceUnavailable")
+		if err == nil || !strings.Contains(err.Error(), "disk is full") {
 			t.Errorf("%s: %v does not name the cause", what, err)
 		}
 	}

@@ -36,7 +36,8 @@ func (a *Actions) Create(t testing.TB, name string, extra ...attributes) *Queue 
 		in.Attributes["FifoQueue"] = "true"
 	}
 	if a.shards > 0 {
-		if in.Attributes["YdbShards"] = strconv.Itoa(a.shards); in.Attributes["FifoQueue"] != "" {
+		in.Attributes["YdbShards"] = strconv.Itoa(a.shards)
+		if in.Attributes["FifoQueue"] != "" {
 			in.Attributes["DeduplicationScope"] = "messageGroup"
 		}
 	}

@@ -59,7 +59,8 @@ func TestAdmin(t *testing.T) {
 				t.Fatal(err)
 			}
 			body, err := io.ReadAll(resp.Body)
-			if closeErr := resp.Body.Close(); err == nil {
+			closeErr := resp.Body.Close()
+			if err == nil {
 				err = closeErr
 			}
 			if err != nil || resp.StatusCode != http.StatusOK {

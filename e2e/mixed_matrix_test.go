@@ -243,7 +243,8 @@ func sqsToTopic(t *testing.T, db *ydb.Driver, q *Queue, c coding) {
 		}
 		group := string(m.Metadata["__key"])
 		at := next[group]
-		if next[group]++; group != "g" && group != "h" || at >= len(c.bodies) {
+		next[group]++
+		if group != "g" && group != "h" || at >= len(c.bodies) {
 			t.Fatalf("message %d of group %q", at, group)
 		}
 		checkRead(t, q, m, c, fmt.Sprint(group, "-", at), at)

@@ -80,7 +80,8 @@ func TestDeadLetterSources(t *testing.T) {
 					t.Fatal(err)
 				}
 				sizes, got = append(sizes, len(page.QueueUrls)), append(got, page.QueueUrls...)
-				if ask.NextToken = page.NextToken; page.NextToken == nil {
+				ask.NextToken = page.NextToken
+				if page.NextToken == nil {
 					break
 				}
 			}

@@ -37,7 +37,8 @@ func (d *Deployment) admin(t testing.TB, path string) (status int, body string) 
 		t.Fatal(err)
 	}
 	raw, err := io.ReadAll(resp.Body)
-	if closeErr := resp.Body.Close(); err == nil {
+	closeErr := resp.Body.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if err != nil {

@@ -96,7 +96,8 @@ func newProfileJob(t *testing.T, d *Deployment, db *ydb.Driver, suffix string) *
 		round := fmt.Sprintf("%02d", i)
 		j.orders.sendAll(round, round, groups...)
 		for _, g := range groups {
-			if body := g + " " + round; strings.HasPrefix(g, "bad") {
+			body := g + " " + round
+			if strings.HasPrefix(g, "bad") {
 				j.bad = append(j.bad, body)
 			} else {
 				j.good[body] = true

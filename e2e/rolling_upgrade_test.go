@@ -278,7 +278,8 @@ func wantEvents(t *testing.T, q *Queue, acknowledged []bool) {
 		received := q.Receive(10, 1)
 		for _, m := range received {
 			n := succeed(strconv.Atoi(strings.TrimSpace(*m.Body)))(t)
-			if copies[n]++; copies[n] > 1 {
+			copies[n]++
+			if copies[n] > 1 {
 				t.Errorf("%s has event %d twice", *q.URL, n)
 			}
 		}

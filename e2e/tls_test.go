@@ -57,7 +57,8 @@ func newSecureGateway(t *testing.T, clientCertificates bool) *secureGateway {
 	}
 	g.proc = launch(t, "gateway", new(tail), args...)
 	t.Cleanup(func() {
-		if g.kill(); t.Failed() {
+		g.kill()
+		if t.Failed() {
 			t.Logf("gateway log:\n%s\naudit log:\n%s", g.log, g.read("audit"))
 		}
 	})
@@ -250,7 +251,8 @@ func TestTLSDisconnectEndsLongPoll(t *testing.T) {
 	testcheck.Eventually(g.t, 20*time.Second, "the long poll", inFlight("1"))
 	disconnect()
 	begin := time.Now()
-	if testcheck.Eventually(g.t, 20*time.Second, "the end of the long poll", inFlight("0")); time.Since(begin) > 10*time.Second {
+	testcheck.Eventually(g.t, 20*time.Second, "the end of the long poll", inFlight("0"))
+	if time.Since(begin) > 10*time.Second {
 		t.Fatal("the long poll outlived its connection")
 	}
 	_, err := client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: queue, MessageBody: aws.String("m")})

@@ -100,7 +100,8 @@ func (s *stack) decisions() (list []string) {
 	testcheck.Must(s.t, err)
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
-			if l := m.GetLabel(); f.GetName() == "sqsgate_policy_decisions_total" && m.GetCounter().GetValue() > 0 {
+			l := m.GetLabel()
+			if f.GetName() == "sqsgate_policy_decisions_total" && m.GetCounter().GetValue() > 0 {
 				list = append(list, fmt.Sprint(l[2].GetValue(), " ", l[1].GetValue(), " ", l[0].GetValue(), " ", m.GetCounter().GetValue()))
 			}
 		}
@@ -250,7 +251,8 @@ func TestPolicyConditionsSeeTheRequest(t *testing.T) {
 				r.Header.Set("X-Forwarded-For", tt.address)
 			}
 			w := httptest.NewRecorder()
-			if s.handler.ServeHTTP(w, r); w.Code != tt.want {
+			s.handler.ServeHTTP(w, r)
+			if w.Code != tt.want {
 				t.Errorf("%+v: %d %s", tt, w.Code, w.Body)
 			}
 		}

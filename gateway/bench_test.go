@@ -25,7 +25,8 @@ func (s *stack) handle(action, members string) (response []byte) {
 	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
 	w := httptest.NewRecorder()
-	if s.handler.ServeHTTP(w, r); w.Code != http.StatusOK {
+	s.handler.ServeHTTP(w, r)
+	if w.Code != http.StatusOK {
 		s.t.Fatalf("%s: %d %s", action, w.Code, w.Body)
 	}
 	return w.Body.Bytes()

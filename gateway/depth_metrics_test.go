@@ -96,7 +96,8 @@ func wantAdminDepth(t *testing.T, s *stack, want admin.QueueDepth) {
 	}
 	described := admin.QueueDepth{Waiting: q.Counts.Waiting, InFlight: q.Counts.InFlight, Delayed: q.Counts.Delayed, OldestAgeSeconds: *q.OldestAgeSeconds}
 	for _, got := range []admin.QueueDepth{*list.Queues[0].Depth, described} {
-		if got.OldestAgeSeconds = float64(int(got.OldestAgeSeconds)); got != want {
+		got.OldestAgeSeconds = float64(int(got.OldestAgeSeconds))
+		if got != want {
 			t.Errorf("the admin API shows %+v, want %+v", got, want)
 		}
 	}

@@ -26,7 +26,8 @@ func (s *stack) pathsBelow(dir string) (paths []string) {
 	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, &listing))
 	for _, child := range listing.GetChildren() {
 		p := path.Join(dir, child.GetName())
-		if paths = append(paths, p); child.GetType() == Ydb_Scheme.Entry_DIRECTORY {
+		paths = append(paths, p)
+		if child.GetType() == Ydb_Scheme.Entry_DIRECTORY {
 			paths = append(paths, s.pathsBelow(p)...)
 		}
 	}

@@ -107,7 +107,8 @@ func TestSlowReaders(t *testing.T) {
 				got := 0
 				for tt.rate > 0 {
 					n, err := io.CopyN(io.Discard, conn, int64(tt.rate))
-					if got += int(n); err != nil {
+					got += int(n)
+					if err != nil {
 						break
 					}
 					timer := time.NewTimer(time.Second)

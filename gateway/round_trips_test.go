@@ -32,7 +32,8 @@ func roundTrips(t *testing.T, control *topicd.Control, what string, want int, op
 		if p.Direction == topicd.FromClient && p.Method != "Session" {
 			m := p.Message.ProtoReflect()
 			kind := ""
-			if oneofs := m.Descriptor().Oneofs(); p.Stream != 0 {
+			oneofs := m.Descriptor().Oneofs()
+			if p.Stream != 0 {
 				kind = string(m.WhichOneof(oneofs.Get(0)).Name())
 			}
 			mu.Lock()

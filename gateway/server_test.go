@@ -386,10 +386,12 @@ func TestReady(t *testing.T) {
 		"bodies":   func(by int64) { s.bodies.used.Add(s.bodies.limit.Load() * by) },
 		"answers":  func(by int64) { s.responses.used.Add(s.responses.limit.Load() * by) },
 	} {
-		if full(1); s.Ready() == nil {
+		full(1)
+		if s.Ready() == nil {
 			t.Errorf("ready without room for %s", name)
 		}
-		if full(-1); s.Ready() != nil {
+		full(-1)
+		if s.Ready() != nil {
 			t.Errorf("with room for %s: %v", name, s.Ready())
 		}
 	}
@@ -420,7 +422,8 @@ func TestSetLimits(t *testing.T) {
 	if !s.responses.full() {
 		t.Error("there is room for answers")
 	}
-	if s.SetLimits(2, 128<<20, 256<<20); s.responses.full() {
+	s.SetLimits(2, 128<<20, 256<<20)
+	if s.responses.full() {
 		t.Error("there is no room for answers")
 	}
 }

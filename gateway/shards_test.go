@@ -157,7 +157,8 @@ func TestJournalGrowsWithTheQueue(t *testing.T) {
 		url := s.create(name, c.attributes)
 		q, _ := s.catalog.Look(name)
 		described, err := (&journal.Topics{Topics: s.conn.Topics()}).Describe(t.Context(), journal.FlatPath(simStateRoot, name, q.Consumer, q.Incarnation))
-		if testcheck.Must(t, err); len(described.GetPartitions()) != c.want {
+		testcheck.Must(t, err)
+		if len(described.GetPartitions()) != c.want {
 			t.Errorf("%v: the journal has %d partitions, want %d", c.attributes, len(described.GetPartitions()), c.want)
 		}
 		for g := range 16 {
@@ -256,7 +257,8 @@ func TestAnyShardWakesLongPolls(t *testing.T) {
 			for range polls {
 				f.all[2].sendTo(q, s, 5, "x")
 			}
-			if waiting.Wait(); time.Since(began) > 200*time.Millisecond {
+			waiting.Wait()
+			if time.Since(began) > 200*time.Millisecond {
 				t.Errorf("the polls for shard %d took %v", s, time.Since(began))
 			}
 		}

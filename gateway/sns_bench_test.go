@@ -29,7 +29,8 @@ func BenchmarkPublish(b *testing.B) {
 				return func() {
 					r, w := httptest.NewRequestWithContext(b.Context(), http.MethodPost, "/", strings.NewReader(body)), httptest.NewRecorder()
 					r.Header = header
-					if s.handler.ServeHTTP(w, r); w.Code != http.StatusOK {
+					s.handler.ServeHTTP(w, r)
+					if w.Code != http.StatusOK {
 						b.Errorf("%d %s", w.Code, w.Body)
 					}
 				}

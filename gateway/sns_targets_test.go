@@ -50,7 +50,8 @@ func TestConcurrentSubscriptionsCannotFormALoop(t *testing.T) {
 		var both sync.WaitGroup
 		both.Go(func() { _, _, ab = s.fanOuts().Subscribe(t.Context(), "a", "b", nil) })
 		both.Go(func() { _, _, ba = s.fanOuts().Subscribe(t.Context(), "b", "a", nil) })
-		if both.Wait(); (ab == nil) == (ba == nil) {
+		both.Wait()
+		if (ab == nil) == (ba == nil) {
 			t.Errorf("got %v and %v, want one error", ab, ba)
 		}
 	})

@@ -200,7 +200,8 @@ func TestSNSPaging(t *testing.T) {
 		tokens := map[string]string{}
 		for action, element := range lists {
 			page := s.sns(action, "TopicArn", topicPrefix+"t000")
-			if tokens[action] = page.text("NextToken"); len(page.texts[element]) != 100 {
+			tokens[action] = page.text("NextToken")
+			if len(page.texts[element]) != 100 {
 				t.Errorf("%s: the first page has %d items", action, len(page.texts[element]))
 			}
 		}

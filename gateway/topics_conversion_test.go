@@ -88,7 +88,8 @@ func (c *conversion) publish(n int) {
 func (c *conversion) wantPublished(s *stack, queue string, ordered bool) {
 	c.t.Helper()
 	got := s.drain(s.url4(queue))
-	if slices.SortStableFunc(got, func(a, b string) int { return strings.Compare(a[:1], b[:1]) }); !ordered {
+	slices.SortStableFunc(got, func(a, b string) int { return strings.Compare(a[:1], b[:1]) })
+	if !ordered {
 		slices.Sort(got)
 	}
 	if want := slices.Sorted(slices.Values(c.published)); !slices.Equal(got, want) {

@@ -123,7 +123,8 @@ func TestSubscriptionGetsOnlyLaterPublications(t *testing.T) {
 		late := s.subscribeRaw(topic, "late")
 		s.writeBodies(topic, "3")
 		got := s.drain(s.url4("early"))
-		if slices.Sort(got); !slices.Equal(got, []string{"1", "2", "3"}) {
+		slices.Sort(got)
+		if !slices.Equal(got, []string{"1", "2", "3"}) {
 			t.Errorf("early received %q", got)
 		}
 		s.wantBodies("late", "3")

@@ -106,7 +106,8 @@ func TestAgedSessionIsRenewed(t *testing.T) {
 		denied := 0
 		s.mu.Lock()
 		s.onWrite = func(string, *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
-			if denied++; denied == 1 {
+			denied++
+			if denied == 1 {
 				return fate{before: errDenied}
 			}
 			return fate{}

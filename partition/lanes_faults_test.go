@@ -50,7 +50,8 @@ func TestLanesWithFaults(t *testing.T) {
 					release := r.control.HoldAcks(standard.Path)
 					<-time.After(5 * time.Millisecond)
 					active := r.described().Active()
-					switch id := active[random.IntN(len(active))]; {
+					id := active[random.IntN(len(active))]
+					switch {
 					case random.IntN(2) == 0 && len(active) < 8:
 						testcheck.Must(r, r.control.Split(standard.Path, id))
 					case all[0].Tried:

@@ -72,7 +72,8 @@ func TestSequenceRetriesUntilRequestIsSent(t *testing.T) {
 						t.Fatal(err)
 					}
 					got := append(contents(t, topics, 1), contents(t, topics, 2)...)
-					if slices.Sort(got); fmt.Sprint(got) != "[1 2 3]" {
+					slices.Sort(got)
+					if fmt.Sprint(got) != "[1 2 3]" {
 						t.Errorf("the topic has %q", got)
 					}
 				})

@@ -101,7 +101,8 @@ func TestStreamLostAfterDurable(t *testing.T) {
 				s.check(t, one(t.Context(), p, standard, "g", "first"), "first")
 				lost := 0
 				s.onWrite = func(string, *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
-					if lost++; lost == 1 {
+					lost++
+					if lost == 1 {
 						return fate{after: loss}
 					}
 					return fate{}
@@ -129,7 +130,8 @@ func TestStreamLostBeforeDurable(t *testing.T) {
 		var seqs []int64
 		s.onWrite = func(_ string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
 			seqs = append(seqs, r.GetMessages()[0].GetSeqNo())
-			if lost++; lost <= 3 {
+			lost++
+			if lost <= 3 {
 				return fate{before: []error{errNetworkLoss, errBusy, errRestart}[lost-1]}
 			}
 			return fate{}

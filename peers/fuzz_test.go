@@ -70,7 +70,8 @@ func FuzzFrames(f *testing.F) {
 		in.tasks.Wait()
 		responses := 0
 		for _, e := range in.out.take() {
-			if e.over(); e.kind != entryPing {
+			e.over()
+			if e.kind != entryPing {
 				responses++
 			}
 		}

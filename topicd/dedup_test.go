@@ -161,7 +161,8 @@ func TestDedupFilterIsBounded(t *testing.T) {
 	if falsePositives > maxDedupIDs/100 {
 		t.Errorf("%d of %d new IDs need a read of the store", falsePositives, maxDedupIDs)
 	}
-	if f.trim(1 + dedupWindow.Milliseconds()); f.count != 0 || len(f.generations) != 0 {
+	f.trim(1 + dedupWindow.Milliseconds())
+	if f.count != 0 || len(f.generations) != 0 {
 		t.Errorf("%d IDs are left after the window", f.count)
 	}
 }

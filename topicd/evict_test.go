@@ -80,7 +80,8 @@ func TestFinishedMessagesMakeRoom(t *testing.T) {
 			for range n { // each second makes room for many messages
 				pass(time.Second)
 				offset := written.Load()
-				if ts.commitTo(t, "t", "c", offset); offset == n {
+				ts.commitTo(t, "t", "c", offset)
+				if offset == n {
 					return
 				}
 			}

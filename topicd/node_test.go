@@ -342,7 +342,8 @@ func TestSessionThatDoesNotRead(t *testing.T) {
 		ns.wantSessions("after the timeout", 0, 0)
 		for range c.inbox { // until the stream ends
 		}
-		if synctest.Wait(); queued.Load() != 0 {
+		synctest.Wait()
+		if queued.Load() != 0 {
 			t.Errorf("%d bytes stay queued", queued.Load())
 		}
 	})

@@ -112,7 +112,8 @@ func TestSmallTopicsFreeTheDisk(t *testing.T) {
 			t.Fatalf("only %d bytes are in tables and blob files", before)
 		}
 		for i := range 40 {
-			if name := fmt.Sprint("t", i); i%4 == 0 {
+			name := fmt.Sprint("t", i)
+			if i%4 == 0 {
 				wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: name}))
 			} else {
 				wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.CommitOffset(t.Context(), &Ydb_Topic.CommitOffsetRequest{Path: name, Consumer: "c", Offset: 1}))

@@ -26,7 +26,8 @@ func TestConsoleAttemptsAreLimited(t *testing.T) {
 			}
 			w, r := httptest.NewRecorder(), httptest.NewRequest(g.method, g.path, strings.NewReader(g.body))
 			r.Header.Set(g.header, g.value)
-			if p.adminServer.Handler.ServeHTTP(w, r); w.Code != want {
+			p.adminServer.Handler.ServeHTTP(w, r)
+			if w.Code != want {
 				t.Errorf("attempt %d, %+v: status %d, want %d", i+1, g, w.Code, want)
 			}
 		}

@@ -134,7 +134,8 @@ func renderChart(t *testing.T, values string, wantKinds ...string) map[string]ku
 		}
 		objects[object.Kind], kinds = object, append(kinds, object.Kind)
 	}
-	if slices.Sort(kinds); !slices.Equal(kinds, wantKinds) {
+	slices.Sort(kinds)
+	if !slices.Equal(kinds, wantKinds) {
 		t.Fatalf("rendered %v, want %v", kinds, wantKinds)
 	}
 	return objects

@@ -34,7 +34,8 @@ func TestPaceGC(t *testing.T) {
 	await := func(low bool) {
 		t.Helper()
 		for range 1000 {
-			if runtime.GC(); percent() < defaultGCPercent == low {
+			runtime.GC()
+			if percent() < defaultGCPercent == low {
 				return
 			}
 		}
@@ -44,7 +45,8 @@ func TestPaceGC(t *testing.T) {
 	stop := paceGC()
 	await(true)
 	stop()
-	if runtime.GC(); percent() != defaultGCPercent {
+	runtime.GC()
+	if percent() != defaultGCPercent {
 		t.Errorf("GOGC is %d after the end", percent())
 	}
 	defer paceGC()()

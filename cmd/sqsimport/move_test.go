@@ -98,7 +98,8 @@ func (s *server) drain(name string) (all []types.Message) {
 			_, err := s.DeleteMessage(s.t.Context(), &sqs.DeleteMessageInput{QueueUrl: &name, ReceiptHandle: m.ReceiptHandle})
 			testcheck.Must(s.t, err)
 		}
-		if all = append(all, out.Messages...); len(out.Messages) == 0 {
+		all = append(all, out.Messages...)
+		if len(out.Messages) == 0 {
 			break
 		}
 	}

@@ -117,7 +117,8 @@ func (w *modelWorld) fold(upto uint8) (view opSet, wrong string) {
 			last.n, gap = 0, gap && w.rules.gapEndsReplay
 		}
 		gap = gap || r.n > last.n+1 && !w.rules.replayOverGaps
-		if last = r; r.n == 0 || gap {
+		last = r
+		if r.n == 0 || gap {
 			continue
 		}
 		if known := w.knew(r); known != view {

@@ -60,7 +60,8 @@ func TestRecordRoundTrip(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r.version = 3; name == "checkpoint" { // older gateways must be able to read all others
+			r.version = 3
+			if name == "checkpoint" { // older gateways must be able to read all others
 				r.version = 4
 			}
 			if diff := cmp.Diff(r, got, cmp.AllowUnexported(record{})); diff != "" {

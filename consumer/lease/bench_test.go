@@ -125,7 +125,8 @@ func life(b *testing.B, fifo bool, groups int, op string) {
 	}
 	for len(out) < flight {
 		before := len(out)
-		if receive(); len(out) == before {
+		receive()
+		if len(out) == before {
 			break // all groups are in flight
 		}
 	}
@@ -231,7 +232,8 @@ func BenchmarkExpire(b *testing.B) {
 					for _, e := range m.Step(now, lease.Input{Kind: lease.Receive, Max: 1000, Visibility: 30_000}) {
 						got += len(e.Deliveries)
 					}
-					if n += got; got == 0 {
+					n += got
+					if got == 0 {
 						break
 					}
 				}

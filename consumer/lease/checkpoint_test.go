@@ -63,7 +63,8 @@ func TestDuplicatesStayUntilTheyAreReleased(t *testing.T) {
 		t.Errorf("duplicate: %v, finished below %d, %+v", m.Duplicate(1), m.CommitOffset(), m.Counts())
 	}
 	m.ReleaseDuplicates(2)
-	if load(3, hour, 3); m.Duplicate(1) {
+	load(3, hour, 3)
+	if m.Duplicate(1) {
 		t.Error("a released duplicate is still kept")
 	}
 }

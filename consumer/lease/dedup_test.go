@@ -52,7 +52,8 @@ func TestIndexReportsWhenFull(t *testing.T) {
 	if !x.Add(number(5), 100, 0, 5) {
 		t.Error("a forgotten id still takes room")
 	}
-	if x.Clear(); x.Len() != 0 {
+	x.Clear()
+	if x.Len() != 0 {
 		t.Error("not empty after Clear")
 	}
 }

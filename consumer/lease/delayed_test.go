@@ -31,7 +31,8 @@ func TestReadyBehindDelayed(t *testing.T) {
 	if c := m.Counts(); c.Delayed != count-3 || c.Visible != 3 {
 		t.Fatalf("counts %+v", c)
 	}
-	if m.Step(1000, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 1000}); m.Counts().InFlight != 1 {
+	m.Step(1000, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 1000})
+	if m.Counts().InFlight != 1 {
 		t.Errorf("counts %+v after a receive", m.Counts())
 	}
 	ops := m.TakeOps(nil)

@@ -41,7 +41,8 @@ func TestEdits(t *testing.T) {
 		}
 		for offset := range int64(12) {
 			e := edited{Message: lease.Message{Offset: offset, WriteTime: editNow, Delay: -1, Group: lease.Hash{byte(1 + offset%3)}}}
-			if e.Deduplication = (lease.Hash{byte(1 + offset)}); !d.cfg.FIFO && offset%2 == 1 {
+			e.Deduplication = lease.Hash{byte(1 + offset)}
+			if !d.cfg.FIFO && offset%2 == 1 {
 				e.Delay = 5000
 			}
 			if e.duplicate = d.cfg.FIFO && offset == 5; e.duplicate {
@@ -174,7 +175,8 @@ func (d *editDriver) check(t *rapid.T) {
 			want.Receives = e.receives
 		}
 		got, ok := d.m.Peek(editNow, e.Message, lease.Filter{})
-		if got.FirstReceived = 0; got != want || ok != (want.State != 0) {
+		got.FirstReceived = 0
+		if got != want || ok != (want.State != 0) {
 			t.Fatalf("message %d is %+v, want %+v", e.Offset, got, want)
 		}
 		if _, deleted := d.m.Peek(editNow, e.Message, lease.Filter{State: lease.StateDeleted}); deleted != (e.gone && !e.moved) {

@@ -269,7 +269,8 @@ func TestEffort(t *testing.T) {
 	} {
 		want := c.ms
 		for now := c.from + 1; now <= c.to; now++ {
-			if want += int64(c.flight); now%60_000 == 0 {
+			want += int64(c.flight)
+			if now%60_000 == 0 {
 				want /= 2
 			}
 		}

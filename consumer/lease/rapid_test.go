@@ -550,7 +550,8 @@ func (d *driver) check(t *rapid.T) {
 	if got.Visible > want.Visible || got.Visible < want.Visible-stale {
 		t.Fatalf("visible %d, want %d, of which %d may be gone", got.Visible, want.Visible, stale)
 	}
-	if want.Visible = got.Visible; got != want {
+	want.Visible = got.Visible
+	if got != want {
 		t.Fatalf("counts %+v, want %+v", got, want)
 	}
 	if ready, sure := d.q.ready(); sure && d.m.Ready() != ready && (ready || stale == 0) {

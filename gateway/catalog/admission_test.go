@@ -138,7 +138,8 @@ func TestWrongSettingsChangeNothing(t *testing.T) {
 
 		s.control.Fail("DescribeTopic", 30, Ydb.StatusIds_UNAVAILABLE) // the server is reachable only later
 		s.rejected(s.deploy("team@wrong"), "consumer", `"right"`)
-		if s.admitted("team@right"); s.logEnd() != end {
+		s.admitted("team@right")
+		if s.logEnd() != end {
 			t.Errorf("the log has grown from %d to %d records", end, s.logEnd())
 		}
 	})

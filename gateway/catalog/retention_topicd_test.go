@@ -53,7 +53,8 @@ func notUpgraded(o *catalog.Options) { o.Upgraded = func() bool { return false }
 func (s *server) createWith(c *catalog.Catalog, name string, a attributes) (q catalog.Queue) {
 	s.t.Helper()
 	var err error
-	if req := (catalog.CreateRequest{Name: name, Attributes: a}); snsentry.Is(name) {
+	req := catalog.CreateRequest{Name: name, Attributes: a}
+	if snsentry.Is(name) {
 		q, _, err = c.SNS().Create(s.ctx(), req, a["YdbTopic"])
 	} else {
 		q, _, err = c.Create(s.ctx(), req)
@@ -286,7 +287,8 @@ func TestScanRestoresRetention(t *testing.T) {
 		elapse(3 * time.Minute)
 		s.wantKept(q, 337*time.Hour)
 		describes := s.control.Calls("DescribeTopic")
-		if elapse(10 * time.Minute); s.control.Calls("DescribeTopic") != describes {
+		elapse(10 * time.Minute)
+		if s.control.Calls("DescribeTopic") != describes {
 			t.Errorf("%d further describe calls", s.control.Calls("DescribeTopic")-describes)
 		}
 	})

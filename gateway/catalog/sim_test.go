@@ -180,7 +180,8 @@ func (h *heldUp) Invoke(ctx context.Context, method string, args, reply any, opt
 		return err
 	}
 	err := h.cc.Invoke(inDatabase(ctx), method, args, reply, opts...)
-	if held := h.wait(ctx, "response"); err == nil {
+	held := h.wait(ctx, "response")
+	if err == nil {
 		err = held
 	}
 	return err
@@ -220,7 +221,8 @@ func (w *simulation) run() {
 	}
 	for w.calm() {
 		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
-		if g := w.any(); w.roll(2) == 0 {
+		g := w.any()
+		if w.roll(2) == 0 {
 			w.note("%s ends and starts anew", g.name)
 			g.stop()
 			g.start()

@@ -71,7 +71,8 @@ func TestStagesOfASubscription(t *testing.T) {
 		t.Fatalf("subscription %+v", e.sns)
 	}
 	deletion := of(opDelete, 0, 0)
-	if s.apply(100, &deletion); len(s.deleting) != 1 {
+	s.apply(100, &deletion)
+	if len(s.deleting) != 1 {
 		t.Error("the deletion does not drop the consumer that the conversion has left")
 	}
 }

@@ -227,7 +227,8 @@ func TestLostDeleteRecordDoesNotRestoreTheQueue(t *testing.T) {
 		if q := s.createWith(a, "q", nil); q.Incarnation == old.Incarnation || len(q.Attributes) > 0 {
 			t.Errorf("the deleted queue is back: %+v", q)
 		}
-		if elapse(2 * time.Minute); s.markers() > 0 {
+		elapse(2 * time.Minute)
+		if s.markers() > 0 {
 			t.Error("the marker was not removed")
 		}
 	})

@@ -107,10 +107,12 @@ func TestSnapshotOfAnEarlierVersionIsReplaced(t *testing.T) {
 	c := &Catalog{state: s, logger: Options{}.withDefaults().Logger, metrics: newMetrics(nil), producer: "own", level: newRecordedLevel()}
 	c.policy.after = 1000
 	current := s.snapshot(1)
-	if c.applyRecord(&logged{offset: 1, record: current}); c.policy.due() {
+	c.applyRecord(&logged{offset: 1, record: current})
+	if c.policy.due() {
 		t.Error("a snapshot is due after a current one")
 	}
-	if c.applyRecord(&logged{offset: 2, record: record{Op: opSnapshot, Upto: 2}}); !c.policy.due() {
+	c.applyRecord(&logged{offset: 2, record: record{Op: opSnapshot, Upto: 2}})
+	if !c.policy.due() {
 		t.Error("no snapshot is due after one without settings")
 	}
 }

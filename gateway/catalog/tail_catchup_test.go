@@ -16,7 +16,8 @@ func TestCallersShareARequestThatBeganLater(t *testing.T) {
 			s := sharedEnd{turn: make(chan struct{}, 1)}
 			var requests int64
 			request := func(ctx context.Context) (int64, error) {
-				if requests++; requests == 1 && firstHangs {
+				requests++
+				if requests == 1 && firstHangs {
 					<-ctx.Done()
 					return 0, ctx.Err()
 				}
@@ -32,7 +33,8 @@ func TestCallersShareARequestThatBeganLater(t *testing.T) {
 				callers.Go(func() { got[i], _ = s.get(t.Context(), request) }) // a failure returns 0
 				synctest.Wait()
 			}
-			if callers.Wait(); !slices.Equal(got, want) {
+			callers.Wait()
+			if !slices.Equal(got, want) {
 				t.Errorf("first hangs: %v: results %v, want %v", firstHangs, got, want)
 			}
 		})

@@ -34,11 +34,13 @@ func TestUpgradeIsRecordedForGood(t *testing.T) {
 		})
 		b, stopB := s.gateway(nil)
 		q := s.createWith(a, "q", nil)
-		if elapse(time.Minute); upgradeRecorded(a) {
+		elapse(time.Minute)
+		if upgradeRecorded(a) {
 			t.Fatal("the upgrade was recorded before the membership allowed it")
 		}
 		close(allowed)
-		if elapse(time.Second); !upgradeRecorded(a) || !upgradeRecorded(b) {
+		elapse(time.Second)
+		if !upgradeRecorded(a) || !upgradeRecorded(b) {
 			t.Fatal("the upgrade has not reached both gateways")
 		}
 		for range 50 {

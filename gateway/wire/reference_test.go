@@ -106,7 +106,8 @@ func refAttributes(raw []byte) ([]api.Attribute, error) {
 					return nil, err
 				}
 				text = nil
-				if a.HasString = set; set {
+				a.HasString = set
+				if set {
 					text, last = []byte(s), "text"
 				}
 			case "BinaryValue":

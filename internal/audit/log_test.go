@@ -36,7 +36,8 @@ func (d *disk) Write(p []byte) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n := min(len(p), d.room-len(d.text))
-	if d.text = append(d.text, p[:n]...); n < len(p) {
+	d.text = append(d.text, p[:n]...)
+	if n < len(p) {
 		return n, syscall.ENOSPC
 	}
 	return n, nil

@@ -27,7 +27,8 @@ func (s *taker) StreamWrite(stream Ydb_Topic_V1.TopicService_StreamWriteServer) 
 	}
 	offers := 0
 	direct.Take(func(m any) bool {
-		if offers++; offers%2 == 0 {
+		offers++
+		if offers%2 == 0 {
 			return false
 		}
 		s.got <- seqOf(m)

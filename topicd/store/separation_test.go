@@ -80,7 +80,8 @@ func blobFiles(t *testing.T, o Options) (paths []string, size int64) {
 	names, err := o.FS.List(o.Dir)
 	testcheck.Must(t, err)
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		if path := o.FS.PathJoin(o.Dir, name); strings.HasSuffix(name, blobSuffix) {
+		path := o.FS.PathJoin(o.Dir, name)
+		if strings.HasSuffix(name, blobSuffix) {
 			info, err := o.FS.Stat(path)
 			testcheck.Must(t, err)
 			paths, size = append(paths, path), size+info.Size()

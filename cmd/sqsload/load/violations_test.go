@@ -102,7 +102,8 @@ func TestLies(t *testing.T) {
 func now(after int, lie func(*fake, []*stored) []*stored) func(*fake, []*stored) []*stored {
 	n := 0
 	return func(f *fake, out []*stored) []*stored {
-		if n++; n < after || n%10 != 0 || len(out) < 2 || len(f.deleted) < 20 {
+		n++
+		if n < after || n%10 != 0 || len(out) < 2 || len(f.deleted) < 20 {
 			return out
 		}
 		return lie(f, out)

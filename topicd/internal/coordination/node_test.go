@@ -69,7 +69,8 @@ func TestRandomSteps(t *testing.T) {
 				t.Fatalf("seed %d, %s: %d of %d bytes are used, want %d", seed, line, h.budget.used, h.budget.Max, want)
 			}
 		}
-		if h.Drop(); h.budget.used != 0 {
+		h.Drop()
+		if h.budget.used != 0 {
 			t.Errorf("seed %d: a dropped node uses %d bytes", seed, h.budget.used)
 		}
 	}
@@ -154,7 +155,8 @@ func FuzzLoad(f *testing.F) {
 			return
 		}
 		n.Restart(h.now, 0)
-		if n.Tick(h.now.AddDate(300, 0, 0)); len(n.sessions) > 0 {
+		n.Tick(h.now.AddDate(300, 0, 0))
+		if len(n.sessions) > 0 {
 			t.Errorf("sessions outlive their timeouts:\n%s", durable(n))
 		}
 	})

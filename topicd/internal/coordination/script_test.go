@@ -30,7 +30,8 @@ func newHarness(budget int) *harness {
 func (h *harness) flush() []Event {
 	effects := h.Effects()
 	for _, c := range effects.Changes {
-		if h.records[string(c.Key)] = c.Value; c.Value == nil {
+		h.records[string(c.Key)] = c.Value
+		if c.Value == nil {
 			delete(h.records, string(c.Key))
 		}
 	}
@@ -97,7 +98,8 @@ func format(m protoreflect.Message) string {
 		if !m.Has(f) || f.Name() == "issues" {
 			continue
 		}
-		switch v := m.Get(f); {
+		v := m.Get(f)
+		switch {
 		case f.IsList():
 			for j := range v.List().Len() {
 				out = append(out, fmt.Sprintf("%s{%s}", f.Name(), format(v.List().Get(j).Message())))
