@@ -108,7 +108,7 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 	for len(w.gateways) > 0 {
 		w.take(0).stop(true)
 	}
-	if err := w.shutDown(); err != nil {
+	if err := w.server.Close(); err != nil {
 		t.Errorf("closing the topic server: %v", err)
 	}
 	c.commits()

@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -19,6 +18,7 @@ import (
 	"sqsgate/cluster"
 	"sqsgate/consumer"
 	"sqsgate/internal/testfault"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -37,7 +37,7 @@ type world struct {
 
 	fs      *vfs.MemFS
 	control *topicd.Control
-	server  *topicd.Server
+	server  *testserver.Server
 	profile topicd.Profile
 	conn    atomic.Pointer[ydb.Conn]
 
@@ -267,7 +267,10 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
 		}
 	})
 	w.upgradeAt = time.Now().Add(w.plan.duration * time.Duration(seed%3) / 3)
-	w.boot()
+	w.server = testserver.Start(t, topicd.Options{
+		FS: w.fs, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
+	})
+	w.attach()
 	w.queues = []*simQueue{w.newQueue("std", false, rnd), w.newQueue("fifo", true, rnd)}
 	for _, q := range w.queues {
 		w.h.note("queue %s: %+v", q.name, q.spec.Settings)
@@ -279,23 +282,12 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
 	return w
 }
 
-// boot starts a topic server on the disk.
-func (w *world) boot() {
-	w.control = topicd.NewControl()
+// attach observes the topic server that has just started, and lets the gateways reach it.
+func (w *world) attach() {
+	w.control = w.server.Control
 	w.control.OnHit(w.serverHit)
 	w.observeCommits()
-	server, err := topicd.New(topicd.Options{
-		FS: w.fs, Control: w.control, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
-	})
-	if err != nil {
-		w.t.Fatalf("starting the topic server: %v", err)
-	}
-	w.server = server
-	w.conn.Store(ydb.InProcess("/local", server.Register))
-}
-
-func (w *world) shutDown() error {
-	return errors.Join(w.conn.Load().Close(context.Background()), w.server.Close())
+	w.conn.Store(w.server.Conn)
 }
 
 func (w *world) addGateway() {
@@ -404,9 +396,10 @@ func (w *world) crash(rnd *rand.Rand, gateways bool) {
 		g.wire.cut("power failure")
 	}
 	disk := w.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rnd.IntN(101), RNG: rnd})
-	_ = w.shutDown() // its disk is discarded
+	_ = w.server.Close() // its disk is discarded
 	w.fs = disk
-	w.boot()
+	w.server.Restart(disk)
+	w.attach()
 	if !gateways {
 		for _, g := range all {
 			g.wire.restore()

@@ -11,6 +11,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestKill repeatedly kills or stalls the gateway or its topic server during a mixed load on a standard and a

@@ -26,7 +26,6 @@ import (
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testcheck"
-	"sqsgate/topicd"
 )
 
 const (
@@ -399,7 +398,7 @@ func TestDeniedPublicationsAreDeadLetters(t *testing.T) {
 func TestDeliveriesWaitForTheCurrentPolicy(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl(), configure: enforcePolicies}).open([]string{"a", "b"})
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}, configure: enforcePolicies}).open([]string{"a", "b"})
 		f.all[0].store("revoked", grantToTopic("t"))
 		f.all[0].store("granted")
 		topic := f.all[0].fanOut("t", nil)

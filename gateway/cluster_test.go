@@ -15,7 +15,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/grpc"
 
 	"sqsgate/cluster"
@@ -23,6 +22,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
@@ -34,8 +34,8 @@ import (
 // fleet is several gateways that share one topic server.
 type fleet struct {
 	t       testing.TB
-	server  *topicd.Server
-	control *topicd.Control // of server; may be nil
+	server  *testserver.Server
+	control *topicd.Control // of server
 	latency time.Duration   // of server
 	all     []*fleetMember
 	// net connects the gateways in virtual time; nil means TCP.
@@ -87,10 +87,8 @@ func newVirtualFleet(t testing.TB, names ...string) *fleet {
 func (f *fleet) open(names []string) *fleet {
 	t := f.t
 	t.Helper()
-	server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: f.control, Latency: f.latency})
-	must(t, err)
-	t.Cleanup(func() { must(t, server.Close()) })
-	f.server = server
+	f.server = testserver.Start(t, topicd.Options{Latency: f.latency})
+	f.control = f.server.Control
 	for _, name := range names {
 		f.add(name)
 	}
@@ -130,7 +128,7 @@ func (f *fleet) begin(name string) *fleetMember {
 		}
 		return m.server.PeerHandler(ctx, from, request)
 	})
-	must(t, err)
+	testcheck.Must(t, err)
 	lis, address := f.listen(name)
 	served := make(chan error, 1)
 	go func() { served <- m.peers.Serve(lis) }()
@@ -138,10 +136,10 @@ func (f *fleet) begin(name string) *fleetMember {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		m.peers.Stop(ctx)
-		must(t, <-served)
+		testcheck.Must(t, <-served)
 	})
 	conns, err := peers.NewConns(o)
-	must(t, err)
+	testcheck.Must(t, err)
 	// Cleanups run in reverse order of registration.
 	t.Cleanup(conns.Close)
 	latest := members.Protocols{Min: gateway.PeerProtocolMax, Max: gateway.PeerProtocolMax}
@@ -151,7 +149,7 @@ func (f *fleet) begin(name string) *fleetMember {
 			Coordination: conn.Coordination(), Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate",
 			Name: name, Peer: address, Protocols: cmp.Or(f.protocols, latest), RaiseProtocol: true, Logger: log,
 		})
-		must(t, err)
+		testcheck.Must(t, err)
 		h := homes.New(m.cluster, conns, func(queue string) []byte { return gateway.HandOffRequest(queue, m.cluster.Next()) }, log, nil)
 		t.Cleanup(func() {
 			h.Close()
@@ -178,7 +176,7 @@ func (f *fleet) begin(name string) *fleetMember {
 	t.Cleanup(m.stop)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	must(t, m.cluster.Await(ctx))
+	testcheck.Must(t, m.cluster.Await(ctx))
 	return m
 }
 
@@ -189,26 +187,22 @@ func (f *fleet) listen(name string) (lis net.Listener, address string) {
 		return f.net.listen(name), name
 	}
 	lis, err := new(net.ListenConfig).Listen(f.t.Context(), "tcp", "127.0.0.1:0")
-	must(f.t, err)
+	testcheck.Must(f.t, err)
 	return lis, lis.Addr().String()
 }
 
 // agree waits until all gateways know of each other.
 func (f *fleet) agree() {
 	f.t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; <-time.After(5 * time.Millisecond) {
-		same := true
+	testcheck.Eventually(f.t, 10*time.Second, "the gateways agree", func() bool {
 		for _, m := range f.all {
 			list, _ := m.cluster.Members()
-			same = same && len(list) == len(f.all)
+			if len(list) != len(f.all) {
+				return false
+			}
 		}
-		if same {
-			return
-		}
-		if time.Now().After(deadline) {
-			f.t.Fatal("the gateways do not agree")
-		}
-	}
+		return true
+	})
 }
 
 // home returns the owner of a queue, and the other gateways.
@@ -233,7 +227,7 @@ func (f *fleet) lose(m *fleetMember) {
 	f.t.Helper()
 	m.cluster.Close()
 	m.stop()
-	must(f.t, m.conn.Close(context.Background()))
+	testcheck.Must(f.t, m.conn.Close(context.Background()))
 	for i, other := range f.all {
 		if other == m {
 			f.all = append(f.all[:i:i], f.all[i+1:]...)
@@ -246,7 +240,7 @@ func (m *fleetMember) count(queueURL, attribute string) int {
 	m.t.Helper()
 	got := m.call("GetQueueAttributes", object{"QueueUrl": queueURL, "AttributeNames": []string{attribute}})
 	n, err := strconv.Atoi(text(member(got, "Attributes")[attribute]))
-	must(m.t, err)
+	testcheck.Must(m.t, err)
 	return n
 }
 
@@ -345,7 +339,7 @@ func TestPollsWaitAtTheOwner(t *testing.T) {
 		time.AfterFunc(patience, cancel)
 		began := time.Now()
 		_, err := others[0].send(ctx, others[0].request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20}))
-		must(t, err)
+		testcheck.Must(t, err)
 		if took := time.Since(began); took != patience {
 			t.Errorf("a poll that was given up after %v ended after %v", patience, took)
 		}
@@ -363,7 +357,7 @@ func TestPollsWaitAtTheOwner(t *testing.T) {
 func TestQueuesOutliveGateways(t *testing.T) {
 	t.Parallel()
 	for how, lose := range map[string]func(*fleet, *fleetMember){
-		"leaves": func(f *fleet, m *fleetMember) { must(f.t, m.cluster.Leave(f.t.Context())) },
+		"leaves": func(f *fleet, m *fleetMember) { testcheck.Must(f.t, m.cluster.Leave(f.t.Context())) },
 		"dies":   func(f *fleet, m *fleetMember) { f.lose(m) },
 	} {
 		t.Run(how, func(t *testing.T) {
@@ -429,7 +423,7 @@ func TestOverviewOfGateways(t *testing.T) {
 	}
 	for _, m := range f.all {
 		list, err := m.server.Overview().Gateways(t.Context())
-		must(t, err)
+		testcheck.Must(t, err)
 		if len(list.Gateways) != 2 || !list.Several || list.Trouble != "" || list.Gateways[0].Queues+list.Gateways[1].Queues != 20 || list.Gateways[0].Queues == 0 {
 			t.Errorf("%s says %+v", m.name, list)
 		}
@@ -439,7 +433,7 @@ func TestOverviewOfGateways(t *testing.T) {
 			}
 		}
 		queues, _, err := m.server.Overview().List(t.Context(), "", "", 100)
-		must(t, err)
+		testcheck.Must(t, err)
 		for _, q := range queues {
 			if home, _ := f.home(q.Name); q.Home != home.name {
 				t.Errorf("%s says that %s is at %q, want %s", m.name, q.Name, q.Home, home.name)

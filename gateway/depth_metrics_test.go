@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -134,9 +133,7 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"orders", "orders.fifo"} {
 		synctest.Test(t, func(t *testing.T) {
-			server, err := testserver.New(topicd.Options{FS: vfs.NewMem()})
-			testcheck.Must(t, err)
-			t.Cleanup(func() { testcheck.Must(t, server.Close()) })
+			server := testserver.Start(t, topicd.Options{})
 			s := parts{on: server}.assemble(t)
 			s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
 			holdOneOfSeven(t, s, name)

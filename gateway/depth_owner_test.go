@@ -26,7 +26,7 @@ func readsDuring(control *topicd.Control, count func()) int64 {
 
 func newControlledFleet(t *testing.T, names ...string) *fleet {
 	t.Helper()
-	return (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl()}).open(names)
+	return (&fleet{t: t, net: newNetwork(), before: func() {}}).open(names)
 }
 
 // Reads use the database's quota, so another gateway reads messages only if the owner cannot count them.

@@ -11,8 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -118,10 +116,7 @@ func TestRoundTripsStandalone(t *testing.T) {
 	for name, pause := range map[string]time.Duration{"restart": 0, "idle close": 11 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				control := topicd.NewControl()
-				server, err := testserver.New(topicd.Options{FS: vfs.NewMem(), Control: control, Latency: roundTrip})
-				testcheck.Must(t, err)
-				t.Cleanup(func() { testcheck.Must(t, server.Close()) })
+				server := testserver.Start(t, topicd.Options{Latency: roundTrip})
 				start := func() *stack {
 					s := parts{on: server, consumer: func(o *consumer.Options) { o.IdleAfter = 10 * time.Minute }}.assemble(t)
 					s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
@@ -129,7 +124,7 @@ func TestRoundTripsStandalone(t *testing.T) {
 					return s
 				}
 				s := start()
-				checkFirstUses(t, control, func(coldQueue) *stack { return s }, func() *stack {
+				checkFirstUses(t, server.Control, func(coldQueue) *stack { return s }, func() *stack {
 					if pause > 0 {
 						elapse(t, pause)
 						return s
@@ -160,7 +155,7 @@ func TestRoundTripsOfTenPartitions(t *testing.T) {
 
 func TestRoundTripsOfATakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl(), latency: roundTrip, log: new(logLines)}).open([]string{"a", "b"})
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}, latency: roundTrip, log: new(logLines)}).open([]string{"a", "b"})
 		lost := f.all[0]
 		owner := func(q coldQueue) *stack {
 			home, _ := f.home(string(q))

@@ -83,7 +83,7 @@ func (f *fleet) shardOwner(name string, s, n int) *fleetMember {
 func inShardFleet(t *testing.T, test func(t *testing.T, f *fleet)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		test(t, (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl()}).open([]string{"a", "b", "c"}))
+		test(t, (&fleet{t: t, net: newNetwork(), before: func() {}}).open([]string{"a", "b", "c"}))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -58,7 +59,7 @@ func (w *simulation) readCopies(t *simTopic, queue string, byBody map[string]*pu
 			continue
 		}
 		partition, err := strconv.ParseInt(strings.Split(m.ProducerID, "/")[2], 10, 64)
-		must(w.t, err)
+		testcheck.Must(w.t, err)
 		copies[p] = append(copies[p], simCopy{queue, time.UnixMilli(m.WriteTime), partition, m.SeqNo - 1})
 		switch before := latest[p.group]; {
 		case !t.FIFO:

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // call sends a request to a random gateway. It returns nil if there is no valid response.
@@ -18,7 +20,7 @@ func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action st
 	}
 	response := object{}
 	if len(body) > 0 {
-		must(w.t, json.Unmarshal(body, &response))
+		testcheck.Must(w.t, json.Unmarshal(body, &response))
 	}
 	return response
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 )
 
 const (
@@ -136,5 +137,5 @@ func (w *simulation) persist(call func(context.Context) error) {
 	for tries := 0; err != nil && tries < 2*simRounds; tries++ {
 		err = call(w.t.Context())
 	}
-	must(w.t, err)
+	testcheck.Must(w.t, err)
 }

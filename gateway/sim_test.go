@@ -13,9 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"sqsgate/internal/testfault"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -109,16 +108,14 @@ func simProfile(seed uint64) topicd.Profile {
 }
 
 func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
-	control := topicd.NewControl()
 	profile := simProfile(seed)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("seed %d ran with the profile %s", seed, profile)
 		}
 	})
-	server, err := topicd.New(topicd.Options{FS: vfs.NewMem(), Control: control, Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1})
-	must(t, err)
-	t.Cleanup(func() { must(t, server.Close()) })
+	server := testserver.Start(t, topicd.Options{Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1})
+	control := server.Control
 	w := &simulation{
 		fleet: &fleet{t: t, server: server, net: newNetwork(), readQuota: true}, h: newHistory(), control: control, profile: profile,
 		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,

@@ -11,6 +11,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 )
 
@@ -115,7 +116,7 @@ func (c *simClient) publish(ctx context.Context, t *simTopic) {
 // topic's consumer can detect it. No queue expects its body.
 func (w *simulation) writeDuplicate(rnd *rand.Rand, t *simTopic, p *publication) {
 	record, err := codec.Encode(&codec.Message{Body: []byte(p.body + " again"), GroupID: p.group, DeduplicationID: p.body, PrivateDeduplication: true})
-	must(w.t, err)
+	testcheck.Must(w.t, err)
 	m, over := w.pick(rnd)
 	defer over()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
@@ -157,7 +158,7 @@ func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
 		if !w.graceful {
 			var err error
 			release, err = w.control.LagWriters(paths[i])
-			must(w.t, err)
+			testcheck.Must(w.t, err)
 		}
 		w.splitTopic(paths[i])
 		rest(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)

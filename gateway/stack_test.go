@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -15,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 
@@ -68,7 +66,7 @@ type parts struct {
 	// between intercepts the gateway's calls to the topic server; nil means no interception.
 	between func(grpc.ServiceRegistrar) grpc.ServiceRegistrar
 	// on is a shared topic server that outlives this stack; nil means that the stack has its own.
-	on *topicd.Server
+	on *testserver.Server
 	// join puts the gateway into cluster mode; nil means standalone.
 	join func(conn *ydb.Conn) *homes.Homes
 }
@@ -83,7 +81,7 @@ func (p parts) serve(t testing.TB) *stack {
 }
 
 // connect opens the connection to the topic server.
-func (p parts) connect(t testing.TB, server *topicd.Server) *ydb.Conn {
+func (p parts) connect(t testing.TB, server *testserver.Server) *ydb.Conn {
 	t.Helper()
 	if !p.remote {
 		return ydb.InProcess("/local", func(r grpc.ServiceRegistrar) {
@@ -93,12 +91,7 @@ func (p parts) connect(t testing.TB, server *topicd.Server) *ydb.Conn {
 			server.Register(r)
 		})
 	}
-	lis, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	testcheck.Must(t, err)
-	served := make(chan error, 1)
-	go func() { served <- server.Serve(lis) }()
-	t.Cleanup(func() { testcheck.Must(t, <-served) })
-	conn, err := ydb.Dial(t.Context(), ydb.Options{DSN: "grpc://" + lis.Addr().String() + "/local"})
+	conn, err := ydb.Dial(t.Context(), ydb.Options{DSN: "grpc://" + server.Listen() + "/local"})
 	testcheck.Must(t, err)
 	return conn
 }
@@ -120,16 +113,13 @@ func (p parts) assemble(t testing.TB) *stack {
 	if p.control != nil {
 		p.control(control)
 	}
-	to := topicd.Options{FS: vfs.NewMem(), Control: control, Profile: p.profile}
+	to := topicd.Options{Control: control, Profile: p.profile}
 	if p.server != nil {
 		p.server(&to)
 	}
-	server, closeServer := p.on, func() error { return nil }
+	server := p.on
 	if server == nil {
-		var err error
-		server, err = testserver.New(to)
-		testcheck.Must(t, err)
-		closeServer = server.Close
+		server = testserver.Start(t, to)
 	}
 	conn := p.connect(t, server)
 	backend := gateway.BackendOptions{Conn: conn}
@@ -160,7 +150,7 @@ func (p parts) assemble(t testing.TB) *stack {
 		front.EndWaits()
 		err := errors.Join(pool.Close(ctx), shared.Close(ctx))
 		stop()
-		if err := errors.Join(err, <-done, conn.Close(ctx), closeServer()); err != nil {
+		if err := errors.Join(err, <-done, conn.Close(ctx)); err != nil {
 			t.Error(err)
 		}
 	})
@@ -182,13 +172,6 @@ func (s *stack) counted(name string) int {
 		}
 	}
 	return 0
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 type reply struct {

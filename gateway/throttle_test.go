@@ -6,14 +6,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"sqsgate/topicd"
 )
 
 // newFaultyFleet is a fleet in virtual time whose topic server takes injected faults.
 func newFaultyFleet(t *testing.T, names ...string) *fleet {
 	t.Helper()
-	return (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl()}).open(names)
+	return (&fleet{t: t, net: newNetwork(), before: func() {}}).open(names)
 }
 
 // A throttled FIFO send leaves no deduplication ID behind, at the queue owner or through another gateway.

@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
 
@@ -24,7 +23,6 @@ import (
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
-	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -33,7 +31,7 @@ import (
 // before the upgrade.
 type conversion struct {
 	t        *testing.T
-	server   *topicd.Server
+	server   *testserver.Server
 	control  *topicd.Control
 	upgraded atomic.Bool
 
@@ -43,17 +41,14 @@ type conversion struct {
 }
 
 func newConversion(t *testing.T) *conversion {
-	c := &conversion{t: t, control: topicd.NewControl()}
-	var err error
 	// A later version would remove the duplicates itself.
-	c.server, err = testserver.New(topicd.Options{FS: vfs.NewMem(), Control: c.control, Latency: time.Millisecond, Profile: topicd.Profile253})
-	testcheck.Must(t, err)
-	pool, err := partition.New(partition.Options{Topics: ydb.InProcess("/local", c.server.Register).Topics()})
+	server := testserver.Start(t, topicd.Options{Latency: time.Millisecond, Profile: topicd.Profile253})
+	c := &conversion{t: t, server: server, control: server.Control}
+	pool, err := partition.New(partition.Options{Topics: server.Conn.Topics()})
 	testcheck.Must(t, err)
 	c.publisher = &stack{t: t, pool: pool}
 	t.Cleanup(func() {
 		testcheck.Must(t, pool.Close(context.WithoutCancel(t.Context())))
-		testcheck.Must(t, c.server.Close())
 	})
 	return c
 }

@@ -12,7 +12,6 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/testcheck"
-	"sqsgate/topicd"
 )
 
 // topicOwner returns the gateway that delivers the subscription of a queue, and another one.
@@ -26,7 +25,7 @@ func (f *fleet) topicOwner(topic, queue string) (owner, other *fleetMember) {
 // controlledFleet is two gateways in virtual time whose server can inject faults.
 func controlledFleet(t *testing.T) *fleet {
 	t.Helper()
-	return (&fleet{t: t, net: newNetwork(), before: func() {}, control: topicd.NewControl(), log: new(logLines)}).open([]string{"a", "b"})
+	return (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open([]string{"a", "b"})
 }
 
 // blindToTheCatalog keeps a gateway from reading the catalog.

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -50,7 +49,7 @@ type outcome struct {
 func withRig(t *testing.T, enforce bool, partitions, most int64, test func(*rig, *Pool)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, control: topicd.NewControl()}
-		r.topics = embedded(t, topicd.Options{FS: vfs.NewMem(), Control: r.control, EnforceQuota: enforce}, "/local/other", 1)
+		r.topics = embedded(t, topicd.Options{Control: r.control, EnforceQuota: enforce}, "/local/other", 1)
 		settings := &Ydb_Topic.PartitioningSettings{MinActivePartitions: partitions}
 		if most > partitions {
 			settings.MaxActivePartitions = most

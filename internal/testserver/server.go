@@ -129,9 +129,3 @@ func (s *Server) Close() error {
 	s.served = nil
 	return err
 }
-
-// New is topicd.New with Profile as the default of o.Profile.
-func New(o topicd.Options) (*topicd.Server, error) {
-	o.Profile = cmp.Or(o.Profile, Profile)
-	return topicd.New(o)
-}
