@@ -48,7 +48,8 @@ func (w *world) audit(q *simQueue, rnd *rand.Rand) {
 			a.send()
 		}
 		steps[rnd.IntN(len(steps))]()
-		if a.check(); w.t.Failed() {
+		a.check()
+		if w.t.Failed() {
 			return
 		}
 	}
@@ -62,7 +63,8 @@ func (a *audit) retry(what string, call func(context.Context) error) {
 	for range 30 {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		err = call(ctx)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			return
 		}
 		sleep(context.Background(), time.Second)
@@ -156,7 +158,8 @@ func (a *audit) closeIdle() {
 func (a *audit) expire() {
 	period := time.Duration(10+a.rnd.IntN(20)) * time.Second
 	a.retain(period)
-	if a.send(); a.rnd.IntN(2) == 0 {
+	a.send()
+	if a.rnd.IntN(2) == 0 {
 		a.closeIdle()
 	}
 	sleep(context.Background(), period/2)

@@ -265,7 +265,8 @@ func (h *history) received(r *simReceive, got []consumer.Received) []*simDeliver
 		if m == nil {
 			panic(fmt.Sprintf("received %q, which nobody sent", g.Record.Data))
 		}
-		if at := (place{g.Partition, g.Offset}); !m.placed {
+		at := place{g.Partition, g.Offset}
+		if !m.placed {
 			m.at, m.placed = at, true
 		}
 		if m.queue != r.queue {

@@ -32,7 +32,8 @@ func (w *simulation) audit() {
 		}
 		for _, s := range t.all {
 			wrong := func(p *publication, format string, args ...any) {
-				if violations++; violations <= most {
+				violations++
+				if violations <= most {
 					w.t.Errorf("%s for %s: %s%s", p.body, s.queue, fmt.Sprintf(format, args...), w.h.story(&p.message))
 				}
 			}

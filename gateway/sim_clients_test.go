@@ -88,7 +88,8 @@ func (c *simClient) receive(ctx context.Context, hidden, wait time.Duration) []*
 		in["ReceiveRequestAttemptId"] = fmt.Sprint(c.rnd.Uint64())
 	}
 	response := c.w.call(ctx, c.rnd, a, "ReceiveMessage", in)
-	if from := a.from; retries && response == nil && ctx.Err() == nil { // at any gateway
+	from := a.from
+	if retries && response == nil && ctx.Err() == nil { // at any gateway
 		response = c.w.call(ctx, c.rnd, a, "ReceiveMessage", in)
 		a.from = from // The first attempt may have leased the messages.
 	}

@@ -121,7 +121,8 @@ func (h *history) check(t testing.TB) {
 	const most = 5
 	violations := 0
 	wrong := func(m *message, format string, args ...any) {
-		if violations++; violations <= most {
+		violations++
+		if violations <= most {
 			t.Errorf("%s in %s: %s%s", m.body, m.queue, fmt.Sprintf(format, args...), h.story(m))
 		}
 	}

@@ -51,7 +51,8 @@ func (o *simOperator) retry(what string, request func(context.Context, *gateway.
 		err = request(ctx, m.server.Overview())
 		cancel()
 		over()
-		if o.w.h.note("%s in %s at %s: %v", what, o.queue, m.name, err); err == nil {
+		o.w.h.note("%s in %s at %s: %v", what, o.queue, m.name, err)
+		if err == nil {
 			return
 		}
 		if o.w.graceful && !errors.Is(err, admin.ErrConflict) {
@@ -84,7 +85,8 @@ func (o *simOperator) work(ctx context.Context) {
 }
 
 func (o *simOperator) edit(body, action string) {
-	if o.actions[body] = action; action == "" {
+	o.actions[body] = action
+	if action == "" {
 		return
 	}
 	e := admin.Edit{Action: action, MessageQuery: admin.MessageQuery{Selection: admin.Selection{Contains: body}}}

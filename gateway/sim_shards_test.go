@@ -61,7 +61,8 @@ func (c *simClient) purge(ctx context.Context) {
 			all, _ := response["Messages"].([]any)
 			for _, one := range all {
 				got, _ := one.(object)
-				if delete(missing, got["Body"]); purged[got["Body"]] {
+				delete(missing, got["Body"])
+				if purged[got["Body"]] {
 					w.t.Errorf("%v was received after its purge%s", got["Body"], w.h.story(&message{}))
 				}
 				w.call(context.Background(), c.rnd, &a, "DeleteMessage", object{"QueueUrl": c.q.url, "ReceiptHandle": got["ReceiptHandle"]})

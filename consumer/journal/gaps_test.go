@@ -40,7 +40,8 @@ func (l *gappedLog) open(t *testing.T, epoch int64) (lsn uint64) {
 		if err = errors.Join(err, f.finish()); err != nil || !slices.Equal(state, l.state) || from > 0 && f.lsn != lsn {
 			t.Fatalf("epoch %d replays %v up to record %d from offset %d, %v; want %v up to record %d", epoch, state, f.lsn, from, err, l.state, lsn)
 		}
-		if lsn = f.lsn; f.recovery.SnapshotOffset < 0 {
+		lsn = f.lsn
+		if f.recovery.SnapshotOffset < 0 {
 			f.recovery.SnapshotOffset = int64(len(l.messages) - 1)
 		}
 		needed = max(needed, f.recovery.SnapshotOffset)
