@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
@@ -17,7 +15,6 @@ import (
 	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testserver"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -25,12 +22,9 @@ import (
 // gateway owns its queues, so an operation that it admits ends with "elsewhere".
 func laggingBroker(t *testing.T, raise <-chan struct{}) *Broker {
 	t.Helper()
-	server, err := testserver.New(topicd.Options{FS: vfs.NewMem()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn := ydb.InProcess("/local", server.Register)
+	conn := testserver.Start(t, topicd.Options{}).Conn
 	backend := new(Backend)
+	var err error
 	backend.Catalog, err = catalog.New(catalog.Options{
 		Topics: conn.Topics(), Scheme: conn.Scheme(), RecordSettings: true, Level: backend.level,
 		AwaitLevel: func(ctx context.Context, _ format.Level) (format.Level, bool) {
@@ -49,7 +43,7 @@ func laggingBroker(t *testing.T, raise <-chan struct{}) *Broker {
 	go func() { stopped <- backend.Catalog.Run(t.Context()) }()
 	t.Cleanup(func() {
 		backend.Homes.Close()
-		if err := errors.Join(<-stopped, conn.Close(context.Background()), server.Close()); err != nil {
+		if err := <-stopped; err != nil {
 			t.Error(err)
 		}
 	})
