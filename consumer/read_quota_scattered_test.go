@@ -7,6 +7,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 func withoutBodyCache(o *consumer.Options) { o.BodyCacheBytes = 1 }
@@ -59,7 +60,7 @@ func TestReceiveThatCannotWaitKeepsTheGroupOrder(t *testing.T) {
 		underQuota(t, func(t *testing.T, s *stack) {
 			q := s.c.Queue(spec(fifo))
 			after(t, 2*quotaDrain)
-			s.must(s.c.Records(t.Context(), spec(fifo), 0, []int64{5}, func(int64, codec.Record) {}))
+			testcheck.Must(s.t, s.c.Records(t.Context(), spec(fifo), 0, []int64{5}, func(int64, codec.Record) {}))
 			var got []int64
 			for _, m := range s.receiveFor(q, 0, time.Second) {
 				got = append(got, m.Offset)

@@ -87,7 +87,7 @@ func awaitSplit(t *testing.T, d *Deployment, topics ...string) {
 	for _, topic := range topics {
 		splitAt(t, d, topic, trickleSpeed)
 	}
-	eventually(t, 30*time.Second, "a partition is split", split)
+	testcheck.Eventually(t, 30*time.Second, "a partition is split", split)
 	for _, topic := range topics {
 		splitSoon(t, d, topic)
 	}
