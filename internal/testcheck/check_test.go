@@ -49,7 +49,9 @@ func TestChecks(t *testing.T) {
 			took:    1010 * time.Millisecond,
 		},
 		"never succeeds": {
-			check:   func(t testing.TB) { testcheck.EventuallySucceeds(t, time.Second, "ready", func() error { return refused }) },
+			check: func(t testing.TB) {
+				testcheck.EventuallySucceeds(t, time.Second, "ready", func() error { return refused })
+			},
 			failure: "not within 1s: ready: refused",
 			took:    1010 * time.Millisecond,
 		},
