@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 )
 

@@ -13,6 +13,7 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
 
