@@ -57,6 +57,10 @@ stage() {
 	wait "$running"
 	status=$?
 	end_stage
+	# bash ignores SIGQUIT, so timeout has to kill it, and the status is then 137.
+	if [ $status = 137 ] && [ $((SECONDS - began)) -ge "$limit" ]; then
+		status=124
+	fi
 	if [ $status = 124 ]; then
 		record FAIL "$name" "did not end within $limit s"
 	elif [ $status != 0 ]; then

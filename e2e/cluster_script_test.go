@@ -55,6 +55,7 @@ func TestClusterScriptHidesNothing(t *testing.T) {
 check*) echo "cannot list the database"; exit 2 ;;
 *'^TestQueues$') kill -ABRT $$ ;;
 *'^TestMessages$') exec sleep 60 ;;
+*acks_come_in_order) exit 1 ;;
 *'^TestShardedCommits$') exit 0 ;;
 *'^TestCluster$') cat <<END
 === RUN   TestCluster/scheme/describe_tells
@@ -74,11 +75,12 @@ esac`
 		t.Errorf("exit status %d, want 1", status)
 	}
 	for _, want := range []string{
-		`Result: 4 of \d+ stages failed`,
+		`Result: 5 of \d+ stages failed`,
 		`stage check: exit status 2 .*\n +cannot list the database`,
 		`describe_tells\n.*wrong leaf name`,
 		`FAILED +TestQueues `,
 		`FAILED +TestMessages +did not end within 2 s`,
+		`FAILED +ready +did not end within 2 s`, // bash ignores SIGQUIT
 		`passed +load-fifo`,
 		`passed +cleanup`,
 		`\n12 +NOT CONFIRMED`,
