@@ -53,7 +53,7 @@ func (s *stack) sendAndReceive(queueURL string) {
 	}
 }
 
-func TestQueueTakesTwoPathsAndTwoSchemaOperations(t *testing.T) {
+func TestQueueTakesTwoPathsAndFiveSchemaOperations(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.create("dir/first", nil)
@@ -65,7 +65,7 @@ func TestQueueTakesTwoPathsAndTwoSchemaOperations(t *testing.T) {
 			t.Errorf("the queue took %d paths when created and %d when used", created, used)
 		}
 		s.call("DeleteQueue", object{"QueueUrl": q})
-		if n := s.control.SchemaOperations() - operations; n != 4 {
+		if n := s.control.SchemaOperations() - operations; n != 5 { // two creates, the consumer's stamp and two drops
 			t.Errorf("creating and deleting took %d schema operations", n)
 		}
 		if left := s.pathsBelow("/local"); !slices.Equal(left, paths) {

@@ -25,30 +25,14 @@ func (s server) isChangefeed(ctx context.Context, topic string) (bool, error) {
 	return parent == Ydb_Scheme.Entry_TABLE, err
 }
 
-// mayBeChangefeed is isChangefeed, but is true if the gateway may not describe the topic's parent.
-func (s server) mayBeChangefeed(ctx context.Context, topic string) (bool, error) {
-	parent, err := s.parentType(ctx, topic)
-	if err != nil {
-		return false, err
-	}
-	return parent == Ydb_Scheme.Entry_TABLE || parent == Ydb_Scheme.Entry_TYPE_UNSPECIFIED, nil
-}
-
 // parentType returns the type of the topic's parent. It is unspecified if the parent is missing or private.
 func (s server) parentType(ctx context.Context, topic string) (Ydb_Scheme.Entry_Type, error) {
 	parent := path.Dir(topic)
 	if parent == s.database {
 		return Ydb_Scheme.Entry_DATABASE, nil
 	}
-	var result Ydb_Scheme.DescribePathResult
-	err := withRetry(ctx, func() error {
-		resp, err := s.scheme.DescribePath(ctx, &Ydb_Scheme.DescribePathRequest{Path: parent})
-		return ydb.Operation(resp.GetOperation(), err, &result)
-	})
-	if err != nil && !ydb.Missing(err) && !ydb.Denied(err) {
-		return Ydb_Scheme.Entry_TYPE_UNSPECIFIED, fmt.Errorf("describing %s: %w", parent, err)
-	}
-	return result.GetSelf().GetType(), nil
+	self, err := s.describePath(ctx, parent)
+	return self.GetType(), err
 }
 
 // changefeeds returns the paths of a table's changefeeds. It requires Options.Tables.

@@ -1,21 +1,13 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"path"
 	"slices"
 	"time"
-
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
-	"sqsgate/internal/ydb"
 )
 
 // The server drops a topic by path, unconditionally. A gateway that stalls between describing a
@@ -32,9 +24,6 @@ const (
 
 // removeStateTime bounds one attempt to remove a journal.
 const removeStateTime = 5 * time.Second
-
-// errStaleConsumers is retryable.
-var errStaleConsumers = fmt.Errorf("%w: %w", ydb.ErrUnconfirmed, &ydb.Error{Code: Ydb.StatusIds_UNAVAILABLE, Issues: "the description is stale"})
 
 var errDropping = errors.New("another gateway is dropping the topic of the previous queue with this name")
 
@@ -196,94 +185,4 @@ func (c *Catalog) removeState(ctx context.Context, e entry) error {
 	ctx, cancel := context.WithTimeout(ctx, removeStateTime)
 	defer cancel()
 	return c.opts.RemoveState(ctx, e.Queue)
-}
-
-// dropData drops the queue's topic, or only its consumer, before the deadline.
-func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) error {
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	// An entry that is being created on the topic may not have added its consumer yet.
-	keepTopic := e.Changefeed || slices.ContainsFunc(c.entriesOn(e.Topic), func(other entry) bool { return !other.bound && other.Name != e.Name })
-	return withRetry(ctx, func() error { return c.dropOnce(ctx, e, keepTopic) })
-}
-
-// dropOnce describes the topic before every attempt to drop it. With keepTopic it drops the consumer
-// even if that is the last one. It succeeds only if the topic or the consumer is known to be gone, because
-// a later queue would otherwise deliver the messages of e.
-func (c *Catalog) dropOnce(ctx context.Context, e entry, keepTopic bool) error {
-	t, err := c.server.describe(ctx, e.Topic)
-	if err != nil {
-		return err
-	}
-	if t == nil || predates(t, e.TopicCreated) {
-		return c.confirmMissing(ctx, e)
-	}
-	id := ydb.TopicID(t.GetSelf())
-	if !ydb.SameTopic(e.TopicCreated, id) {
-		return nil
-	}
-	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
-		return context.DeadlineExceeded // after a stall, the context's timer may not have fired yet
-	}
-	if ydb.ConsumerOf(t, e.Consumer) == nil {
-		return c.confirmNoConsumer(ctx, e)
-	}
-	if keepTopic || e.sharesTopic(t) {
-		if err := c.dropConsumer(ctx, e); !ydb.Missing(err) {
-			return err
-		}
-		return nil
-	}
-	err = ydb.DropTopic(ctx, c.server.topics, e.Topic, id)
-	if err == nil {
-		c.removeEmptyDirs(ctx, e, t.GetSelf().GetOwner())
-	}
-	if !errors.Is(err, ydb.ErrReportedMissing) || e.IDSalt != 0 { // a salt means that a gateway has created the topic
-		return err
-	}
-	// YDB responds in this way for a changefeed, which earlier versions did not record as one.
-	changefeed, parentErr := c.server.mayBeChangefeed(ctx, e.Topic)
-	if !changefeed {
-		return cmp.Or(parentErr, err)
-	}
-	return c.dropOnce(ctx, e, true)
-}
-
-func (c *Catalog) dropConsumer(ctx context.Context, e entry) error {
-	_, err := c.server.alterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: e.Topic, DropConsumers: []string{e.Consumer}})
-	return err
-}
-
-// confirmMissing fails if a listing has the topic of e, although its description does not. The description
-// is then stale, or the user may not describe the topic.
-func (c *Catalog) confirmMissing(ctx context.Context, e entry) error {
-	there, err := c.server.listedAs(ctx, e.Topic, func(child *Ydb_Scheme.Entry) bool {
-		return isTopic(child) && ydb.SameTopic(e.TopicCreated, ydb.TopicID(child))
-	})
-	if there {
-		return unavailable(&HiddenError{Queue: e.Name, Topic: e.Topic})
-	}
-	return err
-}
-
-// confirmNoConsumer asks the server to drop a consumer that the description lacks, because the description may be
-// older than the consumer. Only the response that there is no such consumer ends the deletion.
-func (c *Catalog) confirmNoConsumer(ctx context.Context, e entry) error {
-	err := c.dropConsumer(ctx, e)
-	switch {
-	case ydb.Missing(err):
-		return nil
-	case ydb.Denied(err): // the topic's owner must remove the consumer, so only a description can tell
-		return nil
-	case err == nil:
-		return fmt.Errorf("dropping consumer %s of topic %s: %w", e.Consumer, e.Topic, errStaleConsumers)
-	}
-	return err
-}
-
-// removeEmptyDirs removes the directories that the queue has left empty. A failure is harmless.
-func (c *Catalog) removeEmptyDirs(ctx context.Context, e entry, owner string) {
-	if err := c.server.removeEmpty(ctx, path.Dir(e.Topic), owner); err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelDebug, "cannot remove the directory of a deleted queue", slog.String("queue", e.Name), slog.Any("error", err))
-	}
 }

@@ -90,7 +90,8 @@ func (c *Catalog) retire(ctx context.Context, name string) error {
 	if !ok || !e.retiring() {
 		return nil
 	}
-	err := withRetry(ctx, func() error { return c.dropOnce(ctx, e, true) })
+	d := drop{c: c, e: e, keepTopic: true}
+	err := d.run(ctx)
 	if err == nil {
 		err = c.removeState(ctx, e)
 	}

@@ -41,6 +41,8 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	switch final := rejected(err) || ydb.DiskFull(err); {
 	case final && created:
 		return c.rollBack(ctx, e, err, createdTopic)
+	case final && lacksConsumer(t, &e):
+		return c.rollBack(ctx, e, err, joinedTopic)
 	case final:
 		return c.rollBack(ctx, e, err, createdJournal)
 	case err != nil:
@@ -140,8 +142,16 @@ func (c *Catalog) createTopic(ctx context.Context, e entry, s settings) (t *Ydb_
 	if err != nil {
 		return nil, created, explainRejection(err, &e, s.topicRetention, s.writeSpeed)
 	}
-	t, err = c.server.describe(ctx, e.Topic)
+	t, err = c.server.describeCreated(ctx, e.Topic)
+	if lacksConsumer(t, &e) { // stable releases of YDB report success for a topic that exists
+		created = false
+	}
 	return t, created, err
+}
+
+// lacksConsumer reports whether t is a topic without the consumer of e. Such a topic was not created for e.
+func lacksConsumer(t *Ydb_Topic.DescribeTopicResult, e *entry) bool {
+	return t != nil && ydb.ConsumerOf(t, e.Consumer) == nil
 }
 
 // joinTopic adds the consumer of e to an existing topic, and returns a description that has the consumer. The topic

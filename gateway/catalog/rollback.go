@@ -16,8 +16,17 @@ type creation uint8
 const (
 	createdNothing creation = iota
 	createdJournal          // the topic may have the consumer too
+	joinedTopic             // the topic is that of another queue or program
 	createdTopic
 )
+
+// madeTopic reports whether the topic was created for e, by this attempt or an earlier one.
+func (p creation) madeTopic(e *entry) bool {
+	if p == createdJournal {
+		return e.IDSalt != 0 // a salt means that there was no topic
+	}
+	return p == createdTopic
+}
 
 // rollBack removes a queue that cannot be completed, and returns the error for its creator. If
 // another gateway has completed the queue meanwhile, rollBack returns the queue instead.
@@ -60,8 +69,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	// A consumer that stayed would be adopted as a queue. The topic goes with it only if it was
 	// created for the queue and nobody has written to it.
 	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
-		existedBefore := progress != createdTopic && e.IDSalt == 0
-		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), existedBefore || wasWritten(d))
+		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), !progress.madeTopic(&e) || wasWritten(d))
 	}
 	if left {
 		c.freeJournal(ctx, e, progress != createdNothing)

@@ -14,6 +14,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"golang.org/x/sync/errgroup"
 
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
@@ -125,6 +126,44 @@ func (s server) commit(ctx context.Context, topic, consumer string, offset int64
 		return fmt.Errorf("committing offset %d of %s: %w", offset, topic, err)
 	}
 	return nil
+}
+
+// describePath returns the scheme entry of a path, or nil if the path is missing or private.
+func (s server) describePath(ctx context.Context, p string) (*Ydb_Scheme.Entry, error) {
+	var result Ydb_Scheme.DescribePathResult
+	err := withRetry(ctx, func() error {
+		resp, err := s.scheme.DescribePath(ctx, &Ydb_Scheme.DescribePathRequest{Path: p})
+		return ydb.Operation(resp.GetOperation(), err, &result)
+	})
+	if err != nil && !ydb.Missing(err) && !ydb.Denied(err) {
+		return nil, fmt.Errorf("describing %s: %w", p, err)
+	}
+	return result.GetSelf(), nil
+}
+
+// describeCreated is describe for a topic that has just been created, when a stale description may still show a dropped
+// topic of the same path. The scheme entry is not cached, so it tells the two apart.
+func (s server) describeCreated(ctx context.Context, topic string) (t *Ydb_Topic.DescribeTopicResult, err error) {
+	err = withRetry(ctx, func() error {
+		var self *Ydb_Scheme.Entry
+		var both errgroup.Group
+		both.Go(func() (err error) {
+			self, err = s.describePath(ctx, topic)
+			return err
+		})
+		both.Go(func() (err error) {
+			t, err = s.describe(ctx, topic)
+			return err
+		})
+		if err := both.Wait(); err != nil {
+			return err
+		}
+		if ydb.Predates(ydb.TopicID(t.GetSelf()), ydb.TopicID(self)) {
+			return fmt.Errorf("describing topic %s: %w", topic, errStaleDescription)
+		}
+		return nil
+	})
+	return t, err
 }
 
 // list returns the children of the directory, or none if it does not exist.

@@ -83,9 +83,12 @@ func TestCursorsNeedNoSchemaOperations(t *testing.T) {
 		elapse(time.Second) // for the snapshot
 		later, _ := s.gateway(nil)
 		s.wantStage(later, again, snsentry.Cursor)
+		if n := alters.Load(); n != 0 {
+			t.Errorf("%d alters, want none", n)
+		}
 		testcheck.Must(s.t, c.SNS().Delete(s.ctx(), topic.Name))
-		if left := c.SNS().List("sns:", "", 10); alters.Load() != 0 || journals.Load() != 0 || len(left) != 0 || s.describe(topic.Topic) != nil {
-			t.Errorf("%d alters, %d journals and the entries %v are left", alters.Load(), journals.Load(), left)
+		if left := c.SNS().List("sns:", "", 10); journals.Load() != 0 || len(left) != 0 || s.describe(topic.Topic) != nil {
+			t.Errorf("%d journals and the entries %v are left", journals.Load(), left)
 		}
 	})
 }

@@ -4,10 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
-
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
@@ -57,7 +53,7 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 	switch {
 	case t == nil:
 		return false, c.missed(ctx, e, "topic not found")
-	case predates(t, e.TopicCreated): // the response may come from a stale cache
+	case ydb.Predates(ydb.TopicID(t.GetSelf()), e.TopicCreated): // the response may come from a stale cache
 		return false, c.missed(ctx, e, "an earlier topic is at its path")
 	case !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf())):
 		return false, c.forget(ctx, e, "topic was recreated")
@@ -71,14 +67,6 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 	c.noteHidden(ctx, e, false)
 	c.clearMisses(e.Name)
 	return true, nil
-}
-
-// predates reports whether t was created before the topic with the given identity (ydb.TopicID).
-func predates(t *Ydb_Topic.DescribeTopicResult, identity string) bool {
-	text, _, _ := strings.Cut(identity, "/")
-	step, err := strconv.ParseUint(text, 10, 64)
-	created := t.GetSelf().GetCreatedAt().GetPlanStep()
-	return err == nil && 0 < created && created < step
 }
 
 // missed counts a failed check. It forgets the queue if the loss is confirmed, and otherwise

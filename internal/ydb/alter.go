@@ -69,6 +69,9 @@ func showsConsumers(topic *Ydb_Topic.DescribeTopicResult, req *Ydb_Topic.AlterTo
 		if consumer == nil {
 			return false
 		}
+		if !showsNumber(consumer.GetReadFrom().GetSeconds(), change.GetSetReadFrom().GetSeconds()) {
+			return false
+		}
 		if change.GetSetImportant() && !consumer.GetImportant() {
 			return false
 		}

@@ -10,7 +10,8 @@ import (
 )
 
 // DropTopic sends one request to drop a topic, and succeeds only if the topic is then missing. id is the
-// topic's [TopicID], or "" if it is not known; with an id, another topic at the path counts as success too.
+// [TopicID] of a topic that the caller has seen, or "" if there may be none. With an id, a later topic at the path
+// counts as success too, but the response "not found" does not, because the description can fail for the same cause.
 // After [ErrUnconfirmed], the caller decides whether it is safe to repeat the request.
 func DropTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path, id string) error {
 	resp, err := topics.DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: path})
@@ -18,8 +19,13 @@ func DropTopic(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path
 	if Is(response, Ydb.StatusIds_NOT_FOUND) {
 		response = nil // some servers report a missing topic in this way
 	}
-	replaced := func(topic *Ydb_Topic.DescribeTopicResult) bool { return !SameTopic(id, TopicID(topic.GetSelf())) }
-	if _, err := confirm(ctx, response, describeIfExists(ctx, topics, path), replaced); err != nil {
+	replaced := func(topic *Ydb_Topic.DescribeTopicResult) bool { return Replaces(TopicID(topic.GetSelf()), id) }
+	later, err := confirm(ctx, response, describeIfExists(ctx, topics, path), replaced)
+	missing := err == nil && later == nil
+	if missing && response != nil && id != "" {
+		err = unconfirmed(response)
+	}
+	if err != nil {
 		return fmt.Errorf("dropping topic %s: %w", path, err)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,12 +63,18 @@ func classify(method string, request any) (op schemaOperation, ok bool) {
 		return schemaOperation{creates: true, size: 1}, true
 	case Ydb_Topic_V1.TopicService_AlterTopic_FullMethodName:
 		req, _ := request.(*Ydb_Topic.AlterTopicRequest)
-		return schemaOperation{drops: len(req.GetDropConsumers()) > 0}, true
+		return schemaOperation{drops: partOfDrop(req)}, true
 	case Ydb_Topic_V1.TopicService_DropTopic_FullMethodName, Ydb_Scheme_V1.SchemeService_RemoveDirectory_FullMethodName,
 		Ydb_Coordination_V1.CoordinationService_DropNode_FullMethodName:
 		return schemaOperation{drops: true}, true
 	}
 	return schemaOperation{}, false
+}
+
+// partOfDrop reports whether an alter belongs to a deletion. The gateway sets read_from only before it drops a topic.
+func partOfDrop(req *Ydb_Topic.AlterTopicRequest) bool {
+	stamps := slices.ContainsFunc(req.GetAlterConsumers(), func(c *Ydb_Topic.AlterConsumer) bool { return c.GetSetReadFrom() != nil })
+	return stamps || len(req.GetDropConsumers()) > 0
 }
 
 func (l *schemaLimiter) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {

@@ -2,6 +2,8 @@ package ydb
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 )
@@ -18,3 +20,23 @@ func TopicID(entry *Ydb_Scheme.Entry) string {
 
 // SameTopic reports whether the two identities may be those of one topic.
 func SameTopic(a, b string) bool { return a == "" || b == "" || a == b }
+
+// Predates reports whether the topic with the identity a is known to have been created before that with b.
+func Predates(a, b string) bool {
+	step := planStep(a)
+	return 0 < step && step < planStep(b)
+}
+
+// Replaces reports whether the topic with the identity a has taken the path of that with b. An earlier topic has
+// not: its description is stale.
+func Replaces(a, b string) bool { return !SameTopic(a, b) && !Predates(a, b) }
+
+// planStep returns the creation time in an identity, or 0 if it has none.
+func planStep(id string) uint64 {
+	text, _, _ := strings.Cut(id, "/")
+	step, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return step
+}

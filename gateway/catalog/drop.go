@@ -1,0 +1,209 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"sqsgate/internal/ydb"
+)
+
+// No single response decides a drop, because a description may be stale and "not found" may mean that a lookup has
+// failed. A topic is dropped only if a description that is newer than the deletion shows no other consumer.
+// "Not found" counts only if a listing agrees or, in a private directory, if the server repeats it.
+
+// privateRepeats is how many equal responses replace a listing that the gateway may not read.
+const privateRepeats = 4
+
+// errStaleDescription is retryable.
+var errStaleDescription = fmt.Errorf("%w: %w", ydb.ErrUnconfirmed, &ydb.Error{Code: Ydb.StatusIds_UNAVAILABLE, Issues: "the description is stale"})
+
+// drop removes the topic of a deleted entry, or only its consumer.
+type drop struct {
+	c *Catalog
+	e entry
+	// keepTopic limits the drop to the consumer, even if that is the last one.
+	keepTopic bool
+	// notFound counts the DropTopic requests that have not found the topic.
+	notFound int
+}
+
+// dropData drops the queue's topic, or only its consumer, before the deadline.
+func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	// An entry that is being created on the topic may not have added its consumer yet.
+	awaited := slices.ContainsFunc(c.entriesOn(e.Topic), func(other entry) bool { return !other.bound && other.Name != e.Name })
+	d := drop{c: c, e: e, keepTopic: e.Changefeed || awaited}
+	return d.run(ctx)
+}
+
+// run succeeds only if the topic or the consumer is known to be gone, because a later queue would otherwise
+// deliver the messages of the entry.
+func (d *drop) run(ctx context.Context) error {
+	return withRetry(ctx, func() error {
+		t, err := d.c.server.describe(ctx, d.e.Topic)
+		if err != nil {
+			return err
+		}
+		return d.decide(ctx, t, isStamped(t, &d.e))
+	})
+}
+
+// decide acts on the description t. trusted means that t may justify dropping the topic.
+func (d *drop) decide(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, trusted bool) error {
+	id := ydb.TopicID(t.GetSelf())
+	consumer := ydb.ConsumerOf(t, d.e.Consumer)
+	switch {
+	case t == nil, ydb.Predates(id, d.e.TopicCreated):
+		return d.confirmMissing(ctx)
+	case !ydb.SameTopic(d.e.TopicCreated, id):
+		return nil
+	case pastDeadline(ctx):
+		return context.DeadlineExceeded
+	case consumer == nil:
+		return d.confirmNoConsumer(ctx)
+	case d.keepTopic, d.e.sharesTopic(t):
+		return d.confirmNotFound(ctx, d.dropConsumer(ctx))
+	case trusted, !ydb.HasType(consumer): // a server that describes no types has no stale descriptions
+		return d.dropTopic(ctx, t)
+	}
+	t, err := d.stamp(ctx)
+	if err != nil {
+		return err
+	}
+	return d.decide(ctx, t, true)
+}
+
+// pastDeadline reads the clock, because the context's timer may not have fired yet after a stall.
+func pastDeadline(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && !time.Now().Before(deadline)
+}
+
+// stampOf returns the read_from time that a deletion gives to the consumer of e. It is specific to the
+// incarnation, and lies in the 1970s, so it hides no message.
+func stampOf(e *entry) *timestamppb.Timestamp {
+	return &timestamppb.Timestamp{Seconds: 1 + int64(e.Incarnation%(1<<28))}
+}
+
+// isStamped reports whether the description t is known to be newer than the deletion of e.
+func isStamped(t *Ydb_Topic.DescribeTopicResult, e *entry) bool {
+	return ydb.ConsumerOf(t, e.Consumer).GetReadFrom().GetSeconds() == stampOf(e).GetSeconds()
+}
+
+// stamp alters the consumer, and returns a description that shows the change. Dropping the consumer would date a
+// description too, but a gateway that takes over would then consider the deletion complete and keep the topic.
+func (d *drop) stamp(ctx context.Context) (*Ydb_Topic.DescribeTopicResult, error) {
+	t, err := d.c.server.alterOnce(ctx, &Ydb_Topic.AlterTopicRequest{
+		Path:           d.e.Topic,
+		AlterConsumers: []*Ydb_Topic.AlterConsumer{{Name: d.e.Consumer, SetReadFrom: stampOf(&d.e)}},
+	})
+	switch {
+	case ydb.Missing(err):
+		return nil, fmt.Errorf("altering consumer %s of topic %s: %w", d.e.Consumer, d.e.Topic, errStaleDescription)
+	case ydb.Denied(err), ydb.DiskFull(err), ydb.OverLimit(err), ydb.Is(err, Ydb.StatusIds_BAD_REQUEST):
+		// A topic that cannot be altered must still be deletable, so a second description has to do.
+		return d.c.server.describe(ctx, d.e.Topic)
+	}
+	return t, err
+}
+
+func (d *drop) dropTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult) error {
+	err := ydb.DropTopic(ctx, d.c.server.topics, d.e.Topic, ydb.TopicID(t.GetSelf()))
+	if err == nil {
+		d.removeEmptyDirs(ctx, t.GetSelf().GetOwner())
+	}
+	if !errors.Is(err, ydb.ErrReportedMissing) || d.e.IDSalt != 0 { // a salt means that a gateway has created the topic
+		return err
+	}
+	// YDB responds in this way for a changefeed, which earlier versions did not record as one.
+	d.notFound++
+	parent, parentErr := d.c.server.parentType(ctx, d.e.Topic)
+	if parentErr != nil {
+		return parentErr
+	}
+	if parent == Ydb_Scheme.Entry_TYPE_UNSPECIFIED {
+		d.keepTopic = d.notFound >= privateRepeats
+	} else {
+		d.keepTopic = parent == Ydb_Scheme.Entry_TABLE
+	}
+	return err
+}
+
+func (d *drop) dropConsumer(ctx context.Context) error {
+	_, err := d.c.server.alterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: d.e.Topic, DropConsumers: []string{d.e.Consumer}})
+	return err
+}
+
+// confirmNoConsumer asks the server to drop a consumer that the description lacks, because the description may be
+// older than the consumer. Only the response that there is no such consumer ends the deletion.
+func (d *drop) confirmNoConsumer(ctx context.Context) error {
+	err := d.dropConsumer(ctx)
+	switch {
+	case ydb.Denied(err): // the topic's owner must remove the consumer, so only a description can tell
+		return nil
+	case err == nil:
+		return fmt.Errorf("dropping consumer %s of topic %s: %w", d.e.Consumer, d.e.Topic, errStaleDescription)
+	}
+	return d.confirmNotFound(ctx, err)
+}
+
+// confirmNotFound returns the error of dropConsumer, or nil if the consumer or its topic is known to be missing.
+func (d *drop) confirmNotFound(ctx context.Context, err error) error {
+	switch {
+	case ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR):
+		return d.confirmMissing(ctx)
+	case ydb.Missing(err):
+		return nil
+	}
+	return err
+}
+
+// confirmMissing fails if the topic exists, although a description has not shown it. That description was
+// stale, or the user may not describe the topic.
+func (d *drop) confirmMissing(ctx context.Context) error {
+	there, err := d.c.server.listedAs(ctx, d.e.Topic, func(child *Ydb_Scheme.Entry) bool {
+		return isTopic(child) && ydb.SameTopic(d.e.TopicCreated, ydb.TopicID(child))
+	})
+	if ydb.Denied(err) {
+		return d.describeAgain(ctx)
+	}
+	if there {
+		return unavailable(&HiddenError{Queue: d.e.Name, Topic: d.e.Topic})
+	}
+	return err
+}
+
+// describeAgain is confirmMissing for a private directory.
+func (d *drop) describeAgain(ctx context.Context) error {
+	for n := range privateRepeats - 1 {
+		if !backoff(ctx, n) {
+			return context.DeadlineExceeded
+		}
+		t, err := d.c.server.describe(ctx, d.e.Topic)
+		if err != nil {
+			return err
+		}
+		if t != nil && !ydb.Replaces(ydb.TopicID(t.GetSelf()), d.e.TopicCreated) {
+			return fmt.Errorf("describing topic %s: %w", d.e.Topic, errStaleDescription)
+		}
+	}
+	return nil
+}
+
+// removeEmptyDirs removes the directories that the queue has left empty. A failure is harmless.
+func (d *drop) removeEmptyDirs(ctx context.Context, owner string) {
+	if err := d.c.server.removeEmpty(ctx, path.Dir(d.e.Topic), owner); err != nil {
+		d.c.logger.LogAttrs(ctx, slog.LevelDebug, "cannot remove the directory of a deleted queue", slog.String("queue", d.e.Name), slog.Any("error", err))
+	}
+}

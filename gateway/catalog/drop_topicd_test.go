@@ -1,0 +1,231 @@
+package catalog_test
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+var notFoundFault = topicd.Fault{Status: Ydb.StatusIds_SCHEME_ERROR}
+
+// injectInOrder applies the fault to the next call of each method for the topic, one method after another.
+func (s *server) injectInOrder(topic string, fault topicd.Fault, methods ...string) {
+	var next atomic.Int32
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		n := int(next.Load())
+		if p.Path != topic || p.Direction != topicd.FromClient {
+			return topicd.Fault{}
+		}
+		if n == len(methods) || p.Method != methods[n] {
+			return topicd.Fault{}
+		}
+		next.Add(1)
+		return fault
+	})
+}
+
+// currentDescription returns a fault that responds with the description that the topic has now.
+func (s *server) currentDescription(topic string) topicd.Fault {
+	s.t.Helper()
+	resp, err := s.topics.DescribeTopic(s.ctx(), &Ydb_Topic.DescribeTopicRequest{Path: topic})
+	testcheck.Must(s.t, err)
+	return topicd.Fault{Answer: resp}
+}
+
+// wantNewTopic creates the deleted queue again, and checks that it does not get its former topic.
+func (s *server) wantNewTopic(c *catalog.Catalog, old *catalog.Queue) {
+	s.t.Helper()
+	if q := s.createWith(c, old.Name, nil); q.TopicCreated == old.TopicCreated {
+		s.t.Error("the new queue has the topic of the deleted one")
+	}
+}
+
+func TestDeleteKeepsAConsumerThatStaleDescriptionsLack(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		q := s.createWith(c, "q", nil)
+		stale := s.currentDescription(q.Topic)
+		_, err := ydb.AlterTopic(s.ctx(), s.topics, &Ydb_Topic.AlterTopicRequest{Path: q.Topic, AddConsumers: []*Ydb_Topic.Consumer{{Name: "billing"}}})
+		testcheck.Must(s.t, err)
+		s.injectInOrder(q.Topic, stale, "DescribeTopic", "DescribeTopic", "DescribeTopic")
+		s.deleteQueue(c, "q")
+		if left := s.describe(q.Topic).GetConsumers(); len(left) != 1 || left[0].GetName() != "billing" {
+			t.Errorf("the topic has the consumers %v, want only the other application's", left)
+		}
+	}, topicd.ProfileMain)
+}
+
+// Earlier versions drop a topic only while it has the queue's consumer.
+func TestInterruptedDeletionKeepsTheConsumerAndAltersOnce(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		first, stop := s.gateway(nil)
+		old := s.createWith(first, "q", nil)
+		var alters atomic.Int32
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if _, ok := p.Message.(*Ydb_Topic.AlterTopicRequest); ok && p.Path == old.Topic {
+				alters.Add(1)
+			}
+			return topicd.Fault{}
+		})
+		release := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "DropTopic" {
+				return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+			}
+			return topicd.Fault{}
+		})
+		s.deleteQueue(first, "q")
+		stop()
+		release()
+		if ydb.ConsumerOf(s.describe(old.Topic), consumer) == nil {
+			t.Error("the consumer was dropped before the topic")
+		}
+		second, _ := s.gateway(nil)
+		s.wantNewTopic(second, &old)
+		if n := alters.Load(); n != 1 {
+			t.Errorf("%d alters, want 1", n)
+		}
+	}, topicd.ProfileMain)
+}
+
+func TestDeleteDropsATopicThatCannotBeAltered(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		q := s.createWith(c, "q", nil)
+		s.control.Fail("AlterTopic", 1000, Ydb.StatusIds_UNAUTHORIZED)
+		s.deleteQueue(c, "q")
+		if s.describe(q.Topic) != nil {
+			t.Error("the topic still exists")
+		}
+	}, topicd.ProfileMain)
+}
+
+func TestDeleteDistrustsTwoNotFoundResponses(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		old := s.createWith(c, "q", nil)
+		s.injectInOrder(old.Topic, notFoundFault, "DropTopic", "DescribeTopic")
+		s.deleteQueue(c, "q")
+		s.wantNewTopic(c, &old)
+
+		s.createTopic("/local/shared", consumer, "other")
+		s.injectInOrder("/local/shared", notFoundFault, "AlterTopic", "DescribeTopic")
+		_, err := c.Get(s.ctx(), "shared")
+		testcheck.Must(s.t, err)
+		s.deleteQueue(c, "shared")
+		s.createWith(c, "shared", attributes{"VisibilityTimeout": "7"})
+		if q, err := c.Get(s.ctx(), "shared"); err != nil || q.Attributes["VisibilityTimeout"] != "7" {
+			t.Errorf("the former consumer was adopted: attributes %v, error %v", q.Attributes, err)
+		}
+	}, topicd.ProfileMain)
+}
+
+func TestDeleteInAPrivateDirectory(t *testing.T) {
+	const topic = "/local/billing/t"
+	for name, disturb := range map[string]func(*server){
+		"the owner has dropped the topic": func(s *server) { s.dropTopic(topic) },
+		"lookups of the drop fail":        func(s *server) { s.injectInOrder(topic, notFoundFault, "DropTopic", "DropTopic") },
+		"descriptions fail":               func(s *server) { s.injectInOrder(topic, notFoundFault, "DescribeTopic", "DescribeTopic") },
+		"the response is lost": func(s *server) {
+			var lost atomic.Bool
+			s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+				if _, ok := p.Message.(*Ydb_Topic.DropTopicResponse); ok && !lost.Swap(true) {
+					return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+				}
+				return topicd.Fault{}
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onProfiles(t, func(_ *testing.T, s *server) {
+				c, _ := s.gateway(nil)
+				s.createTopic(topic, consumer)
+				s.control.DenyDirectory("/local/billing")
+				old, err := c.Get(s.ctx(), "billing/t")
+				testcheck.Must(s.t, err)
+				disturb(s)
+				s.deleteQueue(c, old.Name)
+				s.wantNewTopic(c, &old)
+			}, topicd.ProfileMain)
+		})
+	}
+}
+
+func TestEarlierTopicDoesNotConfirmADrop(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		s.createTopic("/local/t")
+		earlier := s.currentDescription("/local/t")
+		s.dropTopic("/local/t")
+		elapse(time.Second)
+		s.createTopic("/local/t")
+		id := ydb.TopicID(s.describe("/local/t").GetSelf())
+		s.control.SkipChanges("/local/t", 1)
+		s.injectInOrder("/local/t", earlier, "DescribeTopic")
+		if err := ydb.DropTopic(s.ctx(), s.topics, "/local/t", id); !errors.Is(err, ydb.ErrUnconfirmed) {
+			t.Errorf("a skipped drop: %v, want ErrUnconfirmed", err)
+		}
+	}, topicd.ProfileMain)
+}
+
+// beforeCreate calls f once, when the request to create the topic arrives.
+func (s *server) beforeCreate(topic string, f func() topicd.Fault) {
+	var seen atomic.Bool
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Method == "CreateTopic" && p.Path == topic && !seen.Swap(true) {
+			return f()
+		}
+		return topicd.Fault{}
+	})
+}
+
+func TestCreateDoesNotBindTheDroppedTopic(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		old := s.createWith(c, "q", nil)
+		stale := s.currentDescription(old.Topic)
+		s.deleteQueue(c, "q")
+		elapse(time.Second)
+		s.beforeCreate(old.Topic, func() topicd.Fault {
+			s.injectInOrder(old.Topic, stale, "DescribeTopic")
+			return topicd.Fault{}
+		})
+		s.wantNewTopic(c, &old)
+	}, topicd.ProfileMain)
+}
+
+// Stable releases report success for the creation of a topic that exists.
+func TestRollbackKeepsATopicThatAnotherProgramHasJustCreated(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		s.beforeCreate("/local/q", func() topicd.Fault {
+			s.createTopic("/local/q")
+			return topicd.Fault{Answer: &Ydb_Topic.CreateTopicResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS}}}
+		})
+		// The server adds the consumer without its availability period, and rejects a longer retention.
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			req, ok := p.Message.(*Ydb_Topic.AlterTopicRequest)
+			if !ok || len(req.GetDropConsumers()) > 0 {
+				return topicd.Fault{}
+			}
+			if add := req.GetAddConsumers(); len(add) == 1 && add[0].GetAvailabilityPeriod() == nil {
+				return topicd.Fault{}
+			}
+			return topicd.Fault{Status: Ydb.StatusIds_BAD_REQUEST}
+		})
+		if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"}); !errors.Is(err, catalog.ErrRejected) {
+			t.Fatalf("Create: %v, want ErrRejected", err)
+		}
+		if topic := s.describe("/local/q"); topic == nil || len(topic.GetConsumers()) > 0 {
+			t.Errorf("the topic is %v, want it to remain without consumers", topic)
+		}
+	}, topicd.ProfileNewest)
+}
