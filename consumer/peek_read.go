@@ -9,6 +9,9 @@ import (
 	"sqsgate/internal/ydb"
 )
 
+// minPageWait is the shortest wait for a read after which a page ends empty instead of failing.
+const minPageWait = 100 * time.Millisecond
+
 // errPageEnded is the cause of a wait that ended with the time of its page.
 var errPageEnded = errors.New("the time of the page is over")
 
@@ -68,6 +71,9 @@ func (s *search) extendPage(ctx context.Context) (context.Context, context.Cance
 	wait := firstReadTime
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)*3/4) // The rest is for the response.
+	}
+	if wait < minPageWait { // Ever shorter empty pages would hide that the caller's time is over.
+		return context.WithCancel(ctx)
 	}
 	return context.WithTimeoutCause(ctx, wait, errPageEnded)
 }

@@ -103,11 +103,6 @@ func (o *simOperator) edit(body, action string) {
 			if result.NextPageToken == "" {
 				return nil
 			}
-			// A page whose read gets no response ends a little ahead of ctx. Without a pause, ever shorter
-			// pages would keep virtual time from reaching the deadline.
-			if result.Scanned == 0 {
-				rest(ctx, time.Millisecond)
-			}
 			e.PageToken = result.NextPageToken
 		}
 	})
