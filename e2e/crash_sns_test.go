@@ -16,8 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
-
-	"sqsgate/internal/testcheck"
 )
 
 // TestKillFanOut kills the gateway while a FIFO topic fans out and splits. Publishers retry with
@@ -51,7 +49,7 @@ func TestKillFanOut(t *testing.T) {
 				d.StartGateway()
 			}
 			kill()
-			testcheck.Eventually(t, 30*time.Second, "the topic is split", func() bool { return partitionsOf(t, d, path) > 1 })
+			awaitSplit(t, d, 1, path)
 			kill()
 			kill()
 			published := stop()

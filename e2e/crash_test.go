@@ -49,7 +49,7 @@ func TestKill(t *testing.T) {
 				test.crash(t, d)
 			}
 			pass(t, time.Second)
-			awaitSplit(t, d, "standard", "ordered.fifo")
+			awaitSplit(t, d, 2, "standard", "ordered.fifo")
 			for _, l := range loads {
 				l.end()
 			}
@@ -74,12 +74,12 @@ const (
 	trickleSpeed = 256
 )
 
-// awaitSplit waits until one of the topics has more than its two initial partitions. The crashes may have left
+// awaitSplit waits until one of the topics has more than its initial partitions. The crashes may have left
 // no two seconds of uninterrupted load, and on a busy machine the load never reaches 1% of loadSpeed.
-func awaitSplit(t *testing.T, d *Deployment, topics ...string) {
+func awaitSplit(t *testing.T, d *Deployment, initial int, topics ...string) {
 	t.Helper()
 	split := func() bool {
-		return slices.ContainsFunc(topics, func(topic string) bool { return partitionsOf(t, d, topic) > 2 })
+		return slices.ContainsFunc(topics, func(topic string) bool { return partitionsOf(t, d, topic) > initial })
 	}
 	if split() {
 		return
