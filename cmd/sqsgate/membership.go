@@ -96,7 +96,7 @@ func (p *gatewayProcess) join(queues *catalog.Catalog) (_ *homes.Homes, err erro
 	if s.cluster, err = cluster.Start(o); err != nil {
 		return nil, err
 	}
-	handOff := func(queue string) []byte { return gateway.ReleaseRequest(queue, s.cluster.Next()) }
+	handOff := func(queue string) []byte { return gateway.HandOffRequest(queue, s.cluster.Next()) }
 	s.homes = homes.New(s.cluster, conns, handOff, p.log, p.reg)
 	return s.homes, nil
 }
