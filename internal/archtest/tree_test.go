@@ -32,23 +32,43 @@ type source struct {
 // tree reads every Go file of the module.
 func tree(t *testing.T) []source {
 	t.Helper()
-	root := moduleRoot(t)
 	var all []source
-	err := filepath.WalkDir(root, func(file string, d fs.DirEntry, err error) error {
+	for _, f := range goFiles(t, thisModule) {
+		s, err := read(f.path, f.raw)
 		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// goFile is the text of a Go file.
+type goFile struct {
+	path string // relative to the module, slashes
+	raw  []byte
+}
+
+// scope says whether folders with their own go.mod are read.
+type scope int
+
+const (
+	thisModule scope = iota
+	withNestedModules
+)
+
+func goFiles(t *testing.T, scope scope) []goFile {
+	t.Helper()
+	root := moduleRoot(t)
+	var all []goFile
+	err := filepath.WalkDir(root, func(file string, d fs.DirEntry, err error) error {
+		if err != nil || file == root {
 			return err
 		}
-		name := d.Name()
-		if d.IsDir() {
-			if file != root && (name == "testdata" || name == "vendor" || name[0] == '.' || name[0] == '_') {
-				return filepath.SkipDir
-			}
-			if _, err := os.Stat(filepath.Join(file, "go.mod")); err == nil && file != root {
-				return filepath.SkipDir // a separate module
-			}
-			return nil
+		if d.IsDir() && skipsFolder(file, scope) {
+			return filepath.SkipDir
 		}
-		if !strings.HasSuffix(name, ".go") {
+		if d.IsDir() || !strings.HasSuffix(file, ".go") {
 			return nil
 		}
 		raw, err := os.ReadFile(file)
@@ -59,14 +79,23 @@ func tree(t *testing.T) []source {
 		if err != nil {
 			return err
 		}
-		s, err := read(filepath.ToSlash(rel), raw)
-		all = append(all, s)
-		return err
+		all = append(all, goFile{path: filepath.ToSlash(rel), raw: raw})
+		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return all
+}
+
+func skipsFolder(dir string, scope scope) bool {
+	name := filepath.Base(dir)
+	hidden := name[0] == '.' || name[0] == '_'
+	if hidden || name == "testdata" || name == "vendor" {
+		return true
+	}
+	_, err := os.Stat(filepath.Join(dir, "go.mod"))
+	return err == nil && scope == thisModule
 }
 
 func read(name string, raw []byte) (source, error) {
