@@ -92,7 +92,7 @@ func (t *topic) describe(seen *Map) (*description, *Map, error) {
 	switch {
 	case t.dead != nil:
 		return nil, nil, t.dead
-	case t.current != seen:
+	case t.current != nil && t.current != seen: // Without a map, seen is that of an earlier entry for the path.
 		return nil, t.current, nil
 	case t.pending != nil:
 		return t.pending, nil, nil

@@ -74,6 +74,22 @@ func TestMapWithDescribesAnUnknownPartition(t *testing.T) {
 	})
 }
 
+// A writer can hold the map of a topic entry that the pool has replaced since.
+func TestRefreshWithTheMapOfAnEarlierEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t, newScripted(Info{ID: 0, Active: true}), Options{})
+		defer closePool(t, p)
+		earlier, err := p.Map(t.Context(), standard.Path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.Forget(standard.Path)
+		if m, err := p.topic(standard.Path).refresh(t.Context(), earlier); m == nil || err != nil {
+			t.Errorf("got the map %v and the error %v, want a map", m, err)
+		}
+	})
+}
+
 // An inconsistent list of partitions, such as one taken during a split, is fetched again until it
 // is consistent.
 func TestBrokenMapIsFetchedAgain(t *testing.T) {
