@@ -53,6 +53,7 @@ var layers = []layer{
 	{"internal/certs", nil, "a leaf"},
 	{"internal/testca", nil, "a leaf"},
 	{"internal/testcheck", nil, "a leaf"},
+	{"internal/testpipe", nil, "a leaf"},
 	{"internal/testfault", nil, "a leaf"},
 	{"internal/testserver", []string{"topicd", "internal/testcheck", "internal/ydb"}, "only for tests"},
 	{"internal/testsize", nil, "a leaf"},

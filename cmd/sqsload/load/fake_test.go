@@ -1,10 +1,7 @@
 package load
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
-	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -13,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/testpipe"
 )
 
 // fake is an in-memory queue that responds to each request after five milliseconds of virtual time.
@@ -53,43 +51,10 @@ type entry struct {
 	ReceiptHandle     string
 }
 
-// pipes is a listener of connections in memory.
-type pipes struct {
-	conns chan net.Conn
-	done  chan struct{}
-	once  sync.Once
-}
-
-func (p *pipes) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.conns:
-		return c, nil
-	case <-p.done:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipes) Close() error {
-	p.once.Do(func() { close(p.done) })
-	return nil
-}
-
-func (p *pipes) Addr() net.Addr { return &net.TCPAddr{} }
-
-func (p *pipes) dial(context.Context) (net.Conn, error) {
-	client, server := net.Pipe()
-	select {
-	case p.conns <- server:
-		return client, nil
-	case <-p.done:
-		return nil, fmt.Errorf("%w: nobody listens", net.ErrClosed)
-	}
-}
-
 // start serves until stop, in the bubble of the test.
 func (f *fake) start(t *testing.T) (e sqs.Endpoint, stop func()) {
 	t.Helper()
-	p := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
+	p := testpipe.Listen()
 	server := &http.Server{Handler: http.HandlerFunc(f.serve)} //nolint:gosec // no stranger reaches it
 	ended := make(chan struct{})
 	go func() {
@@ -108,7 +73,7 @@ func (f *fake) start(t *testing.T) (e sqs.Endpoint, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return e.Through(p.dial), stop
+	return e.Through(p.Dial), stop
 }
 
 func (f *fake) serve(w http.ResponseWriter, r *http.Request) {

@@ -11,9 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/test/bufconn"
-
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/testpipe"
 )
 
 // fake is the source queue and its dead-letter queue in memory. A receive takes a second of virtual time.
@@ -46,7 +45,7 @@ type request struct {
 // start serves until the end of the test.
 func (f *fake) start(t *testing.T) sqs.Endpoint {
 	t.Helper()
-	listener := bufconn.Listen(1 << 20)
+	listener := testpipe.Listen()
 	server := &http.Server{Handler: f, ReadHeaderTimeout: time.Hour}
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Close() })
@@ -54,7 +53,7 @@ func (f *fake) start(t *testing.T) sqs.Endpoint {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return endpoint.Through(listener.DialContext)
+	return endpoint.Through(listener.Dial)
 }
 
 func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
