@@ -87,7 +87,7 @@ func TestChildrenDoNotRereadTheParent(t *testing.T) {
 		q := s.perGroup()
 		for n := 0; n < megabytes; {
 			got := s.receive(q, time.Minute)
-			s.c.Release(got)
+			s.c.Free(got)
 			s.delete(q, got...)
 			n += len(got)
 		}
@@ -121,7 +121,7 @@ func TestNextOwnerOfAChildDoesNotRereadTheParent(t *testing.T) {
 				q := s.fifo()
 				for n := 0; n < megabytes; {
 					got := s.receive(q, time.Minute)
-					s.c.Release(got)
+					s.c.Free(got)
 					s.delete(q, got...)
 					n += len(got)
 				}

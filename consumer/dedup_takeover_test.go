@@ -32,7 +32,7 @@ func TestTakeoverWithinTheReadQuota(t *testing.T) {
 			s.write(0, batch...)
 			for left := second; left > 0; {
 				got := s.receive(q, time.Minute)
-				s.c.Release(got)
+				s.c.Free(got)
 				s.delete(q, got...)
 				left -= len(got)
 			}

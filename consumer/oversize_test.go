@@ -258,7 +258,7 @@ func TestLargeMessagesAhead(t *testing.T) {
 				t.Fatalf("%d messages came, want %d", total, count)
 			}
 			total += len(got)
-			s.c.Release(got)
+			s.c.Free(got)
 		}
 	})
 }

@@ -294,7 +294,7 @@ func TestReadaheadCoversARoundTrip(t *testing.T) {
 				if err != nil || len(got) == 0 {
 					return fmt.Errorf("%d messages are missing: %w", left, err)
 				}
-				s.c.Release(got)
+				s.c.Free(got)
 				left -= len(got)
 			}
 			return nil

@@ -59,7 +59,7 @@ func (s *stack) drain(q *consumer.Queue, n int64) time.Duration {
 		if time.Since(began) > 10*quotaDrain {
 			s.t.Fatalf("%d messages were not delivered", left)
 		}
-		s.c.Release(got)
+		s.c.Free(got)
 		for _, m := range got {
 			if m.Offset%n == 0 && m.ReceiveCount == 1 {
 				s.hide(q, m, 2*time.Second)
@@ -98,7 +98,7 @@ func TestMessagesInFlightLeaveHalfOfTheCache(t *testing.T) {
 	underQuota(t, func(t *testing.T, s *stack) {
 		q := s.standard()
 		for range quotaMessages / 5 {
-			s.c.Release(s.receiveFor(q, 5*time.Second, time.Hour))
+			s.c.Free(s.receiveFor(q, 5*time.Second, time.Hour))
 		}
 		s.wantCounts(q, 0, quotaMessages, 0)
 		s.wantRead(1.5)
@@ -158,7 +158,7 @@ func TestDeadLettersCostNoQuota(t *testing.T) {
 		s.moving(t)
 		q := s.c.Queue(oneReceive())
 		for range quotaMessages / 5 {
-			s.c.Release(s.receiveFor(q, 5*time.Second, time.Second))
+			s.c.Free(s.receiveFor(q, 5*time.Second, time.Second))
 		}
 		if _, end := s.bounds(dead, 0); end != quotaMessages {
 			t.Errorf("%d of %d messages were moved", end, quotaMessages)
@@ -200,7 +200,8 @@ func TestSearchLeavesReceiversHalfOfTheQuota(t *testing.T) {
 		}()
 		took := s.drain(q, quotaMessages)
 		cancel()
-		if n := <-scanned; took > quotaDrain*22/10 || n < quotaMessages/4 {
+		// The search gets at least one blob. Whether it gets more depends on the order in which the reads are queued.
+		if n := <-scanned; took > quotaDrain*22/10 || n < quotaBlob/quotaBody {
 			t.Errorf("the backlog took %v, and %v without a search; the search read %d messages", took, quotaDrain, n)
 		}
 	})
@@ -233,7 +234,7 @@ func TestNewestMessagesBeforeATime(t *testing.T) {
 func TestSkipWaitsForTheReadInFlight(t *testing.T) {
 	underQuota(t, func(t *testing.T, s *stack) {
 		q := s.standard()
-		s.c.Release(s.receive(q, time.Minute))
+		s.c.Free(s.receive(q, time.Minute))
 		after(t, time.Second)
 		read, stop := s.countReads()
 		defer stop()

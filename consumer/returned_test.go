@@ -90,8 +90,8 @@ func TestReceivedMessagesAreBounded(t *testing.T) {
 		s.delete(q, first...)
 		s.write(0, plain("small")...)
 		after(t, time.Second)
-		s.c.Release(first)
-		s.c.Release(first) // a second release has no effect
+		s.c.Free(first)
+		s.c.Free(first) // a second release has no effect
 		second, err := q.Receive(t.Context(), one)
 		testcheck.Must(s.t, err)
 		if len(second) != 1 || second[0].ReceiveCount != 1 {
@@ -102,8 +102,8 @@ func TestReceivedMessagesAreBounded(t *testing.T) {
 		if len(third) != 1 {
 			t.Error("a small message is refused")
 		}
-		s.c.Release(second)
-		s.c.Release(third)
+		s.c.Free(second)
+		s.c.Free(third)
 		if n := s.c.HeldBytes(); n != 0 {
 			t.Errorf("%d bytes are held by nobody", n)
 		}

@@ -35,7 +35,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 			for sent += n; n > 0 && time.Since(began) < time.Minute; {
 				got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: n, Visibility: time.Minute, Wait: time.Second})
 				testcheck.Must(s.t, err)
-				s.c.Release(got)
+				s.c.Free(got)
 				s.delete(q, got...)
 				n -= len(got)
 			}

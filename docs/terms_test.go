@@ -25,7 +25,7 @@ var terms = []struct {
 	{words(`troubles?`), "error or problem"},
 	{words(`at work|under way`), "in flight or in progress"},
 	{words(`hand(s|ed|ing)? out`), "deliver"},
-	{words(`(gives?|given|gave) back`), "release"},
+	{words(`(gives?|given|gave) back`), "return or free"},
 	{words(`(stands?|standing|stood) still`), "stall"},
 	{words(`believe[sd]?`), "trust"},
 	{words(`whoever|strangers?`), "a noun, such as client or gateway"},

@@ -26,7 +26,7 @@ func TestAppendNeedsItsLevel(t *testing.T) {
 		snapshot []byte
 	}{
 		"cursor":         {ops: []lease.Op{{Kind: lease.OpDelete, Count: 1}, {Kind: lease.OpCursor, Offset: 1}}},
-		"hold":           {ops: []lease.Op{{Kind: lease.OpHold}}},
+		"hold":           {ops: []lease.Op{{Kind: lease.OpHide}}},
 		"move in a lane": {ops: []lease.Op{{Kind: lease.OpMove, Sequence: lease.FirstUpgradedMove}}},
 		"checkpoint":     {snapshot: snapshotAfter(func(m *lease.Machine) { m.SetCheckpoint(1, nil) })},
 		"lanes":          {snapshot: snapshotAfter(func(m *lease.Machine) { m.SkipMovesTo(lease.FirstUpgradedMove) })},

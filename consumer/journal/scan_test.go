@@ -25,7 +25,7 @@ func TestScan(t *testing.T) {
 		_, err := topics.Ensure(t.Context(), path)
 		testcheck.Must(t, err)
 		key := func(p int64) journal.Key { return journal.Key{Incarnation: 1, Partition: p} }
-		open := func(p int64, scan *journal.Scan) (*journal.Log, journal.Replay, chan journal.Ack) {
+		open := func(p int64, scan *journal.Scan) (*journal.Log, journal.Recovery, chan journal.Ack) {
 			acks := make(chan journal.Ack, 1)
 			log, replay, err := journal.Open(t.Context(), journal.Options{
 				Topics: conn.Topics(), Path: path, Key: key(p), Scan: scan, Acked: func(a journal.Ack) { acks <- a },

@@ -27,7 +27,7 @@ func TestInheritanceIsAtomic(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		part.Replayed(1000)
+		part.Recovered(1000)
 		if n <= len(ops)-len(inherited) && part.Inherited() {
 			t.Fatalf("it has inherited with %d of %d ops", n, len(ops))
 		}

@@ -63,7 +63,7 @@ func FuzzApply(f *testing.F) {
 		if !bytes.Equal(again.Snapshot(nil), snapshot) {
 			t.Fatal("a snapshot of a restored machine differs")
 		}
-		m.Replayed(100)
+		m.Recovered(100)
 		m.Step(100, lease.Input{Kind: lease.Repeat, AttemptID: lease.Hash{1}, Visibility: 20})
 		for o := m.Cursor(); o < 300; o = m.Cursor() {
 			m.Step(100, lease.Input{Kind: lease.Load, Message: lease.Message{

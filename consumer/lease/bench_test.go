@@ -214,7 +214,7 @@ func BenchmarkRelease(b *testing.B) {
 	m := loaded(true, 100_000)
 	for b.Loop() {
 		m.Step(benchNow, lease.Input{Kind: lease.Hold})
-		m.Step(benchNow, lease.Input{Kind: lease.Release, Groups: []lease.Hash{number(1)}})
+		m.Step(benchNow, lease.Input{Kind: lease.HoldOnly, Groups: []lease.Hash{number(1)}})
 	}
 }
 

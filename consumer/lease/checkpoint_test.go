@@ -62,7 +62,7 @@ func TestDuplicatesStayUntilTheyAreReleased(t *testing.T) {
 	if !m.Duplicate(1) || m.CommitOffset() != 3 || m.Counts().Visible != 0 {
 		t.Errorf("duplicate: %v, finished below %d, %+v", m.Duplicate(1), m.CommitOffset(), m.Counts())
 	}
-	m.ReleaseDuplicates(2)
+	m.FreeDuplicates(2)
 	load(3, hour, 3)
 	if m.Duplicate(1) {
 		t.Error("a released duplicate is still kept")

@@ -42,7 +42,7 @@ func TestReadyBehindDelayed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	again.Replayed(2000)
+	again.Recovered(2000)
 	again.StartLoading()
 	loaded := 0
 	for again.Cursor() < count {

@@ -23,7 +23,7 @@ func TestDeleteOfAnExpiredMessage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	again.Replayed(5000)
+	again.Recovered(5000)
 	if again.Cursor() != 1 {
 		t.Error("the message is back")
 	}

@@ -87,19 +87,19 @@ func (d *editDriver) receive(*rapid.T) {
 }
 
 func (d *editDriver) edit(t *rapid.T) {
-	kind := rapid.SampledFrom([]lease.Kind{lease.Discard, lease.Redrive, lease.Reveal}).Draw(t, "kind")
+	kind := rapid.SampledFrom([]lease.Kind{lease.Discard, lease.Redrive, lease.ReleasePicks}).Draw(t, "kind")
 	e := &d.log[rapid.IntRange(0, len(d.log)-1).Draw(t, "offset")]
-	if e.duplicate || kind == lease.Reveal && e.until <= editNow {
+	if e.duplicate || kind == lease.ReleasePicks && e.until <= editNow {
 		t.Skip("a peek does not select it")
 	}
-	stale := kind == lease.Reveal && e.receives > 0 && rapid.Bool().Draw(t, "stale")
+	stale := kind == lease.ReleasePicks && e.receives > 0 && rapid.Bool().Draw(t, "stale")
 	pick := lease.Pick{Offset: e.Offset, Receives: e.receives, Target: 7}
 	if stale {
 		pick.Receives--
 	}
 	neverLoaded := e.Offset >= d.m.Judged() && !d.m.MoveWaits()
 	response := d.step(lease.Input{Kind: kind, Picks: []lease.Pick{pick}})
-	applies := !e.gone && e.move == 0 && !stale && (kind == lease.Reveal || !e.flying)
+	applies := !e.gone && e.move == 0 && !stale && (kind == lease.ReleasePicks || !e.flying)
 	if response.Outcome != lease.Done || (response.Moves == 1) != applies {
 		t.Fatalf("got %+v for %+v", response, *e)
 	}
@@ -107,7 +107,7 @@ func (d *editDriver) edit(t *rapid.T) {
 	case !applies:
 	case kind == lease.Discard:
 		e.gone = true
-	case kind == lease.Reveal:
+	case kind == lease.ReleasePicks:
 		e.flying, e.until = false, 0
 	default:
 		if e.move = response.Sequence; neverLoaded && !d.announced[e.move] {
@@ -147,7 +147,7 @@ func (d *editDriver) restart(t *rapid.T) {
 			t.Fatal(err)
 		}
 	}
-	d.m.Replayed(editNow)
+	d.m.Recovered(editNow)
 	d.m.SkipMovesTo(lease.FirstUpgradedMove)
 	d.m.StartLoading()
 	d.step(lease.Input{Kind: lease.Tick})

@@ -56,7 +56,7 @@ func TestCensusOfUnloadedDelays(t *testing.T) {
 	if err := m.Apply(lease.Op{Kind: lease.OpDelay, Offset: 10, Count: 4, Time: 1, Deadline: 500}); err != nil {
 		t.Fatal(err)
 	}
-	m.Replayed(100)
+	m.Recovered(100)
 	m.StartLoading()
 	if got, want := m.Census(20), (lease.Census{Visible: 16, Delayed: 4, Until: 500}); got != want {
 		t.Errorf("census %+v, want %+v", got, want)
@@ -74,7 +74,7 @@ func TestRecordedMessageDoesNotMoveTheRaise(t *testing.T) {
 	if err := m.Apply(lease.Op{Kind: lease.OpDelay, Offset: 2, Count: 1, Time: 950}); err != nil {
 		t.Fatal(err)
 	}
-	m.Replayed(2000)
+	m.Recovered(2000)
 	m.StartLoading()
 	m.Step(2000, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: 0, WriteTime: 1100}})
 	m.Step(2000, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: 1, WriteTime: 1200, SentTime: 500}})

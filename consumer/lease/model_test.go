@@ -510,14 +510,14 @@ func (q *model) next() (int64, bool) {
 }
 
 func (q *model) hold(in lease.Input) {
-	if in.Kind == lease.Free && q.holdAll {
+	if in.Kind == lease.Unhold && q.holdAll {
 		return
 	}
-	if in.Kind != lease.Free || q.held == nil {
+	if in.Kind != lease.Unhold || q.held == nil {
 		q.holdAll, q.held = in.Kind == lease.Hold, make(map[lease.Hash]bool)
 	}
 	for _, g := range in.Groups {
-		q.held[g] = in.Kind == lease.Release
+		q.held[g] = in.Kind == lease.HoldOnly
 	}
 }
 

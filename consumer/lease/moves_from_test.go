@@ -20,7 +20,7 @@ func TestMovesFrom(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		m.Replayed(0)
+		m.Recovered(0)
 		m.MovesFrom(from)
 		for o := m.Cursor(); o < 2; o++ {
 			m.Step(0, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: o}})

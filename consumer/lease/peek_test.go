@@ -19,7 +19,7 @@ func (d *driver) peek(t *rapid.T) {
 		if err := m.Restore(snapshot); err != nil {
 			t.Fatal(err)
 		}
-		m.Replayed(d.now)
+		m.Recovered(d.now)
 		return m
 	}
 	unloaded, loaded := restart(), restart()

@@ -147,7 +147,7 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 	var want lease.Outcome
 	var again []*message
 	switch in.Kind {
-	case lease.Discard, lease.Redrive, lease.Reveal: // see TestEdits
+	case lease.Discard, lease.Redrive, lease.ReleasePicks: // see TestEdits
 	case lease.Load:
 		d.q.load(in.Message)
 	case lease.Gap, lease.Committed:
@@ -178,7 +178,7 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 		d.q.moved(in.Sequence)
 	case lease.Unmovable:
 		d.q.unmovable(in.Offset, in.Visibility)
-	case lease.Hold, lease.Release, lease.Free:
+	case lease.Hold, lease.HoldOnly, lease.Unhold:
 		d.q.hold(in)
 	case lease.Sweep:
 		d.q.sweep()
@@ -392,7 +392,7 @@ func (d *driver) unmovable(t *rapid.T) {
 }
 
 func (d *driver) hold(t *rapid.T) {
-	in := lease.Input{Kind: rapid.SampledFrom([]lease.Kind{lease.Hold, lease.Release, lease.Free, lease.Free}).Draw(t, "kind")}
+	in := lease.Input{Kind: rapid.SampledFrom([]lease.Kind{lease.Hold, lease.HoldOnly, lease.Unhold, lease.Unhold}).Draw(t, "kind")}
 	for _, g := range []string{"", "a", "b", "c", "d"} {
 		if in.Kind != lease.Hold && rapid.Bool().Draw(t, "group") {
 			in.Groups = append(in.Groups, hash(g))
@@ -451,7 +451,7 @@ func (d *driver) restart(t *rapid.T) {
 		!bytes.Equal(again.Snapshot(nil), m.Snapshot(nil)) {
 		t.Fatal("a snapshot taken before the messages are loaded does not restore")
 	}
-	m.Replayed(d.now)
+	m.Recovered(d.now)
 	judged := m.Judged()
 	m.StartLoading()
 	d.m = m

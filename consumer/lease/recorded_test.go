@@ -40,7 +40,7 @@ func TestRestartReadsOnlyDenseMessages(t *testing.T) {
 				if err := again.Restore(m.Snapshot(nil)); err != nil {
 					t.Fatal(err)
 				}
-				again.Replayed(now)
+				again.Recovered(now)
 				again.StartLoading()
 				read := int64(0)
 				for ; again.Cursor() < m.Cursor(); read++ {

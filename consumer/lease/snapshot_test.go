@@ -136,7 +136,7 @@ func TestApplyRejectsInvalidOps(t *testing.T) {
 		}
 	}
 	m := lease.New(lease.Config{})
-	m.Replayed(0)
+	m.Recovered(0)
 	if m.Apply(lease.Op{Kind: lease.OpDelete, Count: 1}) == nil {
 		t.Error("an op after the replay is taken")
 	}
@@ -154,7 +154,7 @@ func TestApplyRuns(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m.Replayed(10)
+	m.Recovered(10)
 	if m.Cursor() != 5 {
 		t.Errorf("cursor %d, want 5", m.Cursor())
 	}
@@ -176,7 +176,7 @@ func TestApplyMoveOfAMissingMessage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m.Replayed(10)
+	m.Recovered(10)
 	m.Step(10, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: 1}})
 	effects := m.Step(10, lease.Input{Kind: lease.Receive, Max: 1})
 	if len(effects) != 2 || effects[1].Sequence != 8 {
@@ -193,7 +193,7 @@ func TestJournalBeatsIndex(t *testing.T) {
 	if err := m.Apply(lease.Op{Kind: lease.OpLease, Offset: 2, Count: 1, Time: 115, Deadline: 120}); err != nil {
 		t.Fatal(err)
 	}
-	m.Replayed(150)
+	m.Recovered(150)
 	m.Step(150, lease.Input{Kind: lease.Gap, Upto: 2})
 	m.Seen(x, 90, 1)
 	m.Step(150, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: 2, WriteTime: 110, Deduplication: x}})
@@ -237,7 +237,7 @@ func TestApplyAttempts(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		m.Replayed(200)
+		m.Recovered(200)
 		for h, want := range map[byte][]int64{1: tt.one, 2: tt.two} {
 			effects := m.Step(200, lease.Input{Kind: lease.Repeat, AttemptID: lease.Hash{h}, Visibility: 1000})
 			var got []int64
@@ -264,7 +264,7 @@ func TestDuplicateIsNotFirst(t *testing.T) {
 	m.Step(0, lease.Input{Kind: lease.Delete, Offset: 0, Attempt: 1})
 	m.Step(200_000, message(1, 200_000))
 	for name, restored := range map[string]*lease.Machine{"ops": replayed(t, m.TakeOps(nil)), "snapshot": restored(t, m)} {
-		restored.Replayed(310_000)
+		restored.Recovered(310_000)
 		restored.Seen(x, 200_000, 1)
 		restored.Step(310_000, message(2, 305_000))
 		effects := restored.Step(310_000, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 1000})
@@ -348,7 +348,7 @@ func FuzzRestore(f *testing.F) {
 		if !bytes.Equal(again.Snapshot(nil), snapshot) {
 			t.Fatal("a snapshot of a restored machine differs")
 		}
-		m.Replayed(1000)
+		m.Recovered(1000)
 		for range 5 {
 			m.Step(1000, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: m.Cursor()}})
 		}

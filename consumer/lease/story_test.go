@@ -129,9 +129,9 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	case "hold":
 		in = lease.Input{Kind: lease.Hold}
 	case "release", "free":
-		in = lease.Input{Kind: lease.Release}
+		in = lease.Input{Kind: lease.HoldOnly}
 		if d.Cmd == "free" {
-			in.Kind = lease.Free
+			in.Kind = lease.Unhold
 		}
 		for _, arg := range d.CmdArgs {
 			in.Groups = append(in.Groups, hash(arg.Key))
@@ -177,7 +177,7 @@ func (s *story) restart(t *testing.T, n int) string {
 			t.Fatal(err)
 		}
 	}
-	s.m.Replayed(s.now)
+	s.m.Recovered(s.now)
 	s.m.StartLoading()
 	fmt.Fprintf(&s.out, "cursor=%d\n", s.m.Cursor())
 	s.reload(n)
@@ -235,7 +235,7 @@ func (s *story) end() string {
 		case lease.OpLease:
 			fmt.Fprintf(&s.out, "op lease %d+%d %d..%d\n", op.Offset, op.Count, op.Time, op.Deadline)
 		case lease.OpCursor, lease.OpCursorEnd: // the scripts have no checkpoints
-		case lease.OpDeleteAhead, lease.OpMoveAhead, lease.OpHold: // see edit_test.go
+		case lease.OpDeleteAhead, lease.OpMoveAhead, lease.OpHide: // see edit_test.go
 		case lease.OpDelete:
 			fmt.Fprintf(&s.out, "op delete %d+%d\n", op.Offset, op.Count)
 		case lease.OpVisible:

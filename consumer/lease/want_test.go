@@ -81,7 +81,7 @@ func TestBacklogOfMoves(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m.Replayed(0)
+	m.Recovered(0)
 	if got := m.Want(0); got != 2000 {
 		t.Errorf("wants %d with moves not announced", got)
 	}
@@ -139,7 +139,7 @@ func TestMoveBehindAFullWindow(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			again.Replayed(0)
+			again.Recovered(0)
 			moves := 0
 			for again.Cursor() < count && again.Want(0) > 0 {
 				moves += load(again)

@@ -192,7 +192,8 @@ func (c *Catalog) search(ctx context.Context) (topics []string, embedded *names,
 		embedded = cmp.Or(embedded, c.embeddedOwner(dirs[i], err))
 		stateRoot := slices.ContainsFunc(children, func(e *Ydb_Scheme.Entry) bool { return isTopic(e) && e.GetName() == logTopic })
 		for _, child := range children {
-			switch p := path.Join(dirs[i], child.GetName()); {
+			p := path.Join(dirs[i], child.GetName())
+			switch {
 			case hidden(child.GetName()):
 			case isTopic(child):
 				topics = append(topics, p)

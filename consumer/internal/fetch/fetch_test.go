@@ -204,7 +204,7 @@ func TestBackwardSearchesShareTheCache(t *testing.T) {
 }
 
 func TestCacheIsBounded(t *testing.T) {
-	withBacklog(t, 1, func(t *testing.T, f *fixture) {
+	withBacklog(t, 1, func(_ *testing.T, f *fixture) {
 		f.at(f.log, 0)
 		f.at(f.log, 1) // The newest response stays, whatever its size.
 		f.at(f.log, count-1)
