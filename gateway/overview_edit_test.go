@@ -21,7 +21,6 @@ import (
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testcheck"
-	"sqsgate/topicd"
 )
 
 // adminCall sends a request for a path below /api/queues/ to a loopback admin port.
@@ -302,8 +301,7 @@ func TestReplayOfAPurgeCanBeCancelled(t *testing.T) {
 func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		control := topicd.NewControl()
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, control: control}).open(nil)
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}}).open(nil)
 		s := f.withTasks("a")
 		s.create("dead", nil)
 		u := s.create("q", object{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead"}`})
@@ -312,7 +310,7 @@ func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
 		}
 		send("in the parent")
 		s.takeAll(u)
-		testcheck.Must(t, control.Split("/local/q", 0))
+		testcheck.Must(t, f.control.Split("/local/q", 0))
 		send("poison")
 		s.messages(u, object{"VisibilityTimeout": 0})
 		send("in the child")
@@ -330,15 +328,14 @@ func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
 func TestEditsOfAFIFOBacklogAcrossASplit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		control := topicd.NewControl()
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, control: control}).open([]string{"a", "b"})
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}}).open([]string{"a", "b"})
 		u, other := f.all[0].create("q.fifo", sharded("q.fifo", 1)), f.all[0].create("other.fifo", sharded("other.fifo", 1))
 		home, others := f.home("q.fifo")
 		s := others[0]
 		s.write("/local/q.fifo", 0, groupIn(0, 1), numbered(0, 5000, 100)...)
 		s.sendTo(u, 0, 1, "parent moved")
 		s.sendTo(u, 0, 1, "parent deleted")
-		testcheck.Must(t, control.Split("/local/q.fifo", 0))
+		testcheck.Must(t, f.control.Split("/local/q.fifo", 0))
 		for _, body := range []string{"child deleted", "child kept", "child moved"} {
 			s.sendTo(u, 0, 1, body)
 		}

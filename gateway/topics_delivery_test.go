@@ -335,8 +335,7 @@ func TestDeliveryTakesTwoRoundTrips(t *testing.T) {
 func TestDeliveryResumesAtAnotherGateway(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		control := topicd.NewControl()
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, control: control, log: new(logLines)}).open([]string{"a", "b"})
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open([]string{"a", "b"})
 		f.all[0].create("q", nil)
 		f.all[0].makeTopic("/local/events", 1)
 		topic := f.all[0].fanOut("t", settings{"YdbTopic": "events"})
@@ -345,7 +344,7 @@ func TestDeliveryResumesAtAnotherGateway(t *testing.T) {
 		if owner.subscriptionStatus("t", "q").Home != owner.name {
 			owner, other = other, owner
 		}
-		release := control.HoldAcks("/local/q") // the messages are stored, but their owner never learns it
+		release := f.control.HoldAcks("/local/q") // the messages are stored, but their owner never learns it
 		other.writeBodies(topic, "1", "2")
 		elapse(t, time.Second)
 		owner.topics.cut()

@@ -188,7 +188,7 @@ func (s *server) beforeCreate(topic string, f func() topicd.Fault) {
 }
 
 func TestCreateDoesNotBindTheDroppedTopic(t *testing.T) {
-	onProfiles(t, func(t *testing.T, s *server) {
+	onProfiles(t, func(_ *testing.T, s *server) {
 		c, _ := s.gateway(nil)
 		old := s.createWith(c, "q", nil)
 		stale := s.currentDescription(old.Topic)

@@ -56,10 +56,8 @@ func Start(t testing.TB, o topicd.Options) *Server {
 // Open starts a server for an example, which has no testing.TB. The caller closes it, and cannot use Listen or
 // Restart. The profile defaults to Profile, and the store is in memory unless the options name a place for it.
 func Open(o topicd.Options) (*Server, error) {
-	switch o.Profile {
-	case "":
-		o.Profile = Profile
-	case NoProfile:
+	o.Profile = cmp.Or(o.Profile, Profile)
+	if o.Profile == NoProfile {
 		o.Profile = ""
 	}
 	if o.FS == nil && o.DataDir == "" && o.MemoryBytes == 0 {

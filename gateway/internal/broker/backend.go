@@ -86,7 +86,7 @@ func (b *Backend) catalogOptions(o *BackendOptions, log *slog.Logger, reg promet
 	opts.OnChange = func(q catalog.Queue, deleted bool) { b.watcher(q, deleted) }
 	opts.RequestsFailed = func() bool { return b.RequestFailed.Swap(false) }
 	opts.AwaitLevel = b.awaitLevel
-	if opts.Level == nil && opts.Upgraded == nil { //nolint:staticcheck // callers may still set it
+	if opts.Level == nil && opts.Upgraded == nil {
 		opts.Level = b.level
 	}
 	opts.Logger = cmp.Or(opts.Logger, log)
