@@ -52,3 +52,17 @@ func (t *taskRecord) level() format.Level {
 	}
 	return format.Initial
 }
+
+// contentLevel returns the lowest format level that allows the entries and tasks of the state.
+func (s *state) contentLevel() format.Level {
+	level := format.Initial
+	for _, e := range s.queues {
+		creation := record{Set: e.Attributes, SNS: e.sns}
+		level = max(level, creation.createLevel())
+	}
+	for _, t := range s.storedTasks() {
+		start := taskRecord{Confined: t.Confined, Replay: t.Replay}
+		level = max(level, start.level())
+	}
+	return level
+}

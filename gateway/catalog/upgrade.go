@@ -20,6 +20,8 @@ const upgradeRetry = 5 * time.Second
 // recordedLevel is the level in the log. Catalog.mu is held to raise it, but not to read it.
 type recordedLevel struct {
 	current atomic.Uint32
+	// inUse is a level that the membership allows and that the log uses already, although it has no record of it.
+	inUse   atomic.Uint32
 	reached [format.Latest + 1]chan struct{} // by level
 }
 
@@ -53,6 +55,12 @@ func (c *Catalog) Level() format.Level { return c.opts.Level() }
 // RecordedLevel returns the format level below which the log keeps gateways from starting. It is the
 // oldest supported level until the log records one. See Options.AwaitLevel.
 func (c *Catalog) RecordedLevel() format.Level { return c.level.get() }
+
+// UsableLevel is RecordedLevel, unless the log has entries of a higher level that all gateways support. The
+// embedded server of 28a8a19 wrote those without a record, and an active move task delays the record.
+func (c *Catalog) UsableLevel() format.Level {
+	return max(c.level.get(), format.Level(c.level.inUse.Load()))
+}
 
 // LevelRecorded returns a channel that is closed once RecordedLevel has reached a supported level.
 func (c *Catalog) LevelRecorded(level format.Level) <-chan struct{} { return c.level.reached[level] }
@@ -125,6 +133,10 @@ func (c *Catalog) recordLevel(ctx context.Context, level format.Level) (waitsFor
 		return false
 	}
 	if obstacle != nil { // the record would have no effect
+		c.mu.RLock()
+		inUse := min(level, c.state.contentLevel())
+		c.mu.RUnlock()
+		c.level.inUse.Store(max(c.level.inUse.Load(), uint32(inUse)))
 		return true
 	}
 	before := c.Level() // The only gateway of a database uses the level without waiting for the record.

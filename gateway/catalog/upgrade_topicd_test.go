@@ -84,3 +84,25 @@ func TestHigherLevelIsRejected(t *testing.T) {
 		}
 	})
 }
+
+// The embedded server of 28a8a19 created sharded queues without recording their level.
+func TestLevelInUseDoesNotWaitForATask(t *testing.T) {
+	for shards, want := range map[string]format.Level{"1": format.Settings, "4": format.Cursors} {
+		inBubble(t, func(t *testing.T, s *server) {
+			old, stop := s.gateway(func(o *catalog.Options) { o.RecordSettings = true })
+			s.createWith(old, "q", map[string]string{"YdbShards": shards})
+			if _, err := old.StartTask(t.Context(), catalog.Task{ID: "task", Source: "q", Owner: "a"}); err != nil {
+				t.Fatal(err)
+			}
+			stop()
+			c, _ := s.gateway(func(o *catalog.Options) {
+				o.RecordSettings = true
+				o.AwaitLevel = func(context.Context, format.Level) (format.Level, bool) { return format.Cursors, true }
+			})
+			elapse(time.Second)
+			if c.RecordedLevel() != format.Settings || c.UsableLevel() != want {
+				t.Errorf("%s shards: level %d is recorded and %d usable, want 3 and %d", shards, c.RecordedLevel(), c.UsableLevel(), want)
+			}
+		})
+	}
+}

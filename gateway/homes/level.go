@@ -8,7 +8,7 @@ import (
 
 // AwaitLevel waits until all gateways support a format level above the given one and others are kept
 // out, and returns that level. It returns false when ctx ends, which is the only result if the Cluster
-// lacks the method RequiredProtocol of package cluster.
+// lacks the methods RequiredProtocol and OnLatestProtocol of package cluster.
 func (h *Homes) AwaitLevel(ctx context.Context, above format.Level) (format.Level, bool) {
 	for ctx.Err() == nil {
 		changed := h.cluster.Changed()
@@ -27,11 +27,20 @@ func (h *Homes) AwaitLevel(ctx context.Context, above format.Level) (format.Leve
 func (h *Homes) requiredLevel() format.Level {
 	versioned, ok := h.cluster.(interface{ RequiredProtocol() (uint32, bool) })
 	if !ok {
-		return 0
+		return h.levelOfEarlierCluster()
 	}
 	protocol, ok := versioned.RequiredProtocol()
 	if !ok {
 		return 0
 	}
 	return min(format.Level(protocol), format.Latest)
+}
+
+// levelOfEarlierCluster is requiredLevel for a Cluster that was written for 28a8a19.
+func (h *Homes) levelOfEarlierCluster() format.Level {
+	versioned, ok := h.cluster.(interface{ OnLatestProtocol() bool })
+	if ok && versioned.OnLatestProtocol() {
+		return format.Cursors
+	}
+	return 0
 }

@@ -124,7 +124,7 @@ func (b *Backend) level() format.Level {
 	if b.Homes == nil {
 		return format.Latest
 	}
-	return min(b.Catalog.RecordedLevel(), format.Latest)
+	return min(b.Catalog.UsableLevel(), format.Latest)
 }
 
 // awaitLevel implements catalog.Options.AwaitLevel. The only gateway of a database records its level
