@@ -14,7 +14,12 @@ type StoreReport = store.Report
 // VerifyStore reads and checks everything in the data directory of a stopped server. It writes
 // nothing, so the directory may be read-only. Errors are those of New.
 func VerifyStore(ctx context.Context, dir string, log *slog.Logger) (StoreReport, error) {
-	return store.Verify(ctx, store.Options{Dir: dir, Logger: log, Check: store.CheckFunc(checkScheme)})
+	return VerifyStoreUpTo(ctx, dir, 0, log)
+}
+
+// VerifyStoreUpTo is VerifyStore with a limit like Options.MaxLevel.
+func VerifyStoreUpTo(ctx context.Context, dir string, maxLevel uint32, log *slog.Logger) (StoreReport, error) {
+	return store.Verify(ctx, store.Options{Dir: dir, MaxLevel: maxLevel, Logger: log, Check: store.CheckFunc(checkScheme)})
 }
 
 // Checkpoint returns a copy of the store that holds everything acknowledged so far. The caller closes it.

@@ -105,7 +105,6 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 		p.startTracing,
 		p.assemble,
 		p.watchFiles,
-		p.markStore,
 		p.serve,
 	}
 	for _, start := range steps {

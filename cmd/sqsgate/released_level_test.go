@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -51,5 +52,9 @@ func TestDirectoryOfALaterReleaseIsRejected(t *testing.T) {
 	}
 	if !errors.Is(err, store.ErrVersion) {
 		t.Errorf("opening the directory: %v", err)
+	}
+	verify := &verifyCommand{Dir: dir}
+	if err := verify.Run(t.Context(), &process{stdout: io.Discard, stderr: io.Discard}); !errors.Is(err, store.ErrVersion) {
+		t.Errorf("verifying the directory: %v", err)
 	}
 }

@@ -156,7 +156,7 @@ func startEmbedded(t *testing.T, dir string) *embeddedGateway {
 		}
 		return err
 	}
-	for _, step := range []func(context.Context) error{p.loadSecurity, p.listen, inMemory, p.connect, p.assemble, p.markStore, p.serve} {
+	for _, step := range []func(context.Context) error{p.loadSecurity, p.listen, inMemory, p.connect, p.assemble, p.serve} {
 		if err := step(t.Context()); err != nil {
 			t.Fatal(err)
 		}

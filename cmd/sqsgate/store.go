@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 
+	"sqsgate/internal/format"
 	"sqsgate/topicd"
 )
 
@@ -21,7 +22,8 @@ type verifyCommand struct {
 
 // Run prints a summary. If the directory is corrupt, the error names the file.
 func (c *verifyCommand) Run(ctx context.Context, p *process) error {
-	found, err := topicd.VerifyStore(ctx, c.Dir, slog.New(slog.NewTextHandler(p.stderr, &slog.HandlerOptions{Level: slog.LevelWarn})))
+	log := slog.New(slog.NewTextHandler(p.stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	found, err := topicd.VerifyStoreUpTo(ctx, c.Dir, uint32(format.Latest), log)
 	if err != nil {
 		return err
 	}

@@ -70,7 +70,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 }
 
 // markStore marks the embedded store with the format level that this gateway writes, so that earlier
-// releases reject it. It is the last step before the gateway writes, so a start that fails
+// releases reject it. The catalog calls it once the settings match, so a start that fails
 // sooner leaves a downgrade possible.
 func (p *gatewayProcess) markStore(ctx context.Context) error {
 	if p.store == nil {

@@ -66,6 +66,11 @@ func (c *Catalog) admit(ctx context.Context) error {
 	var line repeats.Line
 	for failures := 0; ; failures++ {
 		err := c.settle(ctx)
+		if err == nil && c.opts.Admitting != nil {
+			if err := c.opts.Admitting(ctx); err != nil {
+				return err
+			}
+		}
 		c.setPending(err)
 		if err == nil {
 			break

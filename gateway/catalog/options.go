@@ -75,6 +75,9 @@ type Options struct {
 	// consumer was dropped externally, it is called an hour later. It may be called on any gateway
 	// and any number of times. The deletion is not complete until it succeeds.
 	RemoveState func(ctx context.Context, q Queue) error
+	// Admitting, if set, is called once the settings are known to match, and before any queue is served or
+	// changed. Its error ends Run.
+	Admitting func(ctx context.Context) error
 	// Level, if set, returns the format level of the deployment, which must never fall. The catalog
 	// writes no record of a higher level. The default is the latest level.
 	Level func() format.Level

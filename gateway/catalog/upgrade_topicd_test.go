@@ -106,3 +106,26 @@ func TestLevelInUseDoesNotWaitForATask(t *testing.T) {
 		})
 	}
 }
+
+// serve marks its store in Admitting, so a mistyped setting must not get that far.
+func TestAdmittingNeedsMatchingSettings(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		s.gateway(func(o *catalog.Options) { o.RecordSettings = true })
+		failed := errors.New("the mark failed")
+		for name, matches := range map[string]bool{consumer: true, "other": false} {
+			c, err := catalog.New(catalog.Options{
+				Topics: s.topics, Scheme: s.scheme, RecordSettings: true, Consumer: name,
+				Admitting: func(context.Context) error { return failed },
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			err = c.Run(ctx)
+			cancel()
+			if err == nil || errors.Is(err, failed) != matches {
+				t.Errorf("with the consumer %s, Run returned %v", name, err)
+			}
+		}
+	})
+}
