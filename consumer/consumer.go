@@ -88,6 +88,9 @@ type Options struct {
 	Registerer prometheus.Registerer
 }
 
+// FormatLevel is the type of Options.Level. docs/upgrading.md lists the levels.
+type FormatLevel = format.Level
+
 func (o Options) withDefaults() Options {
 	o.Address = cmp.Or(o.Address, "sqsgate")
 	o.BodyCacheBytes = cmp.Or(o.BodyCacheBytes, 128<<20)

@@ -13,14 +13,11 @@ import (
 // level, which also covers what gateways write to journals and to the catalog.
 const (
 	PeerProtocolMin = 3
-	PeerProtocolMax = 4
+	PeerProtocolMax = format.LatestNumber
 )
 
-// These compile only if the range is that of the format levels. It stays untyped for callers.
-var (
-	_ = [1]struct{}{}[PeerProtocolMin-format.Oldest]
-	_ = [1]struct{}{}[PeerProtocolMax-format.Latest]
-)
+// This compiles only if the range begins at the oldest format level. It stays untyped for callers.
+var _ = [1]struct{}{}[PeerProtocolMin-format.Oldest]
 
 // BackendOptions configures [Options.Connect]: a connection, and the settings of each component.
 type BackendOptions = broker.BackendOptions

@@ -5,26 +5,22 @@ import (
 	"sqsgate/internal/format"
 )
 
-// The versions of a record. The older ones are named for what they lack.
+// The older versions of a record, named for what they lack. From level 4 on, the version is the level.
 const (
 	withoutIDs     = 1 // deduplication IDs
 	withoutDelays  = 2 // delayed messages
 	withoutCursors = 3
-	withCursors    = 4
 )
 
-// versionAt returns the highest record version that gateways of a level can read. It has a case for
-// each level, which the linter checks. For any other number it returns 0, which no gateway reads.
+// versionAt returns the highest record version that gateways of a level can read.
 func versionAt(level format.Level) byte {
-	switch level {
-	case format.Initial:
-		return withoutIDs
-	case format.Peers, format.Settings:
+	switch {
+	case level >= format.Cursors:
+		return byte(level)
+	case level >= format.Peers:
 		return withoutCursors
-	case format.Cursors:
-		return withCursors
 	}
-	return 0
+	return withoutIDs
 }
 
 // versionFor returns the version of a record with these ops. It is as low as possible, so that older

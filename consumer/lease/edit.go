@@ -42,6 +42,8 @@ func (m *Machine) edit(in Input) {
 			continue
 		case in.Kind == Redrive:
 			response.Sequence = m.redrive(p, s, ref)
+		case in.Kind != Discard:
+			panic("lease: an edit of an unknown kind") // It must not be taken for a delete.
 		case ref != 0:
 			m.emit(Op{Kind: OpDelete, Offset: p.Offset, Count: 1})
 			m.remove(ref)

@@ -25,7 +25,9 @@ const (
 	// data of all levels.
 	Oldest = Settings
 	// Latest is the highest level that this build supports.
-	Latest = Cursors
+	Latest Level = LatestNumber
+	// LatestNumber is Latest as an untyped constant.
+	LatestNumber = 4
 )
 
 // Permit returns a *TooLowError unless a deployment at level l may use something that needs the
