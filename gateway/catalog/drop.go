@@ -111,7 +111,7 @@ func (d *drop) stamp(ctx context.Context) (*Ydb_Topic.DescribeTopicResult, error
 	switch {
 	case ydb.Missing(err):
 		return nil, fmt.Errorf("altering consumer %s of topic %s: %w", d.e.Consumer, d.e.Topic, errStaleDescription)
-	case ydb.Denied(err), ydb.DiskFull(err), ydb.OverLimit(err), ydb.Is(err, Ydb.StatusIds_BAD_REQUEST):
+	case ydb.Denied(err), ydb.DiskFull(err), ydb.OverLimit(err), ydb.Is(err, Ydb.StatusIds_BAD_REQUEST), ydb.Is(err, Ydb.StatusIds_UNSUPPORTED):
 		// A topic that cannot be altered must still be deletable, so a second description has to do.
 		return d.c.server.describe(ctx, d.e.Topic)
 	}
