@@ -132,10 +132,7 @@ func (c *simClient) change(ctx context.Context, d *delivery, hidden time.Duratio
 // for its own incarnation of the queue and for no other.
 func (c *simClient) remake(ctx context.Context) {
 	const wait = 5 * time.Second
-	polls := 10
-	if !c.w.graceful { // The queue's first read session opens with a backlog, and may go silent.
-		polls += int(simSilentBacklog / wait)
-	}
+	const polls = 10
 	deleted := make(map[any]bool) // by body; an isolated gateway may report that a queue does not exist
 	for life := 0; c.pause(ctx); life++ {
 		var a ask

@@ -20,9 +20,6 @@ import (
 const (
 	// simOverdue is how long a gateway may keep a call open that gets no response, unless a quota can explain that.
 	simOverdue = 15 * time.Second
-	// simSilentBacklog is how long a gateway keeps a silent read session that has a backlog, because a read
-	// quota looks the same (internal/ydb/TIMEOUTS.md).
-	simSilentBacklog = 70 * time.Second
 	// simRounds is how often a seed injects a fault that does not hit.
 	simRounds = 8
 

@@ -55,8 +55,9 @@ type Partition struct {
 	From, To []byte
 
 	// Start and End are the offset of the first retained message and the offset after the last one. The End
-	// of an inactive partition is final. They are set with Stats, as are the next two fields.
+	// of an inactive partition is final. They are set with Stats, as are the next three fields.
 	Start, End      int64
+	StoredBytes     int64
 	LastWrite       time.Time // zero if unknown; it restarts with the partition's tablet
 	BytesLastMinute int64
 
@@ -248,6 +249,7 @@ func (p *Partition) setStats(stats *Ydb_Topic.PartitionStats) error {
 	}
 	p.Start = stats.GetPartitionOffsets().GetStart()
 	p.End = stats.GetPartitionOffsets().GetEnd()
+	p.StoredBytes = stats.GetStoreSizeBytes()
 	p.LastWrite = timeOrZero(stats.GetLastWriteTime().AsTime())
 	p.BytesLastMinute = stats.GetBytesWritten().GetPerMinute()
 	return nil

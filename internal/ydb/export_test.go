@@ -1,3 +1,13 @@
 package ydb
 
-var Retained = retained
+import (
+	"context"
+
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+)
+
+// Retained returns the offsets of retained.
+func Retained(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) (start, end int64, err error) {
+	held, err := retained(ctx, topics, path, partition)
+	return held.start, held.end, err
+}

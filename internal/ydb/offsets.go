@@ -10,39 +10,56 @@ import (
 
 const describePartitionMethod = "/Ydb.Topic.V1.TopicService/DescribePartition"
 
-// retained returns the offset of the first message that a partition still holds and the one after
-// its last. They are equal if it is empty, and 0 if the server has removed it.
+// retention is what a partition holds: the offsets [start, end). They are equal if it is empty, and 0 if
+// the server has removed it.
+type retention struct {
+	start, end int64
+	bytes      int64
+}
+
+// bytesFrom estimates the size of the messages from an offset on.
+func (r retention) bytesFrom(offset int64) int64 {
+	if offset >= r.end || r.start >= r.end {
+		return 0
+	}
+	share := float64(r.end-max(offset, r.start)) / float64(r.end-r.start)
+	return int64(share * float64(r.bytes))
+}
+
+// retained returns what a partition still holds.
 //
 // It asks only the partition's tablet if it can. DescribeTopic asks every tablet and gathers the statistics of
 // every consumer, and each of a topic's throttled readers would repeat that.
-func retained(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) (start, end int64, err error) {
+func retained(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) (retention, error) {
 	if client, ok := topics.(topicClient); ok { // the generated client lacks the method
-		offsets, err := client.describePartition(ctx, path, partition)
-		if offsets != nil {
-			return offsets.GetStart(), offsets.GetEnd(), nil
+		held, found, err := client.describePartition(ctx, path, partition)
+		if found {
+			return held, nil
 		}
 		if Retryable(err) {
-			return 0, 0, fmt.Errorf("describing partition %d of %s: %w", partition, path, err)
+			return retention{}, fmt.Errorf("describing partition %d of %s: %w", partition, path, err)
 		}
 		// The response does not tell a missing topic from a failed lookup or from a partition that is splitting.
 	}
 	d, err := Describe(ctx, topics, DescribeRequest{Path: path, Stats: true})
 	if err != nil {
-		return 0, 0, err
+		return retention{}, err
 	}
 	if p := d.Partition(partition); p != nil {
-		return p.Start, p.End, nil
+		return retention{start: p.Start, end: p.End, bytes: p.StoredBytes}, nil
 	}
-	return 0, 0, nil
+	return retention{}, nil
 }
 
-// describePartition returns the offsets of a partition, or nil if the response has none.
-func (c topicClient) describePartition(ctx context.Context, path string, partition int64) (*Ydb_Topic.OffsetsRange, error) {
+// describePartition returns what a partition holds. found is false if the response does not say.
+func (c topicClient) describePartition(ctx context.Context, path string, partition int64) (held retention, found bool, err error) {
 	var resp Ydb_Topic.DescribePartitionResponse
 	var result Ydb_Topic.DescribePartitionResult
-	err := c.cc.Invoke(ctx, describePartitionMethod, &Ydb_Topic.DescribePartitionRequest{Path: path, PartitionId: partition, IncludeStats: true}, &resp)
+	err = c.cc.Invoke(ctx, describePartitionMethod, &Ydb_Topic.DescribePartitionRequest{Path: path, PartitionId: partition, IncludeStats: true}, &resp)
 	if err := Operation(resp.GetOperation(), err, &result); err != nil {
-		return nil, err
+		return retention{}, false, err
 	}
-	return result.GetPartition().GetPartitionStats().GetPartitionOffsets(), nil
+	stats := result.GetPartition().GetPartitionStats()
+	offsets := stats.GetPartitionOffsets()
+	return retention{start: offsets.GetStart(), end: offsets.GetEnd(), bytes: stats.GetStoreSizeBytes()}, offsets != nil, nil
 }

@@ -83,6 +83,10 @@ type Reader struct {
 	emptiedTo atomic.Int64 // the partition was seen empty with this end
 	// expected is the offset below which the server is thought to have messages.
 	expected atomic.Int64
+	// overdrawn means that the read quota may be overdrawn. It lasts until the next response.
+	overdrawn atomic.Bool
+	// littleAfter is a position after which a description has shown less than BacklogBytes; -1 = none.
+	littleAfter atomic.Int64
 	// stallLimit is the time.Duration for which the server may withhold messages; 0 = not determined yet.
 	stallLimit atomic.Int64
 	sender     *ondemand.Task
@@ -112,6 +116,7 @@ func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req
 	}
 	r.next.Store(max(r.req.Offset, r.start))
 	r.expected.Store(r.end)
+	r.littleAfter.Store(-1)
 	r.sender = ondemand.New(r.sendRequests)
 	r.watch(ctx, topics, time.Since(began))
 	r.Grant(req.Credit)
@@ -275,11 +280,8 @@ func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messa
 		return nil, 0
 	}
 	r.filtering = false
-	next := messages[len(messages)-1].Offset + 1
-	r.advance(next)
-	if cost >= BacklogBytes {
-		r.expected.Store(max(r.expected.Load(), next+1))
-	}
+	r.advance(messages[len(messages)-1].Offset + 1)
+	r.overdrawn.Store(cost >= BacklogBytes)
 	return messages, cost
 }
 

@@ -19,12 +19,14 @@ func TestSilenceThatAQuotaExplains(t *testing.T) {
 	for name, c := range map[string]struct {
 		writeSpeed int64
 		req        ydb.ReadRequest
+		large      bool
 		limit      time.Duration
 	}{
-		"backlog":            {1 << 20, ydb.ReadRequest{Credit: 1}, 65 * time.Second},
-		"low quota":          {128 << 10, ydb.ReadRequest{Credit: 1}, 200 * time.Second},
-		"debt of others":     {1 << 20, ydb.ReadRequest{Offset: 3, Credit: 1, InDebt: func() bool { return true }}, 65 * time.Second},
-		"backlog, no credit": {1 << 20, ydb.ReadRequest{}, 10 * time.Second},
+		"backlog":            {1 << 20, ydb.ReadRequest{Credit: 1}, true, 65 * time.Second},
+		"little to read":     {1 << 20, ydb.ReadRequest{Credit: 1}, false, 10 * time.Second},
+		"low quota":          {128 << 10, ydb.ReadRequest{Credit: 1}, true, 200 * time.Second},
+		"debt of others":     {1 << 20, ydb.ReadRequest{Offset: 3, Credit: 1, InDebt: func() bool { return true }}, false, 65 * time.Second},
+		"backlog, no credit": {1 << 20, ydb.ReadRequest{}, true, 10 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTopic(t, func(t *testing.T, f *fixture) {
@@ -32,6 +34,9 @@ func TestSilenceThatAQuotaExplains(t *testing.T) {
 					Path: topic, SetPartitionWriteSpeedBytesPerSecond: &c.writeSpeed,
 				})
 				testcheck.Must(f.t, ydb.Operation(resp.GetOperation(), err, nil))
+				if c.large {
+					f.writeMany(2, make([]byte, ydb.BacklogBytes))
+				}
 				credit := c.req.Credit
 				c.req.Credit = 0
 				reader := f.open(c.req)
@@ -45,6 +50,22 @@ func TestSilenceThatAQuotaExplains(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The size of a read is only estimated, so small reads are not abandoned for ever.
+func TestThirdSilentSessionIsKept(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		for i, want := range []time.Duration{10 * time.Second, 10 * time.Second, 65 * time.Second} {
+			reader := f.open(ydb.ReadRequest{})
+			f.control.Silence("StreamRead", "")
+			reader.Grant(1)
+			began := time.Now()
+			_, _, err := reader.Read()
+			if took := time.Since(began); !errors.Is(err, ydb.ErrNoResponse) || took != want {
+				t.Errorf("session %d: %v after %v, want ErrNoResponse after %v", i+1, err, took, want)
+			}
+		}
+	})
 }
 
 // The session was opened before the backlog was written, so only the size of a response shows it.

@@ -15,35 +15,23 @@ import (
 // session is dead, or retention has removed everything from the read offset on. A status request
 // distinguishes the first two. For the third the partition must be described, because a session
 // without a consumer always reports 0 as the start of the partition.
-//
-// A session whose read waits for the read quota receives nothing either, and before YDB 25.4 not even
-// a status response. Replacing it would make things worse, because the server still charges the
-// abandoned read. So a silent session that has credit and a backlog is taken to be throttled.
 
-const (
-	// minFirstData is the minimum wait for the first messages before the partition is described.
-	minFirstData = 20 * time.Millisecond
-	// stallTimeout is the minimum time for which the server may withhold messages.
-	stallTimeout = time.Minute
-	// blobBytes is the size of the blobs in which YDB stores a backlog. A read of a blob continues to
-	// its end, whatever the credit.
-	blobBytes = 8 << 20
-	// debtBytes is how far a read quota is expected to be overdrawn at most. The server admits all
-	// waiting reads together, and one that begins within a blob also returns the next.
-	debtBytes = 3 * 2 * blobBytes
-	// BacklogBytes is the size of a response that suggests a backlog, and an overdrawn read quota.
-	BacklogBytes = 256 << 10
-)
+// minFirstData is the minimum wait for the first messages before the partition is described.
+const minFirstData = 20 * time.Millisecond
 
 // watch starts watching an open session. opening is how long the server took to open it.
 func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, opening time.Duration) {
 	r.checkEmptied = func() error {
 		// While any message is retained, the server skips a gap by itself.
-		start, end, err := retained(ctx, topics, r.req.Path, r.req.Partition)
-		if err == nil && start >= end {
-			r.emptiedTo.Store(end)
+		held, err := retained(ctx, topics, r.req.Path, r.req.Partition)
+		if err != nil {
+			return err
 		}
-		return err
+		r.noteSize(held)
+		if held.start >= held.end {
+			r.emptiedTo.Store(held.end)
+		}
+		return nil
 	}
 	r.describer = ondemand.New(func() {
 		// A failure is retried after the next probe.
@@ -57,7 +45,7 @@ func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClie
 			r.stallLimit.Store(int64(stallLimitOf(topic.GetPartitionWriteSpeedBytesPerSecond())))
 		}
 	})
-	r.watchdog = NewWatchdog(r.stream, WatchdogHooks{Probe: r.probe, Throttled: r.throttled, Cancel: r.cancel})
+	r.watchdog = NewWatchdog(r.stream, WatchdogHooks{Probe: r.probe, Throttled: r.throttled, Cancel: r.abandon})
 	if first := r.next.Load(); first < r.end {
 		r.firstData = time.AfterFunc(max(minFirstData, 2*opening), func() {
 			if r.next.Load() == first && ctx.Err() == nil {
@@ -73,38 +61,10 @@ func (r *Reader) probe() bool {
 		return false
 	}
 	r.requestStatus()
+	if r.credit.Load() > 0 && r.behind() && r.littleAfter.Load() != r.next.Load() {
+		r.describer.Wake() // for throttled
+	}
 	return true
-}
-
-// throttled reports whether the read quota can explain a silence of the given length.
-func (r *Reader) throttled(silence time.Duration) bool {
-	if r.credit.Load() <= 0 {
-		return false
-	}
-	next := r.next.Load()
-	if next >= r.expected.Load() && r.req.InDebt != nil && r.req.InDebt() {
-		r.expected.Store(next + 1) // The debt can outlast the caller's memory of it.
-	}
-	return next < r.expected.Load() && r.mayWithhold(silence)
-}
-
-// mayWithhold reports whether a read quota can delay messages for that long. Only a long delay is
-// worth describing the topic for its write speed.
-func (r *Reader) mayWithhold(delay time.Duration) bool {
-	limit := time.Duration(r.stallLimit.Load())
-	if limit == 0 && delay >= stallTimeout/2 {
-		r.limiter.Wake()
-	}
-	return delay < max(limit, stallTimeout)
-}
-
-// stallLimitOf returns how long the read quota can delay a read of a partition with the given write
-// speed, in bytes per second. The quota is twice that speed.
-func stallLimitOf(writeSpeed int64) time.Duration {
-	if writeSpeed <= 0 {
-		return stallTimeout
-	}
-	return max(stallTimeout, debtBytes/2*time.Second/time.Duration(writeSpeed))
 }
 
 func (r *Reader) requestStatus() {
@@ -117,6 +77,7 @@ func (r *Reader) noteStatus(status *Ydb_Topic.StreamReadMessage_PartitionSession
 	end := status.GetPartitionOffsets().GetEnd()
 	r.expected.Store(end)
 	if max(r.next.Load(), r.emptiedTo.Load()) >= end {
+		r.overdrawn.Store(false)
 		r.stalled = time.Time{}
 		return nil
 	}

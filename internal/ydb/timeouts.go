@@ -24,7 +24,10 @@ const (
 //
 // The methods take the time of the session's last response. They are safe for concurrent use, and
 // a nil *Timeouts suspects no session.
-type Timeouts struct{ last atomic.Pointer[time.Time] }
+type Timeouts struct {
+	last  atomic.Pointer[time.Time]
+	reads abandonments
+}
 
 type timeoutsKey struct{}
 

@@ -1,0 +1,137 @@
+package ydb
+
+import (
+	"maps"
+	"sync"
+	"time"
+)
+
+// A session whose read waits for the read quota receives nothing, and before YDB 25.4 not even a status
+// response. Replacing it makes things worse if the read is large, because the server still charges it. So a
+// silent session is kept for as long as the quota can explain, unless its read is known to be small.
+
+const (
+	// stallTimeout is the minimum time for which the server may withhold messages.
+	stallTimeout = time.Minute
+	// blobBytes is the size of the blobs in which YDB stores a backlog. A read of a blob continues to
+	// its end, whatever the credit.
+	blobBytes = 8 << 20
+	// debtBytes is how far a read quota is expected to be overdrawn at most. The server admits all
+	// waiting reads together, and one that begins within a blob also returns the next.
+	debtBytes = 3 * 2 * blobBytes
+	// BacklogBytes is the size from which a read counts as large. Its response may overdraw the read quota.
+	BacklogBytes = 256 << 10
+	// maxAbandoned is how many reads of a partition are abandoned in a row for being small. Their size
+	// is only estimated, and large ones would add to the debt faster than it is paid.
+	maxAbandoned = 2
+)
+
+// throttled reports whether the session should be kept although it has been silent for the given time.
+func (r *Reader) throttled(silence time.Duration) bool {
+	if r.credit.Load() <= 0 {
+		return false
+	}
+	inDebt := r.req.InDebt != nil && r.req.InDebt()
+	if inDebt || (r.behind() && TimeoutsOf(r.stream).abandonedReads(r.partitionKey()) >= maxAbandoned) {
+		r.overdrawn.Store(true) // The debt can outlast the memory of its cause.
+	}
+	if !r.overdrawn.Load() && !r.mayReadMuch() {
+		return false
+	}
+	return r.mayWithhold(silence)
+}
+
+// behind reports whether the server is known to have messages that the session has not received.
+func (r *Reader) behind() bool { return r.next.Load() < r.expected.Load() }
+
+// mayReadMuch reports whether the session may have a large read in flight.
+func (r *Reader) mayReadMuch() bool {
+	if !r.behind() || r.littleAfter.Load() == r.next.Load() {
+		return false
+	}
+	r.describer.Wake() // The last description may have failed.
+	return true
+}
+
+// noteSize records whether little is left to read, according to a description of the partition.
+func (r *Reader) noteSize(held retention) {
+	next := r.next.Load()
+	if held.bytesFrom(next) < BacklogBytes {
+		r.littleAfter.Store(next)
+	} else {
+		r.littleAfter.Store(-1)
+	}
+}
+
+// abandon ends a session that does not respond.
+func (r *Reader) abandon() {
+	if r.credit.Load() > 0 && r.behind() {
+		TimeoutsOf(r.stream).noteAbandonedRead(r.partitionKey())
+	}
+	r.cancel()
+}
+
+// mayWithhold reports whether a read quota can delay messages for that long. Only a long delay is
+// worth describing the topic for its write speed.
+func (r *Reader) mayWithhold(delay time.Duration) bool {
+	limit := time.Duration(r.stallLimit.Load())
+	if limit == 0 && delay >= stallTimeout/2 {
+		r.limiter.Wake()
+	}
+	return delay < max(limit, stallTimeout)
+}
+
+// stallLimitOf returns how long the read quota can delay a read of a partition with the given write
+// speed, in bytes per second. The quota is twice that speed.
+func stallLimitOf(writeSpeed int64) time.Duration {
+	if writeSpeed <= 0 {
+		return stallTimeout
+	}
+	return max(stallTimeout, debtBytes/2*time.Second/time.Duration(writeSpeed))
+}
+
+type partitionKey struct {
+	path      string
+	partition int64
+}
+
+func (r *Reader) partitionKey() partitionKey { return partitionKey{r.req.Path, r.req.Partition} }
+
+// abandonments counts the abandoned reads of each partition, while they are less than suspectFor apart.
+type abandonments struct {
+	mu     sync.Mutex
+	recent map[partitionKey]abandonment
+}
+
+type abandonment struct {
+	count int
+	last  time.Time
+}
+
+func (a abandonment) expired() bool { return time.Since(a.last) >= suspectFor }
+
+func (t *Timeouts) noteAbandonedRead(key partitionKey) {
+	if t == nil {
+		return
+	}
+	t.reads.mu.Lock()
+	defer t.reads.mu.Unlock()
+	if t.reads.recent == nil {
+		t.reads.recent = make(map[partitionKey]abandonment)
+	}
+	maps.DeleteFunc(t.reads.recent, func(_ partitionKey, a abandonment) bool { return a.expired() })
+	t.reads.recent[key] = abandonment{count: t.reads.recent[key].count + 1, last: time.Now()}
+}
+
+// abandonedReads returns the count of a partition.
+func (t *Timeouts) abandonedReads(key partitionKey) int {
+	if t == nil {
+		return 0
+	}
+	t.reads.mu.Lock()
+	defer t.reads.mu.Unlock()
+	if a := t.reads.recent[key]; !a.expired() {
+		return a.count
+	}
+	return 0
+}
