@@ -88,7 +88,8 @@ func reportLast(c *topicd.Control, last int64) {
 	})
 }
 
-// delayReads makes every read response late, as under a read quota, and counts the responses.
+// delayReads makes every read response late, as under a read quota, and counts the responses. The
+// partition is described as large, because only a large read is worth waiting for.
 func delayReads(c *topicd.Control, delay time.Duration) *atomic.Int64 {
 	responses := new(atomic.Int64)
 	c.Intercept(func(p topicd.Passing) topicd.Fault {
@@ -96,9 +97,25 @@ func delayReads(c *topicd.Control, delay time.Duration) *atomic.Int64 {
 			responses.Add(1)
 			return topicd.Fault{Delay: delay}
 		}
+		if m, ok := p.Message.(*Ydb_Topic.DescribePartitionResponse); ok {
+			return describedAsLarge(m)
+		}
 		return topicd.Fault{}
 	})
 	return responses
+}
+
+func describedAsLarge(response *Ydb_Topic.DescribePartitionResponse) topicd.Fault {
+	response = proto.CloneOf(response)
+	var result Ydb_Topic.DescribePartitionResult
+	if response.GetOperation().GetResult().UnmarshalTo(&result) != nil {
+		return topicd.Fault{} // The call has failed.
+	}
+	result.GetPartition().GetPartitionStats().StoreSizeBytes = 100 << 20
+	if err := response.GetOperation().GetResult().MarshalFrom(&result); err != nil {
+		panic(err)
+	}
+	return topicd.Fault{Answer: response}
 }
 
 // numberedWriter is a Sequence or Lanes.
