@@ -8,6 +8,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 func withoutBodyCache(o *consumer.Options) { o.BodyCacheBytes = 1 }
@@ -30,6 +31,7 @@ func (s *stack) receiveBacklog(q *consumer.Queue) []consumer.Received {
 
 // One receive needs ten blobs. The quota allows few of them in its time, and the cache holds only one.
 func TestScatteredRedeliveriesMakeProgress(t *testing.T) {
+	testsize.Large(t)
 	underQuota(t, func(t *testing.T, s *stack) {
 		q := s.standard()
 		all := s.receiveBacklog(q)
@@ -74,6 +76,7 @@ func TestReceiveThatCannotWaitKeepsTheGroupOrder(t *testing.T) {
 }
 
 func TestRereadCachesTheOtherVisibleMessages(t *testing.T) {
+	testsize.Large(t)
 	underQuota(t, func(t *testing.T, s *stack) {
 		q := s.standard()
 		all := s.receiveBacklog(q) // Only the first messages stay cached.

@@ -12,6 +12,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -94,6 +95,7 @@ func TestRedeliveriesCostNoQuota(t *testing.T) {
 }
 
 func TestMessagesInFlightLeaveHalfOfTheCache(t *testing.T) {
+	testsize.Large(t)
 	const cache = quotaBacklog / 2
 	underQuota(t, func(t *testing.T, s *stack) {
 		q := s.standard()
@@ -114,6 +116,7 @@ func TestMessagesInFlightLeaveHalfOfTheCache(t *testing.T) {
 
 // Without room for bodies, every message is read twice, but not once per receive.
 func TestRereadsUseTheWholeResponse(t *testing.T) {
+	testsize.Large(t)
 	underQuota(t, func(_ *testing.T, s *stack) {
 		s.drain(s.standard(), quotaMessages)
 		s.wantRead(2.5)
@@ -154,6 +157,7 @@ func TestReceiveThatWaitsForTheQuotaIsNotCounted(t *testing.T) {
 }
 
 func TestDeadLettersCostNoQuota(t *testing.T) {
+	testsize.Large(t)
 	underQuota(t, func(t *testing.T, s *stack) {
 		s.moving(t)
 		q := s.c.Queue(oneReceive())
@@ -208,6 +212,7 @@ func TestSearchLeavesReceiversHalfOfTheQuota(t *testing.T) {
 }
 
 func TestNewestMessagesBeforeATime(t *testing.T) {
+	testsize.Large(t)
 	underQuota(t, func(t *testing.T, s *stack) {
 		until := time.Now().Add(-quotaMessages / 16 * time.Second).Add(20500 * time.Millisecond)
 		r := consumer.PeekRequest{

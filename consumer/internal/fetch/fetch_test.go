@@ -16,6 +16,7 @@ import (
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -164,6 +165,7 @@ func TestPacedReadsDoNotDelayOthers(t *testing.T) {
 }
 
 func TestScanReadsEachBlobOnce(t *testing.T) {
+	testsize.Large(t)
 	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
 		next := int64(0)
 		testcheck.Must(f.t, f.log.Since(t.Context(), 0, count, time.Time{}, func(m *ydb.Message) bool {
@@ -180,6 +182,7 @@ func TestScanReadsEachBlobOnce(t *testing.T) {
 }
 
 func TestReadingBackwardsIsNotQuadratic(t *testing.T) {
+	testsize.Large(t)
 	withBacklog(t, 64<<20, func(_ *testing.T, f *fixture) {
 		for offset := int64(count - 1); offset >= 0; offset-- {
 			f.at(f.log.Backwards(offset+1, 1), offset)
@@ -190,6 +193,7 @@ func TestReadingBackwardsIsNotQuadratic(t *testing.T) {
 
 // The searches have a blob each to read, and half a blob of cache each.
 func TestBackwardSearchesShareTheCache(t *testing.T) {
+	testsize.Large(t)
 	const searches = 4
 	withBacklog(t, searches*blobBytes/2, func(_ *testing.T, f *fixture) {
 		for step := range int64(128) {
