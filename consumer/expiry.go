@@ -91,5 +91,12 @@ func (ep *epoch) firstSince(ctx context.Context, from, ms int64) (int64, error) 
 	if err != nil || end <= from {
 		return from, err
 	}
+	last, err := ep.random.At(ctx, end-1)
+	if err != nil || last == nil {
+		return from, err
+	}
+	if last.WriteTime < ms {
+		return end, nil // A seek would read the last blob to find nothing.
+	}
 	return ep.random.Seek(ctx, from, end, millis(ms))
 }
