@@ -130,7 +130,7 @@ func TestRestartSkipsFinishedMessages(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		for name, goOn := range restarts {
 			t.Run(fmt.Sprintf("%s, fifo: %v", name, fifo), func(t *testing.T) {
-				bubble(t, 1, func(t *testing.T, s *stack) {
+				bubbleWithoutBlobs(t, func(t *testing.T, s *stack) {
 					for k := range 10 {
 						var list []message
 						for i := range 1000 {
@@ -183,7 +183,9 @@ func TestLargeAppend(t *testing.T) {
 		for i := range ops {
 			ops[i] = lease.Op{Kind: lease.OpID, Offset: int64(i), Time: time.Now().UnixMilli(), Hash: lease.Hash{1, byte(i)}}
 		}
-		testcheck.Must(s.t, log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, make([]byte, 3<<20)))
+		snapshot := make([]byte, 3<<20)
+		copy(snapshot, lease.New(lease.Config{}).Snapshot(nil)) // The journal checks its version.
+		testcheck.Must(s.t, log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, snapshot))
 		testcheck.Must(s.t, (<-acks).Err)
 		testcheck.Must(s.t, log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, nil))
 		testcheck.Must(s.t, (<-acks).Err)

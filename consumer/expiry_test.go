@@ -155,7 +155,7 @@ func TestExpiredBacklogIsSkipped(t *testing.T) {
 	testsize.Large(t)
 	const count = 800
 	for _, young := range [][]string{nil, {"young"}} {
-		bubble(t, 1, func(t *testing.T, s *stack) {
+		bubbleWithoutBlobs(t, func(t *testing.T, s *stack) {
 			for part := range slices.Chunk(numbered(strings.Repeat(".", 32<<10), count), 50) {
 				s.write(0, plain(part...)...)
 			}

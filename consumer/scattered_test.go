@@ -104,7 +104,7 @@ func TestRestartWithScatteredMessages(t *testing.T) {
 // messages between them are skipped.
 func TestCrashSkipsFinishedBytes(t *testing.T) {
 	testsize.Large(t)
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubbleWithoutBlobs(t, func(t *testing.T, s *stack) {
 		s.scatter(false, 200, 100_000)
 		s.write(0, plain("waits")...)
 		s.crash()

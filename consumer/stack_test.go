@@ -56,6 +56,18 @@ func bubbleIn(t *testing.T, m mode, partitions int64, test func(t *testing.T, s 
 	m.run(t, withStack(partitions, test, change...))
 }
 
+// bubbleWithoutBlobs is bubble with one partition on the embedded server. It is for tests that count the
+// messages which the gateway asks for, because a cluster returns whole blobs whatever it is asked.
+func bubbleWithoutBlobs(t *testing.T, test func(t *testing.T, s *stack)) {
+	t.Helper()
+	inEachMode(t, func(t *testing.T, m mode) {
+		s := openAs(t, vfs.NewCrashableMem(), testserver.NoProfile, m.apply)
+		defer s.close()
+		s.createTopic(topic, 1)
+		test(t, s)
+	})
+}
+
 func withStack(partitions int64, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) func(*testing.T, mode) {
 	return func(t *testing.T, m mode) {
 		s := open(t, vfs.NewCrashableMem(), append([]func(*consumer.Options){m.apply}, change...)...)
