@@ -26,7 +26,9 @@ type shardPolls struct {
 	stalled shardSet
 	shards  []shardHistory
 	next    int       // where the rotation continues
-	waiting list.List // of *poll
+	waiting list.List // of *poll, in order of arrival
+	// arrivals counts the receives that have waited.
+	arrivals uint64
 }
 
 type shardHistory struct {
@@ -79,13 +81,29 @@ func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 			return shard, true
 		}
 	}
-	if p.place == nil && p.waited {
-		p.place = s.waiting.PushFront(p)
-	} else if p.place == nil {
-		p.place = s.waiting.PushBack(p)
-		p.waited = true
-	}
+	s.enlist(p)
 	return 0, false
+}
+
+// enlist puts p into the waiting list. Several receives can be woken together, and come back in any order, so
+// each returns to the place of its first arrival. s.mu is held.
+func (s *shardPolls) enlist(p *poll) {
+	if p.place != nil {
+		return
+	}
+	if p.arrival == 0 {
+		s.arrivals++
+		p.arrival = s.arrivals
+		p.place = s.waiting.PushBack(p)
+		return
+	}
+	for e := s.waiting.Front(); e != nil; e = e.Next() {
+		if other, _ := e.Value.(*poll); other.arrival > p.arrival {
+			p.place = s.waiting.InsertBefore(p, e)
+			return
+		}
+	}
+	p.place = s.waiting.PushBack(p)
 }
 
 // unlist takes p out of the waiting list. s.mu is held.

@@ -42,7 +42,7 @@ type poll struct {
 	results                chan shardResult
 	woken                  chan struct{}
 	place                  *list.Element // in polls.waiting, whose lock guards it
-	waited                 bool
+	arrival                uint64        // its number in polls.arrivals; 0 until it has waited
 }
 
 type shardResult struct {
