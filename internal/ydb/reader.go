@@ -281,7 +281,7 @@ func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messa
 	}
 	r.filtering = false
 	r.advance(messages[len(messages)-1].Offset + 1)
-	r.overdrawn.Store(cost >= BacklogBytes)
+	r.noteCost(cost)
 	return messages, cost
 }
 

@@ -32,7 +32,7 @@ func (r *Reader) throttled(silence time.Duration) bool {
 		return false
 	}
 	inDebt := r.req.InDebt != nil && r.req.InDebt()
-	if inDebt || (r.behind() && TimeoutsOf(r.stream).abandonedReads(r.partitionKey()) >= maxAbandoned) {
+	if inDebt || (r.behind() && TimeoutsOf(r.stream).signsOfDebt(r.partitionKey()) >= maxAbandoned) {
 		r.overdrawn.Store(true) // The debt can outlast the memory of its cause.
 	}
 	if !r.overdrawn.Load() && !r.mayReadMuch() {
@@ -63,10 +63,19 @@ func (r *Reader) noteSize(held retention) {
 	}
 }
 
+// noteCost records whether a response may have overdrawn the read quota, which all sessions of the partition share.
+func (r *Reader) noteCost(bytes int64) {
+	large := bytes >= BacklogBytes
+	r.overdrawn.Store(large)
+	if large {
+		TimeoutsOf(r.stream).noteDebt(r.partitionKey(), maxAbandoned)
+	}
+}
+
 // abandon ends a session that does not respond.
 func (r *Reader) abandon() {
 	if r.credit.Load() > 0 && r.behind() {
-		TimeoutsOf(r.stream).noteAbandonedRead(r.partitionKey())
+		TimeoutsOf(r.stream).noteDebt(r.partitionKey(), 1)
 	}
 	r.cancel()
 }
@@ -97,41 +106,43 @@ type partitionKey struct {
 
 func (r *Reader) partitionKey() partitionKey { return partitionKey{r.req.Path, r.req.Partition} }
 
-// abandonments counts the abandoned reads of each partition, while they are less than suspectFor apart.
-type abandonments struct {
+// debts counts the signs that the read quota of a partition is overdrawn, while they are less than suspectFor
+// apart. An abandoned read counts once, and a large response counts maxAbandoned times.
+type debts struct {
 	mu     sync.Mutex
-	recent map[partitionKey]abandonment
+	recent map[partitionKey]debt
 }
 
-type abandonment struct {
-	count int
+type debt struct {
+	signs int
 	last  time.Time
 }
 
-func (a abandonment) expired() bool { return time.Since(a.last) >= suspectFor }
+func (d debt) expired() bool { return time.Since(d.last) >= suspectFor }
 
-func (t *Timeouts) noteAbandonedRead(key partitionKey) {
+func (t *Timeouts) noteDebt(key partitionKey, signs int) {
 	if t == nil {
 		return
 	}
 	t.reads.mu.Lock()
 	defer t.reads.mu.Unlock()
 	if t.reads.recent == nil {
-		t.reads.recent = make(map[partitionKey]abandonment)
+		t.reads.recent = make(map[partitionKey]debt)
 	}
-	maps.DeleteFunc(t.reads.recent, func(_ partitionKey, a abandonment) bool { return a.expired() })
-	t.reads.recent[key] = abandonment{count: t.reads.recent[key].count + 1, last: time.Now()}
+	if t.reads.recent[key].expired() {
+		maps.DeleteFunc(t.reads.recent, func(_ partitionKey, d debt) bool { return d.expired() })
+	}
+	t.reads.recent[key] = debt{signs: min(t.reads.recent[key].signs+signs, maxAbandoned), last: time.Now()}
 }
 
-// abandonedReads returns the count of a partition.
-func (t *Timeouts) abandonedReads(key partitionKey) int {
+func (t *Timeouts) signsOfDebt(key partitionKey) int {
 	if t == nil {
 		return 0
 	}
 	t.reads.mu.Lock()
 	defer t.reads.mu.Unlock()
-	if a := t.reads.recent[key]; !a.expired() {
-		return a.count
+	if d := t.reads.recent[key]; !d.expired() {
+		return d.signs
 	}
 	return 0
 }

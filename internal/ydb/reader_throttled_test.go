@@ -68,6 +68,25 @@ func TestThirdSilentSessionIsKept(t *testing.T) {
 	})
 }
 
+func TestSmallReadWaitsForTheDebtOfAnotherSession(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		f.writeMany(1, make([]byte, ydb.BacklogBytes))
+		f.writeMany(20, []byte("x"))
+		_, _, err := f.open(ydb.ReadRequest{Offset: 3, Credit: 1}).Read()
+		if err != nil {
+			t.Fatal(err)
+		}
+		reader := f.open(ydb.ReadRequest{Offset: 23})
+		f.control.Silence("StreamRead", "")
+		reader.Grant(1)
+		began := time.Now()
+		_, _, err = reader.Read()
+		if took := time.Since(began); !errors.Is(err, ydb.ErrNoResponse) || took < time.Minute {
+			t.Errorf("%v after %v, want ErrNoResponse after a minute", err, took)
+		}
+	})
+}
+
 // The session was opened before the backlog was written, so only the size of a response shows it.
 func TestLargeResponseSuggestsThrottling(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {

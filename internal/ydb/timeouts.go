@@ -26,7 +26,7 @@ const (
 // a nil *Timeouts suspects no session.
 type Timeouts struct {
 	last  atomic.Pointer[time.Time]
-	reads abandonments
+	reads debts
 }
 
 type timeoutsKey struct{}
