@@ -86,7 +86,12 @@ func open(t testing.TB, fs vfs.FS, change ...func(*consumer.Options)) *stack {
 // openAs starts a server with a cluster profile, and a consumer.
 func openAs(t testing.TB, fs vfs.FS, profile topicd.Profile, change ...func(*consumer.Options)) *stack {
 	t.Helper()
-	return openWith(t, topicd.Options{FS: fs, Profile: profile, EnforceQuota: profile == topicd.ProfileCloud}, change...)
+	options := topicd.Options{FS: fs, Profile: profile}
+	if profile == topicd.ProfileCloud {
+		options.EnforceQuota = true
+		options.BlobBytes = 1 << 20 // The takeover tests scale their backlog down by 15, and the blobs by 8.
+	}
+	return openWith(t, options, change...)
 }
 
 // openWith starts a server with the given options, and a consumer.
