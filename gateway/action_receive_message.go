@@ -49,7 +49,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		s.freeBody(c, r)
 	}
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
-	// Whatever can wait comes before the receive, because a lease that has expired can no longer be undone.
+	// Calls that can block come before the receive, because an expired lease cannot be returned uncounted.
 	partitions, err := s.partitionsFor(timed, q, r)
 	if err != nil {
 		return nil, err

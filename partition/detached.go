@@ -18,7 +18,7 @@ var errDetached = fmt.Errorf("still waiting for the server: %w", context.Deadlin
 // Openings and reads wait for a quota. One that was repeated would lose its place in the server's queue,
 // and the server would charge both reads. It is not safe for concurrent use.
 type detached[T any] struct {
-	// cancel ends the context of the operation. Whoever receives the result must call it eventually.
+	// cancel ends the context of the operation. The receiver of the result must call it.
 	cancel  context.CancelFunc
 	done    chan struct{} // closed when result and err are set
 	resumed chan struct{} // closed when a caller returns; nil unless the operation is detached

@@ -45,7 +45,7 @@ func (l *Listener) Dial(ctx context.Context) (net.Conn, error) {
 	case l.conns <- server:
 		return client, nil
 	case <-l.done:
-		return nil, fmt.Errorf("%w: nobody listens", net.ErrClosed)
+		return nil, fmt.Errorf("%w: the listener is closed", net.ErrClosed)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
