@@ -1,0 +1,65 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/retry"
+)
+
+// MoveOut moves up to most visible messages to a target: TargetSources, or TargetOf another queue.
+// It returns once the messages are durably in the target and removed from this queue. A result of
+// 0 without an error means that no message is visible.
+//
+// It returns ErrQueueGone if a target does not exist, and *UnmovableError if a target rejects a
+// message. Those messages stay, and moved counts the others. After ErrUnavailable, some messages
+// may have been moved.
+func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int, err error) {
+	for deadline := time.Now().Add(countedWait); ; {
+		if moved, err = q.moveOut(ctx, target, most); moved > 0 || err != nil || time.Now().After(deadline) {
+			return moved, err
+		}
+		// Messages may still be loading if the queue was just opened or has a long backlog.
+		// Messages that wait for an in-flight message of their FIFO group also count as
+		// visible, so the wait is bounded.
+		counts, err := q.Counts(ctx)
+		if err != nil || counts.Visible == 0 {
+			return 0, err
+		}
+		if !retry.Wait(ctx, countedInterval, nil) {
+			return 0, ErrUnavailable
+		}
+	}
+}
+
+func (q *Queue) moveOut(ctx context.Context, target uint64, most int) (moved int, err error) {
+	owners, err := q.assignment.ready(ctx)
+	if err != nil {
+		return 0, err
+	}
+	rejected := 0
+	var rejection error
+	for _, o := range owners {
+		if moved+rejected >= most {
+			break
+		}
+		c := newCall(lease.Input{Kind: lease.MoveOut, Max: most - moved - rejected, Target: target})
+		if err := o.do(ctx, c); err != nil {
+			return moved, err
+		}
+		moved += c.moves - c.rejected
+		rejected += c.rejected
+		if c.rejection != nil {
+			rejection = c.rejection
+		}
+	}
+	switch {
+	case rejected > 0 && rejection != nil && !errors.Is(rejection, errNoTarget):
+		return moved, &UnmovableError{rejection}
+	case rejected > 0:
+		return moved, ErrQueueGone
+	}
+	return moved, nil
+}
