@@ -215,7 +215,7 @@ func (l *levelWatch) observe(p topicd.Passing) topicd.Fault {
 	for _, m := range request.GetWriteRequest().GetMessages() {
 		data := m.GetData()
 		switch {
-		case p.Path == simCatalog && bytes.Contains(data, []byte(`"protocol":4`)):
+		case p.Path == simCatalog && bytes.Contains(data, fmt.Appendf(nil, `"protocol":%d`, format.Latest)):
 			l.raised = true
 			if !l.old.dead.Load() {
 				l.w.t.Errorf("the level was raised while %s was running", l.old.name)

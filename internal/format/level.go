@@ -18,6 +18,8 @@ const (
 	// Cursors (28a8a19) adds subscriptions that are cursors, shards, moves that are written in
 	// lanes, replays, and actions on single messages.
 	Cursors Level = 4
+	// Ranges adds the ranges of offsets that a purge, a replay or a block of deliveries covers.
+	Ranges Level = 5
 )
 
 const (
@@ -27,7 +29,7 @@ const (
 	// Latest is the highest level that this build supports.
 	Latest Level = LatestNumber
 	// LatestNumber is Latest as an untyped constant.
-	LatestNumber = 4
+	LatestNumber = 5
 )
 
 // Permit returns a *TooLowError unless a deployment at level l may use something that needs the
