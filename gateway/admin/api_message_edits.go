@@ -16,14 +16,7 @@ func (a *queueAPI) registerEdits(r *mux.Router, editor Editor) {
 	for _, action := range operator.Actions() {
 		r.HandleFunc(queue+"/"+action.Route(), a.serve(a.change(editor, edit(action.Name)))).Methods(http.MethodPost)
 	}
-	r.HandleFunc(queue+"/replays", a.serve(a.change(editor, startReplay))).Methods(http.MethodPost)
-	r.HandleFunc(queue+"/replays/{id}", a.serve(a.change(editor, cancelReplay))).Methods(http.MethodDelete)
-	r.HandleFunc(queue+"/{list:replays}", a.serve(a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
-		if _, err := parameters(r); err != nil {
-			return nil, err
-		}
-		return editor.Replays(ctx, name)
-	})))
+	a.registerReplays(r, editor)
 }
 
 // changeHandler changes the queue record.Resource, and completes the audit record unless the
@@ -64,27 +57,4 @@ func edit(action string) changeHandler {
 		e.Audit(record, result, err)
 		return result, err
 	}
-}
-
-func startReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
-	query, p := messageQuery(r, "to", "all", "rate")
-	request := ReplayRequest{MessageQuery: query, To: p.values.Get("to"), Rate: int(p.integer("rate", 0, MaxReplayRate)), All: p.bool("all")}
-	if p.err != nil {
-		return nil, p.err
-	}
-	started, err := editor.StartReplay(ctx, record.Resource, request)
-	request.Audit(record, started, err)
-	return started, err
-}
-
-func cancelReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
-	if _, err := parameters(r); err != nil {
-		return nil, err
-	}
-	id := mux.Vars(r)["id"]
-	replay, err := editor.CancelReplay(ctx, record.Resource, id)
-	record.Action = "CancelReplay"
-	record.Detail = "replay " + id
-	auditOutcome(record, err)
-	return replay, err
 }
