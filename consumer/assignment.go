@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -130,7 +131,7 @@ func (a *assignment) isDeleted(ctx context.Context) bool {
 		defer a.mu.Unlock()
 		a.updateCache()
 		gone = isGone(a.err) || errors.Is(a.final, ErrQueueGone)
-		return gone || a.final != nil || len(a.served) > 0
+		return gone || a.final != nil || len(a.served) > 0 || a.allCorrupt()
 	}) && gone
 }
 
@@ -143,7 +144,7 @@ func (a *assignment) stopped() error {
 
 // ready waits until every partition of the queue is served or known to be broken
 // and returns those that are served. It fails with ErrQueueGone, or with
-// ErrUnavailable when ctx ends first or no partition is served.
+// ErrUnavailable when ctx ends first or no partition is served. That error is ErrBroken if a retry is useless.
 func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
 	if s := a.settled.Load(); s != nil {
 		return s.served, nil
@@ -159,6 +160,8 @@ func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
 			err = ErrQueueGone
 		case !a.complete:
 			return false
+		case a.allCorrupt():
+			err = ErrBroken
 		case len(a.served) == 0:
 			err = ErrUnavailable
 		default:
@@ -284,6 +287,17 @@ func (a *assignment) allServed() bool {
 		}
 	}
 	return true
+}
+
+// allCorrupt reports whether there are owners, and each has found its journal corrupt. Other failures
+// do not count, because the owner's next attempt may succeed. a.mu is held.
+func (a *assignment) allCorrupt() bool {
+	for _, o := range a.owners {
+		if !errors.Is(o.broken(), journal.ErrDamaged) {
+			return false
+		}
+	}
+	return len(a.owners) > 0
 }
 
 // wrote records that a send was acknowledged at offset, with its deduplication ID on a FIFO queue.

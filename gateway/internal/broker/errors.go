@@ -94,7 +94,7 @@ func Classify(err error) (class Class, details []any) {
 		return EntryRejected, nil
 	case is(catalog.ErrInvalidName):
 		return InvalidName, nil
-	case retryable(err), is(catalog.ErrUnavailable, partition.ErrDenied, consumer.ErrInDoubt, ErrNotUpgraded, context.DeadlineExceeded, context.Canceled):
+	case retryable(err), is(catalog.ErrUnavailable, partition.ErrDenied, consumer.ErrBroken, consumer.ErrInDoubt, ErrNotUpgraded, context.DeadlineExceeded, context.Canceled):
 		return Unavailable, nil
 	}
 	return Internal, nil

@@ -104,3 +104,11 @@ func TestFullDiskIsForwarded(t *testing.T) {
 		t.Errorf("%v has class %v", err, class)
 	}
 }
+
+func TestBrokenShardIsForwardedAndNotRetried(t *testing.T) {
+	t.Parallel()
+	err := decodeError(encodeError(fmt.Errorf("receiving: %w", consumer.ErrBroken)))
+	if class, _ := Classify(err); !errors.Is(err, consumer.ErrBroken) || class != Unavailable || retryable(err) {
+		t.Errorf("%v has class %v", err, class)
+	}
+}
