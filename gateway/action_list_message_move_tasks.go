@@ -25,10 +25,13 @@ func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListM
 	for _, t := range tasks[:min(most, len(tasks))] {
 		shown := api.MoveTask{
 			Status: string(t.Status), SourceARN: s.broker.ARN(t.Source), Rate: int64(t.Rate),
-			Moved: t.Moved, ToMove: t.ToMove, FailureReason: t.Reason, Started: t.Started,
+			Moved: t.Moved, ToMove: t.ToMove, Started: t.Started,
 		}
 		if t.Destination != "" {
 			shown.DestinationARN = s.broker.ARN(t.Destination)
+		}
+		if t.Status == catalog.TaskFailed {
+			shown.FailureReason = t.Reason
 		}
 		if t.Status == catalog.TaskRunning {
 			shown.TaskHandle = s.taskHandle(&t)

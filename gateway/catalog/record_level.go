@@ -18,7 +18,9 @@ func (r *record) level() format.Level {
 		return r.createLevel()
 	case opTask:
 		return r.Task.level()
-	case opBind, opSet, opTag, opDelete, opDeleted, opForget, opProgress, opCancel, opSnapshot:
+	case opProgress:
+		return r.Task.progressLevel()
+	case opBind, opSet, opTag, opDelete, opDeleted, opForget, opCancel, opSnapshot:
 		return format.Initial
 	case opDiscard, opDropping, opFreed:
 		return format.Peers
@@ -49,6 +51,14 @@ func (r *record) createLevel() format.Level {
 func (t *taskRecord) level() format.Level {
 	if t.Confined || t.Replay != "" {
 		return format.Cursors
+	}
+	return format.Initial
+}
+
+// progressLevel is record.level for a report of progress.
+func (t *taskRecord) progressLevel() format.Level {
+	if t.Status == TaskRunning && t.Reason != "" {
+		return format.Ranges
 	}
 	return format.Initial
 }

@@ -26,6 +26,8 @@ func TestEncodeNeedsTheLevel(t *testing.T) {
 		"move task":    {record{Op: opTask, Task: &taskRecord{}}, format.Settings},
 		"confined":     {record{Op: opTask, Task: &taskRecord{Confined: true}}, format.Cursors},
 		"replay":       {record{Op: opTask, Task: &taskRecord{Replay: "all=1"}}, format.Cursors},
+		"failure":      {record{Op: opProgress, Task: &taskRecord{Status: TaskFailed, Reason: "gone"}}, format.Settings},
+		"trouble":      {record{Op: opProgress, Task: &taskRecord{Status: TaskRunning, Reason: "full"}}, format.Ranges},
 		"upgrade":      {record{Op: opSettings, Protocol: format.Cursors}, format.Settings},
 		"unknown":      {record{Op: "unknown"}, format.Latest + 1},
 	} {

@@ -2,11 +2,13 @@ package movetask
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
 )
 
 const (
@@ -18,8 +20,9 @@ const (
 	// maxAge is AWS's limit on the duration of a task.
 	maxAge = 36 * time.Hour
 
-	reasonGone = "AWS.SimpleQueueService.NonExistentQueue"
-	reasonAge  = "The task did not end within 36 hours."
+	reasonGone  = "AWS.SimpleQueueService.NonExistentQueue"
+	reasonAge   = "The task did not end within 36 hours."
+	troubleDisk = "The server's disk is full. The task continues when space has been freed."
 )
 
 // batch returns the maximum number of messages that a round moves.
@@ -32,7 +35,7 @@ func batch(rate int) int {
 
 // round is the result of one round.
 type round struct {
-	cancelled bool // cancellation was requested before the round, so nothing was moved
+	cancelled bool // a cancellation has prevented or interrupted the round
 	moved     int
 	last      bool // nothing is left, unless err is set
 	err       error
@@ -75,6 +78,14 @@ func decide(rate int, r round) decision {
 
 func pauses() retry.Backoff {
 	return retry.Backoff{First: 100 * time.Millisecond, Last: 5 * time.Second}
+}
+
+// describe returns the trouble of a task whose round has failed and will be retried.
+func describe(err error) string {
+	if ydb.DiskFull(err) {
+		return troubleDisk
+	}
+	return clip("The last attempt failed and is being retried: " + strings.ReplaceAll(err.Error(), "\n", "; "))
 }
 
 // maxReason bounds the reason of a failure, in bytes.

@@ -52,7 +52,7 @@ type Runner struct {
 	wake    chan struct{}
 
 	mu      sync.Mutex
-	running map[string]chan struct{} // by task ID; a send interrupts the delay between rounds
+	running map[string]chan struct{} // by task ID; a send makes the worker check for a cancellation
 }
 
 // New creates a Runner.
@@ -79,8 +79,8 @@ func (r *Runner) Start(ctx context.Context, t catalog.Task) (catalog.Task, error
 	return t, err
 }
 
-// Cancel stops a task after its current round. Errors are those of
-// catalog.CancelTask.
+// Cancel stops a task after its current round, which is interrupted if it lasts two more seconds.
+// Errors are those of catalog.CancelTask.
 func (r *Runner) Cancel(ctx context.Context, source, id string) (catalog.Task, error) {
 	t, err := r.catalog.CancelTask(ctx, source, id)
 	if err == nil {

@@ -7,120 +7,203 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/format"
 	"sqsgate/internal/retry"
 )
 
-// reportTimeout bounds one attempt to report progress.
-const reportTimeout = 10 * time.Second
+const (
+	// reportTimeout bounds one attempt to report progress.
+	reportTimeout = 10 * time.Second
+	// cancelGrace is how long a round may go on after a cancellation. A round that ends by itself has an
+	// exact count.
+	cancelGrace = 2 * time.Second
+)
+
+// worker runs one task. Its fields belong to the goroutine of work.
+type worker struct {
+	*Runner
+	log       *slog.Logger
+	task      catalog.Task
+	interrupt <-chan struct{}
+	rounds    Rounds
+	most      int // messages in a round
+
+	moved    tally
+	cursor   string // after the last round
+	trouble  string // the error of the last round
+	failures int    // consecutive failed rounds
+	reported time.Time
+}
 
 // work moves the messages of a task until the task finishes, ctx ends, or another gateway
 // takes the task over.
 func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, interrupt <-chan struct{}) {
-	log := r.logger.With(slog.String("task", task.ID), slog.String("source", task.Source), slog.String("destination", task.Destination))
-	var moved tally
 	replayer, replays := mover.(Replayer)
 	if task.Replay != "" && !replays {
 		return
 	}
+	w := &worker{Runner: r, task: task, interrupt: interrupt, most: batch(task.Rate)}
+	w.log = r.logger.With(slog.String("task", task.ID), slog.String("source", task.Source), slog.String("destination", task.Destination))
 	resumed := task.Owner != r.owner
-	if resumed {
-		moved.unconfirmed = task.ToMove
-		var ok bool
-		if task, ok = r.report(ctx, log, task, catalog.Progress{Status: catalog.TaskRunning, Moved: task.Moved, Was: task.Owner}); !ok {
-			return
-		}
-		log.LogAttrs(ctx, slog.LevelInfo, "took over move task")
-	}
-	rounds := Rounds(&moveRounds{mover, task})
-	most := batch(task.Rate)
-	if task.Replay != "" {
-		rounds = replayer.OpenReplay(task, resumed)
-		if task.Rate == 0 {
-			most = unlimitedReplay
-		}
-	}
-	defer rounds.Close()
-	moved.confirmed = task.Moved
-	reported := time.Now()
-	failures := 0
-	for {
-		// A cancellation may have come through another gateway.
-		now, active := r.find(task)
-		if !active {
-			return
-		}
-		did := round{cancelled: now.Status == catalog.TaskCancelling}
-		began := time.Now()
-		if !did.cancelled {
-			did.moved, did.last, did.err = rounds.Next(ctx, most)
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		moved.confirmed += int64(did.moved)
-		r.metrics.moved.Add(float64(did.moved))
-		failures++
-		if did.err == nil {
-			failures = 0
-		} else {
-			log.LogAttrs(ctx, slog.LevelWarn, "moving messages failed", slog.Any("error", did.err), slog.Int("failures", failures))
-		}
-		did.failures = failures
-		did.took = time.Since(began)
-		did.age = time.Since(time.UnixMilli(task.Started))
-		next := decide(task.Rate, did)
-		if next.status.Active() {
-			if did.err != nil { // an error that ends the task comes with an exact count
-				moved.unconfirmed += int64(most - did.moved)
-			}
-			if time.Since(reported) >= reportEvery-next.pause {
-				if _, ok := r.report(ctx, log, task, catalog.Progress{Status: next.status, Moved: moved.confirmed, Cursor: rounds.Cursor()}); !ok {
-					return
-				}
-				reported = time.Now()
-			}
-			if !retry.Wait(ctx, next.pause, interrupt) {
-				return
-			}
-			continue
-		}
-		total := moved.final(ctx, log, mover, &task)
-		if _, ok := r.report(ctx, log, task, catalog.Progress{Status: next.status, Moved: total, Reason: next.reason}); ok {
-			log.LogAttrs(ctx, slog.LevelInfo, "move task finished", slog.String("status", string(next.status)),
-				slog.Int64("moved", total), slog.String("reason", next.reason))
-		}
+	if resumed && !w.takeOver(ctx) {
 		return
+	}
+	w.rounds = &moveRounds{mover, w.task}
+	if task.Replay != "" {
+		w.rounds = replayer.OpenReplay(w.task, resumed)
+		if task.Rate == 0 {
+			w.most = unlimitedReplay
+		}
+	}
+	defer w.rounds.Close()
+	w.moved.confirmed = w.task.Moved
+	w.reported = time.Now()
+	end, ok := w.run(ctx)
+	if !ok {
+		return
+	}
+	total := w.moved.final(ctx, w.log, mover, &w.task)
+	if _, ok := w.report(ctx, catalog.Progress{Status: end.status, Moved: total, Reason: end.reason}); ok {
+		w.log.LogAttrs(ctx, slog.LevelInfo, "move task finished", slog.String("status", string(end.status)),
+			slog.Int64("moved", total), slog.String("reason", end.reason))
 	}
 }
 
-// find returns the catalog's record of a task, and whether it is active and owned by this Runner.
-func (r *Runner) find(t catalog.Task) (catalog.Task, bool) {
-	for _, now := range r.catalog.Tasks(t.Source) {
-		if now.ID == t.ID {
-			return now, now.Status.Active() && now.Owner == r.owner
+// takeOver makes this Runner the owner of the task, and reports whether it has succeeded.
+func (w *worker) takeOver(ctx context.Context) bool {
+	task, ok := w.report(ctx, catalog.Progress{Status: catalog.TaskRunning, Moved: w.task.Moved, Was: w.task.Owner})
+	if !ok {
+		return false
+	}
+	w.task = task
+	w.moved.unconfirmed = task.ToMove
+	w.log.LogAttrs(ctx, slog.LevelInfo, "took over move task")
+	return true
+}
+
+// run runs rounds, and returns the decision that ends the task. It returns false if ctx has ended, or the
+// task is no longer this Runner's.
+func (w *worker) run(ctx context.Context) (decision, bool) {
+	for {
+		cancelled, owned := w.status()
+		if !owned {
+			return decision{}, false
+		}
+		did := round{cancelled: cancelled}
+		if !cancelled {
+			did, owned = w.supervise(ctx)
+		}
+		if !owned || ctx.Err() != nil {
+			return decision{}, false
+		}
+		w.record(ctx, &did)
+		next := decide(w.task.Rate, did)
+		// An error that fails the task comes with an exact count.
+		if did.err != nil && next.status != catalog.TaskFailed {
+			w.moved.unconfirmed += int64(w.most - did.moved)
+		}
+		if !next.status.Active() {
+			return next, true
+		}
+		if time.Since(w.reported) >= reportEvery-next.pause && !w.renew(ctx) {
+			return decision{}, false
+		}
+		if !retry.Wait(ctx, next.pause, w.interrupt) {
+			return decision{}, false
 		}
 	}
-	return catalog.Task{}, false
+}
+
+// supervise runs one round. Meanwhile it keeps reporting, so that no other gateway takes the task over. It
+// interrupts the round after a cancellation, or if the task is no longer this Runner's.
+func (w *worker) supervise(ctx context.Context) (did round, owned bool) {
+	roundCtx, stop := context.WithCancel(ctx)
+	defer stop()
+	done := make(chan round, 1)
+	go func() {
+		var r round
+		began := time.Now()
+		r.moved, r.last, r.err = w.rounds.Next(roundCtx, w.most)
+		r.took = time.Since(began)
+		done <- r
+	}()
+	var grace *time.Timer
+	for {
+		select {
+		case did = <-done:
+			did.cancelled = grace != nil && did.err != nil
+			return did, true
+		case <-w.interrupt:
+		case <-time.After(time.Until(w.reported.Add(reportEvery))):
+			if !w.renew(ctx) {
+				stop()
+				return <-done, false
+			}
+		}
+		if cancelled, _ := w.status(); cancelled && grace == nil {
+			grace = time.AfterFunc(cancelGrace, stop)
+			defer grace.Stop()
+		}
+	}
+}
+
+// record adds a round to the worker's state, and completes it for decide.
+func (w *worker) record(ctx context.Context, did *round) {
+	w.moved.confirmed += int64(did.moved)
+	w.metrics.moved.Add(float64(did.moved))
+	w.cursor = w.rounds.Cursor()
+	if did.err == nil {
+		w.failures = 0
+		w.trouble = ""
+	} else if !did.cancelled {
+		w.failures++
+		w.trouble = describe(did.err)
+		w.log.LogAttrs(ctx, slog.LevelWarn, "moving messages failed", slog.Any("error", did.err), slog.Int("failures", w.failures))
+	}
+	did.failures = w.failures
+	did.age = time.Since(time.UnixMilli(w.task.Started))
+}
+
+// status reports whether the task was cancelled, possibly through another gateway, and whether it is active
+// and owned by this Runner.
+func (w *worker) status() (cancelled, owned bool) {
+	for _, now := range w.catalog.Tasks(w.task.Source) {
+		if now.ID == w.task.ID {
+			return now.Status == catalog.TaskCancelling, now.Status.Active() && now.Owner == w.owner
+		}
+	}
+	return false, false
+}
+
+// renew reports the progress of the completed rounds, which renews the task's lease. Its result is that of report.
+func (w *worker) renew(ctx context.Context) bool {
+	p := catalog.Progress{Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.cursor}
+	if w.catalog.Level() >= format.Ranges { // Earlier gateways show any reason as that of a failure.
+		p.Reason = w.trouble
+	}
+	_, ok := w.report(ctx, p)
+	w.reported = time.Now()
+	return ok
 }
 
 // report retries a progress report until it is recorded. It returns false if ctx has ended, or
 // the task has finished or has another owner.
-func (r *Runner) report(ctx context.Context, log *slog.Logger, t catalog.Task, p catalog.Progress) (catalog.Task, bool) {
-	p.Owner = r.owner
+func (w *worker) report(ctx context.Context, p catalog.Progress) (catalog.Task, bool) {
+	p.Owner = w.owner
 	for failures := 0; ; failures++ {
 		once, cancel := context.WithTimeout(ctx, reportTimeout)
-		now, err := r.catalog.ReportTask(once, t, p)
+		now, err := w.catalog.ReportTask(once, w.task, p)
 		cancel()
 		switch {
 		case err == nil:
 			return now, true
 		case errors.Is(err, catalog.ErrNotFound):
-			log.LogAttrs(ctx, slog.LevelInfo, "move task was ended or taken over by another gateway, or its queue is gone")
+			w.log.LogAttrs(ctx, slog.LevelInfo, "move task was ended or taken over by another gateway, or its queue is gone")
 			return catalog.Task{}, false
 		case ctx.Err() != nil:
 			return catalog.Task{}, false
 		}
-		log.LogAttrs(ctx, slog.LevelWarn, "reporting a move task failed", slog.Any("error", err))
+		w.log.LogAttrs(ctx, slog.LevelWarn, "reporting a move task failed", slog.Any("error", err))
 		if !pauses().Wait(ctx, failures) {
 			return catalog.Task{}, false
 		}
