@@ -2,6 +2,7 @@ package gateway_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 type simCopy struct {
 	queue   string
 	written time.Time
+	raw     bool
 	// partition and offset are its position in the SNS topic.
 	partition, offset int64
 }
@@ -54,14 +56,16 @@ func (w *simulation) readCopies(t *simTopic, queue string, byBody map[string]*pu
 	for _, m := range w.readTopic("/local/" + queue) {
 		record := codec.Record{Codec: m.Codec, Data: m.Data}
 		decoded, _ := codec.Encodings{}.Decode(record)
-		p := byBody[string(decoded.Body)]
+		envelope := struct{ Message string }{string(decoded.Body)}
+		raw := json.Unmarshal(decoded.Body, &envelope) != nil
+		p := byBody[envelope.Message]
 		if p == nil {
 			wrong(&publication{message: message{body: string(decoded.Body)}}, "it is a duplicate, or was never published")
 			continue
 		}
 		partition, err := strconv.ParseInt(strings.Split(m.ProducerID, "/")[2], 10, 64)
 		testcheck.Must(w.t, err)
-		copies[p] = append(copies[p], simCopy{queue, time.UnixMilli(m.WriteTime), partition, m.SeqNo - 1})
+		copies[p] = append(copies[p], simCopy{queue, time.UnixMilli(m.WriteTime), raw, partition, m.SeqNo - 1})
 		switch before := latest[p.group]; {
 		case !t.FIFO:
 		case before != nil && p.send.verdict == done && p.send.over(before.send.from):
@@ -100,6 +104,7 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 		case len(list) == 1:
 			w.checkCopy(t, s, p, list[0], mustHave, wrong)
 		case !mustHave:
+		case p.crowded && s.deadLetters == "" && s.uncopied != "dropped": // its queue has rejected it
 		case s.uncopied == "dropped", s.uncopied == "expired" && mayExpire:
 			uncopied++
 		default:
@@ -119,14 +124,16 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 func (w *simulation) checkCopy(t *simTopic, s *audited, p *publication, c simCopy, mustHave bool, wrong func(*publication, string, ...any)) {
 	age, dead := c.written.Sub(p.send.from.at)+time.Millisecond, c.queue == s.deadLetters
 	switch {
-	case dead && s == t.expiring && age < simExpiry:
+	case !dead && p.crowded && c.raw:
+		wrong(p, "it was delivered with %d message attributes", simCrowd)
+	case dead && s == t.expiring && !p.crowded && age < simExpiry:
 		wrong(p, "it has expired after %v", age)
-	case dead && s == t.small && p.padding < simSmall:
-		wrong(p, "it is a dead letter, although it fits into the queue")
+	case dead && s == t.picky && !p.crowded:
+		wrong(p, "it is a dead letter, although the queue accepts it")
 	case p.within > 0 && s != t.blocked && s != t.expiring && c.written.Sub(p.send.to.at) > p.within:
 		wrong(p, "it was delivered after %v, while other queues were blocked", c.written.Sub(p.send.to.at))
 	}
-	if dead && s == t.expiring {
+	if dead && s == t.expiring && !p.crowded {
 		w.hit("leave a publication expired", 1)
 	}
 	// A cursor is durable only after its copies are, so no commit may precede them.

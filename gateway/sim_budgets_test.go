@@ -29,7 +29,7 @@ func (w *simulation) watchBudgets(ctx context.Context) {
 	readers, lanes := make(map[string]int), make(map[string]int)
 	for _, t := range w.topics {
 		readers[t.Entry.Topic] = simReaders
-		for _, s := range []*audited{t.filtered, t.small, t.blocked, t.expiring} {
+		for _, s := range []*audited{t.filtered, t.picky, t.blocked, t.expiring} {
 			lanes["/local/"+s.queue] = simLanes
 		}
 	}

@@ -36,13 +36,7 @@ type simFault struct {
 
 // disturb injects every kind of fault in random order, repeats those that did not hit, and repairs all of them.
 func (w *simulation) disturb() {
-	w.control.OnOverdueBy(testserver.OverdueLimits(simOverdue), func(what string) {
-		// A change of their attributes opens these queues. Nobody receives from them, and the
-		// reader of an unused queue does not probe its session.
-		if !strings.HasPrefix(what, "StreamRead of /local/small") {
-			w.t.Error(what)
-		}
-	})
+	w.control.OnOverdueBy(testserver.OverdueLimits(simOverdue), func(what string) { w.t.Error(what) })
 	deck := slices.Concat(w.processFaults(), w.processFaults(), w.networkFaults(), w.topicFaults(), w.callFaults(), w.membershipFaults(), w.staleFaults(), w.descriptionFaults())
 	pace := time.Duration(1+w.faults.IntN(4)) * time.Second
 	for round := range simRounds {

@@ -17,8 +17,8 @@ import (
 const (
 	// simExpiry is the shortest MessageRetentionPeriod.
 	simExpiry = time.Minute
-	// simSmall is a MaximumMessageSize that padded publications exceed.
-	simSmall = 1024
+	// simCrowd is a number of message attributes that raw delivery rejects.
+	simCrowd = 11
 )
 
 // simKinds are the values of the attribute "kind" of ordinary publications.
@@ -52,7 +52,7 @@ func policyOf(kinds []string) string {
 type simAudits struct {
 	filtered *audited // its filter changes at random
 	rare     *audited // it matches only the publications of faults, which widen its filter
-	small    *audited // its queue rejects large publications
+	picky    *audited // it has a dead-letter queue for the publications that raw delivery rejects
 	blocked  *audited // its queue is blocked most of the time
 	expiring *audited // its queue is blocked for longer than its retention
 	late     *audited // it is subscribed under load
@@ -97,8 +97,7 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 	}
 	t.filtered = subscribe(&audited{queue: create("filtered")}, simKinds[:1])
 	t.rare = subscribe(&audited{queue: create("rare")}, []string{"none"})
-	t.small = subscribe(&audited{queue: create("small"), deadLetters: create("large")}, nil)
-	m.call("SetQueueAttributes", object{"QueueUrl": m.url4(t.small.queue), "Attributes": object{"MaximumMessageSize": fmt.Sprint(simSmall)}})
+	t.picky = subscribe(&audited{queue: create("picky"), deadLetters: create("rejected")}, nil)
 	t.blocked = subscribe(&audited{queue: create("blocked")}, nil)
 	t.expiring = &audited{queue: create("expiring"), uncopied: "expired"}
 	if w.faults.IntN(2) == 0 {
@@ -108,7 +107,7 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 	subscribe(&audited{queue: t.nameFor("missing"), uncopied: "dropped"}, simKinds[2:])
 	t.late = &audited{queue: create("late")}
 	t.all = append(t.all, t.late)
-	w.paths["subscribed queue"] = append(w.paths["subscribed queue"], "/local/"+t.small.queue, "/local/"+t.small.deadLetters)
+	w.paths["subscribed queue"] = append(w.paths["subscribed queue"], "/local/"+t.picky.queue, "/local/"+t.picky.deadLetters)
 }
 
 // subscribeAt sends a Subscribe request, which may repeat an earlier one.
@@ -193,7 +192,7 @@ func (w *simulation) behindOwner(hit func(int), change func(m *fleetMember, t *s
 		return
 	}
 	w.behind(owner, hit, func() bool {
-		if !change(m, t, kind) || !w.publishOnce(m, t, kind, kind, 0) {
+		if !change(m, t, kind) || !w.publishOnce(m, t, kind, shape{kind: kind}) {
 			return false
 		}
 		return rest(context.Background(), 1500*time.Millisecond)
@@ -216,7 +215,7 @@ func (w *simulation) subscribeNew(m *fleetMember, t *simTopic, name string) bool
 }
 
 // interruptDelivery kills the owner of a topic while publications are in queues, but not yet acknowledged.
-// Before the retry, those queues split, and a dead letter comes to fit into its queue. Random faults
+// Before the retry, those queues split, and a dead letter becomes acceptable to its queue. Random faults
 // rarely hit that moment.
 func (w *simulation) interruptDelivery() {
 	t := w.topics[w.faults.IntN(len(w.topics))]
@@ -228,6 +227,10 @@ func (w *simulation) interruptDelivery() {
 	if owner == nil {
 		return
 	}
+	defer func() {
+		rest(context.Background(), 3*time.Second) // for the retry
+		w.setRaw(m, t.picky, true)
+	}()
 	var held atomic.Int64
 	w.control.OnHit(func(h topicd.Hit) {
 		if h.Fault == "HoldAcks" {
@@ -235,15 +238,20 @@ func (w *simulation) interruptDelivery() {
 		}
 	})
 	defer w.control.OnHit(w.serverHit)
-	for _, queue := range []string{w.queues[1].name, t.filtered.queue, t.small.deadLetters} {
+	for _, queue := range []string{w.queues[1].name, t.filtered.queue, t.picky.deadLetters} {
 		defer w.control.HoldAcks("/local/" + queue)()
 	}
-	w.publishOnce(m, t, w.fresh("interrupted"), simKinds[0], 2*simSmall)
+	w.publishOnce(m, t, w.fresh("interrupted"), shape{kind: simKinds[0], crowded: true})
+	w.publishOnce(m, t, w.fresh("interrupted"), shape{kind: simKinds[0], padding: 2 << 10})
 	rest(context.Background(), 2*time.Second)
 	w.splitTopic("/local/" + t.filtered.queue)
-	w.setAttribute(m, simulated{name: t.small.queue, url: m.url4(t.small.queue)}, "MaximumMessageSize", 4*simSmall)
+	w.setRaw(m, t.picky, false)
 	w.kill(owner)
 	w.hit("interrupt a delivery", int(held.Load()))
+}
+
+func (w *simulation) setRaw(m *fleetMember, s *audited, raw bool) {
+	w.mustDo(w.snsAt(m, "SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", "RawMessageDelivery", "AttributeValue", fmt.Sprint(raw)))
 }
 
 // counted returns how often all gateways together, dead ones included, have counted an outcome.
@@ -259,9 +267,20 @@ func (w *simulation) counted(t topics.Topic, s *audited, outcome string) (n int6
 	return n
 }
 
-// padding returns the parameters of an attribute of the given size.
-func padding(bytes int) []string {
-	return stringAttribute(2, "padding", strings.Repeat("x", max(1, bytes)))
+// shape describes the message attributes of a publication.
+type shape struct {
+	kind    string
+	padding int  // bytes
+	crowded bool // it has simCrowd attributes, so only a dead-letter queue or an envelope can hold it
+}
+
+// attributes returns the parameters of a Publish request.
+func (s shape) attributes() []string {
+	in := slices.Concat(stringAttribute(1, "kind", s.kind), stringAttribute(2, "padding", strings.Repeat("x", max(1, s.padding))))
+	for n := 3; s.crowded && n <= simCrowd; n++ {
+		in = append(in, stringAttribute(n, fmt.Sprint("extra", n), "x")...)
+	}
+	return in
 }
 
 func stringAttribute(n int, name, value string) []string {

@@ -47,16 +47,18 @@ func (w *simulation) subscribeQueues() {
 // publication is a message of an SNS topic.
 type publication struct {
 	message
-	kind    string
-	padding int
-	within  time.Duration // if set, how long its delivery may take
-	copies  []*message    // in the queues that have consumers
+	shape
+	within time.Duration // if set, how long its delivery may take
+	copies []*message    // in the queues that have consumers
 }
 
 // expectPublication registers a message that is about to be published, and returns the parameters of its request.
-func (w *simulation) expectPublication(t *simTopic, body, group, kind string, pad int) (*publication, []string) {
-	p := &publication{message: message{group: group, body: body}, kind: kind, padding: pad}
+func (w *simulation) expectPublication(t *simTopic, body, group string, s shape) (*publication, []string) {
+	p := &publication{message: message{group: group, body: body}, shape: s}
 	for _, q := range t.queues {
+		if s.crowded {
+			break
+		}
 		m := &message{queue: q.name, fifo: q.fifo, group: group, body: body}
 		w.h.expect(m)
 		p.copies = append(p.copies, m)
@@ -64,7 +66,7 @@ func (w *simulation) expectPublication(t *simTopic, body, group, kind string, pa
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	t.published = append(t.published, p)
-	in := slices.Concat([]string{"TopicArn", topicPrefix + t.Name, "Message", body}, stringAttribute(1, "kind", kind), padding(pad))
+	in := slices.Concat([]string{"TopicArn", topicPrefix + t.Name, "Message", body}, s.attributes())
 	if t.FIFO {
 		in = append(in, "MessageGroupId", group, "MessageDeduplicationId", body)
 	}
@@ -81,8 +83,8 @@ func (w *simulation) sent(p *publication) {
 }
 
 // publishOnce publishes a message in a group of its own, and reports whether it was acknowledged.
-func (w *simulation) publishOnce(m *fleetMember, t *simTopic, body, kind string, pad int) bool {
-	p, in := w.expectPublication(t, body, body, kind, pad)
+func (w *simulation) publishOnce(m *fleetMember, t *simTopic, body string, s shape) bool {
+	p, in := w.expectPublication(t, body, body, s)
 	w.exchangeAt(context.Background(), m, &p.send, "Publish", m.clientSNS("Publish", in...))
 	w.sent(p)
 	return p.send.verdict == done
@@ -91,10 +93,12 @@ func (w *simulation) publishOnce(m *fleetMember, t *simTopic, body, kind string,
 // publish publishes messages one after another. It retries FIFO messages until it gets a response, and
 // sometimes repeats them through SNS or the Topic API.
 func (c *simClient) publish(ctx context.Context, t *simTopic) {
-	// The sizes are below and above simSmall, and the last one is too large for the dispatcher to filter.
-	pads := []int{0, 0, 0, 2 * simSmall, 9 * simSmall}
+	// The last size is too large for the dispatcher to filter.
+	pads := []int{0, 0, 0, 2 << 10, 9 << 10}
 	for n := 0; rest(ctx, time.Duration(c.rnd.IntN(1200))*time.Millisecond); n++ {
-		p, in := c.w.expectPublication(t, fmt.Sprintf("%s-%d", t.Name, n), fmt.Sprint(t.Name, n%3), simKinds[c.rnd.IntN(len(simKinds))], pads[c.rnd.IntN(len(pads))])
+		s := shape{kind: simKinds[c.rnd.IntN(len(simKinds))], padding: pads[c.rnd.IntN(len(pads))]}
+		s.crowded = t.picky != nil && c.rnd.IntN(4) == 0
+		p, in := c.w.expectPublication(t, fmt.Sprintf("%s-%d", t.Name, n), fmt.Sprint(t.Name, n%3), s)
 		id := c.w.publish(c.rnd, &p.send, in)
 		for tries := 0; t.FIFO && (id == "" && tries < 20 || tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
@@ -148,7 +152,7 @@ func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
 	t := w.topics[rnd.IntN(len(w.topics))]
 	paths := []string{
 		w.topics[0].Entry.Topic, w.topics[1].Entry.Topic,
-		"/local/" + w.queues[1].name, "/local/" + w.queues[2].name, "/local/" + t.small.queue, "/local/" + t.blocked.queue,
+		"/local/" + w.queues[1].name, "/local/" + w.queues[2].name, "/local/" + t.picky.queue, "/local/" + t.blocked.queue,
 	}
 	for _, i := range rnd.Perm(len(paths)) {
 		if !rest(ctx, time.Duration(rnd.IntN(14_000))*time.Millisecond) {
@@ -181,7 +185,7 @@ func (w *simulation) probeDelivery() {
 		within = time.Second
 	}
 	for _, t := range w.topics {
-		if w.publishOnce(w.all[0], t, w.fresh("probe"), simKinds[0], 0) {
+		if w.publishOnce(w.all[0], t, w.fresh("probe"), shape{kind: simKinds[0]}) {
 			t.published[len(t.published)-1].within = within
 		}
 	}
