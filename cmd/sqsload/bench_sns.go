@@ -48,7 +48,7 @@ func (c *benchCommand) fanOut(ctx context.Context, _ *streams, b *report.Bench) 
 		}
 	}
 	b.FanOut = rows
-	return nil
+	return c.lagging(ctx, b)
 }
 
 // fanOutRun is a server with the topic and the queues of one row.

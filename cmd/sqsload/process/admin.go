@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,6 +31,9 @@ func (s *Server) Sessions(ctx context.Context) (int64, error) {
 	return s.Metric(ctx, "sqsgate_topicd_sessions")
 }
 
+// ErrNoMetric means that the server has no such series, or not yet.
+var ErrNoMetric = errors.New("the server has no metric")
+
 // Metric returns the sum of a counter or gauge over all its labels. A name with labels selects one series.
 func (s *Server) Metric(ctx context.Context, name string) (int64, error) {
 	metrics, err := s.get(ctx, "/metrics")
@@ -50,7 +54,7 @@ func (s *Server) Metric(ctx context.Context, name string) (int64, error) {
 		found = true
 	}
 	if !found {
-		return 0, fmt.Errorf("the server has no metric %s", name)
+		return 0, fmt.Errorf("%w %s", ErrNoMetric, name)
 	}
 	return int64(total), nil
 }
@@ -74,6 +78,21 @@ func (s *Server) Search(ctx context.Context, queue, text, pageToken string) (sca
 		return 0, "", fmt.Errorf("reading a page of queue %s: %w", queue, err)
 	}
 	return page.Scanned, page.Next, nil
+}
+
+// Partitions returns the number of a queue's partitions, including those that have split.
+func (s *Server) Partitions(ctx context.Context, queue string) (int, error) {
+	response, err := s.get(ctx, "/api/queues/"+url.PathEscape(queue))
+	if err != nil {
+		return 0, err
+	}
+	var described struct {
+		Partitions []json.RawMessage `json:"partitions"`
+	}
+	if err := json.Unmarshal(response, &described); err != nil {
+		return 0, fmt.Errorf("reading the partitions of queue %s: %w", queue, err)
+	}
+	return len(described.Partitions), nil
 }
 
 // LiveBytes runs the server's garbage collector, and returns the size of its heap and stacks.

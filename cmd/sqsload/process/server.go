@@ -79,6 +79,18 @@ func (s *Server) Restart(ctx context.Context) error {
 	return nil
 }
 
+// Pause stops the server's process for a time, as a stalled machine would.
+func (s *Server) Pause(d time.Duration) error {
+	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		return fmt.Errorf("pausing the server: %w", err)
+	}
+	time.Sleep(d)
+	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+		return fmt.Errorf("resuming the server: %w", err)
+	}
+	return nil
+}
+
 // ReplaceFlag replaces a flag of the server, from its next restart on.
 func (s *Server) ReplaceFlag(old, replacement string) {
 	others := slices.DeleteFunc(slices.Clone(s.flags), func(flag string) bool { return flag == old })

@@ -57,6 +57,7 @@ type Bench struct {
 	RoundTrips []RoundTrips `json:"round_trips,omitempty"`
 	Distant    []Distant    `json:"distant,omitempty"`
 	FanOut     []FanOut     `json:"fan_out,omitempty"`
+	Lagging    []QuotaRow   `json:"lagging_subscriptions,omitempty"`
 	Filters    *Filters     `json:"filters,omitempty"`
 	Sharded    []Sharded    `json:"sharded,omitempty"`
 	Single     []Single     `json:"single_connection,omitempty"`
@@ -101,7 +102,7 @@ func (b *Bench) broken() (total int64, checked bool) {
 // Text prints the tables.
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
-	text.WriteString(b.throughput() + b.single() + b.roundTrips() + b.distant() + b.fanOut() + b.filters() + b.sharded() + b.quota())
+	text.WriteString(b.throughput() + b.single() + b.roundTrips() + b.distant() + b.fanOut() + b.lagging() + b.filters() + b.sharded() + b.quota())
 	if b.Waiting > 0 {
 		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
 			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)

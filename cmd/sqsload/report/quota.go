@@ -35,16 +35,23 @@ type QuotaRow struct {
 // Add adds a row with its verdict. A workload that did not deliver its whole backlog correctly misses every
 // target, so Ledger must be set first.
 func (q *Quota) Add(row QuotaRow) {
-	switch {
-	case row.AtLeast == 0 && row.AtMost == 0:
-	case q.Ledger.Missing > 0, q.Ledger.Broken() > 0:
+	row.Verdict = row.judge()
+	incomplete := q.Ledger.Missing > 0 || q.Ledger.Broken() > 0
+	if row.Verdict != "" && incomplete {
 		row.Verdict = "missed"
-	case row.Measured < row.AtLeast, row.AtMost > 0 && row.Measured > row.AtMost:
-		row.Verdict = "missed"
-	default:
-		row.Verdict = "met"
 	}
 	q.Rows = append(q.Rows, row)
+}
+
+// judge compares the measured value with the target.
+func (r QuotaRow) judge() string {
+	switch {
+	case r.AtLeast == 0 && r.AtMost == 0:
+		return ""
+	case r.Measured < r.AtLeast, r.AtMost > 0 && r.Measured > r.AtMost:
+		return "missed"
+	}
+	return "met"
 }
 
 func (r QuotaRow) target() string {

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/xml"
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 )
 
@@ -24,8 +26,17 @@ func (t Topic) WithAttribute(name, value string) Topic {
 }
 
 // CreateTopic creates an SNS topic, or returns an existing one.
-func (c *Conn) CreateTopic(name string) (Topic, error) {
-	response, err := c.callSNS("CreateTopic", url.Values{"Name": {name}})
+func (c *Conn) CreateTopic(name string) (Topic, error) { return c.CreateTopicWith(name, nil) }
+
+// CreateTopicWith is CreateTopic with attributes.
+func (c *Conn) CreateTopicWith(name string, attributes map[string]string) (Topic, error) {
+	parameters := url.Values{"Name": {name}}
+	for i, key := range slices.Sorted(maps.Keys(attributes)) {
+		entry := "Attributes.entry." + strconv.Itoa(i+1)
+		parameters.Set(entry+".key", key)
+		parameters.Set(entry+".value", attributes[key])
+	}
+	response, err := c.callSNS("CreateTopic", parameters)
 	if err != nil {
 		return Topic{}, fmt.Errorf("creating topic %s: %w", name, err)
 	}
