@@ -8,5 +8,5 @@
 //
 // One goroutine (service.go) opens the consumers. It runs only while there are subscriptions.
 // Service.mu guards the fan-outs and the routers, and is not held during I/O. Service.targets is held
-// during the change of a subscription that could close a loop.
+// during the change of a subscription that could close a loop. queues.mu is a leaf.
 package topics

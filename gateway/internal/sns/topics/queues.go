@@ -1,0 +1,93 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/fanout"
+	"sqsgate/gateway/internal/sns/notification"
+)
+
+// absentFor is how long a subscription does not ask the topic server again for a queue that it lacks.
+// Only a topic that another application creates meanwhile is overlooked.
+const absentFor = 10 * time.Second
+
+// Access decides whether a topic may deliver to a queue.
+type Access func(topicARN string, q *catalog.Queue) fanout.Access
+
+// queues implements fanout.Queues for one subscription.
+type queues struct {
+	catalog  *catalog.Catalog
+	access   Access
+	topicARN string
+
+	mu sync.Mutex
+	// absent has the time at which the topic server lacked the subscription's queue or its dead-letter queue.
+	absent map[string]time.Time
+}
+
+// Lookup returns a queue, or nil if it does not exist. A message may be dropped for that reason, so
+// the result reflects every creation that any gateway has acknowledged.
+func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	entries := c.catalog.SNS()
+	if !entries.HasQueue(name) {
+		if err := entries.CatchUp(ctx); err != nil {
+			return nil, err
+		}
+		if !entries.HasQueue(name) && c.wasAbsent(name) {
+			return nil, nil
+		}
+	}
+	q, err := c.catalog.Get(ctx, name)
+	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) || errors.Is(err, catalog.ErrRejected) {
+		c.noteAbsent(name)
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &fanout.Target{
+		Name:   q.Name,
+		Topic:  q.Topic,
+		Access: c.access(c.topicARN, &q),
+		Queue: notification.Queue{
+			FIFO:         q.FIFO,
+			DelaySeconds: int(api.QueueInt(q.Attributes, api.AttrDelaySeconds)),
+		},
+	}, nil
+}
+
+// wasAbsent reports whether the topic server has lacked a queue within absentFor.
+func (c *queues) wasAbsent(name string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	checked, ok := c.absent[name]
+	return ok && time.Since(checked) < absentFor
+}
+
+func (c *queues) noteAbsent(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.absent == nil {
+		c.absent = make(map[string]time.Time, 1)
+	}
+	for other, checked := range c.absent { // a redrive policy may have named it
+		if time.Since(checked) >= absentFor {
+			delete(c.absent, other)
+		}
+	}
+	c.absent[name] = time.Now()
+}
+
+// Missing has the catalog check a queue. It removes the queue once several checks have confirmed the loss.
+func (c *queues) Missing(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	_, _ = c.catalog.Check(ctx, name)
+}
