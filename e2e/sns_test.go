@@ -186,7 +186,7 @@ func snsDeadLetters(t *testing.T, c *sns.Client, a *Actions) {
 	topic.subscribe(q, attributes{"RawMessageDelivery": "true", "RedrivePolicy": `{"deadLetterTargetArn":"` + dead.Attributes()["QueueArn"] + `"}`})
 	large := strings.Repeat("x", 1025)
 	topic.publish(sns.PublishInput{Message: &large})
-	wantEqual(t, "too large for the queue", *dead.ReceiveOne().Body, large)
+	wantEqual(t, "larger than the queue's MaximumMessageSize", *q.ReceiveOne().Body, large)
 	succeed(a.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: q.URL}))(t)
 	topic.publish(sns.PublishInput{Message: aws.String("no queue")})
 	wantEqual(t, "the queue is deleted", *dead.ReceiveOne().Body, "no queue")

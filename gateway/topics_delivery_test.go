@@ -55,25 +55,61 @@ func numbers(from, to int) (list []string) {
 func TestDeliveryFollowsTheQueuesRules(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
-		s.create("small", object{"MaximumMessageSize": "1024"})
-		s.create("small2", object{"MaximumMessageSize": "1024"})
+		s.create("raw", nil)
+		s.create("raw2", nil)
 		s.create("delayed", object{"DelaySeconds": "30"})
 		s.create("dead", nil)
-		topic, large := s.fanOut("t", nil), strings.Repeat("x", 1025)
-		s.subscribeRaw(topic, "small", "RedrivePolicy", deadLettersTo("dead"))
-		s.subscribeRaw(topic, "small2")
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "raw", "RedrivePolicy", deadLettersTo("dead"))
+		s.subscribeRaw(topic, "raw2")
 		s.subscribeRaw(topic, "delayed")
-		s.writeBodies(topic, "1", large, "2", large+"y", "3")
-		s.wantBodies("small", "1", "2", "3")
-		s.wantBodies("small2", "1", "2", "3")
-		s.wantBodies("dead", large, large+"y")
+		s.writeTo(topic, attributed("1", 0), attributed("a", 11), attributed("2", 10), attributed("b", 12), attributed("3", 0))
+		s.wantBodies("raw", "1", "2", "3")
+		s.wantBodies("raw2", "1", "2", "3")
+		s.wantBodies("dead", "a", "b")
 		s.wantBodies("delayed")
 		elapse(t, 30*time.Second)
-		s.wantBodies("delayed", "1", large, "2", large+"y", "3")
-		s.wantOutcomes("t", "small", 3, 0, 2, 0)
-		s.wantOutcomes("t", "small2", 3, 0, 0, 2)
-		if reason := s.subscriptionStatus("t", "small2").LastRejection; !strings.Contains(reason, "MaximumMessageSize is 1024") {
+		s.wantBodies("delayed", "1", "2", "3")
+		s.wantOutcomes("t", "raw", 3, 0, 2, 0)
+		s.wantOutcomes("t", "raw2", 3, 0, 0, 2)
+		if reason := s.subscriptionStatus("t", "raw2").LastRejection; !strings.Contains(reason, "allows 10 message attributes") {
 			t.Errorf("the last rejection is %q", reason)
+		}
+	})
+}
+
+func attributed(body string, n int) codec.Message {
+	m := codec.Message{Body: []byte(body)}
+	for _, name := range numbers(10, 10+n) {
+		m.Attributes = append(m.Attributes, codec.Attribute{Name: "a" + name, DataType: "String", Value: []byte("v")})
+	}
+	return m
+}
+
+// The envelope of the publication exceeds even the limit of SQS. It is also moved by the queue's redrive policy.
+func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		s.create("dead", object{"MaximumMessageSize": "1024"})
+		s.create("undeliverable", object{"MaximumMessageSize": "1024"})
+		redrive := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, simQueuePrefix+"dead")
+		url := s.create("q", object{"MaximumMessageSize": "1024", "RedrivePolicy": redrive, "VisibilityTimeout": "1"})
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "q", "RawMessageDelivery", "false")
+		s.subscribeRaw(topic, "deleted", "RawMessageDelivery", "false", "RedrivePolicy", deadLettersTo("undeliverable"))
+		const quotes = 600_000
+		s.writeBodies(topic, strings.Repeat(`"`, quotes))
+		received, _ := s.call("ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 5})["Messages"].([]any)
+		if len(received) != 1 {
+			t.Fatalf("the queue returned %d messages", len(received))
+		}
+		elapse(t, 2*time.Second)
+		s.wantBodies("q")
+		for _, name := range []string{"dead", "undeliverable"} {
+			got := s.drain(s.url4(name))
+			if len(got) != 1 || strings.Count(got[0], `\"`) != quotes {
+				t.Errorf("%s received %.80q", name, got)
+			}
 		}
 	})
 }

@@ -37,9 +37,8 @@ type Subscription struct {
 
 // Queue holds the settings of the queue that a record is written to.
 type Queue struct {
-	FIFO            bool
-	MaxMessageBytes int // MaximumMessageSize; 0 means no limit
-	DelaySeconds    int // stored with the messages of a standard queue, as on a send
+	FIFO         bool
+	DelaySeconds int // stored with the messages of a standard queue, as on a send
 }
 
 // Matches reports whether the filter policy accepts a publication.
@@ -56,17 +55,11 @@ func (s *Subscription) Matches(p *Publication) bool {
 }
 
 // Record returns the record that delivers p to q. It may alias p. The error wraps [ErrRejected].
+// As at AWS, the queue's MaximumMessageSize does not apply: the topic's limit is the effective one.
 func (s *Subscription) Record(p Publication, q Queue) (codec.Record, error) {
 	r, m := s.convert(&p, q)
 	if n := len(m.Attributes); n > maxRawAttributes {
 		return codec.Record{}, fmt.Errorf("%w: raw message delivery allows %d message attributes, and the message has %d", ErrRejected, maxRawAttributes, n)
-	}
-	size := len(m.Body)
-	for _, a := range m.Attributes {
-		size += len(a.Name) + len(a.DataType) + len(a.Value)
-	}
-	if q.MaxMessageBytes > 0 && size > q.MaxMessageBytes {
-		return codec.Record{}, fmt.Errorf("%w: it has %d bytes, and the queue's MaximumMessageSize is %d", ErrRejected, size, q.MaxMessageBytes)
 	}
 	return r, nil
 }

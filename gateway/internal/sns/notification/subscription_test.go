@@ -144,17 +144,15 @@ func TestLimitsOfTheQueue(t *testing.T) {
 		return publish(t, codec.Message{Body: []byte("x"), Attributes: WithSubject(list, "Hi")})
 	}
 	for _, c := range []struct {
-		raw               bool
-		attributes, limit int
-		want              string
+		raw        bool
+		attributes int
+		want       string
 	}{
-		{true, 10, 81, ""},
-		{true, 10, 80, "it has 81 bytes, and the queue's MaximumMessageSize is 80"},
-		{true, 11, 0, "raw message delivery allows 10 message attributes, and the message has 11"},
-		{false, 11, 0, ""},
-		{false, 0, 81, "MaximumMessageSize is 81"},
+		{true, 10, ""},
+		{true, 11, "raw message delivery allows 10 message attributes, and the message has 11"},
+		{false, 11, ""},
 	} {
-		s, p, q := Subscription{Raw: c.raw}, withAttributes(c.attributes), Queue{MaxMessageBytes: c.limit}
+		s, p, q := Subscription{Raw: c.raw}, withAttributes(c.attributes), Queue{}
 		_, err := s.Record(p, q)
 		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, ErrRejected) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%+v: error %v", c, err)
