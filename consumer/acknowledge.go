@@ -20,8 +20,9 @@ func (q *Queue) Delete(ctx context.Context, handles []string) []error {
 }
 
 // Return ends the leases of messages whose response did not reach the client. The receive does not count
-// unless seen is set, which means that a client may have seen them in this response or, with an
-// attempt ID, in an earlier one. A message that was delivered twice for an attempt ID stays leased.
+// unless seen is set, which means that the client may have seen them in this response. Without seen, a
+// response must be returned at most once. A message stays leased while another response for its attempt ID
+// may have reached a client.
 // It returns one error (or nil) per handle, as ChangeVisibility does.
 func (q *Queue) Return(ctx context.Context, handles []string, seen bool) []error {
 	inputs := make([]lease.Input, len(handles))

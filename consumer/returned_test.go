@@ -129,3 +129,34 @@ func TestFailedRereadOfARetryKeepsTheLease(t *testing.T) {
 		s.wantCounts(q, 0, 0, 0)
 	})
 }
+
+// A receive whose caller leaves while the lease is being journaled does not count, even if the lease has
+// ended by then.
+func TestReceiveOfACallerThatLeftDoesNotCount(t *testing.T) {
+	for name, c := range map[string]struct {
+		fifo    bool
+		request consumer.ReceiveRequest
+	}{
+		"standard, ended": {false, consumer.ReceiveRequest{Max: 1}},
+		"fifo, ended":     {true, consumer.ReceiveRequest{Max: 1}},
+	} {
+		bubble(t, 1, func(t *testing.T, s *stack) {
+			q := s.c.Queue(spec(c.fifo))
+			s.write(0, grouped("g", "m")...)
+			s.wantCounts(q, 1, 0, 0)
+			release := s.control.HoldAcks(journalPath())
+			defer release()
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			defer cancel()
+			if got, err := q.Receive(ctx, c.request); !errors.Is(err, consumer.ErrUnavailable) {
+				t.Fatalf("%s: received %v, %v while the journal was silent", name, bodies(got), err)
+			}
+			release()
+			after(t, time.Second)
+			s.restart()
+			if m := s.want(s.c.Queue(spec(c.fifo)), "m")["m"]; m.ReceiveCount != 1 {
+				t.Errorf("%s: the count is %d", name, m.ReceiveCount)
+			}
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"slices"
 	"sync"
 
 	"sqsgate/consumer/lease"
@@ -30,7 +31,7 @@ func (ep *epoch) returnInNextEpoch(c *call) {
 }
 
 // returnUndelivered returns the leases that the previous epoch left, and their receives do not
-// count. A lease that did not become durable is missing or does not match, and is ignored.
+// count. A lease that did not become durable has left a lower receive count, and is ignored.
 func (ep *epoch) returnUndelivered() {
 	u := &ep.owner.undelivered
 	u.mu.Lock()
@@ -40,9 +41,8 @@ func (ep *epoch) returnUndelivered() {
 	if epoch+1 != ep.journal.Epoch() {
 		return
 	}
-	for _, d := range leased {
-		if receives, deadline := ep.machine.Lease(d.Offset); receives == d.Receives && deadline == d.Deadline {
-			ep.input(ep.now(), lease.Input{Kind: lease.Return, Offset: d.Offset, Attempt: d.Receives})
-		}
+	for _, d := range slices.Backward(leased) { // Only the last receive of a message can be undone.
+		ep.machine.ConfirmSingleResponse(d.Offset, d.Receives)
+		ep.input(ep.now(), lease.Input{Kind: lease.Return, Offset: d.Offset, Attempt: d.Receives})
 	}
 }

@@ -41,7 +41,6 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	if q.FIFO {
 		ask.AttemptID = r.AttemptID.Value
 	}
-	maybeSeen := ask.AttemptID != "" // the client may have seen an earlier response
 	if s.responses.full() {
 		return nil, errOverload
 	}
@@ -49,7 +48,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		s.freeBody(c, r)
 	}
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
-	// Calls that can block come before the receive, because an expired lease cannot be returned uncounted.
+	// Calls that can block come before the receive, because another receive may take a message whose lease has expired.
 	partitions, err := s.partitionsFor(timed, q, r)
 	if err != nil {
 		return nil, err
@@ -66,7 +65,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		return nil, err
 	}
 	if ctx.Err() != nil && len(received) > 0 {
-		s.broker.Return(ctx, q, received, maybeSeen)
+		s.broker.Return(ctx, q, received, false)
 		return nil, ctx.Err()
 	}
 	if partitions != nil && len(received) > 0 { // The map may predate a split.
@@ -89,7 +88,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 			seen := received
 			if i := slices.IndexFunc(received, func(m consumer.Received) bool { return !bytes.Contains(written, []byte(m.Handle)) }); i >= 0 {
 				seen = received[:i]
-				s.broker.Return(ctx, q, received[i:], maybeSeen)
+				s.broker.Return(ctx, q, received[i:], false)
 			}
 			s.broker.Return(ctx, q, seen, true)
 		}

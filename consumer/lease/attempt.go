@@ -164,7 +164,9 @@ func (m *Machine) repeat(in Input) bool {
 	visibility := max(in.Visibility, 0)
 	for _, offset := range m.attempts.all[id].offsets {
 		x := &m.nodes.nodes[m.node(offset)]
-		x.flags |= nodeRepeated
+		if x.repeats < maxRepeats {
+			x.repeats++
+		}
 		m.deliveries = append(m.deliveries, Delivery{
 			Offset: offset, Receives: uint32(x.receives), FirstReceived: x.first,
 			Deadline: min(m.now+visibility, x.last+maxLease, maxTime),

@@ -44,8 +44,9 @@ type message struct {
 	delayed     bool  // hidden by a delay
 	returned    bool  // standard: not fresh
 	forced      bool
-	inherited   bool   // that receive was retried since the last restart
-	twice       bool   // that receive was repeated, since the last restart
+	inherited   bool   // the responses to the last receive are unknown
+	repeats     int    // further responses to it that were not returned
+	approximate bool   // the sent time stands for the write time
 	move        uint64 // 0 = not moving
 	target      uint64 // of the move
 	letter      bool   // moving because of the redrive policy
@@ -165,6 +166,9 @@ func (q *model) hide(m *message, until int64) {
 }
 
 func (q *model) due(m *message) int64 {
+	if m.approximate {
+		return q.sent(m) + q.cfg.Delay
+	}
 	if q.cfg.FIFO || m.Delay < 0 {
 		return m.WriteTime + q.cfg.Delay
 	}
@@ -296,7 +300,9 @@ func (q *model) unmovable(offset, ms int64) {
 func (q *model) restart(judged int64) (changed bool) {
 	q.announced, q.holdAll, q.held, q.ended = 0, false, nil, false
 	for _, m := range q.msgs {
-		m.inherited, m.twice = true, false
+		m.inherited = true
+		m.repeats = 0
+		m.approximate = false
 		switch {
 		case m.gone || m.move != 0:
 		case q.expired(m):
@@ -390,7 +396,10 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 			m.first = q.now
 		}
 		m.receives++
-		m.last, m.forced, m.inherited, m.twice = q.now, false, false, false
+		m.last = q.now
+		m.forced = false
+		m.inherited = false
+		m.repeats = 0
 		q.hide(m, q.now+in.Visibility)
 		m.leased, m.returned, m.by = m.hidden, true, nil
 		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Deadline: m.until}
@@ -443,7 +452,8 @@ func (q *model) repeat(msgs []*message, visibility int64, got []lease.Delivery) 
 	}
 	for i, m := range msgs {
 		q.hide(m, min(q.now+visibility, m.last+12*3600*1000))
-		m.leased, m.twice = m.hidden, true
+		m.leased = m.hidden
+		m.repeats++
 		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Deadline: m.until}
 		if got[i] != want {
 			return fmt.Errorf("delivery %+v, want %+v", got[i], want)

@@ -26,27 +26,29 @@ func (q *model) visibility(offset int64, attempt uint32, ms int64) lease.Outcome
 	return lease.Done
 }
 
-// giveBack sets the visibility timeout to 0 and undoes the receive count. The count stays if the
-// message was moved to this FIFO queue and this is its first receive.
+// giveBack takes back one response. The last one ends the lease and undoes the receive count.
 func (q *model) giveBack(offset int64, attempt uint32) lease.Outcome {
 	m := q.touch(offset)
-	counts := m != nil && m.leased && m.move == 0 && attempt == m.receives && attempt > 0 &&
-		(!q.cfg.FIFO || m.receives > 1 || q.sent(m) == m.WriteTime)
-	if !q.cfg.FIFO && m != nil && m.leased && m.move == 0 && attempt > 0 && attempt < m.receives {
-		return lease.Done // a later receive has leased it
-	}
-	if m != nil && m.leased && m.move == 0 && attempt == m.receives && m.twice {
+	switch {
+	case m == nil || m.move != 0 || attempt == 0 || attempt > m.receives:
+		return lease.Gone
+	case (attempt < m.receives || m.forced) && q.cfg.FIFO:
+		return lease.Expired
+	case attempt < m.receives || m.forced:
+		return lease.Done
+	case q.cfg.FIFO && (m.inherited || m.repeats > 0):
+		m.repeats = max(0, m.repeats-1)
 		return lease.Done
 	}
-	outcome := q.visibility(offset, attempt, 0)
-	if counts {
-		m.receives--
-	}
-	return outcome
+	q.visibility(offset, attempt, 0)
+	m.receives--
+	m.inherited = true
+	m.approximate = q.cfg.FIFO && m.receives == 0
+	return lease.Done
 }
 
 func (q *model) abandon(offset int64, attempt uint32) lease.Outcome {
-	if m := q.touch(offset); m != nil && attempt == m.receives && (!q.cfg.FIFO || !m.twice && !m.inherited) {
+	if m := q.touch(offset); m != nil && attempt == m.receives && (!q.cfg.FIFO || m.repeats == 0 && !m.inherited) {
 		q.visibility(offset, attempt, 0)
 	}
 	return lease.Done

@@ -13,7 +13,10 @@ type node struct {
 	receives uint16
 	status   status // only while the message is not loaded; afterwards the record has it
 	flags    uint8
-	attempt  uint32 // the attempt that leases the message, 0 = none
+	// repeats is the number of responses beyond one that carry the last receive and have not been returned. It
+	// stays at maxRepeats.
+	repeats uint8
+	attempt uint32 // the attempt that leases the message, 0 = none
 }
 
 const (
@@ -27,13 +30,15 @@ const (
 	nodeWasMoved
 	// nodeTimer: the node is the timer of a chunk with delayed messages, not a message.
 	nodeTimer
-	// nodeLeasedHere: the last receive was a step of this machine, and not recovered.
-	nodeLeasedHere
-	// nodeRepeated: this machine has served a retry of the last receive by its attempt ID.
-	nodeRepeated
+	// nodeResponsesKnown: this machine has counted every response that carries the last receive. Retries by
+	// attempt ID are not journaled as such, so a recovered lease lacks the flag.
+	nodeResponsesKnown
 )
 
-const maxReceives = 1<<12 - 1
+const (
+	maxReceives = 1<<12 - 1
+	maxRepeats  = 1<<8 - 1
+)
 
 // pool holds the nodes. Index 0 is unused, so that 0 means none. A *node is
 // valid until the next alloc.

@@ -151,7 +151,8 @@ func (m *Machine) deliver(ref uint32, visibility int64) bool {
 	}
 	deadline := min(m.now+visibility, maxTime)
 	x.receive(m.now, deadline)
-	x.flags = x.flags&^nodeRepeated | nodeLeasedHere
+	x.flags |= nodeResponsesKnown
+	x.repeats = 0
 	if visibility > 0 {
 		m.setStatus(r, leased)
 		m.wheel.add(&m.nodes, n)

@@ -63,46 +63,74 @@ func (m *Machine) Lease(offset int64) (receives uint32, deadline int64) {
 	return uint32(x.receives), x.at
 }
 
-// undoReceive ends a lease whose response reached no client. It also decrements the receive
-// count if the message's previous state can be reconstructed.
+// undoReceive takes back one response that reached no client. If no other response carries the receive, it
+// ends the lease and decrements the receive count. That includes a lease that has ended, until the message is
+// received again or moved.
 func (m *Machine) undoReceive(offset int64, attempt uint32) Outcome {
 	n, s, ref := m.lookup(offset)
-	if n == 0 || s != leased {
-		return m.visibility(offset, attempt, 0)
+	if n == 0 || s == moving {
+		return Gone
 	}
 	x := &m.nodes.nodes[n]
-	if attempt != uint32(x.receives) {
-		if !m.cfg.FIFO && attempt > 0 && attempt < uint32(x.receives) {
-			return Done // a later receive holds the lease
+	switch {
+	case attempt == 0 || attempt > uint32(x.receives):
+		return Gone
+	case attempt < uint32(x.receives) || x.flags&nodeForced != 0:
+		if m.cfg.FIFO {
+			return Expired
 		}
-		return m.visibility(offset, attempt, 0) // rejects it
-	}
-	if x.flags&nodeRepeated != 0 {
 		return Done
-	}
-	firstAfterMove := x.receives == 1 && x.flags&nodeWasMoved != 0
-	if x.receives == maxReceives || firstAfterMove {
+	case m.shared(x):
+		if x.repeats > 0 && x.repeats < maxRepeats {
+			x.repeats--
+		}
+		return Done
+	case x.receives == maxReceives: // The previous count is unknown.
 		return m.visibility(offset, attempt, 0)
 	}
 	m.emit(Op{Kind: OpReturn, Offset: offset})
 	m.unbind(n)
 	x.receives--
 	x.at = 0
-	switch {
-	case ref != 0:
+	x.flags &^= nodeResponsesKnown
+	if ref == 0 {
+		if x.receives == 0 {
+			m.nodes.recycle(m.ahead.take(offset))
+		}
+		return Done
+	}
+	r := m.window.at(ref)
+	if x.receives == 0 && x.flags&nodeWasMoved != 0 {
+		// The receive has overwritten the write time. The sent time is when the move began.
+		x.flags = x.flags&^nodeWasMoved | nodeMoved
+		x.first = r.sent()
+	}
+	if s == leased {
 		m.detach(n)
 		m.surface(ref)
-	case x.receives == 0:
-		m.nodes.recycle(m.ahead.take(offset))
+	} else if m.cfg.FIFO {
+		m.slim(r)
 	}
 	return Done
 }
 
-// abandon ends a lease unless a second response has carried it. Retries served by an earlier
-// machine are not journaled, so recovered leases of a FIFO queue are left to expire.
+// shared reports whether several responses may carry the last receive of a message.
+func (m *Machine) shared(x *node) bool {
+	return m.cfg.FIFO && (x.repeats > 0 || x.flags&nodeResponsesKnown == 0)
+}
+
+// ConfirmSingleResponse states that the attempt-th receive of a message, which was recovered, had no attempt ID.
+// Return and Abandon keep the other recovered leases of a FIFO queue, which a retry may have delivered.
+func (m *Machine) ConfirmSingleResponse(offset int64, attempt uint32) {
+	if n := m.node(offset); n != 0 && uint32(m.nodes.nodes[n].receives) == attempt {
+		m.nodes.nodes[n].flags |= nodeResponsesKnown
+	}
+}
+
+// abandon ends a lease unless another response may carry it.
 func (m *Machine) abandon(offset int64, attempt uint32) {
 	n, s, _ := m.lookup(offset)
-	if s == leased && (!m.cfg.FIFO || m.nodes.nodes[n].flags&(nodeLeasedHere|nodeRepeated) == nodeLeasedHere) {
+	if s == leased && !m.shared(&m.nodes.nodes[n]) {
 		m.change(offset, attempt, 0, true)
 	}
 }
